@@ -76,6 +76,10 @@ func Once() Option { return set("once", "true") }
 // and made anew when a job starts without a checkpoint, unless it belongs to another pipeline. Option slot.
 func Slot(name string) Option { return set("slot", name) }
 
+// ResumeSlot makes a source with FromNow read the changes that its slot holds already, in place of recreating the
+// slot. Option resume_slot.
+func ResumeSlot() Option { return set("resume_slot", "true") }
+
 // Publication names one that has the tables already, for a user who may not make one. Option publication.
 func Publication(name string) Option { return set("publication", name) }
 

@@ -67,6 +67,9 @@ type Declaration struct {
 	Options map[string]string // by their stored names
 	Format  string            // of the values of records
 
+	// Warnings name the options that are valid, but have no effect. Declare functions set them.
+	Warnings Faults
+
 	faults Faults
 }
 

@@ -38,7 +38,7 @@ spawn() {
 	[ "$(id -u)" != 0 ] || own=(--user=root)
 	[ -d "$dir/data/mysql" ] || "$unpacked/usr/bin/mariadb-install-db" --no-defaults "${own[@]}" --basedir="$unpacked/usr" --datadir="$dir/data" --auth-root-authentication-method=normal >>"$dir/log" 2>&1
 	nohup setsid "$unpacked/usr/sbin/mariadbd" --no-defaults "${own[@]}" --basedir="$unpacked/usr" --datadir="$dir/data" --tmpdir="$dir" --bind-address=127.0.0.1 --port="$port" --socket="$dir/sock" \
-		--server-id=1 --log-bin=log --binlog-format=ROW --binlog-row-metadata=FULL --gtid-strict-mode=1 >>"$dir/log" 2>&1 8>&- </dev/null &
+		--server-id=1 --log-bin=log --binlog-format=ROW --binlog-row-metadata=FULL --gtid-strict-mode=1 --log-slave-updates >>"$dir/log" 2>&1 8>&- </dev/null &
 	echo $!
 }
 

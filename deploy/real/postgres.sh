@@ -7,7 +7,7 @@
 #	postgres.sh kill9 [PORT]     kill -9, as a crash does
 #	postgres.sh status [PORT]    exit 0 if it runs
 #	postgres.sh wipe  [PORT]     stop and delete its data
-#	postgres.sh env   [PORT]     print WEIR_POSTGRES=URL for eval
+#	postgres.sh env   [PORT]     print WEIR_POSTGRES=URL and WEIR_POSTGRES_BIN=FOLDER for eval
 #
 # PORT is 15432 if not given. Each port is a server of its own. The user is postgres, without a password.
 # It needs micromamba.
@@ -51,7 +51,7 @@ spawn() {
 
 ready() { "$bin/pg_isready" -q -h 127.0.0.1 -p "$port"; }
 
-environment() { echo "export WEIR_POSTGRES=postgres://postgres@127.0.0.1:$port/postgres"; }
+environment() { echo "export WEIR_POSTGRES=postgres://postgres@127.0.0.1:$port/postgres WEIR_POSTGRES_BIN=$bin"; }
 
 stop() {
 	running || return 0

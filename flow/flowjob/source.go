@@ -1,6 +1,7 @@
 package flowjob
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -84,6 +85,9 @@ func (c *compiler) readSource(name string, n *yaml.Node) {
 	s.input, err = connector.Open(values, slices.Clone(s.columns))
 	if clean {
 		s.settings.report(key, err)
+		for _, w := range s.input.Warnings {
+			c.warn(cmp.Or(s.settings.nodes[w.Option], key), "%s", w.Text)
+		}
 	}
 	if s.input.Encoding == spec.TextLines && column.FieldIndex(s.columns, spec.LineField) < 0 {
 		s.columns = append(s.columns, column.Col(spec.LineField, column.Of(column.KindString)))

@@ -23,6 +23,9 @@ func (e *endpoint) readLookup(t *table) {
 		e.readJDBCCache()
 		return
 	}
+	if t.flavor.connector == "postgres" || t.flavor.connector == "mysql" { // a join reads these tables as streams
+		e.ignore("lookup.cache.ttl")
+	}
 	e.lookup.keep = e.duration("lookup.cache.ttl", time.Minute)
 	if t.connector == "http" {
 		e.lookup.parameter = e.text("lookup.parameter", "")

@@ -143,10 +143,12 @@ func (e *endpoint) setServer(t *table, at *syntax.Option, server url.URL, parame
 			own.Set("ssl-mode", strings.ToUpper(value))
 		case mysql && (key == "usessl" || key == "requiressl" || key == "verifyservercertificate"):
 			switch {
-			case !on, parameters.Has("sslMode"), strings.EqualFold(parameters.Get("useSSL"), "false"):
+			case !on:
+			case parameters.Has("sslMode"), strings.EqualFold(parameters.Get("useSSL"), "false"):
+				e.warn(at, "the JDBC parameter %s is ignored, because sslMode or useSSL decides about TLS", name)
 			case key == "verifyservercertificate": // it comes last; Weir also verifies the name of the host
 				own.Set("ssl-mode", "VERIFY_IDENTITY")
-			default:
+			case !own.Has("ssl-mode"): // another spelling of sslMode comes before useSSL
 				own.Set("ssl-mode", "REQUIRED")
 			}
 		case !mysql && key == "ssl":
@@ -184,7 +186,11 @@ func (e *endpoint) translateCDC(t *table) {
 	host, table, port, parameters := e.require("hostname"), name("table-name"), "3306", url.Values{}
 	for _, prefix := range []string{"jdbc.properties.", "debezium.database."} {
 		for _, o := range e.takeAll(hasPrefix(prefix)) {
-			parameters.Set(strings.TrimPrefix(o.Key, prefix), o.Value)
+			parameter := strings.TrimPrefix(o.Key, prefix)
+			if parameters.Has(parameter) && parameters.Get(parameter) != o.Value {
+				e.warn(o, "the option 'jdbc.properties.%s' is ignored, because '%s' replaces it", parameter, o.Key)
+			}
+			parameters.Set(parameter, o.Value)
 		}
 	}
 	if t.flavor.connector == "postgres" {
@@ -196,27 +202,74 @@ func (e *endpoint) translateCDC(t *table) {
 	server := url.URL{Host: net.JoinHostPort(host.Value, e.text("port", port)), Path: name("database-name")}
 	e.setServer(t, host, server, parameters)
 	e.set(e.values, "table", nil, table)
-	start := e.choice("scan.startup.mode", "initial", "latest-offset", "snapshot")
-	switch mode := e.choice("debezium.snapshot.mode", "initial", "initial_only", "schema_only", "no_data", "never"); {
-	case mode == "never" && t.flavor.connector == "mysql":
+	e.readStartMode(t)
+}
+
+// A startMode is where a CDC table starts. Of two modes that contradict each other, the later one in this list wins.
+type startMode int
+
+const (
+	snapshotThenLog startMode = iota
+	logFromNow
+	logFromSlot // the changes that the slot holds already
+	snapshotOnly
+)
+
+// startModes are the meanings of the values of Flink's 'scan.startup.mode' and of Debezium's 'snapshot.mode'.
+var startModes = map[string]startMode{
+	"initial": snapshotThenLog, "latest-offset": logFromNow, "schema_only": logFromNow, "no_data": logFromNow,
+	"never": logFromSlot, "snapshot": snapshotOnly, "initial_only": snapshotOnly,
+}
+
+// readStartMode takes the two options that say where a CDC table starts.
+func (e *endpoint) readStartMode(t *table) {
+	const flinkKey, debeziumKey = "scan.startup.mode", "debezium.snapshot.mode"
+	winner, loser := optionOf(e.unread, flinkKey), optionOf(e.unread, debeziumKey)
+	flink := startModes[e.choice(flinkKey, "initial", "latest-offset", "snapshot")]
+	debezium := startModes[e.choice(debeziumKey, "initial", "initial_only", "schema_only", "no_data", "never")]
+	if debezium > flink {
+		winner, loser = loser, winner
+	}
+	if winner != nil && loser != nil && flink != debezium {
+		e.warn(loser, "the option '%s' = '%s' is ignored, because it contradicts '%s' = '%s': remove one of them",
+			loser.Key, loser.Value, winner.Key, winner.Value)
+	}
+	switch mode := max(flink, debezium); {
+	case debezium == logFromSlot && t.flavor.connector == "mysql":
 		e.fail(nil, "the binary log cannot be read from its start: remove 'debezium.snapshot.mode'")
-	case start == "snapshot", mode == "initial_only":
+	case mode == snapshotOnly:
 		e.set(e.values, "until_end", nil, "true")
-	case start == "latest-offset", mode != "initial":
+	case mode == logFromSlot:
+		e.set(e.values, "start", nil, "now")
+		e.set(e.values, "resume_slot", nil, "true")
+	case mode == logFromNow:
 		e.set(e.values, "start", nil, "now")
 	}
 }
 
 // readReplication takes the options of PostgreSQL's slot and publication.
 func (e *endpoint) readReplication() {
-	if o := cmp.Or(e.take("debezium.slot.name"), e.take("slot.name")); o != nil {
+	debezium, flink := e.take("debezium.slot.name"), e.take("slot.name")
+	if o := cmp.Or(debezium, flink); o != nil {
 		e.set(e.values, "slot", o, o.Value)
 	}
-	const key = "debezium.publication.name"
-	if e.choice("debezium.publication.autocreate.mode", "all_tables", "filtered", "disabled") == "disabled" {
-		e.set(e.values, "publication", nil, e.text(key, "dbz_publication"))
-	} else if o := e.take(key); o != nil {
-		e.warn(o, "the option '%s' is ignored, and Weir creates a publication: name an existing one in 'publication'", key)
+	if debezium != nil && flink != nil && debezium.Value != flink.Value {
+		e.warn(flink, "the option '%s' is ignored, because '%s' names another slot", flink.Key, debezium.Key)
+	}
+	const nameKey, modeKey = "debezium.publication.name", "debezium.publication.autocreate.mode"
+	name, given := e.take(nameKey), optionOf(e.unread, modeKey)
+	switch mode := e.choice(modeKey, "filtered", "all_tables", "disabled"); {
+	case mode == "disabled" && name == nil:
+		e.set(e.values, "publication", given, "dbz_publication")
+		return
+	case mode == "disabled":
+		e.set(e.values, "publication", name, name.Value)
+		return
+	case mode == "all_tables":
+		e.warn(given, "the option '%s' is ignored, and Weir publishes only the table that it reads", modeKey)
+	}
+	if name != nil {
+		e.warn(name, "the option '%s' is ignored, and Weir creates a publication: name an existing one in 'publication'", nameKey)
 	}
 }
 

@@ -136,6 +136,11 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 	if e.faults(err, e.values); e.mistakes != nil {
 		c.stop(e.mistakes...)
 	}
+	for _, w := range input.Warnings {
+		if o := e.from[w.Option]; o != nil { // otherwise the user has not written it
+			c.job.Warnings = append(c.job.Warnings, errorAt(o.From, Ignored, "%s", strings.Replace(w.Text, w.Option, "'"+o.Key+"'", 1)))
+		}
+	}
 	for _, f := range op.Columns.Fields {
 		op.Optional = append(op.Optional, f.Nullable && !e.needsFields)
 	}

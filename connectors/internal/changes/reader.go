@@ -119,6 +119,9 @@ type Place struct {
 	// Snapshot is the last spec.SnapshotOption that the source has acted on.
 	Snapshot string `json:"snapshot,omitempty"`
 
+	// History lets the driver check that a server still has everything that was read from it.
+	History History `json:"history,omitzero"`
+
 	// Catalog is what the driver remembers of the tables' definitions. It is replaced, never changed in place.
 	Catalog json.RawMessage `json:"catalog,omitempty"`
 }
@@ -164,6 +167,11 @@ func NewReader(who string, server Server, o Options, env spi.Env, restored []dat
 		r.At = r.At.restart(id)
 	}
 	r.Feed, err = New(env, gen, "tables")
+	if err == nil && r.Owned() {
+		for _, w := range ignoredOptions(env.Connector.Options) { // a Go job has no earlier place for warnings
+			env.Log.Warn(who + ": " + w.Text)
+		}
+	}
 	return r, err
 }
 

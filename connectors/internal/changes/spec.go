@@ -67,6 +67,7 @@ func declare(in *spec.Input) {
 	}
 	_, err := readSchedule(in.Options)
 	in.Check("cron", err)
+	in.Warnings = ignoredOptions(in.Options)
 	if !v.Has("growing") {
 		in.Captured = tables
 	}

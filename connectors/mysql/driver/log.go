@@ -19,6 +19,7 @@ import (
 type transaction struct {
 	buffer
 	gtid     string
+	identity changes.Transaction
 	at       changes.Moment
 	open     bool
 	explicit bool   // a commit ends it; otherwise its one statement does
@@ -65,20 +66,11 @@ func (r *reader) follow(ctx context.Context) error {
 	return r.each(ctx, log, func(e *replication.BinlogEvent) error { return r.event(ctx, e) })
 }
 
-// prepare checks that the log continues the position, and reads what the log does not tell.
+// prepare reads what the log does not tell.
 func (r *reader) prepare(ctx context.Context) error {
 	c, err := r.session(ctx)
 	if err != nil {
 		return err
-	}
-	if r.At.At != noTransactions && c.flavor == mysql.MySQLFlavor { // MariaDB checks this when the log is requested
-		has, err := c.awaits(ctx, r.At.At)
-		if err != nil {
-			return err
-		}
-		if !has {
-			return changes.Stop("the server lacks transactions that were already read for table %s. It is another server, a lagging replica or an older backup. Connect to an up-to-date server, or %s", r.tableList(), fresh)
-		}
 	}
 	if r.charsets == nil {
 		r.charsets, err = loadCharsets(ctx, c)
@@ -210,7 +202,7 @@ func (r *reader) begin(ctx context.Context, e *replication.BinlogEvent, m gtidEv
 	r.Reader.Open(gtid == r.tx.gtid)
 	r.server.tx = set
 	r.tx = transaction{
-		gtid: gtid, at: changes.Moment{Version: version, Micros: int64(e.Header.Timestamp) * 1e6}, open: true,
+		gtid: gtid, identity: r.identify(e, gtid), at: changes.Moment{Version: version, Micros: int64(e.Header.Timestamp) * 1e6}, open: true,
 		applied: map[*changes.Relation]bool{}, stale: map[string]string{},
 	}
 	if maria, ok := m.(*replication.MariadbGTIDEvent); ok {
@@ -295,6 +287,8 @@ func (r *reader) end(ctx context.Context) error {
 		return err
 	}
 	r.tx.open = false
+	r.At.History.Last = r.tx.identity
+	r.At.History.Last.From = r.At.At
 	delete(r.prepared, r.tx.resolves)
 	if err := r.countMemory(0); err != nil {
 		return err

@@ -32,6 +32,7 @@ type config struct {
 	user, database  string
 	login, password secret.Value // login is the user, whom a rotation may replace too
 	tls             *tls.Config  // nil: none
+	ignored         []string     // warnings about parameters that have no effect
 }
 
 // parameters are what a connection can say, by the names that MySQL's own clients have for it.
@@ -58,8 +59,25 @@ func connection(name string, settings map[string]string) (*config, error) {
 	c := &config{host: o.Text("host"), port: uint16(o.Whole("port")), user: o.Text("user"), database: o.Text("database")}
 	c.login, c.password = secret.Lookup(settings, prefix+"user", c.user), secret.Setting(settings, prefix+"password")
 	mode := o.Text("ssl-mode")
-	if mode == "DISABLED" && !o.Has("ssl-ca") {
+	// MySQL's clients would turn TLS on for a client certificate. Here that could break a connection that works today.
+	ignore := func(why string, names ...string) {
+		for _, p := range names {
+			if o.Has(p) {
+				c.ignored = append(c.ignored, fmt.Sprintf("the MySQL connection ignores %s, because %s", p, why))
+			}
+		}
+	}
+	switch {
+	case mode == "DISABLED" && !o.Has("ssl-ca"):
+		ignore("it does not use TLS: set ssl-mode to REQUIRED or VERIFY_IDENTITY", "ssl-cert", "ssl-key")
 		return c, nil
+	case mode == "DISABLED":
+		ignore("ssl-ca turns on TLS as VERIFY_IDENTITY does", "ssl-mode")
+	case mode == "REQUIRED":
+		ignore("the ssl-mode REQUIRED does not verify the server: set VERIFY_IDENTITY", "ssl-ca")
+	}
+	if !o.Has("ssl-cert") {
+		ignore("it has no client certificate: set ssl-cert", "ssl-key")
 	}
 	c.tls = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.host, InsecureSkipVerify: mode == "REQUIRED"} // which encrypts alone, as with MySQL's clients
 	if file := o.Text("ssl-ca"); file != "" {

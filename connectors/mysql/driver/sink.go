@@ -25,11 +25,12 @@ type target struct{}
 func (target) Kind() string { return "mysql" }
 
 // Dialect returns what MySQL writes its own way.
-func (target) Dialect(name string, settings map[string]string, _ *slog.Logger) (upsert.Dialect, error) {
+func (target) Dialect(name string, settings map[string]string, log *slog.Logger) (upsert.Dialect, error) {
 	cfg, err := connection(name, settings)
 	if err != nil {
 		return upsert.Dialect{}, err
 	}
+	changes.LogIgnored(log, name, cfg.ignored)
 	cfg.Connection, cfg.Once = name, true // its log is not read
 	s := &server{cfg: cfg, strict: true}
 	return upsert.Dialect{

@@ -72,6 +72,9 @@ type reader struct {
 	prepared map[string]buffer   // XA transactions that wait for their outcome, by id
 	memory   *jobmem.Reservation // of the events in tx and prepared
 
+	verified bool   // the server's history has the position, and no connection has broken since
+	serverID uint32 // of the server that was checked
+
 	charsets charsets
 	keys     foreignKeys
 	schemas  map[string]*schema // by table
@@ -92,7 +95,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if !r.Owned() {
 		return r, nil
 	}
-	return r, r.Begin(r.snapshot, r.follow)
+	return r, r.Begin(r.withHistory(r.snapshot), r.withHistory(r.follow))
 }
 
 func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (*reader, error) {
@@ -105,6 +108,7 @@ func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.Spl
 	if r.Reader, err = changes.NewReader(who, logServer{r.server, r}, cfg.Options, env, restored, gen, cmp.Or(s.Clock, clock.Wall())); err != nil || !r.Owned() {
 		return r, err
 	}
+	changes.LogIgnored(env.Log, cfg.Connection, cfg.ignored)
 	if err := r.restoreSchemas(); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -19,6 +20,9 @@ type decoder struct {
 	last      *loggedTable            // described by the previous message
 	partition uint32                  // the next change is in this partition; 0 if the log has not said
 	visibleAt pglogrepl.LSN           // of the last transaction that queries are known to see
+
+	replay   *replay     // nil once the log has reached the source's position
+	verified atomic.Bool // the same, for the goroutine that confirms positions
 }
 
 // A loggedTable is a table with the columns that the log's next rows have.
@@ -40,13 +44,28 @@ func (d *decoder) decode(ctx context.Context, m pglogrepl.Message) error {
 		return nil
 	}
 	defer func() { d.last, d.partition = nil, 0 }()
+	if replayed, err := d.replayed(m); replayed || err != nil {
+		return err
+	}
 	switch m := m.(type) {
 	case *pglogrepl.BeginMessage:
+		if d.open && transactionOf(m) != transactionOf(&d.tx) {
+			return d.diverged("the server no longer has the transaction that the job was reading when the connection broke")
+		}
 		d.Reader.Open(m.FinalLSN == d.tx.FinalLSN)
 		d.tx, d.open, d.server.xid = *m, true, m.Xid
 		return nil
 	case *pglogrepl.CommitMessage:
-		d.open = false
+		if d.visibleAt == d.tx.FinalLSN { // fillToast has read from a table
+			aside, err := d.Aside(ctx)
+			if err == nil {
+				err = d.noteQuery(ctx, aside.(*session))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		d.open, d.At.History.Last = false, transactionOf(&d.tx)
 		return d.advance(ctx, m.TransactionEndLSN, at)
 	case *pglogrepl.InsertMessage:
 		return d.row(ctx, m.RelationID, at, changes.Change{Kind: changes.Insert}, nil, m.Tuple)

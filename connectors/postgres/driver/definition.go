@@ -156,12 +156,17 @@ func (s *server) readCatalog(ctx context.Context, c *session, relations ...*chan
 
 // since returns an expression if the server has at least a major version, and NULL otherwise.
 func (s *session) since(major int, expression string) string {
-	version := s.ParameterStatus("server_version")
-	digits := version[:len(version)-len(strings.TrimLeft(version, "0123456789"))]
-	if n, err := strconv.Atoi(digits); err == nil && n < major {
+	if s.olderThan(major) {
 		return "NULL"
 	}
 	return expression
+}
+
+func (s *session) olderThan(major int) bool {
+	version := s.ParameterStatus("server_version")
+	digits := version[:len(version)-len(strings.TrimLeft(version, "0123456789"))]
+	n, err := strconv.Atoi(digits)
+	return err == nil && n < major
 }
 
 // prepared is query for a statement that is expensive to plan. A session has one such statement for each name.

@@ -207,7 +207,7 @@ func inserted(id int, text string) []byte {
 }
 
 // A connection that breaks within a transaction costs no row and doubles none, though the server sends the
-// transaction again from its begin. It is asked for the log behind the last whole one.
+// transaction again from its begin. It is asked for the log from the last whole one on, which is compared.
 func TestBrokenWithinTransaction(t *testing.T) {
 	long := strings.Repeat("x", 1<<20) // each row is handed on at once
 	f, d := newFake(t, [][]byte{inserted(1, "a")}, [][]byte{inserted(2, long), inserted(3, long), inserted(4, "d")})
@@ -220,7 +220,7 @@ func TestBrokenWithinTransaction(t *testing.T) {
 	d.want(got, "insert id=1 v=a", "insert id=2 v=", "insert id=3 v=", "insert id=4 v=d")
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if want := []pglogrepl.LSN{50, 150, 150}; !reflect.DeepEqual(f.starts, want) {
+	if want := []pglogrepl.LSN{50, 100, 100}; !reflect.DeepEqual(f.starts, want) {
 		t.Errorf("the log was read from %v, want %v", f.starts, want)
 	}
 }

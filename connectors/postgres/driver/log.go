@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -30,40 +29,37 @@ func (r *reader) follow(ctx context.Context) error {
 	if class := code(err); class != "42704" && class != "55000" { // undefined object, or one that cannot be used
 		return err
 	}
-	if lost := r.checkSlotAside(ctx); lost != nil {
+	if _, lost := r.checkSlotAside(ctx); lost != nil {
 		return lost
 	}
 	return changes.Stop("the log of %s cannot be read (%w): see that publication %s exists, and %s", r.tableNames(), err, r.cfg.publicationName(), startAfresh)
 }
 
 func (r *reader) stream(ctx context.Context) error {
-	c, err := r.server.connect(ctx, true)
+	c, err := r.connectToLog(ctx)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	system, err := pglogrepl.IdentifySystem(ctx, c.PgConn)
-	if err != nil {
+	if err := r.enableFailover(ctx, c); err != nil {
 		return err
 	}
-	if r.At.System != "" && r.At.System != system.SystemID {
-		return changes.Stop("the checkpoint is of the server %s, and this is another one, %s: %s",
-			r.At.System, system.SystemID, spec.NewSnapshot)
-	}
-	r.At.System = system.SystemID
-	if err := pglogrepl.StartReplication(ctx, c.PgConn, r.cfg.slot, parseLSN(r.At.At), pglogrepl.StartReplicationOptions{
+	if err := pglogrepl.StartReplication(ctx, c.PgConn, r.cfg.slot, r.replayStart(), pglogrepl.StartReplicationOptions{
 		Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", "publication_names '" + strings.ReplaceAll(r.server.Quote(r.cfg.publicationName()), "'", "''") + "'"},
 	}); err != nil {
 		return err
 	}
-	if err := r.checkSlotAside(ctx); err != nil { // the server starts at a later position without a word
+	confirmed, err := r.checkSlotAside(ctx) // the server starts at a later position without a word
+	if err != nil {
 		return err
 	}
+	d := &decoder{reader: r, tables: map[uint32]*loggedTable{}, replay: r.newReplay(confirmed)}
+	d.verified.Store(d.replay == nil)
 	alive, cancel := context.WithCancel(ctx)
 	told := make(chan struct{})
 	go func() {
 		defer close(told)
-		for r.tell(alive, c.PgConn) == nil && clock.Sleep(alive, r.Clock, tellEvery) == nil {
+		for d.tell(alive, c.PgConn) == nil && clock.Sleep(alive, r.Clock, tellEvery) == nil {
 			r.watch.due.Store(true)
 		}
 	}()
@@ -72,7 +68,6 @@ func (r *reader) stream(ctx context.Context) error {
 		<-told
 	}()
 	r.watch.due.Store(true)
-	d := &decoder{reader: r, tables: map[uint32]*loggedTable{}}
 	for {
 		m, err := c.ReceiveMessage(ctx)
 		if err != nil {
@@ -97,8 +92,12 @@ func (r *reader) stream(ctx context.Context) error {
 }
 
 // tell tells the server how far checkpoints are, which is what it may forget.
-func (r *reader) tell(ctx context.Context, c *pgconn.PgConn) error {
-	return pglogrepl.SendStandbyStatusUpdate(ctx, c, pglogrepl.StandbyStatusUpdate{WALWritePosition: pglogrepl.LSN(r.durable.Load()), ReplyRequested: true})
+func (d *decoder) tell(ctx context.Context, c *pgconn.PgConn) error {
+	status := pglogrepl.StandbyStatusUpdate{ReplyRequested: true} // the position 0 confirms nothing
+	if d.verified.Load() {
+		status.WALWritePosition = pglogrepl.LSN(d.durable.Load())
+	}
+	return pglogrepl.SendStandbyStatusUpdate(ctx, c, status)
 }
 
 // message handles one of the log's connection.
@@ -106,7 +105,10 @@ func (r *reader) message(ctx context.Context, data []byte, d *decoder) error {
 	switch {
 	case len(data) > 0 && data[0] == pglogrepl.PrimaryKeepaliveMessageByteID:
 		k, err := pglogrepl.ParsePrimaryKeepaliveMessage(data[1:])
-		if r.Dry(); err != nil || r.open {
+		if err == nil && d.replay != nil && k.ServerWALEnd >= d.replay.until {
+			err = d.endReplay()
+		}
+		if r.Dry(); err != nil || r.open || d.replay != nil {
 			return err
 		}
 		return r.advance(ctx, max(k.ServerWALEnd, parseLSN(r.At.At)), changes.Moment{Micros: r.Env.Now()})
@@ -132,6 +134,9 @@ func (r *reader) unknown(message []byte) error {
 // advance hands on everything before a position between two transactions. It returns changes.ErrReplaced if a table
 // needs a snapshot.
 func (r *reader) advance(ctx context.Context, to pglogrepl.LSN, at changes.Moment) error {
+	if to >= parseLSN(r.At.History.Ahead) {
+		r.At.History.Ahead = ""
+	}
 	if r.watch.resnapshotStale() { // some changes were left out, so no checkpoint may come before the snapshot begins
 		r.At.At = to.String()
 		if err := r.Hand(at.Micros, "log "+r.At.At, true); err != nil {

@@ -25,6 +25,7 @@ const who = "postgres source"
 type config struct {
 	changes.Options
 	slot, publication string
+	resumeSlot        bool // a job without a checkpoint reads the changes that its slot holds already
 	server            *pgconn.Config
 	settings          map[string]string // from which server was read
 }
@@ -35,6 +36,7 @@ func read(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pi
 		return nil, err
 	}
 	cfg := &config{Options: o, slot: cmp.Or(set.Text("slot"), slotOf(pipeline, op)), publication: set.Text("publication")}
+	cfg.resumeSlot = o.FromNow && set.Switch("resume_slot")
 	if !slotName.MatchString(cfg.slot) {
 		return nil, fmt.Errorf("%s: slot is %q: PostgreSQL takes small letters, digits and _, 63 at most", who, cfg.slot)
 	}
@@ -63,6 +65,9 @@ func slotOf(pipeline dataflow.Pipeline, op dataflow.OperatorID) string {
 
 // parameters are what a connection can say, by the names that PostgreSQL's own clients have for it.
 var parameters = []string{"url", "host", "port", "user", "password", "dbname", "sslmode", "sslrootcert", "sslcert", "sslkey", "sslpassword", "connect_timeout", "target_session_attrs", "application_name"}
+
+// formats are the settings by which values are read.
+var formats = map[string]string{"datestyle": "ISO", "timezone": "UTC", "bytea_output": "hex", "client_encoding": "UTF8"}
 
 // current returns a copy of the server's configuration, with the login that its secrets have now.
 func (c *config) current() *pgconn.Config {
@@ -116,8 +121,47 @@ func connection(name string, settings map[string]string) (*pgconn.Config, error)
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "weir"
 	}
-	formats := map[string]string{"datestyle": "ISO", "timezone": "UTC", "bytea_output": "hex", "client_encoding": "UTF8"} // by which values are read
 	maps.DeleteFunc(c.RuntimeParams, func(name, _ string) bool { return formats[strings.ToLower(name)] != "" })
 	maps.Copy(c.RuntimeParams, formats)
 	return c, nil
+}
+
+// urlParameter matches a parameter in both of libpq's forms of a connection string.
+var urlParameter = regexp.MustCompile(`(?:^|[?&\s])(\w+)\s*=\s*'?([^&\s']*)`)
+
+// ignoredParameters returns a warning for each parameter of a connection that has no effect in its configuration c.
+func ignoredParameters(name string, settings map[string]string, c *pgconn.Config) (warnings []string) {
+	prefix, given := "connections.postgres."+name+".", map[string]string{}
+	for _, p := range parameters {
+		given[p] = settings[prefix+p]
+	}
+	for _, m := range urlParameter.FindAllStringSubmatch(given["url"], -1) {
+		given[strings.ToLower(m[1])] = m[2]
+	}
+	ignore := func(why string, names ...string) {
+		for _, p := range names {
+			if given[p] != "" {
+				warnings = append(warnings, fmt.Sprintf("the PostgreSQL connection ignores %s, because %s", p, why))
+			}
+		}
+	}
+	secure := c.TLSConfig
+	for _, next := range c.Fallbacks { // sslmode allow tries TLS second
+		secure = cmp.Or(secure, next.TLSConfig)
+	}
+	if secure == nil {
+		ignore("it does not use TLS: set sslmode", "sslcert", "sslkey", "sslpassword", "sslrootcert")
+	}
+	if secure != nil && secure.InsecureSkipVerify && secure.VerifyPeerCertificate == nil {
+		ignore("its sslmode does not verify the server: set verify-full", "sslrootcert")
+	}
+	if secure != nil && len(secure.Certificates) == 0 {
+		ignore("it has no client certificate: set sslcert and sslkey", "sslpassword")
+	}
+	for _, p := range slices.Sorted(maps.Keys(formats)) {
+		if !strings.EqualFold(given[p], formats[p]) {
+			ignore("Weir reads values with the setting "+formats[p], p)
+		}
+	}
+	return warnings
 }

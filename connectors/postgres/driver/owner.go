@@ -85,8 +85,9 @@ func (k claim) check(ctx context.Context, c *session) error {
 	case o.owner != nil && o.owner.is(k.me):
 		return nil
 	case k.r.At.At != "":
-		return k.r.checkSlot(ctx, c)
-	case o.owner == nil && k.mayAdopt(o):
+		_, err = k.r.checkSlot(ctx, c)
+		return err
+	case o.owner == nil && (k.r.cfg.resumeSlot || k.mayAdopt(o)):
 		return nil
 	case o.owner == nil:
 		why = "exists already, and this cluster has no record of creating it"

@@ -109,6 +109,15 @@ func one(ctx context.Context, c *session, sql string, args ...string) (string, e
 	return string(rows[0][0]), nil
 }
 
+// simple is one for a replication connection, which takes only the simple query protocol.
+func (s *session) simple(ctx context.Context, sql string) (string, error) {
+	results, err := s.Exec(ctx, sql).ReadAll()
+	if err != nil || len(results) == 0 || len(results[0].Rows) == 0 {
+		return "", err
+	}
+	return string(results[0].Rows[0][0]), nil
+}
+
 // code returns what PostgreSQL calls an error.
 func code(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {

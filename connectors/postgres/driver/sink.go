@@ -24,6 +24,9 @@ func (target) Kind() string { return "postgres" }
 // Dialect returns what PostgreSQL writes its own way.
 func (target) Dialect(name string, settings map[string]string, log *slog.Logger) (upsert.Dialect, error) {
 	to, err := connection(name, settings)
+	if err == nil {
+		changes.LogIgnored(log, name, ignoredParameters(name, settings, to))
+	}
 	cfg := &config{Options: changes.Options{Connection: name, Once: true}, server: to, settings: settings} // whose log is not read
 	return upsert.Dialect{
 		Server: &server{cfg: cfg, clock: clock.Wall(), log: log},

@@ -56,10 +56,22 @@ func (w *watcher) prepareSnapshot(ctx context.Context, c *session) (republished 
 // Freeze begins the transaction of a snapshot. It returns changes.ErrReplaced if the snapshot must be prepared again.
 func (s snapshotter) Freeze(ctx context.Context, c changes.Session, logged bool) (seen, end string, err error) {
 	own, r := c.(*session), s.w.r
+	// An interrupted snapshot must not continue on a server that has lost the rows of its first part.
+	log, err := r.connectToLog(ctx)
+	if err != nil {
+		return "", "", err
+	}
+	log.Close()
+	if _, err := r.checkSlot(ctx, own); err != nil {
+		return "", "", err
+	}
 	s.lock = s.w.uncopied()
 	if seen, end, err = s.server.Freeze(ctx, c, logged); code(err) == "42P01" {
 		return "", "", changes.ErrReplaced
 	} else if err != nil {
+		return "", "", err
+	}
+	if err := r.noteQuery(ctx, own); err != nil {
 		return "", "", err
 	}
 	now, err := s.readCatalog(ctx, own, s.lock...)

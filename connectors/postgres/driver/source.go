@@ -64,6 +64,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		return r, err
 	}
 	r.server.mirrors = r.Keeps
+	changes.LogIgnored(env.Log, cfg.Connection, ignoredParameters(cfg.Connection, cfg.settings, cfg.server))
 	c, err := r.server.connect(ctx, false)
 	if err != nil {
 		return nil, err
@@ -97,12 +98,17 @@ func (r *reader) prepare(ctx context.Context, c *session) (err error) {
 		return err
 	}
 	r.Server = snapshotter{r.server, r.watch}
+	resumed, err := r.resumableSlot(ctx, c)
+	if err != nil {
+		return err
+	}
+	r.At.At = cmp.Or(r.At.At, resumed)
 	if err := r.publish(ctx, c); err != nil && code(err) != lockTimeout { // slot tries again
 		return err
 	}
 	if r.At.At != "" {
 		r.durable.Store(uint64(parseLSN(r.At.At)))
-		if err := r.checkSlot(ctx, c); err != nil {
+		if _, err := r.checkSlot(ctx, c); err != nil {
 			return err
 		}
 	}

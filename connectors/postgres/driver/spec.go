@@ -21,4 +21,6 @@ func Spec(stores objstore.Openers) spec.Spec {
 var sourceOptions = []spec.Option{
 	{Name: "slot", Doc: "The name of the replication slot, in place of `weir_FLOW_SOURCE`."},
 	{Name: "publication", Doc: "An existing publication that contains the tables. Without it, Weir creates one."},
+	{Name: "resume_slot", Type: spec.Boolean, Default: "false",
+		Doc: "With `start: now`, reads the changes that an existing slot holds, in place of recreating the slot."},
 }

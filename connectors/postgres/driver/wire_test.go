@@ -1,8 +1,14 @@
 package driver
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -62,5 +68,86 @@ func TestSlotName(t *testing.T) {
 	a, b := slotOf("Shop-1", "source"), slotOf("shop.1", "source")
 	if a == b || !slotName.MatchString(a) || !slotName.MatchString(slotOf("a-very-long-name-of-a-pipeline-that-goes-on-and-on-and-on", "source")) {
 		t.Errorf("got %s and %s", a, b)
+	}
+}
+
+// A position is in a server's history if its timeline is the server's, or an ancestor that was left no earlier.
+func TestDivergence(t *testing.T) {
+	timelines, err := parseTimelines(4, "1\t0/100\tno recovery target specified\n\n# a note\n3\t0/300\tbefore 2027-01-01\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct {
+		name        string
+		timeline    int32
+		start, read string
+		want        string
+	}{
+		{"the current timeline", 4, "0/300", "0/900", ""},
+		{"an ancestor up to its end", 1, "", "0/100", ""},
+		{"an ancestor beyond its end", 3, "0/100", "0/301", "left that timeline at 0/300"},
+		{"an abandoned timeline", 2, "0/50", "0/60", "not in the history"},
+		{"a later timeline", 5, "0/400", "0/400", "not in the history"},
+		{"another standby that was promoted to the same number", 4, "0/350", "0/360", "not in the history"},
+	} {
+		got := divergence(timelines, changes.History{Timeline: tt.timeline, TimelineStart: tt.start}, parseLSN(tt.read))
+		if !strings.Contains(got, tt.want) || (got == "") != (tt.want == "") {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+	if _, err := parseTimelines(2, "1 somewhere"); err == nil {
+		t.Error("a damaged history was read")
+	}
+}
+
+// Each parameter of a connection changes its configuration, or gets a warning. A new one must be added here.
+func TestEveryParameterHasAnEffect(t *testing.T) {
+	cert, key := batchtest.Certificate(t)
+	pair := "sslcert=" + cert + " sslkey=" + key
+	tests := []struct{ beside, parameter, value, warning string }{
+		{"", "host", "other.invalid", ""}, {"", "port", "1", ""}, {"", "user", "ann", ""}, {"", "password", "p", ""},
+		{"", "dbname", "shop", ""}, {"", "sslmode", "disable", ""}, {"", "connect_timeout", "7", ""},
+		{"", "target_session_attrs", "read-write", ""}, {"", "application_name", "mine", ""},
+		{"sslmode=verify-ca", "sslrootcert", cert, ""}, {"sslmode=require", "sslrootcert", cert, ""},
+		{"", "sslrootcert", cert, "does not verify the server"},
+		{"sslmode=disable", "sslrootcert", cert, "does not use TLS"},
+		{"sslkey=" + key, "sslcert", cert, ""}, {"sslmode=allow sslcert=" + cert, "sslkey", key, ""},
+		{"sslmode=disable sslkey=" + key, "sslcert", cert, "ignores sslcert"},
+		{"sslmode=disable " + pair, "sslpassword", "p", "ignores sslpassword"},
+		{"", "sslpassword", "p", "no client certificate"},
+		{"host=", "url", "postgres://db.invalid/shop?TimeZone=Asia/Tokyo", "ignores timezone"},
+		{"host=", "url", "host=db.invalid sslmode=disable " + pair, "ignores sslkey"},
+	}
+	untested := slices.Clone(parameters)
+	for _, tt := range tests {
+		untested = slices.DeleteFunc(untested, func(name string) bool { return name == tt.parameter })
+		describe := func(given string) (effects, warnings string) {
+			settings := map[string]string{}
+			for _, pair := range append(strings.Fields("host=db.invalid "+tt.beside), given) {
+				name, value, _ := strings.Cut(pair, "=")
+				if settings["connections.postgres.c."+name] = value; value == "" {
+					delete(settings, "connections.postgres.c."+name)
+				}
+			}
+			c, err := connection("c", settings)
+			if err != nil {
+				return err.Error(), ""
+			}
+			effects = fmt.Sprint(c.Host, c.Port, c.User, c.Password, c.Database, c.ConnectTimeout, c.RuntimeParams, c.ValidateConnect != nil)
+			for _, next := range append(c.Fallbacks, &pgconn.FallbackConfig{TLSConfig: c.TLSConfig}) {
+				if secure := next.TLSConfig; secure != nil {
+					effects += fmt.Sprint(" TLS ", len(secure.Certificates), secure.RootCAs != nil)
+				}
+			}
+			return effects, strings.Join(ignoredParameters("c", settings, c), "\n")
+		}
+		without, _ := describe("")
+		with, warnings := describe(tt.parameter + "=" + tt.value)
+		if !strings.Contains(warnings, tt.warning) || tt.warning == "" && (warnings != "" || with == without) {
+			t.Errorf("%s beside %q: got %s with the warnings %q, want an effect or %q", tt.parameter, tt.beside, with, warnings, tt.warning)
+		}
+	}
+	if len(untested) > 0 {
+		t.Errorf("no effect is declared for %v", untested)
 	}
 }
