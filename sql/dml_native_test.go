@@ -231,7 +231,7 @@ func TestMergeRefusesSeveralMatches(t *testing.T) {
 		CREATE TEMP TABLE own AS FROM t
 		EXPLAIN ANALYZE MERGE INTO own t `+using+` THEN UPDATE SET n = u.n !! several source rows match
 		EXPLAIN MERGE INTO own t `+using+` THEN UPDATE SET n = u.n
-		SELECT n FROM t UNION ALL SELECT n FROM own => n 0 0
+		SELECT n FROM t UNION ALL SELECT n FROM own => 0 0
 		EXPLAIN ANALYZE MERGE INTO own t `+using+` AND u.n = 2 THEN UPDATE SET n = u.n
-		SELECT n FROM own => n 2`)
+		SELECT n FROM own => 2`)
 }

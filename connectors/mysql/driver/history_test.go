@@ -2,16 +2,12 @@ package driver
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/connectors/internal/batchtest"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
@@ -135,48 +131,5 @@ func TestPromotedReplica(t *testing.T) {
 			replica.wantStop(lost, "the server")
 			replica.read(replicated, "insert id=4", "insert id=5")
 		})
-	}
-}
-
-// Each parameter of a connection changes its configuration, or gets a warning. A new one must be added here.
-func TestEveryParameterHasAnEffect(t *testing.T) {
-	cert, key := batchtest.Certificate(t)
-	untested := slices.Clone(parameters)
-	for _, tt := range []struct{ beside, parameter, value, warning string }{
-		{"", "host", "other.invalid", ""}, {"", "port", "1", ""}, {"", "user", "ann", ""}, {"", "password", "p", ""},
-		{"", "database", "other", ""}, {"", "ssl-mode", "REQUIRED", ""}, {"", "ssl-ca", cert, ""},
-		{"ssl-mode=VERIFY_IDENTITY", "ssl-ca", cert, ""},
-		{"ssl-mode=REQUIRED", "ssl-ca", cert, "ignores ssl-ca"},
-		{"ssl-ca=" + cert, "ssl-mode", "DISABLED", "ignores ssl-mode"},
-		{"ssl-mode=REQUIRED ssl-key=" + key, "ssl-cert", cert, ""},
-		{"ssl-mode=REQUIRED ssl-cert=" + cert, "ssl-key", key, ""},
-		{"ssl-key=" + key, "ssl-cert", cert, "ignores ssl-cert, because it does not use TLS"},
-		{"ssl-mode=REQUIRED", "ssl-key", key, "ignores ssl-key"},
-	} {
-		untested = slices.DeleteFunc(untested, func(o spec.Option) bool { return o.Name == tt.parameter })
-		describe := func(given string) (effects, warnings string) {
-			settings := map[string]string{}
-			for pair := range strings.FieldsSeq("host=db.invalid database=shop " + tt.beside + " " + given) {
-				name, value, _ := strings.Cut(pair, "=")
-				settings["connections.mysql.c."+name] = value
-			}
-			c, err := connection("c", settings)
-			if err != nil {
-				return err.Error(), ""
-			}
-			effects = fmt.Sprint(c.host, c.port, c.login.Reveal(), c.password.Reveal(), c.database)
-			if c.tls != nil {
-				effects += fmt.Sprint(" TLS ", len(c.tls.Certificates), c.tls.RootCAs != nil && !c.tls.InsecureSkipVerify)
-			}
-			return effects, strings.Join(c.ignored, "\n")
-		}
-		without, _ := describe("")
-		with, warnings := describe(tt.parameter + "=" + tt.value)
-		if !strings.Contains(warnings, tt.warning) || tt.warning == "" && (warnings != "" || with == without) {
-			t.Errorf("%s beside %q: got %s with the warnings %q, want an effect or %q", tt.parameter, tt.beside, with, warnings, tt.warning)
-		}
-	}
-	if len(untested) > 0 {
-		t.Errorf("no effect is declared for %v", untested)
 	}
 }

@@ -37,7 +37,7 @@ func (r *reader) syncer(number uint32) *replication.BinlogSyncer {
 	number ^= crc32.ChecksumIEEE([]byte(r.Env.Settings["cluster.store"])) >> 1
 	return replication.NewBinlogSyncer(replication.BinlogSyncerConfig{
 		ServerID: 1<<31 | crc32.ChecksumIEEE([]byte(string(r.Env.Pipeline)+"/"+string(r.Env.Operator))) ^ number, Flavor: r.server.flavor,
-		Host: r.cfg.host, Port: r.cfg.port, User: r.cfg.login.Reveal(), Password: r.cfg.password.Reveal(), TLSConfig: r.cfg.tls,
+		Host: r.cfg.host, Port: r.cfg.port, User: r.cfg.login.Reveal(), Password: r.cfg.password.Reveal(), TLSConfig: r.cfg.tls.current(),
 		TimestampStringLocation: time.UTC, RenderJSONAsMySQLText: true, DisableRetrySync: true, HeartbeatPeriod: 10 * time.Second, ReadTimeout: time.Minute, Logger: r.Env.Log,
 		DiscardGTIDSet: true, VerifyChecksum: true, RowsEventDecodeFunc: deferDecoding,
 		EventCacheCount: 256, // events that are read ahead, each of which has at least one whole row

@@ -3,12 +3,10 @@ package driver
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,8 +29,7 @@ type config struct {
 	port            uint16
 	user, database  string
 	login, password secret.Value // login is the user, whom a rotation may replace too
-	tls             *tls.Config  // nil: none
-	ignored         []string     // warnings about parameters that have no effect
+	tls             security
 }
 
 // parameters are what a connection can say, by the names that MySQL's own clients have for it.
@@ -58,44 +55,8 @@ func connection(name string, settings map[string]string) (*config, error) {
 	}
 	c := &config{host: o.Text("host"), port: uint16(o.Whole("port")), user: o.Text("user"), database: o.Text("database")}
 	c.login, c.password = secret.Lookup(settings, prefix+"user", c.user), secret.Setting(settings, prefix+"password")
-	mode := o.Text("ssl-mode")
-	// MySQL's clients would turn TLS on for a client certificate. Here that could break a connection that works today.
-	ignore := func(why string, names ...string) {
-		for _, p := range names {
-			if o.Has(p) {
-				c.ignored = append(c.ignored, fmt.Sprintf("the MySQL connection ignores %s, because %s", p, why))
-			}
-		}
-	}
-	switch {
-	case mode == "DISABLED" && !o.Has("ssl-ca"):
-		ignore("it does not use TLS: set ssl-mode to REQUIRED or VERIFY_IDENTITY", "ssl-cert", "ssl-key")
-		return c, nil
-	case mode == "DISABLED":
-		ignore("ssl-ca turns on TLS as VERIFY_IDENTITY does", "ssl-mode")
-	case mode == "REQUIRED":
-		ignore("the ssl-mode REQUIRED does not verify the server: set VERIFY_IDENTITY", "ssl-ca")
-	}
-	if !o.Has("ssl-cert") {
-		ignore("it has no client certificate: set ssl-cert", "ssl-key")
-	}
-	c.tls = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.host, InsecureSkipVerify: mode == "REQUIRED"} // which encrypts alone, as with MySQL's clients
-	if file := o.Text("ssl-ca"); file != "" {
-		pem, err := os.ReadFile(file)
-		c.tls.RootCAs = x509.NewCertPool()
-		if err == nil && !c.tls.RootCAs.AppendCertsFromPEM(pem) {
-			err = errors.New("it holds no PEM certificate")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("mysql connection %q: ssl-ca: %w", name, err)
-		}
-	}
-	if o.Has("ssl-cert") {
-		pair, err := tls.LoadX509KeyPair(o.Text("ssl-cert"), o.Text("ssl-key"))
-		if err != nil {
-			return nil, fmt.Errorf("mysql connection %q: ssl-cert: %w", name, err)
-		}
-		c.tls.Certificates = []tls.Certificate{pair}
+	if err := c.tls.read(o, c.host); err != nil {
+		return nil, fmt.Errorf("mysql connection %q: %w", name, err)
 	}
 	return c, nil
 }
@@ -117,9 +78,14 @@ type session struct {
 }
 
 func (s *server) connect(ctx context.Context) (*session, error) {
-	c, err := client.ConnectWithContext(ctx, net.JoinHostPort(s.cfg.host, strconv.Itoa(int(s.cfg.port))), s.cfg.login.Reveal(), s.cfg.password.Reveal(), s.cfg.database, 10*time.Second, func(c *client.Conn) error {
-		c.SetTLSConfig(s.cfg.tls)
-		return nil
+	var c *client.Conn
+	address := net.JoinHostPort(s.cfg.host, strconv.Itoa(int(s.cfg.port)))
+	err := s.cfg.tls.try(func(secure *tls.Config) (err error) {
+		c, err = client.ConnectWithContext(ctx, address, s.cfg.login.Reveal(), s.cfg.password.Reveal(), s.cfg.database, 10*time.Second, func(c *client.Conn) error {
+			c.SetTLSConfig(secure)
+			return nil
+		})
+		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("connection %q: %w", s.cfg.Connection, err)

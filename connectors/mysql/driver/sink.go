@@ -30,8 +30,8 @@ func (target) Dialect(name string, settings map[string]string, log *slog.Logger)
 	if err != nil {
 		return upsert.Dialect{}, err
 	}
-	changes.LogIgnored(log, name, cfg.ignored)
 	cfg.Connection, cfg.Once = name, true // its log is not read
+	cfg.logTo(log)
 	s := &server{cfg: cfg, strict: true}
 	return upsert.Dialect{
 		Server: s,

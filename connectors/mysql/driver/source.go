@@ -108,7 +108,7 @@ func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.Spl
 	if r.Reader, err = changes.NewReader(who, logServer{r.server, r}, cfg.Options, env, restored, gen, cmp.Or(s.Clock, clock.Wall())); err != nil || !r.Owned() {
 		return r, err
 	}
-	changes.LogIgnored(env.Log, cfg.Connection, cfg.ignored)
+	cfg.logTo(env.Log)
 	if err := r.restoreSchemas(); err != nil {
 		return nil, err
 	}
