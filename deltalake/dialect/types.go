@@ -50,7 +50,9 @@ func (s Scope) Type(t *syntax.Type) (*column.Type, error) {
 	}))
 }
 
-// typeName returns the name of a type in SQL.
+// TypeName returns the name of a type in SQL, for messages.
+func TypeName(t *column.Type) string { return typeName(t) }
+
 func typeName(t *column.Type) string {
 	if t.IsVoid() {
 		return "NULL"

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/pipeline"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 )
@@ -58,7 +59,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 		o.Existing = o.Tables
 	}
 	Expect(o.Existing, sql)
-	compiled, version1, err := compileTimeFilters(path, sql, o)
+	compiled, other, err := compileTimeFilters(path, sql, o)
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, compileError(path, mistakes.All)
 	}
@@ -88,10 +89,13 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if compiled.Settings["sql.dialect"] == "" {
 		h.Dialect = o.Dialect
 	}
+	var version1, version2 *plan.Plan
 	if compiled.Dialect == dialect.Spark {
-		h.DialectVersion = streaming.Version2
+		h.DialectVersion, version1 = streaming.Version2, other
+	} else {
+		version2 = other
 	}
-	j, err := store(o.Connectors, h, compiled.Plan, nil, version1)
+	j, err := store(o.Connectors, h, compiled.Plan, nil, version1, version2)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

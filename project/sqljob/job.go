@@ -32,6 +32,8 @@ type Job struct {
 	merged *plan.Plan
 	// version1 is the job in version 1 of the dialect spark, while it is open which version runs. It may be nil.
 	version1 *Job
+	// version2 is the job in version 2, if it is open which version runs and plan has version 1.
+	version2 *Job
 	stored   []byte
 
 	connectors *spec.Registry
@@ -116,6 +118,7 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 		Plan     json.RawMessage `json:"plan"`
 		Target   json.RawMessage `json:"target"`
 		Version1 json.RawMessage `json:"version_1_plan"`
+		Version2 json.RawMessage `json:"version_2_plan"`
 	}
 	r := json.NewDecoder(bytes.NewReader(text))
 	r.DisallowUnknownFields()
@@ -141,6 +144,13 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 		s.DialectVersion = 0
 		j.version1, err = assemble(connectors, s.header, s.Version1)
 	}
+	if err == nil && s.Version2 != nil && bothVersions {
+		j.version1, err = assemble(connectors, s.header, s.Plan)
+		if err == nil {
+			s.DialectVersion = streaming.Version2
+			j.version2, err = assemble(connectors, s.header, s.Version2)
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", j.Name, err)
 	}
@@ -148,7 +158,7 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 }
 
 // planMembers are the names of the plans of a stored job.
-var planMembers = [...]string{"plan", "target", "version_1_plan"}
+var planMembers = [...]string{"plan", "target", "version_1_plan", "version_2_plan"}
 
 // store returns the job of a header and its plans, in the order of planMembers. It opens their stored form, so that a
 // job never runs a plan other than the one that it would have after a restart.

@@ -25,13 +25,13 @@ import (
 var namesClock = regex.Lazy(`(?i)\b(now|current_\w+|curdate|localtimestamp|unix_timestamp|today|yesterday|tomorrow)\b`)
 
 // compileTimeFilters is compileVersions with the time filters that suit the file's existing views and their readers.
-func compileTimeFilters(path, sql string, o Options) (chosen *streaming.Job, version1 *plan.Plan, err error) {
-	next, version1, err := compileVersions(path, sql, o)
+func compileTimeFilters(path, sql string, o Options) (chosen *streaming.Job, other *plan.Plan, err error) {
+	next, other, err := compileVersions(path, sql, o)
 	if err == nil && (!followsClock(next.Plan) || next.Settings[streaming.TimeFiltersSetting] != "") {
-		return next, version1, nil
+		return next, other, nil
 	}
 	o.timeFilters = streaming.OnArrival
-	old, oldVersion1, oldErr := compileVersions(path, sql, o)
+	old, oldOther, oldErr := compileVersions(path, sql, o)
 	existing := map[streaming.TimeFilters]bool{}
 	for _, v := range cmp.Or(next, old, new(streaming.Job)).Views {
 		if v.TimeFilters != "" {
@@ -42,13 +42,49 @@ func compileTimeFilters(path, sql string, o Options) (chosen *streaming.Job, ver
 	if oldErr == nil && len(existing) > 0 && !existing[streaming.Continuous] {
 		if why := whyFrozen(next, err, old, o); why != nil {
 			warnOfFreezing(old, why.In(sql))
-			return old, oldVersion1, nil
+			return old, oldOther, nil
 		}
 	}
 	if existing[streaming.OnArrival] {
-		return old, oldVersion1, oldErr
+		return old, oldOther, oldErr
 	}
-	return next, version1, err
+	if err == nil && oldErr == nil {
+		warnOfFollowing(next, sql)
+	}
+	return next, other, err
+}
+
+// warnOfFollowing names the first time filter of each view, which earlier releases evaluated only once for each row.
+func warnOfFollowing(j *streaming.Job, sql string) {
+	file := parseFile(sql)
+	for _, v := range j.Views {
+		if v.TimeFilters != streaming.Continuous {
+			continue
+		}
+		pos, filter := v.Syntax.From, "a condition on the current time"
+		x := file.timeFilterIn(v.Syntax.Span)
+		if x != nil {
+			pos, filter = x.Pos().From, file.quote(x)
+		}
+		warnAt(j, sql, pos, "%s follows the clock, so rows leave %s as time passes, where releases up to c49e4537 "+
+			"tested each row once: SET '%s' to '%s' or '%s' to choose",
+			filter, v.Name, streaming.TimeFiltersSetting, streaming.Continuous, streaming.OnArrival)
+	}
+}
+
+// timeFilterIn returns the first comparison with the current time in a statement, or nil.
+func (f parsedFile) timeFilterIn(statement syntax.Span) (found syntax.Node) {
+	f.walk(func(n syntax.Node) {
+		op, compares := n.(*syntax.Binary)
+		compares = compares && strings.ContainsAny(op.Op, "<=>")
+		_, between := n.(*syntax.Between)
+		at := n.Pos()
+		if found == nil && (compares || between) && at.From >= statement.From && at.To <= statement.To &&
+			namesClock().MatchString(f.text[at.From:at.To]) {
+			found = n
+		}
+	})
+	return found
 }
 
 // warnOfFreezing replaces the notes of a job's frozen views, whose advice would not work, by one with the reason.

@@ -18,23 +18,25 @@ const (
 )
 
 func TestMeaningsOfNow(t *testing.T) {
+	const continuous = "SET 'sql.time-filters' = 'continuous';"
 	const loaded = visits + "CREATE STREAMING TABLE s AS SELECT id, now() AS loaded FROM STREAM t;"
 	for _, tt := range []struct {
 		text    string
 		follows bool
 		warning string
 	}{
-		{viewOfVisits + recentVisits, true, ""},
-		{viewOfVisits + "SELECT id, now() AS loaded FROM t WHERE day = current_date", true, ""},
+		{viewOfVisits + recentVisits, true, "ts > now() - INTERVAL '3' DAY follows the clock"},
+		{continuous + viewOfVisits + recentVisits, true, ""},
+		{viewOfVisits + "SELECT id, now() AS loaded FROM t WHERE day = current_date", true, "day = current_date"},
 		{viewOfVisits + "SELECT max(now()) AS loaded FROM t WHERE rand() < 0.5", false, ""},
 		{viewOfVisits + "SELECT datediff(now(), ts) AS age FROM t", false, "age of v is derived"},
 		{viewOfVisits + "SELECT id FROM t ORDER BY datediff(now(), ts) LIMIT 3", false, "is derived"},
-		{loaded + "CREATE MATERIALIZED VIEW v AS SELECT id FROM s WHERE loaded > current_date", true, ""},
+		{loaded + "CREATE MATERIALIZED VIEW v AS SELECT id FROM s WHERE loaded > current_date", true, "follows"},
 		{visits + "CREATE STREAMING TABLE v AS " + recentVisits, false, "never leave v"},
 		{tables + visits + "INSERT INTO copies " + recentVisits, false, ""},
 		{"SET 'sql.dialect' = 'flink';" + viewOfVisits + recentVisits, false, "never leave"},
 		{"SET 'sql.time-filters' = 'arrival';" + viewOfVisits + recentVisits, false, ""},
-		{"SET 'table.exec.state.ttl' = '1 h';" + viewOfVisits + recentVisits, true, "has expired"},
+		{continuous + "SET 'table.exec.state.ttl' = '1 h';" + viewOfVisits + recentVisits, true, "has expired"},
 		{viewOfVisits + "SELECT id FROM t WHERE month(ts) = month(now())", false, "old rows never leave v"},
 	} {
 		j := compile(t, tt.text)

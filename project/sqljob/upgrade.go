@@ -60,7 +60,7 @@ func (j *Job) Upgrade(previous *Job, facts Facts) (u Upgrade, err error) {
 		p.stuck = stuck
 		u, err = p.upgrade()
 	}
-	if next != j {
+	if next == j.version1 {
 		if o := firstDifference(next.plan, j.plan); o != nil {
 			u.Fates = append(u.Fates, Fate{DialectNode, Reused, staysOnVersion1(o)})
 		}

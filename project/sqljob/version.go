@@ -21,13 +21,14 @@ import (
 // release started, which stays on version 1. Its text does not tell, so it is planned in both.
 //
 // Compile takes version 1 if the file's tables were made with it. Otherwise the job has version 2, and carries the
-// other plan. The job manager takes that one if the previous job or the checkpoint has version 1.
+// other plan. The job manager takes that one if the previous job or the checkpoint has version 1. It is the other way
+// round for a file whose arithmetic would overflow only in version 2.
 
 const leaveVersion1 = "SET '" + streaming.VersionSetting + "' = '2' moves it to the SQL of batch queries and " +
 	"rebuilds the views that differ, and '1' keeps it without this note"
 
-// compileVersions returns the compiled file, and its plan in version 1 if it may still need that.
-func compileVersions(path, sql string, o Options) (chosen *streaming.Job, version1 *plan.Plan, err error) {
+// compileVersions returns the compiled file, and its plan in the other version if it may still need that.
+func compileVersions(path, sql string, o Options) (chosen *streaming.Job, other *plan.Plan, err error) {
 	tables := &rememberedTables{lake: o.Tables, known: map[string]foundTable{}, functions: map[string]foundFunction{}}
 	existing := &rememberedTables{lake: o.Existing, known: map[string]foundTable{}}
 	compile := func(v streaming.Version) (*streaming.Job, error) {
@@ -45,32 +46,57 @@ func compileVersions(path, sql string, o Options) (chosen *streaming.Job, versio
 	if oldErr != nil {
 		return next, nil, err
 	}
-	warn := func(j *streaming.Job, pos int, format string, args ...any) {
-		e := syntax.Error{Code: streaming.Ignored, Pos: pos, Message: fmt.Sprintf(format, args...)}
-		j.Warnings = append(j.Warnings, e.In(sql))
-	}
 	found, lakeErr := versionOfTables(existing, old, next)
 	refusal, refused := errors.AsType[*syntax.Error](err)
 	switch {
 	case refused && found != streaming.Version2:
-		warn(old, refusal.Pos, "the job runs in version 1 of the dialect spark, because version 2 refuses this: %s",
-			refusal.Message)
+		warnAt(old, sql, refusal.Pos,
+			"the job runs in version 1 of the dialect spark, because version 2 refuses this: %s", refusal.Message)
 		return old, nil, nil
 	case err != nil:
 		return nil, nil, err
-	case found == streaming.Version1:
-		if o := firstDifference(old.Plan, next.Plan); o != nil {
-			warn(old, o.Pos, "%s", staysOnVersion1(o))
-		}
-		return old, nil, nil
 	}
 	for _, v := range next.Views {
 		if lakeErr != nil && v.Syntax.Schedule != nil { // no job manager corrects the choice
-			warn(next, v.Syntax.From, "%s is taken for a new view in version 2 of the dialect spark, because the lake "+
-				"cannot be read (%v): SET '%s' to be sure", v.Name, lakeErr, streaming.VersionSetting)
+			warnAt(next, sql, v.Syntax.From, "%s is taken for a new view in version 2 of the dialect spark, "+
+				"because the lake cannot be read (%v): SET '%s' to be sure", v.Name, lakeErr, streaming.VersionSetting)
 		}
 	}
-	return next, old.Plan, nil
+	chosen, other = chooseVersion(sql, old, next, found)
+	return chosen, other, nil
+}
+
+// chooseVersion decides for a file that both versions accept, and warns of their differences. found is the version of
+// its tables, or 0.
+func chooseVersion(
+	sql string, old, next *streaming.Job, found streaming.Version,
+) (chosen *streaming.Job, other *plan.Plan) {
+	chosen, other = next, old.Plan
+	if found == streaming.Version1 {
+		chosen, other = old, nil
+	}
+	differing := firstDifference(old.Plan, next.Plan)
+	if differing == nil {
+		return chosen, other
+	}
+	file, ranks := parseFile(sql), intArithmeticOfRanks(old.Plan, next.Plan)
+	differences := differencesOf(file, old, next, ranks)
+	pos, overflows := ranks.firstOverflow()
+	switch {
+	case found == streaming.Version1:
+		warnAt(old, sql, differing.Pos, "%s", staysOnVersion1(differing))
+		differences.warn(old, sql, streaming.Version1)
+	case found == 0 && overflows:
+		chosen, other = old, next.Plan
+		warnAt(old, sql, pos, "a new job runs in version 1 of the dialect spark, because %s overflows in version 2, "+
+			"where a rank is an INT: cast the rank to BIGINT, or SET '%s' = '1' to end this warning",
+			file.arithmeticAt(pos), streaming.VersionSetting)
+		delete(differences, pos)
+		differences.warn(old, sql, streaming.Version1)
+	default:
+		differences.warn(next, sql, streaming.Version2)
+	}
+	return chosen, other
 }
 
 func staysOnVersion1(o *output) string {
@@ -99,6 +125,8 @@ func versionOfTables(lake streaming.Lake, old, next *streaming.Job) (streaming.V
 			return 0, err
 		case t != nil && hasColumns(t.Schema, rows):
 			return streaming.Version1, nil
+		case t != nil && hasColumns(t.Schema, next.Inserts[i].Node.Schema):
+			return streaming.Version2, nil
 		}
 	}
 	return 0, nil
@@ -123,13 +151,17 @@ func firstDifference(p, other *plan.Plan) *output {
 	return nil
 }
 
-// InVersionOf returns the job in version 1 of the dialect spark if it has that plan and a previous job, which may be
-// nil, has no later version. Otherwise it returns the job itself.
+// InVersionOf returns the job in the version of the dialect spark that a previous job has, if it has that plan.
+// previous may be nil.
 func (j *Job) InVersionOf(previous *Job) *Job {
-	if j.version1 != nil && previous != nil && previous.DialectVersion == 0 {
-		return j.version1
+	wanted := j.DialectVersion
+	if previous != nil {
+		wanted = previous.DialectVersion
 	}
-	return j
+	if wanted == streaming.Version2 {
+		return cmp.Or(j.version2, j)
+	}
+	return cmp.Or(j.version1, j)
 }
 
 // Identity returns Text as it is in version 1, if the job has that plan. It does not change when Weir is upgraded.
@@ -141,10 +173,10 @@ func (j *Job) inVersionOfGraph(g *dataflow.Graph) *Job {
 	if j.version1 == nil {
 		return j
 	}
-	names := map[string]bool{}
+	names, version2 := map[string]bool{}, cmp.Or(j.version2, j)
 	for _, op := range g.Operators {
 		if d, isView := declarationOf(&op); isView && streaming.VersionOf(d.Definition) == streaming.Version2 {
-			return j
+			return version2
 		} else if isView {
 			return j.version1
 		}
@@ -158,10 +190,10 @@ func (j *Job) inVersionOfGraph(g *dataflow.Graph) *Job {
 		}
 		return n
 	}
-	if found(j.version1) > found(j) {
+	if found(j.version1) > found(version2) {
 		return j.version1
 	}
-	return j
+	return version2
 }
 
 // rememberedTables asks a lake once for each table and function, so that both versions are planned with the same.

@@ -158,8 +158,105 @@ func TestTablesTellTheVersion(t *testing.T) {
 		{"SELECT note RLIKE '[[:alpha:]]' FROM orders", nil, dialect.SparkV1, true},
 	} {
 		j := compileSpark(t, c.text, Options{Tables: fakeLake{"ranked": c.existing}})
-		if j.Compiled.Dialect != c.want || strings.Contains(fmt.Sprint(j.Warnings()), "version 1") != c.warns {
+		warns := strings.Contains(fmt.Sprint(j.Warnings()), "version 1 of the dialect")
+		if j.Compiled.Dialect != c.want || warns != c.warns {
 			t.Errorf("%s\nhas the dialect %s, want %s; it warns: %v", c.text, j.Compiled.Dialect.Name(), c.want.Name(), j.Warnings())
+		}
+	}
+}
+
+const ranks = "(SELECT *, row_number() OVER (PARTITION BY note ORDER BY id) AS place FROM orders)"
+
+// A new job gets version 1 only if its ranks and constants overflow an INT. Either way the expression is named.
+func TestRankArithmetic(t *testing.T) {
+	for _, c := range []struct {
+		expression, filter string
+		want               column.Kind
+	}{
+		{"place * 500000000", "WHERE place <= 5", column.KindLong},
+		{"place * 500000000", "WHERE place <= 4", column.KindInteger},
+		{"(place - 1) * 500000000", "WHERE place <= 5", column.KindInteger},
+		{"(9 - place) * 500000000", "WHERE place <= 8", column.KindLong},
+		{"place * -500000000", "", column.KindLong},
+		{"place + 2147483645", "WHERE place < 4", column.KindLong},
+		{"place * 100000", "", column.KindInteger},
+		{"place * 100000", "WHERE place <= 50000", column.KindLong},
+		{"max(place) * 500000000", "GROUP BY note", column.KindLong},
+		{"CASE WHEN place < 3 THEN place * 500000000 END", "", column.KindInteger},
+	} {
+		text := fmt.Sprintf("CREATE MATERIALIZED VIEW v AS SELECT %s AS x FROM %s %s", c.expression, ranks, c.filter)
+		j := compileSpark(t, text, Options{Tables: fakeLake{}})
+		got, warnings := j.Compiled.Views[0].Query.Schema.Fields[0].Type, fmt.Sprint(j.Warnings())
+		if got.Kind != c.want || !strings.Contains(warnings, c.expression) {
+			t.Errorf("%s %s is a %s, want %s; it warns: %s", c.expression, c.filter, got, column.Of(c.want), warnings)
+		}
+	}
+}
+
+// A job that runs in version 2 stays there, although the same file would start in version 1.
+func TestOverflowKeepsRunningJobs(t *testing.T) {
+	const query = "SELECT place * 500000000 AS x FROM " + ranks + ";"
+	for _, text := range []string{query, "CREATE MATERIALIZED VIEW v AS " + query} {
+		submitted := reopened(t, compileSpark(t, text, Options{Tables: fakeLake{}}))
+		released := compileSpark(t, text, asReleased)
+		if !bytes.Equal(submitted.InVersionOf(nil).Text(), released.Text()) ||
+			!bytes.Equal(submitted.Identity(), released.Text()) {
+			t.Errorf("a new job of %s is not the released one", text)
+		}
+		for _, version := range []streaming.Version{streaming.Version1, streaming.Version2} {
+			running := compileSpark(t, text, Options{version: version})
+			edited := reopened(t, compileSpark(t, text+counts, Options{Tables: fakeLake{}}))
+			if got := edited.InVersionOf(running).DialectVersion; got != running.DialectVersion {
+				t.Errorf("an edit of %s moves it from version %d to %d", text, running.DialectVersion, got)
+			}
+			built, err := running.Build(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			g, err := pack.Describe(built)
+			if err != nil {
+				t.Fatal(err)
+			}
+			restored, err := submitted.Restoring(&g, false)
+			if err != nil || graphOf(t, restored) != graphOf(t, running) {
+				t.Errorf("%s does not restore version %d: %v", text, version, err)
+			}
+			for _, v := range running.Compiled.Views {
+				lake := fakeLake{"v": {Definition: v.Definition}}
+				if got := compileSpark(t, text, Options{Tables: lake}).DialectVersion; got != running.DialectVersion {
+					t.Errorf("a view of version %d gets %d", version, got)
+				}
+			}
+		}
+	}
+}
+
+// A file gets a warning for each expression on which the releases differ, unless it says which meaning it wants.
+func TestDifferencesAreNamed(t *testing.T) {
+	const chosen = "; SET 'sql.dialect.version' = '2'; SET 'sql.time-filters' = 'continuous'"
+	for _, c := range []struct{ query, want string }{
+		{"SELECT place FROM " + ranks,
+			"row_number() OVER (PARTITION BY note ORDER BY id) has the type INT in version 2, and BIGINT in version 1"},
+		{"SELECT id FROM " + ranks + " WHERE place * 2 > id", "place * 2 is an INT in version 2"},
+		{"SELECT any_value(id) AS one FROM orders", "any_value(id) is the first value"},
+		{"SELECT note, count(*) AS n FROM orders GROUP BY ROLLUP (note)", "ROLLUP (note) of no rows"},
+		{"SELECT id FROM orders WHERE id > 0 AND timestamp_seconds(id) > now()",
+			"timestamp_seconds(id) > now() follows the clock"},
+		{"SELECT id FROM " + ranks + " WHERE place = 1", ""},
+		{"SELECT CAST(place AS INT) * 500000000 AS x FROM " + ranks, ""},
+		{"SELECT CAST(place AS BIGINT) * 500000000 AS x FROM " + ranks, ""},
+		{"SELECT CAST(note AS DATE) AS day, count(*) AS n FROM orders GROUP BY 1", ""},
+	} {
+		text := "CREATE MATERIALIZED VIEW v AS " + c.query
+		j := compileSpark(t, text, Options{Tables: fakeLake{}})
+		got := fmt.Sprint(j.Warnings())
+		if !strings.Contains(got, c.want) || strings.Contains(got, "to choose") != (c.want != "") ||
+			j.DialectVersion != streaming.Version2 {
+			t.Errorf("%s has version %d and warns %s, want %q", c.query, j.DialectVersion, got, c.want)
+		}
+		got = fmt.Sprint(compileSpark(t, text+chosen, Options{Tables: fakeLake{}}).Warnings())
+		if strings.Contains(got, "to choose") {
+			t.Errorf("%s warns although it has chosen: %s", c.query, got)
 		}
 	}
 }
