@@ -43,7 +43,10 @@ func patternFunctions() []*function {
 		doc: "Returns the position of the first match, or 0.", example: "regexp_instr('a17', '[0-9]')",
 		kernel: ofRegexp("ss?i", bigint, regexpInstrRow),
 		bind: func(c *call) value {
-			if len(c.args) == 3 && !c.lenientChecks {
+			beyondInt := func(x column.Scalar) bool { return x.Int != int64(int32(x.Int)) }
+			if len(c.args) == 3 && c.args[2].isConstant(beyondInt) {
+				c.sparkRefuses(c.args[2].at, "the index of regexp_instr must fit an INT")
+			} else if len(c.args) == 3 && !c.lenientChecks {
 				c.args[2] = c.to(c.args[2], integer)
 			}
 			return apply(c.name, integer, c.args...)

@@ -147,6 +147,11 @@ func (c *call) withOptions(at int, t *column.Type) []value {
 		names, values, err := options.Parts()
 		c.check(c.args[at].at, InvalidConstant, err)
 		for i, name := range names {
+			last := lastSpelling(c.args[at].at, name)
+			if c.warn != nil && last != "" && last != name {
+				c.warn(fmt.Sprintf("the option %s is given twice, and %s counts: remove the other", name, last))
+				continue
+			}
 			_, twice := given[strings.ToLower(name)]
 			if twice && !c.lenientChecks { // Spark takes the last one, and the order of a constant map is lost.
 				c.fail(c.args[at].at, InvalidConstant, "the option %s is given twice", name)
@@ -341,4 +346,23 @@ func (o recordOptions) format(c cell) (string, error) {
 		return string(appendBigDecimal(nil, c.scalar().Text())), nil
 	}
 	return string(appendDisplay(nil, c)), nil
+}
+
+// lastSpelling returns the last key of map('k', v, ..) that equals a name in any letter case. It returns "" unless the
+// options are written in that form.
+func lastSpelling(options syntax.Node, name string) (last string) {
+	call, ok := options.(*syntax.Call)
+	if !ok || functionName(call) != "MAP" {
+		return ""
+	}
+	for i := 0; i < len(call.Args); i += 2 {
+		key, ok := call.Args[i].(*syntax.Literal)
+		if !ok {
+			return ""
+		}
+		if strings.EqualFold(key.Value, name) {
+			last = key.Value
+		}
+	}
+	return last
 }

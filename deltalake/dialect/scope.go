@@ -18,11 +18,12 @@ type Scope struct {
 	Functions expr.Functions
 	Records   *Records // nil outside of flows
 	// Warn is for batch SQL, whose releases computed some calls that Spark refuses. If it is set, those keep their
-	// results, and it gets a message that starts with SparkRefuses. Otherwise they are errors.
+	// results, and it gets a message, which starts with SparkRefuses unless only jobs refuse the call. Otherwise they
+	// are errors.
 	Warn func(message string)
 }
 
-// SparkRefuses starts the messages of Scope.Warn.
+// SparkRefuses starts most messages of Scope.Warn.
 const SparkRefuses = "Spark refuses this: "
 
 // WarnOfSpark passes Warn a reason for which Spark refuses a form of query that Weir accepts everywhere.
