@@ -37,6 +37,15 @@ func TestOperators(t *testing.T) {
 	address := serve(t, 16)
 	plain, postgres := connect(t, address), connect(t, address+"?operators=postgresql")
 	warned := map[string]bool{}
+	// Casts warn with either meaning of the operators, which TestNumericIsNotRoundedSilently checks.
+	operatorWarnings := func(c *pgx.Conn, query, want string) (all []string) {
+		for _, w := range expectWarned(t, c, query, want) {
+			if !strings.Contains(w, "numeric(38,18) or numeric(18,3)") {
+				all = append(all, w)
+			}
+		}
+		return all
+	}
 	for line := range strings.Lines(string(data)) {
 		if strings.HasPrefix(line, "create") {
 			expect(t, plain, line)
@@ -50,11 +59,12 @@ func TestOperators(t *testing.T) {
 			plain, warned = connect(t, address), map[string]bool{}
 		}
 		warned[part] = part != ""
-		warnings := expectWarned(t, plain, query, fields[1])
+		warnings := operatorWarnings(plain, query, fields[1])
 		if (warnings == nil) != (part == "") || !strings.Contains(strings.Join(warnings, ""), part) {
 			t.Errorf("%s: want a warning with %q, got %q", query, part, warnings)
 		}
-		if w := append(expectWarned(t, plain, query, fields[1]), expectWarned(t, postgres, query, fields[2])...); w != nil {
+		w := append(operatorWarnings(plain, query, fields[1]), operatorWarnings(postgres, query, fields[2])...)
+		if w != nil {
 			t.Errorf("%s: further warnings: %q", query, w)
 		}
 	}
@@ -77,13 +87,23 @@ func TestOperatorsSetting(t *testing.T) {
 	expect(t, c, "reset operators; show operators", "postgresql")
 }
 
-// A cast to numeric fails or warns where it would have to round.
-func TestNumericIsNotRounded(t *testing.T) {
+// A cast to numeric warns where it may have to round.
+func TestNumericIsNotRoundedSilently(t *testing.T) {
 	c := connect(t, serve(t, 1))
 	expect(t, c, `create table t (f float, s text, d numeric);
 		insert into t values (1e-30, '0.1234567890123456789', 1234567.89::float)`)
-	expect(t, c, "select f::numeric from t", "error 22003")
-	expect(t, c, "select s::numeric from t", "error 22003")
+	for cast, want := range map[string]string{
+		"f::numeric": "0.000000000000000000", "cast(s as numeric)": "0.123456789012345679",
+		"(1e0 / 70000)::numeric": "0.000014285714285714",
+	} {
+		query := "select " + cast + " from t"
+		if got := strings.Join(expectWarned(t, c, query, want), ""); !strings.Contains(got, cast+" is rounded") {
+			t.Errorf("%s warns %q", cast, got)
+		}
+		if again := expectWarned(t, c, query, want); again != nil {
+			t.Errorf("%s warns again: %q", cast, again)
+		}
+	}
 	const third = "select round(0.3333333333333333333333333333::numeric * 300000000000)"
 	if expectWarned(t, c, third, "100000000000") == nil {
 		t.Error("a constant was rounded silently")

@@ -41,6 +41,8 @@ const maxWarningProbes = 8
 type differences struct {
 	reported  map[difference]bool
 	suspected []difference // are reported if the statement returns Infinity or NaN
+
+	roundingCasts map[string]bool // the texts of the casts to numeric that have got a warning
 }
 
 func (c *conn) warn(text string) {

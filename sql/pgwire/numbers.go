@@ -38,7 +38,7 @@ func (w *exprRewriter) number(n, parent syntax.Node) {
 		}
 	case *syntax.TypedLiteral:
 		if isBareNumeric(n.Type) && !w.numericConstant(n, parent, n.Value) {
-			w.set(n, "invoke(%s, %s)", keepDigits(false), quote(n.Value))
+			w.set(n, "invoke(%s, %s)", w.wideReader(n, false), quote(n.Value))
 		}
 	case *syntax.Cast:
 		switch {
@@ -46,7 +46,7 @@ func (w *exprRewriter) number(n, parent syntax.Node) {
 		case isBareNumeric(n.Type):
 			w.numericCast(n, parent)
 		case isBareNumeric(n.Type.Elem):
-			w.set(n, "list_transform(CAST(%s AS VARCHAR[]), %s)", n.X, keepDigits(n.Try))
+			w.set(n, "list_transform(CAST(%s AS VARCHAR[]), %s)", n.X, w.wideReader(n, n.Try))
 		}
 	case *syntax.Binary:
 		if n.Op == "*" && w.wide {
@@ -104,18 +104,40 @@ func (w *exprRewriter) numericConstant(cast syntax.Expr, parent syntax.Node, tex
 	return true
 }
 
-// keepDigits returns a lambda that reads a text as a wideNumeric, and fails or gives null if that would round it.
-func keepDigits(try bool) string {
-	cast := "CAST(v AS " + wideNumeric + ")"
-	otherwise := "error('" + tooManyDigits + ", and ' || v || ' has more: round it, or cast it to double precision')"
-	if try {
-		cast, otherwise = "TRY_"+cast, "NULL"
+// wideReader returns a lambda that reads a text as a wideNumeric. For TRY_CAST it gives null if that would round it.
+func (w *exprRewriter) wideReader(cast syntax.Node, try bool) string {
+	read := "CAST(v AS " + wideNumeric + ")"
+	if !try {
+		w.warnOfRounding(cast)
+		return "lambda v: " + read
 	}
-	rounds := `CASE WHEN contains(lower(v), 'e') THEN TRY_CAST(v AS DOUBLE) <> ` + cast + `::VARCHAR::DOUBLE ` +
+	read = "TRY_" + read
+	rounds := `CASE WHEN contains(lower(v), 'e') THEN TRY_CAST(v AS DOUBLE) <> ` + read + `::VARCHAR::DOUBLE ` +
 		`ELSE regexp_matches(v, '\.\d{18}\d*[1-9]') END`
-	return "lambda v: CASE WHEN " + rounds + " THEN " + otherwise + " ELSE " + cast + " END"
+	return "lambda v: CASE WHEN " + rounds + " THEN NULL ELSE " + read + " END"
 }
 
+// warnOfRounding names a cast whose operand may have more places than a wideNumeric, once for each connection. Only
+// the rows could tell whether it has, and DuckDB cannot warn while it computes them.
+func (w *exprRewriter) warnOfRounding(cast syntax.Node) {
+	text := w.src[cast.Pos().From:cast.Pos().To]
+	reported := w.c.differences.roundingCasts
+	if w.dry || reported[text] {
+		return
+	}
+	if reported == nil || len(reported) >= maxRoundingCasts {
+		reported = map[string]bool{}
+		w.c.differences.roundingCasts = reported
+	}
+	reported[text] = true
+	w.c.warn(fmt.Sprintf("%.100s is rounded to %d decimal places, where PostgreSQL keeps all and releases up to "+
+		"c49e4537 kept %d: name a scale, as in numeric(38,18) or numeric(18,3)", text, numericScale, duckScale))
+}
+
+// maxRoundingCasts bounds the casts that a connection remembers having warned of.
+const maxRoundingCasts = 256
+
+// tooManyDigits is in the error of a view that release 5b1f82e5 has stored with such a cast.
 const tooManyDigits = "numeric keeps 18 decimal places here"
 
 func (w *exprRewriter) numericCast(n *syntax.Cast, parent syntax.Node) {
@@ -153,7 +175,7 @@ func (w *exprRewriter) numericCast(n *syntax.Cast, parent syntax.Node) {
 	case w.rounds(parent):
 		w.set(n, "CAST(%s AS %s)", text, wideNumeric)
 	default:
-		w.set(n, "invoke(%s, %s)", keepDigits(n.Try), text)
+		w.set(n, "invoke(%s, %s)", w.wideReader(n, n.Try), text)
 	}
 	w.types[n] = wideNumeric
 }
