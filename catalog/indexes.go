@@ -25,6 +25,8 @@ type Index struct {
 	MaxLag   time.Duration `json:"max_lag_ns,omitempty"` // 0: it serves only lookups that bring their own bound
 	// Project owns the index. Its files name the table, so the index stays if that is dropped or renamed.
 	Project string `json:"project,omitempty"`
+	// Inherited says that the table was replaced after the index was declared, so its name may be declared again.
+	Inherited bool `json:"inherited,omitempty"`
 }
 
 // On reports whether the index is one of a table. A project does not know the letter case of its tables' folders.
@@ -39,7 +41,8 @@ func (x Index) Is(y Index) bool {
 }
 
 func (x Index) equal(y Index) bool {
-	return x.Is(y) && slices.Equal(x.Columns, y.Columns) && x.MaxLag == y.MaxLag && x.Project == y.Project
+	return x.Is(y) && slices.Equal(x.Columns, y.Columns) && x.MaxLag == y.MaxLag && x.Project == y.Project &&
+		x.Inherited == y.Inherited
 }
 
 // An IndexChange returns what becomes of all declarations. It may change the list, but not the Columns in it.

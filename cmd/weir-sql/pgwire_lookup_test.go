@@ -287,6 +287,27 @@ func TestLookupKeyForms(t *testing.T) {
 	expect(t, s.root, "update k set u = u::uuid::text; select i from k where u = '"+id+"'", "7")
 }
 
+// An index outlasts CREATE OR REPLACE TABLE, until a script declares its name again.
+func TestIndexOfReplacedTable(t *testing.T) {
+	t.Parallel()
+	config, notice := connect(t, serve(t, 2)).Config(), ""
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notice = n.Message }
+	c, err := pgx.ConnectConfig(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(t.Context())
+	expect(t, c, "create table t (a int, b int); create index i on t (a)")
+	expect(t, c, "create or replace table t as select 1 as a, 2 as b")
+	expect(t, c, "create index if not exists i on t (b)")
+	expect(t, c, "show indexes in t", "i|a||")
+	_, err = c.Exec(t.Context(), "create index i on t (b)")
+	if err != nil || !strings.Contains(notice, "warning: this replaces the index i on (a)") {
+		t.Errorf("the notice is %q: %v", notice, err)
+	}
+	expect(t, c, "show indexes in t", "i|b||")
+}
+
 // Statements about indexes end with PostgreSQL's tags and codes.
 func TestIndexTagsAndCodes(t *testing.T) {
 	t.Parallel()
@@ -299,6 +320,10 @@ func TestIndexTagsAndCodes(t *testing.T) {
 		{"create index i on t (b)", "error 42P07"},
 		{"create unique index u on t (b)", "error 0A000"},
 		{"drop table t; create table t (a int, b int); create index i on t (b)", "CREATE INDEX"},
+		{"create or replace table t (a int, b int)", "CREATE TABLE"},
+		{"create index i on t (a)", "CREATE INDEX"},
+		{"create index i on t (b)", "error 42P07"},
+		{"begin; create or replace table t (a int, b int); create index i on t (b); commit", "COMMIT"},
 		{"drop index i", "DROP INDEX"},
 		{"drop index i", "error 42704"},
 		{"show indexes", "error 42601"},

@@ -124,6 +124,10 @@ func (to *destination) locate(ctx context.Context, f *stmt.Fragment, n *syntax.C
 // done gives the table its name, and reports it.
 func (to *destination) done(ctx context.Context, t *deltalake.Table, out result.Output) error {
 	text := fmt.Sprintf("%s is at version %d", to.name(), t.Latest().Version())
+	if to.replaced != nil {
+		// The table is replaced in any case. Without the mark, a later CREATE INDEX asks for a DROP INDEX.
+		_ = to.x.inheritIndexes(ctx, to.path)
+	}
 	if to.location == "" {
 		return out.Done(result.WithWarnings(text, to.dropped(t)), 0)
 	}

@@ -85,10 +85,17 @@ func (x *Executor) declareIndex(
 		return "", err
 	}
 	summary = fmt.Sprintf("%s has the index %s", n.Table, d.Name)
-	if i := slices.IndexFunc(all, d.Is); i >= 0 {
-		if n.IfNotExists || all[i].MaxLag == d.MaxLag && slices.EqualFunc(all[i].Columns, d.Columns, strings.EqualFold) {
-			return summary + " already", nil
-		}
+	var warnings []string
+	i := slices.IndexFunc(all, d.Is)
+	switch {
+	case i < 0:
+	case n.IfNotExists,
+		all[i].MaxLag == d.MaxLag && slices.EqualFunc(all[i].Columns, d.Columns, strings.EqualFold):
+		return summary + " already", nil
+	case all[i].Inherited:
+		warnings = append(warnings, fmt.Sprintf("this replaces the index %s on (%s), which %s kept when it was "+
+			"replaced: DROP INDEX first to end this warning", d.Name, strings.Join(all[i].Columns, ", "), n.Table))
+	default:
 		// PostgreSQL generates a free name, tells letter cases apart, and drops an index with its column.
 		state := "42P07"
 		if _, err := index.KeyColumns(schema, all[i].Columns); err != nil || n.Name.Name != all[i].Name {
@@ -104,7 +111,22 @@ func (x *Executor) declareIndex(
 	if d.MaxLag == 0 {
 		summary += "; without WITH (max_lag = '1s'), it serves only sessions that set a lag bound"
 	}
-	return summary, x.lake.ChangeIndexes(ctx, d.Put, d.MaxLag == 0)
+	return result.WithWarnings(summary, warnings), x.lake.ChangeIndexes(ctx, d.Put, d.MaxLag == 0)
+}
+
+// inheritIndexes marks the indexes of a table that was replaced. They go on serving lookups. But a script may declare
+// their names again, as it can where an index ends with its table.
+func (x *Executor) inheritIndexes(ctx context.Context, path []string) error {
+	database, table, err := x.tableInCatalog(ctx, path)
+	if err != nil {
+		return err
+	}
+	return x.lake.ChangeIndexes(ctx, func(all []catalog.Index) []catalog.Index {
+		for i, d := range all {
+			all[i].Inherited = d.Inherited || d.Project == "" && d.On(database, table)
+		}
+		return all
+	}, true)
 }
 
 // DropIndex is DROP INDEX. The table need not exist any more.
