@@ -154,6 +154,39 @@ func TestDeclaredColumns(t *testing.T) {
 	}
 }
 
+// With Warn, a string column takes values without a text too. It warns of the two notations, whichever comes first.
+func TestTwoNotations(t *testing.T) {
+	str := column.Of(column.KindString)
+	for _, tt := range []struct {
+		schema, data   string
+		column         *column.Type
+		value, warning string
+	}{
+		{`"bytes"`, "\x02a", str, "a", "field x is declared as a string, so its bytes"},
+		{`["null","bytes"]`, "\x02\x04\xfb\xff", str, "+/8=", "Base64"},
+		{`["string","long"]`, "\x00\x02a", str, "a", "branches of its union"},
+		{`["string","long"]`, "\x02\x0e", str, `{"long":7}`, "branches of its union"},
+		{`"bytes"`, "\x02a", column.Of(column.KindBinary), "a", ""},
+		{`["null","string"]`, "\x02\x02a", str, "a", ""},
+		{`["boolean","long"]`, "\x02\x0e", str, `{"long":7}`, ""},
+	} {
+		s, err := Parse(withField(tt.schema), Definition{}, Standard)
+		check(t, err)
+		v, err := s.Open([]byte(tt.data))
+		check(t, err)
+		columns, warnings := column.NewSchema(column.Col("x", tt.column)), ""
+		r, b := NewReader(columns, nil, objectReader(columns)), column.NewBatch(columns)
+		r.Warn = func(message string) { warnings += message }
+		check(t, r.Read(v, b))
+		if got := string(b.Columns[0].Data); got != tt.value {
+			t.Errorf("%s as %s is %q, want %q", tt.schema, tt.column, got, tt.value)
+		}
+		if !strings.Contains(warnings, tt.warning) || (warnings == "") != (tt.warning == "") {
+			t.Errorf("%s as %s warns %q, want %q", tt.schema, tt.column, warnings, tt.warning)
+		}
+	}
+}
+
 // These are the rules that TestAgainstFastavro does not reach.
 func TestReaderSchema(t *testing.T) {
 	const added = `"null"},{"name":"y","type":`

@@ -3,6 +3,8 @@ package exec
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync"
 
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
@@ -83,11 +85,17 @@ func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 
 // reader says what the current step wants of records.
 func (b *builder) reader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
-	step := b.step
+	step, warned := b.step, new(sync.Map)
 	return &scan.Scan{
 		Source: step, Input: in, Schema: schema, Optional: optional,
 		Provenance: b.provenance || b.action == plan.DeadLetter && !b.Test, // dead letters say where they come from
 		Sample:     b.sampler.take, Test: b.Test && !b.Live[step], Uses: b.uses(),
+		Warn: func(message string) {
+			_, repeated := warned.LoadOrStore(message, true)
+			if !repeated {
+				slog.Warn(message, "pipeline", b.Pipeline, "step", step)
+			}
+		},
 		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
 			if errors.Is(why, scan.ErrSkipped) {
 				out.Count(SkippedMetric, 1)
