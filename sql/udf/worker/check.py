@@ -39,12 +39,13 @@ def load(declaration: dict[str, Any], result: bytes) -> str:
             raise Failed(f"the function {declaration['name']} {cause}") from None
         if cause and (reason := missing_here(cause, declaration)):
             return reason
-        if isinstance(cause, ModuleNotFoundError):
-            raise Failed(
-                f"{failure}\nAdd its package to the project's requirements, "
-                "or set WEIR_PYTHON_INTERPRETER to an interpreter that has it."
-            ) from None
-        raise
+        if cause is None or isinstance(cause, (SyntaxError, NameError)):  # the code is wrong on every machine
+            raise
+        # A node may have other packages, files and settings, so any other failure proves nothing.
+        reason = f"{type(cause).__name__}: {cause}".partition("\n")[0]
+        if isinstance(cause, ImportError):
+            return f"{reason}; the nodes need it from the project's requirements or their WEIR_PYTHON_INTERPRETER"
+        return f"loading it on this machine raises {reason}"
     return ""
 
 
