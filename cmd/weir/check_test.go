@@ -62,6 +62,8 @@ func TestCheckLoadsPythonFunctions(t *testing.T) {
 	inFolder(t, map[string]string{
 		"good.sql":             job("return km"),
 		"import.sql":           job("import tarifs\ndef fare(km): pass"),
+		"raise.sql":            job("raise RuntimeError('no GPU')"),
+		"name.sql":             job("RATE = tarif"),
 		"arity.sql":            job("def fare(km, rate): pass"),
 		"secret.sql":           job("import os\nKEY = os.environ['FARE_KEY']"),
 		"server.sql":           job("import socket\ns = socket.create_server(('127.0.0.1', 0))\nsocket.create_connection(s.getsockname())"),
@@ -75,7 +77,9 @@ func TestCheckLoadsPythonFunctions(t *testing.T) {
 	})
 	expectLines(t, [][2]string{
 		{"check good.sql", "good.sql is valid\nnote: not checked without a cluster"},
-		{"!check import.sql", "import.sql:1:1: the function fare cannot be loaded: ModuleNotFoundError"},
+		{"check import.sql", "fare is not checked: ModuleNotFoundError: No module named 'tarifs'"},
+		{"check raise.sql", "fare is not checked: loading it on this machine raises RuntimeError: no GPU"},
+		{"!check name.sql", "name.sql:1:1: the function fare cannot be loaded: NameError"},
 		{"!check arity.sql", "has 1 parameters in SQL"},
 		{"check secret.sql", "it reads the environment variable 'FARE_KEY'"},
 		{"check server.sql", "it connects to a server"},
@@ -85,6 +89,24 @@ func TestCheckLoadsPythonFunctions(t *testing.T) {
 	})
 	t.Setenv("PATH", "")
 	expectLines(t, [][2]string{{"check import.sql", "note: the Python function fare is not checked"}})
+}
+
+// A test lists a bad record once, or once for each scan of its table. But it lists each bad record that it gives.
+func TestBadRecordOfSeveralScans(t *testing.T) {
+	const job = `CREATE TABLE t (id INT) WITH ('connector' = 'kafka', 'topic' = 't');
+		CREATE MATERIALIZED VIEW v AS SELECT id FROM t
+		UNION ALL SELECT id FROM t /*+ OPTIONS('scan.startup.mode' = 'earliest-offset') */`
+	test := func(given, refused string) string {
+		return "tests:\n- {name: a, given: {t: [" + given + "]}, expect: {v: []}, refused: [" + refused + "]}"
+	}
+	inFolder(t, map[string]string{
+		"once.sql": job, "once.test.yaml": test("{id: x}", "integer"),
+		"each.sql": job, "each.test.yaml": test("{id: x}", "integer, integer"),
+		"more.sql": job, "more.test.yaml": test("{id: x}, {id: x}", "integer"),
+	})
+	expectLines(t, [][2]string{
+		{"test once.sql", "ok"}, {"test each.sql", "ok"}, {"!test more.sql", "a record was refused"},
+	})
 }
 
 func TestCheckRefusesWhatItCannotParse(t *testing.T) {

@@ -123,7 +123,36 @@ func run(f Job, c flow.Case) (says []string, err error) {
 			says = append(says, s)
 		}
 	}
-	return append(says, refused(c.Refused, streamtest.Rows[flow.Row](h, flow.Refused))...), nil
+	rejected := streamtest.Rows[flow.Row](h, flow.Refused)
+	differences := refused(c.Refused, rejected)
+	if differences != nil && refused(c.Refused, oncePerRecord(c, rejected)) == nil {
+		slog.Warn("the job reads a table several times, and rejects a bad record each time: "+
+			"repeat its reason under refused to end this warning", "test", c.Name)
+		differences = nil
+	}
+	return append(says, differences...), nil
+}
+
+// oncePerRecord leaves out the rejections of a given record by further scans of its table. Release c49e4537 had none,
+// so its tests do not list them.
+func oncePerRecord(c flow.Case, rejected []flow.Row) (rows []flow.Row) {
+	given, seen := map[string]int{}, map[string]int{}
+	for _, records := range c.Given { // each scan of a table is a source that is given all its records
+		counts := map[string]int{}
+		for _, r := range records {
+			text := string(r)
+			counts[text]++
+			given[text] = max(given[text], counts[text])
+		}
+	}
+	for _, row := range rejected {
+		text := row.Value(2).Text()
+		seen[text]++
+		if given[text] == 0 || seen[text] <= given[text] {
+			rows = append(rows, row)
+		}
+	}
+	return rows
 }
 
 // remaining returns the rows that are left when each retraction has taken back an equal row.
