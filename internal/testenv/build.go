@@ -88,12 +88,19 @@ func OlderTree(t testing.TB, commit string) string {
 	return tree
 }
 
+var olderPrograms sync.Map // the paths of those that this process has built
+
 // OlderProgram returns weir or weir-sql as a commit builds it.
 func OlderProgram(t testing.TB, commit, name string) string {
 	t.Helper()
 	tree := OlderTree(t, commit)
-	inOlder(t, tree, `CGO_ENABLED=1 go build -C "$1" -trimpath -buildvcs=false -ldflags=-w -o "bin/$2" "./cmd/$2"`, name)
-	return filepath.Join(tree, "bin", name)
+	program := filepath.Join(tree, "bin", name)
+	if _, done := olderPrograms.Load(program); !done { // go build takes seconds even if it has nothing to do
+		const build = `CGO_ENABLED=1 go build -C "$1" -trimpath -buildvcs=false -ldflags=-w -o "bin/$2" "./cmd/$2"`
+		inOlder(t, tree, build, name)
+		olderPrograms.Store(program, true)
+	}
+	return program
 }
 
 // inOlder runs a script with the folder of a commit as $1, while no other test changes that folder.

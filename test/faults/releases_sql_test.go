@@ -24,6 +24,7 @@ type sqlSession struct {
 	conn   *pgconn.PgConn
 	lake   string
 	warned bool // the last statements were told that ac35262 gave another value
+	typed  bool // results begin with the types of their columns
 }
 
 func startSQL(t *testing.T, program string, flags ...string) *sqlSession {
@@ -55,6 +56,11 @@ func (s *sqlSession) run(statements ...string) (rows string, err error) {
 			return "", err
 		}
 		for _, result := range results {
+			for _, f := range result.FieldDescriptions {
+				if s.typed {
+					rows += fmt.Sprintf("%s %d(%d); ", f.Name, f.DataTypeOID, f.TypeModifier)
+				}
+			}
 			for _, row := range result.Rows {
 				rows += string(bytes.Join(row, []byte("|"))) + "; "
 			}
@@ -63,55 +69,85 @@ func (s *sqlSession) run(statements ...string) (rows string, err error) {
 	return strings.ReplaceAll(rows, s.lake, "LAKE"), nil
 }
 
-// correctedStatements differ from a release without a warning. Each has the words with which docs/upgrading.md says so.
-var correctedStatements = map[string]string{
-	"update z set day = ts": "`SET TimeZone`",
-	"merge into t using (select '02' as id) s on t.id = s.id when matched then update set name = s.id": "`'02'`",
-	"merge into t using s on t.id = s.id when matched then update set s.n = 1":                         "`SET s.n`",
-	"= d % 2":           "`%` of a decimal",
-	"= length((d % i))": "`%` of a decimal",
+// A correction is a wrong result of a release, which today's differs from without a warning.
+type correction struct {
+	release string
+	reason  string
+	manual  string // the words with which docs/upgrading.md says so
+}
+
+const lostScale = "the remainder lost the scale of its decimal type, which Spark and DuckDB keep"
+
+// corrections has the only statements that may differ from a release without a warning.
+var corrections = map[string]correction{
+	"update z set day = ts": {"ac35262", "the session's time zone was ignored", "`SET TimeZone`"},
+	"merge into t using (select '02' as id) s on t.id = s.id when matched then update set name = s.id": {
+		"ac35262", "the source's text '02' was stored as '2'", "`'02'`"},
+	"merge into t using s on t.id = s.id when matched then update set s.n = 1": {
+		"ac35262", "a column of the source was taken for one of the target", "`SET s.n`"},
+	"= d % 2":           {"ac35262", lostScale, "`%` of a decimal"},
+	"= length((d % i))": {"ac35262", lostScale, "`%` of a decimal"},
 }
 
 func TestManualListsCorrectedStatements(t *testing.T) {
 	manual := rig.ReadFile(t, filepath.Join(testenv.Root(t), "docs/upgrading.md"))
-	for _, words := range correctedStatements {
-		if !strings.Contains(manual, words) {
-			t.Errorf("docs/upgrading.md does not mention %q", words)
+	for _, c := range corrections {
+		if !strings.Contains(manual, c.manual) {
+			t.Errorf("docs/upgrading.md does not mention %q", c.manual)
 		}
 	}
 }
 
-// The statements of sql/testdata/golden that succeed on a release give the same rows today, or warn. The files are
-// those of c49e4537, whose TestGolden describes their format; ac35262 had none. WEIR_RELEASES_SEED chooses the random
-// expressions that are added.
+// The statements of sql/testdata/golden that succeed on a release give the same rows today. Those of 5b1f82e5 also
+// keep the names and types of their columns, and those of ac35262 may warn instead. TestGolden describes the format of
+// the files. WEIR_RELEASES_SEED chooses the random expressions that are added.
 func TestReleasedStatements(t *testing.T) {
 	testenv.Part(t, "releases")
-	corpus := filepath.Join(testenv.OlderTree(t, "c49e4537"), "sql/testdata/golden")
 	seed, _ := strconv.ParseUint(os.Getenv("WEIR_RELEASES_SEED"), 10, 64)
 	forReleases(t, func(t *testing.T, release string) {
-		for _, file := range filesIn(t, corpus, "*.txt") {
+		for name, text := range statementFiles(t, release) {
 			var flags []string
-			text := rig.ReadFile(t, filepath.Join(corpus, file))
 			switch {
-			case file == "spark.txt" && release == "ac35262": // which had no dialects
+			case filepath.Base(name) == "spark.txt" && release == "ac35262": // which had no dialects
 				continue
-			case file == "spark.txt":
+			case filepath.Base(name) == "spark.txt":
 				flags = []string{"--dialect", "spark"}
-			case file == "functions.txt" && release == "ac35262":
+			case filepath.Base(name) == "functions.txt" && release != "c49e4537":
 				text += randomAssignments(seed, 300)
 			}
-			t.Run(file, func(t *testing.T) {
+			t.Run(name, func(t *testing.T) {
 				old := startSQL(t, testenv.OlderProgram(t, release, "weir-sql"), flags...)
-				compareStatements(t, text, old, startSQL(t, testenv.WeirSQL(t), flags...), release == "ac35262")
+				compareStatements(t, text, release, old, startSQL(t, testenv.WeirSQL(t), flags...))
 			})
 		}
 	})
 }
 
-func compareStatements(t *testing.T, text string, old, now *sqlSession, mayWarn bool) {
+// statementFiles returns the texts that a release is compared on, by name. All get those of c49e4537, because ac35262
+// had none and 5b1f82e5 has moved many to test/logic.
+func statementFiles(t *testing.T, release string) map[string]string {
+	texts := map[string]string{"released_statements.txt": rig.ReadFile(t, "testdata/released_statements.txt")}
+	sources := []string{"c49e4537"}
+	if release == "5b1f82e5" {
+		sources = append(sources, release)
+	}
+	for _, source := range sources {
+		corpus := filepath.Join(testenv.OlderTree(t, source), "sql/testdata/golden")
+		for _, file := range filesIn(t, corpus, "*.txt") {
+			text := rig.ReadFile(t, filepath.Join(corpus, file))
+			if text != texts["c49e4537/"+file] {
+				texts[source+"/"+file] = text
+			}
+		}
+	}
+	return texts
+}
+
+func compareStatements(t *testing.T, text, release string, old, now *sqlSession) {
 	var watch string
 	var same, warned, corrected int
 	floatType := regexp.MustCompile(`\bfloat\b`)
+	old.typed, now.typed = release == "5b1f82e5", release == "5b1f82e5"
 	for line := range strings.SplitSeq(text, "\n") {
 		if line == "" || line[0] == ' ' || line[0] == '#' {
 			continue
@@ -128,8 +164,10 @@ func compareStatements(t *testing.T, text string, old, now *sqlSession, mayWarn 
 		if err != nil {
 			continue // and today's tables stay equal to the release's
 		}
-		// The SQL server's float used to lose digits. docs/upgrading.md says to write real for that type.
-		statements[0] = floatType.ReplaceAllString(statements[0], "real")
+		// Before 5b1f82e5 the SQL server's float lost digits that PostgreSQL's keeps. That type is now called real.
+		if release != "5b1f82e5" {
+			statements[0] = floatType.ReplaceAllString(statements[0], "real")
+		}
 		got, err := now.run(statements...)
 		if got != want {
 			watch = "" // the tables differ from here on
@@ -137,9 +175,10 @@ func compareStatements(t *testing.T, text string, old, now *sqlSession, mayWarn 
 		switch {
 		case err == nil && (got == want || line[0] == '?' || strings.HasPrefix(line, "describe history")):
 			same++
-		case err == nil && mayWarn && now.warned:
+		case err == nil && release == "ac35262" && now.warned:
 			warned++
-		case correctedStatements[line] != "":
+		case corrections[line].release == release:
+			t.Logf("%s: %s", line, corrections[line].reason)
 			corrected++
 		default:
 			t.Errorf("%s\n     got %s%v\nreleased %s", line, got, err, want)

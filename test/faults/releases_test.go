@@ -16,7 +16,7 @@ import (
 )
 
 // goldenReaders has, for each release, today's tests that read its golden files, by the release's package. Those of
-// messages, help and plans are left out. The answers of expressions are in test/logic, which guards them by a digest.
+// messages, help and plans are left out. test/logic has the answers of the older releases' expressions too.
 var goldenReaders = map[string]map[string]string{
 	"ac35262": {
 		"deltalake":         "Golden",
@@ -30,6 +30,18 @@ var goldenReaders = map[string]map[string]string{
 		"schedule/calendar": "YearIsThatOfCroniter",
 		"sql":               "RecordedStatements|RecordedCases",
 		"sql/streaming":     "TimeAgainstRecordedFlink|OverAgainstFlink|MatchRecognizeAgainstFlink",
+	},
+	"5b1f82e5": {
+		"deltalake":         "Golden",
+		"deltalake/dialect": "ReleasedTrees",
+		"flow/flowjob":      "Flows|Steps|GoldenExamples|GoldenSteps|GoldenTables|ReleasedStateResumes",
+		"flow/nifi/el":      "SameResultsAsNiFi",
+		"formats/codec":     "Golden",
+		"internal/calendar": "YearIsThatOfCroniter",
+		"project/sqljob":    "ReleasedPlans",
+		"sql":               "RecordedStatements|RecordedCases",
+		"sql/streaming":     "TimeAgainstRecordedFlink|OverAgainstFlink|MatchRecognizeAgainstFlink",
+		"test/logic":        "Logic",
 	},
 }
 
@@ -58,7 +70,7 @@ func TestGoldenReadersExist(t *testing.T) {
 }
 
 func forReleases(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range []string{"ac35262", "c49e4537"} {
+	for _, release := range []string{"ac35262", "c49e4537", "5b1f82e5"} {
 		t.Run(release, func(t *testing.T) { test(t, release) })
 	}
 }
@@ -74,27 +86,12 @@ func TestReleasedGoldenFiles(t *testing.T) {
 			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree,
 				"-run", "^Test("+tests+")$", "./"+currentPackage(pkg))
 			for name := range strings.SplitSeq(tests, "|") {
-				if pkg == "flow/functions" && name == "Golden" && onlyCorrectedRules(out) {
-					continue
-				}
 				if !strings.Contains(out, "--- PASS: Test"+name+" ") {
 					t.Errorf("Test%s of %s did not pass: %v", name, pkg, err)
 				}
 			}
 		}
 	})
-}
-
-// onlyCorrectedRules reports whether a test's failures are exactly the three functions of table rules that
-// docs/upgrading.md lists as corrected.
-func onlyCorrectedRules(out string) bool {
-	corrected := []string{"upper(s)", "lower(s)", "date_format(ts, 'd MMM yy')"}
-	for _, call := range corrected {
-		if !strings.Contains(out, "want builtin "+call+"\t") {
-			return false
-		}
-	}
-	return strings.Count(out, "golden_test.go:") == len(corrected)
 }
 
 // The Go examples of each release compile against today's packages, and pass their own tests.
@@ -134,7 +131,9 @@ func TestReleasedExampleFiles(t *testing.T) {
 	forReleases(t, func(t *testing.T, release string) {
 		tree, old := testenv.OlderWeir(t, release)
 		passed := 0
-		for _, file := range filesIn(t, tree, "examples/*/*.yaml", "examples/sql/*.sql", "schedule/airflow/testdata/dags/*.py") {
+		files := filesIn(t, tree, "examples/*/*.yaml", "examples/*/*/weir.yaml", "examples/sql/*.sql",
+			"schedule/airflow/testdata/dags/*.py")
+		for _, file := range files {
 			dir, name := filepath.Split(filepath.Join(tree, file))
 			commands := [][]string{{"check", name}, {"test", name}, {"dag", "check", name}}
 			if name == "weir.yaml" {
@@ -155,6 +154,28 @@ func TestReleasedExampleFiles(t *testing.T) {
 			t.Errorf("the release itself passes only %d commands", passed)
 		}
 	})
+}
+
+// testdata/released_jobs has jobs on which the releases differ, each in the folder of the release whose results bind
+// it. They pass their tests there and today.
+func TestReleasedJobFiles(t *testing.T) {
+	testenv.Part(t, "releases")
+	for _, release := range []string{"c49e4537", "5b1f82e5"} {
+		dir := filepath.Join("testdata/released_jobs", release)
+		files := filesIn(t, dir, "*.sql")
+		if len(files) == 0 {
+			t.Errorf("%s has no job files", dir)
+		}
+		for _, file := range files {
+			for _, weir := range []string{testenv.OlderProgram(t, release, "weir"), testenv.Weir(t)} {
+				for _, verb := range []string{"check", "test"} {
+					if _, err := command(dir, weir, verb, file); err != nil {
+						t.Errorf("%s of %s: %v", file, release, err)
+					}
+				}
+			}
+		}
+	}
 }
 
 // filesIn returns the files that match some patterns, relative to a folder.
