@@ -23,7 +23,7 @@ func TestIndexDeclarations(t *testing.T) {
 			t.Errorf("%s: got %v (%v), want %s", text, got, err, want)
 		}
 	}
-	const first = "[{s t i [a] 1s }]"
+	const first = "[{s t i [a] 1s  false}]"
 	declares(`begin; create table s.t (a int, b text) tblproperties ('delta.columnMapping.mode' = 'name');
 		create index i on s.t (a) with (max_lag = '1s'); commit`, first)
 	if rows := ask(t, s, "show indexes in s.t"); len(rows) != 1 {
@@ -43,7 +43,7 @@ func TestIndexDeclarations(t *testing.T) {
 			t.Errorf("%s was accepted with a bound", mistake)
 		}
 	}
-	declares("alter table s.t rename column a to c; alter table s.t rename to u", "[{s u i [c] 1s }]")
-	declares("drop index i on s.u; create index on S.U (b, c)", "[{s u u_b_c_idx [b c] 0s }]")
+	declares("alter table s.t rename column a to c; alter table s.t rename to u", "[{s u i [c] 1s  false}]")
+	declares("drop index i on s.u; create index on S.U (b, c)", "[{s u u_b_c_idx [b c] 0s  false}]")
 	declares("drop table s.u", "[]")
 }
