@@ -8,7 +8,7 @@ import (
 
 // The linker checks no signature of a go:linkname, and a wrong one corrupts memory.
 func TestDuckDBDriverVersion(t *testing.T) {
-	const checked = "github.com/duckdb/duckdb-go/v2 v2.20000.0"
+	const checked = "github.com/duckdb/duckdb-go/v2 v2.20001.0"
 	module, err := os.ReadFile("../../go.mod")
 	if err != nil {
 		t.Fatal(err)

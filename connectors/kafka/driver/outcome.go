@@ -136,12 +136,14 @@ func (c *outcomeCheck) try(ctx context.Context, all []ending) error {
 // notAllowed wraps the errors that no retry cures in errNotAllowed.
 func notAllowed(err error) error {
 	answer, answered := errors.AsType[*kerr.Error](err)
-	// The library has no exported error for a request that the broker does not list.
-	if answered && !waits(answer) || strings.Contains(err.Error(), "broker is too old") {
+	if answered && !waits(answer) || unknownRequest(err) {
 		return fmt.Errorf("%w: %w", errNotAllowed, err)
 	}
 	return err
 }
+
+// unknownRequest reports whether a broker, such as that of another vendor, does not offer a request.
+func unknownRequest(err error) bool { return strings.Contains(err.Error(), "broker is too old") }
 
 type producerIn struct {
 	partition int32

@@ -93,8 +93,7 @@ func (s *security) try(connect func(*tls.Config) error) error {
 		return &config.Certificates[0], nil
 	}
 	err := connect(config)
-	refused := err != nil && !errors.As(err, new(*mysql.MyError)) && // the library keeps only the text of other errors
-		(presented || strings.Contains(err.Error(), "does not support TLS") || strings.Contains(err.Error(), "tls: "))
+	refused := err != nil && !errors.As(err, new(*mysql.MyError)) && (presented || aboutTLS(err))
 	if wasPlain := s.plain.Swap(refused); refused && !wasPlain && s.warn != nil {
 		s.warn(ignoredParameter("ssl-cert", fmt.Sprintf("TLS has failed (%v), and logs in without it: set ssl-mode to REQUIRED to prevent that", err)))
 	}
@@ -102,6 +101,10 @@ func (s *security) try(connect func(*tls.Config) error) error {
 		return connect(nil)
 	}
 	return err
+}
+
+func aboutTLS(err error) bool {
+	return strings.Contains(err.Error(), "does not support TLS") || strings.Contains(err.Error(), "tls: ")
 }
 
 // current returns the configuration with which the last connection was made.
