@@ -17,13 +17,7 @@ import (
 	"github.com/weirstream/weir/project/jobfile"
 )
 
-var (
-	credentialKey = regexp.MustCompile(`(?i)(^|[._-])(password|bearer|hmac|secret|(api|secret)[._-]?key|authorization|` +
-		`(api|access|auth|oauthbearer)[._-]token|user[.-]info|jaas\.config|client\.properties)$`)
-	sqlOption = regexp.MustCompile(`'([\w.-]+)'\s*=\s*'((?:[^']|'')*)'`)
-	// columnKeys are those of a flow under which the keys name columns.
-	columnKeys = []string{"fields", "columns", "select", "set", "rename"}
-)
+var sqlOption = regexp.MustCompile(`'([\w.-]+)'\s*=\s*'((?:[^']|'')*)'`)
 
 // warnOfPasswords names the credentials that the apply stores with its revision.
 func (p *Plan) warnOfPasswords() {
@@ -39,8 +33,7 @@ func (p *Plan) warnOfPasswords() {
 // plainCredentials returns the places of the credentials in plain text, without their values.
 func (p *Project) plainCredentials() (places []string) {
 	check := func(key, value, where string) {
-		isLiteral := value != "" && !secret.Refers(value) && !strings.Contains(value, "${") && !strings.Contains(value, "{{")
-		if isLiteral && (credentialKey.MatchString(key) || secret.WithoutCredentials(value) != value) {
+		if secret.MaskOption(key, value) != value {
 			places = append(places, fmt.Sprintf("%s (%s)", key, where))
 		}
 	}
@@ -63,7 +56,7 @@ func (s source) eachOption(visit func(key, value string, line int)) {
 	var walk func(key string, n *yaml.Node)
 	walk = func(key string, n *yaml.Node) {
 		switch {
-		case slices.Contains(columnKeys, key):
+		case secret.NamesColumns(key):
 		case n.Kind == yaml.ScalarNode:
 			visit(key, n.Value, n.Line)
 		case n.Kind == yaml.MappingNode:

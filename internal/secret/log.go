@@ -16,10 +16,7 @@ type handler struct {
 
 // Handle implements slog.Handler.
 func (h *handler) Handle(ctx context.Context, r slog.Record) error {
-	if h.store.hide.Load() == nil {
-		return h.Handler.Handle(ctx, r)
-	}
-	clean := slog.NewRecord(r.Time, r.Level, h.store.Hide(r.Message), r.PC)
+	clean := slog.NewRecord(r.Time, r.Level, Mask(h.store.Hide(r.Message)), r.PC)
 	r.Attrs(func(a slog.Attr) bool { clean.AddAttrs(h.store.attr(a)); return true })
 	return h.Handler.Handle(ctx, clean)
 }
@@ -49,7 +46,7 @@ func (s *Store) attr(a slog.Attr) slog.Attr {
 		a.Value = slog.GroupValue(group...)
 	case slog.KindString, slog.KindAny:
 		text := fmt.Sprintf("%+v", a.Value.Any())
-		if clean := s.Hide(text); clean != text {
+		if clean := Mask(s.Hide(text)); clean != text {
 			a.Value = slog.StringValue(clean)
 		}
 	}

@@ -30,7 +30,7 @@ var (
 
 func unguarded() bool { return failpoint.Off(failpoint.Secrets) }
 
-// Redact returns a message without the secrets of this process's jobs, the passwords of URLs, and HTTP basic logins.
+// Redact returns a message without the secrets of this process's jobs, what Mask hides, and HTTP basic logins.
 func Redact(message string) string {
 	for _, s := range sharedStores() {
 		message = s.Hide(message)
@@ -45,7 +45,7 @@ func withoutLogins(message string) string {
 	if unguarded() {
 		return message
 	}
-	return WithoutPasswords(basicLogin.ReplaceAllStringFunc(message, func(header string) string {
+	return WithoutPasswords(basicLogin.ReplaceAllStringFunc(Mask(message), func(header string) string {
 		login, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(header, "Basic "))
 		if err != nil || !strings.Contains(string(login), ":") {
 			return header

@@ -91,6 +91,9 @@ func (s *Store) resolve(text string) (string, error) {
 		if errors.Is(err, fs.ErrNotExist) && m[3] != "" {
 			return "", nil
 		}
+		if err != nil && text == Redacted {
+			return "", fmt.Errorf("%s stands for a hidden password: write ${secret:NAME} there, or the password itself", text)
+		}
 		if err != nil {
 			return "", fmt.Errorf("%s: %w: put the secret there on every node, or name another folder with --secrets", text, err)
 		}

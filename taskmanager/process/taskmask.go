@@ -65,6 +65,8 @@ func NewMasker(node func(string) string, given, revealed map[string]string, inhe
 		if value != given[name] && !strings.HasPrefix(name, "WEIR_ITEM") {
 			parts.inside(value)
 			parts.lines(value)
+		} else if secret.IsCredential(name) {
+			parts.add(value)
 		}
 	}
 	if token := given["WEIR_TOKEN"]; token != "" {
