@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
@@ -45,8 +46,8 @@ var passiveExtensions = []string{
 
 var (
 	passiveNames = regexp.MustCompile(`^(README|LICENSE|NOTICE|CODEOWNERS|Makefile|Dockerfile)|~$`)
-	flowKey      = regexp.MustCompile(`(?m)(^|^\x{feff}|^\{ *)["']?flow["']? *:`)
-	dagKey       = regexp.MustCompile(`(?m)(^|^\x{feff}|^\{ *)["']?dag["']? *:`)
+	flowKey      = regexp.MustCompile(`(?m)(^|^\{ *)["']?flow["']? *:`)
+	dagKey       = regexp.MustCompile(`(?m)(^|^\{ *)["']?dag["']? *:`)
 	airflowDAG   = regexp.MustCompile(`(?ms)^\s*(from|import) +airflow\b.*(\bDAG *\(|@dag\b)`)
 	goBuild      = regexp.MustCompile(`(?m)^func Build\(\w+ \*stream\.Graph\)`)
 )
@@ -131,9 +132,11 @@ func classify(s *source) (fileKind, error) {
 	if err := s.read(); err != nil {
 		return unknownFile, err
 	}
+	var misencoded error // of other files than definitions, whoever uses them reports that
+	s.text, misencoded = sourcefile.Decode(s.Path, s.text, sourcefile.LanguageOf(s.File))
 	switch {
 	case definesJob(s.File, s.text):
-		return jobFile, nil
+		return jobFile, misencoded
 	case extension == ".go" && goBuild.Match(s.text):
 		return goFolder, nil
 	case extension == ".go":
@@ -143,7 +146,7 @@ func classify(s *source) (fileKind, error) {
 	case !jobfile.IsFlow(s.File):
 		return strayFile, nil
 	case dagKey.Match(s.text):
-		return dagFile, nil
+		return dagFile, misencoded
 	}
 	if job, ok := strings.CutSuffix(s.Path, sqljob.TestSuffix); ok {
 		if _, err := os.Stat(job + ".sql"); err == nil {

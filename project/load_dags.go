@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule"
@@ -20,10 +21,12 @@ func (l *loader) readDAGs() {
 		d, err := schedule.ParseIn(l.Config.Language, s.Path, s.text, func(name string) ([]byte, error) {
 			script := source{File: name, Path: filepath.Join(filepath.Dir(s.Path), name)}
 			err := script.read()
+			content := script.text
 			if err == nil {
+				script.text, _ = sourcefile.Decode(name, content, sourcefile.LanguageOf(name)) // ParseIn reports that
 				scripts[name] = script
 			}
-			return script.text, err
+			return content, err
 		})
 		if !l.failed(s, err) {
 			l.addDAG(&DAG{source: s, Definition: *d, scripts: scripts})

@@ -37,7 +37,7 @@ func (l *loader) readIndexes() {
 		if !jobfile.IsSQL(s.File) || l.used[s.Path] {
 			continue
 		}
-		text := strings.TrimPrefix(string(s.text), "\ufeff")
+		text := string(s.text)
 		statements, mistakes := syntax.ParseScript(text, syntax.Spark)
 		statements = streaming.Qualify(statements, syntax.Spark)
 		var found []*syntax.CreateIndex

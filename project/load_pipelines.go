@@ -29,7 +29,7 @@ func (l *loader) linkPipelines() {
 	sources := map[*pipeline.File]source{}
 	for _, s := range slices.Concat(l.files[jobFile], l.files[strayFile]) { // a stray file may have only views
 		if jobfile.IsSQL(s.File) && (l.byPath[s.Path] != nil || !l.used[s.Path]) && l.Config.Language.Dialect != "flink" {
-			f := &pipeline.File{Name: s.File, Text: strings.TrimPrefix(string(s.text), "\ufeff")}
+			f := &pipeline.File{Name: s.File, Text: string(s.text)}
 			f.OnlyLends = l.byPath[s.Path] == nil
 			files, sources[f] = append(files, f), s
 		}

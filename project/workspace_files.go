@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/python"
@@ -91,7 +92,15 @@ func (f folder) read(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return text, checkText(file, text)
+	// The editor would save U+FFFD in place of the bytes of a code page, so even those in comments are refused.
+	converted, err := sourcefile.Decode(file, text, sourcefile.Other)
+	if err == nil && !utf8.Valid(converted) {
+		_, err = sourcefile.Decode(file, text, sourcefile.LanguageOf(file))
+	}
+	if err != nil {
+		return nil, api.Wrap(api.Refused, err)
+	}
+	return converted, checkText(file, converted)
 }
 
 func checkText(file string, text []byte) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/model/dagdef"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -109,7 +110,7 @@ func (r *reader) root(root *yaml.Node) {
 		r.schedule(schedule)
 	}
 	for _, name := range files {
-		if !r.along(name) {
+		if !r.along(root, name, true) {
 			r.At(root, "%s is not a UTF-8 text file of at most %d MiB next to this one", name, mostFile>>20)
 		}
 	}
@@ -246,7 +247,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 		"shell": kind("shell", func(n *yaml.Node) {
 			text := r.code(n, "$WEIR_RUN_DAY")
 			for _, word := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(" \t\n;|&<>()'\"", c) }) {
-				r.along(word) // scripts go with the DAG
+				r.along(n, word, strings.Contains(text, "weir sql")) // scripts go with the DAG
 			}
 			t.Process = &Process{Command: []string{"/bin/sh", "-c", text}}
 		}),
@@ -359,12 +360,19 @@ func (r *reader) code(n *yaml.Node, instead string) (text string) {
 	return text
 }
 
-// along lets a text file that lies beside this one go with the DAG, if there is one.
-func (r *reader) along(name string) bool {
+// along lets a text file that lies beside this one go with the DAG, if there is one. forWeir says that weir
+// sql would read it. Another program may expect SQL in a code page, and find it in the DAG's folder.
+func (r *reader) along(at *yaml.Node, name string, forWeir bool) bool {
 	if !filepath.IsLocal(name) || r.open == nil {
 		return false
 	}
 	b, err := r.open(name)
+	if err == nil && !utf8.Valid(b) && sourcefile.LanguageOf(name) == sourcefile.SQL {
+		b, err = sourcefile.Decode(name, b, sourcefile.SQL)
+		if err != nil && forWeir {
+			r.At(at, "%s", err)
+		}
+	}
 	if err != nil || len(b) > mostFile || !utf8.Valid(b) {
 		return false
 	}
@@ -380,10 +388,11 @@ func (r *reader) sql(task string, n *yaml.Node) *Process {
 	name, text := task+".sql", r.code(n, ":day")
 	if strings.HasSuffix(text, ".sql") && !strings.ContainsAny(text, " \n") {
 		b, err := r.open(text)
+		if err == nil {
+			b, err = sourcefile.Decode(text, b, sourcefile.SQL)
+		}
 		if err != nil {
 			r.At(n, "%s", err)
-		} else if !utf8.Valid(b) {
-			r.At(n, "%s is not UTF-8 text: convert it", text)
 		}
 		name, text = path.Base(text), string(b)
 	}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ type operation struct {
 	fails    []api.Code // beside those that follow from the rest of the declaration: see operation.codes
 	textFail string     // what it sends as text with status 503, if anything
 	likeGet  bool       // it is a POST only because its query needs a body, or it is a heartbeat
+	// verbatim keeps maskCredentials from its response, which has users' rows or what the caller has just sent.
+	verbatim bool
 	handler
 
 	// wholeBody keeps the fields of the body required in the description, because responses have the same types.
@@ -139,7 +142,14 @@ func decoding[In, Out any](f func(*http.Request, In) (Out, error), decode func(*
 }
 
 func decodeBody(r *http.Request, v any) error {
-	dec := json.NewDecoder(r.Body)
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return unreadable(err)
+	}
+	if body, err = decodeText(body); err != nil {
+		return api.Wrap(api.InvalidRequest, err)
+	}
+	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
 		return unreadable(err)

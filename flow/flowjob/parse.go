@@ -3,7 +3,6 @@ package flowjob
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -215,7 +215,7 @@ func checkParam(name, tag, text string) error {
 
 // Is tells whether a YAML file is a flow, or meant to be one.
 func Is(path string) (bool, error) {
-	text, err := os.ReadFile(path)
+	text, err := sourcefile.Read(path, sourcefile.Other)
 	if err != nil {
 		return false, err
 	}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -23,6 +22,7 @@ import (
 	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -73,7 +73,7 @@ func Files(t testing.TB, pattern string) {
 		t.Fatalf("%s: %d files: %v", pattern, len(files), err)
 	}
 	for _, file := range files {
-		text, err := os.ReadFile(file)
+		text, err := sourcefile.Read(file, sourcefile.YAML)
 		if err != nil {
 			t.Fatal(err)
 		}

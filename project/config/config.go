@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/schedule"
 )
@@ -167,13 +167,13 @@ func Locate(dir string) (top string, found bool) {
 // IsProject reports whether a folder has a project file. A file of that name that configures a job manager, a flow or
 // a DAG is none.
 func IsProject(dir string) bool {
-	text, err := os.ReadFile(filepath.Join(dir, FileName))
-	return err == nil && projectKey.Match(text)
+	text, _ := sourcefile.Read(filepath.Join(dir, FileName), sourcefile.YAML) // Read reports a wrong encoding
+	return projectKey.Match(text)
 }
 
 // Read reads the project in a folder. Mistakes in the file are yamlfile.Faults.
 func Read(dir string) (*Config, error) {
-	text, err := os.ReadFile(filepath.Join(dir, FileName))
+	text, err := sourcefile.Read(filepath.Join(dir, FileName), sourcefile.YAML)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s has no %s, so it is not a project: weir init creates one", dir, FileName)
 	}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow"
@@ -141,7 +142,7 @@ func (folder *Folder) With(status Status) []*File {
 
 // ReadYAML reads a DAG in YAML with the scripts and the functions that it uses, in the language of its project.
 func ReadYAML(path string) (*schedule.DAG, error) {
-	text, err := os.ReadFile(path)
+	text, err := sourcefile.Read(path, sourcefile.YAML)
 	if err != nil {
 		return nil, err
 	}

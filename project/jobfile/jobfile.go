@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
@@ -98,7 +98,11 @@ func NameOf(path string, text []byte) string {
 func Read(
 	ctx context.Context, connectors *spec.Registry, path string, params map[string]string, lake sqljob.Lake,
 ) (Definition, error) {
-	text, err := os.ReadFile(path)
+	language := sourcefile.YAML
+	if IsSQL(path) {
+		language = sourcefile.SQL
+	}
+	text, err := sourcefile.Read(path, language)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
@@ -48,7 +49,7 @@ func Load(c *config.Config) (*Library, error) {
 			faults = append(faults, c.Fault(given.Position, "%s cannot be read: %v", name, err))
 		}
 	}
-	text, err := os.ReadFile(c.Path(l.requirements))
+	text, err := sourcefile.Read(c.Path(l.requirements), sourcefile.Other)
 	check(c.Python.Requirements, l.requirements, err)
 	if err == nil {
 		l.files = append(l.files, l.requirements)
@@ -102,7 +103,7 @@ var (
 
 // require takes the lines of a requirements file. Comments are left out, so that they change no function's version.
 func (l *Library) require(file, text string) (faults yamlfile.Faults) {
-	for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		switch line = strings.TrimSpace(requirementComment.ReplaceAllString(line, "")); {
 		case localRequirement.MatchString(line):
 			faults = append(faults, yamlfile.Fault{File: file, Line: i + 1, Column: 1,
@@ -116,11 +117,14 @@ func (l *Library) require(file, text string) (faults yamlfile.Faults) {
 
 // declare adds the functions of an SQL file.
 func (l *Library) declare(c *config.Config, name string) (faults yamlfile.Faults) {
-	content, err := os.ReadFile(c.Path(name))
+	content, err := sourcefile.Read(c.Path(name), sourcefile.SQL)
+	if faults, ok := errors.AsType[yamlfile.Faults](err); ok {
+		return faults
+	}
 	if err != nil {
 		return yamlfile.Faults{{File: c.Path(name), Line: 1, Column: 1, Text: err.Error()}}
 	}
-	text := strings.TrimPrefix(string(content), "\ufeff")
+	text := string(content)
 	statements, mistakes := syntax.ParseScript(text, syntax.Spark)
 	for _, s := range statements {
 		var e *syntax.Error

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
@@ -34,7 +34,7 @@ func TestFile(path string) string { return strings.TrimSuffix(path, filepath.Ext
 // Cases returns the tests in the file beside the job's. It returns none if there is no such file.
 func (j *Job) Cases() ([]flowjob.Case, error) {
 	r := yamlfile.Reader{File: TestFile(j.path)}
-	text, err := os.ReadFile(r.File)
+	text, err := sourcefile.Read(r.File, sourcefile.YAML)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+
+	"github.com/weirstream/weir/internal/sourcefile"
 )
 
 // IgnoreFile names what a bundle leaves out, in the syntax of .gitignore.
@@ -95,6 +97,9 @@ func ReadIgnoreFile(dir, name string) (string, error) {
 		return "", nil
 	}
 	text, err := os.ReadFile(filepath.Join(dir, name))
+	if err == nil && name == IgnoreFile { // git and Airflow read theirs only as UTF-8
+		text, err = sourcefile.Decode(filepath.Join(dir, name), text, sourcefile.Other)
+	}
 	return string(text), err
 }
 

@@ -101,7 +101,7 @@ var restrictions = []restriction{
 	{path: "local", only: within("node", "checkpoint", "dataflow", "internal/duration", "internal/model", "jobmanager", "jobmanager/fsm", "internal/memtune", "taskmanager/pack/goplugin")},
 	{path: "project/browse", never: engine},
 	{path: "project/freshness", only: within("api", "internal/model"), never: io},
-	{path: "project/config", only: append(within("dataflow", "internal/model", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
+	{path: "project/config", only: append(within("dataflow", "internal/model", "internal/sourcefile", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
 	{path: "project/jobfile", never: engine},
 	{path: "project/lineage", never: engine},
 	{path: "project/preview", never: engine},

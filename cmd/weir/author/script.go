@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/web/sqlproc"
@@ -28,7 +28,7 @@ type script struct {
 
 // readScript parses a script in the dialect of its project. Its mistakes are flow.Faults.
 func readScript(path string) (*script, error) {
-	text, err := os.ReadFile(path)
+	text, err := sourcefile.Read(path, sourcefile.SQL)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func readScript(path string) (*script, error) {
 }
 
 func parseScript(path, text string, d syntax.Dialect) (*script, error) {
-	s := &script{path: path, grammar: d, text: strings.TrimPrefix(text, "\ufeff"), queries: map[syntax.Span]bool{}}
+	s := &script{path: path, grammar: d, text: text, queries: map[syntax.Span]bool{}}
 	s.statements = syntax.Split(s.text, d)
 	var faults flow.Faults
 	for _, span := range s.statements {

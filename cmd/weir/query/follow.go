@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -20,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/follow"
 	"github.com/weirstream/weir/project/python"
@@ -109,7 +109,7 @@ func (s *joinedScript) locate(all flow.Faults) flow.Faults {
 func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer) (*sqljob.Job, error) {
 	var script joinedScript
 	for _, path := range f.files {
-		text, err := os.ReadFile(path)
+		text, err := sourcefile.Read(path, sourcefile.SQL)
 		if err != nil {
 			return nil, err
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -156,7 +157,8 @@ func testedBy(path string) string {
 func (s *Search) add(path string) {
 	switch {
 	case jobfile.IsSQL(path):
-		if text, err := os.ReadFile(path); err != nil || sqljob.KindOf(text) == sqljob.Writer {
+		text, err := sourcefile.Read(path, sourcefile.SQL)
+		if err != nil || sqljob.KindOf(text) == sqljob.Writer {
 			s.Files = append(s.Files, path)
 		} else {
 			s.Scripts = append(s.Scripts, path)

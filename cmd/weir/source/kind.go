@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -41,8 +42,8 @@ var (
 var kindByExtension = map[string]Kind{".py": PythonFile, ".sql": SQLFile, ".go": GoFile, ".jar": JarFile, pack.Suffix: PackFile}
 
 var (
-	flowKey = regexp.MustCompile(`(?m)^\x{feff}?(\{ *)?["']?flow["']? *:`)
-	dagKey  = regexp.MustCompile(`(?m)^\x{feff}?(\{ *)?["']?dag["']? *:`)
+	flowKey = regexp.MustCompile(`(?m)^(\{ *)?["']?flow["']? *:`)
+	dagKey  = regexp.MustCompile(`(?m)^(\{ *)?["']?dag["']? *:`)
 )
 
 // KindOf tells what a file is, by its extension or else by how it begins. It does not read pipes, which would
@@ -52,7 +53,8 @@ func KindOf(path string) Kind {
 		return UnknownFile
 	}
 	if jobfile.IsSQL(path) {
-		if text, err := os.ReadFile(path); err != nil || sqljob.KindOf(text) != sqljob.Script { // its reader reports an error
+		text, err := sourcefile.Read(path, sourcefile.Other)
+		if err != nil || sqljob.KindOf(text) != sqljob.Script { // its reader reports an error
 			return SQLJobFile
 		}
 	}
@@ -84,6 +86,9 @@ func Head(path string) []byte {
 	head, err := io.ReadAll(io.LimitReader(f, 64<<10))
 	if err != nil {
 		return nil
+	}
+	if text, _ := sourcefile.Decode(path, head, sourcefile.Other); text != nil { // it may end within a character
+		return text
 	}
 	return head
 }
