@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/duckscan"
@@ -33,6 +34,9 @@ func (s *Session) Limit(ctx context.Context, src string, allow ...string) error 
 	}
 	s.args = s.given()
 	r := &reach{s: s, seen: map[string]bool{}, macros: map[string]bool{}}
+	if s.files.restricts(ctx) {
+		r.sandbox = &sandbox{}
+	}
 	for _, path := range allow {
 		if _, err := os.Stat(localpath.Absolute(path)); err != nil {
 			return fmt.Errorf("--allow %s: there is no such file or folder", path)
@@ -44,13 +48,15 @@ func (s *Session) Limit(ctx context.Context, src string, allow ...string) error 
 		f.Within = r.within
 		r.statement(ctx, f, true)
 	}
-	if r.conn != nil {
-		if err := r.conn.Close(); err != nil {
-			return err
-		}
+	if err := r.close(); err != nil {
+		return err
 	}
+	folders, files := s.files.permitted(ctx, r.folders), s.files.permitted(ctx, r.files)
 	s.lake.ForgetRights() // the first statement asks for those of its time
-	return s.db.Limit(ctx, r.folders, r.files)
+	if err := s.db.Limit(ctx, folders, files); err != nil || !s.files.readOnly {
+		return err
+	}
+	return s.db.LockOutputs(ctx)
 }
 
 // A reach is what statements name, as far as it is known before they run. What is not found costs
@@ -64,6 +70,17 @@ type reach struct {
 	written        []syntax.Token  // those that are paths as they stand there
 	put            string          // a path below the current folder that an expression gives
 	conn           *sql.Conn       // has the variables of the statements; nil until it is needed
+	sandbox        *sandbox        // has conn if some files are closed to the user; otherwise nil
+}
+
+func (r *reach) close() error {
+	switch {
+	case r.sandbox != nil:
+		return r.sandbox.close()
+	case r.conn != nil:
+		return r.conn.Close()
+	}
+	return nil
 }
 
 // Words behind which tables and files are named, anywhere or where a query begins, and those that end
@@ -82,7 +99,7 @@ func (r *reach) statement(ctx context.Context, f *stmt.Fragment, mine bool) {
 		r.within = toks[last-1].Text
 		return
 	case toks[0].Is("set") && toks[1].Is("variable"):
-		r.set(ctx, f)
+		defer r.set(ctx, f) // after the files that its value comes from
 	case toks[0].Is("set") && toks[1].Is("file_search_path"):
 		for _, dir := range strings.Split(toks[last-1].Text, ",") {
 			r.folders = append(r.folders, localpath.Absolute(dir))
@@ -172,7 +189,8 @@ func (r *reach) table(ctx context.Context, path []string, hidden bool) {
 }
 
 // read takes a file or a folder of files, or the folder in which a pattern begins: files may come while the
-// statements run. A folder that has the user's home or work in it is not meant as a whole by a pattern.
+// statements run. A folder that has the user's home or work in it is not meant as a whole by a pattern, nor is
+// one with closed tables.
 func (r *reach) read(ctx context.Context, path string) {
 	whole := localpath.Absolute(path)
 	r.files = append(r.files, whole)
@@ -184,7 +202,8 @@ func (r *reach) read(ctx context.Context, path string) {
 		return
 	}
 	folder := localpath.Absolute(filepath.Dir(path[:i] + "x"))
-	if !localpath.Below(localpath.Absolute("."), folder) && !localpath.Below(localpath.Absolute("~"), folder) {
+	isOwn := localpath.Below(localpath.Absolute("."), folder) || localpath.Below(localpath.Absolute("~"), folder)
+	if !isOwn && r.s.lake.MayUseFiles(ctx, folder, catalog.Select) == nil {
 		r.folders = append(r.folders, folder)
 		return
 	}
@@ -193,12 +212,14 @@ func (r *reach) read(ctx context.Context, path string) {
 		return
 	}
 	defer rows.Close()
+	first := len(r.files)
 	for rows.Next() {
 		var file string
 		if rows.Scan(&file) == nil {
 			r.files = append(r.files, localpath.Absolute(file))
 		}
 	}
+	r.s.files.checkPattern(ctx, whole, r.files[first:])
 }
 
 // write takes what a statement makes: a file, which DuckDB first writes under another name, or a folder.
@@ -303,10 +324,8 @@ func wholePath(path string) string {
 func (s *Session) rooted(ctx context.Context, f *stmt.Fragment) (string, error) {
 	r := &reach{s: s, seen: map[string]bool{}, macros: map[string]bool{}}
 	r.statement(ctx, stmt.New(f.Src, "").In(f.Grammar()), true)
-	if r.conn != nil {
-		if err := r.conn.Close(); err != nil {
-			return "", err
-		}
+	if err := r.close(); err != nil {
+		return "", err
 	}
 	if r.put != "" {
 		return "", fmt.Errorf("a view is read from other folders, too, and %s is a path from this one: write the whole path, which begins with /", r.put)
@@ -327,12 +346,23 @@ func (s *Session) rooted(ctx context.Context, f *stmt.Fragment) (string, error) 
 func (r *reach) set(ctx context.Context, f *stmt.Fragment) {
 	_ = r.run(ctx, f, func(text string) error {
 		_, err := r.conn.ExecContext(ctx, text)
+		if err == nil && r.sandbox != nil {
+			r.sandbox.variables = append(r.sandbox.variables, text)
+		}
 		return err
 	})
 }
 
 // run gives a part of a statement to a connection that has the statements' variables.
 func (r *reach) run(ctx context.Context, f *stmt.Fragment, do func(text string) error) (err error) {
+	mayRead := func(t syntax.Token) bool { return t.Is("from") }
+	if r.sandbox != nil && (r.conn == nil || slices.ContainsFunc(f.Toks, mayRead)) {
+		err := r.sandbox.reopen(ctx, r.s.opts, r.s.files.permitted(ctx, r.folders), r.s.files.permitted(ctx, r.files))
+		r.conn = r.sandbox.db.Conn
+		if err != nil {
+			return err
+		}
+	}
 	if r.conn == nil {
 		if r.conn, err = r.s.db.NewConn(ctx); err != nil {
 			return err

@@ -225,6 +225,9 @@ func (s *Session) pass(ctx context.Context, f *stmt.Fragment, statement syntax.S
 	if s.opts.Confined && f.Verb == "COPY" { // also the forms that are not parsed
 		return errors.New("this server writes no files: COPY (query) TO STDOUT answers with lines, weir sql COPY writes files")
 	}
+	if err := s.files.checkWrites(ctx, f); err != nil {
+		return err
+	}
 	if done, err := s.ignoreIndex(ctx, f, out); done {
 		return err
 	}

@@ -12,9 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/ddl"
 	"github.com/weirstream/weir/sql/internal/describe"
@@ -56,6 +58,9 @@ type Options struct {
 	PythonLog *slog.Logger
 	// Confined keeps statements to the lake: they reach no other folder or file, and run no Python.
 	Confined bool
+	// GrantsOnFiles applies grants to the files of the lake that statements name by their paths. It is for a process
+	// that has more access than its user, as a task of a DAG has, and needs Session.Limit.
+	GrantsOnFiles bool
 	// TrustFunctions lets a Confined session call the Python functions of Functions. It can still declare none.
 	TrustFunctions bool
 	// Once names this run of the statements: one that writes and was done before under the same
@@ -132,6 +137,7 @@ type Session struct {
 	semantics  *semantics
 	translator *translator // nil for DuckDB's dialect
 
+	files    *fileGrants
 	user     catalog.Person // of the last statement of a Confined session
 	outdated bool           // DuckDB may reach what the user no longer may
 	spent    bool           // and that cannot be taken from it
@@ -198,6 +204,8 @@ func (s *Session) initialize() (err error) {
 		return err
 	}
 	s.lake.Identify(lake.Access{Person: o.Person, Writer: o.Writer, Sinks: o.Sinks})
+	s.lake.GuardsFiles = o.GrantsOnFiles
+	s.files = &fileGrants{lake: s.lake, denied: map[string]error{}}
 	s.assemble()
 	return nil
 }
@@ -251,6 +259,13 @@ func (s *Session) given() map[string]any {
 
 // RunWith is Run with values for the parameters, which may also be called $1 and so on.
 func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, out Output) error {
+	if !utf8.ValidString(src) { // a client of a server may send the bytes of a code page
+		text, err := sourcefile.Decode("statements", []byte(src), sourcefile.SQL)
+		if err != nil {
+			return err
+		}
+		src = string(text)
+	}
 	s.args = args
 	all, times := syntax.Split(src, s.grammar()), map[string]int{}
 	for i, span := range all {

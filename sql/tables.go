@@ -320,7 +320,7 @@ func (s *Session) explain(err error) error {
 		return result.Refused("%s", m[1])
 	}
 	if m := barred.FindStringSubmatch(err.Error()); m != nil && s.db.Limited {
-		return duck.NotAllowed(m[1])
+		return s.files.whyBarred(context.Background(), m[1])
 	} else if m != nil {
 		if err := s.lake.WhyUnreadable(context.Background(), m[1]); err != nil {
 			return err

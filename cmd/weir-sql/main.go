@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
@@ -146,6 +147,7 @@ func command() *cobra.Command {
 			if server.forScript {
 				return serveScript(cmd, door, server, o)
 			}
+			_, o.GrantsOnFiles = os.LookupEnv("WEIR_TASK") // a task's env can empty the variable, but not remove it
 			text, err := statements(cmd.InOrStdin(), args, files)
 			if err != nil {
 				return err
@@ -348,11 +350,12 @@ func statements(in io.Reader, args, files []string) (string, error) {
 		return "", errors.New("there are statements and a file of them: give one of the two")
 	}
 	if len(args) > 0 {
-		return args[0], nil
+		text, err := sourcefile.Decode("statements", []byte(args[0]), sourcefile.SQL)
+		return string(text), err
 	}
 	var all []string
 	for _, name := range files {
-		b, err := os.ReadFile(name)
+		b, err := sourcefile.Read(name, sourcefile.SQL)
 		if err != nil {
 			return "", err
 		}
@@ -360,6 +363,9 @@ func statements(in io.Reader, args, files []string) (string, error) {
 	}
 	if len(files) == 0 {
 		b, err := io.ReadAll(in)
+		if err == nil {
+			b, err = sourcefile.Decode("standard input", b, sourcefile.SQL)
+		}
 		if err != nil {
 			return "", err
 		}

@@ -99,6 +99,10 @@ func (to *destination) locate(ctx context.Context, f *stmt.Fragment, n *syntax.C
 	if _, err := l.CatalogToChange(ctx, to.path); err != nil {
 		return err
 	}
+	// The new name has grants of its own, so it would open the folder for reading and writing.
+	if err := l.MayUseFiles(ctx, at, catalog.Select, catalog.Modify); err != nil {
+		return err
+	}
 	there, err := l.OpenAt(ctx, at)
 	switch {
 	case err != nil && !errors.Is(err, deltalake.ErrNotFound):

@@ -32,6 +32,17 @@ func (db *DB) Confine(ctx context.Context, folders, paths []string) error {
 	return db.SetAll(ctx, "SET allowed_configs = ['TimeZone']", "SET lock_configuration = true")
 }
 
+// LockOutputs keeps statements from changing the settings that make DuckDB write a file, such as profiling_output.
+func (db *DB) LockOutputs(ctx context.Context) error {
+	var others string
+	err := db.Conn.QueryRowContext(ctx, `SELECT to_json(list(name))::VARCHAR FROM duckdb_settings()
+		WHERE NOT regexp_matches(name, 'output$|log.*(path|storage)|director|^allowed_configs|^lock_config')`).Scan(&others)
+	if err != nil {
+		return err
+	}
+	return db.SetAll(ctx, "SET allowed_configs = "+strings.ReplaceAll(others, `"`, "'"), "SET lock_configuration = true")
+}
+
 // restrict lets DuckDB open the session's files and folders, its own among them, and nothing else.
 func (db *DB) restrict(ctx context.Context, folders, paths []string) error {
 	db.Folders, db.paths = folders, paths

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/codec"
@@ -29,6 +30,9 @@ func (e *Reader) Avro(ctx context.Context, pattern string, number int) (string, 
 	}
 	var parts []string
 	for i, name := range files {
+		if err := e.lake.MayUseFiles(ctx, name, catalog.Select); err != nil {
+			return "", err
+		}
 		if !e.db.Reaches(name) {
 			return "", duck.NotAllowed(name)
 		}

@@ -116,6 +116,24 @@ func (e *Reader) List(ctx context.Context, at string) (*FileList, error) {
 
 // Search finds the files that a path means: a file, all below a folder, or those of a pattern.
 func (e *Reader) Search(ctx context.Context, at string) (*FileList, error) {
+	l, err := e.search(ctx, at)
+	if err != nil || !e.lake.GuardsFiles {
+		return l, err
+	}
+	names := slices.Collect(maps.Keys(l.Skipped)) // a statement may report these
+	for _, file := range l.Files {
+		names = append(names, file.Path)
+	}
+	// Each file counts, because a pattern above the lake may match no closed one, and a link may lead to one.
+	for _, name := range names {
+		if err := e.lake.MayUseFiles(ctx, l.location(deltalake.ObjectInfo{Path: name}), catalog.Select); err != nil {
+			return nil, err
+		}
+	}
+	return l, nil
+}
+
+func (e *Reader) search(ctx context.Context, at string) (*FileList, error) {
 	options := ""
 	if strings.HasPrefix(at, "file:") || !strings.Contains(at, "://") {
 		at = localpath.Absolute(strings.TrimPrefix(at, "file:"))

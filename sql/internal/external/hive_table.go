@@ -76,6 +76,9 @@ func (e *Reader) mayUseFolder(ctx context.Context, location string, text bool, n
 	if strings.Contains(location+"/", "/../") || strings.Contains(location, "?") {
 		return result.Refused("a location has .. or options: register the table with a plain path or URL")
 	}
+	if err := l.MayUseFiles(ctx, location, need...); err != nil {
+		return err
+	}
 	rest, inside := strings.CutPrefix(location+"/", catalog.Canonical(l.Root)+"/")
 	top, below, _ := strings.Cut(rest, "/")
 	switch {

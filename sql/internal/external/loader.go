@@ -1,6 +1,7 @@
 package external
 
 import (
+	"cmp"
 	"context"
 	"database/sql/driver"
 	"fmt"
@@ -78,7 +79,7 @@ func (l *Loader) settings(ctx context.Context, c plan.Connector) (settings map[s
 			return nil, result.Refused("%v", err)
 		}
 	}
-	if err := l.mayReadTopics(ctx, c); err != nil {
+	if err := cmp.Or(l.mayReadTopics(ctx, c), l.mayReadFiles(ctx, c)); err != nil {
 		return nil, err
 	}
 	if l.systems.Settings != nil && c.Name == "kafka" && c.Options["properties.bootstrap.servers"] == nil {
@@ -88,6 +89,22 @@ func (l *Loader) settings(ctx context.Context, c plan.Connector) (settings map[s
 		return nil, result.Refused("this server has no Kafka connection: start it with --kafka, or run weir sql on your own machine")
 	}
 	return settings, err
+}
+
+// mayReadFiles checks the grants on all that the path of a source can match.
+func (l *Loader) mayReadFiles(ctx context.Context, c plan.Connector) error {
+	for _, pattern := range c.Options["path"] {
+		if i := strings.IndexAny(pattern, "*[{"); i >= 0 {
+			pattern = pattern[:strings.LastIndexByte(pattern[:i], '/')+1]
+		}
+		if before, _, ok := strings.Cut(pattern, "?"); ok && !strings.Contains(pattern, "://") {
+			pattern = before[:strings.LastIndexByte(before, '/')+1]
+		}
+		if err := l.lake.MayUseFiles(ctx, pattern, catalog.Select); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // mayReadTopics checks the grants on the topics of a source. A pattern may come to match any topic.

@@ -37,6 +37,9 @@ type Lake struct {
 	plain []string // the locations of the tables in Hive's formats that the statement has opened
 	Tx    *Staging
 
+	GuardsFiles bool      // grants also apply to the files that statements name by their paths
+	outliers    []outlier // nil until they are needed
+
 	Warn   func(text string) // may be nil
 	warned []string
 }

@@ -69,6 +69,11 @@ func (l *Lake) Securable(f *stmt.Fragment, kind string, name syntax.Name) catalo
 
 // May returns why something may not be done with the whole table at a path, or nil.
 func (l *Lake) May(ctx context.Context, path []string, need ...catalog.Right) error {
+	if IsLocation(path) && l.GuardsFiles {
+		if err := l.MayUseFiles(ctx, path[1], need...); err != nil {
+			return err
+		}
+	}
 	on := l.object(path)
 	if err := l.MayUse(ctx, on, need...); err != nil || !slices.Contains(need, catalog.Create) {
 		return err
@@ -211,6 +216,9 @@ func (g *guard) mayInOpen(ctx context.Context, on catalog.Object, need []catalog
 func (l *Lake) below(path []string) []string {
 	if !IsLocation(path) {
 		return path
+	}
+	if l.GuardsFiles && l.foldersOf(path[1]) != nil {
+		return l.foldersOf(path[1])
 	}
 	at := strings.TrimPrefix(path[1], "file:")
 	if l.Local {
