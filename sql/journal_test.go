@@ -1,7 +1,10 @@
 package sql
 
 import (
+	"errors"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +25,40 @@ func TestHistoryLacksTheScriptOfAView(t *testing.T) {
 	if got := journal.Redact(refresh + "'CREATE TABLE t (n INT) WITH (''password'' = ''walnut'')'"); got != refresh+"'…'" {
 		t.Error(got)
 	}
+}
+
+// Nothing that a session has stored makes the history unreadable, and it shows no password.
+func TestDamagedHistory(t *testing.T) {
+	t.Parallel()
+	lake := t.TempDir()
+	day := filepath.Join(lake, "_statements", "2999-01-01")
+	lines := `{"id":"a","who":"a\u0000","ended":"2999-01-01T00:00:00Z","statement":"S\u0000E\u0000","error":"at \u0000"}
+{"id":"b","statem
+{"id":"c","ended":"2999-01-01T00:00:00Z","statement":"create table t (n int) with ('password' = 'walnut')"}
+`
+	if err := errors.Join(os.MkdirAll(day, 0o700), os.WriteFile(day+"/a.jsonl", []byte(lines), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	s := begin(t, Options{Lake: lake})
+	answers(t, s, "select statement, error from information_schema.statements where id = 'a'", "S␀E␀|at ␀")
+	answers(t, s, "select error[:42] from information_schema.statements where state = 'unreadable'",
+		"line 2 of _statements/2999-01-01/a.jsonl i")
+	answers(t, s, "select statement from information_schema.statements where id = 'c'",
+		"create table t (n int) with ('password' = 'secret:redacted')")
+	if got := journal.Redact("select f(password => 'walnut')"); strings.Contains(got, "walnut") {
+		t.Errorf("the history stores %s", got)
+	}
+}
+
+func TestStatementsInACodePageDoNotRun(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	ask(t, s, "create table towns as select 'Växjö' as name")
+	err := s.Run(t.Context(), "delete from towns;\ndelete from towns where name <> 'V\xe4xj\xf6'", &record{})
+	if err == nil || !strings.Contains(err.Error(), ":2:35: the text is not UTF-8") {
+		t.Errorf("got %v", err)
+	}
+	answers(t, s, "select /* V\xe4xj\xf6 */ name from towns", "Växjö")
 }
 
 func TestInformationSchemaHasItsTypesWithoutRows(t *testing.T) {

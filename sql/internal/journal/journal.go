@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -227,8 +228,8 @@ func (j *Journal) sweep(ctx context.Context) {
 	}
 }
 
-// Redact writes a statement without the options of URLs, which may be keys, and without the script of a
-// view's REFRESH, which may have passwords.
+// Redact writes a statement without passwords, without the options of URLs, which may be keys, and without the script
+// of a view's REFRESH.
 func Redact(src string) string {
 	var refreshes, isScript bool
 	text := sqltext.Rewrite(src, func(t syntax.Token, whole string) string {
@@ -242,6 +243,7 @@ func Redact(src string) string {
 		}
 		return whole
 	})
+	text = secret.Mask(text)
 	return strings.ToValidUTF8(text[:min(len(text), longestText)], "")
 }
 
@@ -265,7 +267,7 @@ func (j *Journal) Begin(ctx context.Context, text string) (_ context.Context, s 
 		ended := j.clock.Now().UTC()
 		noted.Ended, noted.Rows, noted.Bytes = &ended, s.Rows, s.Bytes
 		if err != nil {
-			noted.Error = err.Error()
+			noted.Error = secret.Mask(err.Error())
 		}
 		j.fresh, j.stop = true, nil
 		if j.close == nil {
@@ -293,7 +295,7 @@ func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(Statement) b
 		if s == "" {
 			return "NULL"
 		}
-		return sqltext.Literal(s)
+		return literal(s)
 	}
 	for info, err := range store.List(ctx, statementsDir, "") {
 		if err != nil {
@@ -309,10 +311,18 @@ func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(Statement) b
 		if err != nil {
 			return nil, err
 		}
+		number := 0
 		for line := range bytes.Lines(text) {
+			number++
 			var s Statement
-			if json.Unmarshal(line, &s) != nil {
-				continue // of a later version
+			if err := json.Unmarshal(line, &s); err != nil {
+				// It becomes a row without an owner, which all see but the other users of a server.
+				why := fmt.Sprintf("line %d of %s is damaged, or from a newer weir: %v", number, info.Path, err)
+				if of(Statement{}) {
+					const n = "NULL"
+					rows = append(rows, []string{n, n, "'unreadable'", n, n, n, n, n, literal(why)})
+				}
+				continue
 			}
 			if !of(s) {
 				continue
@@ -329,13 +339,19 @@ func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(Statement) b
 			if s.Ended != nil {
 				ended = sqltext.Literal(s.Ended.Format(time.RFC3339Nano))
 			}
-			rows = append(rows, []string{sqltext.Literal(s.ID), sqltext.Literal(s.Who), sqltext.Literal(state),
+			rows = append(rows, []string{literal(s.ID), literal(s.Who), sqltext.Literal(state),
 				sqltext.Literal(s.Began.Format(time.RFC3339Nano)), ended,
-				fmt.Sprint(s.Rows), fmt.Sprint(s.Bytes), sqltext.Literal(s.Text), null(s.Error)})
+				fmt.Sprint(s.Rows), fmt.Sprint(s.Bytes), literal(s.Text), null(s.Error)})
 		}
 	}
 	slices.Reverse(rows)
 	return rows, nil
+}
+
+// literal returns a stored text as a constant. DuckDB's parser stops at a zero byte, so that is shown as its symbol.
+// Older versions have stored passwords.
+func literal(text string) string {
+	return sqltext.Literal(strings.ReplaceAll(secret.Mask(text), "\x00", "\u2400"))
 }
 
 // Cancel asks the session that runs a statement to stop it.
