@@ -320,6 +320,19 @@ func TestCatalog(t *testing.T) {
 	}
 }
 
+// Npgsql takes a type for an array if its receive function is array_recv. The answers are those of PostgreSQL 17.
+func TestReceiveFunctions(t *testing.T) {
+	t.Parallel()
+	c := connect(t, serve(t, 1))
+	expect(t, c, `select t.typname, f.oid, f.proname, t.typreceive from pg_type t join pg_proc f on f.oid = t.typreceive
+		where t.oid in (16, 114, 1007, 1184) order by t.oid`,
+		"bool|2436|boolrecv|boolrecv", "json|323|json_recv|json_recv", "_int4|2400|array_recv|array_recv",
+		"timestamptz|2476|timestamptz_recv|timestamptz_recv")
+	expect(t, c, `select typname from pg_catalog.pg_type left join pg_catalog.pg_proc on typreceive = pg_proc.oid
+		where proname is null or (proname = 'array_recv') <> (typcategory = 'A')`)
+	expect(t, c, "select typreceive::oid from pg_type where typname = 'numeric'", "2460")
+}
+
 func TestEverydayLoads(t *testing.T) {
 	t.Parallel()
 	c := withParquetTable(t, "duckdb")

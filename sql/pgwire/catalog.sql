@@ -35,6 +35,17 @@ CREATE VIEW pgc.pg_type AS SELECT _oid::BIGINT AS oid, _name AS typname, 11 AS t
 	false AS typispreferred, true AS typisdefined, ','::ENUM(',') AS typdelim, 0 AS typrelid, _element AS typelem, _array AS typarray, 0 AS typbasetype, -1 AS typtypmod, false AS typnotnull, 0 AS typcollation,
 	0 AS typsubscript, _prefix || 'in' AS typinput, _prefix || 'out' AS typoutput, _prefix || 'recv' AS typreceive, _prefix || 'send' AS typsend,
 	NULL AS typdefault, 0 AS typndims, NULL AS typacl FROM pgc.types;
+-- The only functions are those that receive the types, by which Npgsql tells arrays. Their ids are PostgreSQL's.
+CREATE MACRO pgc._regproc_oid(x) AS MAP {'boolrecv': 2436, 'bytearecv': 2412, 'charrecv': 2434, 'namerecv': 2422,
+	'int8recv': 2408, 'int2recv': 2404, 'int4recv': 2406, 'textrecv': 2414, 'oidrecv': 2418, 'json_recv': 323,
+	'float4recv': 2424, 'float8recv': 2426, 'bpcharrecv': 2430, 'varcharrecv': 2432, 'date_recv': 2468,
+	'time_recv': 2470, 'timestamp_recv': 2474, 'timestamptz_recv': 2476, 'interval_recv': 2478, 'numeric_recv': 2460,
+	'uuid_recv': 2961, 'jsonb_recv': 3805, 'array_recv': 2400}[x];
+CREATE VIEW pgc.pg_proc AS SELECT DISTINCT pgc._regproc_oid(_prefix || 'recv')::BIGINT AS oid,
+	_prefix || 'recv' AS proname, 11::BIGINT AS pronamespace, 'f' AS prokind,
+	if(_element = 0, _oid, 2277)::BIGINT AS prorettype,
+	if(_element > 0 OR _oid IN (1042, 1043, 1083, 1114, 1184, 1186, 1700), [2281, 26, 23], [2281])::BIGINT[] AS proargtypes
+	FROM pgc.types;
 CREATE VIEW pgc.pg_description AS SELECT _oid AS objoid, 1259 AS classoid, 0 AS objsubid, _comment AS description FROM pgc.classes WHERE _comment <> ''
 	UNION ALL SELECT _class, 1259, _number, _comment FROM pgc.columns WHERE _comment <> '';
 CREATE VIEW pgc.pg_settings AS SELECT _name AS name, _value AS setting, NULL::VARCHAR AS unit FROM pgc.settings;
@@ -72,7 +83,6 @@ CREATE TABLE pgc.pg_index (indexrelid BIGINT, indrelid BIGINT, indnatts INTEGER,
 	indnullsnotdistinct BOOLEAN, indcollation BIGINT[]);
 CREATE TABLE pgc.pg_constraint (oid BIGINT, conname VARCHAR, connamespace BIGINT, contype VARCHAR, condeferrable BOOLEAN, condeferred BOOLEAN, convalidated BOOLEAN, conrelid BIGINT, contypid BIGINT,
 	conindid BIGINT, conparentid BIGINT, confrelid BIGINT, confupdtype VARCHAR, confdeltype VARCHAR, confmatchtype VARCHAR, conkey INTEGER[], confkey INTEGER[], conislocal BOOLEAN, conbin VARCHAR);
-CREATE TABLE pgc.pg_proc (oid BIGINT, proname VARCHAR, pronamespace BIGINT, prokind VARCHAR, prorettype BIGINT, proargtypes BIGINT[]);
 CREATE TABLE pgc.pg_inherits (inhrelid BIGINT, inhparent BIGINT, inhseqno INTEGER, inhdetachpending BOOLEAN);
 CREATE TABLE pgc.pg_policy (oid BIGINT, polname VARCHAR, polrelid BIGINT, polcmd VARCHAR, polpermissive BOOLEAN, polroles BIGINT[], polqual VARCHAR, polwithcheck VARCHAR);
 CREATE TABLE pgc.pg_statistic_ext (oid BIGINT, stxrelid BIGINT, stxname VARCHAR, stxnamespace BIGINT, stxkeys INTEGER[], stxkind VARCHAR[], stxstattarget INTEGER);

@@ -161,6 +161,9 @@ func (w *rewriter) asksCatalog() bool {
 
 func (w *rewriter) rewrite(ctx context.Context) error {
 	for i := 0; i < len(w.toks)-1; i++ {
+		if w.catalog {
+			w.functionID(i)
+		}
 		schema, name, last := w.systemName(i)
 		if name == "" {
 			continue
@@ -325,6 +328,23 @@ func (w *rewriter) catalogName(schema, name string, first, last int) int {
 		w.replace(first, last-1, "")
 	}
 	return last
+}
+
+// functionColumns have the type regproc, which is a function's name where it is shown, and otherwise its id.
+var functionColumns = []string{"typreceive", "typsend", "typinput", "typoutput"}
+
+// functionID turns such a column at the i-th token into an id, if it is cast to one or compared with a column oid.
+func (w *rewriter) functionID(i int) {
+	if !slices.Contains(functionColumns, w.name(i)) {
+		return
+	}
+	first, other := w.operand(i), i+2
+	for w.is(other+1, ".") {
+		other += 2
+	}
+	if w.is(first-1, "=") && w.name(first-2) == "oid" || w.is(i+1, "=", "::") && w.name(other) == "oid" {
+		w.wrap(first, i, "pgc._regproc_oid(", ")")
+	}
 }
 
 // cast translates a cast of the operand that begins at one token to the type that is named from first to last. next is
