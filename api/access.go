@@ -123,6 +123,11 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 	return c.do(ctx, to("DELETE", "/tokens/{}", name))
 }
 
+// ReleaseName is RevokeToken that also lets another user of single sign-on take the name.
+func (c *Client) ReleaseName(ctx context.Context, name string) error {
+	return c.do(ctx, to("DELETE", "/user-names/{}", name).ifSupported())
+}
+
 // AuditLog returns the newest entries of the audit log.
 func (c *Client) AuditLog(ctx context.Context) (AuditLog, error) {
 	return c.SearchAuditLog(ctx, AuditParams{})

@@ -19,6 +19,8 @@ func (s *server) accessOperations() []operation {
 			summary: "Replace an access token with one that keeps its grants and DAGs"},
 		{name: "RevokeToken", route: "DELETE /tokens/{name}", role: token.Admin, handler: plain(s.revokeToken),
 			summary: "Revoke an access token, or all sessions of a user"},
+		{name: "ReleaseName", route: "DELETE /user-names/{name}", role: token.Admin, handler: plain(s.releaseName),
+			summary: "End the sessions of a user, and let another user take their name"},
 		{name: "AuditLog", route: "GET /audit", role: token.Admin, handler: withQuery(s.Audit.search),
 			summary: "List the newest matching entries of the audit log, newest last"},
 	}
@@ -75,4 +77,8 @@ func (s *server) rotateToken(r *http.Request, t api.Rotation) (_ api.Rotation, e
 
 func (s *server) revokeToken(r *http.Request) (empty, error) {
 	return empty{}, s.tokens.Revoke(r.PathValue("name"))
+}
+
+func (s *server) releaseName(r *http.Request) (empty, error) {
+	return empty{}, s.tokens.Release(r.PathValue("name"))
 }

@@ -46,7 +46,7 @@ var (
 	needAdmin = strings.Fields(`Erase Erasures ResumeErasure AuditLog`)
 	// These have no control. Their responses are searched all the same.
 	onlySearched = strings.Fields(`
-		Me Tokens CreateToken RotateToken RevokeToken FlowComponents CompileJob JobSource
+		Me Tokens CreateToken RotateToken RevokeToken ReleaseName FlowComponents CompileJob JobSource
 		TaskManagers TaskManager DrainTaskManager UndrainTaskManager JobManagers RemoveJobManager Keys
 		Connections Sinks Recover DAGBundle UploadDAGBundle DAGSources RetireDAG SubmitDAG PauseDAG
 		RemoveDAG StartRun ClearRun MarkTasks CancelRun Backfill StopBackfill Assets AssetEvents

@@ -64,7 +64,7 @@ func (s *server) finishSignOn(r *http.Request, in api.SignOnCode) (out api.Sessi
 		return out, err
 	}
 	defer s.signOns.leave()
-	who, err := s.SSO.Identify(r.Context(), in.Code, in.Verifier)
+	who, err := s.SSO.Identify(r.Context(), in.Code, in.Verifier, s.tokens.IDs())
 	if err != nil {
 		s.Audit.stranger(r)
 		return out, api.Wrap(api.Refused, err)

@@ -54,6 +54,8 @@ type entry struct {
 type revoke struct {
 	Name string `json:"name"`
 	Hash string `json:"hash"`
+	// Release lets another user take the name. An older weir, which reserves no names, ignores it.
+	Release bool `json:"release,omitempty"`
 }
 
 // A Book is the state machine that has the tokens. It implements cluster.Applier.
@@ -61,6 +63,10 @@ type Book struct {
 	mu     sync.Mutex
 	tokens []Token       // by name; guarded by mu; their slices and maps are never modified
 	ended  endedSessions // guarded by mu
+	// reserved has the names that users had before they were renamed or revoked, with their IDs. Guarded by mu.
+	reserved map[string]string
+
+	signingOn sync.Mutex // held by the leader from the check of a name until its entry is applied; taken before mu
 }
 
 // Apply applies one entry. The answer is nil or a refusal; an error stops the log.
@@ -93,7 +99,11 @@ func (b *Book) Apply(raw []byte) any {
 		}
 	case e.Revoke != nil:
 		if i, there := b.find(e.Revoke.Name); there && b.tokens[i].has(e.Revoke.Hash) {
+			b.reserve(b.tokens[i])
 			b.tokens = slices.Delete(b.tokens, i, i+1)
+		}
+		if e.Revoke.Release {
+			delete(b.reserved, e.Revoke.Name)
 		}
 	default:
 		return errors.New("token: the log has an entry that this weir does not know: use the newer weir that wrote it")
@@ -112,9 +122,10 @@ func (b *Book) find(name string) (int, bool) {
 func (b *Book) Snapshot() ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := snapshot{Version: 1, Tokens: b.tokens, Ended: b.ended}
+	s := snapshot{Version: 1, Tokens: b.tokens, Ended: b.ended, Reserved: b.reserved}
 	switch {
-	case len(b.ended) > 0 || slices.ContainsFunc(b.tokens, func(t Token) bool { return t.ID != "" || t.Replaced != nil }):
+	case len(b.ended)+len(b.reserved) > 0,
+		slices.ContainsFunc(b.tokens, func(t Token) bool { return t.ID != "" || t.Replaced != nil }):
 		s.Version = 2
 	case len(b.tokens) == 0:
 		return nil, nil
@@ -126,6 +137,8 @@ type snapshot struct {
 	Version int           `json:"version"`
 	Tokens  []Token       `json:"tokens"`
 	Ended   endedSessions `json:"ended,omitempty"`
+
+	Reserved map[string]string `json:"reserved,omitempty"`
 }
 
 // Restore replaces the state.
@@ -141,7 +154,7 @@ func (b *Book) Restore(raw []byte) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.tokens, b.ended = s.Tokens, s.Ended
+	b.tokens, b.ended, b.reserved = s.Tokens, s.Ended, s.Reserved
 	return nil
 }
 

@@ -158,6 +158,7 @@ func TestUsers(t *testing.T) {
 	k.refuses(first)
 
 	successor := Caller{Name: anna.Name, Role: Viewer, ID: UserID("another idp", "1")}
+	k.check(k.Release(anna.Name))
 	third := k.must(k.SignOn(successor))
 	k.refuses(second)
 	if _, err := k.Rights(anna.Reference()); err == nil || k.IDs()[anna.Name] != successor.ID {
@@ -175,6 +176,49 @@ func TestUsers(t *testing.T) {
 		t.Error("a user without a role has logged in")
 	}
 	k.refuses(third)
+}
+
+// A name stays with its first user, through a rename, a revocation, a snapshot and a recovery, until it is released.
+func TestNamesDoNotPass(t *testing.T) {
+	k := newTestKeeper(t)
+	bob := Caller{Name: "bob@example.com", Role: Operator, ID: UserID("idp", "1")}
+	other := Caller{Name: bob.Name, Role: Operator, ID: UserID("idp", "2")}
+	refused := func(when string, at *Keeper) {
+		t.Helper()
+		if _, err := at.SignOn(other); err == nil || !strings.Contains(err.Error(), "--release-name") {
+			t.Errorf("%s: another subject got %v", when, err)
+		}
+	}
+	session := k.must(k.SignOn(bob))
+	refused("while Bob is logged in", k.Keeper)
+	k.must(k.SignOn(Caller{Name: "robert@example.com", Role: bob.Role, ID: bob.ID}))
+	refused("after a rename", k.Keeper)
+	k.accepts(session)
+	k.must(k.SignOn(bob))
+	k.check(k.Revoke(bob.Name))
+	refused("after a revocation", k.Keeper)
+
+	restored, recovered := newTestKeeper(t), newTestKeeper(t)
+	snapshot, err := k.Book.Snapshot()
+	k.check(errors.Join(err, restored.Book.Restore(snapshot)))
+	recovered.Book.Merge(k.Book)
+	refused("from a snapshot", restored.Keeper)
+	refused("after a recovery", recovered.Keeper)
+
+	k.check(k.Release(bob.Name))
+	k.accepts(k.must(k.SignOn(other)))
+	if err := k.Release("nobody"); !errors.Is(err, ErrNoToken) {
+		t.Errorf("releasing an unknown name gave %v", err)
+	}
+
+	// The log of an older version may have given a name to a second user, who keeps it.
+	old := new(Book)
+	for _, id := range []string{"user:1", "user:2"} {
+		old.Apply([]byte(`{"sign_on":{"name":"bob","role":"admin","hash":"` + id + `","id":"` + id + `"}}`))
+	}
+	if got := old.userWith("bob"); got != "user:2" {
+		t.Errorf("after a replay, the name belongs to %s", got)
+	}
 }
 
 // A logout ends one session. The state stays small, and no ended session comes back.

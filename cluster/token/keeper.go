@@ -137,7 +137,7 @@ func (k *Keeper) Revoke(name string) error {
 	if err != nil {
 		return err
 	}
-	return k.append(entry{Revoke: &revoke{name, t.Hash}})
+	return k.append(entry{Revoke: &revoke{Name: name, Hash: t.Hash}})
 }
 
 // List returns all tokens by name, also those that expired.

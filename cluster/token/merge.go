@@ -10,7 +10,7 @@ func (b *Book) Names() (names []string) {
 	return names
 }
 
-// Merge adds the tokens of another Book whose names and IDs are free, and its ended sessions.
+// Merge adds the tokens of another Book whose names and IDs are free, its reserved names and its ended sessions.
 func (b *Book) Merge(other *Book) {
 	other.mu.Lock()
 	defer other.mu.Unlock()
@@ -19,6 +19,11 @@ func (b *Book) Merge(other *Book) {
 	for _, t := range other.tokens {
 		if i, there := b.find(t.Name); !there && (t.ID == "" || b.indexOfID(t.ID) < 0) {
 			b.tokens = slices.Insert(b.tokens, i, t)
+		}
+	}
+	for name, id := range other.reserved {
+		if _, there := b.find(name); !there && b.reserved[name] == "" {
+			b.reserve(Token{Name: name, ID: id})
 		}
 	}
 	for hash, all := range other.ended {

@@ -94,3 +94,6 @@ func (k *Keeper) Rights(reference string) (Caller, error) {
 	}
 	return Caller{}, fmt.Errorf("the token of %s was revoked", name)
 }
+
+// IsPass reports whether a credential has the form of a task's.
+func IsPass(said string) bool { return strings.HasPrefix(said, passPrefix) }

@@ -22,6 +22,9 @@ var goodUserName = regex.Lazy(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
 
 // SignOn records a user whom the OpenID provider has identified, and returns a session. Their other sessions and their
 // DAGs get the new name, role and groups too. A user without a role is refused, and loses those.
+//
+// A name stays with the first user who had it until Release, because views filter rows by name and projects declare
+// grants by name. The provider may give an address to somebody else, or let anybody enter it.
 func (k *Keeper) SignOn(who Caller) (string, error) {
 	if err := k.upgraded(); err != nil {
 		return "", err
@@ -30,12 +33,20 @@ func (k *Keeper) SignOn(who Caller) (string, error) {
 	if who.Role == Anyone {
 		err := fmt.Errorf("none of the groups %q of %s has a role in this cluster: ask its admin", who.Groups, who.Name)
 		if t, ok := k.Book.first(same); ok {
-			err = errors.Join(err, k.append(entry{Revoke: &revoke{t.Name, t.Hash}}))
+			err = errors.Join(err, k.append(entry{Revoke: &revoke{Name: t.Name, Hash: t.Hash}}))
 		}
 		return "", err
 	}
 	if !goodUserName().MatchString(who.Name) || who.Name == openName || who.Name == "public" {
 		return "", fmt.Errorf("a user cannot be named %q: choose another claim with --oidc-name-claim", who.Name)
+	}
+	// The check is not in Book.signOn, which must replay the entries of older versions as they were applied.
+	k.Book.signingOn.Lock()
+	defer k.Book.signingOn.Unlock()
+	if owner := k.Book.userWith(who.Name); owner != "" && owner != who.ID {
+		return "", fmt.Errorf("the name %s belongs to another account of the OpenID provider: if it should be yours, "+
+			"with its rows in views and its grants in projects, ask an admin to run weir token revoke %[1]s --release-name",
+			who.Name)
 	}
 	t := Token{Name: who.Name, Role: who.Role, ID: who.ID, Groups: who.Groups}
 	t.Hash, t.Created = hash(rand.Text()), k.now().UnixMicro()
@@ -49,6 +60,36 @@ func (k *Keeper) SignOn(who Caller) (string, error) {
 	return k.newSession(t.Hash)
 }
 
+// Release is Revoke that also lets another user take the name. That may be one which only a former user had.
+func (k *Keeper) Release(name string) error {
+	t, err := k.named(name)
+	if err != nil && k.Book.userWith(name) == "" {
+		return err
+	}
+	return k.append(entry{Revoke: &revoke{Name: name, Hash: t.Hash, Release: true}})
+}
+
+// userWith returns the ID of the user who has or had a name, or "".
+func (b *Book) userWith(name string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if i, there := b.find(name); there && b.tokens[i].IsUser() {
+		return b.tokens[i].ID
+	}
+	return b.reserved[name]
+}
+
+// reserve keeps the name of a user who is about to lose it. b.mu is held.
+func (b *Book) reserve(t Token) {
+	if !t.IsUser() {
+		return
+	}
+	if b.reserved == nil {
+		b.reserved = map[string]string{}
+	}
+	b.reserved[t.Name] = t.ID
+}
+
 // signOn returns nil or a refusal. b.mu is held.
 func (b *Book) signOn(user Token) any {
 	if i, there := b.find(user.Name); there && !b.tokens[i].IsUser() {
@@ -56,8 +97,10 @@ func (b *Book) signOn(user Token) any {
 	}
 	if i := b.indexOfID(user.ID); i >= 0 {
 		user.Hash, user.Created = b.tokens[i].Hash, b.tokens[i].Created
+		b.reserve(b.tokens[i])
 	}
-	// The provider may have renamed this user, or given them the name of a former one.
+	delete(b.reserved, user.Name)
+	// The provider may have renamed this user. In an entry of an older version, they may have another user's name.
 	b.tokens = slices.DeleteFunc(b.tokens, func(t Token) bool { return t.ID == user.ID || t.Name == user.Name })
 	i, _ := b.find(user.Name)
 	b.tokens = slices.Insert(b.tokens, i, user)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -21,6 +22,15 @@ func (all claims) text(name string) string {
 	return text
 }
 
+const verifiedClaim = "email_verified"
+
+// unverified reports whether the provider denies that the address is verified. Some providers send the claim as a
+// string, and some not at all.
+func (all claims) unverified() bool {
+	verified, err := strconv.ParseBool(fmt.Sprint(all[verifiedClaim]))
+	return err == nil && !verified
+}
+
 // addUserInfo adds the claims that the provider keeps out of its ID tokens.
 func (all claims) addUserInfo(ctx context.Context, remote *oidc.Provider, tokens *oauth2.Token) error {
 	info, err := remote.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
@@ -34,6 +44,9 @@ func (all claims) addUserInfo(ctx context.Context, remote *oidc.Provider, tokens
 	if err := info.Claims(&more); err != nil {
 		return err
 	}
+	if more.unverified() {
+		all[verifiedClaim] = false
+	}
 	for name, value := range more {
 		if all[name] == nil {
 			all[name] = value
@@ -42,15 +55,18 @@ func (all claims) addUserInfo(ctx context.Context, remote *oidc.Provider, tokens
 	return nil
 }
 
+func (all claims) errUnverified() error {
+	return fmt.Errorf("the address %s is not verified: verify it at the provider", all.text("email"))
+}
+
 func (all claims) user(c Config) (token.Caller, error) {
 	name := strings.ToLower(all.text(c.NameClaim))
 	if name == "" {
 		return token.Caller{}, fmt.Errorf("the OpenID provider sent no claim %q: check --oidc-name-claim and --oidc-scopes",
 			c.NameClaim)
 	}
-	// Some providers send this as a string, and some not at all.
-	if (c.NameClaim == "email" || c.GroupsClaim == "email") && fmt.Sprint(all["email_verified"]) == "false" {
-		return token.Caller{}, fmt.Errorf("the address %s is not verified: verify it at the provider", all.text("email"))
+	if c.usesEmail() && all.unverified() {
+		return token.Caller{}, all.errUnverified()
 	}
 	groups, err := all.list(c.GroupsClaim)
 	if err != nil {

@@ -69,6 +69,9 @@ func (c Config) clientSecret() (string, error) {
 	return strings.TrimSpace(string(text)), nil
 }
 
+// usesEmail reports whether a user's address decides their name or their role.
+func (c Config) usesEmail() bool { return c.NameClaim == "email" || c.GroupsClaim == "email" }
+
 // roleOf returns the highest role of some groups, or token.Anyone.
 func (c Config) roleOf(groups []string) (highest token.Role) {
 	for _, pair := range c.Roles {

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -80,8 +81,11 @@ func (p *Provider) Begin(ctx context.Context, state string) (url, verifier strin
 	return url, verifier, nil
 }
 
-// Identify redeems a code. The user's role is token.Anyone if none of their groups has one.
-func (p *Provider) Identify(ctx context.Context, code, verifier string) (who token.Caller, err error) {
+// Identify redeems a code. The user's role is token.Anyone if none of their groups has one. known has the IDs
+// of the cluster's users by name.
+func (p *Provider) Identify(
+	ctx context.Context, code, verifier string, known map[string]string,
+) (who token.Caller, err error) {
 	remote, err := p.discover(ctx)
 	if err != nil {
 		return who, err
@@ -104,12 +108,38 @@ func (p *Provider) Identify(ctx context.Context, code, verifier string) (who tok
 	if err != nil {
 		return who, fmt.Errorf("the OpenID provider's ID token is refused: %w", err)
 	}
-	if (all[p.config.NameClaim] == nil || all[p.config.GroupsClaim] == nil) && remote.UserInfoEndpoint() != "" {
+	if remote.UserInfoEndpoint() == "" {
+		return all.user(p.config)
+	}
+	if all[p.config.NameClaim] == nil || all[p.config.GroupsClaim] == nil {
 		if err := all.addUserInfo(ctx, remote, tokens); err != nil {
 			return who, fmt.Errorf("the OpenID provider's UserInfo cannot be used: %w", err)
 		}
+		return all.user(p.config)
 	}
-	return all.user(p.config)
+	who, err = all.user(p.config)
+	hasAddress := p.config.NameClaim == "email" && known[who.Name] == who.ID // so this login gives them nothing new
+	if err != nil || !p.config.usesEmail() || all[verifiedClaim] != nil || hasAddress {
+		return who, err
+	}
+	// Some providers say only in UserInfo whether the address is verified. Others refuse this client there, which
+	// counts as not saying it. A provider that fails to answer has not said so yet.
+	err = all.addUserInfo(ctx, remote, tokens)
+	if err != nil && !refusedForGood(err) {
+		return token.Caller{}, fmt.Errorf("the OpenID provider's UserInfo does not say whether %s is verified: %w",
+			all.text("email"), err)
+	}
+	if all.unverified() {
+		return token.Caller{}, all.errUnverified()
+	}
+	return who, nil
+}
+
+// refusedForGood reports whether UserInfo answered with a status that will not change when the request is repeated.
+func refusedForGood(err error) bool {
+	return slices.ContainsFunc([]string{"400 ", "401 ", "403 ", "404 ", "405 "}, func(status string) bool {
+		return strings.HasPrefix(err.Error(), status)
+	})
 }
 
 // verify returns the claims of the ID token. The library checks its signature, issuer, audience and expiry.

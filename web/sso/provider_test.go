@@ -7,11 +7,14 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/coreos/go-oidc/v3/oidc/oidctest"
+
+	"github.com/weirstream/weir/cluster/token"
 )
 
 func testConfig(issuer string) Config {
@@ -68,13 +71,67 @@ func TestIdentify(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		who, err := p.Identify(t.Context(), oidctest.SignIDToken(tt.key, "k", oidc.EdDSA, string(text)), "verifier")
+		who, err := p.Identify(t.Context(), oidctest.SignIDToken(tt.key, "k", oidc.EdDSA, string(text)), "verifier", nil)
 		got := fmt.Sprintf("%s is %q", who.Name, who.Role)
 		if err != nil {
 			got = err.Error()
 		}
 		if !strings.Contains(got, tt.want) {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
+		}
+	}
+}
+
+// An address that UserInfo calls unverified is refused. A provider that does not say still logs people in.
+func TestVerificationInUserInfo(t *testing.T) {
+	key := ed25519.NewKeyFromSeed([]byte(strings.Repeat("a", ed25519.SeedSize)))
+	var mux http.ServeMux
+	server := httptest.NewServer(&mux)
+	defer server.Close()
+	mux.Handle("/", &oidctest.Server{PublicKeys: []oidctest.PublicKey{{PublicKey: key.Public(), KeyID: "k", Algorithm: oidc.EdDSA}}})
+	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"issuer": "%[1]s", "authorization_endpoint": "%[1]s/auth", "token_endpoint": "%[1]s/token",
+			"jwks_uri": "%[1]s/keys", "userinfo_endpoint": "%[1]s/me", "id_token_signing_alg_values_supported": ["EdDSA"]}`,
+			server.URL)
+	})
+	// The code has the ID token, and as the access token the status and the claims that UserInfo returns.
+	mux.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {
+		id, info, _ := strings.Cut(r.FormValue("code"), " ")
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"access_token": %q, "id_token": %q}`, info, id)
+	})
+	mux.HandleFunc("/me", func(w http.ResponseWriter, r *http.Request) {
+		info := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		status, _ := strconv.Atoi(info[:3])
+		w.WriteHeader(status)
+		fmt.Fprintf(w, `{"sub": "1"%s}`, info[3:])
+	})
+	p, err := New(testConfig(server.URL))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const inToken, denied = `,"email":"anna@example.com"`, `200,"email_verified":false`
+	holder := map[string]string{"anna@example.com": token.UserID(server.URL, "1")}
+	for _, tt := range []struct {
+		name, claims, info string
+		known              map[string]string
+		want               string // in the error
+	}{
+		{"nobody says", inToken, "200", nil, ""},
+		{"verified", inToken, `200,"email_verified":true`, nil, ""},
+		{"unverified", inToken, denied, nil, "not verified"},
+		{"unverified as a string", inToken, `200,"email_verified":"false"`, nil, "not verified"},
+		{"the address comes from UserInfo", `,"email_verified":true`, denied + inToken, nil, "not verified"},
+		{"the user has the name already", inToken, denied, holder, ""},
+		{"another user has the name", inToken, denied, map[string]string{"anna@example.com": "user:2"}, "not verified"},
+		{"UserInfo is not for this client", inToken, "401", nil, ""},
+		{"UserInfo is down", inToken, "503", nil, "does not say"},
+	} {
+		id := fmt.Sprintf(`{"iss":%q,"aud":"weir","sub":"1","exp":8589934592,"nonce":%q,"groups":"staff"%s}`,
+			server.URL, nonceOf("v"), tt.claims)
+		who, err := p.Identify(t.Context(), oidctest.SignIDToken(key, "k", oidc.EdDSA, id)+" "+tt.info, "v", tt.known)
+		if tt.want == "" && who.Name != "anna@example.com" || tt.want != "" && !strings.Contains(fmt.Sprint(err), tt.want) {
+			t.Errorf("%s: got %+v, %v, want %q", tt.name, who, err, tt.want)
 		}
 	}
 }

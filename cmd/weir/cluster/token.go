@@ -24,20 +24,32 @@ admin can do everything.`,
 		Example: `  weir token create --name anna --role operator
   weir token list`,
 	}
-	cmd.AddCommand(createTokenCommand(c), listTokensCommand(c), rotateTokenCommand(c), &cobra.Command{
+	cmd.AddCommand(createTokenCommand(c), listTokensCommand(c), rotateTokenCommand(c), revokeTokenCommand(c))
+	return cmd
+}
+
+func revokeTokenCommand(c *client.Conn) *cobra.Command {
+	var release bool
+	cmd := &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke an access token", Args: cobra.ExactArgs(1),
 		Long: `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks. A new
 token of the same name takes them over, but not the grants: weir token rotate keeps both.
 
-For a user of single sign-on, it ends all sessions.`,
+For a user of single sign-on, it ends all sessions. Their name stays reserved for them.`,
 		Example: `  weir token revoke anna`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.API.RevokeToken(cmd.Context(), args[0]); err != nil {
+			revoke := c.API.RevokeToken
+			if release {
+				revoke = c.API.ReleaseName
+			}
+			if err := revoke(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			return c.Print(map[string]string{"revoked": args[0]}, func(w io.Writer) { fmt.Fprintln(w, "the token of", args[0], "is revoked") })
 		},
-	})
+	}
+	cmd.Flags().BoolVar(&release, "release-name", false,
+		"let another account of the OpenID provider take the name, also one that was revoked earlier")
 	return cmd
 }
 
