@@ -204,7 +204,7 @@ func (c *Client) RescaleJobWith(ctx context.Context, job string, p RescaleParams
 
 // Flow returns the flow file that a job runs.
 func (c *Client) Flow(ctx context.Context, job string) (FlowText, error) {
-	return call[FlowText](ctx, c, to("POST", "/jobs/{}/flow", job))
+	return call[FlowText](WithCredentials(ctx), c, to("POST", "/jobs/{}/flow", job))
 }
 
 // SkipRecord lets a source skip one record, and restarts the job.

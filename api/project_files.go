@@ -54,5 +54,6 @@ func (c *Client) PutProjectFiles(ctx context.Context, project string, f ProjectF
 
 // ProjectFiles returns the files that a record of a project names.
 func (c *Client) ProjectFiles(ctx context.Context, project, hash string, p ProjectFilesParams) (ProjectFiles, error) {
+	ctx = WithCredentials(ctx) // they are fetched to be applied again
 	return call[ProjectFiles](ctx, c, to("GET", "/projects/{}/files/{}", project, hash).withQuery(p).ifSupported())
 }

@@ -142,6 +142,10 @@ func (c *Client) sendTo(ctx context.Context, server *url.URL, r request) (respon
 	if body != nil {
 		req.Header.Set("Content-Type", mediaType)
 	}
+	req.Header.Set(CredentialsHeader, maskCredentials)
+	if ctx.Value(credentialsKey{}) != nil {
+		req.Header.Set(CredentialsHeader, IncludeCredentials)
+	}
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}

@@ -47,6 +47,7 @@ type application struct {
 // Before the first change, the cluster gets a record that has the old and the new resources and the rebuilds to come.
 // So nothing is left without an owner, and no reader of a replaced table is forgotten.
 func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error {
+	ctx = api.WithCredentials(ctx) // the record that it reads is stored again
 	if refused := p.Refused(); len(refused) > 0 {
 		return fmt.Errorf("the %s %s cannot be applied, so nothing was changed", refused[0].Kind, refused[0].Name)
 	}

@@ -140,6 +140,7 @@ func keyOf(r api.Resource) key { return key{r.Kind, r.Name} }
 // NewPlan compares a project with a cluster. It uploads the packs of changed jobs, and brings forward the first
 // checkpoint of a job that has restored a pin. It changes nothing else.
 func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Operations) (*Plan, error) {
+	ctx = api.WithCredentials(ctx) // to compare parameters and settings
 	whole, err := planPart(ctx, project, cluster, ops, nil)
 	if err != nil || len(project.Select) == 0 {
 		return whole, err

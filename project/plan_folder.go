@@ -35,6 +35,7 @@ func PlanFolder(
 	ctx context.Context, connectors *spec.Registry, files map[string]jobfile.Definition, given api.JobRequest,
 	cluster *api.Client, ops Operations,
 ) (*FolderPlan, error) {
+	ctx = api.WithCredentials(ctx) // to compare parameters
 	p := &Plan{project: &Project{connectors: connectors}, cluster: cluster, ops: ops}
 	for _, file := range slices.Sorted(maps.Keys(files)) {
 		d := files[file]

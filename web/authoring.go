@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/preview"
@@ -42,11 +43,13 @@ func (s *server) authoringOperations() []operation {
 	return []operation{
 		{name: "FlowComponents", route: "GET /flow-components", role: token.Viewer, viewer: everything, handler: plain(flowComponents),
 			summary: "List the sources, steps and sinks of flows, with their options"},
-		{name: "CompileJob", route: "POST /packs/compile", role: token.Submitter, maxBytes: maxSourceBytes, fails: slow, handler: withBody(s.compileJob),
+		{name: "CompileJob", route: "POST /packs/compile", role: token.Submitter, verbatim: true,
+			maxBytes: maxSourceBytes, fails: slow, handler: withBody(s.compileJob),
 			summary: "Check a flow or an SQL job, and make its pack for one later request"},
 		{name: "JobSource", route: "POST /jobs/{id}/source", role: token.Operator, handler: plain(s.jobSource),
 			summary: "Get the text of the flow or the SQL job that a job runs, as it was written"},
-		{name: "PreviewFlow", route: "POST /flows/preview", role: token.Submitter, maxBytes: maxSourceBytes, fails: slow, handler: withBody(s.previewFlow),
+		{name: "PreviewFlow", route: "POST /flows/preview", role: token.Submitter, verbatim: true,
+			maxBytes: maxSourceBytes, fails: slow, handler: withBody(s.previewFlow),
 			summary: "Pass some real records through the steps of a flow, and write to no sink"},
 	}
 }
@@ -59,6 +62,11 @@ func checkSource(r *http.Request, source api.JobSource) error {
 	noteName(r, "file", source.File)
 	if source.File == "" || len(source.File) > maxFileName {
 		return api.Errorf(api.InvalidRequest, "the field file needs a name of at most %d bytes, such as orders.yaml", maxFileName)
+	}
+	for name, value := range source.Params {
+		if strings.Contains(value, secret.Redacted) {
+			return errMasked("the parameter %s", name)
+		}
 	}
 	return nil
 }
@@ -109,6 +117,9 @@ func (s *server) withProjectParams(given map[string]string) map[string]string {
 
 func (s *server) previewFlow(r *http.Request, in api.FlowPreviewRequest) (result api.FlowPreview, err error) {
 	if err := cmp.Or(checkSource(r, in.JobSource), inRange("limit", in.Limit, maxPreviewRecords)); err != nil {
+		return result, err
+	}
+	if in.Text, err = s.unmask(in.File, in.Text); err != nil {
 		return result, err
 	}
 	if jobfile.IsSQL(in.File) {

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 func (s *server) changeOperations() []operation {
@@ -123,7 +124,7 @@ func writeEvents(w io.Writer, id string, changes []api.Change, figures []figureS
 	for _, e := range changes {
 		data, err := json.Marshal(e) // which has no line break
 		if err == nil {
-			_, err = fmt.Fprintf(w, "id: %s\nevent: %s\ndata: %s\n\n", e.ID, e.Kind, data)
+			_, err = fmt.Fprintf(w, "id: %s\nevent: %s\ndata: %s\n\n", e.ID, e.Kind, secret.MaskJSON(data, nil))
 		}
 		if err != nil {
 			return false, err

@@ -21,6 +21,9 @@ func (s *server) compileJob(r *http.Request, in api.CompileRequest) (out api.Com
 	if err := checkSource(r, in.JobSource); err != nil {
 		return out, err
 	}
+	if in.Text, err = s.unmask(in.File, in.Text); err != nil {
+		return api.CompiledJob{Faults: jobfile.Faults(in.File, err)}, nil
+	}
 	if in.DryRun {
 		note(r, "dry_run", "true")
 	} else if s.cluster.RequiresSignatures() {

@@ -35,10 +35,12 @@ func (s *server) deadLetterOperations() []operation {
 	fails := []api.Code{api.InvalidSource, api.Conflict, api.Timeout}
 	return []operation{
 		// A cause may quote a record, so this is audited too.
-		{name: "DeadLetterGroups", route: "POST /jobs/{id}/dead-letters/groups", role: token.Operator, fails: fails,
+		{name: "DeadLetterGroups", route: "POST /jobs/{id}/dead-letters/groups", role: token.Operator, verbatim: true,
+			fails:   fails,
 			handler: s.showsRows(plain(s.deadLetterGroups)),
 			summary: "Count the pending dead letters of a job by step and cause"},
-		{name: "DeadLetters", route: "POST /jobs/{id}/dead-letters/list", role: token.Operator, fails: fails,
+		{name: "DeadLetters", route: "POST /jobs/{id}/dead-letters/list", role: token.Operator, verbatim: true,
+			fails:   fails,
 			handler: s.showsRows(withOptionalBody(s.listDeadLetters)),
 			summary: "List pending dead letters of a job"},
 		{name: "ReplayDeadLetters", route: "POST /jobs/{id}/dead-letters/replay", role: token.Submitter, fails: fails,

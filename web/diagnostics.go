@@ -21,15 +21,16 @@ func (s *server) diagnosticOperations() []operation {
 		// The handler hides the quoted errors from a viewer, before they become sentences.
 		{name: "Why", route: "GET /jobs/{id}/operators/{operator}/why", role: token.Viewer, viewer: everything, handler: plain(s.why),
 			summary: "Explain what an operator waits for"},
-		{name: "HotKeys", route: "POST /jobs/{id}/operators/{operator}/hotkeys", role: token.Operator,
+		{name: "HotKeys", route: "POST /jobs/{id}/operators/{operator}/hotkeys", role: token.Operator, verbatim: true,
 			handler: s.showsRows(plain(s.hotKeys)),
 			summary: "Name the keys that most rows of a subtask have"},
-		{name: "SampleEdge", route: "POST /jobs/{id}/edges/{from}/{to}/sample", role: token.Operator,
+		{name: "SampleEdge", route: "POST /jobs/{id}/edges/{from}/{to}/sample", role: token.Operator, verbatim: true,
 			handler: s.showsRows(plain(s.sample)),
 			summary: "Get up to ten rows that pass between two operators within five seconds, or wait between them"},
 		{name: "JobLog", route: "GET /jobs/{id}/log", role: token.Viewer, viewer: jobLog, handler: withQuery(s.grantedLog),
 			summary: "Get the log of a job from all nodes, merged by time"},
-		{name: "Profile", route: "POST /jobs/{id}/profiles", role: token.Operator, fails: []api.Code{api.Conflict}, handler: withOptionalBody(s.profile),
+		{name: "Profile", route: "POST /jobs/{id}/profiles", role: token.Operator, verbatim: true,
+			fails: []api.Code{api.Conflict}, handler: withOptionalBody(s.profile),
 			summary: "Profile the processes of a running job"},
 	}
 }

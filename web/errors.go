@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -51,7 +52,7 @@ func (op *operation) classify(err error) *api.Error {
 	if long, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return tooLarge(long.Limit)
 	}
-	e := &api.Error{Code: api.Internal, Message: err.Error()}
+	e := &api.Error{Code: api.Internal, Message: secret.Mask(err.Error())}
 	for _, c := range errorCodes {
 		if c.matches(err) {
 			e.Code = c.code

@@ -183,6 +183,9 @@ func (s *server) flowText(r *http.Request) (api.FlowText, error) {
 		return api.FlowText{}, api.Errorf(api.Forbidden, "the plan of the PySpark stream %s has credentials as plain text, "+
 			"so the cluster does not return it: refer to a secret in the stream's options", job.Pipeline)
 	}
+	if !getsCredentials(r) {
+		file = s.maskedFile(file)
+	}
 	return api.FlowText{Text: file}, nil
 }
 

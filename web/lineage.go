@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 func (s *server) lineageOperations() []operation {
@@ -147,7 +148,7 @@ func encodeFor(v any, redacted bool, viewer fields) ([]byte, error) {
 	if err == nil && redacted {
 		return viewer.view(body)
 	}
-	return append(body, '\n'), err
+	return append(secret.MaskJSON(body, nil), '\n'), err // streams get it without maskCredentials
 }
 
 func (s *server) computeLineage() (l api.Lineage, err error) {

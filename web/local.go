@@ -24,6 +24,7 @@ func (t inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Body = http.NoBody
 	}
 	defer r.Body.Close()
+	r.Header.Set(api.CredentialsHeader, api.IncludeCredentials) // they stay in this process
 	w := &bufferedResponse{header: http.Header{}, status: http.StatusOK}
 	t.handler.ServeHTTP(w, r)
 	return &http.Response{StatusCode: w.status, Status: http.StatusText(w.status), ProtoMajor: 1, ProtoMinor: 1, Header: w.header, Body: io.NopCloser(&w.body)}, nil

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/web/provision"
@@ -121,7 +122,11 @@ func (s *server) putProjectFiles(r *http.Request, files api.ProjectFiles) (api.P
 }
 
 func (s *server) projectFiles(r *http.Request, p api.ProjectFilesParams) (api.ProjectFiles, error) {
-	return s.cluster.ProjectFiles(r.Context(), r.PathValue("project"), r.PathValue("hash"), p.Signed)
+	files, err := s.cluster.ProjectFiles(r.Context(), r.PathValue("project"), r.PathValue("hash"), p.Signed)
+	if err == nil && !getsCredentials(r) {
+		files = maskedFiles(files)
+	}
+	return files, err
 }
 
 func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project, err error) {
@@ -132,6 +137,11 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 	note(r, "user", p.User)
 	if p.Environment == api.DevEnvironment && !s.Development {
 		return nil, api.Errorf(api.Refused, "the environment dev runs only on the cluster of weir dev, and this is another one: add an environment for it to weir.yaml, and name that with --env")
+	}
+	for key, value := range p.Settings {
+		if strings.Contains(value, secret.Redacted) { // the caller has read the record without api.WithCredentials
+			return nil, errMasked("the setting %s", key)
+		}
 	}
 	if err := lineage.CheckAlertRules(&p); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func markedCluster(t *testing.T) (*token.Keeper, http.Handler) {
 	log := logs.Logger(slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})))
 	jobs := map[string]node.Build{
 		"broken": func(g *stream.Graph) error {
-			stream.Param(g, "password", "")
+			stream.Param(g, "customer", "")
 			stream.Param(g, "fallback", "MARK-default")
 			rows := stream.Read(g, "in", gen.Sequence(1, func(int64) string { return "MARK-row" })).Describe("MARK-description")
 			stream.Write(stream.Map(rows, "pay", func(row string) string {
@@ -65,7 +65,7 @@ func markedCluster(t *testing.T) (*token.Keeper, http.Handler) {
 			t.Fatal(err)
 		}
 	}
-	must(c.Run(t.Context(), node.RunRequest{Pack: "broken", Params: map[string]string{"password": "MARK-parameter"}, Options: fsm.Options{MaxRestarts: -1}}))
+	must(c.Run(t.Context(), node.RunRequest{Pack: "broken", Params: map[string]string{"customer": "MARK-parameter"}, Options: fsm.Options{MaxRestarts: -1}}))
 	must(c.Run(t.Context(), node.RunRequest{Pack: "live"}))
 	shell := func(script string) *schedule.Process {
 		return &schedule.Process{Command: []string{"/bin/sh", "-c", strings.ReplaceAll(script, "@", `MARK""-`) + " # MARK-command"}}

@@ -84,7 +84,7 @@ func New(c *node.Cluster, o Options) http.Handler {
 	if o.Audit != nil {
 		o.Audit.lake.Store(c.Audit)
 	}
-	s.routes = newRouter(s.tokens, o.Audit, s.guardQuotes(s.operations()))
+	s.routes = newRouter(s.tokens, o.Audit, s.maskCredentials(s.guardQuotes(s.operations())))
 	return s.routes
 }
 

@@ -18,10 +18,12 @@ import (
 
 func (s *server) sqlOperations() []operation {
 	return []operation{
-		{name: "RunSQL", route: "POST /sql", role: token.Operator, maxBytes: 1 << 20, handler: withBody(s.runSQL),
+		{name: "RunSQL", route: "POST /sql", role: token.Operator, verbatim: true,
+			maxBytes: 1 << 20, handler: withBody(s.runSQL),
 			fails:   []api.Code{api.InvalidSource, api.NotFound, api.Conflict, api.Timeout},
 			summary: "Run one SQL statement on the lake with the caller's rights"},
-		{name: "FollowSQL", route: "POST /sql/follow", role: token.Operator, maxBytes: 1 << 20, fails: []api.Code{api.InvalidSource, api.NotFound, api.Timeout},
+		{name: "FollowSQL", route: "POST /sql/follow", role: token.Operator, verbatim: true,
+			maxBytes: 1 << 20, fails: []api.Code{api.InvalidSource, api.NotFound, api.Timeout},
 			handler: handler{body: reflect.TypeFor[api.FollowRequest](), out: reflect.TypeFor[*api.QueryStream](), serve: s.followSQL},
 			summary: "Follow the changes of a streaming query with the caller's rights"},
 	}

@@ -15,7 +15,8 @@ func (s *server) stateOperations() []operation {
 	return []operation{
 		{name: "ListState", route: "POST /jobs/{id}/state/list", role: token.Operator, handler: readState(s, node.StateTables.List),
 			summary: "List the operators with keyed state in a checkpoint"},
-		{name: "GetState", route: "POST /jobs/{id}/state/get", role: token.Operator, handler: readState(s, node.StateTables.Get),
+		{name: "GetState", route: "POST /jobs/{id}/state/get", role: token.Operator, verbatim: true,
+			handler: readState(s, node.StateTables.Get),
 			summary: "Get the state of one key in a checkpoint"},
 		{name: "ExportState", route: "POST /jobs/{id}/state/export", role: token.Submitter, handler: readState(s, node.StateTables.Export),
 			summary: "Write the state of an operator to a new Delta table"},

@@ -43,6 +43,11 @@ func (s *server) saveWorkspaceFile(r *http.Request, f api.WorkspaceFile) (api.Wo
 	if s.Workspace == nil {
 		return api.WorkspaceFile{}, errNoWorkspace
 	}
+	text, err := s.unmask(f.Path, f.Text)
+	if err != nil {
+		return api.WorkspaceFile{}, err
+	}
+	f.Text = text
 	return s.Workspace.Save(f)
 }
 

@@ -110,6 +110,7 @@ func canarySites() (all []canarySite) {
 
 var canarySpellings = []string{
 	"${secret:NAME}", "secret:NAME", "${env:NAME}", "env:NAME", "${secret:NAME?}", "inside", "parameter", "setting", "literal",
+	"parameter with a literal",
 }
 
 // A canaryRig is a cluster whose jobs talk to servers that repeat the credentials that they get.
@@ -185,6 +186,8 @@ func (r *canaryRig) submitCanary(s canarySite, spelling string, asFlow bool) {
 		options[s.option], request.Params = "${key}", map[string]string{"key": "secret:" + name}
 	case spelling == "parameter":
 		options[s.option], request.Params = "${key}", map[string]string{"key": "${secret:" + name + "}"}
+	case spelling == "parameter with a literal":
+		options[s.option], request.Params = "${key}", map[string]string{"key": value}
 	case spelling == "literal":
 		options[s.option] = value
 	default:
@@ -248,7 +251,7 @@ var (
 	base64Word = regexp.MustCompile(`[A-Za-z0-9+/]{16,}`)
 )
 
-// search notes the canaries in a text. Operators may see a literal where they see the job's own text.
+// search notes the canaries in a text. Only the files that store a job's own text may have a literal.
 func (r *canaryRig) search(place string, text []byte, hasJobText bool) {
 	for _, word := range base64Word.FindAll(text, -1) { // positions and basic logins
 		decoded, _ := base64.RawStdEncoding.AppendDecode(nil, word) // what precedes an error counts
@@ -278,13 +281,13 @@ func (r *canaryRig) findLeaks() []string {
 	for _, j := range r.Jobs.Jobs() {
 		r.Logf("%s: %s %.300s%.300s", r.cases["canary-"+string(j.Pipeline)], j.Phase, j.Reason, j.Trouble)
 		r.search("the job's failure", []byte(j.Reason+j.Trouble), false)
+		r.search("the job's source", ask(r.api, "POST", "/jobs/"+string(j.ID)+"/source", "").Body.Bytes(), false)
 		fill := strings.NewReplacer("/jobs/{id}", "/jobs/"+string(j.ID), "{pipeline}", string(j.Pipeline),
 			"{database}", "gold", "{table}", string(j.Pipeline))
 		for pattern, operations := range doc.Paths {
 			if path := fill.Replace(pattern); operations.Get != nil && !asked[path] && !strings.Contains(path, "{") {
 				asked[path] = true
-				hasJobText := strings.HasPrefix(path, "/jobs") && !strings.Contains(path, "/log")
-				r.search("GET "+pattern, ask(r.api, "GET", path, "").Body.Bytes(), hasJobText)
+				r.search("GET "+pattern, ask(r.api, "GET", path, "").Body.Bytes(), false)
 			}
 		}
 	}

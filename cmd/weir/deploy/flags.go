@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // ForgetUsage is the help of the flag --forget.
@@ -23,7 +25,7 @@ func AddLoseHistory(cmd *cobra.Command, tables *[]string) {
 func KeptParameters(has, implied map[string]string) string {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(has)) {
-		if value, ok := implied[name]; !ok || value != has[name] {
+		if value, ok := implied[name]; !ok || value != has[name] && !strings.Contains(has[name], secret.Redacted) {
 			names = append(names, name)
 		}
 	}

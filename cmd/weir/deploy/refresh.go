@@ -31,7 +31,7 @@ func (s *Session) Reschedule(ctx context.Context, path, job string) error {
 	if !jobfile.IsSQL(path) {
 		return nil
 	}
-	j, err := s.conn.API.Job(ctx, job)
+	j, err := s.conn.API.Job(api.WithCredentials(ctx), job)
 	if err != nil {
 		return err
 	}

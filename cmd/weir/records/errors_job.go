@@ -44,7 +44,7 @@ func jobNamed(ctx context.Context, c *client.Conn, name string) (*jobmanager.Inf
 	if err := c.Reach(ctx); err != nil {
 		return nil, err
 	}
-	j, err := c.Job(ctx, name)
+	j, err := c.Job(api.WithCredentials(ctx), name) // a replay runs with its parameters
 	return &j, err
 }
 
@@ -85,7 +85,7 @@ type remoteCluster struct {
 }
 
 func (r remoteCluster) Job(ctx context.Context, name string) (api.JobInfo, error) {
-	return r.c.Job(ctx, name)
+	return r.c.Job(api.WithCredentials(ctx), name) // a replay runs with its parameters and settings
 }
 
 func (r remoteCluster) Flow(ctx context.Context, job dataflow.JobID) ([]byte, error) {

@@ -61,7 +61,7 @@ func (d Driver) save(ctx context.Context, plan *Plan, left []Step) error {
 	for _, s := range left {
 		next.Rebuilds = append(next.Rebuilds, s.Rebuild)
 	}
-	stored, err := d.client.PutProject(ctx, next)
+	stored, err := d.client.PutProject(api.WithCredentials(ctx), next)
 	if err == nil {
 		plan.record = stored
 	}

@@ -66,7 +66,7 @@ func (d Driver) Await(ctx context.Context, id dataflow.JobID, tables string, end
 		for round, next := 0, 2; ; round++ {
 			var j api.Job
 			err := d.client.AcrossLeaders(ctx, func() (err error) {
-				j, err = d.client.Job(ctx, name)
+				j, err = d.client.Job(api.WithCredentials(ctx), name)
 				return err
 			})
 			if err != nil {

@@ -145,7 +145,7 @@ type Target struct {
 func (d Driver) Find(ctx context.Context, names []string) (t Target, err error) {
 	var all api.Projects
 	err = d.client.AcrossLeaders(ctx, func() (err error) {
-		all, err = d.client.Projects(ctx)
+		all, err = d.client.Projects(api.WithCredentials(ctx))
 		return err
 	})
 	if err != nil {
@@ -213,7 +213,7 @@ func (d Driver) checkStep(ctx context.Context, plan *Plan, s *Step) error {
 // checkReader refuses a source that takes only appends and leads to a sink outside the lake. The record does not show
 // that where a view of the same job lies between the two.
 func (d Driver) checkReader(ctx context.Context, project *lineage.Graph, r jobmanager.Reader) error {
-	j, err := d.client.Job(ctx, string(r.Pipeline))
+	j, err := d.client.Job(api.WithCredentials(ctx), string(r.Pipeline))
 	if err != nil {
 		return err
 	}

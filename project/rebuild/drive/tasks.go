@@ -44,7 +44,7 @@ func (d Driver) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err 
 	var dag api.DAG
 	err = d.client.AcrossLeaders(ctx, func() (err error) {
 		if outputs, err = d.outputsOfDAG(ctx, r.Name); err == nil {
-			dag, err = d.client.DAG(ctx, r.Name, api.DAGParams{})
+			dag, err = d.client.DAG(api.WithCredentials(ctx), r.Name, api.DAGParams{})
 		}
 		return err
 	})
@@ -79,7 +79,7 @@ func (d Driver) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err 
 
 // outputsOfDAG returns what a DAG writes, as the record of its project has it.
 func (d Driver) outputsOfDAG(ctx context.Context, dag string) ([]api.Output, error) {
-	all, err := d.client.Projects(ctx)
+	all, err := d.client.Projects(api.WithCredentials(ctx))
 	for _, p := range all.Projects {
 		for _, r := range p.Resources {
 			if r.Kind == api.DAGResource && r.Name == dag {
