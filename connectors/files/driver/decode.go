@@ -68,7 +68,7 @@ func (r *reader) Place(split int) string {
 func (r *reader) next() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.queue) == 0 {
+	if len(r.queue) == 0 || !r.step.takes(&r.queue[0]) {
 		return false
 	}
 	r.head = r.queue[0]

@@ -107,6 +107,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 func (r *reader) Snapshot() []dataflow.SplitState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.endStep()
 	out := make([]dataflow.SplitState, 0, len(r.splits))
 	for _, s := range r.splits {
 		if !s.gone && !s.lost {

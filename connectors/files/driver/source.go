@@ -147,6 +147,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.over = o.Text("suffix"); r.after == afterRename {
 		r.over = r.suffix
 	}
+	r.step = step{maxFiles: o.Whole("max_files"), maxBytes: o.Size("max_bytes")}
 	r.readerSchema, r.stamps = o.Text("reader_schema"), o.Switch(stampsOption)
 	if r.form, err = formOptions(o); err != nil {
 		return nil, err
@@ -361,6 +362,7 @@ type reader struct {
 	closed   bool
 	backlog  []*split // that PastBacklog waits for; nil before its first call
 	todo     []task
+	step     step
 	queue    []chunk
 	held     int // bytes of queue
 	failure  error
@@ -400,6 +402,7 @@ func (r *reader) add(found []*split) {
 			r.take(f)
 		}
 	}
+	r.oldestFirst()
 	r.changed.Broadcast()
 }
 

@@ -105,6 +105,9 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "suffix", Doc: "What `after: rename` appends in place of `.done`. Files with this suffix are skipped."},
 	{Name: "exact", Type: spec.Boolean, Default: "false", Doc: "For `text`: keeps blank lines and trailing carriage returns."},
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A longer line is a bad record."},
+	{Name: "max_files", Type: spec.Integer, Min: 1, Doc: "The most files that a subtask reads between two " +
+		"checkpoints. It then reads the oldest first, and a checkpoint waits for the end of a file."},
+	{Name: "max_bytes", Type: spec.Size, Min: 1, Doc: "The same limit by the size of the files."},
 	{Name: "as", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{wholeFormat}, Doc: "Yields [one record for each file](#copying-whole-files)."},
 }, accountOptions, []spec.Option{
 	{Name: "content", Type: spec.Choice, Choices: []string{"text", "xml", "parquet", avroFormat, csvObjects, jsonArray, wholeFormat}, Default: "text", Internal: true}, // from format and as

@@ -53,6 +53,9 @@ func (r *reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
 func (r *reader) NeedsCheckpoint() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.step.files > 0 { // Snapshot ends a step, so it has no side effect only if none has begun.
+		return true
+	}
 	return r.after != afterKeep && slices.ContainsFunc(r.splits, func(s *split) bool { return !s.gone && !s.lost })
 }
 

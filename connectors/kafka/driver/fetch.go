@@ -191,6 +191,13 @@ func (r *reader) dropHead() {
 
 // Poll decodes records of the oldest chunk into b.
 func (r *reader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (split, n int, err error) {
+	if r.cfg.maxRecords > 0 {
+		max = min(max, r.cfg.maxRecords-r.taken)
+		if max == 0 {
+			return 0, 0, nil
+		}
+		defer func() { r.taken += n }()
+	}
 	for range 8 {
 		if r.head.recs == nil {
 			ok, err := r.nextChunk()

@@ -33,6 +33,7 @@ type sourceConfig struct {
 	buffer     int64         // bytes fetched and not yet decoded
 	bad        spi.BadRecords
 	maxRecord  int
+	maxRecords int // between two checkpoints; 0: no limit
 	tombstones string
 	nullKeys   string
 	reset      string // auto.offset.reset
@@ -67,6 +68,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 		buffer:     o.Size("buffer_bytes"),
 		bad:        spi.BadRecords(o.Text("bad_records")),
 		maxRecord:  int(o.Size("max_record_bytes")),
+		maxRecords: int(o.Whole("max_records")),
 		tombstones: o.Text("tombstones"),
 		nullKeys:   o.Text("null_keys"),
 		formats:    recordFormats{value: o.Text("value_format"), key: o.Text("key_format"), schema: o.Text("schema"), debezium: o.Has("envelope")},

@@ -399,8 +399,8 @@ func (r *reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
 	r.completed <- at
 }
 
-// NeedsCheckpoint implements spi.Idler.
-func (*reader) NeedsCheckpoint() bool { return false }
+// NeedsCheckpoint implements spi.Idler. Snapshot has a side effect only after rows were counted.
+func (r *reader) NeedsCheckpoint() bool { return r.taken > 0 }
 
 // store keeps the group offsets at the positions of the newest complete checkpoint until the reader closes.
 func (r *reader) store(at []dataflow.SplitState) {

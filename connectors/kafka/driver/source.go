@@ -187,6 +187,7 @@ type reader struct {
 	// Owned by the subtask's turn.
 	arena *spi.Arena
 	head  chunk // being decoded; no records: none
+	taken int   // rows since the last Snapshot, counted only under max_records
 
 	erasures *erased.Source            // nil without any
 	filters  map[string]*erased.Filter // by topic; the turn owns them too
@@ -258,8 +259,12 @@ func (r *reader) Ended() bool {
 	return !slices.ContainsFunc(r.splits, func(s *split) bool { return !s.ended() })
 }
 
-// Snapshot returns the position of every split owned.
+// Snapshot returns the position of every split owned. The count for max_records starts again.
 func (r *reader) Snapshot() []dataflow.SplitState {
+	if r.taken > 0 {
+		r.taken = 0
+		r.env.Wake() // records may have waited for it
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := make([]dataflow.SplitState, len(r.splits))

@@ -80,6 +80,8 @@ var sourceOptions = []spec.Option{
 		Doc: "Makes a null value a bad record, dropped or an empty record, and not a delete. `nullify` is `emit` with a null for SQL's format `raw`."},
 	{Name: "null_keys", Type: spec.Choice, Choices: []string{"allow", "bad"}, Default: "allow", Doc: "Whether a record without a key is a bad record."},
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A larger record is a bad record."},
+	{Name: "max_records", Type: spec.Integer, Min: 1,
+		Doc: "The most records that a subtask reads between two checkpoints."},
 	{Name: "buffer_bytes", Type: spec.Size, Min: 1 << 10, Default: "32MiB", Doc: "How much a subtask fetches ahead."},
 	{Name: "newest", Type: spec.Integer, Min: 1, Internal: true}, // of a preview: it starts about so many records before the end
 	startupTimeout,
