@@ -57,3 +57,12 @@ func (e Emitter[Out]) SetPlace(place string) {
 		t.SetPlace(place)
 	}
 }
+
+// Epoch returns the number of the last checkpoint that the operator has passed. It is the same in all operators of
+// ProcessBuffered for the rows between two checkpoints. In streamtest it is 0.
+func (e Emitter[Out]) Epoch() uint64 {
+	if h, ok := e.e.Host.(spi.EpochHost); ok {
+		return h.Epoch()
+	}
+	return 0
+}

@@ -35,3 +35,6 @@ func (m *Machine) releaseHeld(o *op) (moved bool) {
 
 // SpillDir implements spi.Spiller.
 func (h host) SpillDir() string { return h.o.cfg.Memory.SpillDir() }
+
+// Epoch implements spi.EpochHost.
+func (h host) Epoch() uint64 { return uint64(h.o.m.lastCut) }

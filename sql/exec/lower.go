@@ -48,7 +48,7 @@ type Options struct {
 	LetterTags map[string]string
 	// TTLToggled says that the state of keyed sources began with a TTL and the plan has none, or the reverse.
 	TTLToggled bool
-	// MicroBatches gives all sources the spi.MicroBatchHook.
+	// MicroBatches gives all sources the spi.MicroBatchHook, and the clock one value between two checkpoints.
 	MicroBatches bool
 	// JoinOrders has that member of the declarations of some views, by the names of their nodes.
 	JoinOrders map[string]json.RawMessage
@@ -142,6 +142,8 @@ type builder struct {
 	sampler    *sampler // nil without a SampleTable
 	samples    []Rows   // what each step made of the sample
 
+	batchTimes *batchTimes
+
 	trial    *trial // nil if rejected rows have no bearing on event time
 	timeless bool   // some rows may have no event time
 }
@@ -154,6 +156,7 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},
 	}
+	b.batchTimes = &batchTimes{byEpoch: map[uint64]int64{}}
 	b.upserters = map[string]stream.Stream[upsert]{}
 	b.plan, b.ttl, b.seeds = p, p.TTL, map[*plan.Node]func(*plan.Node) Rows{}
 	if o.Test {

@@ -13,6 +13,9 @@ import (
 )
 
 func (b *builder) filter(n *plan.Node, op plan.Filter, rows Rows) (Rows, error) {
+	if b.readsBatchTime(n) {
+		return b.atBatchTime(n, rows)
+	}
 	which, err := b.filterFunc(n, op)
 	if err != nil {
 		return rows, err
@@ -35,6 +38,9 @@ func (b *builder) filterFunc(n *plan.Node, op plan.Filter) (func(record.Run) ([]
 }
 
 func (b *builder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, error) {
+	if b.readsBatchTime(n) {
+		return b.atBatchTime(n, rows)
+	}
 	terms, err := projectedTerms(n, op)
 	if err != nil {
 		return rows, err

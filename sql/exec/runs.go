@@ -21,8 +21,10 @@ func (b *builder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) 
 }
 
 // eachRun returns the function of that operator.
-func (b *builder) eachRun(f runFunc) rowsFunc {
-	step := b.step
+func (b *builder) eachRun(f runFunc) rowsFunc { return b.eachRunOf(b.step, f) }
+
+// eachRunOf is eachRun for a caller that comes after the graph was built.
+func (b *builder) eachRunOf(step string, f runFunc) rowsFunc {
 	var process runFunc
 	process = func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		err := f(out, rows, from, run)

@@ -31,6 +31,18 @@ func ReplaceClock(e *expr.Expr, name string) *expr.Expr {
 	return plan.Col(name)
 }
 
+// FixClock returns an expression in which the current time is a constant, in microseconds.
+func FixClock(e *expr.Expr, micros int64) *expr.Expr {
+	switch {
+	case IsClock(e):
+		now := plan.Literal(column.Scalar{Kind: column.TimeScalar, Int: micros})
+		return plan.Formatted(expr.CastTo(now, typeOf(e, new(column.Schema))))
+	case CallsClock(e):
+		return mapArgs(e, func(a *expr.Expr) *expr.Expr { return FixClock(a, micros) })
+	}
+	return e
+}
+
 func mapArgs(e *expr.Expr, f func(*expr.Expr) *expr.Expr) *expr.Expr {
 	c := *e
 	c.Args = slices.Clone(e.Args)

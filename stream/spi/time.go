@@ -58,6 +58,12 @@ type Spiller interface {
 	SpillDir() string
 }
 
+// An EpochHost is a Host that knows between which checkpoints its operator is.
+type EpochHost interface {
+	// Epoch returns that of the last barrier that has passed the subtask.
+	Epoch() uint64
+}
+
 // A Steerable is a SourceRunner whose Reader may know the watermark better than the rows tell it.
 type Steerable interface {
 	SourceRunner
