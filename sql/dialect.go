@@ -307,7 +307,7 @@ func (s *Session) printableView(
 	if printed == nil {
 		return s.described(ctx, f, from)
 	}
-	return &ducksql.Table{From: from, Columns: printed.Columns}, nil
+	return &ducksql.Table{From: from, Columns: printed.Columns, Text: v.Spark}, nil
 }
 
 // described asks DuckDB for the columns of an item of FROM, and casts them to the types that a table would have.

@@ -21,6 +21,7 @@ type TableInfo struct {
 	Format                 string // in lower case, such as delta or parquet; empty for a view
 	Location               string // a URI without options
 	External               bool   // DROP TABLE leaves its files
+	Version                int64  // of a Delta table
 	Comment                string
 	Columns                []deltalake.Field
 	PartitionBy, ClusterBy []string
@@ -54,6 +55,7 @@ func (s *Session) TableInfo(ctx context.Context, name syntax.Name) (*TableInfo, 
 	snap := t.Latest()
 	info.Format, info.Comment, info.Columns = "delta", snap.Metadata().Description, snap.Schema().Fields
 	info.PartitionBy, info.ClusterBy = snap.Metadata().PartitionColumns, snap.ClusteringColumns()
+	info.Version = snap.Version()
 	if info.Location, err = s.lake.TableURI(ctx, path); err != nil {
 		return nil, err
 	}

@@ -50,7 +50,9 @@ func (o Options) Names() resolve.Options {
 				return nil, err
 			}
 			columns, err := t.projected()
-			return &resolve.Table{View: t.View, Names: t.Names, Settings: t.Settings, Columns: columns, Handle: t}, err
+			return &resolve.Table{
+				View: t.View, Names: t.Names, Settings: t.Settings, Columns: columns, Handle: t, Text: t.Text,
+			}, err
 		}
 	}
 	return names
@@ -64,6 +66,7 @@ type Table struct {
 
 	From    string         // an item of FROM, without an alias
 	Columns []column.Field // that it has
+	Text    string         // as resolve.Table.Text
 	// Projections compute the table's columns from those of From, one after the other.
 	Projections []plan.Project
 

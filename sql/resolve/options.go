@@ -60,6 +60,7 @@ type Table struct {
 
 	Columns []column.Field // may be void, and may repeat a name; with Options.Partial, the name OpenName is Open
 	Handle  any            // for the back end
+	Text    string         // the query of a stored view that the back end reads as rows; only for the caller
 }
 
 // OpenName is the name of a column that is Open.

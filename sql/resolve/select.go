@@ -30,6 +30,7 @@ type item struct {
 // selectFrom resolves a block. It calls from once the block is open, and reads the other clauses of x only afterwards.
 func (r *resolver) selectFrom(q *syntax.Query, x *syntax.Select, outer *scope, from func() source) *Select {
 	defer func(before environment) { r.environment = before }(r.environment)
+	r.applySettings(x.Hints)
 	b := &block{Select: &Select{Query: q, Syntax: x, Limit: NoLimit}, calls: map[*syntax.Call]*Column{}}
 	r.blocks = append(slices.Clip(r.blocks), b.Select)
 	b.With = r.with(q.With, outer)

@@ -284,8 +284,7 @@ func (c *compiler) bind(q *syntax.Query) *relation {
 	return c.query(syntax.Rewrite(q, func(n syntax.Node) syntax.Node {
 		switch n := n.(type) {
 		case *syntax.Select:
-			c.queryHints(n.Hints)
-			n.Hints = nil
+			n.Hints = c.queryHints(n.Hints)
 		case *syntax.Watermarked:
 			name, ok := n.Table.(*syntax.TableName)
 			if ok && c.settings.outputMode == "" && !definesCTE(q, name.Name) && !c.isOwnView(name.Name) {
@@ -317,9 +316,12 @@ var planHints = []string{
 	"COALESCE", "REPARTITION", "REPARTITION_BY_RANGE", "REBALANCE",
 }
 
-func (c *compiler) queryHints(hints []*syntax.Hint) {
+// queryHints returns the hints that the resolver applies, and reports the others.
+func (c *compiler) queryHints(hints []*syntax.Hint) (kept []*syntax.Hint) {
 	for _, h := range hints {
 		switch name := strings.ToUpper(h.Name.Name); {
+		case name == resolve.SettingsHint:
+			kept = append(kept, h)
 		case slices.Contains(planHints, name), name == "LOOKUP" && optionOf(h.Args, "retry-predicate") == nil:
 			c.warn(h, "the hint %s is ignored: it does not change the result", name)
 		case name == "STATE_TTL":
@@ -328,6 +330,7 @@ func (c *compiler) queryHints(hints []*syntax.Hint) {
 			c.refuse(h, "the hint %s is not supported after SELECT: remove it", name)
 		}
 	}
+	return kept
 }
 
 // checkUnused reports the mistakes of the tables and temporary views that no statement has used.
