@@ -33,6 +33,8 @@ type frameCache struct {
 	rows  *frames.Source // nil until it is filled
 	drop  func()
 	reads []string // the locations of its tables and files
+
+	versions string // of its tables, if it only keeps random values
 }
 
 // query reads a filled cache. Session.Keep names the columns by their positions.
@@ -124,6 +126,37 @@ func (r *request) CacheKey(relation *wire.Relation, fields []column.Field) strin
 	return ""
 }
 
+// RandomKey implements frames.Cacher. The script cannot see or drop such a cache, which lasts as long as its DataFrame.
+func (r *request) RandomKey(relation *wire.Relation) string {
+	key, all := frames.RandomPrefix+frameKey(relation), &r.views
+	if all.caches[key] == nil {
+		all.caches[key] = &frameCache{}
+		r.lifetimes.objects[key] = func() { all.uncache(key) }
+		r.lifetimes.hold(randomHolder(*relation.Common.PlanID), key)
+	}
+	return key
+}
+
+// followTables drops the rows of a cache of random values when a table that its query names has a new version. The
+// script has not asked for a cache, so it must see what other processes commit.
+func (r *request) followTables(c *frameCache, q *syntax.Query) {
+	var versions string
+	replaceTables(q, nil, func(t *syntax.TableName) syntax.Table {
+		if r.sql.IsTemporary(t.Name) {
+			return t
+		}
+		info, _ := r.lookupTable(t.Name) // Without the table, the rows are dropped, and the query reports the error.
+		if info != nil {
+			versions += fmt.Sprintln(info.Location, info.Version)
+		}
+		return t
+	})
+	if versions != c.versions {
+		c.release()
+		c.versions = versions
+	}
+}
+
 // cacheKeyOf returns the key of a view or table. No subquery has that of a table, so its cache is never filled.
 func (r *request) cacheKeyOf(name syntax.Name) (string, error) {
 	if v := r.views.named[sqltext.NameKey(name)]; v != nil {
@@ -143,7 +176,9 @@ func (r *request) cacheKeyOf(name syntax.Name) (string, error) {
 func (r *request) cacheStatement(n *syntax.Cache, level *wire.StorageLevel) error {
 	if n.Table == nil {
 		for key := range r.views.caches {
-			r.views.uncache(key)
+			if !strings.HasPrefix(key, frames.RandomPrefix) {
+				r.views.uncache(key)
+			}
 		}
 		return nil
 	}
@@ -211,11 +246,16 @@ func readCaches[N syntax.Node](r *request, root N) (_ N, reads []string, err err
 			return nil
 		}
 		c := r.views.caches[t.Alias.Name.Name]
+		alias := t.Alias
+		if strings.HasPrefix(alias.Name.Name, frames.RandomPrefix) {
+			r.followTables(c, t.Query)
+			alias.Name.Name = "_stored" // The result may pass here again, and then no longer names the tables.
+		}
 		if err = r.fillCache(c, t.Query); err != nil {
 			return t
 		}
 		reads = append(reads, c.reads...)
-		return &syntax.DerivedTable{Query: c.query(), Alias: t.Alias}
+		return &syntax.DerivedTable{Query: c.query(), Alias: alias}
 	})
 	return root, reads, err
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/connect/options"
 	"github.com/weirstream/weir/sql/connect/wire"
 	"github.com/weirstream/weir/sql/internal/sparksql"
 )
@@ -70,18 +71,8 @@ var fixedSettings = map[string]string{
 	sparksql.ColumnNamesSetting:       "spark",
 }
 
-// The engine applies or refuses the settings with one of enginePrefixes, except for those with one of inertPrefixes.
-// All others are only kept: they describe a JVM, or are the script's own.
-var (
-	enginePrefixes = []string{"spark.sql.", "spark.databricks.", "hive.exec."}
-	inertPrefixes  = []string{
-		"spark.sql.catalogImplementation", "spark.sql.debug.", "spark.sql.ui.", "spark.sql.maxPlanStringLength",
-		"spark.sql.hive.metastore.",
-	}
-)
-
-// lakeSettings say where Spark keeps tables that have names.
-var lakeSettings = []string{"spark.sql.warehouse.dir", "hive.metastore.uris", "spark.hadoop.hive.metastore.uris"}
+// enginePrefixes begin the settings that the engine applies or refuses.
+var enginePrefixes = []string{"spark.sql.", "spark.databricks.", "hive.exec."}
 
 func hasAnyPrefix(key string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
@@ -122,12 +113,13 @@ func (c *config) given() map[string]string {
 func (r *request) set(key string, value *string) (warning string, err error) {
 	r.resolver = nil
 	_, own := ownSettings[key]
+	rule := options.Find(options.Session, options.Session, key, *cmp.Or(value, new(string)))
 	switch fixed := fixedSettings[key]; {
 	case fixed != "" && value != nil && !strings.EqualFold(*value, fixed):
 		err = fmt.Errorf("%s can only be %s here: remove it, or %s", key, fixed, wire.UseSpark)
-	case fixed != "" || own || hasAnyPrefix(key, inertPrefixes...):
-	case slices.Contains(lakeSettings, key):
-		warning = key + " has no effect: tables with names are in Weir's lake"
+	case fixed != "" || own || rule.Effect == options.Inert:
+	case rule.Effect == options.Warned:
+		warning = key + " has no effect: " + rule.Reason
 	case hasAnyPrefix(key, "spark.hadoop.", "fs."):
 		warning, err = r.setStorage(strings.TrimPrefix(key, "spark.hadoop."), value)
 	case hasAnyPrefix(key, "spark.sql.streaming."):
@@ -136,7 +128,10 @@ func (r *request) set(key string, value *string) (warning string, err error) {
 	case value == nil:
 		err = r.sql.Reset(key)
 	default:
-		err = r.sql.Set(r.ctx, key, *value)
+		err = r.sql.Set(r.ctx, key, *value) // whose refusal suggests a spelling
+		if err == nil && rule.Effect != options.Obeyed {
+			warning = key + " is not declared for PySpark, and may have no effect"
+		}
 	}
 	if err != nil {
 		return "", wire.Analysisf("CANNOT_MODIFY_CONFIG", "%s", classify(err).Message)

@@ -131,7 +131,7 @@ func (r *request) Source(relation *wire.Relation) (*frames.Source, error) {
 func (r *request) leaf(relation *wire.Relation) (*frames.Source, error) {
 	switch read, delta := relation.Read, extension[wire.DeltaRelation](relation.Extension); {
 	case read != nil && read.IsStreaming:
-		return r.readStream(relation)
+		return r.readStream(r.inItsDatabase(relation))
 	case read != nil && read.NamedTable != nil:
 		return r.readNamed(relation)
 	case relation.Catalog != nil && relation.Catalog.CreateTable != nil: // The client has run it before.

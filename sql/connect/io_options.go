@@ -1,10 +1,12 @@
 package connect
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/sql/connect/options"
 	"github.com/weirstream/weir/sql/connect/wire"
 )
 
@@ -17,6 +19,50 @@ func newIOOptions(given map[string]string) ioOptions {
 		o[strings.ToLower(name)] = given[name]
 	}
 	return o
+}
+
+// declaredOptions returns the options that the code must obey, and reports the others as package options declares them.
+// Every reader and writer gets its options from here.
+//
+// An unknown option gets a warning, because Spark ignores it. But the client of a shared server sees no warning, and
+// in an overwrite a misspelled replaceWhere would delete rows. There the option stays, for refuseRest or SQL to refuse.
+func (r *request) declaredOptions(method, format string, given map[string]string, overwrites bool) (
+	map[string]string, error,
+) {
+	obeyed := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		rule := options.Find(method, format, name, given[name])
+		what := fmt.Sprintf("the option %s of %s for %s", name, method, format)
+		switch unknown := rule.Effect == options.Unknown; {
+		case rule.Effect == options.Refused:
+			return nil, wire.Unsupported(what, rule.Reason+". Remove it, or "+wire.UseSpark)
+		case rule.Effect == options.Obeyed, unknown && (overwrites || !r.server.private()):
+			obeyed[name] = given[name]
+		case rule.Effect == options.Warned, unknown:
+			r.warnOnce(what + " has no effect: " + rule.Reason)
+		}
+	}
+	return obeyed, nil
+}
+
+// readerOptions is declaredOptions for read and readStream.
+func (r *request) readerOptions(method, format string, given map[string]string) (ioOptions, error) {
+	obeyed, err := r.declaredOptions(method, format, given, false)
+	return newIOOptions(obeyed), err
+}
+
+// writerOptions returns a write that has only the options of declaredOptions.
+func (r *request) writerOptions(format string, m wire.Write) (_ *wire.Write, err error) {
+	m.Options, err = r.declaredOptions("write", format, m.Options, m.Mode == wire.SaveOverwrite)
+	return &m, err
+}
+
+// warnOnce writes to the log, which weir run prints. A plan is translated again in each action.
+func (s *session) warnOnce(text string) {
+	if !s.warned[text] {
+		s.warned[text] = true
+		s.server.Log.Warn(text)
+	}
 }
 
 // take removes an option, and returns its value or "".
@@ -34,15 +80,12 @@ func (o ioOptions) flag(name string) (bool, error) {
 	return value == "true", nil
 }
 
-// discard removes options that cannot change a result. Blanks separate their names.
+// discard removes options that have been applied elsewhere, or do not concern this mode. Blanks separate their names.
 func (o ioOptions) discard(names string) {
 	for name := range strings.FieldsSeq(names) {
 		o.take(name)
 	}
 }
-
-// csvOnlyOptions are those that scripts also give to other formats, for which Spark ignores them.
-const csvOnlyOptions = "header inferSchema sep delimiter quote escape "
 
 // refuseRest fails if an option is left.
 func (o ioOptions) refuseRest(purpose string) error {

@@ -3,6 +3,9 @@ package connect
 import (
 	"cmp"
 	"context"
+	"maps"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,17 +16,15 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/jdbc"
+	"github.com/weirstream/weir/sql/connect/options"
 	"github.com/weirstream/weir/sql/connect/wire"
 )
 
 // The rows of a database pass through the server, so that no password is in SQL text or in the history.
 
 // jdbcOptions are the options that are not properties of the driver. Scripts give the same ones to readers and writers.
-// The bounds of partitions only divide Spark's work, and filter no rows.
-const jdbcOptions = csvOnlyOptions + "url dbtable query queryTimeout sessionInitStatement customSchema " +
-	"preferTimestampNTZ truncate createTableOptions createTableColumnTypes " +
-	"partitionColumn lowerBound upperBound numPartitions fetchsize batchsize isolationLevel " +
-	"pushDownPredicate pushDownAggregate pushDownLimit pushDownOffset pushDownTableSample"
+const jdbcOptions = "url dbtable query queryTimeout sessionInitStatement customSchema " +
+	"preferTimestampNTZ truncate createTableOptions createTableColumnTypes"
 
 // withJDBC calls use with a new connection.
 func (r *request) withJDBC(o ioOptions, use func(context.Context, *jdbc.Database) error) error {
@@ -42,6 +43,13 @@ func (r *request) withJDBC(o ioOptions, use func(context.Context, *jdbc.Database
 	zone, err := spark.LocalTimeOf(r.config.defaults[dialect.ZoneKey]) // Drivers use the JVM's, and not the session's.
 	if err != nil {
 		return err
+	}
+	_, query, _ := strings.Cut(o["url"], "?")
+	parameters, _ := url.ParseQuery(query) // jdbc.Open reports a malformed URL, and refuses unknown parameters.
+	for _, name := range slices.Sorted(maps.Keys(parameters)) {
+		if rule := options.Find("read", "jdbc", name, parameters.Get(name)); rule.Effect == options.Warned {
+			r.warnOnce("the parameter " + name + " of the JDBC URL has no effect: " + rule.Reason)
+		}
 	}
 	properties := newIOOptions(o)
 	properties.discard(jdbcOptions)

@@ -17,6 +17,7 @@ import (
 type (
 	planHolder       int64  // the leaf or the spark.sql with this plan id
 	cacheHolder      int64  // the DataFrame with this plan id, for its cache
+	randomHolder     int64  // the same, for the rows that keep its random values
 	viewHolder       string // a temporary view
 	checkpointHolder string // the client, until it removes this checkpoint
 	staticHolder     string // the stream that stores rows at this location
@@ -123,7 +124,9 @@ func (r *request) collectGarbage() error {
 	for _, id := range plans {
 		l.hold(planHolder(id))
 		l.hold(cacheHolder(id))
+		l.hold(randomHolder(id))
 		delete(r.views.read, id)
+		r.history.forget(id)
 	}
 	if plans != nil {
 		l.sweep()

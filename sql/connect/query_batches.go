@@ -187,6 +187,21 @@ func (q *streamingQuery) keepBatch(r *request, b *lifecycle.Batch) error {
 	}
 	source := q.job.batch(&syntax.DerivedTable{Query: sqltext.SelectAll(named)})
 	q.batch = keptBatch{fmt.Sprint(batchPrefix, q.Location.RunID, " ", b.ID), source, count, drop}
+	if len(q.job.clocks) == 0 {
+		return nil
+	}
+	// The rows are stored again with their time, so that all actions on the batch agree.
+	timed, err := r.run(source.Table.(*syntax.DerivedTable).Query)
+	if err != nil {
+		return err
+	}
+	defer timed.Close()
+	kept, dropTimed, err := r.keep(timed.Schema, timed.Batches(r.ctx))
+	if err != nil {
+		return err
+	}
+	drop()
+	q.batch.source, q.batch.drop = &frames.Source{Table: kept.Table, Columns: source.Columns}, dropTimed
 	return nil
 }
 

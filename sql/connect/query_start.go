@@ -95,6 +95,10 @@ func (all *queries) makeWay(o *lifecycle.Options) error {
 
 // plan decides about the query, and writes nothing.
 func (q *streamingQuery) plan(r *request, m wire.WriteStream) (o lifecycle.Options, err error) {
+	overwrites := strings.EqualFold(m.OutputMode, "complete") && r.sinkFormat(&m) == "delta"
+	if m.Options, err = r.declaredOptions("writeStream", r.sinkFormat(&m), m.Options, overwrites); err != nil {
+		return o, err
+	}
 	options := newIOOptions(m.Options)
 	o.Name, o.Finite, o.Log = cmp.Or(m.QueryName, options.take("queryName")), m.Once || m.AvailableNow, r.server.Log
 	if o.Interval, err = triggerInterval(&m); err != nil {
@@ -116,6 +120,7 @@ func (q *streamingQuery) plan(r *request, m wire.WriteStream) (o lifecycle.Optio
 		return o, err
 	}
 	delete(m.Options, scriptOption)
+	r.asReleased = o.Location.Planning == 0
 	q.job, err = r.planStream(&m, streamOptions{
 		name: o.Location.Pipeline, staging: staging, properties: stagingProperties,
 		sinkOptions: map[string]string{"add_columns": "true"},

@@ -20,7 +20,14 @@ import (
 
 // read is spark.read.load.
 func (r *request) read(m *wire.DataSource, plan *wire.RelationCommon) (*frames.Source, error) {
-	format, o, paths := r.sourceFormat(m.Format), newIOOptions(m.Options), m.Paths
+	format, paths := r.sourceFormat(m.Format), m.Paths
+	if !slices.Contains(batchFormats, format) {
+		return nil, wire.Unsupported("reading the format "+format+" in batch", wire.UseSpark)
+	}
+	o, err := r.readerOptions("read", format, m.Options)
+	if err != nil {
+		return nil, err
+	}
 	if m.SourceName != "" || m.Predicates != nil && format != "jdbc" {
 		return nil, wire.Unsupported("a source's name or predicates in this reader", "leave them out")
 	}
@@ -32,17 +39,17 @@ func (r *request) read(m *wire.DataSource, plan *wire.RelationCommon) (*frames.S
 	switch format {
 	case "delta":
 		return r.readDelta(paths, m.Schema, o)
-	case "parquet", "csv", "json", "text":
-		if plan != nil && plan.PlanID != nil {
-			engine, id := r.sql, strconv.FormatInt(*plan.PlanID, 10)
-			o["snapshot"], r.lifetimes.objects[snapshotPrefix+id] = id, func() { engine.DropSnapshot(id) }
-		}
-		return r.readFiles(format, paths, m.Schema, o)
 	case "jdbc":
 		return r.readJDBC(m, o)
 	}
-	return nil, wire.Unsupported("reading the format "+format+" in batch", wire.UseSpark)
+	if plan != nil && plan.PlanID != nil {
+		engine, id := r.sql, strconv.FormatInt(*plan.PlanID, 10)
+		o["snapshot"], r.lifetimes.objects[snapshotPrefix+id] = id, func() { engine.DropSnapshot(id) }
+	}
+	return r.readFiles(format, paths, m.Schema, o)
 }
+
+var batchFormats = []string{"delta", "parquet", "csv", "json", "text", "jdbc"}
 
 var errTwoPaths = wire.Errorf(wire.IllegalArgumentException, "", "the path is given twice: remove the option path")
 
@@ -100,13 +107,15 @@ func (r *request) readTable(m *wire.NamedTable) (*frames.Source, error) {
 		}
 		source.Qualifier = slices.Insert(source.Qualifier, 0, cmp.Or(names.Session["current_database"], catalog.Default))
 	}
-	source.Table, err = versionedTable(name, newIOOptions(m.Options))
+	o, err := r.readerOptions("read", "table", m.Options)
+	if err == nil {
+		source.Table, err = versionedTable(name, o)
+	}
 	return source, err
 }
 
 // versionedTable applies the options for time travel and for the change feed.
 func versionedTable(name syntax.Name, o ioOptions) (syntax.Table, error) {
-	o.discard(csvOnlyOptions + "mergeSchema overwriteSchema multiLine")
 	o["readchangefeed"] = cmp.Or(o.take("readChangeFeed"), o.take("readChangeData"))
 	feed, err := o.flag("readChangeFeed")
 	bound := func(version, time string) *syntax.AsOf {
@@ -128,7 +137,7 @@ func versionedTable(name syntax.Name, o ioOptions) (syntax.Table, error) {
 	if first == nil {
 		return nil, cmp.Or(err, wire.Analysisf("DELTA_NO_START_FOR_CDC_READ", "set startingVersion or startingTimestamp"))
 	}
-	args := []syntax.Expr{sqltext.StringNode(syntax.Print(&syntax.Column{Name: name}, syntax.Spark)), first.Value}
+	args := []syntax.Expr{sqltext.StringNode(nameText(name)), first.Value}
 	if last != nil {
 		args = append(args, last.Value)
 	}

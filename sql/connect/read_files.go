@@ -47,7 +47,7 @@ func (r *request) readFiles(format string, paths []string, schema string, o ioOp
 	if merges := r.config.given()[parquetMergeSetting]; merges != "" {
 		o["mergeschema"] = cmp.Or(o["mergeschema"], merges)
 	}
-	o.forReading(format)
+	o.renameCharset()
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		args = append(args, fileArgument(name, o[name]))
 	}
@@ -59,24 +59,10 @@ func (r *request) readFiles(format string, paths []string, schema string, o ioOp
 
 const parquetMergeSetting = "spark.sql.parquet.mergeSchema"
 
-// readerDefaults are the options of which only the default is supported.
-var readerDefaults = []string{
-	"ignorecorruptfiles=false", "locale=en-US", "unescapedquotehandling=STOP_AT_DELIMITER",
-	"nanvalue=NaN", "positiveinf=Inf", "negativeinf=-Inf",
-}
-
-// forReading removes limits that Weir does not have, and the options that Spark ignores for a format.
-func (o ioOptions) forReading(format string) {
-	o.discard("compression samplingRatio maxColumns maxCharsPerColumn ignoreMissingFiles")
-	maps.DeleteFunc(o, func(name, value string) bool { return slices.Contains(readerDefaults, name+"="+value) })
+// renameCharset gives the option charset the name that SQL knows.
+func (o ioOptions) renameCharset() {
 	if charset := o.take("charset"); charset != "" {
 		o["encoding"] = cmp.Or(o["encoding"], charset)
-	}
-	if format != "csv" {
-		o.discard(csvOnlyOptions)
-	}
-	if format == "parquet" || format == "text" {
-		o.discard("multiLine mode")
 	}
 }
 
@@ -93,7 +79,6 @@ func readerSchema(t *column.Type, err error) ([]column.Field, error) {
 
 // parse is spark.read.json or csv of a DataFrame of strings.
 func (r *request) parse(m *wire.Parse) (*frames.Source, error) {
-	o := newIOOptions(m.Options)
 	format := map[wire.ParseFormat]string{wire.ParseCSV: "csv", wire.ParseJSON: "json"}[m.Format]
 	if format == "" {
 		return nil, wire.Unsupported("spark.read.xml", "call from_xml")
@@ -109,7 +94,11 @@ func (r *request) parse(m *wire.Parse) (*frames.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.forReading(format)
+	o, err := r.readerOptions("read", format, m.Options)
+	if err != nil {
+		return nil, err
+	}
+	o.renameCharset()
 	text, err := external.NewSparkText(names.Scope.Settings, format, o)
 	var fields []column.Field
 	if err == nil && m.Schema != nil {

@@ -31,6 +31,7 @@ type session struct {
 	config     config
 	operations operations
 	queries    queries
+	plans      atomic.Int64 // the highest value of plansHeader so far
 
 	turn      chan struct{} // whoever has sent a value may use the fields below
 	sql       *sql.Session
@@ -40,6 +41,8 @@ type session struct {
 	views     views
 	lifetimes lifetimes
 	functions functions
+	history   history
+	warned    map[string]bool
 
 	streamSources streamSources
 }
@@ -50,7 +53,7 @@ func newSession(ctx context.Context, c *call, id string) (_ *session, err error)
 	s := &session{server: server, key: c.key(id), serverID: uuid.NewString(), turn: make(chan struct{}, 1)}
 	s.presence.connections, s.locals = map[*connection]func() bool{}, map[[sha256.Size]byte]*frames.Source{}
 	s.operations.byID, s.views = map[string]*operation{}, newViews()
-	s.streamSources = streamSources{}
+	s.streamSources, s.warned = streamSources{}, map[string]bool{}
 	s.lifetimes.objects, s.lifetimes.holders = map[string]func(){}, map[any][]string{}
 	if !server.private() {
 		user, from := cmp.Or(c.user.Name, "anyone"), connectionOf(c.Context()).address
@@ -113,6 +116,7 @@ func (s *session) do(ctx context.Context, work func(*request) error) error {
 	r := &request{session: s, ctx: running}
 	r.frames = frames.New(r)
 	return sql.Unbroken(func() error {
+		r.history.record(s.plans.Load(), r.environment())
 		if err := r.collectGarbage(); err != nil {
 			return err
 		}

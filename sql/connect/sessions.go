@@ -67,6 +67,7 @@ func (c *call) session(id, observed string) (_ *session, err error) {
 		all.live.Add(1)
 	}
 	s.lastToken.Store(c.token)
+	s.plans.Store(max(s.plans.Load(), c.definedPlans()))
 	if s.presence.connections[conn] == nil && !c.server.private() {
 		s.presence.stopTimers()
 		s.presence.connections[conn] = context.AfterFunc(conn.open, func() { all.disconnected(s, conn) })

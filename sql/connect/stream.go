@@ -13,7 +13,9 @@ import (
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/wire"
 	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/resolve"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/timefilter"
 )
 
 // streamOptions is what the life of a query decides about its job.
@@ -44,8 +46,9 @@ type streamJob struct {
 	refresh func(*request) error
 
 	statics []staticInput
-	order   []*syntax.Order // of a batch, by the columns of the staging table
-	width   int             // the number of those columns
+	order   []*syntax.Order     // of a batch, by the columns of the staging table
+	width   int                 // the number of those columns
+	clocks  map[int]syntax.Expr // see findClocks
 }
 
 // A streamPlanner writes the script of one job.
@@ -56,6 +59,7 @@ type streamPlanner struct {
 	statements []string
 	declared   map[string]string // the tables of the script, by the names of their sources in the session
 	lookups    int
+	once       bool   // is the trigger
 	copiedTo   string // the Delta table that job.deliver writes
 }
 
@@ -75,9 +79,9 @@ func (r *request) planStream(m *wire.WriteStream, o streamOptions) (*streamJob, 
 	case f.Query.OrderBy != nil && job.mode != "complete":
 		return nil, wire.Analysisf("", "Sorting is not supported on a stream: use the output mode complete, or foreachBatch")
 	}
-	p := &streamPlanner{request: r, options: o, job: job, declared: map[string]string{}}
+	p := &streamPlanner{request: r, options: o, job: job, declared: map[string]string{}, once: m.Once}
 	q := job.withSortKeys(withoutCTEs(f.Query, nil))
-	if err := p.writeSettings(q); err != nil {
+	if err := cmp.Or(p.writeSettings(q), p.findClocks(q)); err != nil {
 		return nil, err
 	}
 	if q, err = p.declareInputs(q); err != nil {
@@ -132,6 +136,23 @@ func (p *streamPlanner) writeSettings(q *syntax.Query) error {
 	return nil
 }
 
+// findClocks finds the columns of a complete result that depend only on the current time. The job computes them only
+// for the groups that change, so the server computes them again for each batch.
+func (p *streamPlanner) findClocks(q *syntax.Query) error {
+	names, err := p.Resolver()
+	if err != nil || p.job.mode != "complete" {
+		return err
+	}
+	p.job.clocks = map[int]syntax.Expr{}
+	for i, item := range q.Body.(*syntax.Select).Items {
+		value, err := resolve.Value(item.X, names) // fails if it reads a column
+		if err == nil && value.Bound != nil && timefilter.CallsClock(value.Bound) {
+			p.job.clocks[i] = item.X
+		}
+	}
+	return nil
+}
+
 // withSortKeys returns a query that has further columns in place of its ORDER BY, because a table has no order.
 func (j *streamJob) withSortKeys(q *syntax.Query) *syntax.Query {
 	top := *q.Body.(*syntax.Select)
@@ -177,7 +198,9 @@ func (j *streamJob) batch(rows syntax.Table) *frames.Source {
 	all := &syntax.Select{From: []syntax.Table{rows}}
 	for i := range max(len(j.fields), 1) {
 		var x syntax.Expr = &syntax.Column{Name: syntax.NewName(stagedColumn(i))}
-		if j.stagesAsText(i) {
+		if j.clocks[i] != nil {
+			x = j.clocks[i]
+		} else if j.stagesAsText(i) {
 			t, _ := syntax.ParseType(frames.NullableText(j.fields[i].Type), syntax.Spark) // it was printed from a type
 			x = &syntax.Cast{X: x, Type: t}
 		} else if i < len(j.fields) && j.fields[i].Type.IsVoid() {
@@ -230,12 +253,6 @@ func jobColumns(fields []column.Field) string {
 	return strings.Join(all, ", ")
 }
 
-// inertStreamSettings begin the names of the settings that change no result, or that are read where they apply.
-var inertStreamSettings = strings.Fields(`checkpointLocation schemaInference forceDeleteTempCheckpointLocation
-	stateStore. metricsEnabled minBatchesToRetain maxBatchesToRetainInMemory numRecentProgressUpdates pollingDelay
-	stopTimeout stopGracefullyOnShutdown noDataProgressEventInterval ui. fileSink.log. fileSource.log. kafka.
-	checkpointFileManagerClass checkpoint. asyncLogPurge. statefulOperator.checkCorrectness.`)
-
 // impliedStreamSettings can only be confirmed.
 var impliedStreamSettings = map[string]string{
 	"multipleWatermarkPolicy": "min", "noDataMicroBatches.enabled": "true", "stopActiveRunOnRestart": "true",
@@ -246,7 +263,9 @@ var impliedStreamSettings = map[string]string{
 func checkStreamSetting(key string, value *string) error {
 	name := strings.TrimPrefix(key, "spark.sql.streaming.")
 	switch implied, known := impliedStreamSettings[name]; {
-	case value == nil, hasAnyPrefix(name, inertStreamSettings...), known && strings.EqualFold(*value, implied):
+	case name == "checkpointLocation", name == "schemaInference": // which are read where they apply
+		return nil
+	case value == nil, known && strings.EqualFold(*value, implied):
 		return nil
 	case known:
 		return fmt.Errorf("%s can only be %s here: remove it, or %s", key, implied, wire.UseSpark)

@@ -25,11 +25,7 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 		return nil, wire.Errorf(wire.IllegalArgumentException, "", "Schema must be specified when creating a streaming "+
 			"source DataFrame: call schema, or set spark.sql.streaming.schemaInference")
 	}
-	limited := o.take("maxFilesPerTrigger")+o.take("maxBytesPerTrigger") != ""
-	o.discard("latestFirst maxCachedFiles checkpointLocation")
-	if clean := o.take("cleanSource"); clean != "" && !strings.EqualFold(clean, "off") {
-		return nil, wire.Unsupported("the option cleanSource", "remove old files by other means")
-	}
+	limits := r.fileLimits(o)
 	batch := &wire.DataSource{Format: format, Schema: schema, Options: maps.Clone(o), Paths: []string{path}}
 	files, err := frames.New(r).Relation(&wire.Relation{Read: &wire.Read{DataSource: batch}})
 	if err != nil {
@@ -40,7 +36,7 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 		return nil, err
 	}
 	root, _ := r.location(path) // jobLocation has checked it
-	s := &streamSource{fields: files.Fields, description: "FileStreamSource[" + root + "]", limited: limited}
+	s := &streamSource{fields: files.Fields, description: "FileStreamSource[" + root + "]", limits: limits}
 	s.options = jobOptions{"connector": "files", "watch": "1 s", "path": strings.Replace(location, root, root+"/**", 1)}
 	if pattern := o.take("pathGlobFilter"); pattern != "" {
 		if s.options["names"], err = pipeline.GlobExpression(pattern); err != nil {
@@ -117,8 +113,8 @@ const recordsOfJSONLine = "explode(coalesce(IF(startswith(ltrim(line), '['), fro
 func (s *streamSource) fileRecord(format string, parsed []column.Field, o ioOptions) (record, where string) {
 	header, _ := o.flag("header")
 	multiline, _ := o.flag("multiLine")
-	o.discard("inferSchema mergeSchema")
-	o.forReading(format)
+	o.discard("inferSchema mergeSchema") // The batch reader has applied them to the schema.
+	o.renameCharset()
 	s.options["encoding"] = o.take("encoding")
 	schema := jobString(jobColumns(parsed))
 	s.columns, s.options["format"] = "line STRING, _line BIGINT METADATA FROM 'line'", "text"
@@ -171,7 +167,6 @@ func (p *streamPlanner) writeFileSink(format, path string, partitions []string, 
 		"compression":   strings.Replace(strings.ToLower(o.take("compression")), "uncompressed", "none", 1),
 		"max_file_rows": o.take("maxRecordsPerFile"),
 	}
-	o.discard("mergeSchema")
 	var stored, names, folders []string
 	for i, item := range p.job.namedColumns() {
 		if column.ContainsFold(partitions, p.job.fields[i].Name) {

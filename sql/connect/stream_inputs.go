@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
@@ -140,11 +141,34 @@ func (p *streamPlanner) declareStream(name string, item syntax.Table) (syntax.No
 	if p.declared[name] == "" {
 		table := fmt.Sprint("source_", len(p.declared)+1)
 		p.declared[name] = table + "_rows"
-		p.job.sources, p.job.limited = append(p.job.sources, s.description), p.job.limited || s.limited
-		p.writef("CREATE TABLE %s (%s) WITH (%s)", table, s.columns, s.options)
-		p.writef("CREATE VIEW %s AS WITH records AS (SELECT * FROM STREAM %s) %s", p.declared[name], table, s.query)
+		p.job.sources = append(p.job.sources, s.description)
+		p.writef("CREATE TABLE %s (%s) WITH (%s)", table, s.columns, p.withLimits(s))
+		query := s.query
+		if query == rateQuery && p.asReleased {
+			query = strings.Replace(query, rowTime, "current_timestamp()", 1)
+		}
+		p.writef("CREATE VIEW %s AS WITH records AS (SELECT * FROM STREAM %s) %s", p.declared[name], table, query)
 	}
 	return &syntax.TableName{Name: syntax.NewName(p.declared[name]), Alias: inputAlias(item, nil)}, nil
+}
+
+// withLimits returns the options of a source with its limits per trigger. A Delta source with a limit is planned as
+// another input than one without, so whether there is one must not change for a checkpoint location.
+func (p *streamPlanner) withLimits(s *streamSource) jobOptions {
+	options := maps.Clone(s.options)
+	for _, name := range slices.Sorted(maps.Keys(s.limits)) {
+		switch limit := s.limits[name]; {
+		case limit == "":
+		case name == "max_bytes" && options["connector"] == "delta" && p.asReleased:
+			p.warnOnce("the option maxBytesPerTrigger has no effect on a checkpoint location of an earlier release of " +
+				"Weir: start a new location to apply it to a Delta table")
+		case p.once: // As in Spark, that trigger ignores limits.
+			options[name] = fmt.Sprint(int64(1) << 62)
+		default:
+			options[name], p.job.limited = limit, true
+		}
+	}
+	return options
 }
 
 // declareStatic returns the lookup table for an item without a stream, or nil if the job computes it from its parts.

@@ -22,13 +22,14 @@ func kafkaOptions(o ioOptions) jobOptions {
 	return all
 }
 
-func kafkaStream(o ioOptions) (*streamSource, error) {
+func (r *request) kafkaStream(o ioOptions) (*streamSource, error) {
 	topics, pattern := o.take("subscribe"), o.take("subscribePattern")
-	if (topics == "") == (pattern == "") && o["assign"] == "" {
+	if (topics == "") == (pattern == "") {
 		return nil, wire.Errorf(wire.IllegalArgumentException, "", "set one of the options subscribe and subscribePattern")
 	}
 	s := &streamSource{
-		description: "KafkaV2[Subscribe[" + topics + pattern + "]]", limited: o.take("maxOffsetsPerTrigger") != "",
+		description: "KafkaV2[Subscribe[" + topics + pattern + "]]",
+		limits:      jobOptions{"max_records": r.limit(o, "maxOffsetsPerTrigger")},
 		fields: fixedFields("`key` BINARY, value BINARY, topic STRING, `partition` INT, `offset` BIGINT, " +
 			"`timestamp` TIMESTAMP, timestampType INT"),
 		columns: "`key` BINARY METADATA FROM 'key_bytes', value BINARY, topic STRING METADATA, `partition` INT METADATA, " +
@@ -46,8 +47,6 @@ func kafkaStream(o ioOptions) (*streamSource, error) {
 		s.query = "SELECT * EXCEPT (header_map), IF(size(header_map) > 0, map_entries(header_map), NULL) AS headers " +
 			"FROM records"
 	}
-	o.discard(csvOnlyOptions + `minOffsetsPerTrigger maxTriggerDelay minPartitions maxRecordsPerPartition groupIdPrefix
-		kafkaConsumer.pollTimeoutMs fetchOffset.numRetries fetchOffset.retryIntervalMs checkpointLocation group.id`)
 	return s, cmp.Or(err, setKafkaStart(s.options, o), o.refuseRest("a stream from Kafka"))
 }
 
@@ -109,8 +108,6 @@ func (p *streamPlanner) writeKafkaSink(o ioOptions) error {
 	}
 	p.job.sink = "KafkaTable[" + options["topic"] + "]"
 	p.writef("CREATE TABLE sink (`key` BINARY, value BINARY NOT NULL, `timestamp` TIMESTAMP METADATA) WITH (%s)", options)
-	p.writef("INSERT INTO sink SELECT %s, %s, current_timestamp() FROM result",
-		cmp.Or(values["key"], "NULL"), values["value"])
-	o.discard("failOnDataLoss")
+	p.writef("INSERT INTO sink SELECT %s, %s, %s FROM result", cmp.Or(values["key"], "NULL"), values["value"], rowTime)
 	return nil
 }

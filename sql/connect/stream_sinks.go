@@ -14,14 +14,22 @@ import (
 	"github.com/weirstream/weir/sql/streaming"
 )
 
+// sinkFormat returns the format of a stream's sink, or foreachBatchSink.
+func (r *request) sinkFormat(m *wire.WriteStream) string {
+	switch {
+	case m.ForeachBatch != nil:
+		return foreachBatchSink
+	case m.TableName != "" && m.Format == "":
+		return "delta"
+	}
+	return r.sourceFormat(m.Format)
+}
+
 // writeSink adds the statements that write the view result.
 func (p *streamPlanner) writeSink(m *wire.WriteStream) (err error) {
-	format, o, mode := p.sourceFormat(m.Format), newIOOptions(m.Options), p.job.mode
-	o.discard("checkpointLocation queryName numRows truncate")
+	format, o, mode := p.sinkFormat(m), newIOOptions(m.Options), p.job.mode
+	o.discard("checkpointLocation queryName")
 	path, files := cmp.Or(m.Path, o.take("path")), slices.Contains(streamFileFormats, format)
-	if m.TableName != "" && m.Format == "" {
-		format, files = "delta", false
-	}
 	switch {
 	case m.ForeachBatch != nil: // Spark ignores the format and the options then, as do console and memory.
 		p.stage("ForeachBatchSink")
@@ -121,7 +129,7 @@ func (p *streamPlanner) writeDeltaSink(m *wire.WriteStream, path string, o ioOpt
 			options["properties."+key] = o.take(key)
 		}
 	}
-	o.discard(csvOnlyOptions + "compression maxRecordsPerFile optimizeWrite autoCompact overwriteSchema")
+	o.discard("overwriteSchema") // only the mode complete overwrites
 	p.writeTable(options, p.job.namedColumns())
 	return nil
 }

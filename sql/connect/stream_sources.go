@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -24,7 +25,7 @@ type streamSource struct {
 	files       *frames.FileColumns // the last of the fields, if it reads files
 	qualifier   []string
 	description string
-	limited     bool
+	limits      jobOptions // of a batch
 
 	columns string // of the table
 	options jobOptions
@@ -83,22 +84,31 @@ func (r *request) openStream(read *wire.Read) (*streamSource, error) {
 		if err != nil {
 			return nil, err
 		}
-		return r.deltaStream(name, "TABLE_OR_VIEW_NOT_FOUND", newIOOptions(t.Options))
+		o, err := r.readerOptions("readStream", "table", t.Options)
+		if err != nil {
+			return nil, err
+		}
+		return r.deltaStream(name, "TABLE_OR_VIEW_NOT_FOUND", o)
 	}
 	m := cmp.Or(read.DataSource, &wire.DataSource{})
-	format, o := r.sourceFormat(m.Format), newIOOptions(m.Options)
+	format := r.sourceFormat(m.Format)
+	if !slices.Contains(streamFileFormats, format) && !slices.Contains([]string{"kafka", "rate", "delta"}, format) {
+		return nil, wire.Unsupported("a stream from "+format, "read Kafka, Delta or files, or "+wire.UseSpark)
+	}
+	o, err := r.readerOptions("readStream", format, m.Options)
+	if err != nil {
+		return nil, err
+	}
 	path := cmp.Or(slices.Concat(m.Paths, []string{o.take("path")})...)
 	switch {
 	case m.SourceName != "" || m.Predicates != nil || len(m.Paths) > 1:
 		return nil, wire.Unsupported("a name, predicates or several paths for a stream's source", "leave them out")
 	case slices.Contains(streamFileFormats, format):
 		return r.fileStream(format, path, m.Schema, o)
-	case !slices.Contains([]string{"kafka", "rate", "delta"}, format):
-		return nil, wire.Unsupported("a stream from "+format, "read Kafka, Delta or files, or "+wire.UseSpark)
 	case m.Schema != "":
 		return nil, wire.Analysisf("", "the format %s has its own schema: remove the call of schema", format)
 	case format == "kafka":
-		return kafkaStream(o)
+		return r.kafkaStream(o)
 	case format == "rate":
 		return rateStream(o)
 	}
@@ -115,12 +125,17 @@ func fixedFields(ddl string) []column.Field {
 	return t.Fields
 }
 
+// rowTime is the time at which a row is processed, where current_timestamp() is that of its batch. The conversions make
+// it an ordinary timestamp, by which no window closes.
+const rowTime = "timestamp_micros(unix_micros(proctime()))"
+
+const rateQuery = "SELECT " + rowTime + " AS `timestamp`, value FROM records"
+
 func rateStream(o ioOptions) (*streamSource, error) {
-	o.discard("numPartitions")
 	rate := cmp.Or(o.take("rowsPerSecond"), "1")
 	return &streamSource{
 		fields: fixedFields("`timestamp` TIMESTAMP, value BIGINT"), description: "RateStreamV2[rowsPerSecond=" + rate + "]",
-		columns: "value BIGINT", query: "SELECT current_timestamp() AS `timestamp`, value FROM records",
+		columns: "value BIGINT", query: rateQuery,
 		options: jobOptions{
 			"connector": "datagen", "rows_per_second": rate,
 			"fields.value.kind": "sequence", "fields.value.start": "0", "fields.value.end": fmt.Sprint(int64(1) << 62),
@@ -161,11 +176,8 @@ func (r *request) deltaStream(name syntax.Name, missing string, o ioOptions) (*s
 		return nil, cmp.Or(err, wire.Analysisf(missing, "there is no Delta table %s: create it first", name))
 	}
 	s := &streamSource{qualifier: name.Parts(), description: "DeltaSource[" + location + "]", query: "TABLE records"}
-	s.options = jobOptions{
-		"connector": "delta", "table": location,
-		"start_version": o.take("startingVersion"), "max_files": o.take("maxFilesPerTrigger"),
-	}
-	s.limited = o.take("maxBytesPerTrigger")+s.options["max_files"] != ""
+	s.options = jobOptions{"connector": "delta", "table": location, "start_version": o.take("startingVersion")}
+	s.limits = r.fileLimits(o)
 	if strings.EqualFold(s.options["start_version"], "latest") {
 		s.options["start_version"], s.options["start"] = "", "now"
 	}
@@ -191,8 +203,31 @@ func (r *request) deltaStream(name syntax.Name, missing string, o ioOptions) (*s
 			column.Col(deltalake.CommitTimestamp, column.Of(column.KindTimestamp)))
 	}
 	s.fields, s.columns = fields, jobColumns(fields)
-	o.discard(csvOnlyOptions + "mergeSchema withEventTimeOrder failOnDataLoss startingOffsets checkpointLocation")
 	return s, o.refuseRest("a stream from a Delta table")
+}
+
+// fileLimits takes the limits per trigger of a source of files, or of a Delta table.
+func (r *request) fileLimits(o ioOptions) jobOptions {
+	return jobOptions{"max_files": r.limit(o, "maxFilesPerTrigger"), "max_bytes": r.limit(o, "maxBytesPerTrigger")}
+}
+
+// limitText is a number, or a size as Spark writes it, such as 10g.
+var limitText = regexp.MustCompile(`^([1-9]\d{0,17})(?:b|([kmgt])b?)?$`)
+
+// limit takes a limit per trigger, and returns it as a job's option. Earlier releases ran with any value.
+func (r *request) limit(o ioOptions, name string) string {
+	text := o.take(name)
+	m := limitText.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))
+	switch {
+	case text == "":
+		return ""
+	case m == nil || m[0] != m[1] && !strings.Contains(name, "Bytes"):
+		r.warnOnce(fmt.Sprintf("the option %s has no effect: %q is no positive whole number", name, text))
+		return ""
+	case m[2] != "":
+		return m[1] + strings.ToUpper(m[2]) + "iB"
+	}
+	return m[1]
 }
 
 // textOf computes a constant expression in the session.

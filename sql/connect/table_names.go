@@ -39,6 +39,9 @@ func parseTableName(text string) (syntax.Name, error) {
 	return name, err
 }
 
+// nameText is the inverse of parseTableName.
+func nameText(name syntax.Name) string { return syntax.Print(&syntax.Column{Name: name}, syntax.Spark) }
+
 // tableNamed is parseTableName for a name that may be delta.`path`.
 func (r *request) tableNamed(text string) (syntax.Name, error) {
 	name, err := parseTableName(text)

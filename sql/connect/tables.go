@@ -187,6 +187,9 @@ func (r *request) saveTable(m *wire.Write) error {
 	if format != "delta" {
 		return r.saveFileTable(name, old, format, path, rows, m)
 	}
+	if m, err = r.writerOptions(format, *m); err != nil {
+		return err
+	}
 	if old != nil || path == "" {
 		return r.writeDelta(name, rows, m)
 	}
@@ -269,7 +272,7 @@ func (r *request) insertInto(name syntax.Name, rows *frames.Frame, m *wire.Write
 	if m.PartitioningColumns != nil || m.ClusteringColumns != nil || m.SortColumnNames != nil {
 		return wire.Analysisf("", "insertInto uses the layout of the table: leave out partitionBy, clusterBy and sortBy")
 	}
-	settings, err := optionSettings(newIOOptions(m.Options), "insertInto")
+	settings, err := r.optionSettings(m.Options, m.Mode == wire.SaveOverwrite, "insertInto")
 	if err != nil {
 		return err
 	}
@@ -281,14 +284,15 @@ func (r *request) insertInto(name syntax.Name, rows *frames.Frame, m *wire.Write
 }
 
 // optionSettings refuses the options that stand for no setting.
-func optionSettings(o ioOptions, method string) (sparksql.Settings, error) {
-	settings := sparksql.Settings{}
+func (r *request) optionSettings(given map[string]string, overwrites bool, method string) (sparksql.Settings, error) {
+	obeyed, err := r.declaredOptions("write", "insert", given, overwrites)
+	o, settings := newIOOptions(obeyed), sparksql.Settings{}
 	for option, setting := range settingOptions {
 		if value := o.take(option); value != "" {
 			settings[setting] = value
 		}
 	}
-	return settings, o.refuseRest(method)
+	return settings, cmp.Or(err, o.refuseRest(method))
 }
 
 // writeTo is DataFrame.writeTo. As in Spark, what defines a table counts only when it is created or replaced.
@@ -305,7 +309,8 @@ func (r *request) writeTo(m *wire.WriteV2) error {
 		return r.createByWriter(name, rows, m)
 	}
 	n := &syntax.Insert{Table: name, ByName: true, EvolveSchema: m.WithSchemaEvolution, Query: rows.Query}
-	settings, err := optionSettings(newIOOptions(m.Options), "writeTo")
+	overwrites := m.Mode == wire.WriteOverwrite || m.Mode == wire.WriteOverwritePartitions
+	settings, err := r.optionSettings(m.Options, overwrites, "writeTo")
 	switch {
 	case err != nil:
 	case m.Mode == wire.WriteOverwritePartitions:

@@ -39,6 +39,9 @@ func (r *request) Function(m *wire.UDF) (syntax.Name, error) { return r.declareU
 // registerFunction is spark.udf.register.
 func (r *request) registerFunction(m *wire.UDF) error {
 	_, err := r.declareUDF(m, m.FunctionName)
+	if err == nil {
+		r.history.register(m)
+	}
 	return err
 }
 

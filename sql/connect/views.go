@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/wire"
 	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // Under spark-submit, a DataFrame keeps the views that it was made from. Scripts rely on that when they reuse a name:
@@ -23,37 +24,30 @@ import (
 // views is what a session keeps of its temporary views and cached DataFrames.
 type views struct {
 	named       map[string]*tempView      // by sqltext.NameKey; the engine has them too
-	read        map[int64]*frames.Source  // what spark.table meant when it first arrived, by plan id
+	read        map[int64]namedRead       // what spark.table meant when it first arrived, by plan id
 	caches      map[string]*frameCache    // by key
 	checkpoints map[string]*frames.Source // by id
 }
 
 func newViews() views {
 	return views{
-		named: map[string]*tempView{}, read: map[int64]*frames.Source{},
+		named: map[string]*tempView{}, read: map[int64]namedRead{},
 		caches: map[string]*frameCache{}, checkpoints: map[string]*frames.Source{},
 	}
 }
 
 // A tempView is one that the script has created from a query or a DataFrame.
 type tempView struct {
-	query     *syntax.Query // its tables have their databases
-	key       string        // under which it may be cached
-	planID    *int64        // of its DataFrame, if it has one
-	semantics string        // of the session when it was created
-	table     syntax.Name   // if it is a whole table, which statements can then change through it
+	query     *syntax.Query    // its tables have their databases
+	key       string           // under which it may be cached
+	planID    *int64           // of its DataFrame, if it has one
+	settings  dialect.Settings // of the session when it was created
+	table     syntax.Name      // if it is a whole table, which statements can then change through it
 	streaming bool
 }
 
 // globalTemp is the database of global temporary views.
 const globalTemp = "global_temp"
-
-// semantics returns the settings that a view keeps.
-func (r *request) semantics() string {
-	zone, _ := r.config.get(dialect.ZoneKey)
-	ansi, _ := r.config.get(dialect.ANSIKey)
-	return strings.ToLower(zone + " " + ansi)
-}
 
 // createView is DataFrame.createTempView and its variants.
 func (r *request) createView(m *wire.CreateView) error {
@@ -72,6 +66,11 @@ func (r *request) createView(m *wire.CreateView) error {
 		return r.runCommand(&syntax.CreateView{Temporary: true, Replace: m.Replace, View: name, Query: f.Query})
 	}
 	v := &tempView{query: inlineViews(r, f.Query), key: frameKey(m.Input), planID: m.Input.Common.PlanID}
+	if !f.Streaming { // The functions of a job keep their names, by which its state is restored.
+		if v.query, err = withFunctions(r, v.query, r.history.registered); err != nil {
+			return err
+		}
+	}
 	if m.Input.Read != nil || scannedTable(m.Input) != nil {
 		t, ok := v.query.Body.(*syntax.Select).From[0].(*syntax.TableName)
 		if ok && t.AsOf == nil && !r.sql.IsTemporary(t.Name) {
@@ -105,7 +104,7 @@ func (r *request) defineView(name syntax.Name, replace bool, v *tempView) error 
 		return err
 	}
 	v.streaming = frames.ReadsStream(inlineViews(r, v.query))
-	v.semantics, r.views.named[key] = r.semantics(), v
+	v.settings, r.views.named[key] = r.environment().settings, v
 	r.lifetimes.hold(viewHolder(key), append(namesIn(v.query), v.key)...)
 	return nil
 }
@@ -139,36 +138,62 @@ func (r *request) forgetView(name syntax.Name) {
 	r.lifetimes.hold(viewHolder(key))
 }
 
-// readNamed is spark.table.
+// A namedRead is the table or the view that spark.table has found.
+type namedRead struct {
+	key    string // of the relation, because two clients of one session can use the same plan id
+	source frames.Source
+}
+
+// readNamed is spark.table. It keeps its meaning after USE, and when a temporary view takes the name.
 func (r *request) readNamed(relation *wire.Relation) (*frames.Source, error) {
 	m := relation.Read.NamedTable
 	name, err := parseTableName(m.UnparsedIdentifier)
-	if err != nil || len(m.Options) > 0 || relation.Common == nil || relation.Common.PlanID == nil {
+	if err != nil || relation.Common == nil || relation.Common.PlanID == nil {
 		return r.readTable(m)
 	}
-	read := *relation.Common.PlanID
-	if r.views.read[read] == nil || !slices.Equal(r.views.read[read].Qualifier, name.Parts()) {
-		v := r.views.named[sqltext.NameKey(name)]
-		if v == nil {
-			return r.readTable(m)
-		}
-		r.views.read[read] = &frames.Source{
+	id, key := *relation.Common.PlanID, frameKey(relation)
+	if known := r.views.read[id]; known.key == key {
+		return &known.source, nil
+	}
+	var source *frames.Source
+	switch v := r.views.named[sqltext.NameKey(name)]; {
+	case v != nil && len(m.Options) == 0:
+		source = &frames.Source{
 			Table:     &syntax.DerivedTable{Query: inlineViews(r, sqltext.SelectAll(&syntax.TableName{Name: name}))},
 			Qualifier: name.Parts(), Streaming: v.streaming,
 		}
+	case len(name) > 1 || r.sql.IsTemporary(name):
+		return r.readTable(m)
+	default:
+		name = syntax.NewName(r.environmentOf(relation).database, name[0].Name)
+		if found, err := r.findTable(&syntax.TableName{Name: name}); err != nil || found == nil {
+			return r.readTable(m) // which leaves it to the statement to say what is wrong
+		}
+		source, err = r.readTable(&wire.NamedTable{UnparsedIdentifier: nameText(name), Options: m.Options})
+		if err != nil {
+			return nil, err
+		}
 	}
-	return new(*r.views.read[read]), nil
+	r.views.read[id] = namedRead{key, *source}
+	return source, nil
 }
 
 // inlineViews returns a tree that keeps its meaning after USE, and when the script's views are replaced or dropped.
-// A view from another time zone or ANSI mode stays a name, because only the engine can apply those.
 func inlineViews[N syntax.Node](r *request, root N) N {
+	return inlineViewsWithin(r, root, r.environment().settings)
+}
+
+// inlineViewsWithin is inlineViews for a tree that is computed in some time zone and ANSI mode.
+func inlineViewsWithin[N syntax.Node](r *request, root N, around dialect.Settings) N {
 	return replaceTables(root, nil, func(t *syntax.TableName) syntax.Table {
 		v := r.views.named[sqltext.NameKey(t.Name)]
-		if v == nil || t.AsOf != nil || t.Hints != nil || v.semantics != r.semantics() {
+		if v == nil || t.AsOf != nil || t.Hints != nil {
 			return r.qualifyTable(t)
 		}
-		q := inlineViews(r, v.query)
+		q := inlineViewsWithin(r, v.query, v.settings)
+		if v.settings != around || v.settings != r.environment().settings { // A cache is filled in the session's.
+			q = resolve.WithSettings(q, v.settings)
+		}
 		if !v.streaming {
 			q = frames.Keyed(q, v.key)
 		}

@@ -20,10 +20,14 @@ func (r *request) save(m *wire.Write) error {
 	if err == nil {
 		err = checkWritable(rows, m)
 	}
+	format := r.sourceFormat(m.Source)
+	if err == nil && (format == "noop" || slices.Contains(batchFormats, format)) {
+		m, err = r.writerOptions(format, *m)
+	}
 	if err != nil {
 		return err
 	}
-	format, o := r.sourceFormat(m.Source), newIOOptions(m.Options)
+	o := newIOOptions(m.Options)
 	if m.Path != "" && o["path"] != "" {
 		return errTwoPaths
 	}
@@ -68,10 +72,6 @@ func (r *request) writeFiles(format, path string, rows *frames.Frame, m *wire.Wr
 	n.Append = m.Mode != wire.SaveOverwrite
 	n.New = n.Append && m.Mode != wire.SaveAppend
 	n.PartitionBy = syntax.NewName(m.PartitioningColumns...)
-	o.discard("overwriteSchema checkpointLocation maxRecordsPerFile")
-	if format != "csv" {
-		o.discard(csvOnlyOptions)
-	}
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		n.Options = append(n.Options, syntax.Property{Key: name, Value: o[name]})
 	}

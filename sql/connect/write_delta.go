@@ -108,7 +108,7 @@ func (r *request) planDeltaWrite(table syntax.Name, rows *syntax.Query, m *wire.
 		w.create.ClusterBy = append(w.create.ClusterBy, syntax.NewName(name)...)
 	}
 	o := newIOOptions(m.Options)
-	o.discard(csvOnlyOptions + "path checkpointLocation compression maxRecordsPerFile optimizeWrite autoCompact")
+	o.discard("path")
 	for _, key := range slices.Sorted(maps.Keys(m.Options)) {
 		if strings.HasPrefix(key, "delta.") { // As in Spark, only a new table gets them.
 			w.create.Properties = append(w.create.Properties, syntax.Property{Key: key, Value: o.take(key)})

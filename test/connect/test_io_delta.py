@@ -45,8 +45,6 @@ def test_modes_versions_and_changes(spark: SparkSession, tmp_path: Path) -> None
     assert load(spark, timestampAsOf=str(first)) == [(1, "x")]
     changes = load(spark, readChangeFeed=True, startingVersion=1, endingVersion=1)
     assert [row[:4] for row in changes] == [(2, "y", "insert", 1)]
-    with pytest.raises(PySparkException, match="the option versionasoff"):
-        load(spark, versionAsOff=0)
 
 
 def test_schema_is_enforced_merged_or_replaced(spark: SparkSession, tmp_path: Path) -> None:

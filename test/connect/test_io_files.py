@@ -198,8 +198,8 @@ def test_merged_schemas_changed_files_and_refusals(spark: SparkSession, tmp_path
     for count in 1, 10_000:
         (tmp_path / "a.csv").write_text("x\n" * count)
         assert spark.read.csv("a.csv").count() == count
-    with pytest.raises(PySparkException, match="the option headers"):
-        spark.read.option("headers", True).csv("a.csv").collect()
+    with pytest.raises(PySparkException, match="the option ignoreCorruptFiles"):
+        spark.read.option("ignoreCorruptFiles", True).csv("a.csv").collect()
     with pytest.raises(PySparkException, match="multiLine"):
         spark.read.json("a.csv").collect()
     with pytest.raises(PySparkException, match="right after"):

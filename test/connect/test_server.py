@@ -137,11 +137,12 @@ def test_schemas_show_and_errors_equal_sparks(spark: SparkSession, real: SparkSe
 
 
 def test_settings(spark: SparkSession) -> None:
-    frame = spark.range(1).selectExpr("hour(timestamp_seconds(id))", "1 / id")
+    columns = "hour(timestamp_seconds(id))", "1 / id"
     settings = {"spark.sql.session.timeZone": "Asia/Tokyo", "spark.sql.ansi.enabled": "false", "my.own": "x"}
     spark.conf._set_all(settings, silent=True)  # as a builder does
-    assert (rows(frame), spark.conf.getAll) == ([(9, None)], settings)
+    assert (rows(spark.range(1).selectExpr(*columns)), spark.conf.getAll) == ([(9, None)], settings)
     spark.conf.unset("spark.sql.session.timeZone")
+    frame = spark.range(1).selectExpr(*columns)
     assert (rows(frame), spark.conf.get("spark.sql.session.timeZone")) == ([(0, None)], "UTC")
     for key in "spark.sql.caseSensitive", "spark.sql.legacy.unheardOf", "spark.sql.timestampType":
         with pytest.raises(errors.AnalysisException, match=key):

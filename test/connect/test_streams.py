@@ -344,8 +344,8 @@ def test_mistakes(engine: Any, tmp_path: Path) -> None:
         stream.count()
 
 
-def test_unknown_options_are_refused(spark: Any) -> None:
-    with pytest.raises(UnsupportedOperationException, match="endingoffsets"):
+def test_options_that_would_change_rows_are_refused(spark: Any) -> None:
+    with pytest.raises(UnsupportedOperationException, match="endingOffsets"):
         spark.readStream.format("kafka").options(subscribe="a", endingOffsets="latest").load().printSchema()
     with pytest.raises(AnalysisException, match="can only be min"):
         spark.conf.set("spark.sql.streaming.multipleWatermarkPolicy", "max")

@@ -2,6 +2,7 @@
 """Temporary views, spark.sql and the cache."""
 
 import gc
+import uuid
 from typing import Any
 
 import pytest
@@ -61,7 +62,8 @@ def test_set_and_reset_are_spark_conf(spark: Any) -> None:
 
 
 def with_key(frame: Any) -> Any:
-    return frame.withColumn("key", F.expr("uuid()"))
+    """Unlike uuid(), a UDF gives other values in each action, so they show whether the rows were computed again."""
+    return frame.withColumn("key", F.udf(lambda _: uuid.uuid4().hex).asNondeterministic()(frame.columns[0]))
 
 
 def test_all_readers_of_a_cached_dataframe_agree(spark: Any) -> None:

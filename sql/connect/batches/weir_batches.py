@@ -17,7 +17,7 @@ from collections.abc import Callable
 from typing import Any
 
 from pyspark.sql.connect import proto
-from pyspark.sql.connect.client import SparkConnectClient
+from pyspark.sql.connect.client import ChannelBuilder, SparkConnectClient
 from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.plan import SQL, CachedRelation, CachedRemoteRelation, LogicalPlan
 from pyspark.sql.connect.streaming import query as queries
@@ -206,6 +206,14 @@ def _report_plans(self: Any, *args: Any, **options: Any) -> Any:
     return request
 
 
+_make_headers = ChannelBuilder.metadata
+
+
+def _count_plans(self: Any) -> list[tuple[str, str]]:
+    """Each call tells the server which plans were defined before it: see definitions.go."""
+    return [*_make_headers(self), ("weir-plans", str(LogicalPlan._nextPlanId))]
+
+
 def install() -> None:
     """Patches the client. A second call changes nothing."""
     writer: Any = DataStreamWriter
@@ -215,3 +223,5 @@ def install() -> None:
     plan: Any = LogicalPlan
     client: Any = SparkConnectClient
     plan.__init__, client._execute_plan_request_with_metadata = _watch_plan, _report_plans
+    channel: Any = ChannelBuilder
+    channel.metadata = _count_plans

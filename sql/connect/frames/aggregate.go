@@ -125,7 +125,7 @@ func (d *dataset) afterGroups(m *wire.Expression) syntax.Expr {
 		return s.expr(m)
 	}
 	s.fallbacks = [][]named{g.input.columns}
-	rules := must(d.env.Resolver()).Scope
+	rules := d.resolver().Scope
 	isInput := func(c named) bool { return slices.ContainsFunc(g.input.columns, c.sameAs) }
 	isLost := func(c named) bool { return isInput(c) && !slices.ContainsFunc(d.columns, c.sameAs) }
 	return syntax.Replace(s.expr(m), func(n syntax.Node) syntax.Node {

@@ -13,6 +13,8 @@ import (
 type Cacher interface {
 	// CacheKey returns the key of a relation that has some columns now, or "" if it is not cached.
 	CacheKey(*wire.Relation, []column.Field) string
+	// RandomKey returns the key, after RandomPrefix, under which a relation is stored to keep its random values.
+	RandomKey(*wire.Relation) string
 }
 
 // Keyed returns SELECT * FROM (q) AS key. Whoever runs it may put stored rows in the place of q.
@@ -20,19 +22,26 @@ func Keyed(q *syntax.Query, key string) *syntax.Query {
 	return sqltext.SelectAll(&syntax.DerivedTable{Query: q, Alias: syntax.Alias{Name: ident(key)}})
 }
 
-// cached makes a cached DataFrame a subquery with all its columns, into which no later relation is merged.
+// cached applies the caches of the relation that has just been translated.
 func (t *Translator) cached(r *wire.Relation, d *dataset) *dataset {
 	cacher, ok := t.env.(Cacher)
-	if !ok || t.bypassCache {
+	if !ok || t.bypassCache || r.Common == nil || r.Common.PlanID == nil {
 		return d
 	}
-	fields := d.fields()
-	key := cacher.CacheKey(r, fields)
+	if !d.streaming && t.node.hasUnseeded() {
+		d = t.keyed(d, cacher.RandomKey(r))
+	}
+	key := cacher.CacheKey(r, d.fields())
 	if key == "" {
 		return d
 	}
+	return t.keyed(d, key)
+}
+
+// keyed makes a DataFrame a subquery with all its columns, into which no later relation is merged.
+func (t *Translator) keyed(d *dataset, key string) *dataset {
 	t.cacheHits++
-	next := d.successor(&syntax.DerivedTable{Query: Keyed(d.query(), key)}, fields)
+	next := d.successor(&syntax.DerivedTable{Query: Keyed(d.query(), key)}, d.fields())
 	next.sortedBy = d.sortedBy
 	for _, o := range d.order {
 		by, within, _ := t.referenced(o.X)

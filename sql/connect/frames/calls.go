@@ -3,8 +3,6 @@ package frames
 import (
 	"encoding/json"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -17,7 +15,7 @@ var timePart = regexp.MustCompile(`^[A-Za-z_]+$`)
 // clientCall returns the SQL for a function that the client names. Its arguments are translated.
 func (s *scope) clientCall(c *syntax.Call) syntax.Expr {
 	name, args := strings.ToLower(c.Name.String()), c.Args
-	rules := must(s.env.Resolver()).Scope
+	rules := s.resolver().Scope
 	switch n := len(args); {
 	case rules.Functions[name] != nil:
 	case (name == "like" || name == "ilike") && n == 3:
@@ -38,7 +36,10 @@ func (s *scope) clientCall(c *syntax.Call) syntax.Expr {
 	case rules.HasSeed(c) && s.of != nil && s.of.streaming: // Spark draws a new seed for each batch.
 		c.Args = args[:n-1]
 	case rules.HasSeed(c) && isDrawn(args[n-1]):
-		c.Args, s.seeds[c] = args[:n-1], args[n-1]
+		c.Args = args[:n-1]
+		s.noteSeed(c, &seed{value: args[n-1]})
+	default:
+		s.drawSeed(c)
 	}
 	return c
 }
@@ -51,61 +52,13 @@ func literalText(x syntax.Expr, kind syntax.LiteralKind) string {
 	return ""
 }
 
-// isDrawn reports whether a seed is one of the 63 random bits that the client sends if the script gives none.
-func isDrawn(seed syntax.Expr) bool {
-	n, err := strconv.ParseInt(strings.TrimSuffix(literalText(seed, syntax.Number), "L"), 10, 64)
-	return err == nil && n >= 1<<42
-}
-
-// withSeeds gives the drawn seeds back to a computed column, so that it has the same values in each action. Where SQL
-// takes no seed, as in the argument of an aggregate, the values stay random.
-func (s *scope) withSeeds(x syntax.Expr) syntax.Expr {
-	if len(s.seeds) == 0 || s.of == nil || s.of.streaming {
-		return x
-	}
-	found := false
-	seeded := syntax.Replace(x, func(n syntax.Node) syntax.Node {
-		c, ok := n.(*syntax.Call)
-		if !ok || s.seeds[c] == nil {
-			return nil
-		}
-		found = true
-		return &syntax.Call{Name: c.Name, Args: append(slices.Clip(c.Args), s.seeds[c])}
-	})
-	if found {
-		if _, err := s.probe(selecting(seeded)); err == nil {
-			return seeded
-		}
-	}
-	return x
-}
-
-// drawFirst computes the random functions with seeds as columns, because SQL takes no seed in a filter or a key.
-func (s *scope) drawFirst(x syntax.Expr) syntax.Expr {
-	if s.of == nil || s.of.streaming {
-		return x
-	}
-	rules := must(s.env.Resolver()).Scope
-	return syntax.Replace(x, func(n syntax.Node) syntax.Node {
-		switch n := n.(type) {
-		case *syntax.Query, *syntax.Lambda:
-			return n
-		case *syntax.Call:
-			if s.seeds[n] != nil || rules.HasSeed(n) {
-				return s.of.compute(item{x: n}).ref()
-			}
-		}
-		return nil
-	})
-}
-
 func (s *scope) udf(m *wire.UDF) syntax.Expr {
 	return &syntax.Call{Name: must(s.env.Function(m)), Args: s.exprs(m.Arguments), Distinct: m.IsDistinct}
 }
 
 // isPythonAggregate reports whether a call is one of a UDF that gets the rows of a group.
 func (t *Translator) isPythonAggregate(c *syntax.Call) bool {
-	rules := must(t.env.Resolver()).Scope
+	rules := t.resolver().Scope
 	return rules.Functions[strings.ToLower(c.Name.String())] != nil && rules.IsAggregate(c.Name)
 }
 

@@ -38,11 +38,12 @@ type dataset struct {
 }
 
 func (t *Translator) newDataset(from ...syntax.Table) *dataset {
-	return &dataset{Translator: t, block: newBlock(from...)}
+	return &dataset{Translator: t, block: t.newBlock(from...)}
 }
 
-func newBlock(from ...syntax.Table) *block {
-	return &block{Select: &syntax.Select{Items: noColumns(), From: from}, exported: map[*attribute]bool{}}
+func (t *Translator) newBlock(from ...syntax.Table) *block {
+	rows := &syntax.Select{Hints: t.hints(), Items: noColumns(), From: from}
+	return &block{Select: rows, exported: map[*attribute]bool{}}
 }
 
 // noColumns stands for an empty SELECT list.
@@ -58,7 +59,7 @@ func (t *Translator) newAlias() syntax.Alias {
 // wrap makes the block a subquery of a new one, and returns that subquery.
 func (d *dataset) wrap() *syntax.Query {
 	q := &syntax.Query{Body: d.block.Select}
-	d.block.parent = newBlock(&syntax.DerivedTable{Query: q, Alias: d.newAlias()})
+	d.block.parent = d.newBlock(&syntax.DerivedTable{Query: q, Alias: d.newAlias()})
 	d.block = d.block.parent
 	return q
 }

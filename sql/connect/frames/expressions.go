@@ -93,6 +93,7 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 	if m.IsUserDefinedFunction {
 		c.Name = unquoted(nameParts(m.FunctionName))
 	}
+	c = bindNames(s.Translator, c)
 	if name == "count" && !c.Distinct && len(m.Arguments) == 1 && isWholeRow(m.Arguments[0]) {
 		return call(name, &syntax.Star{})
 	}
@@ -108,7 +109,7 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 	for _, arg := range m.Arguments {
 		c.Args = append(c.Args, s.inside(c, arg).exprs([]*wire.Expression{arg})...)
 	}
-	if name == "in" && len(c.Args) == 1 && must(s.env.Resolver()).Scope.NonANSI {
+	if name == "in" && len(c.Args) == 1 && s.resolver().Scope.NonANSI {
 		return when(notNull(c.Args[0]), boolean(false))
 	}
 	if x := operation(name, c.Args); x != nil {

@@ -63,14 +63,15 @@ type Translator struct {
 	bypassCache bool
 	fileScans   []*fileScan
 
-	seeds map[*syntax.Call]syntax.Expr // that the client has drawn, and clientCall has removed
+	node  *node                  // the relation that is being translated; nil outside of one
+	seeds map[*syntax.Call]*seed // of the random functions, until withSeeds writes them
 }
 
 // New returns a translator.
 func New(env Env) *Translator {
 	return &Translator{
 		env: env, namesakes: map[string]int{}, plans: map[int64][]*instance{}, references: map[int64]*wire.Relation{},
-		seeds: map[*syntax.Call]syntax.Expr{},
+		seeds: map[*syntax.Call]*seed{},
 	}
 }
 

@@ -40,7 +40,7 @@ func (s *scope) items(list ...*wire.Expression) (items []item) {
 		case m.UnresolvedRegex != nil:
 			items = append(items, plainItems(s.matching(m.UnresolvedRegex))...)
 		case m.ExpressionString != nil:
-			items = append(items, s.writtenItems(parseItem(m.ExpressionString.Expression))...)
+			items = append(items, s.writtenItems(bindNames(s.Translator, parseItem(m.ExpressionString.Expression)))...)
 		case m.UpdateFields != nil:
 			changed := s.draft(m)
 			items = append(items, as(changed.build(), changed.Name))
@@ -136,6 +136,7 @@ func (s *scope) written(root syntax.Expr) syntax.Expr {
 		case *syntax.Column:
 			return s.name(x)
 		case *syntax.Query:
+			s.noteRandom(x)
 			return s.correlate(x)
 		case *syntax.Star:
 			mistake("INVALID_USAGE_OF_STAR_OR_REGEX", "* is not allowed here: name the columns")
@@ -144,17 +145,23 @@ func (s *scope) written(root syntax.Expr) syntax.Expr {
 				return name
 			}
 			if x.Args != nil {
-				return s.writtenCall(*x)
+				return s.drawSeed(s.writtenCall(*x))
+			}
+			if s.lacksSeed(x) {
+				return s.drawSeed(new(*x))
 			}
 		}
 		return nil
 	})
 }
 
-func (s *scope) writtenCall(x syntax.Call) syntax.Expr {
+func (s *scope) writtenCall(x syntax.Call) *syntax.Call {
 	args, name := x.Args, strings.ToLower(x.Name.String())
 	x.Args = nil
-	c := s.written(&x).(*syntax.Call)
+	c := &x
+	if !s.lacksSeed(c) { // Without its arguments, rand(7) would get a seed.
+		c = s.written(c).(*syntax.Call)
+	}
 	for _, arg := range args {
 		if star, ok := arg.(*syntax.Star); ok && name == "count" && !x.Distinct && star.Table == nil {
 			c.Args = append(c.Args, star)

@@ -22,7 +22,7 @@ func (s stubs) add(fields []column.Field) syntax.Table {
 }
 
 func (t *Translator) options(tables stubs) resolve.Options {
-	o := must(t.env.Resolver())
+	o := t.resolver()
 	lookup := o.Table
 	o.Table = func(x syntax.Table) (*resolve.Table, error) {
 		if name, ok := x.(*syntax.TableName); ok {

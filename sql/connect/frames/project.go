@@ -47,7 +47,11 @@ func (s *scope) output(it item, groupBy []syntax.Expr) output {
 		return output{x: it.x, columns: []named{read}}
 	}
 	if groupBy == nil {
-		it.x = s.of.unnestWindows(s.withSeeds(it.x))
+		seeded, hidden := s.withSeeds(it.x)
+		if hidden && it.names == nil {
+			it.names = s.namesOf(it.x)
+		}
+		it.x = s.of.unnestWindows(seeded)
 	}
 	x := selecting(it.x)
 	x.GroupBy = groupBy
@@ -96,7 +100,7 @@ func (s *scope) inheritedName(x syntax.Expr) string {
 	}
 	shown := *converted
 	shown.X = text(c.name + "." + fields.String())
-	return must(s.env.Resolver()).Scope.ColumnName(&shown, nil)
+	return s.resolver().Scope.ColumnName(&shown, nil)
 }
 
 // outputs resolves a list, in which an item may read the aliases before it.

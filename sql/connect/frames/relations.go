@@ -18,11 +18,10 @@ func (t *Translator) within(outer *scope, r *wire.Relation) *dataset {
 
 func (t *Translator) relation(r *wire.Relation) *dataset {
 	require(r != nil, "a relation")
-	d := t.translate(r)
+	d := t.asDefined(r)
 	if r.Common == nil || r.Common.PlanID == nil {
 		return d
 	}
-	d = t.cached(r, d)
 	if id := *r.Common.PlanID; !slices.Contains(t.plans[id], d.instance) { // WithRelations may have the id of its root
 		d.instance = &instance{d.columns}
 		t.plans[id] = append(t.plans[id], d.instance)
@@ -140,6 +139,7 @@ func (t *Translator) transform(r *wire.Relation) (d *dataset) {
 			}
 			s.expr(x)
 		}
+		t.node.seeds = nil // no value of theirs is used
 	}
 	return d
 }

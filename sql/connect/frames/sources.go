@@ -21,7 +21,11 @@ func (t *Translator) source(s *Source) *dataset {
 		fields = t.tableFields(s.Table)
 	}
 	_, isQuery := s.Table.(*syntax.DerivedTable)
-	d := t.scan(s.Table, fields, s.Columns == nil && !isQuery)
+	table := s.Table
+	if isQuery && t.hints() != nil { // A stream computes its static subqueries on their own.
+		table = &syntax.DerivedTable{Query: resolve.WithSettings(sqltext.SelectAll(table), t.node.Settings)}
+	}
+	d := t.scan(t.seedTable(table), fields, s.Columns == nil && !isQuery)
 	if s.Files != nil && s.Streaming {
 		shown := len(fields) - len(s.Files.Fields)
 		t.fileScans = append(t.fileScans, &fileScan{home: d.block, columns: d.columns[shown:]})
@@ -36,13 +40,16 @@ func (t *Translator) source(s *Source) *dataset {
 
 // tableFields returns the columns of a table with their metadata, except for what Delta keeps there.
 func (t *Translator) tableFields(table syntax.Table) []column.Field {
-	o := must(t.env.Resolver())
+	o := t.resolver()
 	var stored []column.Field
 	lookup := o.Table
 	o.Table = func(x syntax.Table) (*resolve.Table, error) {
 		found, err := lookup(x)
 		if x == table && found != nil && found.View == nil {
 			stored = found.Columns
+		}
+		if found != nil {
+			t.noteView(found)
 		}
 		return found, err
 	}
@@ -141,7 +148,7 @@ func (t *Translator) statement(r *wire.Relation) syntax.Statement {
 		r = r.WithRelations.Root
 	}
 	require(r != nil && r.SQL != nil, "the text of a statement")
-	statement := must(syntax.Parse(r.SQL.Query, syntax.Spark))
+	statement := bindNames(t, must(syntax.Parse(r.SQL.Query, syntax.Spark)))
 	var marks []int // where each ? is
 	syntax.Walk(statement, func(n syntax.Node) bool {
 		if p, ok := n.(*syntax.Param); ok && p.Name == "" {

@@ -15,7 +15,7 @@ from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.readwriter import DataFrameReader
 from pyspark.sql.connect.session import SparkSession
 
-from . import dataframes, tracebacks
+from . import dataframes, definitions, tracebacks
 from .context import RDD, USE_SPARK, HadoopConfiguration, JavaSparkSession, SparkContext, SparkFiles, refusal
 
 LIBRARIES = {"pyspark.ml": "MLlib", "pyspark.mllib": "MLlib", "pyspark.streaming": "DStreams"}
@@ -30,6 +30,7 @@ def install(address: str, conf: dict[str, str], on_session: Callable[[], None]) 
     analyze_early()
     describe_early()
     dataframes.install()
+    definitions.install()
     weir_batches.install()
     tracebacks.install()  # after weir_batches, which replaces the constructor of plans
     sys.meta_path.insert(0, RefusedLibraries())
@@ -121,6 +122,13 @@ def analyze_early() -> None:
                 raise ValueError(f"hadoopConf of forPath is not supported: set spark.hadoop.{key} for the session")
         return analyzed(for_path(sparkSession, path))
 
+    def open_name(sparkSession: Any, tableOrViewName: str) -> Any:
+        table = analyzed(for_name(sparkSession, tableOrViewName))
+        if "." in tableOrViewName or not (database := sparkSession.catalog.getTable(tableOrViewName).database):
+            return table
+        # The client sends the name with each call, when another database may be the current one.
+        return for_name(sparkSession, f"`{database}`.{tableOrViewName}")
+
     def select_name(self: Any, *columns: Any) -> Any:
         frame = select(self, *columns)
         return analyzed(frame) if len(columns) == 1 and isinstance(columns[0], str) else frame
@@ -128,7 +136,7 @@ def analyze_early() -> None:
     select, DataFrame.select = DataFrame.select, select_name
     DataFrameReader._df = lambda self, plan: analyzed(read(self, plan))
     DeltaTable.forPath = staticmethod(open_path)
-    DeltaTable.forName = staticmethod(lambda *args, **options: analyzed(for_name(*args, **options)))
+    DeltaTable.forName = staticmethod(open_name)
     os.environ.setdefault("PYSPARK_VALIDATE_COLUMN_NAME_LEGACY", "1")
 
 

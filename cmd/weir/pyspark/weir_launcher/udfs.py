@@ -1,5 +1,6 @@
-"""Sends with each UDF what it needs of the script. docs/internals/format/python.md has the format."""
+"""Pickles each UDF when Spark would, with what it needs of the script. See docs/internals/format/python.md."""
 
+import copy
 import dis
 import functools
 import importlib.machinery
@@ -14,24 +15,50 @@ from pathlib import Path
 from typing import Any
 
 from pyspark import cloudpickle
-from pyspark.sql.connect import expressions
+from pyspark.sql.connect import expressions, udf
 
 from .context import SparkFiles
 
 
 def install() -> None:
     inherited = dict(os.environ)  # the server has these
-    to_plan = expressions.PythonUDF.to_plan
+    to_plan, register = expressions.PythonUDF.to_plan, udf.UDFRegistration.register
+    apply = udf.UserDefinedFunction._build_common_inline_user_defined_function
+
+    def pickle(function: Any, client: Any) -> tuple[Any, bytes]:
+        script = {"folder": os.getcwd(), "path": sys.path, "modules": local_modules(function._func)}
+        changed = dict(os.environ.items() - inherited.items())
+        needs = json.dumps({"script": script, "environment": changed}, default=os.fspath)
+        return to_plan(function, client), b"\n" + needs.encode()
 
     def with_script(self: Any, client: Any) -> Any:
-        plan = to_plan(self, client)
+        pickled, needs = getattr(self, "_weir_pickle", None) or pickle(self, client)
+        plan = copy.copy(pickled)
         if inherited["SPARK_REMOTE"].startswith(f"sc://{client._builder.endpoint}/"):
-            script = {"folder": os.getcwd(), "path": sys.path, "modules": local_modules(self._func)}
-            changed = dict(os.environ.items() - inherited.items())
-            plan.command += b"\n" + json.dumps({"script": script, "environment": changed}, default=os.fspath).encode()
+            plan.command += needs
         return plan
 
-    expressions.PythonUDF.to_plan = with_script
+    def apply_pickled(self: Any, *args: Any, **options: Any) -> Any:
+        """As in Spark, the first application pickles a function, and so does the first after asNondeterministic."""
+        call = apply(self, *args, **options)
+        pickles = vars(self).setdefault("_weir_pickles", {})
+        if self.deterministic not in pickles:
+            pickles[self.deterministic] = pickle(call._function, None)  # apply has parsed the type: no client is needed
+        call._function._weir_pickle = pickles[self.deterministic]
+        return call
+
+    def register_pickled(self: Any, name: str, f: Any, returnType: Any = None) -> Any:
+        """The result keeps the values from now, and a UDF that was passed in keeps its own."""
+        registered = register(self, name, f, returnType)
+        if registered is f:
+            fresh = copy.copy(getattr(f, "_unwrapped", f))
+            fresh._weir_pickles = {}
+            registered = fresh._wrapped()
+        registered()
+        return registered
+
+    expressions.PythonUDF.to_plan, udf.UDFRegistration.register = with_script, register_pickled
+    udf.UserDefinedFunction._build_common_inline_user_defined_function = apply_pickled
     SparkFiles.__module__ = SparkFiles.get.__module__ = "pyspark"  # a worker has its own
 
 
