@@ -110,7 +110,7 @@ func TestSpecsHaveAllOptions(t *testing.T) {
 	found := 0
 	for folder, options := range optionsByFolder() {
 		inspect(t, folder, func(file string, f *ast.FuncDecl) {
-			if folder == "mysql" && filepath.Base(file) == "server.go" { // reads the settings of a connection
+			if folder == "mysql" && slices.Contains([]string{"server.go", "tls.go"}, filepath.Base(file)) { // they read the settings of a connection
 				return
 			}
 			ast.Inspect(f, func(n ast.Node) bool {

@@ -245,6 +245,9 @@ func TestTier2FindsPlantedBugs(t *testing.T) {
 		if g == failpoint.Publish || g == failpoint.Secrets { // TestEndings and TestCanaries in cmd/weir have their controls
 			continue
 		}
+		if g == failpoint.DatabaseHistory || g == failpoint.KafkaMarkers { // their controls need real servers
+			continue
+		}
 		t.Run(string(g), func(t *testing.T) {
 			defer failpoint.SwitchOff(g)()
 			for seed := uint64(1); seed <= 150; seed++ {
