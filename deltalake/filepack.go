@@ -272,6 +272,7 @@ func (w *packer) endChunk() {
 	}
 	at := len(b.stats)
 	b.stats = slices.Grow(b.stats, s2.MaxEncodedLen(len(w.raw)))
+	//lint:ignore SA1019 S2 is still maintained, and another codec would be one more dependency for no gain.
 	b.stats = b.stats[:at+len(s2.Encode(b.stats[at:cap(b.stats)], w.raw))]
 	b.chunkEnds = append(b.chunkEnds, uint32(len(b.stats)))
 	w.raw = w.raw[:0]
