@@ -26,6 +26,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/logging"
 
 	"github.com/weirstream/weir/internal/objstore"
 )
@@ -158,7 +159,7 @@ func New(ctx context.Context, opts Options) (*Store, error) {
 			o.BaseEndpoint = &opts.Endpoint
 		}
 		o.UsePathStyle = o.BaseEndpoint != nil
-		o.DisableLogOutputChecksumValidationSkipped = true // no line per object of other writers
+		o.Logger = logging.Nop{} // it writes to standard error, for example when a request is cancelled
 		if opts.PathStyle != nil {
 			o.UsePathStyle = *opts.PathStyle
 		}
