@@ -29,7 +29,7 @@ func ignoredOptions(options map[string]string) (warnings spec.Faults) {
 	case once || polls || options["query"] != "":
 		ignore("the source does not read the database's log", "slot", "publication", "resume_slot", "unlogged_changes")
 	case options["start"] != "now":
-		ignore("the source starts with a snapshot: set start to now", "resume_slot")
+		ignore("the source starts with a snapshot, unless its option start is now", "resume_slot")
 	}
 	return warnings
 }

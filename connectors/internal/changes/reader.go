@@ -240,6 +240,7 @@ func (r *Reader) again(ctx context.Context, try func(ctx context.Context) error)
 		before := r.At.At
 		err := try(ctx)
 		if err == nil || ctx.Err() != nil || r.torn || errors.Is(err, ErrReplaced) || errors.Is(err, spi.ErrStop) || r.Server.Lasting(err) {
+			r.Here() // an earlier outage is no longer the cause
 			return err
 		}
 		if before != r.At.At {

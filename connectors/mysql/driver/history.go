@@ -20,9 +20,10 @@ import (
 
 // withHistory returns a step that first checks the server, unless no connection has broken since the last check.
 func (r *reader) withHistory(step func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) (err error) {
-		if !r.verified {
-			err = r.checkHistory(ctx)
+	return func(ctx context.Context) error {
+		c, err := r.session(ctx)
+		if err == nil && !r.verified {
+			err = r.checkHistory(ctx, c)
 		}
 		if err == nil {
 			err = step(ctx)
@@ -32,11 +33,7 @@ func (r *reader) withHistory(step func(context.Context) error) func(context.Cont
 	}
 }
 
-func (r *reader) checkHistory(ctx context.Context) error {
-	c, err := r.session(ctx)
-	if err != nil {
-		return err
-	}
+func (r *reader) checkHistory(ctx context.Context, c *session) error {
 	last := r.At.History.Last
 	if r.tx.gtid != "" && r.tx.gtid != last.ID { // the connection broke within it, and some rows may have been handed on
 		last = r.tx.identity
@@ -55,8 +52,7 @@ func (r *reader) checkHistory(ctx context.Context) error {
 			return err
 		}
 		if !has {
-			return changes.Stop("the server lacks transactions that were already read for table %s. It is another server, "+
-				"a lagging replica or an older backup. Connect to an up-to-date server, or %s", r.tableList(), fresh)
+			return r.Diverged("the server lacks transactions that were already read, so it is another server, a lagging replica or an older backup")
 		}
 	}
 	id, err := c.one(ctx, "SELECT @@server_id")
@@ -112,7 +108,7 @@ func (r *reader) compareLast(ctx context.Context, last changes.Transaction) erro
 	if err != nil {
 		return err
 	}
-	syncer := r.syncer(1)
+	syncer := r.syncer(2)
 	defer syncer.Close()
 	log, err := syncer.StartSyncGTID(from)
 	if err != nil {
@@ -129,9 +125,8 @@ func (r *reader) compareLast(ctx context.Context, last changes.Transaction) erro
 		}
 		now := r.identify(e, set.String())
 		if now.ID == last.ID && now.Server == last.Server && now.Micros != last.Micros {
-			return changes.Stop("the rows of table %s would differ from the database: the server's transaction %s is not the one "+
-				"that was read, so the server was restored from a backup and has another history. Connect to an up-to-date server, or %s",
-				r.tableList(), last.ID, fresh)
+			return r.Diverged("the server's transaction " + last.ID + " is not the one that was read, " +
+				"so the server was restored from a backup and has another history")
 		}
 		return errSearched
 	})

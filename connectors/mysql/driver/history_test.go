@@ -2,12 +2,14 @@ package driver
 
 import (
 	"errors"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
@@ -98,6 +100,13 @@ func TestRestoredServer(t *testing.T) {
 			s.wantStop(lost, "lacks transactions")
 			s.do("INSERT INTO a VALUES (4)", "INSERT INTO a VALUES (5)")
 			s.wantStop(lost, "restored from a backup")
+			env := spi.Env{Settings: s.settings, Log: slog.New(slog.DiscardHandler), Connector: dataflow.Connector{Options: map[string]string{"tables": "a"}}}
+			if err := (Source{}).CheckPosition(t.Context(), env, env, lost); !errors.As(err, new(spec.HistoryGap)) {
+				t.Errorf("a plan is told %v", err)
+			}
+			if err := (Source{}).CheckPosition(t.Context(), env, env, copied); err != nil {
+				t.Error(err)
+			}
 			s.read(copied, "insert id=4", "insert id=5")
 
 			defer failpoint.SwitchOff(failpoint.DatabaseHistory)()

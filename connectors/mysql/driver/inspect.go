@@ -58,7 +58,8 @@ func (Source) CheckPosition(ctx context.Context, env, before spi.Env, state []da
 	if !continues {
 		return spec.HistoryGap{Cause: "the server's log does not continue the one that it has read"}
 	}
-	return nil
+	r := &reader{cfg: cfg, server: &server{cfg: cfg, flavor: c.flavor}, Reader: &changes.Reader{Options: cfg.Options, Env: env, At: at}}
+	return changes.GapOf(r.checkHistory(ctx, c))
 }
 
 // CheckSnapshot implements spec.ChangeCapturer.

@@ -23,6 +23,9 @@ type decoder struct {
 
 	replay   *replay     // nil once the log has reached the source's position
 	verified atomic.Bool // the same, for the goroutine that confirms positions
+
+	sent    pglogrepl.LSN // in the last keepalive
+	stalled int           // keepalives with that position
 }
 
 // A loggedTable is a table with the columns that the log's next rows have.
@@ -50,7 +53,7 @@ func (d *decoder) decode(ctx context.Context, m pglogrepl.Message) error {
 	switch m := m.(type) {
 	case *pglogrepl.BeginMessage:
 		if d.open && transactionOf(m) != transactionOf(&d.tx) {
-			return d.diverged("the server no longer has the transaction that the job was reading when the connection broke")
+			return d.Diverged("the server no longer has the transaction that the job was reading when the connection broke")
 		}
 		d.Reader.Open(m.FinalLSN == d.tx.FinalLSN)
 		d.tx, d.open, d.server.xid = *m, true, m.Xid

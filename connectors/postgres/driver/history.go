@@ -18,6 +18,7 @@ package driver
 // evidence, and the next attempt would find nothing wrong.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,39 +115,37 @@ func (r *reader) noteQuery(ctx context.Context, c *session) (err error) {
 	return err
 }
 
-// checkTimeline returns why the server behind a replication connection lacks what the source has read, or "". In that
-// case it moves the position to the server's timeline.
-func (r *reader) checkTimeline(ctx context.Context, c *session) (why string, err error) {
+// checkTimeline refuses the server behind a replication connection if it lacks what the source has read. Otherwise it
+// moves the position to the server's timeline.
+func (r *reader) checkTimeline(ctx context.Context, c *session) error {
 	standby, err := c.simple(ctx, `SELECT pg_is_in_recovery()`)
 	if err != nil {
-		return "", err
+		return err
 	}
 	if standby == "t" {
-		return "", errStandby
+		return errStandby
 	}
 	system, err := pglogrepl.IdentifySystem(ctx, c.PgConn)
 	if err != nil {
-		return "", err
+		return err
 	}
 	if r.At.System != "" && r.At.System != system.SystemID {
-		return fmt.Sprintf("the checkpoint is of the server %s, and this is another one, %s", r.At.System, system.SystemID), nil
+		return r.Diverged(fmt.Sprintf("the checkpoint is of the server %s, and this is another one, %s", r.At.System, system.SystemID))
 	}
 	timelines, err := r.server.timelines(ctx, c, system.Timeline)
 	if err != nil {
-		return "", err
+		return err
 	}
 	h := &r.At.History
-	if h.Timeline != 0 && !failpoint.Off(failpoint.DatabaseHistory) {
-		why = divergence(timelines, *h, r.horizon())
-	}
-	if why != "" {
-		return why, nil
+	why := divergence(timelines, *h, r.horizon())
+	if why != "" && h.Timeline != 0 && !failpoint.Off(failpoint.DatabaseHistory) {
+		return r.Diverged(why)
 	}
 	r.At.System, h.Timeline, h.TimelineStart = system.SystemID, system.Timeline, ""
 	if start := timelines[len(timelines)-1].start; start != 0 {
 		h.TimelineStart = start.String()
 	}
-	return "", nil
+	return nil
 }
 
 // connectToLog opens a replication connection to a server that passes checkTimeline.
@@ -155,20 +154,11 @@ func (r *reader) connectToLog(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	why, err := r.checkTimeline(ctx, c)
-	if why != "" {
-		err = r.diverged(why)
-	}
-	if err != nil {
+	if err := r.checkTimeline(ctx, c); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
-}
-
-func (r *reader) diverged(why string) error {
-	return changes.Stop("the rows of %s would differ from the database: %s. Connect to a server that has all "+
-		"those transactions, or %s", r.tableNames(), why, startAfresh)
 }
 
 // A replay compares the log before the source's position with what the source has read there. It begins at the last
@@ -220,9 +210,9 @@ func (d *decoder) replayed(m pglogrepl.Message) (bool, error) {
 	case !begins:
 		return false, d.unknown([]byte{byte(m.Type())})
 	case begin.FinalLSN >= p.until:
-		return false, d.endReplay()
+		return false, d.replayedUpTo(begin.FinalLSN)
 	case transactionOf(begin) != p.want:
-		return false, d.diverged(fmt.Sprintf("the job has read the log up to %s, but has never seen the server's "+
+		return false, d.Diverged(fmt.Sprintf("the job has read the log up to %s, but has never seen the server's "+
 			"transaction at %s, so the server was restored from a backup and has another history", p.until, begin.FinalLSN))
 	default:
 		p.want, p.skipping = changes.Transaction{}, true
@@ -230,13 +220,63 @@ func (d *decoder) replayed(m pglogrepl.Message) (bool, error) {
 	return true, nil
 }
 
-// endReplay is called when the server has sent everything before the position.
-func (d *decoder) endReplay() error {
+// replayedUpTo is called when the server has sent everything before a position.
+func (d *decoder) replayedUpTo(sent pglogrepl.LSN) error {
+	if d.replay == nil || sent < d.replay.until {
+		return nil
+	}
 	if want := d.replay.want; want.ID != "" {
-		return d.diverged(fmt.Sprintf("the server's log lacks the transaction that the job has read at %s, "+
+		return d.Diverged(fmt.Sprintf("the server's log lacks the transaction that the job has read at %s, "+
 			"so the server was restored from a backup and has another history", want.From))
 	}
 	d.replay = nil
 	d.verified.Store(true)
 	return nil
+}
+
+// probeHistory makes the checks of this file for a job that is not running, and changes nothing.
+func (r *reader) probeHistory(ctx context.Context) error {
+	c, err := r.connectToLog(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	// A job that is reading its slot has passed the checks, and may be ahead of its checkpoint.
+	state, err := r.server.ask(ctx, `SELECT confirmed_flush_lsn || ' ' || pg_current_wal_lsn()
+		FROM pg_replication_slots WHERE slot_name = $1 AND NOT active`, r.cfg.slot)
+	confirmed, end, idle := strings.Cut(state, " ")
+	if !idle {
+		return err
+	}
+	if parseLSN(end) < r.horizon() {
+		return r.Diverged(r.endsEarlier(end))
+	}
+	from := r.replayStart()
+	d := &decoder{reader: r, replay: r.newReplay(parseLSN(confirmed))}
+	if d.replay == nil {
+		return nil
+	}
+	err = r.requestLog(ctx, c, from)
+	for err == nil && d.replay != nil {
+		var m pglogrepl.Message
+		var sent pglogrepl.LSN
+		m, sent, err = r.receive(ctx, c)
+		switch m.(type) {
+		case nil:
+			err = cmp.Or(err, d.replayedUpTo(sent))
+		case *pglogrepl.RelationMessage, *pglogrepl.TypeMessage, *pglogrepl.OriginMessage:
+		default:
+			_, err = d.replayed(m)
+		}
+	}
+	if code(err) == objectInUse { // the job has started meanwhile
+		return nil
+	}
+	return err
+}
+
+const objectInUse = "55006"
+
+func (r *reader) endsEarlier(end string) string {
+	return fmt.Sprintf("the job has read up to %s of the log, which ends at %s, so the server was set back to an older state", r.horizon(), end)
 }

@@ -2,14 +2,19 @@ package driver
 
 import (
 	"encoding/json"
+	"errors"
+	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pglogrepl"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // A source resumes only if the log before its position ends with the transaction that it has read last. Until then it
@@ -90,4 +95,55 @@ func TestResumeSlot(t *testing.T) {
 	at := d.stopAfter(d.mustOpen(nil, options...), "insert id=2") // it restarts before its first checkpoint
 	d.do("INSERT INTO a VALUES (3)")
 	d.stopAfter(d.mustOpen(at, options...), "insert id=3")
+}
+
+// The plan of a project finds a restored server as the job would, and leaves the slot as it is.
+func TestCheckPositionComparesTheLog(t *testing.T) {
+	testenv.Part(t, "postgres")
+	d := realDatabase(t)
+	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
+	x := d.mustOpen(nil, "tables", "a")
+	x.Rows(1)
+	d.do("INSERT INTO a VALUES (2)")
+	read := placeOf(t, d.stopAfter(x, "insert id=2"))
+	otherCommit, beyond := read, read
+	otherCommit.History.Last.Micros++
+	beyond.At = "FF/0"
+	env := spi.Env{Pipeline: "shop", Operator: "source", Settings: d.settings, Connector: dataflow.Connector{Options: map[string]string{"tables": "a"}}}
+	const slot = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE database = current_database() AND NOT active"
+	before := d.one(slot)
+	for want, at := range map[string]changes.Place{"": read, "has never seen": otherCommit, "older state": beyond} {
+		position, err := json.Marshal(at)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = Source{}.CheckPosition(t.Context(), env, env, []dataflow.SplitState{{Split: "tables", Position: position}})
+		if gap, _ := errors.AsType[spec.HistoryGap](err); (err == nil) != (want == "") || !strings.Contains(gap.Cause, want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+		testenv.Eventually(t, "the slot as it was", func() bool { return d.one(slot) == before })
+	}
+}
+
+// A server that waits for a standby does not look idle.
+func TestLogHeldBackForStandby(t *testing.T) {
+	testenv.Part(t, "postgres")
+	d := realDatabase(t)
+	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
+	x := d.mustOpen(nil, "tables", "a")
+	x.Rows(1)
+	reset := func() { d.do("ALTER SYSTEM RESET synchronized_standby_slots", "SELECT pg_reload_conf()") }
+	defer reset()
+	d.do("SELECT pg_create_physical_replication_slot('absent', true, true)",
+		"ALTER SYSTEM SET synchronized_standby_slots = 'absent'", "SELECT pg_reload_conf()")
+	awaits := func() string { return x.Reader.(spi.Awaiting).Awaits() }
+	id := 1
+	testenv.Eventually(t, "the cause", func() bool {
+		id++ // the server may send some before it has read the setting
+		d.do(fmt.Sprintf("INSERT INTO a VALUES (%d)", id))
+		return strings.Contains(awaits(), "synchronized_standby_slots")
+	})
+	reset()
+	x.Rows(id - 1)
+	testenv.Eventually(t, "the end of the wait", func() bool { return awaits() == "" })
 }

@@ -63,17 +63,8 @@ func (Source) CheckPosition(ctx context.Context, env, _ spi.Env, read []dataflow
 	case database != system.DBName:
 		return spec.HistoryGap{Cause: fmt.Sprintf("it reads the database %s in place of %s", system.DBName, database)}
 	}
-	c, err := r.server.connect(ctx, true)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
 	r.At = at
-	why, err := r.checkTimeline(ctx, c)
-	if why != "" {
-		return spec.HistoryGap{Cause: why}
-	}
-	return err
+	return changes.GapOf(r.probeHistory(ctx))
 }
 
 // CheckSnapshot implements spec.ChangeCapturer.

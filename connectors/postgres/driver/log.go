@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ func (r *reader) follow(ctx context.Context) error {
 	if _, lost := r.checkSlotAside(ctx); lost != nil {
 		return lost
 	}
-	return changes.Stop("the log of %s cannot be read (%w): see that publication %s exists, and %s", r.tableNames(), err, r.cfg.publicationName(), startAfresh)
+	return changes.Stop("the log of %s cannot be read (%w): see that publication %s exists, and %s", r.tableNames(), err, r.cfg.publicationName(), r.StartAfresh())
 }
 
 func (r *reader) stream(ctx context.Context) error {
@@ -44,9 +45,7 @@ func (r *reader) stream(ctx context.Context) error {
 	if err := r.enableFailover(ctx, c); err != nil {
 		return err
 	}
-	if err := pglogrepl.StartReplication(ctx, c.PgConn, r.cfg.slot, r.replayStart(), pglogrepl.StartReplicationOptions{
-		Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", "publication_names '" + strings.ReplaceAll(r.server.Quote(r.cfg.publicationName()), "'", "''") + "'"},
-	}); err != nil {
+	if err := r.requestLog(ctx, c, r.replayStart()); err != nil {
 		return err
 	}
 	confirmed, err := r.checkSlotAside(ctx) // the server starts at a later position without a word
@@ -55,6 +54,7 @@ func (r *reader) stream(ctx context.Context) error {
 	}
 	d := &decoder{reader: r, tables: map[uint32]*loggedTable{}, replay: r.newReplay(confirmed)}
 	d.verified.Store(d.replay == nil)
+	defer r.heldBack.Here()
 	alive, cancel := context.WithCancel(ctx)
 	told := make(chan struct{})
 	go func() {
@@ -69,24 +69,46 @@ func (r *reader) stream(ctx context.Context) error {
 	}()
 	r.watch.due.Store(true)
 	for {
-		m, err := c.ReceiveMessage(ctx)
+		m, sent, err := r.receive(ctx, c)
+		switch {
+		case err != nil:
+		case m != nil:
+			err = d.decode(ctx, m)
+		default:
+			err = d.keepalive(ctx, sent)
+		}
 		if err != nil {
 			return err
 		}
+	}
+}
+
+func (r *reader) requestLog(ctx context.Context, c *session, from pglogrepl.LSN) error {
+	publication := strings.ReplaceAll(r.server.Quote(r.cfg.publicationName()), "'", "''")
+	return pglogrepl.StartReplication(ctx, c.PgConn, r.cfg.slot, from, pglogrepl.StartReplicationOptions{
+		Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", "publication_names '" + publication + "'"},
+	})
+}
+
+// receive returns the next message of the log. For a keepalive that is nil, and sent is how far the server has got.
+func (r *reader) receive(ctx context.Context, c *session) (_ pglogrepl.Message, sent pglogrepl.LSN, err error) {
+	for {
+		m, err := c.ReceiveMessage(ctx)
+		if err != nil {
+			return nil, 0, err
+		}
 		switch m := m.(type) {
 		case *pgproto3.ErrorResponse:
-			return pgconn.ErrorResponseToPgError(m)
+			return nil, 0, pgconn.ErrorResponseToPgError(m)
 		case *pgproto3.CopyDone:
-			return errors.New("the server has ended the log")
+			return nil, 0, errors.New("the server has ended the log")
 		case *pgproto3.CopyData:
-			if err := r.message(ctx, m.Data, d); err != nil {
-				return err
-			}
+			return r.parse(m.Data)
 		case *pgproto3.NoticeResponse, *pgproto3.ParameterStatus: // they say nothing about rows
 		case *pgproto3.CommandComplete:
-			return errors.New("the server is shutting down")
+			return nil, 0, errors.New("the server is shutting down")
 		default:
-			return fmt.Errorf("the server sent an unexpected %T within the log", m)
+			return nil, 0, fmt.Errorf("the server sent an unexpected %T within the log", m)
 		}
 	}
 }
@@ -100,31 +122,65 @@ func (d *decoder) tell(ctx context.Context, c *pgconn.PgConn) error {
 	return pglogrepl.SendStandbyStatusUpdate(ctx, c, status)
 }
 
-// message handles one of the log's connection.
-func (r *reader) message(ctx context.Context, data []byte, d *decoder) error {
+func (r *reader) parse(data []byte) (_ pglogrepl.Message, sent pglogrepl.LSN, err error) {
 	switch {
 	case len(data) > 0 && data[0] == pglogrepl.PrimaryKeepaliveMessageByteID:
 		k, err := pglogrepl.ParsePrimaryKeepaliveMessage(data[1:])
-		if err == nil && d.replay != nil && k.ServerWALEnd >= d.replay.until {
-			err = d.endReplay()
-		}
-		if r.Dry(); err != nil || r.open || d.replay != nil {
-			return err
-		}
-		return r.advance(ctx, max(k.ServerWALEnd, parseLSN(r.At.At)), changes.Moment{Micros: r.Env.Now()})
+		return nil, k.ServerWALEnd, err
 	case len(data) > 0 && data[0] == pglogrepl.XLogDataByteID:
 		x, err := pglogrepl.ParseXLogData(data[1:])
 		if err != nil || len(x.WALData) == 0 {
-			return r.unknown(data)
+			return nil, 0, r.unknown(data)
 		}
 		m, err := pglogrepl.Parse(x.WALData)
 		if err != nil {
-			return r.unknown(x.WALData)
+			return nil, 0, r.unknown(x.WALData)
 		}
-		return d.decode(ctx, m)
+		return m, 0, nil
 	}
-	return r.unknown(data)
+	return nil, 0, r.unknown(data)
 }
+
+// keepalive moves the position past the changes of other tables.
+func (d *decoder) keepalive(ctx context.Context, sent pglogrepl.LSN) error {
+	if err := d.replayedUpTo(sent); err != nil {
+		return err
+	}
+	d.Dry()
+	if err := d.noteStall(ctx, sent); err != nil || d.open || d.replay != nil {
+		return err
+	}
+	return d.advance(ctx, max(sent, parseLSN(d.At.At)), changes.Moment{Micros: d.Env.Now()})
+}
+
+// stalledAfter is the number of keepalives without progress, about one a second, after which the cause is looked up.
+const stalledAfter = 5
+
+// noteStall tells people if the server holds the log back for a standby. To the source that looks like an idle server.
+func (d *decoder) noteStall(ctx context.Context, sent pglogrepl.LSN) error {
+	if sent != d.sent {
+		d.sent, d.stalled = sent, 0
+		d.heldBack.Here()
+	}
+	d.stalled++
+	if d.stalled%stalledAfter != 0 {
+		return nil
+	}
+	aside, err := d.Aside(ctx)
+	if err != nil {
+		return err
+	}
+	waits, err := one(ctx, aside.(*session), `SELECT true FROM pg_replication_slots JOIN pg_stat_activity ON pid = active_pid
+		WHERE slot_name = $1 AND wait_event = 'WaitForStandbyConfirmation'`, d.cfg.slot)
+	if waits == "t" {
+		d.heldBack.Say("PostgreSQL sends no changes until the standbys in its setting synchronized_standby_slots have them: " +
+			"start the standby, or remove it from that setting")
+	}
+	return err
+}
+
+// Awaits implements spi.Awaiting.
+func (r *reader) Awaits() string { return cmp.Or(r.Reader.Awaits(), r.heldBack.Awaits()) }
 
 // unknown stops the job at a message that it does not understand.
 func (r *reader) unknown(message []byte) error {

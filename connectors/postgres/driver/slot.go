@@ -40,11 +40,11 @@ func (r *reader) checkSlot(ctx context.Context, c *session) (confirmed pglogrepl
 	case slots[0][1] == nil || parseLSN(string(slots[0][1])) > at:
 		why = fmt.Sprintf("the job is at %s of the log, but slot %s begins later, because it was recreated or a later checkpoint was completed: restore that one, or", at, r.cfg.slot)
 	case parseLSN(string(slots[0][2])) < r.horizon():
-		why = fmt.Sprintf("the job has read up to %s of the log, which ends at %s, so the server was set back to an older state:", r.horizon(), slots[0][2])
+		why = r.endsEarlier(string(slots[0][2])) + ":"
 	default:
 		return parseLSN(string(slots[0][1])), nil
 	}
-	return 0, changes.Stop("changes of %s would be missed: %s %s", r.tableNames(), why, startAfresh)
+	return 0, changes.Stop("changes of %s would be missed: %s %s", r.tableNames(), why, r.StartAfresh())
 }
 
 func (r *reader) checkSlotAside(ctx context.Context) (confirmed pglogrepl.LSN, err error) {
@@ -84,8 +84,12 @@ func (r *reader) resumableSlot(ctx context.Context, c *session) (string, error) 
 		return "", nil
 	}
 	slots, err := query(ctx, c, `SELECT plugin, wal_status, confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = $1`, r.cfg.slot)
-	if err != nil || len(slots) == 0 {
+	if err != nil {
 		return "", err
+	}
+	if len(slots) == 0 {
+		r.Env.Log.Warn(who+": there is no slot to resume, so the job creates it and starts now", "slot", r.cfg.slot)
+		return "", nil
 	}
 	if string(slots[0][1]) == "lost" {
 		r.Env.Log.Warn(who+": the server has deleted the log of the slot, so the job creates a new slot and starts now", "slot", r.cfg.slot)
@@ -133,8 +137,12 @@ func (r *reader) slot(ctx context.Context) error {
 		}
 		return r.server.outlast(ctx, c) // what writes to a table that is new in the publication may not be in the log
 	}
-	if _, err := query(ctx, c, `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1`, r.cfg.slot); err != nil {
+	dropped, err := query(ctx, c, `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1`, r.cfg.slot)
+	if err != nil {
 		return fmt.Errorf("slot %s is of an earlier start of the job: %w", r.cfg.slot, err)
+	}
+	if len(dropped) > 0 && r.FromNow { // no snapshot makes up for it
+		r.Env.Log.Warn(who+": the slot was recreated, which has discarded its changes: resume_slot would read them", "slot", r.cfg.slot)
 	}
 	if _, err := query(ctx, c, `SET lock_timeout = 0`); err != nil { // it holds no lock while it waits
 		return err

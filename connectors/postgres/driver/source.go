@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -40,6 +41,8 @@ type reader struct {
 	watch   *watcher
 	tx      pglogrepl.BeginMessage
 	open    bool // tx is being read, or comes again because the connection broke
+
+	heldBack outside.State // says so if the server waits for a standby
 
 	recorded bool // the server names this pipeline as the owner of the slot
 }
