@@ -89,10 +89,19 @@ def test_limit_of_a_delta_table_by_size(streaming: Any, tmp_path: Path) -> None:
         streaming.range(number, number + 1).write.format("delta").mode("append").save(str(tmp_path / "t"))
     numbers = streaming.readStream.option("maxBytesPerTrigger", "10b").load(str(tmp_path / "t"), "delta")
     location = str(tmp_path / "c")
-    assert sorted(batches(numbers, location=location)) == [[(0,)], [(1,)]]
+    assert batches(numbers, location=location) == [[(0,)], [(1,)]]
     for number in 2, 3:
         streaming.range(number, number + 1).write.format("delta").mode("append").save(str(tmp_path / "t"))
     assert batches(numbers, location=location, once=True) == [[(2,), (3,)]]
+
+
+@pytest.mark.parametrize("feed", [False, True])
+def test_the_first_snapshot_comes_oldest_first(streaming: Any, tmp_path: Path, feed: bool) -> None:
+    for number in range(6):
+        writer = streaming.range(number, number + 1).write.format("delta").mode("append")
+        writer.option("delta.enableChangeDataFeed", True).save(str(tmp_path / "t"))
+    reader = streaming.readStream.options(maxFilesPerTrigger=1, readChangeFeed=feed)
+    assert batches(reader.load(str(tmp_path / "t"), "delta").select("id")) == [[(n,)] for n in range(6)]
 
 
 def test_limit_of_a_topic(streaming: Any, cluster: Weir) -> None:

@@ -122,7 +122,7 @@ func (r *reader) whole(at place) (place, error) {
 	if err != nil {
 		return at, err
 	}
-	files := s.Files()
+	files := snapshotFiles(s, at.OldestFirst)
 	from, err := r.openFiles(s, files)
 	if err != nil {
 		return at, err

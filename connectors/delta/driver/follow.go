@@ -72,9 +72,9 @@ func (r *reader) read() error {
 
 // initial reads the shares of the files that the table had at the start.
 func (r *reader) initial(mine map[int]place) error {
-	version, last := int64(0), 0
+	version, last, oldestFirst := int64(0), 0, false
 	for k, p := range mine {
-		version, last = p.Version, k
+		version, last, oldestFirst = p.Version, k, p.OldestFirst
 	}
 	s, err := r.table.At(r.ctx, version)
 	if err == nil {
@@ -90,10 +90,10 @@ func (r *reader) initial(mine map[int]place) error {
 	var parts []part
 	var unread []*deltalake.AddFile
 	rows := int64(0)
-	files := s.Files()
+	files := snapshotFiles(s, oldestFirst)
 	var newest *deltalake.AddFile
 	if len(files) > 0 {
-		newest = slices.MaxFunc(files, func(a, b *deltalake.AddFile) int { return cmp.Compare(a.ModificationTime, b.ModificationTime) })
+		newest = slices.MaxFunc(files, byTime)
 	}
 	for i, f := range files {
 		k := int(crc32.ChecksumIEEE([]byte(f.Path)) % shares)
@@ -121,6 +121,16 @@ func (r *reader) initial(mine map[int]place) error {
 	}
 	return r.put(piece{share: last, end: true})
 }
+
+// snapshotFiles returns the files of a first snapshot in the order in which a place counts them.
+func snapshotFiles(s *deltalake.Snapshot, oldestFirst bool) []*deltalake.AddFile {
+	if oldestFirst {
+		return slices.SortedStableFunc(slices.Values(s.Files()), byTime)
+	}
+	return s.Files()
+}
+
+func byTime(a, b *deltalake.AddFile) int { return cmp.Compare(a.ModificationTime, b.ModificationTime) }
 
 // followLog hands the commits from a place on to read, many at once while it is behind. read gets the place of the
 // first, and queues that after the last.

@@ -205,6 +205,9 @@ func (r *reader) Snapshot() (out []dataflow.SplitState) {
 	seen := r.table.Latest().Fingerprint()
 	add := func(split string, p position) {
 		p.Seen = &seen
+		if p.OldestFirst {
+			p.Shared = "oldest first" // An older release refuses this position, where it would skip other files.
+		}
 		b, _ := json.Marshal(p) // numbers and a string cannot fail
 		out = append(out, dataflow.SplitState{Split: split, Position: b})
 	}

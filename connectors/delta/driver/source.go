@@ -275,6 +275,8 @@ type place struct {
 	// Shared identifies a shared snapshot that retractions follow. Its shares have it in place of Retract, so that an
 	// older release, which would not wait for them, refuses them.
 	Shared string `json:"shared,omitempty"`
+	// OldestFirst says that File counts the files of a snapshot by their modification times, and not by their paths.
+	OldestFirst bool `json:"oldest_first,omitempty"`
 	// Seen is the newest version that the reader knew of. Only checkpoints have it, and older ones do not.
 	Seen *deltalake.Fingerprint `json:"seen,omitempty"`
 
@@ -311,6 +313,9 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 			checked[*p.Seen] = true
 		}
 		p.Seen = nil
+		if p.OldestFirst {
+			p.Shared = "" // see Snapshot
+		}
 		if p.Feed != (r.cfg.changes == feed) {
 			return errors.New("the checkpoint's place is of the other way to read, with or without the change feed: " +
 				spec.StartFresh)
@@ -380,6 +385,8 @@ func (r *reader) start(ctx context.Context) (place, error) {
 	}
 	p.Feed, p.Retract = r.cfg.changes == feed, r.cfg.retracts()
 	p = r.bounded(p)
+	// Spark cuts the first snapshot into batches in the order of writing, and scripts rely on the last write winning.
+	p.OldestFirst = p.Initial && r.cfg.most != weight{} && spec.HasHook(r.env, spi.MicroBatchHook)
 	switch {
 	case r.env.Parallelism == 1 || p.Feed || p.Static || !p.Initial:
 		return p, nil

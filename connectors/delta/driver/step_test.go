@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -102,4 +103,32 @@ func TestReadSurvivesVacuum(t *testing.T) {
 	}
 	_, _, err = readOn(behind)
 	expect(t, err, "the job was away for longer than the table keeps its log")
+}
+
+// The first snapshot of a limited micro-batch stream comes in the order of writing, also across restores.
+func TestFirstSnapshotOldestFirst(t *testing.T) {
+	s := newStage(t)
+	table := s.lake(nil)
+	for n := range 12 {
+		s.add(table, items(n, n+1))
+		time.Sleep(2 * time.Millisecond) // A file's modification time is in milliseconds.
+	}
+	e := env[item](s, 0, 1, "max_files", "1", "once", "true")
+	e.Hooks = append(e.Hooks, spi.Hook{Name: spi.MicroBatchHook})
+	var state []dataflow.SplitState
+	for n := range 12 {
+		r, b := openReader[item](s, e, state), batchOf[item]()
+		for b.Len() == 0 {
+			if _, _, err := r.Poll(b, 2, nil); err != nil {
+				t.Fatal(err)
+			} else if b.Len() == 0 {
+				<-s.wake
+			}
+		}
+		if !slices.Equal(b.values, items(n, n+1)) {
+			t.Fatalf("step %d has %v", n, b.values)
+		}
+		state = r.Snapshot()
+		r.Close()
+	}
 }
