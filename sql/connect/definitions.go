@@ -36,10 +36,12 @@ type environment struct {
 	database  string
 	settings  dialect.Settings
 	functions map[string]*wire.UDF // of spark.udf.register, by their names in lower case; never modified
+	versions  map[string]int       // how often each SQL function and variable was defined or set; never modified
 }
 
 func (e environment) equal(other environment) bool {
-	return e.database == other.database && e.settings == other.settings && maps.Equal(e.functions, other.functions)
+	return e.database == other.database && e.settings == other.settings &&
+		maps.Equal(e.functions, other.functions) && maps.Equal(e.versions, other.versions)
 }
 
 // A period is a range of plan ids with one environment.
@@ -54,6 +56,7 @@ type history struct {
 	periods    []period // in order
 	end        int64    // of the last period that there was
 	registered map[string]*wire.UDF
+	versions   map[string]int
 }
 
 // definedPlans returns 0 for a call without plansHeader.
@@ -103,9 +106,53 @@ func (h *history) register(m *wire.UDF) {
 	all[name], h.registered = m, all
 }
 
+// noteDefinitions counts the SQL functions and variables that a statement has defined or set.
+func (h *history) noteDefinitions(statement syntax.Statement) {
+	var names []syntax.Name
+	switch n := statement.(type) {
+	case *syntax.CreateSQLFunction:
+		names = append(names, n.Name)
+	case *syntax.DeclareVariable:
+		names = append(names, n.Name)
+	case *syntax.SetVariables:
+		for _, a := range n.Set {
+			names = append(names, a.Column)
+		}
+	default:
+		return
+	}
+	all := map[string]int{}
+	maps.Copy(all, h.versions)
+	for _, name := range names {
+		all[strings.ToLower(name[len(name)-1].Name)]++
+	}
+	h.versions = all
+}
+
+// warnOfRedefinitions names the SQL functions and variables in a tree that have changed since it was defined. The
+// engine looks them up in each statement, so a DataFrame cannot keep them as it does in Spark.
+func (r *request) warnOfRedefinitions(written syntax.Node, then environment) {
+	syntax.Walk(written, func(n syntax.Node) bool {
+		var name syntax.Name
+		switch n := n.(type) {
+		case *syntax.Call:
+			name = n.Name
+		case *syntax.Column:
+			name = n.Name
+		}
+		for _, part := range name {
+			if key := strings.ToLower(part.Name); then.versions[key] != r.history.versions[key] {
+				r.warnOnce(fmt.Sprintf("the SQL function or variable %s has changed since a DataFrame was defined with it. "+
+					"Unlike in Spark, the DataFrame uses the new one: give that another name, or pass the value in args", key))
+			}
+		}
+		return true
+	})
+}
+
 // environment returns the current one.
 func (r *request) environment() environment {
-	e := environment{database: r.currentDatabase(), functions: r.history.registered}
+	e := environment{database: r.currentDatabase(), functions: r.history.registered, versions: r.history.versions}
 	for _, key := range []string{dialect.ZoneKey, dialect.ANSIKey} {
 		value, _ := r.config.get(key)
 		_, _ = e.settings.Set(key, value) // the engine has accepted it
@@ -147,6 +194,7 @@ func (r *request) Definition(relation *wire.Relation) frames.Definition {
 	replaced := maps.Clone(then.functions)
 	maps.DeleteFunc(replaced, func(name string, f *wire.UDF) bool { return now.functions[name] == f })
 	d.Bind = func(written syntax.Node) (syntax.Node, error) {
+		r.warnOfRedefinitions(written, then)
 		written = replaceTables(written, nil, func(t *syntax.TableName) syntax.Table {
 			t = new(*t)
 			t.Name = r.nameIn(then.database, t.Name)

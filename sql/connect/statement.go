@@ -114,7 +114,11 @@ func (r *request) statementRows(statement syntax.Statement) (*column.Batch, erro
 	case *syntax.Merge:
 		r.throughView(&n.Table, &n.Alias)
 	}
-	return r.reportedRows(statement)
+	rows, err := r.reportedRows(statement)
+	if err == nil {
+		r.history.noteDefinitions(statement)
+	}
+	return rows, err
 }
 
 // throughView replaces a statement's target by its table, if it is the temporary view of a whole table.

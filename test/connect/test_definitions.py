@@ -1,6 +1,7 @@
 # mypy: allow-untyped-decorators
 """A DataFrame is fixed when it is defined. Each script asserts what Spark 4.2 gives, and a long test runs it there."""
 
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -146,6 +147,7 @@ for make in [
     lambda: spark.sql("SELECT id, uuid() FROM numbers"),
     lambda: spark.sql("SELECT id, NULL, INTERVAL 1 DAY, id FROM numbers WHERE rand() < 0.5"),
     lambda: spark.sql("SELECT id % 7, uuid() FROM numbers a JOIN numbers b USING (id) GROUP BY 1"),
+    lambda: spark.sql("SELECT * FROM numbers TABLESAMPLE (50 PERCENT)"),
     lambda: spark.table("of_text"),
     lambda: spark.table("stored"),
 ]:
@@ -195,3 +197,20 @@ def test_the_hint_for_settings(weir: Weir) -> None:
     command = "sql", "--dialect", "spark", "-o", "csv"
     assert weir.run(*command, query.format("spark.sql.session.timeZone")).split() == ["h", "9"]
     assert "takes only" in weir.run(*command, query.format("zone"), fails=True)
+
+
+def test_a_changed_sql_function_or_variable_is_named(weir: Weir) -> None:
+    script = """
+spark.sql("CREATE TEMPORARY FUNCTION plus(x INT) RETURNS INT RETURN x + 1")
+spark.sql("DECLARE VARIABLE changed INT DEFAULT 1"), spark.sql("DECLARE VARIABLE steady INT DEFAULT 1")
+spark.sql("SET VAR steady = 2")
+frames = [spark.sql("SELECT plus(1)"), spark.sql("SELECT changed"), spark.sql("SELECT steady")]
+spark.sql("CREATE OR REPLACE TEMPORARY FUNCTION plus(x INT) RETURNS INT RETURN x + 2")
+spark.sql("SET VAR changed = 2")
+for frame in frames:
+    frame.collect()
+"""
+    (weir.folder / "job.py").write_text(START + script)
+    with weir.start("run", "job.py") as job:
+        assert job.popen.wait(PATIENCE) == 0
+        assert re.findall(r"variable (\w+) has changed", job.output()) == ["plus", "changed"]

@@ -134,11 +134,12 @@ func isStored(n syntax.Node) bool {
 	return ok && strings.HasPrefix(t.Alias.Name.Name, RandomPrefix)
 }
 
-// isRandom reports whether SQL has a random function without a seed.
+// isRandom reports whether SQL has a random function without a seed, or takes a percentage of a table's rows.
 func (t *Translator) isRandom(root syntax.Node) (found bool) {
 	syntax.Walk(root, func(n syntax.Node) bool {
 		c, isCall := n.(*syntax.Call)
-		found = found || isCall && t.lacksSeed(c)
+		sample, isSample := n.(*syntax.Sample)
+		found = found || isCall && t.lacksSeed(c) || isSample && sample.Unit == "PERCENT"
 		return !found && !isStored(n)
 	})
 	return found
