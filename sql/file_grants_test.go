@@ -91,6 +91,13 @@ func TestGrantsOnFiles(t *testing.T) {
 			t.Errorf("%s: got %s, %v", text, got, err)
 		}
 	}
+	for text, advice := range map[string]string{
+		"select * from delta.`LAKE/hr/pay`": "ON TABLE hr.pay TO", "from 'LAKE/hr/notes/a.csv'": "ON DATABASE hr TO",
+	} {
+		if _, err := run("anna", dialectOf(text), text); err == nil || !strings.Contains(err.Error(), advice) {
+			t.Errorf("%s: got %v, want the advice %s", text, err, advice)
+		}
+	}
 	if after := closedFiles(); fmt.Sprint(after) != fmt.Sprint(before) {
 		t.Errorf("the closed files were %v, and are %v", before, after)
 	}

@@ -55,8 +55,11 @@ func (l *Lake) mayUseFolders(ctx context.Context, folders []string, need []catal
 			return nil
 		}
 	}
-	if denied != nil && len(folders) > 2 { // the error for the table names the smallest grant that helps
-		return cmp.Or(l.mayIfClosed(ctx, l.object(folders[:2]), need), denied)
+	if denied != nil && len(folders) >= 2 {
+		// The error for a table names the smallest grant that helps. A folder of other files takes no grant.
+		if _, err := l.Names.Table(ctx, top, folders[1]); err == nil {
+			return cmp.Or(l.mayIfClosed(ctx, l.object(folders[:2]), need), denied)
+		}
 	}
 	return denied
 }
