@@ -136,15 +136,16 @@ func TestReleasedExampleFiles(t *testing.T) {
 		for _, file := range files {
 			dir, name := filepath.Split(filepath.Join(tree, file))
 			commands := [][]string{{"check", name}, {"test", name}, {"dag", "check", name}}
+			today := dir
 			if name == "weir.yaml" {
-				commands = [][]string{{"check"}, {"test"}}
+				commands, today = [][]string{{"check"}, {"test"}}, asOwnModule(t, dir)
 			}
 			for _, args := range commands {
 				if _, err := command(dir, old, args...); err != nil {
 					continue
 				}
 				passed++
-				if _, err := command(dir, testenv.Weir(t), args...); err != nil {
+				if _, err := command(today, testenv.Weir(t), args...); err != nil {
 					t.Errorf("%s: %v", file, err)
 				}
 			}
@@ -154,6 +155,20 @@ func TestReleasedExampleFiles(t *testing.T) {
 			t.Errorf("the release itself passes only %d commands", passed)
 		}
 	})
+}
+
+// asOwnModule copies a project into a Go module of its own, as a user has it. Within a release's source tree, its Go
+// jobs would be built with that release's packages, which fit only that release's weir.
+func asOwnModule(t *testing.T, project string) string {
+	dir := filepath.Join(t.TempDir(), "project")
+	err := os.CopyFS(dir, os.DirFS(project))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module shop\n\ngo 1.26\n"), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 // testdata/released_jobs has jobs on which the releases differ, each in the folder of the release whose results bind
