@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -111,7 +112,7 @@ func TestFirstSnapshotOldestFirst(t *testing.T) {
 	table := s.lake(nil)
 	for n := range 12 {
 		s.add(table, items(n, n+1))
-		time.Sleep(2 * time.Millisecond) // A file's modification time is in milliseconds.
+		must(0, clock.Sleep(t.Context(), clock.Wall(), 2*time.Millisecond)) // A file's time is in milliseconds.
 	}
 	e := env[item](s, 0, 1, "max_files", "1", "once", "true")
 	e.Hooks = append(e.Hooks, spi.Hook{Name: spi.MicroBatchHook})

@@ -44,8 +44,8 @@ func (r *Reader) Diverged(why string) error {
 // StartAfresh returns the advice for a source that cannot continue.
 func (o *Options) StartAfresh() string {
 	if o.FromNow {
-		return "start the job without its state (--fresh). That empties its views, and the source takes no snapshot " +
-			"unless you remove its start option"
+		return "start the job without its state (--fresh). Its views then lose their rows, and the source takes no " +
+			"snapshot unless you remove its start option"
 	}
 	return "start the job without its state (--fresh), which takes a new snapshot, so its views lose the history of changes"
 }
