@@ -243,9 +243,8 @@ test-erasure: ## a person is erased from about 100 views and sinks, which are co
 test-tables: build ## 40 random histories of jobs, SQL sessions and commands on the same tables, judged by delta-rs
 	$(PART) -v -parallel 3
 
-# Kafka 4.3 and 4.4 can lose a transaction's marker after a kill (KAFKA-20734). 4.2 has the same transaction protocol.
 test-real-kills: $(BIN)/faults.wj ## kills of Weir and of each kind of real server, also judged by Spark
-	$(SPARK) KAFKA_VERSION=$${KAFKA_VERSION:-4.2.0} $(PART) -v
+	$(SPARK) $(PART) -v
 
 test-edge: build ## weir agent under kills, beside log rotation, Flume and rsyslog
 	for what in tail flume; do deploy/real/edge.sh $$what bin/weir || exit; done
