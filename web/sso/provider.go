@@ -136,6 +136,7 @@ func (p *Provider) Identify(
 }
 
 // refusedForGood reports whether UserInfo answered with a status that will not change when the request is repeated.
+// go-oidc returns the status only as the start of the error's text.
 func refusedForGood(err error) bool {
 	return slices.ContainsFunc([]string{"400 ", "401 ", "403 ", "404 ", "405 "}, func(status string) bool {
 		return strings.HasPrefix(err.Error(), status)

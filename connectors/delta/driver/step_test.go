@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -109,10 +108,11 @@ func TestReadSurvivesVacuum(t *testing.T) {
 // The first snapshot of a limited micro-batch stream comes in the order of writing, also across restores.
 func TestFirstSnapshotOldestFirst(t *testing.T) {
 	s := newStage(t)
-	table := s.lake(nil)
+	var now time.Time
+	table := must(deltalake.Open(t.Context(), s.lake(nil).Store(), deltalake.TableOptions{Now: func() time.Time { return now }}))
 	for n := range 12 {
+		now = time.Unix(1_800_000_000+int64(n), 0)
 		s.add(table, items(n, n+1))
-		must(0, clock.Sleep(t.Context(), clock.Wall(), 2*time.Millisecond)) // A file's time is in milliseconds.
 	}
 	e := env[item](s, 0, 1, "max_files", "1", "once", "true")
 	e.Hooks = append(e.Hooks, spi.Hook{Name: spi.MicroBatchHook})

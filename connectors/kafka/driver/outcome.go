@@ -142,7 +142,8 @@ func notAllowed(err error) error {
 	return err
 }
 
-// unknownRequest reports whether a broker, such as that of another vendor, does not offer a request.
+// unknownRequest reports whether a broker, such as that of another vendor, does not offer a request. franz-go does not
+// export this error, so only its text identifies it.
 func unknownRequest(err error) bool { return strings.Contains(err.Error(), "broker is too old") }
 
 type producerIn struct {

@@ -95,7 +95,7 @@ func (s *security) try(connect func(*tls.Config) error) error {
 	err := connect(config)
 	refused := err != nil && !errors.As(err, new(*mysql.MyError)) && (presented || aboutTLS(err))
 	if wasPlain := s.plain.Swap(refused); refused && !wasPlain && s.warn != nil {
-		s.warn(ignoredParameter("ssl-cert", fmt.Sprintf("TLS has failed (%v), and logs in without it: set ssl-mode to REQUIRED to prevent that", err)))
+		s.warn(ignoredParameter("ssl-cert", fmt.Sprintf("TLS has failed (%v), so Weir logs in without it: set ssl-mode to REQUIRED to prevent that", err)))
 	}
 	if refused {
 		return connect(nil)
@@ -103,6 +103,8 @@ func (s *security) try(connect func(*tls.Config) error) error {
 	return err
 }
 
+// aboutTLS reports whether a connection failed in its TLS handshake. It goes by the text, because go-mysql and
+// crypto/tls give most of these errors no type.
 func aboutTLS(err error) bool {
 	return strings.Contains(err.Error(), "does not support TLS") || strings.Contains(err.Error(), "tls: ")
 }
