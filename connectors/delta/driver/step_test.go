@@ -108,11 +108,12 @@ func TestReadSurvivesVacuum(t *testing.T) {
 // The first snapshot of a limited micro-batch stream comes in the order of writing, also across restores.
 func TestFirstSnapshotOldestFirst(t *testing.T) {
 	s := newStage(t)
-	var now time.Time
-	table := must(deltalake.Open(t.Context(), s.lake(nil).Store(), deltalake.TableOptions{Now: func() time.Time { return now }}))
+	table := s.lake(nil)
 	for n := range 12 {
-		now = time.Unix(1_800_000_000+int64(n), 0)
-		s.add(table, items(n, n+1))
+		// The order is by the files' times, as in Spark. On the wall clock, two of them could share a millisecond.
+		file := deltalake.FileOptions{Now: func() time.Time { return time.Unix(1_800_000_000+int64(n), 0) }}
+		rows := must(deltalake.BatchOf(table.Latest().Schema(), items(n, n+1)))
+		must(table.Append(t.Context(), one(rows), deltalake.WriteOptions{File: file}))
 	}
 	e := env[item](s, 0, 1, "max_files", "1", "once", "true")
 	e.Hooks = append(e.Hooks, spi.Hook{Name: spi.MicroBatchHook})
