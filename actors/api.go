@@ -243,7 +243,8 @@ func (o *Options) validate() error {
 	}
 	if o.Plan != nil {
 		for _, s := range o.Subtasks {
-			if c := o.Topology.Chain(s.Chain); c == nil || c.ID != s.Chain || s.Index < 0 || s.Index >= c.Parallelism {
+			c := o.Topology.Chain(s.Chain)
+			if c == nil || c.ID != s.Chain || s.Index < 0 || s.Index >= c.Parallelism {
 				errs = append(errs, fmt.Errorf("subtask %s is not in the plan", s))
 			}
 		}

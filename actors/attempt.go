@@ -296,7 +296,8 @@ func (a *Attempt) shutdown() {
 	}
 	close(a.halted)
 	for _, d := range a.drivers {
-		if errs = append(errs, d.letGo()); d.store() != nil {
+		errs = append(errs, d.letGo())
+		if d.store() != nil {
 			errs = append(errs, d.store().Close())
 		}
 	}

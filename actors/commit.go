@@ -72,7 +72,8 @@ func (c *commits) submit(e dataflow.Epoch, handles []dataflow.CommitHandle) {
 	}
 	// Whoever acked an epoch had its earlier prepares in that ack, so what is not
 	// newer than a committed epoch is committed.
-	if n := len(handles); n > 0 && c.mu.last > 0 {
+	n := len(handles)
+	if n > 0 && c.mu.last > 0 {
 		handles = slices.DeleteFunc(handles, func(h dataflow.CommitHandle) bool { return h.Epoch <= c.mu.last })
 		if len(handles) < n {
 			c.d.log.Warn("a commit repeats what an earlier one held", "operator", string(c.sink), "epoch", uint64(e), "handles", n-len(handles))

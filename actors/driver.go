@@ -114,7 +114,8 @@ func (d *driver) handle(msg message) {
 		return
 	}
 	defer func() {
-		if r := recover(); r != nil {
+		r := recover()
+		if r != nil {
 			d.fail(d.current(), panicError(r, d.doing()))
 		}
 		d.turnStart.Store(0)
@@ -324,7 +325,8 @@ func (d *driver) turn(begin time.Duration) {
 // post sends the items of this turn, one message per channel.
 func (d *driver) post() {
 	for _, i := range d.dirty {
-		if r := d.peers[i].away; r != nil {
+		r := d.peers[i].away
+		if r != nil {
 			r.link.Send(r.out)
 			r.out = nil
 			continue
@@ -362,7 +364,8 @@ const gatherTime = 5 * time.Millisecond
 
 // wakeSoon is wakeUp for a connector. Any goroutine.
 func (d *driver) wakeSoon() {
-	if gathers := d.a.opts.Gathers; gathers == nil || len(d.froms) > 0 || !gathers() {
+	gathers := d.a.opts.Gathers
+	if gathers == nil || len(d.froms) > 0 || !gathers() {
 		d.wakeUp()
 	} else if d.gathering.CompareAndSwap(false, true) {
 		d.a.rt.clock.AfterFunc(gatherTime, func() {
@@ -382,7 +385,8 @@ const flushItems = 16
 
 func (e effects) Send(out int, it channel.Item) {
 	d := e.d
-	if r := d.peers[out].away; r != nil {
+	r := d.peers[out].away
+	if r != nil {
 		d.sendAway(out, r, it)
 		return
 	}
@@ -481,7 +485,8 @@ func (e effects) Count(op int, metric string, n int64) { e.d.counts[op].add(metr
 // guard turns a panic of a driver or of user code into an error with its stack.
 func guard(f func() error) (err error) {
 	defer func() {
-		if r := recover(); r != nil {
+		r := recover()
+		if r != nil {
 			err = panicError(r, "")
 		}
 	}()

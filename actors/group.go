@@ -22,7 +22,8 @@ type members struct {
 // Put adds an Attempt, in the place of the one that had some of its subtasks and is stopped.
 func (g *Group) Put(a *Attempt) {
 	next := &members{of: map[dataflow.SubtaskID]*Attempt{}}
-	if was := g.now.Load(); was != nil {
+	was := g.now.Load()
+	if was != nil {
 		replaced := map[*Attempt]bool{}
 		for _, s := range a.opts.Subtasks {
 			replaced[was.of[s]] = true
@@ -39,7 +40,8 @@ func (g *Group) Put(a *Attempt) {
 
 // All returns every Attempt. The slice is not to be changed.
 func (g *Group) All() []*Attempt {
-	if now := g.now.Load(); now != nil {
+	now := g.now.Load()
+	if now != nil {
 		return now.all
 	}
 	return nil
@@ -52,7 +54,8 @@ func (g *Group) Live() []*Attempt {
 
 // Of returns the Attempt of a subtask; nil if it was never opened here.
 func (g *Group) Of(s dataflow.SubtaskID) *Attempt {
-	if now := g.now.Load(); now != nil {
+	now := g.now.Load()
+	if now != nil {
 		return now.of[s]
 	}
 	return nil

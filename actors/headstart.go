@@ -34,7 +34,8 @@ func (a *Attempt) Confirm(all Restored) {
 		a.mu.Lock()
 		ahead := d.ahead
 		a.mu.Unlock()
-		if a.bring(d, from); ahead {
+		a.bring(d, from)
+		if ahead {
 			a.send(d, confirmed{from})
 		} else {
 			a.background(func(ctx context.Context) { d.open(ctx, from, opening{}) })

@@ -128,7 +128,8 @@ func (b *mailbox) process() {
 			clear(user)
 			b.spareUser = user[:0]
 		}
-		if turned = run; run {
+		turned = run
+		if run {
 			b.invoker.InvokeUserMessage(turn{})
 		}
 	}

@@ -58,7 +58,8 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	if cfg.Drift, err = a.drift(); err != nil {
 		return err
 	}
-	if cfg.Awaited = o.awaited; d.hasState() && o.awaited == nil {
+	cfg.Awaited = o.awaited
+	if d.hasState() && o.awaited == nil {
 		if cfg.Store, err = d.openStore(ctx, was); err != nil {
 			return err
 		}
@@ -66,7 +67,8 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	d.counts = make([]*counts, len(cfg.Ops))
 	for i := range cfg.Ops {
 		d.counts[i] = &counts{requests: requests{clock: a.rt.clock}, memory: d.memory(cfg.Ops[i].Name)}
-		if n := cfg.Ops[i].Unmatched; n > 0 {
+		n := cfg.Ops[i].Unmatched
+		if n > 0 {
 			d.counts[i].add(spi.UnmatchedRetractions, n)
 		}
 		if d.isSink(cfg.Ops[i].Name) {
@@ -95,7 +97,8 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 			return err
 		}
 		// The graph has an edge of stream.Partition as Rebalance, but each of its rows has one receiver, as with Hash.
-		if _, chooses := router.(interface{ ChoosesReceivers() }); chooses || out.Exchange == dataflow.Hash {
+		_, chooses := router.(interface{ ChoosesReceivers() })
+		if chooses || out.Exchange == dataflow.Hash {
 			out.Exchange, out.Router = dataflow.Hash, router
 		}
 	}
@@ -181,7 +184,8 @@ func (d *driver) openSinkOps(ctx context.Context, cfg *subtask.Config, restored 
 	}
 	sequences := map[string][]int{}
 	for i := range cfg.Ops {
-		if op := d.a.opts.Topology.Operator(cfg.Ops[i].Name); op.Kind == dataflow.KindSink {
+		op := d.a.opts.Topology.Operator(cfg.Ops[i].Name)
+		if op.Kind == dataflow.KindSink {
 			key := cmp.Or(op.Connector.Options["path"], string(op.Name))
 			if own[op.Connector.Kind] != nil {
 				key = ""

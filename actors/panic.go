@@ -22,7 +22,8 @@ func panicError(r any, doing string) error {
 	if doing != "" {
 		text += " with " + doing
 	}
-	if at := userFrame(stack); at != "" {
+	at := userFrame(stack)
+	if at != "" {
 		text += " at " + at
 	}
 	return &subtask.CodeError{Err: fmt.Errorf("%s\n%s", text, stack)}

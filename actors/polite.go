@@ -28,7 +28,8 @@ type politeness struct {
 
 // row is called for each row.
 func (p *politeness) row() {
-	if p.rows++; p.rows%politeRows != 0 {
+	p.rows++
+	if p.rows%politeRows != 0 {
 		return
 	}
 	now := p.clock.Monotonic()

@@ -73,7 +73,8 @@ func (d *driver) sendAway(out int, r *remote, it channel.Item) {
 		d.m.Kill(err)
 		return
 	}
-	if r.out = b; it.Kind == channel.Rows {
+	r.out = b
+	if it.Kind == channel.Rows {
 		it.Batch.Reset()
 		d.m.Reuse(out, it.Batch)
 	}
@@ -177,7 +178,8 @@ func (a *Attempt) deliver(f frame.Frame) error {
 		if err != nil {
 			return err
 		}
-		if i := d.channel(f.Channel, false); i >= 0 {
+		i := d.channel(f.Channel, false)
+		if i >= 0 {
 			d.peers[i].away.reads.Store(uint64(f.Reads()))
 			a.send(d, &credit{out: i, Credit: c})
 			return nil
@@ -208,7 +210,8 @@ func (d *driver) channel(ch dataflow.ChannelID, in bool) int {
 
 // Fail kills a subtask from outside, as when the link to another worker is lost.
 func (a *Attempt) Fail(s dataflow.SubtaskID, err error) {
-	if d := a.byID[s]; d != nil {
+	d := a.byID[s]
+	if d != nil {
 		a.send(d, died{err: err})
 	}
 }

@@ -57,7 +57,8 @@ func (r *requests) failing() string {
 	defer r.mu.Unlock()
 	var all []string
 	for _, system := range slices.Sorted(maps.Keys(r.outages)) {
-		if o := r.outages[system]; r.clock.Monotonic()-o.began >= outageAfter {
+		o := r.outages[system]
+		if r.clock.Monotonic()-o.began >= outageAfter {
 			all = append(all, fmt.Sprintf("requests to %s fail: %v", system, o.cause))
 		}
 	}

@@ -12,9 +12,11 @@ const snapshotPatience = 10 * turnTime
 // snapshot copies the counters between two messages. It waits for the message in
 // progress, unless that is longer than a turn should be.
 func (d *driver) snapshot() SubtaskStats {
-	if m := d.machine.Load(); m == nil || !d.mu.TryLock() {
+	m := d.machine.Load()
+	if m == nil || !d.mu.TryLock() {
 		begin := d.turnStart.Load()
-		if age := int64(d.a.rt.clock.Monotonic()) - begin; begin != 0 && age > int64(snapshotPatience) {
+		age := int64(d.a.rt.clock.Monotonic()) - begin
+		if begin != 0 && age > int64(snapshotPatience) {
 			return d.duringTurn(m, age)
 		}
 		d.mu.Lock()

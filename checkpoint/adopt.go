@@ -38,7 +38,8 @@ func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pip
 		part := &own.Parts[i]
 		part.Commits, part.Files = nil, slices.Clone(part.Files)
 		for j := range part.Files {
-			if f := &part.Files[j]; f.Object != "" {
+			f := &part.Files[j]
+			if f.Object != "" {
 				f.Object = at[f.Object]
 			}
 		}

@@ -206,11 +206,13 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 }
 
 func (c *Coordinator) tick(now time.Time) (out []Effect) {
-	if p := c.pending; p != nil && !p.publishing && now.Sub(p.advanced) >= c.opts.Timeout {
+	p := c.pending
+	if p != nil && !p.publishing && now.Sub(p.advanced) >= c.opts.Timeout {
 		out = append(out, c.abort(now, fmt.Sprintf("timed out after %v waiting for %v", c.opts.Timeout, slices.SortedFunc(maps.Keys(p.waiting), compareSubtasks)))...)
 	}
 	out = append(out, c.sendCommit(now, false)...)
-	if f := c.overdue(now); f != nil {
+	f := c.overdue(now)
+	if f != nil {
 		return append(out, f...)
 	}
 	return append(out, c.open(now)...)
@@ -246,7 +248,8 @@ func (c *Coordinator) open(now time.Time) []Effect {
 // start: that one was noticed a little late does not put off all that follow.
 func (c *Coordinator) scheduled(now time.Time) time.Time {
 	every := c.interval(now)
-	if late := now.Sub(c.last) - every; late >= 0 && late < min(every/4, mostDrift) {
+	late := now.Sub(c.last) - every
+	if late >= 0 && late < min(every/4, mostDrift) {
 		return c.last.Add(every)
 	}
 	return now
@@ -351,7 +354,8 @@ func (c *Coordinator) deployed(now time.Time, ev Deployed) []Effect {
 }
 
 func (c *Coordinator) stopped(now time.Time, reason string) (out []Effect) {
-	if p := c.pending; p != nil {
+	p := c.pending
+	if p != nil {
 		c.record(p, now, "aborted", reason, 0, 0)
 		out = append(out, answer(p.req, 0, "", reason)...)
 	}
@@ -546,7 +550,8 @@ func (c *Coordinator) abort(now time.Time, reason string) []Effect {
 func (c *Coordinator) abortFor(now time.Time, reason, cause string) []Effect {
 	p := c.pending
 	c.pending, c.end = nil, now
-	if c.failures++; !c.mending {
+	c.failures++
+	if !c.mending {
 		c.aborted = cause
 	}
 	c.record(p, now, "aborted", reason, 0, 0)
@@ -560,7 +565,8 @@ func (c *Coordinator) abortFor(now time.Time, reason, cause string) []Effect {
 
 func (c *Coordinator) record(p *pending, now time.Time, status, reason string, total, fresh int64) {
 	for i := range c.stats {
-		if s := &c.stats[i]; s.Epoch == p.epoch {
+		s := &c.stats[i]
+		if s.Epoch == p.epoch {
 			s.Status, s.Reason, s.Duration, s.Bytes, s.NewBytes = status, reason, now.Sub(p.opened), total, fresh
 		}
 	}

@@ -119,7 +119,8 @@ func (o Objects) ReadFolder(ctx context.Context) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if hash := HashOf(b); hash != s.Manifest {
+	hash := HashOf(b)
+	if hash != s.Manifest {
 		return nil, &CorruptError{Object: manifestName, Epoch: s.Epoch, Err: fmt.Errorf("its hash is %s, and %s says %s", hash, summaryName, s.Manifest)}
 	}
 	m, err := Decode(b)

@@ -23,10 +23,12 @@ func (c *Coordinator) hold(now time.Time, ev Hold) []Effect {
 	for _, s := range ev.Subtasks {
 		delete(c.ended, s)
 	}
-	if r := c.opening; r != nil && r.id != "" {
+	r := c.opening
+	if r != nil && r.id != "" {
 		c.requests = slices.Insert(c.requests, 0, *r)
 	}
-	if c.opening = nil; c.pending == nil || c.pending.publishing {
+	c.opening = nil
+	if c.pending == nil || c.pending.publishing {
 		return nil
 	}
 	c.failures-- // the failure counts as the job's
@@ -35,7 +37,8 @@ func (c *Coordinator) hold(now time.Time, ev Hold) []Effect {
 
 // restored lets the subtasks start, or asks again for the commits that they wait for: a committer may be new.
 func (c *Coordinator) restored(now time.Time) []Effect {
-	if c.absent = false; len(c.unfinished) > 0 {
+	c.absent = false
+	if len(c.unfinished) > 0 {
 		return c.sendCommit(now, true)
 	}
 	return c.start(now)

@@ -126,7 +126,8 @@ func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 		if b, err = objstore.ReadAll(ctx, o.Store, ref.Key); err != nil {
 			return fmt.Errorf("checkpoint: manifest %s: %w", ref.Key, err)
 		}
-		if h := HashOf(b); h != ref.Hash {
+		h := HashOf(b)
+		if h != ref.Hash {
 			return &CorruptError{Object: ref.Key, Epoch: ref.Epoch, Err: fmt.Errorf("its hash is %s, recorded is %s", h, ref.Hash)}
 		}
 		return nil

@@ -71,7 +71,8 @@ func Files(parts []dataflow.Part, plan *dataflow.Plan, s dataflow.SubtaskID) []d
 			continue
 		}
 		for _, f := range p.Files {
-			if f.Groups = f.Groups.Intersect(p.Groups); f.Groups.Intersect(groups).Len() > 0 {
+			f.Groups = f.Groups.Intersect(p.Groups)
+			if f.Groups.Intersect(groups).Len() > 0 {
 				out = append(out, f)
 			}
 		}

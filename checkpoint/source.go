@@ -64,7 +64,8 @@ func repack(m *Manifest, folder string) (*Manifest, []*packed) {
 				byKey[f.Object], objects = to, append(objects, to)
 			}
 			at := extent{f.Object, f.Offset, f.Length}
-			if _, listed := offsets[at]; !listed {
+			_, listed := offsets[at]
+			if !listed {
 				offsets[at] = to.size
 				to.files, to.size = append(to.files, *f), to.size+f.Length
 			}
@@ -149,7 +150,8 @@ func (v *verifiedFiles) read(f dataflow.FileRef, p []byte) (n int, err error) {
 		return 0, err
 	}
 	v.sum = crc32.Update(v.sum, castagnoli, p[:n])
-	if v.left -= int64(n); v.left > 0 {
+	v.left -= int64(n)
+	if v.left > 0 {
 		return n, nil
 	}
 	v.close()

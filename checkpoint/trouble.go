@@ -39,7 +39,8 @@ func (c *Coordinator) overdue(now time.Time) []Effect {
 // commit timeout from when epochs were held back and one had failed.
 func (c *Coordinator) left(now time.Time) time.Duration {
 	since := c.heldSince
-	if failed := c.unfinished[0].failed; failed.After(since) {
+	failed := c.unfinished[0].failed
+	if failed.After(since) {
 		since = failed
 	}
 	return max(0, c.opts.CommitTimeout-now.Sub(since))
@@ -94,7 +95,8 @@ const slow = 5 * time.Second
 // Trouble says in one sentence which commits fail, or take long, and what that holds back, or else why
 // checkpoints do; "" if none does. It is for people.
 func (c *Coordinator) Trouble(now time.Time) string {
-	if text := c.commitTrouble(now); text != "" || c.aborted == "" {
+	text := c.commitTrouble(now)
+	if text != "" || c.aborted == "" {
 		return text
 	}
 	if c.failures > 1 {
@@ -118,8 +120,10 @@ func (c *Coordinator) commitTrouble(now time.Time) string {
 	if len(c.unfinished) == 0 {
 		return ""
 	}
-	if u := &c.unfinished[0]; len(u.trouble) == 0 {
-		if since := now.Sub(c.heldSince); !c.heldSince.IsZero() && len(u.waiting) > 0 && since >= slow {
+	u := &c.unfinished[0]
+	if len(u.trouble) == 0 {
+		since := now.Sub(c.heldSince)
+		if !c.heldSince.IsZero() && len(u.waiting) > 0 && since >= slow {
 			return fmt.Sprintf("sink %q has not committed epoch %d yet, and no checkpoint is taken since %v", slices.Sorted(maps.Keys(u.waiting))[0], u.Epoch, since.Round(time.Second))
 		}
 		return ""

@@ -199,7 +199,8 @@ func (a *Authority) sign(put writer, name string, hosts []string, now time.Time)
 	hosts = append([]string{"localhost", "127.0.0.1", "::1", name}, hosts...)
 	slices.Sort(hosts)
 	for _, h := range slices.Compact(hosts) {
-		if ip := net.ParseIP(h); ip != nil {
+		ip := net.ParseIP(h)
+		if ip != nil {
 			t.IPAddresses = append(t.IPAddresses, ip)
 		} else {
 			t.DNSNames = append(t.DNSNames, h)
@@ -242,7 +243,8 @@ func replace(path string, b []byte, mode fs.FileMode) error {
 	}
 	next := path + "." + randomName()
 	err := write(next, b, mode)
-	if old, missing := os.Stat(path); err == nil && missing == nil {
+	old, missing := os.Stat(path)
+	if err == nil && missing == nil {
 		owner := old.Sys().(*syscall.Stat_t)
 		err = errors.Join(os.Chown(next, int(owner.Uid), int(owner.Gid)), os.Chmod(next, old.Mode().Perm()))
 	}

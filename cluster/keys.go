@@ -145,7 +145,8 @@ func (k *Keys) Secrets() []string {
 
 // Secret returns the cluster secret to use now; "": there is none.
 func (k *Keys) Secret() string {
-	if all := k.Secrets(); len(all) > 0 {
+	all := k.Secrets()
+	if len(all) > 0 {
 		return all[0]
 	}
 	return ""
@@ -181,7 +182,8 @@ func (k *Keys) accepts(proof string) bool {
 
 // Derive returns a key of 32 bytes for one use, nil without a secret.
 func (k *Keys) Derive(use string) []byte {
-	if keys := k.DeriveAll(use); keys != nil {
+	keys := k.DeriveAll(use)
+	if keys != nil {
 		return keys[0]
 	}
 	return nil
@@ -267,7 +269,8 @@ func CheckListen(what, address string, k *Keys) error {
 	if err != nil {
 		return fmt.Errorf("--%s %q: want HOST:PORT: %w", what, address, err)
 	}
-	if ip := net.ParseIP(host); host == "localhost" || ip != nil && ip.IsLoopback() {
+	ip := net.ParseIP(host)
+	if host == "localhost" || ip != nil && ip.IsLoopback() {
 		return nil
 	}
 	var missing []string

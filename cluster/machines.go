@@ -87,7 +87,8 @@ func (m *Machines) Apply(entry []byte) any {
 
 // Err returns why the machines stopped, if they did. It may be called from any goroutine.
 func (m *Machines) Err() error {
-	if p := m.stopped.Load(); p != nil {
+	p := m.stopped.Load()
+	if p != nil {
 		return *p
 	}
 	return nil

@@ -56,7 +56,8 @@ func (p *patience) observe(o *raft.Observation) bool {
 func (p *patience) found(leader bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.leader = leader; leader {
+	p.leader = leader
+	if leader {
 		p.wait(p.base) // who leads is heard that often from now on
 		return
 	}
@@ -108,11 +109,13 @@ func (p *patience) listen(ctx context.Context) {
 	r := rand.New(rand.NewPCG(uint64(clock.Wall().Now().UnixNano()), 0))
 	for left := p.base; clock.Sleep(ctx, clock.Wall(), left) == nil; {
 		due := p.base*3/2 + time.Duration(r.Int64N(int64(p.base/4))) // two that stand at once would both lose
-		if left = due - clock.Wall().Now().Sub(p.raft.LastContact()); left > 0 {
+		left = due - clock.Wall().Now().Sub(p.raft.LastContact())
+		if left > 0 {
 			continue
 		}
 		p.mu.Lock()
-		if left = p.base; p.leader && p.raft.State() == raft.Follower {
+		left = p.base
+		if p.leader && p.raft.State() == raft.Follower {
 			p.hurry()
 		}
 		p.mu.Unlock()

@@ -104,7 +104,8 @@ func advertised(as, network, address string) (string, error) {
 	if _, _, err := net.SplitHostPort(as); err == nil {
 		return as, nil
 	}
-	if ip := net.ParseIP(host); as == "" && ip != nil && ip.IsUnspecified() { // of all interfaces none is it
+	ip := net.ParseIP(host)
+	if as == "" && ip != nil && ip.IsUnspecified() { // of all interfaces none is it
 		if as, err = os.Hostname(); err != nil {
 			return "", fmt.Errorf("cluster: by which address others reach %s is not known: say --advertise: %w", address, err)
 		}
@@ -285,7 +286,8 @@ func readLine(c net.Conn) (string, error) {
 		if b[0] == '\n' {
 			return string(line), nil
 		}
-		if line = append(line, b[0]); len(line) > maxGreeting {
+		line = append(line, b[0])
+		if len(line) > maxGreeting {
 			return "", errNoGreeting
 		}
 	}

@@ -33,7 +33,8 @@ func Unseal(c net.Conn, dialled bool) (socket net.Conn, seal []byte, err error) 
 	if err := c.SetDeadline(clock.Wall().Now().Add(greetWithin)); err != nil {
 		return nil, nil, err
 	}
-	if last := []byte{0}; dialled {
+	last := []byte{0}
+	if dialled {
 		_, err = io.ReadFull(c, last)
 	} else {
 		_, err = c.Write(last)

@@ -149,7 +149,8 @@ func (l *Log) Admit(node, address string) error {
 		return err
 	}
 	member := slices.ContainsFunc(all, func(v Voter) bool { return v.Node == node })
-	if i := slices.IndexFunc(all, func(v Voter) bool { return v.Address == address }); i >= 0 {
+	i := slices.IndexFunc(all, func(v Voter) bool { return v.Address == address })
+	if i >= 0 {
 		holder := all[i].Node
 		if holder == node {
 			return nil

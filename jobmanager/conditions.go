@@ -99,11 +99,13 @@ type flow struct{ processed, rejected int64 }
 
 func flowOf(r *control.OperatorReport) flow {
 	f := flow{r.In, r.Counts[spi.RejectedRecords] + r.Counts["unparsed_records_total"]}
-	if _, calls := r.Counts["calls_started_total"]; calls {
+	_, calls := r.Counts["calls_started_total"]
+	if calls {
 		f.processed = r.Counts["calls_finished_total"]
 	}
 	// A constraint may keep or drop the rows that violate it, and may count them only at the next checkpoint.
-	if _, isConstraint := r.Counts["expectation_violations_total"]; isConstraint {
+	_, isConstraint := r.Counts["expectation_violations_total"]
+	if isConstraint {
 		f.rejected = max(f.rejected, r.In-r.Out)
 	}
 	return f
@@ -298,7 +300,8 @@ func (b *backlog) add(lag, read int64, now time.Time) bool {
 	b.some.set(lag > 0, now)
 	b.large.set(lag >= largeLag, now)
 	b.samples = slices.DeleteFunc(b.samples, func(p readSample) bool { return now.Sub(p.at) > longWindow })
-	if n := len(b.samples); n == 0 || now.Sub(b.samples[n-1].at) >= time.Second {
+	n := len(b.samples)
+	if n == 0 || now.Sub(b.samples[n-1].at) >= time.Second {
 		b.samples = append(b.samples, readSample{now, b.read, lag})
 	}
 	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.some, longWindow, now)

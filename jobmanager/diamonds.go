@@ -110,7 +110,8 @@ func (s *diamonds) loadGraph() {
 	s.on, s.described = s.possible(), map[dataflow.JobID]description{}
 	for _, j := range newestJobs(s.m.machine.jobs()) {
 		d := before[j.ID]
-		if ops := j.Plan.Graph.Operators; len(ops) > 0 && d.of != &ops[0] {
+		ops := j.Plan.Graph.Operators
+		if len(ops) > 0 && d.of != &ops[0] {
 			d = description{&ops[0], s.describe(j, &j.Plan.Graph)}
 		}
 		s.described[j.ID] = d

@@ -16,7 +16,8 @@ type roundsEntry struct {
 
 // outdated reports whether an event asks for a checkpoint that has been opened since.
 func (e *roundsEntry) outdated(ev job.Event) (outdated bool) {
-	if read, _ := ev.(job.InputRead); read.Round {
+	read, _ := ev.(job.InputRead)
+	if read.Round {
 		e.update(func() { outdated = !e.board.Notified(e.d.id) })
 	}
 	return outdated
@@ -50,10 +51,12 @@ func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
 				deploy, effects[i] = next, job.Send{Message: next}
 			}
 		case job.Append:
-			if open := effect.Command.Open; open != nil {
+			open := effect.Command.Open
+			if open != nil {
 				e.update(func() { open.Targets = e.open() })
 			}
-			if phase := effect.Command.Phase; phase != nil && phase.Phase.Terminal() {
+			phase := effect.Command.Phase
+			if phase != nil && phase.Phase.Terminal() {
 				e.update(func() {
 					if !e.knows(e.d.id, e.d.Graph()) {
 						e.loadGraph()

@@ -47,11 +47,13 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 			out.held = append(out.held, Condition{Kind: Blocked, Operator: source, Since: since, Text: w.Source + ": " + text})
 		}
 	}
-	if n := len(out.held); n > 0 {
+	n := len(out.held)
+	if n > 0 {
 		out.held[n-1].Text += "; a view with TBLPROPERTIES ('weir.consistency' = 'eventual') does not wait"
 	}
 	for _, in := range status.Final {
-		if input := s.m.machine.job(in.Job); input != nil {
+		input := s.m.machine.job(in.Job)
+		if input != nil {
 			out.notes = append(out.notes, fmt.Sprintf("%s may be older than the other inputs, because the job %q was "+
 				"cancelled or drained: run that job with --fresh (its views then lose the rows whose input is gone)",
 				in.Source, input.Pipeline))

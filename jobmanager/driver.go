@@ -247,7 +247,8 @@ func (d *driver) append(e job.Append) {
 	if complete != nil {
 		failpoint.Hit(failpoint.RaftBefore, failpoint.Int("epoch", int64(complete.Ref.Epoch)))
 	}
-	if p := e.Command.Phase; p != nil && d.m.opts.Level != nil && d.m.opts.Level() < control.Apart {
+	p := e.Command.Phase
+	if p != nil && d.m.opts.Level != nil && d.m.opts.Level() < control.Apart {
 		p.Apart = nil // the next job manager finds out anew
 	}
 	r := d.m.append(d.ctx, e.Command)

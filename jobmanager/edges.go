@@ -27,7 +27,8 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 		}
 	}
 	held := func(e *EdgeInfo, waiting int64, share float64) {
-		if e.Waiting += waiting; waiting > 0 {
+		e.Waiting += waiting
+		if waiting > 0 {
 			e.Held = max(e.Held, share)
 		}
 	}
@@ -39,12 +40,14 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 		}
 	}
 	for _, o := range now.Operators {
-		if e := chained[o.Operator]; e != nil {
+		e := chained[o.Operator]
+		if e != nil {
 			e.Rows += o.In + o.Waiting
 			held(e, o.Waiting, o.Held)
 		}
 	}
-	if dt := now.At.Sub(before.At).Seconds(); !before.At.IsZero() && dt > 0 {
+	dt := now.At.Sub(before.At).Seconds()
+	if !before.At.IsZero() && dt > 0 {
 		for n := range out {
 			out[n].Rate = float64(out[n].Rows)
 		}
@@ -54,7 +57,8 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 			}
 		}
 		for _, o := range before.Operators {
-			if e := chained[o.Operator]; e != nil {
+			e := chained[o.Operator]
+			if e != nil {
 				e.Rate -= float64(o.In + o.Waiting)
 			}
 		}
@@ -75,7 +79,8 @@ func waitsFor(i *Info, edges []EdgeInfo, n int) string {
 	var path []string
 	for range edges {
 		to := edges[n].To
-		if op := operatorOf(i, to); op.Kind == dataflow.KindSink {
+		op := operatorOf(i, to)
+		if op.Kind == dataflow.KindSink {
 			path = append(path, destination(op)+" to take rows")
 			break
 		}
@@ -100,7 +105,8 @@ func destination(op *dataflow.Operator) string {
 		return string(op.Name)
 	}
 	for _, option := range []string{"topic", "table", "path", "url"} {
-		if at := c.Options[option]; at != "" {
+		at := c.Options[option]
+		if at != "" {
 			if u, err := url.Parse(at); err == nil && u.Host != "" { // the rest may hold secrets
 				at = u.Host + u.Path
 			}

@@ -24,7 +24,8 @@ func (m *Manager) Rest(ctx context.Context, id dataflow.JobID) error {
 func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 	d, err := m.driver(id)
 	if err != nil {
-		if j := m.machine.job(id); j != nil && j.Phase == fsm.Suspended {
+		j := m.machine.job(id)
+		if j != nil && j.Phase == fsm.Suspended {
 			return nil
 		}
 		return err
@@ -38,7 +39,8 @@ func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 
 // Continue lets a job go on that is held; to others it does nothing.
 func (m *Manager) Continue(id dataflow.JobID) {
-	if j := m.machine.job(id); j != nil && !j.Phase.Terminal() {
+	j := m.machine.job(id)
+	if j != nil && !j.Phase.Terminal() {
 		m.start(j)
 	}
 }

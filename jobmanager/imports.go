@@ -86,7 +86,8 @@ func (m *Manager) checkImport(s *Submission, from Import) error {
 	if s.Fresh && s.Restore != "" {
 		return errors.New("a job that begins without state restores nothing: drop --fresh or --restore")
 	}
-	if live := m.Live(s.Pipeline); live != nil && !live.Phase.Terminal() {
+	live := m.Live(s.Pipeline)
+	if live != nil && !live.Phase.Terminal() {
 		return &fsm.LiveError{Pipeline: s.Pipeline, Job: live.ID}
 	}
 	plan, err := dataflow.MakePlan(s.Graph, s.parallelism(), s.KeyGroups)

@@ -20,13 +20,15 @@ import (
 const releaseGrace = 10 * time.Second
 
 func (m *Manager) checkLease(s *Submission) error {
-	if lease := s.Options.Lease; lease != 0 && lease < time.Second {
+	lease := s.Options.Lease
+	if lease != 0 && lease < time.Second {
 		return fmt.Errorf("the lease %v is too short: want at least a second, in nanoseconds", lease)
 	}
 	if s.Anchor != "" && s.Options.Lease == 0 {
 		return errors.New("only a job with a lease can have an anchor")
 	}
-	if live := m.machine.job(s.Replaces); live != nil && live.Options.Lease != s.Options.Lease {
+	live := m.machine.job(s.Replaces)
+	if live != nil && live.Options.Lease != s.Options.Lease {
 		return errors.New("an upgrade cannot change the lease of a job: stop the job first")
 	}
 	return nil
@@ -52,7 +54,8 @@ func (m *Manager) watchLease(j *fsm.Job) {
 			}
 			expiry.Reset(j.Options.Lease)
 		}
-		if now := m.machine.job(j.ID); now != nil && !now.Phase.Terminal() {
+		now := m.machine.job(j.ID)
+		if now != nil && !now.Phase.Terminal() {
 			m.opts.Log.Warn("the job ends because its lease has expired", "job", j.ID, "pipeline", j.Pipeline)
 			_ = m.endLease(m.ctx, j.ID) // it fails only when this job manager closes
 		}
@@ -75,7 +78,8 @@ func (m *Manager) RenewLease(id dataflow.JobID, deferCheckpoints bool) error {
 	if deferCheckpoints {
 		delay.For = j.Options.Lease
 	}
-	if d := m.mu.drivers[id]; d != nil {
+	d := m.mu.drivers[id]
+	if d != nil {
 		d.inbox.Put(delay)
 	}
 	return nil
@@ -83,7 +87,8 @@ func (m *Manager) RenewLease(id dataflow.JobID, deferCheckpoints bool) error {
 
 // ChangeLease pauses, resumes or ends a job with a lease.
 func (m *Manager) ChangeLease(ctx context.Context, id dataflow.JobID, action model.LeaseAction) error {
-	if j := m.machine.job(id); j == nil || j.Options.Lease == 0 {
+	j := m.machine.job(id)
+	if j == nil || j.Options.Lease == 0 {
 		return fmt.Errorf("%s has no lease: end it with weir stop", id)
 	}
 	switch action {

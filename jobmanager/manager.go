@@ -265,7 +265,8 @@ func (m *Manager) Leads() bool { return m.leads.Load() }
 // Resume takes the office, so that former leaders can decide nothing more, and starts
 // a driver for every job that is not over. It waits until the log takes entries.
 func (m *Manager) Resume() {
-	if r := m.append(m.ctx, fsm.Command{Lead: &fsm.Lead{}}); r.Err != nil {
+	r := m.append(m.ctx, fsm.Command{Lead: &fsm.Lead{}})
+	if r.Err != nil {
 		if m.ctx.Err() == nil {
 			m.opts.Log.Error("this job manager does not lead", "term", m.term, "err", r.Err)
 		}
@@ -284,7 +285,8 @@ func (m *Manager) start(j *fsm.Job) {
 	}
 	m.watchLease(j)
 	d := newDriver(m, j)
-	if v := m.mu.views[j.ID]; v != nil { // of the driver before
+	v := m.mu.views[j.ID]
+	if v != nil { // of the driver before
 		d.view = v
 	}
 	m.mu.drivers[j.ID], m.mu.views[j.ID] = d, d.view
@@ -348,7 +350,8 @@ func (e *overError) Is(target error) bool { return target == ErrNoJob }
 
 // noJob returns the ErrNoJob of a job that nothing drives.
 func (m *Manager) noJob(id dataflow.JobID) error {
-	if j := m.machine.job(id); j != nil && (j.Phase.Terminal() || j.Phase == fsm.Suspended) {
+	j := m.machine.job(id)
+	if j != nil && (j.Phase.Terminal() || j.Phase == fsm.Suspended) {
 		return &overError{j}
 	}
 	return fmt.Errorf("job %q: %w", id, ErrNoJob)
@@ -384,7 +387,8 @@ func (m *Manager) Stop(ctx context.Context, id dataflow.JobID, drain bool) (chec
 		return ref, err
 	}
 	if drain && m.diamonds.governs(id) { // its sources end at their last targets
-		if j := m.machine.job(id); j != nil && j.Phase == fsm.Running {
+		j := m.machine.job(id)
+		if j != nil && j.Phase == fsm.Running {
 			m.diamonds.readStored(ctx) // an input may have been drained just now
 			if _, err := m.diamonds.catchUp(ctx, id); err != nil {
 				return checkpoint.Ref{}, fmt.Errorf("the checkpoint before the drain has failed: %w", err)

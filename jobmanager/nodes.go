@@ -20,7 +20,8 @@ const busyLoad = 2
 // Nodes returns who runs subtasks.
 func (m *Manager) Nodes() []job.Node {
 	all := []job.Node{{Slots: m.opts.Slots}}
-	if n := m.members.Load(); n != nil {
+	n := m.members.Load()
+	if n != nil {
 		all = slices.Clone(*n)
 	}
 	var loads map[string]float64
@@ -30,7 +31,8 @@ func (m *Manager) Nodes() []job.Node {
 	drained := m.machine.drained()
 	for i := range all {
 		all[i].Drained = slices.Contains(drained, all[i].Process())
-		if load, said := loads[all[i].Address]; said {
+		load, said := loads[all[i].Address]
+		if said {
 			all[i].Load = load
 		}
 		all[i].Busy = all[i].Load >= busyLoad
@@ -42,7 +44,8 @@ func (m *Manager) Nodes() []job.Node {
 // that ran on one that is gone go on elsewhere.
 func (m *Manager) SetNodes(nodes []job.Node) {
 	var before []job.Node
-	if b := m.members.Swap(&nodes); b != nil {
+	b := m.members.Swap(&nodes)
+	if b != nil {
 		before = *b
 	}
 	m.welcome(before, nodes)
@@ -181,7 +184,8 @@ func (m *Manager) drain(name string, undo, anyway bool) error {
 	if !undo {
 		drained = append(drained, nodes[i].Process())
 	}
-	if r := m.append(m.ctx, fsm.Command{Nodes: &fsm.DrainNodes{Nodes: drained}}); r.Err != nil {
+	r := m.append(m.ctx, fsm.Command{Nodes: &fsm.DrainNodes{Nodes: drained}})
+	if r.Err != nil {
 		return r.Err
 	}
 	m.tellNodes()

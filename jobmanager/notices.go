@@ -21,7 +21,8 @@ type board struct {
 func (b *board) pending(name dataflow.Pipeline, id dataflow.JobID) map[dataflow.OperatorID]time.Time {
 	b.Lock()
 	defer b.Unlock()
-	if p := b.Pipeline(name); p.Job == id {
+	p := b.Pipeline(name)
+	if p.Job == id {
 		return p.Pending()
 	}
 	return nil

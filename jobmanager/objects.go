@@ -34,7 +34,8 @@ func Carry(ctx context.Context, o checkpoint.Objects, p dataflow.Pipeline, e job
 	case job.Adopt:
 		a.ID = e.ID
 		var own *checkpoint.Manifest
-		if a.Ref, own, a.Err = o.Adopt(ctx, e.Manifest, e.From, p, e.As, progress); a.Err == nil {
+		a.Ref, own, a.Err = o.Adopt(ctx, e.Manifest, e.From, p, e.As, progress)
+		if a.Err == nil {
 			a.Bytes, _ = own.Bytes()
 		}
 	default:
@@ -74,7 +75,8 @@ func Sweep(ctx context.Context, o checkpoint.Objects, e job.Sweep) (done []dataf
 // copying tells how far the copy of a savepoint has come.
 func (d *driver) copying(e job.Adopt) func(checkpoint.Copying) {
 	m := e.Manifest
-	if sinks := slices.Sorted(maps.Keys(m.Output())); len(sinks) > 0 && !d.committed(m, e.From) {
+	sinks := slices.Sorted(maps.Keys(m.Output()))
+	if len(sinks) > 0 && !d.committed(m, e.From) {
 		d.log.Warn("sinks prepared output for this epoch that only its own cluster commits: if that ended before it did, these rows are missing from them, so compare them before going on", "pipeline", m.Pipeline, "epoch", m.Epoch, "sinks", sinks)
 	}
 	return func(c checkpoint.Copying) {

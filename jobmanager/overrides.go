@@ -32,7 +32,8 @@ func (m *Manager) inheritedOverrides(s *Submission) []dataflow.Override {
 	for _, giver := range slices.Sorted(maps.Values(s.Moved)) {
 		for _, o := range m.overridesOf(dataflow.Pipeline(giver)) {
 			o.Except = nil
-			if last := m.Last(s.Pipeline); last != nil && !s.Fresh {
+			last := m.Last(s.Pipeline)
+			if last != nil && !s.Fresh {
 				o.Except = last.Graph.SinksAfter(last.Graph.Overridden(o)...)
 			}
 			all = fsm.WithOverrides(all, o)
@@ -49,7 +50,8 @@ func (m *Manager) overridesOf(name dataflow.Pipeline) []dataflow.Override {
 	}
 	all := slices.Clone(j.Overrides)
 	for _, s := range p.Skips {
-		if source := j.Graph.Operator(s.Source); source != nil && s.Job == j.ID && !s.Canceled {
+		source := j.Graph.Operator(s.Source)
+		if source != nil && s.Job == j.ID && !s.Canceled {
 			all = fsm.WithOverrides(all, dataflow.Override{Skip: s.Skip, Input: source.InputID()})
 		}
 	}

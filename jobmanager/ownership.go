@@ -133,7 +133,8 @@ func (m *Manager) proceed(j *fsm.Job) error {
 // check compares a pipeline with its journal, and continues a job that only the journal had.
 func (m *Manager) check(name dataflow.Pipeline) error {
 	inherited, err := m.journals.Pipeline(name).Check(m.ctx)
-	if j := m.Live(name); inherited && j != nil {
+	j := m.Live(name)
+	if inherited && j != nil {
 		return m.proceed(j)
 	}
 	return err
@@ -196,8 +197,10 @@ func (m *Manager) tendJournals() {
 
 // tellDriver gives an event to the driver of a pipeline's live job, if there is one.
 func (m *Manager) tellDriver(name dataflow.Pipeline, ev job.Event) {
-	if j := m.Live(name); j != nil {
-		if d, over := m.driver(j.ID); over == nil {
+	j := m.Live(name)
+	if j != nil {
+		d, over := m.driver(j.ID)
+		if over == nil {
 			d.inbox.Put(ev)
 		}
 	}
@@ -216,7 +219,8 @@ func (m *Manager) record(ctx context.Context, name dataflow.Pipeline) {
 func (m *Manager) own(ctx context.Context, s *Submission, vet func(*fsm.Pipeline) (*fsm.Submit, error)) (*fsm.Submit, error) {
 	owner, live := m.journals.Pipeline(s.Pipeline), m.Live(s.Pipeline)
 	err := m.check(s.Pipeline)
-	if from, foreign := errors.AsType[*journal.History](err); foreign && live == nil && s.takesOver(from) {
+	from, foreign := errors.AsType[*journal.History](err)
+	if foreign && live == nil && s.takesOver(from) {
 		err = m.takeOver(ctx, owner, s, vet)
 	}
 	if err != nil {
@@ -232,7 +236,8 @@ func (m *Manager) own(ctx context.Context, s *Submission, vet func(*fsm.Pipeline
 func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submission, vet func(*fsm.Pipeline) (*fsm.Submit, error)) error {
 	var from string
 	err := owner.TakeOver(ctx, func(h *journal.History) error {
-		if from = h.Cluster; !s.takesOver(h) {
+		from = h.Cluster
+		if !s.takesOver(h) {
 			return h
 		}
 		s.tookOver = true
@@ -263,7 +268,8 @@ func (s *Submission) takesOver(h *journal.History) bool {
 // Recover takes a pipeline over from the cluster that owns it, and resumes its live job. accept is as
 // for journal.Owner.TakeOver.
 func (m *Manager) Recover(ctx context.Context, name dataflow.Pipeline, accept func(*journal.History) error) error {
-	if j := m.Live(name); j != nil {
+	j := m.Live(name)
+	if j != nil {
 		return fmt.Errorf("this cluster still has the live job %s for it: cancel that job, and try again", j.ID)
 	}
 	if err := m.journals.Pipeline(name).TakeOver(ctx, accept); err != nil {

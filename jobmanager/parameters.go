@@ -11,7 +11,8 @@ import (
 func changedParameters(checkpointed, now, given map[string]string) (notes []string) {
 	for _, name := range slices.Sorted(maps.Keys(now)) {
 		before, had := checkpointed[name]
-		if _, isGiven := given[name]; had && !isGiven && before != now[name] {
+		_, isGiven := given[name]
+		if had && !isGiven && before != now[name] {
 			notes = append(notes, fmt.Sprintf("parameter %s now has its default, but the checkpoint was taken with another value", name))
 		}
 	}

@@ -42,7 +42,8 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	if err = s.check(from, &plan, s.SkipState || forgone(j, from)); err == nil && taken != from {
 		err = s.check(taken, &plan, s.SkipState)
 	}
-	if now := s.job(plan); err == nil && j.Phase == fsm.Running {
+	now := s.job(plan)
+	if err == nil && j.Phase == fsm.Running {
 		now.ID = id
 		trial := func(q int) job.Event { return job.Upgrade{ID: q, Job: now, Trial: true, Unprobed: s.Unprobed} }
 		if _, err = m.ask(ctx, id, trial); errors.Is(err, job.ErrFailed) {

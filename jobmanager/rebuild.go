@@ -18,7 +18,8 @@ func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress
 	var sinks []dataflow.OperatorID
 	g := &i.Plan.Graph
 	for k := range g.Operators {
-		if op := &g.Operators[k]; model.Stages(op) || progress.IsStaged(i.Sinks[op.Name]) {
+		op := &g.Operators[k]
+		if model.Stages(op) || progress.IsStaged(i.Sinks[op.Name]) {
 			table, _, _ := strings.Cut(op.Connector.Options["path"], "?") // a query may hold credentials
 			table = cmp.Or(table, op.Connector.Options["switches"])
 			sinks, p.Tables = append(sinks, op.Name), slices.Compact(append(p.Tables, table))
@@ -37,7 +38,8 @@ func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress
 			continue
 		}
 		p.Read, lag = p.Read+o.Out, lag+h.backlog.lag
-		if c := g.Operator(o.Operator).Connector; c != nil && model.LagsInBytes(c) {
+		c := g.Operator(o.Operator).Connector
+		if c != nil && model.LagsInBytes(c) {
 			done += h.backlog.peak - h.backlog.lag
 		} else {
 			done += o.Out

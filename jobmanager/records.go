@@ -48,7 +48,8 @@ func (r Records) find(name string) (*fsm.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	if j := r.m.machine.job(i.ID); j != nil {
+	j := r.m.machine.job(i.ID)
+	if j != nil {
 		return j, nil
 	}
 	return nil, r.m.noJob(i.ID)
@@ -117,7 +118,8 @@ func (r Records) attach(
 	due := func(restored dataflow.Epoch, g *dataflow.Graph) control.Records {
 		rec := control.Records{Skips: r.m.machine.pipeline(p).Skipping()}
 		rec.Erases = r.m.opts.Erases != nil && r.m.opts.Erases(ctx)
-		if j := r.m.machine.job(id); j != nil {
+		j := r.m.machine.job(id)
+		if j != nil {
 			rec.Letters, rec.Overrides = j.Replay.Due(restored), r.overridesIn(cmp.Or(g, &j.Plan.Graph), j.Overrides)
 		}
 		return rec

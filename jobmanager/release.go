@@ -78,7 +78,8 @@ func (m *Manager) releaseCanceled(ctx context.Context, id dataflow.JobID) {
 	if m.opts.Release == nil || j == nil || j.Phase != fsm.Canceled {
 		return
 	}
-	if p := m.machine.pipeline(j.Pipeline); p == nil || p.Job != "" || p.Latest() != nil {
+	p := m.machine.pipeline(j.Pipeline)
+	if p == nil || p.Job != "" || p.Latest() != nil {
 		return
 	}
 	// Unless the journal has the cancel, a recovery resumes the job, or another cluster already runs it.

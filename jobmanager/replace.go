@@ -47,7 +47,8 @@ func (m *Manager) replace(u job.Upgrade) error {
 	j := u.Job
 	d, err := m.driver(j.ID)
 	if err != nil {
-		if now := m.machine.job(j.ID); now == nil || now.Phase != fsm.Suspended {
+		now := m.machine.job(j.ID)
+		if now == nil || now.Phase != fsm.Suspended {
 			return err
 		}
 		r := m.append(m.ctx, fsm.Command{Replace: &fsm.Replace{Job: j}})
@@ -56,7 +57,8 @@ func (m *Manager) replace(u job.Upgrade) error {
 		}
 		return r.Err
 	}
-	if p := m.machine.job(j.ID).Phase; p != fsm.Stopping && p != fsm.Cancelling {
+	p := m.machine.job(j.ID).Phase
+	if p != fsm.Stopping && p != fsm.Cancelling {
 		_, err := m.ask(m.ctx, j.ID, func(id int) job.Event { u.ID = id; return u })
 		if !errors.Is(err, job.ErrFailed) { // else the old code may never run long enough
 			return err
@@ -67,7 +69,8 @@ func (m *Manager) replace(u job.Upgrade) error {
 	}
 	<-d.left
 	r := m.append(m.ctx, fsm.Command{Replace: &fsm.Replace{Job: j}})
-	if now := m.machine.job(j.ID); !now.Phase.Terminal() {
+	now := m.machine.job(j.ID)
+	if !now.Phase.Terminal() {
 		m.start(now)
 	}
 	return r.Err

@@ -49,7 +49,8 @@ func (m *requestMeter) read(now time.Time) model.StoreRequests {
 		m.older, m.newer = m.newer, s
 	}
 	sums := model.StoreRequests{Writes: s.writes, Reads: s.reads}
-	if elapsed := now.Sub(m.older.at); elapsed >= costKnownAfter && s.writes+s.reads > 0 {
+	elapsed := now.Sub(m.older.at)
+	if elapsed >= costKnownAfter && s.writes+s.reads > 0 {
 		recent := cost.Requests{Writes: float64(s.writes - m.older.writes), Reads: float64(s.reads - m.older.reads)}
 		sums.Dollars = new(recent.Monthly(elapsed))
 	}

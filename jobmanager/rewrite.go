@@ -40,7 +40,8 @@ func (r Rewriter) AtRest(ctx context.Context) (*checkpoint.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if open := p.Uncommitted(j, nil); len(open) > 0 {
+	open := p.Uncommitted(j, nil)
+	if len(open) > 0 {
 		if open[0] != *next || len(checkpoint.HandlesOf(from.Manifest.Parts)) > 0 {
 			return nil, ErrNotAtRest
 		}

@@ -23,7 +23,8 @@ func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by stri
 	if req.Offset == nil {
 		return SkipAnswer{}, fmt.Errorf("name the offset of the record to skip in split %q", req.Split)
 	}
-	if live := r.m.Live(j.Pipeline); live != nil && live.ID != j.ID {
+	live := r.m.Live(j.Pipeline)
+	if live != nil && live.ID != j.ID {
 		return SkipAnswer{}, fmt.Errorf("job %s is over, and its pipeline now runs as %s: name that job", j.ID, live.ID)
 	}
 	if j.Phase == fsm.Cancelling {

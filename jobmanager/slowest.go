@@ -38,7 +38,8 @@ func (v *view) quiet(now time.Time) string {
 // quietNodes returns all such. v.mu is held.
 func (v *view) quietNodes(now time.Time) (nodes []string) {
 	for _, p := range v.placed {
-		if r := v.reports[p.Node]; p.Node != "" && r.stale(now) && !r.ended {
+		r := v.reports[p.Node]
+		if p.Node != "" && r.stale(now) && !r.ended {
 			nodes = append(nodes, p.Node)
 		}
 	}
@@ -114,7 +115,8 @@ func slowest(plan *dataflow.Plan, ops []OperatorInfo, subtasks []control.Operato
 	most := mostly
 	for i := range subtasks {
 		r := &subtasks[i]
-		if share := occupied(r); share >= most && max(share, r.Busy) > much {
+		share := occupied(r)
+		if share >= most && max(share, r.Busy) > much {
 			found, most = []dataflow.OperatorID{r.Operator}, share
 		}
 	}

@@ -82,7 +82,8 @@ func (m *Manager) AwaitCommit(ctx context.Context, name dataflow.Pipeline, e dat
 		if m.Live(name) == nil {
 			return nil
 		}
-		if rec := m.machine.pipeline(name).Record(e); rec == nil || rec.Finished || rec.Abandoned {
+		rec := m.machine.pipeline(name).Record(e)
+		if rec == nil || rec.Finished || rec.Abandoned {
 			return nil
 		}
 		if err := clock.Sleep(ctx, m.opts.Clock, 10*time.Millisecond); err != nil {

@@ -20,7 +20,8 @@ type Status struct {
 func (m *Manager) Statuses() (all []Status) {
 	for _, j := range m.machine.jobs() {
 		s := Status{ID: j.ID, Pipeline: j.Pipeline, Phase: j.Phase, Attempt: j.Attempt}
-		if p := m.machine.pipeline(j.Pipeline); p != nil && !j.Phase.Terminal() {
+		p := m.machine.pipeline(j.Pipeline)
+		if p != nil && !j.Phase.Terminal() {
 			for _, e := range p.Epochs {
 				if e.Epoch > j.After {
 					s.Checkpoint = max(s.Checkpoint, e.Epoch)

@@ -68,15 +68,19 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 	if err != nil {
 		return "", err
 	}
-	if j := submit.Job; s.Replaces != "" {
+	j := submit.Job
+	if s.Replaces != "" {
 		j.ID = s.Replaces
-		if coming := m.nextOf(m.machine.job(j.ID)); coming != nil {
+		coming := m.nextOf(m.machine.job(j.ID))
+		if coming != nil {
 			if err := s.check(coming, &j.Plan, s.SkipState); err != nil {
 				return "", err
 			}
 		}
-		if live := m.machine.job(j.ID); live != nil && len(j.Overrides) > len(live.Overrides) { // before new sources open
-			if r := m.append(ctx, fsm.Command{Skip: &fsm.SetSkip{Job: j.ID, Overrides: j.Overrides}}); r.Err != nil {
+		live := m.machine.job(j.ID)
+		if live != nil && len(j.Overrides) > len(live.Overrides) { // before new sources open
+			r := m.append(ctx, fsm.Command{Skip: &fsm.SetSkip{Job: j.ID, Overrides: j.Overrides}})
+			if r.Err != nil {
 				return "", r.Err
 			}
 		}
@@ -132,7 +136,8 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 		if err := s.check(from, &plan, j.SkipState); err != nil {
 			return nil, err
 		}
-		if rec := p.Record(ref.Epoch); s.Restore != "" && !s.LoseOutput && (rec == nil || rec.Ref != *ref) {
+		rec := p.Record(ref.Epoch)
+		if s.Restore != "" && !s.LoseOutput && (rec == nil || rec.Ref != *ref) {
 			if err := m.checkOutput(ctx, from, *ref); err != nil {
 				return nil, err
 			}
@@ -197,7 +202,8 @@ func (m *Manager) restorePoint(ctx context.Context, s Submission, p *fsm.Pipelin
 
 // recorded returns what this cluster's log says of an epoch.
 func (m *Manager) recorded(p dataflow.Pipeline, e dataflow.Epoch) (checkpoint.Ref, bool) {
-	if rec := m.machine.pipeline(p).Record(e); rec != nil {
+	rec := m.machine.pipeline(p).Record(e)
+	if rec != nil {
 		return rec.Ref, true
 	}
 	return checkpoint.Ref{}, false

@@ -16,7 +16,8 @@ type Totals struct {
 func TotalsOf(j *Info) (t Totals) {
 	ends := map[dataflow.OperatorID]*dataflow.Operator{}
 	for i := range j.Plan.Graph.Operators {
-		if op := &j.Plan.Graph.Operators[i]; op.Kind != dataflow.KindOp {
+		op := &j.Plan.Graph.Operators[i]
+		if op.Kind != dataflow.KindOp {
 			ends[op.Name] = op
 		}
 	}

@@ -22,7 +22,8 @@ func (m *Manager) checkUnpublished(ctx context.Context, s *Submission, p *fsm.Pi
 	if p == nil || s.LoseOutput || failpoint.Off(failpoint.Publish) {
 		return nil
 	}
-	if live := m.Live(p.Name); live != nil && (live.Phase == fsm.Running || s.Replaces == "") {
+	live := m.Live(p.Name)
+	if live != nil && (live.Phase == fsm.Running || s.Replaces == "") {
 		return nil
 	}
 	own := from != nil && p.Record(from.Epoch) != nil && p.Record(from.Epoch).Ref == *from

@@ -163,7 +163,8 @@ func (v *view) sent(m control.Message, now time.Time) {
 func (v *view) runs(attempt dataflow.Attempt, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if s := &v.starting; s.Attempt == attempt && s.Ran.IsZero() {
+	s := &v.starting
+	if s.Attempt == attempt && s.Ran.IsZero() {
 		s.Ran = now
 		v.starts = append(v.starts[max(0, len(v.starts)-startsKept+1):], *s)
 	}
@@ -237,7 +238,8 @@ func (v *view) nextRound() map[dataflow.OperatorID]int64 {
 	rows := map[dataflow.OperatorID]int64{}
 	for _, r := range v.reports {
 		for i := range r.now.Operators {
-			if o := &r.now.Operators[i]; o.Lag > 0 && r.now.AwaitsRound(o) {
+			o := &r.now.Operators[i]
+			if o.Lag > 0 && r.now.AwaitsRound(o) {
 				rows[o.Operator] = o.Lag
 			}
 		}
@@ -284,7 +286,8 @@ func (m *Manager) NamedPacks(ctx context.Context) (map[string]bool, error) {
 
 // Job returns one job by id, or the newest of a pipeline of that name.
 func (m *Manager) Job(id string) (Info, error) {
-	if j := m.machine.job(dataflow.JobID(id)); j != nil {
+	j := m.machine.job(dataflow.JobID(id))
+	if j != nil {
 		return m.info(j), nil
 	}
 	for _, j := range slices.Backward(m.machine.jobs()) {
@@ -310,13 +313,15 @@ func (m *Manager) info(j *fsm.Job) Info {
 	for _, f := range j.Failures {
 		i.Failures = append(i.Failures, Failure{Since: time.UnixMicro(f.Since).UTC(), Last: time.UnixMicro(f.Last).UTC(), Times: f.Times, Reason: f.Reason})
 	}
-	if p := m.machine.pipeline(j.Pipeline); p != nil {
+	p := m.machine.pipeline(j.Pipeline)
+	if p != nil {
 		i.Epochs = slices.DeleteFunc(p.Epochs, func(e fsm.EpochRecord) bool { return j.Ended > 0 && e.Epoch > j.Last })
 		i.Handovers = slices.DeleteFunc(slices.Clone(p.Handovers), func(h fsm.Handover) bool { return h.Job != j.ID })
 		i.Skips = slices.DeleteFunc(slices.Clone(p.Skips), func(s fsm.Skip) bool { return s.Job != j.ID })
 		i.Replay = replayInfo(j, p)
 	}
-	if last := len(i.Epochs) - 1; last < 0 || i.Epochs[last].Kind != checkpoint.Final {
+	last := len(i.Epochs) - 1
+	if last < 0 || i.Epochs[last].Kind != checkpoint.Final {
 		i.PendingSince = m.board.pending(j.Pipeline, j.ID)
 	}
 	m.mu.Lock()
@@ -397,9 +402,11 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 			o.Counts[k] += n
 		}
 	}
-	if dt := now.At.Sub(before.At).Seconds(); !before.At.IsZero() && dt > 0 {
+	dt := now.At.Sub(before.At).Seconds()
+	if !before.At.IsZero() && dt > 0 {
 		for _, r := range before.Operators {
-			if o := sum[r.Operator]; o != nil {
+			o := sum[r.Operator]
+			if o != nil {
 				o.InRate -= float64(r.In)
 				o.OutRate -= float64(r.Out)
 			}
@@ -414,7 +421,8 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 		low = dataflow.MinTime
 	}
 	for _, op := range plan.Graph.Operators {
-		if o := sum[op.Name]; o != nil {
+		o := sum[op.Name]
+		if o != nil {
 			out = append(out, *o)
 			if op.Kind == dataflow.KindSink {
 				low = min(low, o.Watermark)

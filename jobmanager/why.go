@@ -70,7 +70,8 @@ func hotKeys(all []SubtaskInfo, operator dataflow.OperatorID) (out []string) {
 // ShortKey returns as much of a key as a line has room for.
 func ShortKey(key string) string {
 	const most = 80
-	if r := []rune(key); len(r) > most {
+	r := []rune(key)
+	if len(r) > most {
 		return fmt.Sprintf("%s… (%d letters)", string(r[:most]), len(r))
 	}
 	return key
@@ -143,7 +144,8 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		say("%s has not reported since the job's last restart", operator)
 		return out
 	}
-	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Busy, b.Busy) }); s.Busy >= mostly && bottleneck == "" {
+	s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Busy, b.Busy) })
+	if s.Busy >= mostly && bottleneck == "" {
 		say("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", subtaskName(j, s.Operator, s.Subtask), s.Busy*100, after(" on ", s.Node))
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.HotShare, b.HotShare) }); s.HotShare > 0 {
@@ -157,7 +159,8 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 			say("%d rows on the way from %s to %s wait for %s", e.Waiting, e.From, e.To, e.WaitsFor)
 		}
 	}
-	if i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early }); i >= 0 {
+	i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early })
+	if i >= 0 {
 		say("%s is paused by watermark alignment until slower sources have caught up in event time", subtaskName(j, own[i].Subtask.Chain, own[i].Subtask))
 	}
 	for _, s := range own {
@@ -189,7 +192,8 @@ func subtaskName(i *Info, op dataflow.OperatorID, s dataflow.SubtaskID) string {
 	if !i.Hints.OfSteps {
 		return fmt.Sprintf("%s/%d", op, s.Index)
 	}
-	if o := i.Plan.Graph.Operator(op); o != nil && o.Parallelism == 1 {
+	o := i.Plan.Graph.Operator(op)
+	if o != nil && o.Parallelism == 1 {
 		return string(op)
 	}
 	return fmt.Sprintf("subtask %d of %s", s.Index, op)

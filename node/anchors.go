@@ -61,7 +61,8 @@ func (a anchors) note(ctx context.Context, pipeline dataflow.Pipeline, folder st
 	}
 	key := anchorsFolder + string(pipeline)
 	if p.ownsStream(folder) || p.mayFiles(folder, catalog.Modify) == nil {
-		if seen, _ := a.exists(ctx, folder); seen {
+		seen, _ := a.exists(ctx, folder)
+		if seen {
 			return a.put(ctx, key, anchor{Folder: folder})
 		}
 	}
@@ -107,7 +108,8 @@ func (a anchors) check(ctx context.Context, key string, now time.Time) error {
 	case now.Sub(record.MissingSince) < anchorGrace:
 		return nil
 	}
-	if last := a.c.Jobs.Last(pipeline); last == nil || last.Options.Lease != 0 { // or else a user has taken it over
+	last := a.c.Jobs.Last(pipeline)
+	if last == nil || last.Options.Lease != 0 { // or else a user has taken it over
 		if _, _, err := a.c.Jobs.Rewriter(pipeline).DeleteBefore(ctx, math.MaxInt64); err != nil {
 			return err
 		}

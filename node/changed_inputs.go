@@ -76,7 +76,8 @@ func (c *Cluster) WhileChanging(ctx context.Context, tables []string, change fun
 func (c *Cluster) changedAtOnce(s *jobmanager.Submission) (tables []string) {
 	staged := map[string]bool{}
 	for _, op := range s.Graph.Operators {
-		if table := c.tableOf(&op); table != "" {
+		table := c.tableOf(&op)
+		if table != "" {
 			tables, staged[table] = append(tables, table), staged[table] || sqljob.IsStaged(&op)
 		}
 	}

@@ -147,7 +147,8 @@ type Cluster struct {
 type link struct{ to atomic.Pointer[control.Link] }
 
 func (l *link) Send(m control.Message) {
-	if p := l.to.Load(); p != nil {
+	p := l.to.Load()
+	if p != nil {
 		(*p).Send(m)
 	}
 }
@@ -332,7 +333,8 @@ func (c *Cluster) Close() error {
 	if c.backups != nil {
 		c.backups.Close()
 	}
-	if r := c.runner.Load(); r != nil {
+	r := c.runner.Load()
+	if r != nil {
 		r.Close()
 	}
 	if c.monitor != nil {
@@ -395,7 +397,8 @@ func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error)
 
 // run submits a job, in place of old where that is given.
 func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
-	if planning := c.rebuilds.planningOf(r); planning != nil {
+	planning := c.rebuilds.planningOf(r)
+	if planning != nil {
 		planning.Lock()
 		defer planning.Unlock()
 	}
@@ -459,11 +462,13 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	} else if err != nil {
 		return nil, err
 	}
-	if _, external := c.restoreKey(r.Restore); external || len(r.State) > 0 {
+	_, external := c.restoreKey(r.Restore)
+	if external || len(r.State) > 0 {
 		return nil, errors.New("a plan compares only with the cluster's own checkpoints: leave out the savepoint and the tables")
 	}
 	r.Name = string(old.Pipeline)
-	if why := c.whyStateless(old.Pipeline); named && why != "" && !r.Fresh && r.Restore == "" {
+	why := c.whyStateless(old.Pipeline)
+	if named && why != "" && !r.Fresh && r.Restore == "" {
 		return c.previewFreshStart(ctx, r, why)
 	}
 	s, err := c.plannedSubmission(ctx, r)
@@ -572,7 +577,8 @@ func (l *loader) command(name string) ([]string, error) {
 }
 
 func (l *loader) Load(name string, params map[string]string) (spi.Job, error) {
-	if b := l.jobs[name]; b != nil {
+	b := l.jobs[name]
+	if b != nil {
 		return stream.Build(params, b)
 	}
 	path, err := l.find(name)

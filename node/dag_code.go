@@ -29,10 +29,12 @@ func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def
 	var submitted int64 // if it is the newest definition
 	inUse, seesAll := false, who.Role.Allows(token.Admin)
 	f.c.book.Look(func(s *book.State) {
-		if kept := s.Definitions[hash]; kept != nil {
+		kept := s.Definitions[hash]
+		if kept != nil {
 			def, inUse = *kept, true // the copy of an archived run has no files
 		}
-		if d := s.DAGs[def.Name]; d != nil && d.Definition == hash {
+		d := s.DAGs[def.Name]
+		if d != nil && d.Definition == hash {
 			submitted, seesAll = d.Submitted, seesAll || d.By == who.Reference()
 		}
 	})
@@ -120,7 +122,8 @@ func (f DAGFolders) scripts(ctx context.Context, def *schedule.DAG) (all []api.D
 			if def.Files[name] == "" || !slices.Contains(scriptExtensions, path.Ext(name)) {
 				continue
 			}
-			if i := slices.IndexFunc(all, func(file api.DAGFile) bool { return file.Name == name }); i >= 0 {
+			i := slices.IndexFunc(all, func(file api.DAGFile) bool { return file.Name == name })
+			if i >= 0 {
 				all[i].Tasks = slices.Compact(append(all[i].Tasks, t.Name))
 				continue
 			}

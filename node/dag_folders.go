@@ -124,7 +124,8 @@ func (f DAGFolders) Retire(ctx context.Context, name string) error {
 	}
 	var submit *book.Submit
 	f.c.book.Look(func(s *book.State) {
-		if d := s.DAGs[name]; d != nil {
+		d := s.DAGs[name]
+		if d != nil {
 			submit = &book.Submit{DAG: *s.Definitions[d.Definition], By: d.By}
 		}
 	})

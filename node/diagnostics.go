@@ -90,7 +90,8 @@ func (d *diagnostics) up(next control.Link) control.Link {
 // down tells task managers with each deployment where the log of the job is.
 func (d *diagnostics) down(next control.Link) control.Link {
 	folder := func(m control.Deploy) string {
-		if j := d.c.Jobs.Live(m.Pipeline); j != nil && j.ID == m.Job {
+		j := d.c.Jobs.Live(m.Pipeline)
+		if j != nil && j.ID == m.Job {
 			return joblog.Folder(j.ID, time.UnixMicro(j.Submitted))
 		}
 		return ""

@@ -39,7 +39,8 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 			Staged: d.Staged, Eventual: stored.Eventual(d.Properties),
 		}
 		for name := range d.Sources {
-			if table := followed[name]; table != "" {
+			table := followed[name]
+			if table != "" {
 				v.Sources[name] = table
 			}
 		}

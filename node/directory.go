@@ -42,7 +42,8 @@ func (d *directory) locate(secrets *secret.Store, checkpoints, cluster string) {
 
 // addresses returns those that were read last. It never waits for the store.
 func (d *directory) addresses() []string {
-	if found := d.found.Load(); found != nil {
+	found := d.found.Load()
+	if found != nil {
 		return *found
 	}
 	return nil

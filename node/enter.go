@@ -40,7 +40,8 @@ func (j *JobManager) enter(ctx context.Context) (cluster string, err error) {
 			c.Close()
 		}
 	}()
-	if join := j.opts.Join; len(join) > 0 && join[0] != j.Address() { // who is first in the list that all have begins
+	join := j.opts.Join
+	if len(join) > 0 && join[0] != j.Address() { // who is first in the list that all have begins
 		return j.agree(ctx)
 	}
 	others := j.without(j.opts.Join)
@@ -183,7 +184,8 @@ func (j *JobManager) agree(ctx context.Context) (cluster string, err error) {
 			}
 			errs = append(errs, no)
 		}
-		if now := errors.Join(errs...); ctx.Err() == nil || err == nil {
+		now := errors.Join(errs...)
+		if ctx.Err() == nil || err == nil {
 			err = now
 		}
 		if refused(err) || clock.Sleep(ctx, clock.Wall(), enterEvery) != nil {

@@ -159,7 +159,8 @@ func (e jobEraser) restorable(
 		return nil, err
 	}
 	for _, r := range missed {
-		if why := e.unrestorable(from.Manifest, reach, r); why != "" {
+		why := e.unrestorable(from.Manifest, reach, r)
+		if why != "" {
 			return nil, api.Errorf(api.InvalidRequest, "the savepoint may have the people of erasure %d, which has %s: "+
 				"restore a later one, or start with --fresh", r.ID, why)
 		}

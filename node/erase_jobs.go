@@ -105,7 +105,8 @@ func (e jobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions 
 	for pause := time.Duration(0); clock.Sleep(limited, clock.Wall(), pause) == nil; pause += erasedJobPoll {
 		from, err := e.c.Jobs.Source(ctx, p, 0)
 		if err == nil && e.hasRead(from.Manifest, versions) {
-			if held := e.c.Jobs.Live(p); from.Committed || held != nil && held.Phase == fsm.Suspended {
+			held := e.c.Jobs.Live(p)
+			if from.Committed || held != nil && held.Phase == fsm.Suspended {
 				return nil
 			}
 		}
@@ -242,7 +243,8 @@ func (e jobEraser) skipCorrected(ctx context.Context, j *fsm.Job, m erasure.Matc
 	var letters []string
 	logged := slices.ContainsFunc(j.Failures, func(f fsm.Failure) bool { return m.Mentions([]byte(f.Reason)) })
 	for _, o := range j.Overrides {
-		if erased, _ := m.JSON([]byte(o.Record)); erased {
+		erased, _ := m.JSON([]byte(o.Record))
+		if erased {
 			letters = append(letters, o.Letter)
 		}
 		logged = logged || m.Mentions([]byte(o.Record)) || o.Letter != "" && o.Record == "" // blanked before a crash
@@ -272,7 +274,8 @@ func (e jobEraser) resumed(ctx context.Context, p dataflow.Pipeline, r *erasure.
 	if errors.Is(err, deltalake.ErrNotFound) {
 		return false, nil
 	}
-	if j := e.c.Jobs.Live(p); err == nil && j != nil {
+	j := e.c.Jobs.Live(p)
+	if err == nil && j != nil {
 		e.c.Jobs.Continue(j.ID)
 	}
 	return err == nil, err

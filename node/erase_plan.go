@@ -35,7 +35,8 @@ func newErasureFacts(c *Cluster) erasureFacts {
 		if err != nil {
 			return nil, err
 		}
-		if _, _, named := tablename.Split(table); named && !strings.Contains(table, "/") {
+		_, _, named := tablename.Split(table)
+		if named && !strings.Contains(table, "/") {
 			if store, err := c.storeOfTable(ctx, table); store != nil || err != nil {
 				return store, err
 			}
@@ -178,7 +179,8 @@ func (f erasureFacts) reportStores(plan *api.Erasure) error {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(places)) {
-		if at := places[name]; strings.Contains(at, "://") && !strings.HasPrefix(at, "file://") {
+		at := places[name]
+		if strings.Contains(at, "://") && !strings.HasPrefix(at, "file://") {
 			plan.Report(api.Unreached{Kind: "bucket", Name: name,
 				Reason: "it may keep old versions of objects, or empty folders",
 				Cure:   "let noncurrent versions and snapshots expire"})

@@ -99,11 +99,13 @@ func (c *Cluster) unfilteredSources(
 }
 
 func (c *Cluster) whyUnfiltered(scan plan.Scan, identity string) string {
-	if _, cuts := c.opts.connectors().Source(scan.Source.Name).Driver.(cutter); !cuts {
+	_, cuts := c.opts.connectors().Source(scan.Source.Name).Driver.(cutter)
+	if !cuts {
 		return "the connector " + scan.Source.Name + " cannot drop erased records"
 	}
 	top, _, _ := strings.Cut(identity, ".")
-	if name := scan.Source.Options[spec.MetadataOption+"."+top]; name != nil {
+	name := scan.Source.Options[spec.MetadataOption+"."+top]
+	if name != nil {
 		if name[0] == "key" || name[0] == "value" {
 			return ""
 		}

@@ -59,7 +59,8 @@ func (x erasureSteps) Do(ctx context.Context, s *api.ErasureStep) error {
 func retryStep(ctx context.Context, tries int, call func() error) error {
 	return pollUntil(ctx, func(time.Duration) (bool, error) {
 		err := call()
-		if tries--; err != nil && tries > 0 && !errors.As(err, new(blockedError)) {
+		tries--
+		if err != nil && tries > 0 && !errors.As(err, new(blockedError)) {
 			return false, nil
 		}
 		return true, err
@@ -183,10 +184,12 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 		return nil
 	}
 	check := x.CheckRebuild
-	if j := x.c.Jobs.Last(p); j != nil && j.Phase == fsm.Failed { // as it may when its input is replaced
+	j := x.c.Jobs.Last(p)
+	if j != nil && j.Phase == fsm.Failed { // as it may when its input is replaced
 		check = x.checkReplacement
 	}
-	if _, staged := rebuilding(x.c.Jobs.Live(p)); staged == nil {
+	_, staged := rebuilding(x.c.Jobs.Live(p))
+	if staged == nil {
 		if err := check(ctx, s.Job, views, later); err != nil {
 			return fmt.Errorf("it cannot be rebuilt: %w", err)
 		}
@@ -319,7 +322,8 @@ func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
 	planning := x.c.rebuilds.planning(p) // an upgrade that has passed CheckFree ends first
 	planning.Lock()
 	defer planning.Unlock()
-	if tables, views := rebuilding(x.c.Jobs.Live(p)); tables || views != nil {
+	tables, views := rebuilding(x.c.Jobs.Live(p))
+	if tables || views != nil {
 		return errors.New("it is rebuilding tables: wait until that has finished")
 	}
 	_, sum, err := erase.Trace(ctx, x.erasureFacts, &x.record.Erasure, s)
@@ -339,7 +343,8 @@ func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
 }
 
 func (x erasureSteps) Resume(ctx context.Context, s *api.ErasureStep) (err error) {
-	if p := dataflow.Pipeline(s.Job); !x.finished(s.Job) {
+	p := dataflow.Pipeline(s.Job)
+	if !x.finished(s.Job) {
 		s.Rows, err = jobEraser{x.c}.resume(ctx, p, x.ledger, x.asTraced(p))
 	}
 	return err
@@ -350,7 +355,8 @@ func (x erasureSteps) Resumed(ctx context.Context, s *api.ErasureStep) (bool, er
 }
 
 func (x erasureSteps) Release(job string) {
-	if live := x.c.Jobs.Live(dataflow.Pipeline(job)); live != nil {
+	live := x.c.Jobs.Live(dataflow.Pipeline(job))
+	if live != nil {
 		x.c.Jobs.Continue(live.ID)
 	}
 }

@@ -79,7 +79,8 @@ func (e *Erasures) whileIdle(ctx context.Context, project string, f func() error
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(records, erase.Active); i >= 0 {
+	i := slices.IndexFunc(records, erase.Active)
+	if i >= 0 {
 		return runningError(records[i])
 	}
 	return f()
@@ -212,7 +213,8 @@ func (e *Erasures) CheckFree(ctx context.Context, p dataflow.Pipeline) error {
 
 // CheckCancel is like CheckFree, but lets a job be cancelled whose erasure fails or cannot be read.
 func (e *Erasures) CheckCancel(ctx context.Context, p dataflow.Pipeline) error {
-	if r, _ := e.holder(ctx, p); r != nil && r.Error == "" {
+	r, _ := e.holder(ctx, p)
+	if r != nil && r.Error == "" {
 		return runningError(r)
 	}
 	return nil
@@ -267,7 +269,8 @@ func (e *Erasures) driveAll(ctx context.Context) error {
 	}
 	for key := range e.waiting.Range {
 		e.waiting.Delete(key)
-		if live := c.Jobs.Live(key.(dataflow.Pipeline)); live != nil && !e.waits(ctx, live.Pipeline) {
+		live := c.Jobs.Live(key.(dataflow.Pipeline))
+		if live != nil && !e.waits(ctx, live.Pipeline) {
 			c.Jobs.Continue(live.ID)
 		}
 	}

@@ -14,7 +14,8 @@ import (
 // views. An upgrade that leaves the goals alone keeps the interval, which a project or a user may have chosen.
 func (j sqlJobs) followGoals(ctx context.Context, s *jobmanager.Submission, next *sqljob.Job) error {
 	interval := &s.Options.Checkpoint.Interval
-	if live := j.c.Jobs.Live(s.Pipeline); live != nil {
+	live := j.c.Jobs.Live(s.Pipeline)
+	if live != nil {
 		previous, err := j.open(ctx, live.PackHash) // succeed decides whether the job can do without it
 		if err != nil || previous != nil && maps.Equal(previous.Freshness, next.Freshness) {
 			return nil
@@ -27,7 +28,8 @@ func (j sqlJobs) followGoals(ctx context.Context, s *jobmanager.Submission, next
 		return nil
 	}
 	outputs, err := lineage.OfJob(next, nil)
-	if choices, _ := freshness.Solve([]freshness.Job{{Outputs: outputs}}); choices != nil {
+	choices, _ := freshness.Solve([]freshness.Job{{Outputs: outputs}})
+	if choices != nil {
 		*interval = choices[0].Interval
 	}
 	return err

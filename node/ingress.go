@@ -96,7 +96,8 @@ func (c *Cluster) keepDoors(here bool) (end func()) {
 		said, leave := "", func() {}
 		defer func() { leave() }()
 		for n := 1; clock.Rest(ctx, doorsEvery) == nil; n++ {
-			if now := c.Jobs.Revision(); now != revision {
+			now := c.Jobs.Revision()
+			if now != revision {
 				revision = now
 				doors, any = c.doors()
 			}

@@ -59,7 +59,8 @@ func (c *Cluster) replaceInserted(ctx context.Context, s *jobmanager.Submission)
 			return fmt.Errorf("the sink %q must replace its rows, which it cannot do with retries: add them afterwards", op.Name)
 		}
 		s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, c.Jobs.Numbering(s.Pipeline).Epoch)
-		if last := c.Jobs.Last(s.Pipeline); last != nil {
+		last := c.Jobs.Last(s.Pipeline)
+		if last != nil {
 			rebuild{c: c, last: last}.noteWatermarks(ctx, s)
 		}
 	}

@@ -36,7 +36,8 @@ func (c *Cluster) mayReadState(ctx context.Context, m *checkpoint.Manifest) erro
 func (c *Cluster) mayResume(ctx context.Context, s *jobmanager.Submission, restore string) error {
 	return c.checkInputGrants(ctx, func(g inputGrants) error {
 		g.packOptional = true // a savepoint from another cluster comes without it
-		if j := c.Jobs.Live(s.Pipeline); j != nil && !s.Fresh && restore == "" {
+		j := c.Jobs.Live(s.Pipeline)
+		if j != nil && !s.Fresh && restore == "" {
 			return g.check(ctx, jobVersion{j.Pipeline, &j.Graph, j.PackHash, j.Params})
 		}
 		from, err := sqlJobs{c}.startOf(ctx, s, restore)
@@ -73,7 +74,8 @@ func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name
 		ctx, cancel := context.WithTimeout(ctx, quotesTimeout)
 		defer cancel()
 		p, err := c.Permit(ctx)
-		if last := c.grants.last.Load(); err != nil && last != nil {
+		last := c.grants.last.Load()
+		if err != nil && last != nil {
 			return &Permit{lake: c.lakeRoot(), who: c.LakeAccess(ctx).Person, files: c.files, rights: last}, nil
 		}
 		return p, err
@@ -96,7 +98,8 @@ func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name
 func (c *Cluster) submitterOf(ctx context.Context, dag string) catalog.Person {
 	var by string
 	c.book.Look(func(s *book.State) {
-		if d := s.DAGs[dag]; d != nil {
+		d := s.DAGs[dag]
+		if d != nil {
 			by = d.By
 		}
 	})

@@ -131,7 +131,8 @@ func (j *JobManager) Address() string { return j.port.Address() }
 
 // Leads returns the cluster as this job manager leads it, nil while it does not.
 func (j *JobManager) Leads() *Cluster {
-	if o := j.office.Load(); o != nil {
+	o := j.office.Load()
+	if o != nil {
 		return o.Cluster
 	}
 	return nil
@@ -139,7 +140,8 @@ func (j *JobManager) Leads() *Cluster {
 
 // Jobs returns the cluster's jobs while this job manager leads, and otherwise nil.
 func (j *JobManager) Jobs() *jobmanager.Manager {
-	if c := j.Leads(); c != nil {
+	c := j.Leads()
+	if c != nil {
 		return c.Jobs
 	}
 	return nil
@@ -185,7 +187,8 @@ func (j *JobManager) Alone() bool { return len(j.others()) == 0 }
 
 // takeTaskManager lets a task manager join, or tells it where to.
 func (j *JobManager) takeTaskManager(c net.Conn) {
-	if o := j.office.Load(); o != nil {
+	o := j.office.Load()
+	if o != nil {
 		o.members.Take(c)
 		return
 	}
@@ -232,7 +235,8 @@ func (j *JobManager) govern() {
 			return
 		}
 		if c == nil && leads {
-			if c = j.take(); c != nil {
+			c = j.take()
+			if c != nil {
 				go func(jobs *jobmanager.Manager) { // until it is closed
 					jobs.Resume()
 					resumed <- struct{}{}
@@ -243,7 +247,8 @@ func (j *JobManager) govern() {
 			c.schedule()
 			j.office.Store(&office{c, j.opts.API(c)})
 		}
-		if tick.Reset(lookEvery); j.office.Load() != nil { // the log tells when that ends
+		tick.Reset(lookEvery)
+		if j.office.Load() != nil { // the log tells when that ends
 			tick.Reset(clock.InStep(clock.Wall(), announceEvery))
 		}
 		select {
@@ -286,7 +291,8 @@ func (j *JobManager) take() *Cluster {
 // until their task managers have missed it for a lease, and the next start resumes them.
 func (j *JobManager) Close() error {
 	var errs []error
-	if c := j.Leads(); j.log != nil && c != nil && !j.Alone() {
+	c := j.Leads()
+	if j.log != nil && c != nil && !j.Alone() {
 		c.monitor.StopTrends() // which saves them for the next leader
 		if err := j.log.Resign(); err != nil {
 			j.opts.Log.Warn("no other job manager took over at once", "err", err)

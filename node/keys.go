@@ -24,7 +24,8 @@ func (j *JobManager) NodeKeys(ctx context.Context, all bool) []cluster.NodeKeys 
 			nodes, at = append(nodes, cluster.NodeKeys{Node: v.Node, Role: cluster.JobManagerRole}), append(at, v.Address)
 		}
 	}
-	if c := j.Leads(); c != nil {
+	c := j.Leads()
+	if c != nil {
 		for _, m := range c.members.List() {
 			nodes, at = append(nodes, cluster.NodeKeys{Node: m.Name, Role: cluster.TaskManagerRole}), append(at, m.Rows)
 		}

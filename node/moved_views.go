@@ -63,7 +63,8 @@ func (j sqlJobs) alignNames(
 		return next, previous, nil
 	}
 	previous = previous.WithTables(func(table string) string {
-		if now := c.valueFor(s.Renamed, table); now != "" {
+		now := c.valueFor(s.Renamed, table)
+		if now != "" {
 			return now
 		}
 		return table
@@ -106,7 +107,8 @@ func (c *Cluster) checkMoved(ctx context.Context, s *jobmanager.Submission) erro
 			i, s.Readers = len(s.Changes), append(s.Readers, sqlJobs{c}.appendReaders([]string{name})...)
 			s.Changes = append(s.Changes, model.OutputChange{Name: name, View: true, After: new(model.OutputVersion)})
 		}
-		if change := &s.Changes[i]; change.Before == nil {
+		change := &s.Changes[i]
+		if change.Before == nil {
 			errs = append(errs, c.checkReplacement(ctx, s, sinks[0].Name, writers[name], change))
 		}
 	}
@@ -179,7 +181,8 @@ func manifestOf(in stored.Input) *checkpoint.Manifest {
 
 // hasOwnHistory is sqljob.Facts.HasOwnHistory for a job with a graph. A view over that job's views has none.
 func (c *Cluster) hasOwnHistory(ctx context.Context, s *jobmanager.Submission, g *dataflow.Graph, table string) bool {
-	if writer := c.valueFor(s.Moved, table); writer == "" || writer == string(s.Pipeline) {
+	writer := c.valueFor(s.Moved, table)
+	if writer == "" || writer == string(s.Pipeline) {
 		return false
 	}
 	inputs, err := c.storedInputs(ctx, s, table)

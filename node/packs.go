@@ -104,7 +104,8 @@ func putByChecksum(ctx context.Context, store objstore.Store, key string, body i
 	}
 	err := store.PutIfAbsent(ctx, key, body, size)
 	if errors.Is(err, objstore.ErrAmbiguous) {
-		if _, again := store.Stat(ctx, key); again == nil {
+		_, again := store.Stat(ctx, key)
+		if again == nil {
 			return nil
 		}
 	}

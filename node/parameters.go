@@ -53,7 +53,8 @@ func (c *Cluster) keptParameters(ctx context.Context, pipeline dataflow.Pipeline
 // may be another cluster's.
 func (c *Cluster) lastParameters(ctx context.Context, pipeline dataflow.Pipeline, takeOver bool) map[string]string {
 	if takeOver { // the submission fails too if the journal cannot be read
-		if h, _ := c.Jobs.Journals().Pipeline(pipeline).History(ctx); h != nil && !h.Own && h.Job != nil {
+		h, _ := c.Jobs.Journals().Pipeline(pipeline).History(ctx)
+		if h != nil && !h.Own && h.Job != nil {
 			return h.Job.Params
 		}
 	}
@@ -66,7 +67,8 @@ func (c *Cluster) lastParameters(ctx context.Context, pipeline dataflow.Pipeline
 
 // plannedSubmission returns what an upgrade of a pipeline's live job would submit, or else what a run would.
 func (c *Cluster) plannedSubmission(ctx context.Context, r RunRequest) (jobmanager.Submission, error) {
-	if live := c.Jobs.Live(dataflow.Pipeline(r.Name)); live != nil && r.Restore == "" && !r.Fresh {
+	live := c.Jobs.Live(dataflow.Pipeline(r.Name))
+	if live != nil && r.Restore == "" && !r.Fresh {
 		return c.submission(ctx, r, live)
 	}
 	return c.firstSubmission(ctx, r)

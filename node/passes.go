@@ -43,7 +43,8 @@ func (p *taskPasses) begin(m control.RunTask) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if _, known := p.all[said]; !known {
+	_, known := p.all[said]
+	if !known {
 		p.all[said] = taskPass{m.Job, current}
 	}
 }

@@ -44,7 +44,8 @@ func (g *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err e
 	if a.Admin {
 		return p, nil
 	}
-	if p.names = g.names.Load(); p.names == nil {
+	p.names = g.names.Load()
+	if p.names == nil {
 		if p.names, err = catalog.Open(context.WithoutCancel(ctx), a.Lake, clock.Wall()); err != nil {
 			return nil, api.Wrap(api.Internal, err)
 		}
@@ -196,7 +197,8 @@ func (r FileRules) referencesIn(values []map[string]string) (refs []string) {
 // Overriding its Kafka properties does, because those can send the login to another server.
 func (p *Permit) MayConnect(ctx context.Context, kind string, options, settings map[string]string) error {
 	prefix := "connections.kafka."
-	if name := options[spec.ConnectionOption]; !secret.Refers(name) {
+	name := options[spec.ConnectionOption]
+	if !secret.Refers(name) {
 		prefix += cmp.Or(name, "default") + "."
 	}
 	usesKafka := kind == kafka.Kind || kind == flume.KafkaKind

@@ -33,7 +33,8 @@ type FileRules struct {
 
 func (o *Options) allowedFiles() (all []string) {
 	for place := range strings.SplitSeq(o.Settings[allowedFiles], ",") {
-		if place = strings.TrimSpace(place); place != "" {
+		place = strings.TrimSpace(place)
+		if place != "" {
 			all = append(all, place)
 		}
 	}
@@ -114,7 +115,8 @@ func reachOf(pattern string) (string, error) {
 		return "", api.Errorf(api.Forbidden, "the job manager cannot tell where that leads: "+
 			"write an absolute path or a URL, without .. or #, and without secrets that only task managers have")
 	}
-	if i := strings.IndexAny(name, wildcards); i >= 0 {
+	i := strings.IndexAny(name, wildcards)
+	if i >= 0 {
 		name = path.Dir(name[:i] + "x")
 	}
 	return realPlace(store + name), nil
@@ -225,7 +227,8 @@ func tidied(options map[string]string) (all []spec.Dataset) {
 	if cmp.Or(options["after"], "keep") != "keep" {
 		all = append(all, spec.Dataset{Kind: spec.Files, Name: options["path"]})
 	}
-	if to := options["move_to"]; to != "" {
+	to := options["move_to"]
+	if to != "" {
 		store, _ := splitLocation(options["path"])
 		all = append(all, spec.Dataset{Kind: spec.Files, Name: store + to})
 	}
@@ -244,7 +247,8 @@ func (r FileRules) secretsByPath(text string) (refs []string) {
 		if _, err := os.Stat(word); err != nil && !filepath.IsAbs(word) { // it may be any text, even a password
 			continue
 		}
-		if place := realPlace(word); strings.HasPrefix(place, realPlace(r.Secrets)) {
+		place := realPlace(word)
+		if strings.HasPrefix(place, realPlace(r.Secrets)) {
 			refs = append(refs, "secret:"+path.Base(place))
 		}
 	}

@@ -32,7 +32,8 @@ func (c *Cluster) tableOf(op *dataflow.Operator) string {
 // writersOf returns the Delta sinks and the views of a graph that write a table.
 func (c *Cluster) writersOf(g *dataflow.Graph, table string) (all []*dataflow.Operator) {
 	for i := range g.Operators {
-		if path := c.tableOf(&g.Operators[i]); path != "" && c.sameTable(path, table) {
+		path := c.tableOf(&g.Operators[i])
+		if path != "" && c.sameTable(path, table) {
 			all = append(all, &g.Operators[i])
 		}
 	}
@@ -69,10 +70,12 @@ func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *
 	case op.Connector.Kind == view.Kind:
 		return nil
 	}
-	if writers := c.writersOf(&s.Graph, table); writers[0] != op {
+	writers := c.writersOf(&s.Graph, table)
+	if writers[0] != op {
 		return fmt.Errorf("its sinks %q and %q both write %s, and each would replace the rows of the other: write the table with one sink", writers[0].Name, op.Name, table)
 	}
-	if other := r.otherWriter(table, false); other != "" {
+	other := r.otherWriter(table, false)
+	if other != "" {
 		return fmt.Errorf("the job %s writes %s too, and its rows would be lost: give each job a table of its own", other, table)
 	}
 	env, err := c.connectorEnv(s, op.Name)
@@ -176,13 +179,15 @@ func (c *Cluster) connectorEnv(s *jobmanager.Submission, name dataflow.OperatorI
 	if env.Settings, err = (jobRuntime{c}).Settings(s.Settings); err != nil {
 		return env, err
 	}
-	if text := env.Connector.Options[view.DeclarationOption]; env.Connector.Kind == view.Kind {
+	text := env.Connector.Options[view.DeclarationOption]
+	if env.Connector.Kind == view.Kind {
 		env.Connector.Options = maps.Clone(env.Connector.Options)
 		env.Connector.Options[view.DeclarationOption] = secret.Literal(text) // a view's definition keeps its references
 	}
 	env.Connector.Options, err = c.opts.Secrets.RevealAll(env.Connector.Options)
 	isTable := env.Connector.Kind == delta.Kind || env.Connector.Kind == view.Kind
-	if now := c.valueFor(s.Places, env.Connector.Options[view.TableOption]); now != "" && isTable {
+	now := c.valueFor(s.Places, env.Connector.Options[view.TableOption])
+	if now != "" && isTable {
 		env.Connector.Options = maps.Clone(env.Connector.Options)
 		env.Connector.Options[view.TableOption] = now
 	}

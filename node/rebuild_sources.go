@@ -119,7 +119,8 @@ func (s *rebuilder) toAlign() (groups [][]dataflow.OperatorID) {
 		if slices.ContainsFunc(group, cannotAlign) {
 			continue
 		}
-		if i := slices.IndexFunc(groups, func(g []dataflow.OperatorID) bool { return s.sameInput(g[0], group[0]) }); i >= 0 {
+		i := slices.IndexFunc(groups, func(g []dataflow.OperatorID) bool { return s.sameInput(g[0], group[0]) })
+		if i >= 0 {
 			groups[i] = slices.Compact(slices.Sorted(slices.Values(append(groups[i], group...))))
 		} else {
 			groups = append(groups, group)

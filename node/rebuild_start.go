@@ -62,7 +62,8 @@ func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildR
 		if err != nil || req.DryRun {
 			return started, c.opts.Secrets.HideError(err)
 		}
-		if started.Job = r.last.ID; s != nil {
+		started.Job = r.last.ID
+		if s != nil {
 			err = c.WhileChanging(ctx, c.changedAtOnce(s), func() (err error) {
 				started.Job, err = r.submit(ctx, *s)
 				return err
@@ -206,7 +207,8 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 	if err := r.c.withoutContinuations(ctx, &s); err != nil {
 		return nil, err
 	}
-	if job, _ := (sqlJobs{r.c}).open(ctx, s.PackHash); job != nil {
+	job, _ := (sqlJobs{r.c}).open(ctx, s.PackHash)
+	if job != nil {
 		if err := (sqlJobs{r.c}).start(ctx, &s, job); err != nil {
 			return nil, err
 		}
@@ -216,7 +218,8 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 	}
 	var outputs tableChecks
 	for i := range s.Graph.Operators {
-		if op := &s.Graph.Operators[i]; op.Kind == dataflow.KindSink && op.Connector != nil {
+		op := &s.Graph.Operators[i]
+		if op.Kind == dataflow.KindSink && op.Connector != nil {
 			outputs.add(func() error { return r.checkOutput(ctx, &s, op) })
 		}
 	}

@@ -40,7 +40,8 @@ func (r *rebuilds) planningOf(req RunRequest) *sync.Mutex {
 	if m, err := pack.Peek(req.Pack); err == nil {
 		pipeline, isSQL = r.c.pipelineOf(cmp.Or(req.Name, m.Name)), m.Kind == pack.KindSQL
 	}
-	if tables, _ := rebuilding(r.c.Jobs.Live(pipeline)); !tables && !isSQL {
+	tables, _ := rebuilding(r.c.Jobs.Live(pipeline))
+	if !tables && !isSQL {
 		return nil
 	}
 	return r.planning(pipeline)
@@ -58,7 +59,8 @@ func (r *rebuilds) start(c *Cluster) {
 		revision, examined = c.Jobs.Revision(), map[jobmanager.Status]bool{}
 		for _, s := range c.Jobs.Statuses() {
 			s.Checkpoint, s.Committed = 0, 0 // a new plan comes with a new attempt
-			if _, busy := supervised.Load(s.ID); busy {
+			_, busy := supervised.Load(s.ID)
+			if busy {
 				examined[s] = before[s]
 				if !before[s] {
 					revision = 0 // its rebuilder may be about to return
@@ -166,7 +168,8 @@ func (c *Cluster) keepReplacing(ctx context.Context, s *jobmanager.Submission, r
 		was := before.Operator(op.Name)
 		if after, ok := driver.Replacing(was); ok && c.tableOf(&op) == c.tableOf(was) && op.Connector.Kind == was.Connector.Kind {
 			s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
-			if watermark, known := driver.OldWatermark(was.Connector); known {
+			watermark, known := driver.OldWatermark(was.Connector)
+			if known {
 				driver.SetOldWatermark(s.Graph.Operators[i].Connector, watermark)
 			}
 		}
@@ -179,11 +182,13 @@ func (c *Cluster) graphBefore(ctx context.Context, s *jobmanager.Submission, res
 	if s.Fresh {
 		return nil, nil
 	}
-	if live := c.Jobs.Live(s.Pipeline); live != nil {
+	live := c.Jobs.Live(s.Pipeline)
+	if live != nil {
 		return &live.Graph, nil
 	}
 	if s.TakeOver && restore == "" { // the submission fails too if the journal cannot be read
-		if h, _ := c.Jobs.Journals().Pipeline(s.Pipeline).History(ctx); h != nil && !h.Own && h.Job != nil {
+		h, _ := c.Jobs.Journals().Pipeline(s.Pipeline).History(ctx)
+		if h != nil && !h.Own && h.Job != nil {
 			return &h.Job.Graph, nil
 		}
 	}

@@ -17,7 +17,8 @@ import (
 // Recover takes over the pipelines, DAGs and tokens of another cluster from the checkpoint store. If that cluster still
 // runs, it can no longer commit. After an error, Recover may be called again and does what is left.
 func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.Recovery, err error) {
-	if c.awaitLevel(ctx, control.Recovery); c.level() < control.Recovery {
+	c.awaitLevel(ctx, control.Recovery)
+	if c.level() < control.Recovery {
 		return done, errors.New("not all job managers can recover a cluster yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
 	}
 	recoverer := recovery.Recoverer{
@@ -33,7 +34,8 @@ func newBackups(c *Cluster) *recovery.Backups {
 		State: recovery.NewState(c.tokens, c.book), Raft: c.decides, Journals: c.Jobs.Journals(), History: c.history,
 		Lease: c.opts.Lease, Log: c.opts.Log,
 		Restored: func() {
-			if r := c.Schedules(); r != nil {
+			r := c.Schedules()
+			if r != nil {
 				r.Wake()
 			}
 		},

@@ -22,7 +22,8 @@ func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (datafl
 		return "", err
 	}
 	old := c.Jobs.Live(i.Pipeline)
-	if last := c.Jobs.Last(i.Pipeline); c.mayUpgradeFailed(ctx, last) {
+	last := c.Jobs.Last(i.Pipeline)
+	if c.mayUpgradeFailed(ctx, last) {
 		old = last
 	}
 	switch {
@@ -72,7 +73,8 @@ func succeed(s *jobmanager.Submission, old *fsm.Job) error {
 	params := map[string]string{}
 	maps.Copy(params, old.Params)
 	for _, name := range s.Forget {
-		if _, given := old.Params[name]; !given {
+		_, given := old.Params[name]
+		if !given {
 			return fmt.Errorf("%s was never given a parameter %q, so there is none to forget: weir info shows what it has", old.Pipeline, name)
 		}
 		delete(params, name)
@@ -95,7 +97,8 @@ func inherited(refusal error, old *fsm.Job, given map[string]string) error {
 		return refusal
 	}
 	for _, name := range slices.Sorted(maps.Keys(old.Params)) {
-		if _, again := given[name]; !again && errors.Is(refusal, dataflow.UnknownParameterError(name)) {
+		_, again := given[name]
+		if !again && errors.Is(refusal, dataflow.UnknownParameterError(name)) {
 			return fmt.Errorf("%w; the version before was given it: say weir upgrade --forget %s", refusal, name)
 		}
 	}

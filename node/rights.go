@@ -148,7 +148,8 @@ func (c *Cluster) lakeRoot() lakeRoot { return lakeRoot(c.opts.Lake) }
 // placeOf writes a folder or URL so that equal ones are alike.
 func placeOf(at string) string {
 	at, _, _ = strings.Cut(at, "?") // options
-	if at = strings.TrimPrefix(at, "file://"); strings.Contains(at, "://") {
+	at = strings.TrimPrefix(at, "file://")
+	if strings.Contains(at, "://") {
 		return strings.TrimSuffix(at, "/")
 	}
 	if abs, err := filepath.Abs(at); err == nil {

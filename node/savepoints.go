@@ -81,7 +81,8 @@ func (c *Cluster) restoreKey(location string) (key string, external bool) {
 // withTarget is withLocation for the folder of a new savepoint.
 func (c *Cluster) withTarget(ctx context.Context, location string, f func(location string) error) error {
 	return c.withLocation(ctx, location, func(location string) error {
-		if key, own := c.ownKey(location); own && !strings.HasPrefix(key, savepointsFolder) {
+		key, own := c.ownKey(location)
+		if own && !strings.HasPrefix(key, savepointsFolder) {
 			return fmt.Errorf("%s is inside the cluster's checkpoint store: name a folder elsewhere, or below its %s", savepoint.Public(location), savepointsFolder)
 		}
 		return f(location)
@@ -143,7 +144,8 @@ func (c *Cluster) withSavepoint(ctx context.Context, location string, f func(*ch
 // submit records the job of a request, after it has copied in a savepoint from outside the cluster's store, or state
 // from tables.
 func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submission) (id dataflow.JobID, err error) {
-	if _, external := c.restoreKey(r.Restore); !external {
+	_, external := c.restoreKey(r.Restore)
+	if !external {
 		return c.submitFrom(ctx, s, nil)
 	}
 	err = c.withSavepoint(ctx, r.Restore, func(from *checkpoint.Source) (err error) {

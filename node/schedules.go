@@ -43,7 +43,8 @@ type splitLink struct {
 
 func (l splitLink) Send(m control.Message) {
 	if e, ok := m.(control.TaskEnded); ok {
-		if r := l.tasks(); r != nil {
+		r := l.tasks()
+		if r != nil {
 			r.Said(string(e.Job), runner.Ended{Exit: e.Exit, Reason: e.Reason, Answer: e.Answer})
 		}
 		return
@@ -236,7 +237,8 @@ func (i *idleness) is(j *jobmanager.Info, now time.Duration) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	before, was := i.rows[j.ID]
-	if delete(i.rows, j.ID); idle {
+	delete(i.rows, j.ID)
+	if idle {
 		i.rows[j.ID] = rows
 	}
 	if !idle || !was || before != rows {
@@ -253,7 +255,8 @@ func (i *idleness) is(j *jobmanager.Info, now time.Duration) bool {
 
 // Cancel implements runner.Jobs.
 func (s scheduledJobs) Cancel(ctx context.Context, mark string) {
-	if j := s.find(mark); j != nil && !j.Phase.Terminal() {
+	j := s.find(mark)
+	if j != nil && !j.Phase.Terminal() {
 		if err := s.c.Jobs.Cancel(ctx, j.ID); err != nil {
 			s.c.opts.Log.Warn("the job of a task goes on", "job", j.ID, "err", err)
 		}
@@ -399,7 +402,8 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	c.sharing.RLock()
 	defer c.sharing.RUnlock()
 	for i := range d.Tasks {
-		if j := d.Tasks[i].Job; j != nil && c.opts.Jobs[j.Pack] == nil {
+		j := d.Tasks[i].Job
+		if j != nil && c.opts.Jobs[j.Pack] == nil {
 			if j.Pack, err = c.keepFor(ctx, j); err != nil {
 				return fmt.Errorf("task %s: %w", d.Tasks[i].Name, err)
 			}

@@ -49,7 +49,8 @@ func (c *Cluster) releaseSlots() (stop func()) {
 	var revision uint64
 	return background.Every(slotsEvery, func(ctx context.Context, n int) {
 		retry := n%slotsAgain == 0 && len(s.users) > 0
-		if now := c.Jobs.Revision(); now != revision || retry {
+		now := c.Jobs.Revision()
+		if now != revision || retry {
 			revision = now
 			for _, status := range c.Jobs.Statuses() {
 				s.look(ctx, status, retry)

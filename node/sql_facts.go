@@ -68,7 +68,8 @@ func (j sqlJobs) shows(
 	}
 	s.Graph = from.Plan.Graph
 	for _, part := range from.Parts {
-		if state := part.Operators[sink].Writer; state != nil && part.Subtask.Index == 0 {
+		state := part.Operators[sink].Writer
+		if state != nil && part.Subtask.Index == 0 {
 			env, err := j.c.connectorEnv(&s, sink)
 			if err == nil {
 				ok, err = views.Shows(ctx, env, state)
@@ -102,7 +103,8 @@ func (r *rereads) examiner(
 		inputs := make([]sqljob.Input, len(scans))
 		var checks tableChecks
 		for i, scan := range scans {
-			if scan.Output = ""; answers[scan] == nil {
+			scan.Output = ""
+			if answers[scan] == nil {
 				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examineForOutput(ctx, &s, scan) })
 			}
 			checks.add(func() (err error) {
@@ -125,7 +127,8 @@ func (r *rereads) examineForOutput(
 		return in, err
 	}
 	scan.Twin = scan.Replaces
-	if gap, _ := errors.AsType[spec.HistoryGap](r.checkScan(ctx, s, scan)); !gap.Unread {
+	gap, _ := errors.AsType[spec.HistoryGap](r.checkScan(ctx, s, scan))
+	if !gap.Unread {
 		return in, nil
 	}
 	lost, err := r.lostHistory(ctx, s, scan)

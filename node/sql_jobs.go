@@ -68,7 +68,8 @@ func (j sqlJobs) keep(ctx context.Context, s *jobmanager.Submission, job *sqljob
 // version of the dialect.
 func (j sqlJobs) start(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	var previous *sqljob.Job
-	if last := j.c.Jobs.Last(s.Pipeline); last != nil {
+	last := j.c.Jobs.Last(s.Pipeline)
+	if last != nil {
 		previous, _ = j.open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
 	}
 	job = job.InVersionOf(previous)
@@ -139,7 +140,8 @@ func (j sqlJobs) sameCode(ctx context.Context, submitted, running string) bool {
 
 // startOf returns the checkpoint that a submission would restore, or nil.
 func (j sqlJobs) startOf(ctx context.Context, s *jobmanager.Submission, restore string) (m *checkpoint.Manifest, err error) {
-	if _, external := j.c.restoreKey(restore); external {
+	_, external := j.c.restoreKey(restore)
+	if external {
 		err = j.c.withSavepoint(ctx, restore, func(from *checkpoint.Source) error {
 			m = from.Manifest
 			return nil
@@ -231,7 +233,8 @@ func (c *Cluster) sameTable(a, b string) bool { return c.tablePlace(a) == c.tabl
 // tablePlace returns a text that is equal for all names and paths of a table.
 func (c *Cluster) tablePlace(table string) string {
 	at, _ := driver.Locate(view.WithoutQuery(table), c.opts.Lake) // its connector reports a path that is wrong
-	if folders := c.lakeRoot().inLake(table); len(folders) > 0 {
+	folders := c.lakeRoot().inLake(table)
+	if len(folders) > 0 {
 		at = strings.ToLower(filepath.Join(folders...))
 	}
 	return at

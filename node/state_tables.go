@@ -160,7 +160,8 @@ func (c *Cluster) dropLayouts(ctx context.Context, g *dataflow.Graph) {
 	if !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool { return op.Layout != nil }) {
 		return
 	}
-	if c.awaitLevel(ctx, control.Recovery); c.level() >= control.SQLKeys {
+	c.awaitLevel(ctx, control.Recovery)
+	if c.level() >= control.SQLKeys {
 		return
 	}
 	for i := range g.Operators {

@@ -24,7 +24,8 @@ func openStore(ctx context.Context, secrets *secret.Store, location string) (obj
 // markOf returns the object by which nodes know the store of a cluster from a folder of the same name on their own
 // machine, which an earlier cluster may have left.
 func markOf(log *cluster.Log) string {
-	if id := log.Self().Cluster; id != "" {
+	id := log.Self().Cluster
+	if id != "" {
 		return sharedMark + "-" + id
 	}
 	return sharedMark

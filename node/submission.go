@@ -60,7 +60,8 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		if again, err = (sqlJobs{c}).succeed(ctx, &s, restore, interval); err != nil {
 			return s, err
 		}
-		if now := s.Options.Checkpoint.Interval; now != before { // by a freshness goal
+		now := s.Options.Checkpoint.Interval
+		if now != before { // by a freshness goal
 			r.Options.Checkpoint.Interval = now
 		}
 	}

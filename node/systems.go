@@ -80,7 +80,8 @@ func (c *Cluster) unwrapSinks(s *jobmanager.Submission) (retries bool, err error
 	}
 	s.Graph.Operators = slices.Clone(s.Graph.Operators)
 	for _, out := range ends.Outputs {
-		if op := s.Graph.Operator(dataflow.OperatorID(out.Name)); op != nil && targets[out.Name] == 1 && !out.Sink.InJob {
+		op := s.Graph.Operator(dataflow.OperatorID(out.Name))
+		if op != nil && targets[out.Name] == 1 && !out.Sink.InJob {
 			op.Connector = &dataflow.Connector{Kind: out.Sink.Kind, Options: out.Options}
 		}
 	}
@@ -144,7 +145,8 @@ func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer
 			continue
 		}
 		if failedAtTruncate(info.Reason, string(op.Name)) {
-			if job, _ := (sqlJobs{c}).open(ctx, last.PackHash); job != nil { // a flow cannot replace its rows
+			job, _ := (sqlJobs{c}).open(ctx, last.PackHash)
+			if job != nil { // a flow cannot replace its rows
 				return spec.HistoryGap{Cause: scan.Truncated}
 			}
 		}
@@ -178,7 +180,8 @@ func (c *Cluster) prepareDatabases(ctx context.Context, s *jobmanager.Submission
 		}
 		o := op.Connector.Options
 		slot := [3]string{o["slot"], o["url"], o[spec.ConnectionOption]}
-		if other, taken := slots[slot]; taken && o["slot"] != "" {
+		other, taken := slots[slot]
+		if taken && o["slot"] != "" {
 			return fmt.Errorf("the sources %q and %q would share the replication slot %s: "+
 				"give each its own, or remove the option", other, op.Name, o["slot"])
 		}

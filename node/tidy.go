@@ -42,7 +42,8 @@ func (c *Cluster) keepTidy() (end func()) {
 		if n%passes == 1 { // also in a process that never runs for long
 			err = errors.Join(err, c.tidyLogs(ctx, now.Add(-logsFor)), anchors{c}.tidy(ctx, now))
 		}
-		if before := now.Add(-sharedFor); n%passes == 0 {
+		before := now.Add(-sharedFor)
+		if n%passes == 0 {
 			err = errors.Join(err, c.tidy(ctx, before), c.tidySchedules(ctx, before), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
 		}
 		if err != nil && ctx.Err() == nil {
@@ -175,7 +176,8 @@ func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 			return err
 		}
 		named := true // the history expires its own objects
-		if hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles); isFile {
+		hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles)
+		if isFile {
 			named = files[hash]
 		} else if hash, isBundle := strings.CutPrefix(info.Key, bundle.Prefix); isBundle {
 			named = bundles[hash]

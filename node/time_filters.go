@@ -50,7 +50,8 @@ func (j sqlJobs) timeFilterNotes(ctx context.Context, of *fsm.Job) map[api.Datas
 
 // liveOrDrained returns the job of a pipeline that runs or has read all its input, or nil.
 func (j sqlJobs) liveOrDrained(p dataflow.Pipeline) *fsm.Job {
-	if live := j.c.Jobs.Live(p); live != nil || !j.c.Jobs.Drained(p) {
+	live := j.c.Jobs.Live(p)
+	if live != nil || !j.c.Jobs.Drained(p) {
 		return live
 	}
 	return j.c.Jobs.Last(p)

@@ -35,7 +35,8 @@ func (c *Cluster) CreateToken(
 		facts = append(facts, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
 			name, strings.Join(lost, ", ")))
 	}
-	if dags := c.dagsOf(token.Token{Name: name}); dags != nil {
+	dags := c.dagsOf(token.Token{Name: name})
+	if dags != nil {
 		facts = append(facts, fmt.Sprintf("takes over the DAGs of the earlier %s (%s)", name, strings.Join(dags, ", ")))
 	}
 	if facts != nil {

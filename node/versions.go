@@ -135,7 +135,8 @@ func fetchWeir(store objstore.Store) func(sum string) (io.ReadCloser, error) {
 
 // checkLevel refuses what needs a protocol version in a cluster with a job manager that does not speak it.
 func (c *Cluster) checkLevel(ctx context.Context, version int, do string) error {
-	if c.awaitLevel(ctx, version); c.level() < version {
+	c.awaitLevel(ctx, version)
+	if c.level() < version {
 		return fmt.Errorf("not all job managers can %s yet: upgrade the others, or remove those that are gone for good (weir nodes remove)", do)
 	}
 	return nil

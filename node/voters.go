@@ -115,7 +115,8 @@ func (j *JobManager) refused(name, reason string) {
 	default:
 		return
 	}
-	if c := j.Leads(); c != nil {
+	c := j.Leads()
+	if c != nil {
 		c.Jobs.Refused(name, reason)
 	} else if j.log.Leader() != "" {
 		_ = j.peers.Report(j.ctx, j.log.Leader(), jobmanager.Refusal{Name: name, Reason: reason}) // the log here has it
@@ -174,12 +175,14 @@ func (j *JobManager) announce() {
 			return
 		}
 		known := j.candidates()
-		if leader := j.log.Leader(); leader != "" {
+		leader := j.log.Leader()
+		if leader != "" {
 			known = append([]string{leader}, known...)
 			var theirs agreement
 			if leader != j.Address() && !met && j.peers.Describe(j.ctx, leader, &theirs) == nil {
 				met = true
-				if no := j.meets(leader, theirs); no != nil {
+				no := j.meets(leader, theirs)
+				if no != nil {
 					j.tell(leader, no)
 					j.fail(no)
 					return
@@ -191,7 +194,8 @@ func (j *JobManager) announce() {
 				continue
 			}
 			err = j.peers.Apply(j.ctx, address, peer.Applicant{Node: self, Address: j.Address(), KeepsUp: j.log.KeepsUp(), Speaks: j.speaks, Cluster: j.log.Self().Cluster})
-			if told = err == nil; told {
+			told = err == nil
+			if told {
 				break
 			}
 		}

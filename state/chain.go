@@ -21,14 +21,16 @@ func (s *Store) Files() []dataflow.FileRef {
 	files := make(map[string]bool, len(out))
 	for i := range out {
 		f := &out[i]
-		if src := s.storage.of(f); src != nil {
+		src := s.storage.of(f)
+		if src != nil {
 			f.Local = src.local()
 			files[src.path] = true
 		} else {
 			files[s.pathOf(*f)] = true // Pebble no longer reads it, a manifest may
 		}
 	}
-	if n := len(s.named); n > 0 && s.named[n-1].epoch == s.epoch {
+	n := len(s.named)
+	if n > 0 && s.named[n-1].epoch == s.epoch {
 		maps.Copy(s.named[n-1].files, files)
 	} else {
 		s.named = append(s.named, named{s.epoch, files})
@@ -55,7 +57,8 @@ func (s *Store) Uploaded(local, object string, offset int64) {
 			continue
 		}
 		f.Object, f.Offset = object, offset
-		if src := s.storage.get(name); src != nil {
+		src := s.storage.get(name)
+		if src != nil {
 			src.uploaded(object, offset)
 		}
 	}

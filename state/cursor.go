@@ -27,11 +27,13 @@ type cursor struct {
 // dear counts a row that it stands at, and tells now and then that the last ones have each taken many blocks
 // from files because they lie in many. It may move on.
 func (c *cursor) dear() bool {
-	if c.rows++; c.rows%dearRows != 0 {
+	c.rows++
+	if c.rows%dearRows != 0 {
 		return false
 	}
 	was := c.many
-	if c.many = false; c.Valid() {
+	c.many = false
+	if c.Valid() {
 		c.Next() // over all versions of the row
 		did := c.Stats()
 		read := did.InternalStats.BlockBytes - did.InternalStats.BlockBytesInCache

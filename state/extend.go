@@ -72,7 +72,8 @@ func (s *Store) Warm(ctx context.Context) {
 	p, inTime := pace{s: s}, s.inTime(warmFor)
 	for n, ok := 0, it.First(); ok; n, ok = n+1, it.Next() {
 		if n&1023 == 0 {
-			if p.step(); ctx.Err() != nil || !inTime() || s.opts.Shared.cacheFull() {
+			p.step()
+			if ctx.Err() != nil || !inTime() || s.opts.Shared.cacheFull() {
 				break
 			}
 		}
@@ -92,7 +93,8 @@ func (s *Store) Touch(ctx context.Context) {
 	for g := s.Groups(); g.From < g.To && ctx.Err() == nil && inTime(); g.From++ {
 		it.SeekPrefixGE(groupKey(g.From))
 		it.SeekGE(groupKey(g.From))
-		if did := it.Stats().InternalStats; did.BlockBytes-did.BlockBytesInCache > read+touchBytes {
+		did := it.Stats().InternalStats
+		if did.BlockBytes-did.BlockBytesInCache > read+touchBytes {
 			read = did.BlockBytes - did.BlockBytesInCache
 			p.step()
 		}
@@ -113,7 +115,8 @@ func (s *Store) Placed(files []dataflow.FileRef) {
 	lacking := slices.DeleteFunc(slices.Clone(s.chain), func(f dataflow.FileRef) bool { return f.Object != "" })
 	s.mu.Unlock()
 	for _, f := range lacking {
-		if p := placed[fileName(f)]; p.Object != "" {
+		p := placed[fileName(f)]
+		if p.Object != "" {
 			s.Uploaded(s.pathOf(f), p.Object, p.Offset)
 		}
 	}

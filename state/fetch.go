@@ -26,7 +26,8 @@ func Fetch(ctx context.Context, o Options, files []dataflow.FileRef) error {
 	var sources []*source
 	seen := map[string]bool{}
 	for _, f := range files {
-		if name := fileName(f); !seen[name] {
+		name := fileName(f)
+		if !seen[name] {
 			seen[name] = true
 			sources = append(sources, s.newSource(f))
 		}

@@ -68,7 +68,8 @@ func filterMask(low uint32, i int) uint64 {
 func (l *filterLayer) has(h uint64) bool {
 	b, low := l.block(h), uint32(h)
 	for i := range b {
-		if m := filterMask(low, i); atomic.LoadUint64(&b[i])&m != m {
+		m := filterMask(low, i)
+		if atomic.LoadUint64(&b[i])&m != m {
 			return false
 		}
 	}
@@ -78,7 +79,8 @@ func (l *filterLayer) has(h uint64) bool {
 func (l *filterLayer) add(h uint64) {
 	b, low := l.block(h), uint32(h)
 	for i := range b {
-		if m := filterMask(low, i); b[i]&m != m {
+		m := filterMask(low, i)
+		if b[i]&m != m {
 			atomic.OrUint64(&b[i], m)
 		}
 	}

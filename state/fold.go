@@ -33,7 +33,8 @@ func foldRuns(refs []dataflow.FileRef) (runs []*foldRun) {
 			run = &foldRun{}
 			runs = append(runs, run)
 		}
-		if run.files, run.bytes = refs[end-1:end+len(run.files)], run.bytes+size; !small {
+		run.files, run.bytes = refs[end-1:end+len(run.files)], run.bytes+size
+		if !small {
 			run = nil
 		}
 	}

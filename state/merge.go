@@ -153,7 +153,8 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 	var last []byte
 	for n, p := 1, (pace{s: s}); len(next) > 0; n++ {
 		if n&127 == 0 {
-			if p.step(); ctx.Err() != nil {
+			p.step()
+			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			} else if s.leaving.Load() {
 				return errLeaving
@@ -231,7 +232,8 @@ type fileReader struct {
 
 func (s *Store) openFile(ctx context.Context, f dataflow.FileRef) (*fileReader, error) {
 	path := s.pathOf(f)
-	if src := s.storage.of(&f); src != nil {
+	src := s.storage.of(&f)
+	if src != nil {
 		path = src.local()
 	}
 	if path == "" {

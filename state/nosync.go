@@ -43,7 +43,8 @@ type newFile struct {
 func (f *newFile) Write(p []byte) (int, error) { return f.steps.Write(p) }
 
 func (f *newFile) step() error {
-	if f.left = f.urgent; f.left {
+	f.left = f.urgent
+	if f.left {
 		return nil
 	}
 	return f.File.SyncData()

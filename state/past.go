@@ -63,14 +63,16 @@ func (s *Store) tendPast(drops bool) *past {
 
 // agePast ends one that is kept for long enough. Any goroutine.
 func (s *Store) agePast() {
-	if p := s.past.Load(); p != nil && s.opts.Clock.Monotonic() >= time.Duration(p.until.Load()) {
+	p := s.past.Load()
+	if p != nil && s.opts.Clock.Monotonic() >= time.Duration(p.until.Load()) {
 		s.end(p)
 	}
 }
 
 // endPast lets all rows be read where they are now. Any goroutine.
 func (s *Store) endPast() {
-	if p := s.past.Load(); p != nil {
+	p := s.past.Load()
+	if p != nil {
 		s.end(p)
 	}
 }
@@ -98,7 +100,8 @@ func (p *past) clone(o *pebble.IterOptions) (*pebble.Iterator, error) {
 
 // note tells p of a key that is written or deleted, and returns it unless that was one too many. s.write is held.
 func (s *Store) note(p *past, key []byte) *past {
-	if p.hashes = append(p.hashes, maphash.Bytes(p.seed, key)); len(p.hashes) < hashBatch {
+	p.hashes = append(p.hashes, maphash.Bytes(p.seed, key))
+	if len(p.hashes) < hashBatch {
 		return p
 	}
 	return s.noted(p)
@@ -108,7 +111,8 @@ func (s *Store) note(p *past, key []byte) *past {
 func (s *Store) noted(p *past) *past {
 	p.since.add(p.hashes)
 	p.hashes = p.hashes[:0]
-	if keys, _ := p.since.stats(); keys > pastKeys {
+	keys, _ := p.since.stats()
+	if keys > pastKeys {
 		s.end(p)
 		return nil
 	}

@@ -57,7 +57,8 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 	}
 	s.loaded.Store(true)
 	same, sparse := 0, s.Sparse(len(ask))
-	if p := s.past.Load(); p != nil {
+	p := s.past.Load()
+	if p != nil {
 		same = p.divide(ask, keys)
 		if err := s.loadFrom(&p.shelf, ask[:same], keys, sparse, f == nil, got); err != nil {
 			return err
@@ -69,7 +70,8 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 // loadFrom reads rows with the cursors of a shelf, and one by one what those do not give.
 func (s *Store) loadFrom(from *shelf, ask []int, keys [][]byte, sparse, doubt bool, got func(i int, row []byte) error) error {
 	slices.SortFunc(ask, func(a, b int) int {
-		if c := bytes.Compare(keys[a], keys[b]); c != 0 {
+		c := bytes.Compare(keys[a], keys[b])
+		if c != 0 {
 			return c
 		}
 		return cmp.Compare(a, b)
@@ -130,7 +132,8 @@ func (s *Store) loadSorted(from *shelf, ask []int, keys [][]byte, doubt bool, go
 	var it *cursor
 	defer func() { from.put(it) }()
 	for n, i := range ask {
-		if g := keyGroup(keys[i]); it == nil || !it.groups.Contains(g) {
+		g := keyGroup(keys[i])
+		if it == nil || !it.groups.Contains(g) {
 			from.put(it)
 			if it, err = from.take(g, doubt); err != nil {
 				return n, nil
@@ -220,7 +223,8 @@ func (s *Store) readError(doing string, err error) error {
 // returns. Rows ingested after the start of the loop are not seen.
 func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, row []byte) bool) {
-		if s.scanErr = s.Err(); s.scanErr != nil {
+		s.scanErr = s.Err()
+		if s.scanErr != nil {
 			return
 		}
 		s.mu.Lock()

@@ -99,7 +99,8 @@ func (s *Store) tableBytes() (all, linked, loose int64, err error) {
 	defer s.mu.Unlock()
 	for _, l := range levels {
 		for _, t := range l {
-			if all += int64(t.Size); t.BackingType == pebble.BackingTypeExternal {
+			all += int64(t.Size)
+			if t.BackingType == pebble.BackingTypeExternal {
 				linked += int64(t.Size)
 			} else if s.pins[uint64(t.BackingSSTNum)] == nil {
 				loose += int64(t.Size)

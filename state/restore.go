@@ -119,7 +119,8 @@ func clip(files []dataflow.FileRef, owned dataflow.KeyGroups) []dataflow.FileRef
 	var out []dataflow.FileRef
 	for _, f := range files {
 		f.Groups = f.Groups.Intersect(owned)
-		if from, to := bounds(f); f.Groups.Len() > 0 && bytes.Compare(from, to) < 0 {
+		from, to := bounds(f)
+		if f.Groups.Len() > 0 && bytes.Compare(from, to) < 0 {
 			out = append(out, f)
 		}
 	}
@@ -129,7 +130,8 @@ func clip(files []dataflow.FileRef, owned dataflow.KeyGroups) []dataflow.FileRef
 // bounds returns the part [from, to) of a file that its Groups leave.
 func bounds(f dataflow.FileRef) (from, to []byte) {
 	from, to = f.Smallest, keyAfter(f.Largest)
-	if g := groupKey(f.Groups.From); bytes.Compare(g, from) > 0 {
+	g := groupKey(f.Groups.From)
+	if bytes.Compare(g, from) > 0 {
 		from = g
 	}
 	if g := groupKey(f.Groups.To); bytes.Compare(g, to) < 0 {
@@ -234,7 +236,8 @@ func (s *Store) localized(err error, left *int) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if *left--; s.unsure == 0 {
+	*left--
+	if s.unsure == 0 {
 		close(s.local)
 	}
 }
@@ -249,7 +252,8 @@ const (
 
 // rest is called after each read of a comparison, until somebody wants to know what comes of it.
 func (s *Store) rest(took time.Duration) {
-	if took = max(took, leastRead); s.atEase() && s.opts.Shared.opts.Crowded() {
+	took = max(took, leastRead)
+	if s.atEase() && s.opts.Shared.opts.Crowded() {
 		took *= crowdedRest
 	}
 	t := s.opts.Clock.NewTimer(restFor * took)
@@ -348,7 +352,8 @@ func (s *Store) estimateRows() (rows int64, ok bool) {
 	var known, unknown uint64 // bytes
 	for _, l := range levels {
 		for _, t := range l {
-			if n := t.TableStats.NumEntries; n > 0 {
+			n := t.TableStats.NumEntries
+			if n > 0 {
 				rows += int64(n) - int64(min(n, 2*t.TableStats.NumDeletions))
 				known += t.Size
 			} else {
@@ -405,7 +410,8 @@ func (s *Store) tryBuildFilter() bool {
 	for _, f := range s.chain {
 		rows += f.Rows
 	}
-	if f := s.filter.Load(); f != nil {
+	f := s.filter.Load()
+	if f != nil {
 		keys, _ := f.stats()
 		rows = min(rows, keys)
 	}

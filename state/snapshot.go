@@ -126,7 +126,8 @@ func (s *Snapshot) Scan(ctx context.Context, from, to []byte) (*Rows, error) {
 	for i, ref := range s.files {
 		within := spi.Span{From: from, To: to}
 		first, end := bounds(ref)
-		if within = overlap(within, spi.Span{From: first, To: end}); within.From == nil {
+		within = overlap(within, spi.Span{From: first, To: end})
+		if within.From == nil {
 			continue
 		}
 		f, err := s.file(ctx, i)
@@ -157,7 +158,8 @@ func overlap(a, b spi.Span) spi.Span {
 
 func (r *Rows) add(h *fileHead, f *snapshotFile, within spi.Span) (err error) {
 	for _, d := range f.drops {
-		if d = overlap(d, within); d.From != nil {
+		d = overlap(d, within)
+		if d.From != nil {
 			r.drops = append(r.drops, fileDrop{h.age, d})
 		}
 	}
@@ -207,7 +209,8 @@ func (r *Rows) Next() bool {
 		for ; r.err == nil && len(r.heads) > 0 && bytes.Equal(r.heads[0].key, r.Key); versions++ {
 			r.advance()
 		}
-		if r.repeated = versions > 1; live && r.err == nil {
+		r.repeated = versions > 1
+		if live && r.err == nil {
 			return true
 		}
 	}
@@ -278,7 +281,8 @@ func (f *pagedFile) ReadAt(ctx context.Context, p []byte, off int64) error {
 	}
 	for len(p) > 0 {
 		at := page{start: off - off%pageBytes}
-		if i := slices.IndexFunc(f.pages, func(have page) bool { return have.start == at.start }); i >= 0 {
+		i := slices.IndexFunc(f.pages, func(have page) bool { return have.start == at.start })
+		if i >= 0 {
 			at = f.pages[i]
 			f.pages = slices.Delete(f.pages, i, i+1)
 		} else {

@@ -40,7 +40,8 @@ func (s *Sorter) Add(key, value []byte) error {
 	both := slices.Concat(key, value)
 	s.buffer = append(s.buffer, sortedRow{both[:len(key)], both[len(key):]})
 	const overhead = 64
-	if s.held += len(both) + overhead; s.held < cmp.Or(s.BufferBytes, 32<<20) {
+	s.held += len(both) + overhead
+	if s.held < cmp.Or(s.BufferBytes, 32<<20) {
 		return nil
 	}
 	return s.spill()

@@ -146,7 +146,8 @@ func (s *source) readAt(ctx context.Context, p []byte, off int64) error {
 		_, err := s.file.ReadAt(p, off)
 		return err
 	}
-	if at := s.length - int64(len(s.tail)); off >= at && s.tail != nil {
+	at := s.length - int64(len(s.tail))
+	if off >= at && s.tail != nil {
 		defer s.mu.RUnlock()
 		copy(p, s.tail[off-at:])
 		return nil

@@ -354,7 +354,8 @@ func normalize(spans []spi.Span) []spi.Span {
 	slices.SortFunc(spans, func(a, b spi.Span) int { return bytes.Compare(a.From, b.From) })
 	out := spans[:0]
 	for _, s := range spans {
-		if n := len(out); n > 0 && bytes.Compare(s.From, out[n-1].To) <= 0 {
+		n := len(out)
+		if n > 0 && bytes.Compare(s.From, out[n-1].To) <= 0 {
 			if bytes.Compare(s.To, out[n-1].To) > 0 {
 				out[n-1].To = s.To
 			}

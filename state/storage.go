@@ -70,7 +70,8 @@ func (s *storage) ReadObject(_ context.Context, name string) (remote.ObjectReade
 
 // Size is part of remote.Storage.
 func (s *storage) Size(name string) (int64, error) {
-	if src := s.get(name); src != nil {
+	src := s.get(name)
+	if src != nil {
 		return src.length, nil
 	}
 	return 0, fmt.Errorf("state: file %s: %w", name, iofs.ErrNotExist)
@@ -129,7 +130,8 @@ func (r *sourceReader) readWithRests(ctx context.Context, p []byte, off int64) e
 		if err := r.src.readAt(ctx, slice, off); err != nil {
 			return err
 		}
-		if off += int64(len(slice)); r.store.atEase() {
+		off += int64(len(slice))
+		if r.store.atEase() {
 			at.rest(min(c.Monotonic()-began, easeRun))
 		}
 	}
@@ -148,7 +150,8 @@ func (s *storage) put(src *source) {
 func (s *storage) remove(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if src := s.sources[name]; src != nil {
+	src := s.sources[name]
+	if src != nil {
 		src.swept.Store(true)
 	}
 	delete(s.sources, name)

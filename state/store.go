@@ -272,7 +272,8 @@ func (s *Store) setFilter(f *filter) {
 	if f != nil {
 		_, grown = f.stats()
 	}
-	if old := s.filter.Swap(f); old != nil {
+	old := s.filter.Swap(f)
+	if old != nil {
 		_, n := old.stats()
 		grown -= n
 	}
@@ -312,7 +313,8 @@ func (s *Store) Bytes() int64 {
 // Err returns the error that made the store useless, such as a *CorruptError; nil
 // while it is not. Any goroutine.
 func (s *Store) Err() error {
-	if p := s.failure.Load(); p != nil {
+	p := s.failure.Load()
+	if p != nil {
 		return *p
 	}
 	return nil

@@ -40,7 +40,8 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 		return nil, fmt.Errorf("state: epoch %d after epoch %d", epoch, s.epoch)
 	}
 	s.epoch = epoch
-	if leaving := s.held() && s.atEase(); s.leaving.Swap(leaving) && !leaving {
+	leaving := s.held() && s.atEase()
+	if s.leaving.Swap(leaving) && !leaving {
 		s.opts.Shared.wake() // Pebble does not ask twice
 	}
 	run := s.newRun(epoch)
@@ -108,7 +109,8 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 	n := 0
 	failed := error(nil)
 	err = mergeFrozen(frozen, func(key, value []byte) bool {
-		if n++; n&1023 == 0 && ctx.Err() != nil {
+		n++
+		if n&1023 == 0 && ctx.Err() != nil {
 			failed = context.Cause(ctx)
 			return false
 		}
@@ -184,7 +186,8 @@ func (s *Store) addHashes(hashes []uint64) {
 	if next != nil {
 		next.filter.add(hashes)
 	}
-	if f := s.filter.Load(); f != nil && (next == nil || f != next.filter) {
+	f := s.filter.Load()
+	if f != nil && (next == nil || f != next.filter) {
 		s.opts.Shared.filters.Add(f.add(hashes))
 	}
 }
@@ -279,7 +282,8 @@ func chunks(f spi.Frozen, failed *error) iter.Seq[*chunk] {
 			}
 			return more
 		})
-		if *failed = err; err == nil && more && len(c.rows) > 0 {
+		*failed = err
+		if err == nil && more && len(c.rows) > 0 {
 			yield(c)
 		}
 	}

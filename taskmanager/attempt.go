@@ -180,7 +180,8 @@ func (a *attempt) open() error {
 func (a *attempt) note(op dataflow.OperatorID, text string) {
 	a.notes.Lock()
 	defer a.notes.Unlock()
-	if text = string(op) + ": " + text; !slices.Contains(a.notes.all, text) {
+	text = string(op) + ": " + text
+	if !slices.Contains(a.notes.all, text) {
 		a.notes.all = append(a.notes.all, text)
 	}
 }
@@ -366,7 +367,8 @@ func (a *attempt) order(m control.Message) {
 func order(live *actors.Attempt, m control.Message) {
 	switch m := m.(type) {
 	case control.Start:
-		if s := m.Sample; s != nil {
+		s := m.Sample
+		if s != nil {
 			live.Sample(s.ID, s.Operator, s.Port)
 		} else if m.As == 0 || m.As == live.Number() {
 			live.Start()
@@ -451,7 +453,8 @@ func (e events) Ready(s dataflow.SubtaskID) { e.a.inbox.Put(decide.Ready{Subtask
 func (e events) Acked(
 	_ dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, _ []dataflow.FileRef, allows control.Allowance,
 ) {
-	if d := &e.a.deploy; failpoint.Armed() {
+	d := &e.a.deploy
+	if failpoint.Armed() {
 		failpoint.Record(map[string]any{"job": d.Job, "epoch": epoch, "attempt": d.Attempt, "node": e.a.m.opts.Node, "pid": os.Getpid(), "subtask": part.Subtask, "groups": part.Groups})
 	}
 	e.a.inbox.Put(decide.Acked{Epoch: epoch, Part: part, Allows: allows})

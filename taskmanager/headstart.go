@@ -40,7 +40,8 @@ func (a *attempt) poise(sources map[string]spi.SourceDriver) {
 	h.stores = map[dataflow.SubtaskID]*state.Store{}
 	h.ctx, h.cancel = context.WithCancel(a.ctx)
 	for _, s := range d.Subtasks {
-		if head := d.Plan.Graph.Operator(s.Chain); head.Kind == dataflow.KindSource {
+		head := d.Plan.Graph.Operator(s.Chain)
+		if head.Kind == dataflow.KindSource {
 			if r, ok := sources[head.Connector.Kind].(spi.Rereadable); !ok || !r.Rereadable(*head.Connector) {
 				a.note(head.Name, "two attempts cannot read it at a time, so its rows waited until the last checkpoint was committed")
 				continue
@@ -68,7 +69,8 @@ func (a *attempt) follow(parts []dataflow.Part) {
 			a.inbox.Put(failure(dataflow.SubtaskID{}, err, false))
 			return
 		}
-		if calm := a.m.opts.Calm; calm != nil {
+		calm := a.m.opts.Calm
+		if calm != nil {
 			calm(h.ctx)
 		}
 		h.touch()
@@ -155,7 +157,8 @@ func (a *attempt) found(m control.Cut) control.Cut {
 	m.Part = m.Part.Clone()
 	dirs := a.folders(m.Part.Subtask.Chain)
 	for i := range m.Part.Files {
-		if f := m.Part.Files[i : i+1]; f[0].Object == "" {
+		f := m.Part.Files[i : i+1]
+		if f[0].Object == "" {
 			copy(f, state.FindLocal(a.m.opts.FS, f, dirs...))
 		}
 	}
@@ -165,7 +168,8 @@ func (a *attempt) found(m control.Cut) control.Cut {
 // await opens a keyed subtask with what the one before it has left here.
 func (a *attempt) await(e decide.Await) {
 	var legacy *actors.Legacy
-	if old := a.before; e.Of != nil && old != nil && old.live.Of(*e.Of) != nil {
+	old := a.before
+	if e.Of != nil && old != nil && old.live.Of(*e.Of) != nil {
 		legacy = old.live.Of(*e.Of).Legacy(*e.Of, e.Epoch)
 	}
 	if legacy != nil {
@@ -178,12 +182,14 @@ func (a *attempt) await(e decide.Await) {
 // stores. Its own have what they need of it.
 func (a *attempt) dropFormer() {
 	old := a.before
-	if a.before = nil; old == nil {
+	a.before = nil
+	if old == nil {
 		return
 	}
 	dir := a.m.localDir(old.deploy)
 	a.m.wg.Go(func() {
-		if <-old.closed; a.m.opts.FS == state.Disk() {
+		<-old.closed
+		if a.m.opts.FS == state.Disk() {
 			thin.Out(a.m.opts.Clock, dir)
 		}
 		a.remove(dir)
@@ -197,7 +203,8 @@ func (a *attempt) endHeadStarts() {
 	all := slices.Collect(maps.Keys(a.m.mu.unclosed))
 	a.m.mu.Unlock()
 	for _, b := range all {
-		if d := &b.deploy; d.Job == a.deploy.Job && d.Beside != nil && d.Beside.Attempt == a.deploy.Attempt {
+		d := &b.deploy
+		if d.Job == a.deploy.Job && d.Beside != nil && d.Beside.Attempt == a.deploy.Attempt {
 			b.inbox.Put(decide.Message{Message: control.Cancel{To: d.To}})
 			<-b.closed
 		}

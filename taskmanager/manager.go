@@ -199,7 +199,8 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 		m.mu.Lock()
 		delete(m.mu.attempts, d.To)
 		m.mu.roster.Over(d.To)
-		if left := a.left(); len(left) > 0 {
+		left := a.left()
+		if len(left) > 0 {
 			m.mu.former[d.Job] = left
 		}
 		if !a.final {

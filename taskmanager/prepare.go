@@ -88,7 +88,8 @@ func (a *ahead) fetch(d control.Deploy) error {
 	a.fetching.Lock()
 	defer a.fetching.Unlock()
 	for _, s := range d.Subtasks {
-		if own := checkpoint.Files(d.Parts, &d.Plan, s); len(own) > 0 {
+		own := checkpoint.Files(d.Parts, &d.Plan, s)
+		if len(own) > 0 {
 			files = append(files, state.FindLocal(a.m.opts.FS, own, append(a.m.stores(d.Job, s.Chain), a.store)...)...)
 		}
 	}

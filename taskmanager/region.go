@@ -43,7 +43,8 @@ func regionsOf(p *dataflow.Plan, sources map[string]spi.SourceDriver, sinks map[
 
 // around returns the region of a subtask; nil if that is the whole job.
 func (r *regions) around(s dataflow.SubtaskID) []dataflow.SubtaskID {
-	if i := slices.IndexFunc(r.all, func(region []dataflow.SubtaskID) bool { return slices.Contains(region, s) }); i >= 0 && len(r.all) > 1 {
+	i := slices.IndexFunc(r.all, func(region []dataflow.SubtaskID) bool { return slices.Contains(region, s) })
+	if i >= 0 && len(r.all) > 1 {
 		return r.all[i]
 	}
 	return nil
@@ -71,7 +72,8 @@ func (a *attempt) spawn(opts actors.Options, as dataflow.Attempt, subtasks []dat
 		if err != nil {
 			return err
 		}
-		if a.live.Put(live); w != nil {
+		a.live.Put(live)
+		if w != nil {
 			w.users = append(w.users, wireUser{live, opts.Subtasks[0], decide.Neighbours(a.topology.PlanIndex, opts.Subtasks)})
 		}
 	}
@@ -115,7 +117,8 @@ func (r *regions) subtasks() []dataflow.SubtaskID {
 func (a *attempt) haltRegion(h decide.Halt) {
 	var some []*actors.Attempt
 	for _, s := range h.Subtasks {
-		if live := a.live.Of(s); live != nil && !slices.Contains(some, live) {
+		live := a.live.Of(s)
+		if live != nil && !slices.Contains(some, live) {
 			some = append(some, live)
 		}
 	}
@@ -145,7 +148,8 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	opts.Attempt, opts.LastEpoch, opts.Trace, opts.Ahead, opts.Restored = e.As, e.LastEpoch, e.Trace, false, nil
 	opts.Skips, opts.Letters, opts.Overrides = e.Records.Skips, e.Records.Letters, e.Records.Overrides
 	opts.SourceContext = a.m.sourceContext(e.Records)
-	if opts.Log = a.log.With("as", e.As); e.Restored != 0 {
+	opts.Log = a.log.With("as", e.As)
+	if e.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: e.Restored, Parts: e.Parts}
 	}
 	if e.Peers == nil {

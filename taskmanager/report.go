@@ -82,7 +82,8 @@ func (a *attempt) report() {
 
 // sendTables tells the job manager at once of table versions that were committed or read.
 func (a *attempt) sendTables() {
-	if changes := a.tables.Changes(); changes != nil {
+	changes := a.tables.Changes()
+	if changes != nil {
 		a.send(control.TablesChanged{To: a.deploy.To, Tables: *changes})
 	}
 }

@@ -119,7 +119,8 @@ func (t *stateTable) divide(plan *dataflow.PlanIndex) {
 	t.chains = map[dataflow.OperatorID][]dataflow.StateInfo{}
 	for _, s := range t.infos {
 		var id dataflow.OperatorID
-		if c := plan.Chain(s.Operator); c != nil {
+		c := plan.Chain(s.Operator)
+		if c != nil {
 			id = c.ID
 		}
 		t.chains[id] = append(t.chains[id], s)

@@ -20,7 +20,8 @@ type thrift struct {
 
 // begin is called when a handover is near, or has just been.
 func (t *thrift) begin(o *Options) {
-	if t.until.Store(int64(o.Clock.Monotonic() + thriftFor)); o.Scarce != nil {
+	t.until.Store(int64(o.Clock.Monotonic() + thriftFor))
+	if o.Scarce != nil {
 		o.Scarce(thriftFor)
 	}
 }

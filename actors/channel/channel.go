@@ -159,7 +159,8 @@ func (s *Sender) Grant(c Credit) {
 	if c.Rows > 0 {
 		s.window = s.rows
 	}
-	if s.timer = c.Timer; c.Timed {
+	s.timer = c.Timer
+	if c.Timed {
 		s.time = max(s.time, c.Time)
 	}
 }

@@ -130,7 +130,8 @@ func Parse(b []byte) (f Frame, n int, err error) {
 		return Frame{}, 0, nil
 	}
 	body := b[:size-crcBytes]
-	if got, want := crc32.Checksum(body, castagnoli), binary.LittleEndian.Uint32(b[size-crcBytes:]); got != want {
+	got, want := crc32.Checksum(body, castagnoli), binary.LittleEndian.Uint32(b[size-crcBytes:])
+	if got != want {
 		return Frame{}, 0, corrupt("checksum %08x, want %08x", got, want)
 	}
 	if body[5]&^flagMore != 0 {
@@ -347,7 +348,8 @@ func (a *Assembler) item(f Frame, p []byte) (channel.Item, error) {
 		}
 		it.Bytes = int64(n)
 		var free spi.Batch
-		if last := len(a.free) - 1; last >= 0 {
+		last := len(a.free) - 1
+		if last >= 0 {
 			free, a.free = a.free[last], a.free[:last]
 		}
 		var err error
@@ -361,7 +363,8 @@ func (a *Assembler) item(f Frame, p []byte) (channel.Item, error) {
 		want = 16
 	case channel.Barrier:
 		want = 16
-		if at := len(p) - 4; at >= want && at%8 <= 1 && binary.LittleEndian.Uint32(p[at:]) != 0 {
+		at := len(p) - 4
+		if at >= want && at%8 <= 1 && binary.LittleEndian.Uint32(p[at:]) != 0 {
 			it.Behind, p = binary.LittleEndian.Uint32(p[at:]), p[:at]
 		}
 		if len(p) >= 24 && binary.LittleEndian.Uint64(p[16:]) != 0 {

@@ -49,7 +49,8 @@ func (m *Machine) setAside(stays dataflow.KeyGroups, speed float64) {
 	m.aside = &aside{n: n, stays: stays, window: m.window}
 	m.aside.most = channel.Window{Rows: max(aheadRows, int64(speed*asideSeconds)), Bytes: max(aheadBytes, m.cfg.MemoryBudget/4)}
 	m.aside.window.Rows = max(m.cfg.Window.Rows, min(maxRows, int64(speed*windowNanos/1e9)/int64(n)))
-	if m.newcomer, m.swift = stays.Len() == 0, speed >= swiftSpeed; !m.newcomer && !m.swift && m.sparse() { // rows of keys that stay wait behind what is let in
+	m.newcomer, m.swift = stays.Len() == 0, speed >= swiftSpeed
+	if !m.newcomer && !m.swift && m.sparse() { // rows of keys that stay wait behind what is let in
 		m.window.Rows = max(1, max(int64(speed*easedNanos/1e9), sparseRows)/int64(n))
 		m.aside.window.Rows = m.window.Rows
 	}
@@ -158,7 +159,8 @@ func (m *Machine) tendTwin(i int) {
 	}
 	in := m.ins[i]
 	twin := in.twin
-	if in.twin, in.touched = nil, true; !twin.ended {
+	in.twin, in.touched = nil, true
+	if !twin.ended {
 		m.endInput(a.n + i) // the input itself is not ahead of it
 	}
 	if slices.ContainsFunc(m.ins, func(in *input) bool { return in.twin != nil }) {

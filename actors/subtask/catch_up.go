@@ -15,7 +15,8 @@ func (s *source) catchingUp() bool {
 	if !s.m.ops[0].cfg.CatchUp || s.m.ops[0].cfg.Until != nil {
 		return false
 	}
-	if _, versioned := readerAs[spi.VersionedReader](s.reader); versioned {
+	_, versioned := readerAs[spi.VersionedReader](s.reader)
+	if versioned {
 		return false
 	}
 	s.noteCaughtUp()

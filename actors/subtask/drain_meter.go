@@ -33,7 +33,8 @@ func (d *drainMeter) observe(rows, nanos int64) {
 	span, took := d.span(), float64(d.pending)
 	keep := span / (span + took)
 	d.rows, d.nanos, d.pending = d.rows*keep+float64(rows), d.nanos*keep+took, 0
-	if most := meterMemory * span; d.nanos > most {
+	most := meterMemory * span
+	if d.nanos > most {
 		d.rows, d.nanos = d.rows*most/d.nanos, most
 	}
 }

@@ -80,7 +80,8 @@ func (m *Machine) Trigger(e dataflow.Epoch) {
 		return
 	}
 	m.unproven.Since = 0
-	if m.stay(); m.src != nil || m.phase != running || m.align.Live() == 0 {
+	m.stay()
+	if m.src != nil || m.phase != running || m.align.Live() == 0 {
 		m.due = max(m.due, e)
 		return
 	}
@@ -175,7 +176,8 @@ func (m *Machine) arrived(i int) {
 	it := *m.ins[i].recv.Head()
 	m.ins[i].pop(nil)
 	e := it.Epoch
-	if m.Complete(it.Complete); it.Moves {
+	m.Complete(it.Complete)
+	if it.Moves {
 		m.Move(e)
 	}
 	m.Flush(e, it.Flush)
@@ -352,7 +354,8 @@ func (m *Machine) Prepared(op int, e dataflow.Epoch, p spi.Prepared, err error) 
 			m.fail(op, err)
 			return
 		}
-		if o.writer.refused++; o.writer.refused >= prepareTries {
+		o.writer.refused++
+		if o.writer.refused >= prepareTries {
 			// A writer that lost rows it was given can only refuse: restore.
 			m.fail(op, fmt.Errorf("it could not prepare %d epochs in a row: %w", o.writer.refused, err))
 			return

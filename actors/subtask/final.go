@@ -51,7 +51,8 @@ func (m *Machine) areFinal(sources dataflow.Ear) bool {
 // sourceRanges returns Config.SourceRanges.
 func sourceRanges(plan *dataflow.Plan, h *dataflow.Hearing) (all [][2]int) {
 	for _, c := range plan.Chains {
-		if first := h.Number(dataflow.SubtaskID{Chain: c.ID}); first >= 0 {
+		first := h.Number(dataflow.SubtaskID{Chain: c.ID})
+		if first >= 0 {
 			all = append(all, [2]int{first, first + c.Parallelism})
 		}
 	}

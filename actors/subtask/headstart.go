@@ -54,7 +54,8 @@ func (m *Machine) tellCut() {
 
 // rest is called at each barrier.
 func (m *Machine) rest(e dataflow.Epoch) {
-	if m.rests = 0; e == m.leaves {
+	m.rests = 0
+	if e == m.leaves {
 		m.rests = m.now + restMicros
 	}
 }
@@ -78,7 +79,8 @@ func (m *Machine) farthest(next []spi.Batch) int {
 		most = m.cfg.BatchRows
 	}
 	for i, b := range next {
-		if rows += b.Len(); rows >= most {
+		rows += b.Len()
+		if rows >= most {
 			return i + 1
 		}
 	}

@@ -67,13 +67,15 @@ func (h host) Send(p int, b spi.Batch) spi.Batch {
 		b.Reset()
 		return b
 	}
-	if n := len(pt.free); n > 0 {
+	n := len(pt.free)
+	if n > 0 {
 		f := pt.free[n-1]
 		pt.free = pt.free[:n-1]
 		return f
 	}
 	if e, ok := pt.to[len(pt.to)-1].(*out); ok && e.sent == e.sizer {
-		if f := e.pick(); f != nil {
+		f := e.pick()
+		if f != nil {
 			return f
 		}
 	}
@@ -101,14 +103,16 @@ func (h host) Load(probes []uint64, keys [][]byte, got func(i int, row []byte) e
 }
 
 func (h host) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
-	if s := h.o.m.cfg.Store; s != nil {
+	s := h.o.m.cfg.Store
+	if s != nil {
 		return s.Scan(from, to)
 	}
 	return func(func([]byte, []byte) bool) {}
 }
 
 func (h host) ScanErr() error {
-	if s := h.o.m.cfg.Store; s != nil {
+	s := h.o.m.cfg.Store
+	if s != nil {
 		return s.ScanErr()
 	}
 	return errNoStore
@@ -124,7 +128,8 @@ func (h host) Empty(id dataflow.StateID, group int) bool {
 // have not crowded for long. Behind a head start it is true only now and then.
 func (h host) Settled() bool {
 	m := h.o.m
-	if _, aligning := m.align.Epoch(); aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) || m.patience > 0 && m.crowded() {
+	_, aligning := m.align.Epoch()
+	if aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) || m.patience > 0 && m.crowded() {
 		return false
 	}
 	return m.mayRecall() && (m.cfg.Store == nil || m.cfg.Store.Settled())
@@ -134,7 +139,8 @@ func (h host) Settled() bool {
 func (h host) AtEase() bool { return h.o.m.easedSparse() }
 
 func (h host) Now() int64 {
-	if clock := h.o.m.cfg.Clock; clock != nil {
+	clock := h.o.m.cfg.Clock
+	if clock != nil {
 		return clock()
 	}
 	return h.o.m.now

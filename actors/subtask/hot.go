@@ -46,7 +46,8 @@ func (k *hotKeys) see(b spi.Batch, by spi.Keyer) {
 }
 
 func (k *hotKeys) count(hash uint32) *hotKey {
-	if k.all++; k.all >= hotFade {
+	k.all++
+	if k.all >= hotFade {
 		k.all /= 2
 		for i := range k.keys {
 			k.keys[i].n, k.keys[i].over = k.keys[i].n/2, k.keys[i].over/2
@@ -73,7 +74,8 @@ func (k *hotKeys) share(key *hotKey) float64 { return float64(key.n-key.over) / 
 // hottest returns the key that has hotShare of the rows, and its share; 0 without one.
 func (k *hotKeys) hottest() (name string, share float64) {
 	for i := range k.keys {
-		if key := &k.keys[i]; key.name != "" && k.all >= hotRows && k.share(key) >= max(hotShare, share) {
+		key := &k.keys[i]
+		if key.name != "" && k.all >= hotRows && k.share(key) >= max(hotShare, share) {
 			name, share = key.name, k.share(key)
 		}
 	}

@@ -81,7 +81,8 @@ func (m *Machine) readInput() bool {
 	it := in.recv.Head()
 	if pick != m.half {
 		m.served = max(m.served, in.dues)
-		if in.dues = m.served + 1; it.Kind == channel.Rows {
+		in.dues = m.served + 1
+		if it.Kind == channel.Rows {
 			in.dues = m.served + int64(it.Batch.Len())
 		}
 	}
@@ -133,8 +134,10 @@ func (in *input) pop(free spi.Batch) {
 // between two timers.
 func (m *Machine) readBarrier() bool {
 	for i, in := range m.ins {
-		if h := in.recv.Head(); h != nil && h.Kind == channel.Barrier && m.readable(i) {
-			if m.arrived(i); m.isTwin(i) {
+		h := in.recv.Head()
+		if h != nil && h.Kind == channel.Barrier && m.readable(i) {
+			m.arrived(i)
+			if m.isTwin(i) {
 				m.tendTwin(i - m.aside.n)
 			}
 			return true
@@ -310,7 +313,8 @@ func (m *Machine) grant() {
 		if m.isTwin(i) || !in.touched && timer == m.timer && slowest == m.slow {
 			continue
 		}
-		if in.touched = m.withholds(in); in.touched {
+		in.touched = m.withholds(in)
+		if in.touched {
 			continue
 		}
 		window := channel.Window{Rows: m.windowRows(in), Bytes: m.window.Bytes}

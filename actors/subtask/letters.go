@@ -33,7 +33,8 @@ func (o *op) write(b spi.Batch, from int) (n int, err error) {
 	}
 	n, err = o.cfg.Writer.Write(b, from)
 	o.full = from+n < b.Len()
-	if l := o.cfg.Letters; l != nil && len(l.rows) > 0 {
+	l := o.cfg.Letters
+	if l != nil && len(l.rows) > 0 {
 		if err == nil {
 			o.post(l.rows, func(i int) int64 { return l.times[i] })
 		}

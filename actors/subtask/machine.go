@@ -117,7 +117,8 @@ func New(cfg Config) (*Machine, error) {
 		if c.Parent >= 0 {
 			p := &m.ops[c.Parent].outs[c.ParentPort]
 			p.to = append(p.to, o)
-			if wm := m.ops[c.Parent].told; wm < dataflow.MaxTime { // the end comes again
+			wm := m.ops[c.Parent].told
+			if wm < dataflow.MaxTime { // the end comes again
 				o.mark(wm)
 			}
 		}
@@ -131,7 +132,8 @@ func New(cfg Config) (*Machine, error) {
 		ears = append(ears, in.Ear)
 	}
 	m.sources = NewIdleness(cfg.Sources, ears)
-	if s := cfg.Ops[0].Source; s != nil {
+	s := cfg.Ops[0].Source
+	if s != nil {
 		m.src = &source{m: m, gen: s, reader: cfg.Ops[0].Reader, gave: true}
 		m.src.supplier, _ = readerAs[spi.Supplier](m.src.reader)
 		m.src.within = func() bool { return false }
@@ -227,7 +229,8 @@ func (m *Machine) Kill(err error) { m.fail(-1, err) }
 
 // Doing says what the operator whose code is running is at, "" if it does not tell.
 func (m *Machine) Doing() (what string) {
-	if i := m.current.Load(); i >= 0 {
+	i := m.current.Load()
+	if i >= 0 {
 		if t, ok := m.cfg.Ops[i].Runner.(spi.Teller); ok {
 			what = t.Doing()
 		}
@@ -238,7 +241,8 @@ func (m *Machine) Doing() (what string) {
 // Current returns the operator whose code is running, "" if none is. It may be
 // called from any goroutine.
 func (m *Machine) Current() dataflow.OperatorID {
-	if i := m.current.Load(); i >= 0 {
+	i := m.current.Load()
+	if i >= 0 {
 		return m.cfg.Ops[i].Name
 	}
 	return ""
@@ -330,7 +334,8 @@ func (m *Machine) proceed() bool {
 		if m.takeClock() {
 			return true
 		}
-		if o := m.holder(); o != nil {
+		o := m.holder()
+		if o != nil {
 			return m.releaseHeld(o)
 		}
 		m.barrier()
@@ -345,7 +350,8 @@ func (m *Machine) proceed() bool {
 			return false // no timer comes before the end of the row's call
 		}
 	}
-	if done, moved := m.settle(); !done || moved {
+	done, moved := m.settle()
+	if !done || moved {
 		return moved
 	}
 	if m.coming != nil {

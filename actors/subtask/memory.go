@@ -30,11 +30,13 @@ func (m *Machine) tendMemory() {
 		t, d := o.cfg.Runner.Memory()
 		o.countMemory(t)
 		total, dirty = total+t, dirty+d
-		if _, buffers := o.cfg.Runner.(spi.Buffer); t-d > most && !buffers {
+		_, buffers := o.cfg.Runner.(spi.Buffer)
+		if t-d > most && !buffers {
 			most, fattest = t-d, o.i
 		}
 	}
-	if over := total - m.cfg.MemoryBudget; over > 0 && fattest >= 0 {
+	over := total - m.cfg.MemoryBudget
+	if over > 0 && fattest >= 0 {
 		was := m.enter(fattest)
 		total -= m.ops[fattest].cfg.Runner.Evict(over + m.cfg.MemoryBudget/evictMore)
 		m.leave(was)

@@ -46,7 +46,8 @@ func (o *op) countMemory(total int64) {
 	} else {
 		mem.loaded = 0
 	}
-	if mem.turns++; mem.turns%surveyEvery == 0 && o.cfg.Memory.Limited() {
+	mem.turns++
+	if mem.turns%surveyEvery == 0 && o.cfg.Memory.Limited() {
 		o.survey()
 	}
 	mem.cache.Report(total + mem.uncounted)

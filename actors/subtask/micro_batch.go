@@ -59,7 +59,8 @@ func (s *source) beginBacklog(e dataflow.Epoch) {
 }
 
 func (s *source) noteDrained() {
-	if b := &s.m.microBatch; b.drained < b.epoch && s.isCaughtUp() {
+	b := &s.m.microBatch
+	if b.drained < b.epoch && s.isCaughtUp() {
 		b.drained = b.epoch
 	}
 }

@@ -122,7 +122,8 @@ func (m *Machine) await(a *Awaited) {
 	m.coming = &coming{runner: head.cfg.Runner, legacy: a.Legacy}
 	head.cfg.Runner = nil
 	var stays dataflow.KeyGroups
-	if l := a.Legacy; l != nil {
+	l := a.Legacy
+	if l != nil {
 		head.cfg.Runner, head.passed, m.cfg.Store, m.inherited = l.runner, l.reached, l.store, l.budget
 		l.runner.Move(head.host)
 		head.pauser, _ = l.runner.(spi.Pauser)
@@ -136,7 +137,8 @@ func (m *Machine) await(a *Awaited) {
 // Arrive gives a machine that awaits key groups its store. That of its legacy is not read any more.
 func (m *Machine) Arrive(s Store) {
 	m.cfg.Store, m.coming.arrived, m.stalled = s, true, false
-	if l := m.coming.legacy; l != nil && l.frozen != nil {
+	l := m.coming.legacy
+	if l != nil && l.frozen != nil {
 		was := m.enter(0)
 		l.frozen.Done(nil) // s has its rows
 		m.leave(was)
@@ -179,7 +181,8 @@ func (m *Machine) rowsFirst() bool {
 // shed frees memory of key groups that went, and returns when it wants to go on.
 func (m *Machine) shed() (again int64) {
 	if m.sheds != nil && (m.now >= m.shedAt || m.now < m.shedAt-shedMicros) {
-		if m.shedAt = m.now + shedMicros; !m.paused() && !m.rowsFirst() && m.sheds.Shed() {
+		m.shedAt = m.now + shedMicros
+		if !m.paused() && !m.rowsFirst() && m.sheds.Shed() {
 			m.sheds = nil
 		}
 	}

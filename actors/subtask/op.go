@@ -246,7 +246,8 @@ func (o *op) advance() (done, moved bool) {
 	}
 	o.m.changed = true
 	if o.firing <= o.reached { // rows that overtake timers bring later watermarks
-		if o.firing = o.target; o.finite > o.reached {
+		o.firing = o.target
+		if o.finite > o.reached {
 			o.firing = o.finite
 		}
 	}

@@ -90,8 +90,10 @@ func (e *out) take(b spi.Batch, owned bool) (kept bool) {
 	if e.sizer == nil {
 		e.sizer = channel.NewSizer(b.Elem())
 		e.sent = e.sizer
-		if r := e.cfg.Router; r != nil {
-			if elem := r.NewBatch(0).Elem(); elem != b.Elem() {
+		r := e.cfg.Router
+		if r != nil {
+			elem := r.NewBatch(0).Elem()
+			if elem != b.Elem() {
 				e.sent = channel.NewSizer(elem)
 			}
 		}
@@ -227,7 +229,8 @@ func (e *out) turn() { e.next = (e.next + 1) % len(e.chans) }
 
 func (e *out) append(c *outChan, b spi.Batch, from, to int) {
 	if c.open == nil {
-		if c.open = e.pick(); c.open == nil {
+		c.open = e.pick()
+		if c.open == nil {
 			c.open = b.New(e.m.cfg.BatchRows)
 		}
 	}
@@ -242,14 +245,16 @@ func (e *out) append(c *outChan, b spi.Batch, from, to int) {
 
 // take0 returns an empty batch of the router.
 func (e *out) take0() spi.Batch {
-	if b := e.pick(); b != nil {
+	b := e.pick()
+	if b != nil {
 		return b
 	}
 	return e.cfg.Router.NewBatch(e.m.cfg.BatchRows)
 }
 
 func (e *out) pick() spi.Batch {
-	if n := len(e.free); n > 0 {
+	n := len(e.free)
+	if n > 0 {
 		b := e.free[n-1]
 		e.free[n-1] = nil
 		e.free = e.free[:n-1]

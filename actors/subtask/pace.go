@@ -27,7 +27,8 @@ func (p *pace) rows(now int64, most int) int {
 		p.due = min(p.due+float64(now-p.at)*p.perMicro, 1+paceBurst*p.perMicro)
 	}
 	p.at = now // clocks may be set back
-	if p.off = p.due < p.run(); p.off {
+	p.off = p.due < p.run()
+	if p.off {
 		return 0
 	}
 	return int(min(float64(most), p.due))

@@ -72,7 +72,8 @@ func (m *Machine) Allows() control.Allowance {
 		if o.cfg.Writer != nil {
 			allows &= o.cfg.Sink.Allows
 		}
-		if _, idles := readerAs[spi.Idler](o.cfg.Reader); o.cfg.Reader != nil && !idles {
+		_, idles := readerAs[spi.Idler](o.cfg.Reader)
+		if o.cfg.Reader != nil && !idles {
 			return 0
 		}
 	}

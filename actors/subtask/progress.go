@@ -28,10 +28,12 @@ func watchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]data
 	g, all := &x.Plan.Graph, map[dataflow.OperatorID][]dataflow.OperatorID{}
 	var watch func(op, sink dataflow.OperatorID, onlyKind string)
 	watch = func(op, sink dataflow.OperatorID, onlyKind string) {
-		if c := x.Operator(op).Connector; onlyKind != "" && c != nil && c.Kind != onlyKind {
+		c := x.Operator(op).Connector
+		if onlyKind != "" && c != nil && c.Kind != onlyKind {
 			return
 		}
-		if n := len(all[op]); n > 0 && all[op][n-1] == sink {
+		n := len(all[op])
+		if n > 0 && all[op][n-1] == sink {
 			return
 		}
 		all[op] = append(all[op], sink)

@@ -43,7 +43,8 @@ func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][
 				continue
 			}
 			for _, user := range append([]dataflow.OperatorID{op}, t.Operator(op).AlignWith...) {
-				if c := t.Chain(user); last[c] != &parts[i] {
+				c := t.Chain(user)
+				if last[c] != &parts[i] {
 					by[c.ID], last[c] = append(by[c.ID], parts[i]), &parts[i]
 				}
 			}
@@ -91,7 +92,8 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		c.Ins = append(c.Ins, In{Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: ear, Keyed: plan.Graph.Edges[edge.Edge].Exchange != dataflow.Broadcast})
 	}
 	for _, ch := range t.Outputs(s) {
-		if n := len(c.Outs); n > 0 && c.Outs[n-1].Edge == ch.Edge {
+		n := len(c.Outs)
+		if n > 0 && c.Outs[n-1].Edge == ch.Edge {
 			c.Outs[n-1].Channels = append(c.Outs[n-1].Channels, ch)
 			continue
 		}
@@ -161,7 +163,8 @@ func (w formers) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, 
 		c.Writers = map[int][]byte{}
 		for _, f := range w {
 			c.Writers[f.index] = f.state.Writer
-			if rate := f.state.Rate; rate > 0 && (c.Rate == 0 || rate < c.Rate) {
+			rate := f.state.Rate
+			if rate > 0 && (c.Rate == 0 || rate < c.Rate) {
 				c.Rate = rate
 			}
 		}
@@ -243,7 +246,8 @@ func (w formers) watermark() int64 {
 func (w formers) target() int64 {
 	wm := w.watermark()
 	for _, f := range w {
-		if st := f.state; st.Watermark < dataflow.MaxTime { // one that has ended reached more than time
+		st := f.state
+		if st.Watermark < dataflow.MaxTime { // one that has ended reached more than time
 			wm = max(wm, st.Watermark)
 			if st.Target != 0 {
 				wm = max(wm, st.Target)

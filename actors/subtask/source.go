@@ -66,7 +66,8 @@ func (s *source) assign() {
 	marks := make([]int64, len(ids))
 	for i, id := range ids {
 		marks[i] = dataflow.MinTime
-		if k := slices.Index(s.ids, id); k >= 0 {
+		k := slices.Index(s.ids, id)
+		if k >= 0 {
 			marks[i] = s.gen.Mark(k)
 		} else if wm, ok := s.m.ops[0].cfg.Marks[id]; ok {
 			marks[i] = wm
@@ -106,7 +107,8 @@ func (s *source) poll() (moved bool) {
 func (s *source) read(head *op, room int) (n int, moved bool) {
 	s.assign()
 	if s.timed && s.m.idle {
-		if s.mark(); !s.m.idle {
+		s.mark()
+		if !s.m.idle {
 			return 0, true // that there are rows again is told before them
 		}
 	}
@@ -301,7 +303,8 @@ func (s *source) snapshot() dataflow.OpState {
 		st.Splits = slices.Clone(s.reader.Snapshot())
 	}
 	for i, id := range s.ids {
-		if wm := s.gen.Mark(i); wm != dataflow.MinTime {
+		wm := s.gen.Mark(i)
+		if wm != dataflow.MinTime {
 			marks[id] = wm
 		}
 	}

@@ -83,7 +83,8 @@ func (m *Machine) Stats() Stats {
 	case m.last < len(m.cfg.Ins):
 		s.HeldBy = m.cfg.Ins[m.last].From
 	}
-	if i := m.align.Missing(); i >= 0 {
+	i := m.align.Missing()
+	if i >= 0 {
 		s.Awaits = m.cfg.Ins[i].From
 	}
 	for _, o := range m.ops {
@@ -102,7 +103,8 @@ func (m *Machine) Stats() Stats {
 			if c.open != nil {
 				x.Waiting += int64(c.open.Len())
 			}
-			if rows, _ := c.send.Credit(); i == 0 || rows < x.Credit {
+			rows, _ := c.send.Credit()
+			if i == 0 || rows < x.Credit {
 				x.Credit = rows
 			}
 		}

@@ -50,7 +50,8 @@ func (t *ticking) fire() bool {
 // again returns when the next timer is due. One that is due already waits for room or memory, and the
 // arrival of either brings a turn.
 func (t *ticking) again() int64 {
-	if at := t.runner.NextTick(); at > t.m.now && at != math.MaxInt64 && t.m.cfg.Clock == nil {
+	at := t.runner.NextTick()
+	if at > t.m.now && at != math.MaxInt64 && t.m.cfg.Clock == nil {
 		return min(at, t.m.now+longestSleep)
 	}
 	return math.MaxInt64

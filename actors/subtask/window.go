@@ -79,12 +79,14 @@ func (m *Machine) Measure(nanos int64) {
 	if len(m.ins) == 0 {
 		return
 	}
-	if m.worked += nanos; m.crowded() {
+	m.worked += nanos
+	if m.crowded() {
 		m.patience = max(0, m.patience-nanos)
 	} else {
 		m.patience = min(patienceNanos, m.patience+nanos)
 	}
-	if m.easedAt = cmp.Or(m.easedAt, m.now); m.eased && m.easeIsOver() {
+	m.easedAt = cmp.Or(m.easedAt, m.now)
+	if m.eased && m.easeIsOver() {
 		m.eased = false
 		if s, ok := m.cfg.Store.(easedStore); ok {
 			s.Hurry()
@@ -93,7 +95,8 @@ func (m *Machine) Measure(nanos int64) {
 	// Rows that were foreseen have cost most of their time. A short measure would miss the rest of it.
 	done := m.ops[0].rowsIn + m.foreseen()
 	rows := done - m.busyRows
-	if m.busy += nanos; m.busy < measureNano || done > m.ops[0].rowsIn && (m.busy < sparseNanos || rows <= 0) {
+	m.busy += nanos
+	if m.busy < measureNano || done > m.ops[0].rowsIn && (m.busy < sparseNanos || rows <= 0) {
 		return
 	}
 	if rows > 0 {
@@ -148,7 +151,8 @@ func (m *Machine) mayRecall() bool {
 	if m.eased && m.recalled == 0 { // the first rows come before the first slice
 		m.recalled, m.worked = m.now, recallMost*1000
 	}
-	if since := m.now - m.recalled; m.eased && since >= 0 && since < recallMost {
+	since := m.now - m.recalled
+	if m.eased && since >= 0 && since < recallMost {
 		if since < max(recallLeast, 2*m.worked/1000) || m.now >= m.yielded && m.now-m.yielded < 2*recallLeast {
 			return false
 		}

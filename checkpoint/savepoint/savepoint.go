@@ -35,7 +35,8 @@ func Open(
 	place, options := split(location)
 	folder := strings.TrimSuffix(strings.TrimRight(place, "/"), "/manifest.json")
 	from, err := open(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
-	if at := epochFolder.FindStringSubmatch(folder); at != nil && errors.Is(err, checkpoint.ErrNoFolder) {
+	at := epochFolder.FindStringSubmatch(folder)
+	if at != nil && errors.Is(err, checkpoint.ErrNoFolder) {
 		root, key := at[1], at[2]
 		if !IsURL(location) {
 			root = filepath.Clean(root)
@@ -104,7 +105,8 @@ func IsURL(location string) bool { return strings.Contains(location, "://") }
 
 // split separates the options of a URL, with their question mark, from the place that it names.
 func split(location string) (place, options string) {
-	if i := strings.IndexByte(location, '?'); i >= 0 && IsURL(location) {
+	i := strings.IndexByte(location, '?')
+	if i >= 0 && IsURL(location) {
 		return location[:i], location[i:]
 	}
 	return location, ""
@@ -124,7 +126,8 @@ var azureContainer = regexp.MustCompile(`^(abfss?|wasbs?)://[a-z0-9-]+@[^@]*$`)
 
 // Public returns a location without its credentials and options.
 func Public(location string) string {
-	if place, _ := split(location); azureContainer.MatchString(place) {
+	place, _ := split(location)
+	if azureContainer.MatchString(place) {
 		return place
 	}
 	return secret.WithoutLogin(location)

@@ -63,7 +63,8 @@ func Start(o Options) (*Gossip, error) {
 	c.DisableTcpPings = true // all of it is TCP
 	c.Logger = log.New(io.Discard, "", 0)
 	var err error
-	if keys := o.Keys.DeriveAll(keyUse); keys != nil {
+	keys := o.Keys.DeriveAll(keyUse)
+	if keys != nil {
 		c.Keyring, err = memberlist.NewKeyring(keys, keys[0])
 		if err != nil {
 			return nil, err
@@ -85,7 +86,8 @@ func (g *Gossip) seek() {
 	defer look.Stop()
 	defer load.Stop()
 	for {
-		if missing := g.missing(); len(missing) > 0 {
+		missing := g.missing()
+		if len(missing) > 0 {
 			_, _ = g.list.Join(missing) // again soon
 		}
 		select {
@@ -107,7 +109,8 @@ func (g *Gossip) missing() (out []string) {
 	}
 	there := g.list.Members()
 	for _, seed := range g.opts.Seeds() {
-		if seed = strings.TrimSpace(seed); !strings.Contains(seed, "/") && !slices.ContainsFunc(there, func(n *memberlist.Node) bool { return n.Name == seed }) {
+		seed = strings.TrimSpace(seed)
+		if !strings.Contains(seed, "/") && !slices.ContainsFunc(there, func(n *memberlist.Node) bool { return n.Name == seed }) {
 			out = append(out, seed+"/"+nowhere.String())
 		}
 	}

@@ -98,7 +98,8 @@ func (b *Book) Apply(raw []byte) any {
 			b.tokens = slices.Insert(b.tokens, i, *e.Create)
 		}
 	case e.Revoke != nil:
-		if i, there := b.find(e.Revoke.Name); there && b.tokens[i].has(e.Revoke.Hash) {
+		i, there := b.find(e.Revoke.Name)
+		if there && b.tokens[i].has(e.Revoke.Hash) {
 			b.reserve(b.tokens[i])
 			b.tokens = slices.Delete(b.tokens, i, i+1)
 		}

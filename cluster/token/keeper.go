@@ -63,7 +63,8 @@ var goodName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
 // secrets returns those that are accepted now. There is at least one if Secret is set.
 func (k *Keeper) secrets() []string {
 	if k.Secrets != nil {
-		if all := k.Secrets(); len(all) > 0 {
+		all := k.Secrets()
+		if len(all) > 0 {
 			return all
 		}
 	}

@@ -32,7 +32,8 @@ func (e *endedSessions) add(s session) {
 		*e = endedSessions{}
 	}
 	all := (*e)[s.Hash]
-	if i, there := slices.BinarySearch(all, s.Expires); !there {
+	i, there := slices.BinarySearch(all, s.Expires)
+	if !there {
 		all = slices.Insert(all, i, s.Expires)
 	}
 	(*e)[s.Hash] = all[max(0, len(all)-maxEnded):]
@@ -41,7 +42,8 @@ func (e *endedSessions) add(s session) {
 // prune forgets the sessions that have expired at a time.
 func (e *endedSessions) prune(at int64) {
 	for hash, all := range *e {
-		if i, _ := slices.BinarySearch(all, at); i < len(all) {
+		i, _ := slices.BinarySearch(all, at)
+		if i < len(all) {
 			(*e)[hash] = all[i:]
 		} else {
 			delete(*e, hash)

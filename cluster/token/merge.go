@@ -17,12 +17,14 @@ func (b *Book) Merge(other *Book) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range other.tokens {
-		if i, there := b.find(t.Name); !there && (t.ID == "" || b.indexOfID(t.ID) < 0) {
+		i, there := b.find(t.Name)
+		if !there && (t.ID == "" || b.indexOfID(t.ID) < 0) {
 			b.tokens = slices.Insert(b.tokens, i, t)
 		}
 	}
 	for name, id := range other.reserved {
-		if _, there := b.find(name); !there && b.reserved[name] == "" {
+		_, there := b.find(name)
+		if !there && b.reserved[name] == "" {
 			b.reserve(Token{Name: name, ID: id})
 		}
 	}

@@ -43,7 +43,8 @@ func (k *Keeper) SignOn(who Caller) (string, error) {
 	// The check is not in Book.signOn, which must replay the entries of older versions as they were applied.
 	k.Book.signingOn.Lock()
 	defer k.Book.signingOn.Unlock()
-	if owner := k.Book.userWith(who.Name); owner != "" && owner != who.ID {
+	owner := k.Book.userWith(who.Name)
+	if owner != "" && owner != who.ID {
 		return "", fmt.Errorf("the name %s belongs to another account of the OpenID provider: if it should be yours, "+
 			"with its rows in views and its grants in projects, ask an admin to run weir token revoke %[1]s --release-name",
 			who.Name)
@@ -73,7 +74,8 @@ func (k *Keeper) Release(name string) error {
 func (b *Book) userWith(name string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if i, there := b.find(name); there && b.tokens[i].IsUser() {
+	i, there := b.find(name)
+	if there && b.tokens[i].IsUser() {
 		return b.tokens[i].ID
 	}
 	return b.reserved[name]

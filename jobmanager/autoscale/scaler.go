@@ -71,7 +71,8 @@ func New(j *fsm.Job, now time.Time) *Scaler {
 	for _, id := range j.Plan.Subtasks() {
 		m := &meter{chain: j.Plan.Chain(id.Chain)}
 		m.scalable = slices.ContainsFunc(m.chain.Operators, s.scales)
-		if head := j.Graph.Operator(id.Chain); head.Kind == dataflow.KindSource {
+		head := j.Graph.Operator(id.Chain)
+		if head.Kind == dataflow.KindSource {
 			m.source = head.Connector
 		}
 		m.restart()
@@ -91,7 +92,8 @@ func (s *Scaler) Observe(r control.Report) {
 		for n < len(rest) && rest[n].Subtask == rest[0].Subtask {
 			n++
 		}
-		if m := s.bySubtask[rest[0].Subtask]; m != nil && n == len(m.chain.Operators) {
+		m := s.bySubtask[rest[0].Subtask]
+		if m != nil && n == len(m.chain.Operators) {
 			m.add(r.At, rest[:n])
 			if r.AwaitsRound(&rest[0]) { // more subtasks would not shorten that wait
 				m.standing = 0
@@ -160,7 +162,8 @@ func (s *Scaler) scaleUp(now time.Time, r reading, fit func(int) int) Decision {
 		factor = 2
 	}
 	capacity := r.read / load
-	if why := cmp.Or(s.indivisible(r, slow, op), s.ineffective(now, capacity, op, waits)); why != "" {
+	why := cmp.Or(s.indivisible(r, slow, op), s.ineffective(now, capacity, op, waits))
+	if why != "" {
 		return Decision{Reason: why}
 	}
 	wanted := max(s.needed(r, factor), s.spread(r, slow.chain, load*factor))

@@ -82,7 +82,8 @@ func (p *Pipeline) Begin(job dataflow.JobID, g *dataflow.Graph, interval time.Du
 			continue
 		}
 		p.sources[op.Name] = new(source)
-		if s := before[op.Name]; s != nil {
+		s := before[op.Name]
+		if s != nil {
 			p.sources[op.Name].down = s.down
 		}
 	}
@@ -137,7 +138,8 @@ func (p *Pipeline) Update(
 	for _, read := range said.Reads {
 		at.read(now, read)
 		p.board.tables[read.Table].repeatReports(at.readers[read.ID], &out)
-		if a := p.board.tables[read.Table].announced; all && (read.Heard != a || !said.Noticed) {
+		a := p.board.tables[read.Table].announced
+		if all && (read.Heard != a || !said.Noticed) {
 			out.to(at).Tables[read.Table] = a
 		}
 	}
@@ -233,7 +235,8 @@ func (at *part) dropReader(id int) {
 	}
 	delete(at.readers, id)
 	same := func(other *reader) bool { return other == r }
-	if s := at.pipeline.sources[r.Source]; s != nil {
+	s := at.pipeline.sources[r.Source]
+	if s != nil {
 		s.readers = slices.DeleteFunc(s.readers, same)
 	}
 	t := b.tables[r.Table]
@@ -250,7 +253,8 @@ func (b *Board) table(key string) *table {
 
 // release forgets a table that nobody uses.
 func (b *Board) release(key string) {
-	if t := b.tables[key]; len(t.readers)+len(t.writers) == 0 {
+	t := b.tables[key]
+	if len(t.readers)+len(t.writers) == 0 {
 		delete(b.tables, key)
 	}
 }
@@ -258,7 +262,8 @@ func (b *Board) release(key string) {
 // Announce returns the notices of a commit that no job has made.
 func (b *Board) Announce(key string, version int64) []control.Notice {
 	var out outbox
-	if t := b.tables[key]; t != nil {
+	t := b.tables[key]
+	if t != nil {
 		t.outside = max(t.outside, version)
 		b.announce(key, &out)
 	}
@@ -285,7 +290,8 @@ func (b *Board) announce(key string, out *outbox) {
 type outbox []control.Notice
 
 func (o *outbox) to(at *part) control.Notice {
-	if i := slices.IndexFunc(*o, func(n control.Notice) bool { return n.To == at.to }); i >= 0 {
+	i := slices.IndexFunc(*o, func(n control.Notice) bool { return n.To == at.to })
+	if i >= 0 {
 		return (*o)[i]
 	}
 	n := control.Notice{To: at.to, Interval: at.pipeline.interval, Tables: map[string]control.Announcement{}}

@@ -108,7 +108,8 @@ func (p *Pipeline) Committed(upTo time.Time) {
 func (p *Pipeline) Pending() map[dataflow.OperatorID]time.Time {
 	all := map[dataflow.OperatorID]time.Time{}
 	for name, s := range p.sources {
-		if since := s.pendingSince(); !since.IsZero() {
+		since := s.pendingSince()
+		if !since.IsZero() {
 			all[name] = since.UTC()
 		}
 	}
@@ -120,7 +121,8 @@ func (p *Pipeline) pendingFor(sink dataflow.OperatorID) (since time.Time) {
 	seen := map[dataflow.OperatorID]bool{}
 	for next := []dataflow.OperatorID{sink}; len(next) > 0; next = next[1:] {
 		op := next[0]
-		if s := p.sources[op]; s != nil {
+		s := p.sources[op]
+		if s != nil {
 			since = earlier(since, s.pendingSince())
 		} else if !seen[op] {
 			seen[op], next = true, append(next, p.inputs[op]...)
@@ -150,7 +152,8 @@ type mark struct {
 const precision = 64
 
 func (q *queue) push(now, origin time.Time, until int64) {
-	if n := len(*q); n > 0 {
+	n := len(*q)
+	if n > 0 {
 		last := &(*q)[n-1]
 		if until <= last.until || now.Sub(last.added) < now.Sub((*q)[0].added)/precision {
 			last.origin, last.until = earlier(last.origin, origin), max(last.until, until)

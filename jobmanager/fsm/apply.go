@@ -279,7 +279,8 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	if p == nil {
 		p = &Pipeline{Name: j.Pipeline, KeyGroups: j.Plan.KeyGroups, NextState: 1}
 	}
-	if live := m.s.Jobs[p.Job]; live != nil && !live.Phase.Terminal() {
+	live := m.s.Jobs[p.Job]
+	if live != nil && !live.Phase.Terminal() {
 		if j.Request != "" && j.Request == live.Request {
 			return Result{Job: live.ID} // doubled
 		}
@@ -288,13 +289,16 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	if p.KeyGroups != 0 && p.KeyGroups != j.Plan.KeyGroups { // one that was only claimed has none yet
 		return Result{Err: fmt.Errorf("pipeline %q has %d key groups, the job asks for %d: max-parallelism is fixed for a pipeline; take another --name", j.Pipeline, p.KeyGroups, j.Plan.KeyGroups)}
 	}
-	if i := slices.IndexFunc(p.Epochs, func(e EpochRecord) bool { return e.Abandoned && j.Restore != nil && e.Ref == *j.Restore }); i >= 0 {
+	i := slices.IndexFunc(p.Epochs, func(e EpochRecord) bool { return e.Abandoned && j.Restore != nil && e.Ref == *j.Restore })
+	if i >= 0 {
 		return Result{Err: fmt.Errorf("savepoint %d of pipeline %q was left behind before its output was committed, and a later job went on from another checkpoint: restore it under a new --name, with tables of its own", p.Epochs[i].Epoch, p.Name)}
 	}
-	if q := m.givenUp(j.Restore); q != nil {
+	q := m.givenUp(j.Restore)
+	if q != nil {
 		return Result{Err: fmt.Errorf("epoch %d of pipeline %q was given up meanwhile, its objects may be gone: restore another one", j.Restore.Epoch, q.Name)}
 	}
-	if last := p.Latest(); c.From != 0 && (last == nil || last.Epoch != c.From) {
+	last := p.Latest()
+	if c.From != 0 && (last == nil || last.Epoch != c.From) {
 		return Result{Err: fmt.Errorf("epoch %d is no longer the newest checkpoint of pipeline %q, from which the job was to go on: submit it again to see what there is", c.From, p.Name)}
 	}
 	if err := adoptStates(p, c.States); err != nil {
@@ -326,7 +330,8 @@ func (m *Machine) givenUp(ref *checkpoint.Ref) *Pipeline {
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.s.Pipelines)) {
 		p := m.s.Pipelines[name]
-		if _, found := slices.BinarySearch(p.Orphans, ref.Epoch); found && ref.Key == checkpoint.ManifestKey(name, ref.Epoch) {
+		_, found := slices.BinarySearch(p.Orphans, ref.Epoch)
+		if found && ref.Key == checkpoint.ManifestKey(name, ref.Epoch) {
 			return p
 		}
 	}
@@ -428,7 +433,8 @@ func (m *Machine) phase(at int64, c *SetPhase) Result {
 func (m *Machine) forgetJobs(keep int, spare []dataflow.JobID) {
 	var over []*Job
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
-		if j := m.s.Jobs[id]; j.Phase.Terminal() {
+		j := m.s.Jobs[id]
+		if j.Phase.Terminal() {
 			over = append(over, j)
 		}
 	}
@@ -505,7 +511,8 @@ func (m *Machine) reserve(at int64, c *Reserve) Result {
 }
 
 func (m *Machine) pipeline(name dataflow.Pipeline) (*Pipeline, error) {
-	if p := m.s.Pipelines[name]; p != nil {
+	p := m.s.Pipelines[name]
+	if p != nil {
 		return p, nil
 	}
 	return nil, fmt.Errorf("there is no pipeline %q", name)
@@ -532,7 +539,8 @@ func (m *Machine) rescale(at int64, c *Rescale) Result {
 		return Result{Err: err}
 	}
 	h := handoverOf(j, at, &c.Plan, false)
-	if s := c.Scaling; s != nil {
+	s := c.Scaling
+	if s != nil {
 		j.Options.Autoscale, j.Scaling = s.Bounds, s.Memory
 		h.Text += ": " + s.Reason
 	}

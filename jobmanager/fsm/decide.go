@@ -49,7 +49,8 @@ func (p *Pipeline) Record(e dataflow.Epoch) *EpochRecord {
 	if p == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(p.Epochs, func(r EpochRecord) bool { return r.Epoch == e }); i >= 0 {
+	i := slices.IndexFunc(p.Epochs, func(r EpochRecord) bool { return r.Epoch == e })
+	if i >= 0 {
 		return &p.Epochs[i]
 	}
 	return nil

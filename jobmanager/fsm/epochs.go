@@ -37,8 +37,10 @@ func (m *Machine) complete(at int64, term dataflow.Term, c *CompleteEpoch) Resul
 		return Result{Err: err}
 	}
 	p := m.s.Pipelines[j.Pipeline]
-	if last := p.Latest(); last != nil && last.Epoch >= c.Ref.Epoch {
-		if i := slices.IndexFunc(p.Epochs, func(e EpochRecord) bool { return e.Ref == c.Ref }); i >= 0 {
+	last := p.Latest()
+	if last != nil && last.Epoch >= c.Ref.Epoch {
+		i := slices.IndexFunc(p.Epochs, func(e EpochRecord) bool { return e.Ref == c.Ref })
+		if i >= 0 {
 			return Result{Job: j.ID, Epoch: c.Ref.Epoch}
 		}
 		return Result{Err: fmt.Errorf("epoch %d is behind the complete epoch %d: %w", c.Ref.Epoch, last.Epoch, ErrStale)}
@@ -85,7 +87,8 @@ func settle(p *Pipeline, j *Job) {
 func (p *Pipeline) giveUp(gone []dataflow.Epoch) {
 	p.Epochs = slices.DeleteFunc(p.Epochs, func(e EpochRecord) bool { return slices.Contains(gone, e.Epoch) })
 	for _, e := range gone {
-		if i, found := slices.BinarySearch(p.Orphans, e); !found && e <= p.Epoch {
+		i, found := slices.BinarySearch(p.Orphans, e)
+		if !found && e <= p.Epoch {
 			p.Orphans = slices.Insert(p.Orphans, i, e)
 		}
 	}
@@ -131,7 +134,8 @@ func (m *Machine) drop(c *DropEpochs) Result {
 	if err := m.wanted(p, c.Epochs); err != nil {
 		return Result{Err: err}
 	}
-	if j := m.s.Jobs[p.Job]; j != nil && !j.Phase.Terminal() && !c.All {
+	j := m.s.Jobs[p.Job]
+	if j != nil && !j.Phase.Terminal() && !c.All {
 		next := p.RestoreRef(j, nil) // not the latest, if that was abandoned
 		for _, rec := range p.Epochs {
 			if slices.Contains(c.Epochs, rec.Epoch) && j.fellBackOver(rec.Epoch) {

@@ -16,8 +16,10 @@ func handoverOf(j *Job, at int64, plan *dataflow.Plan, code bool) Handover {
 		h.What, h.Text = "upgraded", ""
 	}
 	for _, op := range plan.Graph.Operators {
-		if was := j.Plan.Graph.Operator(op.Name); was != nil && was.Parallelism != op.Parallelism {
-			if h.Text = fmt.Sprintf("from parallelism %d to %d", was.Parallelism, op.Parallelism); !code {
+		was := j.Plan.Graph.Operator(op.Name)
+		if was != nil && was.Parallelism != op.Parallelism {
+			h.Text = fmt.Sprintf("from parallelism %d to %d", was.Parallelism, op.Parallelism)
+			if !code {
 				h.What = "rescaled"
 			}
 			break

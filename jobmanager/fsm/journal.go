@@ -92,8 +92,10 @@ func (m *Machine) Names() []dataflow.Pipeline { return slices.Sorted(maps.Keys(m
 
 // Newest returns the live job of a pipeline, or else the one that was submitted last, or nil.
 func (m *Machine) Newest(name dataflow.Pipeline) *Job {
-	if p := m.s.Pipelines[name]; p != nil {
-		if j := m.s.Jobs[p.Job]; j != nil && !j.Phase.Terminal() {
+	p := m.s.Pipelines[name]
+	if p != nil {
+		j := m.s.Jobs[p.Job]
+		if j != nil && !j.Phase.Terminal() {
 			return j.copy()
 		}
 	}
@@ -160,7 +162,8 @@ func (m *Machine) subject(c Command) dataflow.Pipeline {
 	case c.Replay != nil:
 		id = c.Replay.Job
 	}
-	if j := m.s.Jobs[id]; j != nil {
+	j := m.s.Jobs[id]
+	if j != nil {
 		return j.Pipeline
 	}
 	return ""
@@ -169,7 +172,8 @@ func (m *Machine) subject(c Command) dataflow.Pipeline {
 // revise counts a change of a pipeline. Changes before the leader's claim do not count: they could make
 // a log that is older than the journal look as new.
 func (m *Machine) revise(name dataflow.Pipeline) {
-	if p := m.s.Pipelines[name]; p != nil && len(p.Journal.Writers) > 0 && p.Journal.Term == m.s.Term {
+	p := m.s.Pipelines[name]
+	if p != nil && len(p.Journal.Writers) > 0 && p.Journal.Term == m.s.Term {
 		p.Journal.Revision++
 	}
 }
@@ -241,7 +245,8 @@ func (m *Machine) inherit(at int64, term dataflow.Term, c *Inherit) Result {
 	p.Journal.Revision++ // the job may get another id here
 	m.s.Pipelines[p.Name] = p
 	if old != nil {
-		if j := m.s.Jobs[old.Job]; j != nil && (c.Job == nil || !j.same(c.Job)) {
+		j := m.s.Jobs[old.Job]
+		if j != nil && (c.Job == nil || !j.same(c.Job)) {
 			m.s.Ends++
 			j.Phase, j.Reason, j.Changed, j.Ended, j.Last = Canceled, "the checkpoint store has a later history of the pipeline", at, m.s.Ends, old.Epoch
 		}
@@ -285,7 +290,8 @@ func (m *Machine) insert(stored *Job) *Job {
 	if _, err := fmt.Sscanf(string(j.ID), jobIDs, &number); err == nil {
 		m.s.NextJob = max(m.s.NextJob, number)
 	}
-	if known := m.find(j); known != nil {
+	known := m.find(j)
+	if known != nil {
 		j.ID = known.ID
 	} else if j.ID == "" || m.s.Jobs[j.ID] != nil {
 		j.ID = m.nextID()
@@ -309,7 +315,8 @@ func (m *Machine) recover(term dataflow.Term, c *Recover) Result {
 	ended := slices.DeleteFunc(slices.Clone(c.Jobs), func(j *Job) bool { return j == nil || !j.Phase.Terminal() })
 	slices.SortStableFunc(ended, func(a, b *Job) int { return cmp.Compare(a.Ended, b.Ended) })
 	for _, j := range ended {
-		if known := m.find(j); known == nil || known.Phase.Terminal() {
+		known := m.find(j)
+		if known == nil || known.Phase.Terminal() {
 			m.insert(j)
 		}
 	}

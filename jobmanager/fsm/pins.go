@@ -18,7 +18,8 @@ func (m *Machine) pin(c *PinEpoch) Result {
 		return Result{Err: err}
 	}
 	for i := range slices.Backward(p.Epochs) {
-		if rec := &p.Epochs[i]; rec.Finished && !rec.Abandoned {
+		rec := &p.Epochs[i]
+		if rec.Finished && !rec.Abandoned {
 			rec.PinnedUntil = c.Until
 			return Result{Epoch: rec.Epoch}
 		}

@@ -34,7 +34,8 @@ const notRescaled = "not rescaled"
 // HasNoted reports whether the history has a limit since the job's last handover.
 func (p *Pipeline) HasNoted(c *ScalingLimit) bool {
 	for i := len(p.Handovers) - 1; i >= 0 && p.Handovers[i].What == notRescaled; i-- {
-		if h := p.Handovers[i]; h.Job == c.Job && h.Text == c.Reason {
+		h := p.Handovers[i]
+		if h.Job == c.Job && h.Text == c.Reason {
 			return true
 		}
 	}
@@ -46,7 +47,8 @@ func (m *Machine) noteLimit(at int64, c *ScalingLimit) Result {
 	if err != nil {
 		return Result{Err: err}
 	}
-	if p := m.s.Pipelines[j.Pipeline]; !p.HasNoted(c) {
+	p := m.s.Pipelines[j.Pipeline]
+	if !p.HasNoted(c) {
 		p.note(Handover{Job: j.ID, At: at, What: notRescaled, Text: c.Reason})
 	}
 	return Result{Job: j.ID}
@@ -55,7 +57,8 @@ func (m *Machine) noteLimit(at int64, c *ScalingLimit) Result {
 // Parallelism returns that of the operators which do not fix their own, or 0 if all do.
 func (j *Job) Parallelism() int {
 	for _, op := range j.Graph.Operators {
-		if planned := j.Plan.Graph.Operator(op.Name); op.Parallelism == 0 && planned != nil {
+		planned := j.Plan.Graph.Operator(op.Name)
+		if op.Parallelism == 0 && planned != nil {
 			return planned.Parallelism
 		}
 	}

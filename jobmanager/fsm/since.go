@@ -27,7 +27,8 @@ func newest(v reflect.Value) int {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if f := v.Field(i); !f.IsZero() {
+			f := v.Field(i)
+			if !f.IsZero() {
 				version = max(version, since(v.Type().Field(i)), newest(f))
 			}
 		}

@@ -76,7 +76,8 @@ func (m *Machine) setSkip(at int64, c *SetSkip) Result {
 		return c.Cancel && o.Skip == c.Skip && o.Letter == ""
 	})
 	for i := range j.Overrides {
-		if o := &j.Overrides[i]; slices.Contains(c.Blank, o.Letter) {
+		o := &j.Overrides[i]
+		if slices.Contains(c.Blank, o.Letter) {
 			o.Record, o.Patch = "", false
 		}
 	}

@@ -94,7 +94,8 @@ const (
 func (j *Job) failed(at int64, reason string) {
 	reason = strings.ToValidUTF8(reason[:min(len(reason), keptReason)], "")
 	line := func(s string) string { l, _, _ := strings.Cut(s, "\n"); return l }
-	if n := len(j.Failures); n > 0 && line(j.Failures[n-1].Reason) == line(reason) {
+	n := len(j.Failures)
+	if n > 0 && line(j.Failures[n-1].Reason) == line(reason) {
 		j.Failures[n-1].Last = at
 		j.Failures[n-1].Times++
 		return
@@ -193,12 +194,14 @@ func (m *Machine) Restore(b []byte) error {
 		return errors.New("fsm: snapshot is damaged: it has no jobs or no pipelines")
 	}
 	for _, id := range slices.Sorted(maps.Keys(fresh.s.Jobs)) {
-		if j := fresh.s.Jobs[id]; j == nil || j.ID != id {
+		j := fresh.s.Jobs[id]
+		if j == nil || j.ID != id {
 			return fmt.Errorf("fsm: snapshot is damaged: job %q has no record of its own", id)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fresh.s.Pipelines)) {
-		if p := fresh.s.Pipelines[name]; p == nil || p.Name != name {
+		p := fresh.s.Pipelines[name]
+		if p == nil || p.Name != name {
 			return fmt.Errorf("fsm: snapshot is damaged: pipeline %q has no record of its own", name)
 		}
 	}

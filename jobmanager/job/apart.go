@@ -57,7 +57,8 @@ func between(a, b string) func(fsm.Apart) bool {
 
 // node returns what is known of a node, which may be gone.
 func (d *Driver) node(name string) Node {
-	if i := slices.IndexFunc(d.opts.Nodes, func(n Node) bool { return n.Name == name }); i >= 0 {
+	i := slices.IndexFunc(d.opts.Nodes, func(n Node) bool { return n.Name == name })
+	if i >= 0 {
 		return d.opts.Nodes[i]
 	}
 	return Node{Name: name}
@@ -86,7 +87,8 @@ func amicable(nodes []Node, all []fsm.Apart) []Node {
 		for i, n := range nodes {
 			against := 0
 			for _, p := range all {
-				if name := n.Process(); p.A == name && p.B == name {
+				name := n.Process()
+				if p.A == name && p.B == name {
 					against += len(all)
 				} else if (p.A == name || p.B == name) && there(p.A) && there(p.B) {
 					against++
@@ -118,8 +120,10 @@ func (d *Driver) stuck(reason string) string {
 	var names []string
 	cure := "give it the weir of the job manager"
 	for _, p := range d.apart {
-		if i := slices.IndexFunc(d.opts.Nodes, func(n Node) bool { return n.Process() == p.A }); p.A == p.B && i >= 0 {
-			if names = append(names, cmp.Or(p.A, "the job manager")); !d.opts.Nodes[i].Foreign {
+		i := slices.IndexFunc(d.opts.Nodes, func(n Node) bool { return n.Process() == p.A })
+		if p.A == p.B && i >= 0 {
+			names = append(names, cmp.Or(p.A, "the job manager"))
+			if !d.opts.Nodes[i].Foreign {
 				cure = "mend that there"
 			}
 		}

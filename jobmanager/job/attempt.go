@@ -45,7 +45,8 @@ func (d *Driver) deploy() {
 			d.rest()
 			return
 		}
-		if d.confirms = reserved != 0; d.confirms {
+		d.confirms = reserved != 0
+		if d.confirms {
 			d.placed, d.holds, d.early = d.early.placed, d.early.held(), nil
 		}
 		d.planned = false
@@ -95,7 +96,8 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 	msg.Abandoned = d.abandoned(m)
 	d.clock.observe(msg.Parts...)
 	d.restored, d.regions, d.left, d.lagging = msg.Restored, nil, nil, nil
-	if msg.To, msg.Confirms = d.to(""), d.confirms; !d.confirms {
+	msg.To, msg.Confirms = d.to(""), d.confirms
+	if !d.confirms {
 		var err error
 		if d.placed, err = d.place(j); err != nil { // a node went meanwhile
 			d.failed(control.Failed{Reason: err.Error()})
@@ -153,7 +155,8 @@ func peersOf(placed []Placement) (peers []control.Peer) {
 // load reads a manifest that this attempt needs.
 func (d *Driver) load(ref checkpoint.Ref, then func(*checkpoint.Manifest)) {
 	last := d.last
-	if d.last = (written{}); last.manifest != nil && last.ref == ref {
+	d.last = (written{})
+	if last.manifest != nil && last.ref == ref {
 		then(last.manifest)
 		return
 	}
@@ -227,7 +230,8 @@ func (d *Driver) run(unfinished []checkpoint.Unfinished) {
 				d.set(fsm.Stopping, "draining", nil)
 				d.sayDrain()
 			}
-			if d.step(deployed); len(d.lagging) > 0 {
+			d.step(deployed)
+			if len(d.lagging) > 0 {
 				d.step(checkpoint.PutOff{For: d.opts.Times.CatchUp})
 			}
 		}

@@ -31,14 +31,16 @@ func CheckRestore(m *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error 
 	var errs []error
 	for i := range m.Plan.Graph.Operators {
 		was := &m.Plan.Graph.Operators[i]
-		if now := plan.Graph.Operator(was.Name); now != nil {
+		now := plan.Graph.Operator(was.Name)
+		if now != nil {
 			errs = append(errs, checkOperator(was, now))
 		}
 	}
 	if err := errors.Join(errs...); err != nil || skip {
 		return err
 	}
-	if removed := checkpoint.Match(m, &plan.Graph); len(removed) > 0 {
+	removed := checkpoint.Match(m, &plan.Graph)
+	if len(removed) > 0 {
 		return &checkpoint.RemovedError{Epoch: m.Epoch, Operators: removed}
 	}
 	for _, f := range Fates(m, &plan.Graph) {
@@ -67,7 +69,8 @@ func checkOperator(was, now *dataflow.Operator) error {
 		refuse("its windows are %s and were %s", now.Window, was.Window),
 		refuse("its bounds are %s and were %s", now.Bounds, was.Bounds),
 	}
-	if a, b := was.Connector, now.Connector; a != nil && b != nil {
+	a, b := was.Connector, now.Connector
+	if a != nil && b != nil {
 		// A sink that wraps another one names it in this option if it can commit what that one has prepared.
 		if !b.Own || b.Options["continues"] != a.Kind {
 			errs = append(errs, refuse("its connector is %s and was %s", b.Kind, a.Kind))
@@ -104,7 +107,8 @@ func (c Change) String() string {
 func Changes(m *checkpoint.Manifest, g *dataflow.Graph) (out []Change) {
 	for _, op := range m.Plan.Graph.Operators {
 		for _, was := range op.States {
-			if now := stateOf(g, op.Name, was.Name); now != nil && len(was.Schemas) > 0 && len(now.Schemas) > 0 {
+			now := stateOf(g, op.Name, was.Name)
+			if now != nil && len(was.Schemas) > 0 && len(now.Schemas) > 0 {
 				before, after := newSchema(was.Schemas[0]), newSchema(now.Schemas[0])
 				c := Change{Operator: op.Name, State: was.Name}
 				c.compare(before, after, before.root, after.root, "", map[string]bool{})
@@ -118,8 +122,10 @@ func Changes(m *checkpoint.Manifest, g *dataflow.Graph) (out []Change) {
 }
 
 func stateOf(g *dataflow.Graph, name dataflow.OperatorID, state string) *dataflow.StateInfo {
-	if op := g.Operator(name); op != nil {
-		if i := slices.IndexFunc(op.States, func(s dataflow.StateInfo) bool { return s.Name == state }); i >= 0 {
+	op := g.Operator(name)
+	if op != nil {
+		i := slices.IndexFunc(op.States, func(s dataflow.StateInfo) bool { return s.Name == state })
+		if i >= 0 {
 			return &op.States[i]
 		}
 	}
@@ -158,7 +164,8 @@ func (s *schema) record(t any) *record {
 		return s.records[t]
 	case []any: // a union
 		for _, o := range t {
-			if r := s.record(o); r != nil {
+			r := s.record(o)
+			if r != nil {
 				return r
 			}
 		}

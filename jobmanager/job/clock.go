@@ -26,7 +26,8 @@ func (c *jobClock) observe(parts ...dataflow.Part) {
 // check returns an ack, or a refusal in its place if the part has another clock than its epoch.
 func (c *jobClock) check(ack checkpoint.Acked) checkpoint.Event {
 	c.observe(ack.Part)
-	if got := ack.Part.Clock; c.ordered.Micros != 0 && !got.Final && got != c.ordered {
+	got := ack.Part.Clock
+	if c.ordered.Micros != 0 && !got.Final && got != c.ordered {
 		by := time.Duration(got.Micros-c.ordered.Micros) * time.Microsecond
 		reason := fmt.Sprintf("an earlier checkpoint is %v ahead of this job manager's clock: "+
 			"synchronize the clocks of the job managers", by)

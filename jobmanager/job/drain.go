@@ -25,7 +25,8 @@ func (d *Driver) Stays() string {
 	if d.stays != "" && !d.onDrained() {
 		d.stays = ""
 	}
-	if n := d.next; n != nil && n.reason != "" && d.onDrained() {
+	n := d.next
+	if n != nil && n.reason != "" && d.onDrained() {
 		return "it leaves behind a checkpoint, and none is taken: " + n.reason + "; stop the task manager to restart it from the last one"
 	}
 	return d.stays
@@ -34,7 +35,8 @@ func (d *Driver) Stays() string {
 // onDrained reports whether a subtask runs where none should.
 func (d *Driver) onDrained() bool {
 	for i := range d.opts.Nodes {
-		if n := &d.opts.Nodes[i]; n.Drained && runsOn(d.placed, n.Name) {
+		n := &d.opts.Nodes[i]
+		if n.Drained && runsOn(d.placed, n.Name) {
 			return true
 		}
 	}

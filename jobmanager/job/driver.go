@@ -234,8 +234,10 @@ func (d *Driver) Step(now time.Time, ev Event) []Effect {
 		d.later = d.later[1:]
 		f()
 	}
-	if _, tick := ev.(Tick); !d.over {
-		if next := now.Add(d.pause()); tick || next.Before(d.wake) {
+	_, tick := ev.(Tick)
+	if !d.over {
+		next := now.Add(d.pause())
+		if tick || next.Before(d.wake) {
 			d.wake = next
 			d.do(Wake{next})
 		}
@@ -296,7 +298,8 @@ func (d *Driver) handle(ev Event) {
 	case Unverified:
 		d.step(checkpoint.DoNotSkip{})
 	case Done:
-		if f := d.answers[ev.ID]; f != nil {
+		f := d.answers[ev.ID]
+		if f != nil {
 			delete(d.answers, ev.ID)
 			f(ev)
 		}
@@ -361,7 +364,8 @@ func (d *Driver) pause() time.Duration {
 	}
 	most := d.opts.Times.Tick
 	if d.next == nil && d.behind == nil && d.mend == nil && !d.job.Drain && d.coord.Pending() == 0 && d.coord.Unfinished() == 0 && !d.onDrained() {
-		if wait := d.coord.Wait(d.now, tickIdle); wait > 2*tickQuiet && d.onlyProbes() {
+		wait := d.coord.Wait(d.now, tickIdle)
+		if wait > 2*tickQuiet && d.onlyProbes() {
 			// Probes move to the start of a second, where those of several jobs wake the processes once.
 			return max(wait, d.now.Add(wait+tickQuiet*9/10).Truncate(tickQuiet).Sub(d.now))
 		}
@@ -476,7 +480,8 @@ func (d *Driver) nodes(now []Node) {
 		}
 		d.lost, d.lostAt = p.Node, d.now
 		lost := fmt.Sprintf("task manager %s is lost", p.Node)
-		if e := d.ending; e != nil && e.phase == fsm.Restarting && e.apart != "" && e.apart == p.Node { // the connection was the first sign of it
+		e := d.ending
+		if e != nil && e.phase == fsm.Restarting && e.apart != "" && e.apart == p.Node { // the connection was the first sign of it
 			e.reason = lost
 		}
 		d.gone(p.Node, control.Failed{Reason: lost})

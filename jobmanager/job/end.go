@@ -162,7 +162,8 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		next = fsm.Failed
 	}
 	if next == fsm.Restarting {
-		if why := d.again.refuse(d.now, d.restarted(), d.job.Options.MaxRestarts); why != "" {
+		why := d.again.refuse(d.now, d.restarted(), d.job.Options.MaxRestarts)
+		if why != "" {
 			next, reason = fsm.Failed, behindFirstLine(reason, "; "+why)
 		}
 	}

@@ -23,7 +23,8 @@ func (d *Driver) step(ev checkpoint.Event) {
 	for _, e := range d.coord.Step(d.now, ev) {
 		d.act(e)
 	}
-	if b := d.behind; b != nil && d.coord.Finished(b.ref.Epoch) {
+	b := d.behind
+	if b != nil && d.coord.Finished(b.ref.Epoch) {
 		d.behind = nil
 		d.end(*b)
 	}
@@ -90,7 +91,8 @@ func (d *Driver) act(e checkpoint.Effect) {
 	case checkpoint.Fail:
 		d.failed(control.Failed{Reason: e.Reason, Stop: e.Stop})
 	case checkpoint.Answer:
-		if f := d.requests[e.ID]; f != nil {
+		f := d.requests[e.ID]
+		if f != nil {
 			delete(d.requests, e.ID)
 			d.later = append(d.later, func() { f(checkpoint.Ref{Epoch: e.Epoch, Kind: e.Kind, Key: e.Key}, e.Reason) })
 		}
@@ -143,7 +145,8 @@ func (d *Driver) complete(e checkpoint.RecordComplete) {
 func (d *Driver) finish(e checkpoint.RecordFinished) {
 	d.append(fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: d.job.Pipeline, Epoch: e.Epoch}}, func(a Done) {
 		recorded := checkpoint.FinishRecorded{Epoch: e.Epoch, Err: a.Err}
-		if rec := d.pipe.Record(e.Epoch); rec != nil && a.Err == nil && !d.withhold(rec.Ref) {
+		rec := d.pipe.Record(e.Epoch)
+		if rec != nil && a.Err == nil && !d.withhold(rec.Ref) {
 			d.record(rec.Ref, true, d.coord.Allows(), nil, recorded)
 		} else {
 			d.step(recorded)

@@ -31,7 +31,8 @@ func Fates(m *checkpoint.Manifest, g *dataflow.Graph) (out []Fate) {
 			if after != nil && current(&s) != current(after) {
 				f.Fate = Evolved
 			}
-			if c := slices.IndexFunc(changes, func(c Change) bool { return c.Operator == was.Name && c.State == s.Name }); c >= 0 {
+			c := slices.IndexFunc(changes, func(c Change) bool { return c.Operator == was.Name && c.State == s.Name })
+			if c >= 0 {
 				f.Added, f.Dropped = changes[c].Added, changes[c].Dropped
 			}
 			out = append(out, f)

@@ -155,7 +155,8 @@ func (d *Driver) heardPrepared(m control.Prepared) {
 	case m.Refused != "":
 		d.giveUp(m.Refused)
 	default:
-		if n.heard[m.Node] = true; !m.Ahead {
+		n.heard[m.Node] = true
+		if !m.Ahead {
 			n.plain = otherWeir(m.Node)
 		}
 		n.whole = n.whole || !m.Moves
@@ -311,7 +312,8 @@ func (d *Driver) succeed(e *ending) {
 			d.apart, d.trace = n.apart, false
 		}
 		d.coming, d.retryAt = true, d.now
-		if ref := d.pipe.RestoreRef(d.job, d.avoid); ref != nil { // a checkpoint may be complete since the attempt failed
+		ref := d.pipe.RestoreRef(d.job, d.avoid)
+		if ref != nil { // a checkpoint may be complete since the attempt failed
 			e.ref = *ref
 		}
 		if a.Err != nil {

@@ -149,7 +149,8 @@ func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Man
 	}}
 	heirs, stay, all := d.heirsOf(n)
 	d.note(Info, "the next attempt gets a head start", "attempt", attempt)
-	if d.early.heirs = heirs; len(heirs) > 0 {
+	d.early.heirs = heirs
+	if len(heirs) > 0 {
 		d.note(Info, "only key groups that move will wait", "move", all-stay, "stay", stay)
 	}
 	d.give(n, m)
@@ -190,7 +191,8 @@ func (d *Driver) tellEarly(m func(to control.To) control.Message) {
 func (d *Driver) heardEarly(m control.Message) {
 	switch m := m.(type) {
 	case control.Running:
-		if e := d.early; m.Poised && runsOn(e.placed, m.Node) && (m.Holds == 0 || m.Holds == e.deploy.Beside.Epoch) {
+		e := d.early
+		if m.Poised && runsOn(e.placed, m.Node) && (m.Holds == 0 || m.Holds == e.deploy.Beside.Epoch) {
 			e.poised[m.Node], e.fixed, e.wordy = true, e.fixed || m.Holds == 0, e.wordy || !m.Keeps
 			d.tend()
 		}
@@ -204,7 +206,8 @@ func (d *Driver) triggerOf(t checkpoint.Trigger) control.Trigger {
 	e := d.early
 	m := control.Trigger{Epoch: t.Epoch, Complete: t.Complete, Followed: d.next != nil && !d.next.trial && d.next.plain == ""}
 	if e != nil && t.Last && e.epoch == 0 && len(e.poised) == len(e.placed) {
-		if e.epoch, m.Last, m.Moves = t.Epoch, true, len(e.heirs) > 0; !e.fixed {
+		e.epoch, m.Last, m.Moves = t.Epoch, true, len(e.heirs) > 0
+		if !e.fixed {
 			m.Since = e.deploy.Beside.Epoch
 		}
 	}
@@ -236,7 +239,8 @@ func (d *Driver) forgo(reason string) {
 	if reason != "" && (d.next == nil || d.next.asking) { // else it is said with the last checkpoint
 		d.note(Warn, FromCheckpoint, "reason", reason)
 	}
-	if n := d.next; n != nil {
+	n := d.next
+	if n != nil {
 		n.plain = reason
 		d.prepareAnew()
 	}
@@ -245,7 +249,8 @@ func (d *Driver) forgo(reason string) {
 // prepareAnew prepares the nodes for an attempt of another number.
 func (d *Driver) prepareAnew() {
 	n := d.next
-	if n.stale = n.asking; n.stale {
+	n.stale = n.asking
+	if n.stale {
 		d.sayPrepare() // if it is taken, they have their processes at least
 		return
 	}
@@ -262,7 +267,8 @@ func (d *Driver) earlyHolds() bool {
 
 // reserved returns the number of the head start if that can be the next attempt, else 0.
 func (d *Driver) reserved() dataflow.Attempt {
-	if from := d.pipe.RestoreRef(d.job, d.avoid); !d.earlyHolds() || from == nil || from.Epoch != d.early.epoch {
+	from := d.pipe.RestoreRef(d.job, d.avoid)
+	if !d.earlyHolds() || from == nil || from.Epoch != d.early.epoch {
 		d.forgo("the job failed meanwhile, or lost a task manager")
 		return 0
 	}

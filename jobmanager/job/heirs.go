@@ -33,7 +33,8 @@ func inherits(p Placement, heirs []control.Heir) bool {
 // caughtUp hears that no rows of a node are behind.
 func (d *Driver) caughtUp(node string) {
 	was := len(d.lagging)
-	if d.lagging = slices.DeleteFunc(d.lagging, func(o string) bool { return o == node }); was > 0 && len(d.lagging) == 0 {
+	d.lagging = slices.DeleteFunc(d.lagging, func(o string) bool { return o == node })
+	if was > 0 && len(d.lagging) == 0 {
 		d.step(checkpoint.PutOff{})
 	}
 }
@@ -41,7 +42,8 @@ func (d *Driver) caughtUp(node string) {
 // afterMove ends an attempt that was to go on without its state. A handover that is still known is carried out all the same.
 func (d *Driver) afterMove() {
 	e, why := ending{phase: fsm.Restarting, atOnce: true}, "another job manager leads"
-	if n := d.next; n != nil && !n.code {
+	n := d.next
+	if n != nil && !n.code {
 		e.next, why = n, cmp.Or(n.reason, why)
 	}
 	e.reason = "state had moved to the next attempt, which came to nothing (" + why + "): the job goes on from its newest checkpoint"

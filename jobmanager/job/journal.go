@@ -59,7 +59,8 @@ func (d *Driver) persist(why Purpose, then func(error)) {
 	}
 	epoch, finished := d.pipe.Epoch, d.journal.withheld
 	d.ask(func(id int) Effect { return Record{id, why} }, func(a Done) {
-		if d.journal.err = a.Err; a.Err == nil {
+		d.journal.err = a.Err
+		if a.Err == nil {
 			d.journal.epoch = epoch
 			d.releaseFinished(finished)
 		}
@@ -131,7 +132,8 @@ func (d *Driver) tellFinished(e dataflow.Epoch) {
 
 // tendJournal is called at each tick of a running attempt.
 func (d *Driver) tendJournal() {
-	if j := &d.journal; j.withheld != 0 && !j.flushAt.IsZero() && !d.now.Before(j.flushAt) {
+	j := &d.journal
+	if j.withheld != 0 && !j.flushAt.IsZero() && !d.now.Before(j.flushAt) {
 		j.flushAt = time.Time{}
 		d.insist(BeforeFinish, func() {})
 	}

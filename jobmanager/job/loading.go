@@ -60,7 +60,8 @@ func (d *Driver) noteLoading(r control.Report) {
 	if d.from != nil || d.loading == nil || d.stage != running {
 		return
 	}
-	if ev, tell := d.loading.observe(&d.job.Plan.Graph, r); tell {
+	ev, tell := d.loading.observe(&d.job.Plan.Graph, r)
+	if tell {
 		d.step(ev)
 	}
 }

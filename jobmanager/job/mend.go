@@ -75,7 +75,8 @@ func (d *Driver) Mending() string {
 		return ""
 	}
 	text := fmt.Sprintf("%d of %d subtasks restart: %s", len(d.mend.subtasks), len(d.job.Plan.Subtasks()), d.mend.reason())
-	if wait := d.mend.retryAt.Sub(d.now); d.mend.step == resting && wait > 2*time.Second {
+	wait := d.mend.retryAt.Sub(d.now)
+	if d.mend.step == resting && wait > 2*time.Second {
 		text += fmt.Sprintf("; by its restart strategy at %s", d.mend.retryAt.UTC().Format(time.RFC3339))
 	}
 	return text
@@ -116,7 +117,8 @@ func (d *Driver) mendRegion(f control.Failed, reason string, mv *move) {
 	if mv != nil {
 		d.apply(mv, m)
 	}
-	if d.mend, d.since = m, d.now; d.mended == nil {
+	d.mend, d.since = m, d.now
+	if d.mended == nil {
 		d.mended = map[dataflow.SubtaskID]dataflow.Attempt{}
 	}
 	for _, s := range m.subtasks {
@@ -242,10 +244,12 @@ func (d *Driver) heardMend(node string, as dataflow.Attempt, step mendStep) {
 		return
 	}
 	it := func(n string) bool { return n == node }
-	if m.takers, m.silent = slices.DeleteFunc(m.takers, it), slices.DeleteFunc(m.silent, it); len(m.silent) > 0 {
+	m.takers, m.silent = slices.DeleteFunc(m.takers, it), slices.DeleteFunc(m.silent, it)
+	if len(m.silent) > 0 {
 		return
 	}
-	if m.step++; m.step == owing {
+	m.step++
+	if m.step == owing {
 		d.step(checkpoint.Restored{})
 	}
 	d.tendMend()
@@ -277,7 +281,8 @@ func (d *Driver) restartAllFor(reason string) {
 		return
 	}
 	e := ending{phase: fsm.Restarting, reason: reason}
-	if d.planned = m.counted || m.step == noting; !d.planned {
+	d.planned = m.counted || m.step == noting
+	if !d.planned {
 		e.reason = cmp.Or(reason, m.reason())
 	}
 	d.end(e)

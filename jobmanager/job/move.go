@@ -22,8 +22,10 @@ type move struct {
 // gone ends the attempt for the failure of a node, or restarts what ran there.
 func (d *Driver) gone(node string, msg control.Failed) {
 	var mv *move
-	if i := slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == node }); i >= 0 && !msg.Unfit {
-		if mv = d.moveOf(i); mv != nil {
+	i := slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == node })
+	if i >= 0 && !msg.Unfit {
+		mv = d.moveOf(i)
+		if mv != nil {
 			msg.Region = mv.subtasks
 		}
 	}

@@ -24,7 +24,8 @@ func (d *Driver) offered(before []Node) {
 		return
 	}
 	t := &d.opts.Times
-	if d.balanceAt = d.now.Add(t.Join); d.now.Sub(d.lostAt) < waryFor*t.Wary {
+	d.balanceAt = d.now.Add(t.Join)
+	if d.now.Sub(d.lostAt) < waryFor*t.Wary {
 		d.balanceAt = d.now.Add(t.Wary)
 	}
 }
@@ -41,7 +42,8 @@ func (d *Driver) rebalance() {
 	if err != nil || j.Together || j.Drain || j.Options.Checkpoint.Interval < 0 || crowding(placed, &j.Plan) >= crowding(d.placed, &j.Plan) {
 		return
 	}
-	if n := (&handover{job: *j, placed: placed}); d.foreign(n) == "" {
+	n := (&handover{job: *j, placed: placed})
+	if d.foreign(n) == "" {
 		d.note(Info, "spreading over task managers that have joined", "attempt", j.Attempt)
 		d.handOver(n)
 	}

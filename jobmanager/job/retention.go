@@ -59,7 +59,8 @@ func (d *Driver) drop(gone []dataflow.Epoch) {
 
 // planSweep makes a sweep due when all objects that exist now are old enough for it, unless one is planned already.
 func (d *Driver) planSweep() {
-	if r := &d.retention; r.sweepAt.IsZero() {
+	r := &d.retention
+	if r.sweepAt.IsZero() {
 		r.sweepAt = d.now.Add(max(2*d.opts.Lease, d.opts.Times.Sweep-d.now.Sub(r.swept)))
 	}
 }

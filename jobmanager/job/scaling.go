@@ -74,7 +74,8 @@ func (d *Driver) scaleTo(decision autoscale.Decision) {
 // noteLimit shows why the job is not rescaled, and adds that to its history once.
 func (d *Driver) noteLimit(reason string) {
 	d.scaling.verdict.Limit = reason
-	if c := (&fsm.ScalingLimit{Job: d.job.ID, Reason: reason}); !d.pipe.HasNoted(c) {
+	c := (&fsm.ScalingLimit{Job: d.job.ID, Reason: reason})
+	if !d.pipe.HasNoted(c) {
 		d.note(Warn, "the job is not rescaled", "reason", reason)
 		d.append(fsm.Command{Limit: c}, nil)
 	}
@@ -117,7 +118,8 @@ func (d *Driver) rescale(ev Rescale) {
 // handOverAsked begins a user's handover. With autoscaling, the job keeps the parallelism that it has now, which may
 // have changed since the request was made.
 func (d *Driver) handOverAsked(n *handover) {
-	if bounds := n.job.Options.Autoscale; bounds != nil {
+	bounds := n.job.Options.Autoscale
+	if bounds != nil {
 		j, err := n.job.At(bounds.Clamp(d.job.Parallelism()))
 		if err != nil {
 			d.reply(n.asked, checkpoint.Ref{}, err)

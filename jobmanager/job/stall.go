@@ -38,7 +38,8 @@ func (d *Driver) noteAdvance(r control.Report) {
 		if d.read == nil {
 			d.read = map[dataflow.OperatorID]sourceProgress{}
 		}
-		if now := (sourceProgress{t.Version, r.Operators[i].Out}); now != d.read[t.Source] {
+		now := (sourceProgress{t.Version, r.Operators[i].Out})
+		if now != d.read[t.Source] {
 			d.read[t.Source] = now
 			d.step(checkpoint.Advanced{})
 		}

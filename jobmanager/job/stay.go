@@ -25,11 +25,13 @@ func (l Layout) heirs(next Layout) (heirs []control.Heir, stay, all int) {
 			if len(next.Plan.Graph.Operator(s.Chain).States) == 0 {
 				continue
 			}
-			if all += next.Plan.Groups(s).Len(); i < 0 {
+			all += next.Plan.Groups(s).Len()
+			if i < 0 {
 				continue
 			}
 			for _, was := range l.Placed[i].Subtasks {
-				if h := (control.Heir{Subtask: s, Of: was}); was.Chain == s.Chain && common(h) > 0 {
+				h := (control.Heir{Subtask: s, Of: was})
+				if was.Chain == s.Chain && common(h) > 0 {
 					pairs = append(pairs, h)
 				}
 			}
@@ -94,7 +96,8 @@ type choice struct {
 func deal(slots []string, first int, all []choice) []string {
 	out, dealt, left := make([]string, len(slots)), make([]bool, len(slots)), slices.Clone(slots)
 	for _, c := range all {
-		if i, slot := slices.Index(left, c.node), c.slot-first; i >= 0 && slot >= 0 && slot < len(slots) && !dealt[slot] {
+		i, slot := slices.Index(left, c.node), c.slot-first
+		if i >= 0 && slot >= 0 && slot < len(slots) && !dealt[slot] {
 			out[slot], dealt[slot], left = c.node, true, slices.Delete(left, i, i+1)
 		}
 	}

@@ -76,7 +76,8 @@ func (d *Driver) goesOn() *checkpoint.Running {
 		return nil
 	}
 	r := &checkpoint.Running{Opened: d.pipe.Epoch}
-	if last := d.pipe.Latest(); last != nil && last.Epoch > d.restored && last.Kind != checkpoint.Adopted {
+	last := d.pipe.Latest()
+	if last != nil && last.Epoch > d.restored && last.Kind != checkpoint.Adopted {
 		r.Complete, r.Final = last.Epoch, last.Kind == checkpoint.Final
 	}
 	return r
@@ -121,7 +122,8 @@ const joinsApart = 32
 
 // awaitNodes lets a job that is to restart wait until they have: all of it would go to the first.
 func (d *Driver) awaitNodes() {
-	if until := d.now.Add(d.opts.Claim / joinsApart); d.job.Phase == fsm.Restarting && d.now.Before(d.gather) && until.After(d.retryAt) {
+	until := d.now.Add(d.opts.Claim / joinsApart)
+	if d.job.Phase == fsm.Restarting && d.now.Before(d.gather) && until.After(d.retryAt) {
 		d.retryAt = until
 	}
 }

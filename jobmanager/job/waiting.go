@@ -34,7 +34,8 @@ func (d *Driver) stopWaiting(ev Stop, e ending) {
 	case ev.Drain:
 		why = "its sources cannot end before it does"
 	}
-	if left := d.pipe.Uncommitted(d.job, d.avoid); len(left) > 0 {
+	left := d.pipe.Uncommitted(d.job, d.avoid)
+	if len(left) > 0 {
 		why = fmt.Sprintf("the output of %s %d is committed when it does", left[0].Kind, left[0].Epoch)
 	}
 	if why != "" {

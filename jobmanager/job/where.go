@@ -18,7 +18,8 @@ func (d *Driver) Shares() []Share {
 	all, most := make([]Share, len(d.opts.Nodes)), 0
 	for i, n := range d.opts.Nodes {
 		all[i].Node = cmp.Or(n.Name, "job manager's own")
-		if at := slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == n.Name }); at >= 0 {
+		at := slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == n.Name })
+		if at >= 0 {
 			has := d.placed[at].Subtasks
 			all[i].Slots, all[i].Subtasks = len(bySlot(has, &d.job.Plan)), len(has)
 			most = max(most, all[i].Slots)
@@ -48,7 +49,8 @@ func (d *Driver) whyNone(n Node, most int) string {
 		return "the job is being handed over to it"
 	}
 	for _, p := range slices.Backward(d.apart) {
-		if name := n.Process(); d.now.UnixMicro() < p.Until && (p.A == name || p.B == name) {
+		name := n.Process()
+		if d.now.UnixMicro() < p.Until && (p.A == name || p.B == name) {
 			what := "it could not start the job"
 			if p.A != p.B {
 				what = p.A + " and " + p.B + " lost their connection"

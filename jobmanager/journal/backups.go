@@ -106,7 +106,8 @@ func (b *Backups) do(ctx context.Context, f func(context.Context) error) error {
 	if off() || !b.c.opts.Ready() {
 		return nil
 	}
-	if key := b.c.key(); b.w.last != nil && b.w.folder == folderOf(clusterOf(key)) {
+	key := b.c.key()
+	if b.w.last != nil && b.w.folder == folderOf(clusterOf(key)) {
 		if f == nil {
 			return nil
 		}

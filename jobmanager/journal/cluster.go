@@ -63,7 +63,8 @@ func (c *Cluster) Owners() (all []*Owner) {
 
 // ID returns the name of this cluster in journals, or "" before it has written one.
 func (c *Cluster) ID() string {
-	if key := c.key(); key != "" {
+	key := c.key()
+	if key != "" {
 		return clusterOf(key)
 	}
 	return ""
@@ -117,7 +118,8 @@ func (c *Cluster) folders(ctx context.Context, prefix string) (names []string, e
 			return names, err
 		}
 		after = page[0].Key
-		if name, _, below := strings.Cut(strings.TrimPrefix(after, prefix), "/"); below {
+		name, _, below := strings.Cut(strings.TrimPrefix(after, prefix), "/")
+		if below {
 			names = append(names, name)
 			after = max(after, prefix+name+"/~") // the names in such a folder start with a digit or a letter
 		}

@@ -113,7 +113,8 @@ func (c *Cluster) older(ctx context.Context, l listing, known Record) (*History,
 		if len(tail) == 0 {
 			h.adopt(f.manifest)
 		}
-		if tail = slices.Insert(tail, 0, f.EpochRecord); f.Finished {
+		tail = slices.Insert(tail, 0, f.EpochRecord)
+		if f.Finished {
 			for i := range p.Epochs { // output is committed in order
 				p.Epochs[i].Finished = true
 			}

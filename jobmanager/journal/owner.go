@@ -55,7 +55,8 @@ func (o *Owner) look(ctx context.Context) (s standing, err error) {
 		s.ahead, err = c.older(ctx, l, o.logged())
 		return s, err
 	}
-	if p := o.logged().Pipeline; p != nil && o.w.current(p.Journal, s.newest) && !o.fencedOut(s.newest) {
+	p := o.logged().Pipeline
+	if p != nil && o.w.current(p.Journal, s.newest) && !o.fencedOut(s.newest) {
 		return s, nil
 	}
 	s.ahead, err = o.history(s.newest)

@@ -65,7 +65,8 @@ func (h *History) Is(target error) bool { return target == fsm.ErrNotOwner }
 
 func (h *History) Error() string {
 	name, newest := h.Pipeline.Name, "no checkpoint"
-	if last := h.Pipeline.Latest(); last != nil {
+	last := h.Pipeline.Latest()
+	if last != nil {
 		newest = fmt.Sprintf("%s %d (%s)", last.Kind, last.Epoch, last.Key)
 	}
 	switch {

@@ -146,7 +146,8 @@ func (w *writer) verify(ctx context.Context) error {
 		return err
 	}
 	// A copy of this cluster has the same key. With a new one, this cluster never takes the journal back by itself.
-	if key := w.c.key(); next.authentic(key) {
+	key := w.c.key()
+	if next.authentic(key) {
 		if err := w.c.rename(ctx, key); err != nil {
 			return err
 		}

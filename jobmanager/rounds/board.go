@@ -47,7 +47,8 @@ func (j *jobState) position(source string) (at progress.Version) {
 
 // Governed returns the targets with which an attempt of a job is deployed.
 func (b *Board) Governed(id dataflow.JobID) progress.Targets {
-	if j := b.jobs[id]; j != nil {
+	j := b.jobs[id]
+	if j != nil {
 		return repeat(j.units, nil)
 	}
 	return nil
@@ -93,7 +94,8 @@ func (b *Board) SetJobs(jobs []Job) {
 	}
 	for _, g := range groupsOf(units) {
 		shape := g.shape()
-		if same := before.groups[shape]; same != nil {
+		same := before.groups[shape]
+		if same != nil {
 			g = same
 		}
 		b.groups[shape], b.changed = g, append(b.changed, g)
@@ -140,7 +142,8 @@ func (b *Board) advance() {
 
 // SetAttempt says that an attempt has ended, or that one runs, which has some targets in the log.
 func (b *Board) SetAttempt(id dataflow.JobID, runs bool, logged progress.Targets) {
-	if j := b.jobs[id]; j != nil {
+	j := b.jobs[id]
+	if j != nil {
 		j.runs, j.targets, j.notified = runs, logged, false
 		clear(j.gates)
 		b.change(id)
@@ -235,7 +238,8 @@ func (j *jobState) due() bool {
 func (b *Board) TakeDue() (due []dataflow.JobID) {
 	b.advance()
 	for id := range b.touched {
-		if j := b.jobs[id]; j != nil && j.runs && !j.notified && j.due() {
+		j := b.jobs[id]
+		if j != nil && j.runs && !j.notified && j.due() {
 			j.notified, due = true, append(due, id)
 		}
 	}
@@ -261,7 +265,8 @@ func (b *Board) Unreported(member dataflow.JobID) (sinks []string) {
 	j := b.jobs[member]
 	for _, u := range j.units {
 		for _, v := range u.outputs {
-			if _, known := j.results[v.Sink]; !known || !j.runs {
+			_, known := j.results[v.Sink]
+			if !known || !j.runs {
 				sinks = append(sinks, v.Sink)
 			}
 		}

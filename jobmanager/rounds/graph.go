@@ -44,7 +44,8 @@ func buildGraph(jobs []Job) (joins []*node) {
 		for _, v := range j.Views {
 			n := &node{job: j.ID, view: &v}
 			// If the old view does not run beside a staged one, its readers wait for the new one.
-			if old := tables[v.Table]; !v.Staged || old == nil || old.job != j.ID {
+			old := tables[v.Table]
+			if !v.Staged || old == nil || old.job != j.ID {
 				tables[v.Table] = n
 			}
 			if v.Eventual {
@@ -126,13 +127,15 @@ func findUnits(jobs []Job) (units []*unit, uncovered []*node) {
 	for _, join := range joins {
 		links = append(links, diamondLinks(join)...)
 	}
-	if all, cyclic := unitsOf(links); !cyclic {
+	all, cyclic := unitsOf(links)
+	if !cyclic {
 		return all, nil
 	}
 	links = nil
 	for _, join := range joins {
 		more := append(links, diamondLinks(join)...)
-		if all, cyclic := unitsOf(more); cyclic {
+		all, cyclic := unitsOf(more)
+		if cyclic {
 			uncovered = append(uncovered, join)
 		} else {
 			links, units = more, all
@@ -147,7 +150,8 @@ func unitsOf(links []link) (units []*unit, cyclic bool) {
 		sets.join(l[0], l[1])
 	}
 	for _, l := range links {
-		if root := sets.find(l[0]); byRoot[root] == nil {
+		root := sets.find(l[0])
+		if byRoot[root] == nil {
 			byRoot[root] = &unit{job: root.job}
 			units = append(units, byRoot[root])
 		}
@@ -181,7 +185,8 @@ func postorder[T comparable](roots []T, next func(T) []T) (order []T, cyclic boo
 	var visit func([]T)
 	visit = func(all []T) {
 		for _, n := range all {
-			if finished, seen := done[n]; seen {
+			finished, seen := done[n]
+			if seen {
 				cyclic = cyclic || !finished
 				continue
 			}

@@ -114,7 +114,8 @@ func (g *group) findNewestVersions() {
 			seen := u.state.position(s.name)
 			gate, runs := u.state.gates[s.name]
 			seen.Number = max(seen.Number, gate.Newest)
-			if shared := u.inputs[i]; seen.Includes(shared.newest) || runs && seen.Table != shared.newest.Table {
+			shared := u.inputs[i]
+			if seen.Includes(shared.newest) || runs && seen.Table != shared.newest.Table {
 				shared.newest = seen
 			}
 		}

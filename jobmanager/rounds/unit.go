@@ -66,7 +66,8 @@ func (u *unit) results(r *round) (map[string]progress.Target, bool) {
 			}
 		}
 		for _, s := range u.sources {
-			if _, reads := v.Sources[s.name]; !reads {
+			_, reads := v.Sources[s.name]
+			if !reads {
 				continue
 			}
 			have, want := result.Inputs[s.name], r.versions[s.table]

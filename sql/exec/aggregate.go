@@ -60,7 +60,8 @@ func newAggregation(n *plan.Node, op plan.Aggregate) (*aggregation, error) {
 func shareFilters(calls []call) {
 	terms := map[string]*term{}
 	for i, c := range calls {
-		if filter := c.source.Filter; filter != nil && !filter.Volatile() {
+		filter := c.source.Filter
+		if filter != nil && !filter.Volatile() {
 			text := filter.Format()
 			terms[text] = cmp.Or(terms[text], c.filter)
 			calls[i].filter = terms[text]

@@ -74,7 +74,8 @@ func (b *builder) atBatchTime(n *plan.Node, rows Rows) (Rows, error) {
 	open := func(string) rowProcessor {
 		h := &batchHolder{times: times, limit: limit}
 		h.process = b.eachRunOf(step, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) (err error) {
-			if now := times.of(out.Epoch()); now != h.now {
+			now := times.of(out.Epoch())
+			if now != h.now {
 				if h.compute, err = b.computeAt(n, now); err != nil {
 					return err
 				}

@@ -40,7 +40,8 @@ func unpackChanges(changes stream.Stream[packedChange], n *plan.Node, layout *co
 func (b *builder) withKey(n *plan.Node, key []int, rows Rows) Rows {
 	return b.keep(rows, n.Name+" key", nil, func(run record.Run) ([]int32, error) {
 		for _, c := range key {
-			if v := run.Batch.Columns[c]; v.Valid != nil && slices.ContainsFunc(run.At, func(at int32) bool { return !v.Valid[at] }) {
+			v := run.Batch.Columns[c]
+			if v.Valid != nil && slices.ContainsFunc(run.At, func(at int32) bool { return !v.Valid[at] }) {
 				return nil, fmt.Errorf("the column %s of the primary key is null; a delete has only the key of its topic or database table, which the primary key must be", n.Schema.Fields[c].Name)
 			}
 		}
@@ -95,7 +96,8 @@ func neverExpires(timed bool) stream.StateOption {
 // that runs on from a release in which that state expired.
 func (b *builder) ttlWarner(n *plan.Node) func() {
 	return sync.OnceFunc(func() {
-		if why := b.plan.TTLWarning(n); why != "" && !b.Test {
+		why := b.plan.TTLWarning(n)
+		if why != "" && !b.Test {
 			slog.Warn("some state does not expire", "pipeline", b.Pipeline, "reason", why)
 		}
 	})

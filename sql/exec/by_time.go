@@ -40,7 +40,8 @@ func (b *builder) stamp(rows Rows, name string, in *plan.Node, column string, sh
 	return b.rejecting(stream.ProcessMany(rows, name+" time", func(out stream.Emitter[Row], rows []Row) error {
 		for i, r := range rows {
 			out.For(i)
-			if times := r.Batch.Columns[at]; !times.Null(int(r.At)) {
+			times := r.Batch.Columns[at]
+			if !times.Null(int(r.At)) {
 				out.SetTime(time.UnixMicro(times.Longs[r.At] + by))
 				out.Emit(r)
 			} else if err := b.reject(out, step, text(r), r.From, nullTimeError(column)); err != nil {

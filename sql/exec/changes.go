@@ -61,7 +61,8 @@ func newChooser(n *plan.Node, outputs int, firstOnly bool, conditions ...*expr.E
 	for _, condition := range conditions {
 		s := scope{whole: n.ReadsOnlyIdentity(condition)}
 		for parts := []*expr.Expr{condition}; len(parts) > 0; parts = parts[1:] {
-			if e := parts[0]; n.ReadsOnlyIdentity(e) {
+			e := parts[0]
+			if n.ReadsOnlyIdentity(e) {
 				t, err := compile(e, n.Schema)
 				if err != nil {
 					return nil, err
@@ -97,7 +98,8 @@ func (c *chooser) reaches(r Row, output int) bool {
 			holds, _ := s.holds(r)
 			return holds
 		case c.firstOnly && s.whole:
-			if holds, known := s.holds(r); holds && known {
+			holds, known := s.holds(r)
+			if holds && known {
 				return false
 			}
 		}
@@ -120,7 +122,8 @@ func (c *chooser) complete(rows []Row, chosen []routed, err error) ([]routed, er
 	var all []routed
 	for i, r := range rows {
 		for output := range c.outputs {
-			if is := taken[i*c.outputs+output]; is || r.Change != dataflow.Insert && c.reaches(r, output) {
+			is := taken[i*c.outputs+output]
+			if is || r.Change != dataflow.Insert && c.reaches(r, output) {
 				all = append(all, routed{row: i, output: output, excluded: !is})
 			}
 		}

@@ -31,7 +31,8 @@ func (a *changeAdapter) next(r Row, emit func(r Row, more bool)) {
 	a.before, r.Excluded = Row{}, false
 	switch {
 	case !a.applies:
-		if r.Change = dataflow.Insert; !excluded {
+		r.Change = dataflow.Insert
+		if !excluded {
 			emit(r, false)
 		}
 	case r.Change == dataflow.UpdateBefore:

@@ -71,7 +71,8 @@ func readable(text string) string {
 	}
 	var out strings.Builder
 	for i, r := range text {
-		if _, n := utf8.DecodeRuneInString(text[i:]); r == utf8.RuneError && n == 1 {
+		_, n := utf8.DecodeRuneInString(text[i:])
+		if r == utf8.RuneError && n == 1 {
 			fmt.Fprintf(&out, `\x%02x`, text[i])
 		} else {
 			out.WriteRune(r)

@@ -57,7 +57,8 @@ func totalColumnsOf(p *plan.Plan) map[*plan.Node]totalColumns {
 // inherit marks the columns of a node that come from a column of its input.
 func (all totalColumns) inherit(n *plan.Node, name string, total totalColumn) {
 	op, projects := n.Op.(plan.Project)
-	if i := n.Schema.Index(name); i >= 0 && !projects {
+	i := n.Schema.Index(name)
+	if i >= 0 && !projects {
 		all[i] = total
 	}
 	for i, c := range op.Columns {

@@ -77,7 +77,8 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 			ctx.Emit(packedChange{Row: d.ranked(nil, r).Row})
 		}
 	case !ctx.Time().After(ctx.Watermark()):
-		if d.late.drop(ctx, r); !f.Emitted && f.Best.Row == "" {
+		d.late.drop(ctx, r)
+		if !f.Emitted && f.Best.Row == "" {
 			ctx.Clear()
 		}
 	case !f.Emitted:
@@ -115,7 +116,8 @@ func (f *firstRow) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Ti
 		return
 	}
 	ctx.Emit(packedChange{Row: f.Best.Row})
-	if f.Emitted, f.Best = true, (rankedRow{}); !ctx.Ended() {
+	f.Emitted, f.Best = true, (rankedRow{})
+	if !ctx.Ended() {
 		renew(ctx, f.of.ttl)
 	}
 }

@@ -27,7 +27,8 @@ func inherit(n *plan.Node, in []Rows) Rows {
 
 // inherited returns the state that such a node takes, if there is any.
 func (b *builder) inherited(n *plan.Node) (state Rows, ok bool) {
-	if in := n.Inputs[0]; in.Predecessor() != nil && b.Replay == nil {
+	in := n.Inputs[0]
+	if in.Predecessor() != nil && b.Replay == nil {
 		return b.rows[in.Inputs[1]], true
 	}
 	return state, false
@@ -62,7 +63,8 @@ func (g *grouper) seedAccumulators(keys groupKeys) error {
 	emit := func(data []byte) {
 		must(unpackKey(out.Columns[:len(g.keys)], stream.KeyOf[string](keys.Scope())))
 		last := out.Columns[len(g.keys)]
-		if last.AppendString(view(data)); len(last.Data) > accumulatorBytes {
+		last.AppendString(view(data))
+		if len(last.Data) > accumulatorBytes {
 			emitInserts(keys, out, last.Len)
 			out = column.NewBatch(schema)
 		}
@@ -155,7 +157,8 @@ func (r *accumulatorReader) slot() (s expr.Slot, t expr.Tail) {
 	s.Count, s.Int, s.Carry = r.number(), r.number(), r.number()
 	s.Real, s.Error = math.Float64frombits(uint64(r.number())), math.Float64frombits(uint64(r.number()))
 	t.Text = r.text()
-	if n := r.number(); n > 0 {
+	n := r.number()
+	if n > 0 {
 		t.Values = make(map[string]int64, n)
 		for range n {
 			value := r.text()
@@ -225,7 +228,8 @@ var errInheritedType = errors.New("its total so far does not fit its new type: c
 
 // addEntry reads the rest of an entry of an old call, and adds it to call k unless that is -1.
 func (g *inheritingGrouper) addEntry(s *groupState, old *fold, k int, r *accumulatorReader) error {
-	if copies := r.number(); copies > 0 {
+	copies := r.number()
+	if copies > 0 {
 		value := column.NewVector(old.Argument)
 		if _, err := value.AppendFromKey(r.text()); err != nil || k < 0 {
 			return err
@@ -263,7 +267,8 @@ func (g *inheritingGrouper) addValue(s *groupState, k int, value *column.Vector,
 	f := &g.folds[k]
 	if !value.Type.Equal(f.Argument) {
 		x := column.ScalarAt(value, 0)
-		if value = column.NewVector(f.Argument); !value.AppendScalar(x) {
+		value = column.NewVector(f.Argument)
+		if !value.AppendScalar(x) {
 			return fmt.Errorf("%s: %w", x.Text(), errInheritedType)
 		}
 	}

@@ -35,7 +35,8 @@ func (b *builder) intervalJoin(n *plan.Node, op plan.IntervalJoin, in []Rows) (R
 	for i, s := range []*joinSide{m.left, m.right} {
 		own, other := n.Inputs[i], n.Inputs[1-i]
 		rows, at, until := in[i], timeColumn{-1, math.MinInt64}, timeColumn{-1, never}
-		if e := expiries[1-i]; e != nil {
+		e := expiries[1-i]
+		if e != nil {
 			at = timeColumn{own.Schema.Index(e.Time), own.TimeAttribute(e.Time).Lag.Microseconds()}
 			if own.TimeOf(e.Time) == plan.ProcessingTime {
 				rows = clockColumn(rows, n.Name+" "+s.name, own, e.Time)

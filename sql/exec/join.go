@@ -110,7 +110,8 @@ func (b *builder) join(n *plan.Node, op plan.Join, in []Rows) (Rows, error) {
 	all := join(nil)
 	holds := func(run record.Run) ([]int32, error) { return residual.program.Rows(run.Pick(residual.need)) }
 	b.seeds[n] = func(seed *plan.Node) Rows {
-		if part := partOf(seed); part != "" {
+		part := partOf(seed)
+		if part != "" {
 			return stream.Seed(all, seed.Name, part)
 		}
 		return b.keep(stream.Seed(all, seed.Name, ""), seed.Name+" condition", nil, holds)

@@ -48,7 +48,8 @@ func (b *builder) contestOf(join *plan.Node, op plan.Join, sides [2]*joinSide) *
 	}
 	locate := func(name string) (side, at int) {
 		at = origins[reader.Inputs[0].Schema.Index(name)]
-		if split := len(sides[0].schema.Fields); at >= split {
+		split := len(sides[0].schema.Fields)
+		if at >= split {
 			return 1, at - split
 		}
 		return 0, at
@@ -56,7 +57,8 @@ func (b *builder) contestOf(join *plan.Node, op plan.Join, sides [2]*joinSide) *
 	side, _ := locate(orders[0].Column)
 	c := &contest{side: side, rows: sides[side], n: n, lasting: op.Unique.Is(1-side) && n == 1 && len(orders) == 1}
 	for _, name := range groups {
-		if of, at := locate(name); of == side && !slices.Contains(c.rows.keys, at) {
+		of, at := locate(name)
+		if of == side && !slices.Contains(c.rows.keys, at) {
 			return nil
 		}
 	}

@@ -79,7 +79,8 @@ func (o *joinOutput) emit(r Row, stored column.Packed, n int64) {
 	}
 	for range n {
 		o.add(r, stored)
-		if o.kinds = append(o.kinds, kind); len(o.kinds) == outputRows {
+		o.kinds = append(o.kinds, kind)
+		if len(o.kinds) == outputRows {
 			o.err = o.flush()
 		}
 	}

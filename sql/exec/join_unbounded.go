@@ -275,7 +275,8 @@ func (j *joiner) meet(side, i int, s *joinState, r Row, sign int64, flips bool, 
 	tested := 0
 	j.eachCandidate(1-side, rows, i, func(leaf int64, at int, entry []byte) {
 		copies := other.copiesOf(entry)
-		if tested++; copies <= 0 || j.residual != nil && !holds[tested-1] {
+		tested++
+		if copies <= 0 || j.residual != nil && !holds[tested-1] {
 			return
 		}
 		matches += copies
@@ -321,7 +322,8 @@ func (j *joiner) Expire(key joinKeys) {
 	for i := range j.sides {
 		side, own := &j.sides[i], &s.Sides[i]
 		j.forests[i].removeIf(&own.Stored, func(entry []byte) bool {
-			if stamp := counter(entry, side.stamp); stamp > j.now-ttl {
+			stamp := counter(entry, side.stamp)
+			if stamp > j.now-ttl {
 				oldest = min(oldest, stamp)
 				return false
 			}

@@ -49,7 +49,8 @@ func (j *intervalJoiner) freePartners(s *timedState, side int, row column.Packed
 	if !s.Sides[side].empty() {
 		return [2]*joinSide{j.left, j.right}[side].repeated(row)
 	}
-	if other := 1 - side; !j.of.pads[other] && !s.Sides[other].empty() {
+	other := 1 - side
+	if !j.of.pads[other] && !s.Sides[other].empty() {
 		j.forests[other].expire(&s.Sides[other], never)
 	}
 	return nil

@@ -72,7 +72,8 @@ func (k keying) emit(out stream.Emitter[Row], rows []Row, from int, run record.R
 		return
 	}
 	for i, at := range run.At {
-		if r := (Row{Batch: batch, At: at, Change: rows[from+i].Change}); keyOfRow(r) != unmatchable {
+		r := (Row{Batch: batch, At: at, Change: rows[from+i].Change})
+		if keyOfRow(r) != unmatchable {
 			out.For(from + i)
 			out.Emit(r)
 		}

@@ -20,7 +20,8 @@ func (b *builder) describeKeys(n *plan.Node) {
 	on := func(j plan.Join) {
 		key := keyFields(n.Inputs[0], j.LeftKeys)
 		for i, right := range keyFields(n.Inputs[1], j.RightKeys) { // numbers of different sizes have equal keys
-			if both := plan.ComparedAs(key[i].Type, right.Type); both != nil && plan.SameKeys(both, right.Type) {
+			both := plan.ComparedAs(key[i].Type, right.Type)
+			if both != nil && plan.SameKeys(both, right.Type) {
 				key[i].Type = both
 			}
 		}
@@ -60,7 +61,8 @@ func (b *builder) describeKeys(n *plan.Node) {
 	case plan.LookupJoin:
 		on(op.Join)
 	}
-	if ends, _ := n.Firing(); ends != nil && n.Key != nil { // see whenDue
+	ends, _ := n.Firing()
+	if ends != nil && n.Key != nil { // see whenDue
 		b.describeKey(n.Name+" due", keyFields(n, slices.Concat(ends, n.Key)))
 	}
 }
@@ -79,7 +81,8 @@ func keyFields(n *plan.Node, names []string) (fields []column.Field) {
 }
 
 func (b *builder) describeKey(operator string, fields []column.Field) {
-	if t := column.StructOf(fields...); t.Ordered() {
+	t := column.StructOf(fields...)
+	if t.Ordered() {
 		b.g.DescribeSQLKey(operator, keyTypeOf("", t), func(key any) string { return keyText(fields, key) })
 	}
 }

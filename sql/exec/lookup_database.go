@@ -152,7 +152,8 @@ func (b *builder) openLookup(step string, table plan.LookupTable, keys []string)
 	query, invalid := driver.Lookup(dataflow.Connector{Options: options}, columns, keys)
 	return func(ctx context.Context, values [][]byte, rows func(*column.Batch) error) error {
 		mu.Lock()
-		if now := password(ctx).Reveal(); now != options["password"] {
+		now := password(ctx).Reveal()
+		if now != options["password"] {
 			options = maps.Clone(options)
 			options["password"] = now
 			query, invalid = driver.Lookup(dataflow.Connector{Options: options}, columns, keys)

@@ -173,7 +173,8 @@ func (e *enrichment) readFile(ctx context.Context, name string, memory *jobmem.R
 	all, bytes := map[string]string{}, 0
 	var duplicate error
 	add := func(_ int, key, value []byte) {
-		if _, found := all[string(key)]; found && duplicate == nil {
+		_, found := all[string(key)]
+		if found && duplicate == nil {
 			duplicate = e.duplicate(string(key))
 		}
 		all[string(key)] = string(value)

@@ -218,7 +218,8 @@ func (j *tableJoin) emit(out stream.Emitter[Row], rows []Row, from int, run reco
 	}
 	if err == nil && j.kind >= plan.SemiJoin {
 		for i := range run.At {
-			if _, found := slices.BinarySearch(m.lefts, int32(i)); found == (j.kind == plan.SemiJoin) {
+			_, found := slices.BinarySearch(m.lefts, int32(i))
+			if found == (j.kind == plan.SemiJoin) {
 				out.For(from + i)
 				out.Emit(rows[from+i])
 			}

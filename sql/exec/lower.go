@@ -214,7 +214,8 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 	case plan.Spread:
 		return b.spread(n, op, in[0])
 	}
-	if _, constant := n.Op.(plan.Values); constant && b.Replay != nil {
+	_, constant := n.Op.(plan.Values)
+	if constant && b.Replay != nil {
 		return nil
 	}
 	rows, err := b.node(n, in)
@@ -231,20 +232,24 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 // inputs returns the streams that reach a node, with the dead letters that are replayed into it.
 func (b *builder) inputs(n *plan.Node) (in []Rows, err error) {
 	if branch, ok := n.Op.(plan.Branch); ok {
-		if rows, reached := b.outputs[n.Inputs[0]][branch.Output]; reached {
+		rows, reached := b.outputs[n.Inputs[0]][branch.Output]
+		if reached {
 			in = append(in, rows)
 		}
 		return in, nil
 	}
 	for _, from := range n.Inputs {
-		if rows, reached := b.rows[from]; reached {
+		rows, reached := b.rows[from]
+		if reached {
 			in = append(in, rows)
 		}
 	}
-	if _, merges := n.Op.(plan.Union); b.Replay == nil || merges || len(n.Inputs) == 0 {
+	_, merges := n.Op.(plan.Union)
+	if b.Replay == nil || merges || len(n.Inputs) == 0 {
 		return in, nil
 	}
-	if _, rejected := b.replayed[n.Step]; len(n.Inputs) > 1 && (rejected || in != nil) {
+	_, rejected := b.replayed[n.Step]
+	if len(n.Inputs) > 1 && (rejected || in != nil) {
 		return nil, errors.New("dead letters cannot be replayed through a join")
 	}
 	if letters, ok := b.replayed[n.Step]; ok && n.Inputs[0].Step != n.Step {

@@ -60,7 +60,8 @@ func (m *matchPartition) run(ctx orderedKey[matchResult]) {
 	w := m.of.bench
 	for m.Next < m.end() || len(m.Partial) > 0 {
 		row, timeout := m.due()
-		if due := min(row, timeout); due > m.Now {
+		due := min(row, timeout)
+		if due > m.Now {
 			wake(ctx, m.of.ordering, due)
 			break
 		}
@@ -160,7 +161,8 @@ func (m *matchPartition) keep(w *matchBench, q partialMatch, step int) bool {
 	if !w.reached.add(step) {
 		return false
 	}
-	if s := m.of.steps[step]; s.kind == fork {
+	s := m.of.steps[step]
+	if s.kind == fork {
 		return m.keep(w, q, s.next) || m.keep(w, q, s.other)
 	}
 	if len(w.next) == maxPartialMatches {
@@ -176,7 +178,8 @@ func (m *matchPartition) keep(w *matchBench, q partialMatch, step int) bool {
 func (m *matchPartition) extend(w *matchBench, q *partialMatch, variable int) (longer partialMatch, fits bool) {
 	d, row, known := &m.of.definitions[variable], m.at(m.Next), &w.verdicts[variable]
 	if *known == unasked {
-		if *known = mayHold; d.Current != nil && w.column(row.Args, d.current).Null(0) {
+		*known = mayHold
+		if d.Current != nil && w.column(row.Args, d.current).Null(0) {
 			*known = fails
 		}
 	}
@@ -198,7 +201,8 @@ func (m *matchPartition) extend(w *matchBench, q *partialMatch, variable int) (l
 	if err != nil {
 		must(fmt.Errorf("the definition of %s: %s", d.Variable, reason(err)))
 	}
-	if fits = truth[0] == expr.True; !d.remembers && fits {
+	fits = truth[0] == expr.True
+	if !d.remembers && fits {
 		*known = holds
 	} else if !d.remembers {
 		*known = fails
@@ -217,7 +221,8 @@ func (m *matchPartition) startingBefore(i int) (n int) {
 // expire ends the partial matches of the first start. The most preferred one that needs no more rows is complete.
 func (m *matchPartition) expire() {
 	n := m.startingBefore(m.Partial[0].start() + 1)
-	if k := slices.IndexFunc(m.Partial[:n], func(q partialMatch) bool { return m.of.complete[q.Step] }); k >= 0 {
+	k := slices.IndexFunc(m.Partial[:n], func(q partialMatch) bool { return m.of.complete[q.Step] })
+	if k >= 0 {
 		n--
 		m.Partial[n] = partialMatch{trail: m.Partial[k].trail}
 	}

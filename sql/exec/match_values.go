@@ -94,7 +94,8 @@ func (r *recognition) compileValues(values []plan.MatchValue, totals *matchTotal
 	var all []*matchValue
 	for _, value := range values {
 		v := &matchValue{MatchValue: value, counts: r.among(value.Variables)}
-		if all = append(all, v); v.Function == plan.MatchClassifier || v.Function == plan.MatchTime {
+		all = append(all, v)
+		if v.Function == plan.MatchClassifier || v.Function == plan.MatchTime {
 			continue
 		}
 		var err error
@@ -177,7 +178,8 @@ func (m *matchPartition) value(w *matchBench, v *matchValue, t *trail, totals []
 	case v.Function == plan.MatchTime:
 		to.AppendLong(w.now)
 	default:
-		if i := t.find(v.counts, v.Offset, v.Function == plan.MatchLast) - v.Back; i >= m.Base {
+		i := t.find(v.counts, v.Offset, v.Function == plan.MatchLast) - v.Back
+		if i >= m.Base {
 			to.AppendFrom(w.column(m.at(i).Args, v.argument), 0)
 		} else {
 			to.AppendNull()

@@ -30,7 +30,8 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 		Definition: op.Definition, Fingerprint: op.Fingerprint, Staged: op.Staged, Sources: map[string]views.Source{},
 	}
 	d.Expires, d.Volatile = b.ttl > 0, n.Inputs[0].VolatileColumns() != nil
-	if c := op.Continued; c != nil {
+	c := op.Continued
+	if c != nil {
 		d.Expires = d.Expires || c.Frozen // nothing retracts a frozen row either
 	}
 	d.Continued, d.Carry, d.FormerKey = (*views.Continuation)(op.Continued), DeclareCarry(op.Carry), op.FormerKey

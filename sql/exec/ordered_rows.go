@@ -26,7 +26,8 @@ type orderedRow struct {
 }
 
 func (r *orderedRow) compare(other *orderedRow) int {
-	if c := cmp.Compare(r.Sort, other.Sort); c != 0 {
+	c := cmp.Compare(r.Sort, other.Sort)
+	if c != 0 {
 		return c
 	}
 	return cmp.Or(cmp.Compare(r.Row, other.Row), cmp.Compare(r.Seq, other.Seq))
@@ -52,7 +53,8 @@ func (l *orderedRows) search(f func(*orderedRow) bool) int { return l.Base + l.L
 func (l *orderedRows) find(r *orderedRow) int { return l.Base + indexIn(&l.List, r) }
 
 func indexIn(list *stream.Sorted[*orderedRow], r *orderedRow) int {
-	if n := list.Len(); n == 0 || list.At(n-1).compare(r) < 0 {
+	n := list.Len()
+	if n == 0 || list.At(n-1).compare(r) < 0 {
 		return n
 	}
 	return list.Search(func(other *orderedRow) bool { return other.compare(r) >= 0 })
@@ -138,7 +140,8 @@ func (o *ordering) argument(value, filter *expr.Expr) (int, error) {
 		value = plan.Apply("case", filter, value, plan.Null(t))
 	}
 	text := value.Format()
-	if i := slices.IndexFunc(o.arguments.Fields, func(f column.Field) bool { return f.Name == text }); i >= 0 {
+	i := slices.IndexFunc(o.arguments.Fields, func(f column.Field) bool { return f.Name == text })
+	if i >= 0 {
 		return i, nil
 	}
 	compiled, err := compile(value, o.in.Schema)

@@ -154,7 +154,8 @@ func (p *overPartition) open() *overBench {
 		}
 		p.present = append(p.present, make([]stream.Sorted[*orderedRow], k+1-len(p.present))...)
 		for i := p.Base; i < p.end(); i++ {
-			if r := p.at(i); p.offers(w, k, r) {
+			r := p.at(i)
+			if p.offers(w, k, r) {
 				p.present[k].Insert(p.present[k].Len(), r)
 			}
 		}
@@ -197,7 +198,8 @@ func (p *overPartition) account(w *overBench, i, sign int) {
 // fold adds row i to the aggregate of call k, or retracts it.
 func (p *overPartition) fold(w *overBench, k, i, sign int) {
 	c, s := &p.of.calls[k], &p.Frames[k]
-	if v := w.column(p.at(i).Args, c.argument); sign > 0 {
+	v := w.column(p.at(i).Args, c.argument)
+	if sign > 0 {
 		c.check(c.aggregate.Add(&s.Slot, &s.Tail, v, 0))
 	} else {
 		c.check(c.aggregate.Retract(&s.Slot, &s.Tail, v, 0))
@@ -354,7 +356,8 @@ func (p *overPartition) number(c *overCall, i int, to *column.Vector) {
 		r := p.at(i)
 		r.Dense = 1
 		if i > 0 {
-			if r.Dense = p.at(i - 1).Dense; p.at(i-1).Sort != r.Sort {
+			r.Dense = p.at(i - 1).Dense
+			if p.at(i-1).Sort != r.Sort {
 				r.Dense++
 			}
 		}
@@ -365,7 +368,8 @@ func (p *overPartition) number(c *overCall, i int, to *column.Vector) {
 		to.AppendDouble(float64(peers.to(l, i)) / float64(size))
 	case "ntile":
 		small, larger := size/c.N, size%c.N // the first buckets have one row more
-		if inLarger := larger * (small + 1); i >= inLarger {
+		inLarger := larger * (small + 1)
+		if i >= inLarger {
 			appendRank(to, int64(larger+(i-inLarger)/small+1))
 		} else {
 			appendRank(to, int64(i/(small+1)+1))

@@ -55,7 +55,8 @@ func (u *overUpdater) Process(keys overKeys, _ int, rows []arrival) error {
 			u.held += p.end()
 		}
 		stayAlive(keys, u.ordering)
-		if r := p.receive(keys, rows[i]); r != nil && r.Out != "" {
+		r := p.receive(keys, rows[i])
+		if r != nil && r.Out != "" {
 			u.gone = append(u.gone, overResult{stream.Delete, r.Row, r.Out})
 			u.goneBytes += rowOverhead + len(r.Row) + len(r.Out)
 		}
@@ -103,8 +104,10 @@ type rowSpan struct{ from, to int }
 // receive applies a change, and returns the row that it has removed, if any.
 func (p *changingOver) receive(keys overKeys, a arrival) (gone *orderedRow) {
 	w := p.open()
-	if row := string(a.Row.Row); !a.Gone && p.Owed[row] > 0 {
-		if p.Owed[row]--; p.Owed[row] == 0 {
+	row := string(a.Row.Row)
+	if !a.Gone && p.Owed[row] > 0 {
+		p.Owed[row]--
+		if p.Owed[row] == 0 {
 			delete(p.Owed, row)
 		}
 		return nil
@@ -207,9 +210,11 @@ func (p *changingOver) checkWholeAggregates() {
 	w := p.open()
 	w.out.Reset()
 	for k := range p.of.calls {
-		if c := &p.of.calls[k]; c.wholeAggregate() {
+		c := &p.of.calls[k]
+		if c.wholeAggregate() {
 			p.aggregate(w, k, 0, p.end())
-			if w.buf = c.result.Append(w.buf[:0], w.out.Columns[k:], 0); string(w.buf) != string(p.Frames[k].Shown) {
+			w.buf = c.result.Append(w.buf[:0], w.out.Columns[k:], 0)
+			if string(w.buf) != string(p.Frames[k].Shown) {
 				p.Frames[k].Shown = column.Packed(w.buf)
 				p.stale = append(p.stale[:0], rowSpan{0, p.end()})
 			}

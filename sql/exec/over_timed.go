@@ -82,7 +82,8 @@ func (p *timedOver) due(i int) int64 {
 // reach returns for how long a row can be in the frames of later rows, if the operator forgets rows at all.
 func (a *analysis) reach() (span int64) {
 	for k := range a.calls {
-		if start := &a.calls[k].frame.start; start.kind == byDistance {
+		start := &a.calls[k].frame.start
+		if start.kind == byDistance {
 			span = max(span, -start.span())
 		}
 	}

@@ -57,7 +57,8 @@ func (p page) search(low, width int, key []byte) (i int, found bool) {
 	for i = high - 1; low < high; i = (low + high) / 2 { // the last first, because keys often rise
 		other := p[p.start(ends, i)+width : p.number(ends+4*i)]
 		if len(key) >= 8 && len(other) >= 8 { // these mostly decide, without a call
-			if a, b := binary.BigEndian.Uint64(other), binary.BigEndian.Uint64(key); a < b {
+			a, b := binary.BigEndian.Uint64(other), binary.BigEndian.Uint64(key)
+			if a < b {
 				low = i + 1
 				continue
 			} else if a > b {
@@ -93,7 +94,8 @@ func (p page) insert(i, width int, key []byte) page {
 	n, size := p.len(), width+len(key)
 	ends := max(len(p)-4-4*n, 0)
 	at := p.start(ends, i)
-	if total := ends + size + 4*n + 8; total <= cap(p) {
+	total := ends + size + 4*n + 8
+	if total <= cap(p) {
 		p = p[:total]
 	} else {
 		p = p.moved(total)

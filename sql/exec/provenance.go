@@ -57,7 +57,8 @@ func withProvenance(schema *column.Schema, run record.Run, rows []Row) *column.B
 // withoutProvenance returns a row without the columns of plan.Provenance.
 func withoutProvenance(r Row) Row {
 	fields := r.Batch.Schema.Fields
-	if n := len(fields) - 2; n >= 0 && fields[n].Name == plan.OriginColumn {
+	n := len(fields) - 2
+	if n >= 0 && fields[n].Name == plan.OriginColumn {
 		r.Batch = &column.Batch{Schema: &column.Schema{Fields: fields[:n]}, Len: r.Batch.Len, Columns: r.Batch.Columns[:n]}
 	}
 	return r

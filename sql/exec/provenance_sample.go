@@ -39,7 +39,8 @@ func (s *sampler) take(n int) int {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now := s.clock.Monotonic(); s.until == 0 || now >= s.until {
+	now := s.clock.Monotonic()
+	if s.until == 0 || now >= s.until {
 		s.until, s.left = now+time.Minute, sampledRows
 	}
 	n = min(n, s.left)

@@ -37,7 +37,8 @@ func (b *builder) startReplay() {
 		stream.EventTime(func(r DeadLetter) time.Time { return time.UnixMicro(max(noTime.UnixMicro(), r.Time.UnixMicro())) }, replayLag))
 	marks := stream.Process(read, dataflow.LetterReplayed, func(out stream.Emitter[Row], r DeadLetter) {
 		if r.Reason != dataflow.LetterDone {
-			if tag := tags[r.Step]; tag != nil {
+			tag := tags[r.Step]
+			if tag != nil {
 				tag.Emit(out, r)
 			}
 			r.Reason = dataflow.LetterReplayed
@@ -60,7 +61,8 @@ func (b *builder) replaySource(s source) (rows []Rows) {
 	name := s.node.Name
 	if letters, ok := b.replayed[name]; ok {
 		reader := b.sourceReader(s, s.input)
-		if reader.Time = s.rule; s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
+		reader.Time = s.rule
+		if s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
 			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
 		}
 		rows = append(rows, b.ordered(s, b.finishRows(s, b.rejecting(scan.Replay(reader, letters, name+" fields", letterRecord)), name), nil))

@@ -31,7 +31,8 @@ const (
 func (t *reporter) add(n int, step, why string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.n, t.step, t.why = t.n+n, step, why; !t.waits {
+	t.n, t.step, t.why = t.n+n, step, why
+	if !t.waits {
 		t.waits = true
 		t.clock.AfterFunc(reporterGathers, t.tell)
 	}
@@ -40,7 +41,8 @@ func (t *reporter) add(n int, step, why string) {
 func (t *reporter) tell() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.waits = t.n > 0; !t.waits {
+	t.waits = t.n > 0
+	if !t.waits {
 		return
 	}
 	slog.Warn(t.message, "pipeline", t.pipeline, "records", t.n, "step", t.step, "reason", t.why)

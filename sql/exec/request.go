@@ -182,7 +182,8 @@ func (v *rowValues) text(name string) (string, bool) {
 	case c.Type.Kind == column.KindString, c.Type.Kind == column.KindBinary:
 		return string(c.Bytes(at)), true
 	case v.members == nil:
-		if object := v.object(v.row); v.err == nil {
+		object := v.object(v.row)
+		if v.err == nil {
 			v.err = json.Unmarshal(object, &v.members)
 		}
 	}

@@ -45,7 +45,8 @@ func (b *builder) rowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error
 	)
 	run := func(ctx context.Context, sql string, parameters [][]byte, rows func(*column.Batch) error) error {
 		mu.Lock()
-		if own := jobsettings.FromContext(ctx); current == nil || !maps.Equal(own, settings) { // a later attempt may have a new password
+		own := jobsettings.FromContext(ctx)
+		if current == nil || !maps.Equal(own, settings) { // a later attempt may have a new password
 			settings, current = own, driver.Querier(op.Query.Connection, own)
 		}
 		query := current

@@ -59,7 +59,8 @@ func (b *builder) keep(rows Rows, name string, changes *chooser, which func(run 
 	})
 	return b.byRuns(rows, name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		kept, err := which(run)
-		if own := rows[from : from+len(run.At)]; changes.needed(own) {
+		own := rows[from : from+len(run.At)]
+		if changes.needed(own) {
 			chosen := make([]routed, len(kept))
 			for k, i := range kept {
 				chosen[k].row = int(i)

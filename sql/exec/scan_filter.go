@@ -14,7 +14,8 @@ import (
 // The steps of a flow count, sample and show every record, so only SQL jobs have one.
 func (b *builder) prefilter(s source) *scan.Prefilter {
 	_, tapped := b.Taps[s.node]
-	if _, scans := s.node.Op.(plan.Scan); !scans || !b.sql || b.Test || tapped || b.sampler != nil {
+	_, scans := s.node.Op.(plan.Scan)
+	if !scans || !b.sql || b.Test || tapped || b.sampler != nil {
 		return nil
 	}
 	var consumers []*plan.Node

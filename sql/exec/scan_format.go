@@ -76,7 +76,8 @@ func (s source) isMetadata(name string) bool {
 func (s source) fieldsRead(e *expr.Expr) []column.Field {
 	var paths [][]string
 	for todo := []*expr.Expr{e}; len(todo) > 0; todo = append(todo[1:], todo[0].Args...) {
-		if path := todo[0].Name; todo[0].Op == "col" && s.input.Encoding == spec.ColumnBatches {
+		path := todo[0].Name
+		if todo[0].Op == "col" && s.input.Encoding == spec.ColumnBatches {
 			paths = append(paths, path[:1])
 		} else if todo[0].Op == "col" {
 			paths = append(paths, path)

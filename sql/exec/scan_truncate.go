@@ -69,7 +69,8 @@ func (b *builder) appliesTruncates(s source) bool { return s.TruncateKey != nil 
 func (b *builder) applyTruncates(s source, rows Rows, name string) Rows {
 	t, kept := &truncater{position: len(s.Columns.Fields)}, new(column.Schema)
 	for _, col := range slices.Concat(s.TruncateKey, s.Identity) {
-		if i := s.Columns.Index(col); !slices.Contains(t.kept, i) {
+		i := s.Columns.Index(col)
+		if !slices.Contains(t.kept, i) {
 			t.kept, kept.Fields = append(t.kept, i), append(kept.Fields, column.Col(col, s.Columns.Fields[i].Type))
 		}
 	}
@@ -111,7 +112,8 @@ func (t *truncater) toBuckets(out stream.Emitter[Row], rows []Row) error {
 		for i, at := range run.At {
 			key = appendKey(key[:0], run.Batch.Columns, t.key, int(at))
 			first, n := int32(crc32.ChecksumIEEE(key)%truncateBuckets), int32(1)
-			if _, truncates := scan.PositionOf(rows[from+i], t.position); truncates {
+			_, truncates := scan.PositionOf(rows[from+i], t.position)
+			if truncates {
 				first, n = 0, truncateBuckets
 			}
 			for k := range n {

@@ -19,7 +19,8 @@ func (b *builder) seed(n *plan.Node, rows Rows) Rows {
 	}) {
 		stream.Discard(rows, n.Name+" end")
 	}
-	if seed := b.seeds[n.Inputs[0]]; seed != nil {
+	seed := b.seeds[n.Inputs[0]]
+	if seed != nil {
 		return seed(n)
 	}
 	return stream.Seed(rows, n.Name, partOf(n))
@@ -73,7 +74,8 @@ func (t *ranker) Seed(keys partitionKeys, _ string) error {
 
 // Seed emits the row of the key.
 func (a *normalizer) Seed(ctx stream.Context[packedChange], _ string) {
-	if row, _ := a.row.Get(ctx); row != "" {
+	row, _ := a.row.Get(ctx)
+	if row != "" {
 		ctx.Emit(packedChange{stream.Insert, row})
 	}
 }

@@ -127,7 +127,8 @@ func (s *sessions) change(ctx stream.Context[sessionRow], i int, gone bool) {
 		with, without = without, with
 	}
 	start, end := s.Rows[from].At, s.Rows[to-1].At+s.of.gap
-	if rest := (sessions{Rows: slices.Delete(slices.Clone(s.Rows[from:to]), i-from, i-from+1), of: s.of}); rest.isOne(start, end) {
+	rest := (sessions{Rows: slices.Delete(slices.Clone(s.Rows[from:to]), i-from, i-from+1), of: s.of})
+	if rest.isOne(start, end) {
 		ctx.Emit(sessionRow{with, s.Rows[i].Row, start, end})
 	} else if gone {
 		s.emit(ctx, with, from, to)
@@ -183,7 +184,8 @@ func (s *sessions) OnTimer(ctx stream.Context[sessionRow], _ string, _ time.Time
 	now, closed, next := reached(ctx), 0, never
 	for closed < len(s.Rows) {
 		_, to := s.around(closed)
-		if next = s.closesAt(to); next > now {
+		next = s.closesAt(to)
+		if next > now {
 			break
 		}
 		closed = to

@@ -56,7 +56,8 @@ func (s *slots) match(a *aggregation) {
 	for i := range a.calls {
 		c := &a.calls[i]
 		s.Results[i].label = c.label
-		if k := slices.IndexFunc(old, func(s slot) bool { return s.Name == c.Name && s.Method == c.Method }); k >= 0 {
+		k := slices.IndexFunc(old, func(s slot) bool { return s.Name == c.Name && s.Method == c.Method })
+		if k >= 0 {
 			s.Results[i].continueFrom(c, &old[k])
 		}
 	}

@@ -42,7 +42,8 @@ func (a *upserter) ReceiveLeft(ctx stream.Context[upsert], c keyChange) { a.Rece
 // ReceiveRight implements stream.Actor2.
 func (a *upserter) ReceiveRight(ctx stream.Context[upsert], k formerKey) {
 	all, _ := a.versions.Get(ctx)
-	if _, has := newest(all); !has && k.Sink != "" {
+	_, has := newest(all)
+	if !has && k.Sink != "" {
 		ctx.Emit(upsert{staleKey, k.Key, column.Packed(k.Sink), k.Row})
 	}
 	switch {
@@ -114,7 +115,8 @@ func (b *builder) ttlInSwitch(n *plan.Node) stream.StateOption {
 }
 
 func named(p *plan.Plan, name string) *plan.Node {
-	if i := slices.IndexFunc(p.Nodes, func(n *plan.Node) bool { return n.Name == name }); i >= 0 {
+	i := slices.IndexFunc(p.Nodes, func(n *plan.Node) bool { return n.Name == name })
+	if i >= 0 {
 		return p.Nodes[i]
 	}
 	return nil
@@ -175,7 +177,8 @@ func (b *builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.S
 			if err := b.keepFormer(f, rows); err != nil {
 				return nil, err
 			}
-			if _, lowered := b.upserters[f.Name]; !lowered || !s.Phase.Writes() { // two sinks have swapped their queries
+			_, lowered := b.upserters[f.Name]
+			if !lowered || !s.Phase.Writes() { // two sinks have swapped their queries
 				continue
 			}
 			keys, name, err := b.keysOf(s, f, n.Schema, n.Key, f.As)
@@ -196,7 +199,8 @@ func (b *builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.S
 
 // keepFormer adds the operator of former keys whose node is gone. It runs as long as some rows do.
 func (b *builder) keepFormer(f plan.FormerKeys, rows Rows) error {
-	if _, lowered := b.upserters[f.Name]; lowered || named(b.plan, f.Name) != nil {
+	_, lowered := b.upserters[f.Name]
+	if lowered || named(b.plan, f.Name) != nil {
 		return nil
 	}
 	n, err := detached(f.Name, f.Columns, f.Upserts)
@@ -215,7 +219,8 @@ func (b *builder) keysOf(
 	var op plan.Project
 	for _, field := range to.Fields {
 		value := plan.Null(field.Type)
-		if i := slices.Index(key, field.Name); i >= 0 {
+		i := slices.Index(key, field.Name)
+		if i >= 0 {
 			value = plan.Formatted(expr.TryCastTo(plan.Col(from[i]), field.Type))
 		}
 		op.Columns = append(op.Columns, plan.Column{Name: field.Name, Value: value})
@@ -263,7 +268,8 @@ func (b *builder) clearFormer(n *plan.Node, s plan.Switch) error {
 	f := s.Former[s.ToClear()]
 	op, key := plan.Write{Sink: f.Sink, Changes: true, Format: f.Format, KeyFormat: f.KeyFormat}, f.Upserts.Key
 	schema := column.NewSchema(slices.Clone(f.Columns.Fields)...)
-	if sink := b.Connectors.Sink(f.Sink.Name); sink != nil && sink.WritesTable() { // which has the new columns by now
+	sink := b.Connectors.Sink(f.Sink.Name)
+	if sink != nil && sink.WritesTable() { // which has the new columns by now
 		schema = column.NewSchema(slices.Clone(n.Schema.Fields)...)
 		for _, name := range key {
 			if schema.Index(name) < 0 {

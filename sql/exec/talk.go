@@ -245,7 +245,8 @@ func (t *talk) listen(s *speaker) {
 		s.kill()
 	}
 	s.mu.Lock()
-	if s.over = true; err != nil {
+	s.over = true
+	if err != nil {
 		s.odd = fmt.Errorf("%s did not answer: %w", t.with, err)
 	}
 	s.mu.Unlock()

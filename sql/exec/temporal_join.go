@@ -117,7 +117,8 @@ func (j *temporalJoiner) outdatedAt(versions *timedTree) int64 {
 }
 
 func (j *temporalJoiner) join(s *timedState, l column.Packed, at int64) {
-	if v := j.forests[1].lastThrough(&s.Sides[1], at); v != nil && !v.marked() {
+	v := j.forests[1].lastThrough(&s.Sides[1], at)
+	if v != nil && !v.marked() {
 		j.output.lookedUp(l, v.row())
 	}
 	j.output.endLookup(l)
@@ -139,7 +140,8 @@ func (j *temporalJoiner) OnTimers(keys timedKeys) error {
 		s := keys.Change(i)
 		waiting, versions := &s.Sides[0], &s.Sides[1]
 		j.forests[0].expire(waiting, now)
-		if valid := j.forests[1].lastThrough(versions, now); valid != nil && valid.marked() {
+		valid := j.forests[1].lastThrough(versions, now)
+		if valid != nil && valid.marked() {
 			j.forests[1].expire(versions, now)
 		} else if valid != nil {
 			j.forests[1].expire(versions, later(valid.until(), -1))

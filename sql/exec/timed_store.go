@@ -63,7 +63,8 @@ func (t *timedStore) change(keys timedKeys, i int) *timedState {
 
 // read is change for a state that is only read. A key without one gets an empty one, which dropIfEmpty removes.
 func (t *timedStore) read(keys timedKeys, i int) *timedState {
-	if s := keys.Read(i); s != nil && !s.released() {
+	s := keys.Read(i)
+	if s != nil && !s.released() {
 		return s
 	}
 	return t.change(keys, i)

@@ -50,14 +50,16 @@ type timedForest struct {
 
 // keep adds a copy of a row.
 func (f *timedForest) keep(t *timedTree, r timedRow) {
-	if span := later(r.Until, -r.At); t.empty() || span > t.Span {
+	span := later(r.Until, -r.At)
+	if t.empty() || span > t.Span {
 		t.Span = span
 	}
 	t.Added++
 	prefix := timedPrefix(r.Until, r.At)
 	f.key = binary.BigEndian.AppendUint32(append(f.key[:0], prefix[:]...), t.Added)
 	f.key = append(f.key, r.Row...)
-	if e := timedEntry(f.put(&t.tree, f.key)); r.Matched {
+	e := timedEntry(f.put(&t.tree, f.key))
+	if r.Matched {
 		*e.mark() = 1
 	}
 }
@@ -82,7 +84,8 @@ func (f *timedForest) near(t *timedTree, at, until int64, edit bool) iter.Seq[ti
 	return func(yield func(timedEntry) bool) {
 		if t.Height == 0 && t.Root.len() <= fewEntries {
 			for i := range t.Root.len() {
-				if e := timedEntry(t.Root.entry(i)); e.until() >= at && e.at() <= until && !yield(e) {
+				e := timedEntry(t.Root.entry(i))
+				if e.until() >= at && e.at() <= until && !yield(e) {
 					return
 				}
 			}
@@ -90,7 +93,8 @@ func (f *timedForest) near(t *timedTree, at, until int64, edit bool) iter.Seq[ti
 		}
 		from := timedPrefix(at, math.MinInt64)
 		f.entriesFrom(&t.tree, rootPage, t.Height, from[:], func(leaf int64, i int, entry []byte) bool {
-			if e := timedEntry(entry); e.at() > until {
+			e := timedEntry(entry)
+			if e.at() > until {
 				return e.until() != never && e.until() <= later(until, t.Span) // a further row may have an earlier At
 			}
 			if edit {
@@ -109,7 +113,8 @@ func (f *timedForest) lastThrough(t *timedTree, now int64) timedEntry {
 
 func (f *timedForest) lastBefore(t *tree, p page, height int32, key []byte) (e timedEntry) {
 	if height == 0 {
-		if i, _ := p.search(0, markBytes, key); i > 0 {
+		i, _ := p.search(0, markBytes, key)
+		if i > 0 {
 			return p.entry(i - 1)
 		}
 		return nil

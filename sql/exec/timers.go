@@ -58,7 +58,8 @@ func (a *alarm) by(ctx timers, at int64) {
 
 // reset is for after the timer has fired. It sets it again, or forgets the key if the actor keeps nothing.
 func (a *alarm) reset(ctx timers, at int64, keeps bool) {
-	if *a = (alarm{}); keeps {
+	*a = (alarm{})
+	if keeps {
 		a.by(ctx, at)
 	} else {
 		ctx.ClearExceptMaps()

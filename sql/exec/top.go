@@ -85,7 +85,8 @@ func (b *bestRows) add(k *ranking, r Row) {
 }
 
 func (b *bestRows) keep(k *ranking, rows ...rankedRow) {
-	if b.Rows = append(b.Rows, rows...); len(b.Rows) >= max(2*b.Kept, k.N) {
+	b.Rows = append(b.Rows, rows...)
+	if len(b.Rows) >= max(2*b.Kept, k.N) {
 		b.cut(k)
 	}
 }
@@ -95,7 +96,8 @@ func (b *bestRows) cut(k *ranking) {
 		b.Rows = k.winner(b.Rows)
 	}
 	slices.SortFunc(b.Rows, rankedRow.compare)
-	if n := k.N; len(b.Rows) >= n {
+	n := k.N
+	if len(b.Rows) >= n {
 		b.Bound = b.Rows[n-1].Sort
 		for k.Rank && n < len(b.Rows) && b.Rows[n].Sort == b.Bound {
 			n++

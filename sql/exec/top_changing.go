@@ -92,7 +92,8 @@ func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
 		sortLen := len(t.key)
 		var last contender // of a result that is complete, and that only a better row can change
 		if s := keys.Read(i); s != nil && !t.retracts && s.Rows >= int64(t.N) {
-			if last = t.forest.last(&s.Sorted); bytes.Compare(t.key, last.sortKey()) > 0 {
+			last = t.forest.last(&s.Sorted)
+			if bytes.Compare(t.key, last.sortKey()) > 0 {
 				continue
 			}
 		}
@@ -148,7 +149,8 @@ func (t *ranker) count(s *partitionState, key []byte, sortLen int, n int64) bool
 	copies := counter(entry, 0) + n
 	setCounter(entry, 0, copies)
 	page(entry).setNumber(counterBytes, sortLen)
-	if s.Rows += n; copies == 0 {
+	s.Rows += n
+	if copies == 0 {
 		t.forest.remove(&s.Sorted, key)
 	}
 	return true
@@ -162,7 +164,8 @@ func (t *ranker) leaders(to []leader, s *partitionState) []leader {
 		for i := range leaf.len() {
 			c := contender(leaf.entry(i))
 			for range c.copies() {
-				if rows++; !t.Rank || !bytes.Equal(c.sortKey(), tied) {
+				rows++
+				if !t.Rank || !bytes.Equal(c.sortKey(), tied) {
 					number, tied = rows, c.sortKey()
 				}
 				if number > int64(t.N) {

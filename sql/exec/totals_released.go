@@ -31,7 +31,8 @@ func (t *totals) migrate(a *aggregation) {
 	t.slots, t.origins = slots{}, origins{}
 	t.match(a)
 	for i := range a.calls {
-		if old := t.Released[a.calls[i].Name]; old.N > 0 {
+		old := t.Released[a.calls[i].Name]
+		if old.N > 0 {
 			old.resume(&a.calls[i], &t.Results[i])
 		}
 	}

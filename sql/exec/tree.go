@@ -67,7 +67,8 @@ func (f *forest) find(t *tree, key []byte) []byte {
 	for range t.Height {
 		p = f.read(t, childAt(p, f.route(p, key)))
 	}
-	if i, found := p.search(0, f.width, key); found {
+	i, found := p.search(0, f.width, key)
+	if found {
 		return p.entry(i)
 	}
 	return nil
@@ -129,7 +130,8 @@ func (f *forest) descend(t *tree, key []byte) *page {
 		id := childAt(p, i)
 		rightmost = rightmost && i == p.len()-1
 		if height == 0 {
-			if leaf := f.edit(t, id); !f.full(*leaf, 0, key) {
+			leaf := f.edit(t, id)
+			if !f.full(*leaf, 0, key) {
 				return leaf
 			}
 		} else if child := f.read(t, id); !f.full(child, height, key) {
@@ -158,7 +160,8 @@ func (f *forest) split(p *page, height int32, key []byte, rightmost bool) (separ
 		if f.unordered {
 			return nil, make(page, 0, f.leafBytes)
 		}
-		if last := p.entry(n - 1)[f.width:]; bytes.Compare(key, last) > 0 {
+		last := p.entry(n - 1)[f.width:]
+		if bytes.Compare(key, last) > 0 {
 			return between(last, key), nil
 		}
 	}

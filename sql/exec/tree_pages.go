@@ -126,7 +126,8 @@ func (p *pager) edit(t *tree, id int64) *page {
 func (p *pager) add(id int64, entries page) { p.store.add(p.scope, id, entries) }
 
 func (p *pager) delete(t *tree, id int64) {
-	if r, hit := p.slot(t, id); hit {
+	r, hit := p.slot(t, id)
+	if hit {
 		*r = recentPage{}
 	}
 	p.store.delete(p.scope, id)
@@ -140,7 +141,8 @@ func (p *pager) roomy(old page, more int) page {
 		return old
 	}
 	var grown page
-	if class := bits.Len(uint(size - 1)); class < pageBits && len(p.spare[class]) > 0 {
+	class := bits.Len(uint(size - 1))
+	if class < pageBits && len(p.spare[class]) > 0 {
 		last := len(p.spare[class]) - 1
 		grown, p.spare[class] = p.spare[class][last], p.spare[class][:last]
 	} else {

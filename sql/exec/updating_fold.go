@@ -110,7 +110,8 @@ func (u *updating) foldAll(b *foldBatch, first int) error {
 	from := 0
 	for _, run := range b.runs {
 		for k := range u.folds {
-			if f := &u.folds[k]; f.set == noSet {
+			f := &u.folds[k]
+			if f.set == noSet {
 				if err := f.column(b.accumulators, b.rows[from:run.end], k, run.batch.Columns[first+k], u.dropsUnmatched()); err != nil {
 					return u.calls[k].failed(err)
 				}

@@ -32,7 +32,8 @@ func (u *updating) joinSet(k int, f *fold) {
 	} else if f.extreme {
 		of += " FILTER true"
 	}
-	if f.set = slices.IndexFunc(u.sets, func(s valueSet) bool { return s.of == of }); f.set < 0 {
+	f.set = slices.IndexFunc(u.sets, func(s valueSet) bool { return s.of == of })
+	if f.set < 0 {
 		f.set, u.sets = len(u.sets), append(u.sets, valueSet{of: of, cell: 1})
 	}
 	s := &u.sets[f.set]
@@ -68,7 +69,8 @@ func (g *rowGrouper) updateSetByAll(keys groupKeys, index int, rows []Row) error
 		takers := g.takersOf(calls, arguments, own)
 		for i, r := range own {
 			s := g.opened[from+i]
-			if values := &s.Values[index]; takers != nil && takers[i] != 0 && values.Height > 0 {
+			values := &s.Values[index]
+			if takers != nil && takers[i] != 0 && values.Height > 0 {
 				taker := calls[bits.TrailingZeros64(uint64(takers[i]))]
 				if g.repeats(recentValue{values, arguments[taker].Longs[r.at], takers[i]}) {
 					continue
@@ -139,7 +141,8 @@ func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) erro
 	}
 	entry := forest.put(values, g.key)
 	for _, k := range calls {
-		if f := &g.folds[k]; !arguments[k].Null(at) && g.count(entry, f, sign) && !f.extreme {
+		f := &g.folds[k]
+		if !arguments[k].Null(at) && g.count(entry, f, sign) && !f.extreme {
 			if err := f.update(&s.Slots[k], s.tail(k), arguments[k], at, sign); err != nil {
 				return g.calls[k].failed(err)
 			}
@@ -180,7 +183,8 @@ func (s *valueSet) extreme(forest *forest, values *tree, f *fold, to *column.Vec
 			if largest {
 				i = leaf.len() - 1 - i
 			}
-			if entry := leaf.entry(i); counter(entry, f.counter) > 0 {
+			entry := leaf.entry(i)
+			if counter(entry, f.counter) > 0 {
 				return f.appendExtreme(to, view(entry[s.width():]))
 			}
 		}

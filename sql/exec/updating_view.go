@@ -193,7 +193,8 @@ func (w *viewWriter) compute(steps []viewStep, run record.Run, changes []int32) 
 			run, changes = next, left
 			continue
 		}
-		if half := len(changes) / 2; half > 0 {
+		half := len(changes) / 2
+		if half > 0 {
 			w.compute(steps, record.Run{Batch: run.Batch, At: run.At[:half]}, changes[:half])
 			w.compute(steps, record.Run{Batch: run.Batch, At: run.At[half:]}, changes[half:])
 		} else if !steps[0].shared && !w.rows[changes[0]].Gone() { // a row that goes was rejected when it came
@@ -236,7 +237,8 @@ func (*grouper) NeedsCheckpoint() bool { return false }
 func (g *grouper) seedIDs(keys groupKeys) {
 	out := column.NewBatch(plan.IDSchema)
 	for i := range keys.Len() {
-		if id := g.rowID(keys.Read(i)); id != (views.RowID{}) {
+		id := g.rowID(keys.Read(i))
+		if id != (views.RowID{}) {
 			out.Columns[0].AppendString(stream.KeyOf[string](keys.Scope()))
 			out.Columns[1].AppendLong(id.Segment)
 			out.Columns[2].AppendInt(id.Slot)

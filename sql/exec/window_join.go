@@ -95,7 +95,8 @@ func (m *matcher) pairs(rows windowRows) iter.Seq[pair] {
 				if !m.holds(l, r) {
 					continue
 				}
-				if found = true; m.kind >= plan.SemiJoin {
+				found = true
+				if m.kind >= plan.SemiJoin {
 					break
 				}
 				if padsRight {

@@ -37,7 +37,8 @@ func whenDue(n *plan.Node, rows Rows) (Rows, error) {
 			c.Key = p.key(r, key)
 		}
 		for _, end := range ends {
-			if v := r.Batch.Columns[end]; !v.Null(int(r.At)) {
+			v := r.Batch.Columns[end]
+			if !v.Null(int(r.At)) {
 				c.Due = v.Longs[r.At] + delay.Microseconds()
 			}
 		}

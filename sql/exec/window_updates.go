@@ -57,7 +57,8 @@ func (g *openGroup) Receive(ctx stream.Context[packedChange], r Row) {
 	}
 	switch {
 	case w.of.Gap != 0:
-		if session := g.session(at, watermark); session != nil {
+		session := g.session(at, watermark)
+		if session != nil {
 			add(session)
 		}
 	case w.of.Assigned:
@@ -101,7 +102,8 @@ func (g *openGroup) session(at, watermark int64) *openWindow {
 		return g.window(start, end)
 	}
 	w := &g.Windows[from]
-	if next := from + 1; next < len(g.Windows) && g.Windows[next].Start <= end { // a row touches at most two
+	next := from + 1
+	if next < len(g.Windows) && g.Windows[next].Start <= end { // a row touches at most two
 		other := &g.Windows[next]
 		must(w.Acc.merge(g.of.aggregation, &other.Acc))
 		w.End, w.Rows, w.Emitted = other.End, w.Rows+other.Rows, append(w.Emitted, other.Emitted...)
@@ -114,7 +116,8 @@ func (g *openGroup) session(at, watermark int64) *openWindow {
 // OnBundle implements stream.Bundled.
 func (g *openGroup) OnBundle(ctx stream.Context[packedChange]) {
 	inPortionsIf(ctx, len(g.Windows) > fewRows/2, func() {
-		if g.emit(ctx); len(g.Windows) == 0 {
+		g.emit(ctx)
+		if len(g.Windows) == 0 {
 			ctx.Clear()
 		}
 	})
@@ -128,7 +131,8 @@ func (g *openGroup) emit(ctx stream.Context[packedChange]) {
 			continue
 		}
 		var now []column.Packed
-		if w.Changed = false; w.Rows > 0 {
+		w.Changed = false
+		if w.Rows > 0 {
 			now = append(now, g.of.result(stream.KeyOf[string](ctx), w))
 		}
 		if slices.Equal(now, w.Emitted) {
@@ -156,7 +160,8 @@ func (o *openAggregation) result(key string, w *openWindow) column.Packed {
 // OnTimer implements stream.Timed.
 func (g *openGroup) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
 	now, next := reached(ctx), never
-	if g.Windows = slices.DeleteFunc(g.Windows, func(w openWindow) bool { return w.End <= now }); len(g.Windows) > 0 {
+	g.Windows = slices.DeleteFunc(g.Windows, func(w openWindow) bool { return w.End <= now })
+	if len(g.Windows) > 0 {
 		next = g.Windows[0].End
 	}
 	g.Alarm.reset(ctx, next, len(g.Windows) > 0)
@@ -258,7 +263,8 @@ func emitMissing(ctx stream.Context[placeChange], kind stream.ChangeKind, places
 		counts[p]++
 	}
 	for _, p := range places {
-		if counts[p]--; counts[p] < 0 {
+		counts[p]--
+		if counts[p] < 0 {
 			ctx.Emit(placeChange{Kind: kind, Row: p})
 		}
 	}
@@ -329,7 +335,8 @@ func (j *openJoiner) apply(ctx stream.Context[pairChange], r sidedRow) {
 			j.emitAlone(ctx, stream.Insert, *other, !r.Right)
 		}
 	}
-	if j.emitAlone(ctx, kind, row, r.Right); !r.Gone {
+	j.emitAlone(ctx, kind, row, r.Right)
+	if !r.Gone {
 		*own = append(*own, row)
 	}
 }

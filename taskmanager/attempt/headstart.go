@@ -29,7 +29,8 @@ type headStart struct {
 
 // poised lets the job manager know that rows may come, and which subtasks run as soon as they can.
 func (m *Machine) poised(ev Poised) {
-	if h := m.ahead; h != nil {
+	h := m.ahead
+	if h != nil {
 		h.waiting, h.poised.Poised = ev.Eager, true
 		m.send(h.poised)
 	}
@@ -73,7 +74,8 @@ func (m *Machine) cut(msg control.Cut) {
 		return // the Deploy that confirms has it
 	}
 	h.epoch = msg.Epoch
-	if i := slices.IndexFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == part.Subtask }); msg.Passed {
+	i := slices.IndexFunc(h.parts, func(p dataflow.Part) bool { return p.Subtask == part.Subtask })
+	if msg.Passed {
 		m.passed(msg)
 	} else if i < 0 {
 		h.parts = append(h.parts, part)

@@ -51,7 +51,8 @@ func (l *Ledger) Down(m control.Message) control.Message {
 			l.live = append(l.live, entry{Running: control.Running{To: m.To, Subtasks: m.Subtasks, Restored: m.Restored, Regions: m.Regions}})
 		}
 	case control.Start, control.Trigger:
-		if e := l.entry(m.Target()); e != nil {
+		e := l.entry(m.Target())
+		if e != nil {
 			e.Started = true
 		}
 	}
@@ -63,13 +64,15 @@ func (l *Ledger) Up(m control.Message) control.Message {
 	m = control.Readdress(m, func(t *control.To) { t.Node, t.Term = l.Node, 0 })
 	switch m := m.(type) {
 	case control.Ready:
-		if e := l.entry(m.To); e != nil {
+		e := l.entry(m.To)
+		if e != nil {
 			e.Regions = m.Regions
 		}
 	case control.Stopped:
 		l.live = slices.DeleteFunc(l.live, func(e entry) bool { return e.To == m.To })
 	case control.Failed:
-		if e := l.entry(m.To); e != nil && e.failed == nil && len(m.Region) == 0 { // that of a region may be mended, and is repeated until then
+		e := l.entry(m.To)
+		if e != nil && e.failed == nil && len(m.Region) == 0 { // that of a region may be mended, and is repeated until then
 			e.failed = &m
 		}
 	}
@@ -89,7 +92,8 @@ func (l *Ledger) Running() (out []control.Message) {
 }
 
 func (l *Ledger) entry(to control.To) *entry {
-	if i := slices.IndexFunc(l.live, func(e entry) bool { return e.To == to }); i >= 0 {
+	i := slices.IndexFunc(l.live, func(e entry) bool { return e.To == to })
+	if i >= 0 {
 		return &l.live[i]
 	}
 	return nil

@@ -28,7 +28,8 @@ func (m *Machine) await() {
 	parts, speed := slices.Clone(h.parts), map[dataflow.OperatorID]float64{}
 	for _, c := range h.passed {
 		// The lowest speed counts, because any new subtask may get the keys that made a former one slow.
-		if least := speed[c.Part.Subtask.Chain]; least == 0 || c.Speed > 0 && c.Speed < least {
+		least := speed[c.Part.Subtask.Chain]
+		if least == 0 || c.Speed > 0 && c.Speed < least {
 			speed[c.Part.Subtask.Chain] = c.Speed
 		}
 		if !hasPart(parts, c.Part.Subtask) {
@@ -41,7 +42,8 @@ func (m *Machine) await() {
 			continue
 		}
 		e := Await{Subtask: s, Epoch: h.epoch, Parts: parts, Speed: least}
-		if i := slices.IndexFunc(h.heirs, func(o control.Heir) bool { return o.Subtask == s }); i >= 0 {
+		i := slices.IndexFunc(h.heirs, func(o control.Heir) bool { return o.Subtask == s })
+		if i >= 0 {
 			e.Of = &h.heirs[i].Of
 		}
 		h.awaiting, m.behind = append(h.awaiting, s), append(m.behind, s)

@@ -21,7 +21,8 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 		return s
 	}
 	join := func(a dataflow.OperatorID, i int, b dataflow.OperatorID, j int) {
-		if x, y := top(dataflow.SubtaskID{Chain: a, Index: i}), top(dataflow.SubtaskID{Chain: b, Index: j}); x != y {
+		x, y := top(dataflow.SubtaskID{Chain: a, Index: i}), top(dataflow.SubtaskID{Chain: b, Index: j})
+		if x != y {
 			above[x] = y
 		}
 	}
@@ -31,7 +32,8 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 		}
 	}
 	for i := range p.Chains {
-		if c := &p.Chains[i]; slices.ContainsFunc(c.Operators, func(op dataflow.OperatorID) bool { return tied(index.Operator(op)) }) {
+		c := &p.Chains[i]
+		if slices.ContainsFunc(c.Operators, func(op dataflow.OperatorID) bool { return tied(index.Operator(op)) }) {
 			tie(c)
 		}
 	}
@@ -191,8 +193,10 @@ func (m *Machine) resumeRegion(r control.Resume) {
 }
 
 func (m *Machine) regionReady(s dataflow.SubtaskID) {
-	if i := slices.Index(m.waiting, s); m.step == opening && i >= 0 {
-		if m.waiting = slices.Delete(m.waiting, i, i+1); len(m.waiting) == 0 {
+	i := slices.Index(m.waiting, s)
+	if m.step == opening && i >= 0 {
+		m.waiting = slices.Delete(m.waiting, i, i+1)
+		if len(m.waiting) == 0 {
 			m.opened = append(m.opened, m.halt.As)
 			m.send(control.Resumed{To: m.to, As: m.halt.As})
 		}
@@ -201,7 +205,8 @@ func (m *Machine) regionReady(s dataflow.SubtaskID) {
 
 // startRegion starts the subtasks that were opened under a number, once.
 func (m *Machine) startRegion(as dataflow.Attempt) {
-	if i := slices.Index(m.opened, as); i >= 0 {
+	i := slices.Index(m.opened, as)
+	if i >= 0 {
 		m.opened = slices.Delete(m.opened, i, i+1)
 		m.broken = slices.DeleteFunc(m.broken, func(f failure) bool { return f.As == as-1 && f.ordered })
 		m.order(control.Start{To: m.to, As: as})
@@ -210,7 +215,8 @@ func (m *Machine) startRegion(as dataflow.Attempt) {
 
 // noteCommit tells that a sink has committed.
 func (m *Machine) noteCommit(c control.Committed) {
-	if c.To = m.to; m.committed == nil {
+	c.To = m.to
+	if m.committed == nil {
 		m.committed = map[dataflow.OperatorID]control.Committed{}
 	}
 	if c.Epoch >= m.committed[c.Sink].Epoch {
@@ -222,7 +228,8 @@ func (m *Machine) noteCommit(c control.Committed) {
 // commit passes a Commit on unless it is done. A committer that was opened again does not know that, and
 // would find the transactions fenced by the writers that were.
 func (m *Machine) commit(c control.Commit) {
-	if done := m.committed[c.Sink]; c.Epoch <= done.Epoch {
+	done := m.committed[c.Sink]
+	if c.Epoch <= done.Epoch {
 		done.Epoch = c.Epoch
 		m.send(done)
 	} else {

@@ -239,7 +239,8 @@ func messages(r io.Reader, f func(b []byte) error) error {
 					return err
 				}
 			}
-			if from += need; from == to {
+			from += need
+			if from == to {
 				from, to = 0, 0
 			}
 			if to == 0 && len(buf) > readBytes {
@@ -255,7 +256,8 @@ func messages(r io.Reader, f func(b []byte) error) error {
 			from, to = 0, copy(buf, buf[from:to])
 		}
 		n, err := r.Read(buf[to:end])
-		if to += n; n == 0 && err != nil {
+		to += n
+		if n == 0 && err != nil {
 			return err
 		}
 	}
@@ -278,7 +280,8 @@ func (h *Hub) deliver(b []byte) error {
 		}
 		return nil // else it is over here
 	}
-	if a := w.attempt(); a != nil {
+	a := w.attempt()
+	if a != nil {
 		return a.Deliver(frames)
 	}
 	return nil

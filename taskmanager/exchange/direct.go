@@ -119,7 +119,8 @@ func (h *Hub) hear(said string, b []byte, file func() (net.Conn, error)) (bool, 
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if answer := h.asked[at]; answer != nil {
+	answer := h.asked[at]
+	if answer != nil {
 		answer <- c
 		delete(h.asked, at)
 	} else if c.Conn != nil {
@@ -250,7 +251,8 @@ type files struct {
 func (f *files) Read(b []byte) (int, error) {
 	oob := make([]byte, 64)
 	n, rights, _, _, err := f.ReadMsgUnix(b, oob)
-	if n = max(n, 0); rights <= 0 {
+	n = max(n, 0)
+	if rights <= 0 {
 		return n, err
 	}
 	all, err1 := syscall.ParseSocketControlMessage(oob[:rights])

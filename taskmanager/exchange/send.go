@@ -120,7 +120,8 @@ func writeNow(socket syscall.RawConn, head, rest []byte) (n int) {
 	parts[0].SetLen(len(head))
 	parts[1].SetLen(len(rest))
 	_ = socket.Write(func(fd uintptr) bool { // an error is nothing written
-		if written, _, errno := syscall.RawSyscall(syscall.SYS_WRITEV, fd, uintptr(unsafe.Pointer(&parts)), 2); errno == 0 {
+		written, _, errno := syscall.RawSyscall(syscall.SYS_WRITEV, fd, uintptr(unsafe.Pointer(&parts)), 2)
+		if errno == 0 {
 			n = int(written)
 		}
 		return true

@@ -188,7 +188,8 @@ func (w *Wire) sender(why error) string {
 	}
 	delete(others, w.where[w.self].String())
 	if damaged, ok := errors.AsType[*actors.DamagedError](why); ok && len(others) > 1 {
-		if claimed := w.where[damaged.From].String(); others[claimed] {
+		claimed := w.where[damaged.From].String()
+		if others[claimed] {
 			return claimed + ", by the frame's header"
 		}
 	}

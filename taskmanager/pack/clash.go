@@ -145,7 +145,8 @@ func Release(info *debug.BuildInfo) string {
 func older(a, b string) bool {
 	na, pa := numbers(a)
 	nb, pb := numbers(b)
-	if c := slices.Compare(na, nb); c != 0 {
+	c := slices.Compare(na, nb)
+	if c != 0 {
 		return c < 0
 	}
 	switch {

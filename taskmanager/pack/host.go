@@ -83,7 +83,8 @@ func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
 	for _, sum := range sums {
 		cmd := l.apart(sum, m)
 		// Without its arguments the question is refused, but only behind the plugin.
-		if _, said, _ := capture(exec.Command(cmd[0], append(cmd[1:], InspectArg)...)); strings.Contains(said, InspectArg) {
+		_, said, _ := capture(exec.Command(cmd[0], append(cmd[1:], InspectArg)...))
+		if strings.Contains(said, InspectArg) {
 			return sum, errors.Join(err, WriteWhole(note, strings.NewReader(sum), 0o644))
 		}
 	}

@@ -53,7 +53,8 @@ func findBuild(job goPackage) error {
 
 func checkBuild(job goPackage, d *ast.FuncDecl) error {
 	graph := false
-	if p := d.Type.Params; p.NumFields() == 1 {
+	p := d.Type.Params
+	if p.NumFields() == 1 {
 		if star, ok := p.List[0].Type.(*ast.StarExpr); ok {
 			switch x := star.X.(type) {
 			case *ast.SelectorExpr:
@@ -102,14 +103,16 @@ var otherPackage = regexp.MustCompile(`plugin was built with a different version
 
 // refusal words what the scratch process said.
 func (b *builder) refusal(said string) error {
-	if m := otherPackage.FindStringSubmatch(said); m != nil {
+	m := otherPackage.FindStringSubmatch(said)
+	if m != nil {
 		pkg := strings.TrimRight(m[1], ":;,")
 		if strings.HasPrefix(pkg, weirModule) {
 			return fmt.Errorf("pack: the source tree that the job is built with has another %s than this weir: build weir again from it (make build), or name this weir's with --weir-source", pkg)
 		}
 		return fmt.Errorf("pack: job and weir link different builds of %s though the versions are equal: build weir again (%s), or the job with --static", pkg, again(b.opts.Host))
 	}
-	if i := strings.Index(said, "\ngoroutine "); i >= 0 { // a panic in an init function
+	i := strings.Index(said, "\ngoroutine ")
+	if i >= 0 { // a panic in an init function
 		said = said[:i]
 	}
 	said = strings.TrimSpace(strings.TrimPrefix(said, "weir: "))

@@ -98,7 +98,8 @@ func readManifest(path string, peek bool) (*Manifest, error) {
 			return nil, fmt.Errorf("pack %s: its manifest is damaged: %w", path, err)
 		}
 	}
-	if want := versionOf(m.Kind); m.Version != want {
+	want := versionOf(m.Kind)
+	if m.Version != want {
 		return nil, fmt.Errorf("pack %s has version %d, this weir reads %d: build it again with this weir", path, m.Version, want)
 	}
 	if !checksum.MatchString(m.Sum + m.Host) {
@@ -244,7 +245,8 @@ func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Jo
 	if err := unpack(path, m, so); err != nil {
 		return nil, err
 	}
-	if other := l.changed(m); other != "" {
+	other := l.changed(m)
+	if other != "" {
 		return nil, fmt.Errorf("pack %s: this process has opened a job with another version of package %s", path, other)
 	}
 	f, err := OpenPlugin(so)
@@ -264,7 +266,8 @@ func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Jo
 // it opens the plugin and runs the code that was there first.
 func (l *Loader) changed(m *Manifest) string {
 	for _, path := range slices.Sorted(maps.Keys(m.Code)) {
-		if was := l.code[path]; was != "" && was != m.Code[path] {
+		was := l.code[path]
+		if was != "" && was != m.Code[path] {
 			return path
 		}
 	}
@@ -311,7 +314,8 @@ func Describe(job spi.Job) (dataflow.Graph, error) {
 	var errs []error
 	for i := range g.Operators {
 		op := &g.Operators[i]
-		if t := job.Elem(op.Name, 0); t != nil {
+		t := job.Elem(op.Name, 0)
+		if t != nil {
 			schema, err := rows(t)
 			if err != nil {
 				errs = append(errs, fmt.Errorf("operator %q: its rows cannot travel: %w", op.Name, err))

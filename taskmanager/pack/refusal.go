@@ -33,7 +33,8 @@ func (r *refusedBuild) Unwrap() []error {
 func writeRefusal(answer string, err error, params map[string]string) error {
 	var r refusedBuild
 	for _, name := range slices.Sorted(maps.Keys(params)) {
-		if unknown := dataflow.UnknownParameterError(name); errors.Is(err, unknown) {
+		unknown := dataflow.UnknownParameterError(name)
+		if errors.Is(err, unknown) {
 			r.Unknown = append(r.Unknown, unknown)
 		}
 	}

@@ -69,7 +69,8 @@ func readKey(file string) (ed25519.PrivateKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the key to sign with: %w", err)
 	}
-	if block, _ := pem.Decode(b); block != nil {
+	block, _ := pem.Decode(b)
+	if block != nil {
 		if k, err := x509.ParsePKCS8PrivateKey(block.Bytes); err == nil {
 			if k, ok := k.(ed25519.PrivateKey); ok {
 				return k, nil

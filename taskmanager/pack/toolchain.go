@@ -50,7 +50,8 @@ func newToolchain(ctx context.Context, info *debug.BuildInfo) (*toolchain, error
 		t.env = append(t.env, "GOTOOLCHAIN="+version)
 	}
 	for _, k := range []string{"GOOS", "GOARCH", "GOAMD64", "GOARM", "GOARM64", "GO386", "GOEXPERIMENT"} {
-		if v := t.host[k]; v != "" {
+		v := t.host[k]
+		if v != "" {
 			t.env = append(t.env, k+"="+v)
 		}
 	}
@@ -58,7 +59,8 @@ func newToolchain(ctx context.Context, info *debug.BuildInfo) (*toolchain, error
 	if err != nil {
 		return nil, fmt.Errorf("this weir was built with %s, and the go command on the PATH cannot become that version: install it, or build weir with the one that is there: %w", version, err)
 	}
-	if got, _, _ := strings.Cut(strings.TrimSpace(string(out)), " "); got != version {
+	got, _, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
+	if got != version {
 		return nil, fmt.Errorf("this weir was built with %s, the go command on the PATH is %s: install %s, or build weir with the one that is there", version, got, version)
 	}
 	return t, nil
@@ -108,7 +110,8 @@ func (t *toolchain) runIn(ctx context.Context, dir string, env []string, progres
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if m := needsGo.FindStringSubmatch(said); m != nil {
+	m := needsGo.FindStringSubmatch(said)
+	if m != nil {
 		return nil, fmt.Errorf("%s asks for go %s, this weir was built with %s: lower that go line, or build weir with go %s", m[1], m[2], t.version, m[2])
 	}
 	return nil, errors.New(cmp.Or(said, err.Error()))
@@ -126,7 +129,8 @@ func capture(cmd *exec.Cmd) (out []byte, said string, err error) {
 
 // again says how a host is built anew.
 func again(info *debug.BuildInfo) string {
-	if v := Release(info); v != "" {
+	v := Release(info)
+	if v != "" {
 		return "go install " + weirModule + "/cmd/weir@" + v
 	}
 	return "make build"

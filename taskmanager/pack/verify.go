@@ -34,7 +34,8 @@ func Verify(path, sum string) error {
 	if err = errors.Join(err, code.Close()); err != nil {
 		return err
 	}
-	if got := hex.EncodeToString(h.Sum(nil)); got != sum || m.Sum != sum {
+	got := hex.EncodeToString(h.Sum(nil))
+	if got != sum || m.Sum != sum {
 		return fmt.Errorf("its code has checksum %.12s and its manifest says %.12s, want %.12s", got, m.Sum, sum)
 	}
 	return nil
@@ -47,7 +48,8 @@ func (l *Loader) Verify(path, sum string) error {
 		return err
 	}
 	as := fmt.Sprint(sum, now.Size(), now.ModTime())
-	if was, _ := l.verified.Load(path); was == as {
+	was, _ := l.verified.Load(path)
+	if was == as {
 		return nil
 	}
 	if err = Verify(path, sum); err == nil {

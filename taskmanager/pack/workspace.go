@@ -143,7 +143,8 @@ func findTree(ctx context.Context, tools *toolchain, job goPackage, named string
 	if err == nil {
 		self, err = filepath.EvalSymlinks(self)
 	}
-	if src := filepath.Join(filepath.Dir(self), "..", "src"); err == nil && isTree(src) {
+	src := filepath.Join(filepath.Dir(self), "..", "src")
+	if err == nil && isTree(src) {
 		return src, nil // a release archive
 	}
 	for dir := filepath.Dir(self); err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
@@ -172,7 +173,8 @@ func (w *workspace) gen() string { return filepath.Join(w.dir, "gen") }
 // It lies below the job's path as deep as internal folders ask.
 func (w *workspace) generate(hash, source string) error {
 	base := w.job.Module.Path
-	if i := strings.LastIndex("/"+w.job.ImportPath+"/", "/internal/"); i > len(base) {
+	i := strings.LastIndex("/"+w.job.ImportPath+"/", "/internal/")
+	if i > len(base) {
 		base = w.job.ImportPath[:i-1]
 	}
 	mod := fmt.Sprintf("module %s/weirjob_%s\n\ngo %s\n", base, hash, strings.TrimPrefix(w.tools.version, "go"))
@@ -242,7 +244,8 @@ func (w *workspace) pin(ctx context.Context, clashes []Clash) (bool, error) {
 		pinned = true
 		w.replaces = slices.DeleteFunc(w.replaces, func(r workReplace) bool { return r.Old.Path == c.Module })
 		if c.selected != "" {
-			if e := c.Module + "@" + c.selected; !slices.Contains(w.exclu, e) {
+			e := c.Module + "@" + c.selected
+			if !slices.Contains(w.exclu, e) {
 				w.exclu = append(w.exclu, e)
 			}
 		}

@@ -108,7 +108,8 @@ func (f *folders) change(one func(*folder)) {
 	var gone []*folder
 	f.mu.Lock()
 	f.all = slices.DeleteFunc(f.all, func(d *folder) bool {
-		if one(d); d.live || !d.spent {
+		one(d)
+		if d.live || !d.spent {
 			return false
 		}
 		gone = append(gone, d)

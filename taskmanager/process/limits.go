@@ -66,7 +66,8 @@ type watch struct {
 // look returns why, "" if it is not. A worker of an older weir never beats. One that is urged holds up
 // its job's restart, and has no more time for that than a machine that stands still.
 func (w *watch) look(resident, beats int64, urged bool) string {
-	if w.still++; beats != w.beats || beats == 0 {
+	w.still++
+	if beats != w.beats || beats == 0 {
 		w.beats, w.still = beats, 0
 	}
 	switch still := time.Duration(w.still) * lookEvery; {
@@ -93,7 +94,8 @@ func (w *Workers) watch(p *worker, pid int) {
 		if by.Memory > 0 {
 			has = resident(pid)
 		}
-		if why := by.look(has, p.beats.Load(), p.urged.Load()); why != "" {
+		why := by.look(has, p.beats.Load(), p.urged.Load())
+		if why != "" {
 			w.opts.Log.Error("a worker process is killed", "job", p.job, "pid", pid, "reason", why)
 			p.kill(why)
 			return

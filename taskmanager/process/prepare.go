@@ -48,7 +48,8 @@ func (w *Workers) prepare(m control.Prepare) {
 		w.forget(p)
 	})}
 	w.next[m.Job] = p
-	if host := w.byJob[m.Job]; m.Stays && host != nil && host.moves && host.pack == m.Pack {
+	host := w.byJob[m.Job]
+	if m.Stays && host != nil && host.moves && host.pack == m.Pack {
 		p.asked.host = host
 		p.end()
 		w.tell(p, m)
@@ -90,7 +91,8 @@ func (w *Workers) tell(p *worker, m control.Message) bool {
 
 // guest returns what is prepared in the process of p, or in this one for nil. w.mu is held.
 func (w *Workers) guest(job dataflow.JobID, p *worker) *worker {
-	if g := w.next[job]; g != nil && g.asked.host == p && (p != nil || g.asked.here) {
+	g := w.next[job]
+	if g != nil && g.asked.host == p && (p != nil || g.asked.here) {
 		return g
 	}
 	return nil
@@ -184,7 +186,8 @@ func (w *Workers) claim(d control.Deploy) {
 		return
 	}
 	p.asked.forget.Stop()
-	if p.ahead = false; p.rank == preparing {
+	p.ahead = false
+	if p.rank == preparing {
 		w.rank(p, ordinary)
 	}
 	delete(w.next, d.Job)
@@ -201,7 +204,8 @@ func (w *Workers) forget(p *worker) {
 			w.tell(p, control.Cancel{To: p.to})
 			w.shares.end(p.to)
 		}
-		if host := p.asked.host; host != nil && host.lingers {
+		host := p.asked.host
+		if host != nil && host.lingers {
 			w.retire(host)
 		}
 		w.divide()

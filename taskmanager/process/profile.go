@@ -82,7 +82,8 @@ func (w *Workers) profile(m control.TakeProfiles) {
 func (w *Workers) profiled(p *worker, id int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if stop := p.profiling[id]; stop != nil {
+	stop := p.profiling[id]
+	if stop != nil {
 		stop()
 		delete(p.profiling, id)
 	}

@@ -72,14 +72,16 @@ func (l *taskLog) Write(b []byte) (int, error) {
 	l.buf = append(l.buf, b...)
 	if l.taken >= l.head && len(l.buf) > 2*l.end { // past the beginning, the store does not slow the task down
 		from := len(l.buf) - l.end
-		if i := bytes.LastIndexByte(l.buf[:from], '\n'); i >= from-l.end/2 {
+		i := bytes.LastIndexByte(l.buf[:from], '\n')
+		if i >= from-l.end/2 {
 			from = i + 1
 		} else {
 			from = l.between(from)
 		}
 		l.buf, l.cut = bytes.Clone(l.buf[from:]), true
 	}
-	if last := lastLine(b); last != "" {
+	last := lastLine(b)
+	if last != "" {
 		l.line = last
 	}
 	select {

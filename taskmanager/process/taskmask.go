@@ -69,7 +69,8 @@ func NewMasker(node func(string) string, given, revealed map[string]string, inhe
 			parts.add(value)
 		}
 	}
-	if token := given["WEIR_TOKEN"]; token != "" {
+	token := given["WEIR_TOKEN"]
+	if token != "" {
 		parts[token] = "WEIR_TOKEN"
 	}
 	return &Masker{node: node, parts: parts}

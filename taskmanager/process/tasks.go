@@ -151,7 +151,8 @@ func (t *Tasks) End(m control.EndTask) {
 	}
 	x.gone = true
 	x.kill(ErrUnwanted)
-	if t.old = append(t.old, m.Job); len(t.old) > keptTasks {
+	t.old = append(t.old, m.Job)
+	if len(t.old) > keptTasks {
 		delete(t.all, t.old[0])
 		t.old = t.old[1:]
 	}

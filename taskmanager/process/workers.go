@@ -131,7 +131,8 @@ func (w *Workers) Attach(here Agent) { w.here = here }
 func (w *Workers) Pid(job dataflow.JobID) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if p := w.byJob[job]; p != nil && p.cmd != nil {
+	p := w.byJob[job]
+	if p != nil && p.cmd != nil {
 		return p.cmd.Process.Pid
 	}
 	return 0
@@ -273,7 +274,8 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	started = true
 	w.opts.Log.Info("worker started", "job", to.Job, "attempt", to.Attempt, "pid", cmd.Process.Pid)
 	w.mu.Lock()
-	if p.cmd, p.dir = cmd, dir; p.ahead {
+	p.cmd, p.dir = cmd, dir
+	if p.ahead {
 		w.rank(p, preparing)
 	}
 	w.mu.Unlock()
@@ -343,7 +345,8 @@ func (p *worker) feed(to io.WriteCloser, config Config) {
 // listen passes on what the worker says until it ends.
 func (w *Workers) listen(p *worker, from io.Reader) {
 	err := readLines(bufio.NewReader(from), func(line []byte) error {
-		if p.spoke = true; string(line) == beatLine {
+		p.spoke = true
+		if string(line) == beatLine {
 			p.beats.Add(1)
 			p.urged.Store(false)
 			return nil
@@ -371,8 +374,10 @@ func (w *Workers) hear(p *worker, m control.Message) {
 	switch m := m.(type) {
 	case control.Stopped:
 		w.mu.Lock()
-		if guest := w.outlives(m.To, p); m.To == p.to {
-			if p.lingers = guest; !guest { // its last attempt: the next one gets a process of its own
+		guest := w.outlives(m.To, p)
+		if m.To == p.to {
+			p.lingers = guest
+			if !guest { // its last attempt: the next one gets a process of its own
 				w.forget(w.guest(m.Job, p))
 				w.retire(p)
 			}
@@ -435,14 +440,17 @@ func (w *Workers) over(p *worker, fault string) {
 		w.shares.endJob(p.job)
 		w.divide()
 	}
-	if g := w.guest(p.job, p); g != nil {
-		if w.forget(g); g.asked.begun && p.lingers {
+	g := w.guest(p.job, p)
+	if g != nil {
+		w.forget(g)
+		if g.asked.begun && p.lingers {
 			to = g.to
 		}
 	}
 	if w.next[p.job] == p {
 		delete(w.next, p.job)
-		if died = p.asked.begun; !died {
+		died = p.asked.begun
+		if !died {
 			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + fault, Unfit: !p.spoke})
 		}
 	}

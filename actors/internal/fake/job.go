@@ -35,7 +35,8 @@ func (j *Job) Elem(op dataflow.OperatorID, port int) reflect.Type { return refle
 
 // NewRunner calls the function of the operator.
 func (j *Job) NewRunner(op dataflow.OperatorID) (spi.Runner, error) {
-	if f := j.Runners[op]; f != nil {
+	f := j.Runners[op]
+	if f != nil {
 		return f(), nil
 	}
 	return nil, fmt.Errorf("fake: no runner for %q", op)

@@ -51,7 +51,8 @@ func (e *Each) Step(p int, in spi.Batch, from int) (int, error) {
 		}
 		n := min(room-e.out.Len(), e.rest.Len())
 		e.out.Append(e.rest, 0, n)
-		if rest := NewBatch[Row](8); n < e.rest.Len() {
+		rest := NewBatch[Row](8)
+		if n < e.rest.Len() {
 			rest.Append(e.rest, n, e.rest.Len())
 			e.rest = rest
 		} else {

@@ -67,7 +67,8 @@ func (w *World) Open(groups dataflow.KeyGroups, parts []dataflow.Part) *Store {
 	s.files = slices.CompactFunc(s.files, func(a, b dataflow.FileRef) bool { return a.Object == b.Object })
 	for _, f := range s.files {
 		for _, r := range w.get(f.Object) {
-			if g, _ := dataflow.RowGroup(r.key); groups.Contains(g) {
+			g, _ := dataflow.RowGroup(r.key)
+			if groups.Contains(g) {
 				s.apply(r)
 			}
 		}
@@ -101,7 +102,8 @@ func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 	defer s.mu.Unlock()
 	var rows []encoded
 	for k, v := range s.rows {
-		if key := []byte(k); bytes.Compare(from, key) <= 0 && bytes.Compare(key, to) < 0 {
+		key := []byte(k)
+		if bytes.Compare(from, key) <= 0 && bytes.Compare(key, to) < 0 {
 			rows = append(rows, encoded{key, v})
 		}
 	}
@@ -149,7 +151,8 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, seq int, f
 	ref := dataflow.FileRef{Object: s.w.put(rows), Epoch: epoch, Seq: seq, Level: -1, Rows: int64(len(rows)), Groups: s.groups}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := len(s.files); n > 0 && (s.files[n-1].Epoch > epoch || s.files[n-1].Epoch == epoch && s.files[n-1].Seq >= seq) {
+	n := len(s.files)
+	if n > 0 && (s.files[n-1].Epoch > epoch || s.files[n-1].Epoch == epoch && s.files[n-1].Seq >= seq) {
 		return nil, fmt.Errorf("fake: file %d.%d comes after %d.%d", epoch, seq, s.files[n-1].Epoch, s.files[n-1].Seq)
 	}
 	s.files = append(s.files, ref)
