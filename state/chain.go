@@ -73,7 +73,6 @@ func (s *Store) Uploaded(local, object string, offset int64) {
 // only earlier ones named is removed from this disk, unless Pebble reads it, and a chain
 // of rows that are gone is given up also if no new ones come. Any goroutine.
 func (s *Store) SetComplete(epoch dataflow.Epoch) {
-	s.agePast()
 	s.shelf.clear()
 	s.mu.Lock()
 	before := min(epoch, s.epoch) // the epoch may have had nothing to write

@@ -112,13 +112,6 @@ func (s *shelf) drop() {
 	s.age++
 }
 
-// sides returns the seams, which nobody changes.
-func (s *shelf) sides() []int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.seams
-}
-
 // divide finds the seams of a restored chain.
 func (s *shelf) divide(chain []dataflow.FileRef, owned dataflow.KeyGroups) {
 	begin := map[int]int{}

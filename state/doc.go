@@ -17,7 +17,6 @@
 //	notes.go     what Pebble writes down and nobody reads
 //	read.go      Load, Scan, Empty
 //	cursor.go    the iterators that Load keeps
-//	past.go      the files of some epochs ago, for rows that are the same
 //	filter.go    the absence filter
 //	write.go     WriteEpoch
 //	sst.go       writing and reading sorted files
@@ -27,8 +26,6 @@
 //	restore.go   Restore and the fetching behind it
 //	extend.go    a store that is opened before its checkpoint is taken
 //	fold.go      its newest files merged for Pebble
-//	prefetch.go  its files in the kernel's cache
-//	ease.go      work with rests, around a handover
 //	chain.go     Files, Uploaded, SetComplete: what a checkpoint must name
 //	merge.go     epoch files merged among themselves
 //	rebase.go    Pebble's own tables in place of a long chain

@@ -3,6 +3,7 @@ package state
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -35,8 +36,28 @@ func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...st
 	return true, s.Restore(ctx, FindLocal(s.opts.FS, more, dirs...))
 }
 
+// maxCompactionPause is how long a held store goes without compactions. A handover takes less, or has failed.
+const maxCompactionPause = time.Minute
+
+// Time limits of the optional work before a handover. Together they are well within the minute in which the new
+// attempt must be ready.
+const (
+	foldFor = 14 * time.Second
+	warmFor = 4 * time.Second // for each call of Warm and Touch
+)
+
+// inTime returns a function that reports whether less than d has passed.
+func (s *Store) inTime(d time.Duration) func() bool {
+	until := s.opts.Clock.Monotonic() + d
+	return func() bool { return s.opts.Clock.Monotonic() < until }
+}
+
+// Ahead says whether the store is opened before any row waits for it. Restore then takes the time to merge small
+// files, which makes the first reads cheaper. Any goroutine may call it.
+func (s *Store) Ahead(on bool) { s.ahead.Store(on) }
+
 // Hold lets the store only add to its files, or ends that: others that are restored from them meanwhile
-// can be extended. It is at ease then, and compacts nothing. A chain that grows far too long is shortened all the same. Any goroutine.
+// can be extended. It compacts nothing then, for up to a minute. A chain that grows far too long is shortened all the same. Any goroutine.
 func (s *Store) Hold(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,7 +67,7 @@ func (s *Store) Hold(on bool) {
 		s.holdsTo = len(s.chain) + 2*s.opts.MergeFiles
 	}
 	if s.held() {
-		s.beginEase()
+		s.pauseEnd = s.opts.Clock.Monotonic() + maxCompactionPause
 	}
 }
 
@@ -60,22 +81,18 @@ func (s *Store) Held() bool {
 // held reports whether the chain is to stay as it is. s.mu is held.
 func (s *Store) held() bool { return len(s.chain) < s.holdsTo }
 
-// Warm does what the first rows would wait for: it has the kernel read its files, and fills the block cache, whose memory a new
+// Warm does what the first rows would wait for: it fills the block cache, whose memory a new
 // process has to be given page by page. What fails here fails for them, too.
 func (s *Store) Warm(ctx context.Context) {
-	s.prefetch(ctx, freeMemory())
 	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return
 	}
 	defer it.Close()
-	p, inTime := pace{s: s}, s.inTime(warmFor)
+	inTime := s.inTime(warmFor)
 	for n, ok := 0, it.First(); ok; n, ok = n+1, it.Next() {
-		if n&1023 == 0 {
-			p.step()
-			if ctx.Err() != nil || !inTime() || s.opts.Shared.cacheFull() {
-				break
-			}
+		if n&1023 == 0 && (ctx.Err() != nil || !inTime() || s.opts.Shared.cacheFull()) {
+			break
 		}
 	}
 }
@@ -88,21 +105,12 @@ func (s *Store) Touch(ctx context.Context) {
 		return
 	}
 	defer it.Close()
-	p, inTime := pace{s: s}, s.inTime(warmFor)
-	var read uint64
+	inTime := s.inTime(warmFor)
 	for g := s.Groups(); g.From < g.To && ctx.Err() == nil && inTime(); g.From++ {
 		it.SeekPrefixGE(groupKey(g.From))
 		it.SeekGE(groupKey(g.From))
-		did := it.Stats().InternalStats
-		if did.BlockBytes-did.BlockBytesInCache > read+touchBytes {
-			read = did.BlockBytes - did.BlockBytesInCache
-			p.step()
-		}
 	}
 }
-
-// touchBytes are read between two rests. To find all in the cache takes none: changes pile up meanwhile.
-const touchBytes = 256 << 10
 
 // Placed tells where files lie in the checkpoint store that were restored from this disk before
 // they had an object. Any goroutine.

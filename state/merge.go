@@ -151,9 +151,8 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 	next := newestFirst(slices.DeleteFunc(readers, func(r *fileReader) bool { return !r.valid }))
 	heap.Init(&next)
 	var last []byte
-	for n, p := 1, (pace{s: s}); len(next) > 0; n++ {
+	for n := 1; len(next) > 0; n++ {
 		if n&127 == 0 {
-			p.step()
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			} else if s.leaving.Load() {

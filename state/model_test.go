@@ -176,9 +176,6 @@ func (w *world) restart(parallelism int) {
 			w.t.Fatalf("restore: %v", err)
 		}
 		s.Ahead(false)
-		if len(w.dirs)%2 == 0 { // the others keep a past
-			s.Hurry()
-		}
 	}
 	if len(w.dirs) > 12 && w.r.IntN(3) == 0 { // old attempts go
 		for _, d := range w.dirs[:len(w.dirs)-len(w.stores)] {

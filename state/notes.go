@@ -53,13 +53,5 @@ func (fs tablesFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return fs.wrap(fs.FS.Open(name, o...))
 }
 
-// Remove leaves the tables of a closed store to Close, which knows whether there is a hurry.
-func (fs tablesFS) Remove(name string) error {
-	if fs.store.ctx.Err() != nil {
-		return nil
-	}
-	return fs.FS.Remove(name)
-}
-
 // Unwrap lets Pebble find the file system below.
 func (fs tablesFS) Unwrap() vfs.FS { return fs.FS }

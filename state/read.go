@@ -55,20 +55,11 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 			}
 		}()
 	}
-	s.loaded.Store(true)
-	same, sparse := 0, s.Sparse(len(ask))
-	p := s.past.Load()
-	if p != nil {
-		same = p.divide(ask, keys)
-		if err := s.loadFrom(&p.shelf, ask[:same], keys, sparse, f == nil, got); err != nil {
-			return err
-		}
-	}
-	return s.loadFrom(&s.shelf, ask[same:], keys, sparse, f == nil, got)
+	return s.loadFrom(ask, keys, s.Sparse(len(ask)), f == nil, got)
 }
 
-// loadFrom reads rows with the cursors of a shelf, and one by one what those do not give.
-func (s *Store) loadFrom(from *shelf, ask []int, keys [][]byte, sparse, doubt bool, got func(i int, row []byte) error) error {
+// loadFrom reads rows with the cursors of the shelf, and one by one what those do not give.
+func (s *Store) loadFrom(ask []int, keys [][]byte, sparse, doubt bool, got func(i int, row []byte) error) error {
 	slices.SortFunc(ask, func(a, b int) int {
 		c := bytes.Compare(keys[a], keys[b])
 		if c != 0 {
@@ -79,10 +70,10 @@ func (s *Store) loadFrom(from *shelf, ask []int, keys [][]byte, sparse, doubt bo
 	if sparse {
 		slices.Reverse(ask) // Pebble takes look-ups that go forward for a scan, and reads up to a MiB of a file ahead of each
 	}
-	done, now := 0, from == &s.shelf // a get would ask the runs that the past is without
-	if (s.singly <= 0 || !now) && (len(ask) >= fewRows || s.Settled()) {
+	done := 0
+	if s.singly <= 0 && (len(ask) >= fewRows || s.Settled()) {
 		var err error
-		if done, err = s.loadSorted(from, ask, keys, doubt, got); err != nil {
+		if done, err = s.loadSorted(ask, keys, doubt, got); err != nil {
 			return err
 		}
 	}
@@ -128,14 +119,14 @@ const (
 // loadSorted reads rows in one pass and returns how many of ask it has done: all, or
 // those before a read that failed or before it became too dear. doubt tells that absence is likely: the filters of
 // level 6, where most rows are, are worth asking then.
-func (s *Store) loadSorted(from *shelf, ask []int, keys [][]byte, doubt bool, got func(i int, row []byte) error) (done int, err error) {
+func (s *Store) loadSorted(ask []int, keys [][]byte, doubt bool, got func(i int, row []byte) error) (done int, err error) {
 	var it *cursor
-	defer func() { from.put(it) }()
+	defer func() { s.shelf.put(it) }()
 	for n, i := range ask {
 		g := keyGroup(keys[i])
 		if it == nil || !it.groups.Contains(g) {
-			from.put(it)
-			if it, err = from.take(g, doubt); err != nil {
+			s.shelf.put(it)
+			if it, err = s.shelf.take(g, doubt); err != nil {
 				return n, nil
 			}
 		}
@@ -151,7 +142,7 @@ func (s *Store) loadSorted(from *shelf, ask []int, keys [][]byte, doubt bool, go
 		if err := got(i, row); err != nil {
 			return n, err
 		}
-		if from == &s.shelf && it.dear() {
+		if it.dear() {
 			s.singly = singlyRows
 			return n + 1, nil
 		}

@@ -69,14 +69,14 @@ func (s *Store) pinAhead() {
 	if err != nil {
 		levels = nil
 	}
-	paths, at := s.tablePaths(), pace{s: s}
+	paths := s.tablePaths()
 	for _, level := range levels {
 		for _, t := range level {
 			num := uint64(t.BackingSSTNum)
 			if t.BackingType == pebble.BackingTypeExternal || s.ctx.Err() != nil {
 				continue
 			}
-			p, fresh, err := s.pinTable(num, paths[num], epoch, nil, at.step)
+			p, fresh, err := s.pinTable(num, paths[num], epoch, nil)
 			if err != nil || !fresh {
 				continue // compacted away, or pinned before
 			}
@@ -210,7 +210,7 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 					ref.Object, ref.Offset = "", 0
 				}
 			} else {
-				p, fresh, err := s.pinTable(num, paths[num], epoch, made, func() {})
+				p, fresh, err := s.pinTable(num, paths[num], epoch, made)
 				if err != nil {
 					return nil, made, err
 				}
@@ -232,7 +232,7 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 }
 
 // pinTable links a table of Pebble and sums it, unless that was done before. step is called after each read.
-func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map[uint64]*pin, step func()) (p *pin, fresh bool, err error) {
+func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map[uint64]*pin) (p *pin, fresh bool, err error) {
 	s.mu.Lock()
 	p = s.pins[num]
 	s.mu.Unlock()
@@ -250,7 +250,7 @@ func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map
 		return nil, false, err
 	}
 	ref := dataflow.FileRef{Epoch: epoch, Seq: int(num)}
-	if ref.Length, ref.CRC32C, err = sumOf(s.ctx, s.fs, tmp, s.opts.Clock, func(time.Duration) { step() }); err == nil {
+	if ref.Length, ref.CRC32C, err = sumOf(s.ctx, s.fs, tmp, s.opts.Clock, func(time.Duration) {}); err == nil {
 		ref.Local = s.pathOf(ref)
 		err = s.fs.Rename(tmp, ref.Local)
 	}

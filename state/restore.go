@@ -58,7 +58,6 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	s.mu.Lock()
 	s.next = nil // what is being built does not know these rows
 	s.mu.Unlock()
-	s.endPast()
 	s.setFilter(nil)
 	s.misses.Store(0)
 	for _, r := range refs {
@@ -245,17 +244,13 @@ func (s *Store) localized(err error, left *int) {
 // restFor is how many times as long as a read for a comparison took nothing is read for it: the
 // first rows of an attempt wait for the same disk, and Pebble checks each block that it reads.
 const (
-	restFor     = 19
-	crowdedRest = 4                      // times that, where a handover has left no processor free
-	leastRead   = 100 * time.Microsecond // is taken for the time of a shorter one
+	restFor   = 19
+	leastRead = 100 * time.Microsecond // is taken for the time of a shorter one
 )
 
 // rest is called after each read of a comparison, until somebody wants to know what comes of it.
 func (s *Store) rest(took time.Duration) {
 	took = max(took, leastRead)
-	if s.atEase() && s.opts.Shared.opts.Crowded() {
-		took *= crowdedRest
-	}
 	t := s.opts.Clock.NewTimer(restFor * took)
 	defer t.Stop()
 	select {

@@ -58,16 +58,7 @@ func (q *queue) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 func (q *queue) UpdateGetAllowedWithoutPermission() { q.shared.wake() }
 
 func (q *queue) mayRun() bool {
-	return q.ready && !q.closed && !q.store.leaving.Load() && *q.lane() < q.shared.opts.Compactions
-}
-
-// lane returns the count that the next compaction belongs to. Those with rests take long, and must
-// not keep the stores of other jobs waiting.
-func (q *queue) lane() *int {
-	if q.store.atEase() {
-		return &q.shared.resting
-	}
-	return &q.shared.running
+	return q.ready && !q.closed && !q.store.leaving.Load() && q.shared.running < q.shared.opts.Compactions
 }
 
 // setReady lets the store compact, or not begin another compaction.
@@ -79,28 +70,17 @@ func (q *queue) setReady(ready bool) {
 }
 
 // A grant is the permission to run one compaction.
-type grant struct {
-	q    *queue
-	lane *int
-	pace pace
-}
+type grant struct{ q *queue }
 
 func (q *queue) grant() *grant {
-	g := &grant{q, q.lane(), pace{s: q.store}}
 	q.running++
-	*g.lane++
-	return g
+	q.shared.running++
+	return &grant{q}
 }
 
 func (g *grant) Started()                                          {}
 func (g *grant) CumulativeStats(pebble.CompactionGrantHandleStats) {}
-
-// MeasureCPU is called by Pebble every few rows, with no lock held.
-func (g *grant) MeasureCPU(kind pebble.CompactionGoroutineKind) {
-	if kind == pebble.CompactionGoroutinePrimary {
-		g.pace.step()
-	}
-}
+func (g *grant) MeasureCPU(pebble.CompactionGoroutineKind)         {}
 
 // Done is called by Pebble when the compaction is over.
 func (g *grant) Done() {
@@ -112,7 +92,7 @@ func (g *grant) giveBack() {
 	g.q.shared.mu.Lock()
 	defer g.q.shared.mu.Unlock()
 	g.q.running--
-	*g.lane--
+	g.q.shared.running--
 }
 
 func (s *Shared) wake() {

@@ -17,8 +17,6 @@ type SharedOptions struct {
 	OpenFiles   int   // files that Pebble keeps open; 4,096
 	Compactions int   // compactions that run at a time; half the CPUs, at least 1
 	Fetches     int   // objects fetched at a time, by all stores; 16
-
-	Crowded func() bool // whether threads wait for a processor now; they never do
 }
 
 func (o SharedOptions) withDefaults() SharedOptions {
@@ -26,9 +24,6 @@ func (o SharedOptions) withDefaults() SharedOptions {
 	o.OpenFiles = cmp.Or(o.OpenFiles, 4096)
 	o.Compactions = cmp.Or(o.Compactions, max(1, runtime.GOMAXPROCS(0)/2))
 	o.Fetches = cmp.Or(o.Fetches, 16)
-	if o.Crowded == nil {
-		o.Crowded = func() bool { return false }
-	}
 	return o
 }
 
@@ -69,7 +64,6 @@ type Shared struct {
 	idle    *sync.Cond // a queue's calls went to zero
 	queues  []*queue
 	running int // compactions that run now
-	resting int // and those of stores at ease
 
 	sizing  sync.Mutex // guards what follows
 	blocks  int64      // size of the block cache

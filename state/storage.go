@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	iofs "io/fs"
-	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -103,39 +102,7 @@ func (r *sourceReader) ReadAt(ctx context.Context, p []byte, off int64) error {
 	if r.src.ctx.Err() != nil {
 		return pebble.ErrCancelledCompaction // as of a table
 	}
-	if r.beginsCompaction(len(p), off) && r.store.atEase() && r.src.local() != "" {
-		return r.readWithRests(ctx, p, off)
-	}
 	return r.src.readAt(ctx, p, off)
-}
-
-// A compaction reads ahead in each of its files, into new memory, before it asks its grant for the first
-// time. Around a handover that is some hundred megabytes for every store at once.
-const (
-	compactionAhead = 8 << 20 // Pebble's
-	rowsAhead       = 1 << 20 // Pebble's, at most
-	easeSlice       = 256 << 10
-)
-
-// beginsCompaction tells such a read by its size, for Pebble gives no other sign. A row that needs more
-// than rowsAhead reads one block, and no block ends its file.
-func (r *sourceReader) beginsCompaction(n int, off int64) bool {
-	return n == compactionAhead || n > rowsAhead && off+int64(n) == r.src.length
-}
-
-func (r *sourceReader) readWithRests(ctx context.Context, p []byte, off int64) error {
-	c, at := r.store.opts.Clock, pace{s: r.store}
-	for slice := range slices.Chunk(p, easeSlice) {
-		began := c.Monotonic()
-		if err := r.src.readAt(ctx, slice, off); err != nil {
-			return err
-		}
-		off += int64(len(slice))
-		if r.store.atEase() {
-			at.rest(min(c.Monotonic()-began, easeRun))
-		}
-	}
-	return nil
 }
 
 // Close is part of remote.ObjectReader.

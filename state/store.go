@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/thin"
 )
 
 // Options configures a Store. A zero field means its default; Dir, Shared and Total
@@ -96,8 +96,7 @@ func (o Options) validate() error {
 // Invariants:
 //   - the files of chain, linked in order, yield exactly the rows that Pebble holds
 //     within the owned groups;
-//   - a row that Pebble holds is in the filter, or the filter is not asked;
-//   - a row that differs from what the past holds is in the filter of that.
+//   - a row that Pebble holds is in the filter, or the filter is not asked.
 type Store struct {
 	opts    Options
 	fs      vfs.FS
@@ -112,9 +111,6 @@ type Store struct {
 	numbers atomic.Int64   // the newest file's; none has one twice, so that a sweep removes no other of the same content
 
 	filter  atomic.Pointer[filter] // nil: not built since a restore, ask Pebble
-	ease    atomic.Pointer[ease]   // nil: it is not at ease
-	past    atomic.Pointer[past]   // nil: all rows are read where they are now
-	loaded  atomic.Bool            // Pebble was asked for a row since the last epoch
 	ahead   atomic.Bool            // no row waits for it yet
 	leaving atomic.Bool            // it was held when an epoch was written last: what it compacts would be thrown away
 	misses  atomic.Int64           // look-ups without it that found nothing
@@ -136,6 +132,7 @@ type Store struct {
 	groups   dataflow.KeyGroups  // owned
 	chain    []dataflow.FileRef  // in restore order
 	holdsTo  int                 // the chain is only added to while it is shorter
+	pauseEnd time.Duration       // monotonic time until which a held store does not compact
 	epoch    dataflow.Epoch      // newest written
 	named    []named             // what Files returned, by epoch, that is not subsumed
 	owned    map[string]struct{} // files in dir that are ours to remove
@@ -188,7 +185,7 @@ func Open(o Options) (*Store, error) {
 		local: make(chan struct{}),
 	}
 	s.storage = &storage{store: s, sources: map[string]*source{}}
-	s.fs = lazyFS{o.FS, s.atEase}
+	s.fs = lazyFS{o.FS}
 	s.queue = &queue{shared: o.Shared, store: s, ready: true}
 	close(s.local)
 	s.hurry = make(chan struct{})
@@ -369,18 +366,13 @@ func (s *Store) Close() error {
 	s.mu.Unlock()
 	s.cancel(ErrClosed)
 	s.work.Wait()
-	s.linger()
 	s.write.Lock() // a WriteEpoch that is under way ends first
 	defer s.write.Unlock()
-	s.endPast()
 	s.shelf.clear()
 	err := s.db.Close()
 	s.setFilter(nil)
 	s.fail(ErrClosed)
 	dir := s.fs.PathJoin(s.opts.Dir, "pebble")
-	if s.Held() && s.opts.FS == Disk() { // the rows of the next attempt flow
-		thin.Out(s.opts.Clock, dir)
-	}
 	if rerr := s.fs.RemoveAll(dir); err == nil {
 		err = rerr
 	}

@@ -40,7 +40,7 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 		return nil, fmt.Errorf("state: epoch %d after epoch %d", epoch, s.epoch)
 	}
 	s.epoch = epoch
-	leaving := s.held() && s.atEase()
+	leaving := s.held() && s.opts.Clock.Monotonic() < s.pauseEnd
 	if s.leaving.Swap(leaving) && !leaving {
 		s.opts.Shared.wake() // Pebble does not ask twice
 	}
@@ -78,7 +78,6 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 	if rested {
 		s.mayCompact()
 	}
-	s.tendEase()
 	s.tend()
 	return run.pieces, nil
 }
@@ -92,7 +91,7 @@ type runStats struct{ bytes int64 }
 
 const hashBatch = 4096
 
-// writeRun writes the frozen rows and tells the filter, the past and the presence map.
+// writeRun writes the frozen rows and tells the filter and the presence map.
 // Those may then know rows that never become visible, which is harmless.
 func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Frozen, owned dataflow.KeyGroups) (st runStats, err error) {
 	for _, f := range frozen {
@@ -101,7 +100,6 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 		}
 	}
 	run.drops = normalize(run.drops)
-	past := s.tendPast(len(run.drops) > 0)
 	hashes := make([]uint64, 0, hashBatch)
 	var places []place
 	var prefix [4]byte
@@ -140,9 +138,6 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 				hashes = hashes[:0]
 			}
 		}
-		if past != nil {
-			past = s.note(past, key)
-		}
 		st.bytes += int64(len(key) + len(value))
 		failed = run.add(key, value)
 		return failed == nil
@@ -154,9 +149,6 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 		return st, err
 	}
 	s.addHashes(hashes)
-	if past != nil {
-		s.noted(past)
-	}
 	s.mu.Lock()
 	s.present.add(places)
 	if s.next != nil {

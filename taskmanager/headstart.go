@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/thin"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
@@ -189,9 +188,6 @@ func (a *attempt) dropFormer() {
 	dir := a.m.localDir(old.deploy)
 	a.m.wg.Go(func() {
 		<-old.closed
-		if a.m.opts.FS == state.Disk() {
-			thin.Out(a.m.opts.Clock, dir)
-		}
 		a.remove(dir)
 	})
 }

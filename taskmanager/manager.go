@@ -132,7 +132,7 @@ func New(opts Options) (*Manager, error) {
 	if err := opts.FS.MkdirAll(opts.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("taskmanager: local state folder: %w", err)
 	}
-	shared, err := state.NewShared(state.SharedOptions{CacheBytes: blockCache(opts.StateBudget), Crowded: opts.Crowded})
+	shared, err := state.NewShared(state.SharedOptions{CacheBytes: blockCache(opts.StateBudget)})
 	if err != nil {
 		return nil, err
 	}

@@ -70,7 +70,6 @@ type sparseStore interface{ Sparse(rows int) bool }
 // An easedStore knows of handovers.
 type easedStore interface {
 	Held() bool // one comes soon: nothing is worth reading ahead
-	Hurry()     // one is over, and what the store does in the background is wanted soon
 }
 
 // Measure tells how long the last turn took. From it the machine sizes the
@@ -88,9 +87,6 @@ func (m *Machine) Measure(nanos int64) {
 	m.easedAt = cmp.Or(m.easedAt, m.now)
 	if m.eased && m.easeIsOver() {
 		m.eased = false
-		if s, ok := m.cfg.Store.(easedStore); ok {
-			s.Hurry()
-		}
 	}
 	// Rows that were foreseen have cost most of their time. A short measure would miss the rest of it.
 	done := m.ops[0].rowsIn + m.foreseen()

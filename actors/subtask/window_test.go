@@ -117,14 +117,13 @@ func TestPatience(t *testing.T) {
 // handed is a store that knows of handovers.
 type handed struct {
 	subtask.Store
-	held, hurried bool
+	held bool
 }
 
 func (h *handed) Held() bool { return h.held }
-func (h *handed) Hurry()     { h.hurried = true }
 
-// Behind a head start state is read ahead with time to spare only, and before a handover not at all. That ends, for the
-// store too, with a minute or with the patience.
+// Behind a head start state is read ahead with time to spare only, and before a handover not at all. That ends
+// with a minute or with the patience.
 func TestEase(t *testing.T) {
 	for _, end := range []string{"minute", "patience"} {
 		var h spi.Host
@@ -157,17 +156,15 @@ func TestEase(t *testing.T) {
 		after(200*time.Millisecond, 0, false)
 		after(60*time.Millisecond, 0, true) // it goes on however full the machine is
 		store.held = true
-		if after(time.Second, 0, false); store.hurried {
-			t.Error("the store is hurried while the subtask keeps up")
-		}
+		after(time.Second, 0, false)
 		if store.held = false; end == "minute" {
 			after(time.Minute, 0, true)
 		} else {
 			b.give(0, rows(make([]int64, 50)...))
 			b.m.Measure(int64(4 * time.Second))
 		}
-		if !store.hurried || !h.Settled() || !h.Settled() {
-			t.Errorf("the %s is over: the store is hurried: %v, state is read ahead without a pause: %v", end, store.hurried, h.Settled())
+		if !h.Settled() || !h.Settled() {
+			t.Errorf("the %s is over: state is still read ahead with pauses", end)
 		}
 	}
 }
@@ -177,7 +174,7 @@ type handedLarge struct{ *handed }
 
 func (handedLarge) Sparse(int) bool { return true }
 
-// A large store is not hurried in its first half minute, though rows crowd. Before a handover few rows are loaded at once again.
+// Rows of a large store stay throttled in its first half minute, though rows crowd. Before a handover few rows are loaded at once again.
 func TestEaseOfLargeStore(t *testing.T) {
 	var h spi.Host
 	store, quiet := &handed{}, &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}
@@ -193,8 +190,8 @@ func TestEaseOfLargeStore(t *testing.T) {
 		b.turn(tt.passed.Microseconds(), 1000)
 		b.give(0, rows(make([]int64, 50)...))
 		b.m.Measure(int64(4 * time.Second))
-		if atEase := h.(spi.Easy).AtEase(); atEase != tt.atEase || store.hurried != (tt.held || !atEase) {
-			t.Errorf("%+v: at ease: %v, the store was hurried: %v", tt, atEase, store.hurried)
+		if atEase := h.(spi.Easy).AtEase(); atEase != tt.atEase {
+			t.Errorf("%+v: at ease: %v", tt, atEase)
 		}
 	}
 }

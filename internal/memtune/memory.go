@@ -1,7 +1,6 @@
 package memtune
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"os"
@@ -87,15 +86,8 @@ func SmallStateBudget(b ByteSize, parallelism int) string {
 // are all Weir's.
 func TuneMemory(stateBudget int64) { tune(stateBudget, containerMemory()) }
 
-var advised sync.Once
-
 // tune is TuneMemory for a process that may have so many bytes; 0: any.
 func tune(stateBudget, most int64) {
-	advised.Do(func() {
-		if size := memoryLimit(stateBudget, most); hugeOnRequest() {
-			adviseHeap(min(size, cmp.Or(most/2, size))) // the system may fill up a huge page that the collector counts as half free
-		}
-	})
 	if os.Getenv("GOMEMLIMIT") == "" {
 		heap.between(memoryLimit(stateBudget, most), memoryCeiling(stateBudget, most))
 	}

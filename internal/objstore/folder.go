@@ -1,7 +1,6 @@
 package objstore
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -14,8 +13,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-
-	"github.com/weirstream/weir/internal/thin"
 )
 
 // FolderOptions configures OpenFolder. A zero field means its default.
@@ -256,13 +253,7 @@ func (f *Folder) write(ctx context.Context, key string, body io.Reader, size int
 		return fmt.Errorf("objstore: put %s: %w", path.Join(f.name, key), err)
 	}
 	defer tmp.discard()
-	steps := &thin.Writer{To: tmp.file, Sync: func() error {
-		if f.noSync {
-			return nil
-		}
-		return f.fsync(tmp.file)
-	}}
-	if err := cmp.Or(fill(ctx, steps, body, size), steps.Wait()); err != nil {
+	if err := fill(ctx, tmp.file, body, size); err != nil {
 		return fmt.Errorf("objstore: put %s: %w", path.Join(f.name, key), err)
 	}
 	if !f.noSync {

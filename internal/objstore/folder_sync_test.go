@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-
-	"github.com/weirstream/weir/internal/thin"
 )
 
 // A folder that another process removed and made again is not taken for the one
@@ -62,30 +60,18 @@ func TestFolderMadeAgain(t *testing.T) {
 	}
 }
 
-// A large object goes to the disk step by step, and is not put if any of them fails.
-func TestFolderSyncsInSteps(t *testing.T) {
+// An object that cannot be synced is not put.
+func TestFolderSyncFails(t *testing.T) {
 	f, err := OpenFolder(t.TempDir(), FolderOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	const steps = 3
 	broken := errors.New("the disk is broken")
-	for fails := 1; fails <= steps+1; fails++ {
-		syncs := 0
-		f.fsync = func(file *os.File) error {
-			info, err := file.Stat()
-			if err == nil && !info.IsDir() {
-				if syncs++; syncs == fails {
-					return broken
-				}
-			}
-			return err
-		}
-		err := PutBytes(t.Context(), f, "k", make([]byte, (steps-1)*thin.Step+1))
-		_, absent := f.Stat(t.Context(), "k")
-		if lost := fails <= steps; errors.Is(err, broken) != lost || errors.Is(absent, ErrNotFound) != lost || syncs != min(fails, steps) {
-			t.Errorf("sync %d fails: %d were made, put: %v, stat: %v", fails, syncs, err, absent)
-		}
+	f.fsync = func(*os.File) error { return broken }
+	err = PutBytes(t.Context(), f, "k", []byte("rows"))
+	_, absent := f.Stat(t.Context(), "k")
+	if !errors.Is(err, broken) || !errors.Is(absent, ErrNotFound) {
+		t.Errorf("put: %v, stat: %v", err, absent)
 	}
 }

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/thin"
 )
 
 // leftFor is how long the files of a worker that is gone wait for another attempt of its
@@ -32,12 +30,11 @@ type folders struct {
 }
 
 type folder struct {
-	path     string
-	job      dataflow.JobID
-	live     bool        // its worker runs
-	spent    bool        // no attempt will link from it
-	followed bool        // by one that runs now
-	timer    *time.Timer // makes it spent; nil while live
+	path  string
+	job   dataflow.JobID
+	live  bool        // its worker runs
+	spent bool        // no attempt will link from it
+	timer *time.Timer // makes it spent; nil while live
 }
 
 // findFolders returns folders with those that are in dir.
@@ -78,7 +75,7 @@ func (f *folders) begin(job dataflow.JobID, name string) (path string, former []
 func (f *folders) linked(job dataflow.JobID, path string) {
 	f.change(func(d *folder) {
 		if d.job == job && d.path != path {
-			d.spent, d.followed = true, true
+			d.spent = true
 		}
 	})
 }
@@ -117,9 +114,6 @@ func (f *folders) change(one func(*folder)) {
 	})
 	f.mu.Unlock()
 	for _, d := range gone {
-		if d.followed {
-			thin.Out(clock.Wall(), d.path)
-		}
 		if err := os.RemoveAll(d.path); err != nil {
 			f.log.Warn("local state of a worker stays", "job", d.job, "error", err)
 		}
