@@ -73,7 +73,7 @@ type Events interface {
 	// CommitRetry: a commit failed for the tries-th time and is tried again.
 	CommitRetry(sink dataflow.OperatorID, epoch dataflow.Epoch, tries int, err error)
 	// Failed: the subtask is dead, and the attempt with it. stop tells that no
-	// restart can help (spi.ErrStop). It is reported once per subtask.
+	// restart can help (spi.ErrStop). The supervisor reports it, at most once per subtask.
 	Failed(s dataflow.SubtaskID, err error, stop bool)
 	// Ended: the subtask has nothing left to do: its inputs ended and, if it has a
 	// sink, an epoch that contains the end is finished. It keeps answering Trigger
@@ -81,18 +81,6 @@ type Events interface {
 	// it says so.
 	Ended(s dataflow.SubtaskID, waits bool)
 }
-
-// An Executor runs work that may block, off the turns.
-type Executor interface {
-	// Background runs f some time, on another goroutine. It must not be refused.
-	Background(f func())
-}
-
-// Goroutines is the Executor of production: a goroutine for each piece of work.
-type Goroutines struct{}
-
-// Background runs f on a goroutine of its own.
-func (Goroutines) Background(f func()) { go f() }
 
 // A Dialer reaches the workers in which other subtasks of the attempt run.
 type Dialer interface {
@@ -265,9 +253,8 @@ func (o *Options) validate() error {
 
 // RuntimeOptions configures a Runtime. A zero field means its default.
 type RuntimeOptions struct {
-	Clock    clock.Clock  // the wall clock
-	Log      *slog.Logger // discards
-	Executor Executor     // Goroutines
+	Clock clock.Clock  // the wall clock
+	Log   *slog.Logger // discards
 }
 
 // The life of an Attempt, as a worker drives it; methods return at once and may be

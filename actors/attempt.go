@@ -5,11 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -24,13 +23,15 @@ import (
 // An Attempt is the subtasks of one execution of a job's plan that run in this
 // worker. See api.go for the order of calls.
 type Attempt struct {
-	rt      *Runtime
-	opts    Options
-	drivers []*driver
-	byID    map[dataflow.SubtaskID]*driver
-	ctx     context.Context // done when the attempt is stopped
-	cancel  context.CancelFunc
-	work    sync.WaitGroup // background work
+	rt         *Runtime
+	opts       Options
+	drivers    []*driver
+	byID       map[dataflow.SubtaskID]*driver
+	committers map[dataflow.OperatorID]*committer // by sink
+	supervisor *supervisor
+	ctx        context.Context // done when the attempt is stopped
+	cancel     context.CancelFunc
+	work       sync.WaitGroup // background work
 
 	drift    func() (int64, error) // leastDrift, computed once
 	watching atomic.Bool           // the watchdog's timer is set
@@ -60,6 +61,7 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	ctx = tablewatch.NewContext(ctx, o.Tables)
 	ctx = objstore.WithCounter(ctx, o.Requests)
 	a := &Attempt{rt: r, opts: o, byID: map[dataflow.SubtaskID]*driver{}, ctx: ctx, cancel: cancel, halted: make(chan struct{}), stopped: make(chan struct{})}
+	a.committers = map[dataflow.OperatorID]*committer{}
 	a.drift = sync.OnceValues(a.leastDrift)
 	a.watching.Store(true)
 	senders, receivers := map[dataflow.ChannelID]peer{}, map[dataflow.ChannelID]peer{}
@@ -67,6 +69,11 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 		d := &driver{a: a, id: id, box: &mailbox{}, done: make(chan struct{}), log: o.Log.With("subtask", id.String())}
 		a.drivers = append(a.drivers, d)
 		a.byID[id] = d
+		for _, op := range o.Topology.Chain(id.Chain).Operators {
+			if id.Index == 0 && d.isSink(op) {
+				a.committers[op] = &committer{a: a, subtask: d, sink: op}
+			}
+		}
 		for i, ch := range o.Topology.Outputs(id) {
 			senders[ch] = peer{d: d, i: i}
 		}
@@ -83,11 +90,7 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	r.mu.Lock()
 	r.open++
 	r.mu.Unlock()
-	for _, d := range a.drivers {
-		props := actor.PropsFromProducer(func() actor.Actor { return d }, actor.WithMailbox(func() actor.Mailbox { return d.box }),
-			actor.WithDispatcher(resident{make(chan func()), d.done}))
-		d.pid = r.system.Root.Spawn(props)
-	}
+	a.supervisor = spawnSupervisor(a)
 	a.mu.Lock()
 	a.mu.watch = r.clock.AfterFunc(watchEvery, a.watchdog)
 	a.mu.Unlock()
@@ -135,19 +138,25 @@ func (a *Attempt) find(id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[da
 // send posts a message to a subtask. After Stop it is dropped.
 func (a *Attempt) send(d *driver, msg message) { a.rt.system.Root.Send(d.pid, msg) }
 
-// background runs f off the turns, unless the attempt is stopped.
-func (a *Attempt) background(f func(ctx context.Context)) {
+// beginWork registers work that Stop must wait for, and reports false if the attempt is stopped. After true, the caller
+// must call a.work.Done.
+func (a *Attempt) beginWork() bool {
 	a.mu.Lock()
-	if a.mu.stopped {
-		a.mu.Unlock()
-		return
+	defer a.mu.Unlock()
+	if !a.mu.stopped {
+		a.work.Add(1)
 	}
-	a.work.Add(1)
-	a.mu.Unlock()
-	a.rt.exec.Background(func() {
-		defer a.work.Done()
-		f(a.ctx)
-	})
+	return !a.mu.stopped
+}
+
+// background runs f on a goroutine of its own, unless the attempt is stopped.
+func (a *Attempt) background(f func(ctx context.Context)) {
+	if a.beginWork() {
+		go func() {
+			defer a.work.Done()
+			f(a.ctx)
+		}()
+	}
 }
 
 func (a *Attempt) order(v verb, e dataflow.Epoch) {
@@ -201,12 +210,8 @@ func (a *Attempt) Abort(e dataflow.Epoch) { a.order(abort, e) }
 // Complete tells that the manifest of an epoch is in force.
 func (a *Attempt) Complete(e dataflow.Epoch) {
 	a.order(complete, e)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, d := range a.drivers {
-		for _, c := range d.commits {
-			c.completed(e)
-		}
+	for _, c := range a.committers {
+		c.send(checkpointCompleted{e})
 	}
 }
 
@@ -217,15 +222,9 @@ func (a *Attempt) Finished(e dataflow.Epoch) { a.order(finish, e) }
 // keys of the map and whose committer runs here. Each answers Events.Committed,
 // also when it has no handle. Epochs of one sink must come in order.
 func (a *Attempt) Commit(e dataflow.Epoch, handles map[dataflow.OperatorID][]dataflow.CommitHandle) {
-	var all []*commits
-	a.mu.Lock()
-	for _, d := range a.drivers {
-		all = append(all, d.commits...)
-	}
-	a.mu.Unlock()
-	for _, c := range all {
-		if h, ok := handles[c.sink]; ok {
-			c.submit(e, h)
+	for sink, c := range a.committers {
+		if h, ok := handles[sink]; ok {
+			c.send(commitRequest{e, slices.Clone(h)})
 		}
 	}
 }
@@ -288,11 +287,6 @@ func (a *Attempt) shutdown() {
 		errs = append(errs, d.with.close())
 		d.with = resources{}
 		d.mu.Unlock()
-		a.mu.Lock()
-		all := d.commits
-		d.commits = nil
-		a.mu.Unlock()
-		errs = append(errs, closeCommits(all))
 	}
 	close(a.halted)
 	for _, d := range a.drivers {
@@ -301,10 +295,7 @@ func (a *Attempt) shutdown() {
 			errs = append(errs, d.store().Close())
 		}
 	}
-	for _, d := range a.drivers {
-		a.rt.system.Root.Stop(d.pid)
-		<-d.done
-	}
+	a.supervisor.stop()
 	a.stopErr = errors.Join(errs...)
 	a.rt.mu.Lock()
 	a.rt.open--
@@ -318,6 +309,9 @@ func (r *resources) close() error {
 	}
 	for _, w := range r.writers {
 		errs = append(errs, guard(w.Close))
+	}
+	for _, c := range r.committers {
+		errs = append(errs, guard(c.Close))
 	}
 	return errors.Join(errs...)
 }

@@ -5,7 +5,7 @@
 // Files: api.go is what a worker programs against; attempt.go opens, starts and
 // stops subtasks; driver.go is the actor around a subtask.Machine; mailbox.go
 // keeps control and turns apart; remote.go carries channels to other workers as
-// frames; commit.go runs the committers of sinks.
+// frames; committer.go is the actor that commits a sink; supervisor.go is the parent of both.
 // What a subtask decides lives in actors/subtask, which is pure.
 //
 // Concurrency: a Runtime and an Attempt are safe for concurrent use. Everything

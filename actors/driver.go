@@ -2,7 +2,6 @@ package actors
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -48,7 +47,6 @@ type driver struct {
 	counts    []*counts                    // by operator
 
 	// Guarded by a.mu.
-	commits []*commits
 	ahead   bool         // RunAhead or Await was called for it
 	awaits  bool         // the latter, and nobody opens its store yet
 	shared  *sharedStore // nil: it has no store
@@ -90,28 +88,31 @@ type peer struct {
 
 // resources is what was opened for a subtask and is closed with it.
 type resources struct {
-	reader    spi.Reader
-	writers   []spi.Writer
-	sequences [][]spi.Writer // the same, grouped into those that start in order
+	reader     spi.Reader
+	writers    []spi.Writer
+	sequences  [][]spi.Writer // the same, grouped into those that start in order
+	committers []spi.Committer
 }
 
 // Receive is the actor.
 func (d *driver) Receive(c actor.Context) {
 	switch msg := c.Message().(type) {
 	case message:
-		d.handle(msg)
+		if err := d.handle(msg); err != nil {
+			escalate(c, err)
+		}
 	case *actor.Stopped:
 		close(d.done)
 	}
 }
 
 // handle files one message or runs a turn. A panic of user code, whoever called
-// it, kills the subtask and names the operator.
-func (d *driver) handle(msg message) {
+// it, kills the subtask and names the operator. It returns the error of which the subtask died in this call.
+func (d *driver) handle(msg message) (failure error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.dead != nil || d.over {
-		return
+		return nil
 	}
 	defer func() {
 		r := recover()
@@ -119,6 +120,7 @@ func (d *driver) handle(msg message) {
 			d.fail(d.current(), panicError(r, d.doing()))
 		}
 		d.turnStart.Store(0)
+		failure = d.dead
 	}()
 	now := d.a.rt.clock.Monotonic()
 	d.turnStart.Store(int64(now) + 1)
@@ -131,7 +133,7 @@ func (d *driver) handle(msg message) {
 	}
 	d.post()
 	if d.m == nil {
-		return
+		return nil
 	}
 	if op, err := d.m.Err(); err != nil {
 		d.fail(op, err)
@@ -139,6 +141,7 @@ func (d *driver) handle(msg message) {
 		d.again = false
 		d.a.send(d, turn{})
 	}
+	return nil
 }
 
 // doing says which key the operator was at, if it can tell.
@@ -338,18 +341,11 @@ func (d *driver) post() {
 	d.dirty = d.dirty[:0]
 }
 
-// fail reports once that the subtask is dead. Its actor stays until the attempt is
-// stopped, and drops its mail.
+// fail marks the subtask as dead. Only its first error counts, and handle passes that on to the supervisor.
 func (d *driver) fail(op dataflow.OperatorID, err error) {
-	if d.dead != nil {
-		return
+	if d.dead == nil {
+		d.dead, d.running = operatorError(op, err), false
 	}
-	if op != "" {
-		err = fmt.Errorf("operator %q: %w", op, err)
-	}
-	d.dead = err
-	d.running = false
-	d.a.opts.Events.Failed(d.id, err, errors.Is(err, spi.ErrStop))
 }
 
 // wakeUp asks for a turn. Any goroutine.

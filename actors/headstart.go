@@ -83,6 +83,7 @@ func (d *driver) openSinks(ctx context.Context, was Restored) {
 	})
 	d.mu.Lock() // the attempt closes them, also if it was stopped meanwhile
 	d.with.writers, d.with.sequences = with.writers, with.sequences
+	d.with.committers = with.committers
 	d.mu.Unlock()
 	if err != nil {
 		d.a.send(d, died{err: fmt.Errorf("open: %w", err)})

@@ -371,9 +371,8 @@ func (d *driver) openSink(ctx context.Context, op *dataflow.Operator, i int, c *
 	if idler, ok := com.(spi.Idler); ok {
 		c.Sink.Idlers = append(c.Sink.Idlers, idler)
 	}
-	a.mu.Lock()
-	d.commits = append(d.commits, newCommits(d, op.Name, com, restored))
-	a.mu.Unlock()
+	with.committers = append(with.committers, com)
+	a.committers[op.Name].send(committerOpened{com, restored})
 	return com.Check(ctx, restored)
 }
 

@@ -210,8 +210,7 @@ func (d *driver) channel(ch dataflow.ChannelID, in bool) int {
 
 // Fail kills a subtask from outside, as when the link to another worker is lost.
 func (a *Attempt) Fail(s dataflow.SubtaskID, err error) {
-	d := a.byID[s]
-	if d != nil {
-		a.send(d, died{err: err})
+	if a.byID[s] != nil {
+		a.rt.system.Root.Send(a.supervisor.pid, externalFailure{s, err})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/eventstream"
 
 	"github.com/weirstream/weir/internal/clock"
 )
@@ -16,14 +17,17 @@ import (
 // drivers report their own failures, and a message to a stopped subtask is dropped by design.
 var system = sync.OnceValue(func() *actor.ActorSystem {
 	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
-	return actor.NewActorSystem(actor.WithLoggerFactory(silent))
+	s := actor.NewActorSystem(actor.WithLoggerFactory(silent))
+	// The default subscribers start a goroutine and a timer to log messages to stopped actors. They otherwise serve
+	// only requests and watches, which no actor here uses.
+	s.EventStream = eventstream.NewEventStream()
+	return s
 })
 
 // A Runtime hosts the subtasks of one worker.
 type Runtime struct {
 	clock  clock.Clock
 	log    *slog.Logger
-	exec   Executor
 	system *actor.ActorSystem
 	pool   sync.Pool // of *items
 
@@ -36,9 +40,8 @@ type Runtime struct {
 func New(o RuntimeOptions) *Runtime {
 	o.Clock = cmp.Or(o.Clock, clock.Wall())
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	o.Executor = cmp.Or[Executor](o.Executor, Goroutines{})
 	return &Runtime{
-		clock: o.Clock, log: o.Log, exec: o.Executor,
+		clock: o.Clock, log: o.Log,
 		system: system(),
 		pool:   sync.Pool{New: func() any { return new(items) }},
 	}
