@@ -38,6 +38,7 @@ export WEIR_TEST_TAGS = pebblegozstd,grpcnotrace,weir_noplugin
 
 help: ## this list
 	@grep -hE '^[a-z%-]+:.*##' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-20s %s\n", $$1, $$2}'
+	@sed -n 's/^part_\([a-z]*\)() { # /\1 /p' .ci/part | while read -r name text; do printf '  make %-20s %s\n' test-$$name "$$text"; done
 
 tools:
 	@command -v $(GO) >/dev/null || { echo "weir needs Go 1.26 to build: install it from your package manager or go.dev and put it on the PATH"; exit 1; }
@@ -87,7 +88,27 @@ cluster: tools bin/weir ## three job managers, three task managers, a broker and
 test: build $(BIN)/faults.wj ## the tests of every package, and the built weir under kill -9 (needs Go and a C compiler)
 	@$(TEST) $(if $(CI)$(FRESH),,-cached) -short $(EVERY_PACKAGE)
 
-include .ci/parts.mk
+# The slower tests are divided into parts, which .ci/part defines.
+PARTS := $(shell sed -n 's/^part_\([a-z]*\)().*/\1/p' .ci/part)
+PART_TARGETS := $(PARTS:%=test-%) test-projects+sql+tables+releases
+.PHONY: $(PART_TARGETS) test-all test-changed test-count parts
+
+$(PART_TARGETS): test-%: build
+	@.ci/part $*
+
+parts:
+	@echo $(PARTS)
+
+test-all: ## every part (hours); SIZE=quick or SIZE=full changes how much; run it again to resume
+	@.ci/parts --resume $(PARTS)
+
+test-changed: export SIZE ?= quick
+test-changed: ## make test, and the quick size of the parts that the changes since BASE=COMMIT concern; LIST=1 only names them
+	@chosen=$$($(TEST) -changed "$$BASE") && { read -r parts; read -r packages; } <<<"$$chosen" && \
+	$(if $(LIST),echo $$parts $(notdir $(wildcard bin/parts/failed/*)),$(MAKE) --no-print-directory test && WEIR_CHANGED=$$packages .ci/parts --and-failed $$parts)
+
+test-count: ## the number of tests in make test and in each part
+	@$(TEST) -count
 
 lint: tools ## formatting, vet, staticcheck, ruff, mypy and the rules of test/lint
 	@deploy/real/lint.sh

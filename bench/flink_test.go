@@ -15,7 +15,7 @@ import (
 
 // The views of a filter over files and of the join over Kafka have the rows that follow from the generated events.
 func TestViewDigests(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestViewDigests(t *testing.T) {
 // Both engines have the same digests of decimals and times, of retractions, and of a ranking with ties. A job that
 // has timed out does not disturb them.
 func TestRowsBesideFlink(t *testing.T) {
-	testenv.Part(t, "flink")
+	testenv.Part(t, "sql")
 	testenv.Program(t, "java")
 	script := filepath.Join(testenv.Root(t), "deploy", "real", "flink.sh")
 	f, err := StartFlink(t.Context(), script, NexmarkOptions{Events: 20_000, JSON: t.TempDir()})

@@ -17,7 +17,7 @@ import (
 // Every answer is what DuckDB makes of the same events, also where the state does
 // not fit into memory. The day changes within the events.
 func TestNexmarkAnswers(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	py := testenv.Python(t)
 	for _, tt := range []struct {
 		name   string
@@ -58,7 +58,7 @@ func TestNexmarkAnswers(t *testing.T) {
 // A run beside DuckDB tells what both took and that they agree; an answer to other events is
 // found out.
 func TestBesideDuckDB(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	db, err := OpenDuckDB(t.Context(), testenv.Python(t), io.Discard)
 	if err != nil {
 		t.Fatal(err)

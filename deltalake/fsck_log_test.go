@@ -13,7 +13,7 @@ import (
 // cost the square of its commits; what is wrong with the newest one, or with the size of
 // any, is found all the same.
 func TestFsckIsLinear(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	ctx := context.Background()
 	store := NewMemoryStore(nil)
 	tbl, err := Create(ctx, store, CreateOptions{Schema: NewSchema(Col("id", Of(KindLong))), Properties: map[string]string{"delta.checkpointInterval": "1"}})

@@ -445,7 +445,7 @@ func randomHistory(t *testing.T, tools *tools, seed uint64) {
 // TestHistories lets us, delta-rs and Spark change tables of random features in
 // turn, and compares every version, as each of them reads it, with a model.
 func TestHistories(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	histories, seed := 6, uint64(1)
 	if n, err := strconv.Atoi(os.Getenv("WEIR_INTEROP_HISTORIES")); err == nil {
 		histories = n

@@ -302,7 +302,7 @@ func (x *tools) same(t *testing.T, what string, s *Schema, got []string, want re
 
 // Other readers of Delta agree with us; one process serves all parts.
 func TestInterop(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	x := startTools(t)
 	t.Run("append", func(t *testing.T) { interopAppend(t, x) })
 	t.Run("encodings", func(t *testing.T) { interopEncodings(t, x) })

@@ -33,7 +33,7 @@ type logRun struct {
 // (1000000); the long log has a twentieth as many commits. Some gigabytes of
 // memory and disk, and minutes.
 func TestLogSpeedBesideDeltaRS(t *testing.T) {
-	testenv.Part(t, "speed")
+	testenv.Part(t, "tables")
 	files, err := strconv.Atoi(os.Getenv("WEIR_DELTA_LOG_SPEED"))
 	if err != nil {
 		testenv.Missing(t, "WEIR_DELTA_LOG_SPEED does not say how many files to measure with (1000000)")

@@ -17,7 +17,7 @@ import (
 // DuckDB and Spark find by filters on our files of many pages what a look at every
 // row finds, and Spark reads fewer rows by them: our page index is right to others.
 func TestPageIndexInSparkAndDuckDB(t *testing.T) {
-	testenv.Part(t, "readers", "spark")
+	testenv.QuickPart(t, "tables", "spark")
 	const rows = 3000
 	x := startTools(t)
 	ctx, dir, rng := context.Background(), t.TempDir(), rand.New(rand.NewPCG(21, 22))

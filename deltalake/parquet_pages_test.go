@@ -192,7 +192,7 @@ func pickedRows(t testing.TB, store Store, path string, schema *Schema, text str
 // Files of pyarrow with small pages of both versions yield the same rows with and
 // without the page index.
 func TestPageIndexOfPyarrow(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	python := testenv.Python(t)
 	const rows = 5000
 	seed := uint64(1)

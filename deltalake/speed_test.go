@@ -82,7 +82,7 @@ type compared struct {
 // run: WEIR_DELTA_SPEED holds the number of rows, WEIR_DELTA_SPEED_OUT the file for
 // the figures.
 func TestSpeedBesideDeltaRS(t *testing.T) {
-	testenv.Part(t, "speed")
+	testenv.Part(t, "tables")
 	rows, err := strconv.Atoi(os.Getenv("WEIR_DELTA_SPEED"))
 	if err != nil {
 		testenv.Missing(t, "WEIR_DELTA_SPEED does not say how many rows to measure with (10000000)")
@@ -232,7 +232,7 @@ func tinyAppends(t *testing.T, dir string) (first, last, firstCPU, lastCPU float
 // What an append of one row costs does not grow with the table: WEIR_DELTA_TINY is
 // the number of appends (5000, some minutes).
 func TestTinyAppendsStayFlat(t *testing.T) {
-	testenv.Part(t, "speed")
+	testenv.Part(t, "tables")
 	n, err := strconv.Atoi(os.Getenv("WEIR_DELTA_TINY"))
 	if err != nil {
 		testenv.Missing(t, "WEIR_DELTA_TINY does not say how many appends to make (5000)")

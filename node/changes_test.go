@@ -45,7 +45,7 @@ func bestJob(g *stream.Graph) error {
 // Tables of results that change are in the end what the whole input gives, over a restart of the
 // cluster and at any parallelism.
 func TestTablesOfChanges(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	sums, shops, want := map[product]int64{}, map[string][]stream.Change[product]{}, map[string]map[product]bool{"sold": {}, "best": {}}
 	for i := range int64(sales) {
 		sums[productOf(saleOf(i))] += i

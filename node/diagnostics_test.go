@@ -47,7 +47,7 @@ func logOf(ctx context.Context, t *testing.T, c *Cluster, node string) (text str
 // The log of a job has the output of the workers on all nodes, and keeps it when a worker crashes, a node is lost, the
 // job ends and another job manager takes over. Each worker can be profiled.
 func TestLogsAndProfilesOfWorkers(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Setenv("WEIR_TEST_JOB", "talking")
 	t.Setenv("SHOP_PASSWORD", "hunter2hunter2")
 	opts := Options{Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"talking": talkingJob}}

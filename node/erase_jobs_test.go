@@ -123,7 +123,7 @@ func TestErasedStateIsFrozen(t *testing.T) {
 // A person who returns after an erasure starts from nothing, also in a job that restores an earlier savepoint. Each
 // step runs twice, as after a crash.
 func TestEraseJob(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	const keyed = "'connector' = 'upsert-kafka', 'key.format' = 'json', 'value.format' = 'json'"
 	s, ctx := newErasedShop(t), t.Context()
 	run := RunRequest{Parallelism: 3, Pack: sqlPack(t, `

@@ -67,7 +67,7 @@ func (a *arrivals) since(t *testing.T, keys int) (moved int) {
 // When a job is rescaled, leaves a task manager or spreads over one, about as many keys change their memory as have to change their
 // subtask. Each row is counted once, and nothing restarts.
 func TestKeysThatStayKeepTheirMemory(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	t.Parallel()
 	const keys = 400
 	out, book := t.TempDir(), &arrivals{times: map[int64]int{}, rows: map[int64]int64{}}

@@ -119,7 +119,7 @@ func TestTaskManagerIsLost(t *testing.T) {
 // A job goes on as it is, in the same attempt, when its job manager dies and the next one
 // comes within the lease of its task managers; one of them that died too makes it restart.
 func TestNextJobManagerTakesOver(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	for _, lost := range []bool{false, true} {
 		const n = 40_000
 		dir, log := t.TempDir(), testLog(t)

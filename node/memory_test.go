@@ -11,7 +11,7 @@ import (
 
 // An SQL job that fills its node fails for good, and its neighbour goes on. Beyond --job-memory alone, it finishes.
 func TestJobFailsAloneAtItsMemoryLimit(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	const healthy = `CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '20');
 		CREATE MATERIALIZED VIEW good AS SELECT count(*) AS n FROM t`
 	const exploding = `CREATE TABLE t (s STRING)

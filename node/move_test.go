@@ -58,7 +58,7 @@ func withProcesses(t *testing.T, name string, job Build) (c *Cluster, join func(
 // Of a job without an exchange only those subtasks restart whose process is killed or whose task manager is lost: where they
 // ran, on a task manager that was idle, and beside those of one that runs on. No row is lost or doubled.
 func TestLostSubtasksRestartAlone(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	out := t.TempDir()
 	c, join := withProcesses(t, "copy", copyJob)
 	join("a", 4)
@@ -148,7 +148,7 @@ func spanJob(g *stream.Graph) error {
 // A region whose rows pass between task managers restarts on all of them when one loses its process, or is lost. Its
 // counts have no gap and none twice, and the other region, beside it in a process that lives, reads no row again.
 func TestRegionOnSeveralNodesRestartsAlone(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	out := t.TempDir()
 	c, join := withProcesses(t, "span", spanJob)
 	kill := map[string]func(){"a": join("a", 2), "b": join("b", 2), "c": join("c", 2)}

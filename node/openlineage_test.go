@@ -21,7 +21,7 @@ import (
 )
 
 func TestTheLeaderPostsTheRunsOfAProject(t *testing.T) {
-	testenv.Part(t, "lineage")
+	testenv.Part(t, "projects")
 	events := make(chan openlineage.Event, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var e openlineage.Event

@@ -19,7 +19,7 @@ import (
 )
 
 func TestJobKeepsItsOwnConnections(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Setenv("OWN_BROKERS", broker(t, 100))
 	ctx, own := t.Context(), map[string]string{kafkaSetting: "env:OWN_BROKERS"}
 	opts := Options{Dir: t.TempDir(), Log: testLog(t), Jobs: map[string]Build{"forever": foreverJob}, CheckpointInterval: 50 * time.Millisecond}
@@ -67,7 +67,7 @@ func TestJobKeepsItsOwnConnections(t *testing.T) {
 }
 
 func TestWorkerProcessGetsTheJobsConnections(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Setenv("WEIR_TEST_JOB", "count")
 	ctx, dir := t.Context(), t.TempDir()
 	c, err := Start(ctx, Options{Dir: dir, Log: testLog(t), Jobs: map[string]Build{"count": countJob}, command: func(string) ([]string, error) {
@@ -103,7 +103,7 @@ func webhook(t *testing.T) (string, <-chan alert.Alert) {
 }
 
 func TestLeaderEvaluatesAlertRules(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	hook, alerts := webhook(t)
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t)})
 	if err != nil {
@@ -121,7 +121,7 @@ func TestLeaderEvaluatesAlertRules(t *testing.T) {
 }
 
 func TestDAGHasTheSettingsOfItsProject(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	hook, alerts := webhook(t)
 	ctx, dir := t.Context(), t.TempDir()
 	c, err := Start(ctx, Options{Dir: dir, Log: testLog(t), Jobs: map[string]Build{"count": countJob}})

@@ -143,7 +143,7 @@ func TestRegionRestartsAlone(t *testing.T) {
 
 // Without an exchange each subtask is a region, also the one with the committer, and the topic has every row once.
 func TestSubtaskRestartsAlone(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	t.Parallel()
 	const n = 8000
 	addr, w := broker(t, 0), &witness{breaks: []int64{1000, 2001, 3002, 4003}}
@@ -188,7 +188,7 @@ func TestSubtaskRestartsAlone(t *testing.T) {
 
 // A sink that ties its subtasks together makes one region of them, as a table with its one log does.
 func TestTableTiesSubtasks(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	t.Parallel()
 	for name, sink := range map[string]stream.Sink{"files": files.Sink(t.TempDir(), "json"), "table": delta.Table("gold/totals")} {
 		w := &witness{breaks: []int64{2001}}

@@ -109,7 +109,7 @@ func TestSchedules(t *testing.T) {
 
 // The job of a task reads what is new since its last run, and ends.
 func TestScheduledJobGoesOn(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	folder, lake := t.TempDir(), t.TempDir()
 	write := func(name, text string) {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {

@@ -16,7 +16,7 @@ import (
 
 // A cluster that names signers takes no other pack, before anything of it runs.
 func TestSigners(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	dir := t.TempDir()
 	key, err := pack.NewKey(filepath.Join(dir, "key"))
 	if err != nil {

@@ -31,7 +31,7 @@ func sqlPack(t *testing.T, text string) string {
 const generatedView = "CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen'); CREATE MATERIALIZED VIEW silver.v AS SELECT n FROM t"
 
 func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), TaskManagers: "127.0.0.1:0", Log: testLog(t)})
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +48,7 @@ func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
 }
 
 func TestAGoalSetsTheIntervalOfItsJob(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), CheckpointInterval: 7 * time.Second, Log: testLog(t)})
 	if err != nil {
 		t.Fatal(err)

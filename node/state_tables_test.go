@@ -257,7 +257,7 @@ func interruptTills(t *testing.T, seed uint64, edit func(tables map[dataflow.Ope
 
 // A job that continues from its exported state writes what it would have written, at any parallelism.
 func TestContinueFromTables(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	for seed := range testenv.Seeds(12) {
 		if !interruptTills(t, seed, nil) {
 			t.Errorf("seed %d: the output differs from that of an uninterrupted job", seed)
@@ -267,7 +267,7 @@ func TestContinueFromTables(t *testing.T) {
 
 // The control: the job's state is that of the tables, even if it also has a savepoint.
 func TestContinueFromChangedTables(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	for seed, op := range []dataflow.OperatorID{"sliding", "tills", "tumbling"} {
 		equal := interruptTills(t, uint64(seed), func(tables map[dataflow.OperatorID]string) {
 			table, err := deltalake.Open(t.Context(), deltalake.NewFolderStore(tables[op]), deltalake.TableOptions{})

@@ -100,7 +100,7 @@ func startWorked(t *testing.T, env ...string) (*Cluster, string) {
 // A job in a worker process counts each row once though the process is killed, and
 // leaves no process and no folder behind.
 func TestWorkerIsKilled(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	c, dir := startWorked(t, "WEIR_TEST_JOB=endless")
 	options := fsm.Options{Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}
 	id, err := c.Run(t.Context(), RunRequest{Pack: "worked", Parallelism: 2, Options: options})

@@ -13,7 +13,7 @@ import (
 )
 
 func TestTableOfPostgresNeedsNoSlot(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	server, err := url.Parse(testenv.Server(t, "postgres", "WEIR_POSTGRES"))
 	noError(t, err)
 	db, err := pgx.Connect(t.Context(), server.String())

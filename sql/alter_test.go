@@ -71,7 +71,7 @@ func TestAlter(t *testing.T) {
 
 // delta-rs reads a table whose columns were added to and reordered.
 func TestAlterIsReadByDeltaRS(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	lake := t.TempDir()
 	s := begin(t, Options{Lake: lake})
 	ask(t, s, "create table a.plain (id int, name string)")

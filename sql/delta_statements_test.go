@@ -117,7 +117,7 @@ func TestDeltaStatements(t *testing.T) {
 }
 
 func TestSparkReadsDeltaStatements(t *testing.T) {
-	testenv.Part(t, "spark-statements")
+	testenv.Part(t, "spark")
 	_, s := bothDialects(t)
 	landFiles(t, s, "in/a.json", `{"id": 4}`)
 	const load = "\ncopy into d from 'DIR/in' fileformat = json"

@@ -203,7 +203,7 @@ func logicCases(t *testing.T, name string) []*suite.Case {
 }
 
 func TestPrintedExpressionsEqualTheEvaluators(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	d, typed, all := newDifferential(t), 0, 0
 	cases := slices.Concat(logicCases(t, "released_flow.logic"), logicCases(t, "spark_functions.logic"))
 	for i, c := range testenv.Sample(cases) {

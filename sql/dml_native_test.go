@@ -197,7 +197,7 @@ func TestChangesAgainstNative(t *testing.T) {
 
 // delta-rs reads the same rows after random changes, and the changes in its feed add up to those rows.
 func TestChangesAreReadByDeltaRS(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	const script = `import os, sys, deltalake, pyarrow as pa, pyarrow.parquet as pq
 t = deltalake.DeltaTable(sys.argv[1])
 pq.write_table(pa.table(deltalake.QueryBuilder().register("t", t).execute("select * from t").read_all()), sys.argv[2])

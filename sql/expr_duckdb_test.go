@@ -240,7 +240,7 @@ func cpuPerRow(t *testing.T, rows int, runs ...func()) []float64 {
 
 // WEIR_EXPR_SPEED is the number of rows. Both engines hold them in memory and use one thread.
 func TestExpressionSpeedBesideDuckDB(t *testing.T) {
-	testenv.Part(t, "speed")
+	testenv.Part(t, "tables")
 	rows, err := strconv.Atoi(os.Getenv("WEIR_EXPR_SPEED"))
 	if err != nil {
 		testenv.Missing(t, "WEIR_EXPR_SPEED does not say how many rows to compute (10000000)")

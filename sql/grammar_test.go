@@ -109,7 +109,7 @@ func TestGrammarOnTPCH(t *testing.T) {
 }
 
 func TestGrammarOnGoldenCorpus(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := begin(t, Options{Lake: t.TempDir()})
 	files, err := filepath.Glob("testdata/golden/*.txt")
 	if err != nil {

@@ -103,7 +103,7 @@ func TestGrantsOnColumns(t *testing.T) {
 
 // A view with grants gives the rows of one without, whatever part of it a query needs.
 func TestGrantsCopyWhatIsNeeded(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	root := canaryLake(t)
 	const body = ` as select id, agent, id > 1 as ok, (id / 2)::decimal(4, 1) as p, date '2026-01-01' + id as d,
 		timestamptz '2026-01-01 00:00:00Z' + to_hours(id) as z, z::timestamp as w, [id] as l from hr.people;`
@@ -138,7 +138,7 @@ func TestGrantsCopyWhatIsNeeded(t *testing.T) {
 
 // A new table has neither the grants of a former one of its name, nor the files of a closed one.
 func TestGrantsAreNotInherited(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	root := canaryLake(t)
 	ask(t, root, "grant select on hr.people to bob")
 	anna := as(t, root.opts.Lake, "anna")

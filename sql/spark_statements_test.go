@@ -255,6 +255,6 @@ func TestStatementComparisonNoticesDifferences(t *testing.T) {
 }
 
 func TestStatementsBesideSpark(t *testing.T) {
-	testenv.Part(t, "spark-statements")
+	testenv.Part(t, "spark")
 	checkStatements(t, recordSpark(t, "generate", cmp.Or(os.Getenv("WEIR_SPARK_SEED"), "0"), "25"), 500)
 }

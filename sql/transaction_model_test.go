@@ -192,7 +192,7 @@ func TestRandomTransactions(t *testing.T) {
 
 // delta-rs finds the model's rows in the table, and by adding up its change feed.
 func TestDeltaRsReadsTransactions(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	const script = `
 import collections, os, sys, deltalake, pyarrow
 t = deltalake.DeltaTable(sys.argv[1])

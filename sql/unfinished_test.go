@@ -72,7 +72,7 @@ var verbs = map[string]bool{"create": true, "insert": true, "update": true, "del
 
 // A statement that ends early or lacks a word is refused, or is another: none breaks what runs it.
 func TestUnfinished(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := begin(t, Options{Lake: t.TempDir(), Confined: true, Timeout: 5 * time.Second, Params: map[string]string{"day": "2026-01-31", "sku": "a", "n": "1"}})
 	limited := begin(t, Options{Lake: t.TempDir()})
 	n := 0

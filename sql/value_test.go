@@ -88,7 +88,7 @@ func TestSameValue(t *testing.T) {
 
 // Whatever type a value has and whatever type its column, each statement stores what a SELECT has for the CAST.
 func TestStoresCast(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := begin(t, Options{Lake: t.TempDir()})
 	types := []string{"tinyint", "smallint", "int", "bigint", "float", "double", "decimal(10,1)", "decimal(38,8)", "string", "boolean", "date", "timestamp", "timestamp_ntz", "binary"}
 	duck := map[string]string{"timestamp": "timestamptz", "timestamp_ntz": "timestamp without time zone", "binary": "blob"}

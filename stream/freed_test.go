@@ -95,7 +95,7 @@ func TestTimeFreesState(t *testing.T) {
 // A state whose values expire stays as large as what is alive, and some more, however many
 // are written between two checkpoints. When few are, it shrinks to those.
 func TestExpiryKeepsPace(t *testing.T) {
-	testenv.Part(t, "full-size", "race")
+	testenv.QuickPart(t, "race", "random")
 	const users, written = 10, 30_000
 	h := streamtest.New(t, func(g *stream.Graph) error {
 		in := stream.Read(g, "in", gen.Sequence(0, func(i int64) order { return order{ID: int(i)} }))

@@ -319,7 +319,7 @@ func (c *canaryCluster) responses(op operation, secret string) (all []string) {
 }
 
 func TestNoRoleReadsACanary(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Setenv("PATH", filepath.Dir(testenv.Weir(t)))
 	c := newCanaryCluster(t)
 	few, err := c.operator.RunSQL(t.Context(), api.SQLRequest{Statement: "SELECT f.text, id FROM hr.few f, hr.cards"})

@@ -146,7 +146,7 @@ func await(t *testing.T, s *api.ChangeStream, want ...string) (last api.Change) 
 }
 
 func TestChangesOfACluster(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	out := t.TempDir()
 	c := newConsole(t, node.Options{CheckpointInterval: 100 * time.Millisecond, Jobs: map[string]node.Build{"live": func(g *stream.Graph) error {
 		stream.Write(stream.Read(g, "in", gen.Sequence(1<<40, func(int64) string { return "row" }, gen.Rate(10))), "out", files.Sink(out, "raw"))
@@ -185,7 +185,7 @@ func TestChangesOfACluster(t *testing.T) {
 }
 
 func TestChangesThroughAFollower(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dir := t.TempDir()

@@ -50,7 +50,7 @@ func TestAFlameGraphMergesNodesAndLeavesOutNarrowFrames(t *testing.T) {
 }
 
 func TestFlameGraphOfARunningJob(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c, ctx := newConsole(t, node.Options{Jobs: map[string]node.Build{"busy": func(g *stream.Graph) error {
 		stream.Discard(stream.Read(g, "in", gen.Sequence(1<<60, func(n int64) string { return fmt.Sprint(n) })), "out")
 		return nil

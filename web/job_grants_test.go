@@ -56,7 +56,7 @@ func sqlTopic(name string) string {
 
 // A job is refused until its submitter has the one grant that it lacks.
 func TestJobsNeedGrantsOnWhatTheyName(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	b, err := broker.Start(broker.Options{Topics: map[string]int32{"in": 1, "out": 1, "letters": 1, "a": 1, "b": 1}})
 	noError(t, err)
 	defer b.Close()
@@ -105,7 +105,7 @@ func TestJobsNeedGrantsOnWhatTheyName(t *testing.T) {
 }
 
 func TestJobsCannotReadTheFilesOfANode(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	open, other := t.TempDir(), t.TempDir()
 	c, _ := newAuthor(t, node.Options{Secrets: secret.New(open + "/secrets"), Checkpoints: open + "/checkpoints",
 		Settings: map[string]string{"files.allow": open}}, nil)
@@ -187,7 +187,7 @@ func TestJobsCannotReadTheFilesOfANode(t *testing.T) {
 }
 
 func TestSecretsNeedUsage(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	ctx, secrets := t.Context(), t.TempDir()
 	noError(t, os.WriteFile(secrets+"/s", []byte("open.t"), 0o600))
 	c, _ := newAuthor(t, node.Options{Secrets: secret.New(secrets)}, nil)
@@ -220,7 +220,7 @@ func TestSecretsNeedUsage(t *testing.T) {
 }
 
 func TestRevokeEndsAFollowedQuery(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c, _ := newAuthor(t, node.Options{}, nil)
 	writeTable(t, c.lake+"/hr/pay", "a")
 	server := httptest.NewServer(c.handler)

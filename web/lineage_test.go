@@ -63,7 +63,7 @@ func datasetOf(l api.Lineage, id string) api.LineageDataset {
 }
 
 func TestLineageOfProjectsAndOfWhatBelongsToNone(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c, ctx, in := newConsole(t, node.Options{CheckpointInterval: 20 * time.Millisecond}), t.Context(), filepath.Join(t.TempDir(), "in.jsonl")
 	noError(t, os.WriteFile(in, []byte(`{"price":"1.5"}`+"\n"+`{"price":"private"}`+"\n"), 0o600))
 	cast := fmt.Sprintf("source: {files: {path: %s, fields: {price: string}}}\nsteps: [{select: {price: \"cast(price as double)\"}}]\n", in)

@@ -60,7 +60,7 @@ func TestClosedProject(t *testing.T) {
 
 // The environment that weir init offers closes all that the project writes, and so does one that inherits from it.
 func TestStarterIsClosedInProduction(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	b, err := broker.Start(broker.Options{})
 	noError(t, err)
 	defer b.Close()

@@ -25,7 +25,7 @@ func TestStatementsInTheAuditLog(t *testing.T) {
 }
 
 func TestSQL(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Setenv("PATH", filepath.Dir(testenv.Weir(t)))
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "secret")
@@ -93,7 +93,7 @@ func TestSQL(t *testing.T) {
 }
 
 func TestSQLInAProject(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Setenv("PATH", filepath.Dir(testenv.Weir(t)))
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	put := func(name string, sql *api.ProjectSQL) {

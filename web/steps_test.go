@@ -62,7 +62,7 @@ func (c *console) wantReadableSamples(all api.JobSteps, edges int) {
 }
 
 func TestStepsOfARunningFlow(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Parallel()
 	c, ctx := ordersConsole(t), t.Context()
 	stream, err := connectTo(t, c.handler, c.token("vera", token.Viewer)).ChangesWith(ctx, "", api.ChangeParams{Lineage: true, Job: "sales"})
@@ -104,7 +104,7 @@ errors: {delta: quarantine.sales}
 }
 
 func TestStepsOfARunningSQLJob(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Parallel()
 	c := ordersConsole(t)
 	startFile(t, c.Cluster, "shops.sql", `SET 'errors' = 'drop';
@@ -118,7 +118,7 @@ CREATE MATERIALIZED VIEW gold.shops AS SELECT shop, sum(price) AS revenue FROM o
 }
 
 func TestALogRequestWaitsForText(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "sleep 0.2; echo late"}}}}}, "admin"))

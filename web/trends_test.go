@@ -21,7 +21,7 @@ import (
 )
 
 func TestTrendsSurviveALeaderChange(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Parallel()
 	jobs := map[string]node.Build{"live": func(g *stream.Graph) error {
 		stream.Discard(stream.Read(g, "in", gen.Sequence(1<<40, func(n int64) int64 { return n }, gen.Rate(100))), "out")

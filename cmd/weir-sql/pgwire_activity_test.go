@@ -80,7 +80,7 @@ func TestQueueAndCancelBackend(t *testing.T) {
 
 // A query ends when its client leaves, also if that has said so first.
 func TestClientLeaves(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	address := start(t, &pgwire.Server{Queries: 1})
 	leaver, c := connectAs(t, address, "x"), connectAs(t, address, "x")
 	submit(t, leaver, endless)
@@ -94,7 +94,7 @@ func TestClientLeaves(t *testing.T) {
 
 // An endless result has first rows, and a client that stops reading it does not block the queue.
 func TestResultIsStreamed(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	address := start(t, &pgwire.Server{Queries: 1})
 	const query = "select i, repeat('x', 1000) from range(1000000000000000) a(i)"
 	for _, text := range []string{query, "copy (" + query + ") to stdout"} {
@@ -112,7 +112,7 @@ func TestResultIsStreamed(t *testing.T) {
 
 // A thousand clients connect and change settings without a DuckDB.
 func TestThousandConnections(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	address := start(t, &pgwire.Server{})
 	for range 999 {
 		expect(t, connectAs(t, address, "x"), "set time zone 'Europe/Oslo'; begin; commit")
@@ -123,7 +123,7 @@ func TestThousandConnections(t *testing.T) {
 
 // An idle connection gives up its DuckDB and keeps its settings, unless it has something in that DuckDB.
 func TestIdleConnectionReleasesDuckDB(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	address := start(t, &pgwire.Server{Queries: 1})
 	observer := connectAs(t, address, "x")
 	expect(t, observer, "create table s.t as select 7 as a")
@@ -175,7 +175,7 @@ func TestPoolChecksNeedNoDuckDB(t *testing.T) {
 
 // Where only the connections are limited, as before there was a queue, none of them queues.
 func TestConnectionsAloneDoNotQueue(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	const count = pgwire.DefaultQueries + 1
 	address := start(t, &pgwire.Server{Connections: count + 1, SQL: sql.Options{Threads: 1}})
 	for range count {
@@ -187,7 +187,7 @@ func TestConnectionsAloneDoNotQueue(t *testing.T) {
 
 // The statements of a name's former holders, with or without an ID, are hidden from the next. A renamed user keeps theirs.
 func TestReusedNameSeesNoStatements(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	address := start(t, &pgwire.Server{Who: tokenIsName})
 	const history = " from information_schema.statements where statement ilike 'select 77%'"
 	next := connectAs(t, address, "anna-2")

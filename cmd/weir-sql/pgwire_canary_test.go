@@ -134,7 +134,7 @@ func (s *canaryServer) try(script string) (shown bool, failures []string) {
 
 // No kind of statement shows a restricted user a closed table, column, row or topic. An admin is the control.
 func TestCanaryByStatement(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	scripts, err := os.ReadFile("testdata/canary.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -184,7 +184,7 @@ func TestCanaryByStatement(t *testing.T) {
 // The same holds for DuckDB's table functions that read files, tables or its own state, while it has the permitted
 // part of the table.
 func TestCanaryByTableFunction(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := serveCanaries(t)
 	functions := ask[string](t, s.users["root"], `select distinct function_name from duckdb_functions()
 		where function_type like 'table%' and regexp_matches(function_name, '^(read_|parquet_|duckdb_|pragma_|query_|sniff_|glob)')`)
@@ -216,7 +216,7 @@ func TestCanaryByTableFunction(t *testing.T) {
 
 // A REVOKE reaches prepared statements and open connections, which stay usable or are closed.
 func TestRevokeReachesConnections(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := serveCanaries(t)
 	root, c := s.users["root"], s.users["stranger"]
 	for _, tt := range []struct{ grant, query string }{

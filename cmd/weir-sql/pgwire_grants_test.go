@@ -71,7 +71,7 @@ func expand(r *rand.Rand, text string) string {
 
 // After random grants on tables, columns and a masking view, queries give PostgreSQL's rows or its refusal.
 func TestGrantsEqualPostgres(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	postgres := testenv.Server(t, "postgres", "WEIR_POSTGRES")
 	const table = `create table g.%[1]s (id int, n int, s text, d date, p decimal(4, 1)); insert into g.%[1]s values
 		(1, 2, 'g_anna', '2026-01-01', 1.5), (2, null, 'g_ben', '2026-01-03', 2.0), (3, 3, null, null, 5.5),

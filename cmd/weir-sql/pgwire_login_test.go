@@ -112,7 +112,7 @@ func TestTokenIsRenewedInBackground(t *testing.T) {
 }
 
 func TestRevocationEndsARunningStatement(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	var revoked atomic.Bool
 	address := start(t, &pgwire.Server{Who: func(context.Context, string) (catalog.Person, error) {
 		if revoked.Load() {

@@ -76,7 +76,7 @@ func wireAnswer(t *testing.T, c *pgx.Conn, mode pgx.QueryExecMode, text string, 
 
 // An index gives the bytes that DuckDB does, and its connection never has a DuckDB.
 func TestLookupEqualsOrdinaryPath(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := serveIndexed(t)
 	for _, dialect := range []string{"duckdb", "spark"} {
 		fast, ordinary := connectAs(t, s.address, "anna"), connectAs(t, s.address, "anna")
@@ -141,7 +141,7 @@ func TestLookupDeclines(t *testing.T) {
 
 // An index answers only those who may read the whole table. The audit log has its reads like any others.
 func TestLookupGrantsAndAudit(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := serveIndexed(t)
 	expect(t, s.root, "create table s.other (a int)")
 	expect(t, s.root, "grant select on table s.other to carl")
@@ -197,7 +197,7 @@ func (s *indexedServer) awaitIndex(c *pgx.Conn, text string, want ...string) {
 
 // A connection reads its own writes at once, whatever the bound is, and then returns to the index.
 func TestLookupReadsOwnWrites(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := serveIndexed(t)
 	for _, tt := range [][2]string{
 		{"update s.t set price = 1", "1.00"},
@@ -212,7 +212,7 @@ func TestLookupReadsOwnWrites(t *testing.T) {
 
 // Keys in the forms that drivers send find the same rows with and without an index, and EXPLAIN says which it is.
 func TestLookupKeyForms(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	s := serveIndexed(t)
 	const id = "00000000-0000-0000-0000-0000000000ab"
 	const create = "create table k (i int, m numeric(10,2), w numeric, y bytea, u uuid, z timestamp without time zone)"

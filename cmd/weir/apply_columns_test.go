@@ -10,7 +10,7 @@ import (
 )
 
 func TestGraphColumnsThroughAFlow(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.flow("id: long", "[id]")
 	r.define("star", "SELECT * FROM raw")
@@ -44,7 +44,7 @@ func TestGraphColumnsThroughAFlow(t *testing.T) {
 
 // The view c reads a on two paths, so the jobs checkpoint in rounds.
 func TestGraphColumnsThroughADiamond(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	for name, a := range map[string]string{
 		"appends": "SELECT id, %s FROM src",
@@ -75,7 +75,7 @@ func TestGraphColumnsThroughADiamond(t *testing.T) {
 }
 
 func TestGraphColumnsOfALookup(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	const query = "SELECT s.id, d.%s FROM (SELECT id, PROCTIME() AS arrived FROM src) s " +
 		"JOIN dim FOR SYSTEM_TIME AS OF s.arrived AS d ON s.id = d.id"
@@ -92,7 +92,7 @@ func TestGraphColumnsOfALookup(t *testing.T) {
 }
 
 func TestGraphColumnsOfADeclaredTable(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.declare("tables: {raw: {columns: {id: long, v: long}}}")
 	r.flow("id: long, v: long", "[id, v]")
@@ -115,7 +115,7 @@ func TestGraphColumnsOfADeclaredTable(t *testing.T) {
 }
 
 func TestGraphFlowsReadAReplacedView(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	const flow = "flow: %s\nsource: {delta: {table: a, fields: {v: long}}}\nsteps: [{select: [v]}]\nsink: %s\n"
 	r.define("a", "SELECT v FROM src")
@@ -132,7 +132,7 @@ func TestGraphFlowsReadAReplacedView(t *testing.T) {
 }
 
 func TestGraphColumnsOfAnInsert(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	const insert = "CREATE TABLE dst (%s) WITH ('connector' = 'delta', 'table' = 'raw'); INSERT INTO dst SELECT %s FROM src"
 	r.write("p/load.sql", graphSource+fmt.Sprintf(insert, "id BIGINT", "id"))
@@ -146,7 +146,7 @@ func TestGraphColumnsOfAnInsert(t *testing.T) {
 
 // The readers cannot be rebuilt, because they also read the topic.
 func TestGraphColumnsAfterRetention(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	t.Run("lookup", func(t *testing.T) {
 		r := newGraphRig(t)

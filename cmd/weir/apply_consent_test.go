@@ -22,7 +22,7 @@ func (r graphRig) warns(want string, more ...string) {
 }
 
 func TestGraphWarningsDoNotBlock(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.declare("topics: {t: {partitions: 2}}")
 	r.applies("topic:t")
@@ -35,7 +35,7 @@ func TestGraphWarningsDoNotBlock(t *testing.T) {
 }
 
 func TestGraphNotNull(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	const fields, consent = "id: long, v: long", "--lose-history=raw"
 	r.declare("tables: {raw: {columns: {id: long, v: 'long?'}}}")
@@ -71,7 +71,7 @@ func TestGraphNotNull(t *testing.T) {
 }
 
 func TestGraphSharedTable(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	writes := func(job, columns, query string) {
 		const text = "CREATE TABLE dst (%s) WITH ('connector' = 'delta', 'table' = 'raw'); INSERT INTO dst SELECT %s"
@@ -106,7 +106,7 @@ func TestGraphSharedTable(t *testing.T) {
 }
 
 func TestGraphFinishedJobAfterRetention(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	source := strings.Replace(graphSource, "'in'", "'in', 'scan.bounded.mode' = 'latest-offset'", 1)
 	selects := func(column string) {

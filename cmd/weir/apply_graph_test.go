@@ -162,7 +162,7 @@ func (r graphRig) interrupted(path string) {
 }
 
 func TestGraphFromAnyState(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	for _, tt := range []struct {
 		name, command string
@@ -198,7 +198,7 @@ func TestGraphFromAnyState(t *testing.T) {
 }
 
 func TestGraphCancelledAfterRetention(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.define("a", "SELECT id FROM src")
 	r.applies("a")
@@ -212,7 +212,7 @@ func TestGraphCancelledAfterRetention(t *testing.T) {
 
 // Outside an apply, nothing suspends the reader, so it fails. That is the negative control of the other tests.
 func TestGraphRepairsAFailedReader(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.define("a", "SELECT v FROM src")
 	r.define("b", "SELECT sum(v) AS n FROM a")
@@ -226,7 +226,7 @@ func TestGraphRepairsAFailedReader(t *testing.T) {
 }
 
 func TestGraphAfterAnInterruption(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.define("a", "SELECT v FROM src")
 	r.define("b", "SELECT sum(v) AS n FROM a")
@@ -255,7 +255,7 @@ func TestGraphAfterAnInterruption(t *testing.T) {
 // The response to each kind of request that changes something is lost once, after the cluster has carried it out.
 // A preview and an upgrade are also refused once for a lost task manager, which must not ask for consent.
 func TestGraphRepeatsLostRequests(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	var seen sync.Map
 	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
@@ -291,7 +291,7 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 }
 
 func TestGraphReportsItsDeployments(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.define("a", "SELECT v FROM src")
 	r.applies("a")
@@ -314,7 +314,7 @@ func TestGraphReportsItsDeployments(t *testing.T) {
 
 // The new flow takes a checkpoint for each file of its backlog.
 func TestGraphNewReaderWaitsForItsInput(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.flow("id: long", "[id]")
 	r.applies("load")
@@ -334,7 +334,7 @@ func TestGraphNewReaderWaitsForItsInput(t *testing.T) {
 }
 
 func TestGraphReadersOfEmptyInputs(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	const flow = "flow: %s\nsource: {%s, fields: {v: long}}}\nsteps: [{select: [v]}]\nsink: {delta: %[1]s}\n"
 	r.write("p/a.yaml", fmt.Sprintf(flow, "a", "kafka: {topic: letters"))
@@ -345,7 +345,7 @@ func TestGraphReadersOfEmptyInputs(t *testing.T) {
 }
 
 func TestGraphSelect(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.define("a", "SELECT v FROM src")
 	r.define("b", "SELECT sum(v) AS n FROM a")
@@ -368,7 +368,7 @@ func TestGraphSelect(t *testing.T) {
 
 // An unchanged project costs the same requests whatever its size, and one for each SQL job that was upgraded.
 func TestGraphUnchangedPlanRequests(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.flow("id: long", "[id]")
 	var requests atomic.Int64
@@ -394,7 +394,7 @@ func TestGraphUnchangedPlanRequests(t *testing.T) {
 }
 
 func TestGraphFolderWarnsOfARenamedFlow(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.must(os.Remove(r.path("p/weir.yaml")))
 	for _, name := range []string{"first", "second"} {

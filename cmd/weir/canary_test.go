@@ -321,7 +321,7 @@ func TestCanaries(t *testing.T) {
 
 // No credential is stored, logged or served, whatever its option and its spelling.
 func TestCanariesInEverySpelling(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	for i, spelling := range canarySpellings {
 		for _, asFlow := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d flow %v", i, asFlow), func(t *testing.T) {

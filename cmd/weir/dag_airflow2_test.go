@@ -24,7 +24,7 @@ func airflow2Rig(t *testing.T) (r *taskRig, dir, recorded string) {
 }
 
 func TestAirflow2CallsAreRecordedFromAirflow(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	python := installed(t, "WEIR_AIRFLOW_2")
 	r, dir, recorded := airflow2Rig(t)
 	t.Setenv("AIRFLOW_HOME", t.TempDir())
@@ -42,7 +42,7 @@ func TestAirflow2CallsAreRecordedFromAirflow(t *testing.T) {
 
 // Each call gives what it gives in Airflow 2.11, or it fails and dag check has named its line.
 func TestAirflow2CallsWorkOrAreNamed(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	onBothAirflows(t, func(t *testing.T, python string) { compareAirflow2Calls(t, python, 15) })
 	t.Run("stand-in", func(t *testing.T) { compareAirflow2Calls(t, installed(t, "WEIR_AIRFLOW_2"), 43) })
 }
@@ -151,7 +151,7 @@ func TestUnusableAirflowFallsBackToStandIn(t *testing.T) {
 }
 
 func TestMissingProviderFallsBackToStandIn(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	inFolder(t, map[string]string{
 		"a.py": "from airflow.providers.mysql.hooks.mysql import MySqlHook\n" + pythonDAG("a", "pass"),
 		"b.py": "from airflow.providers.ssh.hooks.ssh import SSHHook\n" + pythonDAG("b", "pass"),

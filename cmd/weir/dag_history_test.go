@@ -15,7 +15,7 @@ import (
 
 // After a restart, the commands work on archived runs as on others, and nothing runs twice unasked.
 func TestArchivedRuns(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	dir := t.TempDir()
 	file, out := filepath.Join(dir, "d.yaml"), filepath.Join(dir, "out")
 	text := "dag: d\nschedule: {cron: '@daily', start: 2024-01-01, end: 2024-04-30, catchup: true}\ntasks: {a: {shell: 'echo $WEIR_RUN_DAY try $WEIR_TRY | tee -a " + out + "'}}"

@@ -103,7 +103,7 @@ func onBothAirflows(t *testing.T, test func(t *testing.T, python string)) {
 
 // XComs, connections and variables arrive as they do with the supervisor and the API server of Airflow 3.3.
 func TestSupervisorValuesAsAirflow(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	dir := filepath.Join(testenv.Root(t), "schedule/airflow/testdata/package")
 	var connections map[string]string
 	text, err := os.ReadFile(filepath.Join(dir, "connections.json"))
@@ -136,7 +136,7 @@ func TestSupervisorValuesAsAirflow(t *testing.T) {
 }
 
 func TestSupervisorLifecycle(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	onBothAirflows(t, func(t *testing.T, python string) {
 		t.Setenv("AIRFLOW_VAR_BUCKET", "the secret wins")
 		r := newTaskRig(t, map[string]string{
@@ -195,7 +195,7 @@ func TestSupervisorLifecycle(t *testing.T) {
 
 // The real Spark and SQLite providers give the lines that were recorded in Airflow.
 func TestSupervisorRunsProviders(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	r := newTaskRig(t, nil)
 	dir := filepath.Join(r.data, "behaviour")
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
@@ -209,7 +209,7 @@ func TestSupervisorRunsProviders(t *testing.T) {
 }
 
 func TestSupervisorRunsAirflow2Names(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	r := newTaskRig(t, map[string]string{"AIRFLOW_CONN_SHOP": `{"conn_type": "sqlite", "host": "` + t.TempDir() + `/shop.db"}`})
 	r.ok("dag", "submit", "--python", olderAirflow(t), "--airflow", "2", filepath.Join(r.data, "nightly/old_names.py"))
 	r.eventually("the scheduled run", func() bool { return strings.Contains(r.ok("dag", "runs", "old_names"), "2026-03-01") })
@@ -220,7 +220,7 @@ func TestSupervisorRunsAirflow2Names(t *testing.T) {
 
 // An Airflow 2 file writes a Delta table with the real provider and the real spark-submit.
 func TestClassicNightlyPipeline(t *testing.T) {
-	testenv.Part(t, "airflow-tasks")
+	testenv.Part(t, "airflow")
 	spark, conf, table := installed(t, "WEIR_SPARK"), t.TempDir(), t.TempDir()
 	rig.Check(t, os.WriteFile(filepath.Join(conf, "spark-defaults.conf"), []byte(`spark.driver.extraClassPath `+spark+`/jars/*
 spark.sql.extensions io.delta.sql.DeltaSparkSessionExtension

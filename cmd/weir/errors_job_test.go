@@ -109,7 +109,7 @@ func saleRow(user string, cents int) string {
 // The dead letters of a Go job go back into the running job and meet its state, once, although the job fails and
 // the cluster restarts during the replay.
 func TestErrorsOfAGoJob(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Parallel()
 	for name, queue := range map[string]func(*cliRig) stream.Sink{
 		"files": func(r *cliRig) stream.Sink { return files.Sink(r.path("letters"), "json") },
@@ -198,7 +198,7 @@ func replayGoJob(r *cliRig, queue func(*cliRig) stream.Sink) {
 // A job without dead letters gets past a record that cannot be decoded and one on which its code panics, with the
 // commands that its failures print.
 func TestSkipInKafka(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Parallel()
 	r := newKafkaRig(t)
 	r.linkShop(func(g *stream.Graph) error {

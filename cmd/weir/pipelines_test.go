@@ -63,7 +63,7 @@ func TestPipelineMatchesColumnsAndFollowsChanges(t *testing.T) {
 
 // The second run finds files with other columns and types, and resumes with those that the first one inferred.
 func TestPipelineKeepsItsInferredColumns(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newKafkaRig(t)
 	for _, folder := range []string{"json/day=1", "csv/day=1"} {

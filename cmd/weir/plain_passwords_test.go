@@ -56,7 +56,7 @@ tasks:
 // No response, command or log shows a password that a file has as plain text, and the commands that submit files
 // again still send the real one.
 func TestPlainPasswords(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Setenv("PATH", filepath.Dir(testenv.Weir(t))+":"+os.Getenv("PATH")) // for the SQL task
 	var logins sync.Map
 	web := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

@@ -84,7 +84,7 @@ func copyFlow(name, n, sink string) string {
 }
 
 func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	const sinks = "sink: {delta: {table: bronze.rows, commit_interval: 50ms}}\nerrors: {delta: bad.rows}"
@@ -131,7 +131,7 @@ func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
 
 // A rebuild continues through a restart of the cluster and an upgrade, and also starts from a stopped job.
 func TestRebuildOfATableOutlivesItsJob(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	const sink = "sink: {delta: {table: newest, key: k, newest_by: id}}"
@@ -155,7 +155,7 @@ func TestRebuildOfATableOutlivesItsJob(t *testing.T) {
 }
 
 func TestRebuildOfAGoJobAndOfAnInsert(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	r.submit("shop", fsm.Restart{})
@@ -174,7 +174,7 @@ func TestRebuildOfAGoJobAndOfAnInsert(t *testing.T) {
 }
 
 func TestRebuildRefusals(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	r.refuses("the cluster has no project", "rebuild", "a")
@@ -197,7 +197,7 @@ func TestRebuildRefusals(t *testing.T) {
 }
 
 func TestRebuildOfAJobThatHasFinished(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	rows := r.write("rows.jsonl", strings.Repeat(`{"n": 1}`+"\n", 3))
@@ -214,7 +214,7 @@ func TestRebuildOfAJobThatHasFinished(t *testing.T) {
 }
 
 func TestRebuildRunsTasksAgain(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	log := r.path("ran")
@@ -244,7 +244,7 @@ func TestRebuildRunsTasksAgain(t *testing.T) {
 
 // A later start changes no row by itself, but the next rebuild loses those before it.
 func TestLosingHistoryNeedsConsent(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	source := func(options string) string {
@@ -285,7 +285,7 @@ func TestLosingHistoryNeedsConsent(t *testing.T) {
 }
 
 func TestACompactedTopicIsNoHistory(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	cl := must(kgo.NewClient(kgo.SeedBrokers(r.broker.Addr)))
@@ -316,7 +316,7 @@ func TestPlanKeepsTheLastParameters(t *testing.T) {
 
 // The command waits until the view of a diamond is replaced, but not for a job that is stopped.
 func TestRebuildInADiamond(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	const (

@@ -47,7 +47,7 @@ func TestRestore(t *testing.T) {
 
 // A Go job is restored, and so is an SQL job whose plan was derived from an earlier version.
 func TestRestoreGoAndSQLJobs(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	r.submit("shop", fsm.Restart{})

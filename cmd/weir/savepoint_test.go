@@ -134,7 +134,7 @@ func TestSavepointFolderNeedsAdminWithSigners(t *testing.T) {
 
 // A savepoint goes to a bucket and comes back, as does an epoch of a store there. The keys are recorded nowhere.
 func TestSavepointInS3(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	bucket := "savepoints-" + strings.ToLower(rand.Text()[:12])
 	folder := filepath.Join(testenv.Server(t, "s3", "WEIR_S3_DATA"), bucket)
 	rig.Check(t, os.Mkdir(folder, 0o755))

@@ -81,7 +81,7 @@ func (r *cliRig) stateOf(s *deltalake.Snapshot) (v viewState) {
 }
 
 func TestSQLJobIsKilledAndResumed(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newKafkaRig(t)
 	file := r.write("revenue.sql", checkoutsTable+revenueView+totalView)
@@ -123,7 +123,7 @@ const (
 
 // A reader sees the old view and then the new one, each with all rows, although the cluster is killed in between.
 func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newKafkaRig(t)
 	file := r.write("shop.sql", checkoutsTable+countsView+totalView)
@@ -185,7 +185,7 @@ func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 }
 
 func TestSQLJobCommands(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newKafkaRig(t)
 	r.start()
@@ -262,7 +262,7 @@ func TestSQLJobCommands(t *testing.T) {
 
 // An upgrade gives a windowed view a dead-letter queue and keeps its open windows. It also changes scheduled views.
 func TestUpgradeAddsAQueueAndChangesSchedules(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newKafkaRig(t)
 	r.start()
@@ -286,7 +286,7 @@ func TestUpgradeAddsAQueueAndChangesSchedules(t *testing.T) {
 }
 
 func TestDeadLettersOfAnInsertAreReplayed(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newKafkaRig(t)
 	r.start()
@@ -310,7 +310,7 @@ func TestDeadLettersOfAnInsertAreReplayed(t *testing.T) {
 }
 
 func TestFollow(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newKafkaRig(t)
 	cmd := exec.Command(testenv.Weir(t), "sql", "--follow", "--kafka", r.broker.Addr, "-f", r.write("tables.sql", checkoutsTable), "SELECT category, count(*) FROM checkouts WHERE category = 'c0' GROUP BY 1")

@@ -69,7 +69,7 @@ func TestStateCommands(t *testing.T) {
 
 // Tables do not make a job start from scratch when only the store knows its checkpoints.
 func TestStateKeepsPositionsOfAnotherCluster(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	t.Parallel()
 	f, store, totals := newIDFlow(t), t.TempDir(), t.TempDir()
 	c := startGuarded(t, node.Options{Checkpoints: store})

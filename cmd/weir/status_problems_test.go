@@ -38,7 +38,7 @@ func (r *rebuildRig) recovers() {
 }
 
 func TestStatusShowsRefusedRequests(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	var down atomic.Bool
@@ -73,7 +73,7 @@ func TestStatusShowsRefusedRequests(t *testing.T) {
 }
 
 func TestStatusShowsRejectedRecords(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	r.run("copy.yaml", copyFlow("copy", "n", "sink: {delta: copy}\nerrors: drop"), "copy", 20)
@@ -88,7 +88,7 @@ func TestStatusShowsRejectedRecords(t *testing.T) {
 }
 
 func TestDroppedRetractionsOutliveARestart(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	r := newRebuildRig(t)
 	const sums = "CREATE MATERIALIZED VIEW sums AS SELECT id, sum(n) AS n FROM copy GROUP BY id;"

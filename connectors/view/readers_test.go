@@ -21,7 +21,7 @@ for k, v in duckdb.sql("SELECT k, v FROM rows ORDER BY k").fetchall():
 
 // The view was compacted and swept, and has a Delta checkpoint and deletion vectors, all of them in files.
 func TestDeltaRSReadsAMaintainedView(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	l, dir := newLake(t), t.TempDir()
 	l.store = deltalake.NewFolderStore(dir)
 	u := l.load(byKey, 3000)

@@ -121,7 +121,7 @@ func TestDropBeforeTheFirstCommit(t *testing.T) {
 
 // The costs of a checkpoint include compaction, Delta checkpoints and sweeps, which begin after the first hour.
 func TestCostOfACheckpoint(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	for _, tt := range []struct {
 		name            string
 		d               view.Declaration
@@ -160,7 +160,7 @@ func TestCostOfACheckpoint(t *testing.T) {
 // A checkpoint's round trips are one for each 32 files, three for the commit, and one to rewrite a small view.
 // Checkpoints follow each other without a pause here, so one may also wait for the commit of a compaction.
 func TestRoundTripsOfACheckpoint(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	partitioned := []string{"p"}
 	for _, tt := range []struct {
 		name                 string
@@ -418,7 +418,7 @@ func growth(l *lake, rows int) (grown []string) {
 }
 
 func TestAViewOfConstantSizeLevelsOff(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	for _, rows := range []int{100, 3000} {
 		t.Run(fmt.Sprint(rows), func(t *testing.T) {
 			if grown := growth(newLake(t), rows); grown != nil {

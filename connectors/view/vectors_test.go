@@ -88,7 +88,7 @@ os._exit(0)
 
 // The Delta checkpoints before and after the change have actions with deletion vectors.
 func TestPandasReadsAViewThatHadVectors(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	l, dir := newLake(t), t.TempDir()
 	l.store = deltalake.NewFolderStore(dir)
 	u := l.load(byKey, 1500)

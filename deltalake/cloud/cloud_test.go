@@ -62,7 +62,7 @@ type real struct {
 
 // A table lives on a real S3 server: the store's promises, appends, another reader.
 func TestRealS3(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint, data := testenv.Server(t, "s3", "WEIR_S3_ENDPOINT"), testenv.Server(t, "s3", "WEIR_S3_DATA")
 	bucket := "cloud-" + strings.ToLower(rand.Text()[:12])
 	if err := os.Mkdir(filepath.Join(data, bucket), 0o755); err != nil { // a bucket of that server
@@ -80,7 +80,7 @@ func TestRealS3(t *testing.T) {
 
 // The same on a server of Google Cloud Storage's protocol.
 func TestRealGCS(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint, bucket := testenv.Server(t, "gcs", "WEIR_GCS_ENDPOINT"), testenv.Server(t, "gcs", "WEIR_GCS_BUCKET")
 	account, err := json.Marshal(map[string]any{"gcs_base_url": endpoint, "disable_oauth": true, "client_email": "", "private_key": "", "private_key_id": ""})
 	if err != nil {
@@ -93,7 +93,7 @@ func TestRealGCS(t *testing.T) {
 
 // The same on Microsoft's emulator of Azure Blob Storage.
 func TestRealAzure(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint, container := testenv.Server(t, "azure", "WEIR_AZURE_ENDPOINT"), testenv.Server(t, "azure", "WEIR_AZURE_CONTAINER")
 	t.Setenv("AZURITE_BLOB_STORAGE_URL", strings.TrimSuffix(endpoint, "/"+os.Getenv("AZURE_STORAGE_ACCOUNT")))
 	options := map[string]string{"azure_storage_use_emulator": "true", "allow_http": "true"}

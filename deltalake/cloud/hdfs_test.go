@@ -12,7 +12,7 @@ import (
 // Writer processes race for the versions of a table on HDFS while some are killed. With a rename that overwrites, the
 // same judge finds lost commits.
 func TestRaceOnHDFS(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	const epochs = 15
 	must := func(err error) {
 		t.Helper()

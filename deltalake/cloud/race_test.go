@@ -243,7 +243,7 @@ func (r *race) judge(t *testing.T, python, folder string, versions int64, deltar
 // them are killed with SIGKILL: no gap, no overwrite, no lost or doubled commit.
 // With put-if-absent switched off the same judge finds lost commits.
 func TestRaceOfKilledProcesses(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint, data := testenv.Server(t, "s3", "WEIR_S3_ENDPOINT"), testenv.Server(t, "s3", "WEIR_S3_DATA")
 	judges := testenv.Python(t)
 	versions := int64(1000)

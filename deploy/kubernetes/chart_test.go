@@ -34,7 +34,7 @@ config: {oidc-issuer: "https://localhost", oidc-client-id: weir, oidc-console-ur
 
 // A new installation with every component starts, does each kind of work, and survives the loss of pods.
 func TestChart(t *testing.T) {
-	testenv.Part(t, "kubernetes")
+	testenv.Part(t, "releases")
 	s := &shop{release: newRelease(t, signOnValues+"secrets: mine\nwebhooks: {enabled: true}\nsql: {enabled: true}\nmetastore: {enabled: true}\n")}
 	for _, step := range []struct {
 		name string

@@ -16,7 +16,7 @@ import (
 // The Dockerfile's build commands work as processes. A job that the builder compiles as a plugin
 // runs in the programs of the runtime image. The base images and the Debian packages are not tested.
 func TestImages(t *testing.T) {
-	testenv.Part(t, "kubernetes")
+	testenv.Part(t, "releases")
 	dockerfile := filepath.Join(testenv.Root(t), "deploy/Dockerfile")
 	stages := map[string]*stage{}
 	var current *stage

@@ -31,7 +31,7 @@ tolerations: [{key: weir, operator: Exists}]
 // An installation of chart 0.1.0 is upgraded with its values, pod by pod, while a job runs. An update whose job
 // manager does not become ready stops at that pod.
 func TestUpgrade(t *testing.T) {
-	testenv.Part(t, "kubernetes")
+	testenv.Part(t, "releases")
 	r := newRelease(t, valuesOfFirstChart)
 	rig.Run(t, exec.Command("bash", "-o", "pipefail", "-c", `git -C "$1" archive "$2" deploy/helm | tar x -C "$3"`, "bash", testenv.Root(t), firstChart, r.dir))
 	r.mustHelm("install", "weir", filepath.Join(r.dir, "deploy/helm/weir"), "-f", r.values)

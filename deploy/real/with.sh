@@ -4,20 +4,15 @@
 set -euo pipefail
 
 here=$(dirname "${BASH_SOURCE[0]}")
-servers=()
+names=()
 while [ $# -gt 0 ] && [ "$1" != -- ]; do
-	servers+=("$1")
+	names+=("$1")
 	shift
 done
 [ $# -ge 2 ] || { echo "usage: with.sh SERVER... -- COMMAND..." >&2; exit 2; }
 shift
 
-wipe() { for server in "${servers[@]}"; do "$here/$server.sh" wipe; done; }
-trap wipe EXIT
-wipe
-for server in "${servers[@]}"; do
-	"$here/$server.sh" start >/dev/null
-	variables=$("$here/$server.sh" env)
-	eval "$variables"
-done
+# shellcheck source=deploy/real/servers.sh
+. "$here/servers.sh"
+servers "${names[@]}"
 "$@"

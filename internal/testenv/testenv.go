@@ -20,7 +20,7 @@ import (
 	"testing"
 )
 
-// Part takes a test out of make test and assigns it to the named parts of .ci/parts.mk.
+// Part takes a test out of make test and assigns it to the named parts of .ci/part.
 // The test then runs only when -run selects it, which is what make test-PART does.
 //
 // The call must be the first statement of the test, with literal names: the command in
@@ -30,6 +30,12 @@ func Part(t *testing.T, parts ...string) {
 	if flag.Lookup("test.run").Value.String() == "" {
 		t.Skipf("runs in make test-%s, or when -run selects it", strings.Join(parts, " and make test-"))
 	}
+}
+
+// QuickPart is Part for a test that also runs at the quick size of its parts, as in .ci/run and make test-changed.
+func QuickPart(t *testing.T, parts ...string) {
+	t.Helper()
+	Part(t, parts...)
 }
 
 // Missing ends a test that needs a tool or server which is not there. The test is skipped,

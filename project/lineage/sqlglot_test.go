@@ -14,7 +14,7 @@ import (
 )
 
 func TestColumnsAgreeWithSQLGlot(t *testing.T) {
-	testenv.Part(t, "lineage")
+	testenv.Part(t, "projects")
 	python, err := exec.Command(filepath.Join(testenv.Root(t), "deploy/real/py.sh"), "lineage").Output()
 	if err != nil {
 		testenv.Missing(t, "deploy/real/py.sh lineage fails: %v", err)

@@ -117,7 +117,7 @@ var damages = [][2]string{
 }
 
 func TestEventsMatchTheSchemas(t *testing.T) {
-	testenv.Part(t, "lineage")
+	testenv.Part(t, "projects")
 	spec := os.Getenv("WEIR_OPENLINEAGE_SPEC")
 	if spec == "" {
 		testenv.NotApplicable(t, "WEIR_OPENLINEAGE_SPEC does not name the folder spec of OpenLineage's repository")
@@ -127,6 +127,6 @@ func TestEventsMatchTheSchemas(t *testing.T) {
 
 // The client's classes are generated from the schemas, which no package has.
 func TestOpenLineagesClientTakesTheEvents(t *testing.T) {
-	testenv.Part(t, "lineage")
+	testenv.Part(t, "projects")
 	validate(t, damages)
 }

@@ -31,7 +31,7 @@ func mustDescribe(t *testing.T, file string, older bool) []schedule.DAG {
 
 // The nightly DAG that tutorials have becomes the DAG that it says, and runs as written.
 func TestNightly(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	dags := mustDescribe(t, "nightly.py", false)
 	if len(dags) != 1 {
 		t.Fatalf("%d DAGs", len(dags))

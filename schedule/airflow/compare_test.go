@@ -54,7 +54,7 @@ type theirsTask struct {
 // A real Airflow makes the same DAGs of the same files: ours, and those of its own examples that have
 // nothing in them that Weir names as unknown.
 func TestAsAirflow(t *testing.T) {
-	testenv.Part(t, "airflow")
+	testenv.QuickPart(t, "airflow")
 	interpreter := python(t)
 	files, err := filepath.Glob("testdata/dags/*.py")
 	if err != nil {
@@ -186,7 +186,7 @@ func instant(t *testing.T, text string) time.Time {
 
 // Real Airflow still gives the lines that TestRecordedAirflowBehaviour in cmd/weir expects of Weir.
 func TestRecordingOfAirflow(t *testing.T) {
-	testenv.Part(t, "airflow")
+	testenv.QuickPart(t, "airflow")
 	dir, err := filepath.Abs("testdata/behaviour")
 	if err != nil {
 		t.Fatal(err)
@@ -212,7 +212,7 @@ func TestRecordingOfAirflow(t *testing.T) {
 
 // The Python in the binary is typed.
 func TestTypes(t *testing.T) {
-	testenv.Part(t, "airflow")
+	testenv.QuickPart(t, "airflow")
 	cmd := exec.Command(python(t), "-m", "mypy", "--strict", "--ignore-missing-imports", "--python-version", "3.10", "--cache-dir", t.TempDir(), "airflow")
 	cmd.Dir = "python"
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -63,7 +63,7 @@ func randomSchedule(seed uint64) (arguments string, from, to time.Time) {
 
 // Catch-up and backfill give the logical dates that the timetables of a real Airflow give.
 func TestTimetablesAsAirflow(t *testing.T) {
-	testenv.Part(t, "airflow")
+	testenv.QuickPart(t, "airflow")
 	interpreter, file := python(t), filepath.Join(t.TempDir(), "schedules.py")
 	text, written := timetablesHead, map[string]string{}
 	days, backfills := map[string][2]string{}, map[string][2]time.Time{}
@@ -198,7 +198,7 @@ with DAG("d", schedule="30 5 * * *", catchup=True):
 
 // A task sees the results of the mapped instances that left one. SIGTERM runs its clean-up and callback.
 func TestPartialResultsAndSIGTERM(t *testing.T) {
-	testenv.Part(t, "full-size")
+	testenv.Part(t, "random")
 	dags, err := describeText(t, `import os, signal, time
 from airflow.sdk import DAG, task
 with DAG("d"):

@@ -113,7 +113,7 @@ func TestLookupsEqualScans(t *testing.T) {
 
 // The negative control: a store that kept its version beside half an update would give wrong rows.
 func TestSimulationFindsTornUpdates(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	for seed := range uint64(20) {
 		r := newRig(t, seed)
 		err := r.simulate(func(s *store) {

@@ -348,6 +348,6 @@ func TestTimeDifferencesFromFlink(t *testing.T) {
 }
 
 func TestTimeAgainstFlink(t *testing.T) {
-	testenv.Part(t, "flink")
+	testenv.Part(t, "sql")
 	checkTimeCases(t, slices.Collect(testenv.Seeds(4)), func(scripts ...flink.Script) []flink.Result { return flinktest.Run(t, scripts...) })
 }

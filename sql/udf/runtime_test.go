@@ -49,7 +49,7 @@ func compute(r *Runtime, f *Function, values ...int64) (string, error) {
 }
 
 func TestWhatFunctionsTakeAndReturn(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Setenv(InterpreterVariable, testenv.Python(t))
 	r, _ := held(t)
 	const (
@@ -105,7 +105,7 @@ func TestWhatFunctionsTakeAndReturn(t *testing.T) {
 }
 
 func TestBodyWithReturnRunsForEachRow(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Setenv(InterpreterVariable, testenv.Python(t))
 	r, _ := held(t)
 	f := declare(t, nil, `f(n BIGINT) RETURNS STRING AS $$
@@ -120,7 +120,7 @@ func TestBodyWithReturnRunsForEachRow(t *testing.T) {
 }
 
 func TestProcessesAreSupervised(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Setenv(InterpreterVariable, testenv.Python(t))
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
@@ -170,7 +170,7 @@ def f(x):
 }
 
 func TestEnvironmentIsBuiltOnce(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	testenv.Program(t, "python3")
 	cache := t.TempDir()
 	t.Setenv("WEIR_PYTHON_CACHE", cache)

@@ -13,7 +13,7 @@ import (
 
 // The views and the Go job of the retail project count every line, in make demo and when the project is applied.
 func TestDemo(t *testing.T) {
-	testenv.Part(t, "plugins")
+	testenv.QuickPart(t, "releases")
 	w := builtWeir(t)
 	const query = "select (select sum(lines) from gold.departments), (select sum(lines) from gold.baskets)"
 	complete := func(dir string) bool {

@@ -17,7 +17,7 @@ import (
 // The release archive matches its checksums. Its programs are stripped and run a flow and SQL
 // with nothing on the PATH. They run the tutorial, and a Go job builds against them, as a plugin and as a static pack.
 func TestReleaseArchive(t *testing.T) {
-	testenv.Part(t, "install")
+	testenv.Part(t, "releases")
 	const version = "v0.0.1-test"
 	dir, name := t.TempDir(), "weir-"+version+"-"+runtime.GOOS+"-"+runtime.GOARCH
 	unpack := exec.Command("bash", "-ec", `make -s -C "$1" dist VERSION="$2" DIST_DIR="$PWD"

@@ -65,7 +65,7 @@ func tree(t *testing.T) string { return testenv.Root(t) }
 // one line, pinned with --fix, and the plugin then runs; its own go.mod is left
 // alone.
 func TestOutsideModule(t *testing.T) {
-	testenv.Part(t, "plugins")
+	testenv.QuickPart(t, "releases")
 	w := builtWeir(t)
 	job := testdata(t, "outside")
 	before, err := os.ReadFile(filepath.Join(job, "go.mod"))
@@ -156,7 +156,7 @@ func (w *weirCLI) refusals(t *testing.T) {
 // A job that needs a newer module than weir has becomes a static pack, which says
 // so and runs in a worker process beside plugins.
 func TestStaticFallback(t *testing.T) {
-	testenv.Part(t, "install")
+	testenv.Part(t, "releases")
 	w := builtWeir(t)
 	job := testdata(t, "unpinnable")
 	_, said, err := w.run("build", job)

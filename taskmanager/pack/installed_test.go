@@ -123,7 +123,7 @@ func followTutorial(t *testing.T, program string) {
 // The README's installation, the tutorial and the guide to Go jobs work by copy and paste: go install makes
 // a weir that says its version, finds weir-sql, builds the job of a module that requires it and runs it.
 func TestFirstScreen(t *testing.T) {
-	testenv.Part(t, "install")
+	testenv.Part(t, "releases")
 	t.Setenv("GOFLAGS", "") // as most people have it
 	version := release(t)
 	w := weirIn(t, "", t.TempDir())

@@ -20,7 +20,7 @@ const olderCommit = "be1d096"
 // the older weir, if that is still there, or with its code built for this one. The folder
 // was moved meanwhile.
 func TestOlderWeir(t *testing.T) {
-	testenv.Part(t, "upgrades")
+	testenv.Part(t, "releases")
 	was, bin := testenv.OlderWeir(t, olderCommit)
 	now, old := builtWeir(t), weirIn(t, bin, t.TempDir())
 	old.Weir("build", moduleOf(t, "slow", was), "--name", "slow")

@@ -83,7 +83,7 @@ func says(t *testing.T, text string, words ...string) {
 
 // What can be known without running is refused before anything runs.
 func TestBadJobsAreRefused(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w, r := badWorld(t)
 	for _, tt := range []struct {
 		which string
@@ -120,7 +120,7 @@ func TestBadJobsAreRefused(t *testing.T) {
 
 // What only running can tell fails the job, with a reason.
 func TestBadPlacesFailTheJob(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	_, r := badWorld(t)
 	for _, tt := range []struct {
 		which string
@@ -146,7 +146,7 @@ func TestBadPlacesFailTheJob(t *testing.T) {
 // Records that cannot be read are dropped and counted, or kept as dead letters, each
 // once though weir is killed between; the others are all there.
 func TestBadRecordsFollowTheirPolicy(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	py := testenv.Python(t)
 	w, r := badWorld(t)
 	for _, which := range []string{"drop", "letters"} {
@@ -197,7 +197,7 @@ func TestBadRecordsFollowTheirPolicy(t *testing.T) {
 
 // A second cluster that writes a table under the same name is told so.
 func TestTwoWritersOfOneName(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 97)
 	w.startFeed(500, 1000)
 	first := w.start()
@@ -221,7 +221,7 @@ func TestTwoWritersOfOneName(t *testing.T) {
 // A lake that cannot be written, or is full, fails the attempt with a reason; when
 // there is room again, nothing is lost.
 func TestFullDisk(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 97)
 	disk := filepath.Join(filepath.Dir(w.dir), "disk")
@@ -250,7 +250,7 @@ func TestFullDisk(t *testing.T) {
 // A table whose commits fail for ever stops the job with its reason; put right, the
 // job is run again, commits what it had prepared, and nothing is lost or doubled.
 func TestCommitThatNeverSucceeds(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.flags = []string{"--commit-timeout", "10s"}
@@ -280,7 +280,7 @@ func TestCommitThatNeverSucceeds(t *testing.T) {
 
 // Folders that cannot be written and packs that are none are named.
 func TestBadCommandLines(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 1)
 	weir := filepath.Join(w.bin, "weir")
 	notPack := filepath.Join(filepath.Dir(w.dir), "not.wj")

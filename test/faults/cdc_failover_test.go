@@ -61,7 +61,7 @@ var postgresDisasters = []postgresDisaster{
 // After each failover or restore under writes, a mirror and a CDC view equal the new primary, or their jobs have stopped
 // and said why. The advice in that message then works.
 func TestPostgresFailovers(t *testing.T) {
-	testenv.Part(t, "postgres", "cdc")
+	testenv.QuickPart(t, "databases")
 	rounds := 3
 	if os.Getenv("WEIR_CDC_HISTORIES") != "" {
 		rounds = 20
@@ -97,7 +97,7 @@ func TestPostgresFailovers(t *testing.T) {
 
 // The negative control: without the check of the history, the jobs run on with rows that the database has lost.
 func TestPostgresFailoverControl(t *testing.T) {
-	testenv.Part(t, "cdc")
+	testenv.Part(t, "databases")
 	for _, d := range postgresDisasters[1:3] {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()

@@ -23,22 +23,22 @@ import (
 )
 
 func TestMySQLHistories(t *testing.T) {
-	testenv.Part(t, "cdc")
+	testenv.Part(t, "databases")
 	runHistories(t, newMySQLServer(t, "mysql"))
 }
 
 func TestMySQLControl(t *testing.T) {
-	testenv.Part(t, "cdc")
+	testenv.Part(t, "databases")
 	runControl(t, newMySQLServer(t, "mysql"))
 }
 
 func TestMariaDBHistories(t *testing.T) {
-	testenv.Part(t, "cdc")
+	testenv.Part(t, "databases")
 	runHistories(t, newMySQLServer(t, "mariadb"))
 }
 
 func TestMariaDBControl(t *testing.T) {
-	testenv.Part(t, "cdc")
+	testenv.Part(t, "databases")
 	runControl(t, newMySQLServer(t, "mariadb"))
 }
 

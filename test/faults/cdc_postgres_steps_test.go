@@ -22,7 +22,7 @@ errors: drop
 
 // Through steps, the keyed sinks end with what the same query gives in the database.
 func TestPostgresChangesThroughSteps(t *testing.T) {
-	testenv.Part(t, "postgres", "cdc")
+	testenv.QuickPart(t, "databases")
 	for seed := range testenv.Seeds(2) {
 		if lake, copied := changesThroughSteps(t, seed, "apply"); lake+copied != "" {
 			t.Errorf("seed %d:\nDelta: %s\nPostgreSQL: %s", seed, lake, copied)
@@ -32,7 +32,7 @@ func TestPostgresChangesThroughSteps(t *testing.T) {
 
 // This is the negative control: a sink that takes changes as events keeps deleted rows.
 func TestPostgresChangesAsEvents(t *testing.T) {
-	testenv.Part(t, "postgres", "cdc")
+	testenv.QuickPart(t, "databases")
 	if lake, copied := changesThroughSteps(t, 100, "events"); lake != "" || copied == "" {
 		t.Errorf("want a difference only in PostgreSQL:\nDelta: %s\nPostgreSQL: %s", lake, copied)
 	}

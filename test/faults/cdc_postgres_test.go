@@ -19,12 +19,12 @@ import (
 )
 
 func TestPostgresHistories(t *testing.T) {
-	testenv.Part(t, "postgres", "cdc")
+	testenv.QuickPart(t, "databases")
 	runHistories(t, newPostgresServer(t))
 }
 
 func TestPostgresControl(t *testing.T) {
-	testenv.Part(t, "postgres", "cdc")
+	testenv.QuickPart(t, "databases")
 	runControl(t, newPostgresServer(t))
 }
 

@@ -30,7 +30,7 @@ var chainedViews = []struct{ name, parallelism, query string }{
 const storeLatency = 30 * time.Millisecond
 
 func TestChainedViewsOnSlowStore(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	w := newSQLWorld(t, 97)
 	w.serveStores(meter.New(storeLatency))
 	killUnderViews(w, 1, 3, filepath.Join(w.dir, "lake"))
@@ -38,7 +38,7 @@ func TestChainedViewsOnSlowStore(t *testing.T) {
 
 // The server of deploy/real/s3.sh keeps objects as files, which DuckDB reads.
 func TestChainedViewsOnRealS3(t *testing.T) {
-	testenv.Part(t, "faults-projects")
+	testenv.Part(t, "projects")
 	server, err := url.Parse(testenv.Server(t, "s3", "WEIR_S3_ENDPOINT"))
 	rig.Check(t, err)
 	bucket, err := os.MkdirTemp(testenv.Server(t, "s3", "WEIR_S3_DATA"), "views")

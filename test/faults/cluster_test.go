@@ -294,7 +294,7 @@ func (c *crew) finish() (numbers int64) {
 // Processes of a cluster are killed again and again, the job manager too, and every number
 // is in the table and in the topic once, with the state that it must have met.
 func TestExactlyOnceOverTaskManagers(t *testing.T) {
-	testenv.Part(t, "faults-quick", "faults-nodes")
+	testenv.QuickPart(t, "faults")
 	kills, seed := 4, uint64(time.Now().UnixNano())
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 60
@@ -325,7 +325,7 @@ var leaderDies = []failpoint.Point{failpoint.RaftAfter, failpoint.ManifestAfterP
 // The job manager that leads is killed again and again, at last it stands still, and the job goes on under the next
 // one in the same attempt: nothing is lost or doubled.
 func TestExactlyOnceOverJobManagers(t *testing.T) {
-	testenv.Part(t, "faults-quick", "faults-nodes")
+	testenv.QuickPart(t, "faults")
 	points, lease := leaderDies[:1], 24*time.Second // the next leader must come within it, beside other tests
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		points, lease = slices.Repeat(leaderDies, 5), 8*time.Second
@@ -378,7 +378,7 @@ func (c *crew) replace(o *office, env ...string) {
 // rows of an epoch are missing from the table whose leader died as soon as it was complete.
 // That epoch must have rows, and the next leader must come within the lease, however slow the machine is.
 func TestWithoutHandoverRowsAreLost(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.Handover)}
@@ -408,7 +408,7 @@ func TestWithoutHandoverRowsAreLost(t *testing.T) {
 // the attempt within half a lease, with the names of both. The job goes on where they are not
 // together, and nothing is lost or doubled.
 func TestTaskManagersDoNotHearEachOther(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	c := openCrew(newWorld(t, 997), 1, newNetwork(t), 8*time.Second)
 	c.w.startFeed(2000, 0)
@@ -425,7 +425,7 @@ func TestTaskManagersDoNotHearEachOther(t *testing.T) {
 
 // The bench of a cluster kills each kind of process, and has a figure for each.
 func TestBenchCluster(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	beside(t)
 	bin := binFolder(t)
 	cmd := exec.Command(filepath.Join(bin, "weir"), "bench", "cluster", "--repeat", "1", "--state", "1MiB", "-o", "json")

@@ -11,7 +11,7 @@ import (
 
 // What a command printed is read once while weir is killed, and the command, which ended well, does not run again.
 func TestCommandIsKilled(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 1)
 	w.flags = []string{"-p", "1"}
 	out, runs, flow := filepath.Join(w.dir, "out"), filepath.Join(w.dir, "runs"), filepath.Join(w.dir, "printed.yaml")

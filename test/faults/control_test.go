@@ -17,7 +17,7 @@ import (
 // Without the check of its txn the table takes rows again that it already holds, when
 // a job goes back to a savepoint.
 func TestWithoutTxnCheckRowsAreDoubled(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.TxnCheck)}
@@ -45,7 +45,7 @@ const lostAckTimeout = 15 * time.Second
 // Without the ack chain, what an epoch that was aborted had made is in no manifest:
 // its rows are lost, and a restored state lacks them.
 func TestWithoutAckChainStateIsLost(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 30_011) // more keys than a slow epoch has numbers: the next file does not cover the lost one
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.AckChain), failpoint.EnvSpoil + "=2"}
@@ -74,7 +74,7 @@ func TestWithoutAckChainStateIsLost(t *testing.T) {
 // are wrong after a kill. It takes an uneven load for barriers to arrive apart, so
 // more than one kill may be needed.
 func TestWithoutAlignmentStateIsWrong(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.Alignment)}

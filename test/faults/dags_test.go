@@ -15,7 +15,7 @@ import (
 // Job managers that lead are killed while a DAG is due every two seconds: no interval is left
 // out, and each task ran once, by its own count in a file outside.
 func TestTasksOutliveLeaders(t *testing.T) {
-	testenv.Part(t, "faults-nodes")
+	testenv.Part(t, "faults")
 	kills := 2
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 200

@@ -64,7 +64,7 @@ func planDisasters(r *rand.Rand) (plans [6][]disaster) {
 // Job managers lose their disks, start from older copies, and get a second cluster on their store. Every number is
 // in the table, the topic and the folder once. Tokens and runs of DAGs come back, and every savepoint restores.
 func TestDisasters(t *testing.T) {
-	testenv.Part(t, "disasters")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	requireSecret(t)
 	r := seeded(t)
@@ -113,7 +113,7 @@ func TestDisasters(t *testing.T) {
 // Without journals, the job starts again from the checkpoint of an older copy, or from the first row after lost
 // disks, and the judges find rows twice. The job has no table, which would reject those rows and stop the job.
 func TestWithoutJournalRowsAreDoubled(t *testing.T) {
-	testenv.Part(t, "disasters")
+	testenv.Part(t, "faults")
 	requireSecret(t)
 	for kind, strike := range map[disasterKind]func(*drill){
 		lostDisks: func(d *drill) {

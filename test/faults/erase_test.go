@@ -140,7 +140,7 @@ func (s erasingShop) kill(r *rand.Rand) string {
 // Processes are killed while 5,000 customers are erased and others keep ordering. Each erasure finishes by itself, no
 // file of the stores has its customers, and no other order is lost or doubled. Those who return keep their new orders.
 func TestErasureSurvivesKills(t *testing.T) {
-	testenv.Part(t, "faults-projects")
+	testenv.Part(t, "projects")
 	const customers = 5000
 	kills := 6
 	if os.Getenv("WEIR_FAULTS") == "full" {

@@ -19,7 +19,7 @@ import (
 // Kafka goes away and comes back, so does the folder behind it, and weir is killed meanwhile: each row is in the topic or in
 // one of two folders, once, and new rows go to the best sink that is well.
 func TestFailover(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 1)
 	spool, second, third, file := filepath.Join(w.dir, "spool"), filepath.Join(w.dir, "second"), filepath.Join(w.dir, "third"), filepath.Join(w.dir, "numbers.yaml")
 	text := fmt.Sprintf(`flow: numbers

@@ -13,7 +13,7 @@ import (
 // A flow with a step that keeps state is killed again and again, and yet every number is in
 // the table and in the topic once.
 func TestFlowExactlyOnce(t *testing.T) {
-	testenv.Part(t, "faults-quick", "faults-flows")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 997)
 	w.env = []string{failpoint.EnvSpoil + "=3"}

@@ -13,7 +13,7 @@ import (
 // come, and each is counted once. What the next version would lose is refused with the words
 // of weir plan.
 func TestHandover(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	c := openCrew(newWorld(t, 997), 1, nil, time.Minute) // no lease may expire
 	c.w.startFeed(2000, 0)

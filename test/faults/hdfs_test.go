@@ -16,7 +16,7 @@ import (
 
 // Checkpoints and the lake are on HDFS. Weir is killed 50 times, and in between the NameNode and the DataNode once.
 func TestExactlyOnceOnHDFS(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	testenv.Server(t, "spark", "WEIR_SPARK")
 	const port = "17828" // a server of its own, because other tests must not see the kill
 	d := &deployment{t: t}

@@ -20,7 +20,7 @@ const (
 
 // Each kind of disaster strikes a job that has long been idle, and every number is in each sink once.
 func TestDisastersAfterLongIdle(t *testing.T) {
-	testenv.Part(t, "disasters")
+	testenv.Part(t, "faults")
 	d := newIdleDrill(t)
 	copies := d.copyFolders()
 	d.awaitRows("the copy")
@@ -47,7 +47,7 @@ func TestDisastersAfterLongIdle(t *testing.T) {
 
 // Processes are killed under a job that has long been idle, and every number is in each sink once.
 func TestKillsAfterLongIdle(t *testing.T) {
-	testenv.Part(t, "faults-nodes")
+	testenv.Part(t, "faults")
 	d := newIdleDrill(t)
 	killManager := func() {
 		d.managers[0].Kill()

@@ -53,7 +53,7 @@ func (s *sender) run(t *testing.T, url string, stop <-chan struct{}) {
 // Two nodes with the label ingress take what is posted, one of them is killed and comes back, and the
 // flows are stopped meanwhile: what a sender heard to be taken is in the files once, in its order.
 func TestIngressNodes(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 1)
 	w.patient = 5 * time.Minute
 	c := &crew{w: w, workers: map[string]*run{}, lease: 8 * time.Second, labels: map[string]string{}}

@@ -39,7 +39,7 @@ var hitsPerEpoch = map[failpoint.Point]int{
 // Weir is killed again and again, and yet every number is in the table and in the
 // topic once, with the state that it must have met.
 func TestExactlyOnce(t *testing.T) {
-	testenv.Part(t, "faults-quick", "faults-process")
+	testenv.QuickPart(t, "faults")
 	p := plan{kills: 10, rate: 2000, seed: uint64(time.Now().UnixNano())}
 	if s := os.Getenv("WEIR_FAULTS_SEED"); s != "" {
 		seed, err := strconv.ParseUint(s, 10, 64)
@@ -72,7 +72,7 @@ func TestExactlyOnce(t *testing.T) {
 // With far more state than memory for it, rows are evicted, spilled and read back, and
 // all is as right.
 func TestExactlyOnceBeyondMemory(t *testing.T) {
-	testenv.Part(t, "faults-process")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 20_011)
 	w.env = []string{failpoint.EnvSpoil + "=3"}
@@ -281,7 +281,7 @@ func (w *world) untilAborted(topic string) {
 // An outage that is longer than the transaction time-out neither loses nor doubles what
 // was prepared, though the brokers have aborted it.
 func TestOutageBeyondTransactionTimeout(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 97)
 	w.flags = []string{"--set", "connections.kafka.default.transaction.timeout.ms=8000"} // more than a busy machine takes for an epoch
 	w.startFeed(500, 0)

@@ -25,7 +25,7 @@ func busyCrew(w *world, lease time.Duration) *crew {
 // At SIGTERM a task manager hands its keys over, and the job does not restart. Of one for which the others have
 // no room it says so, and hands over the rest.
 func TestTaskManagerLeaves(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	c := busyCrew(newWorld(t, 997), 8*time.Second)
 	leave := func(name string) string {
@@ -56,7 +56,7 @@ func TestTaskManagerLeaves(t *testing.T) {
 
 // A job manager that is removed ends without an error, so that no service manager starts it again.
 func TestRemovedJobManagerEnds(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c := newCrew(newWorld(t, 991), 3)
 	o := c.managers[2]
 	c.until("it is removed", func() bool {
@@ -75,7 +75,7 @@ func TestRemovedJobManagerEnds(t *testing.T) {
 // When the job has gone on without a task manager that stands still, the worker of that has ended by itself. Without
 // its lease it is still there.
 func TestWorkerOfZombieEnds(t *testing.T) {
-	testenv.Part(t, "storm")
+	testenv.Part(t, "faults")
 	for name, off := range map[string]failpoint.Guard{"with a lease": "", "without": failpoint.Lease} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 997)

@@ -23,7 +23,7 @@ import (
 // other, though the one that leads stands still and goes on, is cut off, and is killed. WEIR_HISTORIES says
 // how many are recorded.
 func TestLinearizable(t *testing.T) {
-	testenv.Part(t, "storm")
+	testenv.Part(t, "faults")
 	h, histories := newHearing(t)
 	all := map[string]int{}
 	for n := range histories {
@@ -55,7 +55,7 @@ func TestLinearizable(t *testing.T) {
 
 // A job manager that does not ask the others whether it still leads is found out when it has stood still.
 func TestUnverifiedIsNotLinearizable(t *testing.T) {
-	testenv.Part(t, "storm")
+	testenv.Part(t, "faults")
 	h, _ := newHearing(t, failpoint.EnvGuards+"="+string(failpoint.Verify))
 	for n := range 40 { // its answers race with the news that it leads no more
 		if porcupine.CheckOperationsTimeout(oneManager, h.record(h.stall), time.Minute) == porcupine.Illegal {

@@ -55,7 +55,7 @@ func (c *crew) killManagers() {
 // All job managers come back at each other's addresses, and then at new ones that nobody is told. They and the task
 // managers find each other, and the log gets the new addresses.
 func TestAllAddressesChange(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c := openCrew(newWorld(t, 97), 3, nil, 4*time.Second)
 	ids := c.whole("the start", nil)
 	a, b, d := c.managers[0].joins, c.managers[1].joins, c.managers[2].joins
@@ -72,7 +72,7 @@ func TestAllAddressesChange(t *testing.T) {
 // A job manager with other shared settings ends with the reason, alone or when all start at once. An operator changes
 // them with --settings-version, or with all job managers stopped.
 func TestSharedSettingsChange(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	c := openCrew(newWorld(t, 97), 3, nil, 4*time.Second)
 	ids, last := c.whole("the start", nil), c.managers[2]
 	refused := func(want string) {

@@ -326,7 +326,7 @@ func (m *mix) finish() (faults []string) {
 // Flows of all kinds are killed together at random moments, and yet each record that went into one
 // comes out of it once.
 func TestMixOfFlowsIsKilled(t *testing.T) {
-	testenv.Part(t, "faults-quick", "faults-flows")
+	testenv.QuickPart(t, "faults")
 	kills := 4
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 100
@@ -354,7 +354,7 @@ func TestMixOfFlowsIsKilled(t *testing.T) {
 
 // Without the ack chain rows of an epoch that was aborted are lost: the judges of the mix see that.
 func TestMixWithoutAckChainIsSeen(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	m := newMix(t, failpoint.EnvGuards+"="+string(failpoint.AckChain), failpoint.EnvSpoil+"=2")
 	m.setCheckpointTimeout(lostAckTimeout)
 	r := m.startWith(m.flows)

@@ -60,7 +60,7 @@ func (c *crew) shows(words ...string) {
 
 // What is wrong with a node is said with its name and the cure, wherever users look. The job is none the worse.
 func TestBadNodes(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 991)
 	c := openCrew(w, 1, nil, 4*time.Second)

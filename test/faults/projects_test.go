@@ -213,7 +213,7 @@ func (s *site) firstApply(kills bool) {
 // The client or the leader is killed during weir apply and weir rebuild, while numbers keep arriving. The same command
 // then finishes the work, and every table has each number once, computed by the newest code.
 func TestProjectsConvergeAfterKills(t *testing.T) {
-	testenv.Part(t, "faults-projects")
+	testenv.Part(t, "projects")
 	kills := 4
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 50
@@ -246,7 +246,7 @@ func TestProjectsConvergeAfterKills(t *testing.T) {
 
 // A job that merely starts from scratch leaves its old rows in the tables, which the judge must notice.
 func TestWithoutARebuildRowsAreDoubled(t *testing.T) {
-	testenv.Part(t, "faults-projects")
+	testenv.Part(t, "projects")
 	s := newSite(t, 1)
 	s.firstApply(false)
 	s.factor++

@@ -141,7 +141,7 @@ func (d *deployment) breakBroker(ctx context.Context, r *rand.Rand, n int, seen 
 
 // The same on real parts: a Kafka that is killed too, checkpoints and lake on S3.
 func TestExactlyOnceOnRealParts(t *testing.T) {
-	testenv.Part(t, "real-kills")
+	testenv.Part(t, "kafka")
 	d := deploy(t)
 	testenv.Python(t)
 	w := d.world(997)

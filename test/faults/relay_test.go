@@ -145,7 +145,7 @@ func (r relay) variables(t *testing.T) map[string]string {
 // Each kind of server is killed while numbers pass through it, and so is weir, before, within and behind that. Each number
 // comes out once; one that was put in twice comes twice, and one that was left out is missing, so that the judge is known to see.
 func TestRelaysOnRealParts(t *testing.T) {
-	testenv.Part(t, "real-kills")
+	testenv.Part(t, "connectors")
 	for _, x := range relays {
 		t.Run(x.name, func(t *testing.T) { x.run(t) })
 	}

@@ -51,7 +51,7 @@ func (w *world) complete(r *run, first int64) {
 // A savepoint taken at parallelism 2 goes on at 1, 3 and 8, each over its own copy of
 // everything, and the rows are those that follow from the input alone.
 func TestSavepointRestoresAtAnotherParallelism(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	base := scratch(t)
 	w := openWorld(t, 1009, filepath.Join(base, "2"))
@@ -79,7 +79,7 @@ func TestSavepointRestoresAtAnotherParallelism(t *testing.T) {
 
 // A running job is rescaled up and down, and every number stays counted once.
 func TestRescale(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 1009)
 	w.startFeed(2000, 0)
@@ -106,7 +106,7 @@ func TestRescale(t *testing.T) {
 // of the version before; one whose type cannot read it is refused while that job
 // runs on.
 func TestStateTypesEvolve(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 1009)
 	savepoint, next := w.stopWithSavepoint()
@@ -133,7 +133,7 @@ func TestStateTypesEvolve(t *testing.T) {
 // An operator that is gone is named, and its state is dropped only if that is asked
 // for.
 func TestRemovedOperatorIsRefused(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 1009)
 	savepoint, _ := w.stopWithSavepoint()
 	r := w.startWith(nil)
@@ -149,7 +149,7 @@ func TestRemovedOperatorIsRefused(t *testing.T) {
 
 // A savepoint that the table is ahead of is refused: its rows would be doubled.
 func TestOlderSavepointIsRefused(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 97)
 	savepoint, n := w.beyondSavepoint()

@@ -227,7 +227,7 @@ func (w *world) tortureRetail(p plan, lake, folder string) {
 // The retail jobs, with their timers, windows, decimals and two sinks, survive kills
 // like the job of numbers does.
 func TestRetailJobs(t *testing.T) {
-	testenv.Part(t, "faults-nodes")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 1)
 	w.env = []string{failpoint.EnvSpoil + "=3"}
@@ -237,7 +237,7 @@ func TestRetailJobs(t *testing.T) {
 
 // The retail jobs on real parts: 20 kills of weir and 10 of the broker.
 func TestRetailJobsOnRealParts(t *testing.T) {
-	testenv.Part(t, "real-kills")
+	testenv.Part(t, "kafka")
 	d := deploy(t)
 	testenv.Python(t)
 	w := d.world(1)

@@ -113,7 +113,7 @@ func secureAPI(r *run) string {
 // The secret and the authority are replaced under a running job, which does not restart. Afterwards the old ones are
 // refused, and every kind of connection can be made anew.
 func TestRotationUnderARunningJob(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 997)
 	k := &keyedCrew{crew: &crew{w: w, lease: 16 * time.Second, workers: map[string]*run{}}, t: t, ca: t.TempDir(), mounts: t.TempDir()}

@@ -17,7 +17,7 @@ import (
 // A secret that worker processes log, print and die with is in no file and no answer of a cluster, neither while the job
 // runs nor later. A plain parameter that they treat likewise is in many.
 func TestCanaryInWorkers(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	const canary, plain = "canary-91d4e7", "sparrow-52ab"
 	w := newWorld(t, 997)
 	w.env = []string{"BIRD=" + canary}

@@ -24,7 +24,7 @@ import (
 // Two sinks stand still while 240 MB wait for them, Kafka and a server that does not answer. Meanwhile
 // memory stays flat and weir says what it waits for; then each row comes once.
 func TestSinksStandStill(t *testing.T) {
-	testenv.Part(t, "faults-flows")
+	testenv.Part(t, "faults")
 	hold := 5 * time.Second
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		hold = 10 * time.Minute

@@ -111,7 +111,7 @@ func billed(log meter.Log) cost.Requests {
 // Through a whole cluster, changed and idle views keep their budgets of requests, and the expected and the measured
 // cost agree with what the server counts. Limits that depend on time grow with it, so a slow machine passes.
 func TestRequestCost(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	const interval, checkpoints = 200 * time.Millisecond, 60
 	w, m := newSQLWorld(t, 7), meter.New(5*time.Millisecond)
 	w.serveStores(m)
@@ -192,7 +192,7 @@ func TestRequestCost(t *testing.T) {
 
 // Each case of the benchmark runs, finds its views right, and has figures.
 func TestBenchFleet(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	beside(t)
 	for _, name := range []string{"chains", "query", "partitions", "old-log", "catch-up", "start"} {
 		out := rig.Run(t, exec.Command(testenv.Weir(t), "bench", "fleet", name, "-o", "json", "--views", "2",

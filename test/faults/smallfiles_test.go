@@ -16,7 +16,7 @@ import (
 // and again, ends with few files, all numbers once, and has shown each once to who
 // followed it.
 func TestSmallFiles(t *testing.T) {
-	testenv.Part(t, "faults-nodes")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	p := plan{kills: 2, rate: 3000, seed: uint64(time.Now().UnixNano())}
 	least := 6 * time.Second

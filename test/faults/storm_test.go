@@ -37,7 +37,7 @@ type storm struct {
 // and in the copy that a second job makes of that. No key group ever has two owners.
 // WEIR_STORM=KILLS,ZOMBIES,PARTITIONS says how often.
 func TestStorm(t *testing.T) {
-	testenv.Part(t, "storm")
+	testenv.Part(t, "faults")
 	var kills, zombies, partitions int
 	if n, err := fmt.Sscanf(cmp.Or(os.Getenv("WEIR_STORM"), "6,2,1"), "%d,%d,%d", &kills, &zombies, &partitions); err != nil || n != 3 {
 		t.Fatalf("WEIR_STORM is not KILLS,ZOMBIES,PARTITIONS: %v", err)
@@ -260,7 +260,7 @@ func (s *storm) part(some, others []string) {
 // Without the check of a table's transactions a zombie that does not heed its lease adds the files of an epoch once more
 // that was committed without it, and that are merged with others by then.
 func TestZombieIsSeen(t *testing.T) {
-	testenv.Part(t, "storm")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	s := newStorm(t, rand.New(rand.NewPCG(1, 7)), fmt.Sprintf("%s=%s,%s,%s", failpoint.EnvGuards, failpoint.TxnCheck, failpoint.Halt, failpoint.Lease))
 	s.machines = true

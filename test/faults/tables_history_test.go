@@ -25,7 +25,7 @@ var (
 )
 
 func TestSharedTables(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	tableHistories(t, 2)
 }
 

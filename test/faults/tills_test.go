@@ -16,7 +16,7 @@ import (
 // The tills' logs are in the topic once each, though weir is killed in the middle of a file and Kafka
 // is away while others come, and then no file is left.
 func TestTillLogs(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	w := newWorld(t, 1)
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "flows", "tills.yaml"))
 	if err != nil {

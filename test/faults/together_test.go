@@ -84,7 +84,7 @@ func (w *world) killBrokers(r *rand.Rand, done <-chan struct{}) (kills int) {
 // A job dies together with its broker, and the broker dies alone, and yet every number
 // is in the table and in the topic once, with the state that it must have met.
 func TestExactlyOnceTogetherWithBroker(t *testing.T) {
-	testenv.Part(t, "faults-quick", "faults-process")
+	testenv.QuickPart(t, "faults")
 	testenv.Python(t)
 	w := newWorldInOne(t, 997)
 	w.env = []string{failpoint.EnvSpoil + "=3"}

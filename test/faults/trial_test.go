@@ -23,7 +23,7 @@ const trialPort = 18290 // and the seven behind it
 // What make cluster starts does what it says to try, while rows flow. It is the one
 // cluster of several processes here whose checkpoints, packs and tables are on S3.
 func TestTrialCluster(t *testing.T) {
-	testenv.Part(t, "deploy")
+	testenv.Part(t, "releases")
 	judge := testenv.Python(t)
 	bin := binFolder(t)
 	dir, weir := filepath.Join(scratch(t), "cluster"), filepath.Join(bin, "weir")

@@ -34,7 +34,7 @@ func olderBuild(t *testing.T, commit string) string {
 // one runs: it never restarts, and every number counts once. Who is too far off is refused, and
 // users see why. WEIR_UPGRADE_FROM names another commit.
 func TestUpgradeNodeByNode(t *testing.T) {
-	testenv.Part(t, "upgrades")
+	testenv.Part(t, "releases")
 	testenv.Python(t)
 	w := newWorld(t, 997)
 	now := w.bin
@@ -87,7 +87,7 @@ const beforeTheCluster = "ca1dc2c^"
 // The folder of a weir dev from before there were clusters is that of one job manager, or the first of
 // three, and the job goes on from its savepoint on three task managers.
 func TestFolderOfOneProcess(t *testing.T) {
-	testenv.Part(t, "upgrades")
+	testenv.Part(t, "releases")
 	testenv.Python(t)
 	older := olderBuild(t, beforeTheCluster)
 	for _, managers := range []int{1, 3} {

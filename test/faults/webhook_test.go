@@ -22,7 +22,7 @@ import (
 
 // A webhook has all that is posted while weir is killed.
 func TestWebhookIsKilled(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	outlives(t, "webhook: {address: %q, path: /n, fields: {n: long}}", func(at string, n int64) (taken bool, err error) {
 		resp, err := http.Post("http://"+at+"/n", "application/json", strings.NewReader(fmt.Sprintf(`{"n":%d}`, n)))
 		if err != nil {
@@ -34,7 +34,7 @@ func TestWebhookIsKilled(t *testing.T) {
 
 // The same holds for the events that a Flume source has acknowledged.
 func TestFlumeSourceIsKilled(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	outlives(t, "flume: {address: %q, protocol: http, format: json, fields: {n: long}}", func(at string, n int64) (taken bool, err error) {
 		resp, err := http.Post("http://"+at, "application/json", strings.NewReader(fmt.Sprintf(`[{"headers":{},"body":"{\"n\":%d}"}]`, n)))
 		if err != nil {
@@ -46,7 +46,7 @@ func TestFlumeSourceIsKilled(t *testing.T) {
 
 // Lines that are acknowledged are kept like that.
 func TestLinesAreKilled(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	var c net.Conn
 	var answers *bufio.Reader
 	outlives(t, "lines: {address: %q, protocol: tcp, format: json, acknowledge: true, fields: {n: long}}", func(at string, n int64) (taken bool, err error) {

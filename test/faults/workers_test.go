@@ -42,7 +42,7 @@ func nearSockets(t *testing.T, pid int) (n int) {
 // Unasked, a job has a process on each node, none of the cluster's own opens its code, and rows take unix sockets on one
 // machine. A worker is started again by itself, also when an upgrade has taken the place of the task manager's file.
 func TestWorkers(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	testenv.Python(t)
 	w := newWorld(t, 997)
 	built, installed := w.bin, t.TempDir()

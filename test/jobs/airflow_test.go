@@ -60,7 +60,7 @@ func generateDAGs(t *testing.T, folder string, seed int) (files []string, dags [
 
 // The state machine agrees with the installed Airflow after every task.
 func TestStatesOfLiveAirflow(t *testing.T) {
-	testenv.Part(t, "airflow-states")
+	testenv.Part(t, "airflow")
 	folder, home := t.TempDir(), t.TempDir()
 	files, dags := generateDAGs(t, folder, *firstSeed)
 	output := filepath.Join(home, "states.jsonl")
@@ -88,7 +88,7 @@ func TestStatesOfLiveAirflow(t *testing.T) {
 
 // A cluster that parses the files and executes their tasks ends with the states that Airflow has recorded.
 func TestStatesInACluster(t *testing.T) {
-	testenv.Part(t, "airflow-states")
+	testenv.Part(t, "airflow")
 	folder, ctx := t.TempDir(), t.Context()
 	_, dags := generateDAGs(t, folder, 0)
 	client := startScheduler(t)

@@ -24,7 +24,7 @@ import (
 // The recipes of the Flink SQL Cookbook run with only their connectors changed. Each query and each INSERT is a job.
 // Their rows must equal those that Apache Flink computes from the same seeded input.
 func TestCookbook(t *testing.T) {
-	testenv.Part(t, "cookbook")
+	testenv.Part(t, "sql")
 	root := os.Getenv("WEIR_FLINK_COOKBOOK")
 	if root == "" {
 		testenv.NotApplicable(t, "WEIR_FLINK_COOKBOOK names no checkout of github.com/ververica/flink-sql-cookbook")

@@ -104,7 +104,7 @@ func TestDailyParquet(t *testing.T) {
 }
 
 func TestDailyParquetOnS3(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	bucket, err := os.MkdirTemp(testenv.Server(t, "s3", "WEIR_S3_DATA"), "daily-")
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func starter(t *testing.T) (f folder, address string) {
 }
 
 func TestApply(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f, address := starter(t)
 	git := func(args ...string) string {
@@ -110,7 +110,7 @@ func TestApply(t *testing.T) {
 
 // A view that only appends is read as appends, so its reader is rebuilt with it.
 func TestApplyRebuildsReadersOfAppends(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := newFolder(t)
 	f.Write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
@@ -136,7 +136,7 @@ func TestApplyRebuildsReadersOfAppends(t *testing.T) {
 
 // A flow's rows stay in its table whatever becomes of the flow, so a plan that would double them or leave some out says so.
 func TestApplyKnowsWhoWroteATable(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := newFolder(t)
 	f.Write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nignore: [none]\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
@@ -161,7 +161,7 @@ func TestApplyKnowsWhoWroteATable(t *testing.T) {
 
 // A function that cannot be loaded keeps its job restarting, from which an apply must lead out.
 func TestApplyEndsThoughAJobKeepsFailing(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	usePython(t)
 	f := newFolder(t)
@@ -192,7 +192,7 @@ func TestApplyEndsThoughAJobKeepsFailing(t *testing.T) {
 }
 
 func TestRebuildSaysWhatADAGHasYetToDo(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f, _ := starter(t)
 	f.Weir("apply", "--env", "prod")
@@ -202,7 +202,7 @@ func TestRebuildSaysWhatADAGHasYetToDo(t *testing.T) {
 }
 
 func TestDevReloads(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := newFolder(t)
 	f.Weir("init")
@@ -282,7 +282,7 @@ func BenchmarkPlan(b *testing.B) {
 
 // The values of dev reach no cluster but that of weir dev, whichever command is used.
 func TestDevStaysOnTheLaptop(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	address := newFolder(t).Start("jobmanager", "--listen", "127.0.0.1:0", "--task-managers", "127.0.0.1:0").REST()
 	f := newFolder(t)

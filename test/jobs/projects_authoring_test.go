@@ -22,7 +22,7 @@ func must[T any](v T, err error) func(*testing.T) T {
 }
 
 func TestDevRunsAFlowThatIsSentAsText(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f, ctx := newFolder(t), t.Context()
 	d := f.dev()
@@ -43,7 +43,7 @@ func TestDevRunsAFlowThatIsSentAsText(t *testing.T) {
 }
 
 func TestDevAppliesWhatIsSavedThroughTheAPI(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f, ctx := newFolder(t), t.Context()
 	f.Weir("init")

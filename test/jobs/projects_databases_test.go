@@ -83,7 +83,7 @@ func (p *sinkProject) awaitSlots(db testDatabase, n int) {
 }
 
 func TestProjectsOnPostgres(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	testProjectsOn(t, newPostgresDatabase, "ALTER COLUMN %s TYPE text")
 }
 
@@ -170,7 +170,7 @@ func testProjectsOn(t *testing.T, create func(*testing.T) testDatabase, retype s
 
 // A named slot has one reader, so the INSERT continues, and a delete still finds a key of the old query.
 func TestInsertContinuesOnNamedSlot(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	db := newPostgresDatabase(t)
 	db.run("CREATE TABLE items (id int PRIMARY KEY, v bigint); INSERT INTO items VALUES (1, 10), (2, 20), (3, 30)")
 	p, items := newSinkProject(t), db.table("items")

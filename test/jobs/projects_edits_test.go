@@ -19,7 +19,7 @@ import (
 // Each seed is a running project with ten edits, each of which is one weir apply. The seed decides the edits, the input
 // and the victims of kills, but not the timing. docs/internals/testing.md has the method and the variables.
 func TestRandomEdits(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	duck, off := newGraphDatabase(t).oracle, strings.Split(os.Getenv("WEIR_EDIT_OFF"), ",")
 	results := os.Getenv("WEIR_EDIT_RESULTS")
@@ -86,7 +86,7 @@ func reportEdits(t *testing.T, path string) {
 
 // The negative controls of TestRandomEdits. A sink keeps a stale key, and a view loses history against its plan.
 func TestRandomEditsNoticeFaults(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	w := newEditWorld(t, newGraphDatabase(t).oracle, 0, []string{"kill-node", "kill-client"})
 	defer w.explainFailure()

@@ -9,7 +9,7 @@ import (
 
 // Each source either drops the person when it is read again, or is in the report.
 func TestErasureFiltersOrReportsSources(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f, data := newFolder(t), newFolder(t)
 	csv, log := data.Write("visits", "1,0042\n2,7\n"), data.Write("log", `{"who":42}`+"\n")
@@ -57,7 +57,7 @@ b={"who":7}`, "topic", "write", "cars", "--key-separator", "="))(t)
 
 // The view is large enough for deletion vectors, and its job goes on after the commit of the session.
 func TestReorgOfARunningView(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := newFolder(t)
 	f.Env = append(f.Env, "WEIR_ENV=prod")

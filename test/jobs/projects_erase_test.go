@@ -13,7 +13,7 @@ import (
 
 // An erasure of many people needs consent, is blocked by a stopped job, and finishes once that runs again.
 func TestEraseCommand(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f, address := newFolder(t), startProduction(t)
 	f.Env = append(f.Env, "WEIR_ENV=prod")
@@ -61,7 +61,7 @@ func TestEraseCommand(t *testing.T) {
 
 // An erasure does not wait for sources that a change, a rebuild or an earlier erasure has replaced.
 func TestEraseAfterRebuilds(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Edit("weir.yaml", "topics: {", "identities: {person: ['topic:n.text']}\ntopics: {")
 	p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.raw AS SELECT text, v FROM n;")
@@ -87,7 +87,7 @@ func TestEraseAfterRebuilds(t *testing.T) {
 
 // A join by another key needs a rebuild. One erasure suffices, although other jobs read only its appends.
 func TestEraseRebuildsReadersOfAppends(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Edit("weir.yaml", "topics: {", "identities: {person: ['topic:n.text']}\ntopics: {")
 	p.Write("a.sql", numbersTable+
@@ -122,7 +122,7 @@ func (p *numbersProject) filesWith(text string) []string {
 // An erasure reaches what no query shows: dead letters of each kind, samples, the query history, the rows that are kept
 // for going back, a view that was removed, and the trash. Other people stay in all of them.
 func TestEraseReachesCopies(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	const byPerson = " AS SELECT text, sum(v) AS v FROM n WHERE v > 0 GROUP BY text;\n"
 	const retired = "CREATE MATERIALIZED VIEW s.retired" + byPerson

@@ -37,7 +37,7 @@ const (
 // After an erasure, each output equals its query over the surviving input, and no file has the person, except where
 // the report says. With an odd seed the topics have lost records, so no view of them can be rebuilt.
 func TestEraseShapes(t *testing.T) {
-	testenv.Part(t, "erasure")
+	testenv.Part(t, "projects")
 	for seed := range seeds(t, 4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := newErasedWorld(t, seed)

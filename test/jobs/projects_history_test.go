@@ -144,7 +144,7 @@ func (p *numbersProject) letters(job string, want int) (all []flow.Refusal) {
 
 // The topic has lost its records, so only the state can give these sums.
 func TestRenamesKeepStateAndRows(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Write("sum.sql", numbersTable+sumView)
 	p.Write("twice.sql", "CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * sum(v) AS v FROM s.sum")
@@ -194,7 +194,7 @@ func TestRenamesKeepStateAndRows(t *testing.T) {
 
 // The view s.looked is the only copy of what it has looked up, and the column is renamed two jobs above it.
 func TestColumnRenamedUpstreamKeepsItsValues(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	upstream := func(column string) {
 		p.Write("a.sql", numbersTable+
@@ -221,7 +221,7 @@ FROM (SELECT text, PROCTIME() AS p FROM n) AS e JOIN s.copy FOR SYSTEM_TIME AS O
 }
 
 func TestViewsMoveBetweenJobs(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Write("a.sql", numbersTable+sumView+maxView)
 	p.prod("apply")
@@ -277,7 +277,7 @@ func TestViewsMoveBetweenJobs(t *testing.T) {
 }
 
 func TestSkippedRecordStaysSkipped(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Write("a.sql", numbersTable+sumView+maxView)
 	p.Write("copy.yaml", numbersFlow)
@@ -302,7 +302,7 @@ func TestSkippedRecordStaysSkipped(t *testing.T) {
 }
 
 func TestDeadLettersReachViewsOnce(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Edit("weir.yaml", "topics: {", "topics: {letters: {partitions: 1}, ")
 	p.Write("a.sql", "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';"+numbersTable+sumView+
@@ -353,7 +353,7 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 
 // The fresh job accepts one of the two records that had letters, and rejects the other again.
 func TestOldLettersDoNotCountAfterAFreshStart(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Edit("weir.yaml", "topics: {", "topics: {letters: {partitions: 1}, ")
 	p.Write("a.sql", "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';"+
@@ -374,7 +374,7 @@ func TestOldLettersDoNotCountAfterAFreshStart(t *testing.T) {
 }
 
 func TestRenamesWithOtherChanges(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	const insert = "CREATE TABLE o (v BIGINT) WITH ('connector' = 'delta', 'table' = 's.out');" +
 		"INSERT INTO o SELECT v FROM n;"

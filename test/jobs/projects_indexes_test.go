@@ -12,7 +12,7 @@ import (
 )
 
 func TestIndexFollowsItsProject(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := newSinkProject(t)
 	client := must(api.NewClient(api.Options{Addresses: []string{p.cluster.address}}))(t)

@@ -42,7 +42,7 @@ func (p *sinkProject) applyThrough(
 
 // A repeated apply waits for the rebuild of an interrupted one, however far that is when it plans.
 func TestApplyAwaitsAnInterruptedUpgrade(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p, ctx := newSinkProject(t), t.Context()
 	client := must(api.NewClient(api.Options{Addresses: []string{p.cluster.address}}))(t)

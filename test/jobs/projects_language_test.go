@@ -12,7 +12,7 @@ import (
 
 // One query with a parameter, SQL functions, a Python function and the project's language has one answer everywhere.
 func TestAQueryMeansTheSameInAllOfAProject(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	const query = "SELECT marked(shop) AS shop, hour(sold_at) AS h, CAST(price AS INT) AS whole, " +
 		"CAST(shop AS INT) IS NULL AS lenient FROM orders_above(3) WHERE shop = :shop"

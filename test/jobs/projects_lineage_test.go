@@ -15,7 +15,7 @@ import (
 )
 
 func TestTheClusterHasTheLineageOfTheFiles(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	posted := make(chan openlineage.Event, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

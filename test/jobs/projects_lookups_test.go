@@ -22,7 +22,7 @@ import (
 
 // Under random changes, rebuilds, schema changes and kill -9, every lookup equals a scan of the same version.
 func TestLookupsEqualScans(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	for seed := range testenv.Seeds(2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -151,7 +151,7 @@ func appliesAsShown(f folder, want string, flags ...string) {
 }
 
 func TestDiffEqualsTheApply(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := salesProject(t, "'scan.startup.mode' = 'earliest-offset'")
 	f.Write("gold.test.yaml", "tests: [{name: wrong, given: {s.sales: []}, expect: {s.shops: [{shop: a, total: 1}]}}]")
@@ -181,7 +181,7 @@ func TestDiffEqualsTheApply(t *testing.T) {
 }
 
 func TestDiffOfAContinuedView(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := salesProject(t, "'scan.startup.mode' = 'latest-offset'")
 	f.Edit("silver.sql", "id > 2", "id > 1")
@@ -197,7 +197,7 @@ func TestDiffOfAContinuedView(t *testing.T) {
 }
 
 func TestPlanHasNoPasswords(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := salesProject(t, "'properties.sasl.password' = 'old-canary-1'")
 	f.Edit("silver.sql", "'old-canary-1'", "'new-canary-2', 'scan.startup.mode' = 'earliest-offset'")
@@ -211,7 +211,7 @@ func TestPlanHasNoPasswords(t *testing.T) {
 }
 
 func TestGoingBack(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f, address := starter(t)
 	f.Edit("weir.yaml", "inherit: prod", "inherit: prod, connections: {postgres: {db: {password: staging-only}}}")
@@ -259,7 +259,7 @@ func TestGoingBack(t *testing.T) {
 }
 
 func TestGoingBackOverALoss(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := salesProject(t, "'scan.startup.mode' = 'latest-offset'")
 	f.Edit("silver.sql", "id > 2", "id > 1")
@@ -284,7 +284,7 @@ func TestGoingBackOverALoss(t *testing.T) {
 
 // The restored job takes no checkpoint by itself, so its reader is still running when the last apply begins.
 func TestRestoringAPinAfterARename(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	write := func(view, value string) {
 		p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW "+view+" AS SELECT "+value+" AS v FROM n")
@@ -321,7 +321,7 @@ func TestRestoringAPinAfterARename(t *testing.T) {
 }
 
 func TestAdvisedCommandCuresAProject(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	f := salesProject(t, "'scan.startup.mode' = 'earliest-offset'")
 	f.Weir("stop", "gold", "--env", "prod")

@@ -249,7 +249,7 @@ func (p *sinkProject) changeKeyedInsert(s testSink) {
 }
 
 func TestChangedInsertIntoTopic(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := newSinkProject(t)
 	s, history := p.topic("o")
@@ -265,7 +265,7 @@ func TestChangedInsertIntoTopic(t *testing.T) {
 }
 
 func TestChangedInsertIntoRedis(t *testing.T) {
-	testenv.Part(t, "servers")
+	testenv.QuickPart(t, "connectors")
 	url, prefix := testenv.Server(t, "redis", "WEIR_REDIS"), rand.Text()
 	p, server := newSinkProject(t), must(redis.DialURL(url))(t)
 	defer server.Close()
@@ -295,7 +295,7 @@ func TestChangedInsertIntoRedis(t *testing.T) {
 
 // Two sinks share the nodes of one query, and part company.
 func TestChangedColumnsOfKeyedTables(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := newSinkProject(t)
 	a, b := p.table("a"), p.table("b")
@@ -326,7 +326,7 @@ func TestChangedColumnsOfKeyedTables(t *testing.T) {
 }
 
 func TestSinksFollowAReplacedInput(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := newSinkProject(t)
 	keyed, _ := p.topic("o")
@@ -361,7 +361,7 @@ func TestSinksFollowAReplacedInput(t *testing.T) {
 }
 
 func TestAppendingSinkGetsNoRowTwice(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := newSinkProject(t)
 	s, want := p.table("log"), ""
@@ -383,7 +383,7 @@ func TestAppendingSinkGetsNoRowTwice(t *testing.T) {
 
 // The fix of a failing query needs no old query. Later, the sink is the only copy of its rows.
 func TestKeyedSinkAfterFailureAndRetention(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := newSinkProject(t)
 	s := p.table("o")
@@ -405,7 +405,7 @@ func TestKeyedSinkAfterFailureAndRetention(t *testing.T) {
 
 // The switch also works with a TTL, with dead letters, and for a query whose input has ended.
 func TestKeyedSinksOfOtherJobs(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := newSinkProject(t)
 	a, b := p.table("a"), p.table("b")

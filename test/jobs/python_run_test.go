@@ -46,7 +46,7 @@ pq.write_table(table, sys.argv[1])
 `
 
 func TestAllTypesAgainstPlainPython(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	usePython(t)
 	for seed := range testenv.Seeds(1) {
@@ -106,7 +106,7 @@ func withScore(t *testing.T, files ...string) *pythonProject {
 }
 
 func TestExceptionsBecomeDeadLettersAndKillsLoseNothing(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	for name, text := range map[string]string{
 		"j.sql": `SET 'errors' = 'files'; SET 'errors.path' = 'DIR/errors';
@@ -127,7 +127,7 @@ func TestExceptionsBecomeDeadLettersAndKillsLoseNothing(t *testing.T) {
 }
 
 func TestFailuresAreNoDeadLetters(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	const view = "CREATE MATERIALIZED VIEW scored AS SELECT score(id) AS s FROM numbers"
 	for want, files := range map[string][]string{
@@ -145,7 +145,7 @@ func TestFailuresAreNoDeadLetters(t *testing.T) {
 }
 
 func TestVerifyAndRefreshUseTheViewsFunctions(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := withScore(t, "killed", "", "j.sql", `SET 'errors' = 'drop';
 		CREATE FUNCTION bucket(s BIGINT) RETURNS INT LANGUAGE PYTHON DETERMINISTIC AS $$ return s % 3 $$;
@@ -170,7 +170,7 @@ func TestVerifyAndRefreshUseTheViewsFunctions(t *testing.T) {
 }
 
 func TestBatchSessions(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := withScore(t)
 	for _, dialect := range sql.Dialects {
@@ -188,7 +188,7 @@ func TestBatchSessions(t *testing.T) {
 }
 
 func TestTestsRunTheFunctions(t *testing.T) {
-	testenv.Part(t, "python")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	p := withScore(t, "j.sql", events+"CREATE MATERIALIZED VIEW v AS SELECT score(id) AS s FROM events",
 		"j.test.yaml", "tests:\n- name: right\n  given: {events: [{id: 4}]}\n  expect: {v: [{s: 8}]}\n- name: wrong\n  given: {events: [{id: 4}]}\n  expect: {v: [{s: 9}]}\n")

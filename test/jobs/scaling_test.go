@@ -45,7 +45,7 @@ sink: {delta: stock.levels}
 // A subtask handles 4 rows a second, because it waits for a service, so the machine's speed hardly matters. The load
 // goes from 2 to 20 rows a second and back.
 func TestAutoscalingFollowsTenfoldLoad(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		<-time.After(250 * time.Millisecond)
 		fmt.Fprint(w, `{"on_hand": 1}`)
@@ -113,7 +113,7 @@ func TestAutoscalingFollowsTenfoldLoad(t *testing.T) {
 
 // An operator stops returning. Status names it, and the upgrade that repairs it loses and repeats no output.
 func TestUpgradePastSlowOperator(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	const rows = 20_000
 	var stuck atomic.Bool
 	out, released := t.TempDir(), make(chan struct{})

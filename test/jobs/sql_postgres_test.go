@@ -41,7 +41,7 @@ func newDatabase(t *testing.T) (*pgx.Conn, *url.URL) {
 
 // The deletes and updates of a table without REPLICA IDENTITY FULL have only its key.
 func TestTotalsOfChangingTable(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	db, server := newDatabase(t)
 	database := server.Path[1:]
 	exec := func(conn *pgx.Conn, statement string) { must(conn.Exec(t.Context(), statement))(t) }

@@ -49,7 +49,7 @@ func blockableLake(t *testing.T, b *rebuildBench, path string) (blocked, refused
 
 // The old query fails while its sink has not committed a complete checkpoint.
 func TestAFailedQueryIsReplacedWithPendingRows(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	b := newRebuildBench(t, "topic")
 	blocked, refused, await := blockableLake(t, b, "/changed/_delta_log/")
 	defer b.cluster.Stop()
@@ -71,7 +71,7 @@ func TestAFailedQueryIsReplacedWithPendingRows(t *testing.T) {
 
 // The new query fails while its sink has not committed a complete checkpoint.
 func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	b := newRebuildBench(t, "topic")
 	blocked, refused, await := blockableLake(t, b, "/staging/")
 	defer b.cluster.Stop()
@@ -99,7 +99,7 @@ func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
 // The first upgrade to the old plan fails because its pack cannot be stored. The next one does not wait for three
 // more restarts.
 func TestAbandoningARebuildIsRetried(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	b := newRebuildBench(t, "topic")
 	var pausedAt atomic.Value // the message in which the leader waits
 	resume := make(chan struct{})

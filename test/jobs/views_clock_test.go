@@ -121,7 +121,7 @@ func TestViewsFollowTheClock(t *testing.T) {
 
 // Each row enters and leaves once, whether it is due at a handover or after it.
 func TestTimeFiltersAreHandedOver(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	b := newClockBench(t, 100*time.Millisecond)
 	var visits []string
@@ -157,7 +157,7 @@ func TestTimeFilterOverAFile(t *testing.T) {
 
 // The job manager keeps a filter frozen, although a pack follows the clock, until the file consents.
 func TestFrozenFilterUntilConsent(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	b := newClockBench(t, 100*time.Millisecond)
 	const query = "SELECT id FROM visits WHERE ts > now();"

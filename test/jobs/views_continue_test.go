@@ -184,7 +184,7 @@ var continuedViews = [][3]struct{ query, loses, rows string }{{
 }}
 
 func TestViewsContinueAfterRetention(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	var c *continuing
 	for step := range continuedInput {
@@ -214,7 +214,7 @@ func TestViewsContinueAfterRetention(t *testing.T) {
 
 // An added column rewrites no file, a failing query can be corrected, and totals survive a retyped source column.
 func TestContinuedViewsSurviveAFailingQuery(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	const totals = "SELECT sum(x) AS s, max(x) AS m, count(DISTINCT x) AS n%s FROM e"
 	views := func(more, total string) string {
@@ -239,7 +239,7 @@ func TestContinuedViewsSurviveAFailingQuery(t *testing.T) {
 }
 
 func TestLostHistoryNeedsItsNameAndComesBack(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	const count = "SELECT count(*) AS n FROM e"
 	c := newContinuing(t, numberedViews("SELECT k, sum(x) AS s FROM e WHERE k > 0 GROUP BY k", count))
@@ -272,7 +272,7 @@ func TestLostHistoryNeedsItsNameAndComesBack(t *testing.T) {
 }
 
 func TestATTLComesAndGoesOverAKeyedSource(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	views := numberedViews("SELECT uid, name FROM u", "SELECT r, count(*) AS n FROM u GROUP BY r")
 	c := newContinuing(t, views)

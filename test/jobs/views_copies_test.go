@@ -237,7 +237,7 @@ func (c *copyCluster) cancel(jobs ...dataflow.Pipeline) {
 }
 
 func TestEachVersionEqualsTheInputThatItNames(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	for seed := range uint64(3) {
 		c := churn(t, seed)
@@ -253,7 +253,7 @@ func TestEachVersionEqualsTheInputThatItNames(t *testing.T) {
 }
 
 func TestAQueryOfAppendsStopsAtADelete(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	c, rng := newCopyCluster(t, nil), rand.New(rand.NewPCG(1, 3))
 	c.append(rng, 2000)

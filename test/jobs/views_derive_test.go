@@ -190,7 +190,7 @@ func TestDerivedChangeReadsNoInput(t *testing.T) {
 
 // Each row counts once, although the first input is gone, records arrive, and the job is restarted and rescaled.
 func TestViewsOnViewsAreDerivedAfterRetention(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	views := `CREATE MATERIALIZED VIEW log AS SELECT k, x FROM e;
 		CREATE MATERIALIZED VIEW v AS SELECT k, sum(x) AS x FROM e GROUP BY k;`

@@ -105,7 +105,7 @@ func newDiamond(t *testing.T) (*copyCluster, *rand.Rand) {
 
 // A view of a table and of its copy mixes no versions, whatever happens to the jobs. One that opts out is the control.
 func TestADiamondIsConsistent(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	c, rng := newDiamond(t)
 	c.run("eventual", false)
 	c.awaitUnion("eventual")
@@ -148,7 +148,7 @@ func TestADiamondIsConsistent(t *testing.T) {
 // The next leader knows that a stopped job has read a version which changed no row. A new reader, which starts at that
 // version, would otherwise stay empty.
 func TestADiamondKeepsProgressWithoutRows(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	c, rng := newDiamond(t)
 	c.stop("strong", false)
 	c.append(rng, 10)
@@ -164,7 +164,7 @@ func TestADiamondKeepsProgressWithoutRows(t *testing.T) {
 
 // A job that cannot resume holds no view back.
 func TestADiamondOutlivesItsInputs(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	for name, end := range map[string]func(*copyCluster){
 		"cancelled": func(c *copyCluster) { c.cancel("gold") },
 		"drained":   func(c *copyCluster) { c.stop("gold", true) },
@@ -187,7 +187,7 @@ func TestADiamondOutlivesItsInputs(t *testing.T) {
 
 // Jobs without periodic checkpoints take their rounds when they are asked for a checkpoint, and when they drain.
 func TestADiamondOnDemand(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	c, rng := newDiamond(t)
 	c.stop("silver", false)
 	request := node.RunRequest{Pack: "silver", Parallelism: 2, KeyGroups: 8}

@@ -35,7 +35,7 @@ import (
 // clock. Every version of every view must be DuckDB's answer over one version of each table, and every view must catch
 // up unless it depends on a stopped job. The seed decides the graph and the history, but not the timing.
 func TestRandomViewGraphs(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	duck := newGraphDatabase(t)
 	for seed := range seeds(t, 8) {
@@ -79,7 +79,7 @@ func controlGraph(t *testing.T, g *viewGraph, guard failpoint.Guard, fault error
 }
 
 func TestViewGraphNeedsRounds(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	g := newViewGraph(1)
 	shared := g.tables[0]
 	gap := g.add(1, gapShape, shared, g.add(0, groupShape, shared))
@@ -96,7 +96,7 @@ func TestViewGraphNeedsRounds(t *testing.T) {
 }
 
 func TestViewGraphNeedsWatermarks(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	g := newViewGraph(0)
 	bronze := g.add(0, filterShape, g.topic)
 	sums := g.add(1, tumbleShape, bronze)

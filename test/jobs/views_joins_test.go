@@ -58,7 +58,7 @@ func withUniqueThings(steps []step) []step {
 }
 
 func TestRandomJoins(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	o := newOracle(t)
 	for seed := range seeds(t, 30) {

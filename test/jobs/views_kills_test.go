@@ -66,7 +66,7 @@ func (l *lake) inputVersions(v *deltalake.Table, s *deltalake.Snapshot) map[stri
 // Each seed is one job with 10 views over three Delta tables. Its process is killed at random moments, and each run has
 // another parallelism. Every version of every view must be DuckDB's answer for the input versions that it names.
 func TestRandomViewsWithKills(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	o := newOracle(t)
 	for seed := range seeds(t, 1) {

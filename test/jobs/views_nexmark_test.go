@@ -16,7 +16,7 @@ import (
 // All Nexmark queries run as views of one job, and q10 into a table. Their answers come from the separately written
 // queries for DuckDB. The day changes within the events.
 func TestNexmarkViews(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	l, o, events := newLake(t), newOracle(t), t.TempDir()
 	generator := nexmark.NewGenerator(nexmark.Config{Density: 1000, Start: time.Date(2015, 7, 15, 23, 59, 40, 0, time.UTC)})

@@ -186,7 +186,7 @@ func seeds(t *testing.T, n int) iter.Seq[uint64] {
 
 // Each seed has two queries. Ten seeds share a history.
 func TestRandomQueries(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	o := newOracle(t)
 	var steps []step
@@ -205,7 +205,7 @@ func TestRandomQueries(t *testing.T) {
 }
 
 func TestLostRecordsAreNoticed(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	o, steps, noticed := newOracle(t), history(1, 3), 0
 	o.load(steps)
 	for seed := range uint64(6) {

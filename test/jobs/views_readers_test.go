@@ -77,7 +77,7 @@ func TestSparkReadsViews(t *testing.T) {
 }
 
 func TestACancelledReaderLeavesNoNote(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	c := newCopyCluster(t, nil)
 	notes := func() (n int) {

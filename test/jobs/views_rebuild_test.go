@@ -106,7 +106,7 @@ func (b *rebuildBench) sources() (n int) {
 
 // The second change loses its cluster while the sources are held, or else right after they were merged.
 func TestRebuiltViewsShareTheirSources(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	const changes = 2
 	for _, input := range []string{"topic", "folder", "table"} {
@@ -140,7 +140,7 @@ func TestRebuiltViewsShareTheirSources(t *testing.T) {
 
 // One source is held while the other advances. Without AlignWith, which is the control, both read all records.
 func TestAlignedSourcesStopAtTheSameRecord(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	for _, input := range []string{"topic", "folder", "table"} {
 		t.Run(input, func(t *testing.T) {
@@ -190,7 +190,7 @@ var restartModes = map[string]fsm.Options{
 }
 
 func TestARebuildAndItsOldQueryAreIndependent(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	const failsAt5 = "v + 0 / (v - 5)"
 	for mode, options := range restartModes {
@@ -255,7 +255,7 @@ func TestARebuildAndItsOldQueryAreIndependent(t *testing.T) {
 
 // The second partition is empty, so the windows close only after the idle timeout.
 func TestARebuildKeepsClosedWindows(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	for _, way := range []string{"upgrade", "fresh", "drained", "table"} {
 		t.Run(way, func(t *testing.T) {
@@ -301,7 +301,7 @@ func TestARebuildKeepsClosedWindows(t *testing.T) {
 }
 
 func TestAJobWhoseInputsEndIsUpgraded(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	b := newRebuildBench(t, "topic")
 	text := func(rate int, value string) string {
 		return fmt.Sprintf(`CREATE TABLE g (v INT) WITH ('connector' = 'datagen', 'rows-per-second' = '%d',
@@ -317,7 +317,7 @@ func TestAJobWhoseInputsEndIsUpgraded(t *testing.T) {
 }
 
 func TestAReaderFollowsTheRebuildOfAnEmptyView(t *testing.T) {
-	testenv.Part(t, "projects")
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	b := &splitBench{bench: newBench(t, "t")}
 	writer := &rebuildBench{bench: b.bench}

@@ -35,7 +35,7 @@ func runSQL(t testing.TB, dir, text string, parallelism int) {
 
 // Each run has another query, and replaces the view.
 func TestViewsOfAJobThatEnds(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "sales.jsonl")

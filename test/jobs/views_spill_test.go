@@ -133,7 +133,7 @@ func (j *spillingJob) awaitDeferredRows() {
 // A bulk load is handed over to other subtasks, and the cluster is stopped during a bulk update, which moves rows to
 // other keys. Each row counts once.
 func TestViewsAreLoadedInBulk(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	j := newSpillingJob(t, 100_000, 4<<20)
 	j.cluster.Options.CheckpointInterval = time.Hour

@@ -16,7 +16,7 @@ import (
 )
 
 func TestTheStateOfViewsIsFoundByValue(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	c := newContinuing(t, numberedViews(
 		"SELECT k, count(*) AS n FROM e JOIN u ON k = uid GROUP BY k HAVING sum(x) > 0", "SELECT uid FROM u",
@@ -46,7 +46,7 @@ func TestTheStateOfViewsIsFoundByValue(t *testing.T) {
 
 // The job manager runs a pack of its own for a view whose groups have its row ids.
 func TestAJobWithGroupIDsIsStartedAgain(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	const totals = "SELECT k, sum(x) AS s FROM e GROUP BY k"
 	c := newContinuing(t, numberedViews(totals))
@@ -68,7 +68,7 @@ func TestAJobWithGroupIDsIsStartedAgain(t *testing.T) {
 
 // The aggregate computes that expression, but its state is not to blame.
 func TestAFailingExpressionOverGroupsIsCorrected(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	const query = "SELECT k, 60 DIV (sum(x) - %d) AS q FROM e WHERE k > 0 GROUP BY k"
 	c := newContinuing(t, numberedViews(fmt.Sprintf(query, 31)))
@@ -90,7 +90,7 @@ func TestAFailingExpressionOverGroupsIsCorrected(t *testing.T) {
 
 // Groups that expire while the job is down still hand over the ids of their rows.
 func TestExpiredGroupsHandOverTheirRows(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	const ttl, groups = "SET 'table.exec.state.ttl' = '1 s';", " FROM e WHERE id IN (1, 3, 5, 7) GROUP BY k"
 	c := newContinuing(t, ttl+numberedViews("SELECT k, max(y) + 1 AS m"+groups))

@@ -137,7 +137,7 @@ func (w *warehouse) view(n int) string {
 
 // The job manager orders the joins, an edit is derived from their state, and the order survives the edit.
 func TestAReorderedViewIsDerived(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	w := newWarehouse(t, 0.01)
 	c := cluster.Start(t, node.Options{Lake: filepath.Join(w.dir, "lake"), CheckpointInterval: 200 * time.Millisecond})
@@ -167,7 +167,7 @@ func TestAReorderedViewIsDerived(t *testing.T) {
 }
 
 func TestTPCHViews(t *testing.T) {
-	testenv.Part(t, "views")
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	w, text := newWarehouse(t, 0.01), ""
 	w.orders *= 50

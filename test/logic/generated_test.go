@@ -65,7 +65,7 @@ func numberFromEnv(t *testing.T, name string, otherwise int) int {
 // Generated expressions and queries have real Spark's answer in every place. The portable queries have it in plain
 // DuckDB too.
 func TestGenerated(t *testing.T) {
-	testenv.Part(t, "spark-expressions")
+	testenv.QuickPart(t, "spark")
 	g := suite.Generator{Folder: "testdata", Seed: uint64(numberFromEnv(t, "WEIR_SPARK_SEED", 20270101))}
 	g.Product = *product
 	queries := numberFromEnv(t, "WEIR_LOGIC_QUERIES", 1000)

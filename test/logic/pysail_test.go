@@ -15,7 +15,7 @@ import (
 // Batch SQL gives none of pysail's queries another answer than real Spark does, and answers 90 % of the plain ones.
 // Differences in nullability are counted, and do not fail the test.
 func TestPysail(t *testing.T) {
-	testenv.Part(t, "spark-expressions")
+	testenv.Part(t, "spark")
 	var all []*suite.File
 	groups := readFeatures(t)
 	for _, files := range groups {

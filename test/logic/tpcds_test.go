@@ -18,7 +18,7 @@ import (
 
 // Spark's texts of the TPC-DS queries give on Delta tables what plain DuckDB gives on its own tables.
 func TestTPCDSFromSparksTexts(t *testing.T) {
-	testenv.Part(t, "spark-expressions")
+	testenv.Part(t, "spark")
 	files, _ := filepath.Glob(filepath.Join(os.Getenv("WEIR_SPARK_TPCDS"), "q*.sql"))
 	if len(files) == 0 {
 		testenv.Missing(t, "set WEIR_SPARK_TPCDS to the folder that deploy/real/spark.sh tpcds prints")

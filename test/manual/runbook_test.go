@@ -16,7 +16,7 @@ import (
 
 // The commands of the runbook succeed in one shell, and print what the page says.
 func TestRunbook(t *testing.T) {
-	testenv.Part(t, "scenarios")
+	testenv.Part(t, "faults")
 	r := newReader(t, patience)
 	r.repeats = func(c command) bool {
 		return c.words[0] == "count" || slices.ContainsFunc([]string{"history", "dag runs"}, c.is) || c.is("nodes") && !c.is("nodes keys") && !c.is("nodes drain")

@@ -87,7 +87,7 @@ func until[T any](t *testing.T, do func() (T, error)) (v T) {
 
 // A table in the object store that WEIR_S3_ENDPOINT names, if any.
 func TestRealS3(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	data, bucket := testenv.Server(t, "s3", "WEIR_S3_DATA"), fmt.Sprintf("weir-delta-%d", os.Getpid())
 	if err := os.Mkdir(filepath.Join(data, bucket), 0o777); err != nil {
 		t.Fatal(err)

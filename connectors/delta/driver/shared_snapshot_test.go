@@ -290,7 +290,7 @@ os._exit(0)
 `
 
 func TestSharedSnapshotOfDeltaRS(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	for seed := range uint64(4) {
 		dir, later := t.TempDir(), t.TempDir()
 		cmd := exec.Command(testenv.Python(t), "-c", deltaRSHistory, dir, later, fmt.Sprint(seed))

@@ -129,7 +129,7 @@ func TestSuccessTime(t *testing.T) {
 }
 
 func TestOthersReadTheFiles(t *testing.T) {
-	testenv.Part(t, "readers")
+	testenv.QuickPart(t, "tables")
 	dir, shops := t.TempDir(), []string{"a/b", "x=1", "50%", "%2F", "Köln Süd", "a+b", "..", "q?#:*[\"'\\", ""}
 	type nested struct {
 		ID    int32

@@ -86,7 +86,7 @@ func TestFolderStore(t *testing.T) {
 }
 
 func TestS3(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	bucket := must(os.MkdirTemp(testenv.Server(t, "s3", "WEIR_S3_DATA"), "files-"))
 	defer os.RemoveAll(bucket)
 	testPlace(t, "s3://"+filepath.Base(bucket)+"/top", "?endpoint="+testenv.Server(t, "s3", "WEIR_S3_ENDPOINT"), filesdecl.FTPAccount{})
@@ -155,7 +155,7 @@ server.serve_forever()
 `
 
 func TestFTP(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	python, err := exec.Command(filepath.Join(testenv.Root(t), "deploy/real/py.sh"), "ftp").Output()
 	if err != nil {
 		testenv.Missing(t, "deploy/real/py.sh ftp cannot install pyftpdlib: %v", err)
@@ -188,6 +188,6 @@ func TestFTP(t *testing.T) {
 }
 
 func TestHDFS(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	testPlace(t, testenv.Server(t, "hdfs", "WEIR_HDFS")+"/"+uuid.NewString(), "", filesdecl.FTPAccount{})
 }

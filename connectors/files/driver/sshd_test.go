@@ -18,7 +18,7 @@ import (
 // OpenSSH's server keeps each line once while it is killed between and within the steps of a job
 // (deploy/real/sftp.sh).
 func TestSSHD(t *testing.T) {
-	testenv.Part(t, "servers")
+	testenv.QuickPart(t, "connectors")
 	place, script := testenv.Server(t, "sftp", "WEIR_SFTP"), os.Getenv("WEIR_SFTP_SCRIPT")
 	port := place[strings.LastIndexByte(place, ':')+1:]
 	port = port[:strings.IndexByte(port, '/')]

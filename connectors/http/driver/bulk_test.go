@@ -140,7 +140,7 @@ func TestBulk(t *testing.T) {
 // A server that is killed while batches are under way has each row once, also where the sink dies before it knows that one
 // was taken, and sends it again.
 func TestBulkKilled(t *testing.T) {
-	testenv.Part(t, "servers")
+	testenv.QuickPart(t, "connectors")
 	url, name, crash := searching(t)
 	lake := t.TempDir()
 	o := batchtest.Open[price](t, Bulk{}, httpdecl.Bulk(url, name), lake)

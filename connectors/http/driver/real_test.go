@@ -24,7 +24,7 @@ func searching(t *testing.T) (url, name string, crash func()) {
 // A server that does not keep to the keys of batches and is killed has each row that was posted at least once. Its pages give
 // each document once, though it is killed between them and the reader begins anew.
 func TestKilled(t *testing.T) {
-	testenv.Part(t, "servers")
+	testenv.QuickPart(t, "connectors")
 	url, name, crash := searching(t)
 	o := batchtest.Open[price](t, Sink{}, httpdecl.To(url+"/"+name+"/_doc", httpdecl.Batch(1)), t.TempDir())
 	const sent = 400

@@ -59,7 +59,7 @@ var users = []string{"http", "failover", "buffer", "mirror"}
 // Each user of the outbox is killed while it stages objects, before a commit, and while it deletes objects. Every row
 // arrives once, and nothing is left.
 func TestCrashes(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	points := append(failpoint.OutboxPoints(), failpoint.RaftAfter)
 	for _, user := range users {
 		t.Run(user, func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestCrashes(t *testing.T) {
 
 // Negative control: if abandoned objects are deleted before the restored checkpoint is committed, its rows are missed.
 func TestCrashesWithEarlyCleanup(t *testing.T) {
-	testenv.Part(t, "faults-quick")
+	testenv.QuickPart(t, "faults")
 	for _, user := range users {
 		t.Run(user, func(t *testing.T) {
 			j, s := newJob(t, user)

@@ -285,7 +285,7 @@ func TestAnswers(t *testing.T) {
 
 // Random histories on a real broker, if WEIR_KAFKA names one.
 func TestSinkOnRealKafka(t *testing.T) {
-	testenv.Part(t, "kafka")
+	testenv.QuickPart(t, "kafka")
 	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	brokers := realBrokers()
 	for seed := range uint64(4) {
@@ -301,7 +301,7 @@ func TestSinkOnRealKafka(t *testing.T) {
 // A prepared transaction outlives kill -9 of the broker, and a commit that began
 // while the broker was down succeeds when it is back.
 func TestSinkBrokerKilled(t *testing.T) {
-	testenv.Part(t, "kafka")
+	testenv.QuickPart(t, "kafka")
 	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	script, brokers := "../../../deploy/real/kafka.sh", realBrokers()
 	_, port, _ := strings.Cut(brokers[0], ":")
@@ -347,7 +347,7 @@ func TestSinkBrokerKilled(t *testing.T) {
 
 // A broker that is killed while a topic is read gives each record once, though the reader begins anew from its last checkpoint.
 func TestSourceBrokerKilled(t *testing.T) {
-	testenv.Part(t, "kafka")
+	testenv.QuickPart(t, "kafka")
 	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	brokers := realBrokers()
 	crash := batchtest.Restart(t, "kafka", "kill9", brokers[0])
@@ -379,7 +379,7 @@ func TestSourceBrokerKilled(t *testing.T) {
 // The source on a real broker: aborted transactions are left out, a bounded read
 // ends behind their markers, new partitions are found, offsets are stored.
 func TestSourceOnRealKafka(t *testing.T) {
-	testenv.Part(t, "kafka")
+	testenv.QuickPart(t, "kafka")
 	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	brokers := realBrokers()
 	topic := unique("source")

@@ -31,7 +31,7 @@ func guard(t *testing.T, reg *sr.Client, subject string, level sr.CompatibilityL
 // A schema that does not fit the newest one in the registry is refused before a job starts, and
 // when its sink opens: with the registry's reason, where this registry tells one.
 func TestRegistryIncompatible(t *testing.T) {
-	testenv.Part(t, "kafka")
+	testenv.QuickPart(t, "kafka")
 	reg, url := realRegistry(t)
 	for format, old := range map[string]sr.Schema{
 		"avro":        {Type: sr.TypeAvro, Schema: `{"type":"record","name":"order","fields":[{"name":"n","type":"string"}]}`},
@@ -58,7 +58,7 @@ func TestRegistryIncompatible(t *testing.T) {
 // A field that is added flows through a source that runs, which does not know it; one that knows
 // it reads old rows as well.
 func TestRegistryCompatible(t *testing.T) {
-	testenv.Part(t, "kafka")
+	testenv.QuickPart(t, "kafka")
 	reg, url := realRegistry(t)
 	was := order{"old", time.Date(2026, 3, 4, 5, 6, 7, 8000, time.UTC), 7}
 	type order struct {

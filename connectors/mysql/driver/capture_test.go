@@ -76,7 +76,7 @@ func TestXAIsCounted(t *testing.T) {
 
 // What the log does not tell stops a source of change records, with the table and the cause.
 func TestStops(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		for cause, sql := range map[string][]string{
 			"cascade":          {"DELETE FROM root"},
@@ -121,7 +121,7 @@ func TestPossibleCascade(t *testing.T) {
 // A checkpoint knows the old types, so a harmless change during downtime is no reason to stop. After any other, the
 // option unlogged_changes decides.
 func TestUnloggedChanges(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY, v varchar(3)) PARTITION BY LIST (id) (PARTITION odd VALUES IN (1, 3), PARTITION even VALUES IN (2))", "INSERT INTO a VALUES (1, ''), (2, '')")
 		x := d.open(nil, "tables", "a")
@@ -140,7 +140,7 @@ func TestUnloggedChanges(t *testing.T) {
 
 // The rows of an XA transaction come when it commits, even if it was prepared before the snapshot or the checkpoint.
 func TestXA(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (0)")
 		prepare := func(id int) *database {
@@ -165,7 +165,7 @@ func TestXA(t *testing.T) {
 
 // A snapshot reads each row once, across chunks and a restart, whatever the type of the key.
 func TestKeyOrder(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		const rows = 20_500
 		d.do("CREATE TABLE ten (n int)", "INSERT INTO ten VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9)",
@@ -194,7 +194,7 @@ func TestKeyOrder(t *testing.T) {
 
 // A position from before schemas were stored is continued, and one from another server is refused.
 func TestOldPosition(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY)")
 		at, err := d.c.executed(t.Context())
@@ -214,7 +214,7 @@ func TestOldPosition(t *testing.T) {
 
 // The lock for a snapshot does not wait for readers, and gives up behind a writer instead of holding up others.
 func TestSnapshotLock(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY)")
 		cfg, err := connection("default", d.settings)
@@ -244,7 +244,7 @@ func TestSnapshotLock(t *testing.T) {
 
 // Polling keeps no locks on the rows that it is going to read.
 func TestPollLocks(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY, n int)", "INSERT INTO a VALUES (1, 1), (2, 2)")
 		r := &reader{Reader: &changes.Reader{Options: changes.Options{Growing: "n"}, Relations: []*changes.Relation{{SQL: "a"}}}}
@@ -260,7 +260,7 @@ func TestPollLocks(t *testing.T) {
 
 // An upsert changes only the row that has its key. A collision on another unique key is the row's fault.
 func TestOtherUniqueKey(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("SET sql_mode = 'STRICT_ALL_TABLES'", "CREATE TABLE a (id int PRIMARY KEY, shop varchar(9), sku int, n int, UNIQUE (shop, sku))", "INSERT INTO a VALUES (1, 'x', 1, 0), (2, 'x', 2, 0)")
 		for row, refused := range map[string]bool{"1, 'X', 1, 7": false, "3, 'y', 1, 8": false, "2, 'z', 9, 9": true, "2, NULL, 2, 9": true, "1, 'x', 2, 9": true} {
@@ -275,7 +275,7 @@ func TestOtherUniqueKey(t *testing.T) {
 
 // An upsert into a table in which it can find no row is refused.
 func TestUpsertNeedsKey(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		s := &server{cfg: &config{database: d.settings["connections.mysql.default.database"]}}
 		for columns, refused := range map[string]bool{"sku int, KEY (sku)": true, "id serial, sku int": true, "id serial, sku int UNIQUE": false} {
@@ -289,7 +289,7 @@ func TestUpsertNeedsKey(t *testing.T) {
 
 // A value is the same in a snapshot and in the log.
 func TestValues(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		texts := []string{"''", "' a '", "'ß€😀'", "_latin1 X'81ff'"}
 		times := []string{"'0000-00-00'", "'0000-01-01'", "'1000-01-01 00:00:00.05'", "'1970-01-01 00:00:01'", "'9999-12-31 23:59:59.4'"}

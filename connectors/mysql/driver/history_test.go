@@ -84,7 +84,7 @@ func (d *database) wantStop(at []dataflow.SplitState, want string) {
 
 // A server that is restored from a disk copy gives the GTIDs that it has lost to new transactions.
 func TestRestoredServer(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			s := newOwnServer(t, kind, "13317")
@@ -117,7 +117,7 @@ func TestRestoredServer(t *testing.T) {
 
 // A source goes on with a promoted replica only if that has all that was read.
 func TestPromotedReplica(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	for kind, follow := range map[string]string{
 		"mysql":   "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 13317, SOURCE_USER = 'root', SOURCE_AUTO_POSITION = 1",
 		"mariadb": "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = 13317, MASTER_USER = 'root', MASTER_USE_GTID = slave_pos",

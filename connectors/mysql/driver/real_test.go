@@ -102,7 +102,7 @@ func (d *database) want(got []string, want ...string) {
 // The rows that a table has come first, then what becomes of them, each once, also behind a checkpoint; a value is the
 // same from the table and from the log.
 func TestFollow(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int unsigned PRIMARY KEY, s varchar(20) CHARACTER SET latin1, e enum('x','y'), z set('p','q'), d decimal(8,2), f float, b binary(3), t timestamp NULL, w datetime(3), u bigint unsigned, j json)")
 		row := "'Zoë', 'y', 'p,q', 1.5, 0.1234567, 'a', '2026-12-24 10:00:00', '2026-12-24 10:00:00.123', 18446744073709551615, '{\"k\": 1}'"
@@ -129,7 +129,7 @@ func TestFollow(t *testing.T) {
 
 // Types that only MariaDB has are the same text from the table and from the log.
 func TestOpaque(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		if d.c.flavor != mysql.MariaDBFlavor {
 			testenv.NotApplicable(d.t, "it is MySQL")
@@ -162,7 +162,7 @@ func TestOpaque(t *testing.T) {
 
 // A table that is made anew under its name, or gets it, is copied and followed at once; the rows of one that is dropped stay.
 func TestMadeAnew(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY, v text)", "CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO a VALUES (1, 'x')")
 		x := d.open(nil, "tables", "a,b")
@@ -194,7 +194,7 @@ func TestMadeAnew(t *testing.T) {
 
 // By a growing column a row is waited for that was added earlier and is committed later.
 func TestGrowing(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY AUTO_INCREMENT, v text)", "INSERT INTO a (v) VALUES ('x')")
 		x := d.open(nil, "tables", "a", "growing", "id", "every", "10ms")
@@ -228,7 +228,7 @@ func TestGrowing(t *testing.T) {
 
 // A checkpoint's rows are written once, and those that the database can never take are told.
 func TestSink(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Together, batchtest.Refuses, batchtest.Matched, batchtest.Statements} {
 			try(d.t, Sink{}, d.settings, d.all)
@@ -238,7 +238,7 @@ func TestSink(t *testing.T) {
 
 // A server that is killed loses no row and doubles none, in either direction.
 func TestKilled(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	onServers(t, func(d *database) {
 		name, address := "mysql", strings.Split(d.t.Name(), "/")[1]
 		if d.c.flavor == mysql.MariaDBFlavor {

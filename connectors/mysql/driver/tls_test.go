@@ -58,7 +58,7 @@ func TestEveryParameterHasAnEffect(t *testing.T) {
 // A client certificate alone once had no effect, and still must not break a connection. The test's MariaDB has no TLS,
 // and its MySQL does not trust the certificate.
 func TestOptionalTLSFallsBack(t *testing.T) {
-	testenv.Part(t, "databases")
+	testenv.QuickPart(t, "databases")
 	cert, key := batchtest.Certificate(t)
 	onServers(t, func(d *database) {
 		d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")

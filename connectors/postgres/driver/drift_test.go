@@ -43,7 +43,7 @@ func (d *database) reset() {
 
 // Each statement either needs a new snapshot for the reason given, or needs none.
 func TestDrift(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	s := &server{cfg: &config{publication: "given"}}
 	for _, tt := range []struct{ table, sql, want string }{
@@ -91,7 +91,7 @@ func TestDrift(t *testing.T) {
 
 // Change records up to a rewrite are delivered, and then a new snapshot, also if it happened while the job was down.
 func TestRewriteWhileDown(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int, n int, PRIMARY KEY (id) INCLUDE (n))", "INSERT INTO a VALUES (1, 1)")
 	x := d.mustOpen(nil, "tables", "a")
@@ -104,7 +104,7 @@ func TestRewriteWhileDown(t *testing.T) {
 
 // A table that takes the name of another listed table is followed under that name.
 func TestRenamedToListedName(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
 	x := d.mustOpen(nil, "tables", "a,b")
@@ -119,7 +119,7 @@ func TestRenamedToListedName(t *testing.T) {
 
 // A table whose log would be incomplete is refused, and the application can still change it.
 func TestRefusedTables(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	const plain, parted = "CREATE TABLE a (id int PRIMARY KEY, n int); ", "CREATE TABLE a (id int PRIMARY KEY) PARTITION BY HASH (id); "
 	const partition = "TABLE p PARTITION OF a FOR VALUES WITH (MODULUS 1, REMAINDER 0); "
@@ -152,7 +152,7 @@ func TestRefusedTables(t *testing.T) {
 
 // A table that loses its key stops the job and leaves Weir's publication. With a key again, it gets a new snapshot.
 func TestKeyLost(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
 	x := d.mustOpen(nil, "tables", "a")
@@ -166,7 +166,7 @@ func TestKeyLost(t *testing.T) {
 }
 
 func TestRowSecurity(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("DROP ROLE IF EXISTS auditor", "CREATE ROLE auditor LOGIN REPLICATION", "CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)",
 		"ALTER TABLE a ENABLE ROW LEVEL SECURITY", "GRANT SELECT ON a TO auditor", "CREATE PUBLICATION given FOR TABLE a")
@@ -178,7 +178,7 @@ func TestRowSecurity(t *testing.T) {
 
 // Settings of the database change no value, and intervals keep the style that the job began with.
 func TestSettings(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	set := func(setting string) { d.do("ALTER DATABASE testsettings SET " + setting) }
 	set("extra_float_digits = -5")
@@ -209,7 +209,7 @@ func TestSettings(t *testing.T) {
 
 // A snapshot gives up its locks when DDL waits for them, because writers would queue behind that DDL.
 func TestSnapshotYields(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY, v text)", "INSERT INTO a SELECT i, repeat('x', 600) FROM generate_series(1, 50000) i")
 	x := d.mustOpen(nil, "tables", "a")
@@ -245,7 +245,7 @@ func TestSnapshotYields(t *testing.T) {
 
 // The first poll reads rows with null in the incremental column, and later ones stop at new such rows.
 func TestGrowingNulls(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	open := func(at []dataflow.SplitState, more ...string) *batchtest.Reading {
 		return d.mustOpen(at, append([]string{"tables", "a", "growing", "n", "every", "10ms"}, more...)...)

@@ -61,7 +61,7 @@ func TestReplayOfLastTransaction(t *testing.T) {
 
 // A checkpoint and a slot of an earlier release resume, and then have what a failover needs.
 func TestReleasedPositionGetsHistory(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)", "CREATE PUBLICATION weir_shop_source FOR TABLE a")
 	released := changes.Place{
@@ -81,7 +81,7 @@ func TestReleasedPositionGetsHistory(t *testing.T) {
 }
 
 func TestResumeSlot(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t).from("1", "prod")
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)", "CREATE PUBLICATION given FOR TABLE a",
 		"SELECT pg_create_logical_replication_slot('prepared', 'pgoutput')", "INSERT INTO a VALUES (2)",
@@ -99,7 +99,7 @@ func TestResumeSlot(t *testing.T) {
 
 // The plan of a project finds a restored server as the job would, and leaves the slot as it is.
 func TestCheckPositionComparesTheLog(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
 	x := d.mustOpen(nil, "tables", "a")
@@ -127,7 +127,7 @@ func TestCheckPositionComparesTheLog(t *testing.T) {
 
 // A server that waits for a standby does not look idle.
 func TestLogHeldBackForStandby(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
 	x := d.mustOpen(nil, "tables", "a")

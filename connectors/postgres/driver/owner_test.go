@@ -40,7 +40,7 @@ func (d *database) wantRefused(words string, options ...string) {
 }
 
 func TestSlotOwner(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t) // it has no identity, and so records no owner, like an older version
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (id int PRIMARY KEY)")
 	d.do("INSERT INTO a VALUES (1)", "INSERT INTO b VALUES (7)")
@@ -80,7 +80,7 @@ func TestSlotOwner(t *testing.T) {
 
 // A user who may only read cannot record an owner. Its slot is protected all the same.
 func TestSlotOfReadOnlyUser(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)", "CREATE PUBLICATION given FOR TABLE a",
 		"DROP ROLE IF EXISTS slot_reader", "CREATE ROLE slot_reader LOGIN REPLICATION", "GRANT SELECT ON a TO public")

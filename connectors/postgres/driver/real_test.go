@@ -97,7 +97,7 @@ func (d *database) want(got []string, want ...string) {
 
 // The rows that a table has come first, then what becomes of them, each once, also behind a checkpoint.
 func TestFollow(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE orders (id int PRIMARY KEY, note text, price numeric(8,2))", "INSERT INTO orders VALUES (1, 'a', 1.5), (2, NULL, 2)")
 	x := d.mustOpen(nil, "tables", "orders")
@@ -114,7 +114,7 @@ func TestFollow(t *testing.T) {
 // What was confirmed comes again from a server that was killed, unless the job's place is asked for; and there is no
 // way back behind it.
 func TestPlaces(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "INSERT INTO a VALUES (1)")
 	x := d.mustOpen(nil, "tables", "a")
@@ -150,7 +150,7 @@ func TestPlaces(t *testing.T) {
 // A source whose tables do not change gets a checkpoint only when its position differs. That is enough for its slot to
 // follow the changes of other tables. On a quiet server the position stays, and no transaction is open.
 func TestIdleSlot(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE other (id int)", "INSERT INTO a VALUES (1)")
 	x := d.mustOpen(nil, "tables", "a")
@@ -204,7 +204,7 @@ func TestIdleSlot(t *testing.T) {
 
 // A table that was not read for a while is copied again: nobody knows what became of its rows.
 func TestTableComesBack(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO b VALUES (1)")
 	x := d.mustOpen(nil, "tables", "a,b")
@@ -222,7 +222,7 @@ func TestTableComesBack(t *testing.T) {
 // A table that is made anew under its name is copied and followed at once, as soon as its rows have a key, while one that is
 // dropped keeps its rows.
 func TestMadeAnew(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY, v text)", "CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO a VALUES (1, 'x')")
 	x := d.mustOpen(nil, "tables", "a,b")
@@ -251,7 +251,7 @@ func TestMadeAnew(t *testing.T) {
 
 // A publication that somebody else made has the tables.
 func TestPublication(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE b (id int PRIMARY KEY)", "CREATE PUBLICATION theirs FOR TABLE b")
 	if _, err := d.open(nil, "tables", "a,b", "publication", "theirs"); err == nil || !strings.Contains(err.Error(), "let its owner run ALTER PUBLICATION theirs ADD TABLE public.a") {
@@ -261,7 +261,7 @@ func TestPublication(t *testing.T) {
 
 // A table's name is written as people say it, with capitals and spaces, and of another schema.
 func TestNames(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE SCHEMA sales", `CREATE TABLE sales."Order Items" (id int PRIMARY KEY)`, `INSERT INTO sales."Order Items" VALUES (1)`)
 	d.want(d.mustOpen(nil, "tables", "sales.Order Items").Rows(1), "insert id=1")
@@ -299,7 +299,7 @@ func (d *database) one(sql string) string {
 // A copy that was interrupted goes on behind its last row, and changes made meanwhile count once, whatever part of the
 // copy has them.
 func TestInterruptedCopy(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (k text, n int, v int, PRIMARY KEY (k, n))", "INSERT INTO a SELECT 'k' || i % 10, i, 0 FROM generate_series(1, 6000) i")
 	x := d.mustOpen(nil, "tables", "a")
@@ -344,7 +344,7 @@ func TestInterruptedCopy(t *testing.T) {
 
 // By a growing column no row is passed over whose transaction ends later than one behind it.
 func TestGrowing(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id serial PRIMARY KEY, v text)", "INSERT INTO a (v) VALUES ('x')")
 	x := d.mustOpen(nil, "tables", "a", "growing", "id", "every", "10ms")
@@ -380,7 +380,7 @@ func TestGrowing(t *testing.T) {
 // A transaction gives its rows the time at which it began, also if it writes the first much later. One that never does is not
 // waited for any more.
 func TestGrowingTime(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int, at timestamptz DEFAULT now())")
 	x := d.mustOpen(nil, "tables", "a", "growing", "at", "every", "10ms")
@@ -416,7 +416,7 @@ func TestGrowingTime(t *testing.T) {
 
 // A checkpoint's rows are written once, and those that the database can never take are told.
 func TestSink(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Together, batchtest.Refuses, batchtest.Matched, batchtest.Statements, batchtest.Settles} {
 		try(t, Sink{}, d.settings, d.all)
@@ -425,7 +425,7 @@ func TestSink(t *testing.T) {
 
 // A server that is killed loses no row and doubles none, in either direction.
 func TestKilled(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	cfg, err := connection("default", d.settings)
 	if err != nil {
@@ -445,7 +445,7 @@ func TestKilled(t *testing.T) {
 
 // What PostgreSQL refuses is told with what it says of the value, and what cures a key.
 func TestRefused(t *testing.T) {
-	testenv.Part(t, "postgres")
+	testenv.QuickPart(t, "databases")
 	d := realDatabase(t)
 	d.do("CREATE TABLE a (id int, price numeric(4,2), CHECK (id <> 5))")
 	for sql, want := range map[string]string{

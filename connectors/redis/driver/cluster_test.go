@@ -60,7 +60,7 @@ func startNode(t *testing.T) *node {
 // Sources and sinks reach the keys of all nodes, and go on when a replica replaces the node that their URL names.
 // They also follow a slot during and after its migration.
 func TestCluster(t *testing.T) {
-	testenv.Part(t, "servers")
+	testenv.QuickPart(t, "connectors")
 	first, second, replica := startNode(t), startNode(t), startNode(t)
 	first.must(t, "CLUSTER", "ADDSLOTSRANGE", 0, 8191)
 	second.must(t, "CLUSTER", "ADDSLOTSRANGE", 8192, 16383)

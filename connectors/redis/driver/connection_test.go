@@ -12,7 +12,7 @@ import (
 
 // The user, the password and the database of a URL reach the server.
 func TestLogin(t *testing.T) {
-	testenv.Part(t, "servers")
+	testenv.QuickPart(t, "connectors")
 	url := testenv.Server(t, "redis", "WEIR_REDIS")
 	as := func(login string) string { return strings.Replace(url, "//", "//"+login+"@", 1) }
 	ask(t, url, "ACL", "SETUSER", "ann", "on", ">hush", "+client", "+select")

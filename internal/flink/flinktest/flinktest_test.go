@@ -20,7 +20,7 @@ func event(table string, k, second int) flink.Row {
 
 // The runner keeps the order of rows and watermarks, and goes on after a script fails.
 func TestRunner(t *testing.T) {
-	testenv.Part(t, "flink")
+	testenv.Part(t, "sql")
 	tests := []struct {
 		name   string
 		script flink.Script

@@ -55,7 +55,7 @@ func open(t *testing.T, o Options) *Store {
 }
 
 func TestConforms(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint := server(t)
 	name := container(t, endpoint)
 	n := 0
@@ -76,13 +76,13 @@ const testPart = 256 << 10
 
 // Without a prefix the container's root is the store's.
 func TestWholeBucket(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint := server(t)
 	objstoretest.RunRoot(t, open(t, Options{Container: container(t, endpoint), Endpoint: endpoint}))
 }
 
 func TestMissingBucket(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	objstoretest.RunMissing(t, open(t, Options{Container: "weir-no-such-container", Endpoint: server(t), Tries: 1}), "make the container")
 }
 

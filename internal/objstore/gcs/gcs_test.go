@@ -67,7 +67,7 @@ func open(t *testing.T, o Options) *Store {
 }
 
 func TestConforms(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint := server(t)
 	name := bucket(t, endpoint)
 	n := 0
@@ -86,13 +86,13 @@ func TestConforms(t *testing.T) {
 
 // Without a prefix the bucket's root is the store's.
 func TestWholeBucket(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint := server(t)
 	objstoretest.RunRoot(t, open(t, Options{Bucket: bucket(t, endpoint), Endpoint: endpoint, Anonymous: true}))
 }
 
 func TestMissingBucket(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	objstoretest.RunMissing(t, open(t, Options{Bucket: "weir-no-such-bucket", Endpoint: server(t), Anonymous: true, Tries: 1}), "make the bucket")
 }
 

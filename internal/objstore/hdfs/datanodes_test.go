@@ -49,7 +49,7 @@ func (f trigger) Read([]byte) (int, error) {
 
 // One of three DataNodes is lost in the second of a stream's three blocks, and the NameNode keeps assigning it.
 func TestUploadSurvivesLostDataNode(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	server := startServer(t, "replicated", "17832", t.TempDir())
 	s, ctx := open(t, "hdfs://127.0.0.1:17832/data"), t.Context()
 	body := make([]byte, 10<<20)

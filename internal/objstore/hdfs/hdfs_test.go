@@ -77,12 +77,12 @@ func TestNameNodesOfURLs(t *testing.T) {
 }
 
 func TestConforms(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	objstoretest.Run(t, objstoretest.Options{Refused: []string{"a" + storedColon, "a/" + tempPrefix}}, func(t *testing.T) objstore.Store { return openEmpty(t) })
 }
 
 func TestRenameKeepsTheDestination(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	s, ctx := openEmpty(t), t.Context()
 	must(t, errors.Join(objstore.PutBytes(ctx, s, "a", []byte("a")), objstore.PutBytes(ctx, s, "b", []byte("b")), s.Rename(ctx, "new/c", "a")))
 	for src, want := range map[string]error{"a": objstore.ErrNotFound, "b": objstore.ErrExists} {
@@ -96,7 +96,7 @@ func TestRenameKeepsTheDestination(t *testing.T) {
 }
 
 func TestEmptyFolders(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	s := openEmpty(t)
 	c, err := s.link.acquire()
 	must(t, err)
@@ -111,7 +111,7 @@ func TestEmptyFolders(t *testing.T) {
 }
 
 func TestAbandonedFilesAreRemoved(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	s := openEmpty(t)
 	must(t, objstore.PutBytes(t.Context(), s, "a", nil))
 	c, err := s.link.acquire()
@@ -142,7 +142,7 @@ func startServer(t *testing.T, mode, port, dir string) func(command string) {
 }
 
 func TestKerberosAndFailover(t *testing.T) {
-	testenv.Part(t, "hdfs")
+	testenv.Part(t, "stores")
 	dir, ctx := t.TempDir(), t.Context()
 	server := startServer(t, "secure", "17824", dir)
 	if _, err := open(t, "hdfs://127.0.0.1:17824/").Stat(ctx, "a"); !strings.Contains(fmt.Sprint(err), "Kerberos") {

@@ -101,7 +101,7 @@ func TestRoleForEachBucket(t *testing.T) {
 
 // MinIO's policy demands a role for each request, and the key for each write.
 func TestProgramsOnMinIO(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	testenv.IsolateAWS(t, testenv.Server(t, "minio", "WEIR_MINIO"))
 	t.Setenv("WEIR_JOB_MANAGER", "127.0.0.1:1") // and not a cluster that happens to run here
 	weir, dir, root := testenv.Weir(t), t.TempDir(), "s3://company/"+rand.Text()

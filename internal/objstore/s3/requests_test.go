@@ -24,7 +24,7 @@ func serve(t *testing.T, h http.Handler) Options {
 
 // The server and the proxy that tests and benchmarks use pass the same suite as a real server.
 func TestMeteredServerConforms(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	objstoretest.Run(t, objstoretest.Options{Ops: 200}, func(t *testing.T) objstore.Store {
 		endpoint, _ := url.Parse(serve(t, meter.Server(objstore.NewMem(nil))).Endpoint)
 		return open(t, serve(t, meter.New(0).Handler(meter.Proxy(endpoint))))
@@ -95,7 +95,7 @@ func TestStoresShareConnections(t *testing.T) {
 
 // However many requests the server throttles, the caller learns that it may try again.
 func TestThrottledBurstIsRetryable(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	opts := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "<Error><Code>SlowDown</Code></Error>", http.StatusServiceUnavailable)
 	}))

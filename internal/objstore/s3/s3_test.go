@@ -64,7 +64,7 @@ func open(t *testing.T, o Options) *Store {
 }
 
 func TestConforms(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint := server(t)
 	name := bucket(t, endpoint)
 	n := 0
@@ -83,7 +83,7 @@ func TestConforms(t *testing.T) {
 
 // Servers that know no checksums are told none, in parts neither.
 func TestChecksumsWhenRequired(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	t.Setenv("AWS_REQUEST_CHECKSUM_CALCULATION", "when_required")
 	var told []string
 	fake := newFake(t, func(w http.ResponseWriter, r *http.Request) {
@@ -116,14 +116,14 @@ func TestChecksumsWhenRequired(t *testing.T) {
 
 // Without a prefix the bucket's root is the store's.
 func TestWholeBucket(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint := server(t)
 	objstoretest.RunRoot(t, open(t, Options{Bucket: bucket(t, endpoint), Endpoint: endpoint}))
 }
 
 // A copy in parts is the same object.
 func TestCopyInParts(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	endpoint := server(t)
 	s := open(t, Options{Bucket: bucket(t, endpoint), Prefix: "p", Endpoint: endpoint})
 	body := bytes.Repeat([]byte("0123456789abcde"), (2*minPart+100)/15)
@@ -151,7 +151,7 @@ func TestCopyInParts(t *testing.T) {
 }
 
 func TestMissingBucket(t *testing.T) {
-	testenv.Part(t, "stores")
+	testenv.QuickPart(t, "stores")
 	objstoretest.RunMissing(t, open(t, Options{Bucket: "weir-no-such-bucket", Endpoint: server(t)}), "make the bucket")
 }
 

@@ -16,6 +16,7 @@ import (
 type test struct {
 	dir, name string
 	parts     []string // none: it runs in make test
+	quick     bool     // it also runs at the quick size of its parts
 }
 
 var testName = regexp.MustCompile(`^(Test|Example|Fuzz)([^a-z]|$)`)
@@ -66,6 +67,7 @@ func testsIn(file string, source []byte) (tests []test, err error) {
 		t := test{dir: path.Dir(file), name: fn.Name.Name}
 		if call := firstCall(fn); isPart(call) {
 			t.parts = literals(call.Args[1:])
+			t.quick = call.Fun.(*ast.SelectorExpr).Sel.Name == "QuickPart"
 			assigned[call] = len(t.parts) > 0
 		}
 		tests = append(tests, t)
@@ -100,7 +102,7 @@ func isPart(call *ast.CallExpr) bool {
 		return false
 	}
 	pkg, ok := selector.X.(*ast.Ident)
-	return ok && pkg.Name == "testenv" && selector.Sel.Name == "Part"
+	return ok && pkg.Name == "testenv" && (selector.Sel.Name == "Part" || selector.Sel.Name == "QuickPart")
 }
 
 // literals returns the values of string literals, or nil if an expression is anything else.

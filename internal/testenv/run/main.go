@@ -3,8 +3,12 @@
 //	run [GO TEST FLAGS] PACKAGES          go test, with that report
 //	run -cached [GO TEST FLAGS] PACKAGES  the same, but Go may reuse the results of hermetic packages
 //	run -part NAME+... [GO TEST FLAGS]    the tests that call testenv.Part with one of the names
+//	run -part NAME -match PATTERN ...     those of them whose FOLDER.TestName matches
 //	run -count                            the number of tests in make test and in each part
 //	run -changed COMMIT                   the parts that the changes since COMMIT concern
+//
+// With SIZE=quick, -part takes only the tests that call testenv.QuickPart. If WEIR_RAN names a file, each run adds the
+// tests that it selected to that file, and -part leaves those out.
 //
 // It must be started in the top folder of the repository, as the Makefile does.
 package main
@@ -17,6 +21,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -85,17 +90,21 @@ func runPart(part string, flags []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	wanted := func(name string) bool { return slices.Contains(strings.Split(part, "+"), name) }
-	tests := slices.DeleteFunc(all, func(t test) bool { return !slices.ContainsFunc(t.parts, wanted) })
-	if len(tests) == 0 {
-		return fmt.Errorf("no test calls testenv.Part with %q", part)
+	pattern := ""
+	if len(flags) >= 2 && flags[0] == "-match" {
+		pattern, flags = flags[1], flags[2:]
+	}
+	ran, _ := os.ReadFile(os.Getenv("WEIR_RAN")) // without the file, none has run
+	tests, err := testsOfPart(all, part, pattern, os.Getenv("SIZE") == "quick", strings.Fields(string(ran)))
+	if err != nil || len(tests) == 0 {
+		return err
 	}
 	var names, packages []string
 	for _, t := range tests {
 		names, packages = append(names, t.name), append(packages, "./"+t.dir)
 	}
 	slices.Sort(packages)
-	pattern := "^(" + strings.Join(names, "|") + ")$"
+	pattern = "^(" + strings.Join(names, "|") + ")$"
 	r, err := goTest(slices.Concat([]string{"-count=1", "-run", pattern}, flags, slices.Compact(packages)), out)
 	if err != nil {
 		return err
@@ -108,14 +117,33 @@ func runPart(part string, flags []string, out io.Writer) error {
 	return err
 }
 
-// noteNotRun prints the lines about skipped tests, and adds them to the file from which .ci/parts takes a part's result.
-func noteNotRun(lines string, out io.Writer) error {
-	fmt.Fprint(out, lines)
-	f, err := os.OpenFile(cmp.Or(os.Getenv("WEIR_NOT_RUN"), os.DevNull), os.O_WRONLY|os.O_APPEND, 0)
+// testsOfPart returns the tests of a part that match a pattern and are still to run. A name or a pattern that selects
+// no test at any size is a mistake.
+func testsOfPart(all []test, part, pattern string, quick bool, ran []string) ([]test, error) {
+	matcher, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, err
+	}
+	wanted := func(name string) bool { return slices.Contains(strings.Split(part, "+"), name) }
+	tests := slices.DeleteFunc(all, func(t test) bool {
+		return !slices.ContainsFunc(t.parts, wanted) || !matcher.MatchString(t.dir+"."+t.name)
+	})
+	_, known := subjects[part] // such a part may have only tests that are not written in Go
+	if len(tests) == 0 && (pattern != "" || !known) {
+		return nil, fmt.Errorf("no test that matches %q calls testenv.Part with %q", pattern, part)
+	}
+	return slices.DeleteFunc(tests, func(t test) bool {
+		return quick && !t.quick || slices.Contains(ran, t.dir+"."+t.name)
+	}), nil
+}
+
+// appendTo adds text to the file that a variable names, if it is set.
+func appendTo(variable, text string) error {
+	f, err := os.OpenFile(cmp.Or(os.Getenv(variable), os.DevNull), os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(lines)
+	_, err = f.WriteString(text)
 	return errors.Join(err, f.Close())
 }
 
@@ -139,7 +167,13 @@ func goTest(args []string, out io.Writer, env ...string) (*report, error) {
 	err = errors.Join(r.read(events), cmd.Wait())
 	r.summarize(clock.Wall().Now().Sub(start), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
 	if slices.Contains(args, "-run") { // without it, the tests of all parts skip
-		err = errors.Join(err, noteNotRun(r.notRun(), out))
+		var ran strings.Builder
+		for id := range r.tests {
+			fmt.Fprintf(&ran, "%s.%s\n", id.dir, id.name)
+		}
+		fmt.Fprint(out, r.notRun())
+		// .ci/parts takes a part's result from the first file.
+		err = errors.Join(err, appendTo("WEIR_NOT_RUN", r.notRun()), appendTo("WEIR_RAN", ran.String()))
 	}
 	return r, err
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,45 +15,60 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
-func TestPartsConcerned(t *testing.T) {
+func TestSelectFor(t *testing.T) {
 	tree := fstest.MapFS{
-		pathsFile:     {Data: []byte("# a comment\nkafka broker/\n  deploy/kafka\n\nsim actors/ broker/txn/\n")},
-		"x/a_test.go": source(`func TestSlow(t *testing.T) { testenv.Part(t, "sim") }`),
+		pathsFile:       {Data: []byte("# a comment\nkafka deploy/\n  kafka/script\n")},
+		"app/a_test.go": source(`func TestSlow(t *testing.T) { testenv.Part(t, "sql") }`),
 	}
+	graph := importers{"base": {"kafka", "codec"}, "codec": {"sql/join"}, "kafka": {"app"}, "sql/join": {"app"}, "app": nil}
+	subjects := map[string][]string{"kafka": {"kafka"}, "sql": {"sql"}, "faults": {"app"}}
 	for files, want := range map[string]string{
-		"README.md brokers/a.go x/deleted_test.go": "",
-		"deploy/kafka.sh":                          "kafka",
-		"broker/txn/a.go":                          "kafka sim",
-		"x/a_test.go":                              "sim",
+		"README.md kafka/README.md":     "",
+		"deploy/kafka.sh":               "kafka",
+		"kafka/script.py":               "kafka",
+		"kafka/a.go":                    "kafka race",
+		"codec/a.go":                    "race sql",
+		"base/a.go":                     "kafka race sql",
+		"sql/join/testdata/a.sql":       "race sql",
+		"app/a.go":                      "faults race",
+		"app/a_test.go":                 "race sql",
+		"app/deleted_test.go":           "race",
+		"deploy/deleted_package/old.go": "",
 	} {
-		if got, err := partsConcerned(tree, strings.Fields(files)); err != nil || strings.Join(got, " ") != want {
-			t.Errorf("%s: got %q, %v, want %q", files, got, err, want)
+		s, err := selectFor(tree, graph, subjects, strings.Fields(files))
+		got := strings.Join(slices.Sorted(maps.Keys(s.parts)), " ")
+		if err != nil || got != want || (len(s.slow) == 1) != (files == "app/a_test.go") {
+			t.Errorf("%s: got %q and the slow tests %q, %v, want %q", files, got, s.slow, err, want)
 		}
 	}
 }
 
-// Each part has a scope, each prefix matches a file, and each package with tests is in some scope.
-func TestScopesMatchTheTree(t *testing.T) {
-	tree := os.DirFS(testenv.Root(t))
-	scopes := must(readScopes(tree))
-	var parts []string
-	for _, s := range scopes {
-		parts = append(parts, s.part)
+// Each subject and each prefix exists, each part can be chosen, and a change to any package of the programs chooses one.
+func TestSelectionMatchesTheTree(t *testing.T) {
+	tree, parts, graph := os.DirFS(testenv.Root(t)), definedParts(t), must(listImporters())
+	for _, s := range must(readScopes(tree)) {
 		for _, prefix := range s.prefixes {
-			if must(fs.Glob(tree, prefix+"*")) == nil {
-				t.Errorf("%s: no path begins with %s", pathsFile, prefix)
+			if must(fs.Glob(tree, prefix+"*")) == nil || !slices.Contains(parts, s.part) {
+				t.Errorf("%s: there is no part %s, or no path that begins with %s", pathsFile, s.part, prefix)
 			}
 		}
 	}
-	if want := partsOf(string(must(fs.ReadFile(tree, ".ci/parts.mk")))); !slices.Equal(parts, want) {
-		t.Errorf("%s has the parts\n%q, and .ci/parts.mk has\n%q", pathsFile, parts, want)
+	withSubjects := append(slices.Collect(maps.Keys(subjects)), "race")
+	if !slices.Equal(slices.Sorted(slices.Values(withSubjects)), slices.Sorted(slices.Values(parts))) {
+		t.Errorf("the parts %q have subjects, and .ci/part defines %q", withSubjects, parts)
 	}
-	seen := map[string]bool{"test/lint": true} // make test runs all of it
-	for _, test := range must(findTests(tree)) {
-		if !seen[test.dir] && !slices.ContainsFunc(scopes, func(s scope) bool { return s.has(test.dir + "/") }) {
-			t.Errorf("%s: add %s/ to the parts that it concerns", pathsFile, test.dir)
+	for part, folders := range subjects {
+		for _, folder := range folders {
+			if _, err := fs.Stat(tree, folder); err != nil {
+				t.Errorf("a subject of %s: %v", part, err)
+			}
 		}
-		seen[test.dir] = true
+	}
+	for dir, importedBy := range graph {
+		s := must(selectFor(tree, graph, subjects, []string{dir + "/a.go"}))
+		if len(importedBy) > 0 && len(s.parts) < 2 {
+			t.Errorf("a change to %s chooses no part: make it, or a package that imports it, a subject", dir)
+		}
 	}
 }
 

@@ -19,12 +19,16 @@ func source(body string) *fstest.MapFile { return &fstest.MapFile{Data: []byte("
 func TestFindTests(t *testing.T) {
 	got, err := findTests(fstest.MapFS{
 		"a/a_test.go": source(`func TestMain(m *testing.M) {}; func Testify() {}; func TestQuick(t *testing.T) {}
-			func TestSlow(t *testing.T) { testenv.Part(t, "x", "y") }; func Example() {}`),
+			func TestSlow(t *testing.T) { testenv.Part(t, "x", "y") }; func Example() {}
+			func TestOften(t *testing.T) { testenv.QuickPart(t, "x") }`),
 		"a/testdata/b_test.go": source(`func TestData(t *testing.T) {}`),
 		"old/go.mod":           {},
 		"old/c_test.go":        source(`func TestOtherModule(t *testing.T) {}`),
 	})
-	want := []test{{"a", "TestQuick", nil}, {"a", "TestSlow", []string{"x", "y"}}, {"a", "Example", nil}}
+	want := []test{
+		{"a", "TestQuick", nil, false}, {"a", "TestSlow", []string{"x", "y"}, false}, {"a", "Example", nil, false},
+		{"a", "TestOften", []string{"x"}, true},
+	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
@@ -44,43 +48,48 @@ func TestPartThatCannotBeFound(t *testing.T) {
 	}
 }
 
-// Each part that a test names is in one of the two tiers, and its recipe runs that test.
+// Each part that a test names exists. .ci/part ends every part with those of its tests that have not run.
 func TestEveryTestIsRun(t *testing.T) {
-	root := testenv.Root(t)
-	tests, err := findTests(os.DirFS(root))
-	if err != nil {
-		t.Fatal(err)
-	}
-	makefile, err := os.ReadFile(filepath.Join(root, ".ci", "parts.mk"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if lost := notRun(tests, string(makefile)); lost != nil {
-		t.Errorf("no recipe of a part in .ci/parts.mk runs %q", lost)
-	}
-	planted := []test{{"state", "TestA", []string{"no-such-part"}}, {"state", "TestB", []string{"fuzz"}},
-		{"state", "TestC", []string{"kafka"}}, {"test/jobs", "TestD", []string{"kafka"}}}
-	if lost := notRun(planted, string(makefile)); len(lost) != len(planted) {
-		t.Errorf("of the planted tests only %q are found", lost)
-	}
-}
-
-func notRun(tests []test, makefile string) (lost []string) {
-	makefile = strings.ReplaceAll(makefile, "\\\n", " ")
-	parts := partsOf(makefile)
-	for _, t := range tests {
-		for _, part := range t.parts {
-			recipe := regexp.MustCompile(`(?m)^test-` + regexp.QuoteMeta(part) + `:.*(\n\t.*)*`).FindString(makefile)
-			runs := strings.Contains(recipe, "$(PART)") || regexp.MustCompile(`(?m)-run \. .*\./`+t.dir+`( |$)`).MatchString(recipe)
-			for _, named := range regexp.MustCompile(`-run '([^']+)' \./`+t.dir).FindAllStringSubmatch(recipe, -1) {
-				runs = runs || regexp.MustCompile(named[1]).MatchString(t.name)
-			}
-			if !runs || !slices.Contains(parts, part) {
-				lost = append(lost, t.name+" in "+part)
+	parts := definedParts(t)
+	for _, test := range must(findTests(os.DirFS(testenv.Root(t)))) {
+		for _, part := range test.parts {
+			if !slices.Contains(parts, part) {
+				t.Errorf("%s in %s names the part %s, which .ci/part does not define", test.name, test.dir, part)
 			}
 		}
 	}
-	return lost
+}
+
+func TestTestsOfPart(t *testing.T) {
+	all := []test{
+		{"a", "TestAlways", nil, false}, {"a", "TestQuick", []string{"x"}, true}, {"a", "TestSlow", []string{"x"}, false},
+		{"b", "TestSlow", []string{"y"}, false},
+	}
+	for _, tt := range []struct {
+		part, pattern string
+		quick         bool
+		ran, want     string
+	}{
+		{"x", "", false, "", "a.TestQuick a.TestSlow"},
+		{"x", "", true, "", "a.TestQuick"},
+		{"x+y", "Slow", false, "", "a.TestSlow b.TestSlow"},
+		{"x+y", "", false, "a.TestSlow", "a.TestQuick b.TestSlow"},
+		{"y", "", true, "", ""},
+		{"x", "Typo", false, "", "error"},
+		{"typo", "", false, "", "error"},
+	} {
+		tests, err := testsOfPart(slices.Clone(all), tt.part, tt.pattern, tt.quick, strings.Fields(tt.ran))
+		var got []string
+		for _, test := range tests {
+			got = append(got, test.dir+"."+test.name)
+		}
+		if err != nil {
+			got = []string{"error"}
+		}
+		if strings.Join(got, " ") != tt.want {
+			t.Errorf("%+v: got %q, %v", tt, got, err)
+		}
+	}
 }
 
 // The report has the output of failed and crashed tests, not that of passed ones, and ends
@@ -128,10 +137,10 @@ Total: 2 packages in 1m0s, with 1m30s of CPU time for compiling, linking and run
 	}
 }
 
-func partsOf(makefile string) (parts []string) {
-	makefile = strings.ReplaceAll(makefile, "\\\n", " ")
-	for _, m := range regexp.MustCompile(`(?m)^(?:CI|ALL)_PARTS := (.*)`).FindAllStringSubmatch(makefile, -1) {
-		parts = append(parts, strings.Fields(m[1])...)
+func definedParts(t *testing.T) (parts []string) {
+	script := must(os.ReadFile(filepath.Join(testenv.Root(t), ".ci", "part")))
+	for _, m := range regexp.MustCompile(`(?m)^part_(\w+)\(\)`).FindAllSubmatch(script, -1) {
+		parts = append(parts, string(m[1]))
 	}
 	return parts
 }

@@ -49,7 +49,7 @@ func (d declarations) add(t reflect.Type) string {
 
 // Each field and each constant has the name, number and type that it has in the pinned client.
 func TestAgainstDescriptors(t *testing.T) {
-	testenv.Part(t, "pyspark")
+	testenv.QuickPart(t, "pyspark")
 	d := declarations{map[string]string{}, map[string][]declaredField{}, map[string][]string{}}
 	for _, m := range []any{
 		ExecutePlanRequest{}, ExecutePlanResponse{}, AnalyzePlanRequest{}, AnalyzePlanResponse{}, ConfigRequest{},

@@ -120,7 +120,7 @@ const roundedComparison = "((TRUNCATE(1.25, 1) / 0.7) = CEIL((e + 1.25)))"
 
 // Random expressions have real Flink's values. Weir may fail in a row where a number overflows.
 func TestRandomExpressionsOnFlink(t *testing.T) {
-	testenv.Part(t, "flink")
+	testenv.Part(t, "sql")
 	f := randomFlinkFile(t, 5, 30)
 	must(t, Record(map[string]Judge{"flink": Flink(t)}, f))
 	var r Report
