@@ -31,8 +31,8 @@ type Options struct {
 	Load       func() float64  // how busy this node is, 1 being all it can; nil: not told
 }
 
-// meta is what a member says of itself, at most memberlist.MetaMaxSize bytes.
-type meta struct {
+// memberMeta is what a member says of itself, at most memberlist.MetaMaxSize bytes.
+type memberMeta struct {
 	JobManager bool    `json:"job_manager,omitempty"`
 	Load       float64 `json:"load,omitempty"`
 }
@@ -44,19 +44,19 @@ type Gossip struct {
 	done chan struct{}
 	wg   sync.WaitGroup
 
-	mu    sync.Mutex
-	there map[string]meta // by address; memberlist changes its own under whoever reads them
+	mu      sync.Mutex
+	members map[string]memberMeta // by address; memberlist changes its own under whoever reads them
 }
 
 const (
-	seekEvery   = 500 * time.Millisecond
-	loadEvery   = 10 * time.Second
-	leaveWithin = 500 * time.Millisecond
+	joinInterval     = 500 * time.Millisecond
+	loadInterval     = 10 * time.Second
+	broadcastTimeout = 500 * time.Millisecond
 )
 
 // Start begins to look for others.
 func Start(o Options) (*Gossip, error) {
-	g := &Gossip{opts: o, done: make(chan struct{}), there: map[string]meta{}}
+	g := &Gossip{opts: o, done: make(chan struct{}), members: map[string]memberMeta{}}
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Transport = o.Port.Address(), newTransport(o.Port)
 	c.Delegate, c.Events = delegate{g}, events{g}
@@ -73,45 +73,45 @@ func Start(o Options) (*Gossip, error) {
 	if g.list, err = memberlist.Create(c); err != nil {
 		return nil, err
 	}
-	g.wg.Go(g.seek)
+	g.wg.Go(g.joinLoop)
 	if c.Keyring != nil {
 		g.wg.Go(func() { g.followSecrets(c.Keyring) })
 	}
 	return g, nil
 }
 
-// seek joins the others, also after a time in which they could not be reached.
-func (g *Gossip) seek() {
-	look, load := time.NewTimer(seekEvery), time.NewTicker(loadEvery)
-	defer look.Stop()
-	defer load.Stop()
+// joinLoop joins the others, also after a time in which they could not be reached.
+func (g *Gossip) joinLoop() {
+	joinTimer, loadTicker := time.NewTimer(joinInterval), time.NewTicker(loadInterval)
+	defer joinTimer.Stop()
+	defer loadTicker.Stop()
 	for {
-		missing := g.missing()
-		if len(missing) > 0 {
-			_, _ = g.list.Join(missing) // again soon
+		seeds := g.seedsToJoin()
+		if len(seeds) > 0 {
+			_, _ = g.list.Join(seeds) // again soon
 		}
 		select {
-		case <-look.C:
-			look.Reset(clock.InStep(clock.Wall(), seekEvery))
-		case <-load.C:
-			_ = g.list.UpdateNode(leaveWithin) // a hint that is late
+		case <-joinTimer.C:
+			joinTimer.Reset(clock.InStep(clock.Wall(), joinInterval))
+		case <-loadTicker.C:
+			_ = g.list.UpdateNode(broadcastTimeout) // a hint that is late
 		case <-g.done:
 			return
 		}
 	}
 }
 
-// missing returns the seeds that are to be asked: a job manager asks all that it does not hear
+// seedsToJoin returns the seeds that are to be asked: a job manager asks all that it does not hear
 // of, so that two halves of a cluster meet again; others do while they know no job manager.
-func (g *Gossip) missing() (out []string) {
+func (g *Gossip) seedsToJoin() (out []string) {
 	if !g.opts.JobManager && len(g.JobManagers()) > 0 {
 		return nil
 	}
-	there := g.list.Members()
+	members := g.list.Members()
 	for _, seed := range g.opts.Seeds() {
 		seed = strings.TrimSpace(seed)
-		if !strings.Contains(seed, "/") && !slices.ContainsFunc(there, func(n *memberlist.Node) bool { return n.Name == seed }) {
-			out = append(out, seed+"/"+nowhere.String())
+		if !strings.Contains(seed, "/") && !slices.ContainsFunc(members, func(n *memberlist.Node) bool { return n.Name == seed }) {
+			out = append(out, seed+"/"+placeholderAddr.String())
 		}
 	}
 	return out
@@ -121,7 +121,7 @@ func (g *Gossip) missing() (out []string) {
 func (g *Gossip) JobManagers() (out []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for name, m := range g.there {
+	for name, m := range g.members {
 		if m.JobManager {
 			out = append(out, name)
 		}
@@ -135,7 +135,7 @@ func (g *Gossip) Loads() map[string]float64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	out := map[string]float64{}
-	for name, m := range g.there {
+	for name, m := range g.members {
 		out[name] = m.Load
 	}
 	return out
@@ -145,7 +145,7 @@ func (g *Gossip) Loads() map[string]float64 {
 func (g *Gossip) Close() error {
 	close(g.done)
 	g.wg.Wait()
-	_ = g.list.Leave(leaveWithin) // who does not hear it misses this process soon
+	_ = g.list.Leave(broadcastTimeout) // who does not hear it misses this process soon
 	return g.list.Shutdown()
 }
 
@@ -153,7 +153,7 @@ func (g *Gossip) Close() error {
 type delegate struct{ g *Gossip }
 
 func (d delegate) NodeMeta(int) []byte {
-	m := meta{JobManager: d.g.opts.JobManager}
+	m := memberMeta{JobManager: d.g.opts.JobManager}
 	if d.g.opts.Load != nil {
 		m.Load = d.g.opts.Load()
 	}
@@ -173,11 +173,11 @@ func (delegate) MergeRemoteState([]byte, bool)   {}
 type events struct{ g *Gossip }
 
 func (e events) NotifyJoin(n *memberlist.Node) {
-	var m meta
+	var m memberMeta
 	_ = json.Unmarshal(n.Meta, &m) // a newer weir may say it otherwise
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
-	e.g.there[n.Name] = m
+	e.g.members[n.Name] = m
 }
 
 func (e events) NotifyUpdate(n *memberlist.Node) { e.NotifyJoin(n) }
@@ -185,5 +185,5 @@ func (e events) NotifyUpdate(n *memberlist.Node) { e.NotifyJoin(n) }
 func (e events) NotifyLeave(n *memberlist.Node) {
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
-	delete(e.g.there, n.Name)
+	delete(e.g.members, n.Name)
 }

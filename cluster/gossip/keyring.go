@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	keyUse    = "gossip"
-	keysEvery = time.Second
+	keyUse             = "gossip"
+	keyRefreshInterval = time.Second
 )
 
 // followSecrets keeps a key for each accepted cluster secret in the keyring, until the Gossip is closed.
 func (g *Gossip) followSecrets(ring *memberlist.Keyring) {
 	for {
 		select {
-		case <-clock.After(clock.Wall(), clock.InStep(clock.Wall(), keysEvery)):
+		case <-clock.After(clock.Wall(), clock.InStep(clock.Wall(), keyRefreshInterval)):
 			setKeys(ring, g.opts.Keys.DeriveAll(keyUse))
 		case <-g.done:
 			return

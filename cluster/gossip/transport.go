@@ -19,12 +19,12 @@ import (
 // What members say to a port that they want: a connection for one exchange, or one that
 // carries packets, each behind its length in two bytes.
 const (
-	streams = "gossip"
-	packets = "gossip-packets"
+	streamKind = "gossip"
+	packetKind = "gossip-packets"
 )
 
-// nowhere is the address that memberlist has of every member: it is its name that is dialled.
-var nowhere = net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
+// placeholderAddr is the address that memberlist has of every member: it is its name that is dialled.
+var placeholderAddr = net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
 
 // A transport carries gossip over the port that a process has anyway. It implements
 // memberlist.NodeAwareTransport.
@@ -32,20 +32,20 @@ type transport struct {
 	port      *cluster.Port
 	clock     clock.Clock
 	listeners [2]net.Listener
-	in        chan *memberlist.Packet
+	packets   chan *memberlist.Packet
 	streams   chan net.Conn
 	ctx       context.Context
 	stop      context.CancelFunc
 	wg        sync.WaitGroup
 
-	mu    sync.Mutex
-	peers map[string]chan []byte // packets on their way, by address; guarded by mu
+	mu         sync.Mutex
+	sendQueues map[string]chan []byte // packets on their way, by address; guarded by mu
 }
 
 func newTransport(port *cluster.Port) *transport {
-	t := &transport{port: port, clock: clock.Wall(), in: make(chan *memberlist.Packet, 64), streams: make(chan net.Conn), peers: map[string]chan []byte{}}
+	t := &transport{port: port, clock: clock.Wall(), packets: make(chan *memberlist.Packet, 64), streams: make(chan net.Conn), sendQueues: map[string]chan []byte{}}
 	t.ctx, t.stop = context.WithCancel(context.Background())
-	t.listeners = [2]net.Listener{port.Take(streams), port.Take(packets)}
+	t.listeners = [2]net.Listener{port.Take(streamKind), port.Take(packetKind)}
 	t.serve(t.listeners[0], func(c net.Conn) {
 		select {
 		case t.streams <- c:
@@ -53,24 +53,24 @@ func newTransport(port *cluster.Port) *transport {
 			c.Close()
 		}
 	})
-	t.serve(t.listeners[1], t.read)
+	t.serve(t.listeners[1], t.readPackets)
 	return t
 }
 
-func (t *transport) serve(l net.Listener, take func(net.Conn)) {
+func (t *transport) serve(l net.Listener, handle func(net.Conn)) {
 	t.wg.Go(func() {
 		for {
 			c, err := l.Accept()
 			if err != nil {
 				return // closed
 			}
-			t.wg.Go(func() { take(c) })
+			t.wg.Go(func() { handle(c) })
 		}
 	})
 }
 
-// read takes packets until the connection ends.
-func (t *transport) read(c net.Conn) {
+// readPackets takes packets until the connection ends.
+func (t *transport) readPackets(c net.Conn) {
 	defer c.Close()
 	defer context.AfterFunc(t.ctx, func() { c.Close() })()
 	for r := bufio.NewReader(c); ; {
@@ -83,19 +83,19 @@ func (t *transport) read(c net.Conn) {
 			return
 		}
 		select {
-		case t.in <- &memberlist.Packet{Buf: b, From: &nowhere, Timestamp: t.clock.Now()}:
+		case t.packets <- &memberlist.Packet{Buf: b, From: &placeholderAddr, Timestamp: t.clock.Now()}:
 		case <-t.ctx.Done():
 			return
 		}
 	}
 }
 
-// idle is how long a connection without packets is kept.
-const idle = 30 * time.Second
+// idleTimeout is how long a connection without packets is kept.
+const idleTimeout = 30 * time.Second
 
-// write sends the packets to one member until there are none for a while. What cannot be sent
+// writePackets sends the packets to one member until there are none for a while. What cannot be sent
 // is lost, as packets are.
-func (t *transport) write(address string, out chan []byte) {
+func (t *transport) writePackets(address string, queue chan []byte) {
 	var c net.Conn
 	defer func() {
 		if c != nil {
@@ -104,10 +104,10 @@ func (t *transport) write(address string, out chan []byte) {
 	}()
 	for {
 		select {
-		case b := <-out:
+		case b := <-queue:
 			if c == nil {
 				var err error
-				if c, err = t.port.Dial(t.ctx, address, packets); err != nil {
+				if c, err = t.port.Dial(t.ctx, address, packetKind); err != nil {
 					c = nil
 					continue
 				}
@@ -119,10 +119,10 @@ func (t *transport) write(address string, out chan []byte) {
 				c.Close()
 				c = nil
 			}
-		case <-clock.After(t.clock, idle):
+		case <-clock.After(t.clock, idleTimeout):
 			t.mu.Lock()
-			if len(out) == 0 {
-				delete(t.peers, address)
+			if len(queue) == 0 {
+				delete(t.sendQueues, address)
 				t.mu.Unlock()
 				return
 			}
@@ -140,14 +140,14 @@ func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, 
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	out := t.peers[to.Name]
-	if out == nil && t.ctx.Err() == nil {
-		out = make(chan []byte, 64)
-		t.peers[to.Name] = out
-		t.wg.Go(func() { t.write(to.Name, out) })
+	queue := t.sendQueues[to.Name]
+	if queue == nil && t.ctx.Err() == nil {
+		queue = make(chan []byte, 64)
+		t.sendQueues[to.Name] = queue
+		t.wg.Go(func() { t.writePackets(to.Name, queue) })
 	}
 	select {
-	case out <- append([]byte(nil), b...):
+	case queue <- append([]byte(nil), b...):
 	default: // it does not take them as fast
 	}
 	return t.clock.Now(), nil
@@ -157,25 +157,25 @@ func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, 
 func (t *transport) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
-	return t.port.Dial(ctx, to.Name, streams)
+	return t.port.Dial(ctx, to.Name, streamKind)
 }
 
-// errNameless is the answer to who is asked for by the address that all have.
-var errNameless = errors.New("gossip: members are reached by name")
+// errNameRequired is the answer to who is asked for by the address that all have.
+var errNameRequired = errors.New("gossip: members are reached by name")
 
 // WriteTo implements memberlist.Transport.
-func (t *transport) WriteTo([]byte, string) (time.Time, error) { return time.Time{}, errNameless }
+func (t *transport) WriteTo([]byte, string) (time.Time, error) { return time.Time{}, errNameRequired }
 
 // DialTimeout implements memberlist.Transport.
-func (t *transport) DialTimeout(string, time.Duration) (net.Conn, error) { return nil, errNameless }
+func (t *transport) DialTimeout(string, time.Duration) (net.Conn, error) { return nil, errNameRequired }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return nowhere.IP, nowhere.Port, nil
+	return placeholderAddr.IP, placeholderAddr.Port, nil
 }
 
 // PacketCh implements memberlist.Transport.
-func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.in }
+func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
 // StreamCh implements memberlist.Transport.
 func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
