@@ -29,8 +29,8 @@ type Token struct {
 	Replaced map[string]int64 `json:"replaced,omitempty"`
 }
 
-// has reports whether a hash is that of t, or was before a recent rotation.
-func (t *Token) has(hash string) bool {
+// hasHash reports whether a hash is that of t, or was before a recent rotation.
+func (t *Token) hasHash(hash string) bool {
 	_, replaced := t.Replaced[hash]
 	return replaced || t.Hash == hash
 }
@@ -40,18 +40,18 @@ func (t *Token) expired(at int64) bool { return t.Expires != 0 && at >= t.Expire
 
 // An entry of the log has one field set.
 type entry struct {
-	Create *Token  `json:"create,omitempty"`
-	Revoke *revoke `json:"revoke,omitempty"`
+	Create *Token         `json:"create,omitempty"`
+	Revoke *revokeCommand `json:"revoke,omitempty"`
 
 	// The others need Keeper.Upgraded.
-	Issue  *Token  `json:"issue,omitempty"` // Create with an ID, which an older weir would drop silently
-	Rotate *rotate `json:"rotate,omitempty"`
-	SignOn *Token  `json:"sign_on,omitempty"`
-	LogOut *logOut `json:"log_out,omitempty"`
+	Issue  *Token         `json:"issue,omitempty"` // Create with an ID, which an older weir would drop silently
+	Rotate *rotateCommand `json:"rotate,omitempty"`
+	SignOn *Token         `json:"sign_on,omitempty"`
+	LogOut *logOutCommand `json:"log_out,omitempty"`
 }
 
-// revoke names the token with its hash, so that the entry can come twice.
-type revoke struct {
+// revokeCommand names the token with its hash, so that the entry can come twice.
+type revokeCommand struct {
 	Name string `json:"name"`
 	Hash string `json:"hash"`
 	// Release lets another user take the name. An older weir, which reserves no names, ignores it.
@@ -60,13 +60,13 @@ type revoke struct {
 
 // A Book is the state machine that has the tokens. It implements cluster.Applier.
 type Book struct {
-	mu     sync.Mutex
-	tokens []Token       // by name; guarded by mu; their slices and maps are never modified
-	ended  endedSessions // guarded by mu
+	mu        sync.Mutex
+	tokens    []Token           // by name; guarded by mu; their slices and maps are never modified
+	loggedOut loggedOutSessions // guarded by mu
 	// reserved has the names that users had before they were renamed or revoked, with their IDs. Guarded by mu.
 	reserved map[string]string
 
-	signingOn sync.Mutex // held by the leader from the check of a name until its entry is applied; taken before mu
+	signOnMu sync.Mutex // held by the leader from the check of a name until its entry is applied; taken before mu
 }
 
 // Apply applies one entry. The answer is nil or a refusal; an error stops the log.
@@ -80,27 +80,27 @@ func (b *Book) Apply(raw []byte) any {
 	e.Create = cmp.Or(e.Create, e.Issue)
 	switch {
 	case e.Rotate != nil:
-		return b.rotate(e.Rotate)
+		return b.applyRotate(e.Rotate)
 	case e.SignOn != nil:
-		return b.signOn(*e.SignOn)
+		return b.applySignOn(*e.SignOn)
 	case e.LogOut != nil:
-		b.ended.prune(e.LogOut.At)
-		b.ended.add(e.LogOut.session)
+		b.loggedOut.prune(e.LogOut.At)
+		b.loggedOut.add(e.LogOut.session)
 	case e.Create != nil:
-		i, there := b.find(e.Create.Name)
+		i, found := b.searchName(e.Create.Name)
 		switch {
-		case there && b.tokens[i].Hash == e.Create.Hash: // it came twice
-		case there && !b.tokens[i].expired(e.Create.Created):
+		case found && b.tokens[i].Hash == e.Create.Hash: // it came twice
+		case found && !b.tokens[i].expired(e.Create.Created):
 			return refusal(fmt.Sprintf("there is a token named %s already: choose another --name, or replace it with weir token rotate %s", e.Create.Name, e.Create.Name))
-		case there:
+		case found:
 			b.tokens[i] = *e.Create
 		default:
 			b.tokens = slices.Insert(b.tokens, i, *e.Create)
 		}
 	case e.Revoke != nil:
-		i, there := b.find(e.Revoke.Name)
-		if there && b.tokens[i].has(e.Revoke.Hash) {
-			b.reserve(b.tokens[i])
+		i, found := b.searchName(e.Revoke.Name)
+		if found && b.tokens[i].hasHash(e.Revoke.Hash) {
+			b.reserveName(b.tokens[i])
 			b.tokens = slices.Delete(b.tokens, i, i+1)
 		}
 		if e.Revoke.Release {
@@ -115,7 +115,7 @@ func (b *Book) Apply(raw []byte) any {
 // A refusal is why an entry changed nothing.
 type refusal string
 
-func (b *Book) find(name string) (int, bool) {
+func (b *Book) searchName(name string) (int, bool) {
 	return slices.BinarySearchFunc(b.tokens, name, func(t Token, name string) int { return strings.Compare(t.Name, name) })
 }
 
@@ -123,9 +123,9 @@ func (b *Book) find(name string) (int, bool) {
 func (b *Book) Snapshot() ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := snapshot{Version: 1, Tokens: b.tokens, Ended: b.ended, Reserved: b.reserved}
+	s := snapshot{Version: 1, Tokens: b.tokens, Ended: b.loggedOut, Reserved: b.reserved}
 	switch {
-	case len(b.ended)+len(b.reserved) > 0,
+	case len(b.loggedOut)+len(b.reserved) > 0,
 		slices.ContainsFunc(b.tokens, func(t Token) bool { return t.ID != "" || t.Replaced != nil }):
 		s.Version = 2
 	case len(b.tokens) == 0:
@@ -135,9 +135,9 @@ func (b *Book) Snapshot() ([]byte, error) {
 }
 
 type snapshot struct {
-	Version int           `json:"version"`
-	Tokens  []Token       `json:"tokens"`
-	Ended   endedSessions `json:"ended,omitempty"`
+	Version int               `json:"version"`
+	Tokens  []Token           `json:"tokens"`
+	Ended   loggedOutSessions `json:"ended,omitempty"`
 
 	Reserved map[string]string `json:"reserved,omitempty"`
 }
@@ -155,7 +155,7 @@ func (b *Book) Restore(raw []byte) error {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.tokens, b.ended, b.reserved = s.Tokens, s.Ended, s.Reserved
+	b.tokens, b.loggedOut, b.reserved = s.Tokens, s.Ended, s.Reserved
 	return nil
 }
 
@@ -165,8 +165,8 @@ func (b *Book) list() []Token {
 	return slices.Clone(b.tokens)
 }
 
-// first returns the first token that matches.
-func (b *Book) first(matches func(*Token) bool) (Token, bool) {
+// findFirst returns the first token that matches.
+func (b *Book) findFirst(matches func(*Token) bool) (Token, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range b.tokens {

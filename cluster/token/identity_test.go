@@ -46,29 +46,29 @@ func (k testKeeper) must(text string, err error) string {
 	return text
 }
 
-func (k testKeeper) ask(said string) (Caller, error) {
+func (k testKeeper) ask(credential string) (Caller, error) {
 	k.t.Helper()
 	replica := Keeper{Book: new(Book), Secret: k.Secret, Clock: k.Clock}
 	snapshot, err := k.Book.Snapshot()
 	k.check(errors.Join(err, replica.Book.Restore(snapshot)))
-	who, err := k.Who(said)
-	if there, _ := replica.Who(said); !reflect.DeepEqual(there, who) {
-		k.t.Errorf("the replica says %+v, and the leader %+v", there, who)
+	who, err := k.Who(credential)
+	if found, _ := replica.Who(credential); !reflect.DeepEqual(found, who) {
+		k.t.Errorf("the replica says %+v, and the leader %+v", found, who)
 	}
 	return who, err
 }
 
-func (k testKeeper) accepts(said string) Caller {
+func (k testKeeper) accepts(credential string) Caller {
 	k.t.Helper()
-	who, err := k.ask(said)
+	who, err := k.ask(credential)
 	k.check(err)
 	return who
 }
 
 func (k testKeeper) refuses(all ...string) {
 	k.t.Helper()
-	for i, said := range all {
-		if who, err := k.ask(said); err == nil {
+	for i, credential := range all {
+		if who, err := k.ask(credential); err == nil {
 			k.t.Errorf("credential %d is accepted as %+v", i, who)
 		}
 	}
@@ -81,8 +81,8 @@ func TestRotation(t *testing.T) {
 	ci, session := k.accepts(first), k.must(k.Session(first))
 	second := k.must(k.Rotate("ci", "", 0, time.Hour))
 	third := k.must(k.Rotate("ci", "", 0, 2*time.Hour))
-	for _, said := range []string{first, session, second, third} {
-		if got := k.accepts(said); !reflect.DeepEqual(got, ci) || got.ID == "" {
+	for _, credential := range []string{first, session, second, third} {
+		if got := k.accepts(credential); !reflect.DeepEqual(got, ci) || got.ID == "" {
 			t.Errorf("got %+v, want %+v with an ID", got, ci)
 		}
 	}
@@ -108,8 +108,8 @@ func TestNewHolderOfAName(t *testing.T) {
 	k := newTestKeeper(t)
 	errOld := errors.New("a job manager is old")
 	k.Upgraded = func() error { return errOld }
-	said := k.must(k.Create("anna", Submitter, 0))
-	k.check(k.LogOut(k.must(k.Session(said))))
+	credential := k.must(k.Create("anna", Submitter, 0))
+	k.check(k.LogOut(k.must(k.Session(credential))))
 	_, rotated := k.Rotate("anna", "", 0, 0)
 	_, signedOn := k.SignOn(Caller{Name: "ben", Role: Viewer, ID: UserID("idp", "1")})
 	snapshot, err := k.Book.Snapshot()
@@ -119,7 +119,7 @@ func TestNewHolderOfAName(t *testing.T) {
 	}
 	k.Upgraded = nil
 	for range 2 { // without an ID, and with one
-		reference := k.accepts(said).Reference()
+		reference := k.accepts(credential).Reference()
 		k.must(k.Rotate("anna", "", 0, 0))
 		if who, err := k.Rights(reference); err != nil || who.Role != Submitter {
 			t.Errorf("%s after a rotation: %+v, %v", reference, who, err)
@@ -131,7 +131,7 @@ func TestNewHolderOfAName(t *testing.T) {
 			t.Errorf("%s has passed to %+v", reference, who)
 		}
 		k.check(k.Revoke("anna"))
-		said = k.must(k.Create("anna", Submitter, 0))
+		credential = k.must(k.Create("anna", Submitter, 0))
 		if who, err := k.Rights(reference); err != nil || who.Reference() == reference {
 			t.Errorf("%s is %+v, %v: want the new token, with its own ID", reference, who, err)
 		}
@@ -165,7 +165,7 @@ func TestUsers(t *testing.T) {
 		t.Errorf("her successor has her work or her ID: %v", k.IDs())
 	}
 	k.must(k.Create("ci", Admin, 0))
-	for _, name := range []string{"ci", secretName, openName, "public", "", "a" + idMark + "b"} {
+	for _, name := range []string{"ci", secretName, anonymousName, "public", "", "a" + idSeparator + "b"} {
 		if _, err := k.SignOn(Caller{Name: name, Role: Viewer, ID: successor.ID}); err == nil {
 			t.Errorf("a user is named %q", name)
 		}
@@ -216,7 +216,7 @@ func TestNamesDoNotPass(t *testing.T) {
 	for _, id := range []string{"user:1", "user:2"} {
 		old.Apply([]byte(`{"sign_on":{"name":"bob","role":"admin","hash":"` + id + `","id":"` + id + `"}}`))
 	}
-	if got := old.userWith("bob"); got != "user:2" {
+	if got := old.ownerOfName("bob"); got != "user:2" {
 		t.Errorf("after a replay, the name belongs to %s", got)
 	}
 }
@@ -224,35 +224,35 @@ func TestNamesDoNotPass(t *testing.T) {
 // A logout ends one session. The state stays small, and no ended session comes back.
 func TestLogOut(t *testing.T) {
 	k := newTestKeeper(t)
-	said := k.must(k.Create("anna", Viewer, 0))
-	logIn := func(said string) string {
+	credential := k.must(k.Create("anna", Viewer, 0))
+	logIn := func(credential string) string {
 		k.advance(time.Second)
-		return k.must(k.Session(said))
+		return k.must(k.Session(credential))
 	}
-	admin, other, first := logIn(k.Secret), logIn(said), logIn(said)
-	k.check(errors.Join(k.LogOut(first), k.LogOut(said)))
+	admin, other, first := logIn(k.Secret), logIn(credential), logIn(credential)
+	k.check(errors.Join(k.LogOut(first), k.LogOut(credential)))
 	k.refuses(first)
 	k.accepts(other)
-	for range maxEnded {
-		k.check(k.LogOut(logIn(said)))
+	for range maxLoggedOut {
+		k.check(k.LogOut(logIn(credential)))
 	}
 	k.refuses(first)
 	k.accepts(admin)
-	k.accepts(logIn(said))
-	if n := len(k.Book.ended[hash(said)]); n != maxEnded {
-		t.Errorf("%d sessions are stored, want %d", n, maxEnded)
+	k.accepts(logIn(credential))
+	if n := len(k.Book.loggedOut[hash(credential)]); n != maxLoggedOut {
+		t.Errorf("%d sessions are stored, want %d", n, maxLoggedOut)
 	}
 	recovered := newTestKeeper(t)
 	recovered.Book.Merge(k.Book)
-	recovered.accepts(said)
+	recovered.accepts(credential)
 	recovered.refuses(first)
 
 	k.advance(SessionLifetime)
 	admin = logIn(k.Secret)
 	k.check(k.LogOut(admin))
 	k.refuses(admin)
-	if len(k.Book.ended) != 1 {
-		t.Errorf("expired sessions are stored: %v", k.Book.ended)
+	if len(k.Book.loggedOut) != 1 {
+		t.Errorf("expired sessions are stored: %v", k.Book.loggedOut)
 	}
 }
 

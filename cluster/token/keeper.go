@@ -51,14 +51,14 @@ type Caller struct {
 
 // What a Caller is called who has no token of his own.
 const (
-	secretName = "cluster secret"
-	openName   = "anyone"
+	secretName    = "cluster secret"
+	anonymousName = "anyone"
 )
 
-// prefix lets people and scanners of repositories see what a token is.
-const prefix = "weir_"
+// tokenPrefix lets people and scanners of repositories see what a token is.
+const tokenPrefix = "weir_"
 
-var goodName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
+var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
 
 // secrets returns those that are accepted now. There is at least one if Secret is set.
 func (k *Keeper) secrets() []string {
@@ -78,7 +78,7 @@ func (k *Keeper) now() time.Time {
 	return k.Clock.Now()
 }
 
-func (k *Keeper) upgraded() error {
+func (k *Keeper) checkUpgraded() error {
 	if k.Upgraded == nil {
 		return nil
 	}
@@ -86,12 +86,12 @@ func (k *Keeper) upgraded() error {
 }
 
 // Create makes a token that counts for so long, 0 being for ever. It is returned this once.
-func (k *Keeper) Create(name string, role Role, last time.Duration) (string, error) {
-	secret, t, err := k.mint(name, role, last)
+func (k *Keeper) Create(name string, role Role, lifetime time.Duration) (string, error) {
+	secret, t, err := k.mint(name, role, lifetime)
 	if err != nil {
 		return "", err
 	}
-	if k.upgraded() != nil { // tokens must be available during a rolling upgrade
+	if k.checkUpgraded() != nil { // tokens must be available during a rolling upgrade
 		return secret, k.append(entry{Create: &t})
 	}
 	t.ID = "token:" + rand.Text()
@@ -99,24 +99,24 @@ func (k *Keeper) Create(name string, role Role, last time.Duration) (string, err
 }
 
 // mint returns a token that is not in the Book yet.
-func (k *Keeper) mint(name string, role Role, last time.Duration) (secret string, t Token, err error) {
+func (k *Keeper) mint(name string, role Role, lifetime time.Duration) (secret string, t Token, err error) {
 	switch {
 	case k.Secret == "":
 		return "", t, errors.New("this cluster asks nobody for a token: start it with --secret-file, which weir ca makes")
-	case !goodName.MatchString(name):
+	case !validName.MatchString(name):
 		return "", t, fmt.Errorf("a token cannot be named %q: take up to 64 letters, digits, and . _ @ - behind the first", name)
 	case new(Role).Set(string(role)) != nil:
 		return "", t, fmt.Errorf("there is no role %q: want %s", role, role.Type())
-	case name == openName && role.Allows(Submitter): // see Rights
+	case name == anonymousName && role.Allows(Submitter): // see Rights
 		return "", t, fmt.Errorf("the name %s stands for all users of a cluster without a secret: choose another --name", name)
-	case last < 0:
-		return "", t, fmt.Errorf("a token for %v would never count", last)
+	case lifetime < 0:
+		return "", t, fmt.Errorf("a token for %v would never count", lifetime)
 	}
-	secret = prefix + rand.Text()
+	secret = tokenPrefix + rand.Text()
 	now := k.now()
 	t = Token{Name: name, Role: role, Hash: hash(secret), Created: now.UnixMicro()}
-	if last > 0 {
-		t.Expires = now.Add(last).UnixMicro()
+	if lifetime > 0 {
+		t.Expires = now.Add(lifetime).UnixMicro()
 	}
 	return secret, t, nil
 }
@@ -124,8 +124,8 @@ func (k *Keeper) mint(name string, role Role, last time.Duration) (secret string
 // ErrNoToken reports a name that no token has.
 var ErrNoToken = errors.New("there is no token")
 
-func (k *Keeper) named(name string) (Token, error) {
-	t, ok := k.Book.first(func(t *Token) bool { return t.Name == name })
+func (k *Keeper) findByName(name string) (Token, error) {
+	t, ok := k.Book.findFirst(func(t *Token) bool { return t.Name == name })
 	if !ok {
 		return t, fmt.Errorf("%w named %q: weir token list has them", ErrNoToken, name)
 	}
@@ -134,11 +134,11 @@ func (k *Keeper) named(name string) (Token, error) {
 
 // Revoke ends a token, or all sessions of a user.
 func (k *Keeper) Revoke(name string) error {
-	t, err := k.named(name)
+	t, err := k.findByName(name)
 	if err != nil {
 		return err
 	}
-	return k.append(entry{Revoke: &revoke{Name: name, Hash: t.Hash}})
+	return k.append(entry{Revoke: &revokeCommand{Name: name, Hash: t.Hash}})
 }
 
 // List returns all tokens by name, also those that expired.
@@ -162,38 +162,38 @@ func (k *Keeper) append(e entry) error {
 	if err != nil {
 		return fmt.Errorf("it is not known whether this was done: ask again: %w", err)
 	}
-	if no, ok := answer.(refusal); ok {
-		return errors.New(string(no))
+	if reason, ok := answer.(refusal); ok {
+		return errors.New(string(reason))
 	}
 	return nil
 }
 
 // Who returns who says a token, or the cluster's secret. The error is why he is nobody.
-func (k *Keeper) Who(said string) (Caller, error) {
+func (k *Keeper) Who(credential string) (Caller, error) {
 	if k.Secret == "" {
-		return Caller{Name: openName, Role: Admin}, nil
+		return Caller{Name: anonymousName, Role: Admin}, nil
 	}
-	if said == "" {
+	if credential == "" {
 		return Caller{}, errors.New("you are not logged in")
 	}
-	if slices.ContainsFunc(k.secrets(), func(s string) bool { return subtle.ConstantTimeCompare([]byte(said), []byte(s)) == 1 }) {
+	if slices.ContainsFunc(k.secrets(), func(s string) bool { return subtle.ConstantTimeCompare([]byte(credential), []byte(s)) == 1 }) {
 		return Caller{Name: secretName, Role: Admin}, nil
 	}
-	if strings.HasPrefix(said, passPrefix) {
-		return k.passed(said)
+	if strings.HasPrefix(credential, passPrefix) {
+		return k.authenticatePass(credential)
 	}
-	if strings.HasPrefix(said, sessionPrefix) {
-		return k.resume(said)
+	if strings.HasPrefix(credential, sessionPrefix) {
+		return k.authenticateSession(credential)
 	}
-	if !strings.HasPrefix(said, prefix) {
+	if !strings.HasPrefix(credential, tokenPrefix) {
 		return Caller{}, errors.New("the token or secret is not valid for this cluster")
 	}
-	return k.holder(hash(said))
+	return k.authenticateHash(hash(credential))
 }
 
-// holder returns who has the token with a hash.
-func (k *Keeper) holder(h string) (Caller, error) {
-	t, ok := k.Book.first(func(t *Token) bool { return t.has(h) })
+// authenticateHash returns who has the token with a hash.
+func (k *Keeper) authenticateHash(h string) (Caller, error) {
+	t, ok := k.Book.findFirst(func(t *Token) bool { return t.hasHash(h) })
 	switch {
 	case !ok:
 		return Caller{}, errors.New("this token was revoked, or is of another cluster")

@@ -5,42 +5,42 @@ import (
 	"strings"
 )
 
-// logOut ends a session.
-type logOut struct {
+// logOutCommand ends a session.
+type logOutCommand struct {
 	session
 	At int64 `json:"at_us"`
 }
 
 // LogOut ends a session and all copies of it. It does nothing for other credentials, or before the cluster is upgraded.
-func (k *Keeper) LogOut(said string) error {
-	e := logOut{At: k.now().UnixMicro()}
-	signed, ok := strings.CutPrefix(said, sessionPrefix)
-	if ok && k.verify(sessionPurpose, signed, &e.session) && k.upgraded() == nil {
+func (k *Keeper) LogOut(credential string) error {
+	e := logOutCommand{At: k.now().UnixMicro()}
+	signed, ok := strings.CutPrefix(credential, sessionPrefix)
+	if ok && k.verify(sessionPurpose, signed, &e.session) && k.checkUpgraded() == nil {
 		return k.append(entry{LogOut: &e})
 	}
 	return nil
 }
 
-// endedSessions has the sessions that were logged out and have not expired: for each session.Hash, the sorted values of
+// loggedOutSessions has the sessions that were logged out and have not expired: for each session.Hash, the sorted values of
 // session.Expires. A list of maxEnded also ends all older sessions, so that no user can grow the state without a limit.
-type endedSessions map[string][]int64
+type loggedOutSessions map[string][]int64
 
-const maxEnded = 100
+const maxLoggedOut = 100
 
-func (e *endedSessions) add(s session) {
+func (e *loggedOutSessions) add(s session) {
 	if *e == nil {
-		*e = endedSessions{}
+		*e = loggedOutSessions{}
 	}
 	all := (*e)[s.Hash]
-	i, there := slices.BinarySearch(all, s.Expires)
-	if !there {
+	i, found := slices.BinarySearch(all, s.Expires)
+	if !found {
 		all = slices.Insert(all, i, s.Expires)
 	}
-	(*e)[s.Hash] = all[max(0, len(all)-maxEnded):]
+	(*e)[s.Hash] = all[max(0, len(all)-maxLoggedOut):]
 }
 
 // prune forgets the sessions that have expired at a time.
-func (e *endedSessions) prune(at int64) {
+func (e *loggedOutSessions) prune(at int64) {
 	for hash, all := range *e {
 		i, _ := slices.BinarySearch(all, at)
 		if i < len(all) {
@@ -51,9 +51,9 @@ func (e *endedSessions) prune(at int64) {
 	}
 }
 
-func (b *Book) hasEnded(s session) bool {
+func (b *Book) isLoggedOut(s session) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	all := b.ended[s.Hash]
-	return slices.Contains(all, s.Expires) || len(all) == maxEnded && s.Expires < all[0]
+	all := b.loggedOut[s.Hash]
+	return slices.Contains(all, s.Expires) || len(all) == maxLoggedOut && s.Expires < all[0]
 }

@@ -17,20 +17,20 @@ func (b *Book) Merge(other *Book) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range other.tokens {
-		i, there := b.find(t.Name)
-		if !there && (t.ID == "" || b.indexOfID(t.ID) < 0) {
+		i, found := b.searchName(t.Name)
+		if !found && (t.ID == "" || b.indexOfID(t.ID) < 0) {
 			b.tokens = slices.Insert(b.tokens, i, t)
 		}
 	}
 	for name, id := range other.reserved {
-		_, there := b.find(name)
-		if !there && b.reserved[name] == "" {
-			b.reserve(Token{Name: name, ID: id})
+		_, found := b.searchName(name)
+		if !found && b.reserved[name] == "" {
+			b.reserveName(Token{Name: name, ID: id})
 		}
 	}
-	for hash, all := range other.ended {
+	for hash, all := range other.loggedOut {
 		for _, expires := range all {
-			b.ended.add(session{hash, expires})
+			b.loggedOut.add(session{hash, expires})
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // passPrefix tells the token of a task from that of a user, whose random text has none of it.
-const passPrefix = prefix + "task_"
+const passPrefix = tokenPrefix + "task_"
 
 // A pass is what the token of a task says.
 type pass struct {
@@ -31,25 +31,25 @@ func (k *Keeper) Pass(by, task string) string {
 
 const passPurpose = "pass of a task"
 
-// open returns what a pass says, if it was made with a secret that is accepted now.
-func (k *Keeper) open(said string) (p pass, ok bool) {
-	ok = k.verify(passPurpose, strings.TrimPrefix(said, passPrefix), &p)
+// decodePass returns what a pass says, if it was made with a secret that is accepted now.
+func (k *Keeper) decodePass(credential string) (p pass, ok bool) {
+	ok = k.verify(passPurpose, strings.TrimPrefix(credential, passPrefix), &p)
 	return p, ok
 }
 
 // Renewal returns a function that makes the same pass with the secret that is in use when it is called, so that a task
 // outlives a rotation of the secret. It returns nil for anything but a pass that is authentic now.
-func (k *Keeper) Renewal(said string) func() string {
-	p, ok := k.open(said)
+func (k *Keeper) Renewal(credential string) func() string {
+	p, ok := k.decodePass(credential)
 	if !ok || k.Secret == "" {
 		return nil
 	}
 	return func() string { return k.Pass(p.By, p.Task) }
 }
 
-// passed returns on whose behalf a task asks.
-func (k *Keeper) passed(said string) (Caller, error) {
-	p, ok := k.open(said)
+// authenticatePass returns on whose behalf a task asks.
+func (k *Keeper) authenticatePass(credential string) (Caller, error) {
+	p, ok := k.decodePass(credential)
 	if !ok {
 		return Caller{}, errors.New("this is the token of no task of this cluster")
 	}
@@ -59,8 +59,8 @@ func (k *Keeper) passed(said string) (Caller, error) {
 	return k.Rights(p.By)
 }
 
-// idMark separates the name in a reference from the ID. No name has it.
-const idMark = "|"
+// idSeparator separates the name in a reference from the ID. No name has it.
+const idSeparator = "|"
 
 // Reference returns what is stored with work that runs on the caller's behalf later. That of a token passes to a
 // later token of its name. Nothing passes to or from a user of single sign-on.
@@ -68,12 +68,12 @@ func (c Caller) Reference() string {
 	if c.ID == "" {
 		return c.Name
 	}
-	return c.Name + idMark + c.ID
+	return c.Name + idSeparator + c.ID
 }
 
 // Holds reports whether a Caller.Reference means t.
 func (t *Token) Holds(reference string) bool {
-	name, id, _ := strings.Cut(reference, idMark)
+	name, id, _ := strings.Cut(reference, idSeparator)
 	if t.IsUser() || strings.HasPrefix(id, userPrefix) {
 		return t.ID == id
 	}
@@ -82,18 +82,18 @@ func (t *Token) Holds(reference string) bool {
 
 // Rights returns who a Caller.Reference is now. The error says why they have no rights any more.
 func (k *Keeper) Rights(reference string) (Caller, error) {
-	name, _, _ := strings.Cut(reference, idMark)
+	name, _, _ := strings.Cut(reference, idSeparator)
 	if k.Secret == "" || reference == "" || reference == secretName {
 		return Caller{Name: name, Role: Admin}, nil
 	}
-	if t, ok := k.Book.first(func(t *Token) bool { return t.Holds(reference) }); ok {
+	if t, ok := k.Book.findFirst(func(t *Token) bool { return t.Holds(reference) }); ok {
 		return k.callerOf(t)
 	}
-	if reference == openName { // it was before the cluster had a secret
+	if reference == anonymousName { // it was before the cluster had a secret
 		return Caller{Name: name, Role: Admin}, nil
 	}
 	return Caller{}, fmt.Errorf("the token of %s was revoked", name)
 }
 
 // IsPass reports whether a credential has the form of a task's.
-func IsPass(said string) bool { return strings.HasPrefix(said, passPrefix) }
+func IsPass(credential string) bool { return strings.HasPrefix(credential, passPrefix) }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// rotate replaces the token with the hash From.
-type rotate struct {
+// rotateCommand replaces the token with the hash From.
+type rotateCommand struct {
 	From  string `json:"from"`
 	To    Token  `json:"to"`
 	Until int64  `json:"until_us"` // the latest end of all earlier tokens of the name
@@ -16,10 +16,10 @@ type rotate struct {
 // Rotate replaces a token, even an expired one, and keeps its ID. Earlier tokens of the name stay valid for at most the
 // overlap. A zero role or lifetime means that of the old token.
 func (k *Keeper) Rotate(name string, role Role, lifetime, overlap time.Duration) (string, error) {
-	if err := k.upgraded(); err != nil {
+	if err := k.checkUpgraded(); err != nil {
 		return "", err
 	}
-	old, err := k.named(name)
+	old, err := k.findByName(name)
 	switch {
 	case err != nil:
 		return "", err
@@ -34,16 +34,16 @@ func (k *Keeper) Rotate(name string, role Role, lifetime, overlap time.Duration)
 	if err != nil {
 		return "", err
 	}
-	return secret, k.append(entry{Rotate: &rotate{From: old.Hash, To: t, Until: t.Created + overlap.Microseconds()}})
+	return secret, k.append(entry{Rotate: &rotateCommand{From: old.Hash, To: t, Until: t.Created + overlap.Microseconds()}})
 }
 
-// rotate returns nil or a refusal. b.mu is held.
-func (b *Book) rotate(r *rotate) any {
-	i, there := b.find(r.To.Name)
+// applyRotate returns nil or a refusal. b.mu is held.
+func (b *Book) applyRotate(r *rotateCommand) any {
+	i, found := b.searchName(r.To.Name)
 	switch {
-	case there && b.tokens[i].has(r.To.Hash): // it came twice
+	case found && b.tokens[i].hasHash(r.To.Hash): // it came twice
 		return nil
-	case !there || b.tokens[i].Hash != r.From:
+	case !found || b.tokens[i].Hash != r.From:
 		return refusal(fmt.Sprintf("the token of %s was rotated or revoked meanwhile: see weir token list", r.To.Name))
 	}
 	old, t := b.tokens[i], r.To

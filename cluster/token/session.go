@@ -24,20 +24,20 @@ type session struct {
 
 // Session returns what a browser keeps in place of a token or the secret that Who accepts. Who accepts the session for
 // SessionLifetime, unless it is logged out, the token ends or the secret is retired before that.
-func (k *Keeper) Session(said string) (string, error) {
-	who, err := k.Who(said)
+func (k *Keeper) Session(credential string) (string, error) {
+	who, err := k.Who(credential)
 	switch {
 	case err != nil:
 		return "", err
 	case k.Secret == "":
 		return "", errors.New("this cluster has no authentication, so it needs no login")
-	case strings.HasPrefix(said, sessionPrefix) || strings.HasPrefix(said, passPrefix):
+	case strings.HasPrefix(credential, sessionPrefix) || strings.HasPrefix(credential, passPrefix):
 		return "", errors.New("a session or the token of a task cannot log in: use an access token")
 	}
 	if who.Name == secretName {
 		return k.newSession("")
 	}
-	return k.newSession(hash(said))
+	return k.newSession(hash(credential))
 }
 
 func (k *Keeper) newSession(hash string) (string, error) {
@@ -45,18 +45,18 @@ func (k *Keeper) newSession(hash string) (string, error) {
 	return sessionPrefix + k.sign(sessionPurpose, text), err
 }
 
-// resume returns whose session it is.
-func (k *Keeper) resume(said string) (Caller, error) {
+// authenticateSession returns whose session it is.
+func (k *Keeper) authenticateSession(credential string) (Caller, error) {
 	var s session
 	switch {
-	case !k.verify(sessionPurpose, strings.TrimPrefix(said, sessionPrefix), &s):
+	case !k.verify(sessionPurpose, strings.TrimPrefix(credential, sessionPrefix), &s):
 		return Caller{}, errors.New("this session is not of this cluster")
 	case k.now().UnixMicro() >= s.Expires:
 		return Caller{}, errors.New("this session has expired")
-	case k.Book.hasEnded(s):
+	case k.Book.isLoggedOut(s):
 		return Caller{}, errors.New("this session was logged out")
 	case s.Hash == "":
 		return Caller{Name: secretName, Role: Admin}, nil
 	}
-	return k.holder(s.Hash)
+	return k.authenticateHash(s.Hash)
 }

@@ -20,9 +20,9 @@ func TestSession(t *testing.T) {
 		}
 		return text
 	}
-	is := func(what, said string, want Caller) {
+	is := func(what, credential string, want Caller) {
 		t.Helper()
-		if got, err := k.Who(said); got.Name != want.Name || got.Role != want.Role || (err == nil) != (want.Name != "") {
+		if got, err := k.Who(credential); got.Name != want.Name || got.Role != want.Role || (err == nil) != (want.Name != "") {
 			t.Errorf("%s: got %v, %v, want %v", what, got, err, want)
 		}
 	}

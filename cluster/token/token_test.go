@@ -53,9 +53,9 @@ func TestKeeper(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	is := func(what, said string, want Caller, why string) {
+	is := func(what, credential string, want Caller, why string) {
 		t.Helper()
-		got, err := k.Who(said)
+		got, err := k.Who(credential)
 		if got.Name != want.Name || got.Role != want.Role || (err == nil) != (why == "") || err != nil && !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v, %v; want %v, %q", what, got, err, want, why)
 		}
@@ -118,23 +118,23 @@ func TestPass(t *testing.T) {
 		t.Fatal(err)
 	}
 	anna := Caller{Name: "anna", ID: k.IDs()["anna"]}.Reference()
-	said := k.Pass(anna, "load")
+	credential := k.Pass(anna, "load")
 	other := &Keeper{Book: k.Book, Secret: "another", Runs: k.Runs}
-	is := func(what, said string, want Caller, why string) {
+	is := func(what, credential string, want Caller, why string) {
 		t.Helper()
-		got, err := k.Who(said)
+		got, err := k.Who(credential)
 		if err != nil && strings.Contains(err.Error(), why) && why != "" || err == nil && got.Name == want.Name && got.Role == want.Role && why == "" {
 			return
 		}
 		t.Errorf("%s: %v, %v; want %v, %q", what, got, err, want, why)
 	}
-	is("a task", said, Caller{Name: "anna", Role: Submitter}, "")
+	is("a task", credential, Caller{Name: "anna", Role: Submitter}, "")
 	is("one that the cluster's secret submitted", k.Pass(secretName, "check"), Caller{Name: secretName, Role: Admin}, "")
-	is("one that was there before the secret", k.Pass(openName, "check"), Caller{Name: openName, Role: Admin}, "")
+	is("one that was there before the secret", k.Pass(anonymousName, "check"), Caller{Name: anonymousName, Role: Admin}, "")
 	is("one of another cluster", other.Pass(anna, "load"), Caller{}, "no task of this cluster")
-	is("one that says another name", strings.Replace(said, said[12:16], "AAAA", 1), Caller{}, "no task of this cluster")
+	is("one that says another name", strings.Replace(credential, credential[12:16], "AAAA", 1), Caller{}, "no task of this cluster")
 	delete(running, "load")
-	is("one that ended", said, Caller{}, "has ended")
+	is("one that ended", credential, Caller{}, "has ended")
 	now.Advance(24 * time.Hour)
 	is("a day later", k.Pass(anna, "check"), Caller{}, "the token of anna expired")
 	if err := k.Revoke("anna"); err != nil {

@@ -18,7 +18,7 @@ func UserID(issuer, subject string) string { return userPrefix + hash(issuer+"\n
 // IsUser reports whether t is a user of single sign-on.
 func (t *Token) IsUser() bool { return strings.HasPrefix(t.ID, userPrefix) }
 
-var goodUserName = regex.Lazy(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
+var validUserName = regex.Lazy(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
 
 // SignOn records a user whom the OpenID provider has identified, and returns a session. Their other sessions and their
 // DAGs get the new name, role and groups too. A user without a role is refused, and loses those.
@@ -26,24 +26,24 @@ var goodUserName = regex.Lazy(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
 // A name stays with the first user who had it until Release, because views filter rows by name and projects declare
 // grants by name. The provider may give an address to somebody else, or let anybody enter it.
 func (k *Keeper) SignOn(who Caller) (string, error) {
-	if err := k.upgraded(); err != nil {
+	if err := k.checkUpgraded(); err != nil {
 		return "", err
 	}
-	same := func(t *Token) bool { return t.ID == who.ID }
+	sameUser := func(t *Token) bool { return t.ID == who.ID }
 	if who.Role == Anyone {
 		err := fmt.Errorf("none of the groups %q of %s has a role in this cluster: ask its admin", who.Groups, who.Name)
-		if t, ok := k.Book.first(same); ok {
-			err = errors.Join(err, k.append(entry{Revoke: &revoke{Name: t.Name, Hash: t.Hash}}))
+		if t, ok := k.Book.findFirst(sameUser); ok {
+			err = errors.Join(err, k.append(entry{Revoke: &revokeCommand{Name: t.Name, Hash: t.Hash}}))
 		}
 		return "", err
 	}
-	if !goodUserName().MatchString(who.Name) || who.Name == openName || who.Name == "public" {
+	if !validUserName().MatchString(who.Name) || who.Name == anonymousName || who.Name == "public" {
 		return "", fmt.Errorf("a user cannot be named %q: choose another claim with --oidc-name-claim", who.Name)
 	}
 	// The check is not in Book.signOn, which must replay the entries of older versions as they were applied.
-	k.Book.signingOn.Lock()
-	defer k.Book.signingOn.Unlock()
-	owner := k.Book.userWith(who.Name)
+	k.Book.signOnMu.Lock()
+	defer k.Book.signOnMu.Unlock()
+	owner := k.Book.ownerOfName(who.Name)
 	if owner != "" && owner != who.ID {
 		return "", fmt.Errorf("the name %s belongs to another account of the OpenID provider: if it should be yours, "+
 			"with its rows in views and its grants in projects, ask an admin to run weir token revoke %[1]s --release-name",
@@ -54,7 +54,7 @@ func (k *Keeper) SignOn(who Caller) (string, error) {
 	if err := k.append(entry{SignOn: &t}); err != nil {
 		return "", err
 	}
-	t, ok := k.Book.first(same)
+	t, ok := k.Book.findFirst(sameUser)
 	if !ok {
 		return "", fmt.Errorf("%s was revoked during the login: log in again", who.Name)
 	}
@@ -63,26 +63,26 @@ func (k *Keeper) SignOn(who Caller) (string, error) {
 
 // Release is Revoke that also lets another user take the name. That may be one which only a former user had.
 func (k *Keeper) Release(name string) error {
-	t, err := k.named(name)
-	if err != nil && k.Book.userWith(name) == "" {
+	t, err := k.findByName(name)
+	if err != nil && k.Book.ownerOfName(name) == "" {
 		return err
 	}
-	return k.append(entry{Revoke: &revoke{Name: name, Hash: t.Hash, Release: true}})
+	return k.append(entry{Revoke: &revokeCommand{Name: name, Hash: t.Hash, Release: true}})
 }
 
-// userWith returns the ID of the user who has or had a name, or "".
-func (b *Book) userWith(name string) string {
+// ownerOfName returns the ID of the user who has or had a name, or "".
+func (b *Book) ownerOfName(name string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	i, there := b.find(name)
-	if there && b.tokens[i].IsUser() {
+	i, found := b.searchName(name)
+	if found && b.tokens[i].IsUser() {
 		return b.tokens[i].ID
 	}
 	return b.reserved[name]
 }
 
-// reserve keeps the name of a user who is about to lose it. b.mu is held.
-func (b *Book) reserve(t Token) {
+// reserveName keeps the name of a user who is about to lose it. b.mu is held.
+func (b *Book) reserveName(t Token) {
 	if !t.IsUser() {
 		return
 	}
@@ -92,19 +92,19 @@ func (b *Book) reserve(t Token) {
 	b.reserved[t.Name] = t.ID
 }
 
-// signOn returns nil or a refusal. b.mu is held.
-func (b *Book) signOn(user Token) any {
-	if i, there := b.find(user.Name); there && !b.tokens[i].IsUser() {
+// applySignOn returns nil or a refusal. b.mu is held.
+func (b *Book) applySignOn(user Token) any {
+	if i, found := b.searchName(user.Name); found && !b.tokens[i].IsUser() {
 		return refusal(fmt.Sprintf("a token has the name %s: ask an admin to run weir token revoke %[1]s", user.Name))
 	}
 	if i := b.indexOfID(user.ID); i >= 0 {
 		user.Hash, user.Created = b.tokens[i].Hash, b.tokens[i].Created
-		b.reserve(b.tokens[i])
+		b.reserveName(b.tokens[i])
 	}
 	delete(b.reserved, user.Name)
 	// The provider may have renamed this user. In an entry of an older version, they may have another user's name.
 	b.tokens = slices.DeleteFunc(b.tokens, func(t Token) bool { return t.ID == user.ID || t.Name == user.Name })
-	i, _ := b.find(user.Name)
+	i, _ := b.searchName(user.Name)
 	b.tokens = slices.Insert(b.tokens, i, user)
 	return nil
 }
