@@ -43,9 +43,9 @@ const (
 // OpenAuthority opens the authority in dir, or makes one as of now.
 func OpenAuthority(dir string, now time.Time) (*Authority, error) {
 	a := &Authority{dir: dir}
-	_, err := os.Stat(a.path("ca-key"))
+	_, err := os.Stat(a.pemPath("ca-key"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return a, a.begin(now)
+		return a, a.create(now)
 	}
 	if err != nil {
 		return nil, err
@@ -62,12 +62,12 @@ func LoadAuthority(dir string) (*Authority, error) {
 	return a, nil
 }
 
-func (a *Authority) path(name string) string { return filepath.Join(a.dir, name+".pem") }
+func (a *Authority) pemPath(name string) string { return filepath.Join(a.dir, name+".pem") }
 
 // SecretFile is where the cluster's secret lies.
 func (a *Authority) SecretFile() string { return filepath.Join(a.dir, secretFile) }
 
-func (a *Authority) begin(now time.Time) (err error) {
+func (a *Authority) create(now time.Time) (err error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
 		return err
 	}
@@ -75,25 +75,25 @@ func (a *Authority) begin(now time.Time) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(write(a.SecretFile(), []byte(rand.Text()+"\n"), 0o600), a.write(write, "ca", a.cert, a.key))
+	return errors.Join(createFile(a.SecretFile(), []byte(rand.Text()+"\n"), 0o600), a.writeKeyPair(createFile, "ca", a.cert, a.key))
 }
 
 func newAuthority(now time.Time) (*x509.Certificate, *ecdsa.PrivateKey, error) {
-	t := template("Weir cluster", now, authorityYears)
+	t := certificateTemplate("Weir cluster", now, authorityYears)
 	t.IsCA, t.BasicConstraintsValid, t.KeyUsage = true, true, x509.KeyUsageCertSign
-	return issue(t, nil)
+	return issueCertificate(t, nil)
 }
 
-// issue makes a key and its certificate. Without an authority, the certificate signs itself.
-func issue(t *x509.Certificate, by *Authority) (*x509.Certificate, *ecdsa.PrivateKey, error) {
+// issueCertificate makes a key and its certificate. Without an authority, the certificate signs itself.
+func issueCertificate(t *x509.Certificate, issuer *Authority) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, err
 	}
-	if by == nil {
-		by = &Authority{cert: t, key: key}
+	if issuer == nil {
+		issuer = &Authority{cert: t, key: key}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, t, by.cert, key.Public(), by.key)
+	der, err := x509.CreateCertificate(rand.Reader, t, issuer.cert, key.Public(), issuer.key)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -102,12 +102,12 @@ func issue(t *x509.Certificate, by *Authority) (*x509.Certificate, *ecdsa.Privat
 }
 
 func (a *Authority) load() (err error) {
-	a.cert, a.key, err = a.find(a.path("ca-key"))
+	a.cert, a.key, err = a.loadKeyPair(a.pemPath("ca-key"))
 	return err
 }
 
-// find returns the key in a file, and its certificate in ca.pem.
-func (a *Authority) find(keyFile string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
+// loadKeyPair returns the key in a file, and its certificate in ca.pem.
+func (a *Authority) loadKeyPair(keyFile string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	text, err := os.ReadFile(keyFile)
 	if err != nil {
 		return nil, nil, err
@@ -124,31 +124,31 @@ func (a *Authority) find(keyFile string) (*x509.Certificate, *ecdsa.PrivateKey, 
 	if !ok {
 		return nil, nil, fmt.Errorf("%s was not made by weir ca: it holds a %T", keyFile, parsed)
 	}
-	all, err := a.read("ca")
+	all, err := a.readCertificates("ca")
 	if err != nil {
 		return nil, nil, err
 	}
 	i := slices.IndexFunc(all, func(c *x509.Certificate) bool { return key.PublicKey.Equal(c.PublicKey) })
 	if i < 0 {
-		return nil, nil, fmt.Errorf("%s has no certificate for the key in %s", a.path("ca"), keyFile)
+		return nil, nil, fmt.Errorf("%s has no certificate for the key in %s", a.pemPath("ca"), keyFile)
 	}
 	return all[i], key, nil
 }
 
-// read returns the certificates in NAME.pem; there is at least one.
-func (a *Authority) read(name string) ([]*x509.Certificate, error) {
-	text, err := os.ReadFile(a.path(name))
+// readCertificates returns the certificates in NAME.pem; there is at least one.
+func (a *Authority) readCertificates(name string) ([]*x509.Certificate, error) {
+	text, err := os.ReadFile(a.pemPath(name))
 	if err != nil {
 		return nil, err
 	}
 	all, err := reload.Certificates(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", a.path(name), err)
+		return nil, fmt.Errorf("%s: %w", a.pemPath(name), err)
 	}
 	return all, nil
 }
 
-func template(name string, now time.Time, years int) *x509.Certificate {
+func certificateTemplate(name string, now time.Time, years int) *x509.Certificate {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
 		panic(err) // there is no chance left in the machine
@@ -162,10 +162,10 @@ func (a *Authority) Sign(name string, hosts []string, now time.Time) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if _, err := os.Stat(a.path(name)); err == nil {
-		return fmt.Errorf("%s is there already: use --renew to replace it", a.path(name))
+	if _, err := os.Stat(a.pemPath(name)); err == nil {
+		return fmt.Errorf("%s is there already: use --renew to replace it", a.pemPath(name))
 	}
-	return a.sign(write, name, hosts, now)
+	return a.sign(createFile, name, hosts, now)
 }
 
 // Renew replaces the certificate and the key of a process. Without hosts, it keeps those of the old certificate.
@@ -173,7 +173,7 @@ func (a *Authority) Renew(name string, hosts []string, now time.Time) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	old, err := a.read(name)
+	old, err := a.readCertificates(name)
 	if err != nil {
 		return fmt.Errorf("there is no certificate of %s to renew: %w", name, err)
 	}
@@ -183,7 +183,7 @@ func (a *Authority) Renew(name string, hosts []string, now time.Time) error {
 			hosts = append(hosts, ip.String())
 		}
 	}
-	return a.sign(replace, name, hosts, now)
+	return a.sign(replaceFile, name, hosts, now)
 }
 
 func checkName(name string) error {
@@ -193,8 +193,8 @@ func checkName(name string) error {
 	return nil
 }
 
-func (a *Authority) sign(put writer, name string, hosts []string, now time.Time) error {
-	t := template(name, now, certificateYears)
+func (a *Authority) sign(put fileWriter, name string, hosts []string, now time.Time) error {
+	t := certificateTemplate(name, now, certificateYears)
 	t.KeyUsage, t.ExtKeyUsage = x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	hosts = append([]string{"localhost", "127.0.0.1", "::1", name}, hosts...)
 	slices.Sort(hosts)
@@ -206,16 +206,16 @@ func (a *Authority) sign(put writer, name string, hosts []string, now time.Time)
 			t.DNSNames = append(t.DNSNames, h)
 		}
 	}
-	cert, key, err := issue(t, a)
+	cert, key, err := issueCertificate(t, a)
 	if err != nil {
 		return err
 	}
-	return a.write(put, name, cert, key)
+	return a.writeKeyPair(put, name, cert, key)
 }
 
-// write keeps a certificate and its key.
-func (a *Authority) write(put writer, name string, cert *x509.Certificate, key *ecdsa.PrivateKey) error {
-	return errors.Join(put(a.path(name), encodeCertificates(cert), 0o644), writeKey(put, a.path(name+"-key"), key))
+// writeKeyPair keeps a certificate and its key.
+func (a *Authority) writeKeyPair(put fileWriter, name string, cert *x509.Certificate, key *ecdsa.PrivateKey) error {
+	return errors.Join(put(a.pemPath(name), encodeCertificates(cert), 0o644), writeKey(put, a.pemPath(name+"-key"), key))
 }
 
 func encodeCertificates(all ...*x509.Certificate) (text []byte) {
@@ -225,7 +225,7 @@ func encodeCertificates(all ...*x509.Certificate) (text []byte) {
 	return text
 }
 
-func writeKey(put writer, path string, key *ecdsa.PrivateKey) error {
+func writeKey(put fileWriter, path string, key *ecdsa.PrivateKey) error {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return err
@@ -233,31 +233,31 @@ func writeKey(put writer, path string, key *ecdsa.PrivateKey) error {
 	return put(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
 }
 
-// A writer is write, which creates a file, or replace.
-type writer func(path string, b []byte, mode fs.FileMode) error
+// A fileWriter is write, which creates a file, or replace.
+type fileWriter func(path string, b []byte, mode fs.FileMode) error
 
-// replace changes a file in one step, because running processes read it. A file that exists keeps its mode and owner.
-func replace(path string, b []byte, mode fs.FileMode) error {
+// replaceFile changes a file in one step, because running processes read it. A file that exists keeps its mode and owner.
+func replaceFile(path string, b []byte, mode fs.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	next := path + "." + randomName()
-	err := write(next, b, mode)
-	old, missing := os.Stat(path)
-	if err == nil && missing == nil {
+	temp := path + "." + randomName()
+	err := createFile(temp, b, mode)
+	old, statErr := os.Stat(path)
+	if err == nil && statErr == nil {
 		owner := old.Sys().(*syscall.Stat_t)
-		err = errors.Join(os.Chown(next, int(owner.Uid), int(owner.Gid)), os.Chmod(next, old.Mode().Perm()))
+		err = errors.Join(os.Chown(temp, int(owner.Uid), int(owner.Gid)), os.Chmod(temp, old.Mode().Perm()))
 	}
 	if err == nil {
-		err = os.Rename(next, path)
+		err = os.Rename(temp, path)
 	}
 	if err != nil {
-		_ = os.Remove(next) // it may not exist
+		_ = os.Remove(temp) // it may not exist
 	}
 	return err
 }
 
-func write(path string, b []byte, mode fs.FileMode) error {
+func createFile(path string, b []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err

@@ -18,11 +18,11 @@ func (e *RefusedError) Error() string {
 	return fmt.Sprintf("%s refuses this process: %s", e.Address, e.Reason)
 }
 
-// An unservedError reports a process of the cluster that does not take a kind of connection: it is still starting, has
+// An notServedError reports a process of the cluster that does not take a kind of connection: it is still starting, has
 // another role or is older.
-type unservedError struct{ address, reason string }
+type notServedError struct{ address, reason string }
 
-func (e *unservedError) Error() string { return e.address + ": " + e.reason }
+func (e *notServedError) Error() string { return e.address + ": " + e.reason }
 
 // Dial connects to the Port at address.
 func Dial(ctx context.Context, keys *Keys, address, kind string) (net.Conn, error) {
@@ -31,7 +31,7 @@ func Dial(ctx context.Context, keys *Keys, address, kind string) (net.Conn, erro
 
 // DialAs is Dial for a member of a cluster, which a refusal is to name.
 func DialAs(ctx context.Context, keys *Keys, name, address, kind string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, greetWithin)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	network, rest := splitAddress(address)
 	var d net.Dialer
@@ -39,19 +39,19 @@ func DialAs(ctx context.Context, keys *Keys, name, address, kind string) (net.Co
 	if err != nil {
 		return nil, err
 	}
-	return introduce(ctx, raw, keys, name, address, kind)
+	return clientHandshake(ctx, raw, keys, name, address, kind)
 }
 
-// introduce greets the Port at the other end of raw, which it closes if that comes to nothing.
-func introduce(ctx context.Context, raw net.Conn, keys *Keys, name, address, kind string) (net.Conn, error) {
+// clientHandshake greets the Port at the other end of raw, which it closes if that comes to nothing.
+func clientHandshake(ctx context.Context, raw net.Conn, keys *Keys, name, address, kind string) (net.Conn, error) {
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
-	c := keys.client(raw)
+	c := keys.wrapClient(raw)
 	line := ""
-	_, err := io.WriteString(c, greeting+kind+" "+keys.proof()+"\n")
+	_, err := io.WriteString(c, greetingPrefix+kind+" "+keys.proof()+"\n")
 	if err == nil {
 		line, err = readLine(c)
 	}
-	if strings.HasPrefix(line, refusedStart) {
+	if strings.HasPrefix(line, replyRefused) {
 		_, _ = io.WriteString(c, name+"\n") // an older weir has closed already
 	}
 	if !stop() {
@@ -59,13 +59,13 @@ func introduce(ctx context.Context, raw net.Conn, keys *Keys, name, address, kin
 			err = errors.New("it does not answer")
 		}
 	}
-	if reason, ok := strings.CutPrefix(line, refusedStart); ok && err == nil {
+	if reason, ok := strings.CutPrefix(line, replyRefused); ok && err == nil {
 		err = &RefusedError{address, reason}
 	} else if err != nil {
-		err = fmt.Errorf("%s: %w", address, keys.explain(err))
-	} else if reason, ok := strings.CutPrefix(line, waitStart); ok {
-		err = &unservedError{address, reason}
-	} else if line != accepted {
+		err = fmt.Errorf("%s: %w", address, keys.explainDialError(err))
+	} else if reason, ok := strings.CutPrefix(line, replyWait); ok {
+		err = &notServedError{address, reason}
+	} else if line != replyAccepted {
 		err = fmt.Errorf("%s is no process of a Weir cluster: job managers are joined at their --task-managers, 6123 if not given, and the port of their REST API and page is another", address)
 	}
 	if err != nil {

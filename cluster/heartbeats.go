@@ -10,22 +10,22 @@ import (
 // goroutines, which its Shutdown does not wait for. One with a new term writes to the store, and panics if that is
 // closed. Raft itself ignores the heartbeats that arrive after Shutdown.
 type drainingTransport struct {
-	heeding
-	handling sync.RWMutex
+	ackTransport
+	inFlight sync.RWMutex
 }
 
 // SetHeartbeatHandler implements raft.Transport.
 func (t *drainingTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
-	t.heeding.SetHeartbeatHandler(func(rpc raft.RPC) {
-		t.handling.RLock()
-		defer t.handling.RUnlock()
+	t.ackTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		t.inFlight.RLock()
+		defer t.inFlight.RUnlock()
 		handle(rpc)
 	})
 }
 
 // Close implements raft.WithClose.
 func (t *drainingTransport) Close() error {
-	t.handling.Lock()
-	defer t.handling.Unlock()
-	return t.heeding.Close()
+	t.inFlight.Lock()
+	defer t.inFlight.Unlock()
+	return t.ackTransport.Close()
 }

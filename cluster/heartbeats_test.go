@@ -16,7 +16,7 @@ func TestCloseWaitsForHeartbeats(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	transport := &drainingTransport{heeding: heeding{byNode: byNode{network}}}
+	transport := &drainingTransport{ackTransport: ackTransport{nodeTransport: nodeTransport{network}}}
 	started, finish := make(chan struct{}), make(chan struct{})
 	transport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		close(started)
@@ -37,10 +37,10 @@ func TestCloseWaitsForHeartbeats(t *testing.T) {
 		}
 	})
 	testenv.Eventually(t, "Close to wait or return", func() bool {
-		if !transport.handling.TryRLock() {
+		if !transport.inFlight.TryRLock() {
 			return true
 		}
-		defer transport.handling.RUnlock()
+		defer transport.inFlight.RUnlock()
 		return network.IsShutdown()
 	})
 	if network.IsShutdown() {

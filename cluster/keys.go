@@ -42,8 +42,8 @@ type credentials struct {
 
 func (c *credentials) certificate() *tls.Certificate { return &c.config.Certificates[0] }
 
-// leastSecret is the length below which a secret could be guessed.
-const leastSecret = 16
+// minSecretLength is the length below which a secret could be guessed.
+const minSecretLength = 16
 
 // LoadKeys reads the files. Without any it returns nil.
 func LoadKeys(f KeyFiles) (_ *Keys, err error) {
@@ -78,13 +78,13 @@ func parseSecrets(path string, text []byte) (all []string, _ error) {
 		if line == "" {
 			continue
 		}
-		if len(line) < leastSecret {
-			return nil, fmt.Errorf("--secret-file %s: the secret in line %d has %d characters, it needs at least %d", path, i+1, len(line), leastSecret)
+		if len(line) < minSecretLength {
+			return nil, fmt.Errorf("--secret-file %s: the secret in line %d has %d characters, it needs at least %d", path, i+1, len(line), minSecretLength)
 		}
 		all = append(all, line)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("--secret-file %s is empty, and a secret needs at least %d characters", path, leastSecret)
+		return nil, fmt.Errorf("--secret-file %s is empty, and a secret needs at least %d characters", path, minSecretLength)
 	}
 	return all, nil
 }
@@ -100,7 +100,7 @@ func (f KeyFiles) parseCredentials(contents [][]byte) (*credentials, error) {
 		return nil, fmt.Errorf("--tls-cert %s with --tls-key %s: %w", f.Cert, f.Key, err)
 	}
 	roots := reload.Pool(authorities)
-	chains, err := cert.Leaf.Verify(verifyWith(roots))
+	chains, err := cert.Leaf.Verify(verifyOptions(roots))
 	if err != nil {
 		return nil, fmt.Errorf("--tls-cert %s was not signed by --tls-ca %s, or is not valid now: %w", f.Cert, f.CA, err)
 	}
@@ -108,7 +108,7 @@ func (f KeyFiles) parseCredentials(contents [][]byte) (*credentials, error) {
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{cert}, ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true,
 		// The authority signs for this cluster alone: whom it signed belongs to it, whatever
 		// address it has today.
-		VerifyConnection: func(s tls.ConnectionState) error { return signedBy(roots, s.PeerCertificates[0]) },
+		VerifyConnection: func(s tls.ConnectionState) error { return verifySignedBy(roots, s.PeerCertificates[0]) },
 	}}, nil
 }
 
@@ -122,15 +122,15 @@ func UserTLS(ca string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: ask an admin of the cluster for its ca.pem, which weir ca created", err)
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error { return signedBy(roots.Get(), s.PeerCertificates[0]) }}, nil
+	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error { return verifySignedBy(roots.Get(), s.PeerCertificates[0]) }}, nil
 }
 
-func verifyWith(roots *x509.CertPool) x509.VerifyOptions {
+func verifyOptions(roots *x509.CertPool) x509.VerifyOptions {
 	return x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 }
 
-func signedBy(roots *x509.CertPool, c *x509.Certificate) error {
-	_, err := c.Verify(verifyWith(roots))
+func verifySignedBy(roots *x509.CertPool, c *x509.Certificate) error {
+	_, err := c.Verify(verifyOptions(roots))
 	return err
 }
 
@@ -169,8 +169,8 @@ const (
 	noProof  = "-"
 )
 
-// accepts reports whether a caller's proof is that of an accepted secret.
-func (k *Keys) accepts(proof string) bool {
+// acceptsProof reports whether a caller's proof is that of an accepted secret.
+func (k *Keys) acceptsProof(proof string) bool {
 	keys := k.DeriveAll(proofUse)
 	if keys == nil {
 		return proof == noProof
@@ -202,38 +202,38 @@ func derive(use, secret string) []byte {
 	return sum[:]
 }
 
-func (k *Keys) server(c net.Conn) net.Conn {
+func (k *Keys) wrapServer(c net.Conn) net.Conn {
 	if k == nil || k.tls == nil {
 		return c
 	}
 	return tls.Server(c, k.tls.Get().config)
 }
 
-func (k *Keys) client(c net.Conn) net.Conn {
+func (k *Keys) wrapClient(c net.Conn) net.Conn {
 	if k == nil || k.tls == nil {
 		return c
 	}
 	return tls.Client(c, k.tls.Get().config)
 }
 
-// certified returns the name in the certificate of the other side, if it has one.
-func certified(c net.Conn) string {
+// peerCommonName returns the name in the certificate of the other side, if it has one.
+func peerCommonName(c net.Conn) string {
 	if t, ok := c.(*tls.Conn); ok && len(t.ConnectionState().PeerCertificates) > 0 {
 		return t.ConnectionState().PeerCertificates[0].Subject.CommonName
 	}
 	return ""
 }
 
-// stranger says what one who did not get to greet probably lacks.
-func (k *Keys) stranger(err error) error {
+// explainAcceptError says what one who did not get to greet probably lacks.
+func (k *Keys) explainAcceptError(err error) error {
 	var record tls.RecordHeaderError
 	switch {
 	case k == nil || k.tls == nil:
 		return err
 	case errors.As(err, &record):
-		return &strangerError{reason: "it does not speak TLS: give it --tls-ca, --tls-cert and --tls-key, as all of the cluster have"}
+		return &authError{reason: "it does not speak TLS: give it --tls-ca, --tls-cert and --tls-key, as all of the cluster have"}
 	case aboutCertificate(err):
-		return &strangerError{reason: "it has no certificate of this cluster's authority: make one with weir ca (" + err.Error() + ")"}
+		return &authError{reason: "it has no certificate of this cluster's authority: make one with weir ca (" + err.Error() + ")"}
 	}
 	return err
 }
@@ -242,17 +242,17 @@ func (k *Keys) stranger(err error) error {
 // error values for most such failures.
 func aboutCertificate(err error) bool { return strings.Contains(err.Error(), "certificate") }
 
-// explain says what a failure to greet probably means.
-func (k *Keys) explain(err error) error {
-	sealed := k != nil && k.tls != nil
+// explainDialError says what a failure to greet probably means.
+func (k *Keys) explainDialError(err error) error {
+	usesTLS := k != nil && k.tls != nil
 	var unknown x509.UnknownAuthorityError
 	var record tls.RecordHeaderError
 	switch {
 	case errors.As(err, &unknown):
 		return fmt.Errorf("%w: its certificate is of another cluster: give every process the same --tls-ca", err)
-	case sealed && errors.As(err, &record):
+	case usesTLS && errors.As(err, &record):
 		return fmt.Errorf("%w: it does not speak TLS: give every process certificates, or none", err)
-	case !sealed && (errors.Is(err, io.EOF) || errors.Is(err, errNoGreeting)):
+	case !usesTLS && (errors.Is(err, io.EOF) || errors.Is(err, errNoGreeting)):
 		return fmt.Errorf("%w: it may ask for TLS: give this process --tls-ca, --tls-cert and --tls-key as well", err)
 	}
 	return err

@@ -66,7 +66,7 @@ func (k *Keys) Status() (s KeyStatus) {
 	if k.tls != nil {
 		c, problem := k.tls.Check()
 		problems = append(problems, problem)
-		s.Certificate, s.Issuer, s.Authorities = describe(c.certificate().Leaf), describe(c.issuer), fingerprints(c.authorities)
+		s.Certificate, s.Issuer, s.Authorities = describeCertificate(c.certificate().Leaf), describeCertificate(c.issuer), fingerprints(c.authorities)
 	}
 	if err := errors.Join(problems...); err != nil {
 		s.Problem = err.Error()
@@ -93,14 +93,14 @@ func SharedKeys(secretFile, caFile string) (KeyStatus, error) {
 	return s, nil
 }
 
-func describe(c *x509.Certificate) CertificateStatus {
+func describeCertificate(c *x509.Certificate) CertificateStatus {
 	sum := sha256.Sum256(c.Raw)
 	return CertificateStatus{hex.EncodeToString(sum[:fingerprintBytes]), c.NotAfter}
 }
 
 func fingerprints(all []*x509.Certificate) (out []string) {
 	for _, c := range all {
-		out = append(out, describe(c).Fingerprint)
+		out = append(out, describeCertificate(c).Fingerprint)
 	}
 	return out
 }
@@ -108,8 +108,8 @@ func fingerprints(all []*x509.Certificate) (out []string) {
 // KeysAt asks the process at an address which keys it uses. It makes a new connection, so an answer also shows that the
 // keys of both sides fit.
 func (p *Port) KeysAt(ctx context.Context, address string) (s KeyStatus, err error) {
-	err = p.ask(ctx, address, keysKind, &s)
-	if errors.As(err, new(*unservedError)) {
+	err = p.query(ctx, address, keysKind, &s)
+	if errors.As(err, new(*notServedError)) {
 		err = errors.New("it runs an older weir, which reads its keys only when it starts: upgrade it before a rotation")
 	}
 	return s, err

@@ -20,19 +20,19 @@ import (
 // Machines are added before the Log is opened; Apply, Snapshot and Restore are then
 // called one at a time.
 type Machines struct {
-	by      map[string]Applier
-	stopped atomic.Pointer[error] // by an entry that this weir cannot apply; nothing after it was applied
+	byName  map[string]Applier
+	failure atomic.Pointer[error] // by an entry that this weir cannot apply; nothing after it was applied
 }
 
 // NewMachines returns Machines with first under the name "".
-func NewMachines(first Applier) *Machines { return &Machines{by: map[string]Applier{"": first}} }
+func NewMachines(first Applier) *Machines { return &Machines{byName: map[string]Applier{"": first}} }
 
 // Add adds a machine. Its name is stored in every entry: it never changes.
 func (m *Machines) Add(name string, a Applier) {
-	if m.by[name] != nil || len(name) > 255 {
+	if m.byName[name] != nil || len(name) > 255 {
 		panic(fmt.Sprintf("cluster: machine %q is there already, or its name is too long", name))
 	}
-	m.by[name] = a
+	m.byName[name] = a
 }
 
 // Entry returns the entry of the Log that applies entry to the named machine.
@@ -70,16 +70,16 @@ func (m *Machines) Apply(entry []byte) any {
 		return err
 	}
 	name, rest, err := Split(entry)
-	if err == nil && m.by[name] == nil {
+	if err == nil && m.byName[name] == nil {
 		err = &UnknownMachineError{name}
 	}
 	var answer any
 	if err == nil {
-		answer = m.by[name].Apply(rest)
+		answer = m.byName[name].Apply(rest)
 		err, _ = answer.(error)
 	}
 	if err != nil {
-		m.stopped.Store(&err)
+		m.failure.Store(&err)
 		return err
 	}
 	return answer
@@ -87,7 +87,7 @@ func (m *Machines) Apply(entry []byte) any {
 
 // Err returns why the machines stopped, if they did. It may be called from any goroutine.
 func (m *Machines) Err() error {
-	p := m.stopped.Load()
+	p := m.failure.Load()
 	if p != nil {
 		return *p
 	}
@@ -102,8 +102,8 @@ func (m *Machines) Snapshot() ([]byte, error) {
 	}
 	var first []byte
 	var rest bytes.Buffer
-	for _, name := range slices.Sorted(maps.Keys(m.by)) {
-		b, err := m.by[name].Snapshot()
+	for _, name := range slices.Sorted(maps.Keys(m.byName)) {
+		b, err := m.byName[name].Snapshot()
 		if err != nil {
 			return nil, fmt.Errorf("cluster: snapshot of %q: %w", name, err)
 		}
@@ -129,45 +129,45 @@ func (m *Machines) Snapshot() ([]byte, error) {
 func (m *Machines) Restore(b []byte) error {
 	err := m.restore(b)
 	if err == nil {
-		m.stopped.Store(nil)
+		m.failure.Store(nil)
 	} else {
-		m.stopped.Store(&err)
+		m.failure.Store(&err)
 	}
 	return err
 }
 
 func (m *Machines) restore(b []byte) error {
-	parts, err := parts(b)
+	parts, err := splitSnapshot(b)
 	if err != nil {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
-		if m.by[name] == nil {
+		if m.byName[name] == nil {
 			return &UnknownMachineError{name}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(m.by)) {
-		if err := m.by[name].Restore(parts[name]); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(m.byName)) {
+		if err := m.byName[name].Restore(parts[name]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// parts splits a snapshot by machine.
-func parts(b []byte) (map[string][]byte, error) {
+// splitSnapshot splits a snapshot by machine.
+func splitSnapshot(b []byte) (map[string][]byte, error) {
 	if len(b) == 0 || b[0] != 0 {
 		return map[string][]byte{"": b}, nil
 	}
 	r := bytes.NewBuffer(b[1:])
-	take := func() ([]byte, error) {
+	readSized := func() ([]byte, error) {
 		n, err := binary.ReadUvarint(r)
 		if err != nil || n > uint64(r.Len()) {
 			return nil, errors.New("cluster: the snapshot is cut off")
 		}
 		return r.Next(int(n)), nil
 	}
-	first, err := take()
+	first, err := readSized()
 	out := map[string][]byte{"": first}
 	for err == nil && r.Len() > 0 {
 		n, _ := r.ReadByte()
@@ -175,7 +175,7 @@ func parts(b []byte) (map[string][]byte, error) {
 			return nil, errors.New("cluster: the snapshot is cut off")
 		}
 		name := string(r.Next(int(n)))
-		out[name], err = take()
+		out[name], err = readSized()
 	}
 	return out, err
 }

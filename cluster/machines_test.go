@@ -70,7 +70,7 @@ func TestMachines(t *testing.T) {
 	if err := again.Restore(all); err != nil {
 		t.Fatal(err)
 	}
-	if got := again.by[""].(*lines).read(); !slices.Equal(got, []string{"{a}", "{b}", "{c}"}) {
+	if got := again.byName[""].(*lines).read(); !slices.Equal(got, []string{"{a}", "{b}", "{c}"}) {
 		t.Errorf("first machine restored as %q", got)
 	}
 	if got := restored.read(); !slices.Equal(got, []string{"table", ""}) {

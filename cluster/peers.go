@@ -21,23 +21,23 @@ import (
 // connection is checked against the id of the node that Raft wants.
 type peers struct {
 	net.Listener
-	port     *Port
-	kind     string
-	ids      net.Listener // tells callers this node's id
-	isolated atomic.Bool
+	port       *Port
+	kind       string
+	idListener net.Listener // tells callers this node's id
+	isolated   atomic.Bool
 
-	mu    sync.Mutex
-	found map[string]string // addresses by node, which are tried before those in the log
+	mu         sync.Mutex
+	discovered map[string]string // addresses by node, which are tried before those in the log
 }
 
 // idSuffix makes the kind of connection at which a replica tells its node id. An older weir does not take it.
 const idSuffix = "-id"
 
-// noAddress begins what the log has in place of the address of a node, if another node has taken that.
-const noAddress = "moved/"
+// movedPrefix begins what the log has in place of the address of a node, if another node has taken that.
+const movedPrefix = "moved/"
 
-func usable(recorded string) string {
-	if strings.HasPrefix(recorded, noAddress) {
+func dialableAddress(recorded string) string {
+	if strings.HasPrefix(recorded, movedPrefix) {
 		return ""
 	}
 	return recorded
@@ -46,9 +46,9 @@ func usable(recorded string) string {
 var errIsolated = errors.New("this job manager has not yet compared its settings with the others")
 
 func newPeers(port *Port, self Identity, isolated bool) *peers {
-	p := &peers{port: port, kind: "raft-" + self.Cluster, found: map[string]string{}}
+	p := &peers{port: port, kind: "raft-" + self.Cluster, discovered: map[string]string{}}
 	p.isolated.Store(isolated)
-	p.ids = port.tell(p.kind+idSuffix, func() any { return self.Node }) // first, or it would pass for an older weir
+	p.idListener = port.serveQuery(p.kind+idSuffix, func() any { return self.Node }) // first, or it would pass for an older weir
 	p.Listener = port.Take(p.kind)
 	return p
 }
@@ -63,7 +63,7 @@ func (l *Log) Connected() bool { return !l.peers.isolated.Load() }
 func (l *Log) Found(node, address string) {
 	l.peers.mu.Lock()
 	defer l.peers.mu.Unlock()
-	l.peers.found[node] = address
+	l.peers.discovered[node] = address
 }
 
 // Accept implements net.Listener.
@@ -78,7 +78,7 @@ func (p *peers) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener.
-func (p *peers) Close() error { return errors.Join(p.Listener.Close(), p.ids.Close()) }
+func (p *peers) Close() error { return errors.Join(p.Listener.Close(), p.idListener.Close()) }
 
 // Dial implements raft.StreamLayer for the targets of byNode.
 func (p *peers) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
@@ -89,31 +89,31 @@ func (p *peers) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn
 	defer cancel()
 	node, recorded, _ := strings.Cut(string(target), " ")
 	p.mu.Lock()
-	found := p.found[node]
+	discovered := p.discovered[node]
 	p.mu.Unlock()
-	if found == "" || found == recorded {
-		return p.dial(ctx, node, usable(recorded))
+	if discovered == "" || discovered == recorded {
+		return p.dialNode(ctx, node, dialableAddress(recorded))
 	}
-	c, err := p.dial(ctx, node, found)
+	c, err := p.dialNode(ctx, node, discovered)
 	if err == nil {
 		return c, nil
 	}
 	// A hint that may be stale is kept until the recorded address works, which needs time of its own.
 	ctx, cancel = context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	c, second := p.dial(ctx, node, usable(recorded))
-	if second != nil {
-		return nil, errors.Join(err, second)
+	c, recordedErr := p.dialNode(ctx, node, dialableAddress(recorded))
+	if recordedErr != nil {
+		return nil, errors.Join(err, recordedErr)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.found, node)
+	delete(p.discovered, node)
 	return c, nil
 }
 
-// dial connects to a node at an address. It asks for the id afterwards: if the process was replaced in between, the
+// dialNode connects to a node at an address. It asks for the id afterwards: if the process was replaced in between, the
 // connection is dead.
-func (p *peers) dial(ctx context.Context, node, address string) (net.Conn, error) {
+func (p *peers) dialNode(ctx context.Context, node, address string) (net.Conn, error) {
 	if address == "" {
 		return nil, fmt.Errorf("the address of job manager %s is not known", node)
 	}
@@ -121,55 +121,55 @@ func (p *peers) dial(ctx context.Context, node, address string) (net.Conn, error
 	if err != nil {
 		return nil, err
 	}
-	var there string
-	err = p.port.ask(ctx, address, p.kind+idSuffix, &there)
-	if errors.As(err, new(*unservedError)) || err == nil && there == node { // an older weir is known by its address alone
+	var actual string
+	err = p.port.query(ctx, address, p.kind+idSuffix, &actual)
+	if errors.As(err, new(*notServedError)) || err == nil && actual == node { // an older weir is known by its address alone
 		return c, nil
 	}
 	c.Close()
 	if err != nil {
 		return nil, err
 	}
-	return nil, fmt.Errorf("job manager %s is at %s, where %s used to be", there, address, node)
+	return nil, fmt.Errorf("job manager %s is at %s, where %s used to be", actual, address, node)
 }
 
 // answersAs reports whether the replica at an address says that it is a node.
 func (p *peers) answersAs(address, node string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), greetWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
-	var there string
-	return p.port.ask(ctx, address, p.kind+idSuffix, &there) == nil && there == node
+	var actual string
+	return p.port.query(ctx, address, p.kind+idSuffix, &actual) == nil && actual == node
 }
 
-// byNode is a transport that passes the node's id to peers.Dial along with its address. That also keeps the pooled
+// nodeTransport is a transport that passes the node's id to peers.Dial along with its address. That also keeps the pooled
 // connections of different nodes apart.
-type byNode struct{ *raft.NetworkTransport }
+type nodeTransport struct{ *raft.NetworkTransport }
 
-func target(id raft.ServerID, at raft.ServerAddress) raft.ServerAddress {
+func dialTarget(id raft.ServerID, at raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(id) + " " + at
 }
 
 // AppendEntries implements raft.Transport.
-func (t byNode) AppendEntries(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	return t.NetworkTransport.AppendEntries(id, target(id, at), req, resp)
+func (t nodeTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return t.NetworkTransport.AppendEntries(id, dialTarget(id, at), req, resp)
 }
 
 // RequestVote implements raft.Transport.
-func (t byNode) RequestVote(id raft.ServerID, at raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return t.NetworkTransport.RequestVote(id, target(id, at), req, resp)
+func (t nodeTransport) RequestVote(id raft.ServerID, at raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	return t.NetworkTransport.RequestVote(id, dialTarget(id, at), req, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (t byNode) RequestPreVote(id raft.ServerID, at raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return t.NetworkTransport.RequestPreVote(id, target(id, at), req, resp)
+func (t nodeTransport) RequestPreVote(id raft.ServerID, at raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	return t.NetworkTransport.RequestPreVote(id, dialTarget(id, at), req, resp)
 }
 
 // InstallSnapshot implements raft.Transport.
-func (t byNode) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	return t.NetworkTransport.InstallSnapshot(id, target(id, at), req, resp, data)
+func (t nodeTransport) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, at), req, resp, data)
 }
 
 // TimeoutNow implements raft.Transport.
-func (t byNode) TimeoutNow(id raft.ServerID, at raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	return t.NetworkTransport.TimeoutNow(id, target(id, at), req, resp)
+func (t nodeTransport) TimeoutNow(id raft.ServerID, at raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	return t.NetworkTransport.TimeoutNow(id, dialTarget(id, at), req, resp)
 }

@@ -28,9 +28,9 @@ func TestPeersDialByNode(t *testing.T) {
 		return p
 	}
 	a, b, c, older := open("a"), open("b"), open("c"), open("older")
-	must(t, older.ids.Close())
+	must(t, older.idListener.Close())
 	dial := func(node string, recorded *peers) error {
-		conn, err := a.Dial(target(raft.ServerID(node), raft.ServerAddress(recorded.port.Address())), time.Minute)
+		conn, err := a.Dial(dialTarget(raft.ServerID(node), raft.ServerAddress(recorded.port.Address())), time.Minute)
 		if err == nil {
 			conn.Close()
 		}
@@ -43,9 +43,9 @@ func TestPeersDialByNode(t *testing.T) {
 			t.Errorf("another node answers for b: %v", err)
 		}
 	}
-	a.found["b"] = b.port.Address()
+	a.discovered["b"] = b.port.Address()
 	must(t, dial("b", c))
-	a.found["b"] = c.port.Address() // a stale hint
+	a.discovered["b"] = c.port.Address() // a stale hint
 	must(t, dial("b", b))
 	a.isolated.Store(true)
 	if err := dial("b", b); !errors.Is(err, errIsolated) {

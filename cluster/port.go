@@ -25,14 +25,14 @@ import (
 //
 // One who hears no may say its name in a last line, for those who look at the other side.
 const (
-	greeting     = "weir 1 "
-	maxGreeting  = 256
-	greetWithin  = 5 * time.Second
-	unixPrefix   = "unix:"
-	tcpPrefix    = "tcp:"
-	accepted     = "ok"
-	refusedStart = "no "
-	waitStart    = "wait "
+	greetingPrefix   = "weir 1 "
+	maxLineLength    = 256
+	handshakeTimeout = 5 * time.Second
+	unixPrefix       = "unix:"
+	tcpPrefix        = "tcp:"
+	replyAccepted    = "ok"
+	replyRefused     = "no "
+	replyWait        = "wait "
 )
 
 // PortOptions configures a Port. Listen is required.
@@ -51,16 +51,16 @@ type PortOptions struct {
 // A Port is where a process is reached by the others of its cluster, at one address for
 // all that they have to say.
 type Port struct {
-	opts      PortOptions
-	listeners []net.Listener
-	address   string
-	wg        sync.WaitGroup
-	greeting  *conns.Lobby // connections that have not proved yet that they belong
+	opts        PortOptions
+	listeners   []net.Listener
+	address     string
+	wg          sync.WaitGroup
+	handshaking *conns.Lobby // connections that have not proved yet that they belong
 
-	mu     sync.Mutex
-	kinds  map[string]*kind
-	closed bool
-	said   string // of the last refusal
+	mu          sync.Mutex
+	kinds       map[string]*kindListener
+	closed      bool
+	lastRefusal string // of the last refusal
 }
 
 // OpenPort begins to listen. What connects before Take names its kind is refused.
@@ -76,24 +76,24 @@ func OpenPort(o PortOptions) (*Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w: another weir may be running there; choose another address", err)
 	}
-	p := &Port{opts: o, listeners: []net.Listener{l}, kinds: map[string]*kind{}, greeting: conns.NewLobby(conns.MostWaiting)}
-	if p.address, err = advertised(o.Advertise, network, l.Addr().String()); err != nil {
+	p := &Port{opts: o, listeners: []net.Listener{l}, kinds: map[string]*kindListener{}, handshaking: conns.NewLobby(conns.MostWaiting)}
+	if p.address, err = advertisedAddress(o.Advertise, network, l.Addr().String()); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	if o.Near && address == o.Listen { // it names no network
-		p.listenNear()
+		p.listenOnLocalSocket()
 	}
 	if o.Keys != nil {
-		p.tell(keysKind, func() any { return o.Keys.Status() })
+		p.serveQuery(keysKind, func() any { return o.Keys.Status() })
 	}
 	for _, l := range p.listeners {
-		p.wg.Go(func() { p.accept(l) })
+		p.wg.Go(func() { p.acceptLoop(l) })
 	}
 	return p, nil
 }
 
-// advertised returns how others reach what listens at address.
-func advertised(as, network, address string) (string, error) {
+// advertisedAddress returns how others reach what listens at address.
+func advertisedAddress(advertise, network, address string) (string, error) {
 	if network == "unix" {
 		return unixPrefix + address, nil
 	}
@@ -101,17 +101,17 @@ func advertised(as, network, address string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cluster: %w", err)
 	}
-	if _, _, err := net.SplitHostPort(as); err == nil {
-		return as, nil
+	if _, _, err := net.SplitHostPort(advertise); err == nil {
+		return advertise, nil
 	}
 	ip := net.ParseIP(host)
-	if as == "" && ip != nil && ip.IsUnspecified() { // of all interfaces none is it
-		if as, err = os.Hostname(); err != nil {
+	if advertise == "" && ip != nil && ip.IsUnspecified() { // of all interfaces none is it
+		if advertise, err = os.Hostname(); err != nil {
 			return "", fmt.Errorf("cluster: by which address others reach %s is not known: say --advertise: %w", address, err)
 		}
 	}
-	if as != "" {
-		host = as
+	if advertise != "" {
+		host = advertise
 	}
 	return net.JoinHostPort(host, port), nil
 }
@@ -131,7 +131,7 @@ func (p *Port) Address() string { return p.address }
 
 // Take returns the connections of one kind, from now on.
 func (p *Port) Take(name string) net.Listener {
-	k := &kind{p: p, name: name, conns: make(chan net.Conn), done: make(chan struct{})}
+	k := &kindListener{p: p, name: name, conns: make(chan net.Conn), done: make(chan struct{})}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -156,7 +156,7 @@ func (p *Port) Close() error {
 		delete(p.kinds, name)
 	}
 	p.mu.Unlock()
-	p.greeting.Close()
+	p.handshaking.Close()
 	var err error
 	for _, l := range p.listeners {
 		err = errors.Join(err, l.Close())
@@ -165,29 +165,29 @@ func (p *Port) Close() error {
 	return err
 }
 
-func (p *Port) accept(l net.Listener) {
+func (p *Port) acceptLoop(l net.Listener) {
 	for {
 		c, err := conns.Accept(l)
 		if err != nil {
 			return // closed
 		}
-		p.greeting.Enter(c)
+		p.handshaking.Enter(c)
 		p.wg.Go(func() {
-			defer p.greeting.Leave(c)
-			if err := p.greet(c); err != nil {
-				p.refused(c, err)
+			defer p.handshaking.Leave(c)
+			if err := p.serverHandshake(c); err != nil {
+				p.reportRefusal(c, err)
 				c.Close()
 			}
 		})
 	}
 }
 
-// refused tells who could not connect; the log hears of one who tries again once.
-func (p *Port) refused(c net.Conn, err error) {
+// reportRefusal tells who could not connect; the log hears of one who tries again once.
+func (p *Port) reportRefusal(c net.Conn, err error) {
 	if errors.Is(err, io.EOF) {
 		return // it has only looked whether somebody listens
 	}
-	if errors.Is(err, errNotTaken) {
+	if errors.Is(err, errNoListener) {
 		return // normal while a node starts or stops, and the caller has the reason
 	}
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
@@ -195,62 +195,62 @@ func (p *Port) refused(c net.Conn, err error) {
 	if errors.Is(err, net.ErrClosed) {
 		reason = "it did not say in time what it wants"
 	}
-	var known *strangerError
-	if errors.As(err, &known) && known.name != "" {
-		name = known.name
+	var authErr *authError
+	if errors.As(err, &authErr) && authErr.name != "" {
+		name = authErr.name
 	}
 	p.mu.Lock()
-	again := p.said == name+reason
-	p.said = name + reason
+	repeated := p.lastRefusal == name+reason
+	p.lastRefusal = name + reason
 	p.mu.Unlock()
-	if !again {
+	if !repeated {
 		p.opts.Log.Warn("a connection was refused", "from", name, "reason", reason)
 	}
-	if known != nil && p.opts.Refused != nil {
+	if authErr != nil && p.opts.Refused != nil {
 		p.opts.Refused(name, reason)
 	}
 }
 
-// errNotTaken refuses a member of the cluster that asks for a kind of connection that has no listener.
-var errNotTaken = errors.New("cluster: no listener for this kind")
+// errNoListener refuses a member of the cluster that asks for a kind of connection that has no listener.
+var errNoListener = errors.New("cluster: no listener for this kind")
 
-// A strangerError refuses a process that has not what those of the cluster have.
-type strangerError struct{ name, reason string }
+// A authError refuses a process that has not what those of the cluster have.
+type authError struct{ name, reason string }
 
-func (e *strangerError) Error() string { return e.reason }
+func (e *authError) Error() string { return e.reason }
 
-// greet hands a connection to those who take its kind.
-func (p *Port) greet(raw net.Conn) error {
-	late := time.AfterFunc(greetWithin, func() { raw.Close() })
-	defer late.Stop()
-	c := p.opts.Keys.server(raw)
+// serverHandshake hands a connection to those who take its kind.
+func (p *Port) serverHandshake(raw net.Conn) error {
+	timeout := time.AfterFunc(handshakeTimeout, func() { raw.Close() })
+	defer timeout.Stop()
+	c := p.opts.Keys.wrapServer(raw)
 	line, err := readLine(c)
 	if err != nil {
-		return p.opts.Keys.stranger(err)
+		return p.opts.Keys.explainAcceptError(err)
 	}
-	name, proof, ok := strings.Cut(strings.TrimPrefix(line, greeting), " ")
+	name, proof, ok := strings.Cut(strings.TrimPrefix(line, greetingPrefix), " ")
 	p.mu.Lock()
 	k := p.kinds[name]
 	p.mu.Unlock()
 	switch {
-	case !strings.HasPrefix(line, greeting) || !ok:
-		return refuse(c, refusedStart, "this is a port of a Weir cluster, and the caller speaks no version of it that is known here")
-	case !p.opts.Keys.accepts(proof):
+	case !strings.HasPrefix(line, greetingPrefix) || !ok:
+		return sendRefusal(c, replyRefused, "this is a port of a Weir cluster, and the caller speaks no version of it that is known here")
+	case !p.opts.Keys.acceptsProof(proof):
 		reason := "it has another cluster secret: give every process the same --secret-file"
-		err := refuse(c, refusedStart, reason)
-		proved, said := certified(c), called(c)
-		if proved != "" && said != "" && said != proved { // many may share a certificate
-			err = fmt.Errorf("%w; it calls itself %s", err, said)
+		err := sendRefusal(c, replyRefused, reason)
+		certName, claimedName := peerCommonName(c), readCallerName(c)
+		if certName != "" && claimedName != "" && claimedName != certName { // many may share a certificate
+			err = fmt.Errorf("%w; it calls itself %s", err, claimedName)
 		}
-		return &strangerError{cmp.Or(proved, said), err.Error()}
+		return &authError{cmp.Or(certName, claimedName), err.Error()}
 	case k == nil:
-		return errors.Join(errNotTaken, refuse(c, waitStart, fmt.Sprintf("nobody takes %q there", name)))
+		return errors.Join(errNoListener, sendRefusal(c, replyWait, fmt.Sprintf("nobody takes %q there", name)))
 	}
-	if _, err := io.WriteString(c, accepted+"\n"); err != nil {
+	if _, err := io.WriteString(c, replyAccepted+"\n"); err != nil {
 		return err
 	}
-	late.Stop()
-	p.greeting.Leave(raw)
+	timeout.Stop()
+	p.handshaking.Leave(raw)
 	select {
 	case k.conns <- c:
 	case <-k.done:
@@ -262,14 +262,14 @@ func (p *Port) greet(raw net.Conn) error {
 // plainName is what is repeated of a stranger's word.
 var plainName = regexp.MustCompile(`^[\pL\pN_.:\[\]-]+$`)
 
-// called returns what a caller that was refused says its name is; "" if nothing, or no name.
-func called(c net.Conn) string {
+// readCallerName returns what a caller that was refused says its name is; "" if nothing, or no name.
+func readCallerName(c net.Conn) string {
 	name, _ := readLine(c) // "" if it is gone
 	return plainName.FindString(name)
 }
 
-func refuse(c net.Conn, start, reason string) error {
-	_, _ = io.WriteString(c, start+reason+"\n") // it may be gone
+func sendRefusal(c net.Conn, reply, reason string) error {
+	_, _ = io.WriteString(c, reply+reason+"\n") // it may be gone
 	return errors.New(reason)
 }
 
@@ -287,21 +287,21 @@ func readLine(c net.Conn) (string, error) {
 			return string(line), nil
 		}
 		line = append(line, b[0])
-		if len(line) > maxGreeting {
+		if len(line) > maxLineLength {
 			return "", errNoGreeting
 		}
 	}
 }
 
-// kind is the net.Listener of one kind.
-type kind struct {
+// kindListener is the net.Listener of one kind.
+type kindListener struct {
 	p     *Port
 	name  string
 	conns chan net.Conn
 	done  chan struct{}
 }
 
-func (k *kind) Accept() (net.Conn, error) {
+func (k *kindListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-k.conns:
 		return c, nil
@@ -310,7 +310,7 @@ func (k *kind) Accept() (net.Conn, error) {
 	}
 }
 
-func (k *kind) Close() error {
+func (k *kindListener) Close() error {
 	k.p.mu.Lock()
 	defer k.p.mu.Unlock()
 	if k.p.kinds[k.name] == k {
@@ -320,10 +320,10 @@ func (k *kind) Close() error {
 	return nil
 }
 
-func (k *kind) Addr() net.Addr { return address(k.p.address) }
+func (k *kindListener) Addr() net.Addr { return portAddr(k.p.address) }
 
-// address is a net.Addr as others dial it.
-type address string
+// portAddr is a net.Addr as others dial it.
+type portAddr string
 
-func (address) Network() string  { return "tcp" }
-func (a address) String() string { return string(a) }
+func (portAddr) Network() string  { return "tcp" }
+func (a portAddr) String() string { return string(a) }

@@ -25,7 +25,7 @@ func keysOf(t *testing.T, dir, name string) *Keys {
 	if err := a.Sign(name, nil, time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	k, err := LoadKeys(KeyFiles{CA: a.path("ca"), Cert: a.path(name), Key: a.path(name + "-key"), Secret: a.SecretFile()})
+	k, err := LoadKeys(KeyFiles{CA: a.pemPath("ca"), Cert: a.pemPath(name), Key: a.pemPath(name + "-key"), Secret: a.SecretFile()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,16 +63,16 @@ type Log struct {
 	self  Identity
 	port  *Port
 
-	missing  missing
-	patience *patience
-	heeded   *heeded
-	peers    *peers // nil without a Port
+	unreachable unreachableNodes
+	elections   *electionTuner
+	acks        *ackTracker
+	peers       *peers // nil without a Port
 
 	removing sync.Mutex // held while a node is removed
 }
 
-// lockWait is how long the log of a process that is just ending is waited for.
-const lockWait = 3 * time.Second
+// fileLockTimeout is how long the log of a process that is just ending is waited for.
+const fileLockTimeout = 3 * time.Second
 
 // OpenLog opens or creates the log in opts.Dir, replays it into app and waits
 // until this node leads or ctx is done.
@@ -95,7 +95,7 @@ func OpenReplica(opts LogOptions, app Applier) (*Log, error) {
 	if err := os.MkdirAll(opts.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("cluster: raft folder: %w", err)
 	}
-	store, err := openStore(filepath.Join(opts.Dir, "log.db"))
+	store, err := openLogStore(filepath.Join(opts.Dir, "log.db"))
 	if err != nil {
 		return nil, err
 	}
@@ -115,42 +115,42 @@ func (l *Log) Lead(ctx context.Context) error {
 	return err
 }
 
-// quietly returns a log for Raft that passes on its errors alone; log may be nil.
-func quietly(log *slog.Logger) hclog.Logger {
-	quiet := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard})
+// newRaftLogger returns a log for Raft that passes on its errors alone; log may be nil.
+func newRaftLogger(log *slog.Logger) hclog.Logger {
+	logger := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard})
 	if log != nil {
-		quiet.RegisterSink(&faults{log: log, said: map[string]time.Duration{}})
+		logger.RegisterSink(&errorSink{log: log, lastLogged: map[string]time.Duration{}})
 	}
-	return quiet
+	return logger
 }
 
 func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
-	quiet := quietly(opts.Logger)
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(opts.Dir, 2, quiet)
+	logger := newRaftLogger(opts.Logger)
+	snaps, err := raft.NewFileSnapshotStoreWithLogger(opts.Dir, 2, logger)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: raft snapshots: %w", err)
 	}
-	self, err := identify(opts, store)
+	self, err := loadOrCreateIdentity(opts, store)
 	if err != nil {
 		return nil, err
 	}
 	id := raft.ServerID(self.Node)
 	conf := raft.DefaultConfig()
-	conf.LocalID, conf.Logger = id, quiet
+	conf.LocalID, conf.Logger = id, logger
 	var transport raft.Transport
 	var others *peers
-	heeds := &heeded{newest: map[raft.ServerID]uint64{}}
-	wait := cmp.Or(opts.ElectionAfter, time.Second)
+	acks := &ackTracker{acked: map[raft.ServerID]uint64{}}
+	timeout := cmp.Or(opts.ElectionAfter, time.Second)
 	if opts.Port == nil {
 		_, transport = raft.NewInmemTransport(raft.ServerAddress(id))
 	} else {
 		others = newPeers(opts.Port, self, opts.Isolated)
 		// One request in flight to each: the library's pipeline of several waits for itself when
 		// the leader loses its office meanwhile, and the log could never be closed.
-		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: greetWithin, Logger: quiet, MsgpackUseNewTimeFormat: true})
-		transport = &drainingTransport{heeding: heeding{byNode{network}, heeds}}
+		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: handshakeTimeout, Logger: logger, MsgpackUseNewTimeFormat: true})
+		transport = &drainingTransport{ackTransport: ackTransport{nodeTransport{network}, acks}}
 	}
-	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = wait, wait, wait
+	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = timeout, timeout, timeout
 	conf.SnapshotThreshold = cmp.Or(opts.SnapshotEvery, 4096)
 	conf.SnapshotInterval = 10 * time.Second
 	if !self.joined {
@@ -159,16 +159,16 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 			return nil, fmt.Errorf("cluster: bootstrap raft: %w", err)
 		}
 	}
-	r, err := raft.NewRaft(conf, adapter{app}, store, store, snaps, transport)
+	r, err := raft.NewRaft(conf, fsmAdapter{app}, store, store, snaps, transport)
 	if err != nil {
 		if m, ok := app.(interface{ Err() error }); ok && m.Err() != nil {
 			return nil, m.Err() // Raft says no more than that it has no snapshot
 		}
 		return nil, fmt.Errorf("cluster: start raft: %w", err)
 	}
-	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, heeded: heeds, peers: others, missing: missing{nodes: map[raft.ServerID]bool{}}}
-	r.RegisterObserver(raft.NewObserver(nil, false, l.missing.observe))
-	l.patience = newPatience(r, wait, opts.Port == nil)
+	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, acks: acks, peers: others, unreachable: unreachableNodes{nodes: map[raft.ServerID]bool{}}}
+	r.RegisterObserver(raft.NewObserver(nil, false, l.unreachable.observe))
+	l.elections = newElectionTuner(r, timeout, opts.Port == nil)
 	return l, nil
 }
 
@@ -210,22 +210,22 @@ func (l *Log) Term() uint64 { return l.raft.CurrentTerm() }
 
 // Close stops Raft and closes the log.
 func (l *Log) Close() error {
-	l.patience.stop()
+	l.elections.stop()
 	err := l.raft.Shutdown().Error()
 	return errors.Join(err, l.store.Close())
 }
 
-// adapter is the Applier as hashicorp/raft wants it.
-type adapter struct{ app Applier }
+// fsmAdapter is the Applier as hashicorp/raft wants it.
+type fsmAdapter struct{ app Applier }
 
-func (a adapter) Apply(e *raft.Log) any { return a.app.Apply(e.Data) }
+func (a fsmAdapter) Apply(e *raft.Log) any { return a.app.Apply(e.Data) }
 
-func (a adapter) Snapshot() (raft.FSMSnapshot, error) {
+func (a fsmAdapter) Snapshot() (raft.FSMSnapshot, error) {
 	b, err := a.app.Snapshot()
-	return frozen(b), err
+	return fsmSnapshot(b), err
 }
 
-func (a adapter) Restore(r io.ReadCloser) error {
+func (a fsmAdapter) Restore(r io.ReadCloser) error {
 	b, err := io.ReadAll(r)
 	if err := errors.Join(err, r.Close()); err != nil {
 		return err
@@ -233,35 +233,35 @@ func (a adapter) Restore(r io.ReadCloser) error {
 	return a.app.Restore(b)
 }
 
-type frozen []byte
+type fsmSnapshot []byte
 
-func (f frozen) Persist(sink raft.SnapshotSink) error {
+func (f fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := io.Copy(sink, bytes.NewReader(f)); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	return sink.Close()
 }
 
-func (f frozen) Release() {}
+func (f fsmSnapshot) Release() {}
 
-// faults passes Raft's errors on, each kind once a minute: one that lasts comes with
+// errorSink passes Raft's errors on, each kind once a minute: one that lasts comes with
 // every election.
-type faults struct {
-	log  *slog.Logger
-	mu   sync.Mutex
-	said map[string]time.Duration // monotonic; guarded by mu
+type errorSink struct {
+	log        *slog.Logger
+	mu         sync.Mutex
+	lastLogged map[string]time.Duration // monotonic; guarded by mu
 }
 
 // Accept implements hclog.SinkAdapter.
-func (f *faults) Accept(_ string, level hclog.Level, msg string, args ...any) {
+func (f *errorSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	if level < hclog.Error {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := clock.Wall().Monotonic()
-	if last, ok := f.said[msg]; !ok || now-last >= time.Minute {
-		f.said[msg] = now
+	if last, ok := f.lastLogged[msg]; !ok || now-last >= time.Minute {
+		f.lastLogged[msg] = now
 		f.log.Error("raft: "+msg, args...)
 	}
 }

@@ -12,24 +12,24 @@ import (
 // are lost for good that none can be elected any more. What they alone had is gone with
 // them. app is a machine that is not used afterwards. No process may have the log open.
 func Recover(dir string, app Applier) error {
-	store, err := openStore(filepath.Join(dir, "log.db"))
+	store, err := openLogStore(filepath.Join(dir, "log.db"))
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	self, err := identify(LogOptions{Dir: dir}, store)
+	self, err := loadOrCreateIdentity(LogOptions{Dir: dir}, store)
 	if err != nil {
 		return err
 	}
-	conf, quiet := raft.DefaultConfig(), quietly(nil)
-	conf.LocalID, conf.Logger = raft.ServerID(self.Node), quiet
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, quiet)
+	conf, logger := raft.DefaultConfig(), newRaftLogger(nil)
+	conf.LocalID, conf.Logger = raft.ServerID(self.Node), logger
+	snaps, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, logger)
 	if err != nil {
 		return fmt.Errorf("cluster: raft snapshots: %w", err)
 	}
 	address, transport := raft.NewInmemTransport("") // the next start tells the real one
 	alone := raft.Configuration{Servers: []raft.Server{{ID: conf.LocalID, Address: address}}}
-	if err := raft.RecoverCluster(conf, adapter{app}, store, store, snaps, transport, alone); err != nil {
+	if err := raft.RecoverCluster(conf, fsmAdapter{app}, store, store, snaps, transport, alone); err != nil {
 		return fmt.Errorf("cluster: recover: %w", err)
 	}
 	if m, ok := app.(interface{ Err() error }); ok {

@@ -35,34 +35,34 @@ func (l *Log) Remove(node string) error {
 	if err != nil {
 		return err
 	}
-	rest := slices.DeleteFunc(all, func(v Voter) bool { return v.Standby || v.Node == node })
-	silent, err := l.silent(rest)
+	remaining := slices.DeleteFunc(all, func(v Voter) bool { return v.Standby || v.Node == node })
+	unresponsive, err := l.findUnresponsive(remaining)
 	if err != nil {
 		return err
 	}
-	if 2*len(silent) >= len(rest) {
-		return &MajorityError{node, len(rest), silent}
+	if 2*len(unresponsive) >= len(remaining) {
+		return &MajorityError{node, len(remaining), unresponsive}
 	}
-	return voting(l.raft.RemoveServer(raft.ServerID(node), 0, changeWithin).Error())
+	return configChangeError(l.raft.RemoveServer(raft.ServerID(node), 0, configChangeTimeout).Error())
 }
 
-// silent sends heartbeats until a majority of some voters has answered, or for two election time-outs, and describes
+// findUnresponsive sends heartbeats until a majority of some voters has answered, or for two election time-outs, and describes
 // those that have not. Voter.Missing is not enough, because it takes seconds to notice a process that hangs.
-func (l *Log) silent(voters []Voter) (names []string, _ error) {
-	since, end := l.heeded.mark(), clock.Wall().Monotonic()+2*l.patience.base
+func (l *Log) findUnresponsive(voters []Voter) (names []string, _ error) {
+	since, deadline := l.acks.nextSeq(), clock.Wall().Monotonic()+2*l.elections.base
 	for {
-		if err := voting(l.raft.VerifyLeader().Error()); err != nil {
+		if err := configChangeError(l.raft.VerifyLeader().Error()); err != nil {
 			return nil, err
 		}
 		names = nil
 		for _, v := range voters {
-			if v.Node != l.self.Node && !l.heeded.after(raft.ServerID(v.Node), since) {
+			if v.Node != l.self.Node && !l.acks.ackedSince(raft.ServerID(v.Node), since) {
 				names = append(names, strings.TrimSuffix(v.Node+" at "+v.Address, " at "))
 			}
 		}
-		if len(names) == 0 || 2*len(names) < len(voters) || clock.Wall().Monotonic() > end {
+		if len(names) == 0 || 2*len(names) < len(voters) || clock.Wall().Monotonic() > deadline {
 			return names, nil
 		}
-		_ = clock.Sleep(context.Background(), clock.Wall(), l.patience.base/20) // it cannot be cancelled
+		_ = clock.Sleep(context.Background(), clock.Wall(), l.elections.base/20) // it cannot be cancelled
 	}
 }

@@ -64,11 +64,13 @@ func RotateSecret(dir string, step Step) (string, error) {
 	if err := checkStep(step, pending, len(all)); err != nil {
 		return "", err
 	}
-	save := func(secrets ...string) error { return replace(path, []byte(strings.Join(secrets, "\n")+"\n"), 0o600) }
+	save := func(secrets ...string) error {
+		return replaceFile(path, []byte(strings.Join(secrets, "\n")+"\n"), 0o600)
+	}
 	switch step {
 	case Add:
 		next := rand.Text()
-		if err := replace(pending, []byte(next), 0o600); err != nil {
+		if err := replaceFile(pending, []byte(next), 0o600); err != nil {
 			return "", err
 		}
 		return path, save(all[0], next)
@@ -94,27 +96,27 @@ func RotateSecret(dir string, step Step) (string, error) {
 // Rotate takes a step towards a new authority, and returns the files that nodes need. Switch renews every certificate
 // in the folder.
 func (a *Authority) Rotate(step Step, now time.Time) (changed []string, _ error) {
-	bundle, err := a.read("ca")
+	trusted, err := a.readCertificates("ca")
 	if err != nil {
 		return nil, err
 	}
 	pending := filepath.Join(a.dir, nextKeyFile)
-	if err := checkStep(step, pending, len(bundle)); err != nil {
+	if err := checkStep(step, pending, len(trusted)); err != nil {
 		return nil, err
 	}
-	changed = []string{a.path("ca")}
+	changed = []string{a.pemPath("ca")}
 	switch step {
 	case Add:
 		cert, key, err := newAuthority(now)
 		if err == nil {
-			err = writeKey(replace, pending, key)
+			err = writeKey(replaceFile, pending, key)
 		}
 		if err != nil {
 			return nil, err
 		}
-		return changed, a.trust(a.cert, cert)
+		return changed, a.writeTrustBundle(a.cert, cert)
 	case Switch:
-		renewed, err := a.switchTo(pending, bundle, now)
+		renewed, err := a.switchTo(pending, trusted, now)
 		return append(changed, renewed...), err
 	default:
 		names, err := a.signedByOthers()
@@ -124,17 +126,17 @@ func (a *Authority) Rotate(step Step, now time.Time) (changed []string, _ error)
 		if len(names) > 0 {
 			return nil, fmt.Errorf("some certificates are still from the old authority: run weir ca --renew %s", strings.Join(names, " "))
 		}
-		return changed, a.trust(a.cert)
+		return changed, a.writeTrustBundle(a.cert)
 	}
 }
 
-func (a *Authority) trust(all ...*x509.Certificate) error {
-	return replace(a.path("ca"), encodeCertificates(all...), 0o644)
+func (a *Authority) writeTrustBundle(all ...*x509.Certificate) error {
+	return replaceFile(a.pemPath("ca"), encodeCertificates(all...), 0o644)
 }
 
 // switchTo makes the authority with a pending key the one that signs. It can be repeated until it has succeeded.
-func (a *Authority) switchTo(pending string, bundle []*x509.Certificate, now time.Time) (changed []string, err error) {
-	a.cert, a.key, err = a.find(pending)
+func (a *Authority) switchTo(pending string, trusted []*x509.Certificate, now time.Time) (changed []string, err error) {
+	a.cert, a.key, err = a.loadKeyPair(pending)
 	if err != nil {
 		return nil, err
 	}
@@ -146,12 +148,12 @@ func (a *Authority) switchTo(pending string, bundle []*x509.Certificate, now tim
 		if err := a.Renew(name, nil, now); err != nil {
 			return nil, err
 		}
-		changed = append(changed, a.path(name), a.path(name+"-key"))
+		changed = append(changed, a.pemPath(name), a.pemPath(name+"-key"))
 	}
-	if err := a.trust(slices.Insert(slices.DeleteFunc(bundle, a.cert.Equal), 0, a.cert)...); err != nil {
+	if err := a.writeTrustBundle(slices.Insert(slices.DeleteFunc(trusted, a.cert.Equal), 0, a.cert)...); err != nil {
 		return nil, err
 	}
-	return changed, os.Rename(pending, a.path("ca-key"))
+	return changed, os.Rename(pending, a.pemPath("ca-key"))
 }
 
 // signedByOthers returns the processes in the folder whose certificates are from another authority.
@@ -165,7 +167,7 @@ func (a *Authority) signedByOthers() (names []string, _ error) {
 		if !isKey || name == "ca" {
 			continue
 		}
-		chain, err := a.read(name)
+		chain, err := a.readCertificates(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}

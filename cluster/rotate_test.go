@@ -80,7 +80,7 @@ func TestRotation(t *testing.T) {
 				}
 				got, err := a.KeysAt(t.Context(), b.Address())
 				must(t, err)
-				want, err := SharedKeys(ca.SecretFile(), ca.path("ca"))
+				want, err := SharedKeys(ca.SecretFile(), ca.pemPath("ca"))
 				must(t, err)
 				if !slices.Equal(got.Secrets, want.Secrets) || !slices.Equal(got.Authorities, want.Authorities) || got.Issuer.Fingerprint != want.Authorities[0] || got.Problem != "" {
 					t.Errorf("after %s, b has %+v, want %+v", step, got, want)
@@ -102,7 +102,7 @@ func TestRenew(t *testing.T) {
 	keys := n.opts.Keys
 	before, old := keys.Status(), keys.tls.Get().certificate().Leaf
 	must(t, ca.Renew("a", nil, time.Now()))
-	text, err := os.ReadFile(ca.path("a"))
+	text, err := os.ReadFile(ca.pemPath("a"))
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(n.dir, "a.pem"), text, 0o600))
 	half, err := n.KeysAt(t.Context(), n.Address())

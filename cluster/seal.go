@@ -30,14 +30,14 @@ func Unseal(c net.Conn, dialled bool) (socket net.Conn, seal []byte, err error) 
 		return c, nil, nil
 	}
 	// A session reads ahead. The next begins with a word of who dialled, which waits until this one is read no more.
-	if err := c.SetDeadline(clock.Wall().Now().Add(greetWithin)); err != nil {
+	if err := c.SetDeadline(clock.Wall().Now().Add(handshakeTimeout)); err != nil {
 		return nil, nil, err
 	}
-	last := []byte{0}
+	syncByte := []byte{0}
 	if dialled {
-		_, err = io.ReadFull(c, last)
+		_, err = io.ReadFull(c, syncByte)
 	} else {
-		_, err = c.Write(last)
+		_, err = c.Write(syncByte)
 	}
 	if err != nil {
 		return nil, nil, err

@@ -15,7 +15,7 @@ import (
 // The library's own check is not enough for that. It counts standbys, and answers to what was sent before: those
 // that wait for a process that stood still, while another was elected.
 func (l *Log) Verify() error {
-	since := l.heeded.mark()
+	since := l.acks.nextSeq()
 	for {
 		if err := l.raft.VerifyLeader().Error(); err != nil { // it sends heartbeats at once
 			return err
@@ -24,70 +24,70 @@ func (l *Log) Verify() error {
 		if err := f.Error(); err != nil {
 			return err
 		}
-		if l.heeded.byMost(f.Configuration().Servers, raft.ServerID(l.self.Node), since) {
+		if l.acks.majorityAckedSince(f.Configuration().Servers, raft.ServerID(l.self.Node), since) {
 			return nil
 		}
 		_ = clock.Sleep(context.Background(), clock.Wall(), time.Millisecond) // a leader that stays unheard steps down
 	}
 }
 
-// heeded knows the newest request that each node has taken from this one as from its leader.
-type heeded struct {
-	mu     sync.Mutex
-	marks  uint64
-	newest map[raft.ServerID]uint64
+// ackTracker knows the newest request that each node has taken from this one as from its leader.
+type ackTracker struct {
+	mu    sync.Mutex
+	seq   uint64
+	acked map[raft.ServerID]uint64
 }
 
-// mark returns a number that is greater than all before.
-func (h *heeded) mark() uint64 {
+// nextSeq returns a number that is greater than all before.
+func (h *ackTracker) nextSeq() uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.marks++
-	return h.marks
+	h.seq++
+	return h.seq
 }
 
-func (h *heeded) took(node raft.ServerID, sent uint64) {
+func (h *ackTracker) recordAck(node raft.ServerID, sent uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.newest[node] = max(h.newest[node], sent)
+	h.acked[node] = max(h.acked[node], sent)
 }
 
-// after reports whether a node has taken what was sent behind a mark.
-func (h *heeded) after(node raft.ServerID, since uint64) bool {
+// ackedSince reports whether a node has taken what was sent behind a mark.
+func (h *ackTracker) ackedSince(node raft.ServerID, since uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.newest[node] > since
+	return h.acked[node] > since
 }
 
-// byMost reports whether more than half of the voters are self, or have taken what was sent behind a mark.
-func (h *heeded) byMost(all []raft.Server, self raft.ServerID, since uint64) bool {
+// majorityAckedSince reports whether more than half of the voters are self, or have taken what was sent behind a mark.
+func (h *ackTracker) majorityAckedSince(all []raft.Server, self raft.ServerID, since uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	lead := 0
+	margin := 0
 	for _, s := range all {
 		switch {
 		case s.Suffrage != raft.Voter:
-		case s.ID == self || h.newest[s.ID] > since:
-			lead++
+		case s.ID == self || h.acked[s.ID] > since:
+			margin++
 		default:
-			lead--
+			margin--
 		}
 	}
-	return lead > 0
+	return margin > 0
 }
 
-// heeding is a transport that notes what was heeded.
-type heeding struct {
-	byNode
-	heeded *heeded
+// ackTransport is a transport that notes what was heeded.
+type ackTransport struct {
+	nodeTransport
+	acks *ackTracker
 }
 
 // AppendEntries implements raft.Transport.
-func (t heeding) AppendEntries(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	sent := t.heeded.mark()
-	err := t.byNode.AppendEntries(id, at, req, resp)
+func (t ackTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	sent := t.acks.nextSeq()
+	err := t.nodeTransport.AppendEntries(id, at, req, resp)
 	if err == nil && resp.Success {
-		t.heeded.took(id, sent)
+		t.acks.recordAck(id, sent)
 	}
 	return err
 }

@@ -30,13 +30,13 @@ func TestStandbyVerifiesNothing(t *testing.T) {
 
 // An answer counts by when its request was sent, not by when it comes.
 func TestLateAnswerVerifiesNothing(t *testing.T) {
-	h, all := heeded{newest: map[raft.ServerID]uint64{}}, []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}}
-	before, asked, after := h.mark(), h.mark(), h.mark()
-	if h.took("b", before); h.byMost(all, "a", asked) {
+	h, all := ackTracker{acked: map[raft.ServerID]uint64{}}, []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}}
+	before, asked, after := h.nextSeq(), h.nextSeq(), h.nextSeq()
+	if h.recordAck("b", before); h.majorityAckedSince(all, "a", asked) {
 		t.Error("the answer to an earlier heartbeat counts")
 	}
-	h.took("c", after)
-	if h.took("c", before); !h.byMost(all, "a", asked) {
+	h.recordAck("c", after)
+	if h.recordAck("c", before); !h.majorityAckedSince(all, "a", asked) {
 		t.Error("two of three are not enough")
 	}
 }
@@ -48,11 +48,11 @@ func TestIdleLeaderSaysLittle(t *testing.T) {
 		defer v.close(t)
 	}
 	c := clock.Wall()
-	began, before := c.Monotonic(), all[0].heeded.mark()
+	began, before := c.Monotonic(), all[0].acks.nextSeq()
 	if err := clock.Sleep(t.Context(), c, time.Second); err != nil {
 		t.Fatal(err)
 	}
-	sent, took := all[0].heeded.mark()-before, c.Monotonic()-began
+	sent, took := all[0].acks.nextSeq()-before, c.Monotonic()-began
 	if most := 2 * uint64(took/(electionAfter/10)+took/(50*time.Millisecond)+5); sent > most {
 		t.Errorf("%d requests to two followers in %v, want %d at most", sent, took, most)
 	}

@@ -30,9 +30,9 @@ var (
 	joinedKey  = []byte("WeirJoined")
 )
 
-// identify returns who the replica in store is. A log of before there were several voters
+// loadOrCreateIdentity returns who the replica in store is. A log of before there were several voters
 // has no identity yet; its voter is called node-1.
-func identify(opts LogOptions, store logStore) (id Identity, err error) {
+func loadOrCreateIdentity(opts LogOptions, store logStore) (id Identity, err error) {
 	get := func(key []byte) string {
 		b, gerr := store.Get(key)
 		if gerr != nil && !errors.Is(gerr, raftboltdb.ErrKeyNotFound) {
@@ -53,14 +53,14 @@ func identify(opts LogOptions, store logStore) (id Identity, err error) {
 		return id, err
 	}
 	id.Cluster, id.Node = randomName(), "node-1"
-	theirs := ""
+	joinedCluster := ""
 	if last == 0 && opts.Join != nil {
-		if theirs, err = opts.Join(); err != nil {
+		if joinedCluster, err = opts.Join(); err != nil {
 			return id, err
 		}
 	}
-	if theirs != "" {
-		id.Cluster, id.joined, id.Node = theirs, true, "node-"+randomName()[:6]
+	if joinedCluster != "" {
+		id.Cluster, id.joined, id.Node = joinedCluster, true, "node-"+randomName()[:6]
 		err = store.Set(joinedKey, []byte("yes"))
 	}
 	return id, errors.Join(err, store.Set(nodeKey, []byte(id.Node)), store.Set(clusterKey, []byte(id.Cluster)))
@@ -82,14 +82,14 @@ type Voter struct {
 	Version string `json:"version,omitempty"` // of its weir, if it was asked
 }
 
-// missing are the nodes that do not answer this one since it leads.
-type missing struct {
+// unreachableNodes are the nodes that do not answer this one since it leads.
+type unreachableNodes struct {
 	mu    sync.Mutex
 	nodes map[raft.ServerID]bool // guarded by mu
 }
 
 // observe is a raft.FilterFn: what Raft tells ends here.
-func (m *missing) observe(o *raft.Observation) bool {
+func (m *unreachableNodes) observe(o *raft.Observation) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch o := o.Data.(type) {
@@ -132,15 +132,15 @@ func (l *Log) Voters() (out []Voter, err error) {
 		return nil, fmt.Errorf("cluster: voters: %w", err)
 	}
 	_, leader := l.raft.LeaderWithID()
-	l.missing.mu.Lock()
-	defer l.missing.mu.Unlock()
+	l.unreachable.mu.Lock()
+	defer l.unreachable.mu.Unlock()
 	for _, s := range f.Configuration().Servers {
-		out = append(out, Voter{string(s.ID), usable(string(s.Address)), s.ID == leader, s.Suffrage != raft.Voter, l.missing.nodes[s.ID], ""})
+		out = append(out, Voter{string(s.ID), dialableAddress(string(s.Address)), s.ID == leader, s.Suffrage != raft.Voter, l.unreachable.nodes[s.ID], ""})
 	}
 	return out, nil
 }
 
-const changeWithin = 10 * time.Second
+const configChangeTimeout = 10 * time.Second
 
 // Admit makes a node follow the log, or notes its new address. Only the leader can.
 func (l *Log) Admit(node, address string) error {
@@ -159,24 +159,24 @@ func (l *Log) Admit(node, address string) error {
 			return fmt.Errorf("%s is the address of job manager %s already: give this one another, or remove that one with weir nodes remove %s", address, holder, holder)
 		}
 		// The holder has moved too. Raft takes no address twice, so the holder has none until it announces its own.
-		if err := l.record(holder, noAddress+holder); err != nil {
+		if err := l.setAddress(holder, movedPrefix+holder); err != nil {
 			return err
 		}
 	}
-	return l.record(node, address)
+	return l.setAddress(node, address)
 }
 
-// record sets the address of a node. A voter keeps its vote, and a new node gets none.
-func (l *Log) record(node, address string) error {
-	return voting(l.raft.AddNonvoter(raft.ServerID(node), raft.ServerAddress(address), 0, changeWithin).Error())
+// setAddress sets the address of a node. A voter keeps its vote, and a new node gets none.
+func (l *Log) setAddress(node, address string) error {
+	return configChangeError(l.raft.AddNonvoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout).Error())
 }
 
 // Promote gives a node a vote.
 func (l *Log) Promote(node, address string) error {
-	return voting(l.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(address), 0, changeWithin).Error())
+	return configChangeError(l.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout).Error())
 }
 
-func voting(err error) error {
+func configChangeError(err error) error {
 	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 		return ErrNotLeader
 	}

@@ -38,7 +38,7 @@ func openVoterOn(t *testing.T, dir, listen, cluster string, disk func(logStore) 
 	if cluster != "" {
 		o.Join = func() (string, error) { return cluster, nil }
 	}
-	store, err := openStore(filepath.Join(dir, "log.db"))
+	store, err := openLogStore(filepath.Join(dir, "log.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

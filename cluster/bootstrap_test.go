@@ -76,7 +76,7 @@ func opens(t *testing.T, dir string) {
 func TestFirstStartEndsAnywhere(t *testing.T) {
 	t.Parallel()
 	dir, to := t.TempDir(), t.TempDir()
-	store, err := openStore(filepath.Join(dir, "log.db"))
+	store, err := openLogStore(filepath.Join(dir, "log.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func TestFirstPagesAreTorn(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, b := range map[string][]byte{
-		"empty": nil, "a piece": whole[:100], "one page": whole[:4096], "three pages": whole[:3*4096], "all": whole, "zeros": make([]byte, boltHead),
+		"empty": nil, "a piece": whole[:100], "one page": whole[:4096], "three pages": whole[:3*4096], "all": whole, "zeros": make([]byte, boltInitialSize),
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -58,10 +58,10 @@ func TestNear(t *testing.T) {
 	}
 }
 
-func TestOfUser(t *testing.T) {
+func TestPeerHasUID(t *testing.T) {
 	p := openPort(t, PortOptions{Listen: "127.0.0.1:0", Near: true})
 	c, _ := connect(t, p, p)
-	if own, other := ofUser(c.(*net.UnixConn), os.Geteuid()), ofUser(c.(*net.UnixConn), os.Geteuid()+1); !own || other {
+	if own, other := peerHasUID(c.(*net.UnixConn), os.Geteuid()), peerHasUID(c.(*net.UnixConn), os.Geteuid()+1); !own || other {
 		t.Errorf("the other end is of this user: %v, and of another: %v", own, other)
 	}
 }

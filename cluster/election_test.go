@@ -64,10 +64,10 @@ func TestSilenceIsNoticed(t *testing.T) {
 	for _, v := range all[1:] {
 		defer v.close(t)
 		testenv.Eventually(t, "it knows who leads", func() bool { return v.Leader() != "" })
-		v.patience.mu.Lock()
-		v.patience.wait(2 * time.Hour)
-		v.patience.wait(time.Hour)
-		v.patience.mu.Unlock()
+		v.elections.mu.Lock()
+		v.elections.setTimeouts(2 * time.Hour)
+		v.elections.setTimeouts(time.Hour)
+		v.elections.mu.Unlock()
 	}
 	all[0].close(t)
 	testenv.Eventually(t, "another one leads", func() bool {

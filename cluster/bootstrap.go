@@ -22,12 +22,12 @@ type logStore interface {
 	io.Closer
 }
 
-// openStore opens or creates the file.
-func openStore(path string) (logStore, error) {
-	err := emptyTorn(path)
+// openLogStore opens or creates the file.
+func openLogStore(path string) (logStore, error) {
+	err := truncateTornFile(path)
 	if err == nil {
 		var store *raftboltdb.BoltStore
-		store, err = raftboltdb.New(raftboltdb.Options{Path: path, MsgpackUseNewTimeFormat: true, BoltOptions: &bbolt.Options{Timeout: lockWait}})
+		store, err = raftboltdb.New(raftboltdb.Options{Path: path, MsgpackUseNewTimeFormat: true, BoltOptions: &bbolt.Options{Timeout: fileLockTimeout}})
 		if err == nil {
 			return store, nil
 		}
@@ -35,13 +35,13 @@ func openStore(path string) (logStore, error) {
 	return nil, fmt.Errorf("cluster: raft log %s (is another weir using it?): %w", path, err)
 }
 
-// boltHead is the length of the first write to a bolt file, four pages of no less than
+// boltInitialSize is the length of the first write to a bolt file, four pages of no less than
 // 4 KiB. What is no longer holds nothing: the first transaction makes the file longer.
-const boltHead = 4 * 4096
+const boltInitialSize = 4 * 4096
 
-// emptyTorn empties a file whose first write did not arrive whole, as when the disk was
+// truncateTornFile empties a file whose first write did not arrive whole, as when the disk was
 // full: bolt would read behind its end.
-func emptyTorn(path string) error {
+func truncateTornFile(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -54,7 +54,7 @@ func emptyTorn(path string) error {
 		return nil // somebody is at it; opening tells
 	}
 	st, err := f.Stat()
-	if err != nil || st.Size() > boltHead {
+	if err != nil || st.Size() > boltInitialSize {
 		return err
 	}
 	return f.Truncate(0)
@@ -67,16 +67,16 @@ var termKey = []byte("CurrentTerm")
 // writes, term 1 and the entry. Raft takes a log with the first alone for one that was
 // begun, and would wait for ever to hear who its voters are.
 func bootstrap(conf *raft.Config, store logStore, snaps raft.SnapshotStore, transport raft.Transport, boot raft.Configuration) error {
-	begun, err := raft.HasExistingState(store, store, snaps)
+	hasState, err := raft.HasExistingState(store, store, snaps)
 	if err != nil {
 		return err
 	}
-	if begun {
+	if hasState {
 		last, err := store.LastIndex()
 		if err != nil || last > 0 {
 			return err
 		}
-		if kept, err := snaps.List(); err != nil || len(kept) > 0 {
+		if snapshots, err := snaps.List(); err != nil || len(snapshots) > 0 {
 			return err
 		}
 		if term, err := store.GetUint64(termKey); err != nil || term != 1 {
