@@ -32,18 +32,18 @@ var epochFolder = regexp.MustCompile(`^(.*/)?(pipelines/[^/]+/epochs/[0-9]{20})$
 func Open(
 	ctx context.Context, stores objstore.Openers, journal checkpoint.Lookup, location string,
 ) (*checkpoint.Source, error) {
-	place, options := split(location)
-	folder := strings.TrimSuffix(strings.TrimRight(place, "/"), "/manifest.json")
-	from, err := open(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
-	at := epochFolder.FindStringSubmatch(folder)
-	if at != nil && errors.Is(err, checkpoint.ErrNoFolder) {
-		root, key := at[1], at[2]
+	base, options := splitOptions(location)
+	folder := strings.TrimSuffix(strings.TrimRight(base, "/"), "/manifest.json")
+	source, err := openAndRead(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
+	match := epochFolder.FindStringSubmatch(folder)
+	if match != nil && errors.Is(err, checkpoint.ErrNoFolder) {
+		root, key := match[1], match[2]
 		if !IsURL(location) {
 			root = filepath.Clean(root)
 		} else if key, err = url.PathUnescape(key); err != nil {
-			return nil, failure(location, err)
+			return nil, wrapError(location, err)
 		}
-		from, err = open(ctx, stores, root+options, func(o checkpoint.Objects) (*checkpoint.Source, error) {
+		source, err = openAndRead(ctx, stores, root+options, func(o checkpoint.Objects) (*checkpoint.Source, error) {
 			o.Journal = journal
 			return o.SourceAt(ctx, key)
 		})
@@ -51,19 +51,19 @@ func Open(
 	if errors.Is(err, checkpoint.ErrNoFolder) || errors.Is(err, objstore.ErrNotFound) {
 		err = fmt.Errorf("there is no savepoint: %w; name a folder that weir savepoint --to wrote, or the folder of an epoch inside its checkpoint store", err)
 	}
-	return from, failure(location, err)
+	return source, wrapError(location, err)
 }
 
-func open(ctx context.Context, stores objstore.Openers, root string, read func(checkpoint.Objects) (*checkpoint.Source, error)) (*checkpoint.Source, error) {
+func openAndRead(ctx context.Context, stores objstore.Openers, root string, read func(checkpoint.Objects) (*checkpoint.Source, error)) (*checkpoint.Source, error) {
 	store, err := stores.OpenReadOnly(ctx, root)
 	if err != nil {
 		return nil, err
 	}
-	from, err := read(objects(store))
+	source, err := read(objects(store))
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	return from, nil
+	return source, nil
 }
 
 func objects(store objstore.Store) checkpoint.Objects {
@@ -97,14 +97,14 @@ func withTarget(ctx context.Context, stores objstore.Openers, location string, f
 	if err == nil {
 		err = errors.Join(f(objects(store)), store.Close())
 	}
-	return failure(location, err)
+	return wrapError(location, err)
 }
 
 // IsURL reports whether a location is a URL rather than a path.
 func IsURL(location string) bool { return strings.Contains(location, "://") }
 
-// split separates the options of a URL, with their question mark, from the place that it names.
-func split(location string) (place, options string) {
+// splitOptions separates the options of a URL, with their question mark, from the place that it names.
+func splitOptions(location string) (base, options string) {
 	i := strings.IndexByte(location, '?')
 	if i >= 0 && IsURL(location) {
 		return location[:i], location[i:]
@@ -114,11 +114,11 @@ func split(location string) (place, options string) {
 
 // Join returns the location of a folder below another one.
 func Join(location, name string) string {
-	place, options := split(location)
+	base, options := splitOptions(location)
 	if IsURL(location) {
 		name = url.PathEscape(name)
 	}
-	return strings.TrimSuffix(place, "/") + "/" + name + options
+	return strings.TrimSuffix(base, "/") + "/" + name + options
 }
 
 // azureContainer matches a URL in which the part before the @ is a container, and no login.
@@ -126,18 +126,18 @@ var azureContainer = regexp.MustCompile(`^(abfss?|wasbs?)://[a-z0-9-]+@[^@]*$`)
 
 // Public returns a location without its credentials and options.
 func Public(location string) string {
-	place, _ := split(location)
-	if azureContainer.MatchString(place) {
-		return place
+	base, _ := splitOptions(location)
+	if azureContainer.MatchString(base) {
+		return base
 	}
 	return secret.WithoutLogin(location)
 }
 
-// credential matches the options of a URL that must not be shown.
-var credential = regexp.MustCompile(`(?i)[?&][^=&]*(?:key|secret|token|sas|sig|credential|connection|password)[^=&]*=([^&]{4,})`)
+// credentialOption matches the options of a URL that must not be shown.
+var credentialOption = regexp.MustCompile(`(?i)[?&][^=&]*(?:key|secret|token|sas|sig|credential|connection|password)[^=&]*=([^&]{4,})`)
 
-// failure names the location of an error.
-func failure(location string, err error) error {
+// wrapError names the location of an error.
+func wrapError(location string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -150,19 +150,19 @@ func HideCredentials(location string, err error) error {
 		return nil
 	}
 	values := map[string]string{}
-	for _, m := range credential.FindAllStringSubmatch(location, -1) {
+	for _, m := range credentialOption.FindAllStringSubmatch(location, -1) {
 		values[m[1]] = "[hidden]"
 		if plain, err := url.QueryUnescape(m[1]); err == nil {
 			values[plain] = "[hidden]"
 		}
 	}
-	return &hiddenError{secret.Replacer(values).Replace(err.Error()), err}
+	return &redactedError{secret.Replacer(values).Replace(err.Error()), err}
 }
 
-type hiddenError struct {
+type redactedError struct {
 	text  string
 	cause error
 }
 
-func (e *hiddenError) Error() string { return e.text }
-func (e *hiddenError) Unwrap() error { return e.cause }
+func (e *redactedError) Error() string { return e.text }
+func (e *redactedError) Unwrap() error { return e.cause }
