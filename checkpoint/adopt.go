@@ -20,35 +20,35 @@ type Copying struct{ Done, Objects int }
 // known to have committed, unless that is allowed to be lost. It may be called again, and then copies again; progress is
 // told before each object and at the end.
 func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pipeline, e dataflow.Epoch, progress func(Copying)) (Ref, *Manifest, error) {
-	own := *m
-	own.Pipeline, own.Epoch, own.Kind = p, e, Adopted
-	own.Origin = &Origin{Pipeline: m.Pipeline, Epoch: m.Committed(), Key: ref.Key}
-	own.Parts = slices.Clone(m.Parts)
+	adopted := *m
+	adopted.Pipeline, adopted.Epoch, adopted.Kind = p, e, Adopted
+	adopted.Origin = &Origin{Pipeline: m.Pipeline, Epoch: m.Committed(), Key: ref.Key}
+	adopted.Parts = slices.Clone(m.Parts)
 	sources := slices.Sorted(maps.Keys(m.Objects()))
-	at := map[string]string{}
+	copyKeys := map[string]string{}
 	for i, src := range sources {
 		progress(Copying{i, len(sources)})
-		at[src] = objstore.JoinKey(EpochDir(p, e), fmt.Sprintf("adopted-%06d.data", i))
-		if err := o.copy(ctx, at[src], src); err != nil {
+		copyKeys[src] = objstore.JoinKey(EpochDir(p, e), fmt.Sprintf("adopted-%06d.data", i))
+		if err := o.copyObject(ctx, copyKeys[src], src); err != nil {
 			return Ref{}, nil, fmt.Errorf("checkpoint: copy of %s, which %s needs: %w", src, ref.Key, err)
 		}
 	}
 	progress(Copying{len(sources), len(sources)})
-	for i := range own.Parts {
-		part := &own.Parts[i]
+	for i := range adopted.Parts {
+		part := &adopted.Parts[i]
 		part.Commits, part.Files = nil, slices.Clone(part.Files)
 		for j := range part.Files {
 			f := &part.Files[j]
 			if f.Object != "" {
-				f.Object = at[f.Object]
+				f.Object = copyKeys[f.Object]
 			}
 		}
 	}
-	got, err := o.Publish(ctx, &own)
-	return got, &own, err
+	got, err := o.Publish(ctx, &adopted)
+	return got, &adopted, err
 }
 
-// copy copies one object, with patience.
-func (o Objects) copy(ctx context.Context, dst, src string) error {
+// copyObject copies one object, with patience.
+func (o Objects) copyObject(ctx context.Context, dst, src string) error {
 	return o.Backoff().Rewrite(ctx, func() error { return o.Store.Copy(ctx, dst, src) })
 }

@@ -405,8 +405,8 @@ func TestCoordinatorInAnOutage(t *testing.T) {
 				t.Errorf("%d epochs were opened for a savepoint", epoch-before)
 			}
 			down = false
-			if run(max(tt.every, backoffMost) + time.Second); complete == 0 {
-				t.Errorf("no epoch is complete %v after the outage", max(tt.every, backoffMost))
+			if run(max(tt.every, backoffMax) + time.Second); complete == 0 {
+				t.Errorf("no epoch is complete %v after the outage", max(tt.every, backoffMax))
 			}
 		})
 	}

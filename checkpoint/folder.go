@@ -49,27 +49,27 @@ func (o Objects) CheckEmpty(ctx context.Context) error {
 // WriteFolder writes the checkpoint as a savepoint folder. The folder must be empty, or hold an earlier copy of the
 // same checkpoint, so that a copy which was interrupted can be repeated.
 func (s *Source) WriteFolder(ctx context.Context, to Objects) error {
-	own, _ := repack(s.Manifest, "")
-	manifest, hash, err := own.Encode()
+	repacked, _ := repack(s.Manifest, "")
+	manifest, hash, err := repacked.Encode()
 	if err != nil {
 		return err
 	}
-	if err := to.reserve(ctx, summary{folderVersion, own.Pipeline, own.Epoch, hash, s.Committed}); err != nil {
+	if err := to.reserveFolder(ctx, summary{folderVersion, repacked.Pipeline, repacked.Epoch, hash, s.Committed}); err != nil {
 		return err
 	}
 	if _, err := s.CopyFiles(ctx, to, ""); err != nil {
 		return err
 	}
-	return to.replace(ctx, manifestName, manifest)
+	return to.overwrite(ctx, manifestName, manifest)
 }
 
-// reserve writes the summary. Of two different savepoints that race for an empty folder, one wins.
-func (o Objects) reserve(ctx context.Context, s summary) error {
+// reserveFolder writes the summary. Of two different savepoints that race for an empty folder, one wins.
+func (o Objects) reserveFolder(ctx context.Context, s summary) error {
 	b, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	there, err := o.summary(ctx)
+	existing, err := o.readSummary(ctx)
 	switch {
 	case errors.Is(err, ErrNoFolder):
 		if err := o.CheckEmpty(ctx); err != nil {
@@ -79,17 +79,17 @@ func (o Objects) reserve(ctx context.Context, s summary) error {
 			return ErrNotEmpty
 		}
 		return err
-	case errors.Is(err, errSummary), err == nil && there.Manifest != s.Manifest:
+	case errors.Is(err, errSummary), err == nil && existing.Manifest != s.Manifest:
 		return ErrNotEmpty
-	case err == nil && s.Committed && !there.Committed:
-		return o.replace(ctx, summaryName, b)
+	case err == nil && s.Committed && !existing.Committed:
+		return o.overwrite(ctx, summaryName, b)
 	}
 	return err
 }
 
 var errSummary = errors.New(summaryName + " cannot be read")
 
-func (o Objects) summary(ctx context.Context) (s summary, err error) {
+func (o Objects) readSummary(ctx context.Context) (s summary, err error) {
 	b, err := o.readAll(ctx, summaryName)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return s, ErrNoFolder
@@ -108,7 +108,7 @@ func (o Objects) summary(ctx context.Context) (s summary, err error) {
 
 // ReadFolder returns the checkpoint in a savepoint folder. It verifies the manifest, but does not read the state.
 func (o Objects) ReadFolder(ctx context.Context) (*Source, error) {
-	s, err := o.summary(ctx)
+	s, err := o.readSummary(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -138,6 +138,6 @@ func (o Objects) readAll(ctx context.Context, key string) (b []byte, err error) 
 	return b, err
 }
 
-func (o Objects) replace(ctx context.Context, key string, b []byte) error {
+func (o Objects) overwrite(ctx context.Context, key string, b []byte) error {
 	return o.Backoff().Rewrite(ctx, func() error { return objstore.PutBytes(ctx, o.Store, key, b) })
 }

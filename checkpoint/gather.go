@@ -15,14 +15,14 @@ import (
 //
 // A Gatherer is not safe for concurrent use; an attempt owns it.
 type Gatherer struct {
-	subtasks int
-	key      func(dataflow.Epoch) string
+	subtasks  int
+	objectKey func(dataflow.Epoch) string
 
-	newest dataflow.Epoch // last begun
-	epoch  dataflow.Epoch // being gathered; 0: none
-	parts  []dataflow.Part
-	busy   bool // an upload is under way
-	places map[string]Place
+	newest    dataflow.Epoch // last begun
+	epoch     dataflow.Epoch // being gathered; 0: none
+	parts     []dataflow.Part
+	uploading bool // an upload is under way
+	uploaded  map[string]Place
 
 	// The epoch acked last, and the local paths that its parts name.
 	ackedEpoch dataflow.Epoch
@@ -56,7 +56,7 @@ func (u *Upload) Each(f func(local string, p Place)) {
 
 // NewGatherer returns a Gatherer for that many subtasks; key names an epoch's object.
 func NewGatherer(subtasks int, key func(dataflow.Epoch) string) *Gatherer {
-	return &Gatherer{subtasks: subtasks, key: key, places: map[string]Place{}}
+	return &Gatherer{subtasks: subtasks, objectKey: key, uploaded: map[string]Place{}}
 }
 
 // Expect says how many subtasks give a part to the epochs that are not begun yet.
@@ -88,7 +88,7 @@ func (g *Gatherer) Abort(e dataflow.Epoch) {
 // later part will, unless it brings them anew, and a sweep may delete them.
 func (g *Gatherer) Complete(e dataflow.Epoch) {
 	if e != 0 && e == g.ackedEpoch {
-		maps.DeleteFunc(g.places, func(path string, _ Place) bool { return !g.ackedFiles[path] })
+		maps.DeleteFunc(g.uploaded, func(path string, _ Place) bool { return !g.ackedFiles[path] })
 	}
 }
 
@@ -101,17 +101,17 @@ func (g *Gatherer) Add(e dataflow.Epoch, part dataflow.Part) *Upload {
 		return nil
 	}
 	g.parts = append(g.parts, part)
-	return g.next()
+	return g.nextUpload()
 }
 
-// next returns the upload of the epoch being gathered if all parts are here and none
+// nextUpload returns the upload of the epoch being gathered if all parts are here and none
 // is under way.
-func (g *Gatherer) next() *Upload {
-	if g.busy || g.epoch == 0 || len(g.parts) < g.subtasks {
+func (g *Gatherer) nextUpload() *Upload {
+	if g.uploading || g.epoch == 0 || len(g.parts) < g.subtasks {
 		return nil
 	}
-	g.busy = true
-	u := &Upload{Epoch: g.epoch, Key: g.key(g.epoch), Parts: g.parts}
+	g.uploading = true
+	u := &Upload{Epoch: g.epoch, Key: g.objectKey(g.epoch), Parts: g.parts}
 	fresh := map[string]Place{}
 	for i := range u.Parts {
 		for j := range u.Parts[i].Files {
@@ -119,7 +119,7 @@ func (g *Gatherer) next() *Upload {
 			if f.Object != "" {
 				continue
 			}
-			p, ok := g.places[f.Local]
+			p, ok := g.uploaded[f.Local]
 			if !ok {
 				if p, ok = fresh[f.Local]; !ok {
 					p = Place{u.Key, u.Size}
@@ -138,12 +138,12 @@ func (g *Gatherer) next() *Upload {
 // Done ends an upload. Current says that its epoch was not given up meanwhile: its
 // parts are to be acked, or declined if it failed. Next is the upload due now, or nil.
 func (g *Gatherer) Done(u *Upload, failed bool) (current bool, next *Upload) {
-	g.busy = false
+	g.uploading = false
 	if !failed {
-		u.Each(func(local string, p Place) { g.places[local] = p })
+		u.Each(func(local string, p Place) { g.uploaded[local] = p })
 	}
 	if u.Epoch != g.epoch {
-		return false, g.next()
+		return false, g.nextUpload()
 	}
 	if !failed {
 		g.ackedEpoch, g.ackedFiles = u.Epoch, map[string]bool{}

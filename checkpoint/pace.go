@@ -24,14 +24,14 @@ func (Loading) event() {}
 // A failure while a job is Loading repeats at most so many intervals of work, and at most that time.
 const (
 	loadingIntervals = 10
-	longestLoading   = 2 * time.Minute
+	maxLoadingGap    = 2 * time.Minute
 )
 
-// afterLoading returns the earliest time for a periodic checkpoint that Loading allows.
-func (c *Coordinator) afterLoading() time.Time {
-	latest := c.last.Add(loadingIntervals * min(c.opts.Interval, longestLoading/loadingIntervals))
-	if c.pace.loading.Before(latest) {
-		return c.pace.loading
+// earliestWhileLoading returns the earliest time for a periodic checkpoint that Loading allows.
+func (c *Coordinator) earliestWhileLoading() time.Time {
+	latest := c.intervalStart.Add(loadingIntervals * min(c.opts.Interval, maxLoadingGap/loadingIntervals))
+	if c.pace.loadingUntil.Before(latest) {
+		return c.pace.loadingUntil
 	}
 	return latest
 }
@@ -43,17 +43,17 @@ func (c *Coordinator) afterLoading() time.Time {
 // job with the same interval as its input would stay at the limit, and be refused every time. The debt falls because
 // the timer runs late while there is one.
 type pacer struct {
-	paid    time.Time     // when the debt is paid off
-	slack   time.Duration // of the last InputRead, so a job without one is never late
-	loading time.Time     // until when the job is Loading
-	refused bool
-	early   bool // a checkpoint is due now
-	round   bool // the next one must not be skipped
+	debtPaidAt   time.Time     // when the debt is paid off
+	slack        time.Duration // of the last InputRead, so a job without one is never late
+	loadingUntil time.Time     // until when the job is Loading
+	refused      bool
+	early        bool // a checkpoint is due now
+	round        bool // the next one must not be skipped
 }
 
 func maxDebt(interval time.Duration) time.Duration { return interval + interval/2 }
 
-func (c *Coordinator) inputRead(now time.Time, ev InputRead) []Effect {
+func (c *Coordinator) handleInputRead(now time.Time, ev InputRead) []Effect {
 	p, every := &c.pace, c.opts.Interval
 	if ev.Round {
 		p.round, p.slack = true, ev.Slack
@@ -62,31 +62,31 @@ func (c *Coordinator) inputRead(now time.Time, ev InputRead) []Effect {
 		return nil
 	}
 	p.slack = ev.Slack
-	p.hurry(now, every)
-	return c.open(now)
+	p.requestEarly(now, every)
+	return c.openIfDue(now)
 }
 
-// hurry makes a checkpoint due now, if the debt allows it.
-func (p *pacer) hurry(now time.Time, every time.Duration) {
+// requestEarly makes a checkpoint due now, if the debt allows it.
+func (p *pacer) requestEarly(now time.Time, every time.Duration) {
 	limit := maxDebt(every)
 	if p.refused {
 		limit = every
 	}
-	p.refused = p.paid.Sub(now) > limit
+	p.refused = p.debtPaidAt.Sub(now) > limit
 	p.early = !p.refused && every > 0
 }
 
-// opened notes an epoch. Those that users ask for are free.
-func (p *pacer) opened(at time.Time, kind Kind, every time.Duration) {
+// charge notes an epoch. Those that users ask for are free.
+func (p *pacer) charge(at time.Time, kind Kind, every time.Duration) {
 	p.early = false
 	if kind == Periodic && every > 0 {
-		p.paid = at.Add(min(max(0, p.paid.Sub(at)), maxDebt(every)) + every)
+		p.debtPaidAt = at.Add(min(max(0, p.debtPaidAt.Sub(at)), maxDebt(every)) + every)
 	}
 }
 
 // postpone returns when a checkpoint is due that the timer wants at some time.
 func (p *pacer) postpone(due time.Time) time.Time {
-	return due.Add(min(max(0, p.paid.Sub(due)), p.slack))
+	return due.Add(min(max(0, p.debtPaidAt.Sub(due)), p.slack))
 }
 
 // Retries reports whether the last checkpoint of the attempt was aborted.

@@ -92,7 +92,7 @@ func (o Objects) MarkFinished(ctx context.Context, p dataflow.Pipeline, ref Ref)
 func (o Objects) Finished(ctx context.Context, m *Manifest, ref Ref) (bool, error) {
 	got, err := objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, ref.Epoch))
 	if errors.Is(err, objstore.ErrNotFound) {
-		hash, finished, err := o.lookUp(ctx, m)
+		hash, finished, err := o.lookUpJournal(ctx, m)
 		return finished && hash == ref.Hash, err
 	}
 	if err != nil {
@@ -101,7 +101,7 @@ func (o Objects) Finished(ctx context.Context, m *Manifest, ref Ref) (bool, erro
 	return string(got) == ref.Hash, nil
 }
 
-func (o Objects) lookUp(ctx context.Context, m *Manifest) (string, bool, error) {
+func (o Objects) lookUpJournal(ctx context.Context, m *Manifest) (string, bool, error) {
 	if o.Journal == nil {
 		return "", false, nil
 	}
@@ -121,8 +121,8 @@ func (o Objects) putOnce(ctx context.Context, key string, b []byte) error {
 // says that other bytes were read; that the store does not answer is no such thing.
 func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 	var b []byte
-	mayPass := func(err error) bool { return objstore.Retryable(err) || errors.As(err, new(*CorruptError)) }
-	err := o.Backoff().While(ctx, mayPass, func() (err error) {
+	transient := func(err error) bool { return objstore.Retryable(err) || errors.As(err, new(*CorruptError)) }
+	err := o.Backoff().While(ctx, transient, func() (err error) {
 		if b, err = objstore.ReadAll(ctx, o.Store, ref.Key); err != nil {
 			return fmt.Errorf("checkpoint: manifest %s: %w", ref.Key, err)
 		}
@@ -159,24 +159,24 @@ func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, erro
 	if err != nil {
 		return nil, Ref{}, fmt.Errorf("%s: %w", key, err)
 	}
-	mark, err := objstore.ReadAll(ctx, o.Store, MarkerKey(m.Pipeline, m.Epoch))
+	marker, err := objstore.ReadAll(ctx, o.Store, MarkerKey(m.Pipeline, m.Epoch))
 	if errors.Is(err, objstore.ErrNotFound) { // its leader was lost before the first marker, and the next one finished it
-		mark, err = objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, m.Epoch))
+		marker, err = objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, m.Epoch))
 	}
 	if errors.Is(err, objstore.ErrNotFound) {
 		var hash string
-		hash, _, err = o.lookUp(ctx, m)
+		hash, _, err = o.lookUpJournal(ctx, m)
 		if hash == "" {
 			return nil, Ref{}, fmt.Errorf("%s: %w", key, cmp.Or(err, ErrIncomplete))
 		}
-		mark = []byte(hash)
+		marker = []byte(hash)
 	}
 	if err != nil {
 		return nil, Ref{}, fmt.Errorf("checkpoint: marker of %s: %w", key, err)
 	}
 	ref := Ref{Epoch: m.Epoch, Kind: m.Kind, Key: key, Hash: HashOf(b), Bytes: int64(len(b))}
-	if string(mark) != ref.Hash {
-		return nil, Ref{}, &CorruptError{Object: key, Epoch: m.Epoch, Err: fmt.Errorf("its hash is %s, its marker says %s", ref.Hash, mark)}
+	if string(marker) != ref.Hash {
+		return nil, Ref{}, &CorruptError{Object: key, Epoch: m.Epoch, Err: fmt.Errorf("its hash is %s, its marker says %s", ref.Hash, marker)}
 	}
 	return m, ref, nil
 }

@@ -37,16 +37,16 @@ func Keep(refs []Ref, retain int, finished func(dataflow.Epoch) bool) (keep, dro
 // an object outside the pipeline's epochs, or under an epoch that was never
 // recorded, stays.
 func Sweep(p dataflow.Pipeline, listed []string, kept []*Manifest, dead func(dataflow.Epoch) bool) []string {
-	named := map[string]bool{}
+	referenced := map[string]bool{}
 	for _, m := range kept {
-		maps.Copy(named, m.Objects())
-		named[ManifestKey(p, m.Epoch)] = true
-		named[MarkerKey(p, m.Epoch)] = true
-		named[FinishedKey(p, m.Epoch)] = true
+		maps.Copy(referenced, m.Objects())
+		referenced[ManifestKey(p, m.Epoch)] = true
+		referenced[MarkerKey(p, m.Epoch)] = true
+		referenced[FinishedKey(p, m.Epoch)] = true
 	}
 	var out []string
 	for _, key := range listed {
-		if e, ok := EpochOf(p, key); ok && !named[key] && dead(e) {
+		if e, ok := EpochOf(p, key); ok && !referenced[key] && dead(e) {
 			out = append(out, key)
 		}
 	}

@@ -20,16 +20,16 @@ type idleState struct {
 
 	// probe is the newest one. Its Since is 0 if the next checkpoint must be taken: another epoch was opened, subtasks
 	// have restarted, or this coordinator has completed none in this attempt.
-	probe   control.ProbeID
-	sent    time.Time
-	waiting map[dataflow.SubtaskID]bool // for their answers; empty if no probe is under way
-	changed bool                        // a subtask needs a checkpoint now
+	probe      control.ProbeID
+	sent       time.Time
+	unanswered map[dataflow.SubtaskID]bool // for their answers; empty if no probe is under way
+	changed    bool                        // a subtask needs a checkpoint now
 
 	asOf time.Time // see IdleAsOf
 }
 
-// mustTake makes the next checkpoint one that is not skipped.
-func (s *idleState) mustTake() { s.probe, s.waiting, s.changed = control.ProbeID{}, nil, false }
+// forbidSkip makes the next checkpoint one that is not skipped.
+func (s *idleState) forbidSkip() { s.probe, s.unanswered, s.changed = control.ProbeID{}, nil, false }
 
 // Allows returns the shortcuts that the newest complete epoch of the attempt permits.
 func (c *Coordinator) Allows() control.Allowance { return c.idle.allows }
@@ -37,8 +37,8 @@ func (c *Coordinator) Allows() control.Allowance { return c.idle.allows }
 // IdleAsOf returns the last time at which the newest checkpoint was found to be current and committed, or zero.
 func (c *Coordinator) IdleAsOf() time.Time { return c.idle.asOf }
 
-// restFrom makes an epoch that has just completed the one with which probes compare.
-func (c *Coordinator) restFrom(p *pending) {
+// resetIdleState makes an epoch that has just completed the one with which probes compare.
+func (c *Coordinator) resetIdleState(p *pendingEpoch) {
 	c.idle = idleState{allows: p.allows}
 	// A checkpoint follows each savepoint, because a user cannot dispose of a job's newest epoch.
 	if p.allows.Has(control.AllowSkip) && p.req.kind != Savepoint && c.running {
@@ -54,37 +54,37 @@ func (c *Coordinator) restFrom(p *pending) {
 // maySkip reports whether the periodic checkpoint that is due depends on a probe. While a commit fails or hangs,
 // checkpoints are taken, so that the job reports it and runs into its commit timeout as a busy one does.
 func (c *Coordinator) maySkip(now time.Time) bool {
-	stuck := len(c.unfinished) > 0 && (len(c.unfinished[0].trouble) > 0 || now.Sub(c.end) >= slow)
-	unanswered := len(c.idle.waiting) > 0
+	stuck := len(c.unfinished) > 0 && (len(c.unfinished[0].failures) > 0 || now.Sub(c.lastEpochEnd) >= slowThreshold)
+	unanswered := len(c.idle.unanswered) > 0
 	return c.idle.probe.Since != 0 && !c.idle.changed && !unanswered && !stuck
 }
 
-func (c *Coordinator) probe(now time.Time) []Effect {
+func (c *Coordinator) sendProbe(now time.Time) []Effect {
 	s := &c.idle
 	s.probe.Seq++
-	s.sent, s.waiting = now, make(map[dataflow.SubtaskID]bool, len(c.subtasks))
+	s.sent, s.unanswered = now, make(map[dataflow.SubtaskID]bool, len(c.subtasks))
 	for _, id := range c.subtasks {
-		s.waiting[id] = true
+		s.unanswered[id] = true
 	}
 	return []Effect{Probe{s.probe}}
 }
 
-func (c *Coordinator) probed(now time.Time, ev Probed) []Effect {
+func (c *Coordinator) handleProbed(now time.Time, ev Probed) []Effect {
 	s := &c.idle
 	if ev.Changed && ev.ID.Since == s.probe.Since {
 		s.changed = true
-		return c.open(now)
+		return c.openIfDue(now)
 	}
-	if ev.ID != s.probe || len(s.waiting) == 0 || s.changed {
+	if ev.ID != s.probe || len(s.unanswered) == 0 || s.changed {
 		return nil // late or doubled
 	}
 	for _, id := range ev.Unchanged {
-		delete(s.waiting, id)
+		delete(s.unanswered, id)
 	}
-	if len(s.waiting) > 0 {
+	if len(s.unanswered) > 0 {
 		return nil
 	}
-	c.last, c.covered = c.scheduled(s.sent), s.sent
+	c.intervalStart, c.coveredUntil = c.nextIntervalStart(s.sent), s.sent
 	if len(c.unfinished) == 0 {
 		s.asOf = s.sent
 	}

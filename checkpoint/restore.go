@@ -12,7 +12,7 @@ import (
 func Match(m *Manifest, g *dataflow.Graph) (removed []dataflow.OperatorID) {
 	for i := range m.Parts {
 		for op, st := range m.Parts[i].Operators {
-			if holds(m.Plan.Graph.Operator(op), st) {
+			if holdsState(m.Plan.Graph.Operator(op), st) {
 				removed = append(removed, op)
 			}
 		}
@@ -27,9 +27,9 @@ func Match(m *Manifest, g *dataflow.Graph) (removed []dataflow.OperatorID) {
 	return slices.DeleteFunc(removed, func(op dataflow.OperatorID) bool { return g.Operator(op) != nil })
 }
 
-// holds tells whether an operator keeps anything that a job could miss. Every one has an entry in its part, if only
+// holdsState tells whether an operator keeps anything that a job could miss. Every one has an entry in its part, if only
 // for the watermark that it had reached, which comes again with the rows.
-func holds(op *dataflow.Operator, st dataflow.OpState) bool {
+func holdsState(op *dataflow.Operator, st dataflow.OpState) bool {
 	return op == nil || op.Kind == dataflow.KindSource || op.Kind == dataflow.KindSink || op.Keyed || len(op.States) > 0 ||
 		len(st.Splits)+len(st.Writer)+len(st.Extra)+len(st.Loose) > 0
 }

@@ -12,14 +12,14 @@ import (
 // last is asked for.
 func (c *Coordinator) Steady() bool {
 	last := func(r request) bool { return r.last }
-	return (c.running || c.mending) && !c.wantFinal && c.final == 0 && !c.stopping && !slices.ContainsFunc(c.requests, last) &&
+	return (c.running || c.inRegionFailover) && !c.wantFinal && c.finalEpoch == 0 && !c.stopping && !slices.ContainsFunc(c.requests, last) &&
 		(c.opening == nil || !c.opening.last) && (c.pending == nil || !c.pending.req.last)
 }
 
-// hold gives up the epoch that is being taken, unless it has every part.
-func (c *Coordinator) hold(now time.Time, ev Hold) []Effect {
-	c.running, c.absent, c.mending = false, true, true
-	c.idle.mustTake()
+// handleHold gives up the epoch that is being taken, unless it has every part.
+func (c *Coordinator) handleHold(now time.Time, ev Hold) []Effect {
+	c.running, c.awaitingRestore, c.inRegionFailover = false, true, true
+	c.idle.forbidSkip()
 	for _, s := range ev.Subtasks {
 		delete(c.ended, s)
 	}
@@ -35,17 +35,17 @@ func (c *Coordinator) hold(now time.Time, ev Hold) []Effect {
 	return c.abort(now, ev.Reason)
 }
 
-// restored lets the subtasks start, or asks again for the commits that they wait for: a committer may be new.
-func (c *Coordinator) restored(now time.Time) []Effect {
-	c.absent = false
+// handleRestored lets the subtasks start, or asks again for the commits that they wait for: a committer may be new.
+func (c *Coordinator) handleRestored(now time.Time) []Effect {
+	c.awaitingRestore = false
 	if len(c.unfinished) > 0 {
 		return c.sendCommit(now, true)
 	}
-	return c.start(now)
+	return c.startSources(now)
 }
 
-// start lets rows flow.
-func (c *Coordinator) start(now time.Time) []Effect {
-	c.running, c.mending, c.last, c.end = true, false, now, now
+// startSources lets rows flow.
+func (c *Coordinator) startSources(now time.Time) []Effect {
+	c.running, c.inRegionFailover, c.intervalStart, c.lastEpochEnd = true, false, now, now
 	return []Effect{Start{c.attempt}}
 }

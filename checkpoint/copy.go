@@ -33,8 +33,8 @@ func (o Objects) SourceAt(ctx context.Context, key string) (*Source, error) {
 	return &Source{Objects: o, Manifest: m, Committed: finished || m.Kind == Adopted}, nil
 }
 
-// A packed object is a new object that holds the files which a manifest still lists in one object of its source.
-type packed struct {
+// A packedObject object is a new object that holds the files which a manifest still lists in one object of its source.
+type packedObject struct {
 	key   string
 	files []dataflow.FileRef // as the source has them
 	size  int64
@@ -42,25 +42,25 @@ type packed struct {
 
 // repack returns a copy of m whose files lie in new objects below a folder, and what those objects consist of. The
 // bytes of superseded files are left out. The same manifest always gives the same result.
-func repack(m *Manifest, folder string) (*Manifest, []*packed) {
+func repack(m *Manifest, folder string) (*Manifest, []*packedObject) {
 	type extent struct {
 		object         string
 		offset, length int64
 	}
-	own := *m
-	own.Parts = slices.Clone(m.Parts)
-	var objects []*packed
-	byKey, offsets := map[string]*packed{}, map[extent]int64{}
-	for i := range own.Parts {
-		own.Parts[i] = own.Parts[i].Clone()
-		for j := range own.Parts[i].Files {
-			f := &own.Parts[i].Files[j]
+	repacked := *m
+	repacked.Parts = slices.Clone(m.Parts)
+	var objects []*packedObject
+	byKey, offsets := map[string]*packedObject{}, map[extent]int64{}
+	for i := range repacked.Parts {
+		repacked.Parts[i] = repacked.Parts[i].Clone()
+		for j := range repacked.Parts[i].Files {
+			f := &repacked.Parts[i].Files[j]
 			if f.Object == "" {
 				continue
 			}
 			to := byKey[f.Object]
 			if to == nil {
-				to = &packed{key: objstore.JoinKey(folder, fmt.Sprintf("state-%06d.data", len(objects)))}
+				to = &packedObject{key: objstore.JoinKey(folder, fmt.Sprintf("state-%06d.data", len(objects)))}
 				byKey[f.Object], objects = to, append(objects, to)
 			}
 			at := extent{f.Object, f.Offset, f.Length}
@@ -72,16 +72,16 @@ func repack(m *Manifest, folder string) (*Manifest, []*packed) {
 			f.Object, f.Offset = to.key, offsets[at]
 		}
 	}
-	return &own, objects
+	return &repacked, objects
 }
 
 // CopyFiles copies the state files of the checkpoint below a folder of another store, and returns a manifest that
 // lists the copies. It verifies every file's checksum. A *CorruptError names a file that is damaged or missing.
 func (s *Source) CopyFiles(ctx context.Context, to Objects, folder string) (*Manifest, error) {
-	own, objects := repack(s.Manifest, folder)
+	repacked, objects := repack(s.Manifest, folder)
 	for _, p := range objects {
 		err := to.Backoff().Rewrite(ctx, func() error {
-			body := &verifiedFiles{ctx: ctx, from: s, files: p.files}
+			body := &verifyingReader{ctx: ctx, from: s, files: p.files}
 			defer body.close()
 			err := to.Store.Put(ctx, p.key, body, p.size)
 			if body.err != nil { // a driver need not pass on why its body failed
@@ -93,14 +93,14 @@ func (s *Source) CopyFiles(ctx context.Context, to Objects, folder string) (*Man
 			return nil, err
 		}
 	}
-	return own, nil
+	return repacked, nil
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// verifiedFiles reads files one after another. It withholds the last bytes of a file whose checksum is wrong, so
+// verifyingReader reads files one after another. It withholds the last bytes of a file whose checksum is wrong, so
 // that a put of a known size cannot succeed with them.
-type verifiedFiles struct {
+type verifyingReader struct {
 	ctx   context.Context
 	from  *Source
 	files []dataflow.FileRef // not yet read to their end
@@ -111,7 +111,7 @@ type verifiedFiles struct {
 	err  error
 }
 
-func (v *verifiedFiles) Read(p []byte) (int, error) {
+func (v *verifyingReader) Read(p []byte) (int, error) {
 	if v.err != nil {
 		return 0, v.err
 	}
@@ -135,7 +135,7 @@ func (v *verifiedFiles) Read(p []byte) (int, error) {
 	return 0, v.err
 }
 
-func (v *verifiedFiles) read(f dataflow.FileRef, p []byte) (n int, err error) {
+func (v *verifyingReader) read(f dataflow.FileRef, p []byte) (n int, err error) {
 	if v.open == nil {
 		if f.Offset < 0 || f.Length < 0 {
 			return 0, v.corrupt(f, errors.New("the manifest gives it a negative offset or length"))
@@ -162,11 +162,11 @@ func (v *verifiedFiles) read(f dataflow.FileRef, p []byte) (n int, err error) {
 	return n, nil
 }
 
-func (v *verifiedFiles) corrupt(f dataflow.FileRef, err error) error {
+func (v *verifyingReader) corrupt(f dataflow.FileRef, err error) error {
 	return &CorruptError{Object: f.Object, Epoch: v.from.Manifest.Epoch, Err: err}
 }
 
-func (v *verifiedFiles) close() {
+func (v *verifyingReader) close() {
 	if v.open != nil {
 		_ = v.open.Close() // it was only read
 		v.open = nil
