@@ -4,36 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/retry"
 )
-
-// Unfinished is a complete epoch whose prepared output is not all committed.
-type Unfinished struct {
-	Epoch   dataflow.Epoch
-	Handles map[dataflow.OperatorID][]dataflow.CommitHandle // of every sink that prepared something
-}
-
-// HandlesOf collects the commit handles of parts by sink, in commit order.
-func HandlesOf(parts []dataflow.Part) map[dataflow.OperatorID][]dataflow.CommitHandle {
-	out := map[dataflow.OperatorID][]dataflow.CommitHandle{}
-	for i := range parts {
-		for _, h := range parts[i].Commits {
-			out[h.Sink] = append(out[h.Sink], h)
-		}
-	}
-	for _, hs := range out {
-		slices.SortFunc(hs, func(a, b dataflow.CommitHandle) int {
-			return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Subtask, b.Subtask), cmp.Compare(a.Seq, b.Seq))
-		})
-	}
-	return out
-}
 
 const maxStats = 64
 
@@ -104,15 +80,6 @@ type pendingEpoch struct {
 	publishing bool
 }
 
-type committingEpoch struct {
-	Unfinished
-	uncommitted  map[dataflow.OperatorID]bool
-	sent         time.Time
-	recording    bool
-	failures     map[dataflow.OperatorID]CommitFailed // the last of each sink that failed and has not committed since
-	failingSince time.Time                            // since when trouble was never empty
-}
-
 // NewCoordinator returns a Coordinator without an attempt.
 func NewCoordinator(opts Options) *Coordinator {
 	return &Coordinator{opts: opts.WithDefaults()}
@@ -127,14 +94,6 @@ func (c *Coordinator) Pending() dataflow.Epoch {
 		return 0
 	}
 	return c.pending.epoch
-}
-
-// Unfinished returns how many complete epochs wait for their commits.
-func (c *Coordinator) Unfinished() int { return len(c.unfinished) }
-
-// Finished reports that no complete epoch up to e waits for its commits.
-func (c *Coordinator) Finished(e dataflow.Epoch) bool {
-	return len(c.unfinished) == 0 || c.unfinished[0].Epoch > e
 }
 
 // HasEnded reports whether a subtask has nothing left to do.
@@ -216,122 +175,6 @@ func (c *Coordinator) tick(now time.Time) (out []Effect) {
 		return append(out, fail...)
 	}
 	return append(out, c.openIfDue(now)...)
-}
-
-// openIfDue emits OpenEpoch when one is due and may be taken.
-func (c *Coordinator) openIfDue(now time.Time) []Effect {
-	if !c.mayOpen() {
-		return nil
-	}
-	var r request
-	start := now
-	switch {
-	case c.wantFinal && !now.Before(c.lastEpochEnd.Add(c.backoff())):
-		r = request{kind: Final}
-	case len(c.requests) > 0:
-		r = c.requests[0]
-		c.requests = c.requests[1:]
-	case now.Before(c.nextDue(now)):
-		return nil
-	case !c.pace.early && !c.pace.round && c.maySkip(now):
-		return c.sendProbe(now)
-	default:
-		r, start = request{kind: Periodic}, c.nextIntervalStart(now)
-	}
-	c.idle.forbidSkip()
-	r.previousStart, c.intervalStart = c.intervalStart, start
-	c.opening, c.pace.round = &r, false
-	return []Effect{OpenEpoch{Attempt: c.attempt, Kind: r.kind}}
-}
-
-// nextIntervalStart returns the time from which the interval after a periodic checkpoint counts. The gap holds from start to
-// start: that one was noticed a little late does not put off all that follow.
-func (c *Coordinator) nextIntervalStart(now time.Time) time.Time {
-	every := c.interval(now)
-	late := now.Sub(c.intervalStart) - every
-	if late >= 0 && late < min(every/4, maxDrift) {
-		return c.intervalStart.Add(every)
-	}
-	return now
-}
-
-// maxDrift is the most by which an epoch may be late without moving the next.
-const maxDrift = 100 * time.Millisecond
-
-const (
-	backoffFirst = 100 * time.Millisecond // or the interval, if that is shorter
-	backoffMax   = 30 * time.Second
-)
-
-// backoff returns how long no epoch is opened after one was aborted, the third in a row or
-// later: twice as long with each, for what they made, files and open transactions, is kept
-// until one completes. An epoch that a user asks for does not wait.
-func (c *Coordinator) backoff() time.Duration {
-	if c.failures < 3 {
-		return 0 // it may have been bad luck
-	}
-	first := backoffFirst
-	if c.opts.Interval > 0 {
-		first = min(first, c.opts.Interval)
-	}
-	return retry.Policy{First: first, Max: backoffMax}.Pause(1 + min(c.failures-3, 20))
-}
-
-// mayOpen tells whether nothing but time keeps the next epoch from being opened.
-func (c *Coordinator) mayOpen() bool {
-	return c.running && c.opening == nil && c.pending == nil && len(c.unfinished) < c.opts.MaxUnfinished && c.finalEpoch == 0 && !c.stopping
-}
-
-// nextDue returns when the next periodic epoch may be opened.
-func (c *Coordinator) nextDue(now time.Time) time.Time {
-	every := c.interval(now)
-	if every == math.MaxInt64 {
-		return now.Add(every)
-	}
-	due := c.intervalStart.Add(every)
-	switch {
-	case c.idle.changed, c.pace.early:
-		due = now
-	case len(c.idle.unanswered) > 0:
-		due = c.idle.sent.Add(c.opts.RepeatCommit) // by then the probe counts as lost
-	case every == c.opts.Interval:
-		due = c.pace.postpone(due)
-	}
-	for _, later := range [...]time.Time{c.lastEpochEnd.Add(max(c.opts.MinPause, c.backoff())), c.postponedUntil, c.earliestWhileLoading()} {
-		if later.After(due) {
-			due = later
-		}
-	}
-	return due
-}
-
-// Wait returns how long nothing can happen without an event but Ticks that find
-// nothing due, and at most atMost: a driver that ticks then opens epochs in time.
-func (c *Coordinator) Wait(now time.Time, atMost time.Duration) time.Duration {
-	if !c.mayOpen() {
-		return atMost
-	}
-	return max(0, min(atMost, c.nextDue(now).Sub(now)))
-}
-
-// interval returns the gap between two checkpoints. When an input has ended, they come sooner until one that was
-// opened since is complete, so that sinks commit its last rows. While a subtask waits for its commits, they also do for
-// some seconds.
-func (c *Coordinator) interval(now time.Time) time.Duration {
-	const soon, tail, recently = 100 * time.Millisecond, time.Second, 5 * time.Second
-	want := c.opts.Interval
-	if want < 0 {
-		want = math.MaxInt64
-	}
-	switch {
-	case len(c.ended) == 0 && len(c.awaitingEpoch) == 0:
-		return want
-	case len(c.awaitingEpoch) > 0 && now.Sub(c.lastSubtaskEnd) < recently, !c.lastSubtaskEnd.Before(c.coveredUntil):
-		return min(want, max(soon, 3*c.lastDuration))
-	case c.opts.Interval < 0:
-		return tail
-	}
-	return want
 }
 
 func (c *Coordinator) handleDeployed(now time.Time, ev Deployed) []Effect {
@@ -451,75 +294,6 @@ func (c *Coordinator) handleCompleted(now time.Time, ev Completed) []Effect {
 	c.unfinished = append(c.unfinished, newCommittingEpoch(Unfinished{p.epoch, HandlesOf(p.parts)}))
 	if len(c.unfinished) == 1 {
 		out = append(out, c.sendCommit(now, true)...)
-	}
-	return append(out, c.openIfDue(now)...)
-}
-
-func newCommittingEpoch(u Unfinished) committingEpoch {
-	w := map[dataflow.OperatorID]bool{}
-	for s := range u.Handles {
-		w[s] = true
-	}
-	return committingEpoch{Unfinished: u, uncommitted: w}
-}
-
-// sendCommit emits what the oldest unfinished epoch still waits for.
-func (c *Coordinator) sendCommit(now time.Time, immediately bool) (out []Effect) {
-	if len(c.unfinished) == 0 {
-		return nil
-	}
-	u := &c.unfinished[0]
-	switch {
-	case u.recording:
-		return nil
-	case len(u.uncommitted) == 0:
-		u.recording = true
-		return []Effect{RecordFinished{Attempt: c.attempt, Epoch: u.Epoch}}
-	case !immediately && now.Sub(u.sent) < c.opts.RepeatCommit:
-		return nil
-	}
-	u.sent = now
-	for _, s := range slices.Sorted(maps.Keys(u.uncommitted)) {
-		out = append(out, Commit{Attempt: c.attempt, Epoch: u.Epoch, Sink: s, Handles: u.Handles[s]})
-	}
-	return out
-}
-
-func (c *Coordinator) handleCommitted(now time.Time, ev Committed) []Effect {
-	if len(c.unfinished) == 0 || c.unfinished[0].Epoch != ev.Epoch {
-		return nil // doubled
-	}
-	delete(c.unfinished[0].uncommitted, ev.Sink)
-	delete(c.unfinished[0].failures, ev.Sink)
-	if len(c.unfinished[0].uncommitted) > 0 {
-		return nil
-	}
-	return c.sendCommit(now, false)
-}
-
-func (c *Coordinator) handleFinishRecorded(now time.Time, ev FinishRecorded) []Effect {
-	if len(c.unfinished) == 0 || c.unfinished[0].Epoch != ev.Epoch {
-		return nil
-	}
-	if ev.Err != nil { // recorded again at the next tick
-		c.unfinished[0].recording = false
-		return nil
-	}
-	c.unfinished, c.blockedSince = c.unfinished[1:], time.Time{}
-	for i := range c.stats {
-		if c.stats[i].Epoch == ev.Epoch {
-			c.stats[i].Status, c.stats[i].Reason = "finished", ""
-		}
-	}
-	out := []Effect{NotifyFinished{Attempt: c.attempt, Epoch: ev.Epoch}}
-	if ev.Epoch == c.finalEpoch {
-		return append(out, JobEnded{c.attempt})
-	}
-	if len(c.unfinished) > 0 {
-		return append(out, append(c.sendCommit(now, true), c.openIfDue(now)...)...)
-	}
-	if !c.running && !c.awaitingRestore {
-		return append(out, c.startSources(now)...)
 	}
 	return append(out, c.openIfDue(now)...)
 }

@@ -137,3 +137,6 @@ func (c *Coordinator) commitTrouble(now time.Time) string {
 	}
 	return fmt.Sprintf("%s; it is tried again, no checkpoint is taken meanwhile, and the job stops in %v", text, c.commitTimeLeft(now).Round(time.Second))
 }
+
+// Retries reports whether the last checkpoint of the attempt was aborted.
+func (c *Coordinator) Retries() bool { return c.failures > 0 }

@@ -1,9 +1,6 @@
 package checkpoint
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // InputRead says that the job has read a commit of a table. The next periodic checkpoint is then taken at once, if the
 // job can afford it. Later ones may be late by Slack each, until the average is one for each interval again.
@@ -87,20 +84,4 @@ func (p *pacer) charge(at time.Time, kind Kind, every time.Duration) {
 // postpone returns when a checkpoint is due that the timer wants at some time.
 func (p *pacer) postpone(due time.Time) time.Time {
 	return due.Add(min(max(0, p.debtPaidAt.Sub(due)), p.slack))
-}
-
-// Retries reports whether the last checkpoint of the attempt was aborted.
-func (c *Coordinator) Retries() bool { return c.failures > 0 }
-
-// CommittedAsOf returns the last time up to which all that the job has read is known to be committed, or zero.
-func (c *Coordinator) CommittedAsOf() time.Time {
-	for _, s := range slices.Backward(c.stats) {
-		if !s.Started.After(c.IdleAsOf()) {
-			break
-		}
-		if s.Status == "finished" {
-			return s.Started
-		}
-	}
-	return c.IdleAsOf()
 }

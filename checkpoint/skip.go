@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -89,4 +90,17 @@ func (c *Coordinator) handleProbed(now time.Time, ev Probed) []Effect {
 		s.asOf = s.sent
 	}
 	return []Effect{Skipped{}}
+}
+
+// CommittedAsOf returns the last time up to which all that the job has read is known to be committed, or zero.
+func (c *Coordinator) CommittedAsOf() time.Time {
+	for _, s := range slices.Backward(c.stats) {
+		if !s.Started.After(c.IdleAsOf()) {
+			break
+		}
+		if s.Status == "finished" {
+			return s.Started
+		}
+	}
+	return c.IdleAsOf()
 }
