@@ -1,8 +1,8 @@
-// Package gossip tells the processes of a cluster of each other: who is there, where its job
-// managers are, and how busy its nodes are. Who knows one member finds them all.
+// Package gossip lets the processes of a cluster discover each other: which members exist, which of them are job
+// managers, and how busy they are. A process that knows the address of one member finds all the others.
 //
-// It is hearsay. Nothing that a process owns is taken from it because of gossip: that takes a
-// lease that ran out and an entry of the Raft log.
+// Gossip is only a hint, and may be outdated or wrong. No process loses anything that it owns because of gossip. That
+// takes an expired lease and an entry in the Raft log.
 //
 // Concurrency: a Gossip may be used from any goroutine. Durability: none.
 package gossip
@@ -22,30 +22,36 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+// This file runs hashicorp/memberlist, an implementation of the SWIM protocol, and keeps a copy of its member list. A
+// member's name is the address of its cluster.Port, and its metadata has its role and its load. memberlist does not
+// rejoin by itself after a network partition, so a loop keeps contacting the seeds.
+
 // Options configures a Gossip. Port is required.
 type Options struct {
-	Port       *cluster.Port   // where others reach this process, for gossip too
-	Keys       *cluster.Keys   // gossip is encrypted by their secret, if they have one
-	Seeds      func() []string // members to ask, any one is enough; asked again as long as that is of use
-	JobManager bool            // this process is one
-	Load       func() float64  // how busy this node is, 1 being all it can; nil: not told
+	Port       *cluster.Port   // the process's listener, which gossip shares
+	Keys       *cluster.Keys   // if they have a secret, gossip is encrypted with a key derived from it
+	Seeds      func() []string // addresses of members to join, of which one is enough; called repeatedly
+	JobManager bool            // this process is a job manager
+	Load       func() float64  // how busy this node is, where 1 means fully loaded; may be nil
 }
 
-// memberMeta is what a member says of itself, at most memberlist.MetaMaxSize bytes.
+// memberMeta is the metadata that a member publishes, as JSON of at most memberlist.MetaMaxSize bytes.
 type memberMeta struct {
 	JobManager bool    `json:"job_manager,omitempty"`
 	Load       float64 `json:"load,omitempty"`
 }
 
-// A Gossip is this process among the members.
+// A Gossip is this process's membership in the gossip protocol.
 type Gossip struct {
 	opts Options
 	list *memberlist.Memberlist
 	done chan struct{}
 	wg   sync.WaitGroup
 
-	mu      sync.Mutex
-	members map[string]memberMeta // by address; memberlist changes its own under whoever reads them
+	mu sync.Mutex
+	// members has the live members by address. It is a copy, because memberlist modifies its nodes while callers read
+	// them.
+	members map[string]memberMeta
 }
 
 const (
@@ -54,13 +60,13 @@ const (
 	broadcastTimeout = 500 * time.Millisecond
 )
 
-// Start begins to look for others.
+// Start starts to gossip. It joins the seeds in the background.
 func Start(o Options) (*Gossip, error) {
 	g := &Gossip{opts: o, done: make(chan struct{}), members: map[string]memberMeta{}}
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Transport = o.Port.Address(), newTransport(o.Port)
 	c.Delegate, c.Events = delegate{g}, events{g}
-	c.DisableTcpPings = true // all of it is TCP
+	c.DisableTcpPings = true // they are a fallback for UDP, and this transport already uses TCP
 	c.Logger = log.New(io.Discard, "", 0)
 	var err error
 	keys := o.Keys.DeriveAll(keyUse)
@@ -80,7 +86,7 @@ func Start(o Options) (*Gossip, error) {
 	return g, nil
 }
 
-// joinLoop joins the others, also after a time in which they could not be reached.
+// joinLoop keeps joining missing seeds, and publishes this node's load periodically, until the Gossip is closed.
 func (g *Gossip) joinLoop() {
 	joinTimer, loadTicker := time.NewTimer(joinInterval), time.NewTicker(loadInterval)
 	defer joinTimer.Stop()
@@ -88,21 +94,21 @@ func (g *Gossip) joinLoop() {
 	for {
 		seeds := g.seedsToJoin()
 		if len(seeds) > 0 {
-			_, _ = g.list.Join(seeds) // again soon
+			_, _ = g.list.Join(seeds) // a failure is retried in the next round
 		}
 		select {
 		case <-joinTimer.C:
 			joinTimer.Reset(clock.InStep(clock.Wall(), joinInterval))
 		case <-loadTicker.C:
-			_ = g.list.UpdateNode(broadcastTimeout) // a hint that is late
+			_ = g.list.UpdateNode(broadcastTimeout) // after a timeout, the load only arrives late
 		case <-g.done:
 			return
 		}
 	}
 }
 
-// seedsToJoin returns the seeds that are to be asked: a job manager asks all that it does not hear
-// of, so that two halves of a cluster meet again; others do while they know no job manager.
+// seedsToJoin returns the seeds to contact now. A job manager contacts every seed that is not a member, so that the two
+// sides of a healed partition merge again. Other processes do so only while they know no job manager.
 func (g *Gossip) seedsToJoin() (out []string) {
 	if !g.opts.JobManager && len(g.JobManagers()) > 0 {
 		return nil
@@ -110,6 +116,7 @@ func (g *Gossip) seedsToJoin() (out []string) {
 	members := g.list.Members()
 	for _, seed := range g.opts.Seeds() {
 		seed = strings.TrimSpace(seed)
+		// memberlist takes a seed as NAME/ADDRESS, so a name cannot contain a slash. The transport dials the name.
 		if !strings.Contains(seed, "/") && !slices.ContainsFunc(members, func(n *memberlist.Node) bool { return n.Name == seed }) {
 			out = append(out, seed+"/"+placeholderAddr.String())
 		}
@@ -117,7 +124,7 @@ func (g *Gossip) seedsToJoin() (out []string) {
 	return out
 }
 
-// JobManagers returns where the job managers are that are said to be there.
+// JobManagers returns the sorted addresses of the job managers that are believed to be alive.
 func (g *Gossip) JobManagers() (out []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -141,11 +148,11 @@ func (g *Gossip) Loads() map[string]float64 {
 	return out
 }
 
-// Close tells the others that this process leaves.
+// Close announces that this process leaves, and stops gossiping.
 func (g *Gossip) Close() error {
 	close(g.done)
 	g.wg.Wait()
-	_ = g.list.Leave(broadcastTimeout) // who does not hear it misses this process soon
+	_ = g.list.Leave(broadcastTimeout) // members that miss this soon detect the absence themselves
 	return g.list.Shutdown()
 }
 
@@ -159,7 +166,7 @@ func (d delegate) NodeMeta(int) []byte {
 	}
 	b, err := json.Marshal(m)
 	if err != nil {
-		return nil // the load is no number
+		return nil // the load is NaN or infinite
 	}
 	return b
 }
@@ -169,12 +176,13 @@ func (delegate) GetBroadcasts(int, int) [][]byte { return nil }
 func (delegate) LocalState(bool) []byte          { return nil }
 func (delegate) MergeRemoteState([]byte, bool)   {}
 
-// events implements memberlist.EventDelegate. Its calls hold memberlist's lock.
+// events implements memberlist.EventDelegate. Its methods are called with memberlist's lock held, so they must not call
+// memberlist.
 type events struct{ g *Gossip }
 
 func (e events) NotifyJoin(n *memberlist.Node) {
 	var m memberMeta
-	_ = json.Unmarshal(n.Meta, &m) // a newer weir may say it otherwise
+	_ = json.Unmarshal(n.Meta, &m) // metadata of a newer version may not decode; the member still counts
 	e.g.mu.Lock()
 	defer e.g.mu.Unlock()
 	e.g.members[n.Name] = m

@@ -16,30 +16,40 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// What members say to a port that they want: a connection for one exchange, or one that
-// carries packets, each behind its length in two bytes.
+// This file carries the traffic of hashicorp/memberlist over the process's cluster.Port, in place of memberlist's own
+// UDP and TCP ports. Gossip thus needs no port of its own, and has the same authentication and TLS as all other
+// connections.
+//
+// memberlist has two kinds of traffic. A stream, for an exchange of the whole state, gets its own connection. Packets,
+// for probes and broadcasts, share one connection to each member, on which each has a 2-byte big-endian length prefix.
+//
+// Invariants:
+//   - Packets behave as in UDP. Sending never blocks, and a packet that cannot be queued or sent is dropped, so a dead
+//     member does not delay the probes of others.
+//   - Members are dialled by their name, which is the address of their Port.
+
+// The kinds of connections that gossip registers with the Port.
 const (
 	streamKind = "gossip"
 	packetKind = "gossip-packets"
 )
 
-// placeholderAddr is the address that memberlist has of every member: it is its name that is dialled.
+// placeholderAddr is the IP address that memberlist records for every member. It is never dialled.
 var placeholderAddr = net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
 
-// A transport carries gossip over the port that a process has anyway. It implements
-// memberlist.NodeAwareTransport.
+// A transport implements memberlist.NodeAwareTransport.
 type transport struct {
 	port      *cluster.Port
 	clock     clock.Clock
-	listeners [2]net.Listener
-	packets   chan *memberlist.Packet
-	streams   chan net.Conn
+	listeners [2]net.Listener         // for streams and for packets
+	packets   chan *memberlist.Packet // received packets, for memberlist
+	streams   chan net.Conn           // accepted streams, for memberlist
 	ctx       context.Context
 	stop      context.CancelFunc
 	wg        sync.WaitGroup
 
 	mu         sync.Mutex
-	sendQueues map[string]chan []byte // packets on their way, by address; guarded by mu
+	sendQueues map[string]chan []byte // by address, each with a writePackets goroutine; guarded by mu
 }
 
 func newTransport(port *cluster.Port) *transport {
@@ -57,6 +67,7 @@ func newTransport(port *cluster.Port) *transport {
 	return t
 }
 
+// serve calls handle on a new goroutine for each connection of l, until l is closed.
 func (t *transport) serve(l net.Listener, handle func(net.Conn)) {
 	t.wg.Go(func() {
 		for {
@@ -69,7 +80,7 @@ func (t *transport) serve(l net.Listener, handle func(net.Conn)) {
 	})
 }
 
-// readPackets takes packets until the connection ends.
+// readPackets passes the packets of a connection to memberlist, until the connection ends.
 func (t *transport) readPackets(c net.Conn) {
 	defer c.Close()
 	defer context.AfterFunc(t.ctx, func() { c.Close() })()
@@ -90,11 +101,11 @@ func (t *transport) readPackets(c net.Conn) {
 	}
 }
 
-// idleTimeout is how long a connection without packets is kept.
+// idleTimeout is how long an outgoing connection is kept without packets.
 const idleTimeout = 30 * time.Second
 
-// writePackets sends the packets to one member until there are none for a while. What cannot be sent
-// is lost, as packets are.
+// writePackets sends the queued packets to one member, and returns when there were none for idleTimeout. After an error
+// it drops the packet, and dials again for the next one.
 func (t *transport) writePackets(address string, queue chan []byte) {
 	var c net.Conn
 	defer func() {
@@ -120,6 +131,7 @@ func (t *transport) writePackets(address string, queue chan []byte) {
 				c = nil
 			}
 		case <-clock.After(t.clock, idleTimeout):
+			// WriteToAddress queues under the same lock, so no packet is left in a queue that nobody reads.
 			t.mu.Lock()
 			if len(queue) == 0 {
 				delete(t.sendQueues, address)
@@ -146,9 +158,10 @@ func (t *transport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, 
 		t.sendQueues[to.Name] = queue
 		t.wg.Go(func() { t.writePackets(to.Name, queue) })
 	}
+	// The packet is copied, because the caller may reuse b. After Shutdown the queue may be nil, which also drops it.
 	select {
 	case queue <- append([]byte(nil), b...):
-	default: // it does not take them as fast
+	default: // the queue is full
 	}
 	return t.clock.Now(), nil
 }
@@ -160,7 +173,7 @@ func (t *transport) DialAddressTimeout(to memberlist.Address, timeout time.Durat
 	return t.port.Dial(ctx, to.Name, streamKind)
 }
 
-// errNameRequired is the answer to who is asked for by the address that all have.
+// errNameRequired is returned by the methods that get only a member's IP address, which is placeholderAddr for all.
 var errNameRequired = errors.New("gossip: members are reached by name")
 
 // WriteTo implements memberlist.Transport.
@@ -182,7 +195,7 @@ func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
 // Shutdown implements memberlist.Transport.
 func (t *transport) Shutdown() error {
-	t.mu.Lock() // WriteToAddress starts no goroutine from here on
+	t.mu.Lock() // so that WriteToAddress starts no goroutine after this
 	t.stop()
 	t.mu.Unlock()
 	err := errors.Join(t.listeners[0].Close(), t.listeners[1].Close())
