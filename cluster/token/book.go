@@ -11,65 +11,79 @@ import (
 	"time"
 )
 
-// Machine is the name of a Book among the machines of a log.
+// This file is the Raft state machine that stores a cluster's access tokens and its users of single sign-on. A Keeper
+// proposes the changes, and every job manager applies them to its Book.
+//
+// Invariants:
+//   - Only the SHA-256 hash of a token is stored, never the token.
+//   - Names are unique, and the tokens are sorted by name.
+//   - Apply is deterministic. It reads no clock: all times come from the entries.
+//   - An entry may be applied twice, because an append with an unknown outcome may be repeated.
+//   - A snapshot has the oldest format that can hold the state, so that older versions can read it during an upgrade.
+//
+// Format: docs/internals/format/raft.md.
+
+// Machine is the name under which a Book is added to cluster.Machines.
 const Machine = "tokens"
 
-// A Token is what is known of one: all but the token. A user of single sign-on is a Token too. Nobody knows a text with
-// a user's Hash, so only sessions refer to it.
+// A Token is the stored record of an access token. A user of single sign-on is a Token too. A user's Hash is that of a
+// random text which nobody knows, so only sessions refer to it.
 type Token struct {
 	Name    string `json:"name"`
 	Role    Role   `json:"role"`
-	Hash    string `json:"hash"` // SHA-256
+	Hash    string `json:"hash"` // SHA-256, in hex
 	Created int64  `json:"created_us"`
 	Expires int64  `json:"expires_us,omitempty"` // 0: never
 
-	ID     string   `json:"id,omitempty"` // as Caller.ID
+	ID     string   `json:"id,omitempty"` // see Caller.ID
 	Groups []string `json:"groups,omitempty"`
 	// Replaced has the hashes from before rotations, each with the time until which it is valid.
 	Replaced map[string]int64 `json:"replaced,omitempty"`
 }
 
-// hasHash reports whether a hash is that of t, or was before a recent rotation.
+// hasHash reports whether a hash is the current one of t, or one that a rotation has replaced. It ignores expiry.
 func (t *Token) hasHash(hash string) bool {
 	_, replaced := t.Replaced[hash]
 	return replaced || t.Hash == hash
 }
 
-// expired reports whether t counts no more at a time in microseconds.
+// expired reports whether t has expired at a time, in microseconds since 1970.
 func (t *Token) expired(at int64) bool { return t.Expires != 0 && at >= t.Expires }
 
-// An entry of the log has one field set.
+// An entry is one command in the Raft log. Exactly one field is set.
 type entry struct {
 	Create *Token         `json:"create,omitempty"`
 	Revoke *revokeCommand `json:"revoke,omitempty"`
 
-	// The others need Keeper.Upgraded.
-	Issue  *Token         `json:"issue,omitempty"` // Create with an ID, which an older weir would drop silently
+	// Older versions do not know the following commands, so they may be appended only when Keeper.Upgraded allows it.
+	Issue  *Token         `json:"issue,omitempty"` // Create with an ID, which an older version would silently drop
 	Rotate *rotateCommand `json:"rotate,omitempty"`
 	SignOn *Token         `json:"sign_on,omitempty"`
 	LogOut *logOutCommand `json:"log_out,omitempty"`
 }
 
-// revokeCommand names the token with its hash, so that the entry can come twice.
+// A revokeCommand removes a token. It has the hash as well as the name, so that a duplicate does not remove a newer
+// token of that name.
 type revokeCommand struct {
 	Name string `json:"name"`
 	Hash string `json:"hash"`
-	// Release lets another user take the name. An older weir, which reserves no names, ignores it.
+	// Release lets another user take the name. An older version, which reserves no names, ignores it.
 	Release bool `json:"release,omitempty"`
 }
 
-// A Book is the state machine that has the tokens. It implements cluster.Applier.
+// A Book is the replicated store of tokens. It implements cluster.Applier.
 type Book struct {
 	mu        sync.Mutex
-	tokens    []Token           // by name; guarded by mu; their slices and maps are never modified
+	tokens    []Token           // sorted by name; guarded by mu; their slices and maps are never modified
 	loggedOut loggedOutSessions // guarded by mu
-	// reserved has the names that users had before they were renamed or revoked, with their IDs. Guarded by mu.
+	// reserved maps the names that users had before they were renamed or revoked to their IDs. It is guarded by mu.
 	reserved map[string]string
 
-	signOnMu sync.Mutex // held by the leader from the check of a name until its entry is applied; taken before mu
+	// signOnMu is held by the leader from the check of a user's name until the entry is applied. It is taken before mu.
+	signOnMu sync.Mutex
 }
 
-// Apply applies one entry. The answer is nil or a refusal; an error stops the log.
+// Apply applies one entry. It returns nil, a refusal, or an error, which stops this replica from applying the log.
 func (b *Book) Apply(raw []byte) any {
 	var e entry
 	if err := json.Unmarshal(raw, &e); err != nil {
@@ -89,10 +103,10 @@ func (b *Book) Apply(raw []byte) any {
 	case e.Create != nil:
 		i, found := b.searchName(e.Create.Name)
 		switch {
-		case found && b.tokens[i].Hash == e.Create.Hash: // it came twice
+		case found && b.tokens[i].Hash == e.Create.Hash: // a duplicate of this entry was already applied
 		case found && !b.tokens[i].expired(e.Create.Created):
 			return refusal(fmt.Sprintf("there is a token named %s already: choose another --name, or replace it with weir token rotate %s", e.Create.Name, e.Create.Name))
-		case found:
+		case found: // the name of an expired token can be reused
 			b.tokens[i] = *e.Create
 		default:
 			b.tokens = slices.Insert(b.tokens, i, *e.Create)
@@ -112,9 +126,10 @@ func (b *Book) Apply(raw []byte) any {
 	return nil
 }
 
-// A refusal is why an entry changed nothing.
+// A refusal says why an entry was rejected. It is deliberately not an error, which would stop the replica.
 type refusal string
 
+// searchName returns the index at which a name is, or would be inserted. b.mu must be held.
 func (b *Book) searchName(name string) (int, bool) {
 	return slices.BinarySearchFunc(b.tokens, name, func(t Token, name string) int { return strings.Compare(t.Name, name) })
 }
@@ -177,7 +192,7 @@ func (b *Book) findFirst(matches func(*Token) bool) (Token, bool) {
 	return Token{}, false
 }
 
-// String says what people want to know of a token that no longer counts.
+// String returns the message for a token that has expired.
 func (t *Token) String() string {
 	return fmt.Sprintf("the token of %s expired at %s", t.Name, time.UnixMicro(t.Expires).UTC().Format(time.RFC3339))
 }

@@ -2,6 +2,9 @@ package token
 
 import "context"
 
+// This file carries the authenticated Caller of a request in a context.Context, so that code further down knows on
+// whose behalf it works. A context without a Caller stands for the process's own work.
+
 type callerKey struct{}
 
 // WithCaller returns a context for work that is done on somebody's behalf.

@@ -17,30 +17,45 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// A Log takes entries while this node leads; cluster.Log is one.
+// This file creates and revokes access tokens, and authenticates requests. Changes go through the Raft log, so they
+// need the leader. Authentication only reads the local copy of the replicated state (Book).
+//
+// Keeper.Who accepts four kinds of credentials:
+//
+//	the cluster secret   always has the role admin
+//	weir_...             an access token, which is looked up by its hash
+//	weir_task_...        the token of a running DAG task (pass.go)
+//	weirsession_...      a browser session (session.go)
+//
+// Invariants:
+//   - A token is returned once, when it is created. Only its hash is stored.
+//   - Revocation and expiry are checked on every request.
+//   - A cluster without a secret has no authentication: every caller is an admin.
+
+// A Log appends entries to the Raft log while this node is the leader. *cluster.Log implements it.
 type Log interface {
 	Append(entry []byte) (any, error)
 }
 
-// A Keeper gives out the tokens of a cluster, and tells who somebody is.
+// A Keeper issues the tokens of a cluster, and authenticates callers.
 type Keeper struct {
 	Book   *Book
 	Log    Log
-	Secret string      // the cluster's own: who says it is an admin; "": nobody is asked for anything
-	Clock  clock.Clock // the wall clock
+	Secret string      // the cluster secret; "" turns authentication off
+	Clock  clock.Clock // nil means the wall clock
 
 	// Secrets returns the cluster secrets that are accepted now, in place of Secret. The first is the one to use. It is
 	// nil if Secret never changes.
 	Secrets func() []string
 
-	// Runs reports whether a task runs that has a Pass; nil: none does.
+	// Runs reports whether the task that a Pass names is running. If it is nil, no task is.
 	Runs func(task string) bool
 
-	// Upgraded returns an error until all job managers know IDs, rotations and logouts; nil: they do.
+	// Upgraded returns an error until all job managers support IDs, rotations and logouts. If it is nil, they all do.
 	Upgraded func() error
 }
 
-// A Caller is who asks for something.
+// A Caller is the authenticated sender of a request.
 type Caller struct {
 	Name string
 	Role Role
@@ -49,18 +64,18 @@ type Caller struct {
 	Groups []string // of a user of single sign-on; read only
 }
 
-// What a Caller is called who has no token of his own.
+// The names of callers who have no token of their own.
 const (
-	secretName    = "cluster secret"
-	anonymousName = "anyone"
+	secretName    = "cluster secret" // has presented the cluster secret
+	anonymousName = "anyone"         // any caller of a cluster without authentication
 )
 
-// tokenPrefix lets people and scanners of repositories see what a token is.
+// tokenPrefix lets people and secret scanners recognize a token.
 const tokenPrefix = "weir_"
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,63}$`)
 
-// secrets returns those that are accepted now. There is at least one if Secret is set.
+// secrets returns the cluster secrets that are accepted now. The result is never empty.
 func (k *Keeper) secrets() []string {
 	if k.Secrets != nil {
 		all := k.Secrets()
@@ -85,20 +100,21 @@ func (k *Keeper) checkUpgraded() error {
 	return k.Upgraded()
 }
 
-// Create makes a token that counts for so long, 0 being for ever. It is returned this once.
+// Create creates a token and returns it. It cannot be retrieved later. A lifetime of 0 means that it never expires.
 func (k *Keeper) Create(name string, role Role, lifetime time.Duration) (string, error) {
 	secret, t, err := k.mint(name, role, lifetime)
 	if err != nil {
 		return "", err
 	}
-	if k.checkUpgraded() != nil { // tokens must be available during a rolling upgrade
+	// Tokens must be available during a rolling upgrade, so fall back to the old command, which has no ID.
+	if k.checkUpgraded() != nil {
 		return secret, k.append(entry{Create: &t})
 	}
 	t.ID = "token:" + rand.Text()
 	return secret, k.append(entry{Issue: &t})
 }
 
-// mint returns a token that is not in the Book yet.
+// mint validates the arguments, and returns a new random token and its record, which is not in the Book yet.
 func (k *Keeper) mint(name string, role Role, lifetime time.Duration) (secret string, t Token, err error) {
 	switch {
 	case k.Secret == "":
@@ -107,7 +123,9 @@ func (k *Keeper) mint(name string, role Role, lifetime time.Duration) (secret st
 		return "", t, fmt.Errorf("a token cannot be named %q: take up to 64 letters, digits, and . _ @ - behind the first", name)
 	case new(Role).Set(string(role)) != nil:
 		return "", t, fmt.Errorf("there is no role %q: want %s", role, role.Type())
-	case name == anonymousName && role.Allows(Submitter): // see Rights
+	// Work that was submitted without authentication is stored under this name, and Rights would resolve it to this
+	// token.
+	case name == anonymousName && role.Allows(Submitter):
 		return "", t, fmt.Errorf("the name %s stands for all users of a cluster without a secret: choose another --name", name)
 	case lifetime < 0:
 		return "", t, fmt.Errorf("a token for %v would never count", lifetime)
@@ -132,7 +150,7 @@ func (k *Keeper) findByName(name string) (Token, error) {
 	return t, nil
 }
 
-// Revoke ends a token, or all sessions of a user.
+// Revoke invalidates a token, or all sessions of a user of single sign-on.
 func (k *Keeper) Revoke(name string) error {
 	t, err := k.findByName(name)
 	if err != nil {
@@ -141,10 +159,10 @@ func (k *Keeper) Revoke(name string) error {
 	return k.append(entry{Revoke: &revokeCommand{Name: name, Hash: t.Hash}})
 }
 
-// List returns all tokens by name, also those that expired.
+// List returns all tokens sorted by name, including those that have expired.
 func (k *Keeper) List() []Token { return k.Book.list() }
 
-// IDs returns the present ID of each name.
+// IDs returns the current ID for each name.
 func (k *Keeper) IDs() map[string]string {
 	ids := map[string]string{}
 	for _, t := range k.Book.list() {
@@ -153,6 +171,7 @@ func (k *Keeper) IDs() map[string]string {
 	return ids
 }
 
+// append appends an entry to the log and waits until it is applied. It returns a refusal of the Book as an error.
 func (k *Keeper) append(e entry) error {
 	raw, err := json.Marshal(e)
 	if err != nil {
@@ -168,7 +187,7 @@ func (k *Keeper) append(e entry) error {
 	return nil
 }
 
-// Who returns who says a token, or the cluster's secret. The error is why he is nobody.
+// Who authenticates a credential and returns its owner. The error tells the user why it was rejected.
 func (k *Keeper) Who(credential string) (Caller, error) {
 	if k.Secret == "" {
 		return Caller{Name: anonymousName, Role: Admin}, nil
@@ -179,7 +198,7 @@ func (k *Keeper) Who(credential string) (Caller, error) {
 	if slices.ContainsFunc(k.secrets(), func(s string) bool { return subtle.ConstantTimeCompare([]byte(credential), []byte(s)) == 1 }) {
 		return Caller{Name: secretName, Role: Admin}, nil
 	}
-	if strings.HasPrefix(credential, passPrefix) {
+	if strings.HasPrefix(credential, passPrefix) { // before tokenPrefix, with which it begins
 		return k.authenticatePass(credential)
 	}
 	if strings.HasPrefix(credential, sessionPrefix) {
@@ -191,7 +210,8 @@ func (k *Keeper) Who(credential string) (Caller, error) {
 	return k.authenticateHash(hash(credential))
 }
 
-// authenticateHash returns who has the token with a hash.
+// authenticateHash returns the owner of the token with a hash. A token that a rotation has replaced is accepted until
+// its overlap ends.
 func (k *Keeper) authenticateHash(h string) (Caller, error) {
 	t, ok := k.Book.findFirst(func(t *Token) bool { return t.hasHash(h) })
 	switch {
@@ -203,7 +223,7 @@ func (k *Keeper) authenticateHash(h string) (Caller, error) {
 	return k.callerOf(t)
 }
 
-// callerOf returns the holder of a token, unless it has expired.
+// callerOf returns the owner of a token, unless the token has expired.
 func (k *Keeper) callerOf(t Token) (Caller, error) {
 	if t.expired(k.now().UnixMicro()) {
 		return Caller{}, errors.New(t.String())
@@ -211,7 +231,8 @@ func (k *Keeper) callerOf(t Token) (Caller, error) {
 	return Caller{Name: t.Name, Role: t.Role, ID: t.ID, Groups: t.Groups}, nil
 }
 
-// hash needs no salt and no slowness: a token is 128 bits of chance.
+// hash returns the SHA-256 of a token in hex. Unlike a password, a token has 128 random bits, so it needs neither a
+// salt nor a slow hash.
 func hash(secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return hex.EncodeToString(sum[:])

@@ -5,13 +5,23 @@ import (
 	"strings"
 )
 
-// logOutCommand ends a session.
+// This file implements logout. A browser session is a signed text that is not stored (session.go), so deleting the
+// cookie would leave any copy of it valid. A logout therefore adds the session to a deny list in the Raft state
+// machine. A session is identified by the hash of its token and by its expiry time.
+//
+// Invariants:
+//   - A session that was logged out is rejected until it expires. Only then is it pruned from the list.
+//   - The list keeps only the newest maxLoggedOut sessions of each token, so that no user can grow the state without
+//     limit. A full list also rejects all older sessions, so a session that is dropped from it stays logged out.
+
+// A logOutCommand is the log entry that ends a session.
 type logOutCommand struct {
 	session
-	At int64 `json:"at_us"`
+	At int64 `json:"at_us"` // the leader's time, by which all replicas prune the same sessions
 }
 
-// LogOut ends a session and all copies of it. It does nothing for other credentials, or before the cluster is upgraded.
+// LogOut ends a session and all copies of it. It does nothing for other credentials, or while some job managers are too
+// old to know the command.
 func (k *Keeper) LogOut(credential string) error {
 	e := logOutCommand{At: k.now().UnixMicro()}
 	signed, ok := strings.CutPrefix(credential, sessionPrefix)
@@ -21,8 +31,7 @@ func (k *Keeper) LogOut(credential string) error {
 	return nil
 }
 
-// loggedOutSessions has the sessions that were logged out and have not expired: for each session.Hash, the sorted values of
-// session.Expires. A list of maxEnded also ends all older sessions, so that no user can grow the state without a limit.
+// loggedOutSessions is the deny list. It maps each session.Hash to the sorted values of session.Expires.
 type loggedOutSessions map[string][]int64
 
 const maxLoggedOut = 100
@@ -36,10 +45,10 @@ func (e *loggedOutSessions) add(s session) {
 	if !found {
 		all = slices.Insert(all, i, s.Expires)
 	}
-	(*e)[s.Hash] = all[max(0, len(all)-maxLoggedOut):]
+	(*e)[s.Hash] = all[max(0, len(all)-maxLoggedOut):] // keeps the newest
 }
 
-// prune forgets the sessions that have expired at a time.
+// prune forgets the sessions that expired before a time.
 func (e *loggedOutSessions) prune(at int64) {
 	for hash, all := range *e {
 		i, _ := slices.BinarySearch(all, at)
@@ -51,6 +60,7 @@ func (e *loggedOutSessions) prune(at int64) {
 	}
 }
 
+// isLoggedOut reports whether a session is in the deny list, or is older than all sessions of a full list.
 func (b *Book) isLoggedOut(s session) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

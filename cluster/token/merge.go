@@ -2,6 +2,10 @@ package token
 
 import "slices"
 
+// This file merges the tokens of a backup into those of a running cluster, for a restore that keeps the existing
+// tokens. The running cluster wins every conflict: none of its tokens or reserved names is replaced, and names and IDs
+// stay unique. A session that was logged out on either side stays logged out.
+
 // Names returns the names of all tokens, sorted.
 func (b *Book) Names() (names []string) {
 	for _, t := range b.list() {
@@ -10,7 +14,8 @@ func (b *Book) Names() (names []string) {
 	return names
 }
 
-// Merge adds the tokens of another Book whose names and IDs are free, its reserved names and its ended sessions.
+// Merge adds the tokens of another Book whose names and IDs are not in use, its reserved names that are free, and its
+// logged-out sessions.
 func (b *Book) Merge(other *Book) {
 	other.mu.Lock()
 	defer other.mu.Unlock()

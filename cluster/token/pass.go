@@ -7,38 +7,50 @@ import (
 	"strings"
 )
 
-// passPrefix tells the token of a task from that of a user, whose random text has none of it.
+// This file lets the task of a scheduled DAG call the cluster's API on behalf of the user who submitted the DAG. The
+// task gets a token of its own, called a pass, so the user's token is never stored.
+//
+//	weir_task_ base64({"by": SUBMITTER, "task": TASK}) . HMAC
+//
+// A pass is signed with the cluster secret and is not stored, so any job manager can create and verify it.
+//
+// Invariants:
+//   - A pass is valid only while its task runs.
+//   - A pass has no rights of its own. The submitter's current rights are looked up on every request, so revoking or
+//     demoting the submitter affects running tasks too.
+
+// passPrefix distinguishes a pass from a user's token, whose random text has no lower-case letters.
 const passPrefix = tokenPrefix + "task_"
 
-// A pass is what the token of a task says.
+// A pass is the signed content of a task's token.
 type pass struct {
-	By   string `json:"by"`   // the Caller.Reference of its submitter
-	Task string `json:"task"` // as Keeper.Runs has it
+	By   string `json:"by"`   // the Caller.Reference of the submitter
+	Task string `json:"task"` // the argument for Keeper.Runs
 }
 
-// Pass returns the token with which a task asks the cluster for what its submitter may have. It
-// counts while the task runs, and is the same whichever job manager makes it. "": nobody is asked.
+// Pass returns the token for a task. by is the Caller.Reference of its submitter. Every job manager returns the same
+// token. The result is "" if the cluster has no authentication.
 func (k *Keeper) Pass(by, task string) string {
 	if k.Secret == "" {
 		return ""
 	}
 	text, err := json.Marshal(pass{by, task})
 	if err != nil {
-		panic(err) // texts
+		panic(err) // two strings can always be encoded
 	}
 	return passPrefix + k.sign(passPurpose, text)
 }
 
 const passPurpose = "pass of a task"
 
-// decodePass returns what a pass says, if it was made with a secret that is accepted now.
+// decodePass returns the content of a pass, if it was signed with a secret that is accepted now.
 func (k *Keeper) decodePass(credential string) (p pass, ok bool) {
 	ok = k.verify(passPurpose, strings.TrimPrefix(credential, passPrefix), &p)
 	return p, ok
 }
 
-// Renewal returns a function that makes the same pass with the secret that is in use when it is called, so that a task
-// outlives a rotation of the secret. It returns nil for anything but a pass that is authentic now.
+// Renewal returns a function that signs the same pass with the secret that is in use at the time, so that a task can
+// outlive a rotation of the secret. It returns nil unless credential is a pass with a valid signature.
 func (k *Keeper) Renewal(credential string) func() string {
 	p, ok := k.decodePass(credential)
 	if !ok || k.Secret == "" {
@@ -47,7 +59,7 @@ func (k *Keeper) Renewal(credential string) func() string {
 	return func() string { return k.Pass(p.By, p.Task) }
 }
 
-// authenticatePass returns on whose behalf a task asks.
+// authenticatePass returns the submitter on whose behalf a running task calls.
 func (k *Keeper) authenticatePass(credential string) (Caller, error) {
 	p, ok := k.decodePass(credential)
 	if !ok {
@@ -59,11 +71,11 @@ func (k *Keeper) authenticatePass(credential string) (Caller, error) {
 	return k.Rights(p.By)
 }
 
-// idSeparator separates the name in a reference from the ID. No name has it.
+// idSeparator separates the name from the ID in a reference. No name can contain it.
 const idSeparator = "|"
 
-// Reference returns what is stored with work that runs on the caller's behalf later. That of a token passes to a
-// later token of its name. Nothing passes to or from a user of single sign-on.
+// Reference returns the text that is stored with work that will run on the caller's behalf later: NAME|ID, or NAME if
+// the caller has no ID.
 func (c Caller) Reference() string {
 	if c.ID == "" {
 		return c.Name
@@ -71,7 +83,9 @@ func (c Caller) Reference() string {
 	return c.Name + idSeparator + c.ID
 }
 
-// Holds reports whether a Caller.Reference means t.
+// Holds reports whether a Caller.Reference refers to t. Access tokens are matched by name, so a new token inherits the
+// work of an earlier one with its name. Users of single sign-on are matched by ID, so they neither inherit work nor
+// pass it on.
 func (t *Token) Holds(reference string) bool {
 	name, id, _ := strings.Cut(reference, idSeparator)
 	if t.IsUser() || strings.HasPrefix(id, userPrefix) {
@@ -80,7 +94,7 @@ func (t *Token) Holds(reference string) bool {
 	return t.Name == name
 }
 
-// Rights returns who a Caller.Reference is now. The error says why they have no rights any more.
+// Rights resolves a Caller.Reference to the caller with their current role. The error says why they no longer have one.
 func (k *Keeper) Rights(reference string) (Caller, error) {
 	name, _, _ := strings.Cut(reference, idSeparator)
 	if k.Secret == "" || reference == "" || reference == secretName {
@@ -89,11 +103,11 @@ func (k *Keeper) Rights(reference string) (Caller, error) {
 	if t, ok := k.Book.findFirst(func(t *Token) bool { return t.Holds(reference) }); ok {
 		return k.callerOf(t)
 	}
-	if reference == anonymousName { // it was before the cluster had a secret
+	if reference == anonymousName { // the work was submitted before the cluster had a secret
 		return Caller{Name: name, Role: Admin}, nil
 	}
 	return Caller{}, fmt.Errorf("the token of %s was revoked", name)
 }
 
-// IsPass reports whether a credential has the form of a task's.
+// IsPass reports whether a credential has the form of a pass. It does not verify it.
 func IsPass(credential string) bool { return strings.HasPrefix(credential, passPrefix) }

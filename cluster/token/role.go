@@ -6,22 +6,25 @@ import (
 	"strings"
 )
 
-// A Role is what somebody may do. Each may do what those before it may.
+// This file defines the roles for access control. They are totally ordered, and each includes all rights of those
+// before it: anyone < viewer < operator < submitter < admin.
+
+// A Role is a level of access to a cluster.
 type Role string
 
-// The roles. Their names are stored: they never change.
+// The roles. Their names are stored, so they must never change.
 const (
-	Anyone    Role = ""          // who says no token
-	Viewer    Role = "viewer"    // sees what runs and how, without rows and credentials
+	Anyone    Role = ""          // a caller without credentials
+	Viewer    Role = "viewer"    // sees jobs and their status, but no rows or credentials
 	Operator  Role = "operator"  // stops, cancels and rescales jobs, takes savepoints, drains nodes
-	Submitter Role = "submitter" // runs jobs, which is running code
-	Admin     Role = "admin"     // gives out tokens and removes nodes
+	Submitter Role = "submitter" // submits jobs, and so can run any code
+	Admin     Role = "admin"     // issues tokens and removes nodes
 )
 
+// roles lists the roles in ascending order.
 var roles = []Role{Anyone, Viewer, Operator, Submitter, Admin}
 
-// Allows reports whether r may do what needs a role. A role that this weir does not know
-// may do nothing.
+// Allows reports whether r includes the role needs. A role that this version does not know may only do what Anyone may.
 func (r Role) Allows(needs Role) bool {
 	return needs == Anyone || slices.Index(roles, r) >= slices.Index(roles, needs)
 }
@@ -37,7 +40,7 @@ func (r *Role) Set(text string) error {
 
 func (r *Role) String() string { return string(*r) }
 
-// Type lists the roles that a token may have.
+// Type implements pflag.Value. It lists the roles that a token may have.
 func (*Role) Type() string {
 	var names []string
 	for _, r := range roles[1:] {

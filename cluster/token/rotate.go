@@ -6,15 +6,23 @@ import (
 	"time"
 )
 
-// rotateCommand replaces the token with the hash From.
+// This file rotates an access token: it issues a new token under the same name and ID, and lets the old one stay valid
+// for an overlap, during which clients can switch. Keeper.Rotate proposes the change, and Book.applyRotate applies it
+// on every replica.
+//
+// Invariants:
+//   - A rotation never extends the life of an earlier token. Each ends at its own expiry, or with the earliest overlap.
+//   - A rotation names the hash that it replaces, like a compare-and-swap. Of two concurrent rotations, one is refused.
+
+// A rotateCommand is the log entry that replaces the token with the hash From.
 type rotateCommand struct {
 	From  string `json:"from"`
 	To    Token  `json:"to"`
-	Until int64  `json:"until_us"` // the latest end of all earlier tokens of the name
+	Until int64  `json:"until_us"` // when the overlap ends for all earlier tokens of the name
 }
 
-// Rotate replaces a token, even an expired one, and keeps its ID. Earlier tokens of the name stay valid for at most the
-// overlap. A zero role or lifetime means that of the old token.
+// Rotate replaces a token, even an expired one, and returns the new one. Earlier tokens of the name stay valid for at
+// most the overlap, and have the new role meanwhile. A zero role or lifetime means that of the old token.
 func (k *Keeper) Rotate(name string, role Role, lifetime, overlap time.Duration) (string, error) {
 	if err := k.checkUpgraded(); err != nil {
 		return "", err
@@ -37,20 +45,20 @@ func (k *Keeper) Rotate(name string, role Role, lifetime, overlap time.Duration)
 	return secret, k.append(entry{Rotate: &rotateCommand{From: old.Hash, To: t, Until: t.Created + overlap.Microseconds()}})
 }
 
-// applyRotate returns nil or a refusal. b.mu is held.
+// applyRotate returns nil or a refusal. b.mu must be held.
 func (b *Book) applyRotate(r *rotateCommand) any {
 	i, found := b.searchName(r.To.Name)
 	switch {
-	case found && b.tokens[i].hasHash(r.To.Hash): // it came twice
+	case found && b.tokens[i].hasHash(r.To.Hash): // a duplicate of this entry was already applied
 		return nil
 	case !found || b.tokens[i].Hash != r.From:
 		return refusal(fmt.Sprintf("the token of %s was rotated or revoked meanwhile: see weir token list", r.To.Name))
 	}
 	old, t := b.tokens[i], r.To
-	limit := min(r.Until, cmp.Or(old.Expires, r.Until))
+	limit := min(r.Until, cmp.Or(old.Expires, r.Until)) // an Expires of 0 means never
 	t.ID, t.Replaced = old.ID, map[string]int64{old.Hash: limit}
 	for hash, until := range old.Replaced {
-		if until > t.Created {
+		if until > t.Created { // hashes whose overlap has ended are dropped
 			t.Replaced[hash] = min(until, limit)
 		}
 	}

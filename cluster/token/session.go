@@ -7,6 +7,17 @@ import (
 	"time"
 )
 
+// This file implements the login sessions of the web console. A browser keeps a session instead of the user's token or
+// the cluster secret, so that it never stores a long-lived credential.
+//
+//	weirsession_ base64({"hash": HASH OF THE TOKEN, "expires_us": TIME}) . HMAC
+//
+// A session is signed with the cluster secret and is not stored, so every job manager accepts it.
+//
+// Invariants:
+//   - A session has no rights of its own. Its token is looked up on every request, so it ends when the token does.
+//   - A session lasts at most SessionLifetime. It cannot be exchanged for a new session.
+
 // SessionLifetime is how long a login lasts.
 const SessionLifetime = 12 * time.Hour
 
@@ -15,15 +26,14 @@ const (
 	sessionPurpose = "session of a browser"
 )
 
-// A session stands for a token, a user or the cluster secret, without revealing it. It is signed and not stored, so every
-// job manager accepts it.
+// A session is the signed content of a session cookie.
 type session struct {
-	Hash    string `json:"hash,omitempty"` // of the token; empty for the cluster secret
+	Hash    string `json:"hash,omitempty"` // of the token or the user; empty for a login with the cluster secret
 	Expires int64  `json:"expires_us"`
 }
 
-// Session returns what a browser keeps in place of a token or the secret that Who accepts. Who accepts the session for
-// SessionLifetime, unless it is logged out, the token ends or the secret is retired before that.
+// Session exchanges an access token or the cluster secret for a session. Who accepts the session for SessionLifetime,
+// unless it is logged out, its token ends, or the secret that signed it is dropped before that.
 func (k *Keeper) Session(credential string) (string, error) {
 	who, err := k.Who(credential)
 	switch {
@@ -45,7 +55,7 @@ func (k *Keeper) newSession(hash string) (string, error) {
 	return sessionPrefix + k.sign(sessionPurpose, text), err
 }
 
-// authenticateSession returns whose session it is.
+// authenticateSession verifies a session and returns its owner.
 func (k *Keeper) authenticateSession(credential string) (Caller, error) {
 	var s session
 	switch {
