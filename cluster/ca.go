@@ -21,26 +21,35 @@ import (
 	"github.com/weirstream/weir/internal/reload"
 )
 
-// An Authority signs the certificates of one cluster. It is a folder:
+// This file is the certificate authority behind the command weir ca. It creates the cluster secret and a self-signed
+// root certificate, and signs a certificate for each process, with which the processes use mutual TLS. All of it lies
+// in one folder:
 //
-//	ca.pem        every process and user has it; two authorities while one replaces the other
-//	ca-key.pem    whoever has it can let processes in
-//	secret        every process and user has it
-//	NAME.pem, NAME-key.pem    of the process of that name
-//	next-secret, next-ca.key  what a rotation has added and not yet switched to
+//	ca.pem                     the trusted roots, for every process and user; two during a rotation
+//	ca-key.pem                 the root's private key; whoever has it can admit processes
+//	secret                     the cluster secret
+//	NAME.pem, NAME-key.pem     the certificate and key of the process NAME
+//	next-secret, next-ca.key   what a rotation (rotate.go) has added and not yet switched to
+//
+// Invariants:
+//   - Creating an authority or a certificate never overwrites a file.
+//   - Renewal replaces each file atomically, because running processes reload these files.
+//   - Secrets and private keys are created readable only by their owner.
+
+// An Authority signs the certificates of one cluster.
 type Authority struct {
 	dir  string
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-// How long certificates hold. The authority's own outlives those that it signs.
+// The lifetimes of certificates. The root certificate lasts longer than those that it signs.
 const (
 	authorityYears   = 20
 	certificateYears = 5
 )
 
-// OpenAuthority opens the authority in dir, or makes one as of now.
+// OpenAuthority opens the authority in dir. If there is none, it creates one that is valid from now.
 func OpenAuthority(dir string, now time.Time) (*Authority, error) {
 	a := &Authority{dir: dir}
 	_, err := os.Stat(a.pemPath("ca-key"))
@@ -64,9 +73,10 @@ func LoadAuthority(dir string) (*Authority, error) {
 
 func (a *Authority) pemPath(name string) string { return filepath.Join(a.dir, name+".pem") }
 
-// SecretFile is where the cluster's secret lies.
+// SecretFile returns the path of the cluster secret.
 func (a *Authority) SecretFile() string { return filepath.Join(a.dir, secretFile) }
 
+// create writes a new cluster secret, root certificate and key.
 func (a *Authority) create(now time.Time) (err error) {
 	if err := os.MkdirAll(a.dir, 0o700); err != nil {
 		return err
@@ -78,13 +88,14 @@ func (a *Authority) create(now time.Time) (err error) {
 	return errors.Join(createFile(a.SecretFile(), []byte(rand.Text()+"\n"), 0o600), a.writeKeyPair(createFile, "ca", a.cert, a.key))
 }
 
+// newAuthority returns a new self-signed root certificate and its key.
 func newAuthority(now time.Time) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	t := certificateTemplate("Weir cluster", now, authorityYears)
 	t.IsCA, t.BasicConstraintsValid, t.KeyUsage = true, true, x509.KeyUsageCertSign
 	return issueCertificate(t, nil)
 }
 
-// issueCertificate makes a key and its certificate. Without an authority, the certificate signs itself.
+// issueCertificate generates a key and a certificate for it. If issuer is nil, the certificate is self-signed.
 func issueCertificate(t *x509.Certificate, issuer *Authority) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -106,7 +117,7 @@ func (a *Authority) load() (err error) {
 	return err
 }
 
-// loadKeyPair returns the key in a file, and its certificate in ca.pem.
+// loadKeyPair returns the private key in keyFile, and the root certificate in ca.pem that belongs to it.
 func (a *Authority) loadKeyPair(keyFile string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	text, err := os.ReadFile(keyFile)
 	if err != nil {
@@ -135,7 +146,7 @@ func (a *Authority) loadKeyPair(keyFile string) (*x509.Certificate, *ecdsa.Priva
 	return all[i], key, nil
 }
 
-// readCertificates returns the certificates in NAME.pem; there is at least one.
+// readCertificates returns the certificates in NAME.pem. It fails if there is none.
 func (a *Authority) readCertificates(name string) ([]*x509.Certificate, error) {
 	text, err := os.ReadFile(a.pemPath(name))
 	if err != nil {
@@ -148,16 +159,18 @@ func (a *Authority) readCertificates(name string) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
+// certificateTemplate returns a template with a random serial number. It is valid from an hour ago, to allow for clock
+// skew between machines.
 func certificateTemplate(name string, now time.Time, years int) *x509.Certificate {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {
-		panic(err) // there is no chance left in the machine
+		panic(err) // the system's random source has failed
 	}
 	return &x509.Certificate{SerialNumber: serial, Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(years, 0, 0)}
 }
 
-// Sign makes the certificate of a process. hosts are the names and addresses by which
-// browsers and other programs reach it; weir itself asks for none.
+// Sign creates the certificate and the key of a process. hosts are the names and addresses by which browsers and other
+// programs reach it. Weir itself checks only the signature, not the host name.
 func (a *Authority) Sign(name string, hosts []string, now time.Time) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -186,6 +199,7 @@ func (a *Authority) Renew(name string, hosts []string, now time.Time) error {
 	return a.sign(replaceFile, name, hosts, now)
 }
 
+// checkName rejects names that would collide with the authority's own files or lie outside its folder.
 func checkName(name string) error {
 	if name == "ca" || name == "" || name != filepath.Base(name) {
 		return fmt.Errorf("a process cannot be called %q here, for files are: give it another name", name)
@@ -193,8 +207,10 @@ func checkName(name string) error {
 	return nil
 }
 
+// sign issues a certificate for a process, and writes it and its key with put.
 func (a *Authority) sign(put fileWriter, name string, hosts []string, now time.Time) error {
 	t := certificateTemplate(name, now, certificateYears)
+	// A process both accepts and dials connections with the same certificate.
 	t.KeyUsage, t.ExtKeyUsage = x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	hosts = append([]string{"localhost", "127.0.0.1", "::1", name}, hosts...)
 	slices.Sort(hosts)
@@ -213,7 +229,7 @@ func (a *Authority) sign(put fileWriter, name string, hosts []string, now time.T
 	return a.writeKeyPair(put, name, cert, key)
 }
 
-// writeKeyPair keeps a certificate and its key.
+// writeKeyPair writes NAME.pem and NAME-key.pem.
 func (a *Authority) writeKeyPair(put fileWriter, name string, cert *x509.Certificate, key *ecdsa.PrivateKey) error {
 	return errors.Join(put(a.pemPath(name), encodeCertificates(cert), 0o644), writeKey(put, a.pemPath(name+"-key"), key))
 }
@@ -233,11 +249,13 @@ func writeKey(put fileWriter, path string, key *ecdsa.PrivateKey) error {
 	return put(path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600)
 }
 
-// A fileWriter is write, which creates a file, or replace.
+// A fileWriter is createFile or replaceFile.
 type fileWriter func(path string, b []byte, mode fs.FileMode) error
 
-// replaceFile changes a file in one step, because running processes read it. A file that exists keeps its mode and owner.
+// replaceFile creates or replaces a file atomically, by renaming a temporary file. An existing file keeps its mode and
+// owner.
 func replaceFile(path string, b []byte, mode fs.FileMode) error {
+	// Replace the target of a symbolic link, not the link.
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -257,6 +275,7 @@ func replaceFile(path string, b []byte, mode fs.FileMode) error {
 	return err
 }
 
+// createFile writes and syncs a new file. It fails if the file exists.
 func createFile(path string, b []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {

@@ -10,7 +10,15 @@ import (
 	"syscall"
 )
 
-// A RefusedError is the no of a process that was asked; to ask again is of no use.
+// This file is the client side of a connection between two processes of a cluster. port.go has the server side.
+//
+// The client connects, with TLS if it has certificates, and sends one line with the kind of connection that it wants
+// and a proof that it knows the cluster secret. A connection is returned only if the server replies "ok". The two other
+// replies become different errors, because callers treat them differently: "no" (RefusedError) is permanent, and "wait"
+// (notServedError) may pass. Connecting and the handshake together take at most handshakeTimeout.
+
+// A RefusedError reports that the other process has rejected this one, for example for a wrong secret. Retrying does
+// not help.
 type RefusedError struct{ Address, Reason string }
 
 // Error names the address and the reason.
@@ -18,18 +26,18 @@ func (e *RefusedError) Error() string {
 	return fmt.Sprintf("%s refuses this process: %s", e.Address, e.Reason)
 }
 
-// An notServedError reports a process of the cluster that does not take a kind of connection: it is still starting, has
-// another role or is older.
+// A notServedError reports that a process of the cluster has no listener for a kind of connection. It may still be
+// starting, have another role, or run an older version.
 type notServedError struct{ address, reason string }
 
 func (e *notServedError) Error() string { return e.address + ": " + e.reason }
 
-// Dial connects to the Port at address.
+// Dial opens a connection of the given kind to the Port at address.
 func Dial(ctx context.Context, keys *Keys, address, kind string) (net.Conn, error) {
 	return DialAs(ctx, keys, "", address, kind)
 }
 
-// DialAs is Dial for a member of a cluster, which a refusal is to name.
+// DialAs is Dial for a process that has a name. If it is refused, the other side reports it under that name.
 func DialAs(ctx context.Context, keys *Keys, name, address, kind string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
@@ -42,9 +50,9 @@ func DialAs(ctx context.Context, keys *Keys, name, address, kind string) (net.Co
 	return clientHandshake(ctx, raw, keys, name, address, kind)
 }
 
-// clientHandshake greets the Port at the other end of raw, which it closes if that comes to nothing.
+// clientHandshake performs the handshake with the Port at the other end of raw. It closes raw if that fails.
 func clientHandshake(ctx context.Context, raw net.Conn, keys *Keys, name, address, kind string) (net.Conn, error) {
-	stop := context.AfterFunc(ctx, func() { raw.Close() })
+	stop := context.AfterFunc(ctx, func() { raw.Close() }) // interrupts the reads and writes below
 	c := keys.wrapClient(raw)
 	line := ""
 	_, err := io.WriteString(c, greetingPrefix+kind+" "+keys.proof()+"\n")
@@ -52,9 +60,9 @@ func clientHandshake(ctx context.Context, raw net.Conn, keys *Keys, name, addres
 		line, err = readLine(c)
 	}
 	if strings.HasPrefix(line, replyRefused) {
-		_, _ = io.WriteString(c, name+"\n") // an older weir has closed already
+		_, _ = io.WriteString(c, name+"\n") // an older version has already closed the connection
 	}
-	if !stop() {
+	if !stop() { // ctx has ended and raw is closed, whatever was read
 		if err = ctx.Err(); errors.Is(err, context.DeadlineExceeded) {
 			err = errors.New("it does not answer")
 		}
@@ -75,7 +83,8 @@ func clientHandshake(ctx context.Context, raw net.Conn, keys *Keys, name, addres
 	return c, nil
 }
 
-// Vacant reports whether a machine says that nobody listens at the address of a Port. Silence says nothing.
+// Vacant reports whether it is certain that nothing listens at an address: the connection is refused, or the unix
+// socket does not exist. A timeout proves nothing, and gives false.
 func Vacant(ctx context.Context, address string) bool {
 	network, rest := splitAddress(address)
 	c, err := new(net.Dialer).DialContext(ctx, network, rest)

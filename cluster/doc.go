@@ -1,10 +1,12 @@
-// Package cluster hosts what nodes agree on: the Raft log, and (with more than
-// one node) gossip, leases and blobs. It carries opaque bytes and knows nodes,
-// not jobs.
+// Package cluster connects the processes of a Weir cluster. It knows nodes but not jobs, and carries opaque bytes.
 //
-// Concurrency: a Log's methods may be called from any goroutine; the Applier is
-// called on Raft's own goroutine, one entry at a time.
+//   - Log is the replicated Raft log of the job managers, built on hashicorp/raft. It takes the place of ZooKeeper in
+//     Flink's high availability. Machines lets several state machines share it.
+//   - Port is the one authenticated listener of a process, which all kinds of internal connections share.
+//   - Keys has a process's cluster secret and TLS certificates, and Authority creates and rotates them.
 //
-// Durability: an entry is applied only after it is fsynced on a majority of the
-// voters (one, for a single node).
+// Concurrency: a Log's methods may be called from any goroutine. The Applier is called on Raft's own goroutine, one
+// entry at a time.
+//
+// Durability: an entry is applied only after it is fsynced on a majority of the voters (one, for a single node).
 package cluster

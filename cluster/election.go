@@ -11,27 +11,40 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// electionTuner gives elections more time the longer there is no leader. Each vote waits for several
-// writes of two disks: where these take longer than an election, nobody would ever win one.
+// This file adjusts the timeouts of hashicorp/raft at run time, so that a lost leader is replaced both reliably and
+// fast.
+//
+//   - While there is no leader, the election timeout grows. Each vote waits for several disk writes on two nodes. If
+//     these took longer than a fixed timeout, no candidate would ever win.
+//   - A follower gives up a silent leader after about 1.5 timeouts. The library alone checks only every one to two
+//     timeouts, so it may need three. Until then the follower refuses its vote to other candidates, which retry only
+//     after up to two more timeouts.
+//
+// The timeouts stay between the configured base and maxTimeoutFactor times that, and return to the base as soon as a
+// leader is known. Only timing changes, so Raft's safety is not affected.
+
+// An electionTuner adjusts the timeouts of one Raft node.
 type electionTuner struct {
 	raft       *raft.Raft
-	base       time.Duration // an election's time-out, and a leader's to be heard, as long as all is well
+	base       time.Duration // the election and heartbeat timeout while there is a leader
 	stop       context.CancelFunc
-	leaderLost chan struct{} // has something when the leader was lost
+	leaderLost chan struct{} // wakes extendTimeouts; has a buffer of one
 
-	mu        sync.Mutex // held while the time-outs change
-	hasLeader bool       // there is one
+	mu        sync.Mutex // guards hasLeader, and serializes changes of the timeouts
+	hasLeader bool
 }
 
-// maxTimeoutFactor is how many times as long as usual an election may take. Voters that were all cut
-// off from one another need as long to find a leader when they hear each other again.
+// maxTimeoutFactor limits the timeouts to this multiple of the base. The limit matters after a network partition,
+// because voters need about one such timeout to elect a leader once they reach each other again.
 const maxTimeoutFactor = 8
 
-// newElectionTuner starts to watch a node. One that is alone has no leader to wait for, and stands for election at once.
+// newElectionTuner starts to watch a node. A node that is alone has no leader to wait for, and starts its election at
+// once.
 func newElectionTuner(r *raft.Raft, base time.Duration, alone bool) *electionTuner {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &electionTuner{raft: r, base: base, stop: stop, leaderLost: make(chan struct{}, 1)}
 	r.RegisterObserver(raft.NewObserver(nil, false, p.observe))
+	// The observer only sees changes from now on.
 	leader, _ := r.LeaderWithID()
 	p.setHasLeader(leader != "")
 	if alone {
@@ -45,7 +58,7 @@ func newElectionTuner(r *raft.Raft, base time.Duration, alone bool) *electionTun
 	return p
 }
 
-// observe is a raft.FilterFn: what Raft tells ends here.
+// observe is a raft.FilterFn that is used as a callback. It returns false, because the observer has no channel.
 func (p *electionTuner) observe(o *raft.Observation) bool {
 	if o, ok := o.Data.(raft.LeaderObservation); ok {
 		p.setHasLeader(o.LeaderAddr != "")
@@ -58,30 +71,34 @@ func (p *electionTuner) setHasLeader(hasLeader bool) {
 	defer p.mu.Unlock()
 	p.hasLeader = hasLeader
 	if hasLeader {
-		p.setTimeouts(p.base) // who leads is heard that often from now on
+		p.setTimeouts(p.base)
 		return
 	}
 	select {
 	case p.leaderLost <- struct{}{}:
-	default:
+	default: // a wake-up is already pending
 	}
 }
 
-// setTimeouts sets the time-outs; mu is held.
+// setTimeouts sets the heartbeat and the election timeout. p.mu must be held.
 func (p *electionTuner) setTimeouts(d time.Duration) {
 	c := p.raft.ReloadableConfig()
 	if c.ElectionTimeout != d {
 		c.HeartbeatTimeout, c.ElectionTimeout = d, d
-		_ = p.raft.ReloadConfig(c) // none is below base, which was taken
+		_ = p.raft.ReloadConfig(c) // it cannot fail: Raft has accepted base, and d is not below that
 	}
 }
 
-// forceLeaderCheck makes a follower check for its leader now, as Raft does when its time-out gets shorter; mu is held.
+// forceLeaderCheck makes a follower check now whether its leader has timed out. The library has no call for that, but
+// it checks whenever the timeout gets shorter, so the timeout is raised by a nanosecond and lowered again. p.mu must be
+// held.
 func (p *electionTuner) forceLeaderCheck() {
 	p.setTimeouts(p.base + 1)
 	p.setTimeouts(p.base)
 }
 
+// extendTimeouts keeps the timeouts at a quarter of the time that has passed without a leader, within their bounds. It
+// runs until ctx ends.
 func (p *electionTuner) extendTimeouts(ctx context.Context) {
 	for {
 		select {
@@ -103,12 +120,12 @@ func (p *electionTuner) extendTimeouts(ctx context.Context) {
 	}
 }
 
-// watchLeaderContact lets a follower give up a leader that is silent for half as long again as it may be. Raft looks only every one
-// to two time-outs, so one follower may refuse its vote to the other for three, and that one asks again after up to two.
+// watchLeaderContact forces a check when the leader has been silent for 1.5 to 1.75 timeouts. It runs until ctx ends.
 func (p *electionTuner) watchLeaderContact(ctx context.Context) {
 	r := rand.New(rand.NewPCG(uint64(clock.Wall().Now().UnixNano()), 0))
 	for left := p.base; clock.Sleep(ctx, clock.Wall(), left) == nil; {
-		maxSilence := p.base*3/2 + time.Duration(r.Int64N(int64(p.base/4))) // two that stand at once would both lose
+		// The random share keeps two followers from becoming candidates at once and splitting the vote.
+		maxSilence := p.base*3/2 + time.Duration(r.Int64N(int64(p.base/4)))
 		left = maxSilence - clock.Wall().Now().Sub(p.raft.LastContact())
 		if left > 0 {
 			continue

@@ -6,12 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A drainingTransport waits in Close for the heartbeats that are being handled. Raft handles them on the transport's
-// goroutines, which its Shutdown does not wait for. One with a new term writes to the store, and panics if that is
-// closed. Raft itself ignores the heartbeats that arrive after Shutdown.
+// This file closes a race in the shutdown of hashicorp/raft. The library handles heartbeats on the transport's
+// goroutines, and its Shutdown does not wait for those. A heartbeat with a new term writes to the log store, and panics
+// if the store is already closed.
+//
+// The transport here makes Close, which Shutdown calls, wait for the heartbeats that are being handled. Raft itself
+// ignores those that arrive later. So no heartbeat uses the store after Shutdown has returned.
+
+// A drainingTransport is a Raft transport whose Close waits for running heartbeat handlers.
 type drainingTransport struct {
 	ackTransport
-	inFlight sync.RWMutex
+	inFlight sync.RWMutex // each running handler holds the read lock, and Close takes the write lock
 }
 
 // SetHeartbeatHandler implements raft.Transport.

@@ -17,25 +17,38 @@ import (
 	"github.com/weirstream/weir/internal/reload"
 )
 
-// KeyFiles name what a process proves with that it belongs to its cluster. weir ca makes
-// them.
+// This file loads the credentials with which the processes of a cluster authenticate each other. There are two, and
+// each is optional on the loopback interface:
+//
+//   - The cluster secret is a shared password. It is also the administrator's credential, so the handshake between
+//     processes sends only a hash that is derived from it. Each other use, such as gossip, derives its own key.
+//   - Certificates give mutual TLS. A peer is trusted if the cluster's own authority has signed its certificate. Host
+//     names are not checked, so a process may change its address.
+//
+// Invariants:
+//   - Changed files take effect without a restart. If they are invalid, the last valid contents stay in use.
+//   - All secrets in the file are accepted, and the first is used. That allows a rotation without downtime (rotate.go).
+//   - Listening beyond the loopback interface requires both credentials (CheckListen), because whoever can connect to a
+//     cluster can run code in it.
+
+// KeyFiles has the paths of a process's credentials. The command weir ca creates the files.
 type KeyFiles struct {
-	CA     string // certificates of the authorities that the cluster trusts
-	Cert   string // of this process, signed by it
-	Key    string // of Cert
+	CA     string // the certificates of the authorities that the cluster trusts
+	Cert   string // the certificate of this process, signed by one of them
+	Key    string // the private key of Cert
 	Secret string // the cluster secrets, one per line: all are accepted, and the first is used
 }
 
-// Keys are the current contents of KeyFiles: they follow changes to the files. A nil *Keys asks for nothing and proves
-// nothing.
+// Keys has the current contents of KeyFiles, and reloads them when the files change. A nil *Keys is valid, and means no
+// authentication and no encryption.
 type Keys struct {
-	secrets *reload.Value[[]string]     // nil: there is no secret
-	tls     *reload.Value[*credentials] // nil: connections are not encrypted
+	secrets *reload.Value[[]string]     // nil if there is no secret
+	tls     *reload.Value[*credentials] // nil if connections are not encrypted
 }
 
 // credentials are a certificate and the authorities that were loaded with it.
 type credentials struct {
-	config      *tls.Config // between the processes of the cluster
+	config      *tls.Config // for connections between the processes of the cluster
 	authorities []*x509.Certificate
 	issuer      *x509.Certificate // the authority that signed the certificate
 }
@@ -45,7 +58,7 @@ func (c *credentials) certificate() *tls.Certificate { return &c.config.Certific
 // minSecretLength is the length below which a secret could be guessed.
 const minSecretLength = 16
 
-// LoadKeys reads the files. Without any it returns nil.
+// LoadKeys reads the files. It returns nil if no file is named.
 func LoadKeys(f KeyFiles) (_ *Keys, err error) {
 	if f == (KeyFiles{}) {
 		return nil, nil
@@ -89,7 +102,7 @@ func parseSecrets(path string, text []byte) (all []string, _ error) {
 	return all, nil
 }
 
-// parseCredentials takes the contents of CA, Cert and Key.
+// parseCredentials builds the TLS configuration from the contents of CA, Cert and Key, in that order.
 func (f KeyFiles) parseCredentials(contents [][]byte) (*credentials, error) {
 	authorities, err := reload.Certificates(contents[0])
 	if err != nil {
@@ -100,20 +113,21 @@ func (f KeyFiles) parseCredentials(contents [][]byte) (*credentials, error) {
 		return nil, fmt.Errorf("--tls-cert %s with --tls-key %s: %w", f.Cert, f.Key, err)
 	}
 	roots := reload.Pool(authorities)
+	// Fail here, with a clear message, if the peers would reject this process's own certificate.
 	chains, err := cert.Leaf.Verify(verifyOptions(roots))
 	if err != nil {
 		return nil, fmt.Errorf("--tls-cert %s was not signed by --tls-ca %s, or is not valid now: %w", f.Cert, f.CA, err)
 	}
 	return &credentials{authorities: authorities, issuer: chains[0][len(chains[0])-1], config: &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{cert}, ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true,
-		// The authority signs for this cluster alone: whom it signed belongs to it, whatever
-		// address it has today.
+		// InsecureSkipVerify only turns off the standard check, which includes the host name. This one takes its place
+		// on both sides. The authority signs only for this cluster, so its signature is proof of membership.
 		VerifyConnection: func(s tls.ConnectionState) error { return verifySignedBy(roots, s.PeerCertificates[0]) },
 	}}, nil
 }
 
-// UserTLS is how users speak to a cluster whose authorities have their certificates in a file, which may change;
-// nil where none is named.
+// UserTLS returns the TLS configuration for a client of the REST API. The client trusts the authorities in the file ca,
+// which is reloaded when it changes, and does not check the host name. UserTLS returns nil if ca is "".
 func UserTLS(ca string) (*tls.Config, error) {
 	if ca == "" {
 		return nil, nil
@@ -143,7 +157,7 @@ func (k *Keys) Secrets() []string {
 	return k.secrets.Get()
 }
 
-// Secret returns the cluster secret to use now; "": there is none.
+// Secret returns the cluster secret to use now, or "" if there is none.
 func (k *Keys) Secret() string {
 	all := k.Secrets()
 	if len(all) > 0 {
@@ -152,7 +166,8 @@ func (k *Keys) Secret() string {
 	return ""
 }
 
-// API returns how an API for users is encrypted, who have no certificates; nil: not at all.
+// API returns the TLS configuration for a server that users connect to, or nil if there is no certificate. It asks for
+// no client certificate.
 func (k *Keys) API() *tls.Config {
 	if k == nil || k.tls == nil {
 		return nil
@@ -161,15 +176,15 @@ func (k *Keys) API() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: current}
 }
 
-// proof is said instead of the secret, which is the users' too.
+// proof returns what a process sends in the handshake to show that it knows the cluster secret.
 func (k *Keys) proof() string { return cmp.Or(hex.EncodeToString(k.Derive(proofUse)), noProof) }
 
 const (
 	proofUse = "cluster"
-	noProof  = "-"
+	noProof  = "-" // sent and expected if there is no secret
 )
 
-// acceptsProof reports whether a caller's proof is that of an accepted secret.
+// acceptsProof reports whether a caller's proof is derived from one of the accepted secrets.
 func (k *Keys) acceptsProof(proof string) bool {
 	keys := k.DeriveAll(proofUse)
 	if keys == nil {
@@ -180,7 +195,7 @@ func (k *Keys) acceptsProof(proof string) bool {
 	})
 }
 
-// Derive returns a key of 32 bytes for one use, nil without a secret.
+// Derive returns a key of 32 bytes that is derived from the current secret for one use, or nil if there is no secret.
 func (k *Keys) Derive(use string) []byte {
 	keys := k.DeriveAll(use)
 	if keys != nil {
@@ -202,6 +217,7 @@ func derive(use, secret string) []byte {
 	return sum[:]
 }
 
+// wrapServer adds TLS to an accepted connection, if there are certificates.
 func (k *Keys) wrapServer(c net.Conn) net.Conn {
 	if k == nil || k.tls == nil {
 		return c
@@ -209,6 +225,7 @@ func (k *Keys) wrapServer(c net.Conn) net.Conn {
 	return tls.Server(c, k.tls.Get().config)
 }
 
+// wrapClient adds TLS to a dialled connection, if there are certificates.
 func (k *Keys) wrapClient(c net.Conn) net.Conn {
 	if k == nil || k.tls == nil {
 		return c
@@ -216,7 +233,7 @@ func (k *Keys) wrapClient(c net.Conn) net.Conn {
 	return tls.Client(c, k.tls.Get().config)
 }
 
-// peerCommonName returns the name in the certificate of the other side, if it has one.
+// peerCommonName returns the name in the peer's certificate, or "" if it has none.
 func peerCommonName(c net.Conn) string {
 	if t, ok := c.(*tls.Conn); ok && len(t.ConnectionState().PeerCertificates) > 0 {
 		return t.ConnectionState().PeerCertificates[0].Subject.CommonName
@@ -224,7 +241,8 @@ func peerCommonName(c net.Conn) string {
 	return ""
 }
 
-// explainAcceptError says what one who did not get to greet probably lacks.
+// explainAcceptError turns the failed TLS handshake of a caller into an *authError that says what the caller probably
+// lacks. It returns other errors unchanged.
 func (k *Keys) explainAcceptError(err error) error {
 	var record tls.RecordHeaderError
 	switch {
@@ -242,7 +260,7 @@ func (k *Keys) explainAcceptError(err error) error {
 // error values for most such failures.
 func aboutCertificate(err error) bool { return strings.Contains(err.Error(), "certificate") }
 
-// explainDialError says what a failure to greet probably means.
+// explainDialError adds the probable cause and its remedy to the error of an outgoing handshake.
 func (k *Keys) explainDialError(err error) error {
 	usesTLS := k != nil && k.tls != nil
 	var unknown x509.UnknownAuthorityError
@@ -258,8 +276,8 @@ func (k *Keys) explainDialError(err error) error {
 	return err
 }
 
-// CheckListen refuses to listen where strangers are, unless they are kept out: who reaches
-// a cluster runs code there. what is the flag or key that says where.
+// CheckListen returns an error if other machines can reach address and k lacks certificates or a secret. what is the
+// name of the flag that set the address, for the message.
 func CheckListen(what, address string, k *Keys) error {
 	network, address := splitAddress(address)
 	if network == "unix" {

@@ -13,21 +13,25 @@ import (
 	"github.com/weirstream/weir/internal/reload"
 )
 
-// keysKind is the kind of connection at which a process tells its KeyStatus.
+// This file reports which cluster secrets and certificates a process currently uses. During a rotation (rotate.go),
+// that shows whether every node has loaded the files of one step before the next step begins. It also shows when
+// certificates expire. A status has only short fingerprints, never a secret or a private key.
+
+// keysKind is the kind of connection on which a Port serves its KeyStatus.
 const keysKind = "keys"
 
-// fingerprintBytes is enough to tell the few keys of a cluster apart.
+// fingerprintBytes is the length of a fingerprint, which only has to distinguish the few keys of one cluster.
 const fingerprintBytes = 4
 
-// A KeyStatus says by fingerprints which keys a process uses.
+// A KeyStatus identifies the keys that a process uses by their fingerprints.
 type KeyStatus struct {
-	Secrets     []string `json:"secrets,omitempty"`     // that it accepts; it uses the first
-	Authorities []string `json:"authorities,omitempty"` // that it trusts
+	Secrets     []string `json:"secrets,omitempty"`     // the accepted secrets; the first is in use
+	Authorities []string `json:"authorities,omitempty"` // the trusted root certificates
 
 	Certificate CertificateStatus `json:"certificate,omitzero"`
 	Issuer      CertificateStatus `json:"issuer,omitzero"` // the authority that signed Certificate
 
-	Problem string `json:"problem,omitempty"` // why it does not use its files as they are now
+	Problem string `json:"problem,omitempty"` // why the current files are invalid, so that older contents are in use
 }
 
 // A CertificateStatus describes one certificate.
@@ -41,7 +45,7 @@ type NodeKeys struct {
 	Node string `json:"node"`
 	Role string `json:"role"` // JobManagerRole or TaskManagerRole
 	KeyStatus
-	Error string `json:"error,omitempty"` // why its status is not known
+	Error string `json:"error,omitempty"` // why the node's status is unknown
 }
 
 // The roles of NodeKeys.
@@ -50,7 +54,7 @@ const (
 	TaskManagerRole = "task manager"
 )
 
-// Status reloads the files and says what is in use.
+// Status reloads the files and returns what is in use.
 func (k *Keys) Status() (s KeyStatus) {
 	if k == nil {
 		return s
@@ -74,7 +78,8 @@ func (k *Keys) Status() (s KeyStatus) {
 	return s
 }
 
-// SharedKeys returns the Secrets and Authorities of a node that has loaded these files. Either path may be empty.
+// SharedKeys returns the Secrets and Authorities that a node would report after loading these files. Either path may be
+// empty.
 func SharedKeys(secretFile, caFile string) (KeyStatus, error) {
 	k, err := LoadKeys(KeyFiles{Secret: secretFile})
 	s := k.Status()
@@ -105,8 +110,8 @@ func fingerprints(all []*x509.Certificate) (out []string) {
 	return out
 }
 
-// KeysAt asks the process at an address which keys it uses. It makes a new connection, so an answer also shows that the
-// keys of both sides fit.
+// KeysAt asks the process at an address which keys it uses. It opens a new connection, so an answer also shows that the
+// two processes still accept each other's keys.
 func (p *Port) KeysAt(ctx context.Context, address string) (s KeyStatus, err error) {
 	err = p.query(ctx, address, keysKind, &s)
 	if errors.As(err, new(*notServedError)) {

@@ -6,35 +6,44 @@ import (
 	"sync/atomic"
 )
 
-// LevelMachine is the name of a Level among the machines of a log.
+// This file keeps the Raft log readable during a rolling upgrade, like Kafka's metadata.version. The level is the
+// newest protocol version that all job managers support. It is itself stored in the log, and the leader raises it once
+// all job managers have reported the new version. Entries that need a newer version than the level must not be
+// appended.
+//
+// Invariants:
+//   - The level starts at 1, and no entry lowers it.
+//   - A replica that does not support the level stops applying the log, so that it cannot misread a later entry.
+
+// LevelMachine is the name under which a Level is added to Machines.
 const LevelMachine = "level"
 
-// A Level is the state machine that has the newest version of which every replica of the log
-// knows all entries: nobody appends newer ones. It only grows, and implements Applier.
+// A Level is the state machine that holds the cluster's protocol version. It implements Applier.
 type Level struct {
-	known   int // by this replica
-	current atomic.Int64
+	known   int          // the newest version that this replica supports
+	current atomic.Int64 // 0 before the first entry, which means level 1
 }
 
-// NewLevel returns the Level of a replica that knows a version and those before.
+// NewLevel returns the Level of a replica that supports all versions up to known.
 func NewLevel(known int) *Level { return &Level{known: known} }
 
-// Now returns the level. It may be called from any goroutine.
+// Now returns the current level. It may be called from any goroutine.
 func (l *Level) Now() int { return max(1, int(l.current.Load())) }
 
-// Known returns the newest version that this replica knows.
+// Known returns the newest version that this replica supports.
 func (l *Level) Known() int { return l.known }
 
+// A levelEntry is the format of both a log entry and the snapshot.
 type levelEntry struct {
 	Level int `json:"level"`
 }
 
-// RaiseLevel returns the entry of the Log that raises the level.
+// RaiseLevel returns the log entry that raises the level.
 func RaiseLevel(to int) []byte {
 	return Entry(LevelMachine, fmt.Appendf(nil, `{"level":%d}`, to))
 }
 
-// Apply implements Applier: a level that is not known here stops this replica.
+// Apply implements Applier. It returns an error, which stops this replica, for a level that it does not support.
 func (l *Level) Apply(entry []byte) any {
 	var e levelEntry
 	if err := json.Unmarshal(entry, &e); err != nil || e.Level < 1 {
@@ -47,7 +56,8 @@ func (l *Level) Apply(entry []byte) any {
 	return nil
 }
 
-// Snapshot implements Applier. There is none before the first entry.
+// Snapshot implements Applier. It is empty before the first entry, so that versions without this machine can still read
+// the log's snapshots.
 func (l *Level) Snapshot() ([]byte, error) {
 	if l.current.Load() == 0 {
 		return nil, nil

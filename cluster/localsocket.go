@@ -8,12 +8,21 @@ import (
 	"syscall"
 )
 
-// A Port that listens by TCP may have a second entrance for processes of its machine: a unix socket in the abstract
-// namespace, named after its address. That has no file to be left behind, and is seen by just those who share its
-// loopback interface. Who finds none takes TCP, so nothing is said of it in any protocol.
+// This file lets processes on the same machine exchange data through a unix socket instead of loopback TCP.
+//
+// A Port that listens on TCP may also listen on a socket in Linux's abstract namespace, named after its TCP address.
+// Such a socket leaves no file behind, and is visible to exactly those processes that share the loopback interface. A
+// caller tries it first and falls back to TCP, so no protocol has to announce it.
+//
+// Invariants:
+//   - The handshake and the authentication are the same as over TCP.
+//   - A caller sends nothing to a socket of another user. Abstract sockets have no permissions, so anybody could take
+//     the name, and would receive the proof of the cluster secret and the rows.
+
+// localSocketPrefix begins the name of the socket. The @ selects the abstract namespace.
 const localSocketPrefix = "@weir/"
 
-// listenOnLocalSocket opens the second entrance.
+// listenOnLocalSocket adds the unix socket to the listeners. A failure is only logged, because TCP still works.
 func (p *Port) listenOnLocalSocket() {
 	l, err := net.Listen("unix", localSocketPrefix+p.address)
 	if err != nil {
@@ -23,7 +32,7 @@ func (p *Port) listenOnLocalSocket() {
 	p.listeners = append(p.listeners, l)
 }
 
-// DialNear is Dial by the unix socket of a process on this machine, if it has one.
+// DialNear is like Dial, but uses the unix socket if the other process is on this machine and has one.
 func (p *Port) DialNear(ctx context.Context, address, kind string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
@@ -31,14 +40,14 @@ func (p *Port) DialNear(ctx context.Context, address, kind string) (net.Conn, er
 	if err != nil {
 		return p.Dial(ctx, address, kind)
 	}
-	if !peerHasUID(raw.(*net.UnixConn), os.Geteuid()) { // anybody may take a name there, and would hear the proof and the rows
+	if !peerHasUID(raw.(*net.UnixConn), os.Geteuid()) {
 		raw.Close()
 		return p.Dial(ctx, address, kind)
 	}
 	return clientHandshake(ctx, raw, p.opts.Keys, cmp.Or(p.opts.Name, p.address), address, kind)
 }
 
-// peerHasUID reports whether the other end of c runs as the user with this id.
+// peerHasUID reports whether the process at the other end of c runs as the user with this id.
 func peerHasUID(c *net.UnixConn, uid int) (matches bool) {
 	socket, err := c.SyscallConn()
 	if err != nil {

@@ -10,24 +10,36 @@ import (
 	"sync/atomic"
 )
 
-// Machines are several state machines behind one Log, so that jobs, the catalog and
-// schedules are decided in one order and survive one leader's death alike.
+// This file lets several state machines, such as jobs, tokens and schedules, share one Raft log. They thereby have one
+// leader and one order of decisions. Each entry is routed to its machine by name, and a snapshot combines those of all.
 //
-// Each has a name. The machine called "" is the first that there was: its entries and
-// snapshot are as they were when it was alone. An entry of another begins with a zero
-// byte, which no JSON does, and names its machine (docs/internals/format/raft.md).
+// The machine named "" is the job manager's. It once had the log to itself, so its entries and snapshots have no
+// framing. They are JSON, which never begins with a zero byte:
 //
-// Machines are added before the Log is opened; Apply, Snapshot and Restore are then
-// called one at a time.
+//	entry of ""       PAYLOAD
+//	other entry       0x00 len(NAME):byte NAME PAYLOAD
+//	snapshot of ""    STATE, as long as no other machine has state
+//	other snapshot    0x00 len(STATE):uvarint STATE, then for each other machine with state, sorted by name:
+//	                  len(NAME):byte NAME len(STATE):uvarint STATE
+//
+// Invariants:
+//   - An entry is never skipped. If one cannot be applied, all machines stop, because this replica would otherwise
+//     diverge from the others.
+//   - Equal states give equal snapshots.
+//
+// See also docs/internals/format/raft.md.
+
+// Machines is an Applier that dispatches to named state machines. All of them are added before the Log is opened.
+// Apply, Snapshot and Restore are then called one at a time.
 type Machines struct {
 	byName  map[string]Applier
-	failure atomic.Pointer[error] // by an entry that this weir cannot apply; nothing after it was applied
+	failure atomic.Pointer[error] // why an entry or a snapshot could not be applied; nothing was applied after it
 }
 
 // NewMachines returns Machines with first under the name "".
 func NewMachines(first Applier) *Machines { return &Machines{byName: map[string]Applier{"": first}} }
 
-// Add adds a machine. Its name is stored in every entry: it never changes.
+// Add adds a machine. Its name is stored in the log, so it must never change.
 func (m *Machines) Add(name string, a Applier) {
 	if m.byName[name] != nil || len(name) > 255 {
 		panic(fmt.Sprintf("cluster: machine %q is there already, or its name is too long", name))
@@ -35,7 +47,7 @@ func (m *Machines) Add(name string, a Applier) {
 	m.byName[name] = a
 }
 
-// Entry returns the entry of the Log that applies entry to the named machine.
+// Entry frames an entry of the named machine for the Log.
 func Entry(machine string, entry []byte) []byte {
 	if machine == "" {
 		return entry
@@ -55,16 +67,16 @@ func Split(entry []byte) (machine string, rest []byte, err error) {
 	return string(entry[2:n]), entry[n:], nil
 }
 
-// An UnknownMachineError tells that the log was written by a newer weir.
+// An UnknownMachineError reports a log that was written by a newer version of Weir.
 type UnknownMachineError struct{ Machine string }
 
-// Error names the machine and the cure.
+// Error names the machine and says what the user can do.
 func (e *UnknownMachineError) Error() string {
 	return fmt.Sprintf("cluster: the log has entries for %q, which this weir does not know: use the newer weir that wrote them", e.Machine)
 }
 
-// Apply implements Applier. What cannot be applied, to which a machine answers with an error,
-// stops them all for good: going on without it would make this replica differ from the others.
+// Apply implements Applier. If a machine returns an error, all machines stop, and every later call returns that error.
+// A machine that merely rejects an entry must therefore return a value that is not an error.
 func (m *Machines) Apply(entry []byte) any {
 	if err := m.Err(); err != nil {
 		return err
@@ -94,8 +106,8 @@ func (m *Machines) Err() error {
 	return nil
 }
 
-// Snapshot implements Applier: the bytes of the first machine, and behind them, if
-// another has any, those of all others by name. Equal states give equal bytes.
+// Snapshot implements Applier. It fails if the machines have stopped: Raft would take the snapshot to include the
+// entries that were not applied, and discard them.
 func (m *Machines) Snapshot() ([]byte, error) {
 	if err := m.Err(); err != nil {
 		return nil, err
@@ -124,8 +136,8 @@ func (m *Machines) Snapshot() ([]byte, error) {
 	return slices.Concat(head, first, rest.Bytes()), nil
 }
 
-// Restore implements Applier. A machine that the snapshot does not name gets nil. After an
-// error nothing is applied until another snapshot is restored.
+// Restore implements Applier. A machine that is missing from the snapshot is restored from nil. After an error, nothing
+// is applied until another snapshot is restored.
 func (m *Machines) Restore(b []byte) error {
 	err := m.restore(b)
 	if err == nil {
@@ -141,6 +153,7 @@ func (m *Machines) restore(b []byte) error {
 	if err != nil {
 		return err
 	}
+	// Check for unknown machines first, so that such a snapshot changes no state.
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		if m.byName[name] == nil {
 			return &UnknownMachineError{name}
@@ -154,7 +167,7 @@ func (m *Machines) restore(b []byte) error {
 	return nil
 }
 
-// splitSnapshot splits a snapshot by machine.
+// splitSnapshot returns the state of each machine in a snapshot, by name.
 func splitSnapshot(b []byte) (map[string][]byte, error) {
 	if len(b) == 0 || b[0] != 0 {
 		return map[string][]byte{"": b}, nil

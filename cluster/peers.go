@@ -14,28 +14,38 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// peers connects the replicas of a log by node id. It implements raft.StreamLayer.
+// This file connects the replicas of the Raft log to each other, by node id rather than by address.
 //
-// The addresses in the log are only hints. They cannot be corrected without a leader, and after a move another replica
-// may listen at one of them. If it answered in the name of the former holder, its vote would count twice. So each new
-// connection is checked against the id of the node that Raft wants.
+// Job managers may come back at other addresses, as containers do. The addresses in Raft's configuration cannot be
+// corrected without a leader, so they are only hints, and an address at which a node was seen recently is tried first.
+// After a move, another replica may listen at a node's old address. If it answered in that node's name, its vote would
+// count twice.
+//
+// Invariants:
+//   - Each new connection is checked against the id of the node that Raft wants to reach. Only versions that are too
+//     old to report their id are exempt.
+//   - Replicas of different clusters never connect, because the kind of the connection contains the cluster's id.
+//   - An isolated replica neither dials nor accepts Raft connections.
+
+// peers dials and accepts the Raft connections of one replica. It implements raft.StreamLayer.
 type peers struct {
 	net.Listener
 	port       *Port
-	kind       string
-	idListener net.Listener // tells callers this node's id
-	isolated   atomic.Bool
+	kind       string       // the Port's kind of connection for this cluster's Raft traffic
+	idListener net.Listener // serves this node's id
+	isolated   atomic.Bool  // see LogOptions.Isolated
 
 	mu         sync.Mutex
-	discovered map[string]string // addresses by node, which are tried before those in the log
+	discovered map[string]string // addresses by node id, from Log.Found; guarded by mu
 }
 
-// idSuffix makes the kind of connection at which a replica tells its node id. An older weir does not take it.
+// idSuffix is appended to peers.kind for the connections on which a replica serves its node id.
 const idSuffix = "-id"
 
-// movedPrefix begins what the log has in place of the address of a node, if another node has taken that.
+// movedPrefix begins the placeholder that Raft's configuration has for a node whose address another node has taken.
 const movedPrefix = "moved/"
 
+// dialableAddress returns an address from Raft's configuration, or "" if it is a placeholder.
 func dialableAddress(recorded string) string {
 	if strings.HasPrefix(recorded, movedPrefix) {
 		return ""
@@ -48,7 +58,9 @@ var errIsolated = errors.New("this job manager has not yet compared its settings
 func newPeers(port *Port, self Identity, isolated bool) *peers {
 	p := &peers{port: port, kind: "raft-" + self.Cluster, discovered: map[string]string{}}
 	p.isolated.Store(isolated)
-	p.idListener = port.serveQuery(p.kind+idSuffix, func() any { return self.Node }) // first, or it would pass for an older weir
+	// The id must be served first. Otherwise a caller could connect, get no id, and take this node for an older
+	// version.
+	p.idListener = port.serveQuery(p.kind+idSuffix, func() any { return self.Node })
 	p.Listener = port.Take(p.kind)
 	return p
 }
@@ -59,14 +71,14 @@ func (l *Log) Connect() { l.peers.isolated.Store(false) }
 // Connected reports whether the replica exchanges entries and votes with the others.
 func (l *Log) Connected() bool { return !l.peers.isolated.Load() }
 
-// Found tells the replica where another node was seen, which may differ from its address in the log.
+// Found records the address at which another node was seen, which may differ from its address in the log.
 func (l *Log) Found(node, address string) {
 	l.peers.mu.Lock()
 	defer l.peers.mu.Unlock()
 	l.peers.discovered[node] = address
 }
 
-// Accept implements net.Listener.
+// Accept implements net.Listener. It drops incoming connections while the replica is isolated.
 func (p *peers) Accept() (net.Conn, error) {
 	for {
 		c, err := p.Listener.Accept()
@@ -80,7 +92,7 @@ func (p *peers) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (p *peers) Close() error { return errors.Join(p.Listener.Close(), p.idListener.Close()) }
 
-// Dial implements raft.StreamLayer for the targets of byNode.
+// Dial implements raft.StreamLayer. target is "NODE ADDRESS", as dialTarget builds it.
 func (p *peers) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if p.isolated.Load() {
 		return nil, errIsolated
@@ -98,7 +110,8 @@ func (p *peers) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn
 	if err == nil {
 		return c, nil
 	}
-	// A hint that may be stale is kept until the recorded address works, which needs time of its own.
+	// Fall back to the recorded address, with a new timeout because the first may be used up. The discovered address is
+	// forgotten only if the recorded one works.
 	ctx, cancel = context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	c, recordedErr := p.dialNode(ctx, node, dialableAddress(recorded))
@@ -111,8 +124,7 @@ func (p *peers) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn
 	return c, nil
 }
 
-// dialNode connects to a node at an address. It asks for the id afterwards: if the process was replaced in between, the
-// connection is dead.
+// dialNode connects to an address, and checks that the expected node listens there.
 func (p *peers) dialNode(ctx context.Context, node, address string) (net.Conn, error) {
 	if address == "" {
 		return nil, fmt.Errorf("the address of job manager %s is not known", node)
@@ -121,9 +133,12 @@ func (p *peers) dialNode(ctx context.Context, node, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
+	// The id is requested after connecting. If the process was replaced in between, c is dead and can do no harm. In
+	// the other order, c could lead to an unchecked process.
 	var actual string
 	err = p.port.query(ctx, address, p.kind+idSuffix, &actual)
-	if errors.As(err, new(*notServedError)) || err == nil && actual == node { // an older weir is known by its address alone
+	// An older version does not serve its id, and is identified by its address alone.
+	if errors.As(err, new(*notServedError)) || err == nil && actual == node {
 		return c, nil
 	}
 	c.Close()
@@ -133,7 +148,7 @@ func (p *peers) dialNode(ctx context.Context, node, address string) (net.Conn, e
 	return nil, fmt.Errorf("job manager %s is at %s, where %s used to be", actual, address, node)
 }
 
-// answersAs reports whether the replica at an address says that it is a node.
+// answersAs reports whether the replica at an address has the given node id.
 func (p *peers) answersAs(address, node string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
@@ -141,8 +156,8 @@ func (p *peers) answersAs(address, node string) bool {
 	return p.port.query(ctx, address, p.kind+idSuffix, &actual) == nil && actual == node
 }
 
-// nodeTransport is a transport that passes the node's id to peers.Dial along with its address. That also keeps the pooled
-// connections of different nodes apart.
+// nodeTransport is a Raft transport that passes the node's id to peers.Dial as part of the address. That also keeps the
+// pooled connections of different nodes separate.
 type nodeTransport struct{ *raft.NetworkTransport }
 
 func dialTarget(id raft.ServerID, at raft.ServerAddress) raft.ServerAddress {

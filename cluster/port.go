@@ -17,13 +17,21 @@ import (
 	"github.com/weirstream/weir/internal/conns"
 )
 
-// A connection between two processes begins with one line, what it is for and the proof
-// that the caller knows the cluster's secret, and is answered by one:
+// This file is the one listener on which a process accepts all connections from the rest of its cluster. Raft, gossip,
+// control messages and rows share its address. Each connection names its kind in a handshake, and is then passed to the
+// component that has registered that kind with Take. dial.go has the client side.
 //
-//	weir 1 KIND PROOF
-//	ok | no REASON | wait REASON
+// The handshake runs inside TLS if the cluster has certificates. It is one line each way:
 //
-// One who hears no may say its name in a last line, for those who look at the other side.
+//	client: weir 1 KIND PROOF   PROOF is derived from the cluster secret
+//	server: ok                  the connection now belongs to KIND
+//	        no REASON           wrong secret or protocol; the client may send its name, for the server's log
+//	        wait REASON         nothing serves KIND at present
+//
+// Invariants:
+//   - A component only gets connections that have passed the handshake, and no byte after the handshake is consumed.
+//   - Unauthenticated connections are limited in number, in time and in the length of their lines.
+
 const (
 	greetingPrefix   = "weir 1 "
 	maxLineLength    = 256
@@ -37,33 +45,32 @@ const (
 
 // PortOptions configures a Port. Listen is required.
 type PortOptions struct {
-	Flag      string       // by which Listen was given, for refusals
+	Flag      string       // the name of the flag that set Listen, for error messages
 	Listen    string       // host:port, or unix: and the path of a socket
-	Near      bool         // DialNear reaches it by a unix socket, unless Listen is tcp:host:port
-	Advertise string       // host or host:port by which others reach it; as it listens
-	Name      string       // of the process, for those who refuse it; its address
-	Keys      *Keys        // nil: nobody is asked for anything, on the loopback interface only
-	Log       *slog.Logger // discards
-	// Refused is told who was refused, and why; may be nil.
+	Near      bool         // also listen on a unix socket for DialNear, unless Listen is tcp:host:port
+	Advertise string       // the host or host:port by which others reach it; by default derived from Listen
+	Name      string       // how other processes report this one if they refuse it; by default its address
+	Keys      *Keys        // nil means no authentication, which is allowed only on the loopback interface
+	Log       *slog.Logger // nil discards the log
+	// Refused is called for each caller that lacks the cluster's credentials. It may be nil.
 	Refused func(name, reason string)
 }
 
-// A Port is where a process is reached by the others of its cluster, at one address for
-// all that they have to say.
+// A Port accepts the connections from the other processes of a cluster. It is safe for concurrent use.
 type Port struct {
 	opts        PortOptions
 	listeners   []net.Listener
-	address     string
+	address     string // the advertised address
 	wg          sync.WaitGroup
-	handshaking *conns.Lobby // connections that have not proved yet that they belong
+	handshaking *conns.Lobby // connections that are not authenticated yet; when it is full, the oldest is closed
 
-	mu          sync.Mutex
+	mu          sync.Mutex // guards the fields below
 	kinds       map[string]*kindListener
 	closed      bool
-	lastRefusal string // of the last refusal
+	lastRefusal string // the caller and reason of the last refusal, to avoid logging it repeatedly
 }
 
-// OpenPort begins to listen. What connects before Take names its kind is refused.
+// OpenPort starts to listen. Callers are told to wait until Take has registered their kind.
 func OpenPort(o PortOptions) (*Port, error) {
 	if err := CheckListen(o.Flag, o.Listen, o.Keys); err != nil {
 		return nil, err
@@ -80,7 +87,7 @@ func OpenPort(o PortOptions) (*Port, error) {
 	if p.address, err = advertisedAddress(o.Advertise, network, l.Addr().String()); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	if o.Near && address == o.Listen { // it names no network
+	if o.Near && address == o.Listen { // Listen has neither the prefix unix: nor tcp:
 		p.listenOnLocalSocket()
 	}
 	if o.Keys != nil {
@@ -92,7 +99,8 @@ func OpenPort(o PortOptions) (*Port, error) {
 	return p, nil
 }
 
-// advertisedAddress returns how others reach what listens at address.
+// advertisedAddress returns the address by which others reach a listener. advertise may override its host, or both its
+// host and its port.
 func advertisedAddress(advertise, network, address string) (string, error) {
 	if network == "unix" {
 		return unixPrefix + address, nil
@@ -105,7 +113,7 @@ func advertisedAddress(advertise, network, address string) (string, error) {
 		return advertise, nil
 	}
 	ip := net.ParseIP(host)
-	if advertise == "" && ip != nil && ip.IsUnspecified() { // of all interfaces none is it
+	if advertise == "" && ip != nil && ip.IsUnspecified() { // others cannot dial a wildcard such as 0.0.0.0
 		if advertise, err = os.Hostname(); err != nil {
 			return "", fmt.Errorf("cluster: by which address others reach %s is not known: say --advertise: %w", address, err)
 		}
@@ -116,20 +124,22 @@ func advertisedAddress(advertise, network, address string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
+// splitAddress splits an address into the arguments of net.Dial and net.Listen.
 func splitAddress(address string) (network, rest string) {
 	if path, ok := strings.CutPrefix(address, unixPrefix); ok {
 		return "unix", path
 	}
-	if rest, ok := strings.CutPrefix(address, tcpPrefix); ok && strings.Contains(rest, ":") { // else a host is called so
+	// Without a second colon, as in tcp:6123, "tcp" is the name of a host.
+	if rest, ok := strings.CutPrefix(address, tcpPrefix); ok && strings.Contains(rest, ":") {
 		return "tcp", rest
 	}
 	return "tcp", address
 }
 
-// Address is what others dial.
+// Address returns the address that other processes dial.
 func (p *Port) Address() string { return p.address }
 
-// Take returns the connections of one kind, from now on.
+// Take registers a kind of connection, and returns a listener for the authenticated connections of that kind.
 func (p *Port) Take(name string) net.Listener {
 	k := &kindListener{p: p, name: name, conns: make(chan net.Conn), done: make(chan struct{})}
 	p.mu.Lock()
@@ -142,12 +152,12 @@ func (p *Port) Take(name string) net.Listener {
 	return k
 }
 
-// Dial connects to another process, as its Port takes it.
+// Dial connects to the Port of another process, with the keys and the name of this one.
 func (p *Port) Dial(ctx context.Context, address, kind string) (net.Conn, error) {
 	return DialAs(ctx, p.opts.Keys, cmp.Or(p.opts.Name, p.address), address, kind)
 }
 
-// Close ends all listeners. Connections that were taken stay.
+// Close closes all listeners, and the connections that are still in their handshake. Accepted connections stay open.
 func (p *Port) Close() error {
 	p.mu.Lock()
 	p.closed = true
@@ -182,17 +192,17 @@ func (p *Port) acceptLoop(l net.Listener) {
 	}
 }
 
-// reportRefusal tells who could not connect; the log hears of one who tries again once.
+// reportRefusal logs a failed handshake, unless it repeats the previous one, and calls PortOptions.Refused.
 func (p *Port) reportRefusal(c net.Conn, err error) {
 	if errors.Is(err, io.EOF) {
-		return // it has only looked whether somebody listens
+		return // the caller only checked whether something listens here
 	}
 	if errors.Is(err, errNoListener) {
 		return // normal while a node starts or stops, and the caller has the reason
 	}
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	name, reason := "a process at "+cmp.Or(host, "this machine"), err.Error()
-	if errors.Is(err, net.ErrClosed) {
+	if errors.Is(err, net.ErrClosed) { // this side closed it before the handshake was done
 		reason = "it did not say in time what it wants"
 	}
 	var authErr *authError
@@ -211,15 +221,16 @@ func (p *Port) reportRefusal(c net.Conn, err error) {
 	}
 }
 
-// errNoListener refuses a member of the cluster that asks for a kind of connection that has no listener.
+// errNoListener reports an authenticated caller that asks for a kind of connection that has no listener.
 var errNoListener = errors.New("cluster: no listener for this kind")
 
-// A authError refuses a process that has not what those of the cluster have.
+// An authError reports a caller that lacks the cluster's certificate or secret. name is "" if the caller is unknown.
 type authError struct{ name, reason string }
 
 func (e *authError) Error() string { return e.reason }
 
-// serverHandshake hands a connection to those who take its kind.
+// serverHandshake authenticates a connection, and passes it to the listener of its kind. After an error, the caller
+// closes the connection.
 func (p *Port) serverHandshake(raw net.Conn) error {
 	timeout := time.AfterFunc(handshakeTimeout, func() { raw.Close() })
 	defer timeout.Stop()
@@ -235,11 +246,12 @@ func (p *Port) serverHandshake(raw net.Conn) error {
 	switch {
 	case !strings.HasPrefix(line, greetingPrefix) || !ok:
 		return sendRefusal(c, replyRefused, "this is a port of a Weir cluster, and the caller speaks no version of it that is known here")
+	// The secret is checked before the kind, so that an outsider does not learn which kinds are served.
 	case !p.opts.Keys.acceptsProof(proof):
 		reason := "it has another cluster secret: give every process the same --secret-file"
 		err := sendRefusal(c, replyRefused, reason)
 		certName, claimedName := peerCommonName(c), readCallerName(c)
-		if certName != "" && claimedName != "" && claimedName != certName { // many may share a certificate
+		if certName != "" && claimedName != "" && claimedName != certName { // several processes may share a certificate
 			err = fmt.Errorf("%w; it calls itself %s", err, claimedName)
 		}
 		return &authError{cmp.Or(certName, claimedName), err.Error()}
@@ -249,6 +261,7 @@ func (p *Port) serverHandshake(raw net.Conn) error {
 	if _, err := io.WriteString(c, replyAccepted+"\n"); err != nil {
 		return err
 	}
+	// The handshake is over. Neither the timeout nor the limit may close the connection while it waits for Accept.
 	timeout.Stop()
 	p.handshaking.Leave(raw)
 	select {
@@ -259,24 +272,26 @@ func (p *Port) serverHandshake(raw net.Conn) error {
 	return nil
 }
 
-// plainName is what is repeated of a stranger's word.
+// plainName matches the names that are safe to log when an unauthenticated caller sends them.
 var plainName = regexp.MustCompile(`^[\pL\pN_.:\[\]-]+$`)
 
-// readCallerName returns what a caller that was refused says its name is; "" if nothing, or no name.
+// readCallerName reads the name that a refused caller sends. It returns "" if there is none, or if it is not a plain
+// name.
 func readCallerName(c net.Conn) string {
-	name, _ := readLine(c) // "" if it is gone
+	name, _ := readLine(c) // "" if the caller has disconnected
 	return plainName.FindString(name)
 }
 
+// sendRefusal sends a negative reply, and returns its reason as an error.
 func sendRefusal(c net.Conn, reply, reason string) error {
-	_, _ = io.WriteString(c, reply+reason+"\n") // it may be gone
+	_, _ = io.WriteString(c, reply+reason+"\n") // the caller may have disconnected
 	return errors.New(reason)
 }
 
 // errNoGreeting reports a first line that is too long to be a greeting.
 var errNoGreeting = errors.New("no greeting")
 
-// readLine reads no byte behind the line's end.
+// readLine reads one byte at a time, so that it consumes nothing of the protocol that follows the line.
 func readLine(c net.Conn) (string, error) {
 	var line []byte
 	for b := make([]byte, 1); ; {
@@ -293,7 +308,7 @@ func readLine(c net.Conn) (string, error) {
 	}
 }
 
-// kindListener is the net.Listener of one kind.
+// kindListener is the net.Listener for one kind of connection.
 type kindListener struct {
 	p     *Port
 	name  string
@@ -313,7 +328,7 @@ func (k *kindListener) Accept() (net.Conn, error) {
 func (k *kindListener) Close() error {
 	k.p.mu.Lock()
 	defer k.p.mu.Unlock()
-	if k.p.kinds[k.name] == k {
+	if k.p.kinds[k.name] == k { // otherwise it is already closed, or another listener has replaced it
 		delete(k.p.kinds, k.name)
 		close(k.done)
 	}
@@ -322,7 +337,7 @@ func (k *kindListener) Close() error {
 
 func (k *kindListener) Addr() net.Addr { return portAddr(k.p.address) }
 
-// portAddr is a net.Addr as others dial it.
+// portAddr is a Port's advertised address as a net.Addr.
 type portAddr string
 
 func (portAddr) Network() string  { return "tcp" }

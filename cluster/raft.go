@@ -19,11 +19,21 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+// This file runs one replica of the Raft log in which the job managers record their decisions. It wires up
+// hashicorp/raft with a bolt file for the entries, files for the snapshots, and the process's Port as the transport.
+// Entries are opaque bytes, which a deterministic state machine (Applier) interprets. A single process uses the same
+// log, with itself as the only voter.
+//
+// Invariants:
+//   - Append succeeds only after the entry is durable on a majority of the voters and applied on this node.
+//   - A failed Append may still take effect, so every entry must be safe to append twice.
+//   - When Lead returns nil, all entries of earlier leaders are applied.
+
 // An Applier is the deterministic state machine behind a Log. Its methods are
 // called one at a time.
 type Applier interface {
-	// Apply changes the state by one entry and returns its answer, which must not
-	// depend on anything but the entries before.
+	// Apply applies one entry and returns its result, which may depend only on this entry and those before it. A result
+	// of type error means that the machine has stopped.
 	Apply(entry []byte) any
 	// Snapshot returns the encoded state.
 	Snapshot() ([]byte, error)
@@ -33,16 +43,16 @@ type Applier interface {
 
 // LogOptions configures a Log. A zero field means its default.
 type LogOptions struct {
-	Dir           string        // where the log and snapshots lie; required
-	Node          string        // this voter's id in a new log; "node-1"
-	ElectionAfter time.Duration // heartbeat and election time-out; 1 s
+	Dir           string        // the folder of the log and its snapshots; required
+	Node          string        // the id of a replica without a Port that has stored none; "node-1"
+	ElectionAfter time.Duration // the heartbeat and election timeout; 1 s
 	SnapshotEvery uint64        // entries between snapshots; 4096
-	Logger        *slog.Logger  // hears Raft's errors, such as a full disk; discards
+	Logger        *slog.Logger  // gets Raft's errors, such as a full disk; by default they are discarded
 
-	// Port is where other voters reach this one; nil: there are none.
+	// Port is where the other replicas reach this one. It is nil if there are no others.
 	Port *Port
-	// Join returns the cluster (Identity.Cluster) whose log a new one becomes a replica of. It
-	// is not called where there is a log; nil, or "" for an answer: a new one begins here.
+	// Join returns the id of the cluster (Identity.Cluster) that a new replica joins. It is not called if Dir already
+	// has a log. If Join is nil or returns "", this replica founds a new cluster.
 	Join func() (string, error)
 	// Isolated keeps the replica from exchanging anything with the others until Connect is called.
 	Isolated bool
@@ -52,7 +62,7 @@ type LogOptions struct {
 // acting as leader.
 var ErrNotLeader = errors.New("cluster: this node is not the leader")
 
-// ErrAppend reports that the log failed to take an entry for another reason than ErrNotLeader.
+// ErrAppend reports that an entry could not be appended for a reason other than ErrNotLeader.
 var ErrAppend = errors.New("cluster: append")
 
 // A Log is this node's replica of the Raft log. With one voter it elects itself.
@@ -63,15 +73,15 @@ type Log struct {
 	self  Identity
 	port  *Port
 
-	unreachable unreachableNodes
+	unreachable unreachableNodes // the nodes that miss this leader's heartbeats
 	elections   *electionTuner
-	acks        *ackTracker
-	peers       *peers // nil without a Port
+	acks        *ackTracker // for confirming leadership: verify.go
+	peers       *peers      // nil without a Port
 
 	removing sync.Mutex // held while a node is removed
 }
 
-// fileLockTimeout is how long the log of a process that is just ending is waited for.
+// fileLockTimeout is how long opening the log waits for a process that is still exiting to release it.
 const fileLockTimeout = 3 * time.Second
 
 // OpenLog opens or creates the log in opts.Dir, replays it into app and waits
@@ -87,7 +97,8 @@ func OpenLog(ctx context.Context, opts LogOptions, app Applier) (*Log, error) {
 	return l, nil
 }
 
-// OpenReplica opens or creates the log in opts.Dir. It may be that another node leads.
+// OpenReplica opens or creates the log in opts.Dir. Unlike OpenLog, it does not wait for this node to become the
+// leader.
 func OpenReplica(opts LogOptions, app Applier) (*Log, error) {
 	if opts.Dir == "" {
 		return nil, errors.New("cluster: LogOptions.Dir is empty")
@@ -106,16 +117,16 @@ func OpenReplica(opts LogOptions, app Applier) (*Log, error) {
 	return l, nil
 }
 
-// Lead waits until this node leads and all that was decided before is applied.
+// Lead waits until this node is the leader and has applied all earlier entries.
 func (l *Log) Lead(ctx context.Context) error {
 	err := l.awaitLeader(ctx)
 	if m, ok := l.app.(interface{ Err() error }); ok && err == nil {
-		err = m.Err() // of what was replayed
+		err = m.Err() // the state machine may have stopped during the replay
 	}
 	return err
 }
 
-// newRaftLogger returns a log for Raft that passes on its errors alone; log may be nil.
+// newRaftLogger returns a logger for the Raft library that forwards only errors to log, which may be nil.
 func newRaftLogger(log *slog.Logger) hclog.Logger {
 	logger := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard})
 	if log != nil {
@@ -124,9 +135,10 @@ func newRaftLogger(log *slog.Logger) hclog.Logger {
 	return logger
 }
 
+// startRaft starts the replica on an open store, which the caller closes if that fails.
 func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 	logger := newRaftLogger(opts.Logger)
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(opts.Dir, 2, logger)
+	snaps, err := raft.NewFileSnapshotStoreWithLogger(opts.Dir, 2, logger) // retains two snapshots
 	if err != nil {
 		return nil, fmt.Errorf("cluster: raft snapshots: %w", err)
 	}
@@ -145,14 +157,15 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		_, transport = raft.NewInmemTransport(raft.ServerAddress(id))
 	} else {
 		others = newPeers(opts.Port, self, opts.Isolated)
-		// One request in flight to each: the library's pipeline of several waits for itself when
-		// the leader loses its office meanwhile, and the log could never be closed.
+		// MaxRPCsInFlight of 1 turns off the library's pipelining. The pipeline can deadlock when the leader steps down
+		// with requests in flight, and the log could then never be closed.
 		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: handshakeTimeout, Logger: logger, MsgpackUseNewTimeFormat: true})
 		transport = &drainingTransport{ackTransport: ackTransport{nodeTransport{network}, acks}}
 	}
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = timeout, timeout, timeout
 	conf.SnapshotThreshold = cmp.Or(opts.SnapshotEvery, 4096)
-	conf.SnapshotInterval = 10 * time.Second
+	conf.SnapshotInterval = 10 * time.Second // how often the threshold is checked
+	// The founder starts as the only voter. A replica that joins gets its configuration from the leader.
 	if !self.joined {
 		boot := raft.Configuration{Servers: []raft.Server{{ID: id, Address: transport.LocalAddr()}}}
 		if err := bootstrap(conf, store, snaps, transport, boot); err != nil {
@@ -162,7 +175,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 	r, err := raft.NewRaft(conf, fsmAdapter{app}, store, store, snaps, transport)
 	if err != nil {
 		if m, ok := app.(interface{ Err() error }); ok && m.Err() != nil {
-			return nil, m.Err() // Raft says no more than that it has no snapshot
+			return nil, m.Err() // Raft's own error only says that no snapshot could be restored
 		}
 		return nil, fmt.Errorf("cluster: start raft: %w", err)
 	}
@@ -175,22 +188,22 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 func (l *Log) awaitLeader(ctx context.Context) error {
 	for {
 		if l.raft.State() == raft.Leader {
+			// The barrier returns when all entries before it are applied.
 			if err := l.raft.Barrier(0).Error(); err == nil {
 				return nil
 			}
 		}
 		select {
 		case <-l.raft.LeaderCh():
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(20 * time.Millisecond): // another reader of LeaderCh may have taken the notification
 		case <-ctx.Done():
 			return fmt.Errorf("cluster: no leader was elected: %w", ctx.Err())
 		}
 	}
 }
 
-// Append appends an entry and returns the state machine's answer when it is
-// durable and applied. An error means that it is unknown whether it ever will
-// be; entries must be safe to append again.
+// Append appends an entry, and returns the state machine's result once the entry is durable and applied. After an error
+// it is unknown whether the entry will take effect.
 func (l *Log) Append(entry []byte) (any, error) {
 	f := l.raft.Apply(entry, 10*time.Second)
 	if err := f.Error(); err != nil {
@@ -200,7 +213,7 @@ func (l *Log) Append(entry []byte) (any, error) {
 		return nil, fmt.Errorf("%w: %w", ErrAppend, err)
 	}
 	if err, ok := f.Response().(error); ok {
-		return nil, err // the machine applies nothing any more
+		return nil, err // the state machine has stopped, and applies no more entries
 	}
 	return f.Response(), nil
 }
@@ -215,7 +228,7 @@ func (l *Log) Close() error {
 	return errors.Join(err, l.store.Close())
 }
 
-// fsmAdapter is the Applier as hashicorp/raft wants it.
+// fsmAdapter adapts an Applier to raft.FSM.
 type fsmAdapter struct{ app Applier }
 
 func (a fsmAdapter) Apply(e *raft.Log) any { return a.app.Apply(e.Data) }
@@ -233,6 +246,7 @@ func (a fsmAdapter) Restore(r io.ReadCloser) error {
 	return a.app.Restore(b)
 }
 
+// fsmSnapshot is an encoded state. It implements raft.FSMSnapshot.
 type fsmSnapshot []byte
 
 func (f fsmSnapshot) Persist(sink raft.SnapshotSink) error {
@@ -244,12 +258,12 @@ func (f fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 
 func (f fsmSnapshot) Release() {}
 
-// errorSink passes Raft's errors on, each kind once a minute: one that lasts comes with
-// every election.
+// errorSink forwards the errors of the Raft library to a logger. It logs each message at most once a minute, because a
+// lasting fault is reported again at every election.
 type errorSink struct {
 	log        *slog.Logger
 	mu         sync.Mutex
-	lastLogged map[string]time.Duration // monotonic; guarded by mu
+	lastLogged map[string]time.Duration // monotonic time by message; guarded by mu
 }
 
 // Accept implements hclog.SinkAdapter.

@@ -13,8 +13,21 @@ import (
 	"time"
 )
 
-// A Step is one of the three steps that replace the cluster secret or the authority. Every node must have the files of
-// one step before the next begins. Any two nodes then accept each other at all times.
+// This file replaces the cluster secret or the certificate authority without downtime. It only changes the files in the
+// authority's folder (ca.go). The administrator distributes them, and running processes reload them.
+//
+//	step     accepted    in use
+//	add      old, new    old
+//	switch   old, new    new
+//	drop     new         new
+//
+// Every node must have the files of one step before the next step begins. Any two nodes then accept each other at all
+// times, because whatever one of them uses is accepted in the step before and in the step after.
+//
+// The steps can only be taken in this order. The files themselves show which one is next, and an interrupted step can
+// be repeated.
+
+// A Step is one of the three steps of a rotation.
 type Step string
 
 // The steps, in their order.
@@ -31,8 +44,8 @@ const (
 	nextKeyFile    = "next-ca.key"
 )
 
-// checkStep refuses a step that is not the next one. pending is the file that Add leaves, and accepted is the number
-// of secrets or authorities. An Add that was interrupted before it changed that number may be repeated.
+// checkStep returns an error unless step is the next one. pending is the file that Add creates and Switch removes, and
+// accepted is the number of secrets or authorities.
 func checkStep(step Step, pending string, accepted int) error {
 	if !slices.Contains([]Step{Add, Switch, Drop}, step) {
 		return fmt.Errorf("there is no step %q: want add, switch or drop", step)
@@ -42,7 +55,7 @@ func checkStep(step Step, pending string, accepted int) error {
 		return err
 	}
 	next := Drop
-	if accepted == 1 {
+	if accepted == 1 { // even if pending exists: that Add was interrupted, and is repeated
 		next = Add
 	} else if err == nil {
 		next = Switch
@@ -53,7 +66,8 @@ func checkStep(step Step, pending string, accepted int) error {
 	return nil
 }
 
-// RotateSecret takes a step with the file secret in dir, and returns its path. It needs no authority there.
+// RotateSecret performs one step on the secret file in dir, and returns the file's path. dir need not have an
+// authority.
 func RotateSecret(dir string, step Step) (string, error) {
 	path, pending := filepath.Join(dir, secretFile), filepath.Join(dir, nextSecretFile)
 	k, err := LoadKeys(KeyFiles{Secret: path})
@@ -70,6 +84,7 @@ func RotateSecret(dir string, step Step) (string, error) {
 	switch step {
 	case Add:
 		next := rand.Text()
+		// pending is written first. Two secrets without it would look as if Switch were done.
 		if err := replaceFile(pending, []byte(next), 0o600); err != nil {
 			return "", err
 		}
@@ -83,18 +98,18 @@ func RotateSecret(dir string, step Step) (string, error) {
 		if i < 0 {
 			return "", fmt.Errorf("%s no longer has the secret that was added: append the content of %s to it", path, pending)
 		}
-		all[0], all[i] = all[i], all[0]
+		all[0], all[i] = all[i], all[0] // the first secret is the one in use
 		if err := save(all...); err != nil {
 			return "", err
 		}
 		return path, os.Remove(pending)
-	default:
+	default: // Drop
 		return path, save(all[0])
 	}
 }
 
-// Rotate takes a step towards a new authority, and returns the files that nodes need. Switch renews every certificate
-// in the folder.
+// Rotate performs one step of replacing the authority, and returns the files that must be distributed to the nodes.
+// Switch renews every certificate in the folder.
 func (a *Authority) Rotate(step Step, now time.Time) (changed []string, _ error) {
 	trusted, err := a.readCertificates("ca")
 	if err != nil {
@@ -118,7 +133,7 @@ func (a *Authority) Rotate(step Step, now time.Time) (changed []string, _ error)
 	case Switch:
 		renewed, err := a.switchTo(pending, trusted, now)
 		return append(changed, renewed...), err
-	default:
+	default: // Drop, which must not lock out a process that still has an old certificate
 		names, err := a.signedByOthers()
 		if err != nil {
 			return nil, err
@@ -130,11 +145,13 @@ func (a *Authority) Rotate(step Step, now time.Time) (changed []string, _ error)
 	}
 }
 
+// writeTrustBundle replaces ca.pem with the given root certificates.
 func (a *Authority) writeTrustBundle(all ...*x509.Certificate) error {
 	return replaceFile(a.pemPath("ca"), encodeCertificates(all...), 0o644)
 }
 
-// switchTo makes the authority with a pending key the one that signs. It can be repeated until it has succeeded.
+// switchTo makes the authority whose key is in the file pending the one that signs. It can be repeated until it has
+// succeeded, because its last action is to rename that file.
 func (a *Authority) switchTo(pending string, trusted []*x509.Certificate, now time.Time) (changed []string, err error) {
 	a.cert, a.key, err = a.loadKeyPair(pending)
 	if err != nil {
@@ -150,13 +167,15 @@ func (a *Authority) switchTo(pending string, trusted []*x509.Certificate, now ti
 		}
 		changed = append(changed, a.pemPath(name), a.pemPath(name+"-key"))
 	}
+	// Move the new root certificate to the front of ca.pem.
 	if err := a.writeTrustBundle(slices.Insert(slices.DeleteFunc(trusted, a.cert.Equal), 0, a.cert)...); err != nil {
 		return nil, err
 	}
 	return changed, os.Rename(pending, a.pemPath("ca-key"))
 }
 
-// signedByOthers returns the processes in the folder whose certificates are from another authority.
+// signedByOthers returns the names of the processes in the folder whose certificates the current authority has not
+// signed.
 func (a *Authority) signedByOthers() (names []string, _ error) {
 	files, err := os.ReadDir(a.dir)
 	if err != nil {

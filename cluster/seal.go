@@ -15,21 +15,31 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// A session of TLS cannot go to another process, and the cluster's keys are not for processes that run users' code. So
-// two members who hand a connection on end their session without a word, and those who get the socket begin one of
-// their own. They know each other by a seal: a key drawn from the first session (RFC 8446, 7.5), good for nothing else.
+// This file lets task managers pass an established connection on to their worker processes, and keep it encrypted. A
+// TLS session cannot move to another process, and workers must not get the cluster's keys, because they run users'
+// code.
+//
+//   - Both task managers call Unseal. It abandons their TLS session without closing the socket, and derives a shared
+//     key from that session (RFC 8446, section 7.5). This key is called the seal.
+//   - The socket and the seal are passed to the process that is to use the connection.
+//   - Both ends call Reseal, which starts a new TLS session on the socket. Each proves that it has the seal.
+//
+// The invariant is that a seal authenticates only the two ends of this one connection, and gives no other access to the
+// cluster.
 
-// SealSize is the length of a seal.
+// SealSize is the length of a seal in bytes.
 const SealSize = ed25519.SeedSize
 
-// Unseal returns the socket under a connection of a Port, and the seal for Reseal; none if it is not encrypted. Both ends
-// call it when all that they had to say is read, and use c no more.
+// Unseal returns the socket under a connection of a Port, and the seal for Reseal. The seal is nil if the connection is
+// not encrypted. Both ends call it after they have read all messages, and do not use c afterwards. dialled says whether
+// this end opened the connection.
 func Unseal(c net.Conn, dialled bool) (socket net.Conn, seal []byte, err error) {
 	session, ok := c.(*tls.Conn)
 	if !ok {
 		return c, nil, nil
 	}
-	// A session reads ahead. The next begins with a word of who dialled, which waits until this one is read no more.
+	// A TLS session reads ahead, so the old session could swallow the first bytes of the new one, which the dialling
+	// end sends. That end therefore waits for one last byte, by which the other end says that it has stopped reading.
 	if err := c.SetDeadline(clock.Wall().Now().Add(handshakeTimeout)); err != nil {
 		return nil, nil, err
 	}
@@ -47,7 +57,8 @@ func Unseal(c net.Conn, dialled bool) (socket net.Conn, seal []byte, err error) 
 	return session.NetConn(), seal, errors.Join(err, c.SetDeadline(time.Time{}))
 }
 
-// Reseal encrypts a socket of Unseal anew, for whoever has the same seal. Without a seal it stays as it is.
+// Reseal starts a new TLS session on a socket from Unseal, which succeeds only if the other end has the same seal.
+// Without a seal, it returns the socket unchanged.
 func Reseal(socket net.Conn, seal []byte, dialled bool) (net.Conn, error) {
 	if len(seal) == 0 {
 		return socket, nil
@@ -55,6 +66,8 @@ func Reseal(socket net.Conn, seal []byte, dialled bool) (net.Conn, error) {
 	if len(seal) != SealSize {
 		return nil, fmt.Errorf("cluster: a seal of %d bytes", len(seal))
 	}
+	// crypto/tls has no pre-shared keys. Instead, both ends derive the same key pair from the seal, present a
+	// self-signed certificate for it, and require the other end to have the same public key.
 	key := ed25519.NewKeyFromSeed(seal)
 	public := key.Public().(ed25519.PublicKey)
 	blank := &x509.Certificate{SerialNumber: big.NewInt(1)}

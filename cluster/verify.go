@@ -10,14 +10,21 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// Verify returns nil if more than half of the voters took this node for their leader after it was called.
+// This file confirms that a node is still the Raft leader. A process that was paused may believe that it leads although
+// another node has been elected. It must find that out before it serves a request or deletes data on its own authority.
 //
-// The library's own check is not enough for that. It counts standbys, and answers to what was sent before: those
-// that wait for a process that stood still, while another was elected.
+// The library's VerifyLeader is not enough. It counts non-voting standbys. It also counts responses to requests that
+// were sent before the call, which may have waited in a socket throughout the pause.
+//
+// So the transport gives each AppendEntries request a sequence number when it is sent, and records the highest one that
+// each node has acknowledged. The invariant is that only voters count, and only for requests that were sent after the
+// check began.
+
+// Verify returns nil if a majority of the voters has accepted this node as leader since the call began.
 func (l *Log) Verify() error {
 	since := l.acks.nextSeq()
 	for {
-		if err := l.raft.VerifyLeader().Error(); err != nil { // it sends heartbeats at once
+		if err := l.raft.VerifyLeader().Error(); err != nil { // sends heartbeats at once
 			return err
 		}
 		f := l.raft.GetConfiguration()
@@ -27,18 +34,19 @@ func (l *Log) Verify() error {
 		if l.acks.majorityAckedSince(f.Configuration().Servers, raft.ServerID(l.self.Node), since) {
 			return nil
 		}
-		_ = clock.Sleep(context.Background(), clock.Wall(), time.Millisecond) // a leader that stays unheard steps down
+		// The loop ends: a leader that cannot reach a majority steps down, and VerifyLeader then fails.
+		_ = clock.Sleep(context.Background(), clock.Wall(), time.Millisecond)
 	}
 }
 
-// ackTracker knows the newest request that each node has taken from this one as from its leader.
+// An ackTracker records, for each node, the newest request that it has accepted from this node as its leader.
 type ackTracker struct {
 	mu    sync.Mutex
-	seq   uint64
-	acked map[raft.ServerID]uint64
+	seq   uint64                   // the last sequence number that was given out
+	acked map[raft.ServerID]uint64 // the highest sequence number that each node has acknowledged
 }
 
-// nextSeq returns a number that is greater than all before.
+// nextSeq returns a sequence number that is greater than all earlier ones.
 func (h *ackTracker) nextSeq() uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -49,24 +57,24 @@ func (h *ackTracker) nextSeq() uint64 {
 func (h *ackTracker) recordAck(node raft.ServerID, sent uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.acked[node] = max(h.acked[node], sent)
+	h.acked[node] = max(h.acked[node], sent) // responses may arrive out of order
 }
 
-// ackedSince reports whether a node has taken what was sent behind a mark.
+// ackedSince reports whether a node has acknowledged a request that was sent after the sequence number since.
 func (h *ackTracker) ackedSince(node raft.ServerID, since uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.acked[node] > since
 }
 
-// majorityAckedSince reports whether more than half of the voters are self, or have taken what was sent behind a mark.
+// majorityAckedSince reports whether ackedSince holds for more than half of the voters. self always counts.
 func (h *ackTracker) majorityAckedSince(all []raft.Server, self raft.ServerID, since uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	margin := 0
+	margin := 0 // the voters that have acknowledged, minus those that have not
 	for _, s := range all {
 		switch {
-		case s.Suffrage != raft.Voter:
+		case s.Suffrage != raft.Voter: // a standby does not count either way
 		case s.ID == self || h.acked[s.ID] > since:
 			margin++
 		default:
@@ -76,7 +84,7 @@ func (h *ackTracker) majorityAckedSince(all []raft.Server, self raft.ServerID, s
 	return margin > 0
 }
 
-// ackTransport is a transport that notes what was heeded.
+// ackTransport is a Raft transport that records successful AppendEntries requests, including heartbeats.
 type ackTransport struct {
 	nodeTransport
 	acks *ackTracker

@@ -15,23 +15,34 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// An Identity is what a replica of a log is called. Its folder keeps it.
+// This file manages the membership of the Raft cluster of job managers: each replica's identity, the list of members,
+// and their votes. remove.go removes members.
+//
+// A new job manager joins as a standby (a non-voter), and gets a vote only after it has caught up with the log.
+//
+// Invariants:
+//   - A replica's node id and cluster id are stored with its log, and never change. Its address may change.
+//   - No two members have the same address in Raft's configuration.
+//   - Promotions aim at an odd number of voters, at most five. An even number tolerates no more failures than the odd
+//     number below it.
+
+// An Identity names a replica of the log. It is stored in the replica's log file.
 type Identity struct {
 	Node    string // unique in the cluster
-	Cluster string // unique in the world: voters of another one are not listened to
+	Cluster string // globally unique; replicas of different clusters do not connect
 
-	joined bool // the log began elsewhere
+	joined bool // the replica joined an existing cluster, so it must not bootstrap one
 }
 
-// Where a log file has the identity.
+// The keys under which the log file stores the identity.
 var (
 	nodeKey    = []byte("WeirNode")
 	clusterKey = []byte("WeirCluster")
 	joinedKey  = []byte("WeirJoined")
 )
 
-// loadOrCreateIdentity returns who the replica in store is. A log of before there were several voters
-// has no identity yet; its voter is called node-1.
+// loadOrCreateIdentity returns the identity of the replica in store, and creates one at its first start with a Port.
+// The founder of a cluster is called node-1. So is the only voter of an existing log that has no identity yet.
 func loadOrCreateIdentity(opts LogOptions, store logStore) (id Identity, err error) {
 	get := func(key []byte) string {
 		b, gerr := store.Get(key)
@@ -44,7 +55,7 @@ func loadOrCreateIdentity(opts LogOptions, store logStore) (id Identity, err err
 	if err != nil {
 		return id, fmt.Errorf("cluster: who this voter is: %w", err)
 	}
-	if id.Cluster != "" || opts.Port == nil {
+	if id.Cluster != "" || opts.Port == nil { // a replica without a Port has no peers, and needs no cluster id
 		id.Node = cmp.Or(id.Node, opts.Node, "node-1")
 		return id, nil
 	}
@@ -54,7 +65,7 @@ func loadOrCreateIdentity(opts LogOptions, store logStore) (id Identity, err err
 	}
 	id.Cluster, id.Node = randomName(), "node-1"
 	joinedCluster := ""
-	if last == 0 && opts.Join != nil {
+	if last == 0 && opts.Join != nil { // a replica that already has entries cannot join another cluster's log
 		if joinedCluster, err = opts.Join(); err != nil {
 			return id, err
 		}
@@ -63,6 +74,7 @@ func loadOrCreateIdentity(opts LogOptions, store logStore) (id Identity, err err
 		id.Cluster, id.joined, id.Node = joinedCluster, true, "node-"+randomName()[:6]
 		err = store.Set(joinedKey, []byte("yes"))
 	}
+	// The cluster id is written last, because it marks the identity as complete.
 	return id, errors.Join(err, store.Set(nodeKey, []byte(id.Node)), store.Set(clusterKey, []byte(id.Cluster)))
 }
 
@@ -72,28 +84,28 @@ func randomName() string {
 	return hex.EncodeToString(b)
 }
 
-// A Voter is a node that has the log.
+// A Voter is a member of the Raft cluster. Despite the name, it may be a standby without a vote.
 type Voter struct {
 	Node    string `json:"id"`
 	Address string `json:"address"` // "" if another node has taken it and its new one is not known yet
 	Leads   bool   `json:"leads,omitempty"`
-	Standby bool   `json:"standby,omitempty"` // it follows, without a vote
-	Missing bool   `json:"missing,omitempty"` // the one that leads gets no answer from it, and says so
-	Version string `json:"version,omitempty"` // of its weir, if it was asked
+	Standby bool   `json:"standby,omitempty"` // it replicates the log, but has no vote
+	Missing bool   `json:"missing,omitempty"` // it misses heartbeats; only the leader knows that
+	Version string `json:"version,omitempty"` // its version of Weir, if the caller has asked it
 }
 
-// unreachableNodes are the nodes that do not answer this one since it leads.
+// unreachableNodes has the nodes to which this node's heartbeats currently fail.
 type unreachableNodes struct {
 	mu    sync.Mutex
 	nodes map[raft.ServerID]bool // guarded by mu
 }
 
-// observe is a raft.FilterFn: what Raft tells ends here.
+// observe is a raft.FilterFn that is used as a callback. It returns false, because the observer has no channel.
 func (m *unreachableNodes) observe(o *raft.Observation) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch o := o.Data.(type) {
-	case raft.RaftState:
+	case raft.RaftState: // this node's role has changed, so what it saw as leader is outdated
 		m.nodes = map[raft.ServerID]bool{}
 	case raft.FailedHeartbeatObservation:
 		m.nodes[o.PeerID] = true
@@ -103,29 +115,31 @@ func (m *unreachableNodes) observe(o *raft.Observation) bool {
 	return false
 }
 
-// Self returns who this replica is.
+// Self returns the identity of this replica.
 func (l *Log) Self() Identity { return l.self }
 
-// Leads reports whether this node leads, and in which term.
+// Leads returns the current term, and whether this node believes that it is the leader. Verify confirms that.
 func (l *Log) Leads() (term uint64, ok bool) {
 	return l.raft.CurrentTerm(), l.raft.State() == raft.Leader
 }
 
-// LeaderChanges may tell that Leads has another answer than before.
+// LeaderChanges signals that this node has gained or lost the leadership. Signals may be dropped, so the receiver must
+// call Leads.
 func (l *Log) LeaderChanges() <-chan bool { return l.raft.LeaderCh() }
 
-// Leader returns the address of the node that leads, "" while none is known.
+// Leader returns the address of the leader, or "" while none is known.
 func (l *Log) Leader() string {
 	address, _ := l.raft.LeaderWithID()
 	return string(address)
 }
 
-// KeepsUp reports whether this node has all that the leader told it to be decided.
+// KeepsUp reports whether this node has caught up: it knows a leader, and has applied all entries that it knows to be
+// committed.
 func (l *Log) KeepsUp() bool {
 	return l.Leader() != "" && l.raft.AppliedIndex() > 0 && l.raft.AppliedIndex() == l.raft.CommitIndex()
 }
 
-// Voters returns all nodes that have the log, as this one knows them.
+// Voters returns all members, including standbys, according to this node's copy of the configuration.
 func (l *Log) Voters() (out []Voter, err error) {
 	f := l.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
@@ -142,7 +156,7 @@ func (l *Log) Voters() (out []Voter, err error) {
 
 const configChangeTimeout = 10 * time.Second
 
-// Admit makes a node follow the log, or notes its new address. Only the leader can.
+// Admit adds a node as a standby, or records the new address of a member. Only the leader can do that.
 func (l *Log) Admit(node, address string) error {
 	all, err := l.Voters()
 	if err != nil {
@@ -155,10 +169,12 @@ func (l *Log) Admit(node, address string) error {
 		if holder == node {
 			return nil
 		}
+		// Only an existing member may take over an address, and only if the holder no longer answers there.
 		if !member || l.peers.answersAs(address, holder) {
 			return fmt.Errorf("%s is the address of job manager %s already: give this one another, or remove that one with weir nodes remove %s", address, holder, holder)
 		}
-		// The holder has moved too. Raft takes no address twice, so the holder has none until it announces its own.
+		// The holder has moved too. Raft accepts no address twice, so the holder gets a placeholder until it announces
+		// its new one.
 		if err := l.setAddress(holder, movedPrefix+holder); err != nil {
 			return err
 		}
@@ -166,7 +182,7 @@ func (l *Log) Admit(node, address string) error {
 	return l.setAddress(node, address)
 }
 
-// setAddress sets the address of a node. A voter keeps its vote, and a new node gets none.
+// setAddress records the address of a node. With AddNonvoter, a voter keeps its vote and a new node gets none.
 func (l *Log) setAddress(node, address string) error {
 	return configChangeError(l.raft.AddNonvoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout).Error())
 }
@@ -176,6 +192,7 @@ func (l *Log) Promote(node, address string) error {
 	return configChangeError(l.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout).Error())
 }
 
+// configChangeError translates the error of a membership change. It returns nil for nil.
 func configChangeError(err error) error {
 	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 		return ErrNotLeader
@@ -186,7 +203,7 @@ func configChangeError(err error) error {
 	return nil
 }
 
-// Resign lets another voter lead, if there is one.
+// Resign transfers the leadership to another voter, if there is one.
 func (l *Log) Resign() error {
 	err := l.raft.LeadershipTransfer().Error()
 	if noOtherVoter(err) {
@@ -200,8 +217,9 @@ func noOtherVoter(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "cannot find peer")
 }
 
-// Votes returns which of the standbys that keep up are to vote now. The number of voters
-// stays odd, for an even one survives no more losses than the one below; five are enough.
+// Votes returns the standbys that should be promoted now, out of those that have caught up according to keepUp. It
+// returns two if the number of voters is odd, one if it is even, and none if there are too few or the voters would
+// exceed five.
 func Votes(all []Voter, keepUp func(node string) bool) (out []Voter) {
 	voters := 0
 	for _, v := range all {
