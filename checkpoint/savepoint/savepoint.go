@@ -1,7 +1,7 @@
 // Package savepoint reads and writes savepoints at paths and URLs: self-contained folders, and epochs in the
 // checkpoint store of any cluster.
 //
-// A URL may hold credentials. No error of this package repeats them, and Public returns what may be shown.
+// A URL may hold credentials. No error of this package contains them, and Public returns the part that may be shown.
 //
 // Concurrency: the functions may be called from any goroutine.
 //
@@ -24,6 +24,10 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 )
 
+// This file turns the location that a user names into an object store, and leaves the format to package checkpoint. A
+// location is a local path or a URL, whose query may have the store's options and credentials. A store is opened
+// read-only unless a savepoint is written to it, and a savepoint is never written over other data.
+
 // epochFolder matches the folder of an epoch in a checkpoint store.
 var epochFolder = regexp.MustCompile(`^(.*/)?(pipelines/[^/]+/epochs/[0-9]{20})$`)
 
@@ -35,6 +39,8 @@ func Open(
 	base, options := splitOptions(location)
 	folder := strings.TrimSuffix(strings.TrimRight(base, "/"), "/manifest.json")
 	source, err := openAndRead(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
+	// An epoch's folder is not self-contained: its manifest has keys relative to the root of the checkpoint store. So
+	// the store is opened again at that root.
 	match := epochFolder.FindStringSubmatch(folder)
 	if match != nil && errors.Is(err, checkpoint.ErrNoFolder) {
 		root, key := match[1], match[2]
@@ -54,6 +60,7 @@ func Open(
 	return source, wrapError(location, err)
 }
 
+// openAndRead opens the store at root read-only and calls read. On success the store stays open, as part of the result.
 func openAndRead(ctx context.Context, stores objstore.Openers, root string, read func(checkpoint.Objects) (*checkpoint.Source, error)) (*checkpoint.Source, error) {
 	store, err := stores.OpenReadOnly(ctx, root)
 	if err != nil {
@@ -70,7 +77,8 @@ func objects(store objstore.Store) checkpoint.Objects {
 	return checkpoint.Objects{Store: store, Clock: clock.Wall()}
 }
 
-// CheckTarget returns an error unless the folder at a location is empty and can be written.
+// CheckTarget returns an error unless the folder at a location is empty and writable. It writes and deletes a test
+// object.
 func CheckTarget(ctx context.Context, stores objstore.Openers, location string) error {
 	return withTarget(ctx, stores, location, func(to checkpoint.Objects) error {
 		if err := to.CheckEmpty(ctx); err != nil {
@@ -89,6 +97,7 @@ func Write(ctx context.Context, stores objstore.Openers, from *checkpoint.Source
 	return withTarget(ctx, stores, location, func(to checkpoint.Objects) error { return from.WriteFolder(ctx, to) })
 }
 
+// withTarget opens the store at a location for writing, calls f, and closes the store.
 func withTarget(ctx context.Context, stores objstore.Openers, location string, f func(checkpoint.Objects) error) error {
 	if strings.HasPrefix(strings.ToLower(location), "mem://") {
 		return errors.New("a savepoint in mem:// would be lost at once: name a folder or a bucket")
@@ -103,7 +112,7 @@ func withTarget(ctx context.Context, stores objstore.Openers, location string, f
 // IsURL reports whether a location is a URL rather than a path.
 func IsURL(location string) bool { return strings.Contains(location, "://") }
 
-// splitOptions separates the options of a URL, with their question mark, from the place that it names.
+// splitOptions splits a URL before its question mark. A path has no options, even if it contains a question mark.
 func splitOptions(location string) (base, options string) {
 	i := strings.IndexByte(location, '?')
 	if i >= 0 && IsURL(location) {
@@ -121,7 +130,7 @@ func Join(location, name string) string {
 	return strings.TrimSuffix(base, "/") + "/" + name + options
 }
 
-// azureContainer matches a URL in which the part before the @ is a container, and no login.
+// azureContainer matches a URL in which the part before the @ is the name of a container, not a login.
 var azureContainer = regexp.MustCompile(`^(abfss?|wasbs?)://[a-z0-9-]+@[^@]*$`)
 
 // Public returns a location without its credentials and options.
@@ -133,10 +142,11 @@ func Public(location string) string {
 	return secret.WithoutLogin(location)
 }
 
-// credentialOption matches the options of a URL that must not be shown.
+// credentialOption matches the options of a URL that must not be shown, and captures their values. Values of fewer than
+// four characters are left out, because they would match all over a message.
 var credentialOption = regexp.MustCompile(`(?i)[?&][^=&]*(?:key|secret|token|sas|sig|credential|connection|password)[^=&]*=([^&]{4,})`)
 
-// wrapError names the location of an error.
+// wrapError prefixes an error with its location, and removes the credentials from its text.
 func wrapError(location string, err error) error {
 	if err == nil {
 		return nil
@@ -144,7 +154,8 @@ func wrapError(location string, err error) error {
 	return HideCredentials(location, fmt.Errorf("%s: %w", Public(location), err))
 }
 
-// HideCredentials returns err without the credentials that a URL holds, for a server may quote them in its response.
+// HideCredentials returns err without the credentials of a URL in its text. A server may quote them in its response,
+// either as they were sent or decoded.
 func HideCredentials(location string, err error) error {
 	if err == nil {
 		return nil
@@ -159,6 +170,7 @@ func HideCredentials(location string, err error) error {
 	return &redactedError{secret.Replacer(values).Replace(err.Error()), err}
 }
 
+// A redactedError replaces the text of its cause, which errors.Is and errors.As still find.
 type redactedError struct {
 	text  string
 	cause error
