@@ -10,15 +10,24 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// A Copying is how far an Adopt has come.
+// This file lets a job start from a savepoint that another pipeline or cluster owns. Checkpoints are incremental, so
+// the job's own checkpoints would keep referring to the savepoint's files, which their owner may delete. The job
+// therefore first adopts the savepoint: it copies it to an epoch (checkpoint) of its own. Flink's NO_CLAIM restore mode
+// has the same goal.
+//
+// Invariants:
+//   - The original is only read, and the adopted manifest lists no state object outside its own epoch's folder.
+//   - The manifest is written last, so an interrupted adoption can be repeated.
+//   - The copy has no prepared sink output, because only the original's owner may commit that.
+
+// A Copying is the progress of Adopt: Done of Objects objects are copied.
 type Copying struct{ Done, Objects int }
 
-// Adopt copies every object that m, which ref names, holds under another owner's
-// prefix to that of epoch e of pipeline p, and publishes a manifest there that names
-// the copies alone: what becomes of m no longer matters. Prepared output is left out,
-// for its owner commits it: the job manager refuses what a cluster that is gone is not
-// known to have committed, unless that is allowed to be lost. It may be called again, and then copies again; progress is
-// told before each object and at the end.
+// Adopt copies the checkpoint m, which is stored at ref, to epoch e of pipeline p in the same store, and returns the
+// new manifest. If it is called again, it copies everything again. progress is called before each object and at the
+// end.
+//
+// The caller must check that the owner has committed the output of m, or that the user accepts its loss.
 func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pipeline, e dataflow.Epoch, progress func(Copying)) (Ref, *Manifest, error) {
 	adopted := *m
 	adopted.Pipeline, adopted.Epoch, adopted.Kind = p, e, Adopted
@@ -36,6 +45,7 @@ func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pip
 	progress(Copying{len(sources), len(sources)})
 	for i := range adopted.Parts {
 		part := &adopted.Parts[i]
+		// The files are cloned because they are changed below, and m must stay as it is.
 		part.Commits, part.Files = nil, slices.Clone(part.Files)
 		for j := range part.Files {
 			f := &part.Files[j]
@@ -48,7 +58,7 @@ func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pip
 	return got, &adopted, err
 }
 
-// copyObject copies one object, with patience.
+// copyObject copies one object within the store, with retries.
 func (o Objects) copyObject(ctx context.Context, dst, src string) error {
 	return o.Backoff().Rewrite(ctx, func() error { return o.Store.Copy(ctx, dst, src) })
 }

@@ -12,15 +12,29 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// A Source is a complete checkpoint together with the store in which its manifest's object keys are valid. That may
-// be the cluster's own store, the store of another cluster, or a savepoint folder. Nothing is written to it.
+// This file copies a checkpoint's state from one object store to another, to export or import a savepoint.
+//
+// An object in a checkpoint store holds many concatenated state files, and an incremental checkpoint may need only some
+// of them. The copy repacks each object, and keeps only the files that the manifest lists:
+//
+//	source object [a|b|c], of which the manifest lists a and c  =>  state-000000.data [a|c]
+//
+// Invariants:
+//   - The source is only read.
+//   - Every file's checksum is verified on the way, and an object with a damaged file is never written completely.
+//   - The same manifest always gives the same objects and offsets, so an interrupted copy can be repeated.
+
+// A Source is a complete checkpoint to copy from, with the store in which its manifest's object keys are valid. That
+// may be the cluster's own store, the store of another cluster, or a savepoint folder. It is unrelated to a job's
+// sources.
 type Source struct {
 	Objects   Objects
 	Manifest  *Manifest
 	Committed bool // the sinks are known to have committed all output up to this checkpoint
 }
 
-// SourceAt returns the checkpoint with this key of a manifest or an epoch's folder, by what the store alone says.
+// SourceAt returns the checkpoint at the key of a manifest or of an epoch's folder. It needs only the store, and no
+// Raft log.
 func (o Objects) SourceAt(ctx context.Context, key string) (*Source, error) {
 	m, ref, err := o.LoadPath(ctx, key)
 	if err != nil {
@@ -30,18 +44,18 @@ func (o Objects) SourceAt(ctx context.Context, key string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	// An adopted checkpoint has no prepared output, so nothing of it can be uncommitted.
 	return &Source{Objects: o, Manifest: m, Committed: finished || m.Kind == Adopted}, nil
 }
 
-// A packedObject object is a new object that holds the files which a manifest still lists in one object of its source.
+// A packedObject is an object of the copy. It holds the files that the manifest lists in one object of the source.
 type packedObject struct {
 	key   string
-	files []dataflow.FileRef // as the source has them
+	files []dataflow.FileRef // with their locations in the source
 	size  int64
 }
 
-// repack returns a copy of m whose files lie in new objects below a folder, and what those objects consist of. The
-// bytes of superseded files are left out. The same manifest always gives the same result.
+// repack plans a copy below a folder. It returns the manifest of the copy, and the objects that must be written for it.
 func repack(m *Manifest, folder string) (*Manifest, []*packedObject) {
 	type extent struct {
 		object         string
@@ -65,7 +79,7 @@ func repack(m *Manifest, folder string) (*Manifest, []*packedObject) {
 			}
 			at := extent{f.Object, f.Offset, f.Length}
 			_, listed := offsets[at]
-			if !listed {
+			if !listed { // several parts may share a file after a rescale, and it is copied once
 				offsets[at] = to.size
 				to.files, to.size = append(to.files, *f), to.size+f.Length
 			}
@@ -84,7 +98,7 @@ func (s *Source) CopyFiles(ctx context.Context, to Objects, folder string) (*Man
 			body := &verifyingReader{ctx: ctx, from: s, files: p.files}
 			defer body.close()
 			err := to.Store.Put(ctx, p.key, body, p.size)
-			if body.err != nil { // a driver need not pass on why its body failed
+			if body.err != nil { // a store need not pass on the error of the body that it was reading
 				return body.err
 			}
 			return err
@@ -98,19 +112,20 @@ func (s *Source) CopyFiles(ctx context.Context, to Objects, folder string) (*Man
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// verifyingReader reads files one after another. It withholds the last bytes of a file whose checksum is wrong, so
-// that a put of a known size cannot succeed with them.
+// A verifyingReader concatenates state files from the source. It withholds the last bytes of a file whose checksum is
+// wrong, so that a Put with a known size cannot succeed with it.
 type verifyingReader struct {
 	ctx   context.Context
 	from  *Source
-	files []dataflow.FileRef // not yet read to their end
+	files []dataflow.FileRef // those that are not yet read to their end
 
-	open io.ReadCloser // of files[0]; nil before its first byte
-	left int64
-	sum  uint32
-	err  error
+	open io.ReadCloser // reads files[0]; nil before its first byte
+	left int64         // the unread bytes of files[0]
+	sum  uint32        // the CRC-32C of the bytes of files[0] that were read
+	err  error         // the first error, which every later Read returns
 }
 
+// Read implements io.Reader. It reports a missing or truncated object as a *CorruptError.
 func (v *verifyingReader) Read(p []byte) (int, error) {
 	if v.err != nil {
 		return 0, v.err
@@ -125,7 +140,7 @@ func (v *verifyingReader) Read(p []byte) (int, error) {
 		return n, nil
 	case errors.Is(err, objstore.ErrNotFound):
 		v.err = v.corrupt(f, errors.New("it is missing"))
-	case objstore.Retryable(err):
+	case objstore.Retryable(err): // before the next case: a broken connection must not pass for a truncated object
 		v.err = err
 	case errors.Is(err, objstore.ErrRange), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		v.err = v.corrupt(f, fmt.Errorf("it is shorter than %d bytes", f.Offset+f.Length))
@@ -135,6 +150,7 @@ func (v *verifyingReader) Read(p []byte) (int, error) {
 	return 0, v.err
 }
 
+// read reads the next bytes of f, which is files[0], and checks the checksum at its end.
 func (v *verifyingReader) read(f dataflow.FileRef, p []byte) (n int, err error) {
 	if v.open == nil {
 		if f.Offset < 0 || f.Length < 0 {
@@ -168,12 +184,13 @@ func (v *verifyingReader) corrupt(f dataflow.FileRef, err error) error {
 
 func (v *verifyingReader) close() {
 	if v.open != nil {
-		_ = v.open.Close() // it was only read
+		_ = v.open.Close() // closing a reader loses nothing
 		v.open = nil
 	}
 }
 
-// Stage writes a manifest below a folder that is no epoch's, for a job that will adopt it.
+// Stage writes a manifest to a folder outside any pipeline's epochs. An imported savepoint waits there until a job
+// adopts it.
 func (o Objects) Stage(ctx context.Context, m *Manifest, folder string) (Ref, error) {
 	b, hash, err := m.Encode()
 	if err != nil {

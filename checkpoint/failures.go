@@ -9,15 +9,28 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// blockedByCommits reports that no epoch may be opened before the oldest unfinished one is, or that the one being taken may wait
-// for that: a sink need not take the rows before a barrier while others wait for their commit.
+// This file handles sink commits that keep failing, and describes failing commits and checkpoints to users.
+//
+// A failed commit is retried, and the job keeps running. Complete checkpoints (epochs) queue up behind it until no new
+// one may be opened: the job is then blocked by its commits. When it has been both blocked and failing for
+// Options.CommitTimeout, the coordinator fails the job with the sink's error. It asks for no restart, because a new
+// attempt would begin with the same commit.
+//
+// Invariants:
+//   - A commit that is only slow never fails a job.
+//   - No prepared output is given up. The next run of the job commits it first.
+
+// blockedByCommits reports whether the job's progress waits for the oldest unfinished epoch. That is so if too many
+// epochs are unfinished, or if the job can only start or stop after the commit.
 func (c *Coordinator) blockedByCommits(now time.Time) bool {
+	// A slow pending epoch counts too. A sink may refuse rows while earlier ones wait for their commit, and the barrier
+	// is then stuck behind those rows.
 	pendingIsSlow := c.pending != nil && now.Sub(c.pending.opened) >= slowThreshold
 	return len(c.unfinished) > 0 && (pendingIsSlow || len(c.unfinished) >= c.opts.MaxUnfinished || !c.running || c.finalEpoch != 0 || c.stopping)
 }
 
-// checkCommitTimeout emits Fail when failing commits have held the job back for too long. A
-// commit that is merely slow never fails a job.
+// checkCommitTimeout maintains blockedSince, and emits Fail once if failing commits have blocked the job for too long.
+// A negative timeout means no limit.
 func (c *Coordinator) checkCommitTimeout(now time.Time) []Effect {
 	if !c.blockedByCommits(now) {
 		c.blockedSince = time.Time{}
@@ -35,8 +48,8 @@ func (c *Coordinator) checkCommitTimeout(now time.Time) []Effect {
 		u.describeFailures(), epochCount(len(c.unfinished)), c.opts.CommitTimeout)}}
 }
 
-// commitTimeLeft is how long the commits of the oldest unfinished epoch may go on failing: the
-// commit timeout from when epochs were held back and one had failed.
+// commitTimeLeft returns what remains of the commit timeout. It counts from when the job became blocked or the commits
+// began to fail, whichever was later, so that a slow commit that finally fails is still retried.
 func (c *Coordinator) commitTimeLeft(now time.Time) time.Duration {
 	since := c.blockedSince
 	failed := c.unfinished[0].failingSince
@@ -72,12 +85,13 @@ func epochCount(n int) string {
 	return fmt.Sprintf("%d complete epochs", n)
 }
 
+// handleCommitFailed records a sink's failure. The sink's committer retries by itself.
 func (c *Coordinator) handleCommitFailed(now time.Time, ev CommitFailed) []Effect {
 	if len(c.unfinished) == 0 || c.unfinished[0].Epoch != ev.Epoch || !c.unfinished[0].uncommitted[ev.Sink] {
-		return nil // it came late: that commit is done
+		return nil // late: that commit has succeeded since
 	}
 	u := &c.unfinished[0]
-	if len(u.failures) == 0 { // the first, or the first since all had healed
+	if len(u.failures) == 0 { // any earlier failures are over, so the timeout starts again
 		u.failures, u.failingSince = map[dataflow.OperatorID]CommitFailed{}, now
 	}
 	u.failures[ev.Sink] = ev
@@ -89,11 +103,11 @@ func (c *Coordinator) handleCommitFailed(now time.Time, ev CommitFailed) []Effec
 	return c.tick(now)
 }
 
-// slowThreshold is how long commits may hold epochs back before people are told.
+// slowThreshold is the time after which a commit or a pending epoch counts as slow.
 const slowThreshold = 5 * time.Second
 
-// Trouble says in one sentence which commits fail, or take long, and what that holds back, or else why
-// checkpoints do; "" if none does. It is for people.
+// Trouble returns a sentence for users about commits that fail or are slow, or else about checkpoints that fail. It
+// returns "" if there is no problem.
 func (c *Coordinator) Trouble(now time.Time) string {
 	text := c.commitTrouble(now)
 	if text != "" || c.abortCause == "" {
@@ -116,12 +130,13 @@ func (c *Coordinator) FailingSinks() []dataflow.OperatorID {
 	return slices.Sorted(maps.Keys(c.unfinished[0].failures))
 }
 
+// commitTrouble describes the failing or slow commits of the oldest unfinished epoch, or returns "".
 func (c *Coordinator) commitTrouble(now time.Time) string {
 	if len(c.unfinished) == 0 {
 		return ""
 	}
 	u := &c.unfinished[0]
-	if len(u.failures) == 0 {
+	if len(u.failures) == 0 { // no commit has failed, but one may be slow
 		since := now.Sub(c.blockedSince)
 		if !c.blockedSince.IsZero() && len(u.uncommitted) > 0 && since >= slowThreshold {
 			return fmt.Sprintf("sink %q has not committed epoch %d yet, and no checkpoint is taken since %v", slices.Sorted(maps.Keys(u.uncommitted))[0], u.Epoch, since.Round(time.Second))

@@ -10,28 +10,38 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// A savepoint folder holds one checkpoint under relative names. In this file, the root of an Objects' store is such
-// a folder. Format: docs/internals/format/manifest.md.
+// This file writes and reads savepoint folders. Such a folder is self-contained and can be moved, because it refers to
+// its files by relative names. In this file, the root of an Objects' store is the folder. It is written in this order:
+//
+//	savepoint.json   the summary: reserves the folder, and has the hash of the manifest
+//	state-N.data     the state files
+//	manifest.json    the list of all state, like Flink's _metadata
+//
+// Invariants:
+//   - A folder holds one savepoint. The summary is written with put-if-absent, so of two that race for it, one wins.
+//   - A folder is complete exactly when it has the manifest, and that must match the hash in the summary.
+//   - An interrupted copy of the same savepoint can be repeated into the same folder.
+//
+// Format: docs/internals/format/manifest.md.
 
 const (
 	summaryName   = "savepoint.json"
 	folderVersion = 1
 )
 
-// A summary is written first. It reserves the folder for one savepoint, and it has the checksum of the manifest,
-// which is written last.
+// A summary is the content of savepoint.json.
 type summary struct {
 	Version   int               `json:"version"`
 	Pipeline  dataflow.Pipeline `json:"pipeline"`
 	Epoch     dataflow.Epoch    `json:"epoch"`
 	Manifest  string            `json:"manifest_sha256"`
-	Committed bool              `json:"output_committed"`
+	Committed bool              `json:"output_committed"` // see Source.Committed
 }
 
 var (
 	// ErrNotEmpty reports a target folder that holds something else.
 	ErrNotEmpty = errors.New("the folder is not empty: name a new folder for each savepoint")
-	// ErrNoFolder reports a place that is not a savepoint folder.
+	// ErrNoFolder reports a location that is not a savepoint folder.
 	ErrNoFolder = errors.New("it has no " + summaryName)
 )
 
@@ -50,6 +60,7 @@ func (o Objects) CheckEmpty(ctx context.Context) error {
 // same checkpoint, so that a copy which was interrupted can be repeated.
 func (s *Source) WriteFolder(ctx context.Context, to Objects) error {
 	repacked, _ := repack(s.Manifest, "")
+	// The summary needs the manifest's hash before any file is copied. CopyFiles arrives at the same layout.
 	manifest, hash, err := repacked.Encode()
 	if err != nil {
 		return err
@@ -63,7 +74,8 @@ func (s *Source) WriteFolder(ctx context.Context, to Objects) error {
 	return to.overwrite(ctx, manifestName, manifest)
 }
 
-// reserveFolder writes the summary. Of two different savepoints that race for an empty folder, one wins.
+// reserveFolder writes the summary, or accepts one of the same savepoint. It returns ErrNotEmpty if the folder holds
+// anything else.
 func (o Objects) reserveFolder(ctx context.Context, s summary) error {
 	b, err := json.Marshal(s)
 	if err != nil {
@@ -75,18 +87,19 @@ func (o Objects) reserveFolder(ctx context.Context, s summary) error {
 		if err := o.CheckEmpty(ctx); err != nil {
 			return err
 		}
-		if err = o.putOnce(ctx, summaryName, b); errors.Is(err, ErrFenced) {
+		if err = o.putOnce(ctx, summaryName, b); errors.Is(err, ErrFenced) { // another savepoint won the race
 			return ErrNotEmpty
 		}
 		return err
 	case errors.Is(err, errSummary), err == nil && existing.Manifest != s.Manifest:
 		return ErrNotEmpty
-	case err == nil && s.Committed && !existing.Committed:
+	case err == nil && s.Committed && !existing.Committed: // the sinks have committed since the earlier copy
 		return o.overwrite(ctx, summaryName, b)
 	}
 	return err
 }
 
+// errSummary reports a summary that is damaged, or of a newer version.
 var errSummary = errors.New(summaryName + " cannot be read")
 
 func (o Objects) readSummary(ctx context.Context) (s summary, err error) {

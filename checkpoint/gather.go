@@ -6,65 +6,72 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A Gatherer collects the parts that the subtasks of one process give to an epoch
-// and decides which of their files are uploaded, all into one object. It does no
-// I/O: who calls it carries an Upload out and brings it back to Done.
+// This file batches the checkpoint uploads of one worker process. When all its subtasks have delivered their part
+// (snapshot) of an epoch, the new state files of all parts are concatenated into one object. A checkpoint thus costs
+// one write to the object store per process, not one per file. Flink's counterpart is checkpoint file merging.
 //
-// A file that an aborted epoch uploaded is not uploaded again: its place is kept
-// until an epoch is complete that does not name it.
+//	part of subtask 0: a.sst (uploaded earlier), b.sst
+//	part of subtask 1: c.sst                            => object [b.sst|c.sst], and each file gets its object and offset
 //
-// A Gatherer is not safe for concurrent use; an attempt owns it.
+// Invariants:
+//   - A part is acknowledged only when all its files are in the object store.
+//   - At most one upload is under way.
+//   - A file that was uploaded for an aborted epoch is not uploaded again. Its location is remembered until an epoch
+//     completes that does not list it.
+
+// A Gatherer collects the parts of one process and decides which of their files to upload. It does no I/O: the caller
+// performs each Upload and reports its outcome to Done.
+//
+// A Gatherer is not safe for concurrent use. An attempt owns it.
 type Gatherer struct {
-	subtasks  int
+	subtasks  int // the number of parts in an epoch
 	objectKey func(dataflow.Epoch) string
 
-	newest    dataflow.Epoch // last begun
-	epoch     dataflow.Epoch // being gathered; 0: none
+	newest    dataflow.Epoch // the highest epoch that was begun or aborted
+	epoch     dataflow.Epoch // the epoch that is being gathered or uploaded; 0 if none
 	parts     []dataflow.Part
-	uploading bool // an upload is under way
-	uploaded  map[string]Place
+	uploading bool             // an Upload was returned, and Done has not been called for it
+	uploaded  map[string]Place // by local path
 
-	// The epoch acked last, and the local paths that its parts name.
+	// The epoch that was acknowledged last, and the local paths that its parts list.
 	ackedEpoch dataflow.Epoch
 	ackedFiles map[string]bool
 }
 
-// A Place is where the bytes of a local file lie in the object store.
+// A Place is the location of a local file's bytes in the object store.
 type Place struct {
 	Object string
 	Offset int64
 }
 
-// An Upload is the work of one epoch: the files of Paths, one behind the other, are
-// to be the object Key.
+// An Upload is the work of one epoch: the files of Paths are concatenated into the object Key.
 type Upload struct {
 	Epoch dataflow.Epoch
 	Key   string
-	Paths []string // local; empty: there is nothing to put
-	Size  int64    // bytes of all
-	Parts []dataflow.Part
+	Paths []string        // local files; if there are none, no object is written
+	Size  int64           // their total size in bytes
+	Parts []dataflow.Part // their files already have the locations that they will have after the upload
 
-	offsets []int64 // of Paths
+	offsets []int64 // of each of Paths in the object
 }
 
-// Each calls f with the place of every file of the upload.
+// Each calls f with the location of every file of the upload.
 func (u *Upload) Each(f func(local string, p Place)) {
 	for i, path := range u.Paths {
 		f(path, Place{u.Key, u.offsets[i]})
 	}
 }
 
-// NewGatherer returns a Gatherer for that many subtasks; key names an epoch's object.
+// NewGatherer returns a Gatherer for a number of subtasks. key returns the key of an epoch's object.
 func NewGatherer(subtasks int, key func(dataflow.Epoch) string) *Gatherer {
 	return &Gatherer{subtasks: subtasks, objectKey: key, uploaded: map[string]Place{}}
 }
 
-// Expect says how many subtasks give a part to the epochs that are not begun yet.
+// Expect changes the number of subtasks that contribute to the epochs that have not begun yet.
 func (g *Gatherer) Expect(subtasks int) { g.subtasks = subtasks }
 
-// Begin gathers for e; complete is the newest complete epoch, for the word of it may
-// have been lost. A Trigger that comes twice or late changes nothing: the parts that are
-// here already will not come again.
+// Begin starts to gather the parts of e. complete is the newest complete epoch, whose notification may have been lost.
+// A duplicate or late call keeps the parts that are already here, because they will not be delivered again.
 func (g *Gatherer) Begin(e, complete dataflow.Epoch) {
 	g.Complete(complete)
 	g.begin(e)
@@ -76,7 +83,7 @@ func (g *Gatherer) begin(e dataflow.Epoch) {
 	}
 }
 
-// Abort gives e up.
+// Abort drops the parts of e, including those that arrive later.
 func (g *Gatherer) Abort(e dataflow.Epoch) {
 	g.newest = max(g.newest, e)
 	if g.epoch == e {
@@ -84,18 +91,19 @@ func (g *Gatherer) Abort(e dataflow.Epoch) {
 	}
 }
 
-// Complete forgets the places of files that the complete epoch does not name: no
-// later part will, unless it brings them anew, and a sweep may delete them.
+// Complete forgets the locations of the files that a complete epoch does not list, because garbage collection may now
+// delete their objects. If a later part lists such a file, it is uploaded again.
 func (g *Gatherer) Complete(e dataflow.Epoch) {
 	if e != 0 && e == g.ackedEpoch {
 		maps.DeleteFunc(g.uploaded, func(path string, _ Place) bool { return !g.ackedFiles[path] })
 	}
 }
 
-// Add takes a subtask's part of e and returns the upload that is due now, or nil. A
-// part of an epoch that was given up is dropped: its files come with the next one. One may
-// come before Begin: where the sources of a process have ended, barriers of others cut.
+// Add takes a subtask's part of e, and returns the upload that is due now, or nil. A part of an aborted epoch is
+// dropped: the subtask's next part lists its files again.
 func (g *Gatherer) Add(e dataflow.Epoch, part dataflow.Part) *Upload {
+	// A part may arrive before Begin. If the sources of this process have ended, barriers from other processes start
+	// the epoch.
 	g.begin(e)
 	if e != g.epoch {
 		return nil
@@ -104,20 +112,20 @@ func (g *Gatherer) Add(e dataflow.Epoch, part dataflow.Part) *Upload {
 	return g.nextUpload()
 }
 
-// nextUpload returns the upload of the epoch being gathered if all parts are here and none
-// is under way.
+// nextUpload returns the upload of the current epoch if all its parts are here and no other upload is under way. It
+// fills in the object and offset of each file.
 func (g *Gatherer) nextUpload() *Upload {
 	if g.uploading || g.epoch == 0 || len(g.parts) < g.subtasks {
 		return nil
 	}
 	g.uploading = true
 	u := &Upload{Epoch: g.epoch, Key: g.objectKey(g.epoch), Parts: g.parts}
-	fresh := map[string]Place{}
+	fresh := map[string]Place{} // the files of this upload, so that one that several parts list is written once
 	for i := range u.Parts {
 		for j := range u.Parts[i].Files {
 			f := &u.Parts[i].Files[j]
 			if f.Object != "" {
-				continue
+				continue // the part already knows where this file is stored
 			}
 			p, ok := g.uploaded[f.Local]
 			if !ok {
@@ -135,15 +143,15 @@ func (g *Gatherer) nextUpload() *Upload {
 	return u
 }
 
-// Done ends an upload. Current says that its epoch was not given up meanwhile: its
-// parts are to be acked, or declined if it failed. Next is the upload due now, or nil.
+// Done reports the outcome of an upload. If current is true, its epoch is still in progress, and the caller
+// acknowledges its parts, or declines the epoch if the upload failed. next is the upload that is due now, or nil.
 func (g *Gatherer) Done(u *Upload, failed bool) (current bool, next *Upload) {
 	g.uploading = false
-	if !failed {
+	if !failed { // even if the epoch was aborted meanwhile, later epochs can use these files
 		u.Each(func(local string, p Place) { g.uploaded[local] = p })
 	}
 	if u.Epoch != g.epoch {
-		return false, g.nextUpload()
+		return false, g.nextUpload() // a newer epoch may have been waiting for this upload to end
 	}
 	if !failed {
 		g.ackedEpoch, g.ackedFiles = u.Epoch, map[string]bool{}

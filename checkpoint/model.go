@@ -2,7 +2,10 @@ package checkpoint
 
 import "github.com/weirstream/weir/internal/model"
 
-// The types that this package shares with package api.
+// This file gives local names to the checkpoint types and constants that the REST API shares with the engine. They are
+// declared and documented in internal/model.
+
+// Aliases of the shared types.
 type (
 	Kind    = model.CheckpointKind
 	Options = model.CheckpointOptions
@@ -10,7 +13,7 @@ type (
 	Stat    = model.CheckpointStat
 )
 
-// Their values, which package model documents.
+// The default interval, and the kinds of checkpoints.
 const (
 	DefaultInterval = model.DefaultCheckpointInterval
 	Periodic        = model.Periodic

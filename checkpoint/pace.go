@@ -2,23 +2,38 @@ package checkpoint
 
 import "time"
 
-// InputRead says that the job has read a commit of a table. The next periodic checkpoint is then taken at once, if the
-// job can afford it. Later ones may be late by Slack each, until the average is one for each interval again.
+// This file adapts the timing of periodic checkpoints to a job's input.
+//
+// Output becomes visible only at a checkpoint. In a chain of jobs that read each other's tables, each job would add up
+// to one interval of latency. So a job takes its checkpoint early when it has read a commit of its input table
+// (InputRead).
+//
+// The invariant is that the job still takes no more than one periodic checkpoint per interval on average. A token
+// bucket (pacer) ensures that. Each periodic checkpoint adds one interval to a debt, which time pays off. An early
+// checkpoint is refused while the debt is too high, and the timer runs slightly late while there is any debt.
+//
+// In the other direction, a job takes fewer checkpoints during an initial load that publishes nothing (Loading).
+
+// InputRead says that the job has read a commit of an input table. The next periodic checkpoint is then taken at once,
+// if the debt allows it.
 type InputRead struct {
+	// Slack is how much each later checkpoint may be delayed to pay off the debt.
 	Slack time.Duration
-	// Round says that sources wait for the targets of the next epoch. A probe would find them unchanged.
+	// Round says that the sources wait for the next epoch to name the table versions that they may read. A probe would
+	// find them unchanged, so that epoch must not be skipped.
 	Round bool
 }
 
 func (InputRead) event() {}
 
-// Loading says that a checkpoint would publish nothing for so long, and would write state that is about to change again.
-// Periodic ones then come less often. It replaces the one before.
+// Loading says that, for the given time, a checkpoint would publish nothing and would write state that is about to
+// change again. Periodic checkpoints then come less often. It replaces any earlier Loading.
 type Loading struct{ For time.Duration }
 
 func (Loading) event() {}
 
-// A failure while a job is Loading repeats at most so many intervals of work, and at most that time.
+// While a job is Loading, the gap between checkpoints is at most loadingIntervals intervals, and is not stretched
+// beyond maxLoadingGap. That bounds the work that a failure repeats.
 const (
 	loadingIntervals = 10
 	maxLoadingGap    = 2 * time.Minute
@@ -33,19 +48,18 @@ func (c *Coordinator) earliestWhileLoading() time.Time {
 	return latest
 }
 
-// A pacer is a token bucket for periodic checkpoints. Each adds one interval to a debt that time pays off.
+// A pacer is the token bucket for periodic checkpoints.
 //
 // An early checkpoint is allowed up to a debt of one and a half intervals. That covers a checkpoint of the timer just
-// before the input's commit, and jitter besides. After a refusal, the debt must fall to one interval first. Otherwise a
-// job with the same interval as its input would stay at the limit, and be refused every time. The debt falls because
-// the timer runs late while there is one.
+// before the input's commit, plus jitter. After a refusal, the debt must fall to one interval first. Otherwise a job
+// with the same interval as its input would stay at the limit, and be refused every time.
 type pacer struct {
-	debtPaidAt   time.Time     // when the debt is paid off
-	slack        time.Duration // of the last InputRead, so a job without one is never late
-	loadingUntil time.Time     // until when the job is Loading
-	refused      bool
-	early        bool // a checkpoint is due now
-	round        bool // the next one must not be skipped
+	debtPaidAt   time.Time     // the debt is the time that remains until then
+	slack        time.Duration // from the last InputRead, so a job without one is never delayed
+	loadingUntil time.Time     // the end of the last Loading
+	refused      bool          // the last early checkpoint was refused
+	early        bool          // an early checkpoint is due now
+	round        bool          // the next checkpoint must not be skipped: see InputRead.Round
 }
 
 func maxDebt(interval time.Duration) time.Duration { return interval + interval/2 }
@@ -55,7 +69,9 @@ func (c *Coordinator) handleInputRead(now time.Time, ev InputRead) []Effect {
 	if ev.Round {
 		p.round, p.slack = true, ev.Slack
 	}
-	if every < 0 || c.opening != nil { // the barrier of that epoch is yet to come
+	// Either periodic checkpoints are off, or an epoch is being opened whose barrier will follow the rows that were
+	// just read.
+	if every < 0 || c.opening != nil {
 		return nil
 	}
 	p.slack = ev.Slack
@@ -73,15 +89,17 @@ func (p *pacer) requestEarly(now time.Time, every time.Duration) {
 	p.early = !p.refused && every > 0
 }
 
-// charge notes an epoch. Those that users ask for are free.
+// charge adds an epoch that was opened to the debt. Only periodic epochs cost anything.
 func (p *pacer) charge(at time.Time, kind Kind, every time.Duration) {
 	p.early = false
 	if kind == Periodic && every > 0 {
+		// The old debt is capped, because checkpoints of the timer are never refused and could otherwise let it grow
+		// forever.
 		p.debtPaidAt = at.Add(min(max(0, p.debtPaidAt.Sub(at)), maxDebt(every)) + every)
 	}
 }
 
-// postpone returns when a checkpoint is due that the timer wants at some time.
+// postpone delays a checkpoint of the timer by the debt that remains at its due time, but at most by the slack.
 func (p *pacer) postpone(due time.Time) time.Time {
 	return due.Add(min(max(0, p.debtPaidAt.Sub(due)), p.slack))
 }

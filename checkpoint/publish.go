@@ -14,38 +14,50 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// ErrFenced reports that another attempt's manifest lies at the epoch's path.
-// The caller must give the epoch up: retrying can only lose again.
+// This file writes and reads the manifests of checkpoints, and their markers, in the object store. A manifest is the
+// counterpart of Flink's _metadata file, and an epoch is the id of a checkpoint.
+//
+// A manifest alone does not make a checkpoint valid, because its epoch may have been aborted after the write. The
+// cluster's Raft log decides that. A reader without that log needs one of two proofs, each of which has the manifest's
+// hash: a marker object beside the manifest, or an entry in the pipeline's journal (its history in the store).
+//
+// Invariants:
+//   - Manifests and markers are written with put-if-absent and never overwritten. Writing the same bytes again
+//     succeeds, and writing other bytes fails with ErrFenced.
+//   - A manifest is returned only after its hash was compared with a recorded one.
+//   - An unavailable store is never reported as a *CorruptError. A job waits for the first, and gives up the checkpoint
+//     for the second.
+
+// ErrFenced reports that another attempt has already written different bytes to the key. The caller must abort the
+// epoch: a retry can only fail again.
 var ErrFenced = errors.New("checkpoint: fenced by another attempt")
 
 // ErrIncomplete reports a manifest that has no marker and is not in the journal.
 var ErrIncomplete = errors.New("checkpoint: epoch has no marker, and its pipeline's journal does not list it: " +
 	"it was never completed, has expired, or was copied without the store's folder journal/")
 
-// A Lookup returns what its pipeline's journal in a store says of a manifest: its hash, and what Finished is to report.
-// The hash is "" if the journal does not list the epoch.
+// A Lookup searches the pipeline's journal in a store for the epoch of a manifest. It returns the recorded hash, or ""
+// if the epoch is not listed, and whether the epoch counts as finished (see Objects.Finished).
 type Lookup func(context.Context, Objects, *Manifest) (hash string, finished bool, err error)
 
-// Objects is how manifests and markers are read and written: with patience where the
-// store's answer may be another one a moment later. Its methods may be used from any
+// Objects reads and writes checkpoints in a store, and retries transient errors. Its methods may be called from any
 // goroutine.
 type Objects struct {
 	Store objstore.Store
-	// Clock is what pauses between tries go by; nil: they follow one another at once,
-	// which is for simulations.
+	// Clock times the pauses between retries. If it is nil there are no pauses, which is for simulations.
 	Clock clock.Clock
-	// Jitter returns a number in [0, 1) that shortens a pause by up to a half, so that
-	// many who failed together do not try again together; nil: none.
+	// Jitter returns a number in [0, 1) that shortens a pause by up to a half, so that callers that failed together do
+	// not retry together. It may be nil.
 	Jitter func() float64
-	// Journal is asked about epochs without markers; nil: only markers count.
+	// Journal is consulted for epochs without markers. If it is nil, only markers count.
 	Journal Lookup
 
-	// Decoded, if it is not nil, keeps the manifests that Load has decoded, by their hash. Load still reads and
-	// verifies each. It is for one goroutine that does not change them.
+	// Decoded, if it is not nil, caches the manifests that Load has decoded, by their hash. Load still reads and
+	// verifies each. With it, only one goroutine may call Load, and it must not modify the manifests.
 	Decoded map[string]*Manifest
 }
 
-// Backoff is how often and how far apart calls to the store are tried.
+// Backoff returns the retry policy for calls to the store.
 func (o Objects) Backoff() objstore.Backoff {
 	b := objstore.Backoff{Jitter: o.Jitter, Sleep: func(ctx context.Context, _ time.Duration) error { return ctx.Err() }}
 	if o.Clock != nil {
@@ -54,8 +66,8 @@ func (o Objects) Backoff() objstore.Backoff {
 	return b
 }
 
-// Publish puts m at its path if nothing lies there. An ambiguous answer is
-// settled by reading back. It may be called again with the same m.
+// Publish writes m to its key unless an object is already there. If the store's response is lost, it reads the object
+// back to learn the outcome. It may be called again with the same m.
 func (o Objects) Publish(ctx context.Context, m *Manifest) (Ref, error) {
 	b, hash, err := m.Encode()
 	if err != nil {
@@ -70,7 +82,7 @@ func (o Objects) Publish(ctx context.Context, m *Manifest) (Ref, error) {
 	return ref, nil
 }
 
-// Mark puts the marker of a complete epoch. It may be called again.
+// Mark writes the marker which says that an epoch is complete. It is idempotent.
 func (o Objects) Mark(ctx context.Context, p dataflow.Pipeline, ref Ref) error {
 	if err := o.putOnce(ctx, MarkerKey(p, ref.Epoch), []byte(ref.Hash)); err != nil {
 		return fmt.Errorf("checkpoint: mark epoch %d: %w", ref.Epoch, err)
@@ -78,8 +90,7 @@ func (o Objects) Mark(ctx context.Context, p dataflow.Pipeline, ref Ref) error {
 	return nil
 }
 
-// MarkFinished tells clusters that have not the log of this one that all output of
-// an epoch is committed. It may be called again.
+// MarkFinished writes the marker which says that all output of an epoch is committed. It is idempotent.
 func (o Objects) MarkFinished(ctx context.Context, p dataflow.Pipeline, ref Ref) error {
 	if err := o.putOnce(ctx, FinishedKey(p, ref.Epoch), []byte(ref.Hash)); err != nil {
 		return fmt.Errorf("checkpoint: mark epoch %d finished: %w", ref.Epoch, err)
@@ -87,8 +98,8 @@ func (o Objects) MarkFinished(ctx context.Context, p dataflow.Pipeline, ref Ref)
 	return nil
 }
 
-// Finished reports whether a marker or the journal says that all output of m, which ref names, is committed,
-// except perhaps that of views, which check it themselves.
+// Finished reports whether a marker or the journal says that all output of m, which is stored at ref, is committed. The
+// output of materialized views may be an exception, because views check it themselves.
 func (o Objects) Finished(ctx context.Context, m *Manifest, ref Ref) (bool, error) {
 	got, err := objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, ref.Epoch))
 	if errors.Is(err, objstore.ErrNotFound) {
@@ -108,7 +119,7 @@ func (o Objects) lookUpJournal(ctx context.Context, m *Manifest) (string, bool, 
 	return o.Journal(ctx, o, m)
 }
 
-// putOnce puts b at key, or finds that the same bytes are already there.
+// putOnce writes b to key if nothing is there. It also succeeds if the same bytes are already there.
 func (o Objects) putOnce(ctx context.Context, key string, b []byte) error {
 	err := o.Backoff().PutOnce(ctx, o.Store, key, b)
 	if errors.Is(err, objstore.ErrExists) {
@@ -117,13 +128,14 @@ func (o Objects) putOnce(ctx context.Context, key string, b []byte) error {
 	return err
 }
 
-// Load reads the manifest that ref names and compares its hash. A *CorruptError
-// says that other bytes were read; that the store does not answer is no such thing.
+// Load reads the manifest at ref and verifies its hash. It returns a *CorruptError if the hash differs.
 func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 	var b []byte
+	// A wrong hash is retried too, because the bytes may have been damaged only in transit.
 	transient := func(err error) bool { return objstore.Retryable(err) || errors.As(err, new(*CorruptError)) }
 	err := o.Backoff().While(ctx, transient, func() (err error) {
-		if b, err = objstore.ReadAll(ctx, o.Store, ref.Key); err != nil {
+		b, err = objstore.ReadAll(ctx, o.Store, ref.Key)
+		if err != nil {
 			return fmt.Errorf("checkpoint: manifest %s: %w", ref.Key, err)
 		}
 		h := HashOf(b)
@@ -135,8 +147,9 @@ func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m := o.Decoded[ref.Hash]; m != nil {
-		return m, nil
+	cached := o.Decoded[ref.Hash]
+	if cached != nil {
+		return cached, nil
 	}
 	m, err := Decode(b)
 	if err == nil && o.Decoded != nil {
@@ -145,8 +158,8 @@ func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 	return m, err
 }
 
-// LoadPath reads a manifest of an unknown cluster by its folder or object key;
-// one of its two markers, or else the journal, must have its hash.
+// LoadPath reads a manifest by its key or its folder, without the Raft log of the cluster that wrote it. One of the two
+// markers, or else the journal, must have its hash.
 func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, error) {
 	if path.Base(key) != manifestName {
 		key = objstore.JoinKey(key, manifestName)
@@ -160,9 +173,11 @@ func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, erro
 		return nil, Ref{}, fmt.Errorf("%s: %w", key, err)
 	}
 	marker, err := objstore.ReadAll(ctx, o.Store, MarkerKey(m.Pipeline, m.Epoch))
-	if errors.Is(err, objstore.ErrNotFound) { // its leader was lost before the first marker, and the next one finished it
+	// A leader may have been lost before it wrote the first marker. Its successor then writes only the second.
+	if errors.Is(err, objstore.ErrNotFound) {
 		marker, err = objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, m.Epoch))
 	}
+	// The periodic checkpoints of a job that may skip checkpoints have no markers at all.
 	if errors.Is(err, objstore.ErrNotFound) {
 		var hash string
 		hash, _, err = o.lookUpJournal(ctx, m)

@@ -7,7 +7,19 @@ import (
 	"github.com/weirstream/weir/internal/retry"
 )
 
-// openIfDue emits OpenEpoch when one is due and may be taken.
+// This file decides when the checkpoint coordinator opens the next epoch (checkpoint). In order of priority, that is:
+//
+//   - the Final epoch, once all subtasks have ended;
+//   - the oldest request, such as a savepoint, which does not wait for any timer;
+//   - a periodic checkpoint when its interval has passed, unless a probe finds the job unchanged (skip.go).
+//
+// Invariants:
+//   - Checkpoints never overlap. None is opened while another is in progress, or while Options.MaxUnfinished complete
+//     epochs wait for the commits of their sinks.
+//   - The interval counts from start to start, so late ticks do not add up. Missed intervals are not made up for.
+//   - A periodic checkpoint respects Options.MinPause, and an exponential backoff after repeated aborts.
+
+// openIfDue emits OpenEpoch if an epoch is due and may be opened. For a periodic one, it may emit a Probe instead.
 func (c *Coordinator) openIfDue(now time.Time) []Effect {
 	if !c.mayOpen() {
 		return nil
@@ -22,19 +34,20 @@ func (c *Coordinator) openIfDue(now time.Time) []Effect {
 		c.requests = c.requests[1:]
 	case now.Before(c.nextDue(now)):
 		return nil
+	// A checkpoint that new input has asked for (pace.go) is never skipped.
 	case !c.pace.early && !c.pace.round && c.maySkip(now):
 		return c.sendProbe(now)
 	default:
 		r, start = request{kind: Periodic}, c.nextIntervalStart(now)
 	}
-	c.idle.forbidSkip()
+	c.idle.forbidSkip() // until this epoch completes, a probe has no checkpoint to compare with
 	r.previousStart, c.intervalStart = c.intervalStart, start
 	c.opening, c.pace.round = &r, false
 	return []Effect{OpenEpoch{Attempt: c.attempt, Kind: r.kind}}
 }
 
-// nextIntervalStart returns the time from which the interval after a periodic checkpoint counts. The gap holds from start to
-// start: that one was noticed a little late does not put off all that follow.
+// nextIntervalStart returns the time from which the interval counts after a periodic checkpoint that starts now. If the
+// checkpoint is only slightly late, that is the time at which it was due, so that the schedule does not drift.
 func (c *Coordinator) nextIntervalStart(now time.Time) time.Time {
 	every := c.interval(now)
 	late := now.Sub(c.intervalStart) - every
@@ -44,7 +57,7 @@ func (c *Coordinator) nextIntervalStart(now time.Time) time.Time {
 	return now
 }
 
-// maxDrift is the most by which an epoch may be late without moving the next.
+// maxDrift is the most by which an epoch may be late without moving the next one.
 const maxDrift = 100 * time.Millisecond
 
 const (
@@ -52,12 +65,12 @@ const (
 	backoffMax   = 30 * time.Second
 )
 
-// backoff returns how long no epoch is opened after one was aborted, the third in a row or
-// later: twice as long with each, for what they made, files and open transactions, is kept
-// until one completes. An epoch that a user asks for does not wait.
+// backoff returns the pause after an aborted epoch. It starts with the third abort in a row, and doubles with each
+// further one. The files and open transactions of aborted epochs are kept until an epoch completes, so they must not
+// pile up during an outage. Requested epochs do not wait for it.
 func (c *Coordinator) backoff() time.Duration {
 	if c.failures < 3 {
-		return 0 // it may have been bad luck
+		return 0 // one or two aborts may be bad luck
 	}
 	first := backoffFirst
 	if c.opts.Interval > 0 {
@@ -66,26 +79,27 @@ func (c *Coordinator) backoff() time.Duration {
 	return retry.Policy{First: first, Max: backoffMax}.Pause(1 + min(c.failures-3, 20))
 }
 
-// mayOpen tells whether nothing but time keeps the next epoch from being opened.
+// mayOpen reports whether only time keeps the next epoch from being opened.
 func (c *Coordinator) mayOpen() bool {
 	return c.running && c.opening == nil && c.pending == nil && len(c.unfinished) < c.opts.MaxUnfinished && c.finalEpoch == 0 && !c.stopping
 }
 
-// nextDue returns when the next periodic epoch may be opened.
+// nextDue returns the earliest time for the next periodic epoch.
 func (c *Coordinator) nextDue(now time.Time) time.Time {
 	every := c.interval(now)
-	if every == math.MaxInt64 {
+	if every == math.MaxInt64 { // periodic checkpoints are off
 		return now.Add(every)
 	}
 	due := c.intervalStart.Add(every)
 	switch {
-	case c.idle.changed, c.pace.early:
+	case c.idle.changed, c.pace.early: // a probe has found a change, or new input asks for a checkpoint
 		due = now
 	case len(c.idle.unanswered) > 0:
 		due = c.idle.sent.Add(c.opts.RepeatCommit) // by then the probe counts as lost
-	case every == c.opts.Interval:
+	case every == c.opts.Interval: // an interval that was shortened for the end of an input is not stretched
 		due = c.pace.postpone(due)
 	}
+	// These lower bounds hold even for a checkpoint that is due at once.
 	for _, later := range [...]time.Time{c.lastEpochEnd.Add(max(c.opts.MinPause, c.backoff())), c.postponedUntil, c.earliestWhileLoading()} {
 		if later.After(due) {
 			due = later
@@ -94,8 +108,8 @@ func (c *Coordinator) nextDue(now time.Time) time.Time {
 	return due
 }
 
-// Wait returns how long nothing can happen without an event but Ticks that find
-// nothing due, and at most atMost: a driver that ticks then opens epochs in time.
+// Wait returns how long the driver may sleep before the next Tick, up to atMost, so that the next periodic epoch is
+// opened on time.
 func (c *Coordinator) Wait(now time.Time, atMost time.Duration) time.Duration {
 	if !c.mayOpen() {
 		return atMost
@@ -103,9 +117,11 @@ func (c *Coordinator) Wait(now time.Time, atMost time.Duration) time.Duration {
 	return max(0, min(atMost, c.nextDue(now).Sub(now)))
 }
 
-// interval returns the gap between two checkpoints. When an input has ended, they come sooner until one that was
-// opened since is complete, so that sinks commit its last rows. While a subtask waits for its commits, they also do for
-// some seconds.
+// interval returns the current gap between two periodic checkpoints, or math.MaxInt64 if there are none.
+//
+// Sinks publish their last rows only with a checkpoint. So when a subtask's input has ended, the gap is shortened until
+// an epoch that was opened afterwards is complete. It also stays short for some seconds while a subtask waits for its
+// commit.
 func (c *Coordinator) interval(now time.Time) time.Duration {
 	const soon, tail, recently = 100 * time.Millisecond, time.Second, 5 * time.Second
 	want := c.opts.Interval
@@ -116,9 +132,9 @@ func (c *Coordinator) interval(now time.Time) time.Duration {
 	case len(c.ended) == 0 && len(c.awaitingEpoch) == 0:
 		return want
 	case len(c.awaitingEpoch) > 0 && now.Sub(c.lastSubtaskEnd) < recently, !c.lastSubtaskEnd.Before(c.coveredUntil):
-		return min(want, max(soon, 3*c.lastDuration))
+		return min(want, max(soon, 3*c.lastDuration)) // checkpoints take at most about a third of the time
 	case c.opts.Interval < 0:
-		return tail
+		return tail // once a subtask has ended, even a job without periodic checkpoints takes them
 	}
 	return want
 }

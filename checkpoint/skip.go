@@ -8,28 +8,32 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// When a periodic checkpoint is due, the coordinator first probes the subtasks. It skips the checkpoint only if every
-// one of them answers that very probe with "unchanged". A change, a lost message and a silent node all lead to an
-// ordinary checkpoint.
+// This file lets the checkpoint coordinator skip the periodic checkpoints of an idle job, which would only repeat the
+// last one. Flink has no counterpart.
 //
-// A subtask that has changed stays so until its next barrier. So if all answers are "unchanged", the newest
-// checkpoint had the whole job at the moment when the probe was sent, and no row was in flight.
+// When a periodic checkpoint is due, the coordinator first probes the subtasks. It skips the checkpoint only if every
+// one of them answers that very probe with "unchanged". A change, a lost message and a silent task manager all lead to
+// an ordinary checkpoint.
+//
+// This is safe because a subtask that has changed reports so until its next barrier. So if all answers are "unchanged",
+// the newest checkpoint had the state of the whole job at the moment when the probe was sent, and no row was in flight.
 
-// idleState is what the coordinator knows of the time since the newest complete epoch.
+// idleState is what the coordinator knows about the time since the newest complete epoch (checkpoint).
 type idleState struct {
-	allows control.Allowance // by all parts of that epoch
+	allows control.Allowance // the protocol shortcuts that all parts of that epoch permit
 
-	// probe is the newest one. Its Since is 0 if the next checkpoint must be taken: another epoch was opened, subtasks
-	// have restarted, or this coordinator has completed none in this attempt.
+	// probe identifies the newest probe. Its Since is the epoch with which subtasks compare. Since is 0 if the next
+	// checkpoint must be taken, for example because another epoch was opened, subtasks have restarted, or this
+	// coordinator has completed no epoch in this attempt.
 	probe      control.ProbeID
-	sent       time.Time
-	unanswered map[dataflow.SubtaskID]bool // for their answers; empty if no probe is under way
-	changed    bool                        // a subtask needs a checkpoint now
+	sent       time.Time                   // when that probe was sent
+	unanswered map[dataflow.SubtaskID]bool // empty if no probe is under way
+	changed    bool                        // a subtask has reported a change, so a checkpoint is due now
 
 	asOf time.Time // see IdleAsOf
 }
 
-// forbidSkip makes the next checkpoint one that is not skipped.
+// forbidSkip makes sure that the next checkpoint is taken. Answers to a probe that is under way no longer count.
 func (s *idleState) forbidSkip() { s.probe, s.unanswered, s.changed = control.ProbeID{}, nil, false }
 
 // Allows returns the shortcuts that the newest complete epoch of the attempt permits.
@@ -46,17 +50,19 @@ func (c *Coordinator) resetIdleState(p *pendingEpoch) {
 		c.idle.probe.Since = p.epoch
 	}
 	for _, part := range p.parts {
-		if part.Finished && !c.ended[part.Subtask] { // it ends when it hears that the epoch is finished
+		// This subtask ends only when it is notified that the epoch is finished, so that notification must not be
+		// delayed.
+		if part.Finished && !c.ended[part.Subtask] {
 			c.idle.allows &^= control.AllowLateFinish
 		}
 	}
 }
 
-// maySkip reports whether the periodic checkpoint that is due depends on a probe. While a commit fails or hangs,
-// checkpoints are taken, so that the job reports it and runs into its commit timeout as a busy one does.
+// maySkip reports whether a probe may decide about the periodic checkpoint that is due. While a commit fails or hangs,
+// checkpoints are taken, so that an idle job reports the problem and reaches its commit timeout as a busy one does.
 func (c *Coordinator) maySkip(now time.Time) bool {
 	stuck := len(c.unfinished) > 0 && (len(c.unfinished[0].failures) > 0 || now.Sub(c.lastEpochEnd) >= slowThreshold)
-	unanswered := len(c.idle.unanswered) > 0
+	unanswered := len(c.idle.unanswered) > 0 // the last probe has timed out
 	return c.idle.probe.Since != 0 && !c.idle.changed && !unanswered && !stuck
 }
 
@@ -70,14 +76,15 @@ func (c *Coordinator) sendProbe(now time.Time) []Effect {
 	return []Effect{Probe{s.probe}}
 }
 
+// handleProbed opens an epoch at the first report of a change, and emits Skipped when all subtasks are unchanged.
 func (c *Coordinator) handleProbed(now time.Time, ev Probed) []Effect {
 	s := &c.idle
-	if ev.Changed && ev.ID.Since == s.probe.Since {
+	if ev.Changed && ev.ID.Since == s.probe.Since { // a change counts whichever probe since that epoch it answers
 		s.changed = true
 		return c.openIfDue(now)
 	}
 	if ev.ID != s.probe || len(s.unanswered) == 0 || s.changed {
-		return nil // late or doubled
+		return nil // late or a duplicate
 	}
 	for _, id := range ev.Unchanged {
 		delete(s.unanswered, id)
@@ -85,6 +92,7 @@ func (c *Coordinator) handleProbed(now time.Time, ev Probed) []Effect {
 	if len(s.unanswered) > 0 {
 		return nil
 	}
+	// The skipped checkpoint counts as one that was taken when the probe was sent.
 	c.intervalStart, c.coveredUntil = c.nextIntervalStart(s.sent), s.sent
 	if len(c.unfinished) == 0 {
 		s.asOf = s.sent
@@ -92,7 +100,8 @@ func (c *Coordinator) handleProbed(now time.Time, ev Probed) []Effect {
 	return []Effect{Skipped{}}
 }
 
-// CommittedAsOf returns the last time up to which all that the job has read is known to be committed, or zero.
+// CommittedAsOf returns the latest time up to which all that the job has read is known to be committed, or zero. That
+// is the start of the newest finished epoch, or IdleAsOf if that is later.
 func (c *Coordinator) CommittedAsOf() time.Time {
 	for _, s := range slices.Backward(c.stats) {
 		if !s.Started.After(c.IdleAsOf()) {

@@ -2,13 +2,17 @@ package checkpoint
 
 import "time"
 
-// Waited returns how long the pending epoch has waited for its parts, or 0 if none does. Epochs that timed out
+// This file reports how long a checkpoint has been waiting for its subtasks. The job's driver uses that to detect a
+// stalled checkpoint, for example one whose barrier is stuck behind backpressure. Nothing here changes the coordinator.
+
+// Waited returns how long the pending epoch has waited for its parts, or 0 if no epoch waits. Epochs that timed out
 // just before it count too, because a short timeout must not hide a barrier that never arrives.
 func (c *Coordinator) Waited(now time.Time) time.Duration {
 	if c.pending == nil || c.pending.publishing {
 		return 0
 	}
 	waited := now.Sub(c.pending.opened)
+	// The last statistic is the pending epoch's, and the c.failures before it are those of the consecutive aborts.
 	for _, s := range c.stats[max(0, len(c.stats)-1-c.failures):] {
 		if s.Status == "aborted" && s.Duration >= c.opts.Timeout {
 			waited += s.Duration
