@@ -187,7 +187,8 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 func (c *Coordinator) tick(now time.Time) (out []Effect) {
 	p := c.pending
 	if p != nil && !p.publishing && now.Sub(p.advanced) >= c.opts.Timeout {
-		out = append(out, c.abort(now, fmt.Sprintf("timed out after %v waiting for %v", c.opts.Timeout, slices.SortedFunc(maps.Keys(p.unacked), compareSubtasks)))...)
+		missing := slices.SortedFunc(maps.Keys(p.unacked), compareSubtasks)
+		out = append(out, c.abort(now, fmt.Sprintf("timed out after %v waiting for %v", c.opts.Timeout, missing))...)
 	}
 	out = append(out, c.sendCommit(now, false)...)
 	fail := c.checkCommitTimeout(now)
@@ -202,7 +203,8 @@ func (c *Coordinator) handleDeployed(now time.Time, ev Deployed) []Effect {
 	c.attempt, c.subtasks = ev.Attempt, slices.SortedFunc(slices.Values(ev.Subtasks), compareSubtasks)
 	c.ended, c.awaitingEpoch = map[dataflow.SubtaskID]bool{}, map[dataflow.SubtaskID]bool{}
 	c.running, c.stopping, c.wantFinal, c.finalEpoch, c.failures = false, false, false, 0, 0
-	c.unfinished, c.lastComplete, c.blockedSince, c.commitTimedOut, c.postponedUntil = nil, 0, time.Time{}, false, time.Time{}
+	c.unfinished, c.blockedSince, c.commitTimedOut = nil, time.Time{}, false
+	c.lastComplete, c.postponedUntil = 0, time.Time{}
 	for _, u := range ev.Unfinished {
 		c.unfinished = append(c.unfinished, newCommittingEpoch(u))
 	}
@@ -307,8 +309,8 @@ func (c *Coordinator) handleCompleted(now time.Time, ev Completed) []Effect {
 	if ev.Err != nil {
 		return c.abort(now, ev.Err.Error())
 	}
-	c.pending, c.lastEpochEnd, c.failures, c.lastComplete, c.lastDuration, c.coveredUntil = nil, now, 0, p.epoch, now.Sub(p.opened), p.opened
-	c.abortCause = ""
+	c.pending, c.lastEpochEnd, c.failures, c.abortCause = nil, now, 0, ""
+	c.lastComplete, c.lastDuration, c.coveredUntil = p.epoch, now.Sub(p.opened), p.opened
 	c.resetIdleState(p)
 	m := Manifest{Parts: p.parts}
 	total, fresh := m.Bytes()

@@ -26,7 +26,8 @@ func (c *Coordinator) blockedByCommits(now time.Time) bool {
 	// A slow pending epoch counts too. A sink may refuse rows while earlier ones wait for their commit, and the barrier
 	// is then stuck behind those rows.
 	pendingIsSlow := c.pending != nil && now.Sub(c.pending.opened) >= slowThreshold
-	return len(c.unfinished) > 0 && (pendingIsSlow || len(c.unfinished) >= c.opts.MaxUnfinished || !c.running || c.finalEpoch != 0 || c.stopping)
+	return len(c.unfinished) > 0 &&
+		(pendingIsSlow || len(c.unfinished) >= c.opts.MaxUnfinished || !c.running || c.finalEpoch != 0 || c.stopping)
 }
 
 // checkCommitTimeout maintains blockedSince, and emits Fail once if failing commits have blocked the job for too long.
@@ -139,7 +140,8 @@ func (c *Coordinator) commitTrouble(now time.Time) string {
 	if len(u.failures) == 0 { // no commit has failed, but one may be slow
 		since := now.Sub(c.blockedSince)
 		if !c.blockedSince.IsZero() && len(u.uncommitted) > 0 && since >= slowThreshold {
-			return fmt.Sprintf("sink %q has not committed epoch %d yet, and no checkpoint is taken since %v", slices.Sorted(maps.Keys(u.uncommitted))[0], u.Epoch, since.Round(time.Second))
+			return fmt.Sprintf("sink %q has not committed epoch %d yet, and no checkpoint is taken since %v",
+				slices.Sorted(maps.Keys(u.uncommitted))[0], u.Epoch, since.Round(time.Second))
 		}
 		return ""
 	}
@@ -150,7 +152,8 @@ func (c *Coordinator) commitTrouble(now time.Time) string {
 	case c.opts.CommitTimeout < 0:
 		return fmt.Sprintf("%s; it is tried again, and no checkpoint is taken meanwhile", text)
 	}
-	return fmt.Sprintf("%s; it is tried again, no checkpoint is taken meanwhile, and the job stops in %v", text, c.commitTimeLeft(now).Round(time.Second))
+	return fmt.Sprintf("%s; it is tried again, no checkpoint is taken meanwhile, and the job stops in %v",
+		text, c.commitTimeLeft(now).Round(time.Second))
 }
 
 // Retries reports whether the last checkpoint of the attempt was aborted.

@@ -65,7 +65,8 @@ func (s *Source) WriteFolder(ctx context.Context, to Objects) error {
 	if err != nil {
 		return err
 	}
-	if err := to.reserveFolder(ctx, summary{folderVersion, repacked.Pipeline, repacked.Epoch, hash, s.Committed}); err != nil {
+	err = to.reserveFolder(ctx, summary{folderVersion, repacked.Pipeline, repacked.Epoch, hash, s.Committed})
+	if err != nil {
 		return err
 	}
 	if _, err := s.CopyFiles(ctx, to, ""); err != nil {

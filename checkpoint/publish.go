@@ -191,7 +191,8 @@ func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, erro
 	}
 	ref := Ref{Epoch: m.Epoch, Kind: m.Kind, Key: key, Hash: HashOf(b), Bytes: int64(len(b))}
 	if string(marker) != ref.Hash {
-		return nil, Ref{}, &CorruptError{Object: key, Epoch: m.Epoch, Err: fmt.Errorf("its hash is %s, its marker says %s", ref.Hash, marker)}
+		return nil, Ref{}, &CorruptError{Object: key, Epoch: m.Epoch,
+			Err: fmt.Errorf("its hash is %s, its marker says %s", ref.Hash, marker)}
 	}
 	return m, ref, nil
 }

@@ -18,7 +18,8 @@ import (
 // and the job must not be heading for its last epoch.
 func (c *Coordinator) Steady() bool {
 	last := func(r request) bool { return r.last }
-	return (c.running || c.inRegionFailover) && !c.wantFinal && c.finalEpoch == 0 && !c.stopping && !slices.ContainsFunc(c.requests, last) &&
+	return (c.running || c.inRegionFailover) && !c.wantFinal && c.finalEpoch == 0 && !c.stopping &&
+		!slices.ContainsFunc(c.requests, last) &&
 		(c.opening == nil || !c.opening.last) && (c.pending == nil || !c.pending.req.last)
 }
 

@@ -81,7 +81,8 @@ func (c *Coordinator) backoff() time.Duration {
 
 // mayOpen reports whether only time keeps the next epoch from being opened.
 func (c *Coordinator) mayOpen() bool {
-	return c.running && c.opening == nil && c.pending == nil && len(c.unfinished) < c.opts.MaxUnfinished && c.finalEpoch == 0 && !c.stopping
+	return c.running && c.opening == nil && c.pending == nil && len(c.unfinished) < c.opts.MaxUnfinished &&
+		c.finalEpoch == 0 && !c.stopping
 }
 
 // nextDue returns the earliest time for the next periodic epoch.
@@ -99,8 +100,9 @@ func (c *Coordinator) nextDue(now time.Time) time.Time {
 	case every == c.opts.Interval: // an interval that was shortened for the end of an input is not stretched
 		due = c.pace.postpone(due)
 	}
+	afterPause := c.lastEpochEnd.Add(max(c.opts.MinPause, c.backoff()))
 	// These lower bounds hold even for a checkpoint that is due at once.
-	for _, later := range [...]time.Time{c.lastEpochEnd.Add(max(c.opts.MinPause, c.backoff())), c.postponedUntil, c.earliestWhileLoading()} {
+	for _, later := range [...]time.Time{afterPause, c.postponedUntil, c.earliestWhileLoading()} {
 		if later.After(due) {
 			due = later
 		}

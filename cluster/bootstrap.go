@@ -31,7 +31,8 @@ func openLogStore(path string) (logStore, error) {
 	err := truncateTornFile(path)
 	if err == nil {
 		var store *raftboltdb.BoltStore
-		store, err = raftboltdb.New(raftboltdb.Options{Path: path, MsgpackUseNewTimeFormat: true, BoltOptions: &bbolt.Options{Timeout: fileLockTimeout}})
+		store, err = raftboltdb.New(raftboltdb.Options{Path: path, MsgpackUseNewTimeFormat: true,
+			BoltOptions: &bbolt.Options{Timeout: fileLockTimeout}})
 		if err == nil {
 			return store, nil
 		}

@@ -85,7 +85,8 @@ func (a *Authority) create(now time.Time) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(createFile(a.SecretFile(), []byte(rand.Text()+"\n"), 0o600), a.writeKeyPair(createFile, "ca", a.cert, a.key))
+	return errors.Join(createFile(a.SecretFile(), []byte(rand.Text()+"\n"), 0o600),
+		a.writeKeyPair(createFile, "ca", a.cert, a.key))
 }
 
 // newAuthority returns a new self-signed root certificate and its key.

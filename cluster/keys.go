@@ -92,12 +92,14 @@ func parseSecrets(path string, text []byte) (all []string, _ error) {
 			continue
 		}
 		if len(line) < minSecretLength {
-			return nil, fmt.Errorf("--secret-file %s: the secret in line %d has %d characters, it needs at least %d", path, i+1, len(line), minSecretLength)
+			return nil, fmt.Errorf("--secret-file %s: the secret in line %d has %d characters, it needs at least %d",
+				path, i+1, len(line), minSecretLength)
 		}
 		all = append(all, line)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("--secret-file %s is empty, and a secret needs at least %d characters", path, minSecretLength)
+		return nil, fmt.Errorf("--secret-file %s is empty, and a secret needs at least %d characters",
+			path, minSecretLength)
 	}
 	return all, nil
 }
@@ -136,7 +138,8 @@ func UserTLS(ca string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: ask an admin of the cluster for its ca.pem, which weir ca created", err)
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error { return verifySignedBy(roots.Get(), s.PeerCertificates[0]) }}, nil
+	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
+		VerifyConnection: func(s tls.ConnectionState) error { return verifySignedBy(roots.Get(), s.PeerCertificates[0]) }}, nil
 }
 
 func verifyOptions(roots *x509.CertPool) x509.VerifyOptions {

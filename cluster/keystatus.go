@@ -70,7 +70,8 @@ func (k *Keys) Status() (s KeyStatus) {
 	if k.tls != nil {
 		c, problem := k.tls.Check()
 		problems = append(problems, problem)
-		s.Certificate, s.Issuer, s.Authorities = describeCertificate(c.certificate().Leaf), describeCertificate(c.issuer), fingerprints(c.authorities)
+		s.Certificate, s.Issuer = describeCertificate(c.certificate().Leaf), describeCertificate(c.issuer)
+		s.Authorities = fingerprints(c.authorities)
 	}
 	if err := errors.Join(problems...); err != nil {
 		s.Problem = err.Error()

@@ -165,26 +165,37 @@ func dialTarget(id raft.ServerID, at raft.ServerAddress) raft.ServerAddress {
 }
 
 // AppendEntries implements raft.Transport.
-func (t nodeTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t nodeTransport) AppendEntries(
+	id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	return t.NetworkTransport.AppendEntries(id, dialTarget(id, at), req, resp)
 }
 
 // RequestVote implements raft.Transport.
-func (t nodeTransport) RequestVote(id raft.ServerID, at raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t nodeTransport) RequestVote(
+	id raft.ServerID, at raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	return t.NetworkTransport.RequestVote(id, dialTarget(id, at), req, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (t nodeTransport) RequestPreVote(id raft.ServerID, at raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t nodeTransport) RequestPreVote(
+	id raft.ServerID, at raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	return t.NetworkTransport.RequestPreVote(id, dialTarget(id, at), req, resp)
 }
 
 // InstallSnapshot implements raft.Transport.
-func (t nodeTransport) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t nodeTransport) InstallSnapshot(
+	id raft.ServerID, at raft.ServerAddress,
+	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	return t.NetworkTransport.InstallSnapshot(id, dialTarget(id, at), req, resp, data)
 }
 
 // TimeoutNow implements raft.Transport.
-func (t nodeTransport) TimeoutNow(id raft.ServerID, at raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t nodeTransport) TimeoutNow(
+	id raft.ServerID, at raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	return t.NetworkTransport.TimeoutNow(id, dialTarget(id, at), req, resp)
 }

@@ -83,7 +83,8 @@ func OpenPort(o PortOptions) (*Port, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w: another weir may be running there; choose another address", err)
 	}
-	p := &Port{opts: o, listeners: []net.Listener{l}, kinds: map[string]*kindListener{}, handshaking: conns.NewLobby(conns.MostWaiting)}
+	p := &Port{opts: o, listeners: []net.Listener{l}, kinds: map[string]*kindListener{},
+		handshaking: conns.NewLobby(conns.MostWaiting)}
 	if p.address, err = advertisedAddress(o.Advertise, network, l.Addr().String()); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -245,7 +246,8 @@ func (p *Port) serverHandshake(raw net.Conn) error {
 	p.mu.Unlock()
 	switch {
 	case !strings.HasPrefix(line, greetingPrefix) || !ok:
-		return sendRefusal(c, replyRefused, "this is a port of a Weir cluster, and the caller speaks no version of it that is known here")
+		return sendRefusal(c, replyRefused,
+			"this is a port of a Weir cluster, and the caller speaks no version of it that is known here")
 	// The secret is checked before the kind, so that an outsider does not learn which kinds are served.
 	case !p.opts.Keys.acceptsProof(proof):
 		reason := "it has another cluster secret: give every process the same --secret-file"

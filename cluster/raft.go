@@ -159,7 +159,8 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		others = newPeers(opts.Port, self, opts.Isolated)
 		// MaxRPCsInFlight of 1 turns off the library's pipelining. The pipeline can deadlock when the leader steps down
 		// with requests in flight, and the log could then never be closed.
-		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: handshakeTimeout, Logger: logger, MsgpackUseNewTimeFormat: true})
+		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3,
+			MaxRPCsInFlight: 1, Timeout: handshakeTimeout, Logger: logger, MsgpackUseNewTimeFormat: true})
 		transport = &drainingTransport{ackTransport: ackTransport{nodeTransport{network}, acks}}
 	}
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = timeout, timeout, timeout
@@ -179,7 +180,8 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		}
 		return nil, fmt.Errorf("cluster: start raft: %w", err)
 	}
-	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, acks: acks, peers: others, unreachable: unreachableNodes{nodes: map[raft.ServerID]bool{}}}
+	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, acks: acks, peers: others,
+		unreachable: unreachableNodes{nodes: map[raft.ServerID]bool{}}}
 	r.RegisterObserver(raft.NewObserver(nil, false, l.unreachable.observe))
 	l.elections = newElectionTuner(r, timeout, opts.Port == nil)
 	return l, nil

@@ -91,7 +91,9 @@ type ackTransport struct {
 }
 
 // AppendEntries implements raft.Transport.
-func (t ackTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t ackTransport) AppendEntries(
+	id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	sent := t.acks.nextSeq()
 	err := t.nodeTransport.AppendEntries(id, at, req, resp)
 	if err == nil && resp.Success {

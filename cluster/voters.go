@@ -149,7 +149,8 @@ func (l *Log) Voters() (out []Voter, err error) {
 	l.unreachable.mu.Lock()
 	defer l.unreachable.mu.Unlock()
 	for _, s := range f.Configuration().Servers {
-		out = append(out, Voter{string(s.ID), dialableAddress(string(s.Address)), s.ID == leader, s.Suffrage != raft.Voter, l.unreachable.nodes[s.ID], ""})
+		out = append(out, Voter{string(s.ID), dialableAddress(string(s.Address)), s.ID == leader,
+			s.Suffrage != raft.Voter, l.unreachable.nodes[s.ID], ""})
 	}
 	return out, nil
 }
@@ -184,12 +185,14 @@ func (l *Log) Admit(node, address string) error {
 
 // setAddress records the address of a node. With AddNonvoter, a voter keeps its vote and a new node gets none.
 func (l *Log) setAddress(node, address string) error {
-	return configChangeError(l.raft.AddNonvoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout).Error())
+	f := l.raft.AddNonvoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout)
+	return configChangeError(f.Error())
 }
 
 // Promote gives a node a vote.
 func (l *Log) Promote(node, address string) error {
-	return configChangeError(l.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout).Error())
+	f := l.raft.AddVoter(raft.ServerID(node), raft.ServerAddress(address), 0, configChangeTimeout)
+	return configChangeError(f.Error())
 }
 
 // configChangeError translates the error of a membership change. It returns nil for nil.

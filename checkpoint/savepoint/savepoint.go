@@ -38,7 +38,9 @@ func Open(
 ) (*checkpoint.Source, error) {
 	base, options := splitOptions(location)
 	folder := strings.TrimSuffix(strings.TrimRight(base, "/"), "/manifest.json")
-	source, err := openAndRead(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
+	source, err := openAndRead(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) {
+		return o.ReadFolder(ctx)
+	})
 	// An epoch's folder is not self-contained: its manifest has keys relative to the root of the checkpoint store. So
 	// the store is opened again at that root.
 	match := epochFolder.FindStringSubmatch(folder)
@@ -61,7 +63,10 @@ func Open(
 }
 
 // openAndRead opens the store at root read-only and calls read. On success the store stays open, as part of the result.
-func openAndRead(ctx context.Context, stores objstore.Openers, root string, read func(checkpoint.Objects) (*checkpoint.Source, error)) (*checkpoint.Source, error) {
+func openAndRead(
+	ctx context.Context, stores objstore.Openers, root string,
+	read func(checkpoint.Objects) (*checkpoint.Source, error),
+) (*checkpoint.Source, error) {
 	store, err := stores.OpenReadOnly(ctx, root)
 	if err != nil {
 		return nil, err

@@ -117,7 +117,8 @@ func (g *Gossip) seedsToJoin() (out []string) {
 	for _, seed := range g.opts.Seeds() {
 		seed = strings.TrimSpace(seed)
 		// memberlist takes a seed as NAME/ADDRESS, so a name cannot contain a slash. The transport dials the name.
-		if !strings.Contains(seed, "/") && !slices.ContainsFunc(members, func(n *memberlist.Node) bool { return n.Name == seed }) {
+		if !strings.Contains(seed, "/") &&
+			!slices.ContainsFunc(members, func(n *memberlist.Node) bool { return n.Name == seed }) {
 			out = append(out, seed+"/"+placeholderAddr.String())
 		}
 	}

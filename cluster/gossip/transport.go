@@ -53,7 +53,8 @@ type transport struct {
 }
 
 func newTransport(port *cluster.Port) *transport {
-	t := &transport{port: port, clock: clock.Wall(), packets: make(chan *memberlist.Packet, 64), streams: make(chan net.Conn), sendQueues: map[string]chan []byte{}}
+	t := &transport{port: port, clock: clock.Wall(), packets: make(chan *memberlist.Packet, 64),
+		streams: make(chan net.Conn), sendQueues: map[string]chan []byte{}}
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	t.listeners = [2]net.Listener{port.Take(streamKind), port.Take(packetKind)}
 	t.serve(t.listeners[0], func(c net.Conn) {

@@ -195,7 +195,8 @@ func (k *Keeper) Who(credential string) (Caller, error) {
 	if credential == "" {
 		return Caller{}, errors.New("you are not logged in")
 	}
-	if slices.ContainsFunc(k.secrets(), func(s string) bool { return subtle.ConstantTimeCompare([]byte(credential), []byte(s)) == 1 }) {
+	matches := func(s string) bool { return subtle.ConstantTimeCompare([]byte(credential), []byte(s)) == 1 }
+	if slices.ContainsFunc(k.secrets(), matches) {
 		return Caller{Name: secretName, Role: Admin}, nil
 	}
 	if strings.HasPrefix(credential, passPrefix) { // before tokenPrefix, with which it begins

@@ -42,7 +42,8 @@ func (k *Keeper) Rotate(name string, role Role, lifetime, overlap time.Duration)
 	if err != nil {
 		return "", err
 	}
-	return secret, k.append(entry{Rotate: &rotateCommand{From: old.Hash, To: t, Until: t.Created + overlap.Microseconds()}})
+	until := t.Created + overlap.Microseconds()
+	return secret, k.append(entry{Rotate: &rotateCommand{From: old.Hash, To: t, Until: until}})
 }
 
 // applyRotate returns nil or a refusal. b.mu must be held.

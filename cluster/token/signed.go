@@ -27,7 +27,9 @@ func (k *Keeper) sign(purpose string, text []byte) string {
 func (k *Keeper) verify(purpose, signed string, v any) bool {
 	body, mac, _ := strings.Cut(signed, ".")
 	text, err := base64.RawURLEncoding.DecodeString(body)
-	authentic := slices.ContainsFunc(k.secrets(), func(secret string) bool { return hmac.Equal([]byte(mac), []byte(computeMAC(secret, purpose, text))) })
+	authentic := slices.ContainsFunc(k.secrets(), func(secret string) bool {
+		return hmac.Equal([]byte(mac), []byte(computeMAC(secret, purpose, text)))
+	})
 	return err == nil && authentic && json.Unmarshal(text, v) == nil
 }
 
