@@ -26,8 +26,8 @@ import (
 //
 // Invariants:
 //   - At most one epoch is pending, and epochs only grow.
-//   - A manifest is published only with a part of every subtask. From then on, only a failed write aborts the epoch,
-//     because it may already be recorded as complete.
+//   - A manifest is published only with a part of every subtask. From then on, neither a timeout nor a decline aborts
+//     the epoch, because the Raft log may already have it as complete.
 //   - Commit is emitted only after the epoch's Completed event, for one epoch at a time, oldest first.
 //   - NotifyFinished is emitted only after the epoch's FinishRecorded event.
 //   - Every Request gets exactly one Answer.

@@ -8,7 +8,7 @@ import "time"
 // to one interval of latency. So a job takes its checkpoint early when it has read a commit of its input table
 // (InputRead).
 //
-// The invariant is that the job still takes no more than one periodic checkpoint per interval on average. A token
+// The invariant is that early checkpoints do not raise the average above one checkpoint per interval. A token
 // bucket (pacer) ensures that. Each periodic checkpoint adds one interval to a debt, which time pays off. An early
 // checkpoint is refused while the debt is too high, and the timer runs slightly late while there is any debt.
 //

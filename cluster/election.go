@@ -42,77 +42,77 @@ const maxTimeoutFactor = 8
 // once.
 func newElectionTuner(r *raft.Raft, base time.Duration, alone bool) *electionTuner {
 	ctx, stop := context.WithCancel(context.Background())
-	p := &electionTuner{raft: r, base: base, stop: stop, leaderLost: make(chan struct{}, 1)}
-	r.RegisterObserver(raft.NewObserver(nil, false, p.observe))
+	t := &electionTuner{raft: r, base: base, stop: stop, leaderLost: make(chan struct{}, 1)}
+	r.RegisterObserver(raft.NewObserver(nil, false, t.observe))
 	// The observer only sees changes from now on.
 	leader, _ := r.LeaderWithID()
-	p.setHasLeader(leader != "")
+	t.setHasLeader(leader != "")
 	if alone {
-		p.mu.Lock()
-		p.forceLeaderCheck()
-		p.mu.Unlock()
+		t.mu.Lock()
+		t.forceLeaderCheck()
+		t.mu.Unlock()
 	} else {
-		go p.watchLeaderContact(ctx)
+		go t.watchLeaderContact(ctx)
 	}
-	go p.extendTimeouts(ctx)
-	return p
+	go t.extendTimeouts(ctx)
+	return t
 }
 
 // observe is a raft.FilterFn that is used as a callback. It returns false, because the observer has no channel.
-func (p *electionTuner) observe(o *raft.Observation) bool {
+func (t *electionTuner) observe(o *raft.Observation) bool {
 	if o, ok := o.Data.(raft.LeaderObservation); ok {
-		p.setHasLeader(o.LeaderAddr != "")
+		t.setHasLeader(o.LeaderAddr != "")
 	}
 	return false
 }
 
-func (p *electionTuner) setHasLeader(hasLeader bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.hasLeader = hasLeader
+func (t *electionTuner) setHasLeader(hasLeader bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.hasLeader = hasLeader
 	if hasLeader {
-		p.setTimeouts(p.base)
+		t.setTimeouts(t.base)
 		return
 	}
 	select {
-	case p.leaderLost <- struct{}{}:
+	case t.leaderLost <- struct{}{}:
 	default: // a wake-up is already pending
 	}
 }
 
-// setTimeouts sets the heartbeat and the election timeout. p.mu must be held.
-func (p *electionTuner) setTimeouts(d time.Duration) {
-	c := p.raft.ReloadableConfig()
+// setTimeouts sets the heartbeat and the election timeout. t.mu must be held.
+func (t *electionTuner) setTimeouts(d time.Duration) {
+	c := t.raft.ReloadableConfig()
 	if c.ElectionTimeout != d {
 		c.HeartbeatTimeout, c.ElectionTimeout = d, d
-		_ = p.raft.ReloadConfig(c) // it cannot fail: Raft has accepted base, and d is not below that
+		_ = t.raft.ReloadConfig(c) // it cannot fail: Raft has accepted base, and d is not below that
 	}
 }
 
 // forceLeaderCheck makes a follower check now whether its leader has timed out. The library has no call for that, but
-// it checks whenever the timeout gets shorter, so the timeout is raised by a nanosecond and lowered again. p.mu must be
+// it checks whenever the timeout gets shorter, so the timeout is raised by a nanosecond and lowered again. t.mu must be
 // held.
-func (p *electionTuner) forceLeaderCheck() {
-	p.setTimeouts(p.base + 1)
-	p.setTimeouts(p.base)
+func (t *electionTuner) forceLeaderCheck() {
+	t.setTimeouts(t.base + 1)
+	t.setTimeouts(t.base)
 }
 
 // extendTimeouts keeps the timeouts at a quarter of the time that has passed without a leader, within their bounds. It
 // runs until ctx ends.
-func (p *electionTuner) extendTimeouts(ctx context.Context) {
+func (t *electionTuner) extendTimeouts(ctx context.Context) {
 	for {
 		select {
-		case <-p.leaderLost:
+		case <-t.leaderLost:
 		case <-ctx.Done():
 			return
 		}
-		for since := clock.Wall().Monotonic(); clock.Sleep(ctx, clock.Wall(), p.base) == nil; {
-			p.mu.Lock()
-			hasLeader := p.hasLeader
+		for since := clock.Wall().Monotonic(); clock.Sleep(ctx, clock.Wall(), t.base) == nil; {
+			t.mu.Lock()
+			hasLeader := t.hasLeader
 			if !hasLeader {
-				p.setTimeouts(min(max(p.base, (clock.Wall().Monotonic()-since)/4), maxTimeoutFactor*p.base))
+				t.setTimeouts(min(max(t.base, (clock.Wall().Monotonic()-since)/4), maxTimeoutFactor*t.base))
 			}
-			p.mu.Unlock()
+			t.mu.Unlock()
 			if hasLeader {
 				break
 			}
@@ -121,20 +121,20 @@ func (p *electionTuner) extendTimeouts(ctx context.Context) {
 }
 
 // watchLeaderContact forces a check when the leader has been silent for 1.5 to 1.75 timeouts. It runs until ctx ends.
-func (p *electionTuner) watchLeaderContact(ctx context.Context) {
+func (t *electionTuner) watchLeaderContact(ctx context.Context) {
 	r := rand.New(rand.NewPCG(uint64(clock.Wall().Now().UnixNano()), 0))
-	for left := p.base; clock.Sleep(ctx, clock.Wall(), left) == nil; {
+	for left := t.base; clock.Sleep(ctx, clock.Wall(), left) == nil; {
 		// The random share keeps two followers from becoming candidates at once and splitting the vote.
-		maxSilence := p.base*3/2 + time.Duration(r.Int64N(int64(p.base/4)))
-		left = maxSilence - clock.Wall().Now().Sub(p.raft.LastContact())
+		maxSilence := t.base*3/2 + time.Duration(r.Int64N(int64(t.base/4)))
+		left = maxSilence - clock.Wall().Now().Sub(t.raft.LastContact())
 		if left > 0 {
 			continue
 		}
-		p.mu.Lock()
-		left = p.base
-		if p.hasLeader && p.raft.State() == raft.Follower {
-			p.forceLeaderCheck()
+		t.mu.Lock()
+		left = t.base
+		if t.hasLeader && t.raft.State() == raft.Follower {
+			t.forceLeaderCheck()
 		}
-		p.mu.Unlock()
+		t.mu.Unlock()
 	}
 }

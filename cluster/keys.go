@@ -138,8 +138,8 @@ func UserTLS(ca string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: ask an admin of the cluster for its ca.pem, which weir ca created", err)
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
-		VerifyConnection: func(s tls.ConnectionState) error { return verifySignedBy(roots.Get(), s.PeerCertificates[0]) }}, nil
+	verify := func(s tls.ConnectionState) error { return verifySignedBy(roots.Get(), s.PeerCertificates[0]) }
+	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: verify}, nil
 }
 
 func verifyOptions(roots *x509.CertPool) x509.VerifyOptions {

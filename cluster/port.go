@@ -70,7 +70,7 @@ type Port struct {
 	lastRefusal string // the caller and reason of the last refusal, to avoid logging it repeatedly
 }
 
-// OpenPort starts to listen. Callers are told to wait until Take has registered their kind.
+// OpenPort starts to listen. A connection whose kind Take has not registered yet gets the reply "wait".
 func OpenPort(o PortOptions) (*Port, error) {
 	if err := CheckListen(o.Flag, o.Listen, o.Keys); err != nil {
 		return nil, err

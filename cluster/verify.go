@@ -47,35 +47,35 @@ type ackTracker struct {
 }
 
 // nextSeq returns a sequence number that is greater than all earlier ones.
-func (h *ackTracker) nextSeq() uint64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.seq++
-	return h.seq
+func (a *ackTracker) nextSeq() uint64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.seq++
+	return a.seq
 }
 
-func (h *ackTracker) recordAck(node raft.ServerID, sent uint64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.acked[node] = max(h.acked[node], sent) // responses may arrive out of order
+func (a *ackTracker) recordAck(node raft.ServerID, sent uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.acked[node] = max(a.acked[node], sent) // responses may arrive out of order
 }
 
 // ackedSince reports whether a node has acknowledged a request that was sent after the sequence number since.
-func (h *ackTracker) ackedSince(node raft.ServerID, since uint64) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.acked[node] > since
+func (a *ackTracker) ackedSince(node raft.ServerID, since uint64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.acked[node] > since
 }
 
 // majorityAckedSince reports whether ackedSince holds for more than half of the voters. self always counts.
-func (h *ackTracker) majorityAckedSince(all []raft.Server, self raft.ServerID, since uint64) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (a *ackTracker) majorityAckedSince(all []raft.Server, self raft.ServerID, since uint64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	margin := 0 // the voters that have acknowledged, minus those that have not
 	for _, s := range all {
 		switch {
 		case s.Suffrage != raft.Voter: // a standby does not count either way
-		case s.ID == self || h.acked[s.ID] > since:
+		case s.ID == self || a.acked[s.ID] > since:
 			margin++
 		default:
 			margin--
