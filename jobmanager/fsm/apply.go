@@ -204,11 +204,11 @@ func (m *Machine) Apply(c Command) Result {
 	if c.Term != 0 && c.Term < m.s.Term {
 		return Result{Err: fmt.Errorf("a job manager of term %d leads, this is of term %d: %w", m.s.Term, c.Term, ErrStale)}
 	}
-	subject := m.subject(c)
+	changed := m.changedPipeline(c)
 	r := m.apply(c)
 	if r.Err == nil {
 		m.s.Term = max(m.s.Term, c.Term)
-		m.revise(subject)
+		m.bumpRevision(changed)
 	}
 	return r
 }
@@ -220,29 +220,29 @@ func (m *Machine) apply(c Command) Result {
 	case c.Submit != nil:
 		return m.submit(c.At, c.Submit)
 	case c.Phase != nil:
-		return m.phase(c.At, c.Phase)
+		return m.setPhase(c.At, c.Phase)
 	case c.Attempt != nil:
-		return m.attempt(c.At, c.Attempt)
+		return m.newAttempt(c.At, c.Attempt)
 	case c.Reserve != nil:
-		return m.reserve(c.At, c.Reserve)
+		return m.reserveAttempt(c.At, c.Reserve)
 	case c.Open != nil:
-		return m.open(c.Open)
+		return m.openEpoch(c.Open)
 	case c.Complete != nil:
-		return m.complete(c.At, c.Term, c.Complete)
+		return m.completeEpoch(c.At, c.Term, c.Complete)
 	case c.Finish != nil:
-		return m.finish(c.Finish)
+		return m.finishEpoch(c.Finish)
 	case c.Schemas != nil:
-		return m.schemas(c.Schemas)
+		return m.setSchemas(c.Schemas)
 	case c.Pin != nil:
-		return m.pin(c.Pin)
+		return m.pinEpoch(c.Pin)
 	case c.Drop != nil:
-		return m.drop(c.Drop)
+		return m.dropEpochs(c.Drop)
 	case c.Forget != nil:
-		return m.forget(c.Forget)
+		return m.forgetEpochs(c.Forget)
 	case c.Rescale != nil:
 		return m.rescale(c.At, c.Rescale)
 	case c.Limit != nil:
-		return m.noteLimit(c.At, c.Limit)
+		return m.addScalingLimit(c.At, c.Limit)
 	case c.Replace != nil:
 		return m.replace(c.At, c.Replace)
 	case c.Skip != nil:
@@ -293,7 +293,7 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	if i >= 0 {
 		return Result{Err: fmt.Errorf("savepoint %d of pipeline %q was left behind before its output was committed, and a later job went on from another checkpoint: restore it under a new --name, with tables of its own", p.Epochs[i].Epoch, p.Name)}
 	}
-	q := m.givenUp(j.Restore)
+	q := m.pipelineThatDropped(j.Restore)
 	if q != nil {
 		return Result{Err: fmt.Errorf("epoch %d of pipeline %q was given up meanwhile, its objects may be gone: restore another one", j.Restore.Epoch, q.Name)}
 	}
@@ -301,7 +301,7 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	if c.From != 0 && (last == nil || last.Epoch != c.From) {
 		return Result{Err: fmt.Errorf("epoch %d is no longer the newest checkpoint of pipeline %q, from which the job was to go on: submit it again to see what there is", c.From, p.Name)}
 	}
-	if err := adoptStates(p, c.States); err != nil {
+	if err := mergeStates(p, c.States); err != nil {
 		return Result{Err: err}
 	}
 	j.ID, p.KeyGroups = m.nextID(), j.Plan.KeyGroups
@@ -323,8 +323,8 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	return Result{Job: j.ID}
 }
 
-// givenUp returns the pipeline that gave up what ref names, nil if none did.
-func (m *Machine) givenUp(ref *checkpoint.Ref) *Pipeline {
+// pipelineThatDropped returns the pipeline that gave up what ref names, nil if none did.
+func (m *Machine) pipelineThatDropped(ref *checkpoint.Ref) *Pipeline {
 	if ref == nil {
 		return nil
 	}
@@ -338,9 +338,9 @@ func (m *Machine) givenUp(ref *checkpoint.Ref) *Pipeline {
 	return nil
 }
 
-// adoptStates takes over the numbers and schemas that the rows of a manifest were
+// mergeStates takes over the numbers and schemas that the rows of a manifest were
 // written with. A pipeline that numbers the same states or schemas otherwise cannot read them.
-func adoptStates(p *Pipeline, states []dataflow.StateInfo) error {
+func mergeStates(p *Pipeline, states []dataflow.StateInfo) error {
 	all := slices.Clone(p.States)
 	for _, st := range states {
 		for i, have := range p.States {
@@ -390,13 +390,13 @@ func numberStates(p *Pipeline, g *dataflow.Graph) {
 
 // StatesWith returns States as they will be when the pipeline's job has the graph g.
 func (p *Pipeline) StatesWith(g *dataflow.Graph) []dataflow.StateInfo {
-	then := p.copy()
-	numberStates(then, g)
-	return then.States
+	next := p.copy()
+	numberStates(next, g)
+	return next.States
 }
 
-func (m *Machine) phase(at int64, c *SetPhase) Result {
-	j, err := m.live(c.Job, c.Attempt)
+func (m *Machine) setPhase(at int64, c *SetPhase) Result {
+	j, err := m.liveJob(c.Job, c.Attempt)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -410,12 +410,12 @@ func (m *Machine) phase(at int64, c *SetPhase) Result {
 	if c.Reason != "" {
 		j.Reason = c.Reason
 		if c.Phase == Restarting || c.Phase == Failed {
-			j.failed(at, c.Reason)
+			j.recordFailure(at, c.Reason)
 		}
 	}
 	p := m.s.Pipelines[j.Pipeline]
 	if c.Phase == Running {
-		settle(p, j)
+		confirmRestorePoint(p, j)
 	}
 	if c.Phase.Terminal() {
 		m.s.Ends++
@@ -431,18 +431,18 @@ func (m *Machine) phase(at int64, c *SetPhase) Result {
 // forgetJobs forgets those that were over first, but for the newest keep. A pipeline stays,
 // with the numbers that are never used again, unless it has used none.
 func (m *Machine) forgetJobs(keep int, spare []dataflow.JobID) {
-	var over []*Job
+	var ended []*Job
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
 		j := m.s.Jobs[id]
 		if j.Phase.Terminal() {
-			over = append(over, j)
+			ended = append(ended, j)
 		}
 	}
-	if keep <= 0 || len(over) <= keep {
+	if keep <= 0 || len(ended) <= keep {
 		return
 	}
-	slices.SortStableFunc(over, func(a, b *Job) int { return cmp.Compare(a.Ended, b.Ended) })
-	for _, j := range over[:len(over)-keep] {
+	slices.SortStableFunc(ended, func(a, b *Job) int { return cmp.Compare(a.Ended, b.Ended) })
+	for _, j := range ended[:len(ended)-keep] {
 		if slices.Contains(spare, j.ID) {
 			continue
 		}
@@ -457,8 +457,8 @@ func (m *Machine) forgetJobs(keep int, spare []dataflow.JobID) {
 	}
 }
 
-// live returns the job if it is not over and runs that attempt (0: any).
-func (m *Machine) live(id dataflow.JobID, a dataflow.Attempt) (*Job, error) {
+// liveJob returns the job if it is not over and runs that attempt (0: any).
+func (m *Machine) liveJob(id dataflow.JobID, a dataflow.Attempt) (*Job, error) {
 	j := m.s.Jobs[id]
 	switch {
 	case j == nil:
@@ -471,8 +471,8 @@ func (m *Machine) live(id dataflow.JobID, a dataflow.Attempt) (*Job, error) {
 	return j, nil
 }
 
-func (m *Machine) attempt(at int64, c *NewAttempt) Result {
-	j, err := m.live(c.Job, 0)
+func (m *Machine) newAttempt(at int64, c *NewAttempt) Result {
+	j, err := m.liveJob(c.Job, 0)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -489,8 +489,8 @@ func (m *Machine) attempt(at int64, c *NewAttempt) Result {
 	return Result{Job: j.ID, Attempt: j.Attempt}
 }
 
-func (m *Machine) reserve(at int64, c *Reserve) Result {
-	j, err := m.live(c.Job, 0)
+func (m *Machine) reserveAttempt(at int64, c *Reserve) Result {
+	j, err := m.liveJob(c.Job, 0)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -501,7 +501,7 @@ func (m *Machine) reserve(at int64, c *Reserve) Result {
 	if c.Failed != "" && c.Attempt > p.Attempt { // else the entry came twice
 		j.Reason = c.Failed
 		j.Restarts++
-		j.failed(at, c.Failed)
+		j.recordFailure(at, c.Failed)
 	}
 	if len(c.Left) > 0 {
 		j.Left = c.Left
@@ -510,7 +510,7 @@ func (m *Machine) reserve(at int64, c *Reserve) Result {
 	return Result{Job: j.ID, Attempt: c.Attempt}
 }
 
-func (m *Machine) pipeline(name dataflow.Pipeline) (*Pipeline, error) {
+func (m *Machine) findPipeline(name dataflow.Pipeline) (*Pipeline, error) {
 	p := m.s.Pipelines[name]
 	if p != nil {
 		return p, nil
@@ -518,9 +518,9 @@ func (m *Machine) pipeline(name dataflow.Pipeline) (*Pipeline, error) {
 	return nil, fmt.Errorf("there is no pipeline %q", name)
 }
 
-// stopped returns a job that has no running attempt, for which plan is made.
-func (m *Machine) stopped(id dataflow.JobID, plan *dataflow.Plan) (*Job, error) {
-	j, err := m.live(id, 0)
+// jobForNewPlan returns a job that has no running attempt, for which plan is made.
+func (m *Machine) jobForNewPlan(id dataflow.JobID, plan *dataflow.Plan) (*Job, error) {
+	j, err := m.liveJob(id, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -534,36 +534,36 @@ func (m *Machine) stopped(id dataflow.JobID, plan *dataflow.Plan) (*Job, error) 
 }
 
 func (m *Machine) rescale(at int64, c *Rescale) Result {
-	j, err := m.stopped(c.Job, &c.Plan)
+	j, err := m.jobForNewPlan(c.Job, &c.Plan)
 	if err != nil {
 		return Result{Err: err}
 	}
-	h := handoverOf(j, at, &c.Plan, false)
+	h := describeHandover(j, at, &c.Plan, false)
 	s := c.Scaling
 	if s != nil {
 		j.Options.Autoscale, j.Scaling = s.Bounds, s.Memory
 		h.Text += ": " + s.Reason
 	}
-	m.s.Pipelines[j.Pipeline].note(h)
+	m.s.Pipelines[j.Pipeline].addHandover(h)
 	j.Plan = c.Plan
 	numberStates(m.s.Pipelines[j.Pipeline], &j.Plan.Graph)
 	return Result{Job: j.ID}
 }
 
 func (m *Machine) replace(at int64, c *Replace) Result {
-	j, err := m.stopped(c.Job.ID, &c.Job.Plan)
+	j, err := m.jobForNewPlan(c.Job.ID, &c.Job.Plan)
 	if err != nil {
 		return Result{Err: err}
 	}
 	n := c.Job
-	h := handoverOf(j, at, &n.Plan, true)
+	h := describeHandover(j, at, &n.Plan, true)
 	if j.Options.Autoscale != nil && n.Options.Autoscale == nil {
 		if h.Text != "" {
 			h.Text += ": "
 		}
 		h.Text += AutoscalingOff
 	}
-	m.s.Pipelines[j.Pipeline].note(h)
+	m.s.Pipelines[j.Pipeline].addHandover(h)
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
 	j.Settings, j.Abandoned, j.MergesSources = n.Settings, n.Abandoned, n.MergesSources
 	j.Scaling.Upgraded = j.Scaling.From != 0
@@ -574,7 +574,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 }
 
 func (m *Machine) drain(c *Drain) Result {
-	j, err := m.live(c.Job, 0)
+	j, err := m.liveJob(c.Job, 0)
 	if err != nil {
 		return Result{Err: err}
 	}

@@ -58,8 +58,8 @@ func (p *Pipeline) Record(e dataflow.Epoch) *EpochRecord {
 
 // MayFinishLate reports whether the journal may lack the record that the epoch of m is finished although it is.
 func (p *Pipeline) MayFinishLate(m *checkpoint.Manifest) bool {
-	waits := func(r EpochRecord) bool { return r.Epoch < m.Epoch && !r.Finished && !r.Abandoned }
-	return m.Epoch == p.Completed && m.OnlyViewsCommit() && !slices.ContainsFunc(p.Epochs, waits)
+	olderUncommitted := func(r EpochRecord) bool { return r.Epoch < m.Epoch && !r.Finished && !r.Abandoned }
+	return m.Epoch == p.Completed && m.OnlyViewsCommit() && !slices.ContainsFunc(p.Epochs, olderUncommitted)
 }
 
 // Adopting reports that j starts from a checkpoint of another pipeline or cluster and

@@ -11,8 +11,8 @@ import (
 
 // What becomes of epochs: they are opened, completed, committed and given up.
 
-func (m *Machine) open(c *OpenEpoch) Result {
-	j, err := m.live(c.Job, c.Attempt)
+func (m *Machine) openEpoch(c *OpenEpoch) Result {
+	j, err := m.liveJob(c.Job, c.Attempt)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -28,11 +28,11 @@ func (m *Machine) open(c *OpenEpoch) Result {
 	return Result{Job: j.ID, Attempt: j.Attempt, Epoch: p.Epoch}
 }
 
-func (m *Machine) complete(at int64, term dataflow.Term, c *CompleteEpoch) Result {
+func (m *Machine) completeEpoch(at int64, term dataflow.Term, c *CompleteEpoch) Result {
 	if term == 0 {
 		return Result{Err: fmt.Errorf("the entry that completes epoch %d names no term", c.Ref.Epoch)}
 	}
-	j, err := m.live(c.Job, c.Attempt)
+	j, err := m.liveJob(c.Job, c.Attempt)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -51,18 +51,18 @@ func (m *Machine) complete(at int64, term dataflow.Term, c *CompleteEpoch) Resul
 	if c.Repeats {
 		j.Replay = j.Replay.afterCopy(p.Completed, c.Ref.Epoch)
 	}
-	settle(p, j)
+	confirmRestorePoint(p, j)
 	p.Epochs = append(p.Epochs, EpochRecord{Ref: c.Ref, Term: term, At: at, Bytes: c.Bytes})
 	p.Completed, j.FellBack = c.Ref.Epoch, 0
 	return Result{Job: j.ID, Epoch: c.Ref.Epoch}
 }
 
-// settle makes it final, when rows of j are to flow, that j started elsewhere: what it
+// confirmRestorePoint makes it final, when rows of j are to flow, that j started elsewhere: what it
 // copied becomes the pipeline's, and the epochs that it left behind unfinished are given
 // up, for its writers are about to fence what those had prepared. Not before: a job that
 // never came so far, because a sink refused it perhaps, changed nothing, and the next one
 // may resume them. Savepoints are the user's and stay, marked.
-func settle(p *Pipeline, j *Job) {
+func confirmRestorePoint(p *Pipeline, j *Job) {
 	if p.Completed > j.After {
 		return // it has checkpoints of its own
 	}
@@ -77,14 +77,14 @@ func settle(p *Pipeline, j *Job) {
 			gone = append(gone, rec.Epoch)
 		}
 	}
-	p.giveUp(gone)
+	p.moveToOrphans(gone)
 	if j.Copy != nil {
 		p.Epochs, p.Completed, j.Copy = append(p.Epochs, *j.Copy), j.Copy.Epoch, nil
 	}
 }
 
-// giveUp forgets completed epochs; a sweep may delete their objects.
-func (p *Pipeline) giveUp(gone []dataflow.Epoch) {
+// moveToOrphans forgets completed epochs; a sweep may delete their objects.
+func (p *Pipeline) moveToOrphans(gone []dataflow.Epoch) {
 	p.Epochs = slices.DeleteFunc(p.Epochs, func(e EpochRecord) bool { return slices.Contains(gone, e.Epoch) })
 	for _, e := range gone {
 		i, found := slices.BinarySearch(p.Orphans, e)
@@ -94,8 +94,8 @@ func (p *Pipeline) giveUp(gone []dataflow.Epoch) {
 	}
 }
 
-func (m *Machine) finish(c *FinishEpoch) Result {
-	p, err := m.pipeline(c.Pipeline)
+func (m *Machine) finishEpoch(c *FinishEpoch) Result {
+	p, err := m.findPipeline(c.Pipeline)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -108,8 +108,8 @@ func (m *Machine) finish(c *FinishEpoch) Result {
 	return Result{Err: fmt.Errorf("pipeline %q has no complete epoch %d", c.Pipeline, c.Epoch)}
 }
 
-func (m *Machine) schemas(c *SetSchemas) Result {
-	j, err := m.live(c.Job, c.Attempt)
+func (m *Machine) setSchemas(c *SetSchemas) Result {
+	j, err := m.liveJob(c.Job, c.Attempt)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -126,19 +126,19 @@ func (m *Machine) schemas(c *SetSchemas) Result {
 	return Result{Job: j.ID}
 }
 
-func (m *Machine) drop(c *DropEpochs) Result {
-	p, err := m.pipeline(c.Pipeline)
+func (m *Machine) dropEpochs(c *DropEpochs) Result {
+	p, err := m.findPipeline(c.Pipeline)
 	if err != nil {
 		return Result{Err: err}
 	}
-	if err := m.wanted(p, c.Epochs); err != nil {
+	if err := m.checkNotRestorePoint(p, c.Epochs); err != nil {
 		return Result{Err: err}
 	}
 	j := m.s.Jobs[p.Job]
 	if j != nil && !j.Phase.Terminal() && !c.All {
 		next := p.RestoreRef(j, nil) // not the latest, if that was abandoned
 		for _, rec := range p.Epochs {
-			if slices.Contains(c.Epochs, rec.Epoch) && j.fellBackOver(rec.Epoch) {
+			if slices.Contains(c.Epochs, rec.Epoch) && j.neededForFallback(rec.Epoch) {
 				return Result{Err: fmt.Errorf("a restart of job %s may need epoch %d of pipeline %q, as a checkpoint is damaged: dispose of it after the job's next checkpoint, or cancel the job", j.ID, rec.Epoch, p.Name)}
 			}
 			if slices.Contains(c.Epochs, rec.Epoch) && (!rec.Finished && !rec.Abandoned || rec.Epoch == p.Latest().Epoch || next != nil && rec.Ref == *next) {
@@ -146,17 +146,17 @@ func (m *Machine) drop(c *DropEpochs) Result {
 			}
 		}
 	}
-	if err := p.before(c.Epochs); err != nil {
+	if err := p.checkCommitOrder(c.Epochs); err != nil {
 		return Result{Err: err}
 	}
-	stays := func(e dataflow.Epoch) bool { return p.Pinned(e) && !c.Unpin } // the proposer may not have known of a pin
-	p.giveUp(slices.DeleteFunc(slices.Clone(c.Epochs), stays))
+	staysPinned := func(e dataflow.Epoch) bool { return p.Pinned(e) && !c.Unpin } // the proposer may not have known of a pin
+	p.moveToOrphans(slices.DeleteFunc(slices.Clone(c.Epochs), staysPinned))
 	return Result{}
 }
 
-// before refuses to give up output that is to be committed before a later epoch that is
+// checkCommitOrder refuses to give up output that is to be committed before a later epoch that is
 // kept: its manifest does not repeat the handles.
-func (p *Pipeline) before(gone []dataflow.Epoch) error {
+func (p *Pipeline) checkCommitOrder(gone []dataflow.Epoch) error {
 	var later *EpochRecord
 	for i := range slices.Backward(p.Epochs) {
 		rec := &p.Epochs[i]
@@ -171,9 +171,9 @@ func (p *Pipeline) before(gone []dataflow.Epoch) error {
 	return nil
 }
 
-// wanted refuses to give up what a live job starts from, until it has a checkpoint of
+// checkNotRestorePoint refuses to give up what a live job starts from, until it has a checkpoint of
 // its own.
-func (m *Machine) wanted(p *Pipeline, gone []dataflow.Epoch) error {
+func (m *Machine) checkNotRestorePoint(p *Pipeline, gone []dataflow.Epoch) error {
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
 		j := m.s.Jobs[id]
 		if j.Phase.Terminal() || j.Restore == nil || j.Copy != nil || m.s.Pipelines[j.Pipeline].Completed > j.After {
@@ -189,7 +189,7 @@ func (m *Machine) wanted(p *Pipeline, gone []dataflow.Epoch) error {
 }
 
 func (m *Machine) adopt(at int64, term dataflow.Term, c *Adopt) Result {
-	j, err := m.live(c.Job, 0)
+	j, err := m.liveJob(c.Job, 0)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -205,7 +205,7 @@ func (m *Machine) adopt(at int64, term dataflow.Term, c *Adopt) Result {
 }
 
 func (m *Machine) fallBack(c *FallBack) Result {
-	j, err := m.live(c.Job, c.Attempt)
+	j, err := m.liveJob(c.Job, c.Attempt)
 	if err != nil {
 		return Result{Err: err}
 	}
@@ -213,8 +213,8 @@ func (m *Machine) fallBack(c *FallBack) Result {
 	return Result{Job: j.ID, Epoch: c.Epoch}
 }
 
-func (m *Machine) forget(c *ForgetEpochs) Result {
-	p, err := m.pipeline(c.Pipeline)
+func (m *Machine) forgetEpochs(c *ForgetEpochs) Result {
+	p, err := m.findPipeline(c.Pipeline)
 	if err != nil {
 		return Result{Err: err}
 	}

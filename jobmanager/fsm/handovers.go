@@ -9,17 +9,17 @@ import (
 
 const keptHandovers = 20
 
-// handoverOf describes that j is to go on with a plan, before it has that.
-func handoverOf(j *Job, at int64, plan *dataflow.Plan, code bool) Handover {
+// describeHandover describes that j is to go on with a plan, before it has that.
+func describeHandover(j *Job, at int64, plan *dataflow.Plan, isUpgrade bool) Handover {
 	h := Handover{Job: j.ID, At: at, What: "moved", Text: "its subtasks were placed anew"}
-	if code {
+	if isUpgrade {
 		h.What, h.Text = "upgraded", ""
 	}
 	for _, op := range plan.Graph.Operators {
 		was := j.Plan.Graph.Operator(op.Name)
 		if was != nil && was.Parallelism != op.Parallelism {
 			h.Text = fmt.Sprintf("from parallelism %d to %d", was.Parallelism, op.Parallelism)
-			if !code {
+			if !isUpgrade {
 				h.What = "rescaled"
 			}
 			break
@@ -28,6 +28,6 @@ func handoverOf(j *Job, at int64, plan *dataflow.Plan, code bool) Handover {
 	return h
 }
 
-func (p *Pipeline) note(h Handover) {
+func (p *Pipeline) addHandover(h Handover) {
 	p.Handovers = slices.Concat(p.Handovers[max(0, len(p.Handovers)-keptHandovers+1):], []Handover{h})
 }

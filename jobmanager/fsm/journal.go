@@ -119,8 +119,8 @@ func (m *Machine) Newest(name dataflow.Pipeline) *Job {
 	return newest.copy()
 }
 
-// subject returns the pipeline that a command changes, or "".
-func (m *Machine) subject(c Command) dataflow.Pipeline {
+// changedPipeline returns the pipeline that a command changes, or "".
+func (m *Machine) changedPipeline(c Command) dataflow.Pipeline {
 	var id dataflow.JobID
 	switch {
 	case c.Submit != nil:
@@ -169,9 +169,9 @@ func (m *Machine) subject(c Command) dataflow.Pipeline {
 	return ""
 }
 
-// revise counts a change of a pipeline. Changes before the leader's claim do not count: they could make
+// bumpRevision counts a change of a pipeline. Changes before the leader's claim do not count: they could make
 // a log that is older than the journal look as new.
-func (m *Machine) revise(name dataflow.Pipeline) {
+func (m *Machine) bumpRevision(name dataflow.Pipeline) {
 	p := m.s.Pipelines[name]
 	if p != nil && len(p.Journal.Writers) > 0 && p.Journal.Term == m.s.Term {
 		p.Journal.Revision++
@@ -209,11 +209,11 @@ func (l *Lineage) claim(term dataflow.Term, c *Claim) {
 	if slices.Contains(l.Writers, c.Writer) {
 		return // the entry came twice
 	}
-	since := l.Writers[max(0, slices.Index(l.Writers, c.Seen)):]
-	if len(since) >= keptWriters {
-		since = slices.Concat(since[:1], since[2:])
+	kept := l.Writers[max(0, slices.Index(l.Writers, c.Seen)):]
+	if len(kept) >= keptWriters {
+		kept = slices.Concat(kept[:1], kept[2:])
 	}
-	l.Writers, l.Seq, l.Term = slices.Concat(since, []string{c.Writer}), c.Seq, term
+	l.Writers, l.Seq, l.Term = slices.Concat(kept, []string{c.Writer}), c.Seq, term
 }
 
 // SkipForeign makes the next epoch higher than one that somebody else wrote, and protects the epochs up
@@ -246,7 +246,7 @@ func (m *Machine) inherit(at int64, term dataflow.Term, c *Inherit) Result {
 	m.s.Pipelines[p.Name] = p
 	if old != nil {
 		j := m.s.Jobs[old.Job]
-		if j != nil && (c.Job == nil || !j.same(c.Job)) {
+		if j != nil && (c.Job == nil || !j.sameSubmission(c.Job)) {
 			m.s.Ends++
 			j.Phase, j.Reason, j.Changed, j.Ended, j.Last = Canceled, "the checkpoint store has a later history of the pipeline", at, m.s.Ends, old.Epoch
 		}
@@ -254,7 +254,7 @@ func (m *Machine) inherit(at int64, term dataflow.Term, c *Inherit) Result {
 	if c.Job == nil {
 		return Result{}
 	}
-	j := m.insert(c.Job)
+	j := m.insertJob(c.Job)
 	p.Handovers = slices.Clone(p.Handovers)
 	for i := range p.Handovers {
 		if p.Handovers[i].Job == c.Job.ID {
@@ -263,34 +263,34 @@ func (m *Machine) inherit(at int64, term dataflow.Term, c *Inherit) Result {
 	}
 	if !j.Phase.Terminal() {
 		p.Job = j.ID
-		p.note(Handover{Job: j.ID, At: at, What: "recovered", Text: c.Note})
+		p.addHandover(Handover{Job: j.ID, At: at, What: "recovered", Text: c.Note})
 	}
 	return Result{Job: j.ID}
 }
 
-// same reports whether two records are of one submission. Ids alone do not tell, because each cluster counts from 1.
-func (j *Job) same(other *Job) bool {
+// sameSubmission reports whether two records are of one submission. Ids alone do not tell, because each cluster counts from 1.
+func (j *Job) sameSubmission(other *Job) bool {
 	return j.Pipeline == other.Pipeline && j.Submitted == other.Submitted && j.Request == other.Request
 }
 
-// find returns the log's record of a submission, or nil.
-func (m *Machine) find(j *Job) *Job {
+// findSubmission returns the log's record of a submission, or nil.
+func (m *Machine) findSubmission(j *Job) *Job {
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
-		if m.s.Jobs[id].same(j) {
+		if m.s.Jobs[id].sameSubmission(j) {
 			return m.s.Jobs[id]
 		}
 	}
 	return nil
 }
 
-// insert adds a job from the store, or replaces the log's record of it. It keeps its id if that is free.
-func (m *Machine) insert(stored *Job) *Job {
+// insertJob adds a job from the store, or replaces the log's record of it. It keeps its id if that is free.
+func (m *Machine) insertJob(stored *Job) *Job {
 	j := stored.copy()
 	var number int
-	if _, err := fmt.Sscanf(string(j.ID), jobIDs, &number); err == nil {
+	if _, err := fmt.Sscanf(string(j.ID), jobIDFormat, &number); err == nil {
 		m.s.NextJob = max(m.s.NextJob, number)
 	}
-	known := m.find(j)
+	known := m.findSubmission(j)
 	if known != nil {
 		j.ID = known.ID
 	} else if j.ID == "" || m.s.Jobs[j.ID] != nil {
@@ -304,20 +304,20 @@ func (m *Machine) insert(stored *Job) *Job {
 	return j
 }
 
-const jobIDs = "job-%06d"
+const jobIDFormat = "job-%06d"
 
 func (m *Machine) nextID() dataflow.JobID {
 	m.s.NextJob++
-	return dataflow.JobID(fmt.Sprintf(jobIDs, m.s.NextJob))
+	return dataflow.JobID(fmt.Sprintf(jobIDFormat, m.s.NextJob))
 }
 
 func (m *Machine) recover(term dataflow.Term, c *Recover) Result {
 	ended := slices.DeleteFunc(slices.Clone(c.Jobs), func(j *Job) bool { return j == nil || !j.Phase.Terminal() })
 	slices.SortStableFunc(ended, func(a, b *Job) int { return cmp.Compare(a.Ended, b.Ended) })
 	for _, j := range ended {
-		known := m.find(j)
+		known := m.findSubmission(j)
 		if known == nil || known.Phase.Terminal() {
-			m.insert(j)
+			m.insertJob(j)
 		}
 	}
 	id := &m.s.Identity

@@ -12,8 +12,8 @@ type PinEpoch struct {
 	Until    int64             `json:"until_us"`
 }
 
-func (m *Machine) pin(c *PinEpoch) Result {
-	p, err := m.pipeline(c.Pipeline)
+func (m *Machine) pinEpoch(c *PinEpoch) Result {
+	p, err := m.findPipeline(c.Pipeline)
 	if err != nil {
 		return Result{Err: err}
 	}

@@ -36,9 +36,9 @@ type SetReplay struct {
 	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
 }
 
-// marksWithin is how long a queue may hide committed marks. Kafka does so behind an open transaction of another
+// maxMarkDelay is how long a queue may hide committed marks. Kafka does so behind an open transaction of another
 // producer, for at most 15 minutes by default.
-const marksWithin = 15 * time.Minute
+const maxMarkDelay = 15 * time.Minute
 
 // Due returns the letters for an attempt that starts from an epoch. r may be nil.
 func (r *Replay) Due(restored dataflow.Epoch) []dataflow.Letter {
@@ -82,7 +82,7 @@ func (c *SetReplay) Check(at int64, j *Job, p *Pipeline) error {
 	}
 	recent := map[string]bool{}
 	for _, l := range last.Letters {
-		recent[l.ID] = at-last.At < marksWithin.Microseconds()
+		recent[l.ID] = at-last.At < maxMarkDelay.Microseconds()
 	}
 	for _, l := range c.Letters {
 		if recent[l.ID] {

@@ -42,14 +42,14 @@ func (p *Pipeline) HasNoted(c *ScalingLimit) bool {
 	return false
 }
 
-func (m *Machine) noteLimit(at int64, c *ScalingLimit) Result {
-	j, err := m.live(c.Job, 0)
+func (m *Machine) addScalingLimit(at int64, c *ScalingLimit) Result {
+	j, err := m.liveJob(c.Job, 0)
 	if err != nil {
 		return Result{Err: err}
 	}
 	p := m.s.Pipelines[j.Pipeline]
 	if !p.HasNoted(c) {
-		p.note(Handover{Job: j.ID, At: at, What: notRescaled, Text: c.Reason})
+		p.addHandover(Handover{Job: j.ID, At: at, What: notRescaled, Text: c.Reason})
 	}
 	return Result{Job: j.ID}
 }

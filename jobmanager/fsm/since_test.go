@@ -26,7 +26,7 @@ func TestSince(t *testing.T) {
 		3: {Newer: &inner{}},
 		4: {Old: &inner{Deep: map[string][]*deep{"a": {{}, {New: 1}}}}, Newer: &inner{}},
 	} {
-		if got := newest(reflect.ValueOf(c)); got != want {
+		if got := requiredVersion(reflect.ValueOf(c)); got != want {
 			t.Errorf("%+v is of version %d, want %d", c, got, want)
 		}
 	}
@@ -65,7 +65,7 @@ func fieldsOf(t reflect.Type, seen map[reflect.Type]bool) (out []string) {
 	}
 	seen[t] = true
 	for i := range t.NumField() {
-		if f := t.Field(i); f.IsExported() && f.Tag.Get("json") != "-" && since(f) == 1 {
+		if f := t.Field(i); f.IsExported() && f.Tag.Get("json") != "-" && fieldVersion(f) == 1 {
 			out = append(append(out, t.String()+"."+f.Name), fieldsOf(f.Type, seen)...)
 		}
 	}

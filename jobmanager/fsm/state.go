@@ -86,16 +86,16 @@ type Failure struct {
 }
 
 const (
-	keptFailures = 5
-	keptReason   = 4 << 10 // bytes
+	keptFailures   = 5
+	maxReasonBytes = 4 << 10 // bytes
 )
 
-// failed remembers why an attempt ended.
-func (j *Job) failed(at int64, reason string) {
-	reason = strings.ToValidUTF8(reason[:min(len(reason), keptReason)], "")
-	line := func(s string) string { l, _, _ := strings.Cut(s, "\n"); return l }
+// recordFailure remembers why an attempt ended.
+func (j *Job) recordFailure(at int64, reason string) {
+	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
+	firstLine := func(s string) string { l, _, _ := strings.Cut(s, "\n"); return l }
 	n := len(j.Failures)
-	if n > 0 && line(j.Failures[n-1].Reason) == line(reason) {
+	if n > 0 && firstLine(j.Failures[n-1].Reason) == firstLine(reason) {
 		j.Failures[n-1].Last = at
 		j.Failures[n-1].Times++
 		return
@@ -115,9 +115,9 @@ func (j *Job) Abandons(e dataflow.Epoch) bool {
 	return j.Elsewhere() && e <= j.After && (j.Fresh || j.Adopt != 0 || e > j.Restore.Epoch)
 }
 
-// fellBackOver reports that j, which fell back, may need e: a new job manager finds the way
+// neededForFallback reports that j, which fell back, may need e: a new job manager finds the way
 // from the newest epoch again, and what is missing on it may have been committed.
-func (j *Job) fellBackOver(e dataflow.Epoch) bool {
+func (j *Job) neededForFallback(e dataflow.Epoch) bool {
 	return j.FellBack != 0 && (e == j.FellBack || e > max(j.FellBack, j.After))
 }
 
