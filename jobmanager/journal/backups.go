@@ -20,7 +20,7 @@ type Backup struct {
 	Jobs      []*fsm.Job                 `json:"jobs,omitempty"`      // that have ended
 	Recovered []string                   `json:"recovered,omitempty"` // clusters whose work this one continues
 
-	ends int
+	endedJobs int
 }
 
 // Machines are the state machines of the log that a backup covers, besides that of jobs.
@@ -41,21 +41,21 @@ type Backups struct {
 	c        *Cluster
 	machines Machines
 
-	busy *semaphore.Weighted // held during requests to the store
-	w    writer              // guarded by busy
-	ends int                 // how many jobs had ended at the last backup; guarded by busy
-	rest int                 // calls of Tend that need not list the journal, because it was empty; guarded by busy
+	busy      *semaphore.Weighted // held during requests to the store
+	w         writer              // guarded by busy
+	endedJobs int                 // how many jobs had ended at the last backup; guarded by busy
+	skipTends int                 // calls of Tend that need not list the journal, because it was empty; guarded by busy
 }
 
-// emptyRest is how many calls of Tend lie between two listings while a cluster has nothing to back up.
-const emptyRest = 7
+// emptySkipTends is how many calls of Tend lie between two listings while a cluster has nothing to back up.
+const emptySkipTends = 7
 
 // Backups returns the keeper of this cluster's backups. A leader has one.
 func (c *Cluster) Backups(m Machines) *Backups {
 	return &Backups{c: c, machines: m, busy: semaphore.NewWeighted(1)}
 }
 
-func folderOf(cluster string) string { return clustersFolder + cluster + "/" }
+func clusterFolder(cluster string) string { return clustersFolder + cluster + "/" }
 
 // Open brings the log up to date if it is an older copy. It must succeed before DAGs run.
 func (b *Backups) Open(ctx context.Context) error {
@@ -63,7 +63,7 @@ func (b *Backups) Open(ctx context.Context) error {
 		return err
 	}
 	defer b.busy.Release(1)
-	return b.do(ctx, nil)
+	return b.runAsWriter(ctx, nil)
 }
 
 // Save writes a backup.
@@ -72,7 +72,7 @@ func (b *Backups) Save(ctx context.Context) error {
 		return err
 	}
 	defer b.busy.Release(1)
-	return b.do(ctx, b.save)
+	return b.runAsWriter(ctx, b.save)
 }
 
 // Tend backs up jobs that have ended, notices that another cluster has taken this one's place, and
@@ -81,19 +81,19 @@ func (b *Backups) Tend(ctx context.Context) error {
 	if err := b.busy.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	step := b.w.verify
+	step := b.w.checkOwnership
 	b.c.opts.Look(func(m *fsm.Machine) {
-		if m.Ends() != b.ends {
-			step, b.rest = b.save, 0
+		if m.Ends() != b.endedJobs {
+			step, b.skipTends = b.save, 0
 		}
 	})
-	if b.rest > 0 && b.w.folder == folderOf(b.c.ID()) {
-		b.rest--
+	if b.skipTends > 0 && b.w.folder == clusterFolder(b.c.ID()) {
+		b.skipTends--
 		b.busy.Release(1)
 		return nil
 	}
-	err := b.do(ctx, step)
-	folder, due := b.w.folder, b.w.due()
+	err := b.runAsWriter(ctx, step)
+	folder, due := b.w.folder, b.w.takeTrimPoint()
 	b.busy.Release(1)
 	if err != nil {
 		return err
@@ -101,20 +101,20 @@ func (b *Backups) Tend(ctx context.Context) error {
 	return b.c.trim(ctx, folder, due)
 }
 
-// do calls f if this leader writes the journal, and otherwise claims the journal. b.busy is held.
-func (b *Backups) do(ctx context.Context, f func(context.Context) error) error {
-	if off() || !b.c.opts.Ready() {
+// runAsWriter calls f if this leader writes the journal, and otherwise claims the journal. b.busy is held.
+func (b *Backups) runAsWriter(ctx context.Context, f func(context.Context) error) error {
+	if disabled() || !b.c.opts.Ready() {
 		return nil
 	}
 	key := b.c.key()
-	if b.w.last != nil && b.w.folder == folderOf(clusterOf(key)) {
+	if b.w.last != nil && b.w.folder == clusterFolder(clusterOf(key)) {
 		if f == nil {
 			return nil
 		}
 		if err := f(ctx); !errors.Is(err, errSuperseded) {
 			return err
 		}
-		if err := b.c.rename(ctx, key); err != nil {
+		if err := b.c.rotateKey(ctx, key); err != nil {
 			return err
 		}
 	}
@@ -122,7 +122,7 @@ func (b *Backups) do(ctx context.Context, f func(context.Context) error) error {
 }
 
 func (b *Backups) save(ctx context.Context) error {
-	backup, err := b.take()
+	backup, err := b.snapshot()
 	if err != nil {
 		return err
 	}
@@ -133,43 +133,43 @@ func (b *Backups) save(ctx context.Context) error {
 	if err := b.w.append(ctx, b.c.identity().Backups.Revision, backup); err != nil {
 		return err
 	}
-	b.ends = backup.ends
+	b.endedJobs = backup.endedJobs
 	return nil
 }
 
-func (b *Backups) take() (backup Backup, err error) {
+func (b *Backups) snapshot() (backup Backup, err error) {
 	backup.Machines, err = b.machines.Snapshots()
 	b.c.opts.Look(func(m *fsm.Machine) {
 		backup.Jobs = slices.DeleteFunc(m.Jobs(), func(j *fsm.Job) bool { return !j.Phase.Terminal() })
-		backup.Recovered, backup.ends = m.Identity().Recovered, m.Ends()
+		backup.Recovered, backup.endedJobs = m.Identity().Recovered, m.Ends()
 	})
 	return backup, err
 }
 
 // acquire claims the journal with a backup, unless there is nothing to back up.
 func (b *Backups) acquire(ctx context.Context) error {
-	b.rest = 0
+	b.skipTends = 0
 	if err := b.c.Identify(ctx); err != nil {
 		return err
 	}
-	b.w = writer{c: b.c, folder: folderOf(b.c.ID())}
+	b.w = writer{c: b.c, folder: clusterFolder(b.c.ID())}
 	if b.c.identity().Superseded {
 		if err := b.machines.Yield(ctx); err != nil {
 			return err
 		}
 	}
-	race := &contest{w: &b.w}
-	for race.open() {
-		newest, err := b.c.newest(ctx, b.w.folder)
+	race := &claimRace{w: &b.w}
+	for race.mayRetry() {
+		newest, err := b.c.readNewest(ctx, b.w.folder)
 		switch {
 		case err != nil:
 			return err
-		case newest == nil || b.w.current(b.c.identity().Backups, newest):
+		case newest == nil || b.w.logIsCurrent(b.c.identity().Backups, newest):
 			err = b.claim(ctx, newest)
 		case newest.authentic(b.c.key()):
 			err = b.inherit(ctx, race, newest)
 		default:
-			if err := b.c.rename(ctx, b.c.key()); err != nil {
+			if err := b.c.rotateKey(ctx, b.c.key()); err != nil {
 				return err
 			}
 			return b.acquire(ctx)
@@ -177,50 +177,50 @@ func (b *Backups) acquire(ctx context.Context) error {
 		if !errors.Is(err, objstore.ErrExists) {
 			return err
 		}
-		race.lost(newest)
+		race.recordLoss(newest)
 	}
 	return fmt.Errorf("another cluster keeps writing backups to %s", b.w.folder)
 }
 
 func (b *Backups) claim(ctx context.Context, newest *entry) error {
-	backup, err := b.take()
+	backup, err := b.snapshot()
 	if err != nil {
 		return err
 	}
 	if newest == nil && len(backup.Machines)+len(backup.Jobs)+len(backup.Recovered) == 0 && !b.c.identity().Superseded {
-		b.rest = emptyRest
+		b.skipTends = emptySkipTends
 		return nil // a cluster that was started by mistake leaves nothing to choose from
 	}
-	e := b.w.first(newest, false)
-	if err := b.c.opts.Append(ctx, fsm.Command{Claim: claim(e, newest)}); err != nil {
+	e := b.w.firstEntry(newest, false)
+	if err := b.c.opts.Append(ctx, fsm.Command{Claim: claimCommand(e, newest)}); err != nil {
 		return err
 	}
-	if err := b.w.start(ctx, e, b.c.identity().Backups.Revision, backup); err != nil {
+	if err := b.w.putFirst(ctx, e, b.c.identity().Backups.Revision, backup); err != nil {
 		return err
 	}
-	b.w.last, b.ends = e, backup.ends
+	b.w.last, b.endedJobs = e, backup.endedJobs
 	return nil
 }
 
-// seize starts the next generation of a journal of backups, with the content of its newest entry.
-func (b *Backups) seize(ctx context.Context, race *contest, newest *entry) (*entry, Backup, error) {
+// startGeneration starts the next generation of a journal of backups, with the content of its newest entry.
+func (b *Backups) startGeneration(ctx context.Context, race *claimRace, newest *entry) (*entry, Backup, error) {
 	var backup Backup
-	if err := newest.body(&backup); err != nil {
+	if err := newest.decodeBody(&backup); err != nil {
 		return nil, backup, err
 	}
-	if err := b.c.confirm(ctx); err != nil {
+	if err := b.c.confirmLeadership(ctx); err != nil {
 		return nil, backup, err
 	}
-	if err := race.fence(ctx, newest); err != nil {
+	if err := race.placeFence(ctx, newest); err != nil {
 		return nil, backup, err
 	}
-	e := race.w.first(newest, true)
-	return e, backup, race.w.start(ctx, e, newest.Revision, newest.Body)
+	e := race.w.firstEntry(newest, true)
+	return e, backup, race.w.putFirst(ctx, e, newest.Revision, newest.Body)
 }
 
 // inherit copies this cluster's own newest backup to the log.
-func (b *Backups) inherit(ctx context.Context, race *contest, newest *entry) error {
-	e, backup, err := b.seize(ctx, race, newest)
+func (b *Backups) inherit(ctx context.Context, race *claimRace, newest *entry) error {
+	e, backup, err := b.startGeneration(ctx, race, newest)
 	if err != nil {
 		return err
 	}
@@ -245,12 +245,12 @@ type Stored struct {
 
 // Others returns the newest backups of all other clusters in the store.
 func (b *Backups) Others(ctx context.Context) (all []Stored, err error) {
-	clusters, err := b.c.folders(ctx, clustersFolder)
+	clusters, err := b.c.listFolders(ctx, clustersFolder)
 	if err != nil {
 		return nil, err
 	}
 	for _, id := range slices.DeleteFunc(clusters, func(id string) bool { return id == b.c.ID() }) {
-		e, err := b.c.newest(ctx, folderOf(id))
+		e, err := b.c.readNewest(ctx, clusterFolder(id))
 		if err != nil {
 			return nil, err
 		}
@@ -258,7 +258,7 @@ func (b *Backups) Others(ctx context.Context) (all []Stored, err error) {
 			continue
 		}
 		s := Stored{Cluster: id, At: time.UnixMicro(e.At), Taken: slices.Contains(b.c.identity().Recovered, id)}
-		if err := e.body(&s.Backup); err != nil {
+		if err := e.decodeBody(&s.Backup); err != nil {
 			return nil, err
 		}
 		all = append(all, s)
@@ -275,7 +275,7 @@ func (b *Backups) TakeOver(ctx context.Context, cluster string, restore bool) (e
 	defer b.busy.Release(1)
 	var backup Backup
 	if restore {
-		if backup, err = b.seizeOther(ctx, cluster); err != nil {
+		if backup, err = b.takeOverJournal(ctx, cluster); err != nil {
 			return err
 		}
 		if err := b.machines.Merge(ctx, backup.Machines, b.c.Succeeds(backup)); err != nil {
@@ -285,20 +285,20 @@ func (b *Backups) TakeOver(ctx context.Context, cluster string, restore bool) (e
 	if err := b.c.opts.Append(ctx, fsm.Command{Recover: &fsm.Recover{Jobs: backup.Jobs, Clusters: append(backup.Recovered, cluster)}}); err != nil {
 		return err
 	}
-	return b.do(ctx, b.save)
+	return b.runAsWriter(ctx, b.save)
 }
 
-func (b *Backups) seizeOther(ctx context.Context, cluster string) (Backup, error) {
-	race := &contest{w: &writer{c: b.c, folder: folderOf(cluster)}}
-	for race.open() {
-		newest, err := b.c.newest(ctx, race.w.folder)
+func (b *Backups) takeOverJournal(ctx context.Context, cluster string) (Backup, error) {
+	race := &claimRace{w: &writer{c: b.c, folder: clusterFolder(cluster)}}
+	for race.mayRetry() {
+		newest, err := b.c.readNewest(ctx, race.w.folder)
 		if newest == nil {
 			return Backup{}, err
 		}
-		if _, backup, err := b.seize(ctx, race, newest); !errors.Is(err, objstore.ErrExists) {
+		if _, backup, err := b.startGeneration(ctx, race, newest); !errors.Is(err, objstore.ErrExists) {
 			return backup, err
 		}
-		race.lost(newest)
+		race.recordLoss(newest)
 	}
 	return Backup{}, fmt.Errorf("cluster %s keeps writing backups: try again, or stop it first", cluster)
 }

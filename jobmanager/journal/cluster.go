@@ -79,8 +79,8 @@ func (c *Cluster) Succeeds(b Backup) bool {
 	return slices.ContainsFunc(b.Recovered, func(id string) bool { return slices.Contains(names, id) })
 }
 
-// off reports that a negative control has switched journals off.
-func off() bool { return failpoint.Off(failpoint.Journal) }
+// disabled reports that a negative control has switched journals off.
+func disabled() bool { return failpoint.Off(failpoint.Journal) }
 
 func (c *Cluster) identity() (id fsm.Identity) {
 	c.opts.Look(func(m *fsm.Machine) { id = m.Identity() })
@@ -97,22 +97,22 @@ func (c *Cluster) Identify(ctx context.Context) error {
 	return c.opts.Append(ctx, fsm.Command{Identify: &fsm.Identify{Key: c.opts.Random()}})
 }
 
-// rename gives the cluster a new key, because another cluster has taken its place. It does nothing if
+// rotateKey gives the cluster a new key, because another cluster has taken its place. It does nothing if
 // the old key is already replaced.
-func (c *Cluster) rename(ctx context.Context, old string) error {
+func (c *Cluster) rotateKey(ctx context.Context, old string) error {
 	return c.opts.Append(ctx, fsm.Command{Identify: &fsm.Identify{Key: c.opts.Random(), Replaces: old, Name: clusterOf(old)}})
 }
 
-// confirm fails unless this job manager still leads a cluster that may write journals. The command gives
+// confirmLeadership fails unless this job manager still leads a cluster that may write journals. The command gives
 // the cluster its key if it has none, and otherwise changes nothing.
-func (c *Cluster) confirm(ctx context.Context) error {
+func (c *Cluster) confirmLeadership(ctx context.Context) error {
 	return c.opts.Append(ctx, fsm.Command{Identify: &fsm.Identify{Key: c.opts.Random()}})
 }
 
-// folders returns the names of the folders directly below a prefix, with one request for each.
-func (c *Cluster) folders(ctx context.Context, prefix string) (names []string, err error) {
+// listFolders returns the names of the folders directly below a prefix, with one request for each.
+func (c *Cluster) listFolders(ctx context.Context, prefix string) (names []string, err error) {
 	for after := ""; ; {
-		page, err := c.page(ctx, prefix, after, 1)
+		page, err := c.listPage(ctx, prefix, after, 1)
 		if err != nil || len(page) == 0 {
 			slices.Sort(names)
 			return names, err
@@ -129,7 +129,7 @@ func (c *Cluster) folders(ctx context.Context, prefix string) (names []string, e
 
 // Names returns the pipelines that have a journal.
 func (c *Cluster) Names(ctx context.Context) (names []dataflow.Pipeline, err error) {
-	found, err := c.folders(ctx, pipelinesFolder)
+	found, err := c.listFolders(ctx, pipelinesFolder)
 	for _, name := range found {
 		names = append(names, dataflow.Pipeline(name))
 	}
@@ -139,7 +139,7 @@ func (c *Cluster) Names(ctx context.Context) (names []dataflow.Pipeline, err err
 // Unjournaled returns the pipelines that have objects in the store, but neither a journal nor a record
 // in the log. An older version of Weir wrote them.
 func (c *Cluster) Unjournaled(ctx context.Context) (names []dataflow.Pipeline, err error) {
-	found, err := c.folders(ctx, "pipelines/")
+	found, err := c.listFolders(ctx, "pipelines/")
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ type entry struct {
 	Body      json.RawMessage `json:"body"`
 
 	seq    uint64
-	sealed envelope // of an entry that was read
+	stored envelope // of an entry that was read
 	next   uint64   // of the newest entry: the first free place after it
 	fence  *entry   // of the newest entry: the first fence that names its writer, or nil
 }
@@ -99,18 +99,18 @@ func (e *entry) encode(key string) ([]byte, error) {
 
 // authentic reports whether an entry that was read was written by a cluster with this key.
 func (e *entry) authentic(key string) bool {
-	return key != "" && hmac.Equal([]byte(e.sealed.MAC), []byte(mac(key, e.sealed.Entry)))
+	return key != "" && hmac.Equal([]byte(e.stored.MAC), []byte(mac(key, e.stored.Entry)))
 }
 
 func decode(folder string, seq uint64, b []byte) (*entry, error) {
 	e, key := &entry{seq: seq}, keyOf(folder, seq)
-	if err := json.Unmarshal(b, &e.sealed); err != nil {
+	if err := json.Unmarshal(b, &e.stored); err != nil {
 		return nil, &DamagedError{key, err}
 	}
-	if checkpoint.HashOf(e.sealed.Entry) != e.sealed.Hash {
+	if checkpoint.HashOf(e.stored.Entry) != e.stored.Hash {
 		return nil, &DamagedError{key, errors.New("its checksum is wrong")}
 	}
-	err := json.Unmarshal(e.sealed.Entry, e)
+	err := json.Unmarshal(e.stored.Entry, e)
 	switch {
 	case e.Version > version:
 		return nil, fmt.Errorf("journal entry %s has version %d, and this weir reads up to %d: use a newer weir", key, e.Version, version)
@@ -122,8 +122,8 @@ func decode(folder string, seq uint64, b []byte) (*entry, error) {
 	return e, nil
 }
 
-// body decodes the content of an entry.
-func (e *entry) body(v any) error {
+// decodeBody decodes the content of an entry.
+func (e *entry) decodeBody(v any) error {
 	if err := json.Unmarshal(e.Body, v); err != nil {
 		return &DamagedError{e.Key, err}
 	}
@@ -139,8 +139,8 @@ func (c *Cluster) get(ctx context.Context, key string) (b []byte, err error) {
 	return b, err
 }
 
-// page lists up to limit objects, and repeats the request after a transient failure.
-func (c *Cluster) page(ctx context.Context, prefix, after string, limit int) (page []objstore.Info, err error) {
+// listPage lists up to limit objects, and repeats the request after a transient failure.
+func (c *Cluster) listPage(ctx context.Context, prefix, after string, limit int) (page []objstore.Info, err error) {
 	err = c.opts.Backoff.Do(ctx, func() (err error) {
 		page, err = c.opts.Store.List(ctx, prefix, after, limit)
 		return err
@@ -151,7 +151,7 @@ func (c *Cluster) page(ctx context.Context, prefix, after string, limit int) (pa
 // list returns the keys of all objects below a prefix.
 func (c *Cluster) list(ctx context.Context, prefix string) (keys []string, err error) {
 	for after := ""; ; after = keys[len(keys)-1] {
-		page, err := c.page(ctx, prefix, after, 0)
+		page, err := c.listPage(ctx, prefix, after, 0)
 		if err != nil {
 			return keys, err
 		}
@@ -172,22 +172,22 @@ func (c *Cluster) read(ctx context.Context, folder string, seq uint64) (*entry, 
 	return decode(folder, seq, b)
 }
 
-// newest returns the last entry of a journal that is not a fence, or nil if it has none.
-func (c *Cluster) newest(ctx context.Context, folder string) (e *entry, err error) {
-	for range races {
+// readNewest returns the last entry of a journal that is not a fence, or nil if it has none.
+func (c *Cluster) readNewest(ctx context.Context, folder string) (e *entry, err error) {
+	for range maxRaces {
 		var keys []string
 		if keys, err = c.list(ctx, folder); err != nil {
 			return nil, err
 		}
-		if e, err = c.newestOf(ctx, folder, keys, 0); !errors.Is(err, objstore.ErrNotFound) { // else it was trimmed meanwhile
+		if e, err = c.readNewestAfter(ctx, folder, keys, 0); !errors.Is(err, objstore.ErrNotFound) { // else it was trimmed meanwhile
 			break
 		}
 	}
 	return e, err
 }
 
-// newestOf is newest for those entries of a listing that come after a sequence number.
-func (c *Cluster) newestOf(ctx context.Context, folder string, keys []string, after uint64) (*entry, error) {
+// readNewestAfter is newest for those entries of a listing that come after a sequence number.
+func (c *Cluster) readNewestAfter(ctx context.Context, folder string, keys []string, after uint64) (*entry, error) {
 	var fences []*entry
 	for _, key := range slices.Backward(keys) {
 		seq := seqOf(folder, key)

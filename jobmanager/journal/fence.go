@@ -18,18 +18,18 @@ import (
 // fenceBody does not decode as the content of any journal, so that an older version cannot restore it.
 const fenceBody = "fence"
 
-// A contest is one leader's attempts to become the writer of a journal.
-type contest struct {
+// A claimRace is one leader's attempts to become the writer of a journal.
+type claimRace struct {
 	w      *writer
 	losses int    // that did not bring the owner closer to a fence
 	seen   uint64 // the newest entry at the last loss
 }
 
-// open reports whether another attempt is worthwhile.
-func (c *contest) open() bool { return c.losses < races }
+// mayRetry reports whether another attempt is worthwhile.
+func (c *claimRace) mayRetry() bool { return c.losses < maxRaces }
 
-// lost records that another writer followed newest, which may be nil.
-func (c *contest) lost(newest *entry) {
+// recordLoss records that another writer followed newest, which may be nil.
+func (c *claimRace) recordLoss(newest *entry) {
 	if newest == nil || newest.fence == nil || newest.seq <= c.seen {
 		c.losses++
 	}
@@ -38,9 +38,9 @@ func (c *contest) lost(newest *entry) {
 	}
 }
 
-// fence limits how far the writer of newest can get, once it has won a race. If the writer passes the place before
+// placeFence limits how far the writer of newest can get, once it has won a race. If the writer passes the place before
 // the fence is there, the next fence is twice as far ahead.
-func (c *contest) fence(ctx context.Context, newest *entry) error {
+func (c *claimRace) placeFence(ctx context.Context, newest *entry) error {
 	if c.losses == 0 || newest == nil || newest.fence != nil {
 		return nil
 	}
@@ -64,5 +64,5 @@ func (e *entry) noteFences(fences []*entry) {
 	}
 }
 
-// stopped reports whether the writer of the newest entry has reached its fence.
-func (e *entry) stopped() bool { return e.fence != nil && e.fence.seq < e.next }
+// reachedFence reports whether the writer of the newest entry has reached its fence.
+func (e *entry) reachedFence() bool { return e.fence != nil && e.fence.seq < e.next }

@@ -15,16 +15,16 @@ import (
 // Older versions of Weir wrote no journal. Their manifests and markers are all that tells a pipeline's
 // history, and they wrote the markers while the sinks were already committing.
 
-// listing is the objects of a pipeline's epochs.
-type listing struct {
+// epochListing is the objects of a pipeline's epochs.
+type epochListing struct {
 	name    dataflow.Pipeline
 	keys    map[string]bool
 	epochs  []dataflow.Epoch // that have a manifest, the newest first
 	highest dataflow.Epoch   // that has any object
 }
 
-func (c *Cluster) listEpochs(ctx context.Context, name dataflow.Pipeline) (listing, error) {
-	l := listing{name: name, keys: map[string]bool{}}
+func (c *Cluster) listEpochs(ctx context.Context, name dataflow.Pipeline) (epochListing, error) {
+	l := epochListing{name: name, keys: map[string]bool{}}
 	keys, err := c.list(ctx, checkpoint.EpochsDir(name))
 	published := map[dataflow.Epoch]bool{}
 	for _, key := range keys {
@@ -40,14 +40,14 @@ func (c *Cluster) listEpochs(ctx context.Context, name dataflow.Pipeline) (listi
 	return l, err
 }
 
-// A found epoch is one that has a manifest.
-type found struct {
+// A storedEpoch epoch is one that has a manifest.
+type storedEpoch struct {
 	fsm.EpochRecord
 	manifest *checkpoint.Manifest // nil if it is damaged or gone
 	complete bool
 }
 
-func (c *Cluster) find(ctx context.Context, l listing, e dataflow.Epoch) (f found, err error) {
+func (c *Cluster) readEpoch(ctx context.Context, l epochListing, e dataflow.Epoch) (f storedEpoch, err error) {
 	key := checkpoint.ManifestKey(l.name, e)
 	b, err := c.get(ctx, key)
 	if errors.Is(err, objstore.ErrNotFound) {
@@ -74,9 +74,9 @@ func (c *Cluster) find(ctx context.Context, l listing, e dataflow.Epoch) (f foun
 	return f, nil
 }
 
-// older returns the history of a pipeline without a journal if it is newer than the log's record, and
+// historyFromMarkers returns the history of a pipeline without a journal if it is newer than the log's record, and
 // otherwise nil. The record must have been read after the listing.
-func (c *Cluster) older(ctx context.Context, l listing, known Record) (*History, error) {
+func (c *Cluster) historyFromMarkers(ctx context.Context, l epochListing, known Record) (*History, error) {
 	p := known.Pipeline
 	if p == nil {
 		p = &fsm.Pipeline{Name: l.name, NextState: 1}
@@ -87,7 +87,7 @@ func (c *Cluster) older(ctx context.Context, l listing, known Record) (*History,
 	if unknown < 0 {
 		return nil, nil
 	}
-	newest, err := c.find(ctx, l, l.epochs[unknown])
+	newest, err := c.readEpoch(ctx, l, l.epochs[unknown])
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (c *Cluster) older(ctx context.Context, l listing, known Record) (*History,
 		if e <= p.Completed {
 			break
 		}
-		f, err := c.find(ctx, l, e)
+		f, err := c.readEpoch(ctx, l, e)
 		if err != nil {
 			return nil, err
 		}
@@ -111,7 +111,7 @@ func (c *Cluster) older(ctx context.Context, l listing, known Record) (*History,
 			continue
 		}
 		if len(tail) == 0 {
-			h.adopt(f.manifest)
+			h.copyNumbering(f.manifest)
 		}
 		tail = slices.Insert(tail, 0, f.EpochRecord)
 		if f.Finished {
@@ -137,8 +137,8 @@ func startedAt(r Record) int64 {
 	return 0
 }
 
-// adopt gives the pipeline the numbers that a manifest was written with.
-func (h *History) adopt(m *checkpoint.Manifest) {
+// copyNumbering gives the pipeline the numbers that a manifest was written with.
+func (h *History) copyNumbering(m *checkpoint.Manifest) {
 	p := h.Pipeline
 	p.KeyGroups, p.Attempt, p.States = m.Plan.KeyGroups, max(p.Attempt, m.Attempt), m.States
 	for _, st := range m.States {

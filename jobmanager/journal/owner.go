@@ -19,31 +19,31 @@ import (
 type Owner struct {
 	name dataflow.Pipeline
 
-	busy   *semaphore.Weighted // held during requests to the store, so waiting for it ends with the context
-	w      writer              // guarded by busy
-	lost   bool                // it was superseded, and the job that ran then may record nothing more; guarded by busy
-	proved time.Time           // when the last Record succeeded; zero if it failed; guarded by busy
+	busy       *semaphore.Weighted // held during requests to the store, so waiting for it ends with the context
+	w          writer              // guarded by busy
+	superseded bool                // it was superseded, and the job that ran then may record nothing more; guarded by busy
+	verifiedAt time.Time           // when the last Record succeeded; zero if it failed; guarded by busy
 }
 
 // Name returns the pipeline's name.
 func (o *Owner) Name() dataflow.Pipeline { return o.name }
 
-// logged returns what the log has of the pipeline. Its fields may be nil.
-func (o *Owner) logged() (r Record) {
+// logRecord returns what the log has of the pipeline. Its fields may be nil.
+func (o *Owner) logRecord() (r Record) {
 	o.w.c.opts.Look(func(m *fsm.Machine) { r = Record{m.Pipeline(o.name), m.Newest(o.name)} })
 	return r
 }
 
-// A standing is how the log relates to the store.
-type standing struct {
+// A comparison is how the log relates to the store.
+type comparison struct {
 	newest  *entry         // nil: there is no journal
 	highest dataflow.Epoch // in the store, if there is no journal
 	ahead   *History       // nil if the log has everything
 }
 
-func (o *Owner) look(ctx context.Context) (s standing, err error) {
+func (o *Owner) compareWithStore(ctx context.Context) (s comparison, err error) {
 	c := o.w.c
-	if s.newest, err = c.newest(ctx, o.w.folder); err != nil {
+	if s.newest, err = c.readNewest(ctx, o.w.folder); err != nil {
 		return s, err
 	}
 	if s.newest == nil {
@@ -52,11 +52,11 @@ func (o *Owner) look(ctx context.Context) (s standing, err error) {
 			return s, err
 		}
 		s.highest = l.highest
-		s.ahead, err = c.older(ctx, l, o.logged())
+		s.ahead, err = c.historyFromMarkers(ctx, l, o.logRecord())
 		return s, err
 	}
-	p := o.logged().Pipeline
-	if p != nil && o.w.current(p.Journal, s.newest) && !o.fencedOut(s.newest) {
+	p := o.logRecord().Pipeline
+	if p != nil && o.w.logIsCurrent(p.Journal, s.newest) && !o.fencedOut(s.newest) {
 		return s, nil
 	}
 	s.ahead, err = o.history(s.newest)
@@ -68,8 +68,8 @@ func (o *Owner) history(e *entry) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := o.logged().Pipeline
-	own := e.authentic(o.w.c.key()) || p != nil && o.w.current(p.Journal, e)
+	p := o.logRecord().Pipeline
+	own := e.authentic(o.w.c.key()) || p != nil && o.w.logIsCurrent(p.Journal, e)
 	h := &History{Record: r, Cluster: e.Cluster, At: time.UnixMicro(e.At), Own: own, entry: e}
 	if own && o.fencedOut(e) { // the takeover is under way, and this cluster must not undo it
 		h.Cluster, h.Own = e.fence.Cluster, false
@@ -79,12 +79,12 @@ func (o *Owner) history(e *entry) (*History, error) {
 
 // fencedOut reports whether another cluster's fence has stopped the writer of the newest entry.
 func (o *Owner) fencedOut(newest *entry) bool {
-	return newest.stopped() && !newest.fence.authentic(o.w.c.key())
+	return newest.reachedFence() && !newest.fence.authentic(o.w.c.key())
 }
 
 // History returns what the pipeline's journal has, or nil if there is no journal. It changes nothing.
 func (o *Owner) History(ctx context.Context) (*History, error) {
-	e, err := o.w.c.newest(ctx, o.w.folder)
+	e, err := o.w.c.readNewest(ctx, o.w.folder)
 	if e == nil {
 		return nil, err
 	}
@@ -94,29 +94,29 @@ func (o *Owner) History(ctx context.Context) (*History, error) {
 // Claim makes this leader the writer of the journal. It must precede the leader's commands for the
 // pipeline. If the log is an older copy of the one that wrote the journal, Claim brings it up to date.
 func (o *Owner) Claim(ctx context.Context) error {
-	_, err := o.settle(ctx, true, refuse)
+	_, err := o.reconcile(ctx, true, refuseTakeover)
 	return err
 }
 
 // Check is Claim for a pipeline that this leader may never change. It writes only to bring the log up
 // to date, which it reports, or to start the journal of a pipeline that the log has.
 func (o *Owner) Check(ctx context.Context) (inherited bool, err error) {
-	return o.settle(ctx, false, refuse)
+	return o.reconcile(ctx, false, refuseTakeover)
 }
 
 // TakeOver is Claim, and also takes a pipeline from another cluster, which then cannot commit any
 // more. accept sees the history that is about to be taken. It may end the job, or refuse with an error.
 func (o *Owner) TakeOver(ctx context.Context, accept func(*History) error) error {
-	_, err := o.settle(ctx, true, accept)
+	_, err := o.reconcile(ctx, true, accept)
 	return err
 }
 
-func refuse(h *History) error { return h }
+func refuseTakeover(h *History) error { return h }
 
-// settle compares the log with the store. If the store is ahead, it inherits this cluster's own history,
+// reconcile compares the log with the store. If the store is ahead, it inherits this cluster's own history,
 // and that of another cluster if accept agrees.
-func (o *Owner) settle(ctx context.Context, always bool, accept func(*History) error) (inherited bool, err error) {
-	if off() {
+func (o *Owner) reconcile(ctx context.Context, mustClaim bool, accept func(*History) error) (inherited bool, err error) {
+	if disabled() {
 		return false, nil
 	}
 	if err := o.busy.Acquire(ctx, 1); err != nil {
@@ -124,12 +124,12 @@ func (o *Owner) settle(ctx context.Context, always bool, accept func(*History) e
 	}
 	defer o.busy.Release(1)
 	if o.w.last != nil {
-		if err := o.w.verify(ctx); !errors.Is(err, errSuperseded) {
+		if err := o.w.checkOwnership(ctx); !errors.Is(err, errSuperseded) {
 			return false, err
 		}
-		o.lost = true
+		o.superseded = true
 	}
-	return o.acquire(ctx, always, func(h *History) error {
+	return o.acquire(ctx, mustClaim, func(h *History) error {
 		if h.Own {
 			return nil
 		}
@@ -138,10 +138,10 @@ func (o *Owner) settle(ctx context.Context, always bool, accept func(*History) e
 }
 
 // acquire is settle for a leader that is not the journal's writer. o.busy is held.
-func (o *Owner) acquire(ctx context.Context, always bool, accept func(*History) error) (inherited bool, err error) {
-	race := &contest{w: &o.w}
-	for race.open() {
-		s, err := o.look(ctx)
+func (o *Owner) acquire(ctx context.Context, mustClaim bool, accept func(*History) error) (inherited bool, err error) {
+	race := &claimRace{w: &o.w}
+	for race.mayRetry() {
+		s, err := o.compareWithStore(ctx)
 		switch {
 		case err != nil:
 			return false, err
@@ -149,34 +149,34 @@ func (o *Owner) acquire(ctx context.Context, always bool, accept func(*History) 
 			if err = accept(s.ahead); err == nil {
 				err = o.inherit(ctx, s.ahead, race)
 			}
-		case !o.w.c.opts.Ready(), !always && (s.newest != nil || o.logged().Pipeline == nil):
+		case !o.w.c.opts.Ready(), !mustClaim && (s.newest != nil || o.logRecord().Pipeline == nil):
 			return false, nil
 		default:
 			err = o.claim(ctx, s)
 		}
 		if !errors.Is(err, objstore.ErrExists) {
-			o.lost = o.lost && err != nil
+			o.superseded = o.superseded && err != nil
 			return s.ahead != nil && err == nil, err
 		}
-		race.lost(s.newest)
+		race.recordLoss(s.newest)
 	}
 	return false, fmt.Errorf("another cluster keeps writing to the journal of pipeline %q: try again, or stop its job there first", o.name)
 }
 
 // claim starts to write a journal whose content the log has.
-func (o *Owner) claim(ctx context.Context, s standing) error {
+func (o *Owner) claim(ctx context.Context, s comparison) error {
 	c := o.w.c
 	if err := c.Identify(ctx); err != nil {
 		return err
 	}
-	e := o.w.first(s.newest, false)
-	command := claim(e, s.newest)
+	e := o.w.firstEntry(s.newest, false)
+	command := claimCommand(e, s.newest)
 	command.Pipeline, command.Highest = o.name, s.highest
 	if err := c.opts.Append(ctx, fsm.Command{Claim: command}); err != nil {
 		return err
 	}
-	r := o.logged()
-	if err := o.w.start(ctx, e, r.Pipeline.Journal.Revision, r); err != nil {
+	r := o.logRecord()
+	if err := o.w.putFirst(ctx, e, r.Pipeline.Journal.Revision, r); err != nil {
 		return err
 	}
 	o.w.last = e
@@ -185,34 +185,34 @@ func (o *Owner) claim(ctx context.Context, s standing) error {
 
 // inherit starts the next generation of a journal, and then copies its content to the log. If the leader
 // dies in between, the next one finds an authentic entry that its log lacks, and inherits that.
-func (o *Owner) inherit(ctx context.Context, h *History, race *contest) error {
+func (o *Owner) inherit(ctx context.Context, h *History, race *claimRace) error {
 	c := o.w.c
-	if err := c.confirm(ctx); err != nil {
+	if err := c.confirmLeadership(ctx); err != nil {
 		return err
 	}
-	if err := race.fence(ctx, h.entry); err != nil {
+	if err := race.placeFence(ctx, h.entry); err != nil {
 		return err
 	}
 	l, err := c.listEpochs(ctx, o.name)
 	if err != nil {
 		return err
 	}
-	e := o.w.first(h.entry, true)
+	e := o.w.firstEntry(h.entry, true)
 	e.Revision = h.Pipeline.Journal.Revision
-	h.succeed(o.logged().Pipeline, l.highest)
+	h.prepareForNewOwner(o.logRecord().Pipeline, l.highest)
 	h.Pipeline.Journal = e.lineage()
-	if err := o.w.start(ctx, e, e.Revision, h.Record); err != nil {
+	if err := o.w.putFirst(ctx, e, e.Revision, h.Record); err != nil {
 		return err
 	}
-	if err := c.opts.Append(ctx, fsm.Command{Inherit: &fsm.Inherit{Pipeline: *h.Pipeline, Job: h.Job, Note: h.note()}}); err != nil {
+	if err := c.opts.Append(ctx, fsm.Command{Inherit: &fsm.Inherit{Pipeline: *h.Pipeline, Job: h.Job, Note: h.originNote()}}); err != nil {
 		return err
 	}
 	o.w.last = e
 	return nil
 }
 
-// note says where an inherited job comes from.
-func (h *History) note() string {
+// originNote says where an inherited job comes from.
+func (h *History) originNote() string {
 	if h.Own {
 		return "from the checkpoint store, which knew more than the Raft log"
 	}
@@ -222,7 +222,7 @@ func (h *History) note() string {
 // Record writes what the log has of the pipeline to the journal. If nothing has changed, it only
 // checks that this cluster is still the owner.
 func (o *Owner) Record(ctx context.Context) error {
-	if off() || !o.w.c.opts.Ready() {
+	if disabled() || !o.w.c.opts.Ready() {
 		return nil
 	}
 	if err := o.busy.Acquire(ctx, 1); err != nil {
@@ -230,24 +230,24 @@ func (o *Owner) Record(ctx context.Context) error {
 	}
 	defer o.busy.Release(1)
 	var err error
-	switch r := o.logged(); {
-	case o.lost:
+	switch r := o.logRecord(); {
+	case o.superseded:
 		err = errSuperseded
 	case o.w.last == nil: // the job has run since before the last job manager was upgraded
-		_, err = o.acquire(ctx, true, refuse)
+		_, err = o.acquire(ctx, true, refuseTakeover)
 	case r.Pipeline.Journal.Revision == o.w.last.Revision:
-		err = o.w.verify(ctx)
+		err = o.w.checkOwnership(ctx)
 	default:
 		err = o.w.append(ctx, r.Pipeline.Journal.Revision, r)
 	}
-	o.proved = time.Time{}
+	o.verifiedAt = time.Time{}
 	if err == nil {
-		o.proved = o.w.c.opts.Now()
+		o.verifiedAt = o.w.c.opts.Now()
 	}
 	if !errors.Is(err, errSuperseded) {
 		return err
 	}
-	o.lost = true
+	o.superseded = true
 	if h, err := o.History(ctx); h != nil && err == nil {
 		return fmt.Errorf("another cluster has taken over: %w", h)
 	}
@@ -263,9 +263,9 @@ func (o *Owner) Tend(ctx context.Context, quiet time.Duration) error {
 	if err := o.busy.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	r := o.logged()
-	changed, due := o.w.last != nil && o.w.last.Revision != r.Pipeline.Journal.Revision, o.w.due()
-	stale := o.lost || o.w.c.opts.Now().Sub(o.proved).Abs() >= quiet
+	r := o.logRecord()
+	changed, due := o.w.last != nil && o.w.last.Revision != r.Pipeline.Journal.Revision, o.w.takeTrimPoint()
+	stale := o.superseded || o.w.c.opts.Now().Sub(o.verifiedAt).Abs() >= quiet
 	o.busy.Release(1)
 	running := r.Live() && r.Job.Phase == fsm.Running
 	if changed && !running || r.Live() && stale {

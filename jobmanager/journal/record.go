@@ -22,7 +22,7 @@ type Record struct {
 func (r Record) Live() bool { return r.Job != nil && !r.Job.Phase.Terminal() }
 
 func recordOf(e *entry, name dataflow.Pipeline) (r Record, err error) {
-	if err := e.body(&r); err != nil {
+	if err := e.decodeBody(&r); err != nil {
 		return r, err
 	}
 	if r.Pipeline == nil || r.Pipeline.Name != name || r.Job != nil && r.Job.Pipeline != name {
@@ -33,7 +33,7 @@ func recordOf(e *entry, name dataflow.Pipeline) (r Record, err error) {
 
 // Lookup is the checkpoint.Lookup for any store. It only reads.
 func Lookup(ctx context.Context, o checkpoint.Objects, m *checkpoint.Manifest) (hash string, finished bool, err error) {
-	newest, err := New(Options{Store: o.Store, Backoff: o.Backoff()}).newest(ctx, pipelineFolder(m.Pipeline))
+	newest, err := New(Options{Store: o.Store, Backoff: o.Backoff()}).readNewest(ctx, pipelineFolder(m.Pipeline))
 	if newest == nil {
 		return "", false, err
 	}
@@ -77,17 +77,17 @@ func (h *History) Error() string {
 		return fmt.Sprintf("the checkpoint store has %s of pipeline %q, which an older weir wrote and this cluster does not know: stop the job wherever it may still run, and use --take-over to resume from there, or --fresh to start from scratch"+
 			" (its views then lose the rows whose input is gone)", newest, name)
 	}
-	does := "has no live job for it"
+	activity := "has no live job for it"
 	if h.Live() {
-		does = "ran it as " + string(h.Job.ID)
+		activity = "ran it as " + string(h.Job.ID)
 	}
 	return fmt.Sprintf("pipeline %q belongs to cluster %s, which %s at %s and has %s: choose another --name, or, if that cluster is lost or is to stop, take over this pipeline with --take-over or all its work with weir recover",
-		name, h.Cluster, does, h.At.UTC().Format(time.RFC3339), newest)
+		name, h.Cluster, activity, h.At.UTC().Format(time.RFC3339), newest)
 }
 
-// succeed turns a record from the store into the state with which its next owner starts. known is the
+// prepareForNewOwner turns a record from the store into the state with which its next owner starts. known is the
 // pipeline in that owner's log, or nil. highest is the highest epoch that has objects in the store.
-func (r Record) succeed(known *fsm.Pipeline, highest dataflow.Epoch) {
+func (r Record) prepareForNewOwner(known *fsm.Pipeline, highest dataflow.Epoch) {
 	p := r.Pipeline
 	p.Epoch += fsm.EpochGap
 	if known != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// races is how often a claim is repeated that loses against another writer.
-	races = 20
+	// maxRaces is how often a claim is repeated that loses against another writer.
+	maxRaces = 20
 	// keptEntries is how many of the newest entries are not trimmed, and keptClaims how many first entries of leaders.
 	keptEntries = 8
 	keptClaims  = 16
@@ -33,17 +33,17 @@ type writer struct {
 	skipped uint64 // the last fence for another writer that was in its way
 }
 
-// next returns the place of the writer's next entry.
-func (w *writer) next() uint64 { return max(w.last.seq, w.skipped) + 1 }
+// nextSeq returns the place of the writer's next entry.
+func (w *writer) nextSeq() uint64 { return max(w.last.seq, w.skipped) + 1 }
 
-// current reports whether the log has everything that the newest entry has. It does too if the store
+// logIsCurrent reports whether the log has everything that the newest entry has. It does too if the store
 // lacks entries that the log saw: then the store was rolled back, and the log must not follow it.
-func (w *writer) current(l fsm.Lineage, newest *entry) bool {
+func (w *writer) logIsCurrent(l fsm.Lineage, newest *entry) bool {
 	return l.Includes(newest.Writer, newest.Revision) || newest.next < l.Seq && newest.authentic(w.c.key())
 }
 
-// first returns the entry with which a new writer follows newest, which may be nil.
-func (w *writer) first(newest *entry, takeover bool) *entry {
+// firstEntry returns the entry with which a new writer follows newest, which may be nil.
+func (w *writer) firstEntry(newest *entry, takeover bool) *entry {
 	e := &entry{Generation: 1, Writer: w.c.opts.Random(), seq: 1}
 	if newest == nil {
 		return e
@@ -61,8 +61,8 @@ func (w *writer) first(newest *entry, takeover bool) *entry {
 	return e
 }
 
-// claim returns the command that announces e, the first entry of a writer.
-func claim(e, newest *entry) *fsm.Claim {
+// claimCommand returns the command that announces e, the first entry of a writer.
+func claimCommand(e, newest *entry) *fsm.Claim {
 	c := &fsm.Claim{Writer: e.Writer, Seq: e.seq}
 	if newest != nil {
 		c.Seen = newest.Writer
@@ -90,9 +90,9 @@ func (w *writer) put(ctx context.Context, e *entry, revision uint64, body any) (
 	return w.c.opts.Backoff.PutOnce(ctx, w.c.opts.Store, e.Key, b)
 }
 
-// start writes e, the first entry of a writer. The error is objstore.ErrExists if the journal has moved
+// putFirst writes e, the first entry of a writer. The error is objstore.ErrExists if the journal has moved
 // on. It may have moved on so far that e's place was trimmed, so a successful put proves nothing by itself.
-func (w *writer) start(ctx context.Context, e *entry, revision uint64, body any) error {
+func (w *writer) putFirst(ctx context.Context, e *entry, revision uint64, body any) error {
 	if err := w.put(ctx, e, revision, body); err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (w *writer) start(ctx context.Context, e *entry, revision uint64, body any)
 	if err != nil {
 		return err
 	}
-	later, err := w.c.newestOf(ctx, w.folder, keys, e.seq)
+	later, err := w.c.readNewestAfter(ctx, w.folder, keys, e.seq)
 	if later != nil || errors.Is(err, objstore.ErrNotFound) {
 		return fmt.Errorf("%s is not the newest entry: %w", e.Key, objstore.ErrExists)
 	}
@@ -109,9 +109,9 @@ func (w *writer) start(ctx context.Context, e *entry, revision uint64, body any)
 
 // append writes the next entry.
 func (w *writer) append(ctx context.Context, revision uint64, body any) error {
-	for range races {
+	for range maxRaces {
 		next := *w.last
-		next.seq = w.next()
+		next.seq = w.nextSeq()
 		err := w.put(ctx, &next, revision, body)
 		if err == nil {
 			w.last = &next
@@ -119,16 +119,16 @@ func (w *writer) append(ctx context.Context, revision uint64, body any) error {
 		if !errors.Is(err, objstore.ErrExists) {
 			return err
 		}
-		if err := w.verify(ctx); err != nil {
+		if err := w.checkOwnership(ctx); err != nil {
 			return err
 		}
 	}
 	return fmt.Errorf("the store refuses the next entry of %s as existing, but does not return it: %w", w.folder, objstore.ErrRetry)
 }
 
-// verify returns errSuperseded if another writer has claimed the journal.
-func (w *writer) verify(ctx context.Context) error {
-	next, err := w.c.read(ctx, w.folder, w.next())
+// checkOwnership returns errSuperseded if another writer has claimed the journal.
+func (w *writer) checkOwnership(ctx context.Context) error {
+	next, err := w.c.read(ctx, w.folder, w.nextSeq())
 	switch {
 	case errors.Is(err, objstore.ErrNotFound):
 		return nil
@@ -139,16 +139,16 @@ func (w *writer) verify(ctx context.Context) error {
 		return nil
 	case next.Fences != "" && next.Fences != w.last.Writer:
 		w.skipped = next.seq
-		return w.verify(ctx)
+		return w.checkOwnership(ctx)
 	}
 	// A former leader fails here, which leaves the journal to its successor without a word.
-	if err := w.c.confirm(ctx); err != nil {
+	if err := w.c.confirmLeadership(ctx); err != nil {
 		return err
 	}
 	// A copy of this cluster has the same key. With a new one, this cluster never takes the journal back by itself.
 	key := w.c.key()
 	if next.authentic(key) {
-		if err := w.c.rename(ctx, key); err != nil {
+		if err := w.c.rotateKey(ctx, key); err != nil {
 			return err
 		}
 	}
@@ -156,8 +156,8 @@ func (w *writer) verify(ctx context.Context) error {
 	return errSuperseded
 }
 
-// due returns the newest entry if the journal is to be trimmed, and otherwise nil.
-func (w *writer) due() *entry {
+// takeTrimPoint returns the newest entry if the journal is to be trimmed, and otherwise nil.
+func (w *writer) takeTrimPoint() *entry {
 	if w.last == nil || w.last.seq < w.trimmed+trimEvery {
 		return nil
 	}
