@@ -35,12 +35,12 @@ type sums struct {
 	waited       float64   // those of them in which it waited for an external system
 	occupied     []float64 // seconds, by operator of the chain
 	rows, growth int64     // read, and added to the lag
-	standing     int64     // the lowest lag: unlike a burst, a backlog lasts for the whole window
+	minLag       int64     // the lowest lag: unlike a burst, a backlog lasts for the whole window
 	blocked      bool      // an external system was down
 }
 
-func (m *meter) restart() {
-	m.sums = sums{standing: m.last.lag, occupied: make([]float64, len(m.chain.Operators))}
+func (m *meter) resetWindow() {
+	m.sums = sums{minLag: m.last.lag, occupied: make([]float64, len(m.chain.Operators))}
 }
 
 // add takes the reports of the subtask's operators, in the order of its chain.
@@ -60,7 +60,7 @@ func (m *meter) add(at time.Time, operators []control.OperatorReport) {
 	if m.source != nil {
 		now.rows, now.lag, now.lagKnown = head.Out, model.LagInRecords(m.source, max(0, head.Lag)), head.Lag >= 0
 	}
-	m.last, m.standing = now, min(m.standing, now.lag)
+	m.last, m.minLag = now, min(m.minLag, now.lag)
 	if seconds == 0 {
 		return
 	}
@@ -81,47 +81,47 @@ func (m *meter) load() float64 {
 	return m.loaded / m.seconds
 }
 
-// slowest returns the operator that took most of the subtask's time.
-func (m *meter) slowest() dataflow.OperatorID {
+// slowestOperator returns the operator that took most of the subtask's time.
+func (m *meter) slowestOperator() dataflow.OperatorID {
 	return m.chain.Operators[slices.Index(m.occupied, slices.Max(m.occupied))]
 }
 
-// A reading describes a whole job in one window. Rates are rows a second, of all sources.
-type reading struct {
-	read, arriving float64
-	lag            float64
-	lagKnown       bool
-	behind         bool // it had a backlog throughout
-	busiest        *meter
-	furthestBehind *meter
-	partitions     map[*dataflow.Chain]int // of the chains that read Kafka
+// A jobLoad describes a whole job in one window. Rates are rows a second, of all sources.
+type jobLoad struct {
+	readRate, arrivalRate float64
+	lag                   float64
+	lagKnown              bool
+	behind                bool // it had a backlog throughout
+	busiest               *meter
+	furthestBehind        *meter
+	partitions            map[*dataflow.Chain]int // of the chains that read Kafka
 }
 
-// measure sums the meters. It reports false if they say nothing about the load.
-func measure(meters []*meter, window time.Duration) (r reading, ok bool) {
-	r = reading{busiest: meters[0], furthestBehind: meters[0], partitions: map[*dataflow.Chain]int{}}
-	var standing float64
+// measureJob sums the meters. It reports false if they say nothing about the load.
+func measureJob(meters []*meter, window time.Duration) (r jobLoad, ok bool) {
+	r = jobLoad{busiest: meters[0], furthestBehind: meters[0], partitions: map[*dataflow.Chain]int{}}
+	var minLag float64
 	for _, m := range meters {
 		if m.last.at.IsZero() || m.blocked {
 			return r, false
 		}
 		if m.seconds > 0 {
-			r.read += float64(m.rows) / m.seconds
-			r.arriving += float64(max(0, m.rows+m.growth)) / m.seconds
+			r.readRate += float64(m.rows) / m.seconds
+			r.arrivalRate += float64(max(0, m.rows+m.growth)) / m.seconds
 		}
-		standing += float64(m.standing)
+		minLag += float64(m.minLag)
 		r.lag += float64(m.last.lag)
 		r.lagKnown = r.lagKnown || m.last.lagKnown
 		if m.load() > r.busiest.load() {
 			r.busiest = m
 		}
-		if m.standing > r.furthestBehind.standing {
+		if m.minLag > r.furthestBehind.minLag {
 			r.furthestBehind = m
 		}
 		if m.source != nil && m.source.Kind == "kafka" { // the splits of other sources come and go
 			r.partitions[m.chain] += m.last.splits
 		}
 	}
-	r.behind = standing > r.read*window.Seconds()/10 && (standing >= smallLag || r.busiest.load() >= mostly)
+	r.behind = minLag > r.readRate*window.Seconds()/10 && (minLag >= smallLag || r.busiest.load() >= halfLoad)
 	return r, true
 }

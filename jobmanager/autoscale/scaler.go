@@ -19,7 +19,7 @@ const (
 	defaultWindow = 30 * time.Second
 
 	// Shares of a subtask's time.
-	mostly   = 0.5
+	halfLoad = 0.5
 	highLoad = 0.9
 
 	// Times, in windows.
@@ -29,8 +29,8 @@ const (
 	memoryWindows  = 2880 // what a scale-up has shown counts for this long: a day by default
 
 	maxBackoff  = 4    // doublings of downWindows
-	leastSaving = 0.25 // of the subtasks, for a scale-down
-	leastGain   = 0.25 // of the expected gain in capacity, for a scale-up to count as useful
+	minSaving   = 0.25 // of the subtasks, for a scale-down
+	minGain     = 0.25 // of the expected gain in capacity, for a scale-up to count as useful
 	tolerance   = 1.05 // of the comparison of two rates
 	hotKeyShare = 0.8  // of a subtask's rows; moving all its other keys away would gain little
 	smallLag    = 1000 // an idle source may have so much, such as the markers of Kafka's transactions
@@ -52,36 +52,36 @@ type Scaler struct {
 	meters      []*meter
 	bySubtask   map[dataflow.SubtaskID]*meter
 
-	began   time.Time // of the window
-	resume  time.Time // windows that begin earlier do not count
-	high    bool      // the last window was overloaded
-	low     time.Time // since when fewer subtasks would have been enough; zero: they would not
-	lowPeak int       // the most that were needed since then
-	keptUp  bool      // the job has coped with its load, so the last scale-up has helped
-	futile  bool      // the last scale-up was found not to have helped
+	windowStart   time.Time // of the window
+	ignoreUntil   time.Time // windows that begin earlier do not count
+	wasOverloaded bool      // the last window was overloaded
+	lowSince      time.Time // since when fewer subtasks would have been enough; zero: they would not
+	lowPeak       int       // the most that were needed since then
+	keptUp        bool      // the job has coped with its load, so the last scale-up has helped
+	noGain        bool      // the last scale-up was found not to have helped
 }
 
 // New returns the Scaler for an attempt of a job that has the option Autoscale.
 func New(j *fsm.Job, now time.Time) *Scaler {
 	s := &Scaler{
 		job: j, parallelism: j.Parallelism(), window: cmp.Or(j.Options.Autoscale.Window, defaultWindow),
-		bySubtask: map[dataflow.SubtaskID]*meter{}, began: now,
+		bySubtask: map[dataflow.SubtaskID]*meter{}, windowStart: now,
 	}
-	s.resume = now.Add(s.window)
+	s.ignoreUntil = now.Add(s.window)
 	for _, id := range j.Plan.Subtasks() {
 		m := &meter{chain: j.Plan.Chain(id.Chain)}
-		m.scalable = slices.ContainsFunc(m.chain.Operators, s.scales)
+		m.scalable = slices.ContainsFunc(m.chain.Operators, s.isScalable)
 		head := j.Graph.Operator(id.Chain)
 		if head.Kind == dataflow.KindSource {
 			m.source = head.Connector
 		}
-		m.restart()
+		m.resetWindow()
 		s.meters, s.bySubtask[id] = append(s.meters, m), m
 	}
 	return s
 }
 
-func (s *Scaler) scales(op dataflow.OperatorID) bool {
+func (s *Scaler) isScalable(op dataflow.OperatorID) bool {
 	return s.job.Graph.Operator(op).Parallelism == 0
 }
 
@@ -96,7 +96,7 @@ func (s *Scaler) Observe(r control.Report) {
 		if m != nil && n == len(m.chain.Operators) {
 			m.add(r.At, rest[:n])
 			if r.AwaitsRound(&rest[0]) { // more subtasks would not shorten that wait
-				m.standing = 0
+				m.minLag = 0
 			}
 		}
 		rest = rest[n:]
@@ -105,74 +105,74 @@ func (s *Scaler) Observe(r control.Report) {
 
 // Disturb discards the current window, because something other than the load affects the job.
 func (s *Scaler) Disturb(now time.Time) {
-	if now.After(s.resume) {
-		s.resume = now
+	if now.After(s.ignoreUntil) {
+		s.ignoreUntil = now
 	}
 }
 
 // Decide reports false unless a window has ended that counts. fit returns the highest parallelism, up to its
 // argument, for which the cluster has slots.
 func (s *Scaler) Decide(now time.Time, fit func(int) int) (d Decision, ok bool) {
-	if now.Sub(s.began) < s.window {
+	if now.Sub(s.windowStart) < s.window {
 		return d, false
 	}
-	r, ok := measure(s.meters, s.window)
-	ok = ok && !s.began.Before(s.resume)
-	high := ok && s.overloaded(r)
+	r, ok := measureJob(s.meters, s.window)
+	ok = ok && !s.windowStart.Before(s.ignoreUntil)
+	overloaded := ok && s.overloaded(r)
 	switch {
-	case high && s.high: // the first such window may include the time before the load rose
+	case overloaded && s.wasOverloaded: // the first such window may include the time before the load rose
 		d = s.scaleUp(now, r, fit)
-	case high || !ok || r.behind:
-		s.low = time.Time{}
+	case overloaded || !ok || r.behind:
+		s.lowSince = time.Time{}
 	default:
 		s.keptUp = true
 		d = s.scaleDown(now, r)
 	}
 	if d.To != 0 {
-		s.resume = now.Add(retryWindows * s.window)
+		s.ignoreUntil = now.Add(retryWindows * s.window)
 	}
-	s.began, s.high = now, high
+	s.windowStart, s.wasOverloaded = now, overloaded
 	for _, m := range s.meters {
-		m.restart()
+		m.resetWindow()
 	}
 	return d, ok
 }
 
 // overloaded reports whether the arriving rows leave no reserve, or the backlog does not shrink fast enough.
-func (s *Scaler) overloaded(r reading) bool {
-	if r.read == 0 { // it is idle or stuck, and its capacity is unknown
+func (s *Scaler) overloaded(r jobLoad) bool {
+	if r.readRate == 0 { // it is idle or stuck, and its capacity is unknown
 		return false
 	}
-	return r.busiest.load()*r.arriving > highLoad*r.read ||
-		r.behind && r.arriving+s.catchUpRate(r)/2 > tolerance*r.read
+	return r.busiest.load()*r.arrivalRate > highLoad*r.readRate ||
+		r.behind && r.arrivalRate+s.catchUpRate(r)/2 > tolerance*r.readRate
 }
 
-func (s *Scaler) catchUpRate(r reading) float64 { return r.lag / (catchUpWindows * s.window.Seconds()) }
+func (s *Scaler) catchUpRate(r jobLoad) float64 { return r.lag / (catchUpWindows * s.window.Seconds()) }
 
-func (s *Scaler) scaleUp(now time.Time, r reading, fit func(int) int) Decision {
+func (s *Scaler) scaleUp(now time.Time, r jobLoad, fit func(int) int) Decision {
 	slow, load := r.busiest, r.busiest.load()
-	op, waits := slow.slowest(), slow.waited > slow.loaded/2
-	if r.behind && load < mostly { // sources fetch outside the turns that count as busy
+	op, waits := slow.slowestOperator(), slow.waited > slow.loaded/2
+	if r.behind && load < halfLoad { // sources fetch outside the turns that count as busy
 		slow, op, waits = r.furthestBehind, r.furthestBehind.chain.ID, true
 	}
-	factor := r.arriving / r.read / TargetLoad
+	factor := r.arrivalRate / r.readRate / TargetLoad
 	if r.behind {
-		load, factor = 1, max(factor, (r.arriving+s.catchUpRate(r))/r.read)
+		load, factor = 1, max(factor, (r.arrivalRate+s.catchUpRate(r))/r.readRate)
 	} else if !r.lagKnown { // nothing tells how much more there is to read
 		factor = 2
 	}
-	capacity := r.read / load
-	why := cmp.Or(s.indivisible(r, slow, op), s.ineffective(now, capacity, op, waits))
+	capacity := r.readRate / load
+	why := cmp.Or(s.whyIndivisible(r, slow, op), s.whyIneffective(now, capacity, op, waits))
 	if why != "" {
 		return Decision{Reason: why}
 	}
-	wanted := max(s.needed(r, factor), s.spread(r, slow.chain, load*factor))
+	wanted := max(s.neededParallelism(r, factor), s.chainParallelism(r, slow.chain, load*factor))
 	wanted = min(s.job.Options.Autoscale.Clamp(wanted), s.job.Plan.KeyGroups)
 	if wanted <= s.parallelism {
 		return Decision{Reason: fmt.Sprintf("%s is overloaded at the upper bound of %d subtasks", op, s.parallelism)}
 	}
 	to := fit(wanted)
-	if to < min(wanted, s.spread(r, slow.chain, 1.01)) { // the bottleneck would keep all its rows
+	if to < min(wanted, s.chainParallelism(r, slow.chain, 1.01)) { // the bottleneck would keep all its rows
 		return Decision{Wanted: wanted, Reason: fmt.Sprintf(
 			"%s is overloaded, and the cluster has too few slots: add task managers", op)}
 	}
@@ -184,15 +184,15 @@ func (s *Scaler) scaleUp(now time.Time, r reading, fit func(int) int) Decision {
 		memory.Backoff = min(was.Backoff+1, maxBackoff)
 	}
 	return Decision{To: to, Memory: memory, Reason: fmt.Sprintf(
-		"%s limits the job to %.0f rows a second, %.0f arrive, and the backlog is %.0f", op, capacity, r.arriving, r.lag)}
+		"%s limits the job to %.0f rows a second, %.0f arrive, and the backlog is %.0f", op, capacity, r.arrivalRate, r.lag)}
 }
 
-// indivisible says why more subtasks cannot share the work of a bottleneck, or returns "".
-func (s *Scaler) indivisible(r reading, slow *meter, op dataflow.OperatorID) string {
+// whyIndivisible says why more subtasks cannot share the work of a bottleneck, or returns "".
+func (s *Scaler) whyIndivisible(r jobLoad, slow *meter, op dataflow.OperatorID) string {
 	unused := func(m *meter) bool { return m.chain == slow.chain && m.last.splits == 0 && m.last.rows == 0 }
 	partitions := r.partitions[slow.chain]
 	switch {
-	case !s.scales(op):
+	case !s.isScalable(op):
 		return fmt.Sprintf("%s is the bottleneck, and has a fixed parallelism of %d", op, slow.chain.Parallelism)
 	case slow.last.hotShare >= hotKeyShare:
 		return fmt.Sprintf("%s has a hot key, which more subtasks cannot share: weir why names it", slow.chain.ID)
@@ -202,20 +202,20 @@ func (s *Scaler) indivisible(r reading, slow *meter, op dataflow.OperatorID) str
 	return ""
 }
 
-// ineffective says why the last scale-up has not raised the job's capacity, or returns "" if it has.
-func (s *Scaler) ineffective(now time.Time, capacity float64, op dataflow.OperatorID, waits bool) string {
+// whyIneffective says why the last scale-up has not raised the job's capacity, or returns "" if it has.
+func (s *Scaler) whyIneffective(now time.Time, capacity float64, op dataflow.OperatorID, waits bool) string {
 	was := s.job.Scaling
-	if s.keptUp || was.Upgraded || was.Down != 0 || !s.remembers(now) || s.parallelism <= was.From {
+	if s.keptUp || was.Upgraded || was.Down != 0 || !s.remembersScaleUp(now) || s.parallelism <= was.From {
 		return ""
 	}
-	least := leastGain * (float64(s.parallelism)/float64(was.From) - 1)
-	if s.futile { // noise must not overturn the verdict
+	least := minGain * (float64(s.parallelism)/float64(was.From) - 1)
+	if s.noGain { // noise must not overturn the verdict
 		least *= 2
 	}
-	s.futile = capacity/was.Capacity-1 < least
+	s.noGain = capacity/was.Capacity-1 < least
 	cause := "%s is still busy, so the task managers probably lack cores"
 	switch kind := s.job.Graph.Operator(op).Kind; {
-	case !s.futile:
+	case !s.noGain:
 		return ""
 	case waits && kind == dataflow.KindSink:
 		cause = "%s is a slow sink, whose destination takes no more rows"
@@ -225,50 +225,50 @@ func (s *Scaler) ineffective(now time.Time, capacity float64, op dataflow.Operat
 	return fmt.Sprintf("scaling from %d to %d has gained little: "+cause, was.From, s.parallelism, op)
 }
 
-func (s *Scaler) scaleDown(now time.Time, r reading) Decision {
-	needed, memory := s.needed(r, 1/TargetLoad), s.job.Scaling
-	if memory.Waited && s.remembers(now) {
-		needed = max(needed, roundUp(r.arriving/memory.Capacity*float64(memory.From)/TargetLoad))
+func (s *Scaler) scaleDown(now time.Time, r jobLoad) Decision {
+	needed, memory := s.neededParallelism(r, 1/TargetLoad), s.job.Scaling
+	if memory.Waited && s.remembersScaleUp(now) {
+		needed = max(needed, roundUp(r.arrivalRate/memory.Capacity*float64(memory.From)/TargetLoad))
 	}
 	needed = s.job.Options.Autoscale.Clamp(needed)
 	switch {
-	case float64(needed) > (1-leastSaving)*float64(s.parallelism),
-		r.lag > max(smallLag, r.read*s.window.Seconds()): // a backlog has just appeared
-		s.low = time.Time{}
+	case float64(needed) > (1-minSaving)*float64(s.parallelism),
+		r.lag > max(smallLag, r.readRate*s.window.Seconds()): // a backlog has just appeared
+		s.lowSince = time.Time{}
 		return Decision{}
-	case s.low.IsZero(): // this window may include the time before the load fell
-		s.low, s.lowPeak = now, 0
+	case s.lowSince.IsZero(): // this window may include the time before the load fell
+		s.lowSince, s.lowPeak = now, 0
 		return Decision{}
 	}
 	s.lowPeak = max(s.lowPeak, needed)
-	if now.Sub(s.low) < s.downDelay() {
+	if now.Sub(s.lowSince) < s.downDelay() {
 		return Decision{}
 	}
 	memory.Down = now.UnixMicro()
 	return Decision{To: s.lowPeak, Memory: memory, Reason: fmt.Sprintf(
 		"the load has been low for %v, %.0f rows a second arrive, and the busiest subtask is %.0f %% busy",
-		s.downDelay(), r.arriving, 100*r.busiest.load())}
+		s.downDelay(), r.arrivalRate, 100*r.busiest.load())}
 }
 
 func (s *Scaler) downDelay() time.Duration { return downWindows * s.window << s.job.Scaling.Backoff }
 
-func (s *Scaler) remembers(now time.Time) bool {
+func (s *Scaler) remembersScaleUp(now time.Time) bool {
 	return s.job.Scaling.From > 0 && now.Sub(time.UnixMicro(s.job.Scaling.Up)) < memoryWindows*s.window
 }
 
-// needed returns the parallelism at which every chain could process factor times its rows.
-func (s *Scaler) needed(r reading, factor float64) (n int) {
+// neededParallelism returns the parallelism at which every chain could process factor times its rows.
+func (s *Scaler) neededParallelism(r jobLoad, factor float64) (n int) {
 	for _, m := range s.meters {
 		if m.scalable {
-			n = max(n, s.spread(r, m.chain, m.load()*factor))
+			n = max(n, s.chainParallelism(r, m.chain, m.load()*factor))
 		}
 	}
 	return n
 }
 
-// spread returns the parallelism that divides the work of a chain's fullest subtask by a factor, as far as that is
+// chainParallelism returns the parallelism that divides the work of a chain's fullest subtask by a factor, as far as that is
 // possible. For example, 12 partitions on 6 subtasks need 12 subtasks for any factor above 1.
-func (s *Scaler) spread(r reading, c *dataflow.Chain, factor float64) int {
+func (s *Scaler) chainParallelism(r jobLoad, c *dataflow.Chain, factor float64) int {
 	units := float64(r.partitions[c])
 	if c.Keyed {
 		units = float64(s.job.Plan.KeyGroups)
