@@ -21,15 +21,15 @@ func NewBoard() *Board {
 }
 
 type table struct {
-	announced control.Announcement
-	writers   map[*part]int64 // the version that each knows
-	outside   int64           // the newest version that the job manager itself has committed
-	readers   []*reader
-	reports   reports
+	announced      control.Announcement
+	writers        map[*placement]int64 // the version that each knows
+	managerVersion int64                // the newest version that the job manager itself has committed
+	readers        []*reader
+	reports        reports
 }
 
-// A part is the subtasks of an attempt on one node.
-type part struct {
+// A placement is the subtasks of an attempt on one node.
+type placement struct {
 	pipeline *Pipeline
 	to       control.To
 	readers  map[int]*reader
@@ -38,28 +38,28 @@ type part struct {
 
 type reader struct {
 	control.TableRead
-	part    *part
-	unread  queue // announced commits, by version
-	gotRows bool  // since it last made a checkpoint due
+	placement *placement
+	unread    originQueue // announced commits, by version
+	gotRows   bool        // since it last made a checkpoint due
 }
 
 // A Pipeline is the entry of a Board for the jobs of one name.
 type Pipeline struct {
 	Job dataflow.JobID // that has run last
 
-	board    *Board
-	interval time.Duration
-	parts    map[string]*part // by node
+	board      *Board
+	interval   time.Duration
+	placements map[string]*placement // by node
 
-	sources map[dataflow.OperatorID]*source
-	inputs  map[dataflow.OperatorID][]dataflow.OperatorID // of each operator
-	covered time.Time                                     // all that was read before is committed
+	sources       map[dataflow.OperatorID]*source
+	inputs        map[dataflow.OperatorID][]dataflow.OperatorID // of each operator
+	committedUpTo time.Time                                     // all that was read before is committed
 }
 
 // Pipeline returns the entry for a name.
 func (b *Board) Pipeline(name dataflow.Pipeline) *Pipeline {
 	if b.pipelines[name] == nil {
-		b.pipelines[name] = &Pipeline{board: b, parts: map[string]*part{}}
+		b.pipelines[name] = &Pipeline{board: b, placements: map[string]*placement{}}
 	}
 	return b.pipelines[name]
 }
@@ -84,7 +84,7 @@ func (p *Pipeline) Begin(job dataflow.JobID, g *dataflow.Graph, interval time.Du
 		p.sources[op.Name] = new(source)
 		s := before[op.Name]
 		if s != nil {
-			p.sources[op.Name].down = s.down
+			p.sources[op.Name].downSince = s.downSince
 		}
 	}
 }
@@ -92,7 +92,7 @@ func (p *Pipeline) Begin(job dataflow.JobID, g *dataflow.Graph, interval time.Du
 // End says that the attempt is over. It returns the notices that its tables have lost their writer.
 func (p *Pipeline) End(now time.Time) []control.Notice {
 	for _, s := range p.sources {
-		*s = source{down: earlier(s.pendingSince(), now)}
+		*s = source{downSince: earlier(s.pendingSince(), now)}
 	}
 	p.inputs = nil
 	return p.RunsOn(func(string) bool { return false })
@@ -100,19 +100,19 @@ func (p *Pipeline) End(now time.Time) []control.Notice {
 
 // RunsOn forgets the nodes that no longer run a part of the attempt, and returns the notices that follow from that.
 func (p *Pipeline) RunsOn(runs func(node string) bool) []control.Notice {
-	var out outbox
-	for _, node := range slices.Sorted(maps.Keys(p.parts)) {
+	var out noticeBatch
+	for _, node := range slices.Sorted(maps.Keys(p.placements)) {
 		if runs(node) {
 			continue
 		}
-		at := p.parts[node]
-		delete(p.parts, node)
-		at.keepReaders(nil)
-		for _, key := range slices.Sorted(maps.Keys(at.writes)) {
-			delete(p.board.tables[key].writers, at)
-			p.board.tables[key].dropReports(at, &out)
+		pl := p.placements[node]
+		delete(p.placements, node)
+		pl.keepReaders(nil)
+		for _, key := range slices.Sorted(maps.Keys(pl.writes)) {
+			delete(p.board.tables[key].writers, pl)
+			p.board.tables[key].dropReports(pl, &out)
 			p.board.announce(key, &out)
-			p.board.release(key)
+			p.board.dropIfUnused(key)
 		}
 	}
 	return out
@@ -121,37 +121,37 @@ func (p *Pipeline) RunsOn(runs func(node string) bool) []control.Notice {
 // Update takes what a node says of its tables between Begin and End: all of them in a report, or else those that have
 // changed. due says that the job has read new rows, and should checkpoint now.
 func (p *Pipeline) Update(
-	now time.Time, from control.To, said control.Tables, all bool,
+	now time.Time, from control.To, tables control.Tables, all bool,
 ) (notices []control.Notice, due bool) {
-	at := p.parts[from.Node]
-	if at == nil {
-		at = &part{pipeline: p, to: from, readers: map[int]*reader{}, writes: map[string]bool{}}
-		p.parts[from.Node] = at
+	pl := p.placements[from.Node]
+	if pl == nil {
+		pl = &placement{pipeline: p, to: from, readers: map[int]*reader{}, writes: map[string]bool{}}
+		p.placements[from.Node] = pl
 	}
-	var out outbox
+	var out noticeBatch
 	if all {
-		at.keepReaders(said.Reads)
+		pl.keepReaders(tables.Reads)
 	}
-	for _, w := range said.Writes {
-		at.wrote(now, w, &out)
+	for _, w := range tables.Writes {
+		pl.handleWrite(now, w, &out)
 	}
-	for _, read := range said.Reads {
-		at.read(now, read)
-		p.board.tables[read.Table].repeatReports(at.readers[read.ID], &out)
+	for _, read := range tables.Reads {
+		pl.handleRead(now, read)
+		p.board.tables[read.Table].repeatReports(pl.readers[read.ID], &out)
 		a := p.board.tables[read.Table].announced
-		if all && (read.Heard != a || !said.Noticed) {
-			out.to(at).Tables[read.Table] = a
+		if all && (read.Heard != a || !tables.Noticed) {
+			out.noticeFor(pl).Tables[read.Table] = a
 		}
 	}
-	if !said.Noticed {
-		out.to(at)
+	if !tables.Noticed {
+		out.noticeFor(pl)
 	}
 	return out, p.takeDue(now)
 }
 
-// patience is how long a checkpoint waits for a commit that another reader of the job is still reading. One that takes
+// maxReaderWait is how long a checkpoint waits for a commit that another reader of the job is still reading. One that takes
 // longer has a backlog or polls on its own, and must not delay the other inputs.
-const patience = 2 * time.Second
+const maxReaderWait = 2 * time.Second
 
 // takeDue reports, once, that a reader has new rows and all announced commits, and that no other is about to.
 func (p *Pipeline) takeDue(now time.Time) bool {
@@ -162,7 +162,7 @@ func (p *Pipeline) takeDue(now time.Time) bool {
 				r.gotRows = false
 				continue
 			}
-			if len(r.unread) > 0 && now.Sub(r.unread[0].added) < patience {
+			if len(r.unread) > 0 && now.Sub(r.unread[0].added) < maxReaderWait {
 				return false
 			}
 			if r.gotRows && r.Version >= p.board.tables[r.Table].announced.Version {
@@ -176,30 +176,30 @@ func (p *Pipeline) takeDue(now time.Time) bool {
 	return done != nil
 }
 
-func (at *part) wrote(now time.Time, w control.TableWrite, out *outbox) {
-	b := at.pipeline.board
+func (pl *placement) handleWrite(now time.Time, w control.TableWrite, out *noticeBatch) {
+	b := pl.pipeline.board
 	t := b.table(w.Table)
-	at.writes[w.Table], t.writers[at] = true, max(t.writers[at], w.Version)
+	pl.writes[w.Table], t.writers[pl] = true, max(t.writers[pl], w.Version)
 	if w.Version > t.announced.Version && len(t.readers) > 0 {
-		origin := earlier(at.pipeline.pendingFor(w.Sink), now)
+		origin := earlier(pl.pipeline.pendingFor(w.Sink), now)
 		for _, r := range t.readers {
 			if r.Source != "" && r.Version < w.Version {
 				r.unread.push(now, origin, w.Version)
 			}
 		}
 	}
-	t.setReport(at, w.Progress, out)
+	t.setReport(pl, w.Progress, out)
 	b.announce(w.Table, out)
 }
 
-func (at *part) read(now time.Time, read control.TableRead) {
-	p := at.pipeline
-	r, s := at.readers[read.ID], p.sources[read.Source]
+func (pl *placement) handleRead(now time.Time, read control.TableRead) {
+	p := pl.pipeline
+	r, s := pl.readers[read.ID], p.sources[read.Source]
 	if r == nil || r.Table != read.Table || r.Source != read.Source { // a new process of the node numbers them anew
-		at.dropReader(read.ID)
-		r = &reader{part: at, TableRead: control.TableRead{Changed: -1}}
+		pl.dropReader(read.ID)
+		r = &reader{placement: pl, TableRead: control.TableRead{Changed: -1}}
 		t := p.board.table(read.Table)
-		at.readers[read.ID], t.readers = r, append(t.readers, r)
+		pl.readers[read.ID], t.readers = r, append(t.readers, r)
 		if s != nil {
 			s.readers = append(s.readers, r)
 		}
@@ -216,43 +216,43 @@ func (at *part) read(now time.Time, read control.TableRead) {
 	r.TableRead = read
 }
 
-func (at *part) keepReaders(reads []control.TableRead) {
+func (pl *placement) keepReaders(reads []control.TableRead) {
 	kept := map[int]bool{}
 	for _, r := range reads {
 		kept[r.ID] = true
 	}
-	for id := range at.readers {
+	for id := range pl.readers {
 		if !kept[id] {
-			at.dropReader(id)
+			pl.dropReader(id)
 		}
 	}
 }
 
-func (at *part) dropReader(id int) {
-	r, b := at.readers[id], at.pipeline.board
+func (pl *placement) dropReader(id int) {
+	r, b := pl.readers[id], pl.pipeline.board
 	if r == nil {
 		return
 	}
-	delete(at.readers, id)
+	delete(pl.readers, id)
 	same := func(other *reader) bool { return other == r }
-	s := at.pipeline.sources[r.Source]
+	s := pl.pipeline.sources[r.Source]
 	if s != nil {
 		s.readers = slices.DeleteFunc(s.readers, same)
 	}
 	t := b.tables[r.Table]
 	t.readers = slices.DeleteFunc(t.readers, same)
-	b.release(r.Table)
+	b.dropIfUnused(r.Table)
 }
 
 func (b *Board) table(key string) *table {
 	if b.tables[key] == nil {
-		b.tables[key] = &table{writers: map[*part]int64{}}
+		b.tables[key] = &table{writers: map[*placement]int64{}}
 	}
 	return b.tables[key]
 }
 
-// release forgets a table that nobody uses.
-func (b *Board) release(key string) {
+// dropIfUnused forgets a table that nobody uses.
+func (b *Board) dropIfUnused(key string) {
 	t := b.tables[key]
 	if len(t.readers)+len(t.writers) == 0 {
 		delete(b.tables, key)
@@ -261,19 +261,19 @@ func (b *Board) release(key string) {
 
 // Announce returns the notices of a commit that no job has made.
 func (b *Board) Announce(key string, version int64) []control.Notice {
-	var out outbox
+	var out noticeBatch
 	t := b.tables[key]
 	if t != nil {
-		t.outside = max(t.outside, version)
+		t.managerVersion = max(t.managerVersion, version)
 		b.announce(key, &out)
 	}
 	return out
 }
 
 // announce tells the readers of a table what its writers know, if that is new.
-func (b *Board) announce(key string, out *outbox) {
+func (b *Board) announce(key string, out *noticeBatch) {
 	t := b.tables[key]
-	a := control.Announcement{Version: t.outside}
+	a := control.Announcement{Version: t.managerVersion}
 	for _, version := range t.writers {
 		a = control.Announcement{Version: max(a.Version, version), Written: true}
 	}
@@ -282,19 +282,19 @@ func (b *Board) announce(key string, out *outbox) {
 	}
 	t.announced = a
 	for _, r := range t.readers {
-		out.to(r.part).Tables[key] = a
+		out.noticeFor(r.placement).Tables[key] = a
 	}
 }
 
-// An outbox collects one notice for each part.
-type outbox []control.Notice
+// An noticeBatch collects one notice for each part.
+type noticeBatch []control.Notice
 
-func (o *outbox) to(at *part) control.Notice {
-	i := slices.IndexFunc(*o, func(n control.Notice) bool { return n.To == at.to })
+func (o *noticeBatch) noticeFor(pl *placement) control.Notice {
+	i := slices.IndexFunc(*o, func(n control.Notice) bool { return n.To == pl.to })
 	if i >= 0 {
 		return (*o)[i]
 	}
-	n := control.Notice{To: at.to, Interval: at.pipeline.interval, Tables: map[string]control.Announcement{}}
+	n := control.Notice{To: pl.to, Interval: pl.pipeline.interval, Tables: map[string]control.Announcement{}}
 	*o = append(*o, n)
 	return n
 }

@@ -22,16 +22,16 @@ func begin(b *Board, name string) *Pipeline {
 }
 
 func write(p *Pipeline, now int, table string, version int64) []control.Notice {
-	said := control.Tables{Noticed: true, Writes: []control.TableWrite{{Table: table, Sink: "out", Version: version}}}
-	notices, _ := p.Update(second(now), control.To{Job: p.Job}, said, false)
+	tables := control.Tables{Noticed: true, Writes: []control.TableWrite{{Table: table, Sink: "out", Version: version}}}
+	notices, _ := p.Update(second(now), control.To{Job: p.Job}, tables, false)
 	return notices
 }
 
 // read reports the progress of a reader, which runs on a node that is named after its table.
 func read(p *Pipeline, now int, table string, version, changed int64) (due bool) {
 	r := control.TableRead{Table: table, Source: "in", Version: version, Changed: changed}
-	said := control.Tables{Noticed: true, Reads: []control.TableRead{r}}
-	_, due = p.Update(second(now), control.To{Job: p.Job, Node: table}, said, false)
+	tables := control.Tables{Noticed: true, Reads: []control.TableRead{r}}
+	_, due = p.Update(second(now), control.To{Job: p.Job, Node: table}, tables, false)
 	return due
 }
 

@@ -16,40 +16,40 @@ import (
 
 // A source holds the origins of the input that a source operator has not read, or its job has not committed.
 type source struct {
-	readers     []*reader // of a table's log, if it follows one
-	backlog     queue     // by the number of records at which they are read
-	uncommitted queue     // by the time at which they were read
+	readers     []*reader   // of a table's log, if it follows one
+	backlog     originQueue // by the number of records at which they are read
+	uncommitted originQueue // by the time at which they were read
 
-	read     int64     // records, in this attempt
-	lastRows time.Time // when a reader last finished a version with rows
-	down     time.Time // the origin of what has arrived while no attempt ran, until one knows whether there is any
-	// quiet is when the source first reported neither rows nor a known backlog, as Kafka's does until it has fetched a
+	read      int64     // records, in this attempt
+	lastRows  time.Time // when a reader last finished a version with rows
+	downSince time.Time // the origin of what has arrived while no attempt ran, until one knows whether there is any
+	// unknownSince is when the source first reported neither rows nor a known backlog, as Kafka's does until it has fetched a
 	// record. From then on, down counts only for input that turns up within firstFetch.
-	quiet time.Time
+	unknownSince time.Time
 }
 
-const firstFetch = 10 * time.Second
+const firstFetchGrace = 10 * time.Second
 
 // takeOrigin returns the origin of input that is seen now.
 func (s *source) takeOrigin(now time.Time) time.Time {
 	origin := now
-	if s.quiet.IsZero() || now.Sub(s.quiet) <= firstFetch {
-		origin = earlier(s.down, now)
+	if s.unknownSince.IsZero() || now.Sub(s.unknownSince) <= firstFetchGrace {
+		origin = earlier(s.downSince, now)
 	}
-	s.down = time.Time{}
+	s.downSince = time.Time{}
 	return origin
 }
 
 // readVersion notes that a reader has finished a version with rows. Its origin is zero if it was not announced.
 func (s *source) readVersion(now, origin time.Time) {
 	s.lastRows = now
-	s.uncommitted.push(now, earlier(earlier(origin, s.down), now), now.UnixNano())
+	s.uncommitted.push(now, earlier(earlier(origin, s.downSince), now), now.UnixNano())
 }
 
 func (s *source) pendingSince() time.Time {
 	since := earlier(s.backlog.oldest(), s.uncommitted.oldest())
-	if s.quiet.IsZero() {
-		since = earlier(since, s.down)
+	if s.unknownSince.IsZero() {
+		since = earlier(since, s.downSince)
 	}
 	for _, r := range s.readers {
 		since = earlier(since, r.unread.oldest())
@@ -65,7 +65,7 @@ func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waitin
 		return
 	}
 	if read == 0 && waiting < 0 {
-		s.quiet = earlier(s.quiet, now)
+		s.unknownSince = earlier(s.unknownSince, now)
 		return
 	}
 	origin := s.takeOrigin(now)
@@ -87,18 +87,18 @@ func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waitin
 	} else if read > 0 {
 		done = earlier(done, origin)
 	}
-	if !done.IsZero() && readAt.After(p.covered) {
+	if !done.IsZero() && readAt.After(p.committedUpTo) {
 		s.uncommitted.push(now, done, readAt.UnixNano())
 	}
 }
 
 // Committed says that the sinks have committed all that was read up to a time.
 func (p *Pipeline) Committed(upTo time.Time) {
-	p.covered = upTo
+	p.committedUpTo = upTo
 	for _, s := range p.sources {
 		s.uncommitted.pop(upTo.UnixNano())
-		if upTo.After(s.down) { // for a source that never knows its backlog
-			s.down = time.Time{}
+		if upTo.After(s.downSince) { // for a source that never knows its backlog
+			s.downSince = time.Time{}
 		}
 	}
 }
@@ -139,10 +139,10 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// A queue holds origins until some position is reached.
-type queue []mark
+// A originQueue holds origins until some position is reached.
+type originQueue []originEntry
 
-type mark struct {
+type originEntry struct {
 	added, origin time.Time
 	until         int64
 }
@@ -151,7 +151,7 @@ type mark struct {
 // its age, and a lag is too high by at most that fraction.
 const precision = 64
 
-func (q *queue) push(now, origin time.Time, until int64) {
+func (q *originQueue) push(now, origin time.Time, until int64) {
 	n := len(*q)
 	if n > 0 {
 		last := &(*q)[n-1]
@@ -160,15 +160,15 @@ func (q *queue) push(now, origin time.Time, until int64) {
 			return
 		}
 	}
-	*q = append(*q, mark{now, origin, until})
+	*q = append(*q, originEntry{now, origin, until})
 }
 
 // pop removes the marks up to a position, and returns their oldest origin, or zero.
-func (q *queue) pop(position int64) (origin time.Time) {
+func (q *originQueue) pop(position int64) (origin time.Time) {
 	for len(*q) > 0 && (*q)[0].until <= position {
 		origin, *q = earlier(origin, (*q)[0].origin), (*q)[1:]
 	}
 	return origin
 }
 
-func (q queue) oldest() time.Time { return q.pop(math.MaxInt64) }
+func (q originQueue) oldest() time.Time { return q.pop(math.MaxInt64) }

@@ -13,9 +13,9 @@ func TestReportsReachTimedReaders(t *testing.T) {
 	w, r := begin(b, "writer"), begin(b, "reader")
 	read(begin(b, "untimed"), 1, "a", 1, 1)
 	write(w, 1, "a", 1)
-	say := func(p *Pipeline, said control.Tables) []control.Notice {
-		said.Noticed = true
-		notices, _ := p.Update(second(2), control.To{Job: p.Job}, said, false)
+	say := func(p *Pipeline, tables control.Tables) []control.Notice {
+		tables.Noticed = true
+		notices, _ := p.Update(second(2), control.To{Job: p.Job}, tables, false)
 		return notices
 	}
 	has := func(reports []progress.Report) []control.Notice {
