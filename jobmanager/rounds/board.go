@@ -25,11 +25,11 @@ type jobState struct {
 	results   map[string]progress.Report // by sink; they stay true when the attempt ends
 
 	// Of the attempt.
-	runs     bool
-	targets  progress.Targets         // of its newest epoch
-	gates    map[string]progress.Gate // by source
-	notified bool                     // TakeDue has returned it since that epoch
-	short    bool                     // that epoch does not reach the newest ready round
+	running     bool
+	targets     progress.Targets         // of its newest epoch
+	gates       map[string]progress.Gate // by source
+	notified    bool                     // TakeDue has returned it since that epoch
+	maybeBehind bool                     // that epoch does not reach the newest ready round
 }
 
 // position returns a version that a source has read or is about to.
@@ -49,7 +49,7 @@ func (j *jobState) position(source string) (at progress.Version) {
 func (b *Board) Governed(id dataflow.JobID) progress.Targets {
 	j := b.jobs[id]
 	if j != nil {
-		return repeat(j.units, nil)
+		return repeatTargets(j.units, nil)
 	}
 	return nil
 }
@@ -57,11 +57,11 @@ func (b *Board) Governed(id dataflow.JobID) progress.Targets {
 // Governed is Board.Governed for a graph that no Board has yet.
 func Governed(jobs []Job, id dataflow.JobID) progress.Targets {
 	units, _ := findUnits(jobs)
-	return repeat(slices.DeleteFunc(units, func(u *unit) bool { return u.job != id }), nil)
+	return repeatTargets(slices.DeleteFunc(units, func(u *unit) bool { return u.job != id }), nil)
 }
 
-// repeat returns the last targets of the sources of some units, or nil if they have no sources.
-func repeat(units []*unit, last progress.Targets) (targets progress.Targets) {
+// repeatTargets returns the last targets of the sources of some units, or nil if they have no sources.
+func repeatTargets(units []*unit, last progress.Targets) (targets progress.Targets) {
 	for _, u := range units {
 		for _, s := range u.sources {
 			if targets == nil {
@@ -93,12 +93,12 @@ func (b *Board) SetJobs(jobs []Job) {
 		b.jobs[n.job].uncovered = append(b.jobs[n.job].uncovered, n.view.Table)
 	}
 	for _, g := range groupsOf(units) {
-		shape := g.shape()
-		same := before.groups[shape]
+		signature := g.signature()
+		same := before.groups[signature]
 		if same != nil {
 			g = same
 		}
-		b.groups[shape], b.changed = g, append(b.changed, g)
+		b.groups[signature], b.changed = g, append(b.changed, g)
 		for _, u := range g.units {
 			u.state = b.jobs[u.job]
 			if u.state != nil {
@@ -120,8 +120,8 @@ func (b *Board) inputJobs(id dataflow.JobID) (inputs []dataflow.JobID) {
 	return inputs
 }
 
-// change notes that the rounds of a job have to advance.
-func (b *Board) change(id dataflow.JobID) {
+// markChanged notes that the rounds of a job have to advance.
+func (b *Board) markChanged(id dataflow.JobID) {
 	b.touched[id] = true
 	for _, u := range b.jobs[id].units {
 		if !slices.Contains(b.changed, u.group) {
@@ -144,9 +144,9 @@ func (b *Board) advance() {
 func (b *Board) SetAttempt(id dataflow.JobID, runs bool, logged progress.Targets) {
 	j := b.jobs[id]
 	if j != nil {
-		j.runs, j.targets, j.notified = runs, logged, false
+		j.running, j.targets, j.notified = runs, logged, false
 		clear(j.gates)
-		b.change(id)
+		b.markChanged(id)
 	}
 }
 
@@ -160,7 +160,7 @@ func (b *Board) SetGate(id dataflow.JobID, source string, gate progress.Gate) {
 	if gate == (progress.Gate{}) {
 		delete(j.gates, source)
 	}
-	b.change(id)
+	b.markChanged(id)
 }
 
 // SetResult takes the result of a view's checkpoint. Its Inputs are nil if they are not known.
@@ -180,7 +180,7 @@ func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report
 		}
 	}
 	j.results[sink] = result
-	b.change(id)
+	b.markChanged(id)
 }
 
 // maxTaken is how many checkpoints of a job can be without a result: one that is pending, and three complete ones.
@@ -194,11 +194,11 @@ func (b *Board) Open(id dataflow.JobID, retry bool) progress.Targets {
 		return nil
 	}
 	b.advance()
-	targets := repeat(j.units, j.targets)
-	j.short = false
+	targets := repeatTargets(j.units, j.targets)
+	j.maybeBehind = false
 	for _, u := range j.units {
-		r := u.next()
-		j.short = j.short || len(u.sources) > 0 && (retry || !u.stopped() || r != u.newestReady(nil))
+		r := u.nextRound()
+		j.maybeBehind = j.maybeBehind || len(u.sources) > 0 && (retry || !u.allGated() || r != u.newestReady(nil))
 		if r == nil || retry {
 			continue
 		}
@@ -211,7 +211,7 @@ func (b *Board) Open(id dataflow.JobID, retry bool) progress.Targets {
 	}
 	j.targets, j.notified = targets, false
 	maps.DeleteFunc(j.gates, func(source string, _ progress.Gate) bool { return !j.governs(source) })
-	b.change(id)
+	b.markChanged(id)
 	return targets
 }
 
@@ -221,16 +221,16 @@ func (j *jobState) governs(name string) bool {
 	})
 }
 
-// due reports whether a checkpoint would let a source read on.
-func (j *jobState) due() bool {
+// needsCheckpoint reports whether a checkpoint would let a source read on.
+func (j *jobState) needsCheckpoint() bool {
 	for source := range j.gates {
 		if !j.governs(source) {
 			return true
 		}
 	}
 	return slices.ContainsFunc(j.units, func(u *unit) bool {
-		r := u.next()
-		return r != nil && !u.aimsAt(r)
+		r := u.nextRound()
+		return r != nil && !u.hasTargetsOf(r)
 	})
 }
 
@@ -239,7 +239,7 @@ func (b *Board) TakeDue() (due []dataflow.JobID) {
 	b.advance()
 	for id := range b.touched {
 		j := b.jobs[id]
-		if j != nil && j.runs && !j.notified && j.due() {
+		if j != nil && j.running && !j.notified && j.needsCheckpoint() {
 			j.notified, due = true, append(due, id)
 		}
 	}
@@ -252,7 +252,7 @@ func (b *Board) TakeDue() (due []dataflow.JobID) {
 func (b *Board) Notified(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].notified }
 
 // Short reports whether the newest epoch of a job may have left rows unread that wait for no other job.
-func (b *Board) Short(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].short }
+func (b *Board) Short(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].maybeBehind }
 
 // Outside reports whether a job is in no diamond.
 func (b *Board) Outside(id dataflow.JobID) bool { return b.jobs[id] == nil || b.jobs[id].units == nil }
@@ -266,7 +266,7 @@ func (b *Board) Unreported(member dataflow.JobID) (sinks []string) {
 	for _, u := range j.units {
 		for _, v := range u.outputs {
 			_, known := j.results[v.Sink]
-			if !known || !j.runs {
+			if !known || !j.running {
 				sinks = append(sinks, v.Sink)
 			}
 		}

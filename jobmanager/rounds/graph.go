@@ -31,7 +31,7 @@ type node struct {
 	source string
 	table  string // that a source reads
 
-	next   []*node // the sources of a view, or the table of a source
+	inputs []*node // the sources of a view, or the table of a source
 	writer *node   // the job of a view
 }
 
@@ -57,9 +57,9 @@ func buildGraph(jobs []Job) (joins []*node) {
 					byName[name] = &node{job: j.ID, source: name, table: v.Sources[name]}
 					sources = append(sources, byName[name])
 				}
-				n.next = append(n.next, byName[name])
+				n.inputs = append(n.inputs, byName[name])
 			}
-			if len(n.next) > 1 && !j.Final {
+			if len(n.inputs) > 1 && !j.Final {
 				joins = append(joins, n)
 			}
 		}
@@ -68,7 +68,7 @@ func buildGraph(jobs []Job) (joins []*node) {
 		if tables[s.table] == nil {
 			tables[s.table] = new(node)
 		}
-		s.next = []*node{tables[s.table]}
+		s.inputs = []*node{tables[s.table]}
 	}
 	return joins
 }
@@ -83,9 +83,9 @@ type link [2]*node
 func diamondLinks(join *node) (links []link) {
 	upstream := func(n *node) []*node {
 		if n == join || n.writer == nil {
-			return n.next
+			return n.inputs
 		}
-		return append(slices.Clip(n.next), n.writer)
+		return append(slices.Clip(n.inputs), n.writer)
 	}
 	order, _ := postorder([]*node{join}, upstream)
 	branch, toFork := map[*node]*node{}, map[*node]bool{} // toFork: it is a fork, or leads to one
@@ -107,7 +107,7 @@ func diamondLinks(join *node) (links []link) {
 			toFork[n] = toFork[n] || toFork[up]
 			switch {
 			case n.view == nil || !toFork[up]:
-			case up.source != "" && toFork[up.next[0]]:
+			case up.source != "" && toFork[up.inputs[0]]:
 				links = append(links, link{n, up})
 			case firstView[up] == nil:
 				firstView[up] = n
@@ -145,9 +145,9 @@ func findUnits(jobs []Job) (units []*unit, uncovered []*node) {
 }
 
 func unitsOf(links []link) (units []*unit, cyclic bool) {
-	sets, byRoot := partition[*node]{}, map[*node]*unit{}
+	sets, byRoot := unionFind[*node]{}, map[*node]*unit{}
 	for _, l := range links {
-		sets.join(l[0], l[1])
+		sets.union(l[0], l[1])
 	}
 	for _, l := range links {
 		root := sets.find(l[0])
@@ -162,7 +162,7 @@ func unitsOf(links []link) (units []*unit, cyclic bool) {
 		if s.source == "" || seen[s] {
 			continue
 		}
-		table := s.next[0]
+		table := s.inputs[0]
 		if byRoot[sets.find(table)] == nil {
 			byRoot[table] = &unit{table: s.table}
 		}
@@ -199,10 +199,10 @@ func postorder[T comparable](roots []T, next func(T) []T) (order []T, cyclic boo
 	return order, cyclic
 }
 
-// A partition is a union-find structure. It has the parent of each element that has one.
-type partition[T comparable] map[T]T
+// A unionFind is a union-find structure. It has the parent of each element that has one.
+type unionFind[T comparable] map[T]T
 
-func (p partition[T]) find(x T) T {
+func (p unionFind[T]) find(x T) T {
 	if parent, ok := p[x]; ok {
 		p[x] = p.find(parent)
 		return p[x]
@@ -210,7 +210,7 @@ func (p partition[T]) find(x T) T {
 	return x
 }
 
-func (p partition[T]) join(a, b T) {
+func (p unionFind[T]) union(a, b T) {
 	if a, b := p.find(a), p.find(b); a != b {
 		p[b] = a
 	}

@@ -17,12 +17,12 @@ type group struct {
 
 // groupsOf divides units, which are in the order of findUnits.
 func groupsOf(units []*unit) (groups []*group) {
-	sets := partition[*unit]{}
+	sets := unionFind[*unit]{}
 	for _, u := range units {
-		u.feeders, _ = postorder(u.inputs, inputsOf)
-		for _, f := range u.feeders {
-			f.feeds = append(f.feeds, u)
-			sets.join(f, u)
+		u.upstream, _ = postorder(u.inputs, inputsOf)
+		for _, f := range u.upstream {
+			f.downstream = append(f.downstream, u)
+			sets.union(f, u)
 		}
 	}
 	for _, u := range units {
@@ -37,8 +37,8 @@ func groupsOf(units []*unit) (groups []*group) {
 	return groups
 }
 
-// shape returns a text that is equal for groups of the same units.
-func (g *group) shape() string {
+// signature returns a text that is equal for groups of the same units.
+func (g *group) signature() string {
 	var lines []string
 	for _, u := range g.units {
 		for _, s := range u.sources {
@@ -61,7 +61,7 @@ func newRound(number int) *round {
 // advance brings the rounds up to date with what the jobs have reported.
 func (g *group) advance() {
 	g.findNewestVersions()
-	if slices.ContainsFunc(g.units, g.outdates) {
+	if slices.ContainsFunc(g.units, g.needsNewRound) {
 		g.rounds = append(g.rounds, newRound(g.newest().number+1))
 	}
 	for _, u := range g.units {
@@ -69,7 +69,7 @@ func (g *group) advance() {
 			if !r.after(u.finished) {
 				continue
 			}
-			if versions, ok := u.results(r); ok {
+			if versions, ok := u.resultsFor(r); ok {
 				maps.Copy(r.versions, versions)
 				r.finished[u], u.finished = true, r
 			}
@@ -83,7 +83,7 @@ func (g *group) advance() {
 // restoreRound adds the round at which a stopped unit stands, if its shared tables had moved on before this group
 // began, as after a leader change. Readers that are further behind can then still catch up with it.
 func (g *group) restoreRound(u *unit) {
-	if u.finished != nil || u.state == nil || u.state.runs || u.outputs == nil {
+	if u.finished != nil || u.state == nil || u.state.running || u.outputs == nil {
 		return
 	}
 	r := newRound(g.rounds[0].number - 1)
@@ -96,7 +96,7 @@ func (g *group) restoreRound(u *unit) {
 		r.versions[s.table] = progress.Target{Version: u.state.position(s.name)}
 	}
 	unknown := func(s source) bool { return r.versions[s.table].Table == "" }
-	if versions, ok := u.results(r); ok && !slices.ContainsFunc(u.sources, unknown) {
+	if versions, ok := u.resultsFor(r); ok && !slices.ContainsFunc(u.sources, unknown) {
 		maps.Copy(r.versions, versions)
 		r.finished[u], u.finished = true, r
 		g.rounds = slices.Insert(g.rounds, 0, r)
@@ -122,13 +122,13 @@ func (g *group) findNewestVersions() {
 	}
 }
 
-// outdates reports whether u would now finish the newest round with other versions than it has.
-func (g *group) outdates(u *unit) bool {
+// needsNewRound reports whether u would now finish the newest round with other versions than it has.
+func (g *group) needsNewRound(u *unit) bool {
 	r := g.newest()
 	if !r.finished[u] {
 		return false
 	}
-	versions, _ := u.results(r)
+	versions, _ := u.resultsFor(r)
 	for table, now := range versions {
 		if now.Version != r.versions[table].Version {
 			return true
@@ -147,7 +147,7 @@ func (g *group) dropUnused() {
 			used[r] = true
 		}
 		for _, r := range slices.Backward(g.rounds) {
-			if u.ready(r) {
+			if u.isReady(r) {
 				used[r] = true
 				break
 			}

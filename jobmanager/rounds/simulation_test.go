@@ -176,7 +176,7 @@ func (s *simulation) step(j *simJob) {
 		j.due = j.due || slices.Contains(due, j.ID)
 		for _, u := range s.board.jobs[j.ID].units {
 			if s.bug == noPins {
-				u.feeds = nil
+				u.downstream = nil
 			}
 			if n := len(u.group.rounds); n > 3*len(u.group.units) {
 				s.err = fmt.Errorf("%d rounds are kept", n)

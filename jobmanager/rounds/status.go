@@ -29,12 +29,12 @@ func (b *Board) Status(id dataflow.JobID) (s Status) {
 	s.Uncovered = j.uncovered
 	for _, u := range j.units {
 		r := u.group.newest()
-		for _, f := range u.feeders {
+		for _, f := range u.upstream {
 			switch {
 			case f.state == nil:
 			case f.state.final && r.finished[f] && len(f.sources) > 0:
 				s.Final = append(s.Final, u.inputFrom(f))
-			case !r.finished[f] && (f.ready(r) || !f.state.runs && !f.state.final):
+			case !r.finished[f] && (f.isReady(r) || !f.state.running && !f.state.final):
 				s.Waits = append(s.Waits, u.inputFrom(f))
 			}
 		}
@@ -44,7 +44,7 @@ func (b *Board) Status(id dataflow.JobID) (s Status) {
 
 // inputFrom describes a feeder of u.
 func (u *unit) inputFrom(f *unit) Input {
-	via := u.inputs[slices.IndexFunc(u.inputs, func(in *unit) bool { return in == f || slices.Contains(in.feeders, f) })]
+	via := u.inputs[slices.IndexFunc(u.inputs, func(in *unit) bool { return in == f || slices.Contains(in.upstream, f) })]
 	reads := func(s source) bool {
 		return slices.ContainsFunc(via.outputs, func(v View) bool { return v.Table == s.table })
 	}

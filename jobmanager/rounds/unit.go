@@ -17,10 +17,10 @@ type unit struct {
 	sources []source  // those that are governed
 	outputs []View    // those that a governed source reads
 
-	group   *group
-	inputs  []*unit
-	feeders []*unit // all units upstream of it
-	feeds   []*unit // all units downstream of it
+	group      *group
+	inputs     []*unit
+	upstream   []*unit // all units upstream of it
+	downstream []*unit // all units downstream of it
 
 	finished *round   // the newest
 	taken    []*round // by its last checkpoints, whose results may be yet to come
@@ -40,17 +40,17 @@ type round struct {
 
 func (r *round) after(other *round) bool { return other == nil || r.number > other.number }
 
-// ready reports whether a round has all inputs of u.
-func (u *unit) ready(r *round) bool {
+// isReady reports whether a round has all inputs of u.
+func (u *unit) isReady(r *round) bool {
 	return !slices.ContainsFunc(u.inputs, func(in *unit) bool { return !r.finished[in] })
 }
 
-// results returns the versions with which u can finish a round now, or false if it cannot.
-func (u *unit) results(r *round) (map[string]progress.Target, bool) {
+// resultsFor returns the versions with which u can finish a round now, or false if it cannot.
+func (u *unit) resultsFor(r *round) (map[string]progress.Target, bool) {
 	if u.state == nil {
 		return map[string]progress.Target{u.table: {Version: u.newest}}, u.newest.Table != ""
 	}
-	if !u.ready(r) {
+	if !u.isReady(r) {
 		return nil, false
 	}
 	all := map[string]progress.Target{}
@@ -88,8 +88,8 @@ func (u *unit) results(r *round) (map[string]progress.Target, bool) {
 	return all, true
 }
 
-// passed reports whether a source of u is known to be beyond its version in a round.
-func (u *unit) passed(r *round) bool {
+// hasPassed reports whether a source of u is known to be beyond its version in a round.
+func (u *unit) hasPassed(r *round) bool {
 	return slices.ContainsFunc(u.sources, func(s source) bool {
 		want, known := r.versions[s.table]
 		at := u.state.position(s.name)
@@ -97,58 +97,58 @@ func (u *unit) passed(r *round) bool {
 	})
 }
 
-// aimsAt reports whether the targets of u are those of a round.
-func (u *unit) aimsAt(r *round) bool {
-	return u.ready(r) && !slices.ContainsFunc(u.sources, func(s source) bool {
+// hasTargetsOf reports whether the targets of u are those of a round.
+func (u *unit) hasTargetsOf(r *round) bool {
+	return u.isReady(r) && !slices.ContainsFunc(u.sources, func(s source) bool {
 		return u.state.targets[s.name].Version != r.versions[s.table].Version
 	})
 }
 
-// stopped reports whether all sources of u are known to wait for targets.
-func (u *unit) stopped() bool {
+// allGated reports whether all sources of u are known to wait for targets.
+func (u *unit) allGated() bool {
 	return !slices.ContainsFunc(u.sources, func(s source) bool { return u.state.gates[s.name] == progress.Gate{} })
 }
 
-// next returns the round for the next checkpoint of u, or nil if that is to repeat its targets.
-func (u *unit) next() *round {
-	if !u.stopped() {
+// nextRound returns the round for the next checkpoint of u, or nil if that is to repeat its targets.
+func (u *unit) nextRound() *round {
+	if !u.allGated() {
 		return nil
 	}
-	return u.newestReady(u.feeds)
+	return u.newestReady(u.downstream)
 }
 
 // newestReady returns the newest round that u can take without skipping the pin of one of some readers, or nil.
 func (u *unit) newestReady(readers []*unit) *round {
 	for _, r := range slices.Backward(u.group.rounds) {
 		skipsPin := func(reader *unit) bool { return reader.pin != nil && !reader.pin.finished[u] && r.after(reader.pin) }
-		if u.ready(r) && !u.passed(r) && !slices.ContainsFunc(readers, skipsPin) {
+		if u.isReady(r) && !u.hasPassed(r) && !slices.ContainsFunc(readers, skipsPin) {
 			return r
 		}
 	}
 	return nil
 }
 
-// awaits reports whether a round is not ready for u, and can still become so.
-func (u *unit) awaits(r *round) bool {
-	return !u.ready(r) && !slices.ContainsFunc(u.feeders, func(f *unit) bool {
-		return !r.finished[f] && (!r.after(f.finished) || f.passed(r))
+// canAwait reports whether a round is not ready for u, and can still become so.
+func (u *unit) canAwait(r *round) bool {
+	return !u.isReady(r) && !slices.ContainsFunc(u.upstream, func(f *unit) bool {
+		return !r.finished[f] && (!r.after(f.finished) || f.hasPassed(r))
 	})
 }
 
 // movePin pins the newest round that u can wait for without wasting what its feeders have done for the pinned one.
 func (u *unit) movePin() {
-	wanted := len(u.inputs) > 1 && u.state.runs
-	if u.pin != nil && !(wanted && u.awaits(u.pin)) {
+	wanted := len(u.inputs) > 1 && u.state.running
+	if u.pin != nil && !(wanted && u.canAwait(u.pin)) {
 		u.pin = nil
 	}
 	for _, r := range slices.Backward(u.group.rounds) {
-		if !wanted || r == u.pin || u.ready(r) {
+		if !wanted || r == u.pin || u.isReady(r) {
 			return
 		}
 		wasted := func(f *unit) bool {
-			return !r.finished[f] && (u.pin.finished[f] || len(f.sources) > 0 && f.aimsAt(u.pin))
+			return !r.finished[f] && (u.pin.finished[f] || len(f.sources) > 0 && f.hasTargetsOf(u.pin))
 		}
-		if u.awaits(r) && (u.pin == nil || !slices.ContainsFunc(u.feeders, wasted)) {
+		if u.canAwait(r) && (u.pin == nil || !slices.ContainsFunc(u.upstream, wasted)) {
 			u.pin = r
 			return
 		}
