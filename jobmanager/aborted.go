@@ -11,8 +11,8 @@ type abortCount struct {
 	last dataflow.Epoch // that was counted; one epoch is pending at a time, so they are aborted in order
 }
 
-// see counts the aborted checkpoints that it has not seen before.
-func (c *abortCount) see(stats []checkpoint.Stat) {
+// addNew counts the aborted checkpoints that it has not seen before.
+func (c *abortCount) addNew(stats []checkpoint.Stat) {
 	for _, s := range stats {
 		if s.Status == "aborted" && s.Epoch > c.last {
 			c.n, c.last = c.n+1, s.Epoch

@@ -18,7 +18,7 @@ func TestAbortCount(t *testing.T) {
 		{[]checkpoint.Stat{{Epoch: 2, Status: "aborted"}, {Epoch: 3, Status: "aborted"}}, 2},
 		{[]checkpoint.Stat{{Epoch: 4, Status: "completed"}}, 2},
 	} {
-		if c.see(step.stats); c.n != step.want {
+		if c.addNew(step.stats); c.n != step.want {
 			t.Errorf("step %d: %d are counted, want %d", i, c.n, step.want)
 		}
 	}

@@ -43,7 +43,7 @@ const (
 
 	// An operator rejects everything after rejectedRun records in a row, or rejectedFirst if it never accepted one. One
 	// accepted record in rejectedSlack does not end a run, because a report may span its beginning.
-	rejectedRun, rejectedFirst, rejectedSlack = 10, 3, 20
+	rejectedStreak, rejectedFirst, rejectedSlack = 10, 3, 20
 
 	// A source is behind if it had a backlog throughout a window, and has more left than it read in that window. The
 	// short window is for a backlog of largeLag records or more.
@@ -54,8 +54,8 @@ const (
 	ConditionsKnownAfter = longWindow + shortWindow
 )
 
-// A monitor derives the conditions of one job. It does no I/O, and the lock of its view guards it.
-type monitor struct {
+// A conditionMonitor derives the conditions of one job. It does no I/O, and the lock of its view guards it.
+type conditionMonitor struct {
 	began     time.Time
 	operators map[dataflow.OperatorID]*operatorHistory
 	commits   onset
@@ -83,22 +83,22 @@ type operatorHistory struct {
 	backlog    backlog
 	committed  dataflow.Epoch // the newest finished one at the last report
 
-	wrong, blocked, rejecting, behind onset
+	droppingRetractions, blocked, rejecting, behind onset
 }
 
 // gauges are the sums of the newest reports of an operator's subtasks.
 type gauges struct {
 	lag, unmatched, early int64
-	outside               string
+	externalWait          string
 	aligning, lagKnown    bool
 	awaitsRound           bool
 }
 
-// flow counts the records that an operator has processed, and those that it has rejected.
-type flow struct{ processed, rejected int64 }
+// recordCounts counts the records that an operator has processed, and those that it has rejected.
+type recordCounts struct{ processed, rejected int64 }
 
-func flowOf(r *control.OperatorReport) flow {
-	f := flow{r.In, r.Counts[spi.RejectedRecords] + r.Counts["unparsed_records_total"]}
+func recordCountsOf(r *control.OperatorReport) recordCounts {
+	f := recordCounts{r.In, r.Counts[spi.RejectedRecords] + r.Counts["unparsed_records_total"]}
 	_, calls := r.Counts["calls_started_total"]
 	if calls {
 		f.processed = r.Counts["calls_finished_total"]
@@ -111,23 +111,23 @@ func flowOf(r *control.OperatorReport) flow {
 	return f
 }
 
-// flowsBetween returns what each operator has done between the last two reports of a node.
-func flowsBetween(r reports) map[dataflow.OperatorID]flow {
+// recordCountsBetween returns what each operator has done between the last two reports of a node.
+func recordCountsBetween(r nodeReports) map[dataflow.OperatorID]recordCounts {
 	type subtask struct {
 		operator dataflow.OperatorID
 		index    int
 	}
-	before := make(map[subtask]flow, len(r.before.Operators))
-	sums := make(map[dataflow.OperatorID]flow, len(r.now.Operators))
+	before := make(map[subtask]recordCounts, len(r.before.Operators))
+	sums := make(map[dataflow.OperatorID]recordCounts, len(r.now.Operators))
 	for _, o := range r.before.Operators {
-		before[subtask{o.Operator, o.Subtask.Index}] = flowOf(&o)
+		before[subtask{o.Operator, o.Subtask.Index}] = recordCountsOf(&o)
 	}
 	for _, o := range r.now.Operators {
-		now, was, sum := flowOf(&o), before[subtask{o.Operator, o.Subtask.Index}], sums[o.Operator]
+		now, was, sum := recordCountsOf(&o), before[subtask{o.Operator, o.Subtask.Index}], sums[o.Operator]
 		if now.processed < was.processed || now.rejected < was.rejected { // its region has restarted
-			was = flow{}
+			was = recordCounts{}
 		}
-		sums[o.Operator] = flow{sum.processed + now.processed - was.processed, sum.rejected + now.rejected - was.rejected}
+		sums[o.Operator] = recordCounts{sum.processed + now.processed - was.processed, sum.rejected + now.rejected - was.rejected}
 	}
 	return sums
 }
@@ -140,27 +140,27 @@ func addGauges(sums map[dataflow.OperatorID]gauges, r control.Report) {
 		g.lagKnown = g.lagKnown || o.Lag >= 0
 		g.unmatched += o.Counts[spi.UnmatchedRetractions]
 		g.early += o.Counts[spi.EarlyRetractions]
-		g.outside, g.aligning = cmp.Or(g.outside, o.Outside), g.aligning || o.Early
+		g.externalWait, g.aligning = cmp.Or(g.externalWait, o.Outside), g.aligning || o.Early
 		sums[o.Operator] = g
 	}
 }
 
-// observe updates the conditions of a job after a node has reported.
-func (v *view) observe(g *dataflow.Graph, node string, now time.Time) {
+// updateConditions updates the conditions of a job after a node has reported.
+func (v *statusView) updateConditions(g *dataflow.Graph, node string, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	m := &v.monitor
 	if m.operators == nil {
 		m.began, m.operators = now, map[dataflow.OperatorID]*operatorHistory{}
 	}
-	m.commits.set(v.ofCommits, now)
+	m.commits.set(v.commitTrouble, now)
 	var committed dataflow.Epoch
 	for _, s := range v.stats {
 		if s.Status == "finished" {
 			committed = max(committed, s.Epoch)
 		}
 	}
-	flows, sums := flowsBetween(v.reports[node]), map[dataflow.OperatorID]gauges{}
+	flows, sums := recordCountsBetween(v.reports[node]), map[dataflow.OperatorID]gauges{}
 	for _, node := range slices.Sorted(maps.Keys(v.reports)) {
 		addGauges(sums, v.reports[node].now)
 	}
@@ -180,21 +180,21 @@ func (v *view) observe(g *dataflow.Graph, node string, now time.Time) {
 	}
 }
 
-// skipped takes note of Coordinator.IdleAsOf. A skipped checkpoint counts as a commit, or else the last rows of a sink
+// noteSkippedCheckpoint takes note of Coordinator.IdleAsOf. A skipped checkpoint counts as a commit, or else the last rows of a sink
 // would never count as accepted. v.mu is held.
-func (v *view) skipped(asOf, now time.Time) {
+func (v *statusView) noteSkippedCheckpoint(asOf, now time.Time) {
 	if asOf.After(v.idleAsOf) {
 		for _, h := range v.monitor.operators {
-			h.rejecting.set(h.rejections.add(dataflow.KindSink, flow{}, true), now)
+			h.rejecting.set(h.rejections.add(dataflow.KindSink, recordCounts{}, true), now)
 		}
 	}
 	v.idleAsOf = asOf
 }
 
-func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f flow, now time.Time) {
+func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f recordCounts, now time.Time) {
 	// While rows keep arriving after their retractions, those that are missing may be on their way too.
-	h.wrong.set(g.unmatched > g.early && g.early <= h.early, now)
-	h.blocked.set(g.outside != "", now)
+	h.droppingRetractions.set(g.unmatched > g.early && g.early <= h.early, now)
+	h.blocked.set(g.externalWait != "", now)
 	h.gauges = g
 	if op.Kind != dataflow.KindSource || op.Connector == nil {
 		return
@@ -204,14 +204,14 @@ func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f flow, now ti
 		lag = 0
 	}
 	if g.awaitsRound { // it has caught up with what it may read
-		h.backlog.some, h.backlog.large = onset{}, onset{}
+		h.backlog.nonEmpty, h.backlog.large = onset{}, onset{}
 	}
 	h.behind.set(h.backlog.add(lag, f.processed+f.rejected, now), now)
 }
 
 // conditions returns those of a job in the order of ConditionKinds. v.mu is held.
-func (v *view) conditions(g *dataflow.Graph, running bool, now time.Time) (all []Condition) {
-	if running && v.ofCommits && !v.monitor.commits.IsZero() {
+func (v *statusView) conditions(g *dataflow.Graph, running bool, now time.Time) (all []Condition) {
+	if running && v.commitTrouble && !v.monitor.commits.IsZero() {
 		all = append(all, Condition{Kind: Blocked, Since: v.monitor.commits.UTC(), Text: v.trouble})
 	}
 	for _, op := range g.Operators {
@@ -226,11 +226,11 @@ func (v *view) conditions(g *dataflow.Graph, running bool, now time.Time) (all [
 				})
 			}
 		}
-		add(RetractionsDropped, h.wrong, confirmAfter, h.unmatched-h.early,
+		add(RetractionsDropped, h.droppingRetractions, confirmAfter, h.unmatched-h.early,
 			" has dropped updates or deletes of rows that are not in its state, as happens after a state TTL")
-		add(RecordsRejected, h.rejecting, confirmAfter, h.rejections.run, " rejects every record")
+		add(RecordsRejected, h.rejecting, confirmAfter, h.rejections.streak, " rejects every record")
 		if running {
-			add(Blocked, h.blocked, 0, 0, ": "+h.outside)
+			add(Blocked, h.blocked, 0, 0, ": "+h.externalWait)
 			add(Behind, h.behind, 0, h.lag, " is far behind its input")
 		}
 	}
@@ -247,45 +247,45 @@ func sortConditions(all []Condition) []Condition {
 
 // rejections counts the records that an operator has rejected since it last accepted one.
 type rejections struct {
-	run      int64
-	accepted bool // ever
-	all      bool // the last result of add
+	streak     int64
+	accepted   bool // ever
+	rejectsAll bool // the last result of add
 
 	// A sink may reject a row as late as its commit, so its rows count as accepted only two checkpoints later.
-	open int64 // rows that are neither rejected nor accepted
-	due  int64 // those of them that are accepted at the next commit
+	unconfirmed   int64 // rows that are neither rejected nor accepted
+	confirmedNext int64 // those of them that are accepted at the next commit
 }
 
 // add reports whether the operator rejects everything.
-func (r *rejections) add(kind dataflow.OpKind, f flow, committed bool) bool {
+func (r *rejections) add(kind dataflow.OpKind, f recordCounts, committed bool) bool {
 	accepted := f.processed - f.rejected
 	switch kind {
 	case dataflow.KindSource: // it does not count a rejected record as processed
 		accepted = f.processed
 	case dataflow.KindSink:
-		r.open, r.due, accepted = max(0, r.open+accepted), max(0, r.due-f.rejected), 0
+		r.unconfirmed, r.confirmedNext, accepted = max(0, r.unconfirmed+accepted), max(0, r.confirmedNext-f.rejected), 0
 		if committed {
-			accepted = r.due
-			r.open -= accepted
-			r.due = r.open
+			accepted = r.confirmedNext
+			r.unconfirmed -= accepted
+			r.confirmedNext = r.unconfirmed
 		}
 	case dataflow.KindOp:
 	}
-	r.run += f.rejected
+	r.streak += f.rejected
 	if accepted*rejectedSlack > f.rejected {
-		r.run, r.accepted = 0, true
+		r.streak, r.accepted = 0, true
 	}
-	long := r.run >= rejectedRun || r.run >= rejectedFirst && !r.accepted
-	r.all = long && (r.all || r.open*rejectedSlack <= r.run)
-	return r.all
+	long := r.streak >= rejectedStreak || r.streak >= rejectedFirst && !r.accepted
+	r.rejectsAll = long && (r.rejectsAll || r.unconfirmed*rejectedSlack <= r.streak)
+	return r.rejectsAll
 }
 
 // A backlog is the recent history of a source's lag.
 type backlog struct {
-	lag, read   int64
-	peak        int64 // the largest lag
-	some, large onset
-	samples     []readSample // one a second, back to longWindow
+	lag, read       int64
+	peak            int64 // the largest lag
+	nonEmpty, large onset
+	samples         []readSample // one a second, back to longWindow
 }
 
 type readSample struct {
@@ -297,14 +297,14 @@ type readSample struct {
 func (b *backlog) add(lag, read int64, now time.Time) bool {
 	b.read += max(read, b.lag-lag) // a source may read more than it emits
 	b.lag, b.peak = lag, max(b.peak, lag)
-	b.some.set(lag > 0, now)
+	b.nonEmpty.set(lag > 0, now)
 	b.large.set(lag >= largeLag, now)
 	b.samples = slices.DeleteFunc(b.samples, func(p readSample) bool { return now.Sub(p.at) > longWindow })
 	n := len(b.samples)
 	if n == 0 || now.Sub(b.samples[n-1].at) >= time.Second {
 		b.samples = append(b.samples, readSample{now, b.read, lag})
 	}
-	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.some, longWindow, now)
+	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.nonEmpty, longWindow, now)
 }
 
 func (b *backlog) exceeds(since onset, window time.Duration, now time.Time) bool {

@@ -54,13 +54,13 @@ func TestConditions(t *testing.T) {
 		{"rows follow their retractions", step, func(s int64) report { return unmatched(s+2, s) }, ""},
 	} {
 		g := &dataflow.Graph{Operators: []dataflow.Operator{{Name: "op", Kind: tt.kind, Connector: &dataflow.Connector{}}}}
-		v, last, changes := new(view), "", []string(nil)
+		v, last, changes := new(statusView), "", []string(nil)
 		for s := range int64(90) {
 			now, r := time.Unix(1e9+s, 0), tt.at(s)
 			r.Operator = "op"
 			v.stats = []checkpoint.Stat{{Epoch: dataflow.Epoch(s / 5), Status: "finished"}}
-			v.message(control.Report{Operators: []report{r}}, now)
-			v.observe(g, "", now)
+			v.handleMessage(control.Report{Operators: []report{r}}, now)
+			v.updateConditions(g, "", now)
 			kinds := ""
 			for _, c := range v.conditions(g, true, now) {
 				kinds += string(c.Kind)
@@ -98,17 +98,17 @@ func TestConditionsInTrouble(t *testing.T) {
 // not quiet during the silence that it has announced.
 func TestConditionsOfAnIdleJob(t *testing.T) {
 	g := &dataflow.Graph{Operators: []dataflow.Operator{{Name: "out", Kind: dataflow.KindSink}}}
-	v, now := new(view), time.Unix(1e9, 0)
+	v, now := new(statusView), time.Unix(1e9, 0)
 	for _, in := range []int64{20, 25} {
 		r := control.OperatorReport{Operator: "out", In: in, Counts: map[string]int64{spi.RejectedRecords: 20}}
-		v.message(control.Report{Operators: []control.OperatorReport{r}, Next: 20 * time.Second}, now)
-		v.observe(g, "", now)
+		v.handleMessage(control.Report{Operators: []control.OperatorReport{r}, Next: 20 * time.Second}, now)
+		v.updateConditions(g, "", now)
 	}
 	for skips, want := range []int{1, 1, 0} {
 		now = now.Add(10 * time.Second)
 		if got, stale := v.conditions(g, true, now), v.reports[""].stale(now); len(got) != want || stale != (skips == 2) {
 			t.Errorf("after %d skipped checkpoints: conditions %v, and the report is stale: %v", skips, got, stale)
 		}
-		v.skipped(now, now)
+		v.noteSkippedCheckpoint(now, now)
 	}
 }

@@ -34,23 +34,23 @@ type Views interface {
 
 // diamonds is the rounds.Board that all drivers share, with the graph that it has from the log.
 type diamonds struct {
-	m     *Manager
-	began time.Time // to lead
+	m           *Manager
+	leaderSince time.Time // to lead
 
 	mu        sync.Mutex // guards the rest, and comes before the lock of the replica
 	board     rounds.Board
-	on        bool
+	enabled   bool
 	jobs      []rounds.Job
-	described map[dataflow.JobID]description
+	described map[dataflow.JobID]jobViews
 	running   map[dataflow.JobID]*driver
 	reading   bool // the goroutine of wantStored is running
 	readAgain bool
 }
 
-// A description has the views of a job, without those that were dropped after it ended.
-type description struct {
-	of    *dataflow.Operator // the first of its graph, which is replaced and never changed
-	views []rounds.View
+// A jobViews has the views of a job, without those that were dropped after it ended.
+type jobViews struct {
+	graphID *dataflow.Operator // the first of its graph, which is replaced and never changed
+	views   []rounds.View
 }
 
 // update calls f with the lock held, and then asks for the checkpoints that have become due.
@@ -63,8 +63,8 @@ func (s *diamonds) update(f func()) {
 	}
 }
 
-// possible reports whether all processes of the cluster know rounds.
-func (s *diamonds) possible() bool {
+// supported reports whether all processes of the cluster know rounds.
+func (s *diamonds) supported() bool {
 	nodes, level := s.m.members.Load(), s.m.opts.Level
 	older := nodes != nil && slices.ContainsFunc(*nodes, func(n job.Node) bool { return n.NoRounds })
 	return !older && (level == nil || level() >= control.Rounds) && !failpoint.Off(failpoint.Rounds)
@@ -98,26 +98,26 @@ func (s *diamonds) describe(j *fsm.Job, g *dataflow.Graph) []rounds.View {
 	return s.m.opts.Views.Describe(g)
 }
 
-// knows reports whether the board is up to date with the graph of a job. mu is held.
-func (s *diamonds) knows(id dataflow.JobID, g *dataflow.Graph) bool {
-	return len(g.Operators) > 0 && s.described[id].of == &g.Operators[0] && s.on == s.possible()
+// hasGraph reports whether the board is up to date with the graph of a job. mu is held.
+func (s *diamonds) hasGraph(id dataflow.JobID, g *dataflow.Graph) bool {
+	return len(g.Operators) > 0 && s.described[id].graphID == &g.Operators[0] && s.enabled == s.supported()
 }
 
 // loadGraph gives the board the jobs of the log, if they have changed. mu is held.
 func (s *diamonds) loadGraph() {
 	var jobs []rounds.Job
 	before := s.described
-	s.on, s.described = s.possible(), map[dataflow.JobID]description{}
+	s.enabled, s.described = s.supported(), map[dataflow.JobID]jobViews{}
 	for _, j := range newestJobs(s.m.machine.jobs()) {
 		d := before[j.ID]
 		ops := j.Plan.Graph.Operators
-		if len(ops) > 0 && d.of != &ops[0] {
-			d = description{&ops[0], s.describe(j, &j.Plan.Graph)}
+		if len(ops) > 0 && d.graphID != &ops[0] {
+			d = jobViews{&ops[0], s.describe(j, &j.Plan.Graph)}
 		}
 		s.described[j.ID] = d
 		switch {
 		case len(d.views) == 0:
-		case s.on:
+		case s.enabled:
 			jobs = append(jobs, rounds.Job{ID: j.ID, Views: d.views, Final: isFinal(j)})
 		default: // the board still has to know its attempt
 			jobs = append(jobs, rounds.Job{ID: j.ID})
@@ -129,16 +129,16 @@ func (s *diamonds) loadGraph() {
 	}
 }
 
-// governed returns the targets of a deployment. The log does not have its graph yet if it is a head start.
-func (s *diamonds) governed(d *control.Deploy) (targets progress.Targets) {
+// deployTargets returns the targets of a deployment. The log does not have its graph yet if it is a head start.
+func (s *diamonds) deployTargets(d *control.Deploy) (targets progress.Targets) {
 	g := &d.Plan.Graph
 	s.update(func() {
-		if !s.knows(d.Job, g) {
+		if !s.hasGraph(d.Job, g) {
 			s.loadGraph()
 		}
-		if s.knows(d.Job, g) {
+		if s.hasGraph(d.Job, g) {
 			targets = s.board.Governed(d.Job)
-		} else if views := s.describe(s.m.machine.job(d.Job), g); s.on && views != nil {
+		} else if views := s.describe(s.m.machine.job(d.Job), g); s.enabled && views != nil {
 			others := slices.DeleteFunc(slices.Clone(s.jobs), func(j rounds.Job) bool { return j.ID == d.Job })
 			targets = rounds.Governed(append(others, rounds.Job{ID: d.Job, Views: views}), d.Job)
 		}
@@ -147,12 +147,12 @@ func (s *diamonds) governed(d *control.Deploy) (targets progress.Targets) {
 }
 
 const (
-	storedWithin = 30 * time.Second // for reading the views of one job
-	storedAgain  = 30 * time.Second // after a failure
+	viewReadTimeout = 30 * time.Second // for reading the views of one job
+	viewReadRetry   = 30 * time.Second // after a failure
 )
 
-// wantStored has the tables read of those views whose results no attempt reports. mu is held.
-func (s *diamonds) wantStored() {
+// scheduleViewReads has the tables read of those views whose results no attempt reports. mu is held.
+func (s *diamonds) scheduleViewReads() {
 	s.readAgain = true
 	if s.reading {
 		return
@@ -164,15 +164,15 @@ func (s *diamonds) wantStored() {
 	}
 	s.m.wg.Go(func() {
 		for ctx := s.m.ctx; ctx.Err() == nil && again(); {
-			if !s.readStored(ctx) && clock.Sleep(ctx, s.m.opts.Clock, storedAgain) == nil {
-				s.update(s.wantStored)
+			if !s.readStoredViews(ctx) && clock.Sleep(ctx, s.m.opts.Clock, viewReadRetry) == nil {
+				s.update(s.scheduleViewReads)
 			}
 		}
 	})
 }
 
-// readStored reads those views once, and reports whether it could.
-func (s *diamonds) readStored(ctx context.Context) (ok bool) {
+// readStoredViews reads those views once, and reports whether it could.
+func (s *diamonds) readStoredViews(ctx context.Context) (ok bool) {
 	wanted := map[dataflow.JobID][]string{}
 	s.update(func() {
 		for _, id := range s.board.Members() {
@@ -196,7 +196,7 @@ func (s *diamonds) readViews(ctx context.Context, id dataflow.JobID, sinks []str
 	if j == nil || sinks == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, storedWithin)
+	ctx, cancel := context.WithTimeout(ctx, viewReadTimeout)
 	defer cancel()
 	p := cmp.Or(s.m.machine.pipeline(j.Pipeline), new(fsm.Pipeline))
 	ref := p.RestoreRef(j, nil)
@@ -253,15 +253,15 @@ func (s *diamonds) governs(id dataflow.JobID) (governs bool) {
 // catchUp takes the checkpoints that let a job read all that its inputs have finished. That is one, unless a pinned
 // round comes first, or the sources have yet to report where they stand. It waits for no other job.
 func (s *diamonds) catchUp(ctx context.Context, id dataflow.JobID) (checkpoint.Ref, error) {
-	const mostCheckpoints, mostPauses, pause = 3, 100, 50 * time.Millisecond
+	const maxCheckpoints, maxPauses, pause = 3, 100, 50 * time.Millisecond
 	for taken := 1; ; taken++ {
-		ref, err := s.m.take(ctx, id, checkpoint.OnDemand)
-		if err != nil || taken == mostCheckpoints {
+		ref, err := s.m.takeCheckpoint(ctx, id, checkpoint.OnDemand)
+		if err != nil || taken == maxCheckpoints {
 			return ref, err
 		}
 		for pauses, short, due := 0, false, false; !due; pauses++ {
 			s.update(func() { short, due = s.board.Short(id), s.board.Notified(id) })
-			if !short || pauses == mostPauses || clock.Sleep(ctx, s.m.opts.Clock, pause) != nil {
+			if !short || pauses == maxPauses || clock.Sleep(ctx, s.m.opts.Clock, pause) != nil {
 				return ref, nil
 			}
 		}

@@ -7,15 +7,15 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A roundsEntry connects one job with the rounds of the cluster. It belongs to the goroutine of the job's driver.
-type roundsEntry struct {
+// A roundsHook connects one job with the rounds of the cluster. It belongs to the goroutine of the job's driver.
+type roundsHook struct {
 	*diamonds
 	d       *driver
 	attempt dataflow.Attempt // that the board has as running; 0: none
 }
 
-// outdated reports whether an event asks for a checkpoint that has been opened since.
-func (e *roundsEntry) outdated(ev job.Event) (outdated bool) {
+// isStaleRequest reports whether an event asks for a checkpoint that has been opened since.
+func (e *roundsHook) isStaleRequest(ev job.Event) (outdated bool) {
 	read, _ := ev.(job.InputRead)
 	if read.Round {
 		e.update(func() { outdated = !e.board.Notified(e.d.id) })
@@ -23,8 +23,8 @@ func (e *roundsEntry) outdated(ev job.Event) (outdated bool) {
 	return outdated
 }
 
-// follow is called after the job has taken an event, and adds targets to the effects. ev is nil when the driver ends.
-func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
+// afterStep is called after the job has taken an event, and adds targets to the effects. ev is nil when the driver ends.
+func (e *roundsHook) afterStep(ev job.Event, effects []job.Effect) []job.Effect {
 	if e.m.opts.Views == nil || e.m.ctx.Err() != nil && ev == nil {
 		return effects
 	}
@@ -37,7 +37,7 @@ func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
 		e.update(e.setAttempt)
 	}
 	if msg, ok := ev.(job.Message); ok && attempt != 0 && msg.Target().Attempt == attempt {
-		e.hear(msg.Message)
+		e.handleMessage(msg.Message)
 	}
 	var deploy control.Deploy // the last one, whose targets serve all nodes of its attempt
 	for i, effect := range effects {
@@ -46,19 +46,19 @@ func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
 			if next, ok := effect.Message.(control.Deploy); ok {
 				next.Targets = deploy.Targets
 				if next.Attempt != deploy.Attempt {
-					next.Targets = e.governed(&next)
+					next.Targets = e.deployTargets(&next)
 				}
 				deploy, effects[i] = next, job.Send{Message: next}
 			}
 		case job.Append:
 			open := effect.Command.Open
 			if open != nil {
-				e.update(func() { open.Targets = e.open() })
+				e.update(func() { open.Targets = e.nextTargets() })
 			}
 			phase := effect.Command.Phase
 			if phase != nil && phase.Phase.Terminal() {
 				e.update(func() {
-					if !e.knows(e.d.id, e.d.Graph()) {
+					if !e.hasGraph(e.d.id, e.d.Graph()) {
 						e.loadGraph()
 					}
 					phase.Spare = append(phase.Spare, e.board.Members()...)
@@ -69,9 +69,9 @@ func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
 	return effects
 }
 
-func (e *roundsEntry) setAttempt() {
+func (e *roundsHook) setAttempt() {
 	id := e.d.id
-	if e.attempt == 0 && !e.board.Outside(id) || !e.knows(id, e.d.Graph()) {
+	if e.attempt == 0 && !e.board.Outside(id) || !e.hasGraph(id, e.d.Graph()) {
 		e.loadGraph()
 	}
 	e.board.SetAttempt(id, e.attempt != 0, e.d.Targets())
@@ -80,42 +80,42 @@ func (e *roundsEntry) setAttempt() {
 		delete(e.running, id)
 	}
 	if !e.board.Outside(id) {
-		e.wantStored()
+		e.scheduleViewReads()
 	}
 }
 
-func (e *roundsEntry) open() progress.Targets {
+func (e *roundsHook) nextTargets() progress.Targets {
 	if e.attempt == 0 {
 		return e.d.Targets()
 	}
-	if e.on != e.possible() {
+	if e.enabled != e.supported() {
 		e.loadGraph()
-		e.wantStored()
+		e.scheduleViewReads()
 	}
 	return e.board.Open(e.d.id, e.d.Coordinator().Retries())
 }
 
-func (e *roundsEntry) hear(msg control.Message) {
+func (e *roundsHook) handleMessage(msg control.Message) {
 	switch m := msg.(type) {
 	case control.Report:
-		e.hearTables(m.Node, m.Tables)
+		e.handleTables(m.Node, m.Tables)
 	case control.TablesChanged:
-		e.hearTables(m.Node, &m.Tables)
+		e.handleTables(m.Node, &m.Tables)
 	}
 }
 
-func (e *roundsEntry) hearTables(node string, said *control.Tables) {
-	if said == nil || !e.d.entry.runsOn(node) {
+func (e *roundsHook) handleTables(node string, tables *control.Tables) {
+	if tables == nil || !e.d.chain.runsOn(node) {
 		return
 	}
 	e.update(func() {
-		for _, read := range said.Reads {
+		for _, read := range tables.Reads {
 			if read.Governed() { // its own look at the log ends when its buffer is full
 				read.Gate.Newest = max(read.Gate.Newest, read.Heard.Version)
 			}
 			e.board.SetGate(e.d.id, string(read.Source), read.Gate)
 		}
-		for _, w := range said.Writes {
+		for _, w := range tables.Writes {
 			if w.Progress == nil || w.Progress.Sink != "" { // the latter is no view
 				continue
 			}

@@ -17,9 +17,9 @@ const WaitsForJob = "waits because the job"
 
 // A roundsStatus says how the other jobs of its diamonds affect a job.
 type roundsStatus struct {
-	held  []Condition // one for each source whose inputs will not advance soon
-	waits []string    // for inputs that are at work
-	notes []string
+	blocked []Condition // one for each source whose inputs will not advance soon
+	waits   []string    // for inputs that are at work
+	notes   []string
 }
 
 func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
@@ -34,22 +34,22 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 		if input == nil {
 			continue
 		}
-		cause, holds := s.causeOfWait(j, input, w)
+		cause, blocks := s.causeOfWait(j, input, w)
 		text := fmt.Sprintf("%s %q %s", WaitsForJob, input.Pipeline, cause)
 		source := dataflow.OperatorID(w.Source)
-		switch i := slices.IndexFunc(out.held, func(c Condition) bool { return c.Operator == source }); {
-		case !holds:
+		switch i := slices.IndexFunc(out.blocked, func(c Condition) bool { return c.Operator == source }); {
+		case !blocks:
 			out.waits = append(out.waits, w.Source+" "+text)
 		case i >= 0:
-			out.held[i].Text += "; it also " + text
+			out.blocked[i].Text += "; it also " + text
 		default:
 			since := time.UnixMicro(max(input.Changed, j.Changed)).UTC()
-			out.held = append(out.held, Condition{Kind: Blocked, Operator: source, Since: since, Text: w.Source + ": " + text})
+			out.blocked = append(out.blocked, Condition{Kind: Blocked, Operator: source, Since: since, Text: w.Source + ": " + text})
 		}
 	}
-	n := len(out.held)
+	n := len(out.blocked)
 	if n > 0 {
-		out.held[n-1].Text += "; a view with TBLPROPERTIES ('weir.consistency' = 'eventual') does not wait"
+		out.blocked[n-1].Text += "; a view with TBLPROPERTIES ('weir.consistency' = 'eventual') does not wait"
 	}
 	for _, in := range status.Final {
 		input := s.m.machine.job(in.Job)
@@ -77,8 +77,8 @@ func AwaitsUser(c Condition) bool {
 }
 
 // causeOfWait says why an input has not finished a round, and whether that holds its reader up for long.
-func (s *diamonds) causeOfWait(reader, input *fsm.Job, w rounds.Input) (cause string, holds bool) {
-	long := s.m.opts.Clock.Now().Sub(time.UnixMicro(max(input.Changed, s.began.UnixMicro()))) >= job.StallAfter
+func (s *diamonds) causeOfWait(reader, input *fsm.Job, w rounds.Input) (cause string, blocks bool) {
+	long := s.m.opts.Clock.Now().Sub(time.UnixMicro(max(input.Changed, s.leaderSince.UnixMicro()))) >= job.StallAfter
 	switch {
 	case isFinal(input):
 		return "has ended, and the job manager has yet to read its views", long

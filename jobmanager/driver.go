@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-const sweepWithin = 5 * time.Minute
+const sweepTimeout = 5 * time.Minute
 
 // A driver carries out what a job.Driver decides.
 type driver struct {
@@ -30,31 +30,31 @@ type driver struct {
 	ctx      context.Context   // done with the job, or with the job manager
 	cancel   context.CancelFunc
 	done     chan struct{}
-	left     chan struct{} // closed behind done, when another driver may take the job
+	removed  chan struct{} // closed behind done, when another driver may take the job
 
 	// What blocks, one after the other: entries of the log, and objects.
-	entries, objects *queue.Queue[func()]
+	logQueue, storeQueue *queue.Queue[func()]
 
 	sources knownSources
 
 	// What follows belongs to the goroutine of run; after done it may be read.
 	*job.Driver
-	replies  map[int]chan answer
+	replies  map[int]chan userReply
 	lastID   int
-	view     *view
-	entry    boardEntry
-	rounds   roundsEntry
+	status   *statusView
+	chain    chainHook
+	rounds   roundsHook
 	sweeping atomic.Bool
 	stopCopy context.CancelFunc
 }
 
-// A question of a user is answered once, unless the driver leaves first.
-type question struct {
+// A userRequest of a user is answered once, unless the driver leaves first.
+type userRequest struct {
 	event func(id int) job.Event
-	reply chan answer
+	reply chan userReply
 }
 
-type answer struct {
+type userReply struct {
 	ref checkpoint.Ref
 	err error
 }
@@ -64,32 +64,32 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 	if m.opts.Outlived {
 		claim = m.opts.Lease + time.Second // by then who has not come has stopped
 	}
-	d := &driver{m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline), inbox: queue.New[any](), done: make(chan struct{}), left: make(chan struct{}),
-		entries: queue.New[func()](), objects: queue.New[func()](), replies: map[int]chan answer{}, view: new(view), stopCopy: func() {},
-		Driver: job.New(job.Options{Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim, StayPut: m.opts.StayPut, Journal: true, Jitter: m.jitter.next,
+	d := &driver{m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline), inbox: queue.New[any](), done: make(chan struct{}), removed: make(chan struct{}),
+		logQueue: queue.New[func()](), storeQueue: queue.New[func()](), replies: map[int]chan userReply{}, status: new(statusView), stopCopy: func() {},
+		Driver: job.New(job.Options{Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim, StayPut: m.opts.StayPut, Journal: true, Jitter: m.random.next,
 			ViewClock: m.opts.ViewClock},
 			m.opts.Clock.Now(), j, m.machine.pipeline(j.Pipeline))}
-	d.ctx, d.cancel = context.WithCancel(d.counting(context.Background()))
-	d.rounds = roundsEntry{diamonds: &m.diamonds, d: d}
-	d.entry = boardEntry{d: d, read: map[dataflow.OperatorID]int64{}}
+	d.ctx, d.cancel = context.WithCancel(d.countRequests(context.Background()))
+	d.rounds = roundsHook{diamonds: &m.diamonds, d: d}
+	d.chain = chainHook{d: d, read: map[dataflow.OperatorID]int64{}}
 	return d
 }
 
 func (d *driver) run() {
 	defer close(d.done)
-	defer d.rounds.follow(nil, nil)
-	defer func() { d.entry.follow(nil, d.m.opts.Clock.Now()) }()
-	beside := make(chan struct{}, 2)
-	for _, q := range []*queue.Queue[func()]{d.entries, d.objects} {
+	defer d.rounds.afterStep(nil, nil)
+	defer func() { d.chain.afterStep(nil, d.m.opts.Clock.Now()) }()
+	queueDone := make(chan struct{}, 2)
+	for _, q := range []*queue.Queue[func()]{d.logQueue, d.storeQueue} {
 		go func() {
 			q.Each(d.ctx, func(f func()) { f() })
-			beside <- struct{}{}
+			queueDone <- struct{}{}
 		}()
 	}
-	defer func() { d.cancel(); <-beside; <-beside }()
+	defer func() { d.cancel(); <-queueDone; <-queueDone }()
 	tick := d.m.opts.Clock.NewTimer(0)
 	defer tick.Stop()
-	var shared time.Time
+	var sharesAt time.Time
 	for !d.Over() {
 		ran := d.Runs()
 		var events []any
@@ -102,7 +102,7 @@ func (d *driver) run() {
 			return
 		}
 		for _, ev := range events {
-			if q, ok := ev.(question); ok {
+			if q, ok := ev.(userRequest); ok {
 				d.lastID++
 				d.replies[d.lastID] = q.reply
 				ev = q.event(d.lastID)
@@ -110,15 +110,15 @@ func (d *driver) run() {
 			d.step(ev.(job.Event), tick)
 		}
 		now := d.m.opts.Clock.Now()
-		if ran != d.Runs() || now.Sub(shared) > sharesFor || slices.ContainsFunc(events, mayMoveSubtasks) {
-			d.view.shared(d.Shares()) // it takes as long as the cluster is large
-			shared = now
+		if ran != d.Runs() || now.Sub(sharesAt) > sharesMaxAge || slices.ContainsFunc(events, mayMoveSubtasks) {
+			d.status.setShares(d.Shares()) // it takes as long as the cluster is large
+			sharesAt = now
 		}
 	}
 }
 
-// sharesFor is how long the reasons in a job's shares may be out of date.
-const sharesFor = 5 * time.Second
+// sharesMaxAge is how long the reasons in a job's shares may be out of date.
+const sharesMaxAge = 5 * time.Second
 
 // mayMoveSubtasks is false for the frequent events that cannot change where a job runs.
 func mayMoveSubtasks(ev any) bool {
@@ -136,75 +136,75 @@ func mayMoveSubtasks(ev any) bool {
 
 // step lets the job take one event, and begins what it wants done.
 func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool }) {
-	if d.rounds.outdated(ev) {
+	if d.rounds.isStaleRequest(ev) {
 		return
 	}
 	now, attempt := d.m.opts.Clock.Now(), d.Attempt()
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
-		d.view.message(msg.Message, now)
+		d.status.handleMessage(msg.Message, now)
 		if ack, ok := msg.Message.(control.Acked); ok && d.m.opts.Level != nil && d.m.opts.Level() < control.Fleets {
 			ack.Allows = 0 // the next leader may need markers, and may not know probes
 			ev = job.Message{Message: ack}
 		}
 		if r, ok := msg.Message.(control.Report); ok {
-			d.view.observe(d.Graph(), r.Node, now)
+			d.status.updateConditions(d.Graph(), r.Node, now)
 		}
 	}
 	if u, ok := ev.(job.Upgrade); ok && !u.Trial {
-		d.view.forgetNotes()
+		d.status.forgetNotes()
 	}
 	if done, ok := ev.(job.Done); ok && done.Job != nil && done.Job.Phase == fsm.Running {
-		d.view.runs(done.Job.Attempt, now)
+		d.status.noteRunning(done.Job.Attempt, now)
 	}
-	for _, e := range d.rounds.follow(ev, d.Step(now, ev)) {
+	for _, e := range d.rounds.afterStep(ev, d.Step(now, ev)) {
 		switch e := e.(type) {
 		case job.Wake:
 			tick.Reset(e.At.Sub(now))
 		case job.Send:
-			d.view.sent(e.Message, now)
-			d.m.say(d.m.located(d.m.Records().attach(d.ctx, d.id, d.pipeline, e.Message)))
+			d.status.noteDeploy(e.Message, now)
+			d.m.sendToNode(d.m.withPackPath(d.m.Records().attach(d.ctx, d.id, d.pipeline, e.Message)))
 		case job.Append:
-			d.entries.Put(func() { d.append(e) })
+			d.logQueue.Put(func() { d.append(e) })
 		case job.Reply:
-			d.replies[e.ID] <- answer{e.Ref, e.Err}
+			d.replies[e.ID] <- userReply{e.Ref, e.Err}
 			delete(d.replies, e.ID)
 		case job.Note:
 			d.log.Log(d.ctx, slog.Level(4*e.Level), e.Text, e.Args...)
 			if e.Text == job.FromCheckpoint {
-				d.view.note(fmt.Sprintf("after attempt %d: %s: %s", attempt, e.Text, e.Args[1]))
+				d.status.addNote(fmt.Sprintf("after attempt %d: %s: %s", attempt, e.Text, e.Args[1]))
 			}
 		case job.StopAdopt:
 			d.stopCopy()
 		case job.Sweep:
 			d.sweep(e)
 		case job.Record:
-			d.objects.Put(func() { d.inbox.Put(job.Done{ID: e.ID, Err: d.m.journals.Pipeline(d.pipeline).Record(d.ctx)}) })
+			d.storeQueue.Put(func() { d.inbox.Put(job.Done{ID: e.ID, Err: d.m.journals.Pipeline(d.pipeline).Record(d.ctx)}) })
 		default:
-			d.carry(e)
+			d.enqueueStoreEffect(e)
 		}
 	}
 	if d.Attempt() != attempt {
-		d.view.reset()
+		d.status.resetAttempt()
 		d.sources.add(d.Graph())
 	}
-	d.view.checkpoints(d.Driver, now)
-	d.view.runsOn(d.Placed(), d.Stays())
-	d.entry.follow(ev, now)
+	d.status.copyFromDriver(d.Driver, now)
+	d.status.setPlacement(d.Placed(), d.Stays())
+	d.chain.afterStep(ev, now)
 }
 
-// carry reads or writes objects when those before are done.
-func (d *driver) carry(e job.Effect) {
+// enqueueStoreEffect reads or writes objects when those before are done.
+func (d *driver) enqueueStoreEffect(e job.Effect) {
 	ctx, cancel := context.WithCancel(d.ctx)
 	a, copies := e.(job.Adopt)
 	if copies {
 		d.stopCopy = cancel
 	}
-	d.objects.Put(func() {
+	d.storeQueue.Put(func() {
 		defer cancel()
 		var progress func(checkpoint.Copying)
 		if copies {
-			progress = d.copying(a)
-			defer d.view.copying("")
+			progress = d.copyProgress(a)
+			defer d.status.setCopyProgress("")
 		}
 		d.inbox.Put(Carry(ctx, d.m.objects(), d.pipeline, e, progress))
 	})
@@ -222,7 +222,7 @@ func (d *driver) sweep(e job.Sweep) {
 	}
 	d.m.wg.Go(func() {
 		defer d.sweeping.Store(false)
-		ctx, cancel := context.WithTimeout(d.counting(d.m.ctx), sweepWithin)
+		ctx, cancel := context.WithTimeout(d.countRequests(d.m.ctx), sweepTimeout)
 		defer cancel()
 		objects := d.m.objects()
 		objects.Decoded = map[string]*checkpoint.Manifest{} // collects the kept manifests

@@ -26,7 +26,7 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 			chained[out[n].To] = &out[n]
 		}
 	}
-	held := func(e *EdgeInfo, waiting int64, share float64) {
+	addWaiting := func(e *EdgeInfo, waiting int64, share float64) {
 		e.Waiting += waiting
 		if waiting > 0 {
 			e.Held = max(e.Held, share)
@@ -36,14 +36,14 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 		if r.Edge < len(exchanged) {
 			e := &out[exchanged[r.Edge]]
 			e.Rows += r.Rows
-			held(e, r.Waiting, r.Held)
+			addWaiting(e, r.Waiting, r.Held)
 		}
 	}
 	for _, o := range now.Operators {
 		e := chained[o.Operator]
 		if e != nil {
 			e.Rows += o.In + o.Waiting
-			held(e, o.Waiting, o.Held)
+			addWaiting(e, o.Waiting, o.Held)
 		}
 	}
 	dt := now.At.Sub(before.At).Seconds()
@@ -67,15 +67,15 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 		}
 	}
 	for n := range out {
-		if out[n].Held >= mostly {
-			out[n].WaitsFor = waitsFor(i, out, n)
+		if out[n].Held >= busyShare {
+			out[n].WaitsFor = backpressureChain(i, out, n)
 		}
 	}
 	return out
 }
 
-// waitsFor follows rows that wait to what they wait for.
-func waitsFor(i *Info, edges []EdgeInfo, n int) string {
+// backpressureChain follows rows that wait to what they wait for.
+func backpressureChain(i *Info, edges []EdgeInfo, n int) string {
 	var path []string
 	for range edges {
 		to := edges[n].To
@@ -85,7 +85,7 @@ func waitsFor(i *Info, edges []EdgeInfo, n int) string {
 			break
 		}
 		path = append(path, string(to))
-		n = slices.IndexFunc(edges, func(e EdgeInfo) bool { return e.From == to && e.Held >= mostly })
+		n = slices.IndexFunc(edges, func(e EdgeInfo) bool { return e.From == to && e.Held >= busyShare })
 		if n < 0 {
 			break
 		}

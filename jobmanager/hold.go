@@ -12,10 +12,10 @@ import (
 // Rest ends a job for now: the next one of its pipeline goes on where it stopped, and what it kept
 // for that goes with the next checkpoints.
 func (m *Manager) Rest(ctx context.Context, id dataflow.JobID) error {
-	if _, ended, err := m.endWaiting(ctx, id); ended {
+	if _, ended, err := m.finishIfAwaiting(ctx, id); ended {
 		return err
 	}
-	_, err := m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Rest: true} })
+	_, err := m.askDriver(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Rest: true} })
 	return err
 }
 
@@ -30,10 +30,10 @@ func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 		}
 		return err
 	}
-	if _, err := m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} }); err != nil {
+	if _, err := m.askDriver(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} }); err != nil {
 		return err
 	}
-	<-d.left
+	<-d.removed
 	return nil
 }
 
@@ -41,20 +41,20 @@ func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 func (m *Manager) Continue(id dataflow.JobID) {
 	j := m.machine.job(id)
 	if j != nil && !j.Phase.Terminal() {
-		m.start(j)
+		m.startDriver(j)
 	}
 }
 
-// waits reports whether a job, which may be nil, is held until it is upgraded.
-func (m *Manager) waits(j *fsm.Job) bool {
+// awaitsUpgrade reports whether a job, which may be nil, is held until it is upgraded.
+func (m *Manager) awaitsUpgrade(j *fsm.Job) bool {
 	return j != nil && j.Phase == fsm.Suspended && m.opts.Waits != nil && m.opts.Waits(m.ctx, j.Pipeline)
 }
 
-// endWaiting stops a job that waits for an upgrade at the checkpoint that it has, because it would fail if it ran. If
+// finishIfAwaiting stops a job that waits for an upgrade at the checkpoint that it has, because it would fail if it ran. If
 // that has output to commit, it only wakes the job.
-func (m *Manager) endWaiting(ctx context.Context, id dataflow.JobID) (_ checkpoint.Ref, ended bool, _ error) {
+func (m *Manager) finishIfAwaiting(ctx context.Context, id dataflow.JobID) (_ checkpoint.Ref, ended bool, _ error) {
 	j := m.machine.job(id)
-	if !m.waits(j) {
+	if !m.awaitsUpgrade(j) {
 		return checkpoint.Ref{}, false, nil
 	}
 	last := m.machine.pipeline(j.Pipeline).Latest()
@@ -62,13 +62,13 @@ func (m *Manager) endWaiting(ctx context.Context, id dataflow.JobID) (_ checkpoi
 		m.Continue(id)
 		return checkpoint.Ref{}, false, nil
 	}
-	defer m.record(ctx, j.Pipeline)
+	defer m.writeJournal(ctx, j.Pipeline)
 	return last.Ref, true, m.append(ctx, fsm.Command{Phase: &fsm.SetPhase{Job: id, Phase: fsm.Finished}}).Err
 }
 
-// wake gives a job that waits for an upgrade a driver, without which it cannot end.
-func (m *Manager) wake(id dataflow.JobID) {
-	if m.waits(m.machine.job(id)) {
+// wakeIfAwaiting gives a job that waits for an upgrade a driver, without which it cannot end.
+func (m *Manager) wakeIfAwaiting(id dataflow.JobID) {
+	if m.awaitsUpgrade(m.machine.job(id)) {
 		m.Continue(id)
 	}
 }

@@ -32,15 +32,15 @@ type Import struct {
 	Copy func(ctx context.Context, to checkpoint.Objects, folder string) (*checkpoint.Manifest, error)
 }
 
-// staged is an Import that lies in the cluster's store.
-type staged struct {
+// stagedImport is an Import that lies in the cluster's store.
+type stagedImport struct {
 	manifest *checkpoint.Manifest
 	ref      checkpoint.Ref
 	resumes  *dataflow.Epoch // as that of Import; nil if the submission names its start
 }
 
-// start returns the copy, unless it leaves out checkpoints of the pipeline that were not known when it was made.
-func (s *staged) start(p *fsm.Pipeline) (*checkpoint.Manifest, *checkpoint.Ref, error) {
+// restorePoint returns the copy, unless it leaves out checkpoints of the pipeline that were not known when it was made.
+func (s *stagedImport) restorePoint(p *fsm.Pipeline) (*checkpoint.Manifest, *checkpoint.Ref, error) {
 	if s.resumes == nil {
 		return s.manifest, &s.ref, nil
 	}
@@ -58,9 +58,9 @@ func (m *Manager) SubmitFrom(ctx context.Context, s Submission, from Import) (da
 	if err := m.checkImport(&s, from); err != nil {
 		return "", err
 	}
-	folder := fmt.Sprintf("%s%016x", importsFolder, m.jitter.mark())
+	folder := fmt.Sprintf("%s%016x", importsFolder, m.random.nextID())
 	err := m.WhileLeading(ctx, func(ctx context.Context) (err error) {
-		s.staged, err = stage(ctx, m.objects(), from, folder)
+		s.staged, err = stageImport(ctx, m.objects(), from, folder)
 		return err
 	})
 	if err != nil {
@@ -94,7 +94,7 @@ func (m *Manager) checkImport(s *Submission, from Import) error {
 	if err != nil {
 		return err
 	}
-	if err := s.check(from.Manifest, &plan, s.SkipState); err != nil {
+	if err := s.checkRestore(from.Manifest, &plan, s.SkipState); err != nil {
 		return err
 	}
 	writes := func(op dataflow.Operator) bool { return op.Kind == dataflow.KindSink && op.Connector != nil }
@@ -104,7 +104,7 @@ func (m *Manager) checkImport(s *Submission, from Import) error {
 	return fmt.Errorf("the output of epoch %d of pipeline %q is not known to be committed, and only the cluster that took it can commit it: copy the savepoint again when it has, restore an older one, or compare the sinks and say --allow-lost-output", from.Manifest.Epoch, from.Manifest.Pipeline)
 }
 
-func stage(ctx context.Context, to checkpoint.Objects, from Import, folder string) (*staged, error) {
+func stageImport(ctx context.Context, to checkpoint.Objects, from Import, folder string) (*stagedImport, error) {
 	manifest, err := from.Copy(ctx, to, folder)
 	if err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ func stage(ctx context.Context, to checkpoint.Objects, from Import, folder strin
 		}
 	}
 	ref, err := to.Stage(ctx, manifest, folder)
-	return &staged{manifest: manifest, ref: ref}, err
+	return &stagedImport{manifest: manifest, ref: ref}, err
 }
 
 // needsImport reports whether a live job starts from the copy in a folder and has not run yet.

@@ -49,7 +49,7 @@ func (m *Manager) watchLease(j *fsm.Job) {
 			case <-m.ctx.Done():
 				return
 			}
-			if !m.waits(m.machine.job(j.ID)) { // an erasure must finish first
+			if !m.awaitsUpgrade(m.machine.job(j.ID)) { // an erasure must finish first
 				break
 			}
 			expiry.Reset(j.Options.Lease)

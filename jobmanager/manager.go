@@ -76,28 +76,28 @@ type Options struct {
 
 // A Manager is a job manager that leads. The zero value is not usable.
 type Manager struct {
-	packsOf atomic.Pointer[map[checkpoint.Ref]string] // the packs of the checkpoints that NamedPacks saw last
+	packCache atomic.Pointer[map[checkpoint.Ref]string] // the packs of the checkpoints that NamedPacks saw last
 
-	opts     Options
-	term     dataflow.Term // in which it was elected
-	machine  *Replica
-	log      Log
-	down     control.Link
-	ctx      context.Context // done when it is closed
-	cancel   context.CancelFunc
-	jitter   jitter
-	leads    atomic.Bool
-	since    time.Duration              // monotonic: when it took the office; read behind leads
-	members  atomic.Pointer[[]job.Node] // nil: Options.Slots
-	journals *journal.Cluster
-	board    board
-	diamonds diamonds
-	drains   sync.Mutex // held by who changes which of them are drained
+	opts        Options
+	term        dataflow.Term // in which it was elected
+	machine     *Replica
+	log         Log
+	link        control.Link
+	ctx         context.Context // done when it is closed
+	cancel      context.CancelFunc
+	random      lockedRand
+	leads       atomic.Bool
+	leaderSince time.Duration              // monotonic: when it took the office; read behind leads
+	members     atomic.Pointer[[]job.Node] // nil: Options.Slots
+	journals    *journal.Cluster
+	chains      chainBoard
+	diamonds    diamonds
+	drainMu     sync.Mutex // held by who changes which of them are drained
 
 	mu struct {
 		sync.Mutex
 		drivers map[dataflow.JobID]*driver
-		views   map[dataflow.JobID]*view       // of drivers, and of jobs that are over and remembered
+		views   map[dataflow.JobID]*statusView // of drivers, and of jobs that are over and remembered
 		leases  map[dataflow.JobID]clock.Timer // each fires when the lease of a live job expires
 		refused []Refusal
 		closed  bool
@@ -115,8 +115,8 @@ type Replica struct {
 	revised  chan struct{} // closed at the next revision; nil while nobody waits for it
 }
 
-// revise starts the next revision. r.mu is held.
-func (r *Replica) revise() {
+// bumpRevision starts the next revision. r.mu is held.
+func (r *Replica) bumpRevision() {
 	r.revision.Add(1)
 	if r.revised != nil {
 		close(r.revised)
@@ -131,7 +131,7 @@ func NewReplica() *Replica { return &Replica{m: fsm.New()} }
 func (r *Replica) Apply(entry []byte) any {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.revise()
+	r.bumpRevision()
 	answer := r.m.ApplyBytes(entry)
 	if errors.Is(answer.Err, fsm.ErrUnknown) {
 		return answer.Err
@@ -150,7 +150,7 @@ func (r *Replica) Snapshot() ([]byte, error) {
 func (r *Replica) Restore(b []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.revise()
+	r.bumpRevision()
 	return r.m.Restore(b)
 }
 
@@ -184,30 +184,30 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	opts.Clock = cmp.Or(opts.Clock, clock.Wall())
 	opts.Log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
 	now := uint64(opts.Clock.Now().UnixNano())
-	m := &Manager{opts: opts, jitter: jitter{r: rand.New(rand.NewPCG(now, log.Term()))}, term: dataflow.Term(log.Term()), machine: replica, log: log, down: down}
+	m := &Manager{opts: opts, random: lockedRand{r: rand.New(rand.NewPCG(now, log.Term()))}, term: dataflow.Term(log.Term()), machine: replica, log: log, link: down}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.journals = m.newJournals()
-	m.board.Board = chain.NewBoard()
-	m.diamonds = diamonds{m: m, began: m.opts.Clock.Now(), running: map[dataflow.JobID]*driver{}}
-	m.mu.drivers, m.mu.views = map[dataflow.JobID]*driver{}, map[dataflow.JobID]*view{}
+	m.chains.Board = chain.NewBoard()
+	m.diamonds = diamonds{m: m, leaderSince: m.opts.Clock.Now(), running: map[dataflow.JobID]*driver{}}
+	m.mu.drivers, m.mu.views = map[dataflow.JobID]*driver{}, map[dataflow.JobID]*statusView{}
 	m.mu.leases = map[dataflow.JobID]clock.Timer{}
 	return m, nil
 }
 
-// jitter spreads pauses.
-type jitter struct {
+// lockedRand spreads pauses.
+type lockedRand struct {
 	mu sync.Mutex
 	r  *rand.Rand // guarded by mu
 }
 
-func (j *jitter) next() float64 {
+func (j *lockedRand) next() float64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.r.Float64()
 }
 
-// mark returns what no other submission is called.
-func (j *jitter) mark() uint64 {
+// nextID returns what no other submission is called.
+func (j *lockedRand) nextID() uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.r.Uint64()
@@ -215,7 +215,7 @@ func (j *jitter) mark() uint64 {
 
 // objects is how checkpoints are read and written.
 func (m *Manager) objects() checkpoint.Objects {
-	return checkpoint.Objects{Store: m.opts.Store, Clock: m.opts.Clock, Jitter: m.jitter.next, Journal: journal.Lookup}
+	return checkpoint.Objects{Store: m.opts.Store, Clock: m.opts.Clock, Jitter: m.random.next, Journal: journal.Lookup}
 }
 
 // Send takes a message from a task manager.
@@ -226,22 +226,22 @@ func (m *Manager) Send(msg control.Message) {
 	m.mu.Unlock()
 	if d != nil {
 		if r, ok := msg.(control.Report); ok {
-			d.view.requests.add(r, m.opts.Clock.Now())
+			d.status.requests.add(r, m.opts.Clock.Now())
 		}
 		d.inbox.Put(job.Message{Message: msg})
 	} else if _, ok := msg.(control.Running); ok {
 		j := m.machine.job(to.Job)
-		m.say(control.Cancel{To: to, Final: j == nil || j.Phase.Terminal()})
+		m.sendToNode(control.Cancel{To: to, Final: j == nil || j.Phase.Terminal()})
 	}
 }
 
-// say sends a message to a task manager, in the name of this term.
-func (m *Manager) say(msg control.Message) {
-	m.down.Send(control.Readdress(msg, func(to *control.To) { to.Term = m.term }))
+// sendToNode sends a message to a task manager, in the name of this term.
+func (m *Manager) sendToNode(msg control.Message) {
+	m.link.Send(control.Readdress(msg, func(to *control.To) { to.Term = m.term }))
 }
 
-// located returns a message with the place where its pack lies now.
-func (m *Manager) located(msg control.Message) control.Message {
+// withPackPath returns a message with the place where its pack lies now.
+func (m *Manager) withPackPath(msg control.Message) control.Message {
 	if m.opts.Pack == nil {
 		return msg
 	}
@@ -273,11 +273,11 @@ func (m *Manager) Resume() {
 		return
 	}
 	m.resumeAll()
-	m.since = m.opts.Clock.Monotonic()
+	m.leaderSince = m.opts.Clock.Monotonic()
 	m.leads.Store(true)
 }
 
-func (m *Manager) start(j *fsm.Job) {
+func (m *Manager) startDriver(j *fsm.Job) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.closed || m.mu.drivers[j.ID] != nil {
@@ -287,13 +287,13 @@ func (m *Manager) start(j *fsm.Job) {
 	d := newDriver(m, j)
 	v := m.mu.views[j.ID]
 	if v != nil { // of the driver before
-		d.view = v
+		d.status = v
 	}
-	m.mu.drivers[j.ID], m.mu.views[j.ID] = d, d.view
+	m.mu.drivers[j.ID], m.mu.views[j.ID] = d, d.status
 	m.wg.Go(func() {
-		defer close(d.left)
+		defer close(d.removed)
 		d.run()
-		d.view.end()
+		d.status.markEnded()
 		if m.ctx.Err() != nil { // all drivers end, and each would list all jobs
 			m.mu.Lock()
 			defer m.mu.Unlock()
@@ -304,18 +304,18 @@ func (m *Manager) start(j *fsm.Job) {
 		for _, j := range m.machine.jobs() {
 			remembered[j.ID], names[j.Pipeline] = true, true
 		}
-		m.board.keep(names)
+		m.chains.keep(names)
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delete(m.mu.drivers, j.ID)
-		maps.DeleteFunc(m.mu.views, func(id dataflow.JobID, _ *view) bool { return !remembered[id] && m.mu.drivers[id] == nil })
+		maps.DeleteFunc(m.mu.views, func(id dataflow.JobID, _ *statusView) bool { return !remembered[id] && m.mu.drivers[id] == nil })
 	})
 }
 
 // append applies a command, trying again while the log is without a leader.
 func (m *Manager) append(ctx context.Context, c fsm.Command) fsm.Result {
 	c.At, c.Term = m.opts.Clock.Now().UnixMicro(), m.term
-	if err := m.knows(c); err != nil {
+	if err := m.checkLevel(c); err != nil {
 		return fsm.Result{Err: err}
 	}
 	entry, err := json.Marshal(c)
@@ -336,23 +336,23 @@ func (m *Manager) append(ctx context.Context, c fsm.Command) fsm.Result {
 // ErrNoJob reports a job that is not there, or is over.
 var ErrNoJob = errors.New("jobmanager: no such live job: weir list shows them")
 
-// An overError is the ErrNoJob of a job that is remembered.
-type overError struct{ job *fsm.Job }
+// An endedJobError is the ErrNoJob of a job that is remembered.
+type endedJobError struct{ job *fsm.Job }
 
-func (e *overError) Error() string {
+func (e *endedJobError) Error() string {
 	if e.job.Phase == fsm.Suspended {
 		return fmt.Sprintf("%s of pipeline %q rests: it goes on when weir is started with it", e.job.ID, e.job.Pipeline)
 	}
 	return fmt.Sprintf("%s of pipeline %q is over: %s at %s", e.job.ID, e.job.Pipeline, e.job.Phase, time.UnixMicro(e.job.Changed).UTC().Format(time.RFC3339))
 }
 
-func (e *overError) Is(target error) bool { return target == ErrNoJob }
+func (e *endedJobError) Is(target error) bool { return target == ErrNoJob }
 
 // noJob returns the ErrNoJob of a job that nothing drives.
 func (m *Manager) noJob(id dataflow.JobID) error {
 	j := m.machine.job(id)
 	if j != nil && (j.Phase.Terminal() || j.Phase == fsm.Suspended) {
-		return &overError{j}
+		return &endedJobError{j}
 	}
 	return fmt.Errorf("job %q: %w", id, ErrNoJob)
 }
@@ -370,8 +370,8 @@ func (m *Manager) driver(id dataflow.JobID) (*driver, error) {
 // Cancel stops a job at once. Its own checkpoints are dropped unless it retains them;
 // those of earlier jobs of its pipeline, which it may have resumed, stay.
 func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
-	m.wake(id)
-	_, err := m.ask(ctx, id, func(id int) job.Event { return job.Cancel{ID: id} })
+	m.wakeIfAwaiting(id)
+	_, err := m.askDriver(ctx, id, func(id int) job.Event { return job.Cancel{ID: id} })
 	if err == nil {
 		m.releaseCanceled(ctx, id)
 	}
@@ -382,35 +382,35 @@ func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 // sources end first, all windows and timers fire, and the job finishes.
 func (m *Manager) Stop(ctx context.Context, id dataflow.JobID, drain bool) (checkpoint.Ref, error) {
 	if drain {
-		m.wake(id)
-	} else if ref, ended, err := m.endWaiting(ctx, id); ended {
+		m.wakeIfAwaiting(id)
+	} else if ref, ended, err := m.finishIfAwaiting(ctx, id); ended {
 		return ref, err
 	}
 	if drain && m.diamonds.governs(id) { // its sources end at their last targets
 		j := m.machine.job(id)
 		if j != nil && j.Phase == fsm.Running {
-			m.diamonds.readStored(ctx) // an input may have been drained just now
+			m.diamonds.readStoredViews(ctx) // an input may have been drained just now
 			if _, err := m.diamonds.catchUp(ctx, id); err != nil {
 				return checkpoint.Ref{}, fmt.Errorf("the checkpoint before the drain has failed: %w", err)
 			}
 		}
 	}
-	return m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Drain: drain} })
+	return m.askDriver(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Drain: drain} })
 }
 
 // Checkpoint takes a checkpoint now, or a savepoint that retention never touches.
 func (m *Manager) Checkpoint(ctx context.Context, id dataflow.JobID, savepoint bool) (checkpoint.Ref, error) {
 	if savepoint {
-		return m.take(ctx, id, checkpoint.Savepoint)
+		return m.takeCheckpoint(ctx, id, checkpoint.Savepoint)
 	}
 	if m.diamonds.governs(id) {
 		return m.diamonds.catchUp(ctx, id)
 	}
-	return m.take(ctx, id, checkpoint.OnDemand)
+	return m.takeCheckpoint(ctx, id, checkpoint.OnDemand)
 }
 
-func (m *Manager) take(ctx context.Context, id dataflow.JobID, kind checkpoint.Kind) (checkpoint.Ref, error) {
-	return m.ask(ctx, id, func(id int) job.Event { return job.Take{ID: id, Kind: kind} })
+func (m *Manager) takeCheckpoint(ctx context.Context, id dataflow.JobID, kind checkpoint.Kind) (checkpoint.Ref, error) {
+	return m.askDriver(ctx, id, func(id int) job.Event { return job.Take{ID: id, Kind: kind} })
 }
 
 // Dispose deletes a savepoint of a pipeline, or what a shutdown left of it.
@@ -434,20 +434,20 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 		if rec.Kind != checkpoint.Savepoint && rec.Kind != checkpoint.Suspend {
 			return fmt.Errorf("epoch %d of pipeline %q is a %s, not a savepoint: retention takes care of it", e, p, rec.Kind)
 		}
-		defer m.tellDriver(p, job.Garbage{})
-		defer m.record(ctx, p)
+		defer m.notifyDriver(p, job.Garbage{})
+		defer m.writeJournal(ctx, p)
 		return m.append(ctx, fsm.Command{Drop: &fsm.DropEpochs{Pipeline: p, Epochs: []dataflow.Epoch{e}}}).Err
 	}
 	return notFound("pipeline %q has no savepoint %d", p, e)
 }
 
-func (m *Manager) ask(ctx context.Context, id dataflow.JobID, event func(id int) job.Event) (checkpoint.Ref, error) {
+func (m *Manager) askDriver(ctx context.Context, id dataflow.JobID, event func(id int) job.Event) (checkpoint.Ref, error) {
 	d, err := m.awaitDriver(ctx, id)
 	if err != nil {
 		return checkpoint.Ref{}, err
 	}
-	reply := make(chan answer, 1)
-	d.inbox.Put(question{event, reply})
+	reply := make(chan userReply, 1)
+	d.inbox.Put(userRequest{event, reply})
 	select {
 	case a := <-reply:
 		return a.ref, a.err
@@ -480,7 +480,7 @@ func (m *Manager) Suspend(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for i, id := range ids {
 		wg.Go(func() {
-			_, errs[i] = m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} })
+			_, errs[i] = m.askDriver(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} })
 			if errors.Is(errs[i], ErrNoJob) {
 				errs[i] = nil
 			}

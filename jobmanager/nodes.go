@@ -31,8 +31,8 @@ func (m *Manager) Nodes() []job.Node {
 	drained := m.machine.drained()
 	for i := range all {
 		all[i].Drained = slices.Contains(drained, all[i].Process())
-		load, said := loads[all[i].Address]
-		if said {
+		load, known := loads[all[i].Address]
+		if known {
 			all[i].Load = load
 		}
 		all[i].Busy = all[i].Load >= busyLoad
@@ -48,12 +48,12 @@ func (m *Manager) SetNodes(nodes []job.Node) {
 	if b != nil {
 		before = *b
 	}
-	m.welcome(before, nodes)
-	m.tellNodes()
+	m.clearRefusals(before, nodes)
+	m.notifyNodesChanged()
 }
 
-// refusalsFor is how long users are told of one.
-const refusalsFor = 10 * time.Minute
+// refusalRetention is how long users are told of one.
+const refusalRetention = 10 * time.Minute
 
 // Refused notes one, for users to see, or forgets it when there is no reason any more.
 func (m *Manager) Refused(name, reason string) {
@@ -71,12 +71,12 @@ func (m *Manager) Refused(name, reason string) {
 func (m *Manager) Refusals() []Refusal {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	old := m.opts.Clock.Now().Add(-refusalsFor)
+	old := m.opts.Clock.Now().Add(-refusalRetention)
 	return slices.DeleteFunc(slices.Clone(m.mu.refused), func(r Refusal) bool { return r.At.Before(old) })
 }
 
-// welcome forgets refusals of those who have joined since.
-func (m *Manager) welcome(before, now []job.Node) {
+// clearRefusals forgets refusals of those who have joined since.
+func (m *Manager) clearRefusals(before, now []job.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.refused = slices.DeleteFunc(m.mu.refused, func(r Refusal) bool {
@@ -86,22 +86,22 @@ func (m *Manager) welcome(before, now []job.Node) {
 	})
 }
 
-// room refuses a plan that has no room. Task managers take a moment to find a new job
+// checkSlots refuses a plan that has no room. Task managers take a moment to find a new job
 // manager: within a lease of its election they are waited for.
-func (m *Manager) room(ctx context.Context, p *dataflow.Plan, together bool) error {
-	transient := func(error) bool { return m.coming() }
+func (m *Manager) checkSlots(ctx context.Context, p *dataflow.Plan, together bool) error {
+	transient := func(error) bool { return m.nodesMayRejoin() }
 	return retry.Every(50*time.Millisecond).Do(ctx, m.opts.Clock, transient, func() error {
 		_, err := job.Place(&fsm.Job{Together: together}, p, m.Nodes())
 		return err
 	})
 }
 
-// coming reports that task managers may be there that have not found this job manager yet.
-func (m *Manager) coming() bool {
-	return m.opts.Outlived && (!m.leads.Load() || m.opts.Clock.Monotonic()-m.since < m.opts.Lease)
+// nodesMayRejoin reports that task managers may be there that have not found this job manager yet.
+func (m *Manager) nodesMayRejoin() bool {
+	return m.opts.Outlived && (!m.leads.Load() || m.opts.Clock.Monotonic()-m.leaderSince < m.opts.Lease)
 }
 
-func (m *Manager) tellNodes() {
+func (m *Manager) notifyNodesChanged() {
 	nodes := m.Nodes()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -116,7 +116,7 @@ func (m *Manager) Subtasks() map[string]int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, v := range m.mu.views {
-		for _, p := range v.where() {
+		for _, p := range v.placement() {
 			out[p.Node] += len(p.Subtasks)
 		}
 	}
@@ -129,8 +129,8 @@ func (m *Manager) Quiet() (nodes []string) {
 	defer m.mu.Unlock()
 	for _, v := range m.mu.views {
 		v.mu.Lock()
-		if v.mending == "" { // else it may have no process of the job
-			nodes = append(nodes, v.quietNodes(m.opts.Clock.Now())...)
+		if v.halted == "" { // else it may have no process of the job
+			nodes = append(nodes, v.silentNodes(m.opts.Clock.Now())...)
 		}
 		v.mu.Unlock()
 	}
@@ -140,25 +140,25 @@ func (m *Manager) Quiet() (nodes []string) {
 // ErrNoNode reports a task manager that has not joined this job manager.
 var ErrNoNode = errors.New("there is no task manager")
 
-// goneKept is how many drained task managers that are not there are remembered: they may be cut off, and come back.
-const goneKept = 64
+// keptAbsentDrained is how many drained task managers that are not there are remembered: they may be cut off, and come back.
+const keptAbsentDrained = 64
 
 // DrainNode lets jobs leave a task manager, each behind a checkpoint, and gives it no more.
 // With undo it takes subtasks again. It is refused where the others have no room for a job.
-func (m *Manager) DrainNode(name string, undo bool) error { return m.drain(name, undo, false) }
+func (m *Manager) DrainNode(name string, undo bool) error { return m.drainNode(name, undo, false) }
 
 // LeaveNode drains a task manager that is going to end anyway: those jobs leave it that have room elsewhere.
-func (m *Manager) LeaveNode(name string) error { return m.drain(name, false, true) }
+func (m *Manager) LeaveNode(name string) error { return m.drainNode(name, false, true) }
 
-func (m *Manager) drain(name string, undo, anyway bool) error {
-	m.drains.Lock() // the log gets the whole list
-	defer m.drains.Unlock()
+func (m *Manager) drainNode(name string, undo, force bool) error {
+	m.drainMu.Lock() // the log gets the whole list
+	defer m.drainMu.Unlock()
 	nodes := m.Nodes()
 	i := slices.IndexFunc(nodes, func(n job.Node) bool { return n.Name != "" && (n.Name == name || strings.HasPrefix(n.Name, name+".")) })
 	if i < 0 {
 		return fmt.Errorf("%w %q: weir nodes lists them", ErrNoNode, name)
 	}
-	now := slices.Clone(nodes)
+	before := slices.Clone(nodes)
 	if undo {
 		nodes[i].Drained = false
 	} else {
@@ -166,20 +166,20 @@ func (m *Manager) drain(name string, undo, anyway bool) error {
 	}
 	for _, j := range m.machine.jobs() {
 		pipe := m.machine.pipeline(j.Pipeline)
-		if anyway || j.Phase.Terminal() || pipe == nil {
+		if force || j.Phase.Terminal() || pipe == nil {
 			continue
 		}
-		_, waits := job.Layout{}.PlaceState(j, pipe, now)
+		_, errBefore := job.Layout{}.PlaceState(j, pipe, before)
 		_, err := job.Layout{}.PlaceState(j, pipe, nodes)
-		if err != nil && waits == nil {
+		if err != nil && errBefore == nil {
 			return fmt.Errorf("without %s there is no room for %s: %w", name, j.Pipeline, err)
 		}
 	}
 	drained := m.machine.drained()
-	old := slices.Clone(drained[:max(0, len(drained)-goneKept)])
+	old := slices.Clone(drained[:max(0, len(drained)-keptAbsentDrained)])
 	drained = slices.DeleteFunc(drained, func(d string) bool {
 		gone := !slices.ContainsFunc(nodes, func(n job.Node) bool { return n.Process() == d })
-		return d == nodes[i].Process() || gone && !m.coming() && slices.Contains(old, d)
+		return d == nodes[i].Process() || gone && !m.nodesMayRejoin() && slices.Contains(old, d)
 	})
 	if !undo {
 		drained = append(drained, nodes[i].Process())
@@ -188,6 +188,6 @@ func (m *Manager) drain(name string, undo, anyway bool) error {
 	if r.Err != nil {
 		return r.Err
 	}
-	m.tellNodes()
+	m.notifyNodesChanged()
 	return nil
 }

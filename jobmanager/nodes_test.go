@@ -31,7 +31,7 @@ func TestRefusals(t *testing.T) {
 		see("a there is one;b y;")
 		b.SetNodes([]job.Node{{Name: "a.1.1", Slots: 1}, {Name: "b.1.3", Slots: 1}})
 		see("a there is one;")
-		if err := clock.Sleep(context.Background(), b.opts.Clock, refusalsFor+time.Second); err != nil {
+		if err := clock.Sleep(context.Background(), b.opts.Clock, refusalRetention+time.Second); err != nil {
 			t.Fatal(err)
 		}
 		see("")

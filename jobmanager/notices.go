@@ -11,14 +11,14 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A board is the chain.Board that all drivers share. Its lock comes before that of a view, and is held while notices
+// A chainBoard is the chain.Board that all drivers share. Its lock comes before that of a view, and is held while notices
 // are sent, so that those of a table stay in order.
-type board struct {
+type chainBoard struct {
 	sync.Mutex
 	*chain.Board
 }
 
-func (b *board) pending(name dataflow.Pipeline, id dataflow.JobID) map[dataflow.OperatorID]time.Time {
+func (b *chainBoard) pending(name dataflow.Pipeline, id dataflow.JobID) map[dataflow.OperatorID]time.Time {
 	b.Lock()
 	defer b.Unlock()
 	p := b.Pipeline(name)
@@ -28,22 +28,22 @@ func (b *board) pending(name dataflow.Pipeline, id dataflow.JobID) map[dataflow.
 	return nil
 }
 
-func (b *board) keep(names map[dataflow.Pipeline]bool) {
+func (b *chainBoard) keep(names map[dataflow.Pipeline]bool) {
 	b.Lock()
 	defer b.Unlock()
 	b.Keep(names)
 }
 
-// A boardEntry keeps the board up to date with one job. It belongs to the goroutine of the job's driver.
-type boardEntry struct {
+// A chainHook keeps the board up to date with one job. It belongs to the goroutine of the job's driver.
+type chainHook struct {
 	d         *driver
 	attempt   dataflow.Attempt // that the board has as running; 0: none
 	committed time.Time
 	read      map[dataflow.OperatorID]int64 // by each source, as far as the board was told
 }
 
-// follow is called after the job has taken an event, or with nil when its driver ends.
-func (e *boardEntry) follow(ev job.Event, now time.Time) {
+// afterStep is called after the job has taken an event, or with nil when its driver ends.
+func (e *chainHook) afterStep(ev job.Event, now time.Time) {
 	d := e.d
 	var attempt dataflow.Attempt
 	if ev != nil && d.Runs() && !d.Over() {
@@ -56,9 +56,9 @@ func (e *boardEntry) follow(ev job.Event, now time.Time) {
 	if attempt == e.attempt && (attempt == 0 || !reports && !changes && !committed.After(e.committed)) {
 		return
 	}
-	d.m.board.Lock()
-	defer d.m.board.Unlock()
-	p := d.m.board.Pipeline(d.pipeline)
+	d.m.chains.Lock()
+	defer d.m.chains.Unlock()
+	p := d.m.chains.Pipeline(d.pipeline)
 	if committed.After(e.committed) {
 		e.committed = committed
 		p.Committed(committed)
@@ -80,20 +80,20 @@ func (e *boardEntry) follow(ev job.Event, now time.Time) {
 		case control.Report:
 			e.d.m.sendNotices(p.RunsOn(e.runsOn))
 			e.update(p, now, m.To, m.Tables, true)
-			e.observe(p, now)
+			e.reportBacklogs(p, now)
 		}
 	}
 }
 
-func (e *boardEntry) runsOn(node string) bool {
+func (e *chainHook) runsOn(node string) bool {
 	return slices.ContainsFunc(e.d.Placed(), func(p job.Placement) bool { return p.Node == node })
 }
 
-func (e *boardEntry) update(p *chain.Pipeline, now time.Time, from control.To, said *control.Tables, all bool) {
-	if said == nil {
+func (e *chainHook) update(p *chain.Pipeline, now time.Time, from control.To, tables *control.Tables, all bool) {
+	if tables == nil {
 		return
 	}
-	notices, due := p.Update(now, from, *said, all)
+	notices, due := p.Update(now, from, *tables, all)
 	e.d.m.sendNotices(notices)
 	if due {
 		e.d.inbox.Put(job.InputRead{})
@@ -102,22 +102,22 @@ func (e *boardEntry) update(p *chain.Pipeline, now time.Time, from control.To, s
 
 // Announce tells the readers of a table, which has a key as in notices, of a commit that no job has made.
 func (m *Manager) Announce(table string, version int64) {
-	m.board.Lock()
-	defer m.board.Unlock()
-	m.sendNotices(m.board.Announce(table, version))
+	m.chains.Lock()
+	defer m.chains.Unlock()
+	m.sendNotices(m.chains.Announce(table, version))
 }
 
 func (m *Manager) sendNotices(notices []control.Notice) {
 	for _, n := range notices {
 		if m.ctx.Err() == nil && (m.opts.Level == nil || m.opts.Level() >= control.Fleets) {
-			m.say(n)
+			m.sendToNode(n)
 		}
 	}
 }
 
-// observe passes on what the job's monitor knows of the backlogs of its sources.
-func (e *boardEntry) observe(p *chain.Pipeline, now time.Time) {
-	v, g := e.d.view, e.d.Graph()
+// reportBacklogs passes on what the job's monitor knows of the backlogs of its sources.
+func (e *chainHook) reportBacklogs(p *chain.Pipeline, now time.Time) {
+	v, g := e.d.status, e.d.Graph()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for i := range g.Operators {

@@ -72,20 +72,20 @@ func Sweep(ctx context.Context, o checkpoint.Objects, e job.Sweep) (done []dataf
 	return p.Orphans, errors.Join(errs...)
 }
 
-// copying tells how far the copy of a savepoint has come.
-func (d *driver) copying(e job.Adopt) func(checkpoint.Copying) {
+// copyProgress tells how far the copy of a savepoint has come.
+func (d *driver) copyProgress(e job.Adopt) func(checkpoint.Copying) {
 	m := e.Manifest
 	sinks := slices.Sorted(maps.Keys(m.Output()))
-	if len(sinks) > 0 && !d.committed(m, e.From) {
+	if len(sinks) > 0 && !d.isCommitted(m, e.From) {
 		d.log.Warn("sinks prepared output for this epoch that only its own cluster commits: if that ended before it did, these rows are missing from them, so compare them before going on", "pipeline", m.Pipeline, "epoch", m.Epoch, "sinks", sinks)
 	}
 	return func(c checkpoint.Copying) {
-		d.view.copying(fmt.Sprintf("copying savepoint %d of pipeline %q: %d of %d objects", m.Epoch, m.Pipeline, c.Done, c.Objects))
+		d.status.setCopyProgress(fmt.Sprintf("copying savepoint %d of pipeline %q: %d of %d objects", m.Epoch, m.Pipeline, c.Done, c.Objects))
 	}
 }
 
-// committed reports that all output of what the job starts from is known to be.
-func (d *driver) committed(m *checkpoint.Manifest, ref checkpoint.Ref) bool {
+// isCommitted reports that all output of what the job starts from is known to be.
+func (d *driver) isCommitted(m *checkpoint.Manifest, ref checkpoint.Ref) bool {
 	p := d.m.machine.pipeline(m.Pipeline)
 	return m.Kind == checkpoint.Adopted || p != nil && slices.ContainsFunc(p.Epochs, func(e fsm.EpochRecord) bool { return e.Ref == ref && e.Finished })
 }

@@ -29,8 +29,8 @@ func (m *Manager) inheritedOverrides(s *Submission) []dataflow.Override {
 	for i := 0; s.Fresh && i < len(all); i++ {
 		all[i].Except = nil
 	}
-	for _, giver := range slices.Sorted(maps.Values(s.Moved)) {
-		for _, o := range m.overridesOf(dataflow.Pipeline(giver)) {
+	for _, formerOwner := range slices.Sorted(maps.Values(s.Moved)) {
+		for _, o := range m.overridesOf(dataflow.Pipeline(formerOwner)) {
 			o.Except = nil
 			last := m.Last(s.Pipeline)
 			if last != nil && !s.Fresh {
@@ -64,7 +64,7 @@ func (r Records) overridesIn(g *dataflow.Graph, overrides []dataflow.Override) (
 	for _, o := range overrides {
 		for _, o.Source = range g.Overridden(o) {
 			c := g.Operator(o.Source).Connector
-			if again, ok := r.runtime.Source(c.Kind).(spi.Rereadable); ok && again.Rereadable(*c) {
+			if source, ok := r.runtime.Source(c.Kind).(spi.Rereadable); ok && source.Rereadable(*c) {
 				all = append(all, o)
 			}
 		}

@@ -22,12 +22,12 @@ import (
 // A job manager drives a job only after it has claimed the pipeline's journal in the checkpoint store.
 
 const (
-	// claimsAtOnce is how many journals a leader reads at a time.
-	claimsAtOnce = 16
-	// claimAgain is the pause before a claim that failed is repeated.
-	claimAgain = time.Second
-	// quietLeases is how many leases lie between two reads of an idle job's journal, if that is less than a minute.
-	quietLeases = 8
+	// maxConcurrentClaims is how many journals a leader reads at a time.
+	maxConcurrentClaims = 16
+	// claimRetry is the pause before a claim that failed is repeated.
+	claimRetry = time.Second
+	// idleCheckLeases is how many leases lie between two reads of an idle job's journal, if that is less than a minute.
+	idleCheckLeases = 8
 )
 
 func (m *Manager) newJournals() *journal.Cluster {
@@ -59,8 +59,8 @@ func (m *Manager) resumeAll() {
 		}
 	}
 	waiting := tryEach(live, m.resume)
-	m.background(func() { m.retry(waiting, m.resume) })
-	m.background(func() { m.catchUp(live) })
+	m.background(func() { m.retryEach(waiting, m.resume) })
+	m.background(func() { m.checkOtherJournals(live) })
 	m.background(m.tendJournals)
 }
 
@@ -77,7 +77,7 @@ func (m *Manager) background(f func()) {
 func tryEach(names []dataflow.Pipeline, f func(dataflow.Pipeline) error) (failed []dataflow.Pipeline) {
 	errs := make([]error, len(names))
 	var g errgroup.Group
-	g.SetLimit(claimsAtOnce)
+	g.SetLimit(maxConcurrentClaims)
 	for i, name := range names {
 		g.Go(func() error {
 			errs[i] = f(name)
@@ -93,9 +93,9 @@ func tryEach(names []dataflow.Pipeline, f func(dataflow.Pipeline) error) (failed
 	return failed
 }
 
-// retry calls f for pipelines, with pauses, until it has succeeded for each.
-func (m *Manager) retry(names []dataflow.Pipeline, f func(dataflow.Pipeline) error) {
-	for len(names) > 0 && clock.Sleep(m.ctx, m.opts.Clock, claimAgain) == nil {
+// retryEach calls f for pipelines, with pauses, until it has succeeded for each.
+func (m *Manager) retryEach(names []dataflow.Pipeline, f func(dataflow.Pipeline) error) {
+	for len(names) > 0 && clock.Sleep(m.ctx, m.opts.Clock, claimRetry) == nil {
 		names = tryEach(names, f)
 	}
 }
@@ -111,37 +111,37 @@ func (m *Manager) resume(name dataflow.Pipeline) error {
 		m.opts.Log.Error("the job is not resumed", "job", j.ID, "pipeline", name, "reason", err)
 		return m.append(m.ctx, fsm.Command{Phase: &fsm.SetPhase{Job: j.ID, Phase: fsm.Failed, Reason: err.Error(), Keep: m.opts.KeepJobs}}).Err
 	case err != nil:
-		m.waitsForJournal(j, err)
+		m.showJournalWait(j, err)
 		return err
 	default:
-		return m.proceed(j)
+		return m.startUnlessHeld(j)
 	}
 }
 
-// proceed starts the driver of a live job, unless the job is held.
-func (m *Manager) proceed(j *fsm.Job) error {
+// startUnlessHeld starts the driver of a live job, unless the job is held.
+func (m *Manager) startUnlessHeld(j *fsm.Job) error {
 	switch {
-	case m.waits(j):
+	case m.awaitsUpgrade(j):
 	case m.opts.Held == nil || j.Phase == fsm.Cancelling || !m.opts.Held(j.Pipeline):
-		m.start(j)
+		m.startDriver(j)
 	case j.Phase != fsm.Suspended: // its job manager was killed
 		return m.append(m.ctx, fsm.Command{Phase: &fsm.SetPhase{Job: j.ID, Phase: fsm.Suspended}}).Err
 	}
 	return nil
 }
 
-// check compares a pipeline with its journal, and continues a job that only the journal had.
-func (m *Manager) check(name dataflow.Pipeline) error {
+// checkJournal compares a pipeline with its journal, and continues a job that only the journal had.
+func (m *Manager) checkJournal(name dataflow.Pipeline) error {
 	inherited, err := m.journals.Pipeline(name).Check(m.ctx)
 	j := m.Live(name)
 	if inherited && j != nil {
-		return m.proceed(j)
+		return m.startUnlessHeld(j)
 	}
 	return err
 }
 
-// waitsForJournal shows why a job has no driver.
-func (m *Manager) waitsForJournal(j *fsm.Job, err error) {
+// showJournalWait shows why a job has no driver.
+func (m *Manager) showJournalWait(j *fsm.Job, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.drivers[j.ID] != nil || m.ctx.Err() != nil {
@@ -150,20 +150,20 @@ func (m *Manager) waitsForJournal(j *fsm.Job, err error) {
 	if m.mu.views[j.ID] == nil {
 		m.opts.Log.Warn("the job waits for its journal in the checkpoint store", "job", j.ID, "pipeline", j.Pipeline, "err", err)
 	}
-	m.mu.views[j.ID] = &view{mending: "it is not resumed until its journal in the checkpoint store can be read and written: " + err.Error()}
+	m.mu.views[j.ID] = &statusView{halted: "it is not resumed until its journal in the checkpoint store can be read and written: " + err.Error()}
 }
 
-// catchUp checks the pipelines that were not resumed, because a log that is an older copy lacks the jobs
+// checkOtherJournals checks the pipelines that were not resumed, because a log that is an older copy lacks the jobs
 // that were submitted later.
-func (m *Manager) catchUp(resumed []dataflow.Pipeline) {
+func (m *Manager) checkOtherJournals(resumed []dataflow.Pipeline) {
 	stored, err := m.journals.Names(m.ctx)
-	for err != nil && clock.Sleep(m.ctx, m.opts.Clock, claimAgain) == nil {
+	for err != nil && clock.Sleep(m.ctx, m.opts.Clock, claimRetry) == nil {
 		stored, err = m.journals.Names(m.ctx)
 	}
 	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(stored, read(m.machine, (*fsm.Machine).Names)))))
 	names = slices.DeleteFunc(names, func(name dataflow.Pipeline) bool { return slices.Contains(resumed, name) })
 	check := func(name dataflow.Pipeline) error {
-		if err := m.check(name); !errors.Is(err, fsm.ErrNotOwner) {
+		if err := m.checkJournal(name); !errors.Is(err, fsm.ErrNotOwner) {
 			return err
 		}
 		return nil
@@ -172,21 +172,21 @@ func (m *Manager) catchUp(resumed []dataflow.Pipeline) {
 	if len(failed) > 0 && m.ctx.Err() == nil {
 		m.opts.Log.Warn("journals in the checkpoint store cannot be compared with the Raft log yet", "pipelines", failed)
 	}
-	m.retry(failed, check)
+	m.retryEach(failed, check)
 }
 
 // tendJournals lets a job that takes no checkpoints notice that another cluster has taken its pipeline.
 func (m *Manager) tendJournals() {
-	quiet := min(quietLeases*m.opts.Lease, time.Minute)
+	quiet := min(idleCheckLeases*m.opts.Lease, time.Minute)
 	for clock.Sleep(m.ctx, m.opts.Clock, clock.InStep(m.opts.Clock, m.opts.Lease)) == nil {
 		var g errgroup.Group
-		g.SetLimit(claimsAtOnce)
+		g.SetLimit(maxConcurrentClaims)
 		for _, owner := range m.journals.Owners() {
 			g.Go(func() error {
-				if err := owner.Tend(m.counting(owner.Name()), quiet); errors.Is(err, fsm.ErrNotOwner) {
-					m.tellDriver(owner.Name(), job.Disowned{Err: err})
+				if err := owner.Tend(m.countRequests(owner.Name()), quiet); errors.Is(err, fsm.ErrNotOwner) {
+					m.notifyDriver(owner.Name(), job.Disowned{Err: err})
 				} else if err != nil {
-					m.tellDriver(owner.Name(), job.Unverified{})
+					m.notifyDriver(owner.Name(), job.Unverified{})
 				}
 				return nil
 			})
@@ -195,45 +195,45 @@ func (m *Manager) tendJournals() {
 	}
 }
 
-// tellDriver gives an event to the driver of a pipeline's live job, if there is one.
-func (m *Manager) tellDriver(name dataflow.Pipeline, ev job.Event) {
+// notifyDriver gives an event to the driver of a pipeline's live job, if there is one.
+func (m *Manager) notifyDriver(name dataflow.Pipeline, ev job.Event) {
 	j := m.Live(name)
 	if j != nil {
-		d, over := m.driver(j.ID)
-		if over == nil {
+		d, err := m.driver(j.ID)
+		if err == nil {
 			d.inbox.Put(ev)
 		}
 	}
 }
 
-// record writes a user's change to the journal before the user is told. The change is valid in any case,
+// writeJournal writes a user's change to the journal before the user is told. The change is valid in any case,
 // and after a failure tendJournals tries again.
-func (m *Manager) record(ctx context.Context, name dataflow.Pipeline) {
+func (m *Manager) writeJournal(ctx context.Context, name dataflow.Pipeline) {
 	if err := m.journals.Pipeline(name).Record(ctx); err != nil {
 		m.opts.Log.Warn("a change is not in the checkpoint store yet", "pipeline", name, "err", err)
 	}
 }
 
-// own makes this cluster the owner of a submission's pipeline, and returns what vet makes of the
+// claimPipeline makes this cluster the owner of a submission's pipeline, and returns what vet makes of the
 // pipeline. If vet refuses it, a pipeline stays with its owner.
-func (m *Manager) own(ctx context.Context, s *Submission, vet func(*fsm.Pipeline) (*fsm.Submit, error)) (*fsm.Submit, error) {
+func (m *Manager) claimPipeline(ctx context.Context, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error)) (*fsm.Submit, error) {
 	owner, live := m.journals.Pipeline(s.Pipeline), m.Live(s.Pipeline)
-	err := m.check(s.Pipeline)
+	err := m.checkJournal(s.Pipeline)
 	from, foreign := errors.AsType[*journal.History](err)
 	if foreign && live == nil && s.takesOver(from) {
-		err = m.takeOver(ctx, owner, s, vet)
+		err = m.takeOver(ctx, owner, s, validate)
 	}
 	if err != nil {
 		return nil, err
 	}
-	submit, err := vet(m.machine.pipeline(s.Pipeline))
+	submit, err := validate(m.machine.pipeline(s.Pipeline))
 	if err != nil {
 		return nil, err
 	}
 	return submit, owner.Claim(ctx)
 }
 
-func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submission, vet func(*fsm.Pipeline) (*fsm.Submit, error)) error {
+func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error)) error {
 	var from string
 	err := owner.TakeOver(ctx, func(h *journal.History) error {
 		from = h.Cluster
@@ -242,7 +242,7 @@ func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submiss
 		}
 		s.tookOver = true
 		h.End(fsm.Canceled, "this cluster took the pipeline over from cluster "+h.Cluster)
-		submit, err := vet(h.Pipeline)
+		submit, err := validate(h.Pipeline)
 		if err != nil {
 			return err
 		}
@@ -257,12 +257,12 @@ func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submiss
 // takesOver reports whether a submission says clearly enough that it means to continue another cluster's
 // pipeline. Naming a starting point does, unless that would stop a job which it has nothing to do with.
 func (s *Submission) takesOver(h *journal.History) bool {
-	elsewhere := s.Fresh || s.Restore != ""
-	if h.Unsure != 0 && !elsewhere {
+	namesStart := s.Fresh || s.Restore != ""
+	if h.Unsure != 0 && !namesStart {
 		return false
 	}
 	_, ownEpoch := checkpoint.EpochOf(s.Pipeline, s.Restore+"/")
-	return s.TakeOver || ownEpoch || elsewhere && !h.Live()
+	return s.TakeOver || ownEpoch || namesStart && !h.Live()
 }
 
 // Recover takes a pipeline over from the cluster that owns it, and resumes its live job. accept is as
@@ -275,8 +275,8 @@ func (m *Manager) Recover(ctx context.Context, name dataflow.Pipeline, accept fu
 	if err := m.journals.Pipeline(name).TakeOver(ctx, accept); err != nil {
 		return err
 	}
-	if j := m.Live(name); j != nil && !m.waits(j) {
-		m.start(j)
+	if j := m.Live(name); j != nil && !m.awaitsUpgrade(j) {
+		m.startDriver(j)
 	}
 	return nil
 }

@@ -37,16 +37,16 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	} else {
 		from = &checkpoint.Manifest{Pipeline: j.Pipeline, Plan: j.Plan, States: m.machine.pipeline(j.Pipeline).States}
 	}
-	taken := cmp.Or(m.nextOf(j), from)
+	taken := cmp.Or(m.nextManifest(j), from)
 	p.States = job.Fates(taken, &plan.Graph)
-	if err = s.check(from, &plan, s.SkipState || forgone(j, from)); err == nil && taken != from {
-		err = s.check(taken, &plan, s.SkipState)
+	if err = s.checkRestore(from, &plan, s.SkipState || hasDroppedState(j, from)); err == nil && taken != from {
+		err = s.checkRestore(taken, &plan, s.SkipState)
 	}
 	now := s.job(plan)
 	if err == nil && j.Phase == fsm.Running {
 		now.ID = id
 		trial := func(q int) job.Event { return job.Upgrade{ID: q, Job: now, Trial: true, Unprobed: s.Unprobed} }
-		if _, err = m.ask(ctx, id, trial); errors.Is(err, job.ErrFailed) {
+		if _, err = m.askDriver(ctx, id, trial); errors.Is(err, job.ErrFailed) {
 			err = nil // there was nobody to look
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // rebuildProgress returns Info.Rebuild for a job whose sinks and operators are filled in.
-func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress {
+func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress {
 	var p model.RebuildProgress
 	var sinks []dataflow.OperatorID
 	g := &i.Plan.Graph

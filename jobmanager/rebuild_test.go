@@ -17,7 +17,7 @@ func TestRebuildProgressAllowsForArrivingRecords(t *testing.T) {
 		},
 		Edges: []dataflow.Edge{{From: "new", To: "v"}},
 	}
-	m := monitor{operators: map[dataflow.OperatorID]*operatorHistory{"old": {}, "new": {}}}
+	m := conditionMonitor{operators: map[dataflow.OperatorID]*operatorHistory{"old": {}, "new": {}}}
 	for n, c := range []struct {
 		lag  int64
 		want string

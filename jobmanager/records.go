@@ -39,8 +39,8 @@ type Records struct {
 // Records returns the part of the Manager that acts on single records.
 func (m *Manager) Records() Records { return Records{m, m.opts.Runtime} }
 
-// find returns the job with an id, or the newest one of a pipeline.
-func (r Records) find(name string) (*fsm.Job, error) {
+// findJob returns the job with an id, or the newest one of a pipeline.
+func (r Records) findJob(name string) (*fsm.Job, error) {
 	if r.runtime == nil {
 		return nil, errors.New("this job manager cannot read the code of jobs")
 	}
@@ -57,19 +57,19 @@ func (r Records) find(name string) (*fsm.Job, error) {
 
 // Flow returns the text of the flow that a job runs, or nil for a Go job.
 func (r Records) Flow(ctx context.Context, name string) ([]byte, error) {
-	j, err := r.find(name)
+	j, err := r.findJob(name)
 	if err != nil {
 		return nil, err
 	}
 	return r.runtime.Flow(ctx, j)
 }
 
-// record appends a command while no attempt of the job runs. check gets the checkpoint that the next attempt
+// appendWhileSuspended appends a command while no attempt of the job runs. check gets the checkpoint that the next attempt
 // starts from, or nil. It is called before the job is suspended, so that most refusals do not disturb it, and again
 // afterwards. A client that goes away must not leave the job suspended, so ctx does not cut that part short.
-func (r Records) record(ctx context.Context, j *fsm.Job, c fsm.Command, check func(*checkpoint.Manifest) error) error {
+func (r Records) appendWhileSuspended(ctx context.Context, j *fsm.Job, c fsm.Command, check func(*checkpoint.Manifest) error) error {
 	m := r.m
-	if err := errors.Join(m.knows(c), r.runtime.Current(ctx, j, c.Since())); err != nil {
+	if err := errors.Join(m.checkLevel(c), r.runtime.Current(ctx, j, c.Since())); err != nil {
 		return err
 	}
 	checkNewest := func(ctx context.Context) error {
@@ -94,7 +94,7 @@ func (r Records) record(ctx context.Context, j *fsm.Job, c fsm.Command, check fu
 	if err := m.append(m.ctx, c).Err; err != nil {
 		return err
 	}
-	m.record(m.ctx, j.Pipeline)
+	m.writeJournal(m.ctx, j.Pipeline)
 	return nil
 }
 
@@ -138,8 +138,8 @@ func (r Records) attach(
 	return msg
 }
 
-// knows returns an error unless every job manager can apply c.
-func (m *Manager) knows(c fsm.Command) error {
+// checkLevel returns an error unless every job manager can apply c.
+func (m *Manager) checkLevel(c fsm.Command) error {
 	if m.opts.Level != nil && c.Since() > m.opts.Level() {
 		return fmt.Errorf("not all job managers know this yet: it needs version %d of weir's protocol on each, and the cluster is at %d: upgrade the others, or remove those that are gone for good (weir nodes remove)", c.Since(), m.opts.Level())
 	}

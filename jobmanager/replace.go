@@ -18,32 +18,32 @@ func (m *Manager) Live(name dataflow.Pipeline) *fsm.Job {
 	return m.machine.job(p.Job)
 }
 
-// check refuses a checkpoint that a submission cannot go on from, or not without a loss, unless skip.
-func (s *Submission) check(from *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error {
+// checkRestore refuses a checkpoint that a submission cannot go on from, or not without a loss, unless skip.
+func (s *Submission) checkRestore(from *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error {
 	if err := job.CheckRestore(from, plan, skip); err != nil || s.CheckStates == nil {
 		return err
 	}
 	return s.CheckStates(from.States)
 }
 
-// nextOf returns what is known of the next checkpoint of a job, nil unless that runs.
-func (m *Manager) nextOf(j *fsm.Job) *checkpoint.Manifest {
+// nextManifest returns what is known of the next checkpoint of a job, nil unless that runs.
+func (m *Manager) nextManifest(j *fsm.Job) *checkpoint.Manifest {
 	if j == nil || j.Phase != fsm.Running {
 		return nil
 	}
 	return job.Coming(j, m.machine.pipeline(j.Pipeline))
 }
 
-// forgone reports whether from has state that the user let the running version of a job drop. The next version
+// hasDroppedState reports whether from has state that the user let the running version of a job drop. The next version
 // begins there if this one fails first, and is not asked again.
-func forgone(j *fsm.Job, from *checkpoint.Manifest) bool {
+func hasDroppedState(j *fsm.Job, from *checkpoint.Manifest) bool {
 	return j != nil && j.Phase == fsm.Running && j.SkipState && job.CheckRestore(from, &j.Plan, false) != nil
 }
 
-// replace lets a job go on as u says: by a handover, unless it is about to end. Else it
+// upgradeJob lets a job go on as u says: by a handover, unless it is about to end. Else it
 // is stopped as a shutdown of the cluster does, and whatever fails, a driver has it again: nobody's
 // patience may cut this short. One that is held begins with what u says.
-func (m *Manager) replace(u job.Upgrade) error {
+func (m *Manager) upgradeJob(u job.Upgrade) error {
 	j := u.Job
 	d, err := m.driver(j.ID)
 	if err != nil {
@@ -59,19 +59,19 @@ func (m *Manager) replace(u job.Upgrade) error {
 	}
 	p := m.machine.job(j.ID).Phase
 	if p != fsm.Stopping && p != fsm.Cancelling {
-		_, err := m.ask(m.ctx, j.ID, func(id int) job.Event { u.ID = id; return u })
+		_, err := m.askDriver(m.ctx, j.ID, func(id int) job.Event { u.ID = id; return u })
 		if !errors.Is(err, job.ErrFailed) { // else the old code may never run long enough
 			return err
 		}
 	}
-	if _, err := m.ask(m.ctx, j.ID, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} }); err != nil {
+	if _, err := m.askDriver(m.ctx, j.ID, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} }); err != nil {
 		return err
 	}
-	<-d.left
+	<-d.removed
 	r := m.append(m.ctx, fsm.Command{Replace: &fsm.Replace{Job: j}})
 	now := m.machine.job(j.ID)
 	if !now.Phase.Terminal() {
-		m.start(now)
+		m.startDriver(now)
 	}
 	return r.Err
 }

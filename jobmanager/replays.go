@@ -30,19 +30,19 @@ func replayInfo(j *fsm.Job, p *fsm.Pipeline) ReplayInfo {
 // Replay restarts a job from a checkpoint that it takes now, and gives the letters to their operators before any
 // other row. It returns when that is recorded; Info.Replay tells when it is committed. by names the user.
 func (r Records) Replay(ctx context.Context, name string, req ReplayRequest, by string) (dataflow.JobID, error) {
-	j, err := r.find(name)
+	j, err := r.findJob(name)
 	if err != nil {
 		return "", err
 	}
 	if err := validateReplay(req, j); err != nil {
 		return "", err
 	}
-	c := &fsm.SetReplay{Job: j.ID, Follows: req.Follows, Letters: req.Letters, By: by, Request: fmt.Sprintf("%d-%016x", r.m.term, r.m.jitter.mark())}
+	c := &fsm.SetReplay{Job: j.ID, Follows: req.Follows, Letters: req.Letters, By: by, Request: fmt.Sprintf("%d-%016x", r.m.term, r.m.random.nextID())}
 	c.Overrides = req.Overrides
 	if err := c.Check(r.m.opts.Clock.Now().UnixMicro(), j, r.m.machine.pipeline(j.Pipeline)); err != nil {
 		return "", err
 	}
-	return j.ID, r.record(ctx, j, fsm.Command{Replay: c}, func(from *checkpoint.Manifest) error {
+	return j.ID, r.appendWhileSuspended(ctx, j, fsm.Command{Replay: c}, func(from *checkpoint.Manifest) error {
 		return canReplay(from, req.Letters)
 	})
 }

@@ -57,18 +57,18 @@ func (m *requestMeter) read(now time.Time) model.StoreRequests {
 	return sums
 }
 
-// counting returns a context whose requests count for the job.
-func (d *driver) counting(ctx context.Context) context.Context {
-	return objstore.WithCounter(ctx, &d.view.requests.Counter)
+// countRequests returns a context whose requests count for the job.
+func (d *driver) countRequests(ctx context.Context) context.Context {
+	return objstore.WithCounter(ctx, &d.status.requests.Counter)
 }
 
-// counting returns the manager's context, with its requests counting for the live job of a pipeline.
-func (m *Manager) counting(name dataflow.Pipeline) context.Context {
+// countRequests returns the manager's context, with its requests counting for the live job of a pipeline.
+func (m *Manager) countRequests(name dataflow.Pipeline) context.Context {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, d := range m.mu.drivers {
 		if d.pipeline == name {
-			return d.counting(m.ctx)
+			return d.countRequests(m.ctx)
 		}
 	}
 	return m.ctx

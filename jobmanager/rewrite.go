@@ -89,14 +89,14 @@ func (r Rewriter) Replace(ctx context.Context, edited Import) (dataflow.Epoch, e
 }
 
 func (r Rewriter) finish(ctx context.Context, ref checkpoint.Ref) error {
-	if err := r.record(ctx, fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: r.name, Epoch: ref.Epoch}}); err != nil {
+	if err := r.appendAndJournal(ctx, fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: r.name, Epoch: ref.Epoch}}); err != nil {
 		return err
 	}
 	return errors.Join(r.m.objects().Mark(ctx, r.name, ref), r.m.objects().MarkFinished(ctx, r.name, ref))
 }
 
-// record returns when both the log and the journal have a command.
-func (r Rewriter) record(ctx context.Context, c fsm.Command) error {
+// appendAndJournal returns when both the log and the journal have a command.
+func (r Rewriter) appendAndJournal(ctx context.Context, c fsm.Command) error {
 	if err := r.m.append(ctx, c).Err; err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (r Rewriter) record(ctx context.Context, c fsm.Command) error {
 
 // SkipCorrected makes a job skip the records of some dead letters that users have corrected.
 func (r Rewriter) SkipCorrected(ctx context.Context, id dataflow.JobID, letters []string) error {
-	return r.record(ctx, fsm.Command{Skip: &fsm.SetSkip{Job: id, Blank: letters}})
+	return r.appendAndJournal(ctx, fsm.Command{Skip: &fsm.SetSkip{Job: id, Blank: letters}})
 }
 
 // DeleteBefore deletes the checkpoints before an epoch at once, even pinned ones. It returns the savepoints among them,
@@ -132,7 +132,7 @@ func (r Rewriter) DeleteBefore(
 		}
 		savepoints, saved = append(savepoints, rec.Ref), append(saved, manifest)
 	}
-	if err := r.record(ctx, fsm.Command{Drop: drop}); err != nil {
+	if err := r.appendAndJournal(ctx, fsm.Command{Drop: drop}); err != nil {
 		return nil, nil, err
 	}
 	p := m.machine.pipeline(r.name)

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	sampleRows   = 10
-	sampleWithin = 5 * time.Second // rows must pass
-	sampleAlso   = time.Second     // after the first: others tell of theirs
+	sampleRows    = 10
+	sampleTimeout = 5 * time.Second // rows must pass
+	sampleLinger  = time.Second     // after the first: others tell of theirs
 )
 
 // Sample returns some of the rows that pass from one operator of a running job to another, or wait
@@ -39,20 +39,20 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 	if port == slices.Index(i.Plan.Graph.Operator(from).Outputs, dataflow.ViewEditsOutput) {
 		port = 0 // edits are binary
 	}
-	id, came := d.view.ask()
-	defer d.view.asked(id)
+	id, answers := d.status.openSample()
+	defer d.status.closeSample(id)
 	for _, node := range i.Hints.Nodes {
-		m.say(control.Start{To: control.To{Job: i.ID, Attempt: i.Attempt, Node: node}, Sample: &control.Sample{ID: id, Operator: from, Port: port}})
+		m.sendToNode(control.Start{To: control.To{Job: i.ID, Attempt: i.Attempt, Node: node}, Sample: &control.Sample{ID: id, Operator: from, Port: port}})
 	}
-	late := m.opts.Clock.NewTimer(sampleWithin)
-	defer late.Stop()
+	timeout := m.opts.Clock.NewTimer(sampleTimeout)
+	defer timeout.Stop()
 	var rows []string
 	for len(rows) < sampleRows {
 		select {
-		case some := <-came:
+		case some := <-answers:
 			rows = append(rows, some...)
-			late.Reset(sampleAlso)
-		case <-late.C():
+			timeout.Reset(sampleLinger)
+		case <-timeout.C():
 			return rows, nil
 		case <-ctx.Done():
 			return rows, ctx.Err()
@@ -61,27 +61,27 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 	return rows[:sampleRows], nil
 }
 
-// ask returns the number of a question for rows, and where answers to it come.
-func (v *view) ask() (id int64, came <-chan []string) {
+// openSample returns the number of a question for rows, and where answers to it come.
+func (v *statusView) openSample() (id int64, answers <-chan []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.questions++
+	v.lastSampleID++
 	c := make(chan []string, 16)
 	if v.samples == nil {
 		v.samples = map[int64]chan []string{}
 	}
-	v.samples[v.questions] = c
-	return v.questions, c
+	v.samples[v.lastSampleID] = c
+	return v.lastSampleID, c
 }
 
-func (v *view) asked(id int64) {
+func (v *statusView) closeSample(id int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.samples, id)
 }
 
-// sampled passes rows on to who asked. v.mu is held.
-func (v *view) sampled(all []control.Sample) {
+// deliverSamples passes rows on to who asked. v.mu is held.
+func (v *statusView) deliverSamples(all []control.Sample) {
 	for _, s := range all {
 		select {
 		case v.samples[s.ID] <- s.Rows:

@@ -34,7 +34,7 @@ func (m *Manager) RescaleWith(ctx context.Context, id dataflow.JobID, r Rescalin
 	if err := m.checkAutoscale(r.Autoscale, j.Plan.KeyGroups); err != nil {
 		return checkpoint.Ref{}, err
 	}
-	return m.ask(ctx, id, func(id int) job.Event {
+	return m.askDriver(ctx, id, func(id int) job.Event {
 		return job.Rescale{ID: id, Parallelism: r.Parallelism, Autoscale: r.Autoscale, FromLast: r.FromLastCheckpoint}
 	})
 }
@@ -44,7 +44,7 @@ func (m *Manager) checkAutoscale(a *fsm.Autoscale, keyGroups int) error {
 	if err := cmp.Or(a.Validate(), a.CheckKeyGroups(keyGroups)); err != nil || a == nil {
 		return err
 	}
-	return m.knows(fsm.Command{Rescale: &fsm.Rescale{Scaling: &fsm.Scaling{Bounds: a}}})
+	return m.checkLevel(fsm.Command{Rescale: &fsm.Rescale{Scaling: &fsm.Scaling{Bounds: a}}})
 }
 
 // TaskManagersNeeded returns how many task managers of the present average size the jobs need. Jobs share slots, so
@@ -60,10 +60,10 @@ func (m *Manager) TaskManagersNeeded() int {
 		if err != nil {
 			continue
 		}
-		d.view.mu.Lock()
-		widest = max(widest, d.view.scaling.Slots)
-		report, _ := d.view.merged(now)
-		d.view.mu.Unlock()
+		d.status.mu.Lock()
+		widest = max(widest, d.status.scaling.Slots)
+		report, _ := d.status.mergedReports(now)
+		d.status.mu.Unlock()
 		for _, o := range report.Operators {
 			if o.Operator == o.Subtask.Chain {
 				busy += o.Busy

@@ -16,7 +16,7 @@ import (
 
 // Skip records that a source of a job must skip a record, and restarts the job if it is live. by names the user.
 func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by string) (SkipAnswer, error) {
-	j, err := r.find(name)
+	j, err := r.findJob(name)
 	if err != nil {
 		return SkipAnswer{}, err
 	}
@@ -42,7 +42,7 @@ func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by stri
 		return SkipAnswer{}, fmt.Errorf("%s is not waiting to be skipped: weir history %s shows the skips", skip, j.Pipeline)
 	}
 	c := fsm.Command{Skip: &fsm.SetSkip{Job: j.ID, Skip: skip, By: by, Cancel: req.Cancel}}
-	err = r.record(ctx, j, c, func(from *checkpoint.Manifest) error {
+	err = r.appendWhileSuspended(ctx, j, c, func(from *checkpoint.Manifest) error {
 		passed, err := driver.Passed(positionIn(from, skip), skip.Offset)
 		if err == nil && passed {
 			err = fmt.Errorf("%s was already passed: checkpoint %d starts after it, so the job will not read it again", skip, from.Epoch)
@@ -77,7 +77,7 @@ func (r Records) skipper(j *fsm.Job, source dataflow.OperatorID) (spi.Skipper, e
 				sources = append(sources, string(op.Name))
 			}
 		}
-		return nil, fmt.Errorf("job %s has no source %q: its sources are %s", j.ID, source, someOf(sources))
+		return nil, fmt.Errorf("job %s has no source %q: its sources are %s", j.ID, source, quoteSome(sources))
 	}
 	if driver, ok := r.runtime.Source(op.Connector.Kind).(spi.Skipper); ok && !op.Connector.Own {
 		return driver, nil
@@ -120,16 +120,16 @@ func (r Records) findSplit(ctx context.Context, j *fsm.Job, driver spi.Skipper, 
 	}
 	switch like := slices.DeleteFunc(slices.Clone(known), func(id string) bool { return !strings.HasSuffix(id, "/"+req.Split) }); len(like) {
 	case 0:
-		return "", fmt.Errorf("source %q has no split %q: its splits are %s", req.Source, req.Split, someOf(known))
+		return "", fmt.Errorf("source %q has no split %q: its splits are %s", req.Source, req.Split, quoteSome(known))
 	case 1:
 		return like[0], nil
 	default:
-		return "", fmt.Errorf("source %q has several splits like %q: name one of %s", req.Source, req.Split, someOf(like))
+		return "", fmt.Errorf("source %q has several splits like %q: name one of %s", req.Source, req.Split, quoteSome(like))
 	}
 }
 
-// someOf lists names for a message.
-func someOf(names []string) string {
+// quoteSome lists names for a message.
+func quoteSome(names []string) string {
 	const most = 10
 	if len(names) > most {
 		return fmt.Sprintf("%q and %d more", names[:most], len(names)-most)

@@ -69,16 +69,16 @@ func (m *Manager) Pin(ctx context.Context, name dataflow.Pipeline, lasts time.Du
 	if r.Err != nil || r.Epoch == 0 {
 		return nil, r.Err
 	}
-	m.record(ctx, name)
+	m.writeJournal(ctx, name)
 	return m.Source(ctx, name, r.Epoch)
 }
 
-// commitWithin is how long a copy of a savepoint waits for the sinks to commit its output.
-const commitWithin = time.Minute
+// commitTimeout is how long a copy of a savepoint waits for the sinks to commit its output.
+const commitTimeout = time.Minute
 
 // AwaitCommit waits until the output of an epoch is committed, but only while a job could commit it.
 func (m *Manager) AwaitCommit(ctx context.Context, name dataflow.Pipeline, e dataflow.Epoch) error {
-	for end := m.opts.Clock.Monotonic() + commitWithin; m.opts.Clock.Monotonic() < end; {
+	for end := m.opts.Clock.Monotonic() + commitTimeout; m.opts.Clock.Monotonic() < end; {
 		if m.Live(name) == nil {
 			return nil
 		}

@@ -14,7 +14,7 @@ func barrierHolder(g *dataflow.Graph, all []control.OperatorReport, e dataflow.E
 	for _, op := range g.Operators {
 		for i := range all {
 			r := &all[i]
-			if r.Operator == op.Name && r.Barrier < e && (holder == nil || occupied(r) > max(mostly, occupied(holder))) {
+			if r.Operator == op.Name && r.Barrier < e && (holder == nil || occupied(r) > max(busyShare, occupied(holder))) {
 				holder = r
 			}
 		}
@@ -22,8 +22,8 @@ func barrierHolder(g *dataflow.Graph, all []control.OperatorReport, e dataflow.E
 	return holder
 }
 
-// nameStall adds the operator that holds the barrier of a stalled checkpoint to the trouble of a job.
-func nameStall(i *Info, all []control.OperatorReport, stalled dataflow.Epoch) {
+// describeStall adds the operator that holds the barrier of a stalled checkpoint to the trouble of a job.
+func describeStall(i *Info, all []control.OperatorReport, stalled dataflow.Epoch) {
 	holder := barrierHolder(&i.Plan.Graph, all, stalled)
 	if holder == nil {
 		return

@@ -19,7 +19,7 @@ func (m *Manager) Histories(ctx context.Context) ([]*journal.History, error) {
 	}
 	all := make([]*journal.History, len(names))
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(claimsAtOnce)
+	g.SetLimit(maxConcurrentClaims)
 	for i, name := range names {
 		g.Go(func() (err error) {
 			all[i], err = m.journals.Pipeline(name).History(ctx)

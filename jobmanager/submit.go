@@ -34,7 +34,7 @@ type Submission struct {
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
 	Readers     []Reader       // likewise
 	Changes     []OutputChange // likewise
-	staged      *staged        // what Restore names, if SubmitFrom has copied it in
+	staged      *stagedImport  // what Restore names, if SubmitFrom has copied it in
 	tookOver    bool           // the pipeline is known from its journal alone
 
 	Abandoned     string // as in fsm.Job
@@ -64,16 +64,16 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 	if err := checkName(string(s.Pipeline)); err != nil {
 		return "", err
 	}
-	submit, err := m.own(ctx, &s, func(p *fsm.Pipeline) (*fsm.Submit, error) { return m.vet(ctx, s, p) })
+	submit, err := m.claimPipeline(ctx, &s, func(p *fsm.Pipeline) (*fsm.Submit, error) { return m.buildSubmit(ctx, s, p) })
 	if err != nil {
 		return "", err
 	}
 	j := submit.Job
 	if s.Replaces != "" {
 		j.ID = s.Replaces
-		coming := m.nextOf(m.machine.job(j.ID))
-		if coming != nil {
-			if err := s.check(coming, &j.Plan, s.SkipState); err != nil {
+		next := m.nextManifest(m.machine.job(j.ID))
+		if next != nil {
+			if err := s.checkRestore(next, &j.Plan, s.SkipState); err != nil {
 				return "", err
 			}
 		}
@@ -84,7 +84,7 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 				return "", r.Err
 			}
 		}
-		return j.ID, m.replace(job.Upgrade{
+		return j.ID, m.upgradeJob(job.Upgrade{
 			Job: j, Strict: !s.SkipState, FromLast: s.FromLastCheckpoint, RecomputesRemoved: s.RecomputesRemoved,
 		})
 	}
@@ -92,13 +92,13 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 	if r.Err != nil {
 		return "", r.Err
 	}
-	m.record(ctx, s.Pipeline)
-	m.start(m.machine.job(r.Job))
+	m.writeJournal(ctx, s.Pipeline)
+	m.startDriver(m.machine.job(r.Job))
 	return r.Job, nil
 }
 
-// vet returns the command that submits a job to a pipeline, which is nil if it is new, or why the job cannot start.
-func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.Submit, error) {
+// buildSubmit returns the command that submits a job to a pipeline, which is nil if it is new, or why the job cannot start.
+func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.Submit, error) {
 	if s.KeyGroups == 0 && p != nil {
 		s.KeyGroups = p.KeyGroups
 	}
@@ -112,12 +112,12 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 	if err := m.checkAutoscale(s.Options.Autoscale, plan.KeyGroups); err != nil {
 		return nil, err
 	}
-	if err := m.room(ctx, &plan, s.Together); err != nil {
+	if err := m.checkSlots(ctx, &plan, s.Together); err != nil {
 		return nil, err
 	}
 	j := s.job(plan)
 	j.Overrides = m.inheritedOverrides(&s)
-	j.Request = cmp.Or(s.Mark, fmt.Sprintf("%d-%016x", m.term, m.jitter.mark()))
+	j.Request = cmp.Or(s.Mark, fmt.Sprintf("%d-%016x", m.term, m.random.nextID()))
 	j.Abandoned, j.MergesSources = s.Abandoned, s.MergesSources
 	j.UntilIdle = s.UntilIdle && (m.opts.Level == nil || m.opts.Level() >= control.Rounds)
 	var states []dataflow.StateInfo
@@ -132,8 +132,8 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 		return nil, notFound("pipeline %q has no checkpoint in this cluster's checkpoint store", s.Pipeline)
 	}
 	if from != nil {
-		j.SkipState = s.SkipState || forgone(m.machine.job(s.Replaces), from)
-		if err := s.check(from, &plan, j.SkipState); err != nil {
+		j.SkipState = s.SkipState || hasDroppedState(m.machine.job(s.Replaces), from)
+		if err := s.checkRestore(from, &plan, j.SkipState); err != nil {
 			return nil, err
 		}
 		rec := p.Record(ref.Epoch)
@@ -176,7 +176,7 @@ func (m *Manager) restorePoint(ctx context.Context, s Submission, p *fsm.Pipelin
 		return nil, nil, nil
 	}
 	if s.staged != nil {
-		return s.staged.start(p)
+		return s.staged.restorePoint(p)
 	}
 	if s.Restore != "" {
 		man, ref, err := m.objects().LoadPath(ctx, s.Restore)
@@ -200,8 +200,8 @@ func (m *Manager) restorePoint(ctx context.Context, s Submission, p *fsm.Pipelin
 	return man, &ref, err
 }
 
-// recorded returns what this cluster's log says of an epoch.
-func (m *Manager) recorded(p dataflow.Pipeline, e dataflow.Epoch) (checkpoint.Ref, bool) {
+// refInLog returns what this cluster's log says of an epoch.
+func (m *Manager) refInLog(p dataflow.Pipeline, e dataflow.Epoch) (checkpoint.Ref, bool) {
 	rec := m.machine.pipeline(p).Record(e)
 	if rec != nil {
 		return rec.Ref, true
@@ -213,7 +213,7 @@ func (m *Manager) recorded(p dataflow.Pipeline, e dataflow.Epoch) (checkpoint.Re
 // between completing the epoch and committing its output: nobody would commit it
 // any more. What this cluster's log knows is committed by it.
 func (m *Manager) checkOutput(ctx context.Context, man *checkpoint.Manifest, ref checkpoint.Ref) error {
-	if have, ok := m.recorded(man.Pipeline, man.Epoch); ok && have == ref || man.Kind == checkpoint.Adopted {
+	if have, ok := m.refInLog(man.Pipeline, man.Epoch); ok && have == ref || man.Kind == checkpoint.Adopted {
 		return nil
 	}
 	var sinks []string

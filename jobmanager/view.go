@@ -18,29 +18,29 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A view is what people may see of a job since this job manager leads. The driver
+// A statusView is what people may see of a job since this job manager leads. The driver
 // writes it, anyone reads it, also when the job is over.
-type view struct {
-	mu        sync.Mutex
-	reports   map[string]reports // by node
-	stats     []checkpoint.Stat
-	aborted   abortCount
-	idleAsOf  time.Time
-	results   map[dataflow.OperatorID]string
-	bypassed  map[dataflow.OperatorID]int
-	ofCommits bool // trouble is about commits
-	trouble   string
-	resting   string   // until when the whole job waits to restart
-	mending   string   // which region restarts, or that its nodes are awaited
-	notes     []string // of restores, the last ones
-	copies    string   // progress of adopting
-	held      histogram
-	banked    map[dataflow.OperatorID]sums
-	placed    []job.Placement
-	shares    []job.Share
-	stays     string // why it does not leave a drained node
+type statusView struct {
+	mu            sync.Mutex
+	reports       map[string]nodeReports // by node
+	stats         []checkpoint.Stat
+	aborted       abortCount
+	idleAsOf      time.Time
+	results       map[dataflow.OperatorID]string
+	bypassed      map[dataflow.OperatorID]int
+	commitTrouble bool // trouble is about commits
+	trouble       string
+	restartDelay  string   // until when the whole job waits to restart
+	halted        string   // which region restarts, or that its nodes are awaited
+	notes         []string // of restores, the last ones
+	copyProgress  string   // progress of adopting
+	barrierHeld   histogram
+	retired       map[dataflow.OperatorID]rowTotals
+	placed        []job.Placement
+	shares        []job.Share
+	drainBlocker  string // why it does not leave a drained node
 
-	monitor  monitor
+	monitor  conditionMonitor
 	requests requestMeter
 	scaling  model.Scaling
 	stalled  dataflow.Epoch // the checkpoint that has stalled, or 0
@@ -48,47 +48,47 @@ type view struct {
 	starting Start   // of the newest attempt that was deployed
 	starts   []Start // of the last ones that ran
 
-	questions int64 // asked for rows
-	samples   map[int64]chan []string
+	lastSampleID int64 // asked for rows
+	samples      map[int64]chan []string
 }
 
-func (v *view) runsOn(p []job.Placement, stays string) {
+func (v *statusView) setPlacement(p []job.Placement, stays string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.placed, v.stays = p, stays
+	v.placed, v.drainBlocker = p, stays
 	for node := range v.reports {
 		if len(p) > 0 && !slices.ContainsFunc(p, func(p job.Placement) bool { return p.Node == node }) { // others have its subtasks
-			v.bank(node)
+			v.retireReports(node)
 		}
 	}
 }
 
-func (v *view) shared(all []job.Share) {
+func (v *statusView) setShares(all []job.Share) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.shares = all
 }
 
-func (v *view) where() []job.Placement {
+func (v *statusView) placement() []job.Placement {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.placed
 }
 
-func (v *view) reset() {
+func (v *statusView) resetAttempt() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for node := range v.reports {
-		v.bank(node)
+		v.retireReports(node)
 	}
 	v.trouble = ""
 }
 
-// end leaves the sums: nothing goes on any more.
-func (v *view) end() {
+// markEnded leaves the sums: nothing goes on any more.
+func (v *statusView) markEnded() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble, v.mending, v.resting, v.copies, v.stays, v.placed, v.shares = "", "", "", "", "", nil, nil
+	v.trouble, v.halted, v.restartDelay, v.copyProgress, v.drainBlocker, v.placed, v.shares = "", "", "", "", "", nil, nil
 	for node, r := range v.reports {
 		for i := range r.now.Operators {
 			o := &r.now.Operators[i]
@@ -97,26 +97,26 @@ func (v *view) end() {
 		for i := range r.now.Edges {
 			r.now.Edges[i].Held = 0
 		}
-		v.reports[node] = reports{now: r.now}
+		v.reports[node] = nodeReports{now: r.now}
 	}
 }
 
-// message takes note of what a node says of the current attempt.
-func (v *view) message(m control.Message, now time.Time) {
+// handleMessage takes note of what a node says of the current attempt.
+func (v *statusView) handleMessage(m control.Message, now time.Time) {
 	switch m := m.(type) {
 	case control.Report:
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if v.reports == nil {
-			v.reports = map[string]reports{}
+			v.reports = map[string]nodeReports{}
 		}
-		v.sampled(m.Samples)
+		v.deliverSamples(m.Samples)
 		m.Samples = nil
 		last := v.reports[m.Node].now
 		if last.Next > 0 { // it was still true a second ago
 			last.At = m.At.Add(-time.Second)
 		}
-		v.reports[m.Node] = reports{now: stuck(m, last), before: last, heard: now}
+		v.reports[m.Node] = nodeReports{now: withStuckSubtasks(m, last), before: last, received: now}
 	case control.Failed, control.Stopped:
 		v.mu.Lock()
 		defer v.mu.Unlock()
@@ -126,10 +126,10 @@ func (v *view) message(m control.Message, now time.Time) {
 		}
 	case control.Ready:
 		for _, n := range m.Notes {
-			v.note(fmt.Sprintf("attempt %d: %s", m.Attempt, n))
+			v.addNote(fmt.Sprintf("attempt %d: %s", m.Attempt, n))
 		}
 	case control.Acked:
-		v.held.add(time.Duration(m.Part.HeldNanos))
+		v.barrierHeld.add(time.Duration(m.Part.HeldNanos))
 	case control.Committed:
 		v.mu.Lock()
 		defer v.mu.Unlock()
@@ -143,8 +143,8 @@ func (v *view) message(m control.Message, now time.Time) {
 // startsKept is how many of a job are remembered.
 const startsKept = 20
 
-// sent takes note of a message to a node that deploys an attempt.
-func (v *view) sent(m control.Message, now time.Time) {
+// noteDeploy takes note of a message to a node that deploys an attempt.
+func (v *statusView) noteDeploy(m control.Message, now time.Time) {
 	d, ok := m.(control.Deploy)
 	if !ok || d.Takes != nil { // that attempt runs already
 		return
@@ -159,8 +159,8 @@ func (v *view) sent(m control.Message, now time.Time) {
 	}
 }
 
-// runs takes note that the log has an attempt as running. One that was taken over has no Start.
-func (v *view) runs(attempt dataflow.Attempt, now time.Time) {
+// noteRunning takes note that the log has an attempt as running. One that was taken over has no Start.
+func (v *statusView) noteRunning(attempt dataflow.Attempt, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	s := &v.starting
@@ -173,7 +173,7 @@ func (v *view) runs(attempt dataflow.Attempt, now time.Time) {
 // notesKept is how many notes of restores a job is shown with.
 const notesKept = 20
 
-func (v *view) note(text string) {
+func (v *statusView) addNote(text string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !slices.Contains(v.notes, text) {
@@ -182,7 +182,7 @@ func (v *view) note(text string) {
 }
 
 // forgetNotes is for an upgrade, which is shown with its own notes and rejections.
-func (v *view) forgetNotes() {
+func (v *statusView) forgetNotes() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.notes = nil
@@ -191,25 +191,25 @@ func (v *view) forgetNotes() {
 	}
 }
 
-func (v *view) copying(text string) {
+func (v *statusView) setCopyProgress(text string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.copies = text
+	v.copyProgress = text
 }
 
-func (v *view) checkpoints(d *job.Driver, now time.Time) {
-	s, trouble, mending := d.Coordinator().Stats(), cmp.Or(d.Unrecorded(), d.Coordinator().Trouble(now)), cmp.Or(d.Mending(), d.Claiming())
+func (v *statusView) copyFromDriver(d *job.Driver, now time.Time) {
+	s, trouble, halted := d.Coordinator().Stats(), cmp.Or(d.Unrecorded(), d.Coordinator().Trouble(now)), cmp.Or(d.Mending(), d.Claiming())
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.aborted.see(s)
-	v.skipped(d.Coordinator().IdleAsOf().UTC(), now)
-	v.stats, v.trouble, v.mending, v.resting = s, trouble, mending, d.Resting()
+	v.aborted.addNew(s)
+	v.noteSkippedCheckpoint(d.Coordinator().IdleAsOf().UTC(), now)
+	v.stats, v.trouble, v.halted, v.restartDelay = s, trouble, halted, d.Resting()
 	v.scaling, v.stalled = d.Scaling(), d.Stalled()
-	v.ofCommits = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
+	v.commitTrouble = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
 }
 
-// standby tells of sinks whose rows go to another one now. Called with mu held.
-func (v *view) standby() string {
+// describeBypassedSinks tells of sinks whose rows go to another one now. Called with mu held.
+func (v *statusView) describeBypassedSinks() string {
 	var all []string
 	for _, sink := range slices.Sorted(maps.Keys(v.results)) {
 		if v.bypassed[sink] > 0 {
@@ -219,8 +219,8 @@ func (v *view) standby() string {
 	return strings.Join(all, "; ")
 }
 
-// outside describes the operators whose external systems do not answer. Called with mu held.
-func (v *view) outside() string {
+// describeExternalWaits describes the operators whose external systems do not answer. Called with mu held.
+func (v *statusView) describeExternalWaits() string {
 	var all []string
 	for _, r := range v.reports {
 		for _, o := range r.now.Operators {
@@ -234,7 +234,7 @@ func (v *view) outside() string {
 }
 
 // nextRound returns model.Hints.NextRound. Called with mu held.
-func (v *view) nextRound() map[dataflow.OperatorID]int64 {
+func (v *statusView) nextRound() map[dataflow.OperatorID]int64 {
 	rows := map[dataflow.OperatorID]int64{}
 	for _, r := range v.reports {
 		for i := range r.now.Operators {
@@ -268,7 +268,7 @@ func (m *Manager) Packs() map[string]bool {
 // NamedPacks returns the checksums of the packs that jobs and kept checkpoints name.
 func (m *Manager) NamedPacks(ctx context.Context) (map[string]bool, error) {
 	out, packs := m.Packs(), map[checkpoint.Ref]string{}
-	before := *cmp.Or(m.packsOf.Load(), &packs)
+	before := *cmp.Or(m.packCache.Load(), &packs)
 	for _, ref := range read(m.machine, (*fsm.Machine).Kept) {
 		pack, known := before[ref]
 		if !known {
@@ -280,7 +280,7 @@ func (m *Manager) NamedPacks(ctx context.Context) (map[string]bool, error) {
 		}
 		out[pack], packs[ref] = true, pack
 	}
-	m.packsOf.Store(&packs)
+	m.packCache.Store(&packs)
 	return out, nil
 }
 
@@ -322,7 +322,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	last := len(i.Epochs) - 1
 	if last < 0 || i.Epochs[last].Kind != checkpoint.Final {
-		i.PendingSince = m.board.pending(j.Pipeline, j.ID)
+		i.PendingSince = m.chains.pending(j.Pipeline, j.ID)
 	}
 	m.mu.Lock()
 	v := m.mu.views[j.ID]
@@ -333,28 +333,28 @@ func (m *Manager) info(j *fsm.Job) Info {
 	rounds := m.diamonds.status(j)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	at, halted := m.opts.Clock.Now(), v.mending
+	at, halted := m.opts.Clock.Now(), v.halted
 	if halted == "" && (j.Phase == fsm.Running || j.Phase == fsm.Stopping) {
-		halted = v.quiet(at)
+		halted = v.describeSilentNode(at)
 	}
-	i.Stays, i.Shares, i.Hints.Outdated = v.stays, v.shares, halted != ""
-	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), cmp.Or(v.copies, v.resting), v.held.snapshot(), slices.Clone(v.notes)
+	i.Stays, i.Shares, i.Hints.Outdated = v.drainBlocker, v.shares, halted != ""
+	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.describeBypassedSinks(), v.describeExternalWaits()), cmp.Or(v.copyProgress, v.restartDelay), v.barrierHeld.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks, i.Starts = slices.Clone(v.stats), maps.Clone(v.results), slices.Clone(v.starts)
 	i.Bypassed = maps.Clone(v.bypassed)
-	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
+	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.commitTrouble, cmp.Or(halted, v.trouble, v.describeBypassedSinks()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
-	i.Conditions, i.Notes = sortConditions(append(i.Conditions, rounds.held...)), append(i.Notes, rounds.notes...)
+	i.Conditions, i.Notes = sortConditions(append(i.Conditions, rounds.blocked...)), append(i.Notes, rounds.notes...)
 	if i.Trouble == "" {
-		i.Trouble = describeConditions(rounds.held)
+		i.Trouble = describeConditions(rounds.blocked)
 	}
 	i.Hints.Waits, i.Hints.NextRound = rounds.waits, v.nextRound()
 	i.Scaling = v.scaling
-	now, before := v.merged(at)
+	now, before := v.mergedReports(at)
 	if j.Phase.Terminal() { // the view may learn that later than the caller
 		before = control.Report{}
 	}
 	if v.stalled != 0 && halted == "" {
-		nameStall(&i, now.Operators, v.stalled)
+		describeStall(&i, now.Operators, v.stalled)
 	}
 	if i.Trouble == "" && j.Phase == fsm.Running {
 		i.Trouble, i.Hints.OfConditions = describeConditions(i.Conditions), true
@@ -366,19 +366,19 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Operators, i.Watermark = sumOperators(&j.Plan, now, before)
 	for n := range i.Operators {
 		o := &i.Operators[n]
-		o.In, o.Out = o.In+v.banked[o.Operator].in, o.Out+v.banked[o.Operator].out
+		o.In, o.Out = o.In+v.retired[o.Operator].in, o.Out+v.retired[o.Operator].out
 	}
 	i.Rebuild = v.monitor.rebuildProgress(&i, at)
-	i.Slowest = slowest(&j.Plan, i.Operators, now.Operators)
+	i.Slowest = findBottleneck(&j.Plan, i.Operators, now.Operators)
 	i.Edges = sumEdges(&i, now, before)
 	return i
 }
 
 func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorInfo, int64) {
 	sum := make(map[dataflow.OperatorID]*OperatorInfo, len(plan.Graph.Operators))
-	awake := make(map[dataflow.OperatorID]bool, len(plan.Graph.Operators))
+	active := make(map[dataflow.OperatorID]bool, len(plan.Graph.Operators))
 	for _, r := range now.Operators {
-		awake[r.Operator] = awake[r.Operator] || !r.Idle && r.Watermark != dataflow.MaxTime
+		active[r.Operator] = active[r.Operator] || !r.Idle && r.Watermark != dataflow.MaxTime
 	}
 	for _, r := range now.Operators {
 		o := sum[r.Operator]
@@ -394,7 +394,7 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 		switch { // as the operators behind it have it
 		case !r.Idle && r.Watermark < o.Watermark:
 			o.Watermark, o.HeldBy = r.Watermark, r.HeldBy
-		case r.Idle && !awake[r.Operator] && (o.Watermark == dataflow.MaxTime || r.Watermark > o.Watermark):
+		case r.Idle && !active[r.Operator] && (o.Watermark == dataflow.MaxTime || r.Watermark > o.Watermark):
 			o.Watermark = r.Watermark
 		}
 		o.Busy, o.Held, o.HotShare = max(o.Busy, r.Busy), max(o.Held, r.Held), max(o.HotShare, r.HotShare)

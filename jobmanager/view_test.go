@@ -12,19 +12,19 @@ import (
 
 // A node that reports no more is named before its lease ends, and its last rate counts no more.
 func TestQuietNode(t *testing.T) {
-	v, began := new(view), time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	v.runsOn([]job.Placement{{Node: "tm-1"}, {Node: "tm-2"}}, "")
+	v, began := new(statusView), time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	v.setPlacement([]job.Placement{{Node: "tm-1"}, {Node: "tm-2"}}, "")
 	plan := dataflow.Plan{Graph: dataflow.Graph{Operators: []dataflow.Operator{{Name: "sums"}}}}
 	for second := range 9 {
 		now := began.Add(time.Duration(second) * time.Second)
 		for _, node := range []string{"tm-1", "tm-2"} {
 			if node == "tm-1" || second <= 2 || second == 8 {
-				v.message(control.Report{To: control.To{Node: node}, At: now, Operators: []control.OperatorReport{{Operator: "sums", In: int64(100 * second)}}}, now)
+				v.handleMessage(control.Report{To: control.To{Node: node}, At: now, Operators: []control.OperatorReport{{Operator: "sums", In: int64(100 * second)}}}, now)
 			}
 		}
-		last, before := v.merged(now)
+		last, before := v.mergedReports(now)
 		ops, _ := sumOperators(&plan, last, before)
-		switch said := v.quiet(now); {
+		switch said := v.describeSilentNode(now); {
 		case second != 7 && said != "":
 			t.Errorf("after %d s: %s", second, said)
 		case second == 2 && ops[0].InRate != 200:
@@ -37,15 +37,15 @@ func TestQuietNode(t *testing.T) {
 
 // Those that have stopped for a node that stands still are not blamed beside it, or in its place.
 func TestQuietNodeIsTheCause(t *testing.T) {
-	v, began := new(view), time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	v.runsOn([]job.Placement{{Node: "stopped"}, {Node: "failed"}, {Node: "later"}, {Node: "first"}}, "")
+	v, began := new(statusView), time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	v.setPlacement([]job.Placement{{Node: "stopped"}, {Node: "failed"}, {Node: "later"}, {Node: "first"}}, "")
 	for node, second := range map[string]time.Duration{"stopped": 0, "failed": 0, "later": 3, "first": 1} {
-		v.message(control.Report{To: control.To{Node: node}}, began.Add(second*time.Second))
+		v.handleMessage(control.Report{To: control.To{Node: node}}, began.Add(second*time.Second))
 	}
-	v.message(control.Stopped{To: control.To{Node: "stopped"}}, began)
-	v.message(control.Failed{To: control.To{Node: "failed"}}, began)
+	v.handleMessage(control.Stopped{To: control.To{Node: "stopped"}}, began)
+	v.handleMessage(control.Failed{To: control.To{Node: "failed"}}, began)
 	now := began.Add(time.Minute)
-	if all, said := v.quietNodes(now), v.quiet(now); strings.Join(all, " ") != "later first" || !strings.HasPrefix(said, "task manager first ") {
+	if all, said := v.silentNodes(now), v.describeSilentNode(now); strings.Join(all, " ") != "later first" || !strings.HasPrefix(said, "task manager first ") {
 		t.Errorf("quiet are %q, and users are told: %s", all, said)
 	}
 }

@@ -18,7 +18,7 @@ func (m *Manager) Why(job string, operator dataflow.OperatorID) ([]string, error
 	if err != nil {
 		return nil, err
 	}
-	return why(&j, m.SubtasksOf(j.ID), operator), nil
+	return explain(&j, m.SubtasksOf(j.ID), operator), nil
 }
 
 // WhyRedacted is Why with every text that the job or a connector wrote replaced by what hide makes of it.
@@ -29,7 +29,7 @@ func (m *Manager) WhyRedacted(job string, operator dataflow.OperatorID, hide fun
 	}
 	subtasks := m.SubtasksOf(j.ID)
 	Redact(&j, subtasks, hide)
-	return why(&j, subtasks, operator), nil
+	return explain(&j, subtasks, operator), nil
 }
 
 // Redact replaces the texts that the sentences of Why quote by what hide makes of them.
@@ -93,8 +93,8 @@ func (m *Manager) jobWith(job string, operator dataflow.OperatorID) (Info, error
 	return j, nil
 }
 
-func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...string) (out []string) {
-	say := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+func explain(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...string) (out []string) {
+	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	if j.Phase == fsm.Finished { // its Reason is of a failure that it got over
 		return []string{"the job is finished"}
 	}
@@ -103,7 +103,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		if stack != "" {
 			line += "; weir info has the rest"
 		}
-		say("the job is %s%s%s", j.Phase, after(": ", j.Progress), after(": ", line))
+		add("the job is %s%s%s", j.Phase, prefixed(": ", j.Progress), prefixed(": ", line))
 		return out
 	}
 	if j.Hints.Outdated { // what its subtasks said last is of before
@@ -111,12 +111,12 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		return []string{line}
 	}
 	out = first
-	bottleneck := whyOfBottleneck(j, all, operator)
+	bottleneck := explainBottleneck(j, all, operator)
 	if bottleneck != "" {
-		say("%s", bottleneck)
+		add("%s", bottleneck)
 	}
 	if j.Scaling.Limit != "" {
-		say("the job does not scale up: %s", j.Scaling.Limit)
+		add("the job does not scale up: %s", j.Scaling.Limit)
 	}
 	var own []SubtaskInfo
 	waits := false
@@ -126,64 +126,64 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		}
 		if s.Outside != "" {
 			waits = true
-			say("%s waits: %s", subtaskName(j, s.Operator, s.Subtask), s.Outside)
+			add("%s waits: %s", subtaskName(j, s.Operator, s.Subtask), s.Outside)
 		}
 	}
 	switch {
 	case j.Trouble == "", waits && j.Hints.OfSources:
 	case j.Hints.OfCommits:
-		say("output waits to be committed: %s", j.Trouble)
+		add("output waits to be committed: %s", j.Trouble)
 	default:
-		say("%s", j.Trouble)
+		add("%s", j.Trouble)
 	}
 	out = append(out, j.Hints.Waits...)
 	if j.Trouble == "" && j.Hints.Waits == nil && len(j.Hints.NextRound) > 0 {
-		say("the job reads the new versions of its shared tables with its next checkpoint")
+		add("the job reads the new versions of its shared tables with its next checkpoint")
 	}
 	if len(own) == 0 {
-		say("%s has not reported since the job's last restart", operator)
+		add("%s has not reported since the job's last restart", operator)
 		return out
 	}
 	s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Busy, b.Busy) })
-	if s.Busy >= mostly && bottleneck == "" {
-		say("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", subtaskName(j, s.Operator, s.Subtask), s.Busy*100, after(" on ", s.Node))
+	if s.Busy >= busyShare && bottleneck == "" {
+		add("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", subtaskName(j, s.Operator, s.Subtask), s.Busy*100, prefixed(" on ", s.Node))
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.HotShare, b.HotShare) }); s.HotShare > 0 {
-		say("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", subtaskName(j, s.Operator, s.Subtask), s.HotShare*100)
+		add("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", subtaskName(j, s.Operator, s.Subtask), s.HotShare*100)
 	}
-	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) }); s.Held >= mostly && !hasKind(j, operator, dataflow.KindSink) && bottleneck == "" {
-		say("%s is backpressured %.0f %% of the time%s", subtaskName(j, s.Operator, s.Subtask), s.Held*100, after(": it waits for ", names(j.Slowest)))
+	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) }); s.Held >= busyShare && !hasKind(j, operator, dataflow.KindSink) && bottleneck == "" {
+		add("%s is backpressured %.0f %% of the time%s", subtaskName(j, s.Operator, s.Subtask), s.Held*100, prefixed(": it waits for ", joinNames(j.Slowest)))
 	}
 	for _, e := range j.Edges {
 		if e.WaitsFor != "" {
-			say("%d rows on the way from %s to %s wait for %s", e.Waiting, e.From, e.To, e.WaitsFor)
+			add("%d rows on the way from %s to %s wait for %s", e.Waiting, e.From, e.To, e.WaitsFor)
 		}
 	}
 	i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early })
 	if i >= 0 {
-		say("%s is paused by watermark alignment until slower sources have caught up in event time", subtaskName(j, own[i].Subtask.Chain, own[i].Subtask))
+		add("%s is paused by watermark alignment until slower sources have caught up in event time", subtaskName(j, own[i].Subtask.Chain, own[i].Subtask))
 	}
 	for _, s := range own {
 		if s.Awaits != "" {
-			say("%s is aligning a checkpoint and waits for the barrier from %s", subtaskName(j, s.Operator, s.Subtask), s.Awaits)
+			add("%s is aligning a checkpoint and waits for the barrier from %s", subtaskName(j, s.Operator, s.Subtask), s.Awaits)
 			break
 		}
 	}
 	if s := slices.MinFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Watermark, b.Watermark) }); s.Timer != 0 && s.Watermark < s.Timer {
-		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", subtaskName(j, s.Operator, s.Subtask), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
+		add("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", subtaskName(j, s.Operator, s.Subtask), formatEventTime(s.Timer), formatEventTime(s.Watermark), prefixed(", held back by ", describeHolders(j, s, all)))
 	}
-	out = append(out, whyOfCounts(own)...)
+	out = append(out, explainCounts(own)...)
 	if !waits && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
-		say("%s has read all that there is", operator)
+		add("%s has read all that there is", operator)
 	}
 	if len(out) == 0 {
-		say("nothing holds %s back: it processes rows as they arrive", operator)
+		add("nothing holds %s back: it processes rows as they arrive", operator)
 	}
 	return out
 }
 
-// mostly is the share of its time from which on a subtask is said to be slow, or held.
-const mostly = 0.5
+// busyShare is the share of its time from which on a subtask is said to be slow, or held.
+const busyShare = 0.5
 
 func (s *SubtaskInfo) name() string { return fmt.Sprintf("%s/%d", s.Operator, s.Subtask.Index) }
 
@@ -199,9 +199,9 @@ func subtaskName(i *Info, op dataflow.OperatorID, s dataflow.SubtaskID) string {
 	return fmt.Sprintf("subtask %d of %s", s.Index, op)
 }
 
-// holders follows what holds event time back, from subtask to subtask, to the split that it began with.
-func holders(j *Info, s SubtaskInfo, all []SubtaskInfo) (subtasks []string, source dataflow.OperatorID, split string) {
-	for by := cmp.Or(s.HeldBy, silent(j, s, all)); by != "" && len(subtasks) <= len(all); by = s.HeldBy {
+// watermarkHolders follows what holds event time back, from subtask to subtask, to the split that it began with.
+func watermarkHolders(j *Info, s SubtaskInfo, all []SubtaskInfo) (subtasks []string, source dataflow.OperatorID, split string) {
+	for by := cmp.Or(s.HeldBy, inputWithoutWatermark(j, s, all)); by != "" && len(subtasks) <= len(all); by = s.HeldBy {
 		if hasKind(j, s.Subtask.Chain, dataflow.KindSource) {
 			return subtasks, s.Subtask.Chain, by
 		}
@@ -225,8 +225,8 @@ func Sender(all []SubtaskInfo, input string) *SubtaskInfo {
 	return &all[i]
 }
 
-func holding(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
-	path, source, split := holders(j, s, all)
+func describeHolders(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
+	path, source, split := watermarkHolders(j, s, all)
 	if source != "" {
 		path = append(path, "split "+split)
 	}
@@ -237,8 +237,8 @@ func hasKind(i *Info, op dataflow.OperatorID, kind dataflow.OpKind) bool {
 	return slices.ContainsFunc(i.Plan.Graph.Operators, func(o dataflow.Operator) bool { return o.Name == op && o.Kind == kind })
 }
 
-// silent names an input that has not brought any event time yet, though it has some to bring.
-func silent(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
+// inputWithoutWatermark names an input that has not brought any event time yet, though it has some to bring.
+func inputWithoutWatermark(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
 	for _, e := range j.Plan.Graph.Edges {
 		for _, o := range all {
 			if e.To == s.Operator && e.From == o.Operator && o.Watermark == dataflow.MinTime && o.HeldBy != "" {
@@ -249,7 +249,7 @@ func silent(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
 	return ""
 }
 
-func at(t int64) string {
+func formatEventTime(t int64) string {
 	switch t {
 	case dataflow.MinTime:
 		return "not known"
@@ -259,14 +259,14 @@ func at(t int64) string {
 	return time.UnixMicro(t).UTC().Format("2006-01-02T15:04:05.999Z")
 }
 
-func after(word, text string) string {
+func prefixed(word, text string) string {
 	if text == "" {
 		return ""
 	}
 	return word + text
 }
 
-func names(ops []dataflow.OperatorID) string {
+func joinNames(ops []dataflow.OperatorID) string {
 	var out []string
 	for _, o := range ops {
 		out = append(out, string(o))

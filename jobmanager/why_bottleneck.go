@@ -8,9 +8,9 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// whyOfBottleneck describes the bottleneck of the job if it is the given operator or is chained to it. Otherwise
+// explainBottleneck describes the bottleneck of the job if it is the given operator or is chained to it. Otherwise
 // it returns "".
-func whyOfBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) string {
+func explainBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) string {
 	if len(j.Slowest) != 1 {
 		return ""
 	}
@@ -23,7 +23,7 @@ func whyOfBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) s
 	percent := occupied(&slow.OperatorReport) * 100
 	chained := func(s SubtaskInfo) bool { return s.Operator == operator && s.Subtask == slow.Subtask }
 	switch {
-	case percent < mostly*100 || !slices.ContainsFunc(all, chained):
+	case percent < busyShare*100 || !slices.ContainsFunc(all, chained):
 		return ""
 	case slow.Operator != operator:
 		return fmt.Sprintf("%s runs in one chain with %s, which is the bottleneck", operator, slow.Operator)
@@ -35,7 +35,7 @@ func whyOfBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) s
 	is := fmt.Sprintf("%s is the bottleneck: %s", operator, name)
 	switch {
 	case slow.Working >= slow.Saturated:
-		return fmt.Sprintf("%s is busy %.0f %% of the time%s; weir rescale can spread its rows over more subtasks", is, percent, after(" on ", slow.Node))
+		return fmt.Sprintf("%s is busy %.0f %% of the time%s; weir rescale can spread its rows over more subtasks", is, percent, prefixed(" on ", slow.Node))
 	case hasKind(j, operator, dataflow.KindSink):
 		return fmt.Sprintf("%s waits %.0f %% of the time for its destination to take rows", is, percent)
 	}

@@ -2,9 +2,9 @@ package jobmanager
 
 import "fmt"
 
-// whyOfCounts says what the counters of an operator's subtasks reveal: calls that it waits for, and
+// explainCounts says what the counters of an operator's subtasks reveal: calls that it waits for, and
 // retractions that it could not apply.
-func whyOfCounts(own []SubtaskInfo) (out []string) {
+func explainCounts(own []SubtaskInfo) (out []string) {
 	var calls, unmatched int64
 	for _, s := range own {
 		calls += s.Counts["calls_started_total"] - s.Counts["calls_finished_total"]

@@ -13,16 +13,16 @@ import (
 func WhyOfStep(j Info, all []SubtaskInfo, step dataflow.OperatorID, first ...string) []string {
 	var own []EdgeInfo
 	for n, e := range j.Edges {
-		if e.From == step && e.Held >= mostly {
-			e.WaitsFor = waitsFor(&j, j.Edges, n)
+		if e.From == step && e.Held >= busyShare {
+			e.WaitsFor = backpressureChain(&j, j.Edges, n)
 			own = append(own, e)
 		}
 	}
 	j.Edges, j.Hints.OfSteps = own, true
-	if slices.Contains(j.Slowest, step) && whyOfBottleneck(&j, all, step) == "" {
+	if slices.Contains(j.Slowest, step) && explainBottleneck(&j, all, step) == "" {
 		first = append(first, fmt.Sprintf("%s takes the most time of the steps that share a busy subtask", step))
 	}
-	return why(&j, all, step, first...)
+	return explain(&j, all, step, first...)
 }
 
 // A Wait is that of an operator for event time.
@@ -41,7 +41,7 @@ func WaitOf(j *Info, all []SubtaskInfo, operators []dataflow.OperatorID) (w Wait
 	for _, s := range all {
 		if s.Timer != 0 && s.Watermark < s.Timer && (!waits || s.Timer < w.Due) && slices.Contains(operators, s.Operator) {
 			w, waits = Wait{Due: s.Timer, Watermark: s.Watermark}, true
-			_, w.Source, w.Split = holders(j, s, all)
+			_, w.Source, w.Split = watermarkHolders(j, s, all)
 		}
 	}
 	return w, waits

@@ -59,10 +59,10 @@ func TestWhy(t *testing.T) {
 		"a server is away":    {Info{Phase: fsm.Running, Trouble: "events: no answer", Hints: model.Hints{OfSources: true}}, []SubtaskInfo{sub("events", 0, func(r *control.OperatorReport) { r.Outside = "no answer" }), sub("sums", 0, none)}, "events/0 waits: no answer"},
 		"commits are refused": {Info{Phase: fsm.Running, Trouble: "the table is locked"}, []SubtaskInfo{sub("sums", 0, none)}, "the table is locked"},
 	} {
-		if got := strings.Join(why(&c.job, c.all, "sums"), "\n"); !strings.Contains(got, c.want) || strings.Count(got, "\n") > 0 {
+		if got := strings.Join(explain(&c.job, c.all, "sums"), "\n"); !strings.Contains(got, c.want) || strings.Count(got, "\n") > 0 {
 			t.Errorf("%s: %s; want %s", name, got, c.want)
 		}
-		if got := strings.Join(why(&c.job, c.all, "sums"), "\n"); strings.Contains(got, "secret") {
+		if got := strings.Join(explain(&c.job, c.all, "sums"), "\n"); strings.Contains(got, "secret") {
 			t.Errorf("%s: viewers are told a key: %s", name, got)
 		}
 	}
@@ -99,8 +99,8 @@ func TestWhyNamesTheBottleneck(t *testing.T) {
 			report.Operators, all = append(report.Operators, r), append(all, SubtaskInfo{"tm-1", r})
 		}
 		ops, _ := sumOperators(&plan, report, control.Report{})
-		j := Info{Phase: fsm.Running, Plan: plan, Slowest: slowest(&plan, ops, report.Operators)}
-		if got := why(&j, all, tt.ask); !strings.HasPrefix(got[0], tt.want) {
+		j := Info{Phase: fsm.Running, Plan: plan, Slowest: findBottleneck(&plan, ops, report.Operators)}
+		if got := explain(&j, all, tt.ask); !strings.HasPrefix(got[0], tt.want) {
 			t.Errorf("%+v: got %q", tt, got)
 		}
 	}
@@ -124,7 +124,7 @@ func TestWhyOfTrouble(t *testing.T) {
 		bubble(t, func(b *bench) {
 			b.node.hook = hook
 			i := b.until(b.submit(b.submission()), time.Minute, "it is in trouble", func(i Info) bool { return i.Trouble != "" })
-			if got := why(&i, nil, "count")[0]; !strings.HasPrefix(got, want) {
+			if got := explain(&i, nil, "count")[0]; !strings.HasPrefix(got, want) {
 				b.t.Errorf("got %q, want %q", got, want)
 			}
 		})
