@@ -13,15 +13,28 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
-// ErrStale reports a command of an attempt or term that is over. Its sender must
-// stop what it was doing.
+// This file is the entry point of the job manager's Raft state machine. Apply dispatches each committed command, and
+// the handlers here manage the life cycle of jobs: submission, phase changes, attempts, rescales and upgrades. The
+// handlers for checkpoints are in epochs.go. Flink keeps comparable data in its HA services.
+//
+// Invariants:
+//   - Apply is deterministic, so all replicas reach the same state. Times come with the command.
+//   - A command of a term before the newest applied one is refused, which fences a former leader. A command that names
+//     an attempt is refused if another attempt has started since.
+//   - A pipeline has at most one live job, which is a job that is not in a terminal phase.
+//   - A pipeline never reuses an epoch, an attempt number or a state id, and its number of key groups is fixed.
+//
+// A proposer that gets no answer appends its command again, so a handler may see the same command twice.
+
+// ErrStale reports a command of an attempt or a term that has been superseded. Its sender must stop acting for that
+// attempt or term.
 var ErrStale = errors.New("fsm: attempt or term is over")
 
-// ErrUnknown reports an entry of a newer weir. A replica that went on without it would decide
-// otherwise than the others from there on: it must stop.
+// ErrUnknown reports an entry that a newer version of Weir wrote. The replica must stop: if it skipped the entry, its
+// state would diverge from that of the other replicas.
 var ErrUnknown = errors.New("fsm: the log has an entry that this weir does not know: start the newer weir here that the other job managers run")
 
-// A LiveError says that a pipeline has a job that is not over.
+// A LiveError says that a pipeline already has a live job.
 type LiveError struct {
 	Pipeline dataflow.Pipeline
 	Job      dataflow.JobID
@@ -32,12 +45,12 @@ func (e *LiveError) Error() string {
 		"or another --name to run a second copy", e.Pipeline, e.Job)
 }
 
-// A Command is one entry of the log. Exactly one field besides At and Term is set.
+// A Command is one entry of the Raft log. Exactly one field besides At and Term is set.
 type Command struct {
-	At int64 `json:"at_us"` // the proposer's clock, for records only
-	// Term is the term in which the proposer was elected, not that of the entry: a
-	// leader that lost its office and won it again must not go on where it was. An
-	// entry of a term before the newest that was applied is refused.
+	At int64 `json:"at_us"` // the proposer's clock, in microseconds
+	// Term is the term in which the proposer was elected, not the term of the Raft entry. A leader that lost its
+	// leadership and regained it must not continue its old work. A command is refused if one of a later term has been
+	// applied.
 	Term     dataflow.Term  `json:"term,omitempty"`
 	Lead     *Lead          `json:"lead,omitempty"`
 	Submit   *Submit        `json:"submit,omitempty"`
@@ -69,63 +82,65 @@ type Command struct {
 
 // The commands.
 type (
-	// Lead is a new leader's first word: what leaders before it propose is refused
-	// from here on.
+	// Lead is the first command of a new leader. It raises the term, so later commands of former leaders are refused.
 	Lead struct{}
-	// Submit adds a job; the answer is its id.
+	// Submit adds a job. The result has the job's id.
 	Submit struct {
 		Job Job `json:"job"` // ID, Phase, Attempt are ignored
-		// States are those of the manifest that the job starts from, if that is given
-		// by its path: their numbers hold for its rows.
+		// States are those of the manifest that the job restores by path, if it does. The pipeline takes over their
+		// ids, because the restored rows are stored under them.
 		States []dataflow.StateInfo `json:"states,omitempty"`
-		// From is the pipeline's newest checkpoint as the submitter saw it, which the job goes
-		// on from without being told to; 0: another case.
+		// From is the checkpoint that the job resumes by default, which was the pipeline's newest when the submitter
+		// validated the job. The command is refused if it is no longer the newest. It is 0 in all other cases.
 		From dataflow.Epoch `json:"from,omitempty"`
 	}
-	// SetPhase moves a job. Attempt 0 matches any.
+	// SetPhase moves a job to another phase. Attempt 0 matches any attempt.
 	SetPhase struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt,omitempty"`
 		Phase   Phase            `json:"phase"`
 		Reason  string           `json:"reason,omitempty"`
-		Planned bool             `json:"planned,omitempty"` // of Restarting: the next attempt is no restart
-		// Keep is how many jobs that are over are remembered when this one is; 0: all.
-		Keep  int     `json:"keep_jobs,omitempty"`
-		Apart []Apart `json:"apart,omitempty" since:"4"` // of Restarting: all that the job avoids now; none: as before
-		// Spare are jobs that are remembered besides those of Keep, because they are in a diamond.
+		Planned bool             `json:"planned,omitempty"` // with Restarting: the next attempt does not count as a restart
+		// Keep is how many ended jobs are remembered if this command ends the job. 0 keeps all.
+		Keep int `json:"keep_jobs,omitempty"`
+		// Apart, with Restarting, replaces Job.Apart unless it is empty.
+		Apart []Apart `json:"apart,omitempty" since:"4"`
+		// Spare lists jobs that are remembered regardless of Keep, because other jobs' rounds depend on their views.
 		Spare []dataflow.JobID `json:"spare,omitempty" since:"15"`
 	}
-	// NewAttempt starts an attempt; the answer is its number.
+	// NewAttempt starts an attempt. The result has its number.
 	NewAttempt struct {
 		Job      dataflow.JobID   `json:"job"`
-		Restart  bool             `json:"restart,omitempty"`            // counts as one
-		Reserved dataflow.Attempt `json:"reserved,omitempty" since:"5"` // its number; 0: the next
+		Restart  bool             `json:"restart,omitempty"`            // it counts as a restart after a failure
+		Reserved dataflow.Attempt `json:"reserved,omitempty" since:"5"` // the number from Reserve; 0: the next one
 	}
-	// Reserve keeps the number of an attempt for one that begins before the running one is over.
-	// No other gets it, whatever becomes of that.
+	// Reserve sets an attempt number aside while the current attempt still runs, for a standby attempt or a region
+	// failover. No other attempt gets that number, even if the reserved one is discarded.
 	Reserve struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
-		Failed  string           `json:"failed,omitempty" since:"6"` // why a region restarts under it, which counts as a restart
-		Left    []string         `json:"left,omitempty" since:"7"`   // all nodes whose subtasks of the running attempt go to others
+		// Failed is the reason for a region failover, which counts as a restart.
+		Failed string `json:"failed,omitempty" since:"6"`
+		// Left lists all lost nodes whose subtasks of the running attempt move to other nodes.
+		Left []string `json:"left,omitempty" since:"7"`
 	}
-	// OpenEpoch hands out the next epoch; the answer is its number.
+	// OpenEpoch allocates the id of the next checkpoint. The result has it.
 	OpenEpoch struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
 		Targets progress.Targets `json:"targets,omitempty" since:"15"`
 	}
-	// CompleteEpoch makes an epoch complete, if it is of the newest term and attempt.
-	// It may be applied again.
+	// CompleteEpoch records a completed checkpoint, if it is of the newest term and attempt. It is idempotent.
 	CompleteEpoch struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
 		Ref     checkpoint.Ref   `json:"ref"`
 		Bytes   int64            `json:"data_bytes"`
-		// Repeats says that no attempt took the epoch: it is a copy of the newest one. Only a job with a Replay says so.
+		// Repeats says that the epoch is a copy of the newest checkpoint, which no attempt took. It is set only for a
+		// job that has a Replay.
 		Repeats bool `json:"repeats,omitempty" since:"9"`
 	}
-	// FinishEpoch records that all output of an epoch is committed.
+	// FinishEpoch records that all sinks have committed the output of an epoch.
 	FinishEpoch struct {
 		Pipeline dataflow.Pipeline `json:"pipeline"`
 		Epoch    dataflow.Epoch    `json:"epoch"`
@@ -136,15 +151,15 @@ type (
 		Attempt dataflow.Attempt     `json:"attempt"`
 		States  []dataflow.StateInfo `json:"states"`
 	}
-	// DropEpochs gives completed epochs up; a sweep may delete their objects.
+	// DropEpochs discards completed checkpoints. A sweep may then delete their objects.
 	DropEpochs struct {
 		Pipeline dataflow.Pipeline `json:"pipeline"`
 		Epochs   []dataflow.Epoch  `json:"epochs"`
-		All      bool              `json:"all,omitempty"` // the job is being cancelled: even what a restart would need
+		All      bool              `json:"all,omitempty"` // the job is being cancelled: also drop what a restart needs
 
-		Unpin bool `json:"unpin,omitempty" since:"18"` // even pinned ones
+		Unpin bool `json:"unpin,omitempty" since:"18"` // also drop pinned epochs
 	}
-	// ForgetEpochs says that nothing of these given-up epochs is left.
+	// ForgetEpochs removes epochs from Pipeline.Orphans after a sweep has deleted their objects.
 	ForgetEpochs struct {
 		Pipeline dataflow.Pipeline `json:"pipeline"`
 		Epochs   []dataflow.Epoch  `json:"epochs"`
@@ -156,27 +171,27 @@ type (
 
 		Scaling *Scaling `json:"scaling,omitempty" since:"14"` // nil: autoscaling stays as it is
 	}
-	// Replace gives a job that has no running attempt other code and settings.
+	// Replace upgrades a job that has no running attempt to other code and settings.
 	Replace struct {
-		Job Job `json:"job"` // of ID; its fields from Pack to Options and SkipState count
+		Job Job `json:"job"` // ID selects the job; the code, plan and settings are taken over
 	}
-	// Adopt says that the checkpoint a job starts from, which another owns, is copied.
+	// Adopt records that the savepoint which a job restores from another pipeline or cluster has been copied.
 	Adopt struct {
 		Job   dataflow.JobID `json:"job"`
 		Ref   checkpoint.Ref `json:"ref"` // the copy, of epoch Job.Adopt
 		Bytes int64          `json:"data_bytes"`
 	}
-	// FallBack says that a job restarts from an older epoch, for what came after is damaged.
+	// FallBack records that a job restarts from an older epoch, because the newer checkpoints are damaged.
 	FallBack struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
 		Epoch   dataflow.Epoch   `json:"epoch"`
 	}
-	// DrainNodes names all nodes that are to run nothing more.
+	// DrainNodes replaces the list of nodes that must not run subtasks.
 	DrainNodes struct {
 		Nodes []string `json:"nodes"`
 	}
-	// Drain says that a job's sources are to end, in this and every later attempt.
+	// Drain records that a job's sources must end, in this and every later attempt, like Flink's stop --drain.
 	Drain struct {
 		Job dataflow.JobID `json:"job"`
 	}
@@ -282,11 +297,11 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	live := m.s.Jobs[p.Job]
 	if live != nil && !live.Phase.Terminal() {
 		if j.Request != "" && j.Request == live.Request {
-			return Result{Job: live.ID} // doubled
+			return Result{Job: live.ID} // the same submission again, whose answer was lost
 		}
 		return Result{Err: &LiveError{j.Pipeline, live.ID}}
 	}
-	if p.KeyGroups != 0 && p.KeyGroups != j.Plan.KeyGroups { // one that was only claimed has none yet
+	if p.KeyGroups != 0 && p.KeyGroups != j.Plan.KeyGroups { // a pipeline that was only claimed has 0
 		return Result{Err: fmt.Errorf("pipeline %q has %d key groups, the job asks for %d: max-parallelism is fixed for a pipeline; take another --name", j.Pipeline, p.KeyGroups, j.Plan.KeyGroups)}
 	}
 	i := slices.IndexFunc(p.Epochs, func(e EpochRecord) bool { return e.Abandoned && j.Restore != nil && e.Ref == *j.Restore })
@@ -307,9 +322,11 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	j.ID, p.KeyGroups = m.nextID(), j.Plan.KeyGroups
 	j.Phase, j.Attempt, j.Restarts, j.Submitted, j.Changed = Created, 0, 0, at, at
 	j.Adopt = 0
+	// A foreign restore point is none of the pipeline's kept checkpoints. The job will copy it, and the copy needs an
+	// epoch of its own that is higher than the original's.
 	foreign := j.Restore != nil && !slices.ContainsFunc(p.Epochs, func(e EpochRecord) bool { return e.Ref == *j.Restore })
 	if foreign {
-		p.SkipForeign(j.Restore.Epoch) // never use a number again, whatever is restored
+		p.SkipForeign(j.Restore.Epoch)
 	}
 	j.After = p.Epoch
 	if foreign {
@@ -323,7 +340,7 @@ func (m *Machine) submit(at int64, c *Submit) Result {
 	return Result{Job: j.ID}
 }
 
-// pipelineThatDropped returns the pipeline that gave up what ref names, nil if none did.
+// pipelineThatDropped returns the pipeline that has dropped the checkpoint ref and not yet swept it, or nil.
 func (m *Machine) pipelineThatDropped(ref *checkpoint.Ref) *Pipeline {
 	if ref == nil {
 		return nil
@@ -338,8 +355,8 @@ func (m *Machine) pipelineThatDropped(ref *checkpoint.Ref) *Pipeline {
 	return nil
 }
 
-// mergeStates takes over the numbers and schemas that the rows of a manifest were
-// written with. A pipeline that numbers the same states or schemas otherwise cannot read them.
+// mergeStates takes over the state ids and schemas with which the rows of a manifest were written. It fails if the
+// pipeline already uses those ids or schema versions differently, because the job would then misread the rows.
 func mergeStates(p *Pipeline, states []dataflow.StateInfo) error {
 	all := slices.Clone(p.States)
 	for _, st := range states {
@@ -351,6 +368,7 @@ func mergeStates(p *Pipeline, states []dataflow.StateInfo) error {
 			if !same {
 				continue
 			}
+			// Schemas is a history, so one list must be a prefix of the other. The longer one is kept.
 			n := min(len(have.Schemas), len(st.Schemas))
 			if !slices.Equal(have.Schemas[:n], st.Schemas[:n]) {
 				return fmt.Errorf("pipeline %q has had other types in state %s/%s than the savepoint: restore it under a new --name", p.Name, st.Operator, st.Name)
@@ -373,7 +391,7 @@ func mergeStates(p *Pipeline, states []dataflow.StateInfo) error {
 	return nil
 }
 
-// numberStates gives every state of g that is new to the pipeline a number.
+// numberStates assigns an id to every state of g that is new to the pipeline.
 func numberStates(p *Pipeline, g *dataflow.Graph) {
 	for _, op := range g.Operators {
 		for _, st := range op.States {
@@ -400,7 +418,8 @@ func (m *Machine) setPhase(at int64, c *SetPhase) Result {
 	if err != nil {
 		return Result{Err: err}
 	}
-	if j.Phase == Running && (c.Phase == Cancelling || c.Phase == Restarting) { // what it had got over is not why it stops: Failures has that
+	// A running job's Reason is a failure that it has recovered from, and not why it stops now. Failures keeps it.
+	if j.Phase == Running && (c.Phase == Cancelling || c.Phase == Restarting) {
 		j.Reason = ""
 	}
 	j.Phase, j.Planned, j.Changed = c.Phase, c.Planned, at
@@ -428,8 +447,8 @@ func (m *Machine) setPhase(at int64, c *SetPhase) Result {
 	return Result{Job: j.ID, Attempt: j.Attempt}
 }
 
-// forgetJobs forgets those that were over first, but for the newest keep. A pipeline stays,
-// with the numbers that are never used again, unless it has used none.
+// forgetJobs deletes all ended jobs except the keep that ended last and those in spare. It keeps their pipelines, whose
+// counters must never restart, unless a pipeline has used no attempt, no epoch and no journal.
 func (m *Machine) forgetJobs(keep int, spare []dataflow.JobID) {
 	var ended []*Job
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
@@ -457,7 +476,7 @@ func (m *Machine) forgetJobs(keep int, spare []dataflow.JobID) {
 	}
 }
 
-// liveJob returns the job if it is not over and runs that attempt (0: any).
+// liveJob returns a job that has not ended and whose current attempt is a. Attempt 0 matches any.
 func (m *Machine) liveJob(id dataflow.JobID, a dataflow.Attempt) (*Job, error) {
 	j := m.s.Jobs[id]
 	switch {
@@ -479,6 +498,7 @@ func (m *Machine) newAttempt(at int64, c *NewAttempt) Result {
 	p := m.s.Pipelines[j.Pipeline]
 	if c.Reserved == 0 {
 		p.Attempt++
+		// A later reservation has superseded this one.
 	} else if c.Reserved != p.Attempt {
 		return Result{Err: fmt.Errorf("attempt %d of job %s is not its newest, that is %d: %w", c.Reserved, j.ID, p.Attempt, ErrStale)}
 	}
@@ -498,7 +518,7 @@ func (m *Machine) reserveAttempt(at int64, c *Reserve) Result {
 	if c.Attempt < p.Attempt || c.Attempt <= j.Attempt {
 		return Result{Err: fmt.Errorf("attempt %d of job %s is taken: %w", c.Attempt, j.ID, ErrStale)}
 	}
-	if c.Failed != "" && c.Attempt > p.Attempt { // else the entry came twice
+	if c.Failed != "" && c.Attempt > p.Attempt { // a repeated entry must not count twice
 		j.Reason = c.Failed
 		j.Restarts++
 		j.recordFailure(at, c.Failed)
@@ -518,7 +538,7 @@ func (m *Machine) findPipeline(name dataflow.Pipeline) (*Pipeline, error) {
 	return nil, fmt.Errorf("there is no pipeline %q", name)
 }
 
-// jobForNewPlan returns a job that has no running attempt, for which plan is made.
+// jobForNewPlan returns a job if it may switch to plan: it has no running attempt, and the key groups stay the same.
 func (m *Machine) jobForNewPlan(id dataflow.JobID, plan *dataflow.Plan) (*Job, error) {
 	j, err := m.liveJob(id, 0)
 	if err != nil {
@@ -567,7 +587,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
 	j.Settings, j.Abandoned, j.MergesSources = n.Settings, n.Abandoned, n.MergesSources
 	j.Scaling.Upgraded = j.Scaling.From != 0
-	j.Together, j.Apart = n.Together, nil // what nodes failed of was the code before
+	j.Together, j.Apart = n.Together, nil // the nodes to avoid were found with the old code
 	j.Reason, j.Restarts, j.Changed = "", 0, at
 	numberStates(m.s.Pipelines[j.Pipeline], &j.Plan.Graph)
 	return Result{Job: j.ID}

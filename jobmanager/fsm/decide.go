@@ -9,14 +9,20 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// What follows is decided from the state alone, for the driver of a job and for the
-// simulation of one alike.
+// This file has the read-only rules about a pipeline's checkpoints: which one a job restores, whose output it must
+// commit again, and which ones retention or a cancel may delete. Flink's counterpart is the CompletedCheckpointStore.
+// The rules depend only on the replicated state, so the real driver and the simulated cluster decide alike.
+//
+// Invariants:
+//   - Retention never discards a savepoint, a pinned checkpoint, or a checkpoint whose output is not yet committed.
+//   - A submission never silently resumes from a checkpoint that is older than the pipeline's last completed one.
+//   - A job that was given a start (--fresh or --restore) ignores the checkpoints that earlier jobs have left.
 
 // defaultRetain is how many completed checkpoints are kept.
 const defaultRetain = 2
 
-// Start returns where a submission without a restore path starts: nil means afresh, and
-// a sink that is ahead of that refuses. p may be nil.
+// Start returns the checkpoint from which a submission without a restore path resumes. nil means from scratch, which a
+// sink refuses if it already has output. p may be nil.
 func (p *Pipeline) Start() (*EpochRecord, error) {
 	if p == nil || p.Latest() == nil {
 		return nil, nil
@@ -32,7 +38,7 @@ func (p *Pipeline) Start() (*EpochRecord, error) {
 	return last, nil
 }
 
-// A DrainedError says that a pipeline came to its own end: there is nothing to go on with.
+// A DrainedError says that all sources of a pipeline have ended, so there is nothing to resume.
 type DrainedError struct {
 	Pipeline dataflow.Pipeline
 	Epoch    dataflow.Epoch
@@ -56,24 +62,25 @@ func (p *Pipeline) Record(e dataflow.Epoch) *EpochRecord {
 	return nil
 }
 
-// MayFinishLate reports whether the journal may lack the record that the epoch of m is finished although it is.
+// MayFinishLate reports whether the output of m may be committed although the journal does not say so. For the newest
+// checkpoint, if only views commit in it, that record is deferred to the next journal entry.
 func (p *Pipeline) MayFinishLate(m *checkpoint.Manifest) bool {
 	olderUncommitted := func(r EpochRecord) bool { return r.Epoch < m.Epoch && !r.Finished && !r.Abandoned }
 	return m.Epoch == p.Completed && m.OnlyViewsCommit() && !slices.ContainsFunc(p.Epochs, olderUncommitted)
 }
 
-// Adopting reports that j starts from a checkpoint of another pipeline or cluster and
-// has no copy of it yet. A job never runs on objects that someone else may dispose of.
+// Adopting reports whether j starts from a checkpoint of another pipeline or cluster, and has yet to copy it. A job
+// never runs on objects that another owner may delete.
 func (p *Pipeline) Adopting(j *Job) bool {
 	return j.Adopt != 0 && j.Copy == nil && p.Completed < j.Adopt
 }
 
-// RestoreRef returns where the next attempt of j starts, passing over avoid; nil for a
-// fresh start.
+// RestoreRef returns the checkpoint that the next attempt of j restores, or nil if it starts from scratch. It skips the
+// epochs in avoid, which are damaged.
 func (p *Pipeline) RestoreRef(j *Job, avoid map[dataflow.Epoch]bool) *checkpoint.Ref {
 	for _, rec := range slices.Backward(p.Epochs) {
 		if j.Elsewhere() && rec.Epoch <= j.After {
-			break // of an earlier job: this one was told to start elsewhere
+			break // it is an earlier job's, and this job was given another start
 		}
 		if !avoid[rec.Epoch] && !rec.Abandoned {
 			return &rec.Ref
@@ -85,9 +92,8 @@ func (p *Pipeline) RestoreRef(j *Job, avoid map[dataflow.Epoch]bool) *checkpoint
 	return j.Restore
 }
 
-// Uncommitted returns the complete epochs up to the one that j restores whose output may
-// not all be committed, oldest first, without those that j was told to leave behind:
-// their output is not in the state that it goes on from.
+// Uncommitted returns the completed epochs whose output j must commit again when it restores, oldest first. It omits
+// the epochs that j abandons, because the state that j restores does not reflect their output.
 func (p *Pipeline) Uncommitted(j *Job, avoid map[dataflow.Epoch]bool) (out []checkpoint.Ref) {
 	ref := p.RestoreRef(j, avoid)
 	for _, rec := range p.Epochs {
@@ -98,9 +104,9 @@ func (p *Pipeline) Uncommitted(j *Job, avoid map[dataflow.Epoch]bool) (out []che
 	return out
 }
 
-// Own returns the checkpoints that go when j is cancelled: savepoints stay, with what is
-// to be committed before them, and what j resumed from, for an earlier job made that and
-// its output may not be committed yet.
+// Own returns the checkpoints that are dropped when j is cancelled. Savepoints stay, and so do uncommitted epochs
+// before a savepoint, whose output must be committed first. Checkpoints of earlier jobs also stay, even the one that j
+// resumed from.
 func (p *Pipeline) Own(j *Job) (out []dataflow.Epoch) {
 	var saved dataflow.Epoch
 	for _, rec := range p.Epochs {
@@ -130,8 +136,8 @@ func (p *Pipeline) Expired(retain int) (out []dataflow.Epoch) {
 	return slices.DeleteFunc(out, p.Pinned)
 }
 
-// Dead reports that objects under epoch e may be deleted if no kept manifest names them:
-// it was opened here, and nobody writes there any more.
+// Dead reports whether objects under epoch e may be deleted if no kept manifest lists them. That is so if this pipeline
+// opened the epoch and nothing writes there any more: a later epoch is complete, or no job is live.
 func (p *Pipeline) Dead(e dataflow.Epoch) bool {
 	return p.Recorded(e) && (e < p.Completed || p.Job == "")
 }

@@ -1,10 +1,14 @@
-// Package fsm is the job manager's replicated state machine: the decisions about
-// jobs, attempts, epochs and savepoints that every voter must agree on.
+// Package fsm is the job manager's replicated state machine. It holds the decisions about jobs, attempts, checkpoints
+// and savepoints on which all Raft voters must agree.
 //
-// Apply is deterministic: no clock, no I/O, no randomness, no map order in any
-// output. Times come in with the command. A Machine is not safe for concurrent
-// use; the Raft host calls Apply, Snapshot and Restore one at a time, and readers
-// go through copies made by View.
+// A pipeline is the sequence of jobs that run under one name. It owns what outlives a job: its checkpoints, and the
+// counters for attempts and epochs (checkpoint ids).
+//
+// Apply is deterministic: it uses no clock, no I/O and no randomness, and no output depends on the order of a map.
+// Times come with the command.
+//
+// Concurrency: a Machine is not safe for concurrent use. The Raft host calls Apply, Snapshot and Restore one at a time.
+// Methods such as Job and Pipeline return copies, which may be read while later commands are applied.
 //
 // Entries and snapshots are JSON: docs/internals/format/raft.md.
 package fsm

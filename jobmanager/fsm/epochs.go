@@ -9,7 +9,18 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// What becomes of epochs: they are opened, completed, committed and given up.
+// This file applies the Raft commands that move a checkpoint through its life cycle. An epoch is a checkpoint id.
+//
+//	OpenEpoch      the id is allocated
+//	CompleteEpoch  the manifest is stored, and the epoch enters Pipeline.Epochs
+//	FinishEpoch    all sinks have committed its output
+//	DropEpochs     it moves to Pipeline.Orphans, and a sweep may delete its objects
+//	ForgetEpochs   the sweep is done
+//
+// Invariants:
+//   - Epochs are opened and completed in increasing order, and only for the job's current attempt.
+//   - A checkpoint that a live job would restart from is not dropped, unless that job is being cancelled.
+//   - A checkpoint with uncommitted output is not dropped while a later one that builds on it is kept.
 
 func (m *Machine) openEpoch(c *OpenEpoch) Result {
 	j, err := m.liveJob(c.Job, c.Attempt)
@@ -19,7 +30,7 @@ func (m *Machine) openEpoch(c *OpenEpoch) Result {
 	p := m.s.Pipelines[j.Pipeline]
 	p.Epoch++
 	targets := maps.Clone(c.Targets)
-	if j.Drain { // some sources may have ended, so the others must not move
+	if j.Drain { // some sources may have ended, so the others must keep their target versions
 		for source := range targets {
 			targets[source] = j.Targets[source]
 		}
@@ -41,7 +52,7 @@ func (m *Machine) completeEpoch(at int64, term dataflow.Term, c *CompleteEpoch) 
 	if last != nil && last.Epoch >= c.Ref.Epoch {
 		i := slices.IndexFunc(p.Epochs, func(e EpochRecord) bool { return e.Ref == c.Ref })
 		if i >= 0 {
-			return Result{Job: j.ID, Epoch: c.Ref.Epoch}
+			return Result{Job: j.ID, Epoch: c.Ref.Epoch} // a repeated entry
 		}
 		return Result{Err: fmt.Errorf("epoch %d is behind the complete epoch %d: %w", c.Ref.Epoch, last.Epoch, ErrStale)}
 	}
@@ -57,11 +68,15 @@ func (m *Machine) completeEpoch(at int64, term dataflow.Term, c *CompleteEpoch) 
 	return Result{Job: j.ID, Epoch: c.Ref.Epoch}
 }
 
-// confirmRestorePoint makes it final, when rows of j are to flow, that j started elsewhere: what it
-// copied becomes the pipeline's, and the epochs that it left behind unfinished are given
-// up, for its writers are about to fence what those had prepared. Not before: a job that
-// never came so far, because a sink refused it perhaps, changed nothing, and the next one
-// may resume them. Savepoints are the user's and stay, marked.
+// confirmRestorePoint makes it final that j started from another point than the pipeline's newest checkpoint. It is
+// called when j is about to process rows.
+//
+// The savepoint that j has copied becomes an epoch of the pipeline. The uncommitted epochs that j abandons are dropped,
+// because its writers are about to fence the transactions that those prepared. Savepoints belong to the user, so they
+// are only marked as abandoned.
+//
+// This must not happen at submission: a job that never runs, perhaps because a sink refuses it, has changed nothing,
+// and the next job may still resume those epochs.
 func confirmRestorePoint(p *Pipeline, j *Job) {
 	if p.Completed > j.After {
 		return // it has checkpoints of its own
@@ -83,7 +98,7 @@ func confirmRestorePoint(p *Pipeline, j *Job) {
 	}
 }
 
-// moveToOrphans forgets completed epochs; a sweep may delete their objects.
+// moveToOrphans removes epochs from the kept checkpoints, and lists them for the next sweep.
 func (p *Pipeline) moveToOrphans(gone []dataflow.Epoch) {
 	p.Epochs = slices.DeleteFunc(p.Epochs, func(e EpochRecord) bool { return slices.Contains(gone, e.Epoch) })
 	for _, e := range gone {
@@ -119,6 +134,7 @@ func (m *Machine) setSchemas(c *SetSchemas) Result {
 		if i < 0 || p.States[i].ID != st.ID {
 			return Result{Err: fmt.Errorf("job %s compiled a state %s/%s with number %d that its pipeline does not have", j.ID, st.Operator, st.Name, st.ID)}
 		}
+		// The history of schemas only grows.
 		if len(st.Schemas) >= len(p.States[i].Schemas) {
 			p.States[i].Key, p.States[i].Schemas = st.Key, st.Schemas
 		}
@@ -149,13 +165,13 @@ func (m *Machine) dropEpochs(c *DropEpochs) Result {
 	if err := p.checkCommitOrder(c.Epochs); err != nil {
 		return Result{Err: err}
 	}
-	staysPinned := func(e dataflow.Epoch) bool { return p.Pinned(e) && !c.Unpin } // the proposer may not have known of a pin
+	staysPinned := func(e dataflow.Epoch) bool { return p.Pinned(e) && !c.Unpin } // the proposer may have missed a pin
 	p.moveToOrphans(slices.DeleteFunc(slices.Clone(c.Epochs), staysPinned))
 	return Result{}
 }
 
-// checkCommitOrder refuses to give up output that is to be committed before a later epoch that is
-// kept: its manifest does not repeat the handles.
+// checkCommitOrder refuses to drop an epoch with uncommitted output while a later epoch is kept. The later manifest
+// does not repeat the commit handles, so that output would be lost.
 func (p *Pipeline) checkCommitOrder(gone []dataflow.Epoch) error {
 	var later *EpochRecord
 	for i := range slices.Backward(p.Epochs) {
@@ -171,8 +187,8 @@ func (p *Pipeline) checkCommitOrder(gone []dataflow.Epoch) error {
 	return nil
 }
 
-// checkNotRestorePoint refuses to give up what a live job starts from, until it has a checkpoint of
-// its own.
+// checkNotRestorePoint refuses to drop a checkpoint that a live job of any pipeline starts from, until that job has a
+// copy of it or a checkpoint of its own.
 func (m *Machine) checkNotRestorePoint(p *Pipeline, gone []dataflow.Epoch) error {
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
 		j := m.s.Jobs[id]
@@ -198,7 +214,7 @@ func (m *Machine) adopt(at int64, term dataflow.Term, c *Adopt) Result {
 	case j.Adopt == 0 || c.Ref.Epoch != j.Adopt:
 		return Result{Err: fmt.Errorf("job %s does not wait for a copy as epoch %d", j.ID, c.Ref.Epoch)}
 	case p.Completed >= j.Adopt || j.Copy != nil:
-		return Result{Job: j.ID, Epoch: c.Ref.Epoch} // doubled
+		return Result{Job: j.ID, Epoch: c.Ref.Epoch} // a repeated entry
 	}
 	j.Copy = &EpochRecord{Ref: c.Ref, Term: term, Finished: true, At: at, Bytes: c.Bytes}
 	return Result{Job: j.ID, Epoch: c.Ref.Epoch}

@@ -10,9 +10,18 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// The checkpoint store has a journal for each pipeline, and one for the cluster's backups. This file has
-// what the log knows about them, and the commands that copy their content into the log. Package journal
-// reads and writes them.
+// The checkpoint store has a journal for each pipeline, and one for the cluster's backups. Each entry is a full copy of
+// the state, from which a cluster can continue after its Raft log was lost or restored from an old backup. Package
+// journal reads and writes the entries. This file has the Raft side: what the log remembers about each journal, and the
+// commands that copy a journal's content into the log.
+//
+// The log must be able to tell whether it is behind a journal. So each leader picks a random writer name when it claims
+// a journal, and the log counts the changes after that claim as revisions. Every entry has its writer and revision.
+//
+// Invariants:
+//   - The log has everything in an entry if it knows the writer, and its own revision is not lower (Lineage.Includes).
+//   - Changes before the current leader's claim do not raise the revision.
+//   - No epoch is used twice, even by different clusters (EpochGap, Pipeline.SkipForeign).
 
 // ErrNotOwner reports that a pipeline's history in the checkpoint store is not this cluster's to continue.
 var ErrNotOwner = errors.New("this cluster does not own the pipeline")
@@ -23,25 +32,25 @@ const EpochGap = 100
 
 // A Lineage tells which entries of a journal were made from this log.
 type Lineage struct {
-	// Writers are the leader that wrote the newest entry known here, and those that claimed the journal since.
-	// The slice is replaced, never written.
+	// Writers are the leader that wrote the newest entry known here, and those that claimed the journal since. Copies
+	// share the slice, so it is never modified in place.
 	Writers  []string      `json:"writers,omitempty"`
 	Revision uint64        `json:"revision,omitempty"` // counts the changes that leaders made after their claim
-	Seq      uint64        `json:"seq,omitempty"`      // the entry that the newest claim was for
+	Seq      uint64        `json:"seq,omitempty"`      // the sequence number of the newest claim's entry
 	Term     dataflow.Term `json:"term,omitempty"`     // of the newest claim
 }
 
 const keptWriters = 16
 
-// Includes reports whether the log has everything that a writer stored as a revision.
+// Includes reports whether the log has everything in the journal entry that a writer stored with a revision.
 func (l Lineage) Includes(writer string, revision uint64) bool {
 	return slices.Contains(l.Writers, writer) && revision <= l.Revision
 }
 
 // The commands.
 type (
-	// Identify gives the cluster the key that names it and authenticates its journal entries, if its
-	// key is Replaces. A key is replaced when another cluster has taken this one's place.
+	// Identify sets the key that names the cluster and authenticates its journal entries. It is a compare-and-swap that
+	// takes effect only if the current key is Replaces. A key is replaced when another cluster has taken over.
 	Identify struct {
 		Key      string `json:"key"`
 		Replaces string `json:"replaces,omitempty"`
@@ -61,7 +70,7 @@ type (
 		Job      *Job     `json:"job,omitempty"`
 		Note     string   `json:"note,omitempty"` // for the job's history
 	}
-	// Backup announces the next backup of the cluster.
+	// Backup raises the revision for the next backup of the cluster.
 	Backup struct{}
 	// Recover adds the ended jobs of a backup. It is the last entry of restoring that backup.
 	Recover struct {
@@ -75,8 +84,8 @@ type (
 type Identity struct {
 	Key       string   `json:"key,omitempty"`
 	Backups   Lineage  `json:"backups,omitzero"`
-	Recovered []string `json:"recovered,omitempty"` // clusters whose work this one continues; replaced, never written
-	Former    []string `json:"former,omitempty"`    // its names under earlier keys; likewise
+	Recovered []string `json:"recovered,omitempty"` // clusters whose work this one continues; copy-on-write
+	Former    []string `json:"former,omitempty"`    // its names under earlier keys; copy-on-write
 	// Superseded says that another cluster runs this one's DAGs, and that they are yet to be paused here.
 	Superseded bool `json:"superseded,omitempty"`
 }
@@ -84,7 +93,7 @@ type Identity struct {
 // Identity returns what the log knows of the cluster as a whole.
 func (m *Machine) Identity() Identity { return m.s.Identity }
 
-// Ends returns how many jobs have ended, remembered or not.
+// Ends returns how many jobs have ended, including those that are no longer remembered.
 func (m *Machine) Ends() int { return m.s.Ends }
 
 // Names returns the names of all pipelines, sorted.
@@ -169,8 +178,8 @@ func (m *Machine) changedPipeline(c Command) dataflow.Pipeline {
 	return ""
 }
 
-// bumpRevision counts a change of a pipeline. Changes before the leader's claim do not count: they could make
-// a log that is older than the journal look as new.
+// bumpRevision counts a change of a pipeline. Changes before the leader's claim do not count: they could make a log
+// that is older than the journal look up to date.
 func (m *Machine) bumpRevision(name dataflow.Pipeline) {
 	p := m.s.Pipelines[name]
 	if p != nil && len(p.Journal.Writers) > 0 && p.Journal.Term == m.s.Term {
@@ -205,11 +214,13 @@ func (m *Machine) claim(term dataflow.Term, c *Claim) Result {
 	return Result{}
 }
 
+// claim adds a writer. It forgets the writers before the one of the newest entry, which no comparison needs any more.
 func (l *Lineage) claim(term dataflow.Term, c *Claim) {
 	if slices.Contains(l.Writers, c.Writer) {
 		return // the entry came twice
 	}
 	kept := l.Writers[max(0, slices.Index(l.Writers, c.Seen)):]
+	// Many claims may fail to write their entry. The first writer must stay, because the newest entry is still its own.
 	if len(kept) >= keptWriters {
 		kept = slices.Concat(kept[:1], kept[2:])
 	}
@@ -225,7 +236,7 @@ func (p *Pipeline) SkipForeign(highest dataflow.Epoch) {
 	}
 }
 
-// Refuses returns why a log that had only p would reject a submission, or nil.
+// Refuses returns the error with which a log that had only p would reject a submission, or nil. It changes nothing.
 func (p *Pipeline) Refuses(c *Submit) error {
 	m := New()
 	m.s.Pipelines[p.Name] = p.copy()
@@ -239,10 +250,10 @@ func (m *Machine) inherit(at int64, term dataflow.Term, c *Inherit) Result {
 	}
 	old := m.s.Pipelines[p.Name]
 	if old != nil && len(p.Journal.Writers) > 0 && slices.Equal(old.Journal.Writers, p.Journal.Writers) {
-		return Result{Job: old.Job} // the entry came twice
+		return Result{Job: old.Job} // a repeated entry
 	}
 	p.Job, p.Journal.Term = "", term
-	p.Journal.Revision++ // the job may get another id here
+	p.Journal.Revision++ // the log now differs from the entry, because the job may get another id here
 	m.s.Pipelines[p.Name] = p
 	if old != nil {
 		j := m.s.Jobs[old.Job]
@@ -268,7 +279,8 @@ func (m *Machine) inherit(at int64, term dataflow.Term, c *Inherit) Result {
 	return Result{Job: j.ID}
 }
 
-// sameSubmission reports whether two records are of one submission. Ids alone do not tell, because each cluster counts from 1.
+// sameSubmission reports whether two records describe one submission. Ids cannot tell, because each cluster counts its
+// jobs from 1.
 func (j *Job) sameSubmission(other *Job) bool {
 	return j.Pipeline == other.Pipeline && j.Submitted == other.Submitted && j.Request == other.Request
 }
@@ -283,10 +295,11 @@ func (m *Machine) findSubmission(j *Job) *Job {
 	return nil
 }
 
-// insertJob adds a job from the store, or replaces the log's record of it. It keeps its id if that is free.
+// insertJob adds a job from the store, or replaces the log's record of it. The job keeps its id if that is free.
 func (m *Machine) insertJob(stored *Job) *Job {
 	j := stored.copy()
 	var number int
+	// Later submissions must not get the id of this job.
 	if _, err := fmt.Sscanf(string(j.ID), jobIDFormat, &number); err == nil {
 		m.s.NextJob = max(m.s.NextJob, number)
 	}
@@ -311,6 +324,7 @@ func (m *Machine) nextID() dataflow.JobID {
 	return dataflow.JobID(fmt.Sprintf(jobIDFormat, m.s.NextJob))
 }
 
+// recover adds the ended jobs of a backup, in the order in which they ended. It never replaces a live job.
 func (m *Machine) recover(term dataflow.Term, c *Recover) Result {
 	ended := slices.DeleteFunc(slices.Clone(c.Jobs), func(j *Job) bool { return j == nil || !j.Phase.Terminal() })
 	slices.SortStableFunc(ended, func(a, b *Job) int { return cmp.Compare(a.Ended, b.Ended) })

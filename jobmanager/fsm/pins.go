@@ -6,7 +6,11 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// PinEpoch keeps the newest committed checkpoint of a pipeline until one is taken after some time.
+// This file implements pins. A pin exempts a checkpoint from retention for some time, so that state which cannot be
+// computed again from the inputs stays available. Only a checkpoint whose output is committed is pinned.
+
+// PinEpoch pins the newest committed checkpoint of a pipeline until a checkpoint completes at or after Until. The
+// result has the pinned epoch, or 0 if there is none.
 type PinEpoch struct {
 	Pipeline dataflow.Pipeline `json:"pipeline"`
 	Until    int64             `json:"until_us"`
@@ -27,7 +31,8 @@ func (m *Machine) pinEpoch(c *PinEpoch) Result {
 	return Result{}
 }
 
-// Pinned reports whether an epoch is kept whatever retention says.
+// Pinned reports whether an epoch is exempt from retention. The state machine has no clock, so the time of the newest
+// checkpoint stands for the present.
 func (p *Pipeline) Pinned(e dataflow.Epoch) bool {
 	rec := p.Record(e)
 	return rec != nil && rec.PinnedUntil != 0 && rec.PinnedUntil > p.Latest().At

@@ -9,10 +9,16 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A Replay is the newest set of dead letters that a user has sent back to the operators of a running job.
+// This file records the replay of dead letters in the Raft log. A dead letter is a record that an operator has
+// rejected, and a replay sends such records back to the operators of a job.
 //
-// It is recorded while no attempt runs. An attempt that starts from an epoch up to After processes the letters
-// before its first barrier, so every later epoch that an attempt takes contains them, exactly once.
+// Each replay is processed exactly once. It is recorded while no attempt runs, with the last opened epoch as After. An
+// attempt that restores an epoch up to After processes the letters before its first barrier. So every later checkpoint
+// contains them, and an attempt that restores one of those does not process them again.
+//
+// A job has one replay at a time: the next one is refused until the output of the previous one is committed.
+
+// A Replay is the newest set of dead letters that a user has sent back to a job.
 type Replay struct {
 	Number  int               `json:"number"` // counts the job's replays, from 1
 	Request string            `json:"request"`
@@ -28,7 +34,7 @@ type SetReplay struct {
 	// Follows is the number of the replay whose results the user has seen in the dead-letter queue. Of two users
 	// who saw the same pending letters, only one can replay them.
 	Follows int               `json:"follows"`
-	Request string            `json:"request"` // tells an entry that comes again
+	Request string            `json:"request"` // identifies the request, so that a repeated entry is ignored
 	Letters []dataflow.Letter `json:"letters,omitempty"`
 	By      string            `json:"by,omitempty"`
 
@@ -36,11 +42,11 @@ type SetReplay struct {
 	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
 }
 
-// maxMarkDelay is how long a queue may hide committed marks. Kafka does so behind an open transaction of another
-// producer, for at most 15 minutes by default.
+// maxMarkDelay is how long a dead-letter queue may hide the committed marks which say that letters were replayed. Kafka
+// hides them behind an open transaction of another producer, for at most 15 minutes by default.
 const maxMarkDelay = 15 * time.Minute
 
-// Due returns the letters for an attempt that starts from an epoch. r may be nil.
+// Due returns the letters that an attempt must process if it restores an epoch. r may be nil.
 func (r *Replay) Due(restored dataflow.Epoch) []dataflow.Letter {
 	if r == nil || restored > r.After {
 		return nil
@@ -64,7 +70,7 @@ func (r *Replay) Pending(p *Pipeline) bool {
 	return r != nil && len(r.Letters) > 0 && !slices.ContainsFunc(p.Epochs, func(e EpochRecord) bool { return e.Epoch > r.After && e.Finished })
 }
 
-// Check returns why a job, as it is at a time, cannot take c.
+// Check returns why c cannot be applied to a job at a time, or nil.
 func (c *SetReplay) Check(at int64, j *Job, p *Pipeline) error {
 	var last Replay
 	if j.Replay != nil {
@@ -80,6 +86,8 @@ func (c *SetReplay) Check(at int64, j *Job, p *Pipeline) error {
 	case last.Pending(p):
 		return errors.New("the previous replay is not committed yet: wait for the job's next checkpoint, or cancel it with weir errors replay --cancel")
 	}
+	// A letter of the previous replay may still look pending to the user. Replaying it again would duplicate its
+	// output.
 	recent := map[string]bool{}
 	for _, l := range last.Letters {
 		recent[l.ID] = at-last.At < maxMarkDelay.Microseconds()
@@ -99,7 +107,7 @@ func (m *Machine) setReplay(at int64, c *SetReplay) Result {
 	case j == nil:
 		return Result{Err: fmt.Errorf("there is no job %s", c.Job)}
 	case j.Replay != nil && j.Replay.Request == c.Request:
-		return Result{}
+		return Result{} // a repeated entry
 	case j.Phase != Suspended:
 		return Result{Err: fmt.Errorf("job %s became %s in the meantime: run the command again", j.ID, j.Phase)}
 	}
@@ -107,7 +115,8 @@ func (m *Machine) setReplay(at int64, c *SetReplay) Result {
 	if err := c.Check(at, j, p); err != nil {
 		return Result{Err: err}
 	}
-	replaced := c.Letters // a job that failed for good may have left an earlier correction of one
+	// The job's earlier corrections of these letters are removed. A job that failed permanently may have left one.
+	replaced := c.Letters
 	if len(c.Letters) == 0 {
 		replaced = j.Replay.Letters
 	}

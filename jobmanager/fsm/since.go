@@ -5,9 +5,14 @@ import (
 	"strconv"
 )
 
-// Since returns the version of Weir that the log must be at for c: that of the newest field
-// which is set in it, however deep. A field's tag since:"3" has its version, without one it
-// was always there. What a field does never changes: another one does the new thing.
+// This file computes the protocol version that a command needs, which makes rolling upgrades safe. An older job manager
+// would ignore a JSON field that it does not know, and its state would diverge. So the leader appends a command only if
+// all job managers have at least the version that Since returns.
+//
+// A field's tag, such as since:"3", has the version that introduced it. A field without the tag has version 1. The
+// meaning of a field never changes: new behaviour needs a new field.
+
+// Since returns the highest version of all fields that are set in c, at any depth.
 func (c Command) Since() int { return requiredVersion(reflect.ValueOf(c)) }
 
 func requiredVersion(v reflect.Value) int {

@@ -7,7 +7,15 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// SetSkip puts a skip in force, or ends it.
+// This file records in the Raft log which input records users have told a source to skip, such as a record that makes
+// the job fail on every restart.
+//
+// A skip belongs to the pipeline. It is active until a checkpoint has passed the record or a user cancels it, and then
+// stays as history. The job also keeps an override for it, which applies whenever the input is read again.
+//
+// The command is idempotent. Skips and Overrides are replaced and never modified in place, because copies share them.
+
+// SetSkip activates a skip. With Passed or Cancel, it ends the skip.
 type SetSkip struct {
 	Job    dataflow.JobID `json:"job"`
 	Skip   dataflow.Skip  `json:"skip"`
@@ -15,13 +23,13 @@ type SetSkip struct {
 	Passed bool           `json:"passed,omitempty"`
 	Cancel bool           `json:"cancel,omitempty"`
 
-	// Overrides are added to those of the job. If Skip is zero, that is all.
+	// Overrides are added to those of the job. If Skip is zero, the command adds no skip.
 	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
-	// Blank has the ids of dead letters whose corrected records become skipped ones.
+	// Blank has the ids of dead letters whose corrections are erased. Their records are skipped instead.
 	Blank []string `json:"blank,omitempty" since:"18"`
 }
 
-// WithOverrides returns some overrides followed by those of more that they lack. It does not change them.
+// WithOverrides returns all, followed by those of more that it lacks. It does not modify its arguments.
 func WithOverrides(all []dataflow.Override, more ...dataflow.Override) []dataflow.Override {
 	for _, o := range more {
 		if !slices.ContainsFunc(all, func(x dataflow.Override) bool { return x.Skip == o.Skip && x.Letter == o.Letter }) {
@@ -34,7 +42,7 @@ func WithOverrides(all []dataflow.Override, more ...dataflow.Override) []dataflo
 // MaxSkips is how many skips a pipeline keeps. The oldest that has ended makes room for a new one.
 const MaxSkips = 100
 
-// Skipping returns the skips that are in force. p may be nil.
+// Skipping returns the active skips. p may be nil.
 func (p *Pipeline) Skipping() (all []dataflow.Skip) {
 	if p == nil {
 		return nil
@@ -47,7 +55,6 @@ func (p *Pipeline) Skipping() (all []dataflow.Skip) {
 	return all
 }
 
-// setSkip may be applied again.
 func (m *Machine) setSkip(at int64, c *SetSkip) Result {
 	j := m.s.Jobs[c.Job]
 	if j == nil {
@@ -58,8 +65,9 @@ func (m *Machine) setSkip(at int64, c *SetSkip) Result {
 	i := slices.IndexFunc(skips, func(s Skip) bool { return s.Skip == c.Skip && s.Ended == 0 })
 	switch ends := c.Passed || c.Cancel; {
 	case ends && i >= 0:
+		// Ended must not be 0, which means active.
 		skips[i].Ended, skips[i].Canceled = max(at, 1), c.Cancel
-	case ends || i >= 0 || c.Skip == dataflow.Skip{}:
+	case ends || i >= 0 || c.Skip == dataflow.Skip{}: // already ended, already active, or no skip at all
 	default:
 		if len(skips) >= MaxSkips {
 			oldest := slices.IndexFunc(skips, func(s Skip) bool { return s.Ended != 0 })

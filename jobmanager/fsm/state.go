@@ -14,70 +14,95 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
+// This file defines the replicated state of the job manager, its Raft snapshot, and the methods that read it.
+//
+// A Job is one submission. A Pipeline is what all jobs of one name share: the kept checkpoints, and the counters for
+// epochs (checkpoint ids), attempts and state ids, which never go back.
+//
+// Invariants:
+//   - The JSON form is a stored format (docs/internals/format/raft.md). The same history gives the same bytes.
+//   - Readers get shallow copies, which later commands do not affect. So a command may modify in place only the slices
+//     that Job.copy and Pipeline.copy clone. All other slices, maps and pointers are copy-on-write.
+
 // A Job is one submission.
 type Job struct {
 	ID        dataflow.JobID    `json:"id"`
 	Pipeline  dataflow.Pipeline `json:"pipeline"`
-	Pack      string            `json:"pack"` // where the worker finds it
+	Pack      string            `json:"pack"` // the path of the job's packaged code, like a JAR
 	PackHash  string            `json:"pack_hash"`
 	Params    map[string]string `json:"params,omitempty"`
-	Graph     dataflow.Graph    `json:"graph"` // as written: what a plan at another parallelism is made of
+	Graph     dataflow.Graph    `json:"graph"` // as submitted; plans for other parallelisms derive from it
 	Plan      dataflow.Plan     `json:"plan"`
 	Options   Options           `json:"options"`
 	Phase     Phase             `json:"phase"`
-	Reason    string            `json:"reason,omitempty"`   // of the last failure, or why it is over
+	Reason    string            `json:"reason,omitempty"`   // of the last failure, or why the job has ended
 	Failures  []Failure         `json:"failures,omitempty"` // the last keptFailures, newest last
 	Attempt   dataflow.Attempt  `json:"attempt"`
 	Restarts  int               `json:"restarts"`
-	Planned   bool              `json:"planned,omitempty"` // it is restarting and did not fail: the next attempt is no restart
+	Planned   bool              `json:"planned,omitempty"` // the current restart is not due to a failure
 	Submitted int64             `json:"submitted_us"`
-	Changed   int64             `json:"changed_us"`          // last phase change
-	Restore   *checkpoint.Ref   `json:"restore,omitempty"`   // where the first attempt starts, when no own epoch is complete
-	After     dataflow.Epoch    `json:"after,omitempty"`     // newest epoch opened when it was submitted: later ones are its own
-	Adopt     dataflow.Epoch    `json:"adopt,omitempty"`     // as which Restore is to be copied first, if another owns it; 0: it is the pipeline's own
-	Copy      *EpochRecord      `json:"copy,omitempty"`      // of Restore, as Adopt; it becomes the pipeline's when the job runs
-	FellBack  dataflow.Epoch    `json:"fell_back,omitempty"` // what it restarts from until its next checkpoint, for what came after is damaged; 0: the newest
-	Drain     bool              `json:"drain,omitempty"`     // its sources are to end
-	Ended     int               `json:"ended,omitempty"`     // the how manieth it was to be over; 0: it is not
-	Last      dataflow.Epoch    `json:"last,omitempty"`      // newest epoch opened when it was over: later ones are of other jobs
-	SkipState bool              `json:"allow_non_restored_state,omitempty"`
-	Fresh     bool              `json:"fresh,omitempty"`   // it begins without state, whatever checkpoints the pipeline has
-	Resumed   *Resumed          `json:"resumed,omitempty"` // what it goes on from; nil: it began without state
-	// Together: it runs in a process of an older weir, which no rows reach from other nodes.
+	Changed   int64             `json:"changed_us"` // last phase change
+	// Restore is the checkpoint that the user has named as the start. It counts until the job has one of its own.
+	Restore *checkpoint.Ref `json:"restore,omitempty"`
+	// After is the pipeline's last opened epoch at the submission. Later epochs are the job's own.
+	After dataflow.Epoch `json:"after,omitempty"`
+	// Adopt is the epoch under which Restore must first be copied, or 0 if the pipeline already owns Restore.
+	Adopt dataflow.Epoch `json:"adopt,omitempty"`
+	// Copy is that copy. It moves to the pipeline's epochs when the job runs.
+	Copy *EpochRecord `json:"copy,omitempty"`
+	// FellBack is the epoch from which the job restarts because later ones are damaged, or 0. The next checkpoint
+	// clears it.
+	FellBack dataflow.Epoch `json:"fell_back,omitempty"`
+	// Drain says that the job's sources must end.
+	Drain bool `json:"drain,omitempty"`
+	// Ended is the job's rank among all jobs in the order in which they ended, from 1. It is 0 for a live job.
+	Ended int `json:"ended,omitempty"`
+	// Last is the pipeline's last opened epoch when the job ended. Later epochs belong to other jobs.
+	Last dataflow.Epoch `json:"last,omitempty"`
+	// SkipState lets the job drop state that it has no operator for, like Flink's allowNonRestoredState.
+	SkipState bool `json:"allow_non_restored_state,omitempty"`
+	// Fresh says that the job starts without state, whatever checkpoints the pipeline has.
+	Fresh bool `json:"fresh,omitempty"`
+	// Resumed describes the checkpoint that the job started from, or is nil.
+	Resumed *Resumed `json:"resumed,omitempty"`
+	// Together keeps all subtasks on one node, because the worker is of an older version that cannot exchange rows with
+	// other nodes.
 	Together bool `json:"together,omitempty"`
-	// Request is the submitter's own mark: an entry that comes again, because its answer
-	// was lost, is answered with the job that it made.
-	Request string  `json:"request,omitempty"`
-	Apart   []Apart `json:"apart,omitempty" since:"4"`
-	// Replay is the newest replay of dead letters. It is replaced, never written.
+	// Request identifies the submission. If the entry is repeated because its answer was lost, the result is the job
+	// that it has already created.
+	Request string `json:"request,omitempty"`
+	// Apart has the constraints on the job's placement that earlier failures have revealed.
+	Apart []Apart `json:"apart,omitempty" since:"4"`
+	// Replay is the newest replay of dead letters.
 	Replay *Replay `json:"replay,omitempty" since:"9"`
-	// Left are nodes that were lost, and whose subtasks of the attempt others have taken.
+	// Left are the lost nodes whose subtasks of the current attempt have moved to other nodes.
 	Left []string `json:"left,omitempty" since:"7"`
-	// Settings are the connections that the job has beside the cluster's. They are replaced, never written.
+	// Settings are the job's own connection settings, in addition to the cluster's.
 	Settings map[string]string `json:"settings,omitempty" since:"11"`
 
 	Scaling ScalingMemory `json:"scaling,omitzero" since:"14"`
-	// Targets are those of the attempt's newest epoch, which a new leader must repeat.
+	// Targets are the table versions that sources read up to in the attempt's newest epoch (see package rounds). A new
+	// leader must repeat them.
 	Targets progress.Targets `json:"targets,omitempty" since:"15"`
-	// UntilIdle says that a task has started it, and stops it when it has caught up.
+	// UntilIdle says that a DAG task has started the job, and stops it when it has caught up.
 	UntilIdle bool `json:"until_idle,omitempty" since:"15"`
 	// Abandoned says why the leader has gone back to the plan without the job's staged views.
 	Abandoned string `json:"abandoned,omitempty" since:"16"`
 	// MergesSources lets the leader merge the job's sources that read the same input.
 	MergesSources bool `json:"merges_sources,omitempty" since:"16"`
-	// Overrides are the records that users have skipped or corrected, oldest first. They are replaced, never written.
+	// Overrides are the records that users have skipped or corrected, oldest first.
 	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
 }
 
-// An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are
-// called as their processes were first.
+// An Apart is a temporary constraint on a job's placement. Either A and B are an unreachable pair, which must not both
+// run the job, or they are the same node, which cannot start it. Nodes are named as their processes first were.
 type Apart struct {
 	A     string `json:"a"`
-	B     string `json:"b"` // A: that cannot start the job
+	B     string `json:"b"`
 	Until int64  `json:"until_us"`
 }
 
-// A Failure is why attempts ended, as often as that came without another in between.
+// A Failure is a series of consecutive attempts that failed for the same reason.
 type Failure struct {
 	Since  int64  `json:"since_us"`
 	Last   int64  `json:"last_us"`
@@ -87,10 +112,11 @@ type Failure struct {
 
 const (
 	keptFailures   = 5
-	maxReasonBytes = 4 << 10 // bytes
+	maxReasonBytes = 4 << 10
 )
 
-// recordFailure remembers why an attempt ended.
+// recordFailure remembers why an attempt failed. Only the first lines of reasons are compared, because a stack trace
+// may follow.
 func (j *Job) recordFailure(at int64, reason string) {
 	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
 	firstLine := func(s string) string { l, _, _ := strings.Cut(s, "\n"); return l }
@@ -104,30 +130,29 @@ func (j *Job) recordFailure(at int64, reason string) {
 	j.Failures = j.Failures[max(0, len(j.Failures)-keptFailures):]
 }
 
-// Elsewhere reports that j was told where to start: the pipeline's checkpoints of before do
-// not count for it.
+// Elsewhere reports whether j was given an explicit start (--fresh or --restore), so that it does not resume from the
+// pipeline's earlier checkpoints.
 func (j *Job) Elsewhere() bool { return j.Fresh || j.Restore != nil }
 
-// Abandons reports that j was told to start afresh, from a checkpoint before e or from another
-// pipeline's, so that what of e is not committed yet must never be: j's own epochs make
-// that output anew, or never.
+// Abandons reports whether the uncommitted output of epoch e must never be committed. That is so if e belongs to an
+// earlier job, and j starts from scratch, from another pipeline's checkpoint, or from a checkpoint before e.
 func (j *Job) Abandons(e dataflow.Epoch) bool {
 	return j.Elsewhere() && e <= j.After && (j.Fresh || j.Adopt != 0 || e > j.Restore.Epoch)
 }
 
-// neededForFallback reports that j, which fell back, may need e: a new job manager finds the way
-// from the newest epoch again, and what is missing on it may have been committed.
+// neededForFallback reports whether j, which has fallen back to an older epoch, may still need e. A new leader searches
+// backwards from the newest epoch again, and must assume that an epoch which is missing on the way was committed.
 func (j *Job) neededForFallback(e dataflow.Epoch) bool {
 	return j.FellBack != 0 && (e == j.FellBack || e > max(j.FellBack, j.After))
 }
 
-// Epochs is a range of epochs, both ends in it.
+// Epochs is an inclusive range of epochs.
 type Epochs struct {
 	From dataflow.Epoch `json:"from"`
 	To   dataflow.Epoch `json:"to"`
 }
 
-// A Pipeline is what outlives its jobs: epochs, attempts, state numbers.
+// A Pipeline has what outlives the jobs of one name: checkpoints, counters and state ids.
 type Pipeline struct {
 	Name      dataflow.Pipeline    `json:"name"`
 	KeyGroups int                  `json:"key_groups"`
@@ -138,14 +163,14 @@ type Pipeline struct {
 	Job       dataflow.JobID       `json:"job,omitempty"`    // the live one; "" when none
 	States    []dataflow.StateInfo `json:"states,omitempty"`
 	NextState dataflow.StateID     `json:"next_state"`
-	Orphans   []dataflow.Epoch     `json:"orphans,omitempty"`   // epochs whose objects a sweep may delete
-	Foreign   []Epochs             `json:"foreign,omitempty"`   // epochs of another cluster, whose objects no sweep may touch
-	Handovers []Handover           `json:"handovers,omitempty"` // the last keptHandovers of its jobs, newest last; replaced, never written
+	Orphans   []dataflow.Epoch     `json:"orphans,omitempty"`   // dropped epochs that await a sweep, sorted
+	Foreign   []Epochs             `json:"foreign,omitempty"`   // another cluster's epochs, which are never swept
+	Handovers []Handover           `json:"handovers,omitempty"` // the last keptHandovers, newest last
 	Journal   Lineage              `json:"journal,omitzero" since:"9"`
-	Skips     []Skip               `json:"skips,omitempty" since:"9"` // oldest first; replaced, never written
+	Skips     []Skip               `json:"skips,omitempty" since:"9"` // oldest first
 }
 
-// Recorded reports whether e was opened here, so that what lies under it is ours.
+// Recorded reports whether this pipeline opened e, so that it owns the objects under that epoch.
 func (p *Pipeline) Recorded(e dataflow.Epoch) bool {
 	return e <= p.Epoch && !slices.ContainsFunc(p.Foreign, func(f Epochs) bool { return f.From <= e && e <= f.To })
 }
@@ -164,9 +189,9 @@ type State struct {
 	Jobs      map[dataflow.JobID]*Job         `json:"jobs"`
 	Pipelines map[dataflow.Pipeline]*Pipeline `json:"pipelines"`
 	NextJob   int                             `json:"next_job"`
-	Ends      int                             `json:"ends,omitempty"`    // jobs that are over, remembered or not
-	Term      dataflow.Term                   `json:"term,omitempty"`    // newest of an applied entry
-	Drained   []string                        `json:"drained,omitempty"` // nodes that are to run nothing more
+	Ends      int                             `json:"ends,omitempty"`    // counts ended jobs, also forgotten ones
+	Term      dataflow.Term                   `json:"term,omitempty"`    // the highest of an applied command
+	Drained   []string                        `json:"drained,omitempty"` // nodes that must not run subtasks
 	Identity  Identity                        `json:"identity,omitzero"`
 }
 
@@ -209,14 +234,13 @@ func (m *Machine) Restore(b []byte) error {
 	return nil
 }
 
-// Job returns a job as it is now, or nil. Its graph, plan and parameters are shared: they are
-// only read.
+// Job returns a copy of a job, or nil. Its graph, plan and parameters are shared, and must not be modified.
 func (m *Machine) Job(id dataflow.JobID) *Job { return m.s.Jobs[id].copy() }
 
-// Pipeline returns a pipeline as it is now, or nil.
+// Pipeline returns a copy of a pipeline, or nil.
 func (m *Machine) Pipeline(p dataflow.Pipeline) *Pipeline { return m.s.Pipelines[p].copy() }
 
-// Kept returns the checkpoints of all pipelines that are kept, savepoints too.
+// Kept returns the kept checkpoints and savepoints of all pipelines.
 func (m *Machine) Kept() (out []checkpoint.Ref) {
 	for _, name := range slices.Sorted(maps.Keys(m.s.Pipelines)) {
 		for _, rec := range m.s.Pipelines[name].Epochs {
@@ -226,7 +250,7 @@ func (m *Machine) Kept() (out []checkpoint.Ref) {
 	return out
 }
 
-// Drained returns the nodes that are to run nothing more.
+// Drained returns the nodes that must not run subtasks.
 func (m *Machine) Drained() []string { return slices.Clone(m.s.Drained) }
 
 // Jobs returns all jobs as Job does, oldest first.
@@ -238,8 +262,7 @@ func (m *Machine) Jobs() (out []*Job) {
 	return out
 }
 
-// copy returns a copy whose reader sees no command being applied: what commands change in
-// place is its own, all else is shared and never changed.
+// copy returns a copy that later commands do not affect. It clones only what commands modify in place.
 func (j *Job) copy() *Job {
 	if j == nil {
 		return nil
