@@ -14,23 +14,35 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file backs up the part of the Raft log that belongs to no pipeline: tokens, DAG schedules and ended jobs. The
+// backups are the entries of a journal in the checkpoint store, one journal per cluster, and only the newest counts.
+//
+// Before its first backup, a leader compares the newest entry with its log:
+//
+//	the log has all of it           the leader claims the journal with a new backup
+//	it is newer, and authentic      the log is an old copy, so the leader restores the entry into the log
+//	another cluster has written it  that cluster has taken over: this one pauses its DAGs, and gets a new key and folder
+//
+// Invariant: a journal has one writer. Entries are written with put-if-absent, so a cluster that was taken over finds
+// its next sequence number taken, and never overwrites its successor's backups.
+
 // A Backup is the content of an entry in a cluster's journal: what the Raft log has besides pipelines.
 type Backup struct {
 	Machines  map[string]json.RawMessage `json:"machines,omitempty"`  // snapshots, by the name of the state machine
 	Jobs      []*fsm.Job                 `json:"jobs,omitempty"`      // that have ended
 	Recovered []string                   `json:"recovered,omitempty"` // clusters whose work this one continues
 
-	endedJobs int
+	endedJobs int // fsm.Machine.Ends when the backup was taken
 }
 
 // Machines are the state machines of the log that a backup covers, besides that of jobs.
 type Machines interface {
-	// Snapshots returns the state of those that have any.
+	// Snapshots returns the snapshots of those machines that have any state.
 	Snapshots() (map[string]json.RawMessage, error)
 	// Replace gives them the state of a later backup of the same cluster.
 	Replace(ctx context.Context, snapshots map[string]json.RawMessage) error
-	// Merge adds the state of another cluster. A successor has taken this cluster's place, so its tokens
-	// replace those here: it may have revoked some.
+	// Merge adds the state of another cluster. successor says that it has taken over from this cluster. Its tokens then
+	// replace those here, because it may have revoked some.
 	Merge(ctx context.Context, snapshots map[string]json.RawMessage, successor bool) error
 	// Yield stops the DAGs, because another cluster runs them now.
 	Yield(ctx context.Context) error
@@ -44,13 +56,13 @@ type Backups struct {
 	busy      *semaphore.Weighted // held during requests to the store
 	w         writer              // guarded by busy
 	endedJobs int                 // how many jobs had ended at the last backup; guarded by busy
-	skipTends int                 // calls of Tend that need not list the journal, because it was empty; guarded by busy
+	skipTends int                 // how many calls of Tend skip listing the empty journal; guarded by busy
 }
 
 // emptySkipTends is how many calls of Tend lie between two listings while a cluster has nothing to back up.
 const emptySkipTends = 7
 
-// Backups returns the keeper of this cluster's backups. A leader has one.
+// Backups returns the writer of this cluster's backups. A leader must have only one.
 func (c *Cluster) Backups(m Machines) *Backups {
 	return &Backups{c: c, machines: m, busy: semaphore.NewWeighted(1)}
 }
@@ -75,7 +87,7 @@ func (b *Backups) Save(ctx context.Context) error {
 	return b.runAsWriter(ctx, b.save)
 }
 
-// Tend backs up jobs that have ended, notices that another cluster has taken this one's place, and
+// Tend does the periodic maintenance. It backs up jobs that have ended, detects a takeover by another cluster, and
 // deletes old backups.
 func (b *Backups) Tend(ctx context.Context) error {
 	if err := b.busy.Acquire(ctx, 1); err != nil {
@@ -101,7 +113,8 @@ func (b *Backups) Tend(ctx context.Context) error {
 	return b.c.trim(ctx, folder, due)
 }
 
-// runAsWriter calls f if this leader writes the journal, and otherwise claims the journal. b.busy is held.
+// runAsWriter calls f, which may be nil, if this leader is the journal's writer. Otherwise, or if f finds that it has
+// been superseded, it acquires the journal, which also writes an entry. b.busy is held.
 func (b *Backups) runAsWriter(ctx context.Context, f func(context.Context) error) error {
 	if disabled() || !b.c.opts.Ready() {
 		return nil
@@ -126,7 +139,7 @@ func (b *Backups) save(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// After the snapshots, so that a log with this revision has all that they have.
+	// The revision is raised after the snapshots, so that a log with this revision contains all that they do.
 	if err := b.c.opts.Append(ctx, fsm.Command{Backup: &fsm.Backup{}}); err != nil {
 		return err
 	}
@@ -146,7 +159,8 @@ func (b *Backups) snapshot() (backup Backup, err error) {
 	return backup, err
 }
 
-// acquire claims the journal with a backup, unless there is nothing to back up.
+// acquire makes this leader the journal's writer, unless there is nothing to back up. It retries if another writer
+// takes the next sequence number first.
 func (b *Backups) acquire(ctx context.Context) error {
 	b.skipTends = 0
 	if err := b.c.Identify(ctx); err != nil {
@@ -169,6 +183,8 @@ func (b *Backups) acquire(ctx context.Context) error {
 		case newest.authentic(b.c.key()):
 			err = b.inherit(ctx, race, newest)
 		default:
+			// Another cluster has taken this journal over. A new key gives this cluster a new name, and so a new
+			// journal.
 			if err := b.c.rotateKey(ctx, b.c.key()); err != nil {
 				return err
 			}
@@ -189,7 +205,7 @@ func (b *Backups) claim(ctx context.Context, newest *entry) error {
 	}
 	if newest == nil && len(backup.Machines)+len(backup.Jobs)+len(backup.Recovered) == 0 && !b.c.identity().Superseded {
 		b.skipTends = emptySkipTends
-		return nil // a cluster that was started by mistake leaves nothing to choose from
+		return nil // a cluster that was started by mistake must not show up as a candidate for recovery
 	}
 	e := b.w.firstEntry(newest, false)
 	if err := b.c.opts.Append(ctx, fsm.Command{Claim: claimCommand(e, newest)}); err != nil {
@@ -202,7 +218,8 @@ func (b *Backups) claim(ctx context.Context, newest *entry) error {
 	return nil
 }
 
-// startGeneration starts the next generation of a journal of backups, with the content of its newest entry.
+// startGeneration takes a journal of backups over: it writes the content of the newest entry again, as the first entry
+// of the next generation. The error is objstore.ErrExists if another writer was faster.
 func (b *Backups) startGeneration(ctx context.Context, race *claimRace, newest *entry) (*entry, Backup, error) {
 	var backup Backup
 	if err := newest.decodeBody(&backup); err != nil {
@@ -218,7 +235,7 @@ func (b *Backups) startGeneration(ctx context.Context, race *claimRace, newest *
 	return e, backup, race.w.putFirst(ctx, e, newest.Revision, newest.Body)
 }
 
-// inherit copies this cluster's own newest backup to the log.
+// inherit restores this cluster's own newest backup into the log.
 func (b *Backups) inherit(ctx context.Context, race *claimRace, newest *entry) error {
 	e, backup, err := b.startGeneration(ctx, race, newest)
 	if err != nil {
@@ -288,6 +305,7 @@ func (b *Backups) TakeOver(ctx context.Context, cluster string, restore bool) (e
 	return b.runAsWriter(ctx, b.save)
 }
 
+// takeOverJournal fences the writer of another cluster's backups, and returns its newest backup.
 func (b *Backups) takeOverJournal(ctx context.Context, cluster string) (Backup, error) {
 	race := &claimRace{w: &writer{c: b.c, folder: clusterFolder(cluster)}}
 	for race.mayRetry() {

@@ -16,18 +16,25 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file defines Cluster, one leader's handle on all journals in the checkpoint store. It hands out a single Owner
+// per pipeline, lists the journals, and manages the cluster's identity.
+//
+// The identity is a secret key in the Raft log. The key authenticates the cluster's journal entries (HMAC), and the
+// cluster's public name derives from it. A cluster rotates the key when a copy of itself has taken over a journal, or
+// any cluster its backups. It then no longer takes its successor's entries for its own.
+
 // Options configures a Cluster. All fields but Backoff are required.
 type Options struct {
 	Store   objstore.Store
 	Backoff objstore.Backoff
 	// Append applies a command to the Raft log. It fails if this job manager no longer leads.
 	Append func(context.Context, fsm.Command) error
-	// Look calls f with the state of the log.
+	// Look calls f with the log's state machine, which f must only read.
 	Look func(f func(*fsm.Machine))
 	// Ready reports whether all job managers know the commands of journals. Until then none is written.
 	Ready  func() bool
 	Now    func() time.Time
-	Random func() string // at least 128 bits that nobody can guess
+	Random func() string // returns at least 128 unpredictable bits
 }
 
 // A Cluster has the journals as one leader sees them.
@@ -51,7 +58,7 @@ func (c *Cluster) Pipeline(name dataflow.Pipeline) *Owner {
 	return c.owners[name]
 }
 
-// Owners returns what Pipeline has returned, sorted by name.
+// Owners returns all Owners that Pipeline has created, sorted by name.
 func (c *Cluster) Owners() (all []*Owner) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,7 +86,7 @@ func (c *Cluster) Succeeds(b Backup) bool {
 	return slices.ContainsFunc(b.Recovered, func(id string) bool { return slices.Contains(names, id) })
 }
 
-// disabled reports that a negative control has switched journals off.
+// disabled reports whether a test has switched journals off, to show that it fails without them.
 func disabled() bool { return failpoint.Off(failpoint.Journal) }
 
 func (c *Cluster) identity() (id fsm.Identity) {
@@ -97,14 +104,14 @@ func (c *Cluster) Identify(ctx context.Context) error {
 	return c.opts.Append(ctx, fsm.Command{Identify: &fsm.Identify{Key: c.opts.Random()}})
 }
 
-// rotateKey gives the cluster a new key, because another cluster has taken its place. It does nothing if
-// the old key is already replaced.
+// rotateKey gives the cluster a new key, because another cluster has taken its place. It does nothing if the old key
+// has already been replaced.
 func (c *Cluster) rotateKey(ctx context.Context, old string) error {
 	return c.opts.Append(ctx, fsm.Command{Identify: &fsm.Identify{Key: c.opts.Random(), Replaces: old, Name: clusterOf(old)}})
 }
 
-// confirmLeadership fails unless this job manager still leads a cluster that may write journals. The command gives
-// the cluster its key if it has none, and otherwise changes nothing.
+// confirmLeadership fails unless this job manager still leads a cluster that may write journals. It appends a command,
+// which the log refuses from a former leader. The command sets the key if there is none, and otherwise changes nothing.
 func (c *Cluster) confirmLeadership(ctx context.Context) error {
 	return c.opts.Append(ctx, fsm.Command{Identify: &fsm.Identify{Key: c.opts.Random()}})
 }
@@ -121,7 +128,8 @@ func (c *Cluster) listFolders(ctx context.Context, prefix string) (names []strin
 		name, _, below := strings.Cut(strings.TrimPrefix(after, prefix), "/")
 		if below {
 			names = append(names, name)
-			after = max(after, prefix+name+"/~") // the names in such a folder start with a digit or a letter
+			// Skip the rest of the folder: its names start with a digit or a letter, which sort before "~".
+			after = max(after, prefix+name+"/~")
 		}
 		names = slices.Compact(names)
 	}

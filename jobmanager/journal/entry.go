@@ -17,6 +17,19 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
+// This file has the stored format of a journal entry, and the code that finds and reads the newest entry. An entry is
+// an immutable object in the checkpoint store, named by its sequence number (docs/internals/format/journal.md):
+//
+//	journal/pipelines/orders/00000000000000000007
+//	{"sha256": "...", "hmac": "...", "entry": {"version": 1, "key": "...", "writer": "...", "body": ...}}
+//
+// The checksum detects damage, and the HMAC proves that a cluster with a certain secret key wrote the entry. Both cover
+// the exact bytes of "entry", which include the object's own key, so an entry cannot be moved or copied to another
+// name.
+//
+// Each entry has the whole state, so only the newest one counts. If that is damaged or of a newer format, reading
+// fails. It never falls back to an older entry, which could repeat output.
+
 // version is the format that is written. Readers refuse newer ones.
 const version = 1
 
@@ -29,22 +42,23 @@ const (
 // An entry is one object of a journal.
 type entry struct {
 	Version    int    `json:"version"`
-	Key        string `json:"key"` // its own, so that a copy elsewhere is not authentic
+	Key        string `json:"key"` // the object's key, so that a copy under another key is refused
 	Cluster    string `json:"cluster"`
 	Generation int    `json:"generation"` // 1 plus the number of takeovers
-	Writer     string `json:"writer"`     // random, for each claim
+	Writer     string `json:"writer"`     // a random name that a leader picks for each claim
 	Revision   uint64 `json:"revision"`
 	At         int64  `json:"at_us"`
-	// Takeovers and Claims are the first entries of writers. They fence the writers before them.
+	// Takeovers and Claims are the sequence numbers of writers' first entries. Those are not trimmed, because each
+	// occupies the number that the previous writer would use next.
 	Takeovers []uint64        `json:"takeovers,omitempty"`
 	Claims    []uint64        `json:"claims,omitempty"`
 	Fences    string          `json:"fences,omitempty"` // in a fence, the writer that it stops
 	Body      json.RawMessage `json:"body"`
 
 	seq    uint64
-	stored envelope // of an entry that was read
-	next   uint64   // of the newest entry: the first free place after it
-	fence  *entry   // of the newest entry: the first fence that names its writer, or nil
+	stored envelope // set if the entry was read from the store
+	next   uint64   // set for the newest entry: the first free sequence number after it
+	fence  *entry   // set for the newest entry: the first fence that names its writer, or nil
 }
 
 // An envelope is an entry as it is stored.
@@ -88,7 +102,8 @@ func clusterOf(key string) string { return mac(key, []byte("cluster"))[:12] }
 
 func (e *entry) encode(key string) ([]byte, error) {
 	head := *e
-	head.Body = nil // it is the last field, and may have megabytes that package json would scan again
+	// The body may have megabytes, which package json would scan again. It is the last field, so it is spliced in.
+	head.Body = nil
 	content, err := json.Marshal(&head)
 	if err != nil {
 		return nil, err
@@ -112,7 +127,7 @@ func decode(folder string, seq uint64, b []byte) (*entry, error) {
 	}
 	err := json.Unmarshal(e.stored.Entry, e)
 	switch {
-	case e.Version > version:
+	case e.Version > version: // checked first, because a newer format may not decode
 		return nil, fmt.Errorf("journal entry %s has version %d, and this weir reads up to %d: use a newer weir", key, e.Version, version)
 	case err != nil:
 		return nil, &DamagedError{key, err}
@@ -179,14 +194,15 @@ func (c *Cluster) readNewest(ctx context.Context, folder string) (e *entry, err 
 		if keys, err = c.list(ctx, folder); err != nil {
 			return nil, err
 		}
-		if e, err = c.readNewestAfter(ctx, folder, keys, 0); !errors.Is(err, objstore.ErrNotFound) { // else it was trimmed meanwhile
+		// A listed entry may have been trimmed since, in which case the journal is listed again.
+		if e, err = c.readNewestAfter(ctx, folder, keys, 0); !errors.Is(err, objstore.ErrNotFound) {
 			break
 		}
 	}
 	return e, err
 }
 
-// readNewestAfter is newest for those entries of a listing that come after a sequence number.
+// readNewestAfter is readNewest for the listed keys whose sequence numbers are above after.
 func (c *Cluster) readNewestAfter(ctx context.Context, folder string, keys []string, after uint64) (*entry, error) {
 	var fences []*entry
 	for _, key := range slices.Backward(keys) {

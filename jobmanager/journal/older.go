@@ -12,10 +12,15 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Older versions of Weir wrote no journal. Their manifests and markers are all that tells a pipeline's
-// history, and they wrote the markers while the sinks were already committing.
+// This file reconstructs the history of a pipeline that an older version of Weir wrote, without a journal. The only
+// evidence is the objects of its checkpoints: each epoch has a manifest, then a marker "complete" with the manifest's
+// hash, and a marker "finished" once its output is committed.
+//
+// Those versions wrote the first marker while the sinks were already committing. So a newest manifest without a marker
+// may or may not have visible output. Such an epoch is never resumed by a guess: it is reported as History.Unsure, and
+// the user must choose the start.
 
-// epochListing is the objects of a pipeline's epochs.
+// An epochListing has the keys of all objects under a pipeline's epochs.
 type epochListing struct {
 	name    dataflow.Pipeline
 	keys    map[string]bool
@@ -40,11 +45,11 @@ func (c *Cluster) listEpochs(ctx context.Context, name dataflow.Pipeline) (epoch
 	return l, err
 }
 
-// A storedEpoch epoch is one that has a manifest.
+// A storedEpoch is what the store says about an epoch with a manifest.
 type storedEpoch struct {
 	fsm.EpochRecord
 	manifest *checkpoint.Manifest // nil if it is damaged or gone
-	complete bool
+	complete bool                 // its marker has the manifest's hash
 }
 
 func (c *Cluster) readEpoch(ctx context.Context, l epochListing, e dataflow.Epoch) (f storedEpoch, err error) {
@@ -74,13 +79,14 @@ func (c *Cluster) readEpoch(ctx context.Context, l epochListing, e dataflow.Epoc
 	return f, nil
 }
 
-// historyFromMarkers returns the history of a pipeline without a journal if it is newer than the log's record, and
-// otherwise nil. The record must have been read after the listing.
+// historyFromMarkers returns the history of a pipeline without a journal, or nil if the log's record is not behind the
+// store. known must have been read after the listing, or this cluster's own newest epoch could look foreign.
 func (c *Cluster) historyFromMarkers(ctx context.Context, l epochListing, known Record) (*History, error) {
 	p := known.Pipeline
 	if p == nil {
 		p = &fsm.Pipeline{Name: l.name, NextState: 1}
 	}
+	// Find the newest epoch that the log has never opened, or that is marked as complete although the log lacks that.
 	unknown := slices.IndexFunc(l.epochs, func(e dataflow.Epoch) bool {
 		return e > p.Epoch || e > p.Completed && p.Recorded(e) && l.keys[checkpoint.MarkerKey(l.name, e)]
 	})
@@ -137,7 +143,7 @@ func startedAt(r Record) int64 {
 	return 0
 }
 
-// copyNumbering gives the pipeline the numbers that a manifest was written with.
+// copyNumbering gives the pipeline the key groups, attempt number and state ids of a manifest.
 func (h *History) copyNumbering(m *checkpoint.Manifest) {
 	p := h.Pipeline
 	p.KeyGroups, p.Attempt, p.States = m.Plan.KeyGroups, max(p.Attempt, m.Attempt), m.States

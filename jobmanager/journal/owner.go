@@ -13,32 +13,48 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// An Owner keeps the journal of one pipeline for a leader.
+// This file keeps one pipeline's journal in the checkpoint store in step with the Raft log. The journal is a sequence
+// of full copies of the pipeline's state. It decides which cluster owns the pipeline, and it outlives a lost log.
 //
-// Where a method finds that the pipeline is another cluster's, its error is a *History.
+// A leader must claim the journal before it changes the pipeline. It compares the newest entry with its log:
+//
+//	the log has all of it          claim: announce the writer in the log, and then write the next entry
+//	newer, and this cluster's own  inherit: write the next generation, and then copy it to the log
+//	another cluster's              refuse, or inherit if a user has asked for a takeover
+//
+// After that, Record writes an entry whenever the log has changed.
+//
+// Invariants:
+//   - A journal has one writer. A new writer's first entry takes the sequence number that the previous writer would use
+//     next, so that writer's put-if-absent fails.
+//   - Once an Owner is superseded, Record fails until the journal has been acquired again. Sinks commit only after a
+//     Record, so a former owner commits no further checkpoint.
+
+// An Owner keeps the journal of one pipeline for a leader. If a method finds that another cluster owns the pipeline,
+// its error is a *History.
 type Owner struct {
 	name dataflow.Pipeline
 
-	busy       *semaphore.Weighted // held during requests to the store, so waiting for it ends with the context
+	busy       *semaphore.Weighted // a lock that is held during store requests; a context can cancel the wait
 	w          writer              // guarded by busy
-	superseded bool                // it was superseded, and the job that ran then may record nothing more; guarded by busy
+	superseded bool                // another writer has taken over, so Record must fail; guarded by busy
 	verifiedAt time.Time           // when the last Record succeeded; zero if it failed; guarded by busy
 }
 
 // Name returns the pipeline's name.
 func (o *Owner) Name() dataflow.Pipeline { return o.name }
 
-// logRecord returns what the log has of the pipeline. Its fields may be nil.
+// logRecord returns the log's record of the pipeline. Its fields may be nil.
 func (o *Owner) logRecord() (r Record) {
 	o.w.c.opts.Look(func(m *fsm.Machine) { r = Record{m.Pipeline(o.name), m.Newest(o.name)} })
 	return r
 }
 
-// A comparison is how the log relates to the store.
+// A comparison says how the log relates to the store.
 type comparison struct {
 	newest  *entry         // nil: there is no journal
-	highest dataflow.Epoch // in the store, if there is no journal
-	ahead   *History       // nil if the log has everything
+	highest dataflow.Epoch // the highest epoch in the store, if there is no journal
+	ahead   *History       // what the store has, or nil if the log has all of it
 }
 
 func (o *Owner) compareWithStore(ctx context.Context) (s comparison, err error) {
@@ -98,8 +114,8 @@ func (o *Owner) Claim(ctx context.Context) error {
 	return err
 }
 
-// Check is Claim for a pipeline that this leader may never change. It writes only to bring the log up
-// to date, which it reports, or to start the journal of a pipeline that the log has.
+// Check is Claim for a pipeline that this leader might never change. It writes only to bring the log up to date, which
+// it reports as inherited, or to start the journal of a pipeline that the log has.
 func (o *Owner) Check(ctx context.Context) (inherited bool, err error) {
 	return o.reconcile(ctx, false, refuseTakeover)
 }
@@ -113,8 +129,9 @@ func (o *Owner) TakeOver(ctx context.Context, accept func(*History) error) error
 
 func refuseTakeover(h *History) error { return h }
 
-// reconcile compares the log with the store. If the store is ahead, it inherits this cluster's own history,
-// and that of another cluster if accept agrees.
+// reconcile compares the log with the store. If the store is ahead, it inherits this cluster's own history, or that of
+// another cluster if accept agrees. Otherwise it claims the journal. Without mustClaim, it leaves an existing one
+// alone.
 func (o *Owner) reconcile(ctx context.Context, mustClaim bool, accept func(*History) error) (inherited bool, err error) {
 	if disabled() {
 		return false, nil
@@ -137,7 +154,8 @@ func (o *Owner) reconcile(ctx context.Context, mustClaim bool, accept func(*Hist
 	})
 }
 
-// acquire is settle for a leader that is not the journal's writer. o.busy is held.
+// acquire is reconcile for a leader that is not the journal's writer. It retries if another writer takes the next
+// sequence number first. o.busy is held.
 func (o *Owner) acquire(ctx context.Context, mustClaim bool, accept func(*History) error) (inherited bool, err error) {
 	race := &claimRace{w: &o.w}
 	for race.mayRetry() {
@@ -163,7 +181,8 @@ func (o *Owner) acquire(ctx context.Context, mustClaim bool, accept func(*Histor
 	return false, fmt.Errorf("another cluster keeps writing to the journal of pipeline %q: try again, or stop its job there first", o.name)
 }
 
-// claim starts to write a journal whose content the log has.
+// claim becomes the writer of a journal whose content the log has. The log learns the writer's name first, so that the
+// next leader recognizes the entry if this one dies.
 func (o *Owner) claim(ctx context.Context, s comparison) error {
 	c := o.w.c
 	if err := c.Identify(ctx); err != nil {
@@ -211,7 +230,7 @@ func (o *Owner) inherit(ctx context.Context, h *History, race *claimRace) error 
 	return nil
 }
 
-// originNote says where an inherited job comes from.
+// originNote says where an inherited job comes from, for its history.
 func (h *History) originNote() string {
 	if h.Own {
 		return "from the checkpoint store, which knew more than the Raft log"
@@ -233,7 +252,7 @@ func (o *Owner) Record(ctx context.Context) error {
 	switch r := o.logRecord(); {
 	case o.superseded:
 		err = errSuperseded
-	case o.w.last == nil: // the job has run since before the last job manager was upgraded
+	case o.w.last == nil: // the job has been running since before all job managers supported journals
 		_, err = o.acquire(ctx, true, refuseTakeover)
 	case r.Pipeline.Journal.Revision == o.w.last.Revision:
 		err = o.w.checkOwnership(ctx)
@@ -254,11 +273,11 @@ func (o *Owner) Record(ctx context.Context) error {
 	return fmt.Errorf("another cluster has taken over pipeline %q: %w", o.name, fsm.ErrNotOwner)
 }
 
-// Tend does what nothing waits for. It records changes such as a failure's reason, notices a takeover
-// between checkpoints, and deletes old entries.
+// Tend does the periodic maintenance. It records changes that nothing waits for, such as a failure's reason, detects a
+// takeover between checkpoints, and deletes old entries.
 //
-// For the time quiet after a Record, it does not look for a takeover, and leaves the changes of a running job to that
-// job's next entry.
+// To save requests, it does not look for a takeover within quiet of the last Record. It also leaves the changes of a
+// running job to that job's next entry.
 func (o *Owner) Tend(ctx context.Context, quiet time.Duration) error {
 	if err := o.busy.Acquire(ctx, 1); err != nil {
 		return err

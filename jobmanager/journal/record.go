@@ -12,13 +12,20 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file defines the content of a pipeline's journal entry (Record), and how a cluster sees a journal that it may
+// not own (History). It also turns a stored record into the state with which a new owner starts.
+//
+// Invariant: a new owner never reuses an epoch (a checkpoint id) of the previous owner, which may still be running. It
+// skips fsm.EpochGap epochs, and all that have objects in the store. It takes over no running attempt either: the job
+// restarts from its checkpoint.
+
 // A Record is the content of an entry in a pipeline's journal.
 type Record struct {
 	Pipeline *fsm.Pipeline `json:"pipeline"`
 	Job      *fsm.Job      `json:"job,omitempty"` // the live job, or else the last one
 }
 
-// Live reports whether the pipeline has a job that is not over.
+// Live reports whether the pipeline has a job that has not ended.
 func (r Record) Live() bool { return r.Job != nil && !r.Job.Phase.Terminal() }
 
 func recordOf(e *entry, name dataflow.Pipeline) (r Record, err error) {
@@ -31,7 +38,8 @@ func recordOf(e *entry, name dataflow.Pipeline) (r Record, err error) {
 	return r, nil
 }
 
-// Lookup is the checkpoint.Lookup for any store. It only reads.
+// Lookup implements checkpoint.Lookup for any store. It returns the manifest hash that the journal has for the epoch of
+// m, or "", and whether its output counts as committed. It only reads.
 func Lookup(ctx context.Context, o checkpoint.Objects, m *checkpoint.Manifest) (hash string, finished bool, err error) {
 	newest, err := New(Options{Store: o.Store, Backoff: o.Backoff()}).readNewest(ctx, pipelineFolder(m.Pipeline))
 	if newest == nil {
@@ -53,7 +61,7 @@ type History struct {
 	Record
 	Cluster string    // the owner; "" if an older version of Weir wrote the pipeline, without a journal
 	At      time.Time // of the owner's newest entry
-	Own     bool      // the log has all of it, or it is authentic
+	Own     bool      // the log has all of it, or this cluster's key authenticates it
 	// Unsure is the newest epoch of an older version, if it is unknown whether sinks have committed it.
 	Unsure dataflow.Epoch
 
@@ -98,7 +106,7 @@ func (r Record) prepareForNewOwner(known *fsm.Pipeline, highest dataflow.Epoch) 
 		return
 	}
 	j := r.Job
-	j.Apart, j.Left = nil, nil
+	j.Apart, j.Left = nil, nil                                                              // they name the previous owner's nodes
 	if slices.Contains([]fsm.Phase{fsm.Initializing, fsm.Running, fsm.Stopping}, j.Phase) { // no attempt is taken over
 		j.Phase, j.Planned, j.Reason = fsm.Restarting, true, ""
 	}
