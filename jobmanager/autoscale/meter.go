@@ -9,6 +9,15 @@ import (
 	"github.com/weirstream/weir/internal/model"
 )
 
+// This file measures the load of a job for the autoscaler. A meter sums the periodic reports of one subtask over a
+// window, and measureJob combines all meters into the rates, the backlog and the busiest subtask of the job.
+//
+// Each report is weighted by the time since the subtask's previous one, so irregular reports do not bias the average.
+// The arrival rate is not reported: it is the rows read plus the growth of the sources' lag.
+//
+// A window yields no measurement if a subtask has never reported or an external system was down, because it would then
+// say nothing about the job's capacity.
+
 // A meter sums the reports of one subtask over a window.
 type meter struct {
 	chain    *dataflow.Chain
@@ -22,19 +31,20 @@ type meter struct {
 // A sample is what a subtask has reported at one time.
 type sample struct {
 	at        time.Time // by the clock of its node
-	rows, lag int64     // of a source
+	rows, lag int64     // of a source: rows read in total, and rows waiting
 	lagKnown  bool
-	load      float64
-	hotShare  float64
+	load      float64 // the share of its time in which it could not take more rows
+	hotShare  float64 // the share of its rows that have its most frequent key
 	splits    int
 }
 
+// sums are the totals of the current window.
 type sums struct {
 	seconds      float64
 	loaded       float64   // seconds in which the subtask could not have taken more rows
 	waited       float64   // those of them in which it waited for an external system
 	occupied     []float64 // seconds, by operator of the chain
-	rows, growth int64     // read, and added to the lag
+	rows, growth int64     // rows read, and rows by which the lag has grown
 	minLag       int64     // the lowest lag: unlike a burst, a backlog lasts for the whole window
 	blocked      bool      // an external system was down
 }
@@ -43,7 +53,7 @@ func (m *meter) resetWindow() {
 	m.sums = sums{minLag: m.last.lag, occupied: make([]float64, len(m.chain.Operators))}
 }
 
-// add takes the reports of the subtask's operators, in the order of its chain.
+// add takes the reports of the subtask's operators, in the order of its chain. The first call only sets the baseline.
 func (m *meter) add(at time.Time, operators []control.OperatorReport) {
 	head, was := &operators[0], m.last
 	seconds := max(0, at.Sub(was.at).Seconds())
@@ -52,6 +62,7 @@ func (m *meter) add(at time.Time, operators []control.OperatorReport) {
 	}
 	var working, waiting float64
 	for i, o := range operators {
+		// The operators of a chain work one after the other, but wait for external systems at the same time.
 		working, waiting = working+o.Working, max(waiting, o.Saturated)
 		m.occupied[i] += seconds * (o.Working + o.Saturated)
 		m.blocked = m.blocked || o.Outside != ""
@@ -73,7 +84,8 @@ func (m *meter) add(at time.Time, operators []control.OperatorReport) {
 	}
 }
 
-// load returns the share of the window in which the subtask was occupied. An idle one reports rarely.
+// load returns the share of the window in which the subtask was occupied. An idle subtask may not have reported in the
+// window, and its last report then counts.
 func (m *meter) load() float64 {
 	if m.seconds == 0 {
 		return m.last.load
@@ -86,7 +98,7 @@ func (m *meter) slowestOperator() dataflow.OperatorID {
 	return m.chain.Operators[slices.Index(m.occupied, slices.Max(m.occupied))]
 }
 
-// A jobLoad describes a whole job in one window. Rates are rows a second, of all sources.
+// A jobLoad describes a whole job in one window. Rates are rows per second, summed over all sources.
 type jobLoad struct {
 	readRate, arrivalRate float64
 	lag                   float64
@@ -97,7 +109,7 @@ type jobLoad struct {
 	partitions            map[*dataflow.Chain]int // of the chains that read Kafka
 }
 
-// measureJob sums the meters. It reports false if they say nothing about the load.
+// measureJob combines the meters. It reports false if they say nothing about the load.
 func measureJob(meters []*meter, window time.Duration) (r jobLoad, ok bool) {
 	r = jobLoad{busiest: meters[0], furthestBehind: meters[0], partitions: map[*dataflow.Chain]int{}}
 	var minLag float64
@@ -122,6 +134,8 @@ func measureJob(meters []*meter, window time.Duration) (r jobLoad, ok bool) {
 			r.partitions[m.chain] += m.last.splits
 		}
 	}
+	// A backlog counts if it never fell below a tenth of what the job reads in a window. A small one counts only if the
+	// job is busy.
 	r.behind = minLag > r.readRate*window.Seconds()/10 && (minLag >= smallLag || r.busiest.load() >= halfLoad)
 	return r, true
 }

@@ -12,6 +12,18 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file has the rules of the autoscaler, comparable to Flink's. At the end of each window, 30 seconds by default, a
+// Scaler decides whether the job's default parallelism should change. It aims at a load of 70 % for the busiest
+// subtask. For example, 2 subtasks that are 95 % busy without a backlog become ceil(2 * 0.95 / 0.7) = 3.
+//
+// A rescale is expensive, so the rules avoid oscillation:
+//   - A scale-up needs two overloaded windows in a row. It is refused, with a reason for the user, if more subtasks
+//     cannot share the bottleneck, or if the last scale-up has gained little.
+//   - A scale-down needs a low load for ten windows, no backlog, and a saving of at least a quarter of the subtasks.
+//     That delay doubles whenever a scale-up follows soon after a scale-down.
+//   - A new parallelism is within the job's bounds, and a scale-up is limited by the key groups and the cluster's
+//     slots.
+
 // TargetLoad is the share of its time that the busiest subtask should be occupied after a rescale.
 const TargetLoad = 0.7
 
@@ -26,14 +38,14 @@ const (
 	catchUpWindows = 10   // a scale-up plans to clear the backlog in this time; twice as long is tolerated
 	downWindows    = 10   // the load must be low for this long before a scale-down
 	retryWindows   = 10   // after a decision that was not carried out
-	memoryWindows  = 2880 // what a scale-up has shown counts for this long: a day by default
+	memoryWindows  = 2880 // the result of a scale-up is remembered for this long: a day by default
 
 	maxBackoff  = 4    // doublings of downWindows
 	minSaving   = 0.25 // of the subtasks, for a scale-down
 	minGain     = 0.25 // of the expected gain in capacity, for a scale-up to count as useful
 	tolerance   = 1.05 // of the comparison of two rates
 	hotKeyShare = 0.8  // of a subtask's rows; moving all its other keys away would gain little
-	smallLag    = 1000 // an idle source may have so much, such as the markers of Kafka's transactions
+	smallLag    = 1000 // an idle source may have this much lag, such as Kafka's transaction markers
 )
 
 // A Decision is the outcome of a window.
@@ -52,11 +64,11 @@ type Scaler struct {
 	meters      []*meter
 	bySubtask   map[dataflow.SubtaskID]*meter
 
-	windowStart   time.Time // of the window
-	ignoreUntil   time.Time // windows that begin earlier do not count
-	wasOverloaded bool      // the last window was overloaded
-	lowSince      time.Time // since when fewer subtasks would have been enough; zero: they would not
-	lowPeak       int       // the most that were needed since then
+	windowStart   time.Time // of the current window
+	ignoreUntil   time.Time // windows that start earlier do not count
+	wasOverloaded bool      // in the previous window
+	lowSince      time.Time // since when fewer subtasks would have sufficed, or zero
+	lowPeak       int       // the most subtasks that were needed since then
 	keptUp        bool      // the job has coped with its load, so the last scale-up has helped
 	noGain        bool      // the last scale-up was found not to have helped
 }
@@ -81,11 +93,12 @@ func New(j *fsm.Job, now time.Time) *Scaler {
 	return s
 }
 
+// isScalable reports whether an operator uses the default parallelism.
 func (s *Scaler) isScalable(op dataflow.OperatorID) bool {
 	return s.job.Graph.Operator(op).Parallelism == 0
 }
 
-// Observe takes the report of a node.
+// Observe takes the report of a node, in which the operators of each subtask are adjacent.
 func (s *Scaler) Observe(r control.Report) {
 	for rest := r.Operators; len(rest) > 0; {
 		n := 1
@@ -95,7 +108,7 @@ func (s *Scaler) Observe(r control.Report) {
 		m := s.bySubtask[rest[0].Subtask]
 		if m != nil && n == len(m.chain.Operators) {
 			m.add(r.At, rest[:n])
-			if r.AwaitsRound(&rest[0]) { // more subtasks would not shorten that wait
+			if r.AwaitsRound(&rest[0]) { // it waits for other jobs, which more subtasks would not change
 				m.minLag = 0
 			}
 		}
@@ -110,8 +123,8 @@ func (s *Scaler) Disturb(now time.Time) {
 	}
 }
 
-// Decide reports false unless a window has ended that counts. fit returns the highest parallelism, up to its
-// argument, for which the cluster has slots.
+// Decide evaluates the window if it has ended, and starts the next one. It reports false if the window has not ended or
+// does not count. fit returns the highest parallelism, up to its argument, for which the cluster has slots.
 func (s *Scaler) Decide(now time.Time, fit func(int) int) (d Decision, ok bool) {
 	if now.Sub(s.windowStart) < s.window {
 		return d, false
@@ -120,7 +133,7 @@ func (s *Scaler) Decide(now time.Time, fit func(int) int) (d Decision, ok bool) 
 	ok = ok && !s.windowStart.Before(s.ignoreUntil)
 	overloaded := ok && s.overloaded(r)
 	switch {
-	case overloaded && s.wasOverloaded: // the first such window may include the time before the load rose
+	case overloaded && s.wasOverloaded: // the first overloaded window may include time before the load rose
 		d = s.scaleUp(now, r, fit)
 	case overloaded || !ok || r.behind:
 		s.lowSince = time.Time{}
@@ -129,6 +142,7 @@ func (s *Scaler) Decide(now time.Time, fit func(int) int) (d Decision, ok bool) 
 		d = s.scaleDown(now, r)
 	}
 	if d.To != 0 {
+		// A successful rescale replaces this Scaler, so the pause only delays the retry of one that failed.
 		s.ignoreUntil = now.Add(retryWindows * s.window)
 	}
 	s.windowStart, s.wasOverloaded = now, overloaded
@@ -147,14 +161,17 @@ func (s *Scaler) overloaded(r jobLoad) bool {
 		r.behind && r.arrivalRate+s.catchUpRate(r)/2 > tolerance*r.readRate
 }
 
+// catchUpRate returns the additional rows per second that would clear the backlog within catchUpWindows.
 func (s *Scaler) catchUpRate(r jobLoad) float64 { return r.lag / (catchUpWindows * s.window.Seconds()) }
 
 func (s *Scaler) scaleUp(now time.Time, r jobLoad, fit func(int) int) Decision {
 	slow, load := r.busiest, r.busiest.load()
 	op, waits := slow.slowestOperator(), slow.waited > slow.loaded/2
-	if r.behind && load < halfLoad { // sources fetch outside the turns that count as busy
+	// The job is behind although no subtask is busy. Fetching does not count as busy time, so a source is the limit.
+	if r.behind && load < halfLoad {
 		slow, op, waits = r.furthestBehind, r.furthestBehind.chain.ID, true
 	}
+	// factor is how many times its present rows the job should be able to process.
 	factor := r.arrivalRate / r.readRate / TargetLoad
 	if r.behind {
 		load, factor = 1, max(factor, (r.arrivalRate+s.catchUpRate(r))/r.readRate)
@@ -172,7 +189,8 @@ func (s *Scaler) scaleUp(now time.Time, r jobLoad, fit func(int) int) Decision {
 		return Decision{Reason: fmt.Sprintf("%s is overloaded at the upper bound of %d subtasks", op, s.parallelism)}
 	}
 	to := fit(wanted)
-	if to < min(wanted, s.chainParallelism(r, slow.chain, 1.01)) { // the bottleneck would keep all its rows
+	// A factor just above 1 gives the lowest parallelism that relieves the bottleneck at all.
+	if to < min(wanted, s.chainParallelism(r, slow.chain, 1.01)) {
 		return Decision{Wanted: wanted, Reason: fmt.Sprintf(
 			"%s is overloaded, and the cluster has too few slots: add task managers", op)}
 	}
@@ -202,7 +220,8 @@ func (s *Scaler) whyIndivisible(r jobLoad, slow *meter, op dataflow.OperatorID) 
 	return ""
 }
 
-// whyIneffective says why the last scale-up has not raised the job's capacity, or returns "" if it has.
+// whyIneffective says why the last scale-up has not raised the job's capacity. It returns "" if it has, or if the
+// comparison no longer means anything.
 func (s *Scaler) whyIneffective(now time.Time, capacity float64, op dataflow.OperatorID, waits bool) string {
 	was := s.job.Scaling
 	if s.keptUp || was.Upgraded || was.Down != 0 || !s.remembersScaleUp(now) || s.parallelism <= was.From {
@@ -227,6 +246,8 @@ func (s *Scaler) whyIneffective(now time.Time, capacity float64, op dataflow.Ope
 
 func (s *Scaler) scaleDown(now time.Time, r jobLoad) Decision {
 	needed, memory := s.neededParallelism(r, 1/TargetLoad), s.job.Scaling
+	// A job that waits for an external system looks idle, so the capacity that was measured under overload sets a
+	// floor.
 	if memory.Waited && s.remembersScaleUp(now) {
 		needed = max(needed, roundUp(r.arrivalRate/memory.Capacity*float64(memory.From)/TargetLoad))
 	}
@@ -250,6 +271,7 @@ func (s *Scaler) scaleDown(now time.Time, r jobLoad) Decision {
 		s.downDelay(), r.arrivalRate, 100*r.busiest.load())}
 }
 
+// downDelay returns how long the load must be low before a scale-down.
 func (s *Scaler) downDelay() time.Duration { return downWindows * s.window << s.job.Scaling.Backoff }
 
 func (s *Scaler) remembersScaleUp(now time.Time) bool {
@@ -266,8 +288,9 @@ func (s *Scaler) neededParallelism(r jobLoad, factor float64) (n int) {
 	return n
 }
 
-// chainParallelism returns the parallelism that divides the work of a chain's fullest subtask by a factor, as far as that is
-// possible. For example, 12 partitions on 6 subtasks need 12 subtasks for any factor above 1.
+// chainParallelism returns the parallelism that divides the work of a chain's fullest subtask by a factor, as far as
+// that is possible. Partitions and key groups cannot be split: 12 partitions on 6 subtasks need 12 subtasks for any
+// factor above 1.
 func (s *Scaler) chainParallelism(r jobLoad, c *dataflow.Chain, factor float64) int {
 	units := float64(r.partitions[c])
 	if c.Keyed {
