@@ -9,6 +9,15 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
+// This file lets the commit of a Delta table drive the jobs that read it, so that a chain of jobs need not wait for
+// polls and checkpoint intervals. The Board is the leader's in-memory registry of who writes and who reads each table:
+//
+//	a writer reports version 7  ->  the nodes of all readers get a notice of version 7
+//	a reader reports that it has read up to version 7, with new rows  ->  its job's checkpoint is due
+//
+// Notices are only hints, and correctness never depends on them. Each periodic report of a node repeats what it has
+// written, read and been notified of. So a lost notice is sent again, and a new leader rebuilds the Board from reports.
+
 // A Board knows the tables that the running jobs of a cluster read and write.
 type Board struct {
 	tables    map[string]*table
@@ -20,9 +29,10 @@ func NewBoard() *Board {
 	return &Board{tables: map[string]*table{}, pipelines: map[dataflow.Pipeline]*Pipeline{}}
 }
 
+// A table is one Delta table that running jobs use. It exists while it has a reader or a writer.
 type table struct {
-	announced      control.Announcement
-	writers        map[*placement]int64 // the version that each knows
+	announced      control.Announcement // what the readers were last notified of
+	writers        map[*placement]int64 // the newest version that each knows
 	managerVersion int64                // the newest version that the job manager itself has committed
 	readers        []*reader
 	reports        reports
@@ -36,24 +46,25 @@ type placement struct {
 	writes   map[string]bool
 }
 
+// A reader follows the log of one table. Its TableRead is its last report.
 type reader struct {
 	control.TableRead
 	placement *placement
-	unread    originQueue // announced commits, by version
+	unread    originQueue // the announced commits that it has not read, by version
 	gotRows   bool        // since it last made a checkpoint due
 }
 
-// A Pipeline is the entry of a Board for the jobs of one name.
+// A Pipeline is the Board's entry for the jobs of one name.
 type Pipeline struct {
-	Job dataflow.JobID // that has run last
+	Job dataflow.JobID // the one that has run last
 
 	board      *Board
 	interval   time.Duration
 	placements map[string]*placement // by node
 
 	sources       map[dataflow.OperatorID]*source
-	inputs        map[dataflow.OperatorID][]dataflow.OperatorID // of each operator
-	committedUpTo time.Time                                     // all that was read before is committed
+	inputs        map[dataflow.OperatorID][]dataflow.OperatorID // the inputs of each operator; nil while no attempt runs
+	committedUpTo time.Time                                     // all that was read before this time is committed
 }
 
 // Pipeline returns the entry for a name.
@@ -64,12 +75,12 @@ func (b *Board) Pipeline(name dataflow.Pipeline) *Pipeline {
 	return b.pipelines[name]
 }
 
-// Keep forgets the pipelines that have no running attempt and are not among some.
+// Keep forgets the pipelines that are not in names and have no running attempt.
 func (b *Board) Keep(names map[dataflow.Pipeline]bool) {
 	maps.DeleteFunc(b.pipelines, func(name dataflow.Pipeline, p *Pipeline) bool { return !names[name] && p.inputs == nil })
 }
 
-// Begin says that an attempt runs, with a checkpoint interval that is not 0.
+// Begin registers a running attempt. Its checkpoint interval must not be 0.
 func (p *Pipeline) Begin(job dataflow.JobID, g *dataflow.Graph, interval time.Duration) {
 	p.Job, p.interval, p.inputs = job, interval, map[dataflow.OperatorID][]dataflow.OperatorID{}
 	for _, e := range g.Edges {
@@ -89,16 +100,17 @@ func (p *Pipeline) Begin(job dataflow.JobID, g *dataflow.Graph, interval time.Du
 	}
 }
 
-// End says that the attempt is over. It returns the notices that its tables have lost their writer.
+// End unregisters the attempt. It returns the notices for the readers of the tables that have lost their writer.
 func (p *Pipeline) End(now time.Time) []control.Notice {
 	for _, s := range p.sources {
+		// The next attempt reads the uncommitted input again, so that input keeps its age.
 		*s = source{downSince: earlier(s.pendingSince(), now)}
 	}
 	p.inputs = nil
 	return p.RunsOn(func(string) bool { return false })
 }
 
-// RunsOn forgets the nodes that no longer run a part of the attempt, and returns the notices that follow from that.
+// RunsOn forgets the nodes that no longer run subtasks of the attempt, and returns the resulting notices.
 func (p *Pipeline) RunsOn(runs func(node string) bool) []control.Notice {
 	var out noticeBatch
 	for _, node := range slices.Sorted(maps.Keys(p.placements)) {
@@ -118,8 +130,8 @@ func (p *Pipeline) RunsOn(runs func(node string) bool) []control.Notice {
 	return out
 }
 
-// Update takes what a node says of its tables between Begin and End: all of them in a report, or else those that have
-// changed. due says that the job has read new rows, and should checkpoint now.
+// Update takes a node's report on its tables, between Begin and End. If all is set, it lists all the node's tables, and
+// otherwise only those that have changed. due says that the job has read new rows, and should checkpoint now.
 func (p *Pipeline) Update(
 	now time.Time, from control.To, tables control.Tables, all bool,
 ) (notices []control.Notice, due bool) {
@@ -139,26 +151,29 @@ func (p *Pipeline) Update(
 		pl.handleRead(now, read)
 		p.board.tables[read.Table].repeatReports(pl.readers[read.ID], &out)
 		a := p.board.tables[read.Table].announced
+		// The reader has missed a notice, or its node has never had one.
 		if all && (read.Heard != a || !tables.Noticed) {
 			out.noticeFor(pl).Tables[read.Table] = a
 		}
 	}
 	if !tables.Noticed {
+		// The node gets a first notice even if it reads no table, because that also has the checkpoint interval.
 		out.noticeFor(pl)
 	}
 	return out, p.takeDue(now)
 }
 
-// maxReaderWait is how long a checkpoint waits for a commit that another reader of the job is still reading. One that takes
-// longer has a backlog or polls on its own, and must not delay the other inputs.
+// maxReaderWait is how long a checkpoint waits for a commit that another reader of the job is still reading. A reader
+// that takes longer has a backlog or polls on its own, and must not delay the other inputs.
 const maxReaderWait = 2 * time.Second
 
-// takeDue reports, once, that a reader has new rows and all announced commits, and that no other is about to.
+// takeDue reports whether a checkpoint is due: some reader has new rows and has read all announced commits, and no
+// reader is still reading a recent commit. It reports the same rows only once.
 func (p *Pipeline) takeDue(now time.Time) bool {
 	var done []*reader
 	for _, s := range p.sources {
 		for _, r := range s.readers {
-			if r.Governed() { // rounds make its checkpoints due
+			if r.Governed() { // package rounds decides when this reader needs a checkpoint
 				r.gotRows = false
 				continue
 			}
@@ -176,6 +191,8 @@ func (p *Pipeline) takeDue(now time.Time) bool {
 	return done != nil
 }
 
+// handleWrite takes a sink's newest version. A new commit is queued for each reader, with the time at which its oldest
+// input entered the chain (see lag.go).
 func (pl *placement) handleWrite(now time.Time, w control.TableWrite, out *noticeBatch) {
 	b := pl.pipeline.board
 	t := b.table(w.Table)
@@ -192,10 +209,11 @@ func (pl *placement) handleWrite(now time.Time, w control.TableWrite, out *notic
 	b.announce(w.Table, out)
 }
 
+// handleRead takes the progress of a reader, and registers the reader if it is new.
 func (pl *placement) handleRead(now time.Time, read control.TableRead) {
 	p := pl.pipeline
 	r, s := pl.readers[read.ID], p.sources[read.Source]
-	if r == nil || r.Table != read.Table || r.Source != read.Source { // a new process of the node numbers them anew
+	if r == nil || r.Table != read.Table || r.Source != read.Source { // a restarted process reuses the ids
 		pl.dropReader(read.ID)
 		r = &reader{placement: pl, TableRead: control.TableRead{Changed: -1}}
 		t := p.board.table(read.Table)
@@ -206,7 +224,7 @@ func (pl *placement) handleRead(now time.Time, read control.TableRead) {
 	}
 	origin := r.unread.pop(read.Version)
 	switch {
-	case s == nil || read.Changed <= r.Changed:
+	case s == nil || read.Changed <= r.Changed: // no new rows for a source
 	case read.Governed(): // its rows are in the checkpoint that is being taken
 		s.uncommitted.push(now, earlier(origin, now), 0)
 	default:
@@ -259,7 +277,7 @@ func (b *Board) dropIfUnused(key string) {
 	}
 }
 
-// Announce returns the notices of a commit that no job has made.
+// Announce returns the notices for a commit that no job has made.
 func (b *Board) Announce(key string, version int64) []control.Notice {
 	var out noticeBatch
 	t := b.tables[key]
@@ -270,7 +288,7 @@ func (b *Board) Announce(key string, version int64) []control.Notice {
 	return out
 }
 
-// announce tells the readers of a table what its writers know, if that is new.
+// announce notifies the readers of a table of its newest version and of whether a job writes it, if either has changed.
 func (b *Board) announce(key string, out *noticeBatch) {
 	t := b.tables[key]
 	a := control.Announcement{Version: t.managerVersion}
@@ -286,9 +304,10 @@ func (b *Board) announce(key string, out *noticeBatch) {
 	}
 }
 
-// An noticeBatch collects one notice for each part.
+// A noticeBatch collects at most one notice for each placement.
 type noticeBatch []control.Notice
 
+// noticeFor returns the notice for a placement, and adds it if necessary. The returned copy shares the map Tables.
 func (o *noticeBatch) noticeFor(pl *placement) control.Notice {
 	i := slices.IndexFunc(*o, func(n control.Notice) bool { return n.To == pl.to })
 	if i >= 0 {

@@ -1,8 +1,9 @@
-// Package chain links the jobs that write Delta tables with those that read them. It decides who is told of a commit,
-// when a reader has caught up and should checkpoint, and since when the input of each source has waited for its commit.
+// Package chain links the jobs that write Delta tables with the jobs that read them. It decides who is notified of a
+// commit, and when a reader has caught up and should checkpoint. It also tracks the end-to-end lag of such chains of
+// jobs. It has nothing to do with the chaining of operators.
 //
-// Nodes repeat in their reports which versions they have written, read and heard of. So a lost message is made up for
-// by the next report, and a new leader needs nothing from the old one.
+// Nodes repeat in every report which versions they have written, read and been notified of. So the next report makes up
+// for a lost message, and a new leader needs nothing from the old one.
 //
 // Concurrency: a Board does no I/O and has no clock. It is not safe for concurrent use.
 //

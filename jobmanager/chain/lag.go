@@ -7,24 +7,28 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Input has an origin: the time at which it was first seen at the first source of its chain. It keeps that origin while
-// it waits in a source's backlog, in a job for the next commit, and in a table for the next job:
+// This file tracks the end-to-end lag of a chain of jobs, in processing time. Input has an origin: the time at which it
+// was first seen at the first source of the chain. It keeps that origin while it waits in a source's backlog, in a job
+// for the next commit, and in a table for the next job:
 //
 //	source.backlog --read--> source.uncommitted --commit--> reader.unread --read--> source.uncommitted ...
 //
-// The lag of a dataset is the age of the oldest origin anywhere upstream of it.
+// The lag of a dataset is the age of the oldest origin anywhere upstream of it. Origins are kept per report, not per
+// row, and neighbouring ones are merged into the older one. So merging can only overstate a lag, and only slightly.
 
 // A source holds the origins of the input that a source operator has not read, or its job has not committed.
 type source struct {
 	readers     []*reader   // of a table's log, if it follows one
-	backlog     originQueue // by the number of records at which they are read
-	uncommitted originQueue // by the time at which they were read
+	backlog     originQueue // keyed by the value of read at which the input has been read
+	uncommitted originQueue // keyed by the time at which the input was read
 
-	read      int64     // records, in this attempt
-	lastRows  time.Time // when a reader last finished a version with rows
-	downSince time.Time // the origin of what has arrived while no attempt ran, until one knows whether there is any
-	// unknownSince is when the source first reported neither rows nor a known backlog, as Kafka's does until it has fetched a
-	// record. From then on, down counts only for input that turns up within firstFetch.
+	read     int64     // records, in this attempt
+	lastRows time.Time // when a reader last finished a version with rows
+	// downSince is the origin of any input that has arrived while no attempt ran. It is cleared once the next attempt
+	// knows whether there is such input.
+	downSince time.Time
+	// unknownSince is when the source first reported neither rows nor a known backlog, as a Kafka source does until it
+	// has fetched a record. From then on, downSince counts only for input that appears within firstFetchGrace.
 	unknownSince time.Time
 }
 
@@ -46,6 +50,7 @@ func (s *source) readVersion(now, origin time.Time) {
 	s.uncommitted.push(now, earlier(earlier(origin, s.downSince), now), now.UnixNano())
 }
 
+// pendingSince returns the oldest origin of the source's uncommitted input, or zero.
 func (s *source) pendingSince() time.Time {
 	since := earlier(s.backlog.oldest(), s.uncommitted.oldest())
 	if s.unknownSince.IsZero() {
@@ -57,8 +62,8 @@ func (s *source) pendingSince() time.Time {
 	return since
 }
 
-// Observe takes the number of records that a source has read since the last call, and that of those that are waiting,
-// which is negative if it is not known.
+// Observe takes the number of records that a source has read since the last call, and the number of those that are
+// waiting, which is negative if it is unknown.
 func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waiting int64) {
 	s := p.sources[name]
 	if s == nil {
@@ -70,19 +75,22 @@ func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waitin
 	}
 	origin := s.takeOrigin(now)
 	s.read += read
+	// Without a known backlog, all queued input counts as read.
 	upTo := int64(math.MaxInt64)
 	if waiting > 0 {
 		upTo = s.read
 		s.backlog.push(now, origin, s.read+waiting)
 	}
 	done, readAt := s.backlog.pop(upTo), now
-	if len(s.readers) > 0 && s.readers[0].Governed() { // it reads during a checkpoint, which may be committed already
+	// A source in rounds reads during a checkpoint, which may be committed by now.
+	if len(s.readers) > 0 && s.readers[0].Governed() {
 		if !done.IsZero() && (len(s.uncommitted) > 0 || !s.readers[0].AwaitsRound()) {
 			s.uncommitted.push(now, done, 0)
 		}
 		return
 	}
-	if len(s.readers) > 0 { // they report their rows at once, and a checkpoint may have followed already
+	// Readers of tables report their rows at once, so a checkpoint may already have followed.
+	if len(s.readers) > 0 {
 		readAt = s.lastRows
 	} else if read > 0 {
 		done = earlier(done, origin)
@@ -92,7 +100,7 @@ func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waitin
 	}
 }
 
-// Committed says that the sinks have committed all that was read up to a time.
+// Committed records that the sinks have committed all that was read up to a time.
 func (p *Pipeline) Committed(upTo time.Time) {
 	p.committedUpTo = upTo
 	for _, s := range p.sources {
@@ -131,7 +139,7 @@ func (p *Pipeline) pendingFor(sink dataflow.OperatorID) (since time.Time) {
 	return since
 }
 
-// earlier returns the earlier of two times that are not zero.
+// earlier returns the earlier of two times, ignoring a zero one.
 func earlier(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
@@ -139,7 +147,7 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// A originQueue holds origins until some position is reached.
+// An originQueue holds origins until their input has passed some position, such as a version, a count or a time.
 type originQueue []originEntry
 
 type originEntry struct {
@@ -147,8 +155,8 @@ type originEntry struct {
 	until         int64
 }
 
-// precision is the fraction of a queue's age within which marks are merged. So a queue grows only with the logarithm of
-// its age, and a lag is too high by at most that fraction.
+// precision limits the size of a queue: an entry is merged into the last one if that is younger than 1/precision of the
+// queue's age. So a queue grows only with the logarithm of its age, and a lag is too high by at most that fraction.
 const precision = 64
 
 func (q *originQueue) push(now, origin time.Time, until int64) {
@@ -163,7 +171,7 @@ func (q *originQueue) push(now, origin time.Time, until int64) {
 	*q = append(*q, originEntry{now, origin, until})
 }
 
-// pop removes the marks up to a position, and returns their oldest origin, or zero.
+// pop removes the entries up to a position, and returns their oldest origin, or zero.
 func (q *originQueue) pop(position int64) (origin time.Time) {
 	for len(*q) > 0 && (*q)[0].until <= position {
 		origin, *q = earlier(origin, (*q)[0].origin), (*q)[1:]
@@ -171,4 +179,5 @@ func (q *originQueue) pop(position int64) (origin time.Time) {
 	return origin
 }
 
+// oldest returns the oldest origin, or zero. It pops from a copy of the slice header, so the queue stays unchanged.
 func (q originQueue) oldest() time.Time { return q.pop(math.MaxInt64) }

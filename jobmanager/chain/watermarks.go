@@ -7,14 +7,21 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
+// This file carries watermarks from the jobs that write a table to the jobs that read it. A sink reports its watermark
+// and idleness after each checkpoint, even if it committed nothing. The job manager forwards those reports, so that a
+// reader's event time advances while the table does not change.
+//
+// A reader always gets the whole set: the newest report of each running writer. It reports a digest of the set that it
+// has, and gets the set again if the digest differs. So a lost notice only delays a watermark.
+
 // reports has the newest report of each running writer of a table, for the readers that follow their watermarks.
 type reports struct {
-	from   []*placement
-	all    []progress.Report // notices share it, so it is replaced and never changed
+	from   []*placement      // from[i] has sent all[i]
+	all    []progress.Report // copy-on-write, because notices share it
 	digest uint64
 }
 
-// setReport keeps the report of a sink, which may be nil, and passes it on if it is news to readers.
+// setReport stores the report of a sink, which may be nil, and forwards the set to the readers if it has changed.
 func (t *table) setReport(pl *placement, r *progress.Report, out *noticeBatch) {
 	if r == nil {
 		return
@@ -24,7 +31,7 @@ func (t *table) setReport(pl *placement, r *progress.Report, out *noticeBatch) {
 	t.replaceReports(next, out)
 }
 
-// dropReports forgets the reports of a part that has ended, so that its sinks no longer count as idle.
+// dropReports forgets the reports of a placement that has ended, so that its sinks no longer count as idle.
 func (t *table) dropReports(pl *placement, out *noticeBatch) {
 	t.replaceReports(t.reports.without(func(from *placement, _ *progress.Report) bool { return from == pl }), out)
 }
@@ -49,7 +56,7 @@ func (t *table) replaceReports(next reports, out *noticeBatch) {
 	}
 }
 
-// repeatReports sends the reports to a reader that says that it has others.
+// repeatReports sends the reports again to a reader whose digest differs.
 func (t *table) repeatReports(r *reader, out *noticeBatch) {
 	if r.Timed && r.Digest != t.reports.digest {
 		t.sendReports(r, out)
@@ -58,6 +65,7 @@ func (t *table) repeatReports(r *reader, out *noticeBatch) {
 
 func (t *table) sendReports(r *reader, out *noticeBatch) {
 	to := out.noticeFor(r.placement).To
+	// The notice is modified in the batch, because a copy would not share a new map.
 	n := &(*out)[slices.IndexFunc(*out, func(n control.Notice) bool { return n.To == to })]
 	if n.Progress == nil {
 		n.Progress = map[string][]progress.Report{}
