@@ -8,23 +8,37 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
-// A Board has the rounds of a cluster. It ignores what it is told about a job that SetJobs has not named. The zero
-// value has no jobs.
+// This file is the API of the rounds protocol (docs/rfc/20270101-rounds.md). A diamond is a set of materialized views
+// in which one table reaches a view on several paths. To keep that view from mixing versions of the table, the sources
+// on those paths are governed: they read only up to a target version, which each checkpoint names. A round is one
+// consistent set of such versions.
+//
+//	SetJobs     which views read which tables
+//	SetGate     where a governed source has stopped, and the newest version that it knows
+//	SetResult   which input versions a view has committed
+//	TakeDue     which jobs should checkpoint, so that their sources can read on
+//	Open        the targets for a job's next checkpoint
+//
+// Invariant: the sources of a unit (views of one job that advance together) get all their targets from one round, and
+// their targets never decrease within an attempt. The rounds are only in memory, and losing them only causes a delay.
+
+// A Board has the rounds of a cluster. It ignores calls about a job that SetJobs has not named. The zero value has no
+// jobs.
 type Board struct {
 	jobs    map[dataflow.JobID]*jobState
-	members []dataflow.JobID
-	groups  map[string]*group // by shape
-	changed []*group          // since they last advanced
-	touched map[dataflow.JobID]bool
+	members []dataflow.JobID        // the jobs that are in a diamond, upstream first
+	groups  map[string]*group       // by signature
+	changed []*group                // the groups with new reports since they last advanced
+	touched map[dataflow.JobID]bool // the jobs that TakeDue must look at
 }
 
 type jobState struct {
 	units     []*unit
-	uncovered []string
-	final     bool
+	uncovered []string                   // the views whose diamonds are left out, because they are cyclic
+	final     bool                       // as Job.Final
 	results   map[string]progress.Report // by sink; they stay true when the attempt ends
 
-	// Of the attempt.
+	// The remaining fields describe the current attempt.
 	running     bool
 	targets     progress.Targets         // of its newest epoch
 	gates       map[string]progress.Gate // by source
@@ -45,7 +59,8 @@ func (j *jobState) position(source string) (at progress.Version) {
 	return at
 }
 
-// Governed returns the targets with which an attempt of a job is deployed.
+// Governed returns the targets with which an attempt of a job is deployed: a zero target for each governed source,
+// which makes it wait where it is.
 func (b *Board) Governed(id dataflow.JobID) progress.Targets {
 	j := b.jobs[id]
 	if j != nil {
@@ -60,7 +75,7 @@ func Governed(jobs []Job, id dataflow.JobID) progress.Targets {
 	return repeatTargets(slices.DeleteFunc(units, func(u *unit) bool { return u.job != id }), nil)
 }
 
-// repeatTargets returns the last targets of the sources of some units, or nil if they have no sources.
+// repeatTargets returns the targets in last for the governed sources of some units, or nil if they have no such source.
 func repeatTargets(units []*unit, last progress.Targets) (targets progress.Targets) {
 	for _, u := range units {
 		for _, s := range u.sources {
@@ -120,7 +135,7 @@ func (b *Board) inputJobs(id dataflow.JobID) (inputs []dataflow.JobID) {
 	return inputs
 }
 
-// markChanged notes that the rounds of a job have to advance.
+// markChanged notes that the groups of a job must advance.
 func (b *Board) markChanged(id dataflow.JobID) {
 	b.touched[id] = true
 	for _, u := range b.jobs[id].units {
@@ -140,7 +155,8 @@ func (b *Board) advance() {
 	b.changed = nil
 }
 
-// SetAttempt says that an attempt has ended, or that one runs, which has some targets in the log.
+// SetAttempt records that a job's attempt runs or has ended. logged are the targets of its newest epoch in the Raft
+// log.
 func (b *Board) SetAttempt(id dataflow.JobID, runs bool, logged progress.Targets) {
 	j := b.jobs[id]
 	if j != nil {
@@ -171,10 +187,12 @@ func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report
 	}
 	if have, ok := j.results[sink]; ok && have.Table == result.Table {
 		if result.Inputs == nil && result.Version == have.Version {
+			// A report without inputs must not erase those that are known for the same version.
 			result.Inputs, result.Reflects = have.Inputs, have.Reflects
 		}
 		result.Version = max(result.Version, have.Version)
 		same := result.Epoch == have.Epoch && result.Version == have.Version && maps.Equal(result.Inputs, have.Inputs)
+		// Results arrive from reports and from reading the table, so an older one may come late.
 		if same || result.Epoch < have.Epoch {
 			return
 		}
@@ -183,11 +201,11 @@ func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report
 	b.markChanged(id)
 }
 
-// maxTaken is how many checkpoints of a job can be without a result: one that is pending, and three complete ones.
+// maxTaken is how many checkpoints of a job can lack a result: one that is pending, and three that await their commit.
 const maxTaken = 4
 
-// Open returns the targets for the next epoch of a running attempt, or nil if rounds govern none of its sources.
-// A retry keeps them, so that a backlog which has made a checkpoint time out does not grow.
+// Open returns the targets for the next epoch of a running attempt, or nil if rounds govern none of its sources. A
+// retry repeats the last targets, so that a backlog which has made a checkpoint time out does not grow.
 func (b *Board) Open(id dataflow.JobID, retry bool) progress.Targets {
 	j := b.jobs[id]
 	if j == nil {
@@ -223,6 +241,7 @@ func (j *jobState) governs(name string) bool {
 
 // needsCheckpoint reports whether a checkpoint would let a source read on.
 func (j *jobState) needsCheckpoint() bool {
+	// A source that is no longer governed still waits at its gate, until an epoch without a target releases it.
 	for source := range j.gates {
 		if !j.governs(source) {
 			return true
@@ -251,7 +270,8 @@ func (b *Board) TakeDue() (due []dataflow.JobID) {
 // Notified reports whether TakeDue has returned a job since its last epoch was opened.
 func (b *Board) Notified(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].notified }
 
-// Short reports whether the newest epoch of a job may have left rows unread that wait for no other job.
+// Short reports whether the newest epoch of a job may have left rows unread that it could read without waiting for
+// another job.
 func (b *Board) Short(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].maybeBehind }
 
 // Outside reports whether a job is in no diamond.

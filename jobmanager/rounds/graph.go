@@ -7,6 +7,20 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
+// This file finds the diamonds among the materialized views of all jobs, and divides them into units. A diamond is two
+// disjoint paths from a view upstream to one table or job, which is called the fork:
+//
+//	table t ---> view a ---> view c     c reads t both directly and through a,
+//	   |                       ^        so it could mix two versions of t
+//	   +-----------------------+
+//
+// The sources on such paths are governed: they advance only in rounds (docs/rfc/20270101-rounds.md). All other sources
+// read freely. A unit is the views of one job that share a governed source or lie in one diamond, so that they must
+// advance together.
+//
+// Invariant: the units form no cycle, or their checkpoints would wait for each other forever. A diamond that would
+// close a cycle is left out, and reported as uncovered.
+
 // A Job is the newest job of a pipeline. If two have a view in the same table, the later one in a list writes it.
 type Job struct {
 	ID    dataflow.JobID
@@ -15,13 +29,13 @@ type Job struct {
 	Final bool
 }
 
-// A View is the sink of a materialized view. Tables have any names that are unique in the cluster.
+// A View is the sink of a materialized view. A table may have any name that is unique in the cluster.
 type View struct {
 	Sink     string
 	Table    string
-	Sources  map[string]string // the table of each source upstream of it that follows one version by version
-	Staged   bool              // it does not write Table yet
-	Eventual bool              // it has opted out
+	Sources  map[string]string // by source upstream of it: the table that it follows version by version
+	Staged   bool              // it is being rebuilt, and does not write Table yet
+	Eventual bool              // it has opted out of rounds
 }
 
 // A node is a view, a source, a job, or a table that is no view. Edges lead upstream.
@@ -35,7 +49,8 @@ type node struct {
 	writer *node   // the job of a view
 }
 
-// buildGraph returns the views that may close a diamond.
+// buildGraph links views to their sources and those to their tables. It returns the views with several sources, which
+// may close a diamond.
 func buildGraph(jobs []Job) (joins []*node) {
 	var sources []*node
 	tables := map[string]*node{}
@@ -78,8 +93,10 @@ type link [2]*node
 
 // diamondLinks returns the links of all diamonds that a view closes.
 //
-// A node is a fork if two disjoint paths lead to it, which is if nothing but the view dominates it. That is so if its
-// predecessors have different branches, where the branch of a node is its first dominator after the view.
+// A node is a fork if two disjoint paths lead to it from the view, which means that only the view dominates it. The
+// first pass, in topological order, gives each node a branch: its first dominator after the view. A node is a fork if
+// its predecessors have different branches. The second pass, from the tables down, links each view to its governed
+// sources, and to the other views that reach a fork through the same node.
 func diamondLinks(join *node) (links []link) {
 	upstream := func(n *node) []*node {
 		if n == join || n.writer == nil {
@@ -131,6 +148,7 @@ func findUnits(jobs []Job) (units []*unit, uncovered []*node) {
 	if !cyclic {
 		return all, nil
 	}
+	// Add the diamonds one at a time, and leave out each one that closes a cycle.
 	links = nil
 	for _, join := range joins {
 		more := append(links, diamondLinks(join)...)
@@ -144,6 +162,7 @@ func findUnits(jobs []Job) (units []*unit, uncovered []*node) {
 	return units, uncovered
 }
 
+// unitsOf merges linked nodes into units, connects each unit to those that it reads, and sorts them upstream first.
 func unitsOf(links []link) (units []*unit, cyclic bool) {
 	sets, byRoot := unionFind[*node]{}, map[*node]*unit{}
 	for _, l := range links {
@@ -164,6 +183,7 @@ func unitsOf(links []link) (units []*unit, cyclic bool) {
 		}
 		table := s.inputs[0]
 		if byRoot[sets.find(table)] == nil {
+			// No unit writes this table, so it is a shared table, which is a unit of its own.
 			byRoot[table] = &unit{table: s.table}
 		}
 		reader, writer := byRoot[sets.find(s)], byRoot[sets.find(table)]
@@ -179,7 +199,7 @@ func unitsOf(links []link) (units []*unit, cyclic bool) {
 	return postorder(units, inputsOf)
 }
 
-// postorder returns all that can be reached from some roots, each after what it leads to.
+// postorder returns all that can be reached from some roots, each after what it leads to, and whether there is a cycle.
 func postorder[T comparable](roots []T, next func(T) []T) (order []T, cyclic bool) {
 	done := map[T]bool{}
 	var visit func([]T)
@@ -199,7 +219,7 @@ func postorder[T comparable](roots []T, next func(T) []T) (order []T, cyclic boo
 	return order, cyclic
 }
 
-// A unionFind is a union-find structure. It has the parent of each element that has one.
+// A unionFind holds disjoint sets. It maps each element to its parent, and has no entry for a root.
 type unionFind[T comparable] map[T]T
 
 func (p unionFind[T]) find(x T) T {

@@ -9,13 +9,26 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
+// This file advances the rounds of one group of connected units (docs/rfc/20270101-rounds.md). A unit is a shared input
+// table, or some materialized views of one job that advance together. A round is a consistent cut through the group:
+//
+//	round 4:  table t at version 17,  view a at version 9 (from t@17),  view c not finished yet
+//
+// A unit finishes a round when it has committed exactly the round's versions of its inputs. Its own tables then enter
+// the round. A new round begins when a unit has a newer version than it has in the newest round.
+//
+// Invariants:
+//   - A round has at most one version of each table, and that entry never changes.
+//   - Each unit finishes rounds in increasing order, but may skip some.
+//   - Only a few rounds per unit are kept, however long a job is stopped.
+
 // A group is the units that are connected through their tables, with their rounds.
 type group struct {
 	units  []*unit  // each after those that it reads
 	rounds []*round // oldest first; never empty
 }
 
-// groupsOf divides units, which are in the order of findUnits.
+// groupsOf divides units into connected groups. The units must be sorted upstream first.
 func groupsOf(units []*unit) (groups []*group) {
 	sets := unionFind[*unit]{}
 	for _, u := range units {
@@ -37,7 +50,8 @@ func groupsOf(units []*unit) (groups []*group) {
 	return groups
 }
 
-// signature returns a text that is equal for groups of the same units.
+// signature returns a text that is equal for groups of the same units, so that a group can survive a change of the
+// graph.
 func (g *group) signature() string {
 	var lines []string
 	for _, u := range g.units {
@@ -64,6 +78,7 @@ func (g *group) advance() {
 	if slices.ContainsFunc(g.units, g.needsNewRound) {
 		g.rounds = append(g.rounds, newRound(g.newest().number+1))
 	}
+	// The units are sorted upstream first, so one pass carries a round through the whole group.
 	for _, u := range g.units {
 		for _, r := range g.rounds {
 			if !r.after(u.finished) {
@@ -80,8 +95,8 @@ func (g *group) advance() {
 	g.dropUnused()
 }
 
-// restoreRound adds the round at which a stopped unit stands, if its shared tables had moved on before this group
-// began, as after a leader change. Readers that are further behind can then still catch up with it.
+// restoreRound adds the round at which the unit of a stopped job stands, if its shared tables had moved on before this
+// group was created, as after a leader change. Readers that are further behind can then still catch up with it.
 func (g *group) restoreRound(u *unit) {
 	if u.finished != nil || u.state == nil || u.state.running || u.outputs == nil {
 		return
@@ -103,7 +118,8 @@ func (g *group) restoreRound(u *unit) {
 	}
 }
 
-// findNewestVersions asks the readers of the shared tables. Only a running one can tell that a table was replaced.
+// findNewestVersions updates the newest version of each shared table from what its readers report. Only a running
+// reader can tell that a table was replaced.
 func (g *group) findNewestVersions() {
 	for _, u := range g.units {
 		for _, s := range u.sources {
@@ -137,7 +153,7 @@ func (g *group) needsNewRound(u *unit) bool {
 	return false
 }
 
-// dropUnused keeps a few rounds for each unit, however long another one is stopped.
+// dropUnused keeps only the newest round, and those that a unit has last finished, pinned or taken, or could take next.
 func (g *group) dropUnused() {
 	used := map[*round]bool{g.newest(): true}
 	for _, u := range g.units {

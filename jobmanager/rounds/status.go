@@ -6,10 +6,16 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
+// This file explains to users how rounds affect a job: which upstream jobs it is waiting for, and where its views may
+// be inconsistent. A round is a consistent set of table versions that the jobs of a diamond process in turn (see
+// group.go). The code only reads the Board.
+//
+// It names the jobs that cause a wait. A running job that itself only waits for others is left out.
+
 // A Status says how rounds affect one job.
 type Status struct {
-	Waits     []Input  // that owe the newest round, unless they run and only wait for others
-	Final     []Input  // that no longer follow the shared tables
+	Waits     []Input  // they have not finished the newest round, and do not just wait for others
+	Final     []Input  // they were cancelled or drained, and no longer follow the shared tables
 	Uncovered []string // the job's views whose diamonds are left out, because jobs read each other
 }
 
@@ -42,7 +48,7 @@ func (b *Board) Status(id dataflow.JobID) (s Status) {
 	return s
 }
 
-// inputFrom describes a feeder of u.
+// inputFrom describes f, a unit upstream of u, with the source of u that it leads to.
 func (u *unit) inputFrom(f *unit) Input {
 	via := u.inputs[slices.IndexFunc(u.inputs, func(in *unit) bool { return in == f || slices.Contains(in.upstream, f) })]
 	reads := func(s source) bool {

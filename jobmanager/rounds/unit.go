@@ -7,10 +7,21 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
-// A unit is some views of one job that advance together, or a shared table, of which every version will do.
+// This file has the rules by which one unit chooses and finishes rounds (docs/rfc/20270101-rounds.md). A unit is a
+// shared input table, or some materialized views of one job that advance together. A round names one version of each
+// table, such that no view mixes two versions of a table upstream.
+//
+//   - A round is ready for a unit when all the unit's inputs have finished it.
+//   - A checkpoint takes the newest ready round that none of the unit's sources has passed. Sources never go back.
+//   - The unit finishes a round when its committed result has exactly the round's versions as inputs.
+//
+// Units may skip rounds, so two inputs of a unit might never finish the same one. A unit with several inputs therefore
+// pins a round, and no unit upstream of it takes a later round before it has finished the pinned one.
+
+// A unit is some views of one job that advance together, or a shared table, any version of which may enter a round.
 type unit struct {
-	table  string // of a shared table
-	newest progress.Version
+	table  string           // of a shared table
+	newest progress.Version // likewise
 
 	job     dataflow.JobID
 	state   *jobState // nil for a shared table
@@ -22,16 +33,16 @@ type unit struct {
 	upstream   []*unit // all units upstream of it
 	downstream []*unit // all units downstream of it
 
-	finished *round   // the newest
-	taken    []*round // by its last checkpoints, whose results may be yet to come
-	pin      *round   // that its feeders must not skip
+	finished *round   // the newest round that it has finished
+	taken    []*round // the rounds of its last checkpoints, whose results may still arrive
+	pin      *round   // the round that the units upstream must not skip
 }
 
 type source struct{ name, table string }
 
 func inputsOf(u *unit) []*unit { return u.inputs }
 
-// A round has the versions of the tables of those units that have finished it. An entry never changes.
+// A round has the table versions of the units that have finished it. An entry never changes.
 type round struct {
 	number   int
 	versions map[string]progress.Target
@@ -56,9 +67,11 @@ func (u *unit) resultsFor(r *round) (map[string]progress.Target, bool) {
 	all := map[string]progress.Target{}
 	for _, v := range u.outputs {
 		result, ok := u.state.results[v.Sink]
+		// All views of the unit must have a result of the same checkpoint.
 		if !ok || result.Epoch != u.state.results[u.outputs[0].Sink].Epoch {
 			return nil, false
 		}
+		// reflects collects the version of each table upstream that the view corresponds to.
 		reflects := map[string]int64{}
 		for id, versions := range result.Reflects {
 			if versions.Min == versions.Max {
@@ -72,7 +85,7 @@ func (u *unit) resultsFor(r *round) (map[string]progress.Target, bool) {
 			}
 			have, want := result.Inputs[s.name], r.versions[s.table]
 			if have != want.Version {
-				if u.state.final && !have.Includes(want.Version) { // it will never get there
+				if u.state.final && !have.Includes(want.Version) { // a job that cannot resume will never get there
 					continue
 				}
 				return nil, false
@@ -88,7 +101,7 @@ func (u *unit) resultsFor(r *round) (map[string]progress.Target, bool) {
 	return all, true
 }
 
-// hasPassed reports whether a source of u is known to be beyond its version in a round.
+// hasPassed reports whether the position or the target of a source of u is known to be beyond its version in a round.
 func (u *unit) hasPassed(r *round) bool {
 	return slices.ContainsFunc(u.sources, func(s source) bool {
 		want, known := r.versions[s.table]
@@ -117,7 +130,7 @@ func (u *unit) nextRound() *round {
 	return u.newestReady(u.downstream)
 }
 
-// newestReady returns the newest round that u can take without skipping the pin of one of some readers, or nil.
+// newestReady returns the newest round that u can take without skipping a round that one of readers has pinned, or nil.
 func (u *unit) newestReady(readers []*unit) *round {
 	for _, r := range slices.Backward(u.group.rounds) {
 		skipsPin := func(reader *unit) bool { return reader.pin != nil && !reader.pin.finished[u] && r.after(reader.pin) }
@@ -128,14 +141,15 @@ func (u *unit) newestReady(readers []*unit) *round {
 	return nil
 }
 
-// canAwait reports whether a round is not ready for u, and can still become so.
+// canAwait reports whether a round is not ready for u yet, and can still become so.
 func (u *unit) canAwait(r *round) bool {
 	return !u.isReady(r) && !slices.ContainsFunc(u.upstream, func(f *unit) bool {
 		return !r.finished[f] && (!r.after(f.finished) || f.hasPassed(r))
 	})
 }
 
-// movePin pins the newest round that u can wait for without wasting what its feeders have done for the pinned one.
+// movePin releases a pin that is no longer needed. It then pins the newest round that u can wait for without wasting
+// the work that upstream units have done for the pinned one.
 func (u *unit) movePin() {
 	wanted := len(u.inputs) > 1 && u.state.running
 	if u.pin != nil && !(wanted && u.canAwait(u.pin)) {
