@@ -13,12 +13,24 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file detects a job's conditions: health problems that last, although the job does not fail. The job manager
+// derives them from the counters in the task managers' reports, and shows them in the job's status.
+//
+//	RetractionsDropped  an operator has dropped updates or deletes of rows that are not in its state
+//	Blocked             an external system does not answer, or commits fail
+//	RecordsRejected     an operator rejects every record
+//	Behind              a source has more left to read than it read in the last window
+//
+// Each condition has an onset, the time since which it has held without a break. Conditions that derive from counters
+// are shown only after they have lasted for a while, so that a burst or a late report raises no false alarm. All of
+// this is in the leader's memory, and a new leader starts over.
+
 // ConditionKinds returns all kinds, causes before their likely effects.
 func ConditionKinds() []ConditionKind {
 	return []ConditionKind{RetractionsDropped, Blocked, RecordsRejected, Behind}
 }
 
-// markConditions sets InTrouble by where Trouble came from.
+// markConditions sets InTrouble for the conditions that Info.Trouble already describes.
 func markConditions(i *Info) {
 	for n, c := range i.Conditions {
 		sameOrigin := i.Hints.OfSources
@@ -38,11 +50,12 @@ func describeConditions(all []Condition) string {
 }
 
 const (
-	// confirmAfter gives all task managers time to report before counters are believed.
+	// confirmAfter gives all task managers time to report before a sum of counters is trusted.
 	confirmAfter = 3 * time.Second
 
-	// An operator rejects everything after rejectedRun records in a row, or rejectedFirst if it never accepted one. One
-	// accepted record in rejectedSlack does not end a run, because a report may span its beginning.
+	// An operator rejects everything after rejectedStreak records in a row, or rejectedFirst if it has never accepted
+	// one. One accepted record per rejectedSlack rejected ones does not end a streak, because a report may span its
+	// beginning.
 	rejectedStreak, rejectedFirst, rejectedSlack = 10, 3, 20
 
 	// A source is behind if it had a backlog throughout a window, and has more left than it read in that window. The
@@ -54,14 +67,14 @@ const (
 	ConditionsKnownAfter = longWindow + shortWindow
 )
 
-// A conditionMonitor derives the conditions of one job. It does no I/O, and the lock of its view guards it.
+// A conditionMonitor derives the conditions of one job. It does no I/O, and the lock of its statusView guards it.
 type conditionMonitor struct {
 	began     time.Time
 	operators map[dataflow.OperatorID]*operatorHistory
 	commits   onset
 }
 
-// An onset is the time from which something has been true, or zero.
+// An onset is the time since which something has been true, or zero while it is false.
 type onset struct{ time.Time }
 
 func (o *onset) set(holds bool, now time.Time) {
@@ -81,25 +94,26 @@ type operatorHistory struct {
 	gauges
 	rejections rejections
 	backlog    backlog
-	committed  dataflow.Epoch // the newest finished one at the last report
+	committed  dataflow.Epoch // the newest committed epoch at the last report
 
 	droppingRetractions, blocked, rejecting, behind onset
 }
 
-// gauges are the sums of the newest reports of an operator's subtasks.
+// gauges are the sums over the newest reports of an operator's subtasks.
 type gauges struct {
-	lag, unmatched, early int64
-	externalWait          string
-	aligning, lagKnown    bool
+	lag, unmatched, early int64  // unmatched and early count retractions
+	externalWait          string // the external system that it waits for
+	aligning, lagKnown    bool   // aligning: paused by watermark alignment
 	awaitsRound           bool
 }
 
-// recordCounts counts the records that an operator has processed, and those that it has rejected.
+// recordCounts are the records that an operator has processed, and those that it has rejected.
 type recordCounts struct{ processed, rejected int64 }
 
 func recordCountsOf(r *control.OperatorReport) recordCounts {
 	f := recordCounts{r.In, r.Counts[spi.RejectedRecords] + r.Counts["unparsed_records_total"]}
 	_, calls := r.Counts["calls_started_total"]
+	// An operator with asynchronous calls has processed a record only when its call has finished.
 	if calls {
 		f.processed = r.Counts["calls_finished_total"]
 	}
@@ -180,8 +194,8 @@ func (v *statusView) updateConditions(g *dataflow.Graph, node string, now time.T
 	}
 }
 
-// noteSkippedCheckpoint takes note of Coordinator.IdleAsOf. A skipped checkpoint counts as a commit, or else the last rows of a sink
-// would never count as accepted. v.mu is held.
+// noteSkippedCheckpoint takes Coordinator.IdleAsOf. A checkpoint that an idle job skips counts as a commit, or else the
+// last rows of a sink would never count as accepted. v.mu is held.
 func (v *statusView) noteSkippedCheckpoint(asOf, now time.Time) {
 	if asOf.After(v.idleAsOf) {
 		for _, h := range v.monitor.operators {
@@ -192,7 +206,8 @@ func (v *statusView) noteSkippedCheckpoint(asOf, now time.Time) {
 }
 
 func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f recordCounts, now time.Time) {
-	// While rows keep arriving after their retractions, those that are missing may be on their way too.
+	// An early retraction is one whose row has arrived after it. While their number grows, the rows of the other
+	// unmatched retractions may still be on their way too.
 	h.droppingRetractions.set(g.unmatched > g.early && g.early <= h.early, now)
 	h.blocked.set(g.externalWait != "", now)
 	h.gauges = g
@@ -200,7 +215,7 @@ func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f recordCounts
 		return
 	}
 	lag := model.LagInRecords(op.Connector, g.lag)
-	if g.aligning || op.Connector.Kind == "gen" { // it waits on purpose, or its records do not exist yet
+	if g.aligning || op.Connector.Kind == "gen" { // it waits on purpose, or generates its records on demand
 		lag = 0
 	}
 	if g.awaitsRound { // it has caught up with what it may read
@@ -209,7 +224,7 @@ func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f recordCounts
 	h.behind.set(h.backlog.add(lag, f.processed+f.rejected, now), now)
 }
 
-// conditions returns those of a job in the order of ConditionKinds. v.mu is held.
+// conditions returns the job's present conditions, in the order of ConditionKinds. v.mu is held.
 func (v *statusView) conditions(g *dataflow.Graph, running bool, now time.Time) (all []Condition) {
 	if running && v.commitTrouble && !v.monitor.commits.IsZero() {
 		all = append(all, Condition{Kind: Blocked, Since: v.monitor.commits.UTC(), Text: v.trouble})
@@ -248,7 +263,7 @@ func sortConditions(all []Condition) []Condition {
 // rejections counts the records that an operator has rejected since it last accepted one.
 type rejections struct {
 	streak     int64
-	accepted   bool // ever
+	accepted   bool // it has accepted a record at some time
 	rejectsAll bool // the last result of add
 
 	// A sink may reject a row as late as its commit, so its rows count as accepted only two checkpoints later.
@@ -256,7 +271,8 @@ type rejections struct {
 	confirmedNext int64 // those of them that are accepted at the next commit
 }
 
-// add reports whether the operator rejects everything.
+// add takes the counts since the last report, and whether a checkpoint was committed since. It reports whether the
+// operator rejects everything.
 func (r *rejections) add(kind dataflow.OpKind, f recordCounts, committed bool) bool {
 	accepted := f.processed - f.rejected
 	switch kind {
@@ -276,6 +292,7 @@ func (r *rejections) add(kind dataflow.OpKind, f recordCounts, committed bool) b
 		r.streak, r.accepted = 0, true
 	}
 	long := r.streak >= rejectedStreak || r.streak >= rejectedFirst && !r.accepted
+	// The condition does not begin while a sink has many rows that may yet be accepted.
 	r.rejectsAll = long && (r.rejectsAll || r.unconfirmed*rejectedSlack <= r.streak)
 	return r.rejectsAll
 }
@@ -285,7 +302,7 @@ type backlog struct {
 	lag, read       int64
 	peak            int64 // the largest lag
 	nonEmpty, large onset
-	samples         []readSample // one a second, back to longWindow
+	samples         []readSample // one per second, for the last longWindow
 }
 
 type readSample struct {
@@ -307,6 +324,7 @@ func (b *backlog) add(lag, read int64, now time.Time) bool {
 	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.nonEmpty, longWindow, now)
 }
 
+// exceeds reports whether a backlog has lasted for a window, and is larger than what the source read in that window.
 func (b *backlog) exceeds(since onset, window time.Duration, now time.Time) bool {
 	first := slices.IndexFunc(b.samples, func(p readSample) bool { return now.Sub(p.at) <= window })
 	return since.lasted(window, now) && b.lag > b.read-b.samples[first].read

@@ -23,6 +23,19 @@ import (
 	"github.com/weirstream/weir/jobmanager/rounds"
 )
 
+// This file connects the job manager with package rounds. A diamond is a set of materialized views in which one table
+// reaches a view on several paths. Its jobs checkpoint in rounds, at agreed versions of their input tables, so that no
+// view mixes two versions of one table (docs/rfc/20270101-rounds.md).
+//
+// The code here builds the graph of views from the Raft log, and asks a job for a checkpoint when its next round is
+// ready. For a view that no running attempt reports on, it reads the result from the view's table, so that a stopped
+// job or a new leader does not block the view's readers. diamonds_hook.go feeds in the events of running jobs.
+//
+// Invariants:
+//   - Every change to the board goes through update, so a checkpoint that becomes due is always requested.
+//   - Rounds are off while any job manager or task manager is too old for them.
+//   - Tables are never read while the lock is held.
+
 // Views is what rounds need to know of the connectors of materialized views. Its methods are called concurrently.
 type Views interface {
 	// Describe returns the views of a graph, without I/O.
@@ -32,24 +45,24 @@ type Views interface {
 	Stored(ctx context.Context, j *fsm.Job, sink dataflow.OperatorID, of []dataflow.CommitHandle) (*progress.Report, error)
 }
 
-// diamonds is the rounds.Board that all drivers share, with the graph that it has from the log.
+// diamonds is the rounds.Board that all drivers share, with the graph of views from the Raft log.
 type diamonds struct {
 	m           *Manager
-	leaderSince time.Time // to lead
+	leaderSince time.Time
 
-	mu        sync.Mutex // guards the rest, and comes before the lock of the replica
+	mu        sync.Mutex // guards the fields below, and is taken before the lock of the Replica
 	board     rounds.Board
-	enabled   bool
-	jobs      []rounds.Job
+	enabled   bool         // the result of supported when the graph was loaded
+	jobs      []rounds.Job // as the board has them
 	described map[dataflow.JobID]jobViews
 	running   map[dataflow.JobID]*driver
-	reading   bool // the goroutine of wantStored is running
-	readAgain bool
+	reading   bool // the goroutine of scheduleViewReads is running
+	readAgain bool // it must do another pass
 }
 
-// A jobViews has the views of a job, without those that were dropped after it ended.
+// jobViews has the views of a job, except those that were dropped after it ended.
 type jobViews struct {
-	graphID *dataflow.Operator // the first of its graph, which is replaced and never changed
+	graphID *dataflow.Operator // its first operator: graphs are immutable, so the address identifies one
 	views   []rounds.View
 }
 
@@ -63,14 +76,14 @@ func (s *diamonds) update(f func()) {
 	}
 }
 
-// supported reports whether all processes of the cluster know rounds.
+// supported reports whether all processes of the cluster support rounds.
 func (s *diamonds) supported() bool {
 	nodes, level := s.m.members.Load(), s.m.opts.Level
 	older := nodes != nil && slices.ContainsFunc(*nodes, func(n job.Node) bool { return n.NoRounds })
 	return !older && (level == nil || level() >= control.Rounds) && !failpoint.Off(failpoint.Rounds)
 }
 
-// newestJobs returns the newest job of each pipeline: first those that have ended, in that order.
+// newestJobs returns the newest job of each pipeline. Ended jobs come first, in the order in which they ended.
 func newestJobs(all []*fsm.Job) []*fsm.Job {
 	end := func(j *fsm.Job) int {
 		if j.Phase.Terminal() {
@@ -89,8 +102,9 @@ func newestJobs(all []*fsm.Job) []*fsm.Job {
 // isFinal reports whether a job has ended in a way from which it cannot resume.
 func isFinal(j *fsm.Job) bool { return j.Phase == fsm.Canceled || j.Phase == fsm.Finished && j.Drain }
 
-// describe returns the views of a graph of a job. Tasks that run their jobs in turns would never meet at one version,
-// and would hold their readers back between their runs, so they take no part. Neither do the jobs of scripts.
+// describe returns the views in a graph of a job, or nil if the job takes no part in rounds. The jobs of DAG tasks run
+// one after another, so they would never meet at one version, and would block their readers between runs. Jobs with a
+// lease, which belong to scripts, are left out too.
 func (s *diamonds) describe(j *fsm.Job, g *dataflow.Graph) []rounds.View {
 	if j == nil || j.UntilIdle || j.Options.Lease != 0 {
 		return nil
@@ -119,7 +133,7 @@ func (s *diamonds) loadGraph() {
 		case len(d.views) == 0:
 		case s.enabled:
 			jobs = append(jobs, rounds.Job{ID: j.ID, Views: d.views, Final: isFinal(j)})
-		default: // the board still has to know its attempt
+		default: // rounds are off, but the board must still track the job's attempt
 			jobs = append(jobs, rounds.Job{ID: j.ID})
 		}
 	}
@@ -129,7 +143,8 @@ func (s *diamonds) loadGraph() {
 	}
 }
 
-// deployTargets returns the targets of a deployment. The log does not have its graph yet if it is a head start.
+// deployTargets returns the initial targets for a deployment, which name its governed sources. The graph of a standby
+// attempt is not in the log yet, so its diamonds are computed separately.
 func (s *diamonds) deployTargets(d *control.Deploy) (targets progress.Targets) {
 	g := &d.Plan.Graph
 	s.update(func() {
@@ -151,7 +166,8 @@ const (
 	viewReadRetry   = 30 * time.Second // after a failure
 )
 
-// scheduleViewReads has the tables read of those views whose results no attempt reports. mu is held.
+// scheduleViewReads reads, in the background, the tables of the views whose results no running attempt reports. Calls
+// during a pass cause one more pass. mu is held.
 func (s *diamonds) scheduleViewReads() {
 	s.readAgain = true
 	if s.reading {
@@ -171,7 +187,7 @@ func (s *diamonds) scheduleViewReads() {
 	})
 }
 
-// readStoredViews reads those views once, and reports whether it could.
+// readStoredViews does one such pass, and reports whether it had no error.
 func (s *diamonds) readStoredViews(ctx context.Context) (ok bool) {
 	wanted := map[dataflow.JobID][]string{}
 	s.update(func() {
@@ -201,6 +217,7 @@ func (s *diamonds) readViews(ctx context.Context, id dataflow.JobID, sinks []str
 	p := cmp.Or(s.m.machine.pipeline(j.Pipeline), new(fsm.Pipeline))
 	ref := p.RestoreRef(j, nil)
 	var handles map[dataflow.OperatorID][]dataflow.CommitHandle
+	// Only the newest checkpoint describes the views. Without it, a live job will report its results itself.
 	if ref != nil && ref.Epoch == p.Completed && j.Phase != fsm.Canceled {
 		m, err := s.m.objects().Load(ctx, *ref)
 		if err != nil {
@@ -233,7 +250,7 @@ func (s *diamonds) dropView(id dataflow.JobID, sink string) {
 	s.loadGraph()
 }
 
-// isNewest reports whether no later epoch is complete, so that no sink can have committed one.
+// isNewest reports whether epoch is the newest completed one, so that no sink can have committed a later one.
 func (s *diamonds) isNewest(name dataflow.Pipeline, epoch uint64) bool {
 	p := s.m.machine.pipeline(name)
 	return p != nil && uint64(p.Completed) == epoch
@@ -245,13 +262,14 @@ func (m *Manager) InDiamonds() (ids []dataflow.JobID) {
 	return ids
 }
 
+// governs reports whether rounds govern any source of a job.
 func (s *diamonds) governs(id dataflow.JobID) (governs bool) {
 	s.update(func() { governs = s.board.Governed(id) != nil })
 	return governs
 }
 
-// catchUp takes the checkpoints that let a job read all that its inputs have finished. That is one, unless a pinned
-// round comes first, or the sources have yet to report where they stand. It waits for no other job.
+// catchUp takes the checkpoints that let a job read everything that its inputs have finished. One suffices, unless a
+// pinned round comes first or the sources have yet to report their positions. It waits for no other job.
 func (s *diamonds) catchUp(ctx context.Context, id dataflow.JobID) (checkpoint.Ref, error) {
 	const maxCheckpoints, maxPauses, pause = 3, 100, 50 * time.Millisecond
 	for taken := 1; ; taken++ {

@@ -7,14 +7,24 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A roundsHook connects one job with the rounds of the cluster. It belongs to the goroutine of the job's driver.
+// This file hooks one job's driver into the rounds of the cluster, in which jobs that share input tables checkpoint at
+// agreed table versions (diamonds.go, package rounds). The job's state machine knows nothing of other jobs. So after
+// each of its steps, the hook passes the positions of sources and the results of views on to the shared board, and
+// fills the board's decisions into the step's effects before they are carried out.
+//
+// Invariants:
+//   - All nodes of an attempt are deployed with the same targets, which are the versions that sources may read up to.
+//   - The targets of a checkpoint are in the Raft command that opens its epoch, so a new leader can repeat them.
+//   - Reports count only if they come from the running attempt, and from a node that it still runs on.
+
+// A roundsHook connects one job with the rounds of the cluster. It is confined to the goroutine of the job's driver.
 type roundsHook struct {
 	*diamonds
 	d       *driver
-	attempt dataflow.Attempt // that the board has as running; 0: none
+	attempt dataflow.Attempt // the one that the board has as running, or 0
 }
 
-// isStaleRequest reports whether an event asks for a checkpoint that has been opened since.
+// isStaleRequest reports whether an event asks for a round's checkpoint although an epoch has been opened since.
 func (e *roundsHook) isStaleRequest(ev job.Event) (outdated bool) {
 	read, _ := ev.(job.InputRead)
 	if read.Round {
@@ -23,7 +33,8 @@ func (e *roundsHook) isStaleRequest(ev job.Event) (outdated bool) {
 	return outdated
 }
 
-// afterStep is called after the job has taken an event, and adds targets to the effects. ev is nil when the driver ends.
+// afterStep is called after the job has handled an event. It returns the effects with targets filled in. ev is nil when
+// the driver exits.
 func (e *roundsHook) afterStep(ev job.Event, effects []job.Effect) []job.Effect {
 	if e.m.opts.Views == nil || e.m.ctx.Err() != nil && ev == nil {
 		return effects
@@ -56,6 +67,8 @@ func (e *roundsHook) afterStep(ev job.Event, effects []job.Effect) []job.Effect 
 				e.update(func() { open.Targets = e.nextTargets() })
 			}
 			phase := effect.Command.Phase
+			// Ending a job makes the log forget old jobs. Those in a diamond must stay, because their views are in the
+			// graph.
 			if phase != nil && phase.Phase.Terminal() {
 				e.update(func() {
 					if !e.hasGraph(e.d.id, e.d.Graph()) {
@@ -69,6 +82,7 @@ func (e *roundsHook) afterStep(ev job.Event, effects []job.Effect) []job.Effect 
 	return effects
 }
 
+// setAttempt tells the board that the job's attempt has started or ended. mu is held.
 func (e *roundsHook) setAttempt() {
 	id := e.d.id
 	if e.attempt == 0 && !e.board.Outside(id) || !e.hasGraph(id, e.d.Graph()) {
@@ -84,6 +98,7 @@ func (e *roundsHook) setAttempt() {
 	}
 }
 
+// nextTargets returns the targets for the epoch that the job opens. mu is held.
 func (e *roundsHook) nextTargets() progress.Targets {
 	if e.attempt == 0 {
 		return e.d.Targets()
@@ -110,17 +125,18 @@ func (e *roundsHook) handleTables(node string, tables *control.Tables) {
 	}
 	e.update(func() {
 		for _, read := range tables.Reads {
-			if read.Governed() { // its own look at the log ends when its buffer is full
+			// A reader stops looking at the table's log when its buffer is full, so a notice may have a newer version.
+			if read.Governed() {
 				read.Gate.Newest = max(read.Gate.Newest, read.Heard.Version)
 			}
 			e.board.SetGate(e.d.id, string(read.Source), read.Gate)
 		}
 		for _, w := range tables.Writes {
-			if w.Progress == nil || w.Progress.Sink != "" { // the latter is no view
+			if w.Progress == nil || w.Progress.Sink != "" { // only the report of a view has no Sink
 				continue
 			}
 			result := *w.Progress
-			if w.Version > result.Version && e.isNewest(e.d.pipeline, result.Epoch) { // a compaction
+			if w.Version > result.Version && e.isNewest(e.d.pipeline, result.Epoch) { // a compaction has committed the same rows as a later version
 				result.Version = w.Version
 			}
 			e.board.SetResult(e.d.id, string(w.Sink), result)

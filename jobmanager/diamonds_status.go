@@ -12,13 +12,19 @@ import (
 	"github.com/weirstream/weir/jobmanager/rounds"
 )
 
+// This file explains in a job's status why it waits for other jobs. Jobs whose materialized views share an input table
+// checkpoint in rounds (diamonds.go), so a source may have to wait until an upstream job has committed.
+//
+// A wait for a job that is working normally is only a hint for `weir why`. A wait that will not end soon, such as one
+// for a stopped job, becomes a Blocked condition that names that job. Each source has at most one such condition.
+
 // WaitsForJob is in each sentence that names the job for which a source of a diamond waits.
 const WaitsForJob = "waits because the job"
 
 // A roundsStatus says how the other jobs of its diamonds affect a job.
 type roundsStatus struct {
 	blocked []Condition // one for each source whose inputs will not advance soon
-	waits   []string    // for inputs that are at work
+	waits   []string    // for upstream jobs that are making progress
 	notes   []string
 }
 
@@ -76,7 +82,7 @@ func AwaitsUser(c Condition) bool {
 	return c.Kind == Blocked && (strings.Contains(c.Text, inputStopped) || strings.Contains(c.Text, inputOnDemand))
 }
 
-// causeOfWait says why an input has not finished a round, and whether that holds its reader up for long.
+// causeOfWait says why an input has not finished a round, and whether that blocks its reader for long.
 func (s *diamonds) causeOfWait(reader, input *fsm.Job, w rounds.Input) (cause string, blocks bool) {
 	long := s.m.opts.Clock.Now().Sub(time.UnixMicro(max(input.Changed, s.leaderSince.UnixMicro()))) >= job.StallAfter
 	switch {

@@ -1,14 +1,14 @@
-// Package jobmanager runs jobs: it records decisions in the Raft log, deploys
-// attempts to task managers, drives their checkpoints, restarts them after
-// failures and answers users.
+// Package jobmanager runs jobs, like Flink's Dispatcher and JobMaster. It records decisions in the Raft log, deploys
+// attempts to task managers, drives their checkpoints, restarts them after failures and answers users' requests.
 //
-// What is decided lies in jobmanager/fsm (replicated) and jobmanager/job (one job);
-// this package carries it out over the log, the object store and the links. It never
-// opens user code: a job arrives as a plan.
+// The decisions are made by two state machines without I/O: package fsm for the replicated state, and package job for
+// one job. This package carries them out on the Raft log, the object store and the links to task managers. It never
+// loads user code: a job arrives as a graph.
 //
-// Concurrency: Manager's methods may be called from any goroutine. Each live job
-// has one goroutine that owns its job.Driver, and two beside it for calls that block:
-// one for entries of the log, one for objects.
+// Start with manager.go, submit.go and driver.go.
 //
-// Durability: what a method has answered is in the Raft log.
+// Concurrency: Manager's methods may be called from any goroutine. Each live job has one goroutine that owns its
+// job.Driver, and two more for blocking calls: one for the Raft log, and one for the object store.
+//
+// Durability: a change is in the Raft log when its method returns.
 package jobmanager

@@ -18,6 +18,20 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
+// This file has the event loop of one job, comparable to the main thread of Flink's JobMaster. job.Driver is a state
+// machine without I/O: it takes an event and returns effects. The driver here feeds it events and carries out the
+// effects.
+//
+//	inbox --> job.Driver.Step --> messages to task managers, replies to users
+//	  ^                      +--> logQueue:   appends to the Raft log
+//	  |                      +--> storeQueue: manifests, markers and the journal
+//	  +------- job.Done ------------+
+//
+// Invariants:
+//   - Only the goroutine of run touches the state machine, and it hands appends and checkpoint I/O to the queues.
+//   - Each queue runs its effects one at a time, in order. The two queues do not wait for each other.
+//   - An append is retried until the log answers, so the state machine never sees an unknown outcome.
+
 const sweepTimeout = 5 * time.Minute
 
 // A driver carries out what a job.Driver decides.
@@ -26,29 +40,29 @@ type driver struct {
 	id       dataflow.JobID
 	pipeline dataflow.Pipeline
 	log      *slog.Logger
-	inbox    *queue.Queue[any] // job.Event, question
-	ctx      context.Context   // done with the job, or with the job manager
+	inbox    *queue.Queue[any] // job.Event or userRequest
+	ctx      context.Context   // ends with the job or with the job manager
 	cancel   context.CancelFunc
-	done     chan struct{}
-	removed  chan struct{} // closed behind done, when another driver may take the job
+	done     chan struct{} // closed when run has returned
+	removed  chan struct{} // closed after done, when another driver may be started for the job
 
-	// What blocks, one after the other: entries of the log, and objects.
+	// The blocking effects. Each queue has one goroutine.
 	logQueue, storeQueue *queue.Queue[func()]
 
 	sources knownSources
 
-	// What follows belongs to the goroutine of run; after done it may be read.
+	// The remaining fields belong to the goroutine of run. Others may read them once done is closed.
 	*job.Driver
-	replies  map[int]chan userReply
+	replies  map[int]chan userReply // by the id of a pending userRequest
 	lastID   int
 	status   *statusView
 	chain    chainHook
 	rounds   roundsHook
 	sweeping atomic.Bool
-	stopCopy context.CancelFunc
+	stopCopy context.CancelFunc // cancels the copy of a savepoint
 }
 
-// A userRequest of a user is answered once, unless the driver leaves first.
+// A userRequest becomes an event once it has an id. It gets one reply, unless the driver exits first.
 type userRequest struct {
 	event func(id int) job.Event
 	reply chan userReply
@@ -60,9 +74,10 @@ type userReply struct {
 }
 
 func newDriver(m *Manager, j *fsm.Job) *driver {
+	// claim is how long a running job waits for its task managers to reconnect to a new leader.
 	claim := time.Duration(0)
 	if m.opts.Outlived {
-		claim = m.opts.Lease + time.Second // by then who has not come has stopped
+		claim = m.opts.Lease + time.Second // by then, a task manager that has not reconnected has stopped its subtasks
 	}
 	d := &driver{m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline), inbox: queue.New[any](), done: make(chan struct{}), removed: make(chan struct{}),
 		logQueue: queue.New[func()](), storeQueue: queue.New[func()](), replies: map[int]chan userReply{}, status: new(statusView), stopCopy: func() {},
@@ -75,6 +90,7 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 	return d
 }
 
+// run is the event loop. It returns when the job has ended or is suspended, or when the job manager closes.
 func (d *driver) run() {
 	defer close(d.done)
 	defer d.rounds.afterStep(nil, nil)
@@ -111,13 +127,13 @@ func (d *driver) run() {
 		}
 		now := d.m.opts.Clock.Now()
 		if ran != d.Runs() || now.Sub(sharesAt) > sharesMaxAge || slices.ContainsFunc(events, mayMoveSubtasks) {
-			d.status.setShares(d.Shares()) // it takes as long as the cluster is large
+			d.status.setShares(d.Shares()) // its cost grows with the cluster, so it is not done for each event
 			sharesAt = now
 		}
 	}
 }
 
-// sharesMaxAge is how long the reasons in a job's shares may be out of date.
+// sharesMaxAge is how long job.Shares, which explains the job's share of each task manager, may be out of date.
 const sharesMaxAge = 5 * time.Second
 
 // mayMoveSubtasks is false for the frequent events that cannot change where a job runs.
@@ -134,7 +150,7 @@ func mayMoveSubtasks(ev any) bool {
 	return true
 }
 
-// step lets the job take one event, and begins what it wants done.
+// step passes one event to the state machine, starts the resulting effects, and updates the job's status.
 func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool }) {
 	if d.rounds.isStaleRequest(ev) {
 		return
@@ -143,7 +159,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
 		d.status.handleMessage(msg.Message, now)
 		if ack, ok := msg.Message.(control.Acked); ok && d.m.opts.Level != nil && d.m.opts.Level() < control.Fleets {
-			ack.Allows = 0 // the next leader may need markers, and may not know probes
+			ack.Allows = 0 // an older job manager may lead next, and cannot handle the checkpoint shortcuts
 			ev = job.Message{Message: ack}
 		}
 		if r, ok := msg.Message.(control.Report); ok {
@@ -169,6 +185,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 			d.replies[e.ID] <- userReply{e.Ref, e.Err}
 			delete(d.replies, e.ID)
 		case job.Note:
+			// The levels of slog are 4 apart.
 			d.log.Log(d.ctx, slog.Level(4*e.Level), e.Text, e.Args...)
 			if e.Text == job.FromCheckpoint {
 				d.status.addNote(fmt.Sprintf("after attempt %d: %s: %s", attempt, e.Text, e.Args[1]))
@@ -192,7 +209,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	d.chain.afterStep(ev, now)
 }
 
-// enqueueStoreEffect reads or writes objects when those before are done.
+// enqueueStoreEffect queues an effect that reads or writes objects. Its result comes back as a job.Done.
 func (d *driver) enqueueStoreEffect(e job.Effect) {
 	ctx, cancel := context.WithCancel(d.ctx)
 	a, copies := e.(job.Adopt)
@@ -210,8 +227,8 @@ func (d *driver) enqueueStoreEffect(e job.Effect) {
 	})
 }
 
-// sweep runs one sweep at a time, on a goroutine of its own: it may take long, and
-// checkpoints must not wait for it. Only the job manager's end cuts it short.
+// sweep deletes the objects of discarded checkpoints. It has a goroutine of its own, because it may take long and
+// checkpoints must not wait for it. It outlives the job, but not the job manager. job.Garbage asks for a later retry.
 func (d *driver) sweep(e job.Sweep) {
 	if e.Pipeline == nil {
 		return
@@ -240,8 +257,7 @@ func (d *driver) sweep(e job.Sweep) {
 	})
 }
 
-// append adds an entry to the log. Whether it is applied is never left open: the log is
-// asked until it answers.
+// append appends a command to the Raft log, and sends the result and the new state to the inbox.
 func (d *driver) append(e job.Append) {
 	complete := e.Command.Complete
 	if complete != nil {
@@ -249,11 +265,11 @@ func (d *driver) append(e job.Append) {
 	}
 	p := e.Command.Phase
 	if p != nil && d.m.opts.Level != nil && d.m.opts.Level() < control.Apart {
-		p.Apart = nil // the next job manager finds out anew
+		p.Apart = nil // older job managers do not know the field, and the next leader can find out again
 	}
 	r := d.m.append(d.ctx, e.Command)
 	if d.ctx.Err() != nil {
-		return // shut down: the next leader reads the log
+		return // the job manager is closing, and the next leader reads the outcome from the log
 	}
 	if complete != nil && r.Err == nil {
 		failpoint.Hit(failpoint.RaftAfter, failpoint.Int("epoch", int64(complete.Ref.Epoch)))
@@ -262,7 +278,8 @@ func (d *driver) append(e job.Append) {
 	d.inbox.Put(job.Done{ID: e.ID, Err: r.Err, Result: r, Job: d.m.machine.job(d.id), Pipeline: d.m.machine.pipeline(d.pipeline)})
 }
 
-// awaitDriver is Manager.driver, but waits for that of a job which was just submitted: users see it a moment before.
+// awaitDriver is like Manager.driver, but waits for the driver of a job that was just submitted. Users can see such a
+// job in the log a moment before its driver starts.
 func (m *Manager) awaitDriver(ctx context.Context, id dataflow.JobID) (*driver, error) {
 	for {
 		j := m.machine.job(id)

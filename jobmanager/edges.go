@@ -9,8 +9,15 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// sumEdges returns the edges of a job's graph in their order. i.Operators are known.
+// This file computes the metrics of each edge of a job's graph for the job's status: rows, rate, buffered rows and
+// backpressure. For a backpressured edge it also names the cause, by following backpressured edges downstream.
+//
+// An edge between chains is measured by the reports of its channels. An edge within a chain has no channel, so it is
+// measured at the operator that it leads to. Rates are the difference of two reports, and are never negative.
+
+// sumEdges returns the metrics of the edges of a job's graph, in the graph's order.
 func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
+	// exchanged maps the index of an edge in the plan, which reports use, to its index in the graph.
 	graph, exchanged := &i.Plan.Graph, make([]int, len(i.Plan.Edges))
 	out := make([]EdgeInfo, len(graph.Edges))
 	for n, e := range graph.Edges {
@@ -74,7 +81,7 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 	return out
 }
 
-// backpressureChain follows rows that wait to what they wait for.
+// backpressureChain names the operators that the rows buffered on edge n wait for, from the nearest to the cause.
 func backpressureChain(i *Info, edges []EdgeInfo, n int) string {
 	var path []string
 	for range edges {
@@ -107,7 +114,7 @@ func destination(op *dataflow.Operator) string {
 	for _, option := range []string{"topic", "table", "path", "url"} {
 		at := c.Options[option]
 		if at != "" {
-			if u, err := url.Parse(at); err == nil && u.Host != "" { // the rest may hold secrets
+			if u, err := url.Parse(at); err == nil && u.Host != "" { // the user and the query may hold secrets
 				at = u.Host + u.Path
 			}
 			return c.Kind + " " + at

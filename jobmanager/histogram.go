@@ -5,15 +5,18 @@ import (
 	"time"
 )
 
-// heldBuckets are upper bounds of a Histogram, in seconds.
+// This file has a latency histogram with fixed buckets. It records how long checkpoints pause a job's subtasks, which
+// Flink calls the synchronous duration. Snapshots have cumulative buckets, as Prometheus expects.
+
+// heldBuckets are the upper bounds of the buckets, in seconds.
 var heldBuckets = [...]float64{10e-6, 25e-6, 50e-6, 100e-6, 250e-6, 500e-6, 1e-3, 2.5e-3, 5e-3, 10e-3, 25e-3, 50e-3, 100e-3, 250e-3, 1}
 
-// histogram is filled by one goroutine and read by any.
+// A histogram is safe for concurrent use.
 type histogram struct {
 	mu     sync.Mutex
 	count  uint64
 	sum    time.Duration
-	counts [len(heldBuckets)]uint64 // of each bucket alone
+	counts [len(heldBuckets)]uint64 // not cumulative
 }
 
 func (h *histogram) add(d time.Duration) {

@@ -9,8 +9,15 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// Rest ends a job for now: the next one of its pipeline goes on where it stopped, and what it kept
-// for that goes with the next checkpoints.
+// This file suspends and resumes single jobs. A suspended, or held, job is still live in the Raft log and keeps its
+// checkpoint, but has no driver and runs no subtasks.
+//
+// Some suspended jobs await an upgrade or an erasure (Options.Waits), and must not run as they are. A new leader does
+// not resume such a job, and a stop ends it at its existing checkpoint. It gets a driver only where it cannot end
+// without one: for a cancel, a drain, or output that is still to be committed.
+
+// Rest ends a job with a checkpoint from which the next job of its pipeline resumes. Unlike the savepoint of Stop, that
+// checkpoint is subject to retention.
 func (m *Manager) Rest(ctx context.Context, id dataflow.JobID) error {
 	if _, ended, err := m.finishIfAwaiting(ctx, id); ended {
 		return err
@@ -19,8 +26,7 @@ func (m *Manager) Rest(ctx context.Context, id dataflow.JobID) error {
 	return err
 }
 
-// Hold suspends a job, with a checkpoint where one can be taken, until Continue or a submission
-// that replaces it.
+// Hold suspends a job, with a checkpoint if one can be taken, until Continue or an upgrade.
 func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 	d, err := m.driver(id)
 	if err != nil {
@@ -33,11 +39,12 @@ func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 	if _, err := m.askDriver(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} }); err != nil {
 		return err
 	}
+	// Continue would do nothing while the old driver is still registered.
 	<-d.removed
 	return nil
 }
 
-// Continue lets a job go on that is held; to others it does nothing.
+// Continue resumes a suspended job. It does nothing to other jobs.
 func (m *Manager) Continue(id dataflow.JobID) {
 	j := m.machine.job(id)
 	if j != nil && !j.Phase.Terminal() {
@@ -45,13 +52,13 @@ func (m *Manager) Continue(id dataflow.JobID) {
 	}
 }
 
-// awaitsUpgrade reports whether a job, which may be nil, is held until it is upgraded.
+// awaitsUpgrade reports whether a job, which may be nil, is suspended until it is upgraded.
 func (m *Manager) awaitsUpgrade(j *fsm.Job) bool {
 	return j != nil && j.Phase == fsm.Suspended && m.opts.Waits != nil && m.opts.Waits(m.ctx, j.Pipeline)
 }
 
-// finishIfAwaiting stops a job that waits for an upgrade at the checkpoint that it has, because it would fail if it ran. If
-// that has output to commit, it only wakes the job.
+// finishIfAwaiting ends a job that awaits an upgrade at its newest checkpoint, without running it. If it has no
+// checkpoint with committed output, the job is resumed instead, and the caller must stop it in the usual way.
 func (m *Manager) finishIfAwaiting(ctx context.Context, id dataflow.JobID) (_ checkpoint.Ref, ended bool, _ error) {
 	j := m.machine.job(id)
 	if !m.awaitsUpgrade(j) {
@@ -66,7 +73,7 @@ func (m *Manager) finishIfAwaiting(ctx context.Context, id dataflow.JobID) (_ ch
 	return last.Ref, true, m.append(ctx, fsm.Command{Phase: &fsm.SetPhase{Job: id, Phase: fsm.Finished}}).Err
 }
 
-// wakeIfAwaiting gives a job that waits for an upgrade a driver, without which it cannot end.
+// wakeIfAwaiting gives a job that awaits an upgrade a driver, which it needs in order to be cancelled or drained.
 func (m *Manager) wakeIfAwaiting(id dataflow.JobID) {
 	if m.awaitsUpgrade(m.machine.job(id)) {
 		m.Continue(id)

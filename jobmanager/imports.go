@@ -16,15 +16,21 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A checkpoint from outside the cluster's store is copied to a folder below importsFolder before its job is
-// recorded. The log therefore names only an object of the cluster's own store: it holds no URL and no credentials,
-// and any later leader can start the job. The job then adopts the copy like the savepoint of another pipeline.
+// This file starts a job from a checkpoint that is outside the cluster's checkpoint store, such as a savepoint in
+// another bucket. The checkpoint is first copied to a temporary folder below importsFolder, and only then is the job
+// recorded. The job then adopts that copy as it would the savepoint of another pipeline, and the folder is deleted.
+//
+// Invariants:
+//   - The Raft log names only objects in the cluster's own store. So it holds no URL and no credentials, and any later
+//     leader can start the job.
+//   - A temporary folder is not deleted while a live job still has to adopt it.
+
 const importsFolder = "imports/"
 
 // An Import is a checkpoint from outside the cluster's store.
 type Import struct {
 	Manifest  *checkpoint.Manifest // is checked against the job before anything is copied
-	Committed bool                 // as that of checkpoint.Source
+	Committed bool                 // all its output is committed
 	// Resumes is the pipeline's newest checkpoint when the Import was made, or 0 if it had none. It counts only for a
 	// submission that names no other start.
 	Resumes dataflow.Epoch
@@ -32,14 +38,15 @@ type Import struct {
 	Copy func(ctx context.Context, to checkpoint.Objects, folder string) (*checkpoint.Manifest, error)
 }
 
-// stagedImport is an Import that lies in the cluster's store.
+// A stagedImport is an Import that has been copied to the cluster's store.
 type stagedImport struct {
 	manifest *checkpoint.Manifest
 	ref      checkpoint.Ref
-	resumes  *dataflow.Epoch // as that of Import; nil if the submission names its start
+	resumes  *dataflow.Epoch // Import.Resumes, or nil if the submission names its start
 }
 
-// restorePoint returns the copy, unless it leaves out checkpoints of the pipeline that were not known when it was made.
+// restorePoint returns the copy. It fails if the pipeline has a newest checkpoint other than the one that was known
+// when the Import was made, because the job would silently skip it.
 func (s *stagedImport) restorePoint(p *fsm.Pipeline) (*checkpoint.Manifest, *checkpoint.Ref, error) {
 	if s.resumes == nil {
 		return s.manifest, &s.ref, nil
@@ -70,18 +77,18 @@ func (m *Manager) SubmitFrom(ctx context.Context, s Submission, from Import) (da
 	if s.Restore == "" && !s.Fresh {
 		s.staged.resumes = &from.Resumes
 	}
-	s.Restore, s.Fresh, s.LoseOutput = s.staged.ref.Key, false, true // checkImport has decided about the output
+	s.Restore, s.Fresh, s.LoseOutput = s.staged.ref.Key, false, true // checkImport has checked the output
 	id, err := m.Submit(ctx, s)
 	switch {
 	case err == nil:
 		m.deleteWhenAdopted(folder)
-	case ctx.Err() == nil: // otherwise the log may have the job nevertheless
+	case ctx.Err() == nil: // after a cancelled request, the log may have the job nevertheless
 		m.deleteImport(folder)
 	}
 	return id, err
 }
 
-// checkImport refuses what can be known before a copy that may take long.
+// checkImport makes the checks that are possible before the copy, which may take long.
 func (m *Manager) checkImport(s *Submission, from Import) error {
 	if s.Fresh && s.Restore != "" {
 		return errors.New("a job that begins without state restores nothing: drop --fresh or --restore")
@@ -104,6 +111,7 @@ func (m *Manager) checkImport(s *Submission, from Import) error {
 	return fmt.Errorf("the output of epoch %d of pipeline %q is not known to be committed, and only the cluster that took it can commit it: copy the savepoint again when it has, restore an older one, or compare the sinks and say --allow-lost-output", from.Manifest.Epoch, from.Manifest.Pipeline)
 }
 
+// stageImport copies an Import to a folder. It removes the commit handles of output that is already committed.
 func stageImport(ctx context.Context, to checkpoint.Objects, from Import, folder string) (*stagedImport, error) {
 	manifest, err := from.Copy(ctx, to, folder)
 	if err != nil {

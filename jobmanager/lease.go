@@ -13,8 +13,11 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A job with a lease belongs to a client, such as a PySpark script, and ends when that is gone. Only the length of the
-// lease is in the log. Each leader counts from the time at which it starts the job's driver.
+// This file implements job leases. A job with a lease belongs to a client, such as a PySpark script, which must keep
+// renewing the lease. If it expires, the job is ended, so that a client that has died leaves no job running.
+//
+// Only the length of the lease is in the Raft log, and renewals are not. Each leader starts a full lease when it starts
+// the job's driver, so a leader change can only lengthen a lease.
 
 // releaseGrace is how long the last checkpoint of a released job may take.
 const releaseGrace = 10 * time.Second
@@ -65,7 +68,7 @@ func (m *Manager) watchLease(j *fsm.Job) {
 	})
 }
 
-// RenewLease starts the lease of a job again. deferCheckpoints holds its periodic checkpoints until the next renewal.
+// RenewLease restarts the lease of a job. deferCheckpoints postpones its periodic checkpoints until the next renewal.
 func (m *Manager) RenewLease(id dataflow.JobID, deferCheckpoints bool) error {
 	j := m.machine.job(id)
 	m.mu.Lock()

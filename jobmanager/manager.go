@@ -24,30 +24,39 @@ import (
 	"github.com/weirstream/weir/jobmanager/journal"
 )
 
+// This file defines Manager, the job manager while it leads. A Manager is created for one Raft term, and is closed when
+// that leadership ends. It starts one driver (driver.go) for each live job, routes the messages of task managers and
+// the requests of users to those drivers, and appends commands to the Raft log.
+//
+// Invariants:
+//   - Every command and every message to a task manager carries the Manager's term, so a former leader is fenced.
+//   - A job has at most one driver at a time.
+//   - A command is appended only if all job managers are new enough to apply it.
+//   - Closing a Manager changes no job. The next leader continues from the log.
+
 // A Log is the replicated log as the job manager needs it; cluster.Log is one.
 type Log interface {
-	// Append returns the machine's answer when the entry is durable and applied. After
-	// an error the entry may be applied still; it may be appended again.
+	// Append returns the state machine's result once the entry is durable and applied. After an error, the entry may
+	// still be applied, and the caller may append it again.
 	Append(entry []byte) (any, error)
 	Term() uint64
 }
 
-// Options configures a Manager. A zero field means its default; those without
-// one are required.
+// Options configures a Manager. A zero field means its default, which is the last item of its comment.
 type Options struct {
-	Store   objstore.Store // checkpoints; required
-	Slots   int            // of the task manager behind Down; 6
-	Lease   time.Duration  // objects of given-up epochs live twice as long; 8s
-	StayPut bool           // running jobs do not spread over task managers that join
+	Store   objstore.Store // the checkpoint store; required
+	Slots   int            // of the only task manager, until SetNodes is called; 6
+	Lease   time.Duration  // of task managers; objects of discarded epochs are kept for twice as long; 8s
+	StayPut bool           // running jobs are not rebalanced onto task managers that join
 	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
 	ViewClock func() time.Time
-	// KeepJobs is how many jobs that are over are remembered, the newest; 50; negative: all.
+	// KeepJobs is how many ended jobs are remembered; negative: all; 50.
 	KeepJobs int
-	// Outlived says that task managers go on for a lease when their job manager is gone: jobs
-	// that they run are taken over as they are.
+	// Outlived says that task managers keep running for one lease after they have lost their job manager. A new leader
+	// then takes their jobs over without a restart.
 	Outlived bool
-	// Pack returns where a pack lies now that was kept under a path: the folder may have
-	// moved since. nil: there.
+	// Pack returns the present path of a pack, which is a job's packaged code, because its folder may have moved since
+	// the submission. nil leaves paths unchanged.
 	Pack func(path string) string
 	// Held reports whether Resume leaves the live job of a pipeline suspended, until Continue or a
 	// submission that replaces it; nil: none.
@@ -59,11 +68,11 @@ type Options struct {
 	Runtime Runtime
 	// Views lets the jobs of a diamond checkpoint in rounds; nil: they do not.
 	Views Views
-	// Loads returns what nodes are said to have as job.Node.Load, by address; nil: nobody says.
+	// Loads returns the gossiped job.Node.Load of nodes, by address. It may be nil.
 	Loads func() map[string]float64
-	// Level returns the newest version whose entries all job managers know; nil: there is one.
+	// Level returns the newest protocol version that all job managers support. It is nil if there is only one.
 	Level func() int
-	// Erases reports whether the lake may have erasures; nil: it has none. A job waits for it when it deploys subtasks.
+	// Erases reports whether the lake may have erasures of personal data. Deployments wait for it. It may be nil.
 	Erases func(context.Context) bool
 	// Alias returns the new name of a renamed pipeline, or "". It must not block, and may be nil.
 	Alias func(pipeline string) string
@@ -74,30 +83,30 @@ type Options struct {
 	Waits func(context.Context, dataflow.Pipeline) bool
 }
 
-// A Manager is a job manager that leads. The zero value is not usable.
+// A Manager is the job manager while it is the Raft leader. The zero value is not usable.
 type Manager struct {
-	packCache atomic.Pointer[map[checkpoint.Ref]string] // the packs of the checkpoints that NamedPacks saw last
+	packCache atomic.Pointer[map[checkpoint.Ref]string] // the pack of each checkpoint, as NamedPacks saw last
 
 	opts        Options
-	term        dataflow.Term // in which it was elected
+	term        dataflow.Term // the one in which it was elected
 	machine     *Replica
 	log         Log
-	link        control.Link
-	ctx         context.Context // done when it is closed
+	link        control.Link    // to the task managers
+	ctx         context.Context // ends at Close
 	cancel      context.CancelFunc
 	random      lockedRand
 	leads       atomic.Bool
-	leaderSince time.Duration              // monotonic: when it took the office; read behind leads
-	members     atomic.Pointer[[]job.Node] // nil: Options.Slots
+	leaderSince time.Duration              // monotonic; valid once leads is true
+	members     atomic.Pointer[[]job.Node] // the task managers; nil: one with Options.Slots
 	journals    *journal.Cluster
 	chains      chainBoard
 	diamonds    diamonds
-	drainMu     sync.Mutex // held by who changes which of them are drained
+	drainMu     sync.Mutex // serializes changes to the list of drained nodes
 
 	mu struct {
 		sync.Mutex
 		drivers map[dataflow.JobID]*driver
-		views   map[dataflow.JobID]*statusView // of drivers, and of jobs that are over and remembered
+		views   map[dataflow.JobID]*statusView // of running drivers, and of remembered jobs
 		leases  map[dataflow.JobID]clock.Timer // each fires when the lease of a live job expires
 		refused []Refusal
 		closed  bool
@@ -105,8 +114,8 @@ type Manager struct {
 	wg sync.WaitGroup
 }
 
-// A Replica is the state machine behind a lock: Raft applies, everyone reads.
-// It implements cluster.Applier.
+// A Replica is the Raft state machine of jobs behind a lock, so that Raft can apply entries while other goroutines
+// read. Every job manager has one, leader or not. It implements cluster.Applier.
 type Replica struct {
 	mu sync.Mutex
 	m  *fsm.Machine
@@ -127,7 +136,7 @@ func (r *Replica) bumpRevision() {
 // NewReplica returns an empty Replica.
 func NewReplica() *Replica { return &Replica{m: fsm.New()} }
 
-// Apply applies one entry; the answer is an fsm.Result, or an error for one that is not known.
+// Apply applies one entry. It returns an fsm.Result, or an error for an entry of a newer version, which stops the log.
 func (r *Replica) Apply(entry []byte) any {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -154,7 +163,7 @@ func (r *Replica) Restore(b []byte) error {
 	return r.m.Restore(b)
 }
 
-// read returns what look finds in the state as it is now.
+// read calls look with the lock held. Its result must not refer to state that later entries modify.
 func read[T any](r *Replica, look func(*fsm.Machine) T) T {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -172,15 +181,15 @@ func (r *Replica) pipeline(p dataflow.Pipeline) *fsm.Pipeline {
 	return read(r, func(m *fsm.Machine) *fsm.Pipeline { return m.Pipeline(p) })
 }
 
-// New returns a Manager that leads by log over the machine of replica. Jobs that
-// were live resume when Resume is called.
+// New returns a Manager that appends to log, reads replica, and reaches the task managers through down. It runs no job
+// until Resume is called.
 func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, error) {
 	if opts.Store == nil || replica == nil || log == nil || down == nil {
 		return nil, errors.New("jobmanager: Store, replica, log and down link are required")
 	}
 	opts.Slots = cmp.Or(opts.Slots, 6)
 	opts.Lease = cmp.Or(opts.Lease, 8*time.Second)
-	opts.KeepJobs = max(0, cmp.Or(opts.KeepJobs, 50)) // to the log, 0 is all
+	opts.KeepJobs = max(0, cmp.Or(opts.KeepJobs, 50)) // in the log, 0 means all
 	opts.Clock = cmp.Or(opts.Clock, clock.Wall())
 	opts.Log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
 	now := uint64(opts.Clock.Now().UnixNano())
@@ -194,31 +203,32 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	return m, nil
 }
 
-// lockedRand spreads pauses.
+// A lockedRand is a random number generator that is safe for concurrent use.
 type lockedRand struct {
 	mu sync.Mutex
 	r  *rand.Rand // guarded by mu
 }
 
+// next returns a number in [0, 1), for the jitter of retries.
 func (j *lockedRand) next() float64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.r.Float64()
 }
 
-// nextID returns what no other submission is called.
+// nextID returns a number that identifies a request.
 func (j *lockedRand) nextID() uint64 {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.r.Uint64()
 }
 
-// objects is how checkpoints are read and written.
+// objects returns the means to read and write checkpoints.
 func (m *Manager) objects() checkpoint.Objects {
 	return checkpoint.Objects{Store: m.opts.Store, Clock: m.opts.Clock, Jitter: m.random.next, Journal: journal.Lookup}
 }
 
-// Send takes a message from a task manager.
+// Send receives a message from a task manager, and passes it to the driver of its job. It implements control.Link.
 func (m *Manager) Send(msg control.Message) {
 	to := msg.Target()
 	m.mu.Lock()
@@ -230,17 +240,18 @@ func (m *Manager) Send(msg control.Message) {
 		}
 		d.inbox.Put(job.Message{Message: msg})
 	} else if _, ok := msg.(control.Running); ok {
+		// The node still runs an attempt of a job that has no driver here, so it must stop that.
 		j := m.machine.job(to.Job)
 		m.sendToNode(control.Cancel{To: to, Final: j == nil || j.Phase.Terminal()})
 	}
 }
 
-// sendToNode sends a message to a task manager, in the name of this term.
+// sendToNode sends a message to a task manager, with this leader's term as the fencing token.
 func (m *Manager) sendToNode(msg control.Message) {
 	m.link.Send(control.Readdress(msg, func(to *control.To) { to.Term = m.term }))
 }
 
-// withPackPath returns a message with the place where its pack lies now.
+// withPackPath returns a message with the present path of its pack.
 func (m *Manager) withPackPath(msg control.Message) control.Message {
 	if m.opts.Pack == nil {
 		return msg
@@ -256,14 +267,14 @@ func (m *Manager) withPackPath(msg control.Message) control.Message {
 	return msg
 }
 
-// Term returns the one in which this job manager was elected.
+// Term returns the Raft term in which this job manager was elected.
 func (m *Manager) Term() dataflow.Term { return m.term }
 
-// Leads reports whether Resume has taken the office.
+// Leads reports whether Resume has succeeded.
 func (m *Manager) Leads() bool { return m.leads.Load() }
 
-// Resume takes the office, so that former leaders can decide nothing more, and starts
-// a driver for every job that is not over. It waits until the log takes entries.
+// Resume takes up the leadership. It first appends a command that fences all former leaders, and waits until the log
+// accepts it. It then starts a driver for every live job.
 func (m *Manager) Resume() {
 	r := m.append(m.ctx, fsm.Command{Lead: &fsm.Lead{}})
 	if r.Err != nil {
@@ -277,6 +288,8 @@ func (m *Manager) Resume() {
 	m.leads.Store(true)
 }
 
+// startDriver starts the driver of a job, unless it has one. When the driver exits, the statuses of jobs that the log
+// has forgotten are dropped.
 func (m *Manager) startDriver(j *fsm.Job) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -286,7 +299,7 @@ func (m *Manager) startDriver(j *fsm.Job) {
 	m.watchLease(j)
 	d := newDriver(m, j)
 	v := m.mu.views[j.ID]
-	if v != nil { // of the driver before
+	if v != nil { // it continues the status of the job's previous driver
 		d.status = v
 	}
 	m.mu.drivers[j.ID], m.mu.views[j.ID] = d, d.status
@@ -294,7 +307,7 @@ func (m *Manager) startDriver(j *fsm.Job) {
 		defer close(d.removed)
 		d.run()
 		d.status.markEnded()
-		if m.ctx.Err() != nil { // all drivers end, and each would list all jobs
+		if m.ctx.Err() != nil { // all drivers are exiting, and each would list all jobs for nothing
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			delete(m.mu.drivers, j.ID)
@@ -312,7 +325,8 @@ func (m *Manager) startDriver(j *fsm.Job) {
 	})
 }
 
-// append applies a command, trying again while the log is without a leader.
+// append appends a command to the Raft log, and returns its result. It retries until the log answers or ctx ends, so
+// the command may be applied more than once.
 func (m *Manager) append(ctx context.Context, c fsm.Command) fsm.Result {
 	c.At, c.Term = m.opts.Clock.Now().UnixMicro(), m.term
 	if err := m.checkLevel(c); err != nil {
@@ -333,10 +347,10 @@ func (m *Manager) append(ctx context.Context, c fsm.Command) fsm.Result {
 	}
 }
 
-// ErrNoJob reports a job that is not there, or is over.
+// ErrNoJob reports a job that does not exist or has ended.
 var ErrNoJob = errors.New("jobmanager: no such live job: weir list shows them")
 
-// An endedJobError is the ErrNoJob of a job that is remembered.
+// An endedJobError is the ErrNoJob of a job that has ended or is suspended, and is still remembered.
 type endedJobError struct{ job *fsm.Job }
 
 func (e *endedJobError) Error() string {
@@ -348,7 +362,7 @@ func (e *endedJobError) Error() string {
 
 func (e *endedJobError) Is(target error) bool { return target == ErrNoJob }
 
-// noJob returns the ErrNoJob of a job that nothing drives.
+// noJob returns the ErrNoJob for a job without a driver.
 func (m *Manager) noJob(id dataflow.JobID) error {
 	j := m.machine.job(id)
 	if j != nil && (j.Phase.Terminal() || j.Phase == fsm.Suspended) {
@@ -367,8 +381,8 @@ func (m *Manager) driver(id dataflow.JobID) (*driver, error) {
 	return d, nil
 }
 
-// Cancel stops a job at once. Its own checkpoints are dropped unless it retains them;
-// those of earlier jobs of its pipeline, which it may have resumed, stay.
+// Cancel stops a job at once. Its own checkpoints are dropped unless it retains them. Those of earlier jobs of its
+// pipeline stay, even the one that it resumed from.
 func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 	m.wakeIfAwaiting(id)
 	_, err := m.askDriver(ctx, id, func(id int) job.Event { return job.Cancel{ID: id} })
@@ -378,15 +392,16 @@ func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 	return err
 }
 
-// Stop ends a job with a savepoint and returns where it lies. With drain its
-// sources end first, all windows and timers fire, and the job finishes.
+// Stop ends a job with a savepoint, and returns that. With drain, its sources end first, all windows and timers fire,
+// and the job finishes.
 func (m *Manager) Stop(ctx context.Context, id dataflow.JobID, drain bool) (checkpoint.Ref, error) {
 	if drain {
 		m.wakeIfAwaiting(id)
 	} else if ref, ended, err := m.finishIfAwaiting(ctx, id); ended {
 		return ref, err
 	}
-	if drain && m.diamonds.governs(id) { // its sources end at their last targets
+	// A source in rounds ends at its last target version, so it must first catch up with its inputs.
+	if drain && m.diamonds.governs(id) {
 		j := m.machine.job(id)
 		if j != nil && j.Phase == fsm.Running {
 			m.diamonds.readStoredViews(ctx) // an input may have been drained just now
@@ -413,7 +428,7 @@ func (m *Manager) takeCheckpoint(ctx context.Context, id dataflow.JobID, kind ch
 	return m.askDriver(ctx, id, func(id int) job.Event { return job.Take{ID: id, Kind: kind} })
 }
 
-// Dispose deletes a savepoint of a pipeline, or what a shutdown left of it.
+// Dispose deletes a savepoint of a pipeline, or the checkpoint that a suspension has left.
 func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.Epoch) error {
 	if m.machine.pipeline(p) != nil {
 		if err := m.journals.Pipeline(p).Claim(ctx); err != nil {
@@ -441,6 +456,7 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 	return notFound("pipeline %q has no savepoint %d", p, e)
 }
 
+// askDriver sends a user's request to the driver of a job, and waits for the reply.
 func (m *Manager) askDriver(ctx context.Context, id dataflow.JobID, event func(id int) job.Event) (checkpoint.Ref, error) {
 	d, err := m.awaitDriver(ctx, id)
 	if err != nil {
@@ -452,6 +468,7 @@ func (m *Manager) askDriver(ctx context.Context, id dataflow.JobID, event func(i
 	case a := <-reply:
 		return a.ref, a.err
 	case <-d.done:
+		// The driver may have replied just before it exited.
 		select {
 		case a := <-reply:
 			return a.ref, a.err
@@ -466,9 +483,8 @@ func (m *Manager) askDriver(ctx context.Context, id dataflow.JobID, event func(i
 	}
 }
 
-// Suspend ends every job with a checkpoint of its own kind where it can be taken, without
-// ending it for the user: it resumes there with the next Manager. It is the orderly
-// shutdown. Retention takes care of that checkpoint once the job has newer ones.
+// Suspend suspends all jobs, for an orderly shutdown. Each takes a checkpoint if it can, and stays live, so that the
+// next Manager resumes it from there. Retention discards that checkpoint once the job has newer ones.
 func (m *Manager) Suspend(ctx context.Context) error {
 	m.mu.Lock()
 	var ids []dataflow.JobID
@@ -490,8 +506,7 @@ func (m *Manager) Suspend(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Close stops the drivers without touching their jobs: a later Manager resumes
-// them from their last complete epoch.
+// Close stops the drivers without changing their jobs. A later Manager resumes them.
 func (m *Manager) Close() {
 	m.cancel()
 	m.mu.Lock()

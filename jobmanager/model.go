@@ -2,6 +2,9 @@ package jobmanager
 
 import "github.com/weirstream/weir/internal/model"
 
+// This file gives local names to the types and constants that package model defines for both the job manager and the
+// REST API. It has no logic.
+
 // The types that this package shares with package api.
 type (
 	Condition     = model.Condition

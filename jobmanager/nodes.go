@@ -14,10 +14,17 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// busyLoad is the load from which on others are given subtasks first.
+// This file manages the leader's view of the task managers, like a part of Flink's ResourceManager. It passes changes
+// of membership on to all jobs, checks that a plan has enough slots, remembers why nodes were refused, and drains
+// nodes. A drained node gets no new subtasks, and its jobs move to other nodes.
+//
+// Membership is only in memory, but the list of drained nodes is in the Raft log, so a drain survives a leader change.
+// DrainNode is refused if a job that fits now would no longer fit.
+
+// busyLoad is the number of runnable threads per core from which other nodes are preferred for new subtasks.
 const busyLoad = 2
 
-// Nodes returns who runs subtasks.
+// Nodes returns the task managers, with their load and whether they are drained.
 func (m *Manager) Nodes() []job.Node {
 	all := []job.Node{{Slots: m.opts.Slots}}
 	n := m.members.Load()
@@ -40,8 +47,7 @@ func (m *Manager) Nodes() []job.Node {
 	return all
 }
 
-// SetNodes names the task managers behind Down, in place of one with Options.Slots. Jobs
-// that ran on one that is gone go on elsewhere.
+// SetNodes replaces the set of task managers. Jobs that ran on one that is gone continue on the others.
 func (m *Manager) SetNodes(nodes []job.Node) {
 	var before []job.Node
 	b := m.members.Swap(&nodes)
@@ -52,10 +58,10 @@ func (m *Manager) SetNodes(nodes []job.Node) {
 	m.notifyNodesChanged()
 }
 
-// refusalRetention is how long users are told of one.
+// refusalRetention is how long a refusal is shown to users.
 const refusalRetention = 10 * time.Minute
 
-// Refused notes one, for users to see, or forgets it when there is no reason any more.
+// Refused records why a node was not allowed to join, for users to see. An empty reason removes the record.
 func (m *Manager) Refused(name, reason string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -67,7 +73,7 @@ func (m *Manager) Refused(name, reason string) {
 	m.mu.refused = m.mu.refused[max(0, len(m.mu.refused)-20):]
 }
 
-// Refusals returns those of the last minutes.
+// Refusals returns the recent refusals.
 func (m *Manager) Refusals() []Refusal {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -75,7 +81,7 @@ func (m *Manager) Refusals() []Refusal {
 	return slices.DeleteFunc(slices.Clone(m.mu.refused), func(r Refusal) bool { return r.At.Before(old) })
 }
 
-// clearRefusals forgets refusals of those who have joined since.
+// clearRefusals forgets the refusals of nodes that have just joined.
 func (m *Manager) clearRefusals(before, now []job.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -86,8 +92,8 @@ func (m *Manager) clearRefusals(before, now []job.Node) {
 	})
 }
 
-// checkSlots refuses a plan that has no room. Task managers take a moment to find a new job
-// manager: within a lease of its election they are waited for.
+// checkSlots returns an error if the cluster has too few slots for a plan. Task managers take a moment to find a new
+// leader, so it waits for them during the first lease after the election.
 func (m *Manager) checkSlots(ctx context.Context, p *dataflow.Plan, together bool) error {
 	transient := func(error) bool { return m.nodesMayRejoin() }
 	return retry.Every(50*time.Millisecond).Do(ctx, m.opts.Clock, transient, func() error {
@@ -96,7 +102,7 @@ func (m *Manager) checkSlots(ctx context.Context, p *dataflow.Plan, together boo
 	})
 }
 
-// nodesMayRejoin reports that task managers may be there that have not found this job manager yet.
+// nodesMayRejoin reports whether there may be task managers that have not found this leader yet.
 func (m *Manager) nodesMayRejoin() bool {
 	return m.opts.Outlived && (!m.leads.Load() || m.opts.Clock.Monotonic()-m.leaderSince < m.opts.Lease)
 }
@@ -110,7 +116,7 @@ func (m *Manager) notifyNodesChanged() {
 	}
 }
 
-// Subtasks returns how many run on each node.
+// Subtasks returns how many subtasks run on each node.
 func (m *Manager) Subtasks() map[string]int {
 	out := map[string]int{}
 	m.mu.Lock()
@@ -123,13 +129,13 @@ func (m *Manager) Subtasks() map[string]int {
 	return out
 }
 
-// Quiet returns the task managers that report no more of some job, and are not given up yet.
+// Quiet returns the task managers whose reports on some job are overdue, but which are not yet considered lost.
 func (m *Manager) Quiet() (nodes []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, v := range m.mu.views {
 		v.mu.Lock()
-		if v.halted == "" { // else it may have no process of the job
+		if v.halted == "" { // during a failover, a node may have no process of the job
 			nodes = append(nodes, v.silentNodes(m.opts.Clock.Now())...)
 		}
 		v.mu.Unlock()
@@ -140,18 +146,19 @@ func (m *Manager) Quiet() (nodes []string) {
 // ErrNoNode reports a task manager that has not joined this job manager.
 var ErrNoNode = errors.New("there is no task manager")
 
-// keptAbsentDrained is how many drained task managers that are not there are remembered: they may be cut off, and come back.
+// keptAbsentDrained is how many drained task managers stay in the list even if they are absent. They may only be
+// disconnected, and come back.
 const keptAbsentDrained = 64
 
-// DrainNode lets jobs leave a task manager, each behind a checkpoint, and gives it no more.
-// With undo it takes subtasks again. It is refused where the others have no room for a job.
+// DrainNode moves all jobs off a task manager, each at a checkpoint, and gives it no new subtasks. undo reverses that.
+// It is refused if the other nodes have too few slots for a job.
 func (m *Manager) DrainNode(name string, undo bool) error { return m.drainNode(name, undo, false) }
 
-// LeaveNode drains a task manager that is going to end anyway: those jobs leave it that have room elsewhere.
+// LeaveNode drains a task manager that is about to shut down in any case. The jobs that fit elsewhere move.
 func (m *Manager) LeaveNode(name string) error { return m.drainNode(name, false, true) }
 
 func (m *Manager) drainNode(name string, undo, force bool) error {
-	m.drainMu.Lock() // the log gets the whole list
+	m.drainMu.Lock() // the command replaces the whole list
 	defer m.drainMu.Unlock()
 	nodes := m.Nodes()
 	i := slices.IndexFunc(nodes, func(n job.Node) bool { return n.Name != "" && (n.Name == name || strings.HasPrefix(n.Name, name+".")) })
@@ -162,7 +169,7 @@ func (m *Manager) drainNode(name string, undo, force bool) error {
 	if undo {
 		nodes[i].Drained = false
 	} else {
-		nodes[i].Slots = 0 // if it were drained, a refusal would name it as a way out
+		nodes[i].Slots = 0 // not Drained, or a refusal would suggest undoing this very drain
 	}
 	for _, j := range m.machine.jobs() {
 		pipe := m.machine.pipeline(j.Pipeline)
@@ -171,7 +178,7 @@ func (m *Manager) drainNode(name string, undo, force bool) error {
 		}
 		_, errBefore := job.Layout{}.PlaceState(j, pipe, before)
 		_, err := job.Layout{}.PlaceState(j, pipe, nodes)
-		if err != nil && errBefore == nil {
+		if err != nil && errBefore == nil { // a job that does not fit now either is no obstacle
 			return fmt.Errorf("without %s there is no room for %s: %w", name, j.Pipeline, err)
 		}
 	}

@@ -5,6 +5,9 @@ import (
 	"fmt"
 )
 
+// This file defines the error for things that do not exist. Each such error has its own message and matches
+// ErrNotFound.
+
 // ErrNotFound matches the errors for a job, pipeline, operator, edge or checkpoint that does not exist.
 var ErrNotFound = errors.New("jobmanager: not found")
 

@@ -11,13 +11,22 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A chainBoard is the chain.Board that all drivers share. Its lock comes before that of a view, and is held while notices
-// are sent, so that those of a table stay in order.
+// This file connects the job manager with package chain, which notifies a job when another job has committed to a Delta
+// table that it reads, and tracks the end-to-end lag of such chains of jobs. After each step of a job, a hook passes
+// the job's table reports and backlogs to the shared board. It sends the board's notices to the task managers, and asks
+// the job for an early checkpoint when it has read all announced commits.
+//
+// Notices are only hints: readers also poll, and lost notices are repeated. They are sent while the board's lock is
+// held, so those of a table stay in order. Reports of an old attempt, or of a node that the job has left, are ignored.
+
+// A chainBoard is the chain.Board that all drivers share. Its lock is taken before that of a statusView.
 type chainBoard struct {
 	sync.Mutex
 	*chain.Board
 }
 
+// pending returns, by source, the time since which a job has had uncommitted input. It is nil unless the job is the one
+// that has run last in its pipeline.
 func (b *chainBoard) pending(name dataflow.Pipeline, id dataflow.JobID) map[dataflow.OperatorID]time.Time {
 	b.Lock()
 	defer b.Unlock()
@@ -34,15 +43,15 @@ func (b *chainBoard) keep(names map[dataflow.Pipeline]bool) {
 	b.Keep(names)
 }
 
-// A chainHook keeps the board up to date with one job. It belongs to the goroutine of the job's driver.
+// A chainHook keeps the board up to date with one job. It is confined to the goroutine of the job's driver.
 type chainHook struct {
 	d         *driver
-	attempt   dataflow.Attempt // that the board has as running; 0: none
+	attempt   dataflow.Attempt // the one that the board has as running, or 0
 	committed time.Time
-	read      map[dataflow.OperatorID]int64 // by each source, as far as the board was told
+	read      map[dataflow.OperatorID]int64 // records by source, as far as the board knows
 }
 
-// afterStep is called after the job has taken an event, or with nil when its driver ends.
+// afterStep is called after the job has handled an event, or with nil when its driver exits.
 func (e *chainHook) afterStep(ev job.Event, now time.Time) {
 	d := e.d
 	var attempt dataflow.Attempt
@@ -53,6 +62,7 @@ func (e *chainHook) afterStep(ev job.Event, now time.Time) {
 	_, reports := msg.Message.(control.Report)
 	_, changes := msg.Message.(control.TablesChanged)
 	committed := d.Coordinator().CommittedAsOf()
+	// Most events change nothing here, and must not take the lock that all jobs share.
 	if attempt == e.attempt && (attempt == 0 || !reports && !changes && !committed.After(e.committed)) {
 		return
 	}
@@ -100,13 +110,14 @@ func (e *chainHook) update(p *chain.Pipeline, now time.Time, from control.To, ta
 	}
 }
 
-// Announce tells the readers of a table, which has a key as in notices, of a commit that no job has made.
+// Announce notifies the readers of a table of a commit that no job has made. table is its key, as in control.Tables.
 func (m *Manager) Announce(table string, version int64) {
 	m.chains.Lock()
 	defer m.chains.Unlock()
 	m.sendNotices(m.chains.Announce(table, version))
 }
 
+// sendNotices sends notices, unless this job manager is closing or an older one, which sends none, might lead next.
 func (m *Manager) sendNotices(notices []control.Notice) {
 	for _, n := range notices {
 		if m.ctx.Err() == nil && (m.opts.Level == nil || m.opts.Level() >= control.Fleets) {
@@ -115,7 +126,7 @@ func (m *Manager) sendNotices(notices []control.Notice) {
 	}
 }
 
-// reportBacklogs passes on what the job's monitor knows of the backlogs of its sources.
+// reportBacklogs passes on what the job's conditionMonitor knows about the backlogs of its sources.
 func (e *chainHook) reportBacklogs(p *chain.Pipeline, now time.Time) {
 	v, g := e.d.status, e.d.Graph()
 	v.mu.Lock()
@@ -128,7 +139,7 @@ func (e *chainHook) reportBacklogs(p *chain.Pipeline, now time.Time) {
 		}
 		read, waiting := h.backlog.read-e.read[op.Name], h.backlog.lag
 		e.read[op.Name] = h.backlog.read
-		if op.Connector.Options["rows"] == "static" { // its rows tell the time, also when the table does not change
+		if op.Connector.Options["rows"] == "static" { // it also emits rows that only carry the time
 			read = 0
 		}
 		if !h.lagKnown {

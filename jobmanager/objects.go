@@ -14,8 +14,15 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// Carry reads or writes the objects that an effect of a job of pipeline p asks for, and
-// returns its answer. It blocks; progress is told how far a copy has come.
+// This file carries out the effects of a job's state machine that touch the checkpoint store: it loads and publishes
+// manifests, writes markers, copies savepoints, and garbage-collects discarded checkpoints. Carry and Sweep are
+// exported so that the simulated cluster runs the same code.
+//
+// Invariant: a sweep never deletes an object that a kept manifest lists. Checkpoints are incremental and share files,
+// so if any kept manifest cannot be read, nothing is deleted.
+
+// Carry executes one store effect of a job of pipeline p, and returns the event that answers it. It blocks. progress is
+// called while a savepoint is copied.
 func Carry(ctx context.Context, o checkpoint.Objects, p dataflow.Pipeline, e job.Effect, progress func(checkpoint.Copying)) (a job.Done) {
 	switch e := e.(type) {
 	case job.Load:
@@ -44,15 +51,15 @@ func Carry(ctx context.Context, o checkpoint.Objects, p dataflow.Pipeline, e job
 	return a
 }
 
-// Sweep deletes objects of recorded epochs that no kept manifest names and that were last
-// touched before a time. Of the epochs in done nothing is left then.
+// Sweep deletes the objects of the pipeline's dead epochs that no kept manifest lists, and that were last modified
+// before e.Before. If it succeeds, the log may forget the epochs in done.
 func Sweep(ctx context.Context, o checkpoint.Objects, e job.Sweep) (done []dataflow.Epoch, err error) {
 	p := e.Pipeline
 	var kept []*checkpoint.Manifest
 	for _, rec := range p.Epochs {
 		m, err := o.Load(ctx, rec.Ref)
 		if err != nil {
-			return nil, err // what it names is unknown: keep everything
+			return nil, err // its files are unknown, so everything stays
 		}
 		kept = append(kept, m)
 	}
@@ -72,7 +79,8 @@ func Sweep(ctx context.Context, o checkpoint.Objects, e job.Sweep) (done []dataf
 	return p.Orphans, errors.Join(errs...)
 }
 
-// copyProgress tells how far the copy of a savepoint has come.
+// copyProgress returns the callback that shows the progress of copying a savepoint. It also warns if the savepoint's
+// output may never have been committed.
 func (d *driver) copyProgress(e job.Adopt) func(checkpoint.Copying) {
 	m := e.Manifest
 	sinks := slices.Sorted(maps.Keys(m.Output()))
@@ -84,7 +92,7 @@ func (d *driver) copyProgress(e job.Adopt) func(checkpoint.Copying) {
 	}
 }
 
-// isCommitted reports that all output of what the job starts from is known to be.
+// isCommitted reports whether all output of a checkpoint is known to be committed.
 func (d *driver) isCommitted(m *checkpoint.Manifest, ref checkpoint.Ref) bool {
 	p := d.m.machine.pipeline(m.Pipeline)
 	return m.Kind == checkpoint.Adopted || p != nil && slices.ContainsFunc(p.Epochs, func(e fsm.EpochRecord) bool { return e.Ref == ref && e.Finished })

@@ -10,7 +10,14 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// keepsOverrides reports whether all job managers know fsm.Job.Overrides.
+// This file carries overrides from job to job. An override says that a user has skipped or corrected one input record.
+// It must apply whenever that input is read again, as after an upgrade or a rebuild, or else the bad record would come
+// back. So a submission inherits the overrides of its pipeline's last job, and of the jobs whose views it takes over.
+//
+// Override.Except lists the sinks that had already received the original record. They keep getting the original, so
+// that their state stays consistent. A job that starts from scratch has no such sinks.
+
+// keepsOverrides reports whether all job managers support fsm.Job.Overrides.
 func (m *Manager) keepsOverrides() bool {
 	return m.opts.Level == nil || m.opts.Level() >= control.Changes
 }
@@ -42,7 +49,8 @@ func (m *Manager) inheritedOverrides(s *Submission) []dataflow.Override {
 	return all
 }
 
-// overridesOf returns those of the last job of a pipeline, with the skips that an earlier release has recorded for it.
+// overridesOf returns the overrides of a pipeline's last job, including its skips that an earlier release has recorded
+// without one.
 func (m *Manager) overridesOf(name dataflow.Pipeline) []dataflow.Override {
 	j, p := m.Last(name), m.machine.pipeline(name)
 	if j == nil || p == nil {
@@ -58,8 +66,8 @@ func (m *Manager) overridesOf(name dataflow.Pipeline) []dataflow.Override {
 	return all
 }
 
-// overridesIn returns a copy of each override for each source of a graph that it applies to. A source that cannot be
-// read again gets none, because its splits may get other records, as files do that are deleted after reading.
+// overridesIn returns a copy of each override for each source of a graph that it applies to. A non-replayable source
+// gets none, because the same offset may later hold another record, as with files that are deleted after reading.
 func (r Records) overridesIn(g *dataflow.Graph, overrides []dataflow.Override) (all []dataflow.Override) {
 	for _, o := range overrides {
 		for _, o.Source = range g.Overridden(o) {

@@ -19,14 +19,24 @@ import (
 	"github.com/weirstream/weir/jobmanager/journal"
 )
 
-// A job manager drives a job only after it has claimed the pipeline's journal in the checkpoint store.
+// This file decides which pipelines this cluster may run. Each pipeline has a journal in the checkpoint store (package
+// journal), which names its owner and has a copy of its state. Several clusters may share a store, and a Raft log may
+// be lost or restored from an old backup, so the log alone cannot tell.
+//
+// A new leader claims the journals of its live jobs, and compares all other journals with its log in the background. It
+// then checks periodically that it still owns them. A submission claims its pipeline's journal first.
+//
+// Invariants:
+//   - A job gets a driver only after this leader has claimed the journal. If the store is unavailable, the job waits.
+//     If another cluster owns the pipeline, the job fails.
+//   - A pipeline is taken from another cluster only at a user's request, and only if the submission is otherwise valid.
 
 const (
 	// maxConcurrentClaims is how many journals a leader reads at a time.
 	maxConcurrentClaims = 16
 	// claimRetry is the pause before a claim that failed is repeated.
 	claimRetry = time.Second
-	// idleCheckLeases is how many leases lie between two reads of an idle job's journal, if that is less than a minute.
+	// idleCheckLeases is how many leases lie between two reads of an idle job's journal, up to one minute.
 	idleCheckLeases = 8
 )
 
@@ -34,7 +44,7 @@ func (m *Manager) newJournals() *journal.Cluster {
 	return journal.New(journal.Options{
 		Store: m.opts.Store, Backoff: m.objects().Backoff(), Now: m.opts.Clock.Now, Random: rand.Text,
 		Append: func(ctx context.Context, c fsm.Command) error {
-			if c.Inherit != nil { // a caller that gives up must not leave a job without a driver
+			if c.Inherit != nil { // a caller that gives up must not leave an inherited job without a driver
 				ctx = m.ctx
 			}
 			return m.append(ctx, c).Err
@@ -47,7 +57,7 @@ func (m *Manager) newJournals() *journal.Cluster {
 // Journals returns the journals in the checkpoint store.
 func (m *Manager) Journals() *journal.Cluster { return m.journals }
 
-// resumeAll resumes the live jobs of the log. Those whose journal cannot be claimed yet follow later.
+// resumeAll resumes the live jobs of the log. Those whose journals cannot be claimed yet are retried in the background.
 func (m *Manager) resumeAll() {
 	if err := m.journals.Identify(m.ctx); err != nil {
 		m.opts.Log.Warn("the cluster has no identity yet", "err", err)
@@ -73,7 +83,7 @@ func (m *Manager) background(f func()) {
 	}
 }
 
-// tryEach calls f for pipelines, and returns those for which it failed.
+// tryEach calls f concurrently for pipelines, and returns those for which it failed.
 func tryEach(names []dataflow.Pipeline, f func(dataflow.Pipeline) error) (failed []dataflow.Pipeline) {
 	errs := make([]error, len(names))
 	var g errgroup.Group
@@ -118,13 +128,13 @@ func (m *Manager) resume(name dataflow.Pipeline) error {
 	}
 }
 
-// startUnlessHeld starts the driver of a live job, unless the job is held.
+// startUnlessHeld starts the driver of a live job, unless the job must stay suspended.
 func (m *Manager) startUnlessHeld(j *fsm.Job) error {
 	switch {
 	case m.awaitsUpgrade(j):
 	case m.opts.Held == nil || j.Phase == fsm.Cancelling || !m.opts.Held(j.Pipeline):
 		m.startDriver(j)
-	case j.Phase != fsm.Suspended: // its job manager was killed
+	case j.Phase != fsm.Suspended: // it is to be held, but its last job manager was killed before it could suspend it
 		return m.append(m.ctx, fsm.Command{Phase: &fsm.SetPhase{Job: j.ID, Phase: fsm.Suspended}}).Err
 	}
 	return nil
@@ -140,7 +150,7 @@ func (m *Manager) checkJournal(name dataflow.Pipeline) error {
 	return err
 }
 
-// showJournalWait shows why a job has no driver.
+// showJournalWait makes a job's status say why it has no driver.
 func (m *Manager) showJournalWait(j *fsm.Job, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -153,7 +163,7 @@ func (m *Manager) showJournalWait(j *fsm.Job, err error) {
 	m.mu.views[j.ID] = &statusView{halted: "it is not resumed until its journal in the checkpoint store can be read and written: " + err.Error()}
 }
 
-// checkOtherJournals checks the pipelines that were not resumed, because a log that is an older copy lacks the jobs
+// checkOtherJournals checks the pipelines that were not resumed. If the log is an old copy, their journals have jobs
 // that were submitted later.
 func (m *Manager) checkOtherJournals(resumed []dataflow.Pipeline) {
 	stored, err := m.journals.Names(m.ctx)
@@ -175,7 +185,8 @@ func (m *Manager) checkOtherJournals(resumed []dataflow.Pipeline) {
 	m.retryEach(failed, check)
 }
 
-// tendJournals lets a job that takes no checkpoints notice that another cluster has taken its pipeline.
+// tendJournals does the periodic maintenance of all journals. It is how a job that takes no checkpoints notices that
+// another cluster has taken its pipeline over.
 func (m *Manager) tendJournals() {
 	quiet := min(idleCheckLeases*m.opts.Lease, time.Minute)
 	for clock.Sleep(m.ctx, m.opts.Clock, clock.InStep(m.opts.Clock, m.opts.Lease)) == nil {
@@ -206,16 +217,16 @@ func (m *Manager) notifyDriver(name dataflow.Pipeline, ev job.Event) {
 	}
 }
 
-// writeJournal writes a user's change to the journal before the user is told. The change is valid in any case,
-// and after a failure tendJournals tries again.
+// writeJournal writes a user's change to the journal before the request returns. A failure is only logged: the change
+// is in the Raft log, and tendJournals tries again.
 func (m *Manager) writeJournal(ctx context.Context, name dataflow.Pipeline) {
 	if err := m.journals.Pipeline(name).Record(ctx); err != nil {
 		m.opts.Log.Warn("a change is not in the checkpoint store yet", "pipeline", name, "err", err)
 	}
 }
 
-// claimPipeline makes this cluster the owner of a submission's pipeline, and returns what vet makes of the
-// pipeline. If vet refuses it, a pipeline stays with its owner.
+// claimPipeline makes this cluster the owner of a submission's pipeline, and returns the command that validate builds
+// for it. If validate fails, the pipeline stays with its owner.
 func (m *Manager) claimPipeline(ctx context.Context, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error)) (*fsm.Submit, error) {
 	owner, live := m.journals.Pipeline(s.Pipeline), m.Live(s.Pipeline)
 	err := m.checkJournal(s.Pipeline)
@@ -233,6 +244,8 @@ func (m *Manager) claimPipeline(ctx context.Context, s *Submission, validate fun
 	return submit, owner.Claim(ctx)
 }
 
+// takeOver takes a pipeline from another cluster. It validates the submission against that cluster's history first, so
+// that a submission which would be refused does not stop the other cluster's job.
 func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error)) error {
 	var from string
 	err := owner.TakeOver(ctx, func(h *journal.History) error {
@@ -254,8 +267,8 @@ func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submiss
 	return err
 }
 
-// takesOver reports whether a submission says clearly enough that it means to continue another cluster's
-// pipeline. Naming a starting point does, unless that would stop a job which it has nothing to do with.
+// takesOver reports whether a submission clearly asks to continue another cluster's pipeline. --take-over does, and so
+// does restoring one of that pipeline's own epochs. Any other explicit start does only if it stops no live job.
 func (s *Submission) takesOver(h *journal.History) bool {
 	namesStart := s.Fresh || s.Restore != ""
 	if h.Unsure != 0 && !namesStart {

@@ -11,8 +11,11 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// Preview compares a submission with the state of a job, lets the nodes look at what it would read
-// and write if that runs, and starts nothing. id is "" if the pipeline has no job that is remembered.
+// This file implements the dry run of an upgrade or a submission. It reports what would happen to each state of the
+// job, and why the submission would be refused, if it would. It starts no job, and does not change the one that runs.
+
+// Preview compares a submission with the state of job id. If that job runs, its nodes also check the new version's
+// sources and sinks. id is "" if the pipeline has no remembered job. A refusal is in the result, and is not an error.
 func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) (*Preview, error) {
 	j := m.machine.job(id)
 	if id == "" {
@@ -35,8 +38,10 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	} else if id == "" {
 		return p, nil
 	} else {
+		// The job has no checkpoint yet, so its plan and states stand in for one.
 		from = &checkpoint.Manifest{Pipeline: j.Pipeline, Plan: j.Plan, States: m.machine.pipeline(j.Pipeline).States}
 	}
+	// A running job is upgraded from its next checkpoint, or from the newest one if it fails first. Both must fit.
 	taken := cmp.Or(m.nextManifest(j), from)
 	p.States = job.Fates(taken, &plan.Graph)
 	if err = s.checkRestore(from, &plan, s.SkipState || hasDroppedState(j, from)); err == nil && taken != from {
@@ -47,7 +52,7 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 		now.ID = id
 		trial := func(q int) job.Event { return job.Upgrade{ID: q, Job: now, Trial: true, Unprobed: s.Unprobed} }
 		if _, err = m.askDriver(ctx, id, trial); errors.Is(err, job.ErrFailed) {
-			err = nil // there was nobody to look
+			err = nil // the job has failed meanwhile, so no node could check
 		}
 	}
 	if err != nil {

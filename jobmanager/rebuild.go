@@ -12,7 +12,13 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
-// rebuildProgress returns Info.Rebuild for a job whose sinks and operators are filled in.
+// This file estimates the progress of a rebuild, for the job's status. In a rebuild, a job computes a table again in a
+// staging area, which replaces the old rows once the job has caught up.
+//
+// Only the sources upstream of the staged sinks count. The percentage is done / (done + lag), and the time left is that
+// of the slowest source. No time is shown unless the lag of every such source is shrinking.
+
+// rebuildProgress returns Info.Rebuild, or nil if the job rebuilds nothing. i.Sinks and i.Operators must be filled in.
 func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress {
 	var p model.RebuildProgress
 	var sinks []dataflow.OperatorID
@@ -39,6 +45,7 @@ func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.Rebuil
 		}
 		p.Read, lag = p.Read+o.Out, lag+h.backlog.lag
 		c := g.Operator(o.Operator).Connector
+		// Such a lag is an estimate from bytes, so the work that is done must be measured in the same way.
 		if c != nil && model.LagsInBytes(c) {
 			done += h.backlog.peak - h.backlog.lag
 		} else {
@@ -48,7 +55,7 @@ func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.Rebuil
 		left, shrinks = max(left, own), shrinks && known
 	}
 	p.Text = fmt.Sprintf("%d records read", p.Read)
-	if model.Aligning(g) { // the lag of held sources says nothing
+	if model.Aligning(g) { // the sources are paused until they can be merged, so their lag means nothing
 		p.Text += ", merging the sources"
 		return &p
 	}

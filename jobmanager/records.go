@@ -13,18 +13,21 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Users act on single records in two ways: a source skips one (skips.go), or an operator gets its dead letters back
-// (replays.go). Both are recorded in the log while the job is suspended, and reach the workers with the attempts
-// that follow. All subtasks of an attempt therefore agree on them.
+// This file has what two operations on single records share: a user makes a source skip a bad record (skips.go), or
+// sends dead letters back to an operator (replays.go).
+//
+// Both follow one protocol: suspend the job at a checkpoint, append the command to the Raft log, and resume the job.
+// The next attempt gets the skips and letters with its deployment. So the command never changes a running attempt, and
+// all subtasks of an attempt agree on which records are affected.
 
-// Runtime is what the job manager must know about the code of jobs for that. It opens no pack itself.
+// Runtime is what the job manager must know about the code of jobs to skip and replay records. It loads none itself.
 type Runtime interface {
 	// Source returns the built-in driver of a kind, or nil.
 	Source(kind string) spi.SourceDriver
 	// Settings returns the connection settings that drivers get in a job with some of its own.
 	Settings(own map[string]string) (map[string]string, error)
-	// Current returns an error if the job's worker or a task manager is too old to skip or replay records,
-	// or a task manager lacks a version of the protocol.
+	// Current returns an error if the job's worker or a task manager is too old to skip or replay records, or if a task
+	// manager does not support the protocol version.
 	Current(ctx context.Context, j *fsm.Job, version int) error
 	// Flow returns the text of the flow that a job runs, or nil for a Go job.
 	Flow(ctx context.Context, j *fsm.Job) ([]byte, error)
@@ -64,9 +67,9 @@ func (r Records) Flow(ctx context.Context, name string) ([]byte, error) {
 	return r.runtime.Flow(ctx, j)
 }
 
-// appendWhileSuspended appends a command while no attempt of the job runs. check gets the checkpoint that the next attempt
-// starts from, or nil. It is called before the job is suspended, so that most refusals do not disturb it, and again
-// afterwards. A client that goes away must not leave the job suspended, so ctx does not cut that part short.
+// appendWhileSuspended appends a command while no attempt of the job runs. check gets the checkpoint that the next
+// attempt restores, or nil. It is called before the job is suspended, so that most refusals do not disturb the job, and
+// again afterwards. A client that disconnects must not leave the job suspended, so ctx does not cancel that part.
 func (r Records) appendWhileSuspended(ctx context.Context, j *fsm.Job, c fsm.Command, check func(*checkpoint.Manifest) error) error {
 	m := r.m
 	if err := errors.Join(m.checkLevel(c), r.runtime.Current(ctx, j, c.Since())); err != nil {
@@ -84,7 +87,7 @@ func (r Records) appendWhileSuspended(ctx context.Context, j *fsm.Job, c fsm.Com
 	}
 	if !j.Phase.Terminal() && j.Phase != fsm.Suspended {
 		defer m.Continue(j.ID)
-		if err := m.Hold(m.ctx, j.ID); err != nil && !errors.Is(err, ErrNoJob) { // else it has just failed for good
+		if err := m.Hold(m.ctx, j.ID); err != nil && !errors.Is(err, ErrNoJob) { // ErrNoJob: the job has just ended
 			return err
 		}
 		if err := checkNewest(m.ctx); err != nil {
@@ -111,7 +114,7 @@ func (r Records) restorePoint(ctx context.Context, id dataflow.JobID) (*checkpoi
 	return r.m.objects().Load(ctx, *ref)
 }
 
-// attach adds skips and replays to a message that opens subtasks.
+// attach adds skips, overrides and the letters of a replay to a message that starts subtasks.
 func (r Records) attach(
 	ctx context.Context, id dataflow.JobID, p dataflow.Pipeline, msg control.Message,
 ) control.Message {
@@ -127,7 +130,8 @@ func (r Records) attach(
 	switch msg := msg.(type) {
 	case control.Deploy:
 		msg.Records = due(msg.Restored, &msg.Plan.Graph)
-		if msg.Beside != nil || msg.Confirms { // it continues from the last checkpoint of an attempt that had the letters
+		// A standby attempt continues from the final snapshot of an attempt that has already processed the letters.
+		if msg.Beside != nil || msg.Confirms {
 			msg.Records.Letters = nil
 		}
 		return msg
@@ -138,7 +142,7 @@ func (r Records) attach(
 	return msg
 }
 
-// checkLevel returns an error unless every job manager can apply c.
+// checkLevel returns an error unless every job manager is new enough to apply c.
 func (m *Manager) checkLevel(c fsm.Command) error {
 	if m.opts.Level != nil && c.Since() > m.opts.Level() {
 		return fmt.Errorf("not all job managers know this yet: it needs version %d of weir's protocol on each, and the cluster is at %d: upgrade the others, or remove those that are gone for good (weir nodes remove)", c.Since(), m.opts.Level())

@@ -11,8 +11,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// An input such as a Delta table keeps old data for the sources that read it. A source is released when nothing can
-// resume it any more. That only saves space: what a job manager fails to release expires by itself.
+// This file releases what external systems retain for a job's sources. An input such as a Delta table keeps old data
+// for the sources that read it. A source is released when it was removed by an upgrade, or its job was cancelled.
+//
+// Invariant: a source is released only when nothing can resume it any more. It must be in neither the job nor a kept
+// checkpoint or savepoint, and the journal in the checkpoint store must already say so. Releasing only saves space:
+// what a job manager fails to release expires by itself.
 
 // knownSources are the unreleased sources that a driver has seen in its job or in checkpoints. They are identified by
 // name, as their positions are.
@@ -48,8 +52,8 @@ func (k *knownSources) remove(ops []dataflow.Operator) {
 	}
 }
 
-// releaseRemoved releases the sources that neither the job nor a kept checkpoint or savepoint has. It follows a sweep
-// of p, so the journal has p, and no recovery brings an older checkpoint back.
+// releaseRemoved releases the sources that neither the job nor a kept checkpoint or savepoint has. It is called after a
+// sweep of p. By then the journal has p, so no recovery can bring an older checkpoint back.
 func (d *driver) releaseRemoved(ctx context.Context, p *fsm.Pipeline, kept map[string]*checkpoint.Manifest) {
 	gone := d.sources.all()
 	keep := func(g *dataflow.Graph) {
@@ -60,7 +64,8 @@ func (d *driver) releaseRemoved(ctx context.Context, p *fsm.Pipeline, kept map[s
 		keep(&m.Plan.Graph)
 	}
 	j, now := d.m.machine.job(d.id), d.m.machine.pipeline(d.pipeline)
-	if j == nil || now == nil || now.Job != p.Job || now.Attempt != p.Attempt { // this may be a rollback
+	// The job has changed during the sweep, perhaps by a rollback to a version that has those sources.
+	if j == nil || now == nil || now.Job != p.Job || now.Attempt != p.Attempt {
 		return
 	}
 	keep(&j.Graph)

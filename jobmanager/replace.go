@@ -9,7 +9,16 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// Live returns the job of a pipeline that is not over, nil without.
+// This file upgrades a live job to new code or settings, and has the checks that the new version can restore the job's
+// state.
+//
+// An upgrade is normally a live handover to a new attempt. If the job is stopping, or fails during the handover, it is
+// suspended instead, replaced in the Raft log, and started again.
+//
+// Invariant: an upgrade that has begun is not cancelled when its client disconnects, and a job that it has suspended
+// gets a driver again even if the replacement is refused.
+
+// Live returns the job of a pipeline that has not ended, or nil.
 func (m *Manager) Live(name dataflow.Pipeline) *fsm.Job {
 	p := m.machine.pipeline(name)
 	if p == nil || p.Job == "" {
@@ -18,7 +27,8 @@ func (m *Manager) Live(name dataflow.Pipeline) *fsm.Job {
 	return m.machine.job(p.Job)
 }
 
-// checkRestore refuses a checkpoint that a submission cannot go on from, or not without a loss, unless skip.
+// checkRestore returns an error if the submission cannot restore a checkpoint. With skip, it may drop state for which
+// it has no operator.
 func (s *Submission) checkRestore(from *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error {
 	if err := job.CheckRestore(from, plan, skip); err != nil || s.CheckStates == nil {
 		return err
@@ -26,7 +36,7 @@ func (s *Submission) checkRestore(from *checkpoint.Manifest, plan *dataflow.Plan
 	return s.CheckStates(from.States)
 }
 
-// nextManifest returns what is known of the next checkpoint of a job, nil unless that runs.
+// nextManifest returns what is already known about the next checkpoint of a job, or nil unless the job is running.
 func (m *Manager) nextManifest(j *fsm.Job) *checkpoint.Manifest {
 	if j == nil || j.Phase != fsm.Running {
 		return nil
@@ -34,15 +44,13 @@ func (m *Manager) nextManifest(j *fsm.Job) *checkpoint.Manifest {
 	return job.Coming(j, m.machine.pipeline(j.Pipeline))
 }
 
-// hasDroppedState reports whether from has state that the user let the running version of a job drop. The next version
-// begins there if this one fails first, and is not asked again.
+// hasDroppedState reports whether from has state that the user has allowed the running version of a job to drop. If
+// that version fails before its first checkpoint, the next one restores from, and needs no new permission.
 func hasDroppedState(j *fsm.Job, from *checkpoint.Manifest) bool {
 	return j != nil && j.Phase == fsm.Running && j.SkipState && job.CheckRestore(from, &j.Plan, false) != nil
 }
 
-// upgradeJob lets a job go on as u says: by a handover, unless it is about to end. Else it
-// is stopped as a shutdown of the cluster does, and whatever fails, a driver has it again: nobody's
-// patience may cut this short. One that is held begins with what u says.
+// upgradeJob upgrades a job as u says. A suspended job is replaced and resumed at once.
 func (m *Manager) upgradeJob(u job.Upgrade) error {
 	j := u.Job
 	d, err := m.driver(j.ID)
@@ -60,7 +68,7 @@ func (m *Manager) upgradeJob(u job.Upgrade) error {
 	p := m.machine.job(j.ID).Phase
 	if p != fsm.Stopping && p != fsm.Cancelling {
 		_, err := m.askDriver(m.ctx, j.ID, func(id int) job.Event { u.ID = id; return u })
-		if !errors.Is(err, job.ErrFailed) { // else the old code may never run long enough
+		if !errors.Is(err, job.ErrFailed) { // after ErrFailed, the old code may never run long enough for a handover
 			return err
 		}
 	}

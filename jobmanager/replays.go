@@ -13,7 +13,13 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// The letters of a replay are an entry of the log and a part of each deployment, which limits their size.
+// This file validates and records a user's request to replay dead letters, which are records that an operator has
+// rejected. The job is suspended at a checkpoint, the letters are appended to the Raft log, and the next attempt gives
+// them to their operators before any other row. Package fsm ensures that they are processed exactly once.
+//
+// A replay is refused if its letters could be lost, as when their operator has finished or does not exist.
+
+// The letters of a replay are in one Raft entry and in each deployment, which limits their size.
 const (
 	MaxReplayLetters = 1000
 	MaxReplayBytes   = 1 << 20 // of all records
@@ -49,6 +55,7 @@ func (r Records) Replay(ctx context.Context, name string, req ReplayRequest, by 
 
 func validateReplay(req ReplayRequest, j *fsm.Job) error {
 	bytes, g := 0, &j.Plan.Graph
+	// A SQL job has one dead-letter queue for all its operators. In a Go job, each operator opts in.
 	queue := g.Operator(model.QueueSink)
 	isSQL := queue != nil && model.IsQueue(queue) && queue.Type != dataflow.DeadLetters
 	corrected := 0
@@ -88,6 +95,7 @@ func canReplay(from *checkpoint.Manifest, letters []dataflow.Letter) error {
 	if from.Origin != nil { // workers are told the epoch of the original, which says nothing about the replay
 		return errors.New("the job has no checkpoint of its own yet: take one with weir checkpoint, and run the command again")
 	}
+	// An operator has ended if all its subtasks have.
 	ended := map[dataflow.OperatorID]bool{}
 	for i := range from.Parts {
 		for op := range from.Parts[i].Operators {

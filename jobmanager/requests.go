@@ -12,8 +12,14 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
+// This file counts each job's requests to object stores, and extrapolates their monthly cost for the job's status. Task
+// managers report their requests, and the job manager counts its own through a context.
+//
+// The totals cover the time since this job manager became the leader. The cost is based only on the last 10 to 20
+// minutes, so it follows the job's present behaviour.
+
 const (
-	// costWindow is how often the start of the measurement moves on. It is then one to two windows ago.
+	// costWindow is how often the start of the cost measurement advances. It is one to two windows in the past.
 	costWindow = 10 * time.Minute
 	// costKnownAfter is the shortest time that is extrapolated to a month.
 	costKnownAfter = time.Minute

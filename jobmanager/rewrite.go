@@ -14,7 +14,21 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// ErrNotAtRest reports that a job's state cannot be edited now. The job must run, and be held again.
+// This file erases data from a pipeline's checkpoints, as the erasure of personal data requires. Checkpoints are
+// immutable, so the caller suspends the job and proceeds in three steps:
+//
+//	AtRest        returns the checkpoint that the job would resume from
+//	Replace       stores an edited copy of it as a new epoch, which the job will resume from instead
+//	DeleteBefore  deletes all older checkpoints, except savepoints
+//
+// Invariants:
+//   - Only a checkpoint whose output is committed is replaced, and the copy has no output of its own. So no output is
+//     lost or repeated.
+//   - The journal in the checkpoint store has each change before its step returns, so a recovery cannot bring the
+//     erased data back.
+//   - Each step can be repeated after a crash.
+
+// ErrNotAtRest reports that a job's state cannot be edited now. The job must be resumed and suspended again.
 var ErrNotAtRest = errors.New("the job is not suspended at a checkpoint whose output is committed")
 
 // A Rewriter removes data from what the cluster has stored of a pipeline. Each method can be repeated.
@@ -23,10 +37,10 @@ type Rewriter struct {
 	name dataflow.Pipeline
 }
 
-// Rewriter returns that of a pipeline.
+// Rewriter returns the Rewriter of a pipeline.
 func (m *Manager) Rewriter(name dataflow.Pipeline) Rewriter { return Rewriter{m, name} }
 
-// AtRest returns the checkpoint from which the held job would continue, or ErrNotAtRest.
+// AtRest returns the checkpoint from which the suspended job would resume, or ErrNotAtRest.
 func (r Rewriter) AtRest(ctx context.Context) (*checkpoint.Source, error) {
 	j, p := r.m.Live(r.name), r.m.machine.pipeline(r.name)
 	if j == nil || j.Phase != fsm.Suspended || j.FellBack != 0 || p.Latest() == nil {
@@ -45,12 +59,12 @@ func (r Rewriter) AtRest(ctx context.Context) (*checkpoint.Source, error) {
 		if open[0] != *next || len(checkpoint.HandlesOf(from.Manifest.Parts)) > 0 {
 			return nil, ErrNotAtRest
 		}
-		return from, r.finish(ctx, *next) // Replace was interrupted
+		return from, r.finish(ctx, *next) // it has no output, as when Replace was interrupted
 	}
-	return from, r.m.journals.Pipeline(r.name).Record(ctx) // a recovery must not resume before it
+	return from, r.m.journals.Pipeline(r.name).Record(ctx) // a recovery must not resume from an older one
 }
 
-// Replace makes an edited copy of the checkpoint of AtRest the pipeline's newest. The job stays held.
+// Replace makes an edited copy of the checkpoint of AtRest the pipeline's newest. The job stays suspended.
 func (r Rewriter) Replace(ctx context.Context, edited Import) (dataflow.Epoch, error) {
 	m, j := r.m, r.m.Live(r.name)
 	if j == nil {
@@ -64,6 +78,7 @@ func (r Rewriter) Replace(ctx context.Context, edited Import) (dataflow.Epoch, e
 	if err != nil {
 		return 0, err
 	}
+	// The copy may have taken long, and the job may have run in the meantime.
 	from, err := r.AtRest(ctx)
 	if err != nil {
 		return 0, err
@@ -88,6 +103,7 @@ func (r Rewriter) Replace(ctx context.Context, edited Import) (dataflow.Epoch, e
 	return ref.Epoch, r.finish(ctx, ref)
 }
 
+// finish records an epoch without output as committed: in the log, in the journal and with markers.
 func (r Rewriter) finish(ctx context.Context, ref checkpoint.Ref) error {
 	if err := r.appendAndJournal(ctx, fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: r.name, Epoch: ref.Epoch}}); err != nil {
 		return err
@@ -95,7 +111,7 @@ func (r Rewriter) finish(ctx context.Context, ref checkpoint.Ref) error {
 	return errors.Join(r.m.objects().Mark(ctx, r.name, ref), r.m.objects().MarkFinished(ctx, r.name, ref))
 }
 
-// appendAndJournal returns when both the log and the journal have a command.
+// appendAndJournal returns when both the Raft log and the journal have a command.
 func (r Rewriter) appendAndJournal(ctx context.Context, c fsm.Command) error {
 	if err := r.m.append(ctx, c).Err; err != nil {
 		return err
@@ -103,7 +119,7 @@ func (r Rewriter) appendAndJournal(ctx context.Context, c fsm.Command) error {
 	return r.m.journals.Pipeline(r.name).Record(ctx)
 }
 
-// SkipCorrected makes a job skip the records of some dead letters that users have corrected.
+// SkipCorrected erases the corrections that users have made to some dead letters. The job skips those records instead.
 func (r Rewriter) SkipCorrected(ctx context.Context, id dataflow.JobID, letters []string) error {
 	return r.appendAndJournal(ctx, fsm.Command{Skip: &fsm.SetSkip{Job: id, Blank: letters}})
 }
@@ -137,6 +153,7 @@ func (r Rewriter) DeleteBefore(
 	}
 	p := m.machine.pipeline(r.name)
 	p.Completed = min(p.Completed, first) // later epochs keep the grace period of the job's own sweeps
+	// The time in the future turns the grace period off.
 	if _, err := Sweep(ctx, m.objects(), job.Sweep{Pipeline: p, Before: m.opts.Clock.Now().Add(time.Hour)}); err != nil {
 		return nil, nil, fmt.Errorf("deleting the old checkpoints of %s: %w", r.name, err)
 	}

@@ -11,14 +11,20 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file samples the rows on one edge of a running job's graph, like Flink's data sampling. The leader sends a
+// request to each node of the job, and the rows come back in the nodes' reports.
+//
+// Sampling is best effort: it returns at most sampleRows rows, and gives up after a timeout. It never blocks the job's
+// driver, which drops the rows that nobody is waiting for.
+
 const (
 	sampleRows    = 10
-	sampleTimeout = 5 * time.Second // rows must pass
-	sampleLinger  = time.Second     // after the first: others tell of theirs
+	sampleTimeout = 5 * time.Second // for the first rows
+	sampleLinger  = time.Second     // for the rows of further nodes
 )
 
-// Sample returns some of the rows that pass from one operator of a running job to another, or wait
-// between them, as JSON; none if none pass for a while.
+// Sample returns, as JSON, some rows that pass from one operator of a running job to another, or are buffered between
+// them. It returns none if none pass for a while.
 func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.OperatorID) ([]string, error) {
 	i, err := m.Job(job)
 	if err != nil {
@@ -37,7 +43,7 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 	}
 	port := i.Plan.Graph.Edges[n].Port
 	if port == slices.Index(i.Plan.Graph.Operator(from).Outputs, dataflow.ViewEditsOutput) {
-		port = 0 // edits are binary
+		port = 0 // that output is binary, so the main output is sampled instead
 	}
 	id, answers := d.status.openSample()
 	defer d.status.closeSample(id)
@@ -61,7 +67,7 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 	return rows[:sampleRows], nil
 }
 
-// openSample returns the number of a question for rows, and where answers to it come.
+// openSample registers a request for rows. It returns its id, and the channel for the answers.
 func (v *statusView) openSample() (id int64, answers <-chan []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -80,12 +86,12 @@ func (v *statusView) closeSample(id int64) {
 	delete(v.samples, id)
 }
 
-// deliverSamples passes rows on to who asked. v.mu is held.
+// deliverSamples passes rows on to the requests that wait for them. v.mu is held.
 func (v *statusView) deliverSamples(all []control.Sample) {
 	for _, s := range all {
 		select {
 		case v.samples[s.ID] <- s.Rows:
-		default: // nobody waits any more, or has enough
+		default: // the request has ended, or its buffer is full
 		}
 	}
 }

@@ -12,8 +12,11 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// Rescale gives a running job another default parallelism: it stops at a checkpoint
-// and goes on from there. Operators whose parallelism the job fixes keep it.
+// This file has the leader's API for changing a job's parallelism, and computes how many task managers the cluster
+// needs, for an external autoscaler. A rescale is only validated here: the job's driver carries it out as a handover to
+// a new attempt. Whatever the Raft log would refuse must be refused before the running attempt is stopped.
+
+// Rescale gives a running job another default parallelism, at a checkpoint. Operators that set their own keep it.
 func (m *Manager) Rescale(ctx context.Context, id dataflow.JobID, parallelism int) (checkpoint.Ref, error) {
 	return m.RescaleWith(ctx, id, Rescaling{Parallelism: parallelism})
 }
@@ -39,7 +42,7 @@ func (m *Manager) RescaleWith(ctx context.Context, id dataflow.JobID, r Rescalin
 	})
 }
 
-// checkAutoscale refuses what the log would refuse only after the running attempt has ended.
+// checkAutoscale returns an error if the bounds are invalid, or if some job manager is too old for autoscaling.
 func (m *Manager) checkAutoscale(a *fsm.Autoscale, keyGroups int) error {
 	if err := cmp.Or(a.Validate(), a.CheckKeyGroups(keyGroups)); err != nil || a == nil {
 		return err
@@ -65,7 +68,7 @@ func (m *Manager) TaskManagersNeeded() int {
 		report, _ := d.status.mergedReports(now)
 		d.status.mu.Unlock()
 		for _, o := range report.Operators {
-			if o.Operator == o.Subtask.Chain {
+			if o.Operator == o.Subtask.Chain { // the head of a chain stands for its subtask
 				busy += o.Busy
 			}
 		}
@@ -76,7 +79,7 @@ func (m *Manager) TaskManagersNeeded() int {
 			nodes, slots = nodes+1, slots+n.Slots
 		}
 	}
-	if nodes == 0 { // the first one tells their size
+	if nodes == 0 { // their size is unknown until the first one joins
 		return 1
 	}
 	return int(math.Ceil(max(float64(widest), busy/autoscale.TargetLoad) * float64(nodes) / float64(slots)))

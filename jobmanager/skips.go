@@ -14,6 +14,15 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file lets a user skip one input record, named by its source, split and offset, such as a record that makes the
+// job fail on every restart. The skip is appended to the Raft log while the job is suspended (records.go), and the
+// sources of the following attempts get it with their deployment.
+//
+// Invariants:
+//   - A skip is accepted only if the checkpoint that the job restores has not passed the record. Otherwise it would
+//     have no effect.
+//   - A skip stays active until a completed checkpoint has passed the record, so it survives any restart before that.
+
 // Skip records that a source of a job must skip a record, and restarts the job if it is live. by names the user.
 func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by string) (SkipAnswer, error) {
 	j, err := r.findJob(name)
@@ -56,7 +65,8 @@ func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by stri
 	return SkipAnswer{Skip: skip, Job: j.ID, Restarts: j.Phase != fsm.Suspended && now != nil && !now.Phase.Terminal()}, err
 }
 
-// overrideOf returns what makes a skip last, for a job that continues from a checkpoint, which may be nil.
+// overrideOf returns the override that keeps a skip in effect whenever the input is read again. It excepts the sinks of
+// the sources that have already passed the record in the checkpoint from, which may be nil.
 func overrideOf(skip dataflow.Skip, g *dataflow.Graph, driver spi.Skipper, from *checkpoint.Manifest) dataflow.Override {
 	o := dataflow.Override{Skip: skip, Input: g.Operator(skip.Source).InputID()}
 	for _, skip.Source = range g.Overridden(o) {
@@ -118,6 +128,7 @@ func (r Records) findSplit(ctx context.Context, j *fsm.Job, driver spi.Skipper, 
 	if slices.Contains(known, req.Split) {
 		return req.Split, nil
 	}
+	// A user may name a file by the end of its path.
 	switch like := slices.DeleteFunc(slices.Clone(known), func(id string) bool { return !strings.HasSuffix(id, "/"+req.Split) }); len(like) {
 	case 0:
 		return "", fmt.Errorf("source %q has no split %q: its splits are %s", req.Source, req.Split, quoteSome(known))
@@ -157,8 +168,8 @@ func positionIn(m *checkpoint.Manifest, s dataflow.Skip) dataflow.SplitState {
 	return dataflow.SplitState{Split: s.Split}
 }
 
-// retireSkips ends the skips that a checkpoint of a job has passed, in the background. It retries until a later
-// checkpoint takes that over, because an idle or finished job has no later one.
+// retireSkips ends the skips that a job's checkpoint has passed, in the background. It retries for as long as that
+// checkpoint is the newest, because an idle or finished job takes no later one.
 func (r Records) retireSkips(id dataflow.JobID, p dataflow.Pipeline, ref checkpoint.Ref) {
 	m := r.m
 	skips := m.machine.pipeline(p).Skipping()

@@ -10,32 +10,41 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// nodeReports are the last two of a node; their difference makes rates.
+// This file combines the periodic metric reports of a job's task managers, for the job's status. It keeps the last two
+// reports of each node, whose difference gives rates, and detects nodes whose reports are overdue.
+//
+// Invariants:
+//   - A silent node counts with a rate of zero, and not with its last rate.
+//   - The row counts of a node whose attempt has ended are added to running totals, so the counts that users see do not
+//     go back after a restart.
+
+// nodeReports are the last two reports of a node.
 type nodeReports struct {
 	now, before control.Report
-	received    time.Time // now, by the clock of the job manager; zero when the job is over
-	ended       bool      // it has said why it reports no more
+	received    time.Time // when now arrived, by the job manager's clock; zero once the job has ended
+	ended       bool      // the node has reported that its attempt has failed or stopped
 }
 
-// silenceThreshold is how long a node may leave out its reports, which come each second or as Report.Next says, until
-// users are told.
+// silenceThreshold is how long a report may be overdue before users are told. Reports are due every second, or as
+// Report.Next says.
 const silenceThreshold = 4 * time.Second
 
 func (r nodeReports) stale(now time.Time) bool {
 	return !r.received.IsZero() && now.Sub(r.received) > r.now.Next+silenceThreshold
 }
 
-// describeSilentNode tells of a task manager that reports no more, and is not given up yet. v.mu is held.
+// describeSilentNode names a task manager whose reports are overdue, or returns "". v.mu is held.
 func (v *statusView) describeSilentNode(now time.Time) string {
 	nodes := v.silentNodes(now)
 	if len(nodes) == 0 {
 		return ""
 	}
-	slices.SortStableFunc(nodes, func(a, b string) int { return v.reports[a].received.Compare(v.reports[b].received) }) // others may wait for it
+	// The node that fell silent first is the likely cause, because the others may be waiting for it.
+	slices.SortStableFunc(nodes, func(a, b string) int { return v.reports[a].received.Compare(v.reports[b].received) })
 	return fmt.Sprintf("task manager %s has said nothing of the job since %s: it stands still, is cut off or has no processor to spare; the job goes on without it if that lasts", nodes[0], v.reports[nodes[0]].received.UTC().Format(time.RFC3339))
 }
 
-// silentNodes returns all such. v.mu is held.
+// silentNodes returns the job's task managers whose reports are overdue. v.mu is held.
 func (v *statusView) silentNodes(now time.Time) (nodes []string) {
 	for _, p := range v.placed {
 		r := v.reports[p.Node]
@@ -46,8 +55,7 @@ func (v *statusView) silentNodes(now time.Time) (nodes []string) {
 	return nodes
 }
 
-// mergedReports returns the reports of all nodes as if one ran everything. No rows are known to flow on one that
-// reports no more. v.mu is held.
+// mergedReports returns the reports of all nodes as if one node ran everything. v.mu is held.
 func (v *statusView) mergedReports(at time.Time) (now, before control.Report) {
 	add := func(to *control.Report, r control.Report) {
 		if r.At.After(to.At) {
@@ -70,11 +78,10 @@ func (v *statusView) mergedReports(at time.Time) (now, before control.Report) {
 	return now, before
 }
 
-// rowTotals are the rows that an operator took and gave in attempts that are over.
+// rowTotals are the rows that an operator has received and emitted in earlier attempts.
 type rowTotals struct{ in, out int64 }
 
-// retireReports moves what the last report of a node says to the sums of earlier attempts, so that what people
-// see never goes backwards. v.mu is held.
+// retireReports adds the counts of a node's last report to the totals, and forgets its reports. v.mu is held.
 func (v *statusView) retireReports(node string) {
 	if v.retired == nil {
 		v.retired = map[dataflow.OperatorID]rowTotals{}
@@ -86,8 +93,8 @@ func (v *statusView) retireReports(node string) {
 	delete(v.reports, node)
 }
 
-// withStuckSubtasks adds to a report the subtasks that the one before had and it has not: their
-// operator did not let go of its turn to tell. They were busy all the time.
+// withStuckSubtasks adds the subtasks that the previous report had and this one lacks. Such a subtask could not report
+// because an operator did not return, so it counts as fully busy.
 func withStuckSubtasks(now, before control.Report) control.Report {
 	reported := map[dataflow.SubtaskID]bool{}
 	for _, o := range now.Operators {
@@ -108,8 +115,8 @@ const bottleneckShare = 0.7
 // occupied returns the share of the time in which an operator itself kept its subtask from taking more rows.
 func occupied(r *control.OperatorReport) float64 { return min(1, r.Working+r.Saturated) }
 
-// findBottleneck returns the operator that the others wait for. If no single operator stands out, or the workers are too
-// old to tell, it returns the operators of the busiest chain.
+// findBottleneck returns the operator that the others wait for. If no single operator stands out, or the workers are
+// too old to tell, it returns the operators of the busiest chain.
 func findBottleneck(plan *dataflow.Plan, ops []OperatorInfo, subtasks []control.OperatorReport) []dataflow.OperatorID {
 	var found []dataflow.OperatorID
 	most := busyShare
@@ -126,7 +133,7 @@ func findBottleneck(plan *dataflow.Plan, ops []OperatorInfo, subtasks []control.
 	return found
 }
 
-// busiestChain returns the operators of the chain that works most of its time, or nil if no chain works much.
+// busiestChain returns the operators of the busiest chain, or nil if no chain is busier than bottleneckShare.
 func busiestChain(plan *dataflow.Plan, ops []OperatorInfo) []dataflow.OperatorID {
 	most, busy := bottleneckShare, map[dataflow.OperatorID]float64{}
 	for _, o := range ops {

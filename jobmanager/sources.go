@@ -13,6 +13,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file gives other components read access to the checkpoints that the cluster keeps, for example to export a
+// savepoint or to query state. It finds a checkpoint, pins one against retention, and waits for one to be committed.
+//
+// The Raft log decides which checkpoints exist: one that it does not list as kept is not found, even if its objects are
+// still in the store.
+
 // ErrNotLeading reports that the job manager stopped leading in the middle of a request. The request may be sent
 // again to the next leader.
 var ErrNotLeading = errors.New("this job manager no longer leads: send the request again")
@@ -29,8 +35,7 @@ func (m *Manager) WhileLeading(ctx context.Context, f func(context.Context) erro
 	return err
 }
 
-// Source returns a checkpoint or savepoint that the cluster keeps for a pipeline. Epoch 0 is the one from which the
-// pipeline would resume.
+// Source opens a checkpoint or savepoint that the cluster keeps for a pipeline. Epoch 0 means the newest.
 func (m *Manager) Source(ctx context.Context, name dataflow.Pipeline, e dataflow.Epoch) (*checkpoint.Source, error) {
 	p := m.machine.pipeline(name)
 	if p == nil {
@@ -57,7 +62,8 @@ func (m *Manager) Source(ctx context.Context, name dataflow.Pipeline, e dataflow
 	return &checkpoint.Source{Objects: m.objects(), Manifest: manifest, Committed: rec.Finished}, nil
 }
 
-// Pin keeps the newest committed checkpoint of a pipeline for some time, and returns it. It returns nil if there is none.
+// Pin exempts the newest committed checkpoint of a pipeline from retention for some time, and returns it. It returns
+// nil if there is none.
 func (m *Manager) Pin(ctx context.Context, name dataflow.Pipeline, lasts time.Duration) (*checkpoint.Source, error) {
 	if m.machine.pipeline(name) == nil {
 		return nil, nil
@@ -76,7 +82,8 @@ func (m *Manager) Pin(ctx context.Context, name dataflow.Pipeline, lasts time.Du
 // commitTimeout is how long a copy of a savepoint waits for the sinks to commit its output.
 const commitTimeout = time.Minute
 
-// AwaitCommit waits until the output of an epoch is committed, but only while a job could commit it.
+// AwaitCommit waits until the output of an epoch is committed. It also returns nil if no job could commit it, and after
+// commitTimeout, so the caller must check.
 func (m *Manager) AwaitCommit(ctx context.Context, name dataflow.Pipeline, e dataflow.Epoch) error {
 	for end := m.opts.Clock.Monotonic() + commitTimeout; m.opts.Clock.Monotonic() < end; {
 		if m.Live(name) == nil {

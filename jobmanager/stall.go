@@ -8,8 +8,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// barrierHolder returns the operator that a barrier waits for: the most occupied one that it has not passed, or else
-// the first such in the graph. It returns nil if the barrier has passed all, so that only uploads are left.
+// This file finds the operator that is holding up a stalled checkpoint, and names it in the job's status. Each subtask
+// reports the newest barrier that has passed it, so only operators that the barrier has not passed are candidates.
+
+// barrierHolder returns the operator that the barrier of epoch e waits for. Of those that it has not passed, that is
+// the most occupied one, or the first in the graph if none is occupied much. It returns nil if the barrier has passed
+// all operators, so that only uploads are left.
 func barrierHolder(g *dataflow.Graph, all []control.OperatorReport, e dataflow.Epoch) (holder *control.OperatorReport) {
 	for _, op := range g.Operators {
 		for i := range all {

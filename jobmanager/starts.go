@@ -10,6 +10,9 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file answers questions about what a pipeline has left behind, for callers that prepare a submission: which
+// checkpoint a new job would start from, which job ran last, and whether checkpoints were lost. It changes nothing.
+
 // StartOf returns the checkpoint in the cluster's store that a submission would start from, or nil if there is none.
 func (m *Manager) StartOf(ctx context.Context, s Submission) (*checkpoint.Source, error) {
 	if s.Restore != "" {
@@ -53,14 +56,15 @@ func (m *Manager) Outdated(name dataflow.Pipeline) bool {
 	return p != nil && p.Latest() != nil && p.Latest().Epoch != p.Completed
 }
 
-// Numbering is what a pipeline has numbered so far. It is zero for a new pipeline.
+// Numbering has the numbers that a pipeline has assigned, which its next job must respect. It is zero for a new
+// pipeline.
 type Numbering struct {
 	KeyGroups int
 	Epoch     dataflow.Epoch // the last one that was opened
 	States    []dataflow.StateInfo
 }
 
-// Numbering returns that of a pipeline.
+// Numbering returns the Numbering of a pipeline.
 func (m *Manager) Numbering(name dataflow.Pipeline) Numbering {
 	p := m.machine.pipeline(name)
 	if p == nil {

@@ -6,6 +6,9 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file serves callers that poll or watch jobs. Statuses is a cheap summary that comes from the Raft state alone,
+// without metrics. Revision and AwaitRevision tell when that state has changed, and a waiter never misses a change.
+
 // A Status is the part of an Info that is cheap enough to read several times per second.
 type Status struct {
 	ID         dataflow.JobID
@@ -49,6 +52,7 @@ func (m *Manager) AwaitRevision(ctx context.Context, known uint64) {
 	}
 	revised := r.revised
 	r.mu.Unlock()
+	// The channel is taken before the revision is compared, so a change in between is not missed.
 	if m.Revision() == known {
 		select {
 		case <-revised:

@@ -11,6 +11,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/journal"
 )
 
+// This file reads the journals of all pipelines in the checkpoint store, including those that other clusters own. A
+// journal has a copy of a pipeline's state. The code here changes nothing and claims no journal.
+//
+// Clusters may share a store, so a pack (a job's packaged code) that any journal names must not be deleted. StoredPacks
+// therefore returns an error if it cannot read something, and never a partial set.
+
 // Histories returns what the checkpoint store has of each pipeline with a journal, whoever owns it.
 func (m *Manager) Histories(ctx context.Context) ([]*journal.History, error) {
 	names, err := m.journals.Names(ctx)

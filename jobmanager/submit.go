@@ -16,19 +16,31 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A Submission is a Request whose pack was opened. Its Pack is where restarts find the
-// pack, its Restore an object key.
+// This file handles the submission of a job, and of a new version of a live job. Submit claims the pipeline's journal,
+// validates the submission, appends it to the Raft log, and starts the job's driver or its upgrade.
+//
+// A job resumes from its pipeline's newest checkpoint, unless it asks to start from scratch (--fresh) or from a
+// savepoint (--restore).
+//
+// Invariants:
+//   - Everything that can be checked is checked before the job is recorded: the plan, the options, the slots, and
+//     whether the job can restore its checkpoint.
+//   - State is dropped, and uncommitted output is given up, only if the user allows it.
+//   - A submission that is repeated with the same Mark, while its job is live, creates no second job.
+
+// A Submission is a Request whose pack, the job's packaged code, has been opened. Its Pack is the path at which
+// restarts find the pack, and its Restore is an object key.
 type Submission struct {
 	Request
 	Pipeline dataflow.Pipeline // of Request.Name or the pack
 	PackHash string
 	Graph    dataflow.Graph
-	// CheckStates refuses states that the job's types cannot read; nil: they are
-	// checked when the job is deployed.
+	// CheckStates returns an error for states that the job's types cannot read. If it is nil, they are checked when the
+	// job is deployed.
 	CheckStates func(old []dataflow.StateInfo) error
-	Together    bool           // it runs in a process of an older weir, on one node
-	Replaces    dataflow.JobID // live job of the pipeline that goes on with this pack
-	Mark        string         // of the submission: the same twice makes one job; "": one is made up
+	Together    bool           // as in fsm.Job
+	Replaces    dataflow.JobID // the live job that this submission upgrades, or ""
+	Mark        string         // an idempotency key; "": a random one
 	DropsStale  bool           // it drops the state of views that another job has written since
 	UntilIdle   bool           // as in fsm.Job
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
@@ -46,7 +58,7 @@ type Submission struct {
 	// Unprobed are the sources and sinks of Request.Pending, for a Preview.
 	Unprobed []dataflow.OperatorID
 
-	// Places has, for each name of a renamed view, the one under which its table lies at present.
+	// Places maps each name of a renamed view to the name under which its table is stored at present.
 	Places map[string]string
 	// Consumes reports whether an operator is a source whose input is gone after a checkpoint; nil: none is.
 	Consumes func(dataflow.Operator) bool
@@ -59,7 +71,7 @@ func (s *Submission) job(plan dataflow.Plan) fsm.Job {
 // parallelism returns the default parallelism that the job starts with.
 func (s *Submission) parallelism() int { return s.Options.Autoscale.Clamp(cmp.Or(s.Parallelism, 1)) }
 
-// Submit records a job and starts it. What can be refused is refused before.
+// Submit records a job and starts it, or upgrades the job s.Replaces.
 func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, error) {
 	if err := checkName(string(s.Pipeline)); err != nil {
 		return "", err
@@ -71,6 +83,7 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 	j := submit.Job
 	if s.Replaces != "" {
 		j.ID = s.Replaces
+		// The handover starts from the running job's next checkpoint, which may have other states than its newest.
 		next := m.nextManifest(m.machine.job(j.ID))
 		if next != nil {
 			if err := s.checkRestore(next, &j.Plan, s.SkipState); err != nil {
@@ -78,7 +91,7 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 			}
 		}
 		live := m.machine.job(j.ID)
-		if live != nil && len(j.Overrides) > len(live.Overrides) { // before new sources open
+		if live != nil && len(j.Overrides) > len(live.Overrides) { // they must be in the log before new sources open
 			r := m.append(ctx, fsm.Command{Skip: &fsm.SetSkip{Job: j.ID, Overrides: j.Overrides}})
 			if r.Err != nil {
 				return "", r.Err
@@ -97,7 +110,7 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 	return r.Job, nil
 }
 
-// buildSubmit returns the command that submits a job to a pipeline, which is nil if it is new, or why the job cannot start.
+// buildSubmit validates a submission, and returns the command that records it. p is nil for a new pipeline.
 func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.Submit, error) {
 	if s.KeyGroups == 0 && p != nil {
 		s.KeyGroups = p.KeyGroups
@@ -136,6 +149,7 @@ func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline
 		if err := s.checkRestore(from, &plan, j.SkipState); err != nil {
 			return nil, err
 		}
+		// The output of a checkpoint that the pipeline itself keeps is committed when the job restores it.
 		rec := p.Record(ref.Epoch)
 		if s.Restore != "" && !s.LoseOutput && (rec == nil || rec.Ref != *ref) {
 			if err := m.checkOutput(ctx, from, *ref); err != nil {
@@ -157,12 +171,13 @@ func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline
 	}
 	submit := &fsm.Submit{Job: j, States: states}
 	if from != nil && s.Restore == "" {
+		// The log refuses the command if another checkpoint has become the newest since these checks.
 		submit.From = ref.Epoch
 	}
 	return submit, nil
 }
 
-// checkName refuses a pipeline's name that is not one visible segment of a path.
+// checkName returns an error unless a pipeline's name is one segment of a path, and not a hidden one.
 func checkName(name string) error {
 	if objstore.CheckKey(name) != nil || strings.HasPrefix(name, ".") || strings.ContainsAny(name, `/\`) {
 		return fmt.Errorf(`a pipeline cannot be called %q, for folders are named after it: give it a --name that begins with no dot and holds no /, \ or control character`, name)
@@ -200,7 +215,7 @@ func (m *Manager) restorePoint(ctx context.Context, s Submission, p *fsm.Pipelin
 	return man, &ref, err
 }
 
-// refInLog returns what this cluster's log says of an epoch.
+// refInLog returns the reference that this cluster's log has for an epoch.
 func (m *Manager) refInLog(p dataflow.Pipeline, e dataflow.Epoch) (checkpoint.Ref, bool) {
 	rec := m.machine.pipeline(p).Record(e)
 	if rec != nil {
@@ -209,9 +224,8 @@ func (m *Manager) refInLog(p dataflow.Pipeline, e dataflow.Epoch) (checkpoint.Re
 	return checkpoint.Ref{}, false
 }
 
-// checkOutput refuses an epoch of a cluster that is gone if that may have ended
-// between completing the epoch and committing its output: nobody would commit it
-// any more. What this cluster's log knows is committed by it.
+// checkOutput refuses another cluster's checkpoint unless its output is known to be committed. That cluster may have
+// stopped between completing the checkpoint and committing it, and no other cluster can commit it.
 func (m *Manager) checkOutput(ctx context.Context, man *checkpoint.Manifest, ref checkpoint.Ref) error {
 	if have, ok := m.refInLog(man.Pipeline, man.Epoch); ok && have == ref || man.Kind == checkpoint.Adopted {
 		return nil

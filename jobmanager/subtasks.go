@@ -8,13 +8,16 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// SubtaskInfo is what one subtask of an operator last said of itself, in the attempt that runs.
+// This file exposes the newest metrics of each subtask of a job, as the task managers have reported them for the
+// current attempt. Callers get copies.
+
+// SubtaskInfo is the last report of one operator in one subtask.
 type SubtaskInfo struct {
 	Node string `json:"node"`
 	control.OperatorReport
 }
 
-// SubtasksOf returns those of a job that runs, by node.
+// SubtasksOf returns the reports of a job's subtasks, sorted by node.
 func (m *Manager) SubtasksOf(id dataflow.JobID) []SubtaskInfo {
 	m.mu.Lock()
 	v := m.mu.views[id]

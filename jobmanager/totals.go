@@ -5,11 +5,14 @@ import (
 	"github.com/weirstream/weir/internal/model"
 )
 
+// This file sums the metrics of a job's sources and sinks into figures for the whole job. Some sources measure their
+// lag in records and others in bytes, and the two are never added up. An unknown lag is nil, and not 0.
+
 // Totals are the figures of a whole job.
 type Totals struct {
 	In, Out         int64 // of all sources, and of all sinks but the dead-letter queue
 	InRate, OutRate float64
-	Lag, LagBytes   *int64 // nil if no source tells
+	Lag, LagBytes   *int64 // nil if no source knows its lag in that unit
 }
 
 // TotalsOf sums the sources and the sinks of a job.
@@ -47,7 +50,7 @@ func AddLag(records, bytes **int64, source *dataflow.Connector, o OperatorInfo) 
 	}
 }
 
-// AddFigure adds to a figure, which is known from then on.
+// AddFigure adds n to an optional number, for which nil means unknown. It stores a new pointer.
 func AddFigure(figure **int64, n int64) {
 	if *figure != nil {
 		n += **figure

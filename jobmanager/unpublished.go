@@ -16,6 +16,15 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file keeps a submission from silently losing output. A completed checkpoint may have output that is not visible
+// yet: transactions that a sink has prepared but not committed, or rows that a sink buffers across checkpoints.
+// Normally the next job restores the checkpoint and publishes that output. It is lost in two cases:
+//
+//   - The new job restores the checkpoint, but no longer has the sink.
+//   - The new job starts elsewhere, and the input cannot be read again because its source is non-replayable.
+//
+// Such a submission is refused, unless the user passes --allow-lost-output.
+
 // checkUnpublished refuses a submission that would lose output of the pipeline's complete checkpoints. from is the
 // checkpoint that it restores, or nil. The driver of a running job makes its own check, at the handover.
 func (m *Manager) checkUnpublished(ctx context.Context, s *Submission, p *fsm.Pipeline, from *checkpoint.Ref) error {
@@ -26,9 +35,11 @@ func (m *Manager) checkUnpublished(ctx context.Context, s *Submission, p *fsm.Pi
 	if live != nil && (live.Phase == fsm.Running || s.Replaces == "") {
 		return nil
 	}
+	// own says that from is one of this pipeline's checkpoints.
 	own := from != nil && p.Record(from.Epoch) != nil && p.Record(from.Epoch).Ref == *from
 	for _, rec := range p.Epochs {
 		newest := rec.Epoch == p.Completed
+		// The newest checkpoint counts even if it is committed, because its sinks may buffer rows.
 		if rec.Abandoned || rec.Finished && !newest {
 			continue
 		}
@@ -44,6 +55,8 @@ func (m *Manager) checkUnpublished(ctx context.Context, s *Submission, p *fsm.Pi
 		if !continues && (s.Consumes == nil || !slices.ContainsFunc(man.Plan.Graph.Operators, s.Consumes)) {
 			continue // the job reads that input again
 		}
+		// A journal usually lacks the record that the views have committed the newest checkpoint, so this is only a
+		// warning.
 		if s.tookOver && !rec.Finished && p.MayFinishLate(man) {
 			m.opts.Log.Warn("a view that this job does not continue may lack the changes of the last checkpoint",
 				"pipeline", p.Name, "epoch", rec.Epoch)

@@ -18,27 +18,33 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A statusView is what people may see of a job since this job manager leads. The driver
-// writes it, anyone reads it, also when the job is over.
+// This file keeps the runtime status of one job in the leader's memory: metrics, checkpoint statistics, placement, and
+// the reasons why the job is waiting. The job's driver writes it after each event, and requests read it under a lock,
+// so they never wait for the driver. job_info.go combines it with the Raft state.
+//
+// The status is only for users and monitoring, and is not replicated. It outlives attempts and the job itself, but a
+// new leader starts with an empty one.
+
+// A statusView is the runtime status of one job since this job manager became the leader.
 type statusView struct {
 	mu            sync.Mutex
 	reports       map[string]nodeReports // by node
 	stats         []checkpoint.Stat
 	aborted       abortCount
 	idleAsOf      time.Time
-	results       map[dataflow.OperatorID]string
-	bypassed      map[dataflow.OperatorID]int
-	commitTrouble bool // trouble is about commits
-	trouble       string
-	restartDelay  string   // until when the whole job waits to restart
-	halted        string   // which region restarts, or that its nodes are awaited
-	notes         []string // of restores, the last ones
-	copyProgress  string   // progress of adopting
+	results       map[dataflow.OperatorID]string // of each sink's last commit
+	bypassed      map[dataflow.OperatorID]int    // above 0 while a sink's rows go to a failover sink
+	commitTrouble bool                           // trouble is about commits
+	trouble       string                         // why checkpoints or commits are not succeeding
+	restartDelay  string                         // until when the whole job waits to restart
+	halted        string                         // why subtasks do not run: a region failover, or a wait for nodes or the journal
+	notes         []string                       // the latest, such as those of restores
+	copyProgress  string                         // of a savepoint that is being copied
 	barrierHeld   histogram
 	retired       map[dataflow.OperatorID]rowTotals
 	placed        []job.Placement
 	shares        []job.Share
-	drainBlocker  string // why it does not leave a drained node
+	drainBlocker  string // why the job cannot leave a drained node
 
 	monitor  conditionMonitor
 	requests requestMeter
@@ -46,18 +52,19 @@ type statusView struct {
 	stalled  dataflow.Epoch // the checkpoint that has stalled, or 0
 
 	starting Start   // of the newest attempt that was deployed
-	starts   []Start // of the last ones that ran
+	starts   []Start // of the last attempts that reached the phase running
 
-	lastSampleID int64 // asked for rows
-	samples      map[int64]chan []string
+	lastSampleID int64
+	samples      map[int64]chan []string // the open requests of Sample, by id
 }
 
+// setPlacement records where the job runs, and retires the reports of the nodes that it has left.
 func (v *statusView) setPlacement(p []job.Placement, stays string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.placed, v.drainBlocker = p, stays
 	for node := range v.reports {
-		if len(p) > 0 && !slices.ContainsFunc(p, func(p job.Placement) bool { return p.Node == node }) { // others have its subtasks
+		if len(p) > 0 && !slices.ContainsFunc(p, func(p job.Placement) bool { return p.Node == node }) {
 			v.retireReports(node)
 		}
 	}
@@ -75,6 +82,7 @@ func (v *statusView) placement() []job.Placement {
 	return v.placed
 }
 
+// resetAttempt is called when a new attempt starts, whose counters begin at zero.
 func (v *statusView) resetAttempt() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -84,7 +92,7 @@ func (v *statusView) resetAttempt() {
 	v.trouble = ""
 }
 
-// markEnded leaves the sums: nothing goes on any more.
+// markEnded is called when the driver exits. It keeps the counters, and clears all that describes current activity.
 func (v *statusView) markEnded() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -101,7 +109,7 @@ func (v *statusView) markEnded() {
 	}
 }
 
-// handleMessage takes note of what a node says of the current attempt.
+// handleMessage takes a node's message about the current attempt.
 func (v *statusView) handleMessage(m control.Message, now time.Time) {
 	switch m := m.(type) {
 	case control.Report:
@@ -113,7 +121,9 @@ func (v *statusView) handleMessage(m control.Message, now time.Time) {
 		v.deliverSamples(m.Samples)
 		m.Samples = nil
 		last := v.reports[m.Node].now
-		if last.Next > 0 { // it was still true a second ago
+		// The node was idle and did not have to report. Its last report was still true a second ago, so rates use that
+		// time.
+		if last.Next > 0 {
 			last.At = m.At.Add(-time.Second)
 		}
 		v.reports[m.Node] = nodeReports{now: withStuckSubtasks(m, last), before: last, received: now}
@@ -140,13 +150,13 @@ func (v *statusView) handleMessage(m control.Message, now time.Time) {
 	}
 }
 
-// startsKept is how many of a job are remembered.
+// startsKept is how many starts of a job are remembered.
 const startsKept = 20
 
-// noteDeploy takes note of a message to a node that deploys an attempt.
+// noteDeploy records when the deployment of an attempt began, if m is one.
 func (v *statusView) noteDeploy(m control.Message, now time.Time) {
 	d, ok := m.(control.Deploy)
-	if !ok || d.Takes != nil { // that attempt runs already
+	if !ok || d.Takes != nil { // with Takes, the attempt is already running
 		return
 	}
 	v.mu.Lock()
@@ -154,12 +164,12 @@ func (v *statusView) noteDeploy(m control.Message, now time.Time) {
 	if v.starting.Attempt != d.Attempt {
 		v.starting = Start{Attempt: d.Attempt, Began: now}
 	}
-	if len(d.Parts) > 0 { // else the epoch is only for sinks to count on from
+	if len(d.Parts) > 0 { // without parts nothing is restored, and the epoch only tells sinks where to continue
 		v.starting.Restored = d.Restored
 	}
 }
 
-// noteRunning takes note that the log has an attempt as running. One that was taken over has no Start.
+// noteRunning records that the log has an attempt as running. An attempt of a former leader gets no Start.
 func (v *statusView) noteRunning(attempt dataflow.Attempt, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -181,7 +191,7 @@ func (v *statusView) addNote(text string) {
 	}
 }
 
-// forgetNotes is for an upgrade, which is shown with its own notes and rejections.
+// forgetNotes is called at an upgrade, so that the new version is shown only with its own notes and rejections.
 func (v *statusView) forgetNotes() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -197,6 +207,7 @@ func (v *statusView) setCopyProgress(text string) {
 	v.copyProgress = text
 }
 
+// copyFromDriver copies the checkpoint statistics and the reasons for waiting from the job's state machine.
 func (v *statusView) copyFromDriver(d *job.Driver, now time.Time) {
 	s, trouble, halted := d.Coordinator().Stats(), cmp.Or(d.Unrecorded(), d.Coordinator().Trouble(now)), cmp.Or(d.Mending(), d.Claiming())
 	v.mu.Lock()
@@ -208,7 +219,7 @@ func (v *statusView) copyFromDriver(d *job.Driver, now time.Time) {
 	v.commitTrouble = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
 }
 
-// describeBypassedSinks tells of sinks whose rows go to another one now. Called with mu held.
+// describeBypassedSinks lists the sinks whose rows currently go to a failover sink. v.mu is held.
 func (v *statusView) describeBypassedSinks() string {
 	var all []string
 	for _, sink := range slices.Sorted(maps.Keys(v.results)) {
@@ -219,7 +230,7 @@ func (v *statusView) describeBypassedSinks() string {
 	return strings.Join(all, "; ")
 }
 
-// describeExternalWaits describes the operators whose external systems do not answer. Called with mu held.
+// describeExternalWaits lists the operators whose external systems do not answer. v.mu is held.
 func (v *statusView) describeExternalWaits() string {
 	var all []string
 	for _, r := range v.reports {
@@ -233,7 +244,7 @@ func (v *statusView) describeExternalWaits() string {
 	return strings.Join(slices.Compact(all), "; ")
 }
 
-// nextRound returns model.Hints.NextRound. Called with mu held.
+// nextRound returns model.Hints.NextRound. v.mu is held.
 func (v *statusView) nextRound() map[dataflow.OperatorID]int64 {
 	rows := map[dataflow.OperatorID]int64{}
 	for _, r := range v.reports {
@@ -256,7 +267,7 @@ func (m *Manager) Jobs() []Info {
 	return out
 }
 
-// Packs returns the checksums of the packs that jobs name, also jobs that are over.
+// Packs returns the checksums of the packs (packaged code) of all remembered jobs, including ended ones.
 func (m *Manager) Packs() map[string]bool {
 	out := map[string]bool{}
 	for _, j := range m.machine.jobs() {
@@ -265,7 +276,8 @@ func (m *Manager) Packs() map[string]bool {
 	return out
 }
 
-// NamedPacks returns the checksums of the packs that jobs and kept checkpoints name.
+// NamedPacks returns the checksums of the packs that jobs and kept checkpoints need. Manifests never change, so each is
+// read only once.
 func (m *Manager) NamedPacks(ctx context.Context) (map[string]bool, error) {
 	out, packs := m.Packs(), map[checkpoint.Ref]string{}
 	before := *cmp.Or(m.packCache.Load(), &packs)
@@ -284,7 +296,7 @@ func (m *Manager) NamedPacks(ctx context.Context) (map[string]bool, error) {
 	return out, nil
 }
 
-// Job returns one job by id, or the newest of a pipeline of that name.
+// Job returns a job by its id, or the newest job of the pipeline with that name or alias.
 func (m *Manager) Job(id string) (Info, error) {
 	j := m.machine.job(dataflow.JobID(id))
 	if j != nil {
@@ -315,12 +327,14 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	p := m.machine.pipeline(j.Pipeline)
 	if p != nil {
+		// An ended job is not shown with the checkpoints of its successors.
 		i.Epochs = slices.DeleteFunc(p.Epochs, func(e fsm.EpochRecord) bool { return j.Ended > 0 && e.Epoch > j.Last })
 		i.Handovers = slices.DeleteFunc(slices.Clone(p.Handovers), func(h fsm.Handover) bool { return h.Job != j.ID })
 		i.Skips = slices.DeleteFunc(slices.Clone(p.Skips), func(s fsm.Skip) bool { return s.Job != j.ID })
 		i.Replay = replayInfo(j, p)
 	}
 	last := len(i.Epochs) - 1
+	// A job with a final checkpoint has no pending input.
 	if last < 0 || i.Epochs[last].Kind != checkpoint.Final {
 		i.PendingSince = m.chains.pending(j.Pipeline, j.ID)
 	}
@@ -330,6 +344,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	if v == nil {
 		return i
 	}
+	// This takes the lock of diamonds, so it is done before that of the status is taken.
 	rounds := m.diamonds.status(j)
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -350,7 +365,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Hints.Waits, i.Hints.NextRound = rounds.waits, v.nextRound()
 	i.Scaling = v.scaling
 	now, before := v.mergedReports(at)
-	if j.Phase.Terminal() { // the view may learn that later than the caller
+	// An ended job has no rates. The status may learn of the end later than the log does.
+	if j.Phase.Terminal() {
 		before = control.Report{}
 	}
 	if v.stalled != 0 && halted == "" {
@@ -374,6 +390,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 	return i
 }
 
+// sumOperators sums the reports of each operator's subtasks. It also returns the job's watermark, which is the lowest
+// of its sinks.
 func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorInfo, int64) {
 	sum := make(map[dataflow.OperatorID]*OperatorInfo, len(plan.Graph.Operators))
 	active := make(map[dataflow.OperatorID]bool, len(plan.Graph.Operators))
@@ -391,7 +409,8 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 		o.Lag += max(r.Lag, 0)
 		o.Backlog = o.Backlog || r.Backlog
 		o.LagKnown = o.LagKnown || r.Lag >= 0
-		switch { // as the operators behind it have it
+		// As for the operators downstream: the minimum over the active subtasks, or the maximum if all are idle.
+		switch {
 		case !r.Idle && r.Watermark < o.Watermark:
 			o.Watermark, o.HeldBy = r.Watermark, r.HeldBy
 		case r.Idle && !active[r.Operator] && (o.Watermark == dataflow.MaxTime || r.Watermark > o.Watermark):
@@ -417,7 +436,7 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 	}
 	out := slices.Grow([]OperatorInfo(nil), len(sum))
 	low := dataflow.MaxTime
-	if len(sum) == 0 { // nobody has said anything yet
+	if len(sum) == 0 { // no node has reported yet
 		low = dataflow.MinTime
 	}
 	for _, op := range plan.Graph.Operators {

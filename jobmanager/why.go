@@ -11,8 +11,14 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Why says what an operator of a job waits for, the nearest cause first: an input that is
-// slow, a split without news, a window that is not over, a barrier, room for its output.
+// This file implements `weir why`, which explains in sentences what an operator of a job is waiting for: a slow
+// operator, an external system, a commit, backpressure, a checkpoint barrier, or a watermark that some split holds
+// back.
+//
+// The answer derives only from the job's status and its subtasks' last reports, and changes nothing. If the job is not
+// running or its reports are outdated, it says only that. It never quotes keys, which are users' data: HotKeys does.
+
+// Why explains what an operator of a job is waiting for, one cause per sentence.
 func (m *Manager) Why(job string, operator dataflow.OperatorID) ([]string, error) {
 	j, err := m.jobWith(job, operator)
 	if err != nil {
@@ -21,7 +27,7 @@ func (m *Manager) Why(job string, operator dataflow.OperatorID) ([]string, error
 	return explain(&j, m.SubtasksOf(j.ID), operator), nil
 }
 
-// WhyRedacted is Why with every text that the job or a connector wrote replaced by what hide makes of it.
+// WhyRedacted is like Why, but passes every text that the job or a connector wrote through hide.
 func (m *Manager) WhyRedacted(job string, operator dataflow.OperatorID, hide func(string) string) ([]string, error) {
 	j, err := m.jobWith(job, operator)
 	if err != nil {
@@ -32,7 +38,7 @@ func (m *Manager) WhyRedacted(job string, operator dataflow.OperatorID, hide fun
 	return explain(&j, subtasks, operator), nil
 }
 
-// Redact replaces the texts that the sentences of Why quote by what hide makes of them.
+// Redact passes the texts that Why would quote through hide.
 func Redact(j *Info, subtasks []SubtaskInfo, hide func(string) string) {
 	texts := []*string{&j.Reason, &j.Trouble, &j.Scaling.Limit}
 	for i := range j.Edges {
@@ -48,8 +54,8 @@ func Redact(j *Info, subtasks []SubtaskInfo, hide func(string) string) {
 	}
 }
 
-// HotKeys names the keys that most rows of a subtask of an operator have, a sentence each. They are
-// data of users.
+// HotKeys returns a sentence for each subtask of an operator that gets most of its rows with one key. The sentences
+// contain users' data.
 func (m *Manager) HotKeys(job string, operator dataflow.OperatorID) ([]string, error) {
 	j, err := m.jobWith(job, operator)
 	if err != nil {
@@ -67,7 +73,7 @@ func hotKeys(all []SubtaskInfo, operator dataflow.OperatorID) (out []string) {
 	return out
 }
 
-// ShortKey returns as much of a key as a line has room for.
+// ShortKey truncates a key to fit on a line.
 func ShortKey(key string) string {
 	const most = 80
 	r := []rune(key)
@@ -93,9 +99,10 @@ func (m *Manager) jobWith(job string, operator dataflow.OperatorID) (Info, error
 	return j, nil
 }
 
+// explain returns the sentences of Why. Those of first come first, if the job is running.
 func explain(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...string) (out []string) {
 	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	if j.Phase == fsm.Finished { // its Reason is of a failure that it got over
+	if j.Phase == fsm.Finished { // its Reason is a failure that it has recovered from
 		return []string{"the job is finished"}
 	}
 	if j.Phase != fsm.Running && j.Phase != fsm.Stopping {
@@ -106,7 +113,7 @@ func explain(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...
 		add("the job is %s%s%s", j.Phase, prefixed(": ", j.Progress), prefixed(": ", line))
 		return out
 	}
-	if j.Hints.Outdated { // what its subtasks said last is of before
+	if j.Hints.Outdated { // the subtasks' last reports no longer apply
 		line, _, _ := strings.Cut(j.Trouble, "\n")
 		return []string{line}
 	}
@@ -130,7 +137,7 @@ func explain(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...
 		}
 	}
 	switch {
-	case j.Trouble == "", waits && j.Hints.OfSources:
+	case j.Trouble == "", waits && j.Hints.OfSources: // there is none, or the sentences above have said it
 	case j.Hints.OfCommits:
 		add("output waits to be committed: %s", j.Trouble)
 	default:
@@ -182,12 +189,12 @@ func explain(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...
 	return out
 }
 
-// busyShare is the share of its time from which on a subtask is said to be slow, or held.
+// busyShare is the share of its time from which a subtask counts as busy or backpressured.
 const busyShare = 0.5
 
 func (s *SubtaskInfo) name() string { return fmt.Sprintf("%s/%d", s.Operator, s.Subtask.Index) }
 
-// subtaskName returns the words for one subtask of an operator.
+// subtaskName returns the name of one subtask of an operator in a sentence.
 func subtaskName(i *Info, op dataflow.OperatorID, s dataflow.SubtaskID) string {
 	if !i.Hints.OfSteps {
 		return fmt.Sprintf("%s/%d", op, s.Index)
@@ -199,7 +206,8 @@ func subtaskName(i *Info, op dataflow.OperatorID, s dataflow.SubtaskID) string {
 	return fmt.Sprintf("subtask %d of %s", s.Index, op)
 }
 
-// watermarkHolders follows what holds event time back, from subtask to subtask, to the split that it began with.
+// watermarkHolders follows the inputs that hold the watermark of s back upstream, up to the split that is the cause.
+// source and split are empty if the trail ends earlier.
 func watermarkHolders(j *Info, s SubtaskInfo, all []SubtaskInfo) (subtasks []string, source dataflow.OperatorID, split string) {
 	for by := cmp.Or(s.HeldBy, inputWithoutWatermark(j, s, all)); by != "" && len(subtasks) <= len(all); by = s.HeldBy {
 		if hasKind(j, s.Subtask.Chain, dataflow.KindSource) {
@@ -237,7 +245,8 @@ func hasKind(i *Info, op dataflow.OperatorID, kind dataflow.OpKind) bool {
 	return slices.ContainsFunc(i.Plan.Graph.Operators, func(o dataflow.Operator) bool { return o.Name == op && o.Kind == kind })
 }
 
-// inputWithoutWatermark names an input that has not brought any event time yet, though it has some to bring.
+// inputWithoutWatermark names a subtask upstream of s that has no watermark yet because something holds it back, or
+// returns "".
 func inputWithoutWatermark(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
 	for _, e := range j.Plan.Graph.Edges {
 		for _, o := range all {
@@ -259,6 +268,7 @@ func formatEventTime(t int64) string {
 	return time.UnixMicro(t).UTC().Format("2006-01-02T15:04:05.999Z")
 }
 
+// prefixed returns text with a prefix, or "" if text is empty.
 func prefixed(word, text string) string {
 	if text == "" {
 		return ""

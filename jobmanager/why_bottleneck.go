@@ -8,6 +8,9 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
+// This file has the sentence of `weir why` about a job's bottleneck. It tells an operator that is busy computing, which
+// a rescale can help, from one that waits for an external system. It says nothing unless a single operator stands out.
+
 // explainBottleneck describes the bottleneck of the job if it is the given operator or is chained to it. Otherwise
 // it returns "".
 func explainBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) string {

@@ -2,8 +2,10 @@ package jobmanager
 
 import "fmt"
 
-// explainCounts says what the counters of an operator's subtasks reveal: calls that it waits for, and
-// retractions that it could not apply.
+// This file has the sentences of `weir why` that come from an operator's counters, summed over its subtasks.
+
+// explainCounts reports the asynchronous calls that are in flight, and the retractions that matched no row. A
+// retraction whose row arrived later (an early one) is not counted.
 func explainCounts(own []SubtaskInfo) (out []string) {
 	var calls, unmatched int64
 	for _, s := range own {

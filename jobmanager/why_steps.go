@@ -8,8 +8,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// WhyOfStep is Why for a job in whose graph, edges and subtasks each operator stands for a step of its author, and has
-// the words for that step as its name. The sentences of first come first while the job runs.
+// This file adapts `weir why`, which explains what an operator is waiting for, to flows and SQL jobs. Their authors
+// write steps, each of which compiles to several operators. The caller merges the operators of each step, so that the
+// explanation uses only the names that the author knows.
+
+// WhyOfStep is Why for a job whose graph, edges and subtasks have one operator for each step, with the step's
+// description as its name. The sentences of first come first while the job runs.
 func WhyOfStep(j Info, all []SubtaskInfo, step dataflow.OperatorID, first ...string) []string {
 	var own []EdgeInfo
 	for n, e := range j.Edges {
@@ -25,7 +29,7 @@ func WhyOfStep(j Info, all []SubtaskInfo, step dataflow.OperatorID, first ...str
 	return explain(&j, all, step, first...)
 }
 
-// A Wait is that of an operator for event time.
+// A Wait describes a window or timer that waits for the watermark.
 type Wait struct {
 	Due, Watermark int64
 	// Source and Split hold the watermark back. They are empty if that is not known, as when all sources are idle.
