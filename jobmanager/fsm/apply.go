@@ -100,7 +100,7 @@ type (
 		Attempt dataflow.Attempt `json:"attempt,omitempty"`
 		Phase   Phase            `json:"phase"`
 		Reason  string           `json:"reason,omitempty"`
-		Planned bool             `json:"planned,omitempty"` // with Restarting: the next attempt does not count as a restart
+		Planned bool             `json:"planned,omitempty"` // with Restarting: it does not count as a restart
 		// Keep is how many ended jobs are remembered if this command ends the job. 0 keeps all.
 		Keep int `json:"keep_jobs,omitempty"`
 		// Apart, with Restarting, replaces Job.Apart unless it is empty.
