@@ -132,7 +132,9 @@ func refuseTakeover(h *History) error { return h }
 // reconcile compares the log with the store. If the store is ahead, it inherits this cluster's own history, or that of
 // another cluster if accept agrees. Otherwise it claims the journal. Without mustClaim, it leaves an existing one
 // alone.
-func (o *Owner) reconcile(ctx context.Context, mustClaim bool, accept func(*History) error) (inherited bool, err error) {
+func (o *Owner) reconcile(
+	ctx context.Context, mustClaim bool, accept func(*History) error,
+) (inherited bool, err error) {
 	if disabled() {
 		return false, nil
 	}
@@ -223,7 +225,8 @@ func (o *Owner) inherit(ctx context.Context, h *History, race *claimRace) error 
 	if err := o.w.putFirst(ctx, e, e.Revision, h.Record); err != nil {
 		return err
 	}
-	if err := c.opts.Append(ctx, fsm.Command{Inherit: &fsm.Inherit{Pipeline: *h.Pipeline, Job: h.Job, Note: h.originNote()}}); err != nil {
+	inherit := &fsm.Inherit{Pipeline: *h.Pipeline, Job: h.Job, Note: h.originNote()}
+	if err := c.opts.Append(ctx, fsm.Command{Inherit: inherit}); err != nil {
 		return err
 	}
 	o.w.last = e

@@ -106,8 +106,9 @@ func (r Record) prepareForNewOwner(known *fsm.Pipeline, highest dataflow.Epoch) 
 		return
 	}
 	j := r.Job
-	j.Apart, j.Left = nil, nil                                                              // they name the previous owner's nodes
-	if slices.Contains([]fsm.Phase{fsm.Initializing, fsm.Running, fsm.Stopping}, j.Phase) { // no attempt is taken over
+	// Apart and Left name the previous owner's nodes, and a running attempt stays with those nodes.
+	j.Apart, j.Left = nil, nil
+	if slices.Contains([]fsm.Phase{fsm.Initializing, fsm.Running, fsm.Stopping}, j.Phase) {
 		j.Phase, j.Planned, j.Reason = fsm.Restarting, true, ""
 	}
 }
