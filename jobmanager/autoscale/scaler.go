@@ -202,7 +202,8 @@ func (s *Scaler) scaleUp(now time.Time, r jobLoad, fit func(int) int) Decision {
 		memory.Backoff = min(was.Backoff+1, maxBackoff)
 	}
 	return Decision{To: to, Memory: memory, Reason: fmt.Sprintf(
-		"%s limits the job to %.0f rows a second, %.0f arrive, and the backlog is %.0f", op, capacity, r.arrivalRate, r.lag)}
+		"%s limits the job to %.0f rows a second, %.0f arrive, and the backlog is %.0f",
+		op, capacity, r.arrivalRate, r.lag)}
 }
 
 // whyIndivisible says why more subtasks cannot share the work of a bottleneck, or returns "".
