@@ -63,7 +63,7 @@ type Pipeline struct {
 	placements map[string]*placement // by node
 
 	sources       map[dataflow.OperatorID]*source
-	inputs        map[dataflow.OperatorID][]dataflow.OperatorID // the inputs of each operator; nil while no attempt runs
+	inputs        map[dataflow.OperatorID][]dataflow.OperatorID // by operator; nil while no attempt runs
 	committedUpTo time.Time                                     // all that was read before this time is committed
 }
 

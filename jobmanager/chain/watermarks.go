@@ -26,7 +26,8 @@ func (t *table) setReport(pl *placement, r *progress.Report, out *noticeBatch) {
 	if r == nil {
 		return
 	}
-	next := t.reports.without(func(_ *placement, old *progress.Report) bool { return old.Job == r.Job && old.Sink == r.Sink })
+	sameSink := func(_ *placement, old *progress.Report) bool { return old.Job == r.Job && old.Sink == r.Sink }
+	next := t.reports.without(sameSink)
 	next.from, next.all = append(next.from, pl), append(next.all, *r)
 	t.replaceReports(next, out)
 }
