@@ -231,7 +231,8 @@ func (p unionFind[T]) find(x T) T {
 }
 
 func (p unionFind[T]) union(a, b T) {
-	if a, b := p.find(a), p.find(b); a != b {
+	a, b = p.find(a), p.find(b)
+	if a != b {
 		p[b] = a
 	}
 }

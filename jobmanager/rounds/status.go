@@ -50,7 +50,8 @@ func (b *Board) Status(id dataflow.JobID) (s Status) {
 
 // inputFrom describes f, a unit upstream of u, with the source of u that it leads to.
 func (u *unit) inputFrom(f *unit) Input {
-	via := u.inputs[slices.IndexFunc(u.inputs, func(in *unit) bool { return in == f || slices.Contains(in.upstream, f) })]
+	leadsToF := func(in *unit) bool { return in == f || slices.Contains(in.upstream, f) }
+	via := u.inputs[slices.IndexFunc(u.inputs, leadsToF)]
 	reads := func(s source) bool {
 		return slices.ContainsFunc(via.outputs, func(v View) bool { return v.Table == s.table })
 	}
