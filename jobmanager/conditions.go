@@ -141,7 +141,9 @@ func recordCountsBetween(r nodeReports) map[dataflow.OperatorID]recordCounts {
 		if now.processed < was.processed || now.rejected < was.rejected { // its region has restarted
 			was = recordCounts{}
 		}
-		sums[o.Operator] = recordCounts{sum.processed + now.processed - was.processed, sum.rejected + now.rejected - was.rejected}
+		sum.processed += now.processed - was.processed
+		sum.rejected += now.rejected - was.rejected
+		sums[o.Operator] = sum
 	}
 	return sums
 }

@@ -153,7 +153,10 @@ func (s *diamonds) deployTargets(d *control.Deploy) (targets progress.Targets) {
 		}
 		if s.hasGraph(d.Job, g) {
 			targets = s.board.Governed(d.Job)
-		} else if views := s.describe(s.m.machine.job(d.Job), g); s.enabled && views != nil {
+			return
+		}
+		views := s.describe(s.m.machine.job(d.Job), g)
+		if s.enabled && views != nil {
 			others := slices.DeleteFunc(slices.Clone(s.jobs), func(j rounds.Job) bool { return j.ID == d.Job })
 			targets = rounds.Governed(append(others, rounds.Job{ID: d.Job, Views: views}), d.Job)
 		}

@@ -136,7 +136,8 @@ func (e *roundsHook) handleTables(node string, tables *control.Tables) {
 				continue
 			}
 			result := *w.Progress
-			if w.Version > result.Version && e.isNewest(e.d.pipeline, result.Epoch) { // a compaction has committed the same rows as a later version
+			// A later version without a later epoch is a compaction, which has the same rows.
+			if w.Version > result.Version && e.isNewest(e.d.pipeline, result.Epoch) {
 				result.Version = w.Version
 			}
 			e.board.SetResult(e.d.id, string(w.Sink), result)

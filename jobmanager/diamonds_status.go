@@ -50,7 +50,8 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 			out.blocked[i].Text += "; it also " + text
 		default:
 			since := time.UnixMicro(max(input.Changed, j.Changed)).UTC()
-			out.blocked = append(out.blocked, Condition{Kind: Blocked, Operator: source, Since: since, Text: w.Source + ": " + text})
+			out.blocked = append(out.blocked,
+				Condition{Kind: Blocked, Operator: source, Since: since, Text: w.Source + ": " + text})
 		}
 	}
 	n := len(out.blocked)

@@ -79,11 +79,17 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 	if m.opts.Outlived {
 		claim = m.opts.Lease + time.Second // by then, a task manager that has not reconnected has stopped its subtasks
 	}
-	d := &driver{m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline), inbox: queue.New[any](), done: make(chan struct{}), removed: make(chan struct{}),
-		logQueue: queue.New[func()](), storeQueue: queue.New[func()](), replies: map[int]chan userReply{}, status: new(statusView), stopCopy: func() {},
-		Driver: job.New(job.Options{Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim, StayPut: m.opts.StayPut, Journal: true, Jitter: m.random.next,
-			ViewClock: m.opts.ViewClock},
-			m.opts.Clock.Now(), j, m.machine.pipeline(j.Pipeline))}
+	opts := job.Options{
+		Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim,
+		StayPut: m.opts.StayPut, Journal: true, Jitter: m.random.next, ViewClock: m.opts.ViewClock,
+	}
+	d := &driver{
+		m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline),
+		inbox: queue.New[any](), logQueue: queue.New[func()](), storeQueue: queue.New[func()](),
+		done: make(chan struct{}), removed: make(chan struct{}),
+		replies: map[int]chan userReply{}, status: new(statusView), stopCopy: func() {},
+		Driver: job.New(opts, m.opts.Clock.Now(), j, m.machine.pipeline(j.Pipeline)),
+	}
 	d.ctx, d.cancel = context.WithCancel(d.countRequests(context.Background()))
 	d.rounds = roundsHook{diamonds: &m.diamonds, d: d}
 	d.chain = chainHook{d: d, read: map[dataflow.OperatorID]int64{}}
@@ -195,7 +201,9 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 		case job.Sweep:
 			d.sweep(e)
 		case job.Record:
-			d.storeQueue.Put(func() { d.inbox.Put(job.Done{ID: e.ID, Err: d.m.journals.Pipeline(d.pipeline).Record(d.ctx)}) })
+			d.storeQueue.Put(func() {
+				d.inbox.Put(job.Done{ID: e.ID, Err: d.m.journals.Pipeline(d.pipeline).Record(d.ctx)})
+			})
 		default:
 			d.enqueueStoreEffect(e)
 		}

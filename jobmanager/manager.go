@@ -193,7 +193,8 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	opts.Clock = cmp.Or(opts.Clock, clock.Wall())
 	opts.Log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
 	now := uint64(opts.Clock.Now().UnixNano())
-	m := &Manager{opts: opts, random: lockedRand{r: rand.New(rand.NewPCG(now, log.Term()))}, term: dataflow.Term(log.Term()), machine: replica, log: log, link: down}
+	m := &Manager{opts: opts, term: dataflow.Term(log.Term()), machine: replica, log: log, link: down}
+	m.random.r = rand.New(rand.NewPCG(now, log.Term()))
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.journals = m.newJournals()
 	m.chains.Board = chain.NewBoard()
@@ -321,7 +322,9 @@ func (m *Manager) startDriver(j *fsm.Job) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delete(m.mu.drivers, j.ID)
-		maps.DeleteFunc(m.mu.views, func(id dataflow.JobID, _ *statusView) bool { return !remembered[id] && m.mu.drivers[id] == nil })
+		maps.DeleteFunc(m.mu.views, func(id dataflow.JobID, _ *statusView) bool {
+			return !remembered[id] && m.mu.drivers[id] == nil
+		})
 	})
 }
 
@@ -457,7 +460,9 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 }
 
 // askDriver sends a user's request to the driver of a job, and waits for the reply.
-func (m *Manager) askDriver(ctx context.Context, id dataflow.JobID, event func(id int) job.Event) (checkpoint.Ref, error) {
+func (m *Manager) askDriver(
+	ctx context.Context, id dataflow.JobID, event func(id int) job.Event,
+) (checkpoint.Ref, error) {
 	d, err := m.awaitDriver(ctx, id)
 	if err != nil {
 		return checkpoint.Ref{}, err

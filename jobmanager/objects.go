@@ -88,7 +88,8 @@ func (d *driver) copyProgress(e job.Adopt) func(checkpoint.Copying) {
 		d.log.Warn("sinks prepared output for this epoch that only its own cluster commits: if that ended before it did, these rows are missing from them, so compare them before going on", "pipeline", m.Pipeline, "epoch", m.Epoch, "sinks", sinks)
 	}
 	return func(c checkpoint.Copying) {
-		d.status.setCopyProgress(fmt.Sprintf("copying savepoint %d of pipeline %q: %d of %d objects", m.Epoch, m.Pipeline, c.Done, c.Objects))
+		d.status.setCopyProgress(fmt.Sprintf("copying savepoint %d of pipeline %q: %d of %d objects",
+			m.Epoch, m.Pipeline, c.Done, c.Objects))
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 // It must apply whenever that input is read again, as after an upgrade or a rebuild, or else the bad record would come
 // back. So a submission inherits the overrides of its pipeline's last job, and of the jobs whose views it takes over.
 //
-// Override.Except lists the sinks that had already received the original record. They keep getting the original, so
-// that their state stays consistent. A job that starts from scratch has no such sinks.
+// Override.Except lists the sinks that had already received the original record. A job that starts from scratch has no
+// such sinks.
 
 // keepsOverrides reports whether all job managers support fsm.Job.Overrides.
 func (m *Manager) keepsOverrides() bool {

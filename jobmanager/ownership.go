@@ -160,7 +160,9 @@ func (m *Manager) showJournalWait(j *fsm.Job, err error) {
 	if m.mu.views[j.ID] == nil {
 		m.opts.Log.Warn("the job waits for its journal in the checkpoint store", "job", j.ID, "pipeline", j.Pipeline, "err", err)
 	}
-	m.mu.views[j.ID] = &statusView{halted: "it is not resumed until its journal in the checkpoint store can be read and written: " + err.Error()}
+	m.mu.views[j.ID] = &statusView{
+		halted: "it is not resumed until its journal in the checkpoint store can be read and written: " + err.Error(),
+	}
 }
 
 // checkOtherJournals checks the pipelines that were not resumed. If the log is an old copy, their journals have jobs
@@ -227,7 +229,9 @@ func (m *Manager) writeJournal(ctx context.Context, name dataflow.Pipeline) {
 
 // claimPipeline makes this cluster the owner of a submission's pipeline, and returns the command that validate builds
 // for it. If validate fails, the pipeline stays with its owner.
-func (m *Manager) claimPipeline(ctx context.Context, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error)) (*fsm.Submit, error) {
+func (m *Manager) claimPipeline(
+	ctx context.Context, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error),
+) (*fsm.Submit, error) {
 	owner, live := m.journals.Pipeline(s.Pipeline), m.Live(s.Pipeline)
 	err := m.checkJournal(s.Pipeline)
 	from, foreign := errors.AsType[*journal.History](err)
@@ -246,7 +250,9 @@ func (m *Manager) claimPipeline(ctx context.Context, s *Submission, validate fun
 
 // takeOver takes a pipeline from another cluster. It validates the submission against that cluster's history first, so
 // that a submission which would be refused does not stop the other cluster's job.
-func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error)) error {
+func (m *Manager) takeOver(
+	ctx context.Context, owner *journal.Owner, s *Submission, validate func(*fsm.Pipeline) (*fsm.Submit, error),
+) error {
 	var from string
 	err := owner.TakeOver(ctx, func(h *journal.History) error {
 		from = h.Cluster
@@ -288,7 +294,8 @@ func (m *Manager) Recover(ctx context.Context, name dataflow.Pipeline, accept fu
 	if err := m.journals.Pipeline(name).TakeOver(ctx, accept); err != nil {
 		return err
 	}
-	if j := m.Live(name); j != nil && !m.awaitsUpgrade(j) {
+	j = m.Live(name)
+	if j != nil && !m.awaitsUpgrade(j) {
 		m.startDriver(j)
 	}
 	return nil

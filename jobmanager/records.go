@@ -70,7 +70,9 @@ func (r Records) Flow(ctx context.Context, name string) ([]byte, error) {
 // appendWhileSuspended appends a command while no attempt of the job runs. check gets the checkpoint that the next
 // attempt restores, or nil. It is called before the job is suspended, so that most refusals do not disturb the job, and
 // again afterwards. A client that disconnects must not leave the job suspended, so ctx does not cancel that part.
-func (r Records) appendWhileSuspended(ctx context.Context, j *fsm.Job, c fsm.Command, check func(*checkpoint.Manifest) error) error {
+func (r Records) appendWhileSuspended(
+	ctx context.Context, j *fsm.Job, c fsm.Command, check func(*checkpoint.Manifest) error,
+) error {
 	m := r.m
 	if err := errors.Join(m.checkLevel(c), r.runtime.Current(ctx, j, c.Since())); err != nil {
 		return err

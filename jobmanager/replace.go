@@ -72,7 +72,8 @@ func (m *Manager) upgradeJob(u job.Upgrade) error {
 			return err
 		}
 	}
-	if _, err := m.askDriver(m.ctx, j.ID, func(id int) job.Event { return job.Stop{ID: id, Suspend: true} }); err != nil {
+	suspend := func(id int) job.Event { return job.Stop{ID: id, Suspend: true} }
+	if _, err := m.askDriver(m.ctx, j.ID, suspend); err != nil {
 		return err
 	}
 	<-d.removed

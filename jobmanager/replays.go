@@ -43,8 +43,8 @@ func (r Records) Replay(ctx context.Context, name string, req ReplayRequest, by 
 	if err := validateReplay(req, j); err != nil {
 		return "", err
 	}
-	c := &fsm.SetReplay{Job: j.ID, Follows: req.Follows, Letters: req.Letters, By: by, Request: fmt.Sprintf("%d-%016x", r.m.term, r.m.random.nextID())}
-	c.Overrides = req.Overrides
+	c := &fsm.SetReplay{Job: j.ID, Follows: req.Follows, Letters: req.Letters, By: by, Overrides: req.Overrides}
+	c.Request = fmt.Sprintf("%d-%016x", r.m.term, r.m.random.nextID())
 	if err := c.Check(r.m.opts.Clock.Now().UnixMicro(), j, r.m.machine.pipeline(j.Pipeline)); err != nil {
 		return "", err
 	}

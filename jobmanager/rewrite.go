@@ -105,7 +105,8 @@ func (r Rewriter) Replace(ctx context.Context, edited Import) (dataflow.Epoch, e
 
 // finish records an epoch without output as committed: in the log, in the journal and with markers.
 func (r Rewriter) finish(ctx context.Context, ref checkpoint.Ref) error {
-	if err := r.appendAndJournal(ctx, fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: r.name, Epoch: ref.Epoch}}); err != nil {
+	finish := &fsm.FinishEpoch{Pipeline: r.name, Epoch: ref.Epoch}
+	if err := r.appendAndJournal(ctx, fsm.Command{Finish: finish}); err != nil {
 		return err
 	}
 	return errors.Join(r.m.objects().Mark(ctx, r.name, ref), r.m.objects().MarkFinished(ctx, r.name, ref))

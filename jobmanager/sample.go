@@ -48,7 +48,8 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 	id, answers := d.status.openSample()
 	defer d.status.closeSample(id)
 	for _, node := range i.Hints.Nodes {
-		m.sendToNode(control.Start{To: control.To{Job: i.ID, Attempt: i.Attempt, Node: node}, Sample: &control.Sample{ID: id, Operator: from, Port: port}})
+		address := control.To{Job: i.ID, Attempt: i.Attempt, Node: node}
+		m.sendToNode(control.Start{To: address, Sample: &control.Sample{ID: id, Operator: from, Port: port}})
 	}
 	timeout := m.opts.Clock.NewTimer(sampleTimeout)
 	defer timeout.Stop()

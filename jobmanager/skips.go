@@ -129,13 +129,16 @@ func (r Records) findSplit(ctx context.Context, j *fsm.Job, driver spi.Skipper, 
 		return req.Split, nil
 	}
 	// A user may name a file by the end of its path.
-	switch like := slices.DeleteFunc(slices.Clone(known), func(id string) bool { return !strings.HasSuffix(id, "/"+req.Split) }); len(like) {
+	unlike := func(id string) bool { return !strings.HasSuffix(id, "/"+req.Split) }
+	like := slices.DeleteFunc(slices.Clone(known), unlike)
+	switch len(like) {
 	case 0:
 		return "", fmt.Errorf("source %q has no split %q: its splits are %s", req.Source, req.Split, quoteSome(known))
 	case 1:
 		return like[0], nil
 	default:
-		return "", fmt.Errorf("source %q has several splits like %q: name one of %s", req.Source, req.Split, quoteSome(like))
+		return "", fmt.Errorf("source %q has several splits like %q: name one of %s",
+			req.Source, req.Split, quoteSome(like))
 	}
 }
 

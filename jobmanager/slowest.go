@@ -41,7 +41,9 @@ func (v *statusView) describeSilentNode(now time.Time) string {
 	}
 	// The node that fell silent first is the likely cause, because the others may be waiting for it.
 	slices.SortStableFunc(nodes, func(a, b string) int { return v.reports[a].received.Compare(v.reports[b].received) })
-	return fmt.Sprintf("task manager %s has said nothing of the job since %s: it stands still, is cut off or has no processor to spare; the job goes on without it if that lasts", nodes[0], v.reports[nodes[0]].received.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("task manager %s has said nothing of the job since %s: it stands still, is cut off or has "+
+		"no processor to spare; the job goes on without it if that lasts",
+		nodes[0], v.reports[nodes[0]].received.UTC().Format(time.RFC3339))
 }
 
 // silentNodes returns the job's task managers whose reports are overdue. v.mu is held.

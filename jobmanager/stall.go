@@ -18,7 +18,8 @@ func barrierHolder(g *dataflow.Graph, all []control.OperatorReport, e dataflow.E
 	for _, op := range g.Operators {
 		for i := range all {
 			r := &all[i]
-			if r.Operator == op.Name && r.Barrier < e && (holder == nil || occupied(r) > max(busyShare, occupied(holder))) {
+			if r.Operator == op.Name && r.Barrier < e &&
+				(holder == nil || occupied(r) > max(busyShare, occupied(holder))) {
 				holder = r
 			}
 		}

@@ -76,7 +76,8 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 	if err := checkName(string(s.Pipeline)); err != nil {
 		return "", err
 	}
-	submit, err := m.claimPipeline(ctx, &s, func(p *fsm.Pipeline) (*fsm.Submit, error) { return m.buildSubmit(ctx, s, p) })
+	validate := func(p *fsm.Pipeline) (*fsm.Submit, error) { return m.buildSubmit(ctx, s, p) }
+	submit, err := m.claimPipeline(ctx, &s, validate)
 	if err != nil {
 		return "", err
 	}

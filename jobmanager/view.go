@@ -37,7 +37,7 @@ type statusView struct {
 	commitTrouble bool                           // trouble is about commits
 	trouble       string                         // why checkpoints or commits are not succeeding
 	restartDelay  string                         // until when the whole job waits to restart
-	halted        string                         // why subtasks do not run: a region failover, or a wait for nodes or the journal
+	halted        string                         // a region failover, or a wait for nodes or for the journal
 	notes         []string                       // the latest, such as those of restores
 	copyProgress  string                         // of a savepoint that is being copied
 	barrierHeld   histogram
@@ -96,7 +96,8 @@ func (v *statusView) resetAttempt() {
 func (v *statusView) markEnded() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.trouble, v.halted, v.restartDelay, v.copyProgress, v.drainBlocker, v.placed, v.shares = "", "", "", "", "", nil, nil
+	v.trouble, v.halted, v.restartDelay, v.copyProgress, v.drainBlocker = "", "", "", "", ""
+	v.placed, v.shares = nil, nil
 	for node, r := range v.reports {
 		for i := range r.now.Operators {
 			o := &r.now.Operators[i]
@@ -209,7 +210,8 @@ func (v *statusView) setCopyProgress(text string) {
 
 // copyFromDriver copies the checkpoint statistics and the reasons for waiting from the job's state machine.
 func (v *statusView) copyFromDriver(d *job.Driver, now time.Time) {
-	s, trouble, halted := d.Coordinator().Stats(), cmp.Or(d.Unrecorded(), d.Coordinator().Trouble(now)), cmp.Or(d.Mending(), d.Claiming())
+	s, trouble := d.Coordinator().Stats(), cmp.Or(d.Unrecorded(), d.Coordinator().Trouble(now))
+	halted := cmp.Or(d.Mending(), d.Claiming())
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.aborted.addNew(s)
@@ -353,10 +355,13 @@ func (m *Manager) info(j *fsm.Job) Info {
 		halted = v.describeSilentNode(at)
 	}
 	i.Stays, i.Shares, i.Hints.Outdated = v.drainBlocker, v.shares, halted != ""
-	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.describeBypassedSinks(), v.describeExternalWaits()), cmp.Or(v.copyProgress, v.restartDelay), v.barrierHeld.snapshot(), slices.Clone(v.notes)
+	// Trouble has a single cause, and the first that applies wins.
+	i.Trouble = cmp.Or(halted, v.trouble, v.describeBypassedSinks(), v.describeExternalWaits())
+	i.Progress, i.Held, i.Notes = cmp.Or(v.copyProgress, v.restartDelay), v.barrierHeld.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks, i.Starts = slices.Clone(v.stats), maps.Clone(v.results), slices.Clone(v.starts)
 	i.Bypassed = maps.Clone(v.bypassed)
-	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.commitTrouble, cmp.Or(halted, v.trouble, v.describeBypassedSinks()) == ""
+	i.Hints.OfCommits = halted == "" && v.commitTrouble
+	i.Hints.OfSources = cmp.Or(halted, v.trouble, v.describeBypassedSinks()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
 	i.Conditions, i.Notes = sortConditions(append(i.Conditions, rounds.blocked...)), append(i.Notes, rounds.notes...)
 	if i.Trouble == "" {

@@ -153,13 +153,18 @@ func explain(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...
 	}
 	s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Busy, b.Busy) })
 	if s.Busy >= busyShare && bottleneck == "" {
-		add("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", subtaskName(j, s.Operator, s.Subtask), s.Busy*100, prefixed(" on ", s.Node))
+		add("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks",
+			subtaskName(j, s.Operator, s.Subtask), s.Busy*100, prefixed(" on ", s.Node))
 	}
-	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.HotShare, b.HotShare) }); s.HotShare > 0 {
-		add("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", subtaskName(j, s.Operator, s.Subtask), s.HotShare*100)
+	s = slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.HotShare, b.HotShare) })
+	if s.HotShare > 0 {
+		add("%s gets %.0f %% of its rows with one key, which more subtasks cannot share",
+			subtaskName(j, s.Operator, s.Subtask), s.HotShare*100)
 	}
-	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) }); s.Held >= busyShare && !hasKind(j, operator, dataflow.KindSink) && bottleneck == "" {
-		add("%s is backpressured %.0f %% of the time%s", subtaskName(j, s.Operator, s.Subtask), s.Held*100, prefixed(": it waits for ", joinNames(j.Slowest)))
+	s = slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) })
+	if s.Held >= busyShare && !hasKind(j, operator, dataflow.KindSink) && bottleneck == "" {
+		add("%s is backpressured %.0f %% of the time%s",
+			subtaskName(j, s.Operator, s.Subtask), s.Held*100, prefixed(": it waits for ", joinNames(j.Slowest)))
 	}
 	for _, e := range j.Edges {
 		if e.WaitsFor != "" {
@@ -168,16 +173,21 @@ func explain(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...
 	}
 	i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early })
 	if i >= 0 {
-		add("%s is paused by watermark alignment until slower sources have caught up in event time", subtaskName(j, own[i].Subtask.Chain, own[i].Subtask))
+		add("%s is paused by watermark alignment until slower sources have caught up in event time",
+			subtaskName(j, own[i].Subtask.Chain, own[i].Subtask))
 	}
 	for _, s := range own {
 		if s.Awaits != "" {
-			add("%s is aligning a checkpoint and waits for the barrier from %s", subtaskName(j, s.Operator, s.Subtask), s.Awaits)
+			add("%s is aligning a checkpoint and waits for the barrier from %s",
+				subtaskName(j, s.Operator, s.Subtask), s.Awaits)
 			break
 		}
 	}
-	if s := slices.MinFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Watermark, b.Watermark) }); s.Timer != 0 && s.Watermark < s.Timer {
-		add("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", subtaskName(j, s.Operator, s.Subtask), formatEventTime(s.Timer), formatEventTime(s.Watermark), prefixed(", held back by ", describeHolders(j, s, all)))
+	s = slices.MinFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Watermark, b.Watermark) })
+	if s.Timer != 0 && s.Watermark < s.Timer {
+		add("%s has its next window or timer due at %s or soon after, and its watermark is %s%s",
+			subtaskName(j, s.Operator, s.Subtask), formatEventTime(s.Timer), formatEventTime(s.Watermark),
+			prefixed(", held back by ", describeHolders(j, s, all)))
 	}
 	out = append(out, explainCounts(own)...)
 	if !waits && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
@@ -208,7 +218,9 @@ func subtaskName(i *Info, op dataflow.OperatorID, s dataflow.SubtaskID) string {
 
 // watermarkHolders follows the inputs that hold the watermark of s back upstream, up to the split that is the cause.
 // source and split are empty if the trail ends earlier.
-func watermarkHolders(j *Info, s SubtaskInfo, all []SubtaskInfo) (subtasks []string, source dataflow.OperatorID, split string) {
+func watermarkHolders(
+	j *Info, s SubtaskInfo, all []SubtaskInfo,
+) (subtasks []string, source dataflow.OperatorID, split string) {
 	for by := cmp.Or(s.HeldBy, inputWithoutWatermark(j, s, all)); by != "" && len(subtasks) <= len(all); by = s.HeldBy {
 		if hasKind(j, s.Subtask.Chain, dataflow.KindSource) {
 			return subtasks, s.Subtask.Chain, by

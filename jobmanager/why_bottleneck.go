@@ -38,7 +38,8 @@ func explainBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID)
 	is := fmt.Sprintf("%s is the bottleneck: %s", operator, name)
 	switch {
 	case slow.Working >= slow.Saturated:
-		return fmt.Sprintf("%s is busy %.0f %% of the time%s; weir rescale can spread its rows over more subtasks", is, percent, prefixed(" on ", slow.Node))
+		return fmt.Sprintf("%s is busy %.0f %% of the time%s; weir rescale can spread its rows over more subtasks",
+			is, percent, prefixed(" on ", slow.Node))
 	case hasKind(j, operator, dataflow.KindSink):
 		return fmt.Sprintf("%s waits %.0f %% of the time for its destination to take rows", is, percent)
 	}
