@@ -51,7 +51,8 @@ type driver struct {
 
 	sources knownSources
 
-	// The remaining fields belong to the goroutine of run. Others may read them once done is closed.
+	// The remaining fields belong to the goroutine of run. Others may read them once done is closed. The exceptions are
+	// status, which has its own lock, and sweeping.
 	*job.Driver
 	replies  map[int]chan userReply // by the id of a pending userRequest
 	lastID   int

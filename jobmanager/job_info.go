@@ -77,6 +77,7 @@ func (m *Manager) Job(id string) (Info, error) {
 	return Info{}, notFound("there is no job or pipeline %q: run weir list to see the jobs of this cluster", id)
 }
 
+// info combines the record of a job with its runtime status, if this leader has one.
 func (m *Manager) info(j *fsm.Job) Info {
 	i := Info{ID: j.ID, Pipeline: j.Pipeline, Mark: j.Request, Phase: j.Phase, Reason: j.Reason, Attempt: j.Attempt, Restarts: j.Restarts,
 		Submitted: time.UnixMicro(j.Submitted).UTC(), Changed: time.UnixMicro(j.Changed).UTC(), Plan: j.Plan, Params: j.Params, Settings: j.Settings, Pack: j.PackHash, Options: j.Options, Resumed: j.Resumed, After: j.After}
@@ -117,7 +118,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Stays, i.Shares, i.Hints.Outdated = v.drainBlocker, v.shares, halted != ""
 	// Trouble has a single cause, and the first that applies wins.
 	i.Trouble = cmp.Or(halted, v.trouble, v.describeBypassedSinks(), v.describeExternalWaits())
-	i.Progress, i.Held, i.Notes = cmp.Or(v.copyProgress, v.restartDelay), v.barrierHeld.snapshot(), slices.Clone(v.notes)
+	i.Progress = cmp.Or(v.copyProgress, v.restartDelay)
+	i.Held, i.Notes = v.barrierHeld.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks, i.Starts = slices.Clone(v.stats), maps.Clone(v.results), slices.Clone(v.starts)
 	i.Bypassed = maps.Clone(v.bypassed)
 	i.Hints.OfCommits = halted == "" && v.commitTrouble

@@ -42,7 +42,7 @@ type Log interface {
 	Term() uint64
 }
 
-// Options configures a Manager. A zero field means its default, which is the last item of its comment.
+// Options configures a Manager. A zero field means its default. A default that is not zero ends the field's comment.
 type Options struct {
 	Store   objstore.Store // the checkpoint store; required
 	Slots   int            // of the only task manager, until SetNodes is called; 6

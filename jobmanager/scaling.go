@@ -25,7 +25,7 @@ func (m *Manager) Rescale(ctx context.Context, id dataflow.JobID, parallelism in
 type Rescaling struct {
 	Parallelism        int
 	Autoscale          *fsm.Autoscale
-	FromLastCheckpoint bool // as that of Request
+	FromLastCheckpoint bool // as in Request
 }
 
 // RescaleWith is Rescale with all its options.

@@ -2,6 +2,7 @@ package jobmanager
 
 import (
 	"context"
+
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -16,7 +17,7 @@ type Status struct {
 	Phase      fsm.Phase
 	Attempt    dataflow.Attempt
 	Checkpoint dataflow.Epoch // the job's newest complete one; 0 if it has none or has ended
-	Committed  dataflow.Epoch // likewise, of those whose output all sinks have committed
+	Committed  dataflow.Epoch // the newest of those whose output all sinks have committed
 }
 
 // Statuses returns the status of every job, oldest first.

@@ -19,7 +19,8 @@ func TestQuietNode(t *testing.T) {
 		now := began.Add(time.Duration(second) * time.Second)
 		for _, node := range []string{"tm-1", "tm-2"} {
 			if node == "tm-1" || second <= 2 || second == 8 {
-				v.handleMessage(control.Report{To: control.To{Node: node}, At: now, Operators: []control.OperatorReport{{Operator: "sums", In: int64(100 * second)}}}, now)
+				v.handleMessage(control.Report{To: control.To{Node: node}, At: now,
+					Operators: []control.OperatorReport{{Operator: "sums", In: int64(100 * second)}}}, now)
 			}
 		}
 		last, before := v.mergedReports(now)
@@ -45,7 +46,8 @@ func TestQuietNodeIsTheCause(t *testing.T) {
 	v.handleMessage(control.Stopped{To: control.To{Node: "stopped"}}, began)
 	v.handleMessage(control.Failed{To: control.To{Node: "failed"}}, began)
 	now := began.Add(time.Minute)
-	if all, said := v.silentNodes(now), v.describeSilentNode(now); strings.Join(all, " ") != "later first" || !strings.HasPrefix(said, "task manager first ") {
+	all, said := v.silentNodes(now), v.describeSilentNode(now)
+	if strings.Join(all, " ") != "later first" || !strings.HasPrefix(said, "task manager first ") {
 		t.Errorf("quiet are %q, and users are told: %s", all, said)
 	}
 }

@@ -25,7 +25,7 @@ import (
 // Invariants:
 //   - Everything that can be checked is checked before the job is recorded: the plan, the options, the slots, and
 //     whether the job can restore its checkpoint.
-//   - State is dropped, and uncommitted output is given up, only if the user allows it.
+//   - A submission that would drop state or lose output is accepted only if the user allows it.
 //   - A submission that is repeated with the same Mark, while its job is live, creates no second job.
 
 // A Submission is a Request whose pack, the job's packaged code, has been opened. Its Pack is the path at which

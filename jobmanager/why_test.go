@@ -59,7 +59,8 @@ func TestWhy(t *testing.T) {
 		"a server is away":    {Info{Phase: fsm.Running, Trouble: "events: no answer", Hints: model.Hints{OfSources: true}}, []SubtaskInfo{sub("events", 0, func(r *control.OperatorReport) { r.Outside = "no answer" }), sub("sums", 0, none)}, "events/0 waits: no answer"},
 		"commits are refused": {Info{Phase: fsm.Running, Trouble: "the table is locked"}, []SubtaskInfo{sub("sums", 0, none)}, "the table is locked"},
 	} {
-		if got := strings.Join(explain(&c.job, c.all, "sums"), "\n"); !strings.Contains(got, c.want) || strings.Count(got, "\n") > 0 {
+		got := strings.Join(explain(&c.job, c.all, "sums"), "\n")
+		if !strings.Contains(got, c.want) || strings.Count(got, "\n") > 0 {
 			t.Errorf("%s: %s; want %s", name, got, c.want)
 		}
 		if got := strings.Join(explain(&c.job, c.all, "sums"), "\n"); strings.Contains(got, "secret") {

@@ -95,7 +95,8 @@ type Job struct {
 }
 
 // An Apart is a temporary constraint on a job's placement. Either A and B are an unreachable pair, which must not both
-// run the job, or they are the same node, which cannot start it. Nodes are named as their processes first were.
+// run the job, or they are the same node, which cannot start it. A and B are the names under which the nodes' processes
+// first joined.
 type Apart struct {
 	A     string `json:"a"`
 	B     string `json:"b"`

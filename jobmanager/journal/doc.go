@@ -7,7 +7,7 @@
 //
 // Invariants:
 //   - an entry is written only by a writer that has read or written the one before it;
-//   - every leader starts with an entry of its own, at the place where the previous writer would continue,
+//   - every leader starts with an entry of its own, at the sequence number that the previous writer would use next,
 //     so that writer's next entry fails;
 //   - that first entry is not trimmed while the previous writer may still run;
 //   - content is copied from the store without being asked for only if it is authenticated by the key in

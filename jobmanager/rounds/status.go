@@ -26,7 +26,7 @@ type Input struct {
 	Published bool // all its views have results
 }
 
-// Status returns that of a job.
+// Status returns how rounds affect a job.
 func (b *Board) Status(id dataflow.JobID) (s Status) {
 	j := b.jobs[id]
 	if j == nil {

@@ -21,7 +21,7 @@ import (
 // A unit is some views of one job that advance together, or a shared table, any version of which may enter a round.
 type unit struct {
 	table  string           // of a shared table
-	newest progress.Version // likewise
+	newest progress.Version // of a shared table
 
 	job     dataflow.JobID
 	state   *jobState // nil for a shared table
