@@ -193,8 +193,8 @@ type Config struct {
 }
 
 const (
-	flushMicros = 1_500 // rows wait at most so long in an open batch, from turn to turn: 2 ms in all
-	markMicros  = 5_000 // watermarks of a channel leave at most so often
+	flushMicros             = 1_500 // rows wait at most so long in an open batch, from turn to turn: 2 ms in all
+	watermarkIntervalMicros = 5_000 // watermarks of a channel leave at most so often
 )
 
 const defaultOverflow = 8 << 20

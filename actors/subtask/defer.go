@@ -39,10 +39,10 @@ const (
 
 // A deferral decides when the head of a subtask defers rows. The zero value never does.
 type deferral struct {
-	head   *op
-	runner spi.Deferrer
-	phase  deferPhase
-	spills bool // state has spilled since the last pass began
+	head       *op
+	runner     spi.Deferrer
+	phase      deferPhase
+	hasSpilled bool // state has spilled since the last pass began
 
 	rows     int64   // of the sample, or that were deferred
 	began    int64   // the sample or the pass, by Config.Monotonic
@@ -54,9 +54,9 @@ type deferral struct {
 
 func (d *deferral) hasRows() bool { return d.phase >= deferring && d.rows > 0 }
 
-// spilled is called when dirty state has been frozen for lack of memory.
-func (d *deferral) spilled() {
-	d.spills = true
+// noteSpill is called when dirty state has been frozen for lack of memory.
+func (d *deferral) noteSpill() {
+	d.hasSpilled = true
 	if d.runner != nil && d.phase == direct {
 		d.beginSample()
 	}
@@ -70,8 +70,8 @@ func (d *deferral) rate() float64 {
 	return float64(d.rows) / float64(max(1, d.head.m.cfg.Monotonic()-d.began))
 }
 
-// consumed is called when the head has taken the last row of a batch.
-func (d *deferral) consumed(rows int) {
+// noteConsumed is called when the head has taken the last row of a batch.
+func (d *deferral) noteConsumed(rows int) {
 	if d.phase != sampling {
 		return
 	}
@@ -80,7 +80,7 @@ func (d *deferral) consumed(rows int) {
 		return
 	}
 	m := d.head.m
-	traced, handingOver := m.full > 0, m.early || m.held()
+	traced, handingOver := m.normalBatchRows > 0, m.standby || m.handoverSoon()
 	if traced || handingOver || (d.runner.Rewrites()-d.rewrites)*rowsPerRewrite < d.rows {
 		d.beginSample()
 		return
@@ -93,8 +93,8 @@ func (d *deferral) beginDeferring() {
 	d.phase, d.rows = deferring, 0
 }
 
-// take stands in for the head's Step while it is deferring.
-func (d *deferral) take(b spi.Batch, from int) (consumed int, err error) {
+// deferRows stands in for the head's Step while it is deferring.
+func (d *deferral) deferRows(b spi.Batch, from int) (consumed int, err error) {
 	m := d.head.m
 	full, err := d.runner.Defer(m.port, b, from)
 	if full {
@@ -104,8 +104,8 @@ func (d *deferral) take(b spi.Batch, from int) (consumed int, err error) {
 	return b.Len() - from, err
 }
 
-// due reports whether a pass must begin or go on.
-func (d *deferral) due() bool {
+// needsPass reports whether a pass must begin or go on.
+func (d *deferral) needsPass() bool {
 	if d.phase == passing {
 		return true
 	}
@@ -113,40 +113,40 @@ func (d *deferral) due() bool {
 		return false
 	}
 	m := d.head.m
-	return m.due != 0 || m.phase != running || d.rows >= d.limit || m.now >= d.pauseAt && m.Queued() == 0
+	return m.dueEpoch != 0 || m.phase != running || d.rows >= d.limit || m.now >= d.pauseAt && m.Queued() == 0
 }
 
-// pass processes some deferred rows, and reports whether it could. Nothing else happens until all are processed, even
+// runPass processes some deferred rows, and reports whether it could. Nothing else happens until all are processed, even
 // if the epoch is given up.
-func (d *deferral) pass() (moved bool) {
+func (d *deferral) runPass() (moved bool) {
 	head, m := d.head, d.head.m
 	if d.phase != passing {
-		d.phase, d.began, d.spills = passing, m.cfg.Monotonic(), false
+		d.phase, d.began, d.hasSpilled = passing, m.cfg.Monotonic(), false
 	}
 	if !head.paused() { // under backpressure, every turn may end within a call, where nothing can spill
-		m.tendMemory()
+		m.enforceMemoryBudget()
 	}
-	if !head.hasRoom() || m.stalled && !head.paused() {
+	if !head.hasRoom() || m.memoryStalled && !head.paused() {
 		return false
 	}
 	was := m.enter(0)
-	m.place = ""
+	m.position = ""
 	done, err := d.runner.ProcessDeferred()
 	m.leave(was)
 	if err != nil {
-		m.fail(0, m.ofCode(err))
+		m.fail(0, m.codeError(err))
 	}
 	if done {
 		d.phase, d.passRate = direct, d.rate()
-		if d.spills {
+		if d.hasSpilled {
 			d.beginDeferring()
 		}
 	}
 	return true
 }
 
-// again returns when a pause in the input would be long enough for a pass.
-func (d *deferral) again() int64 {
+// nextWakeup returns when a pause in the input would be long enough for a pass.
+func (d *deferral) nextWakeup() int64 {
 	if d.hasRows() && d.pauseAt > d.head.m.now {
 		return d.pauseAt
 	}

@@ -33,9 +33,9 @@ func (d *drainMeter) observe(rows, nanos int64) {
 	span, took := d.span(), float64(d.pending)
 	keep := span / (span + took)
 	d.rows, d.nanos, d.pending = d.rows*keep+float64(rows), d.nanos*keep+took, 0
-	most := meterMemory * span
-	if d.nanos > most {
-		d.rows, d.nanos = d.rows*most/d.nanos, most
+	maxNanos := meterMemory * span
+	if d.nanos > maxNanos {
+		d.rows, d.nanos = d.rows*maxNanos/d.nanos, maxNanos
 	}
 }
 

@@ -50,13 +50,13 @@ func (h host) Send(p int, b spi.Batch) spi.Batch {
 	}
 	o, pt := h.o, &h.o.outs[p]
 	if len(pt.to) == 0 {
-		pt.show(b)
+		pt.feedTap(b)
 		b.Reset()
 		return b
 	}
 	o.m.changed = true
-	o.m.leaveRow(b)
-	pt.show(b)
+	o.m.stampPosition(b)
+	pt.feedTap(b)
 	o.rowsOut += int64(b.Len())
 	o.emitted += int64(b.Len())
 	kept := false
@@ -73,8 +73,8 @@ func (h host) Send(p int, b spi.Batch) spi.Batch {
 		pt.free = pt.free[:n-1]
 		return f
 	}
-	if e, ok := pt.to[len(pt.to)-1].(*out); ok && e.sent == e.sizer {
-		f := e.pick()
+	if e, ok := pt.to[len(pt.to)-1].(*out); ok && e.sentSizer == e.sizer {
+		f := e.popFree()
 		if f != nil {
 			return f
 		}
@@ -129,14 +129,14 @@ func (h host) Empty(id dataflow.StateID, group int) bool {
 func (h host) Settled() bool {
 	m := h.o.m
 	_, aligning := m.align.Epoch()
-	if aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) || m.patience > 0 && m.crowded() {
+	if aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) || m.rowPriority > 0 && m.hasQueueBuildup() {
 		return false
 	}
-	return m.mayRecall() && (m.cfg.Store == nil || m.cfg.Store.Settled())
+	return m.mayWarmCache() && (m.cfg.Store == nil || m.cfg.Store.Settled())
 }
 
 // AtEase implements spi.Easy.
-func (h host) AtEase() bool { return h.o.m.easedSparse() }
+func (h host) AtEase() bool { return h.o.m.throttledAndSparse() }
 
 func (h host) Now() int64 {
 	clock := h.o.m.cfg.Clock
@@ -146,7 +146,7 @@ func (h host) Now() int64 {
 	return h.o.m.now
 }
 
-func (h host) Watermark() int64 { return max(h.o.reached, h.o.passed) }
+func (h host) Watermark() int64 { return max(h.o.reached, h.o.inheritedWatermark) }
 
 func (h host) Count(metric string, n int64) {
 	switch metric {

@@ -15,42 +15,42 @@ import (
 // be under way there. So a source is idle here only when every live input that hears of
 // it says so, and names the same watermark.
 type Idleness struct {
-	ins    []hearing
-	all    []int64 // by source: the watermark at which it is idle, or awake
-	told   []int64 // as told to the outputs
-	untold bool
+	ins            []inputIdleness
+	idleAt         []int64 // by source: the watermark at which it is idle, or awake
+	announced      []int64 // as told to the outputs
+	hasUnannounced bool
 }
 
-// hearing is what one input says.
-type hearing struct {
-	ear   dataflow.Ear
-	at    []int64 // by source, as Idleness.all
-	awake int     // sources in ear that are awake over all inputs
-	ended bool
+// inputIdleness is what one input says.
+type inputIdleness struct {
+	upstream      dataflow.Ear
+	idleAt        []int64 // by source, as Idleness.all
+	activeSources int     // sources in ear that are awake over all inputs
+	ended         bool
 }
 
-// awake stands for the watermark of a source that is not idle.
-const awake = dataflow.MaxTime
+// active stands for the watermark of a source that is not idle.
+const active = dataflow.MaxTime
 
 // NewIdleness returns an Idleness of inputs that hear of the given sources, all awake.
-func NewIdleness(sources int, ears []dataflow.Ear) *Idleness {
-	d := &Idleness{all: wide(sources), told: wide(sources)}
-	for _, ear := range ears {
-		h := hearing{ear: ear}
-		for _, hears := range ear {
-			if hears {
-				h.awake++
+func NewIdleness(sources int, upstream []dataflow.Ear) *Idleness {
+	d := &Idleness{idleAt: allActive(sources), announced: allActive(sources)}
+	for _, set := range upstream {
+		in := inputIdleness{upstream: set}
+		for _, isUpstream := range set {
+			if isUpstream {
+				in.activeSources++
 			}
 		}
-		d.ins = append(d.ins, h)
+		d.ins = append(d.ins, in)
 	}
 	return d
 }
 
-func wide(sources int) []int64 {
+func allActive(sources int) []int64 {
 	at := make([]int64, sources)
 	for i := range at {
-		at[i] = awake
+		at[i] = active
 	}
 	return at
 }
@@ -58,21 +58,21 @@ func wide(sources int) []int64 {
 // Say files what input i says of a source: it is idle at a watermark, or awake.
 func (d *Idleness) Say(i, source int, at int64) {
 	in := &d.ins[i]
-	if source < 0 || source >= len(d.all) {
+	if source < 0 || source >= len(d.idleAt) {
 		return
 	}
-	if in.at == nil {
-		in.at = wide(len(d.all))
+	if in.idleAt == nil {
+		in.idleAt = allActive(len(d.idleAt))
 	}
-	in.at[source] = at
+	in.idleAt[source] = at
 	d.merge(source)
 }
 
 // End tells that input i ended.
 func (d *Idleness) End(i int) {
 	d.ins[i].ended = true
-	for s, hears := range d.ins[i].ear {
-		if hears {
+	for s, isUpstream := range d.ins[i].upstream {
+		if isUpstream {
 			d.merge(s)
 		}
 	}
@@ -80,21 +80,21 @@ func (d *Idleness) End(i int) {
 
 // merge finds out where a source stands. One that no live input hears of is over.
 func (d *Idleness) merge(source int) {
-	at, heard := dataflow.MinTime, false
+	at, seen := dataflow.MinTime, false
 	for i := range d.ins {
 		in := &d.ins[i]
-		if in.ended || !in.ear[source] {
+		if in.ended || !in.upstream[source] {
 			continue
 		}
-		says := int64(awake)
-		if in.at != nil {
-			says = in.at[source]
+		reported := int64(active)
+		if in.idleAt != nil {
+			reported = in.idleAt[source]
 		}
-		if heard && says != at {
-			says = awake
+		if seen && reported != at {
+			reported = active
 		}
-		at, heard = says, true
-		if at == awake {
+		at, seen = reported, true
+		if at == active {
 			break
 		}
 	}
@@ -103,64 +103,64 @@ func (d *Idleness) merge(source int) {
 
 // set says where a source stands.
 func (d *Idleness) set(source int, at int64) {
-	was := d.all[source]
+	was := d.idleAt[source]
 	if was == at {
 		return
 	}
-	d.all[source], d.untold = at, true
+	d.idleAt[source], d.hasUnannounced = at, true
 	step := 0
-	if was == awake {
+	if was == active {
 		step = -1
-	} else if at == awake {
+	} else if at == active {
 		step = 1
 	}
 	for i := range d.ins {
-		if d.ins[i].ear[source] {
-			d.ins[i].awake += step
+		if d.ins[i].upstream[source] {
+			d.ins[i].activeSources += step
 		}
 	}
 }
 
 // Holds reports whether time waits for input i.
-func (d *Idleness) Holds(i int) bool { return d.ins[i].awake > 0 }
+func (d *Idleness) Holds(i int) bool { return d.ins[i].activeSources > 0 }
 
 // High returns the highest watermark of the sources that are idle.
 func (d *Idleness) High() int64 {
 	high := dataflow.MinTime
-	for _, at := range d.all {
-		if at != awake && at != idleForGood {
+	for _, at := range d.idleAt {
+		if at != active && at != idleForever {
 			high = max(high, at)
 		}
 	}
 	return high
 }
 
-// tell passes on what changed. No row waits in the chain, and every operator has
+// announceIdleness passes on what changed. No row waits in the chain, and every operator has
 // reached its watermark; while rows wait for calls, time must not go on behind.
-func (m *Machine) tell() (told bool) {
-	d, held := m.sources, m.holds()
-	d.untold = false
-	for s, at := range d.all {
-		if at == d.told[s] || m.retiming != nil && s != m.cfg.Source { // behind a retimer only it is heard of
+func (m *Machine) announceIdleness() (sent bool) {
+	d, held := m.idleness, m.awaitsCalls()
+	d.hasUnannounced = false
+	for s, at := range d.idleAt {
+		if at == d.announced[s] || m.generator != nil && s != m.cfg.Source { // behind a retimer only it is heard of
 			continue
 		}
-		if held && at != awake {
-			d.untold = true
+		if held && at != active {
+			d.hasUnannounced = true
 			continue
 		}
-		d.told[s], told = at, true
+		d.announced[s], sent = at, true
 		it := channel.Item{Kind: channel.Idle, Source: s, Time: at}
-		if at == awake {
+		if at == active {
 			it = channel.Item{Kind: channel.Awake, Source: s}
 		}
 		for _, e := range m.outs {
 			e.broadcast(it)
 		}
 	}
-	return told
+	return sent
 }
 
-// holds reports whether rows wait for calls in some operator.
-func (m *Machine) holds() bool {
-	return slices.ContainsFunc(m.ops, func(o *op) bool { return o.holds() < dataflow.MaxTime })
+// awaitsCalls reports whether rows wait for calls in some operator.
+func (m *Machine) awaitsCalls() bool {
+	return slices.ContainsFunc(m.ops, func(o *op) bool { return o.watermarkHold() < dataflow.MaxTime })
 }

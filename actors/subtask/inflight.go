@@ -61,7 +61,7 @@ func (m *Machine) updateLimits() {
 		limit := o.ownLimit()
 		for p := range o.outs {
 			for _, c := range o.outs[p].to {
-				limit = min(limit, c.allows(o.recent))
+				limit = min(limit, c.inputLimit(o.recent))
 			}
 		}
 		o.limit = max(1, limit)
@@ -72,7 +72,7 @@ func (m *Machine) updateLimits() {
 // measured, so its rate in the previous attempt counts.
 func (o *op) ownLimit() float64 {
 	switch {
-	case o.cfg.Writer == nil || !o.m.early:
+	case o.cfg.Writer == nil || !o.m.standby:
 		return o.meter.limit()
 	case o.cfg.Rate > 0:
 		return float64(o.cfg.Rate) * drainNanos / 1e9
@@ -88,10 +88,10 @@ func inInputRows(limit float64, in, out int64) float64 {
 	return limit * float64(in) / float64(out)
 }
 
-func (o *op) allows(in int64) float64 { return inInputRows(o.limit, in, o.recent) }
+func (o *op) inputLimit(in int64) float64 { return inInputRows(o.limit, in, o.recent) }
 
-// allows is decided by the tightest channel, unless any receiver will do.
-func (e *out) allows(in int64) float64 {
+// inputLimit is decided by the tightest channel, unless any receiver will do.
+func (e *out) inputLimit(in int64) float64 {
 	tightest := float64(unlimited)
 	var windows, rows int64
 	for _, c := range e.chans {
@@ -104,9 +104,9 @@ func (e *out) allows(in int64) float64 {
 	return tightest
 }
 
-// forget halves the counts of recent rows until they cover only a few times the head's limit, so that ratios
+// decayRecentCounts halves the counts of recent rows until they cover only a few times the head's limit, so that ratios
 // follow changes in the data.
-func (m *Machine) forget() {
+func (m *Machine) decayRecentCounts() {
 	head := m.ops[0]
 	for head.recent > max(recentRows, 4*wholeRows(head.limit)) {
 		for _, o := range m.ops {
@@ -137,8 +137,8 @@ func (o *op) horizon() int64 {
 	return o.emitted
 }
 
-// bound lowers the room that the operator offers its parent to its limit.
-func (o *op) bound(room int, horizon int64) int {
+// capRoom lowers the room that the operator offers its parent to its limit.
+func (o *op) capRoom(room int, horizon int64) int {
 	if !o.m.bounded || horizon == math.MaxInt64 {
 		return room
 	}
@@ -147,7 +147,7 @@ func (o *op) bound(room int, horizon int64) int {
 
 // overdraft returns the room of a channel. Only its credit in rows may be overdrawn, and only if there is some.
 func (e *out) overdraft(c *outChan, horizon int64) int64 {
-	left := e.left(c)
+	left := e.creditLeft(c)
 	if left == 0 || left >= overdraftRows {
 		return left
 	}
@@ -184,8 +184,8 @@ func (o *op) timerBudget() int {
 	return max(1, o.timers)
 }
 
-// fired adapts the timer budget to a call that took so long, since a barrier can pass only between two calls.
-func (o *op) fired(nanos int64, done bool) {
+// adaptTimerBudget adapts the timer budget to a call that took so long, since a barrier can pass only between two calls.
+func (o *op) adaptTimerBudget(nanos int64, done bool) {
 	switch budget := o.timerBudget(); {
 	case nanos > drainNanos/2:
 		o.timers = int(int64(budget) * (drainNanos / 2) / nanos)
@@ -206,8 +206,8 @@ func (o *op) sinkRate() int64 {
 	}
 }
 
-// passedSpeed returns Passage.Speed. The speed that window.go measures leaves out calls, sinks and receivers.
-func (m *Machine) passedSpeed() float64 {
+// handoverSpeed returns Passage.Speed. The speed that window.go measures leaves out calls, sinks and receivers.
+func (m *Machine) handoverSpeed() float64 {
 	speed, head := m.speed*1e9, m.ops[0]
 	if !m.bounded || head.rowsIn == 0 {
 		return speed

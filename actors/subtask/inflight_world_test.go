@@ -154,21 +154,21 @@ func (w *timedWorld) run(d time.Duration, done func() bool) {
 		w.events = w.events[1:]
 		s := e.to
 		w.now = max(e.at, s.free)
-		again := true
+		wakeAt := true
 		if e.do != nil {
 			e.do()
 		} else {
 			s.posted = false
-			again = s.turn()
+			wakeAt = s.turn()
 		}
-		if again && !s.posted {
+		if wakeAt && !s.posted {
 			s.posted = true
 			s.after(0, nil)
 		}
 	}
 }
 
-func (s *timedSubtask) turn() (again bool) {
+func (s *timedSubtask) turn() (wakeAt bool) {
 	w, began := s.w, s.w.now
 	status := s.m.Turn(began.Microseconds(), func() bool {
 		w.spend(time.Microsecond)

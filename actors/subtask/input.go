@@ -11,44 +11,44 @@ import (
 
 // input is the receiving end of one channel.
 type input struct {
-	recv  *channel.Receiver
-	port  int
-	from  int   // rows of the head batch already consumed
-	seen  int   // batches that the head has foreseen
-	wm    int64 // its watermark
-	ended bool
-	dues  int64 // where its next item stands in line, in rows: see Machine.served
+	recv        *channel.Receiver
+	port        int
+	offset      int   // rows of the head batch already consumed
+	prefetched  int   // batches that the head has foreseen
+	wm          int64 // its watermark
+	ended       bool
+	virtualTime int64 // where its next item stands in line, in rows: see Machine.served
 
 	recent int64 // rows consumed lately; see Machine.forget
 
-	twin *input // has its rows of key groups that move; nil: none do
+	diverted *input // has its rows of key groups that move; nil: none do
 
-	touched bool // something was consumed since the last grant
+	needsGrant bool // something was consumed since the last grant
 }
 
 // Receive files an item of input channel i. A gap kills the machine.
 func (m *Machine) Receive(i int, it channel.Item) {
 	if err := m.ins[i].recv.Push(it); err != nil {
 		m.fail(-1, fmt.Errorf("input %s: %w", m.cfg.Ins[i].Channel, err))
-	} else if m.ins[i].twin != nil && it.Attempt == m.cfg.Attempt {
+	} else if m.ins[i].diverted != nil && it.Attempt == m.cfg.Attempt {
 		m.divert(i, it)
 	}
 }
 
 // readable reports whether the next item of input i may be read.
 func (m *Machine) readable(i int) bool {
-	return !m.align.Blocked(i) && (m.coming == nil || !m.isTwin(i))
+	return !m.align.Blocked(i) && (m.incoming == nil || !m.isDiverted(i))
 }
 
-// before reports whether input i is read before input k, if both have rows.
-func (m *Machine) before(i, k int) bool {
+// readsBefore reports whether input i is read before input k, if both have rows.
+func (m *Machine) readsBefore(i, k int) bool {
 	switch {
-	case i == m.half || k == m.half:
-		return i == m.half
-	case m.isTwin(i) != m.isTwin(k):
-		return m.isTwin(i) == m.aside.first(m.now)
+	case i == m.partialInput || k == m.partialInput:
+		return i == m.partialInput
+	case m.isDiverted(i) != m.isDiverted(k):
+		return m.isDiverted(i) == m.diversion.hasPriority(m.now)
 	}
-	return max(m.ins[i].dues, m.served) < max(m.ins[k].dues, m.served)
+	return max(m.ins[i].virtualTime, m.virtualTime) < max(m.ins[k].virtualTime, m.virtualTime)
 }
 
 // readInput consumes one item, or part of a batch. Channels whose head is a
@@ -58,7 +58,7 @@ func (m *Machine) before(i, k int) bool {
 func (m *Machine) readInput() bool {
 	pick := -1
 	for k := range m.ins {
-		i := m.next + k
+		i := m.nextInput + k
 		if i >= len(m.ins) {
 			i -= len(m.ins)
 		}
@@ -70,7 +70,7 @@ func (m *Machine) readInput() bool {
 			pick = i
 			break
 		}
-		if pick < 0 || m.before(i, pick) {
+		if pick < 0 || m.readsBefore(i, pick) {
 			pick = i
 		}
 	}
@@ -79,15 +79,15 @@ func (m *Machine) readInput() bool {
 	}
 	in := m.ins[pick]
 	it := in.recv.Head()
-	if pick != m.half {
-		m.served = max(m.served, in.dues)
-		in.dues = m.served + 1
+	if pick != m.partialInput {
+		m.virtualTime = max(m.virtualTime, in.virtualTime)
+		in.virtualTime = m.virtualTime + 1
 		if it.Kind == channel.Rows {
-			in.dues = m.served + int64(it.Batch.Len())
+			in.virtualTime = m.virtualTime + int64(it.Batch.Len())
 		}
 	}
-	if m.isTwin(pick) {
-		defer m.tendTwin(pick - m.aside.n)
+	if m.isDiverted(pick) {
+		defer m.closeDivertedIfEmpty(pick - m.diversion.inputs)
 	}
 	switch it.Kind {
 	case channel.Rows:
@@ -99,35 +99,35 @@ func (m *Machine) readInput() bool {
 	case channel.Idle, channel.Awake:
 		source, at := it.Source, it.Time
 		if it.Kind == channel.Awake {
-			at = awake
+			at = active
 		}
 		in.pop(nil)
-		m.sources.Say(pick, source, at)
+		m.idleness.Say(pick, source, at)
 		m.updateWatermark()
 	case channel.Barrier:
-		m.arrived(pick)
+		m.receiveBarrier(pick)
 	case channel.End:
 		in.pop(nil)
 		m.endInput(pick)
 	}
-	m.next = pick + 1
+	m.nextInput = pick + 1
 	return true
 }
 
 // endInput lets nothing wait for input i any more.
 func (m *Machine) endInput(i int) {
 	m.ins[i].ended = true
-	m.sources.End(i)
+	m.idleness.End(i)
 	m.updateWatermark()
 	if m.align.End(i) {
-		m.due, _ = m.align.Epoch()
+		m.dueEpoch, _ = m.align.Epoch()
 	}
-	m.checkEnd()
+	m.maybeBeginEnd()
 }
 
 func (in *input) pop(free spi.Batch) {
 	in.recv.Pop(free)
-	in.touched = true
+	in.needsGrant = true
 }
 
 // readBarrier takes a barrier that is next on its channel, so that it passes
@@ -136,9 +136,9 @@ func (m *Machine) readBarrier() bool {
 	for i, in := range m.ins {
 		h := in.recv.Head()
 		if h != nil && h.Kind == channel.Barrier && m.readable(i) {
-			m.arrived(i)
-			if m.isTwin(i) {
-				m.tendTwin(i - m.aside.n)
+			m.receiveBarrier(i)
+			if m.isDiverted(i) {
+				m.closeDivertedIfEmpty(i - m.diversion.inputs)
 			}
 			return true
 		}
@@ -146,19 +146,19 @@ func (m *Machine) readBarrier() bool {
 	return false
 }
 
-// overtake reads an input although more is due in the head than one call fires, if its rows need
+// readAheadOfTimers reads an input although more is due in the head than one call fires, if its rows need
 // not wait for that: then a barrier behind them does not wait either. As many timers as rows
 // were read fire in between, so that time goes on.
-func (m *Machine) overtake() bool {
+func (m *Machine) readAheadOfTimers() bool {
 	head := m.ops[0]
 	if !m.paused() {
 		m.overtaking = false
-		if m.owes >= timersPerCall {
-			m.owes -= timersPerCall
+		if m.timerDebt >= timersPerCall {
+			m.timerDebt -= timersPerCall
 			return false
 		}
-		m.overtaking = !m.stalled && head.passer != nil && head.firing > head.reached &&
-			!slices.ContainsFunc(m.ops[1:], func(o *op) bool { return o.target > o.reached }) && head.passer.Overtake(head.finite)
+		m.overtaking = !m.memoryStalled && head.overtaker != nil && head.firingTo > head.reached &&
+			!slices.ContainsFunc(m.ops[1:], func(o *op) bool { return o.target > o.reached }) && head.overtaker.Overtake(head.finiteTarget)
 	}
 	if !m.overtaking {
 		return false
@@ -166,7 +166,7 @@ func (m *Machine) overtake() bool {
 	before := head.rowsIn
 	moved := m.readInput()
 	if moved {
-		m.owes += head.rowsIn - before + 1
+		m.timerDebt += head.rowsIn - before + 1
 	}
 	m.overtaking = m.paused() // else timers may fire next
 	return moved
@@ -175,55 +175,55 @@ func (m *Machine) overtake() bool {
 func (m *Machine) readRows(i int, in *input, it *channel.Item) bool {
 	m.port = in.port
 	head := m.ops[0]
-	if in.from == 0 && in.seen == 0 && m.deferral.phase != deferring {
-		m.foresee(i)
+	if in.offset == 0 && in.prefetched == 0 && m.deferral.phase != deferring {
+		m.prefetchState(i)
 	}
-	at := head.step(it.Batch, in.from)
-	in.recent += int64(at - in.from)
-	in.from = at
+	at := head.step(it.Batch, in.offset)
+	in.recent += int64(at - in.offset)
+	in.offset = at
 	if m.err != nil || at < it.Batch.Len() {
-		m.half = i
-		return m.progress
+		m.partialInput = i
+		return m.madeProgress
 	}
-	m.half = -1
+	m.partialInput = -1
 	b := it.Batch
-	m.deferral.consumed(b.Len())
-	m.hot.see(b, m.cfg.Ins[i].Keyer)
+	m.deferral.noteConsumed(b.Len())
+	m.hot.sample(b, m.cfg.Ins[i].Keyer)
 	wm := b.Head().Watermark
-	in.from, in.seen = 0, max(in.seen-1, 0)
-	if m.isTwin(i) {
-		m.aside.rows, m.aside.bytes = m.aside.rows-int64(b.Len()), m.aside.bytes-it.Bytes
+	in.offset, in.prefetched = 0, max(in.prefetched-1, 0)
+	if m.isDiverted(i) {
+		m.diversion.rows, m.diversion.bytes = m.diversion.rows-int64(b.Len()), m.diversion.bytes-it.Bytes
 	}
-	if b.Len() < m.cfg.BatchRows/smallPart || m.aside != nil {
+	if b.Len() < m.cfg.BatchRows/smallBatchDivisor || m.diversion != nil {
 		in.pop(nil) // made to measure
 	} else {
 		in.pop(b)
 	}
-	m.next = i + 1
+	m.nextInput = i + 1
 	if wm > in.wm {
 		m.advanceInput(in, wm)
 	}
 	return true
 }
 
-// foresee tells the head of the rows that wait, those of an input first, and on others of
+// prefetchState tells the head of the rows that wait, those of an input first, and on others of
 // its port.
-func (m *Machine) foresee(first int) {
+func (m *Machine) prefetchState(first int) {
 	f, ok := m.ops[0].cfg.Runner.(spi.Foreseer)
 	if !ok || !f.Foresees() {
 		return
 	}
 	port := m.ins[first].port
-	next, from := m.ahead.next[:0], m.ahead.from[:0]
+	next, from := m.prefetch.batches[:0], m.prefetch.inputs[:0]
 	for k := range m.ins {
 		i := (first + k) % len(m.ins)
 		in := m.ins[i]
-		if in.port != port || in.seen > 0 || in.from > 0 || m.isTwin(i) != m.isTwin(first) {
+		if in.port != port || in.prefetched > 0 || in.offset > 0 || m.isDiverted(i) != m.isDiverted(first) {
 			continue
 		}
 		waiting := in.recv.Waiting()
-		if m.isTwin(i) {
-			waiting = waiting[:min(len(waiting), twinItems)]
+		if m.isDiverted(i) {
+			waiting = waiting[:min(len(waiting), divertedLookahead)]
 		}
 		for _, it := range waiting {
 			if it.Kind == channel.Rows {
@@ -232,30 +232,30 @@ func (m *Machine) foresee(first int) {
 		}
 	}
 	was := m.enter(0)
-	n, err := f.Foresee(port, next[:m.farthest(next)], (m.cfg.MemoryBudget-m.dirty)/foreseePart)
+	n, err := f.Foresee(port, next[:m.batchesToPrefetch(next)], (m.cfg.MemoryBudget-m.dirtyBytes)/prefetchDivisor)
 	m.leave(was)
 	if err != nil {
 		m.fail(0, err)
 	}
 	for _, i := range from[:n] {
-		m.ins[i].seen++
+		m.ins[i].prefetched++
 	}
 	clear(next)
-	m.ahead.next, m.ahead.from = next, from
+	m.prefetch.batches, m.prefetch.inputs = next, from
 }
 
-// ahead are buffers of foresee: batches, and the inputs that they wait on.
-type ahead struct {
-	next []spi.Batch
-	from []int
+// prefetchScratch are buffers of foresee: batches, and the inputs that they wait on.
+type prefetchScratch struct {
+	batches []spi.Batch
+	inputs  []int
 }
 
-// twinItems is how many items of a twin are looked at, which no credit bounds.
-const twinItems = 256
+// divertedLookahead is how many items of a twin are looked at, which no credit bounds.
+const divertedLookahead = 256
 
-// foreseePart is the part of the memory for clean rows that rows to come may take. The
+// prefetchDivisor is the part of the memory for clean rows that rows to come may take. The
 // other half was there before and is evicted first.
-const foreseePart = 2
+const prefetchDivisor = 2
 
 func (m *Machine) advanceInput(in *input, wm int64) {
 	if wm > in.wm {
@@ -270,7 +270,7 @@ func (m *Machine) advanceInput(in *input, wm int64) {
 // the end of every input.
 func (m *Machine) updateWatermark() {
 	wm, live := dataflow.MaxTime, false
-	m.last = -1
+	m.slowestInput = -1
 	for i, in := range m.ins {
 		if in.ended {
 			continue
@@ -278,15 +278,15 @@ func (m *Machine) updateWatermark() {
 		live = true
 		// One at the end of time is about to end.
 		over := in.wm == dataflow.MaxTime || in.wm == spi.FinalWatermark
-		if !over && m.sources.Holds(i) && (m.last < 0 || in.wm < wm) {
-			wm, m.last = in.wm, i
+		if !over && m.idleness.Holds(i) && (m.slowestInput < 0 || in.wm < wm) {
+			wm, m.slowestInput = in.wm, i
 		}
 	}
-	m.idle = live && m.last < 0
+	m.idle = live && m.slowestInput < 0
 	final := m.idle && m.inputsAreFinal()
-	if m.retiming != nil && live {
-		m.retiming.input(wm, m.idle)
-		m.retiming.final = final
+	if m.generator != nil && live {
+		m.generator.setInputTime(wm, m.idle)
+		m.generator.final = final
 		return
 	}
 	if final {
@@ -295,31 +295,31 @@ func (m *Machine) updateWatermark() {
 		if !m.cfg.Alike {
 			return
 		}
-		wm = m.sources.High()
+		wm = m.idleness.High()
 	}
 	if m.awaitsClock() {
 		wm = min(wm, dataflow.MaxTime-1)
 	}
-	m.ops[0].mark(wm)
+	m.ops[0].setWatermark(wm)
 }
 
-// grant returns credit for what was consumed, sized to what this subtask can do.
-func (m *Machine) grant() {
+// grantCredit returns credit for what was consumed, sized to what this subtask can do.
+func (m *Machine) grantCredit() {
 	if len(m.ins) == 0 {
 		return
 	}
-	timer, slowest := m.nextTimer(), m.slowest()
+	timer, slowest := m.nextTimer(), m.alignmentWatermark()
 	for i, in := range m.ins {
-		if m.isTwin(i) || !in.touched && timer == m.timer && slowest == m.slow {
+		if m.isDiverted(i) || !in.needsGrant && timer == m.announcedTimer && slowest == m.announcedAlignment {
 			continue
 		}
-		in.touched = m.withholds(in)
-		if in.touched {
+		in.needsGrant = m.withholdsCredit(in)
+		if in.needsGrant {
 			continue
 		}
 		window := channel.Window{Rows: m.windowRows(in), Bytes: m.window.Bytes}
-		if in.twin != nil {
-			window.Rows = max(window.Rows, m.aside.window.Rows)
+		if in.diverted != nil {
+			window.Rows = max(window.Rows, m.diversion.minWindow.Rows)
 		}
 		in.recv.Resize(window)
 		in.recv.Announce(timer, slowest)
@@ -327,7 +327,7 @@ func (m *Machine) grant() {
 			m.fx.Grant(i, c)
 		}
 	}
-	m.timer, m.slow = timer, slowest
+	m.announcedTimer, m.announcedAlignment = timer, slowest
 }
 
 // Queued returns the rows that wait in all inputs.

@@ -22,8 +22,8 @@ type Machine struct {
 	align *Aligner
 	src   *source // nil unless the head is a source
 
-	retiming *retiming // nil unless the head makes its own watermarks
-	ticking  *ticking  // nil unless the head has processing-time timers, and all its key groups
+	generator        *watermarkGenerator // nil unless the head makes its own watermarks
+	processingTimers *processingTimers   // nil unless the head has processing-time timers, and all its key groups
 
 	now     int64
 	port    int // input port of the rows in hand
@@ -33,33 +33,33 @@ type Machine struct {
 	started bool
 	bounded bool // the rows in flight are bounded by time
 
-	next   int   // rotation over ins
-	half   int   // input whose batch is partly consumed; -1: none
-	served int64 // dues of the input that was read last: no other can claim its share of the time before
+	nextInput    int   // rotation over ins
+	partialInput int   // input whose batch is partly consumed; -1: none
+	virtualTime  int64 // dues of the input that was read last: no other can claim its share of the time before
 
-	overtaking bool  // the call of a row that timers are due before waits for room
-	owes       int64 // rows that were read ahead of timers, less those that fired since
-	ahead      ahead
-	hot        hotKeys
-	sources    *Idleness
-	idle       bool  // no input, or split, holds time
-	last       int   // the one that holds it back; -1: none
-	timer      int64 // earliest over chain and receivers, as last announced
-	slow       int64 // what all from here on have reached, as last announced
-	phase      phase
-	progress   bool // an operator consumed or emitted something in this piece of work
-	returned   bool // calls of some operator came back
-	yields     bool // answers of calls were sent last and more wait, so other work comes first
-	releasing  *op  // it is sending the results that it held back; nil: none is
-	stalled    bool // dirty memory is over the budget while a file is being written
+	overtaking         bool  // the call of a row that timers are due before waits for room
+	timerDebt          int64 // rows that were read ahead of timers, less those that fired since
+	prefetch           prefetchScratch
+	hot                hotKeys
+	idleness           *Idleness
+	idle               bool  // no input, or split, holds time
+	slowestInput       int   // the one that holds it back; -1: none
+	announcedTimer     int64 // earliest over chain and receivers, as last announced
+	announcedAlignment int64 // what all from here on have reached, as last announced
+	phase              phase
+	madeProgress       bool // an operator consumed or emitted something in this piece of work
+	hasAsyncResults    bool // calls of some operator came back
+	otherWorkFirst     bool // answers of calls were sent last and more wait, so other work comes first
+	releasing          *op  // it is sending the results that it held back; nil: none is
+	memoryStalled      bool // dirty memory is over the budget while a file is being written
 
-	aside    *aside // nil: no input has a twin
-	deferral deferral
+	diversion *diversion // nil: no input has a twin
+	deferral  deferral
 
 	timing
 	tracing
 	handover
-	moving
+	moveState
 	epochState
 	probeState
 	clockState
@@ -92,10 +92,10 @@ const (
 func New(cfg Config) (*Machine, error) {
 	bounded := cfg.Monotonic != nil
 	cfg.defaults()
-	m := &Machine{cfg: cfg, fx: cfg.Effects, bounded: bounded, align: NewAligner(len(cfg.Ins)), timer: dataflow.MaxTime, slow: dataflow.MinTime, half: -1, last: -1}
-	m.trace()
+	m := &Machine{cfg: cfg, fx: cfg.Effects, bounded: bounded, align: NewAligner(len(cfg.Ins)), announcedTimer: dataflow.MaxTime, announcedAlignment: dataflow.MinTime, partialInput: -1, slowestInput: -1}
+	m.startTracing()
 	m.current.Store(-1)
-	m.lastCut = cfg.LastEpoch
+	m.lastSnapshot = cfg.LastEpoch
 	m.clock.Clock, m.clockStopped = cfg.JobClock, cfg.JobClock.Final
 	m.window = m.cfg.Window
 	if bounded { // the limit of the head makes the slow start
@@ -104,66 +104,66 @@ func New(cfg Config) (*Machine, error) {
 	for i := range cfg.Ops {
 		c := &m.cfg.Ops[i]
 		if c.Runner == nil && c.Source == nil && c.Writer == nil {
-			c.Writer = unopened{}
+			c.Writer = unopenedWriter{}
 		}
-		o := &op{m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark, finite: dataflow.MinTime, firing: dataflow.MinTime, passed: dataflow.MinTime, timer: dataflow.MaxTime}
+		o := &op{m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark, finiteTarget: dataflow.MinTime, firingTo: dataflow.MinTime, inheritedWatermark: dataflow.MinTime, timer: dataflow.MaxTime}
 		if cfg.Awaited == nil || i > 0 {
-			o.aim()
+			o.targetRestoredWatermark()
 		}
 		o.host.o, o.memory = o, newOpMemory(c.Memory)
-		o.told = c.Watermark
+		o.forwarded = c.Watermark
 		o.writer.state = c.Writers[cfg.Subtask.Index]
 		m.ops = append(m.ops, o)
 		if c.Parent >= 0 {
 			p := &m.ops[c.Parent].outs[c.ParentPort]
 			p.to = append(p.to, o)
-			wm := m.ops[c.Parent].told
+			wm := m.ops[c.Parent].forwarded
 			if wm < dataflow.MaxTime { // the end comes again
-				o.mark(wm)
+				o.setWatermark(wm)
 			}
 		}
 	}
 	for i := range cfg.Outs {
 		m.addOut(&m.cfg.Outs[i])
 	}
-	var ears []dataflow.Ear
+	var upstream []dataflow.Ear
 	for _, in := range cfg.Ins {
 		m.ins = append(m.ins, &input{recv: channel.NewReceiver(cfg.Attempt, m.cfg.Window), port: in.Port, wm: dataflow.MinTime})
-		ears = append(ears, in.Ear)
+		upstream = append(upstream, in.Ear)
 	}
-	m.sources = NewIdleness(cfg.Sources, ears)
+	m.idleness = NewIdleness(cfg.Sources, upstream)
 	s := cfg.Ops[0].Source
 	if s != nil {
-		m.src = &source{m: m, gen: s, reader: cfg.Ops[0].Reader, gave: true}
+		m.src = &source{m: m, runner: s, reader: cfg.Ops[0].Reader, mayHaveRows: true}
 		m.src.supplier, _ = readerAs[spi.Supplier](m.src.reader)
-		m.src.within = func() bool { return false }
+		m.src.inTransaction = func() bool { return false }
 		if t, ok := readerAs[spi.Transactor](m.src.reader); ok {
-			m.src.within = t.Within
+			m.src.inTransaction = t.Within
 		}
-		_, m.src.timed = s.Lag()
+		_, m.src.hasWatermarks = s.Lag()
 		m.src.low = dataflow.MinTime
 		if f, ok := s.(spi.Follower); ok {
-			m.src.follows = f.Follows()
+			m.src.followsClock = f.Follows()
 		}
 		if p, ok := s.(spi.Limited); ok {
-			m.src.pace, m.src.drift = newPace(p.Rate(), cfg.Ops[0].Parallelism), p.Drift()
+			m.src.limiter, m.src.drift = newRateLimiter(p.Rate(), cfg.Ops[0].Parallelism), p.Drift()
 		}
 	}
 	if r, ok := cfg.Ops[0].Runner.(spi.Retimer); ok {
-		m.retiming = &retiming{m: m, runner: r, in: spi.EventTime{Low: dataflow.MinTime, High: dataflow.MinTime}}
+		m.generator = &watermarkGenerator{m: m, runner: r, in: spi.EventTime{Low: dataflow.MinTime, High: dataflow.MinTime}}
 	}
 	if cfg.Awaited != nil {
-		m.await(cfg.Awaited)
+		m.awaitKeyGroups(cfg.Awaited)
 		m.cfg.Awaited = nil
 	}
 	for _, o := range m.ops {
-		if o.cfg.Runner == nil || o.i == 0 && m.coming != nil {
+		if o.cfg.Runner == nil || o.i == 0 && m.incoming != nil {
 			continue
 		}
 		was := m.enter(o.i)
 		err := o.cfg.Runner.Open(o.host, o.cfg.Extra)
 		if err == nil {
-			err = o.resume()
+			err = o.finishOpen()
 		}
 		m.leave(was)
 		if err != nil {
@@ -174,8 +174,8 @@ func New(cfg Config) (*Machine, error) {
 }
 
 func (m *Machine) addOut(c *Out) {
-	e := &out{m: m, cfg: c, wm: dataflow.MinTime, finite: dataflow.MinTime, rooms: make([]int, len(c.Channels))}
-	e.mark(m.ops[c.Op].reached)
+	e := &out{m: m, cfg: c, wm: dataflow.MinTime, finiteWM: dataflow.MinTime, rooms: make([]int, len(c.Channels))}
+	e.setWatermark(m.ops[c.Op].reached)
 	e.open = make([]spi.Batch, len(c.Channels))
 	for range c.Channels {
 		oc := &outChan{i: len(m.chans), send: channel.NewSender(m.cfg.Attempt, m.cfg.Window), since: -1, wm: dataflow.MinTime, wmAt: math.MinInt64 / 2}
@@ -192,22 +192,22 @@ func (m *Machine) addOut(c *Out) {
 
 // Start lets rows flow: every sink's writer has been started.
 func (m *Machine) Start() {
-	if m.early {
-		m.release()
+	if m.standby {
+		m.releaseStandbyRows()
 	} else {
-		m.begin()
+		m.beginRunning()
 	}
 }
 
-func (m *Machine) begin() {
+func (m *Machine) beginRunning() {
 	m.started = true
 	if m.cfg.Finished {
 		// The checkpoint contains the end: only the word of it is sent again.
 		m.phase, m.endBegun = ending, true
 		for _, o := range m.ops {
 			o.ended = true
-			o.target, o.reached, o.told = dataflow.MaxTime, dataflow.MaxTime, dataflow.MaxTime
-			o.writer.last = true
+			o.target, o.reached, o.forwarded = dataflow.MaxTime, dataflow.MaxTime, dataflow.MaxTime
+			o.writer.preparedLast = true
 		}
 		for _, e := range m.outs {
 			e.wm = dataflow.MaxTime
@@ -235,7 +235,7 @@ func (m *Machine) Doing() (what string) {
 			what = t.Doing()
 		}
 	}
-	return what + m.from(what != "")
+	return what + m.describePosition(what != "")
 }
 
 // Current returns the operator whose code is running, "" if none is. It may be
@@ -261,22 +261,22 @@ func (m *Machine) Turn(now int64, more func() bool) Status {
 	if m.err != nil || !m.started {
 		return Idle
 	}
-	m.untrace(false)
+	m.maybeStopTracing(false)
 	m.beginTiming()
 	m.updateLimits()
-	m.tendOverflow()
+	m.updateOverflow()
 	moved := true
-	for moved && m.err == nil && !m.left {
-		moved = m.work()
+	for moved && m.err == nil && !m.handedOver {
+		moved = m.doWork()
 		if moved && !more() {
 			break
 		}
 	}
 	m.endTiming()
-	if m.left {
-		m.linger()
+	if m.handedOver {
+		m.awaitShutdown()
 	}
-	if m.err != nil || m.left {
+	if m.err != nil || m.handedOver {
 		return Idle
 	}
 	m.finishTurn(!moved)
@@ -291,124 +291,124 @@ func (m *Machine) Turn(now int64, more func() bool) Status {
 	return Idle
 }
 
-// work does one piece of work: it reports whether there was any.
-func (m *Machine) work() bool {
-	m.progress = false
-	if m.yields { // or a barrier would wait until a slow consumer has taken all answers
-		m.yields = false
-		return m.proceed() || m.sendReturned()
+// doWork does one piece of work: it reports whether there was any.
+func (m *Machine) doWork() bool {
+	m.madeProgress = false
+	if m.otherWorkFirst { // or a barrier would wait until a slow consumer has taken all answers
+		m.otherWorkFirst = false
+		return m.doOtherWork() || m.emitAsyncResults()
 	}
-	if m.sendReturned() {
-		m.yields = m.returned
+	if m.emitAsyncResults() {
+		m.otherWorkFirst = m.hasAsyncResults
 		return true
 	}
-	return m.proceed()
+	return m.doOtherWork()
 }
 
-// proceed does one piece of work other than sending the answers of calls.
-func (m *Machine) proceed() bool {
+// doOtherWork does one piece of work other than sending the answers of calls.
+func (m *Machine) doOtherWork() bool {
 	if !m.drain() {
-		return m.progress // rows wait for room: nothing may follow them
+		return m.madeProgress // rows wait for room: nothing may follow them
 	}
 	if m.releasing != nil {
 		return m.releaseHeld(m.releasing)
 	}
-	if m.advancing {
+	if m.advancingClock {
 		return m.advanceClock()
 	}
-	if m.deferral.due() {
-		return m.deferral.pass()
+	if m.deferral.needsPass() {
+		return m.deferral.runPass()
 	}
 	if len(m.cfg.Replays) > 0 && m.phase == running {
 		m.replay()
 		return true
 	}
-	if m.due != 0 && (m.phase != ending || !m.endBegun) && !m.paused() && !m.defers() {
-		if m.open != nil && m.open.spill || m.early {
+	if m.dueEpoch != 0 && (m.phase != ending || !m.endBegun) && !m.paused() && !m.sourceDelaysBarrier() {
+		if m.pending != nil && m.pending.spill || m.standby {
 			return false // until the spilled file is written, and the sinks have their rows
 		}
 		if m.awaitsTimers() {
-			_, moved := m.settle()
+			_, moved := m.advanceEventTime()
 			return moved
 		}
-		if m.takeClock() {
+		if m.adoptEpochClock() {
 			return true
 		}
-		o := m.holder()
+		o := m.firstHolder()
 		if o != nil {
 			return m.releaseHeld(o)
 		}
-		m.barrier()
-		m.tendOverflow()
+		m.takeSnapshot()
+		m.updateOverflow()
 		return true
 	}
-	if m.phase == running && m.behind() {
-		if m.readBarrier() || m.overtake() {
+	if m.phase == running && m.hasPendingWatermark() {
+		if m.readBarrier() || m.readAheadOfTimers() {
 			return true
 		}
 		if m.overtaking {
 			return false // no timer comes before the end of the row's call
 		}
 	}
-	done, moved := m.settle()
+	done, moved := m.advanceEventTime()
 	if !done || moved {
 		return moved
 	}
-	if m.coming != nil {
-		return m.welcome()
+	if m.incoming != nil {
+		return m.workWhileAwaiting()
 	}
-	if m.sources.untold && m.phase == running && m.tell() {
+	if m.idleness.hasUnannounced && m.phase == running && m.announceIdleness() {
 		return true
 	}
 	switch m.phase {
 	case ending:
-		return m.endStep()
+		return m.sendEnd()
 	case ended, finished:
 		return false
 	}
-	if m.ticking != nil {
-		return m.ticking.work()
+	if m.processingTimers != nil {
+		return m.processingTimers.work()
 	}
-	if m.stalled {
+	if m.memoryStalled {
 		return false
 	}
-	if m.retiming != nil {
-		return m.retiming.work()
+	if m.generator != nil {
+		return m.generator.work()
 	}
 	if m.src != nil {
-		return (!m.resting() || m.defers()) && m.src.poll()
+		return (!m.isSuspended() || m.sourceDelaysBarrier()) && m.src.poll()
 	}
 	return m.readInput()
 }
 
-// defers reports whether a barrier waits for the end of what the source's reader is within, or of its backlog.
-func (m *Machine) defers() bool {
-	return m.due != 0 && m.src != nil && m.phase == running && (m.src.within() || m.src.catchingUp())
+// sourceDelaysBarrier reports whether a barrier waits for the end of what the source's reader is within, or of its backlog.
+func (m *Machine) sourceDelaysBarrier() bool {
+	return m.dueEpoch != 0 && m.src != nil && m.phase == running && (m.src.inTransaction() || m.src.catchingUp())
 }
 
 // drain gives every waiting row its chance, the last operator first. It reports
 // whether none is left.
 func (m *Machine) drain() bool {
-	clear := true
+	drained := true
 	for _, e := range m.outs {
-		clear = e.drain() && clear
+		drained = e.drain() && drained
 	}
 	for i := len(m.ops) - 1; i >= 0; i-- {
 		// A child may have made rows for edges and children behind it.
-		clear = m.ops[i].drain() && clear
+		drained = m.ops[i].drain() && drained
 	}
-	return clear && m.clear() && m.err == nil
+	return drained && m.isDrained() && m.err == nil
 }
 
-// clear reports whether no row waits inside the chain.
-func (m *Machine) clear() bool {
+// isDrained reports whether no row waits inside the chain.
+func (m *Machine) isDrained() bool {
 	return !slices.ContainsFunc(m.outs, func(e *out) bool { return !e.waiting.empty() }) &&
 		!slices.ContainsFunc(m.ops, func(o *op) bool { return !o.waiting.empty() })
 }
 
 // blocked reports whether something that could go on waits for room.
 func (m *Machine) blocked() bool {
-	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing != nil || m.advancing || m.deferral.due() {
+	if !m.isDrained() || m.src != nil && m.src.backpressured || m.hasPendingWatermark() || m.releasing != nil || m.advancingClock || m.deferral.needsPass() {
 		return true
 	}
 	for i, in := range m.ins {
@@ -419,17 +419,17 @@ func (m *Machine) blocked() bool {
 	return false
 }
 
-// behind reports whether some operator has yet to reach its watermark.
-func (m *Machine) behind() bool {
+// hasPendingWatermark reports whether some operator has yet to reach its watermark.
+func (m *Machine) hasPendingWatermark() bool {
 	return slices.ContainsFunc(m.ops, func(o *op) bool { return o.target > o.reached })
 }
 
-// settle moves event time on by one call, in the last operator that is behind.
+// advanceEventTime moves event time on by one call, in the last operator that is behind.
 // done: no operator is.
-func (m *Machine) settle() (done, moved bool) {
+func (m *Machine) advanceEventTime() (done, moved bool) {
 	done = true
 	for i := len(m.ops) - 1; i >= 0; i-- {
-		d, mv := m.ops[i].advance()
+		d, mv := m.ops[i].advanceWatermark()
 		if mv {
 			return false, true
 		}
@@ -440,29 +440,29 @@ func (m *Machine) settle() (done, moved bool) {
 
 // finishTurn sends what is due and asks for the next turn.
 func (m *Machine) finishTurn(quiet bool) {
-	m.tendMemory()
-	again := int64(math.MaxInt64)
-	if m.resting() {
-		again = m.rests
+	m.enforceMemoryBudget()
+	wakeAt := int64(math.MaxInt64)
+	if m.isSuspended() {
+		wakeAt = m.suspendedUntil
 	} else if quiet && m.src != nil {
-		again = m.src.quiet()
+		wakeAt = m.src.nextWakeup()
 	}
-	if quiet && m.retiming != nil {
-		again = min(again, m.retiming.again())
+	if quiet && m.generator != nil {
+		wakeAt = min(wakeAt, m.generator.nextWakeup())
 	}
-	if quiet && m.ticking != nil {
-		again = min(again, m.ticking.again())
+	if quiet && m.processingTimers != nil {
+		wakeAt = min(wakeAt, m.processingTimers.nextWakeup())
 	}
-	again = min(again, m.shed(), m.tendOverflow(), m.deferral.again())
+	wakeAt = min(wakeAt, m.shedMemory(), m.updateOverflow(), m.deferral.nextWakeup())
 	for _, e := range m.outs {
-		again = min(again, e.tend(quiet))
+		wakeAt = min(wakeAt, e.flushDue(quiet))
 	}
-	if again != math.MaxInt64 {
-		m.fx.WakeAt(again)
+	if wakeAt != math.MaxInt64 {
+		m.fx.WakeAt(wakeAt)
 	}
-	m.forget()
+	m.decayRecentCounts()
 	m.updateLimits()
-	m.grant()
+	m.grantCredit()
 }
 
 // nextTimer is the earliest event time at which something happens here or at a

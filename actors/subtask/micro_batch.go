@@ -16,8 +16,8 @@ type microBatch struct {
 	drained dataflow.Epoch
 }
 
-// arrived takes the barrier of one input.
-func (b *microBatch) arrived(e dataflow.Epoch, behind uint32) {
+// receiveBarrier takes the barrier of one input.
+func (b *microBatch) receiveBarrier(e dataflow.Epoch, behind uint32) {
 	if e > b.epoch {
 		b.epoch, b.drained = e, e
 	}
@@ -32,7 +32,7 @@ func (m *Machine) endBatch(e dataflow.Epoch) uint32 {
 	if m.src != nil && m.cfg.MicroBatches {
 		m.src.beginBacklog(e)
 	} else {
-		b.arrived(e, 0)
+		b.receiveBarrier(e, 0)
 	}
 	if r, ok := m.ops[0].cfg.Runner.(spi.Batcher); ok {
 		r.EndBatch(e, b.drained)

@@ -46,98 +46,98 @@ type Awaited struct {
 var ErrMoved = errors.New("its state had gone on in the next attempt, which came to nothing")
 
 const (
-	goneMicros = 1_000_000 // an attempt is left to be ended, once the epoch at which its state moved is finished
-	shedAfter  = 3_000_000 // from its first turn, in which rows that crowd come before it frees any
-	shedMicros = 2_000     // from one slice to the next: nothing waits for that memory, and much for the processor
+	shutdownGraceMicros = 1_000_000 // an attempt is left to be ended, once the epoch at which its state moved is finished
+	shedDelayMicros     = 3_000_000 // from its first turn, in which rows that crowd come before it frees any
+	shedMicros          = 2_000     // from one slice to the next: nothing waits for that memory, and much for the processor
 )
 
-// moving is what a machine knows of either side of a move.
-type moving struct {
-	moves  dataflow.Epoch // at which key groups move; 0: none
-	left   bool           // the head's runner has
-	over   bool           // and that epoch is finished
-	goneAt int64          // µs; 0 until then
+// moveState is what a machine knows of either side of a move.
+type moveState struct {
+	moveEpoch     dataflow.Epoch // at which key groups move; 0: none
+	handedOver    bool           // the head's runner has
+	moveCommitted bool           // and that epoch is finished
+	failAt        int64          // µs; 0 until then
 
-	coming    *coming   // nil: the head has all its key groups
-	sheds     spi.Mover // the head, while it has memory of groups that went
-	shedAt    int64     // when it frees the next slice of that, µs
-	inherited int64     // the least that Config.MemoryBudget is for now
+	incoming        *incomingGroups // nil: the head has all its key groups
+	shedder         spi.Mover       // the head, while it has memory of groups that went
+	shedAt          int64           // when it frees the next slice of that, µs
+	inheritedBudget int64           // the least that Config.MemoryBudget is for now
 }
 
-// coming is what a machine has while key groups are on their way.
-type coming struct {
-	runner  spi.Runner // to be opened, where there is no legacy
-	legacy  *Legacy
-	arrived bool // the store has
+// incomingGroups is what a machine has while key groups are on their way.
+type incomingGroups struct {
+	runner    spi.Runner // to be opened, where there is no legacy
+	inherited *Legacy
+	hasStore  bool // the store has
 }
 
 // Move is Leave for an epoch at which key groups move. Its barrier says so, too.
 func (m *Machine) Move(e dataflow.Epoch) {
-	m.moves = max(m.moves, e)
+	m.moveEpoch = max(m.moveEpoch, e)
 	m.Leave(e)
 }
 
-// pass is called when the barrier of c has, and its rows are frozen.
-func (m *Machine) pass(c *cut) {
-	if c.epoch != m.moves || m.cfg.Store == nil || m.phase != running || m.err != nil {
+// handOverOperator is called when the barrier of c has, and its rows are frozen.
+func (m *Machine) handOverOperator(snap *snapshot) {
+	if snap.epoch != m.moveEpoch || m.cfg.Store == nil || m.phase != running || m.err != nil {
 		return
 	}
-	p, head := Passage{Part: c.part.Clone(), Speed: m.passedSpeed()}, m.ops[0]
+	p, head := Passage{Part: snap.part.Clone(), Speed: m.handoverSpeed()}, m.ops[0]
 	if r, ok := head.cfg.Runner.(spi.Mover); ok && r.Movable() {
-		p.Legacy = &Legacy{runner: r, store: m.cfg.Store, groups: m.cfg.Groups, reached: head.reached, target: head.finite, budget: m.cfg.MemoryBudget}
-		if len(c.ops) > 0 && c.ops[0] == 0 {
-			p.Legacy.frozen, c.ops, c.frozen = c.frozen[0], c.ops[1:], c.frozen[1:]
+		p.Legacy = &Legacy{runner: r, store: m.cfg.Store, groups: m.cfg.Groups, reached: head.reached, target: head.finiteTarget, budget: m.cfg.MemoryBudget}
+		if len(snap.ops) > 0 && snap.ops[0] == 0 {
+			p.Legacy.frozen, snap.ops, snap.frozen = snap.frozen[0], snap.ops[1:], snap.frozen[1:]
 		}
-		head.cfg.Runner, head.pauser, head.passer, m.sheds, m.left = nil, nil, nil, nil, true
-		m.ticking = nil
+		head.cfg.Runner, head.pauser, head.overtaker, m.shedder, m.handedOver = nil, nil, nil, nil, true
+		m.processingTimers = nil
 	}
-	m.fx.Passed(c.epoch, p)
+	m.fx.Passed(snap.epoch, p)
 }
 
-// stay is called where the attempt is to go on behind the epoch at which key groups moved.
-func (m *Machine) stay() {
-	if m.left {
+// failIfHandedOver is called where the attempt is to go on behind the epoch at which key groups moved.
+func (m *Machine) failIfHandedOver() {
+	if m.handedOver {
 		m.fail(-1, ErrMoved)
 	}
 }
 
-// linger is the turn of a machine whose runner has left. Another job manager may know nothing of that.
-func (m *Machine) linger() {
-	if !m.over {
+// awaitShutdown is the turn of a machine whose runner has left. Another job manager may know nothing of that.
+func (m *Machine) awaitShutdown() {
+	if !m.moveCommitted {
 		return
 	}
-	if m.goneAt == 0 {
-		m.goneAt = m.now + goneMicros
+	if m.failAt == 0 {
+		m.failAt = m.now + shutdownGraceMicros
 	}
-	if m.now >= m.goneAt {
-		m.stay()
+	if m.now >= m.failAt {
+		m.failIfHandedOver()
 	} else {
-		m.fx.WakeAt(m.goneAt)
+		m.fx.WakeAt(m.failAt)
 	}
 }
 
-// await begins with the key groups that stay.
-func (m *Machine) await(a *Awaited) {
+// awaitKeyGroups begins with the key groups that stay.
+func (m *Machine) awaitKeyGroups(a *Awaited) {
 	head := m.ops[0]
-	m.coming = &coming{runner: head.cfg.Runner, legacy: a.Legacy}
+	m.incoming = &incomingGroups{runner: head.cfg.Runner, inherited: a.Legacy}
 	head.cfg.Runner = nil
-	var stays dataflow.KeyGroups
+	var kept dataflow.KeyGroups
 	l := a.Legacy
 	if l != nil {
-		head.cfg.Runner, head.passed, m.cfg.Store, m.inherited = l.runner, l.reached, l.store, l.budget
+		head.cfg.Runner, head.inheritedWatermark, m.cfg.Store, m.inheritedBudget = l.runner, l.reached, l.store, l.budget
 		l.runner.Move(head.host)
 		head.pauser, _ = l.runner.(spi.Pauser)
 		if o, ok := l.runner.(spi.Overtaker); l.target <= l.reached || ok && o.Overtake(l.target) {
-			stays = l.groups.Intersect(m.cfg.Groups)
+			kept = l.groups.Intersect(m.cfg.Groups)
 		}
 	}
-	m.setAside(stays, a.Speed)
+	m.startDiversion(kept, a.Speed)
 }
 
 // Arrive gives a machine that awaits key groups its store. That of its legacy is not read any more.
 func (m *Machine) Arrive(s Store) {
-	m.cfg.Store, m.coming.arrived, m.stalled = s, true, false
-	l := m.coming.legacy
+	m.cfg.Store, m.incoming.hasStore, m.memoryStalled = s, true, false
+	l := m.incoming.inherited
 	if l != nil && l.frozen != nil {
 		was := m.enter(0)
 		l.frozen.Done(nil) // s has its rows
@@ -145,48 +145,48 @@ func (m *Machine) Arrive(s Store) {
 	}
 }
 
-// welcome is a piece of work while key groups are on their way.
-func (m *Machine) welcome() (moved bool) {
-	moved = (!m.stalled || m.paused()) && m.readInput()
-	c, head := m.coming, m.ops[0]
-	if !c.arrived || m.paused() || m.err != nil {
+// workWhileAwaiting is a piece of work while key groups are on their way.
+func (m *Machine) workWhileAwaiting() (moved bool) {
+	moved = (!m.memoryStalled || m.paused()) && m.readInput()
+	c, head := m.incoming, m.ops[0]
+	if !c.hasStore || m.paused() || m.err != nil {
 		return moved
 	}
 	defer m.leave(m.enter(0))
-	m.coming, m.stalled, head.passed = nil, false, dataflow.MinTime
+	m.incoming, m.memoryStalled, head.inheritedWatermark = nil, false, dataflow.MinTime
 	var err error
-	if c.legacy != nil {
-		m.sheds, err = c.legacy.runner, c.legacy.runner.Regroup()
+	if c.inherited != nil {
+		m.shedder, err = c.inherited.runner, c.inherited.runner.Regroup()
 	} else {
 		head.cfg.Runner = c.runner
 		err = c.runner.Open(head.host, head.cfg.Extra)
 	}
 	if err == nil {
-		err = head.resume()
+		err = head.finishOpen()
 	}
 	if err != nil {
 		m.fail(0, fmt.Errorf("open: %w", err))
 	}
-	head.aim()
-	m.openAside()
+	head.targetRestoredWatermark()
+	m.beginReadingDiverted()
 	return true
 }
 
-// rowsFirst reports whether rows crowd in the first seconds behind a head start. Later they do not put off the
+// postponesShedding reports whether rows crowd in the first seconds behind a head start. Later they do not put off the
 // shedding: a runner that has not ended it cannot move.
-func (m *Machine) rowsFirst() bool {
-	return m.now-m.easedAt < shedAfter && m.easedSparse() && m.crowded()
+func (m *Machine) postponesShedding() bool {
+	return m.now-m.firstTurnAt < shedDelayMicros && m.throttledAndSparse() && m.hasQueueBuildup()
 }
 
-// shed frees memory of key groups that went, and returns when it wants to go on.
-func (m *Machine) shed() (again int64) {
-	if m.sheds != nil && (m.now >= m.shedAt || m.now < m.shedAt-shedMicros) {
+// shedMemory frees memory of key groups that went, and returns when it wants to go on.
+func (m *Machine) shedMemory() (wakeAt int64) {
+	if m.shedder != nil && (m.now >= m.shedAt || m.now < m.shedAt-shedMicros) {
 		m.shedAt = m.now + shedMicros
-		if !m.paused() && !m.rowsFirst() && m.sheds.Shed() {
-			m.sheds = nil
+		if !m.paused() && !m.postponesShedding() && m.shedder.Shed() {
+			m.shedder = nil
 		}
 	}
-	if m.sheds == nil {
+	if m.shedder == nil {
 		return math.MaxInt64
 	}
 	return m.shedAt

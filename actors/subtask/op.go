@@ -15,12 +15,12 @@ import (
 type consumer interface {
 	// room returns how many rows it takes now. horizon is that of the producer.
 	room(horizon int64) int
-	// allows returns its limit in input rows of the producer, which has consumed in rows lately.
-	allows(in int64) float64
+	// inputLimit returns its limit in input rows of the producer, which has consumed in rows lately.
+	inputLimit(in int64) float64
 	// take consumes b. owned tells that b may be kept; kept that it was.
 	take(b spi.Batch, owned bool) (kept bool)
-	// mark tells that event time reached wm behind all rows taken.
-	mark(wm int64)
+	// setWatermark tells that event time reached wm behind all rows taken.
+	setWatermark(wm int64)
 }
 
 // op is one operator of the chain, between its parent's port and its own ports.
@@ -31,20 +31,20 @@ type op struct {
 	host host
 	outs []port
 
-	waiting backlog // rows of the parent that found no room
-	kept    backlog // rows for a sink that is not started
+	waiting     rowQueue // rows of the parent that found no room
+	standbyRows rowQueue // rows for a sink that is not started
 
-	target  int64 // watermark to reach
-	reached int64 // its timers have fired
-	finite  int64 // watermark to reach before the end of time
-	firing  int64 // the one that Advance is told until it is done
-	passed  int64 // that its rows are behind while key groups are on their way, and time stands still
-	timer   int64 // NextTimer, as of the last call
-	ended   bool  // End is done
+	target             int64 // watermark to reach
+	reached            int64 // its timers have fired
+	finiteTarget       int64 // watermark to reach before the end of time
+	firingTo           int64 // the one that Advance is told until it is done
+	inheritedWatermark int64 // that its rows are behind while key groups are on their way, and time stands still
+	timer              int64 // NextTimer, as of the last call
+	ended              bool  // End is done
 
 	writer writerState
 	memory opMemory
-	waits
+	asyncState
 	inflight
 	opTime
 
@@ -56,36 +56,36 @@ type op struct {
 type port struct {
 	to   []consumer
 	free []spi.Batch
-	see  Look // nil: nobody looks
+	tap  Look // nil: nobody looks
 }
 
-// backlog is rows that could not go on, in order.
-type backlog struct {
-	rows  []rest
-	bytes int64
-	sizer *channel.Sizer
-	elem  reflect.Type
+// rowQueue is rows that could not go on, in order.
+type rowQueue struct {
+	batches []partialBatch
+	bytes   int64
+	sizer   *channel.Sizer
+	elem    reflect.Type
 }
 
-// rest is what is left of a batch.
-type rest struct {
+// partialBatch is what is left of a batch.
+type partialBatch struct {
 	b     spi.Batch
 	from  int
 	bytes int64
 }
 
-func (q *backlog) empty() bool { return len(q.rows) == 0 }
+func (q *rowQueue) empty() bool { return len(q.batches) == 0 }
 
 // len returns how many rows wait.
-func (q *backlog) len() (n int64) {
-	for _, r := range q.rows {
+func (q *rowQueue) len() (n int64) {
+	for _, r := range q.batches {
 		n += int64(r.b.Len() - r.from)
 	}
 	return n
 }
 
 // add keeps rows [from, Len) of b; unless owned it copies them.
-func (q *backlog) add(b spi.Batch, from int, owned bool) {
+func (q *rowQueue) add(b spi.Batch, from int, owned bool) {
 	if q.sizer == nil || q.elem != b.Elem() {
 		q.elem = b.Elem()
 		q.sizer = channel.NewSizer(q.elem)
@@ -97,17 +97,17 @@ func (q *backlog) add(b spi.Batch, from int, owned bool) {
 		b, from = c, 0
 	}
 	n := q.sizer.Bytes(b, from, b.Len())
-	q.rows = append(q.rows, rest{b, from, n})
+	q.batches = append(q.batches, partialBatch{b, from, n})
 	q.bytes += n
 }
 
 // pop drops the first batch, which is consumed, and returns it for reuse.
-func (q *backlog) pop() spi.Batch {
-	r := q.rows[0]
-	q.rows[0] = rest{}
-	q.rows = q.rows[1:]
-	if len(q.rows) == 0 {
-		q.rows = nil
+func (q *rowQueue) pop() spi.Batch {
+	r := q.batches[0]
+	q.batches[0] = partialBatch{}
+	q.batches = q.batches[1:]
+	if len(q.batches) == 0 {
+		q.batches = nil
 	}
 	q.bytes -= r.bytes
 	return r.b
@@ -118,8 +118,8 @@ var errOverflow = errors.New("one call emitted more rows than fit")
 
 // checkOverflow is called after rows were added to q. What one call may overshoot
 // is bounded, but one batch of large rows is no overshoot.
-func (m *Machine) checkOverflow(q *backlog, emitter int) {
-	if q.bytes > m.cfg.Overflow && (len(q.rows) > 1 || q.rows[0].b.Len() > m.cfg.BatchRows) {
+func (m *Machine) checkOverflow(q *rowQueue, emitter int) {
+	if q.bytes > m.cfg.Overflow && (len(q.batches) > 1 || q.batches[0].b.Len() > m.cfg.BatchRows) {
 		m.fail(emitter, fmt.Errorf("%w: %d bytes wait where %d are allowed: emit them by FlatMap, or an actor's in Context.InPortions", errOverflow, q.bytes, m.cfg.Overflow))
 	}
 }
@@ -128,7 +128,7 @@ func (o *op) room(horizon int64) int {
 	if !o.waiting.empty() {
 		return 0
 	}
-	return o.bound(min(o.m.cfg.BatchRows, o.takes()), horizon)
+	return o.capRoom(min(o.m.cfg.BatchRows, o.capacity()), horizon)
 }
 
 func (o *op) take(b spi.Batch, owned bool) (kept bool) {
@@ -147,17 +147,17 @@ func (o *op) take(b spi.Batch, owned bool) (kept bool) {
 	return owned
 }
 
-func (o *op) mark(wm int64) {
+func (o *op) setWatermark(wm int64) {
 	o.target = max(o.target, wm)
 	if wm < dataflow.MaxTime {
-		o.finite = max(o.finite, wm)
+		o.finiteTarget = max(o.finiteTarget, wm)
 	}
 }
 
-// aim lets it reach what former subtasks had, before its first row.
-func (o *op) aim() {
+// targetRestoredWatermark lets it reach what former subtasks had, before its first row.
+func (o *op) targetRestoredWatermark() {
 	if o.cfg.Target != 0 {
-		o.mark(o.cfg.Target)
+		o.setWatermark(o.cfg.Target)
 	}
 }
 
@@ -165,23 +165,23 @@ func (o *op) aim() {
 // returns where it stopped.
 func (o *op) step(b spi.Batch, from int) int {
 	was := o.m.enter(o.i)
-	o.m.enterRow(b)
-	start, before := from, o.processing()
+	o.m.readPosition(b)
+	start, before := from, o.processingNanos()
 	o.stepping, o.m.changed = true, true
 	for from < b.Len() && o.m.err == nil {
 		var n int
 		var err error
 		out := o.rowsOut
 		if o.cfg.Writer != nil {
-			n, err = o.write(b, from)
+			n, err = o.writeToSink(b, from)
 		} else if o.i == 0 && o.m.deferral.phase == deferring {
-			n, err = o.m.deferral.take(b, from)
+			n, err = o.m.deferral.deferRows(b, from)
 		} else {
 			n, err = o.cfg.Runner.Step(o.inPort(), b, from)
 		}
 		if err != nil {
 			if o.cfg.Writer == nil { // a writer also tells of rows before
-				err = o.m.ofCode(err)
+				err = o.m.codeError(err)
 			}
 			o.m.fail(o.i, err)
 		}
@@ -191,14 +191,14 @@ func (o *op) step(b spi.Batch, from int) int {
 		}
 		from += n
 		// An operator may stop within a row that emits more than there was room for.
-		o.m.progress = o.m.progress || n > 0 || o.rowsOut > out
+		o.m.madeProgress = o.m.madeProgress || n > 0 || o.rowsOut > out
 		if n == 0 || o.cfg.Writer != nil {
 			break
 		}
 	}
 	o.stepping = false
 	o.m.leave(was)
-	o.consumed(int64(from-start), before)
+	o.recordConsumed(int64(from-start), before)
 	return from
 }
 
@@ -211,9 +211,9 @@ func (o *op) inPort() int {
 }
 
 // drain gives waiting rows to the operator. It reports whether none is left.
-func (o *op) drain() (clear bool) {
+func (o *op) drain() (drained bool) {
 	for !o.waiting.empty() && o.m.err == nil {
-		r := &o.waiting.rows[0]
+		r := &o.waiting.batches[0]
 		r.from = o.step(r.b, r.from)
 		if r.from < r.b.Len() {
 			return false
@@ -238,17 +238,17 @@ func (o *op) recycle(b spi.Batch) {
 // timersPerCall bounds the timers that fire in one call, so that a turn can end.
 const timersPerCall = 256
 
-// advance moves event time towards target by one call. It reports whether target
+// advanceWatermark moves event time towards target by one call. It reports whether target
 // is reached; moved tells that the call may have done something.
-func (o *op) advance() (done, moved bool) {
+func (o *op) advanceWatermark() (done, moved bool) {
 	if o.target <= o.reached {
 		return true, false
 	}
 	o.m.changed = true
-	if o.firing <= o.reached { // rows that overtake timers bring later watermarks
-		o.firing = o.target
-		if o.finite > o.reached {
-			o.firing = o.finite
+	if o.firingTo <= o.reached { // rows that overtake timers bring later watermarks
+		o.firingTo = o.target
+		if o.finiteTarget > o.reached {
+			o.firingTo = o.finiteTarget
 		}
 	}
 	if o.cfg.Runner != nil {
@@ -256,27 +256,27 @@ func (o *op) advance() (done, moved bool) {
 			return false, false
 		}
 		was := o.m.enter(o.i)
-		o.m.place = "" // timers have none
-		began := o.m.switched
-		done, err := o.cfg.Runner.Advance(o.firing, o.timerBudget())
+		o.m.position = "" // timers have none
+		began := o.m.switchedAt
+		done, err := o.cfg.Runner.Advance(o.firingTo, o.timerBudget())
 		o.m.leave(was)
-		o.fired(o.m.switched-began, done)
+		o.adaptTimerBudget(o.m.switchedAt-began, done)
 		if err != nil {
-			o.m.fail(o.i, o.m.ofCode(err))
+			o.m.fail(o.i, o.m.codeError(err))
 			return false, true
 		}
 		if !done {
 			return false, true
 		}
 	}
-	if o.firing == dataflow.MaxTime && o.holds() < dataflow.MaxTime {
+	if o.firingTo == dataflow.MaxTime && o.watermarkHold() < dataflow.MaxTime {
 		return false, false // until its calls are back
 	}
-	if o.firing == dataflow.MaxTime && !o.end() {
+	if o.firingTo == dataflow.MaxTime && !o.callEnd() {
 		return false, o.m.err != nil || o.hasRoom()
 	}
-	o.reached = o.firing
-	o.tell()
+	o.reached = o.firingTo
+	o.forwardWatermark()
 	return o.target == o.reached, true
 }
 

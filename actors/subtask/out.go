@@ -11,17 +11,17 @@ import (
 // out is an outgoing edge: it decides who gets a row and gathers rows into
 // batches. How bytes move is the driver's business.
 type out struct {
-	m        *Machine
-	cfg      *Out
-	chans    []*outChan
-	waiting  backlog
-	wm       int64 // reached behind all rows taken; sent to each channel in time
-	finite   int64 // the last before the end of time, which each channel gets too: what fires at the end fires otherwise
-	next     int   // Rebalance: whose turn it is
-	rowBytes int64
-	sizer    *channel.Sizer // of rows taken
-	sent     *channel.Sizer // of rows sent, which a router may make of them
-	free     []spi.Batch
+	m         *Machine
+	cfg       *Out
+	chans     []*outChan
+	waiting   rowQueue
+	wm        int64 // reached behind all rows taken; sent to each channel in time
+	finiteWM  int64 // the last before the end of time, which each channel gets too: what fires at the end fires otherwise
+	next      int   // Rebalance: whose turn it is
+	rowBytes  int64
+	sizer     *channel.Sizer // of rows taken
+	sentSizer *channel.Sizer // of rows sent, which a router may make of them
+	free      []spi.Batch
 
 	// scratch of route
 	rooms []int
@@ -30,8 +30,8 @@ type out struct {
 	rows, bytes, batches int64
 }
 
-// smallPart of a full batch is too little to be worth a container of full size.
-const smallPart = 8
+// smallBatchDivisor of a full batch is too little to be worth a container of full size.
+const smallBatchDivisor = 8
 
 // outChan is the sending end of one channel.
 type outChan struct {
@@ -45,10 +45,10 @@ type outChan struct {
 	closed bool
 }
 
-func (e *out) mark(wm int64) {
+func (e *out) setWatermark(wm int64) {
 	e.wm = max(e.wm, wm)
 	if wm < dataflow.MaxTime {
-		e.finite = max(e.finite, wm)
+		e.finiteWM = max(e.finiteWM, wm)
 	}
 }
 
@@ -62,7 +62,7 @@ func (e *out) room(horizon int64) int {
 	case dataflow.Rebalance:
 		var n, most int64
 		for _, c := range e.chans {
-			n, most = n+e.left(c), max(most, e.overdraft(c, horizon/int64(len(e.chans))))
+			n, most = n+e.creditLeft(c), max(most, e.overdraft(c, horizon/int64(len(e.chans))))
 		}
 		return int(min(max(n, most), math.MaxInt32))
 	default:
@@ -74,8 +74,8 @@ func (e *out) room(horizon int64) int {
 	}
 }
 
-// left is how many more rows fit into c's credit.
-func (e *out) left(c *outChan) int64 {
+// creditLeft is how many more rows fit into c's credit.
+func (e *out) creditLeft(c *outChan) int64 {
 	n := c.send.Room(e.rowBytes)
 	if c.open != nil {
 		n -= int64(c.open.Len())
@@ -89,18 +89,18 @@ func (e *out) take(b spi.Batch, owned bool) (kept bool) {
 	}
 	if e.sizer == nil {
 		e.sizer = channel.NewSizer(b.Elem())
-		e.sent = e.sizer
+		e.sentSizer = e.sizer
 		r := e.cfg.Router
 		if r != nil {
 			elem := r.NewBatch(0).Elem()
 			if elem != b.Elem() {
-				e.sent = channel.NewSizer(elem)
+				e.sentSizer = channel.NewSizer(elem)
 			}
 		}
 	}
 	from := 0
 	if e.waiting.empty() {
-		from, kept = e.place(b, 0, owned)
+		from, kept = e.distribute(b, 0, owned)
 		if kept || from == b.Len() {
 			return kept
 		}
@@ -111,11 +111,11 @@ func (e *out) take(b spi.Batch, owned bool) (kept bool) {
 }
 
 // drain places waiting rows. It reports whether none is left.
-func (e *out) drain() (clear bool) {
+func (e *out) drain() (drained bool) {
 	for !e.waiting.empty() {
-		r := &e.waiting.rows[0]
+		r := &e.waiting.batches[0]
 		var kept bool
-		r.from, kept = e.place(r.b, r.from, r.from == 0)
+		r.from, kept = e.distribute(r.b, r.from, r.from == 0)
 		if kept {
 			e.waiting.pop()
 			continue
@@ -128,11 +128,11 @@ func (e *out) drain() (clear bool) {
 	return true
 }
 
-// place moves rows [from, Len) of b into open batches, as far as credit goes, and
+// distribute moves rows [from, Len) of b into open batches, as far as credit goes, and
 // sends batches that are full. kept tells that b itself was taken.
-func (e *out) place(b spi.Batch, from int, owned bool) (at int, kept bool) {
+func (e *out) distribute(b spi.Batch, from int, owned bool) (at int, kept bool) {
 	n := b.Len() - from
-	e.m.enterRow(b)
+	e.m.readPosition(b)
 	if e.rowBytes == 0 || e.batches&63 == 0 {
 		e.rowBytes = max(1, e.sizer.Bytes(b, from, b.Len())/int64(max(1, n)))
 	}
@@ -142,7 +142,7 @@ func (e *out) place(b spi.Batch, from int, owned bool) (at int, kept bool) {
 	case e.cfg.Exchange == dataflow.Broadcast && len(e.chans) > 1:
 		return e.copyToAll(b, from), false
 	}
-	return e.hand(b, from, owned)
+	return e.sendToOne(b, from, owned)
 }
 
 // route copies rows to the open batches of their receivers.
@@ -152,10 +152,10 @@ func (e *out) route(b spi.Batch, from int) int {
 		stuck := true
 		for i, c := range e.chans {
 			if c.open == nil {
-				c.open = e.take0()
+				c.open = e.newRouterBatch()
 			}
 			e.open[i] = c.open
-			e.rooms[i] = int(min(e.left(c), int64(full-c.open.Len())))
+			e.rooms[i] = int(min(e.creditLeft(c), int64(full-c.open.Len())))
 		}
 		n := e.cfg.Router.Route(b, from, e.cfg.Owner, e.rooms, e.open)
 		from += n
@@ -180,7 +180,7 @@ func (e *out) copyToAll(b spi.Batch, from int) int {
 	for from < b.Len() {
 		n := int64(b.Len() - from)
 		for _, c := range e.chans {
-			n = min(n, e.left(c))
+			n = min(n, e.creditLeft(c))
 		}
 		if n == 0 {
 			break
@@ -193,18 +193,18 @@ func (e *out) copyToAll(b spi.Batch, from int) int {
 	return from
 }
 
-// hand gives rows to one receiver, the whole container if it may.
-func (e *out) hand(b spi.Batch, from int, owned bool) (at int, kept bool) {
+// sendToOne gives rows to one receiver, the whole container if it may.
+func (e *out) sendToOne(b spi.Batch, from int, owned bool) (at int, kept bool) {
 	end := b.Len() // a container that was flushed is the receiver's, who may have emptied it
 	for tries := 0; from < end && tries < len(e.chans); {
 		c := e.chans[e.next]
-		left, n := e.left(c), end-from
+		left, n := e.creditLeft(c), end-from
 		if left == 0 {
-			e.turn()
+			e.rotate()
 			tries++
 			continue
 		}
-		if owned && from == 0 && left >= int64(n) && n >= e.m.cfg.BatchRows/smallPart {
+		if owned && from == 0 && left >= int64(n) && n >= e.m.cfg.BatchRows/smallBatchDivisor {
 			if c.open == nil || c.open.Len() == 0 || n >= e.m.cfg.BatchRows/2 {
 				e.flush(c)
 				e.reuse(c.open)
@@ -225,11 +225,11 @@ func (e *out) hand(b spi.Batch, from int, owned bool) (at int, kept bool) {
 	return from, false
 }
 
-func (e *out) turn() { e.next = (e.next + 1) % len(e.chans) }
+func (e *out) rotate() { e.next = (e.next + 1) % len(e.chans) }
 
 func (e *out) append(c *outChan, b spi.Batch, from, to int) {
 	if c.open == nil {
-		c.open = e.pick()
+		c.open = e.popFree()
 		if c.open == nil {
 			c.open = b.New(e.m.cfg.BatchRows)
 		}
@@ -243,16 +243,16 @@ func (e *out) append(c *outChan, b spi.Batch, from, to int) {
 	}
 }
 
-// take0 returns an empty batch of the router.
-func (e *out) take0() spi.Batch {
-	b := e.pick()
+// newRouterBatch returns an empty batch of the router.
+func (e *out) newRouterBatch() spi.Batch {
+	b := e.popFree()
 	if b != nil {
 		return b
 	}
 	return e.cfg.Router.NewBatch(e.m.cfg.BatchRows)
 }
 
-func (e *out) pick() spi.Batch {
+func (e *out) popFree() spi.Batch {
 	n := len(e.free)
 	if n > 0 {
 		b := e.free[n-1]
@@ -287,24 +287,24 @@ func (e *out) flush(c *outChan) {
 		return
 	}
 	if c == e.chans[e.next] {
-		e.turn() // also after a partial batch, or one receiver would get all of a slow stream
+		e.rotate() // also after a partial batch, or one receiver would get all of a slow stream
 	}
 	b := c.open
 	c.open, c.since = nil, -1
-	if n := b.Len(); n < e.m.cfg.BatchRows/smallPart {
+	if n := b.Len(); n < e.m.cfg.BatchRows/smallBatchDivisor {
 		s := b.New(n)
 		s.Append(b, 0, n)
 		b.Reset()
 		c.open, b = b, s
 	}
 	h := b.Head()
-	e.m.leaveRow(b)
+	e.m.stampPosition(b)
 	h.Watermark = dataflow.MinTime
-	if e.finite > c.wm && e.waiting.empty() { // no watermark overtakes waiting rows
-		h.Watermark = e.finite
-		c.wm, c.wmAt = e.finite, e.m.now
+	if e.finiteWM > c.wm && e.waiting.empty() { // no watermark overtakes waiting rows
+		h.Watermark = e.finiteWM
+		c.wm, c.wmAt = e.finiteWM, e.m.now
 	}
-	n := e.sent.Bytes(b, 0, b.Len())
+	n := e.sentSizer.Bytes(b, 0, b.Len())
 	e.rows += int64(b.Len())
 	c.recent += int64(b.Len())
 	e.bytes += n
@@ -312,13 +312,13 @@ func (e *out) flush(c *outChan) {
 	e.m.fx.Send(c.i, c.send.Stamp(channel.Item{Kind: channel.Rows, Batch: b, Bytes: n}))
 }
 
-// tend does what time asks for: it sends rows that waited long enough and
+// flushDue does what time asks for: it sends rows that waited long enough and
 // watermarks that are due. quiet tells that nothing else is to be done now, so
 // nothing is gained by waiting. It returns when it wants to be called again,
 // math.MaxInt64 for never.
-func (e *out) tend(quiet bool) (again int64) {
-	again = math.MaxInt64
-	settled := e.waiting.empty()
+func (e *out) flushDue(quiet bool) (wakeAt int64) {
+	wakeAt = math.MaxInt64
+	drained := e.waiting.empty()
 	for _, c := range e.chans {
 		if c.closed {
 			continue
@@ -326,23 +326,23 @@ func (e *out) tend(quiet bool) (again int64) {
 		if c.open != nil && c.open.Len() > 0 && (quiet || e.m.now-c.since >= flushMicros || e.m.now < c.since) {
 			e.flush(c)
 		}
-		if !settled {
+		if !drained {
 			continue // rows wait that the watermark must not overtake
 		}
 		if e.wm > c.wm && (c.open == nil || c.open.Len() == 0) {
-			due := c.wmAt + markMicros
+			due := c.wmAt + watermarkIntervalMicros
 			if e.wm >= c.send.Timer() || e.m.now >= due || e.m.now < c.wmAt || e.wm == dataflow.MaxTime {
-				e.sendMark(c)
+				e.sendWatermark(c)
 			} else if quiet {
-				again = min(again, due)
+				wakeAt = min(wakeAt, due)
 			}
 		}
 	}
-	return again
+	return wakeAt
 }
 
-func (e *out) sendMark(c *outChan) {
-	for _, wm := range [2]int64{e.finite, e.wm} {
+func (e *out) sendWatermark(c *outChan) {
+	for _, wm := range [2]int64{e.finiteWM, e.wm} {
 		if wm > c.wm {
 			c.wm, c.wmAt = wm, e.m.now
 			e.m.fx.Send(c.i, c.send.Stamp(channel.Item{Kind: channel.Watermark, Time: wm}))
@@ -360,7 +360,7 @@ func (e *out) broadcast(it channel.Item) {
 		e.flush(c)
 		// In a checkpoint, either all receivers have the final watermark or none has. A view needs that of every one.
 		if (it.Kind != channel.Barrier || e.wm == spi.FinalWatermark || e.m.cfg.FeedsView) && e.wm > c.wm {
-			e.sendMark(c)
+			e.sendWatermark(c)
 		}
 		e.m.fx.Send(c.i, c.send.Stamp(it))
 		c.closed = it.Kind == channel.End

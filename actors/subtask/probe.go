@@ -15,14 +15,14 @@ import (
 
 // probeState is what a machine knows of the time since its last barrier.
 type probeState struct {
-	changed bool     // an operator has had rows, a watermark or a tick
-	acked   baseline // of the newest ack
-	stored  [2]int64 // the bytes of the files in the last two acks
+	changed    bool     // an operator has had rows, a watermark or a tick
+	acked      baseline // of the newest ack
+	ackedBytes [2]int64 // the bytes of the files in the last two acks
 
 	// unproven is the probe since which a spi.Fencer gets no rows, or zero. The next Trigger ends that, because the job
 	// manager proves its ownership before it opens an epoch after a skipped one.
-	unproven  control.ProbeID
-	askedOnce bool // for that Trigger
+	unproven       control.ProbeID
+	proofRequested bool // for that Trigger
 }
 
 // A baseline is what a probe compares with.
@@ -80,13 +80,13 @@ func (m *Machine) Allows() control.Allowance {
 	return allows
 }
 
-// remember keeps what a probe needs of a part that is acknowledged.
-func (m *Machine) remember(c *cut, p *dataflow.Part) {
-	m.acked = baseline{epoch: c.epoch, ended: p.Finished, progress: c.source, idleAt: c.idleAt}
+// recordBaseline keeps what a probe needs of a part that is acknowledged.
+func (m *Machine) recordBaseline(snap *snapshot, p *dataflow.Part) {
+	m.acked = baseline{epoch: snap.epoch, ended: p.Finished, progress: snap.source, idleAt: snap.idleAt}
 	if m.src != nil {
 		m.acked.source = p.Operators[m.ops[0].cfg.Name]
 	}
-	m.stored = [2]int64{m.stored[1], bytesOf(p.Files)}
+	m.ackedBytes = [2]int64{m.ackedBytes[1], bytesOf(p.Files)}
 }
 
 // Probe answers with Config.Probed whether the subtask needs another checkpoint after the one that id names.
@@ -96,18 +96,18 @@ func (m *Machine) Probe(id control.ProbeID, finished bool) {
 	if finished && m.committed < id.Since {
 		m.Finished(id.Since)
 	}
-	changed := !m.restsAt(id.Since) || m.wantsCheckpoint() || m.sourceMoved() || m.becameIdle() || m.shrunk()
+	changed := !m.unchangedSince(id.Since) || m.wantsCheckpoint() || m.sourceMoved() || m.becameIdle() || m.stateShrunk()
 	if !changed {
-		m.unproven, m.askedOnce = id, false
+		m.unproven, m.proofRequested = id, false
 	}
 	m.cfg.Probed(id, changed)
 }
 
-// restsAt reports whether the machine has done nothing, and has nothing to do, since it acknowledged an epoch.
-func (m *Machine) restsAt(e dataflow.Epoch) bool {
-	newest := m.acked.epoch == e && max(m.lastCut, m.due, m.triggered) == e && m.open == nil
+// unchangedSince reports whether the machine has done nothing, and has nothing to do, since it acknowledged an epoch.
+func (m *Machine) unchangedSince(e dataflow.Epoch) bool {
+	newest := m.acked.epoch == e && max(m.lastSnapshot, m.dueEpoch, m.triggeredEpoch) == e && m.pending == nil
 	samePhase := m.phase == running || m.acked.ended
-	return newest && samePhase && !m.changed && m.err == nil && !m.behind() && m.Allows().Has(control.AllowSkip)
+	return newest && samePhase && !m.changed && m.err == nil && !m.hasPendingWatermark() && m.Allows().Has(control.AllowSkip)
 }
 
 // wantsCheckpoint asks the connectors, and those runners that have an opinion.
@@ -129,7 +129,7 @@ func (m *Machine) sourceMoved() bool {
 	if m.src == nil {
 		return false
 	}
-	if m.phase == running && m.src.within() {
+	if m.phase == running && m.src.inTransaction() {
 		return true
 	}
 	same := func(a, b dataflow.SplitState) bool { return a.Split == b.Split && bytes.Equal(a.Position, b.Position) }
@@ -138,10 +138,10 @@ func (m *Machine) sourceMoved() bool {
 		progress.CaughtUp != was.progress.CaughtUp || progress.Partial != was.progress.Partial
 }
 
-// shrunk reports whether compactions have halved the state's files since one of the last two checkpoints, which is
+// stateShrunk reports whether compactions have halved the state's files since one of the last two checkpoints, which is
 // how many are retained by default. Without new ones, deleted rows would stay in the checkpoint store.
-func (m *Machine) shrunk() bool {
-	most := max(m.stored[0], m.stored[1])
+func (m *Machine) stateShrunk() bool {
+	most := max(m.ackedBytes[0], m.ackedBytes[1])
 	if most < shrinkBytes {
 		return false
 	}
@@ -162,8 +162,8 @@ func (o *op) awaitsProof() bool {
 	if m.unproven.Since == 0 || o.cfg.Sink.Allows.Has(control.AllowUnprovenWrites) {
 		return false
 	}
-	if !m.askedOnce { // if this is lost, the next probe finds the change
-		m.askedOnce = true
+	if !m.proofRequested { // if this is lost, the next probe finds the change
+		m.proofRequested = true
 		m.cfg.Probed(m.unproven, true)
 	}
 	return true

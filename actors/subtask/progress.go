@@ -16,15 +16,15 @@ func hasHook(job spi.Job, op dataflow.OperatorID, name string) bool {
 // WithHooks returns a topology in which the sinks that ask for progress with a hook get it too.
 func (t *Topology) WithHooks(job spi.Job) *Topology {
 	hooked := *t
-	hooked.job, hooked.watchers = job, watchers(t.PlanIndex, job)
+	hooked.job, hooked.watchers = job, findWatchers(t.PlanIndex, job)
 	hooked.microBatches = slices.ContainsFunc(t.Plan.Graph.Operators, func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSource && hasHook(job, op.Name, spi.MicroBatchHook)
 	})
 	return &hooked
 }
 
-// watchers returns the sinks with spi.ProgressOption that each operator leads to, or is, in the order of the graph.
-func watchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]dataflow.OperatorID {
+// findWatchers returns the sinks with spi.ProgressOption that each operator leads to, or is, in the order of the graph.
+func findWatchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]dataflow.OperatorID {
 	g, all := &x.Plan.Graph, map[dataflow.OperatorID][]dataflow.OperatorID{}
 	var watch func(op, sink dataflow.OperatorID, onlyKind string)
 	watch = func(op, sink dataflow.OperatorID, onlyKind string) {
@@ -63,7 +63,7 @@ func (t *Topology) feedsView(chain *dataflow.Chain) bool {
 
 // awaitsTimers reports whether a barrier has to wait until all operators have reached their watermarks.
 func (m *Machine) awaitsTimers() bool {
-	return m.cfg.FeedsView && slices.ContainsFunc(m.ops, func(o *op) bool { return o.finite > o.reached })
+	return m.cfg.FeedsView && slices.ContainsFunc(m.ops, func(o *op) bool { return o.finiteTarget > o.reached })
 }
 
 // noteCaughtUp finds out whether the source has read its backlog, unless that was so before or nobody asks.
@@ -100,8 +100,8 @@ const settleMicros = 3_000_000
 
 // settling returns spi.Progress.Settling.
 func (s *source) settling() bool {
-	timer, ok := s.gen.(spi.IdleTimer)
-	if !ok || !s.timed || s.m.phase != running {
+	timer, ok := s.runner.(spi.IdleTimer)
+	if !ok || !s.hasWatermarks || s.m.phase != running {
 		return false
 	}
 	if !s.caughtUp || s.m.ops[0].cfg.Until != nil || s.m.now-s.caughtUpAt < timer.IdleTimeout(s.supply) {
@@ -124,18 +124,18 @@ func (s *source) progress() spi.Progress {
 // idleAt returns spi.Progress.IdleAt for the sinks of the chain that want it, or awake. As for an announcement to the
 // outputs, they must have all rows that the watermark has released.
 func (m *Machine) idleAt() int64 {
-	if !m.idle || m.phase != running || m.sources.untold || m.holds() {
-		return awake
+	if !m.idle || m.phase != running || m.idleness.hasUnannounced || m.awaitsCalls() {
+		return active
 	}
-	at := int64(awake)
+	at := int64(active)
 	for _, o := range m.ops {
 		if o.cfg.Watchers == nil || o.cfg.Source != nil {
 			continue
 		}
-		if o.told < m.ops[0].target {
-			return awake
+		if o.forwarded < m.ops[0].target {
+			return active
 		}
-		at = m.sources.High()
+		at = m.idleness.High()
 	}
 	return at
 }
@@ -144,30 +144,30 @@ func (m *Machine) idleAt() int64 {
 func (m *Machine) becameIdle() bool {
 	at := m.idleAt()
 	publishes := func(o *op) bool { return o.cfg.PublishesWatermark }
-	return at != awake && at != m.acked.idleAt && slices.ContainsFunc(m.ops, publishes)
+	return at != active && at != m.acked.idleAt && slices.ContainsFunc(m.ops, publishes)
 }
 
 // progressHandles returns the handles that tell watching sinks of a cut, whose writers have prepared. Unlike other
 // handles they are not carried into a later epoch.
-func (m *Machine) progressHandles(c *cut) (handles []dataflow.CommitHandle) {
+func (m *Machine) progressHandles(snap *snapshot) (handles []dataflow.CommitHandle) {
 	for _, o := range m.ops {
 		if o.cfg.Watchers == nil {
 			continue
 		}
-		p, st := spi.Progress{}, c.part.Operators[o.cfg.Name]
+		p, st := spi.Progress{}, snap.part.Operators[o.cfg.Name]
 		if o.cfg.Source != nil {
-			p = c.source
-		} else if c.idleAt != awake {
-			p.IdleAt = new(max(c.idleAt, st.Watermark))
+			p = snap.source
+		} else if snap.idleAt != active {
+			p.IdleAt = new(max(snap.idleAt, st.Watermark))
 		}
-		p.Operator, p.Watermark, p.Ended, p.Writer, p.Splits = o.cfg.Name, st.Watermark, c.part.Finished, o.writer.state, st.Splits
-		p.Clock = c.part.Clock.Micros
+		p.Operator, p.Watermark, p.Ended, p.Writer, p.Splits = o.cfg.Name, st.Watermark, snap.part.Finished, o.writer.state, st.Splits
+		p.Clock = snap.part.Clock.Micros
 		data, _ := json.Marshal(p) // plain data cannot fail
 		for _, sink := range o.cfg.Watchers {
 			if o.cfg.Source == nil && sink != o.cfg.Name { // it only gets the rows that this sink rejects
 				continue
 			}
-			handles = append(handles, dataflow.CommitHandle{Sink: sink, Subtask: m.cfg.Subtask.Index, Epoch: c.epoch, Seq: spi.ProgressSeq, Data: data})
+			handles = append(handles, dataflow.CommitHandle{Sink: sink, Subtask: m.cfg.Subtask.Index, Epoch: snap.epoch, Seq: spi.ProgressSeq, Data: data})
 		}
 	}
 	return handles

@@ -13,7 +13,7 @@ import (
 // A Topology is a plan with what all its subtasks need to know about it. It is safe for concurrent use.
 type Topology struct {
 	*dataflow.PlanIndex
-	hearing  *dataflow.Hearing
+	reach    *dataflow.Hearing
 	watchers map[dataflow.OperatorID][]dataflow.OperatorID
 	sources  [][2]int // as Config.SourceRanges
 	job      spi.Job  // nil before WithHooks
@@ -25,7 +25,7 @@ type Topology struct {
 func NewTopology(plan *dataflow.Plan) *Topology {
 	x := plan.Index()
 	h := Hearing(plan)
-	return &Topology{PlanIndex: x, hearing: h, watchers: watchers(x, nil), sources: sourceRanges(plan, h)}
+	return &Topology{PlanIndex: x, reach: h, watchers: findWatchers(x, nil), sources: sourceRanges(plan, h)}
 }
 
 // Restore is Topology.Restore for a single subtask.
@@ -64,8 +64,8 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 	position := make(map[dataflow.OperatorID]int, len(chain.Operators))
 	for i, name := range chain.Operators {
 		position[name] = i
-		was := formerOf(name, parts)
-		op, err := was.restore(t, chain, i, s.Index)
+		prior := priorStatesOf(name, parts)
+		op, err := prior.restore(t, chain, i, s.Index)
 		if err != nil {
 			return c, fmt.Errorf("operator %q: %w", name, err)
 		}
@@ -73,23 +73,23 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 			e := plan.Graph.Edges[t.In(name)[0]]
 			op.Parent, op.ParentPort, op.Port = position[e.From], e.Port, e.ToPort
 		}
-		op.Until = t.until(name, parts)
+		op.Until = t.alignedOffsets(name, parts)
 		c.Ops = append(c.Ops, op)
-		c.Finished = c.Finished && len(was) > 0 && !slices.ContainsFunc(was, func(f former) bool { return !f.finished })
+		c.Finished = c.Finished && len(prior) > 0 && !slices.ContainsFunc(prior, func(f priorState) bool { return !f.finished })
 	}
 	c.JobClock, c.Clocked = t.restoredClock(chain, parts), t.Operator(chain.Operators[0]).Type == dataflow.ClockedType
 	c.FeedsView, c.MicroBatches = t.microBatches || t.feedsView(chain), t.microBatches
-	h := t.hearing
+	h := t.reach
 	c.Sources, c.Source, c.Alike = h.Sources, h.Number(s), h.Alike(s.Chain)
 	c.SourceRanges = t.sources
 	for _, ch := range t.Inputs(s) {
 		edge := plan.Edges[ch.Edge]
-		ear := h.Ear(dataflow.SubtaskID{Chain: edge.From, Index: ch.From})
+		upstream := h.Ear(dataflow.SubtaskID{Chain: edge.From, Index: ch.From})
 		from := string(plan.Graph.Edges[edge.Edge].From)
 		if t.Chain(edge.From).Parallelism > 1 {
 			from = fmt.Sprintf("%s/%d", from, ch.From)
 		}
-		c.Ins = append(c.Ins, In{Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: ear, Keyed: plan.Graph.Edges[edge.Edge].Exchange != dataflow.Broadcast})
+		c.Ins = append(c.Ins, In{Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: upstream, Keyed: plan.Graph.Edges[edge.Edge].Exchange != dataflow.Broadcast})
 	}
 	for _, ch := range t.Outputs(s) {
 		n := len(c.Outs)
@@ -110,8 +110,8 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 	return c, nil
 }
 
-// until returns spi.Env.Until for an operator.
-func (t *Topology) until(name dataflow.OperatorID, parts []dataflow.Part) offsets.Offsets {
+// alignedOffsets returns spi.Env.Until for an operator.
+func (t *Topology) alignedOffsets(name dataflow.OperatorID, parts []dataflow.Part) offsets.Offsets {
 	sources := t.Operator(name).AlignWith
 	if sources == nil {
 		return nil
@@ -123,28 +123,28 @@ func (t *Topology) until(name dataflow.OperatorID, parts []dataflow.Part) offset
 	return latest
 }
 
-// formers are what the former subtasks of one operator left, by index.
-type formers []former
+// priorStates are what the former subtasks of one operator left, by index.
+type priorStates []priorState
 
-type former struct {
+type priorState struct {
 	index    int
 	finished bool // its input had ended
 	state    dataflow.OpState
 }
 
-func formerOf(name dataflow.OperatorID, parts []dataflow.Part) (was formers) {
+func priorStatesOf(name dataflow.OperatorID, parts []dataflow.Part) (prior priorStates) {
 	for i := range parts {
 		p := &parts[i]
 		if st, ok := p.Operators[name]; ok {
-			was = append(was, former{p.Subtask.Index, p.Finished, st})
+			prior = append(prior, priorState{p.Subtask.Index, p.Finished, st})
 		}
 	}
-	slices.SortFunc(was, func(a, b former) int { return a.index - b.index })
-	return was
+	slices.SortFunc(prior, func(a, b priorState) int { return a.index - b.index })
+	return prior
 }
 
 // restore makes operator i of the chain in the subtask of that index.
-func (w formers) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, error) {
+func (w priorStates) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, error) {
 	g := &t.Plan.Graph
 	name := chain.Operators[i]
 	op := t.Operator(name)
@@ -157,7 +157,7 @@ func (w formers) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, 
 	}
 	switch op.Kind {
 	case dataflow.KindSource:
-		err := w.source(&c)
+		err := w.restoreSource(&c)
 		return c, err
 	case dataflow.KindSink:
 		c.Writers = map[int][]byte{}
@@ -176,16 +176,16 @@ func (w formers) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, 
 			c.Target = w.target()
 		}
 		if op.Type == spi.RetimerType {
-			w.retimer(&c, index)
+			w.restoreRetimer(&c, index)
 			return c, nil
 		}
 	}
-	c.Extra, c.Loose = w.extra(index), w.loose(index, chain.Parallelism)
-	return c, w.fits(chain.Parallelism)
+	c.Extra, c.Loose = w.extra(index), w.inFlightRows(index, chain.Parallelism)
+	return c, w.checkParallelism(chain.Parallelism)
 }
 
-// source collects the positions and watermarks of all splits, wherever they were read.
-func (w formers) source(c *Op) error {
+// restoreSource collects the positions and watermarks of all splits, wherever they were read.
+func (w priorStates) restoreSource(c *Op) error {
 	c.Marks = map[string]int64{}
 	if len(w) > 0 {
 		c.Splits = []dataflow.SplitState{}
@@ -201,9 +201,9 @@ func (w formers) source(c *Op) error {
 	return nil
 }
 
-// retimer gives a retimer the Extra of all former subtasks, and the watermark that it had made, even if it
+// restoreRetimer gives a retimer the Extra of all former subtasks, and the watermark that it had made, even if it
 // had not passed it on yet. At another parallelism that is the least of all.
-func (w formers) retimer(c *Op, index int) {
+func (w priorStates) restoreRetimer(c *Op, index int) {
 	least := dataflow.MaxTime
 	for _, f := range w {
 		c.Extra = append(c.Extra, f.state.Extra...)
@@ -221,7 +221,7 @@ func (w formers) retimer(c *Op, index int) {
 }
 
 // unmatched returns the retractions that have found no row in any of them.
-func (w formers) unmatched() (n int64) {
+func (w priorStates) unmatched() (n int64) {
 	for _, f := range w {
 		n += f.state.Unmatched
 	}
@@ -229,7 +229,7 @@ func (w formers) unmatched() (n int64) {
 }
 
 // watermark is what all of them had reached.
-func (w formers) watermark() int64 {
+func (w priorStates) watermark() int64 {
 	if len(w) == 0 {
 		return dataflow.MinTime
 	}
@@ -243,7 +243,7 @@ func (w formers) watermark() int64 {
 // target is the watermark that some of them had reached or were reaching: they may
 // have fired what ends by it, so none of their keys takes a row before. It holds for
 // a keyed operator, each of whose subtasks hears from every sender.
-func (w formers) target() int64 {
+func (w priorStates) target() int64 {
 	wm := w.watermark()
 	for _, f := range w {
 		st := f.state
@@ -257,10 +257,10 @@ func (w formers) target() int64 {
 	return wm
 }
 
-// fits refuses another parallelism where runners left something of their own: what
+// checkParallelism refuses another parallelism where runners left something of their own: what
 // is not a row of some key group has no new owner.
-func (w formers) fits(parallelism int) error {
-	if len(w) == 0 || len(w) == parallelism || w.shared() {
+func (w priorStates) checkParallelism(parallelism int) error {
+	if len(w) == 0 || len(w) == parallelism || w.hasSharedExtra() {
 		return nil
 	}
 	for _, f := range w {
@@ -272,9 +272,9 @@ func (w formers) fits(parallelism int) error {
 	return nil
 }
 
-// shared tells that subtask 0 alone left something: it is the whole operator's, for
+// hasSharedExtra tells that subtask 0 alone left something: it is the whole operator's, for
 // each subtask that comes after.
-func (w formers) shared() bool {
+func (w priorStates) hasSharedExtra() bool {
 	for _, f := range w {
 		if (f.index == 0) != (len(f.state.Extra) > 0) {
 			return false
@@ -283,9 +283,9 @@ func (w formers) shared() bool {
 	return len(w) > 0
 }
 
-// loose deals out the rows that waited in former subtasks: those of one stay together
+// inFlightRows deals out the rows that waited in former subtasks: those of one stay together
 // and in order.
-func (w formers) loose(index, parallelism int) (rows [][]byte) {
+func (w priorStates) inFlightRows(index, parallelism int) (rows [][]byte) {
 	for _, f := range w {
 		if f.index%parallelism == index {
 			rows = append(rows, f.state.Loose...)
@@ -295,8 +295,8 @@ func (w formers) loose(index, parallelism int) (rows [][]byte) {
 }
 
 // extra is what the runner of the same index left, or what they share.
-func (w formers) extra(index int) []byte {
-	shared := w.shared()
+func (w priorStates) extra(index int) []byte {
+	shared := w.hasSharedExtra()
 	for _, f := range w {
 		if f.index == index || shared && f.index == 0 {
 			return f.state.Extra

@@ -62,12 +62,12 @@ type snapshotReader interface{ LoadsSnapshot() bool }
 // Stats returns the counters. It belongs to the turn.
 func (m *Machine) Stats() Stats {
 	s := Stats{
-		Ended: m.phase >= ended, Epoch: m.lastCut, Lag: -1, Memory: m.total, Dirty: m.dirty,
+		Ended: m.phase >= ended, Epoch: m.lastSnapshot, Lag: -1, Memory: m.memoryBytes, Dirty: m.dirtyBytes,
 		Queued: m.Queued(), IdleInput: m.idle, Uncommitted: len(m.handles),
 	}
 	s.Backlog = m.src != nil && !s.Ended && m.src.hasBacklog()
 	if m.src != nil && m.src.reader != nil {
-		s.Lag, s.Early = m.src.reader.Lag(), m.src.early
+		s.Lag, s.Early = m.src.reader.Lag(), m.src.pausedForAlignment
 		s.Splits = len(m.src.ids)
 		if r, ok := readerAs[snapshotReader](m.src.reader); ok {
 			s.Loading = s.Backlog && r.LoadsSnapshot()
@@ -77,11 +77,11 @@ func (m *Machine) Stats() Stats {
 		}
 	}
 	switch {
-	case m.last < 0 || m.phase != running:
-	case m.src != nil && m.last < len(m.src.ids):
-		s.HeldBy = m.src.ids[m.last]
-	case m.last < len(m.cfg.Ins):
-		s.HeldBy = m.cfg.Ins[m.last].From
+	case m.slowestInput < 0 || m.phase != running:
+	case m.src != nil && m.slowestInput < len(m.src.ids):
+		s.HeldBy = m.src.ids[m.slowestInput]
+	case m.slowestInput < len(m.cfg.Ins):
+		s.HeldBy = m.cfg.Ins[m.slowestInput].From
 	}
 	i := m.align.Missing()
 	if i >= 0 {
@@ -93,7 +93,7 @@ func (m *Machine) Stats() Stats {
 			next = o.cfg.Runner.NextTimer()
 		}
 		s.Ops = append(s.Ops, OpStats{Name: o.cfg.Name, RowsIn: o.rowsIn, RowsOut: o.rowsOut, Waiting: o.waiting.len(),
-			Watermark: shownWatermark(o.reached), Timer: shownWatermark(next),
+			Watermark: watermarkForStats(o.reached), Timer: watermarkForStats(next),
 			Worked: o.worked, Saturated: o.saturatedUntilNow()})
 	}
 	s.Ops[0].HotKey, s.Ops[0].HotShare = m.hot.hottest()

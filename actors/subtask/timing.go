@@ -3,9 +3,9 @@ package subtask
 // timing attributes the time of a subtask to its operators. It feeds their drainMeters and the statistics that
 // name the bottleneck of a job. All times are nanoseconds of Config.Monotonic.
 type timing struct {
-	switched  int64 // when the current operator was entered or returned to
-	turnBegan int64
-	turnEnded int64
+	switchedAt int64 // when the current operator was entered or returned to
+	turnBegan  int64
+	turnEnded  int64
 }
 
 // opTime is what timing knows of one operator.
@@ -13,7 +13,7 @@ type opTime struct {
 	worked    int64 // in its own code, without that of its consumers in the chain
 	loading   int64 // the part of worked in which it read state
 	saturated int64 // between turns, while it was full
-	full      bool  // it takes no rows until an external system responds
+	isFull    bool  // it takes no rows until an external system responds
 	calling   bool  // it had calls in flight at the end of the last turn
 	answered  int64 // rowsOut at that time
 }
@@ -23,25 +23,25 @@ func (m *Machine) enter(op int) (was int32) {
 	was = m.current.Load()
 	now := m.cfg.Monotonic()
 	if was >= 0 {
-		m.ops[was].worked += now - m.switched
+		m.ops[was].worked += now - m.switchedAt
 	}
-	m.switched = now
+	m.switchedAt = now
 	m.current.Store(int32(op))
 	return was
 }
 
 func (m *Machine) leave(was int32) { m.enter(int(was)) }
 
-// processing returns the time of the operator that counts against its limit. Reading state does not, because
+// processingNanos returns the time of the operator that counts against its limit. Reading state does not, because
 // it gets cheaper with the number of rows that wait, and window.go bounds those.
-func (o *op) processing() int64 { return o.worked - o.loading }
+func (o *op) processingNanos() int64 { return o.worked - o.loading }
 
-// consumed records a call in which the operator took so many rows. before is what processing returned before it.
-func (o *op) consumed(rows, before int64) {
+// recordConsumed records a call in which the operator took so many rows. before is what processing returned before it.
+func (o *op) recordConsumed(rows, before int64) {
 	o.rowsIn += rows
 	o.recent += rows
-	if o.waiter == nil && (o.cfg.Writer == nil || !o.m.early) {
-		o.meter.observe(rows, o.processing()-before)
+	if o.waiter == nil && (o.cfg.Writer == nil || !o.m.standby) {
+		o.meter.observe(rows, o.processingNanos()-before)
 	}
 }
 
@@ -50,10 +50,10 @@ func (m *Machine) beginTiming() {
 	m.turnBegan = m.cfg.Monotonic()
 	gap := m.turnBegan - m.turnEnded
 	for _, o := range m.ops {
-		if o.full {
+		if o.isFull {
 			o.saturated += gap
 		}
-		if o.full || o.calling {
+		if o.isFull || o.calling {
 			o.meter.wait(gap)
 		}
 	}
@@ -72,14 +72,14 @@ func (m *Machine) endTiming() {
 			o.meter.wait(m.turnEnded - m.turnBegan)
 			o.meter.observe(answers, 0)
 		}
-		o.answered, o.calling = o.rowsOut, o.calls > 0 || o.back
-		o.full = o.waiter.Room() == 0 && !o.back
+		o.answered, o.calling = o.rowsOut, o.calls > 0 || o.hasResults
+		o.isFull = o.waiter.Room() == 0 && !o.hasResults
 	}
 }
 
 // saturatedUntilNow includes the time since the last turn.
 func (o *op) saturatedUntilNow() int64 {
-	if !o.full {
+	if !o.isFull {
 		return o.saturated
 	}
 	return o.saturated + o.m.cfg.Monotonic() - o.m.turnEnded

@@ -18,61 +18,61 @@ const traceMicros = 60_000_000
 
 // tracing is what a Machine has of it.
 type tracing struct {
-	full  int    // Config.BatchRows afterwards; 0: rows are not traced
-	until int64  // when it ends, µs
-	place string // of the row in hand
+	normalBatchRows int    // Config.BatchRows afterwards; 0: rows are not traced
+	traceUntil      int64  // when it ends, µs
+	position        string // of the row in hand
 
 	firstWithRows dataflow.Epoch // the first epoch to cover a traced row; 0 before any row
 }
 
-func (m *Machine) trace() {
+func (m *Machine) startTracing() {
 	if m.cfg.Trace {
-		m.full, m.cfg.BatchRows = m.cfg.BatchRows, 1
+		m.normalBatchRows, m.cfg.BatchRows = m.cfg.BatchRows, 1
 	}
 }
 
-// untrace ends it when it is time, or now.
-func (m *Machine) untrace(now bool) {
-	if m.full == 0 {
+// maybeStopTracing ends it when it is time, or now.
+func (m *Machine) maybeStopTracing(force bool) {
+	if m.normalBatchRows == 0 {
 		return
 	}
-	if m.until == 0 {
-		m.until = m.now + traceMicros
+	if m.traceUntil == 0 {
+		m.traceUntil = m.now + traceMicros
 	}
-	if now || m.now > m.until {
-		m.cfg.BatchRows = m.full
+	if force || m.now > m.traceUntil {
+		m.cfg.BatchRows = m.normalBatchRows
 		m.tracing = tracing{}
 	}
 }
 
-// enterRow notes where the row of a batch comes from, leaveRow lets a batch that is made of
+// readPosition notes where the row of a batch comes from, leaveRow lets a batch that is made of
 // it tell the same. The container may still name a place of before.
-func (m *Machine) enterRow(b spi.Batch) {
-	if m.full > 0 {
-		m.place = b.Head().Place
+func (m *Machine) readPosition(b spi.Batch) {
+	if m.normalBatchRows > 0 {
+		m.position = b.Head().Place
 		if m.firstWithRows == 0 && b.Len() > 0 {
-			m.firstWithRows = m.lastCut + 1
+			m.firstWithRows = m.lastSnapshot + 1
 		}
 	}
 }
 
-func (m *Machine) leaveRow(b spi.Batch) { b.Head().Place = m.place }
+func (m *Machine) stampPosition(b spi.Batch) { b.Head().Place = m.position }
 
 // Place implements spi.Tracer.
-func (h host) Place() string { return h.o.m.place }
+func (h host) Place() string { return h.o.m.position }
 
 // SetPlace implements spi.Tracer.
-func (h host) SetPlace(place string) { h.o.m.place = place }
+func (h host) SetPlace(place string) { h.o.m.position = place }
 
-// from completes what an operator was at.
-func (m *Machine) from(more bool) string {
+// describePosition completes what an operator was at.
+func (m *Machine) describePosition(continues bool) string {
 	switch {
-	case m.place == "":
+	case m.position == "":
 		return ""
-	case more:
-		return ", a row of " + m.place
+	case continues:
+		return ", a row of " + m.position
 	}
-	return "a row of " + m.place
+	return "a row of " + m.position
 }
 
 // A CodeError is a failure of the job's own code.
@@ -81,7 +81,7 @@ type CodeError struct {
 	Place string // of the row that it had; "" if unknown
 }
 
-func (m *Machine) ofCode(err error) error { return &CodeError{err, m.place} }
+func (m *Machine) codeError(err error) error { return &CodeError{err, m.position} }
 
 // A curable error has a message that ends with its cure.
 type curable interface {

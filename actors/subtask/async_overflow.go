@@ -16,22 +16,22 @@ const overflowAfter = 500_000_000
 
 // overflowState is what a machine knows of that.
 type overflowState struct {
-	overflowers []spi.Overflower
-	expecting   bool  // a barrier is on its way to this subtask, or waits in it
-	overflowAt  int64 // when the queues open for it, by Config.Monotonic
+	overflowers    []spi.Overflower
+	expectsBarrier bool  // a barrier is on its way to this subtask, or waits in it
+	overflowAt     int64 // when the queues open for it, by Config.Monotonic
 }
 
-// tendOverflow opens or closes the queues, and returns the processing time at which it is to be called again.
-func (m *Machine) tendOverflow() (again int64) {
+// updateOverflow opens or closes the queues, and returns the processing time at which it is to be called again.
+func (m *Machine) updateOverflow() (wakeAt int64) {
 	if !m.bounded || len(m.overflowers) == 0 {
 		return math.MaxInt64
 	}
 	_, aligning := m.align.Epoch()
-	expecting := aligning || max(m.due, m.triggered) > m.lastCut
-	if expecting && !m.expecting {
+	expecting := aligning || max(m.dueEpoch, m.triggeredEpoch) > m.lastSnapshot
+	if expecting && !m.expectsBarrier {
 		m.overflowAt = m.turnBegan + overflowAfter
 	}
-	m.expecting = expecting
+	m.expectsBarrier = expecting
 	left := m.overflowAt - m.turnBegan
 	for _, o := range m.overflowers {
 		o.Overflow(expecting && left <= 0)

@@ -10,8 +10,8 @@ import (
 // A source that will have no more rows, but keeps running, emits spi.FinalWatermark and then stays idle. For event time
 // that is the same as its end: the watermark does not pass an operator that has another input, even an idle one.
 
-// idleForGood is the watermark at which such a source is idle. It is no time.
-const idleForGood = dataflow.MinTime + 1
+// idleForever is the watermark at which such a source is idle. It is no time.
+const idleForever = dataflow.MinTime + 1
 
 // inputsAreFinal reports whether no row follows on any input, although some have not ended. No input may hold time.
 //
@@ -19,7 +19,7 @@ const idleForGood = dataflow.MinTime + 1
 // becomes final too, but may have windows to close first. In a union of several sources, perhaps no subtask is final.
 func (m *Machine) inputsAreFinal() bool {
 	isFinal := func(in *input) bool { return in.wm == spi.FinalWatermark }
-	if !slices.ContainsFunc(m.ins, isFinal) && !slices.Contains(m.sources.all, idleForGood) {
+	if !slices.ContainsFunc(m.ins, isFinal) && !slices.Contains(m.idleness.idleAt, idleForever) {
 		return false
 	}
 	final := map[int]dataflow.Ear{} // by edge
@@ -30,18 +30,18 @@ func (m *Machine) inputsAreFinal() bool {
 	}
 	for i, in := range m.cfg.Ins {
 		sources, ok := final[in.Channel.Edge]
-		spokenFor := ok && !shareSource(sources, in.Ear)
-		if !m.ins[i].ended && m.ins[i].wm < spi.FinalWatermark && !spokenFor && !m.areFinal(in.Ear) {
+		covered := ok && !shareSource(sources, in.Ear)
+		if !m.ins[i].ended && m.ins[i].wm < spi.FinalWatermark && !covered && !m.sourcesAreFinal(in.Ear) {
 			return false
 		}
 	}
 	return true
 }
 
-// areFinal reports whether the operator of each of some sources has a subtask that is idle for good.
-func (m *Machine) areFinal(sources dataflow.Ear) bool {
+// sourcesAreFinal reports whether the operator of each of some sources has a subtask that is idle for good.
+func (m *Machine) sourcesAreFinal(sources dataflow.Ear) bool {
 	for _, op := range m.cfg.SourceRanges {
-		if slices.Contains(sources[op[0]:op[1]], true) && !slices.Contains(m.sources.all[op[0]:op[1]], idleForGood) {
+		if slices.Contains(sources[op[0]:op[1]], true) && !slices.Contains(m.idleness.idleAt[op[0]:op[1]], idleForever) {
 			return false
 		}
 	}
@@ -70,12 +70,12 @@ func shareSource(a, b dataflow.Ear) bool {
 
 // finalTime returns the event time of a source or a retimer that will have no more rows.
 func finalTime(t spi.EventTime) spi.EventTime {
-	t.Low, t.High, t.Idle, t.Last = spi.FinalWatermark, idleForGood, true, -1
+	t.Low, t.High, t.Idle, t.Last = spi.FinalWatermark, idleForever, true, -1
 	return t
 }
 
-// shownWatermark returns a watermark as statistics have it.
-func shownWatermark(wm int64) int64 {
+// watermarkForStats returns a watermark as statistics have it.
+func watermarkForStats(wm int64) int64 {
 	if wm == spi.FinalWatermark {
 		return dataflow.MaxTime
 	}

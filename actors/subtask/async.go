@@ -10,26 +10,26 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// waits is what an operator whose rows wait for calls has beside the others.
-type waits struct {
-	waiter spi.Waiter    // nil for the others
-	pauser spi.Pauser    // likewise
-	passer spi.Overtaker // likewise
-	back   bool          // calls came back since Returned was done
-	calls  int           // that have not come back
-	told   int64         // watermark that the consumers know
+// asyncState is what an operator whose rows wait for calls has beside the others.
+type asyncState struct {
+	waiter     spi.Waiter    // nil for the others
+	pauser     spi.Pauser    // likewise
+	overtaker  spi.Overtaker // likewise
+	hasResults bool          // calls came back since Returned was done
+	calls      int           // that have not come back
+	forwarded  int64         // watermark that the consumers know
 }
 
-// resume gives an opened operator the rows that waited in a former one.
-func (o *op) resume() error {
+// finishOpen gives an opened operator the rows that waited in a former one.
+func (o *op) finishOpen() error {
 	o.waiter, _ = o.cfg.Runner.(spi.Waiter)
 	o.pauser, _ = o.cfg.Runner.(spi.Pauser)
-	o.passer, _ = o.cfg.Runner.(spi.Overtaker)
+	o.overtaker, _ = o.cfg.Runner.(spi.Overtaker)
 	if r, ok := o.cfg.Runner.(spi.Overflower); ok {
 		o.m.overflowers = append(o.m.overflowers, r)
 	}
 	if r, ok := o.cfg.Runner.(spi.Ticker); ok {
-		o.m.ticking = &ticking{m: o.m, runner: r}
+		o.m.processingTimers = &processingTimers{m: o.m, runner: r}
 	}
 	if r, ok := o.cfg.Runner.(spi.Deferrer); ok {
 		o.m.deferral = deferral{head: o, runner: r}
@@ -56,65 +56,65 @@ func (h host) Go(call func(ctx context.Context), back func()) {
 func (m *Machine) Returned(op int, back func()) {
 	o := m.ops[op]
 	was := m.enter(op)
-	m.place = ""
+	m.position = ""
 	back()
 	m.leave(was)
 	o.calls--
-	o.back, m.returned = true, true
+	o.hasResults, m.hasAsyncResults = true, true
 }
 
-// sendReturned lets operators send what came back, the last first. Rows that wait
+// emitAsyncResults lets operators send what came back, the last first. Rows that wait
 // inside the chain may wait for just that, so it comes first, or in turns with other work.
-func (m *Machine) sendReturned() (moved bool) {
-	if !m.returned {
+func (m *Machine) emitAsyncResults() (moved bool) {
+	if !m.hasAsyncResults {
 		return false
 	}
-	m.returned = false
+	m.hasAsyncResults = false
 	for i := len(m.ops) - 1; i >= 0 && m.err == nil; i-- {
 		o := m.ops[i]
-		if !o.back {
+		if !o.hasResults {
 			continue
 		}
 		out, was := o.rowsOut, m.enter(i)
 		done, err := o.waiter.Returned()
 		m.leave(was)
 		if err != nil {
-			m.fail(i, m.ofCode(err))
+			m.fail(i, m.codeError(err))
 			return true
 		}
-		o.back = !done
-		m.returned = m.returned || !done
-		o.tell()
+		o.hasResults = !done
+		m.hasAsyncResults = m.hasAsyncResults || !done
+		o.forwardWatermark()
 		moved = moved || done || o.rowsOut > out
 	}
 	return moved
 }
 
-// tell lets the consumers know the watermark that has passed the operator: no row
+// forwardWatermark lets the consumers know the watermark that has passed the operator: no row
 // that waits in it may be overtaken.
-func (o *op) tell() {
-	wm := min(o.reached, o.holds())
-	if wm <= o.told {
+func (o *op) forwardWatermark() {
+	wm := min(o.reached, o.watermarkHold())
+	if wm <= o.forwarded {
 		return
 	}
-	o.told = wm
+	o.forwarded = wm
 	for p := range o.outs {
 		for _, c := range o.outs[p].to {
-			c.mark(wm)
+			c.setWatermark(wm)
 		}
 	}
 }
 
-func (o *op) holds() int64 {
+func (o *op) watermarkHold() int64 {
 	if o.waiter == nil {
 		return dataflow.MaxTime
 	}
 	return o.waiter.Holds()
 }
 
-// takes returns how many rows the operator takes without holding up what is behind
+// capacity returns how many rows the operator takes without holding up what is behind
 // them.
-func (o *op) takes() int {
+func (o *op) capacity() int {
 	if o.paused() {
 		return 0
 	}
@@ -124,8 +124,8 @@ func (o *op) takes() int {
 	return o.waiter.Room()
 }
 
-// loose returns the rows that wait in the operator, for a part.
-func (o *op) loose() [][]byte {
+// inFlightRows returns the rows that wait in the operator, for a part.
+func (o *op) inFlightRows() [][]byte {
 	if o.waiter == nil {
 		return nil
 	}

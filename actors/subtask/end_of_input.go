@@ -5,24 +5,24 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// checkEnd begins the end when no input is live. The last watermark reaches each
+// maybeBeginEnd begins the end when no input is live. The last watermark reaches each
 // operator first, then its End, and only then its children, so that what End
 // emits is not late.
-func (m *Machine) checkEnd() {
+func (m *Machine) maybeBeginEnd() {
 	if m.align.Live() > 0 || m.phase != running {
 		return
 	}
-	m.due = max(m.due, m.triggered)
+	m.dueEpoch = max(m.dueEpoch, m.triggeredEpoch)
 	if m.awaitsClock() {
 		return
 	}
 	m.phase = ending
-	m.ops[0].mark(dataflow.MaxTime)
+	m.ops[0].setWatermark(dataflow.MaxTime)
 }
 
-// end calls End of an operator that has seen the last watermark. It reports
+// callEnd calls End of an operator that has seen the last watermark. It reports
 // whether it is done.
-func (o *op) end() bool {
+func (o *op) callEnd() bool {
 	if o.ended || o.cfg.Runner == nil {
 		o.ended = true
 		return true
@@ -39,15 +39,15 @@ func (o *op) end() bool {
 	return done
 }
 
-// endStep runs when nothing is left in the chain and every operator is done.
-func (m *Machine) endStep() bool {
+// sendEnd runs when nothing is left in the chain and every operator is done.
+func (m *Machine) sendEnd() bool {
 	for _, e := range m.outs {
 		e.broadcast(channel.Item{Kind: channel.End})
 	}
 	m.phase = ended
-	m.due = max(m.due, m.triggered)
+	m.dueEpoch = max(m.dueEpoch, m.triggeredEpoch)
 	for _, o := range m.ops {
-		if o.cfg.Writer != nil && !o.writer.last {
+		if o.cfg.Writer != nil && !o.writer.preparedLast {
 			m.fx.Ended(true) // an epoch must make its last rows visible
 			return true
 		}

@@ -22,21 +22,21 @@ func (l *Letters) Add(r spi.Rejected, at int64) {
 	l.rows, l.times = append(l.rows, r), append(l.times, at)
 }
 
-// write gives rows to the sink. While dead letters wait for room, it takes none.
-func (o *op) write(b spi.Batch, from int) (n int, err error) {
-	if o.m.early {
-		return o.keep(b, from), nil
+// writeToSink gives rows to the sink. While dead letters wait for room, it takes none.
+func (o *op) writeToSink(b spi.Batch, from int) (n int, err error) {
+	if o.m.standby {
+		return o.bufferInStandby(b, from), nil
 	}
 	if o.host.Room(1) == 0 || o.awaitsProof() {
-		o.full = false
+		o.isFull = false
 		return 0, nil
 	}
 	n, err = o.cfg.Writer.Write(b, from)
-	o.full = from+n < b.Len()
+	o.isFull = from+n < b.Len()
 	l := o.cfg.Letters
 	if l != nil && len(l.rows) > 0 {
 		if err == nil {
-			o.post(l.rows, func(i int) int64 { return l.times[i] })
+			o.emitDeadLetters(l.rows, func(i int) int64 { return l.times[i] })
 		}
 		*l = Letters{}
 	}
@@ -52,8 +52,8 @@ func redacted(r spi.Rejected) spi.Rejected {
 	return r
 }
 
-// post sends dead letters to port 1.
-func (o *op) post(letters []spi.Rejected, at func(i int) int64) {
+// emitDeadLetters sends dead letters to port 1.
+func (o *op) emitDeadLetters(letters []spi.Rejected, at func(i int) int64) {
 	if o.cfg.Bad == nil || len(letters) == 0 {
 		return
 	}

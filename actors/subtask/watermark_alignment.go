@@ -15,14 +15,14 @@ import (
 // driftSteps is how often time is told while the slowest source goes on by the drift.
 const driftSteps = 4
 
-// slowest returns the event time that all from here on have reached, in steps. They are the
+// alignmentWatermark returns the event time that all from here on have reached, in steps. They are the
 // same everywhere, or what is kept back at each of many subtasks would add up.
-func (m *Machine) slowest() int64 {
+func (m *Machine) alignmentWatermark() int64 {
 	if m.cfg.Drift == 0 {
 		return dataflow.MinTime
 	}
 	t := int64(dataflow.MaxTime)
-	if m.retiming != nil { // its time is not that of the sources, and may need their next rows to go on
+	if m.generator != nil { // its time is not that of the sources, and may need their next rows to go on
 		return t
 	}
 	for _, o := range m.ops {
@@ -40,40 +40,40 @@ func (m *Machine) slowest() int64 {
 	return t - (t%step+step)%step
 }
 
-// waits reports whether the source is too far ahead to be read. Where its reader can leave
+// pauseIfAhead reports whether the source is too far ahead to be read. Where its reader can leave
 // out single splits, only those wait.
-func (s *source) waits() bool {
+func (s *source) pauseIfAhead() bool {
 	if s.drift == 0 {
 		return false
 	}
-	most := s.m.slowest()
-	if most >= dataflow.MaxTime-s.drift {
-		most = dataflow.MaxTime
+	limit := s.m.alignmentWatermark()
+	if limit >= dataflow.MaxTime-s.drift {
+		limit = dataflow.MaxTime
 	} else {
-		most += s.drift
+		limit += s.drift
 	}
 	r, ok := readerAs[spi.Holder](s.reader)
 	if !ok {
-		if s.low <= most {
-			s.early = false
+		if s.low <= limit {
+			s.pausedForAlignment = false
 			return false
 		}
-		s.early = true
-		s.gave = true // nobody knows: it is not asked
+		s.pausedForAlignment = true
+		s.mayHaveRows = true // nobody knows: it is not asked
 		return true
 	}
-	s.assign()
-	changed := len(s.ahead) != len(s.ids)
+	s.syncSplits()
+	changed := len(s.pausedSplits) != len(s.ids)
 	if changed {
-		s.ahead = make([]bool, len(s.ids))
+		s.pausedSplits = make([]bool, len(s.ids))
 	}
-	for i, was := range s.ahead {
-		s.ahead[i] = s.gen.Mark(i) > most
-		changed = changed || s.ahead[i] != was
+	for i, was := range s.pausedSplits {
+		s.pausedSplits[i] = s.runner.Mark(i) > limit
+		changed = changed || s.pausedSplits[i] != was
 	}
 	if changed {
-		s.early = slices.Contains(s.ahead, true)
-		r.Hold(s.ahead)
+		s.pausedForAlignment = slices.Contains(s.pausedSplits, true)
+		r.Hold(s.pausedSplits)
 		s.dry = false
 	}
 	return false

@@ -49,7 +49,7 @@ func TestHotKeys(t *testing.T) {
 			for rows := 0; rows < total; {
 				b.head.Hashes = c.keys[rng.IntN(total):][:1+rng.IntN(largestBatch)]
 				rows += b.Len()
-				k.see(b, numberKeyer{})
+				k.sample(b, numberKeyer{})
 			}
 			name, share := k.hottest()
 			if c.part < hotShare {
@@ -69,7 +69,7 @@ func BenchmarkHotKeys(b *testing.B) {
 		rows.head.Hashes = append(rows.head.Hashes, uint32(i*2654435761))
 	}
 	for b.Loop() {
-		k.see(rows, numberKeyer{})
+		k.sample(rows, numberKeyer{})
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/row")
 }

@@ -2,9 +2,9 @@ package subtask
 
 import "github.com/weirstream/weir/stream/spi"
 
-// holder returns the first operator that has results which must be sent before a barrier, or nil. An operator comes
+// firstHolder returns the first operator that has results which must be sent before a barrier, or nil. An operator comes
 // after its parent, so it releases only when it has all rows of the epoch.
-func (m *Machine) holder() *op {
+func (m *Machine) firstHolder() *op {
 	for _, o := range m.ops {
 		if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() {
 			return o
@@ -20,13 +20,13 @@ func (m *Machine) releaseHeld(o *op) (moved bool) {
 		return false
 	}
 	was := m.enter(o.i)
-	m.place = "" // unless the operator has kept one
+	m.position = "" // unless the operator has kept one
 	done, err := o.cfg.Runner.(spi.Releaser).Release()
 	m.leave(was)
 	if err != nil {
-		m.fail(o.i, m.ofCode(err))
+		m.fail(o.i, m.codeError(err))
 	}
-	m.releasing, m.place = o, ""
+	m.releasing, m.position = o, ""
 	if done {
 		m.releasing = nil
 	}
@@ -37,4 +37,4 @@ func (m *Machine) releaseHeld(o *op) (moved bool) {
 func (h host) SpillDir() string { return h.o.cfg.Memory.SpillDir() }
 
 // Epoch implements spi.EpochHost.
-func (h host) Epoch() uint64 { return uint64(h.o.m.lastCut) }
+func (h host) Epoch() uint64 { return uint64(h.o.m.lastSnapshot) }

@@ -17,10 +17,10 @@ import (
 
 // clockState is what a machine knows of that clock.
 type clockState struct {
-	clock        epochClock // reached, or being reached
-	orderedClock epochClock // of the newest epoch
-	clockStopped bool
-	advancing    bool // the head is emitting what has changed
+	clock          epochClock // reached, or being reached
+	orderedClock   epochClock // of the newest epoch
+	clockStopped   bool
+	advancingClock bool // the head is emitting what has changed
 }
 
 type epochClock struct {
@@ -57,45 +57,45 @@ func (m *Machine) clockOf(e dataflow.Epoch) dataflow.Clock {
 	return m.orderedClock.Clock
 }
 
-// takeClock moves to the clock of the epoch that is due, and reports whether the head must follow before the cut.
-func (m *Machine) takeClock() bool {
+// adoptEpochClock moves to the clock of the epoch that is due, and reports whether the head must follow before the cut.
+func (m *Machine) adoptEpochClock() bool {
 	next := m.orderedClock
-	if m.clockStopped || next.epoch != m.due || next.epoch == m.clock.epoch {
+	if m.clockStopped || next.epoch != m.dueEpoch || next.epoch == m.clock.epoch {
 		return false
 	}
 	if next.Micros < m.clock.Micros {
 		next.Clock = dataflow.Clock{Micros: m.clock.Micros}
 	}
-	m.clock, m.advancing = next, m.cfg.Clocked
-	return m.advancing
+	m.clock, m.advancingClock = next, m.cfg.Clocked
+	return m.advancingClock
 }
 
 // advanceClock lets the head emit some changes, and reports whether it could. No row is read until all are emitted,
 // even if the epoch is given up.
 func (m *Machine) advanceClock() (moved bool) {
 	head := m.ops[0]
-	if !head.hasRoom() || m.stalled && !head.paused() {
+	if !head.hasRoom() || m.memoryStalled && !head.paused() {
 		return false
 	}
 	was := m.enter(0)
-	m.changed, m.place = true, ""
+	m.changed, m.position = true, ""
 	done, err := head.cfg.Runner.(spi.Clocked).AdvanceClock(1)
 	m.leave(was)
 	if err != nil {
-		m.fail(0, m.ofCode(err))
+		m.fail(0, m.codeError(err))
 	}
-	m.advancing = !done
+	m.advancingClock = !done
 	return true
 }
 
-// completeClock stops the clock if the epoch that has completed has its final value.
-func (m *Machine) completeClock(e dataflow.Epoch) {
+// stopClockIfFinal stops the clock if the epoch that has completed has its final value.
+func (m *Machine) stopClockIfFinal(e dataflow.Epoch) {
 	if !m.clock.Final || m.clock.epoch != e {
 		return
 	}
 	m.clockStopped = true
-	if m.cfg.Clocked && !m.left {
-		m.checkEnd()
+	if m.cfg.Clocked && !m.handedOver {
+		m.maybeBeginEnd()
 	}
 }
 
@@ -106,7 +106,7 @@ func (m *Machine) awaitsClock() bool { return m.cfg.Clocked && !m.clockStopped }
 // would let the head end.
 func (m *Machine) ProbeClock(c dataflow.Clock) {
 	head, clocked := m.ops[0].cfg.Runner.(spi.Clocked)
-	if !clocked || m.clock.Final || m.changed || m.coming != nil || m.err != nil {
+	if !clocked || m.clock.Final || m.changed || m.incoming != nil || m.err != nil {
 		return
 	}
 	was := m.enter(0)

@@ -13,20 +13,20 @@ import (
 func Hearing(plan *dataflow.Plan) *dataflow.Hearing {
 	graph := plan.Graph.Index()
 	retimes := func(op dataflow.OperatorID) bool { return graph.Operator(op).Type == spi.RetimerType }
-	cut := *plan
-	cut.Edges = slices.DeleteFunc(slices.Clone(plan.Edges), func(e dataflow.PlanEdge) bool { return retimes(e.To) })
-	cut.Graph.Edges = slices.Clone(plan.Graph.Edges)
-	for i, e := range cut.Graph.Edges {
+	pruned := *plan
+	pruned.Edges = slices.DeleteFunc(slices.Clone(plan.Edges), func(e dataflow.PlanEdge) bool { return retimes(e.To) })
+	pruned.Graph.Edges = slices.Clone(plan.Graph.Edges)
+	for i, e := range pruned.Graph.Edges {
 		if retimes(e.To) {
-			cut.Graph.Edges[i].To = "" // the other edges keep their indexes
+			pruned.Graph.Edges[i].To = "" // the other edges keep their indexes
 		}
 	}
-	return cut.Hearing()
+	return pruned.Hearing()
 }
 
-// retiming keeps event time in a subtask whose head is a spi.Retimer. The head's watermark is the one that
+// watermarkGenerator keeps event time in a subtask whose head is a spi.Retimer. The head's watermark is the one that
 // it makes itself, so it is passed on, checkpointed and restored as any other.
-type retiming struct {
+type watermarkGenerator struct {
 	m      *Machine
 	runner spi.Retimer
 	in     spi.EventTime // of the inputs
@@ -34,16 +34,16 @@ type retiming struct {
 	final  bool          // no row follows on any input
 }
 
-// input files where the inputs stand: at wm, unless they are idle.
-func (r *retiming) input(wm int64, idle bool) {
-	r.in.Idle, r.in.High = idle, r.m.sources.High()
+// setInputTime files where the inputs stand: at wm, unless they are idle.
+func (r *watermarkGenerator) setInputTime(wm int64, idle bool) {
+	r.in.Idle, r.in.High = idle, r.m.idleness.High()
 	if !idle {
 		r.in.Low = max(r.in.Low, wm)
 	}
 }
 
 // work reads an input and moves event time. It reports whether either happened.
-func (r *retiming) work() bool {
+func (r *watermarkGenerator) work() bool {
 	m, head := r.m, r.m.ops[0]
 	moved := m.readInput()
 	if m.phase != running || m.err != nil {
@@ -61,12 +61,12 @@ func (r *retiming) work() bool {
 	}
 	before, wasIdle := head.target, r.idle
 	r.idle = t.Idle
-	m.originate(t)
-	return moved || head.target > before || r.idle != wasIdle || m.sources.untold
+	m.applyEventTime(t)
+	return moved || head.target > before || r.idle != wasIdle || m.idleness.hasUnannounced
 }
 
-// again returns when the head is to be asked again although no input comes.
-func (r *retiming) again() int64 {
+// nextWakeup returns when the head is to be asked again although no input comes.
+func (r *watermarkGenerator) nextWakeup() int64 {
 	if r.idle || r.m.phase != running {
 		return math.MaxInt64
 	}
