@@ -112,7 +112,8 @@ func (m *Machine) Measure(nanos int64) {
 // shouldEndThrottle reports whether rows gain more from a hurry than they lose.
 func (m *Machine) shouldEndThrottle() bool {
 	since := m.now - m.firstTurnAt
-	return since > maxThrottleMicros || m.rowPriority == 0 && (since > sparseThrottleMicros || m.wasFast || !m.storeIsSparse())
+	return since > maxThrottleMicros ||
+		m.rowPriority == 0 && (since > sparseThrottleMicros || m.wasFast || !m.storeIsSparse())
 }
 
 // targetRows returns how many rows may wait in all inputs if so many take a nanosecond.
@@ -155,7 +156,8 @@ func (m *Machine) mayWarmCache() bool {
 	}
 	since := m.now - m.warmedAt
 	if m.throttled && since >= 0 && since < maxWarmGapMicros {
-		if since < max(minWarmGapMicros, 2*m.workedSinceWarm/1000) || m.now >= m.contendedAt && m.now-m.contendedAt < 2*minWarmGapMicros {
+		if since < max(minWarmGapMicros, 2*m.workedSinceWarm/1000) ||
+			m.now >= m.contendedAt && m.now-m.contendedAt < 2*minWarmGapMicros {
 			return false
 		}
 		if m.cfg.Crowded != nil && m.cfg.Crowded() {

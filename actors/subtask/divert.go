@@ -19,6 +19,8 @@ import (
 const (
 	divertedWorkSeconds = 3         // of work may wait aside
 	divertedRampMicros  = 8_000_000 // after the groups have come the limit has sunk to nothing: there is no time to spare
+	minDivertedRows     = 2 << 10
+	minDivertedBytes    = 16 << 20
 
 	// A subtask whose senders are behind is never out of other rows. When these have had the time to
 	// make up for the barrier, twins come first for a part of each period. All in µs.
@@ -47,7 +49,10 @@ func (d *diversion) hasPriority(now int64) bool {
 func (m *Machine) startDiversion(kept dataflow.KeyGroups, speed float64) {
 	n := len(m.ins)
 	m.diversion = &diversion{inputs: n, kept: kept, minWindow: m.window}
-	m.diversion.limit = channel.Window{Rows: max(minDivertedRows, int64(speed*divertedWorkSeconds)), Bytes: max(minDivertedBytes, m.cfg.MemoryBudget/4)}
+	m.diversion.limit = channel.Window{
+		Rows:  max(minDivertedRows, int64(speed*divertedWorkSeconds)),
+		Bytes: max(minDivertedBytes, m.cfg.MemoryBudget/4),
+	}
 	m.diversion.minWindow.Rows = max(m.cfg.Window.Rows, min(maxRows, int64(speed*windowNanos/1e9)/int64(n)))
 	m.keptNoGroups, m.wasFast = kept.Len() == 0, speed >= fastSpeed
 	if !m.keptNoGroups && !m.wasFast && m.storeIsSparse() { // rows of keys that stay wait behind what is let in
@@ -64,7 +69,8 @@ func (m *Machine) startDiversion(kept dataflow.KeyGroups, speed float64) {
 		m.cfg.Ins, upstream = append(m.cfg.Ins, in), append(upstream, in.Ear)
 	}
 	for _, in := range m.ins {
-		in.diverted, in.needsGrant = &input{recv: channel.NewReceiver(m.cfg.Attempt, m.window), port: in.port, wm: dataflow.MinTime}, true
+		in.diverted = &input{recv: channel.NewReceiver(m.cfg.Attempt, m.window), port: in.port, wm: dataflow.MinTime}
+		in.needsGrant = true
 		m.ins = append(m.ins, in.diverted)
 	}
 	m.align, m.idleness = NewAligner(2*n), NewIdleness(m.cfg.Sources, slices.Concat(upstream, upstream))
@@ -92,7 +98,8 @@ func (m *Machine) divert(i int, it channel.Item) {
 		m.fail(0, errNoHashes)
 		return
 	default:
-		kept, diverted = splitByHash(it, watermark, func(hash uint32) bool { return d.kept.Contains(dataflow.GroupOf(hash, m.cfg.KeyGroups)) })
+		isKept := func(hash uint32) bool { return d.kept.Contains(dataflow.GroupOf(hash, m.cfg.KeyGroups)) }
+		kept, diverted = splitByHash(it, watermark, isKept)
 	}
 	if diverted.Kind == channel.Rows {
 		d.rows, d.bytes = d.rows+int64(diverted.Batch.Len()), d.bytes+diverted.Bytes

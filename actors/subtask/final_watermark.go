@@ -41,7 +41,8 @@ func (m *Machine) inputsAreFinal() bool {
 // sourcesAreFinal reports whether the operator of each of some sources has a subtask that is idle for good.
 func (m *Machine) sourcesAreFinal(sources dataflow.Ear) bool {
 	for _, op := range m.cfg.SourceRanges {
-		if slices.Contains(sources[op[0]:op[1]], true) && !slices.Contains(m.idleness.idleAt[op[0]:op[1]], idleForever) {
+		from, to := op[0], op[1]
+		if slices.Contains(sources[from:to], true) && !slices.Contains(m.idleness.idleAt[from:to], idleForever) {
 			return false
 		}
 	}

@@ -28,8 +28,6 @@ const (
 	suspendMicros = 5_000_000
 
 	standbyBufferBytes = 32 << 20 // may wait before a sink that is not started
-	minDivertedRows    = 2 << 10  // may wait for a subtask whose state is still on its way
-	minDivertedBytes   = 16 << 20
 )
 
 // Leave tells, before its Trigger, that another attempt is to go on behind an epoch.
@@ -42,7 +40,8 @@ func (m *Machine) Leave(e dataflow.Epoch) {
 // the same files: others that the next attempt had would be kept by no manifest.
 func (m *Machine) reportFinalSnapshot() {
 	snap := m.pending
-	if snap == nil || snap.spill || snap.aborted || snap.writing || snap.reported || snap.epoch != m.handoverEpoch || m.err != nil {
+	if snap == nil || snap.spill || snap.aborted || snap.writing || snap.reported ||
+		snap.epoch != m.handoverEpoch || m.err != nil {
 		return
 	}
 	snap.reported = true
@@ -105,7 +104,9 @@ func (m *Machine) Attach(ops []Op) {
 // read none wait: event time would go on without those that are among them. A slow sink is kept
 // a second of its work, because the next barrier waits for it.
 func (o *op) bufferInStandby(b spi.Batch, from int) int {
-	if o.standbyRows.bytes >= standbyBufferBytes || o.cfg.Rate > 0 && o.rowsIn >= o.cfg.Rate || len(o.outs) > 1 && len(o.outs[1].to) > 0 {
+	isFull := o.standbyRows.bytes >= standbyBufferBytes || o.cfg.Rate > 0 && o.rowsIn >= o.cfg.Rate
+	routesDeadLetters := len(o.outs) > 1 && len(o.outs[1].to) > 0
+	if isFull || routesDeadLetters {
 		return 0
 	}
 	o.standbyRows.add(b, from, false)

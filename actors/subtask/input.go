@@ -158,7 +158,8 @@ func (m *Machine) readAheadOfTimers() bool {
 			return false
 		}
 		m.overtaking = !m.memoryStalled && head.overtaker != nil && head.firingTo > head.reached &&
-			!slices.ContainsFunc(m.ops[1:], func(o *op) bool { return o.target > o.reached }) && head.overtaker.Overtake(head.finiteTarget)
+			!slices.ContainsFunc(m.ops[1:], func(o *op) bool { return o.target > o.reached }) &&
+			head.overtaker.Overtake(head.finiteTarget)
 	}
 	if !m.overtaking {
 		return false

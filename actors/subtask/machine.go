@@ -92,7 +92,10 @@ const (
 func New(cfg Config) (*Machine, error) {
 	bounded := cfg.Monotonic != nil
 	cfg.defaults()
-	m := &Machine{cfg: cfg, fx: cfg.Effects, bounded: bounded, align: NewAligner(len(cfg.Ins)), announcedTimer: dataflow.MaxTime, announcedAlignment: dataflow.MinTime, partialInput: -1, slowestInput: -1}
+	m := &Machine{
+		cfg: cfg, fx: cfg.Effects, bounded: bounded, align: NewAligner(len(cfg.Ins)),
+		announcedTimer: dataflow.MaxTime, announcedAlignment: dataflow.MinTime, partialInput: -1, slowestInput: -1,
+	}
 	m.startTracing()
 	m.current.Store(-1)
 	m.lastSnapshot = cfg.LastEpoch
@@ -106,7 +109,10 @@ func New(cfg Config) (*Machine, error) {
 		if c.Runner == nil && c.Source == nil && c.Writer == nil {
 			c.Writer = unopenedWriter{}
 		}
-		o := &op{m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark, finiteTarget: dataflow.MinTime, firingTo: dataflow.MinTime, inheritedWatermark: dataflow.MinTime, timer: dataflow.MaxTime}
+		o := &op{
+			m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark,
+			finiteTarget: dataflow.MinTime, firingTo: dataflow.MinTime, inheritedWatermark: dataflow.MinTime,
+		}
 		if cfg.Awaited == nil || i > 0 {
 			o.targetRestoredWatermark()
 		}
@@ -150,7 +156,9 @@ func New(cfg Config) (*Machine, error) {
 		}
 	}
 	if r, ok := cfg.Ops[0].Runner.(spi.Retimer); ok {
-		m.generator = &watermarkGenerator{m: m, runner: r, in: spi.EventTime{Low: dataflow.MinTime, High: dataflow.MinTime}}
+		m.generator = &watermarkGenerator{
+			m: m, runner: r, in: spi.EventTime{Low: dataflow.MinTime, High: dataflow.MinTime},
+		}
 	}
 	if cfg.Awaited != nil {
 		m.awaitKeyGroups(cfg.Awaited)
@@ -408,7 +416,8 @@ func (m *Machine) isDrained() bool {
 
 // blocked reports whether something that could go on waits for room.
 func (m *Machine) blocked() bool {
-	if !m.isDrained() || m.src != nil && m.src.backpressured || m.hasPendingWatermark() || m.releasing != nil || m.advancingClock || m.deferral.needsPass() {
+	if !m.isDrained() || m.src != nil && m.src.backpressured || m.hasPendingWatermark() ||
+		m.releasing != nil || m.advancingClock || m.deferral.needsPass() {
 		return true
 	}
 	for i, in := range m.ins {

@@ -42,8 +42,10 @@ func (m *Machine) enforceMemoryBudget() {
 		m.leave(was)
 	}
 	m.memoryBytes, m.dirtyBytes = total, dirty
-	snapshotSoon := m.dueEpoch != 0 && !m.sourceDelaysBarrier() && !m.advancingClock && !m.awaitsTimers() && !m.deferral.hasRows()
-	if dirty > m.cfg.MemoryBudget/2 && m.pending == nil && m.incoming == nil && m.cfg.Store != nil && !snapshotSoon && !m.paused() {
+	snapshotSoon := m.dueEpoch != 0 && !m.sourceDelaysBarrier() && !m.advancingClock &&
+		!m.awaitsTimers() && !m.deferral.hasRows()
+	if dirty > m.cfg.MemoryBudget/2 && m.pending == nil && m.incoming == nil && m.cfg.Store != nil &&
+		!snapshotSoon && !m.paused() {
 		m.spill()
 	}
 	m.memoryStalled = (m.pending != nil || m.incoming != nil) && dirty > m.cfg.MemoryBudget

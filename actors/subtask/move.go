@@ -84,7 +84,10 @@ func (m *Machine) handOverOperator(snap *snapshot) {
 	}
 	p, head := Passage{Part: snap.part.Clone(), Speed: m.handoverSpeed()}, m.ops[0]
 	if r, ok := head.cfg.Runner.(spi.Mover); ok && r.Movable() {
-		p.Legacy = &Legacy{runner: r, store: m.cfg.Store, groups: m.cfg.Groups, reached: head.reached, target: head.finiteTarget, budget: m.cfg.MemoryBudget}
+		p.Legacy = &Legacy{
+			runner: r, store: m.cfg.Store, groups: m.cfg.Groups,
+			reached: head.reached, target: head.finiteTarget, budget: m.cfg.MemoryBudget,
+		}
 		if len(snap.ops) > 0 && snap.ops[0] == 0 {
 			p.Legacy.frozen, snap.ops, snap.frozen = snap.frozen[0], snap.ops[1:], snap.frozen[1:]
 		}
@@ -124,7 +127,8 @@ func (m *Machine) awaitKeyGroups(a *Awaited) {
 	var kept dataflow.KeyGroups
 	l := a.Legacy
 	if l != nil {
-		head.cfg.Runner, head.inheritedWatermark, m.cfg.Store, m.inheritedBudget = l.runner, l.reached, l.store, l.budget
+		head.cfg.Runner, head.inheritedWatermark = l.runner, l.reached
+		m.cfg.Store, m.inheritedBudget = l.store, l.budget
 		l.runner.Move(head.host)
 		head.pauser, _ = l.runner.(spi.Pauser)
 		if o, ok := l.runner.(spi.Overtaker); l.target <= l.reached || ok && o.Overtake(l.target) {

@@ -39,7 +39,6 @@ type op struct {
 	finiteTarget       int64 // watermark to reach before the end of time
 	firingTo           int64 // the one that Advance is told until it is done
 	inheritedWatermark int64 // that its rows are behind while key groups are on their way, and time stands still
-	timer              int64 // NextTimer, as of the last call
 	ended              bool  // End is done
 
 	writer writerState

@@ -291,9 +291,10 @@ func (e *out) flush(c *outChan) {
 	}
 	b := c.open
 	c.open, c.since = nil, -1
-	if n := b.Len(); n < e.m.cfg.BatchRows/smallBatchDivisor {
-		s := b.New(n)
-		s.Append(b, 0, n)
+	rows := b.Len()
+	if rows < e.m.cfg.BatchRows/smallBatchDivisor {
+		s := b.New(rows)
+		s.Append(b, 0, rows)
 		b.Reset()
 		c.open, b = b, s
 	}

@@ -96,7 +96,8 @@ func (m *Machine) Probe(id control.ProbeID, finished bool) {
 	if finished && m.committed < id.Since {
 		m.Finished(id.Since)
 	}
-	changed := !m.unchangedSince(id.Since) || m.wantsCheckpoint() || m.sourceMoved() || m.becameIdle() || m.stateShrunk()
+	changed := !m.unchangedSince(id.Since) || m.wantsCheckpoint() || m.sourceMoved() ||
+		m.becameIdle() || m.stateShrunk()
 	if !changed {
 		m.unproven, m.proofRequested = id, false
 	}
@@ -107,7 +108,8 @@ func (m *Machine) Probe(id control.ProbeID, finished bool) {
 func (m *Machine) unchangedSince(e dataflow.Epoch) bool {
 	newest := m.acked.epoch == e && max(m.lastSnapshot, m.dueEpoch, m.triggeredEpoch) == e && m.pending == nil
 	samePhase := m.phase == running || m.acked.ended
-	return newest && samePhase && !m.changed && m.err == nil && !m.hasPendingWatermark() && m.Allows().Has(control.AllowSkip)
+	return newest && samePhase && !m.changed && m.err == nil && !m.hasPendingWatermark() &&
+		m.Allows().Has(control.AllowSkip)
 }
 
 // wantsCheckpoint asks the connectors, and those runners that have an opinion.

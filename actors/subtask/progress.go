@@ -160,14 +160,16 @@ func (m *Machine) progressHandles(snap *snapshot) (handles []dataflow.CommitHand
 		} else if snap.idleAt != active {
 			p.IdleAt = new(max(snap.idleAt, st.Watermark))
 		}
-		p.Operator, p.Watermark, p.Ended, p.Writer, p.Splits = o.cfg.Name, st.Watermark, snap.part.Finished, o.writer.state, st.Splits
-		p.Clock = snap.part.Clock.Micros
+		p.Operator, p.Watermark, p.Ended = o.cfg.Name, st.Watermark, snap.part.Finished
+		p.Writer, p.Splits, p.Clock = o.writer.state, st.Splits, snap.part.Clock.Micros
 		data, _ := json.Marshal(p) // plain data cannot fail
 		for _, sink := range o.cfg.Watchers {
 			if o.cfg.Source == nil && sink != o.cfg.Name { // it only gets the rows that this sink rejects
 				continue
 			}
-			handles = append(handles, dataflow.CommitHandle{Sink: sink, Subtask: m.cfg.Subtask.Index, Epoch: snap.epoch, Seq: spi.ProgressSeq, Data: data})
+			handles = append(handles, dataflow.CommitHandle{
+				Sink: sink, Subtask: m.cfg.Subtask.Index, Epoch: snap.epoch, Seq: spi.ProgressSeq, Data: data,
+			})
 		}
 	}
 	return handles

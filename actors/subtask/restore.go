@@ -75,7 +75,8 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		}
 		op.Until = t.alignedOffsets(name, parts)
 		c.Ops = append(c.Ops, op)
-		c.Finished = c.Finished && len(prior) > 0 && !slices.ContainsFunc(prior, func(f priorState) bool { return !f.finished })
+		c.Finished = c.Finished && len(prior) > 0 &&
+			!slices.ContainsFunc(prior, func(f priorState) bool { return !f.finished })
 	}
 	c.JobClock, c.Clocked = t.restoredClock(chain, parts), t.Operator(chain.Operators[0]).Type == dataflow.ClockedType
 	c.FeedsView, c.MicroBatches = t.microBatches || t.feedsView(chain), t.microBatches
@@ -89,7 +90,10 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		if t.Chain(edge.From).Parallelism > 1 {
 			from = fmt.Sprintf("%s/%d", from, ch.From)
 		}
-		c.Ins = append(c.Ins, In{Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: upstream, Keyed: plan.Graph.Edges[edge.Edge].Exchange != dataflow.Broadcast})
+		c.Ins = append(c.Ins, In{
+			Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: upstream,
+			Keyed: plan.Graph.Edges[edge.Edge].Exchange != dataflow.Broadcast,
+		})
 	}
 	for _, ch := range t.Outputs(s) {
 		n := len(c.Outs)
