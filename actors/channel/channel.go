@@ -188,20 +188,20 @@ func (s *Sender) Stamp(it Item) Item {
 // A Receiver is the receiving end of a channel: the items that arrived and are
 // not consumed, and what is to be granted.
 type Receiver struct {
-	attempt dataflow.Attempt
-	seq     uint64
-	queue   []Item // queue[head:] are waiting
-	head    int
-	queued  int64 // rows waiting
-	window  Window
-	rows    int64 // granted or queued, and not consumed
-	bytes   int64
-	timer   int64
-	told    int64 // timer last announced
-	time    int64
-	timed   int64 // time last announced
-	free    []spi.Batch
-	ended   bool
+	attempt        dataflow.Attempt
+	seq            uint64
+	queue          []Item // queue[head:] are waiting
+	head           int
+	queued         int64 // rows waiting
+	window         Window
+	rows           int64 // granted or queued, and not consumed
+	bytes          int64
+	timer          int64
+	announcedTimer int64 // timer last announced
+	time           int64
+	announcedTime  int64 // time last announced
+	free           []spi.Batch
+	ended          bool
 }
 
 // NewReceiver returns the receiving end of a channel of an attempt; its window is
@@ -209,7 +209,8 @@ type Receiver struct {
 func NewReceiver(attempt dataflow.Attempt, w Window) *Receiver {
 	return &Receiver{
 		attempt: attempt, window: w, rows: w.Rows, bytes: w.Bytes,
-		timer: dataflow.MaxTime, told: dataflow.MaxTime, time: dataflow.MinTime, timed: dataflow.MinTime,
+		timer: dataflow.MaxTime, announcedTimer: dataflow.MaxTime,
+		time: dataflow.MinTime, announcedTime: dataflow.MinTime,
 	}
 }
 
@@ -294,12 +295,12 @@ func (r *Receiver) Pop(free spi.Batch) {
 // elsewhere: they count as consumed.
 func (r *Receiver) Lighten(rest Item) {
 	it := &r.queue[len(r.queue)-1]
-	gone := int64(it.Batch.Len())
+	removed := int64(it.Batch.Len())
 	if rest.Kind == Rows {
-		gone -= int64(rest.Batch.Len())
+		removed -= int64(rest.Batch.Len())
 	}
-	r.rows -= gone
-	r.queued -= gone
+	r.rows -= removed
+	r.queued -= removed
 	r.bytes -= it.Bytes - rest.Bytes
 	*it = rest
 }
@@ -336,13 +337,13 @@ func (r *Receiver) Due(watermark int64) (c Credit, ok bool) {
 	// A sender without room has spent all rows or all bytes; once those are consumed
 	// here, one of the two is a whole window, so it is never left waiting.
 	enough := rows >= max(1, r.window.Rows/2) || bytes >= max(1, r.window.Bytes/2)
-	timer := r.timer < r.told || r.timer > r.told && watermark >= r.told
-	if !enough && !timer && r.time <= r.timed || r.ended && r.Len() == 0 {
+	timerChanged := r.timer < r.announcedTimer || r.timer > r.announcedTimer && watermark >= r.announcedTimer
+	if !enough && !timerChanged && r.time <= r.announcedTime || r.ended && r.Len() == 0 {
 		return Credit{}, false
 	}
 	c = Credit{Timer: r.timer, Time: r.time, Timed: r.time != dataflow.MinTime, Rows: max(0, rows), Bytes: max(0, bytes), Free: r.free}
 	r.rows += c.Rows
 	r.bytes += c.Bytes
-	r.told, r.timed, r.free = r.timer, r.time, nil
+	r.announcedTimer, r.announcedTime, r.free = r.timer, r.time, nil
 	return c, true
 }

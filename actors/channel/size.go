@@ -17,8 +17,8 @@ type Sizer struct {
 	size    uintptr
 }
 
-// flat is what a value behind a pointer is taken for.
-const flat = 64
+// indirectBytes is what a value behind a pointer is taken for.
+const indirectBytes = 64
 
 // NewSizer compiles the sizer of a row type.
 func NewSizer(t reflect.Type) *Sizer {
@@ -35,10 +35,10 @@ func (s *Sizer) walk(t reflect.Type, at uintptr) {
 		if t.Elem().Kind() == reflect.Uint8 {
 			s.slices = append(s.slices, at)
 		} else {
-			s.fixed += flat
+			s.fixed += indirectBytes
 		}
 	case reflect.Pointer, reflect.Map, reflect.Interface:
-		s.fixed += flat
+		s.fixed += indirectBytes
 	case reflect.Struct:
 		for i := range t.NumField() {
 			f := t.Field(i)
