@@ -95,12 +95,12 @@ func appendFrame(dst []byte, f Frame) []byte {
 	dst = append(dst, make([]byte, headerBytes)...)
 	dst = append(dst, f.Payload...)
 	dst = append(dst, make([]byte, crcBytes)...)
-	f.seal(dst[start:])
+	f.writeEnvelope(dst[start:])
 	return dst
 }
 
-// seal writes the header and the checksum of a frame around its payload, which is there.
-func (f Frame) seal(b []byte) {
+// writeEnvelope writes the header and the checksum of a frame around its payload, which is there.
+func (f Frame) writeEnvelope(b []byte) {
 	binary.LittleEndian.PutUint32(b, uint32(len(b)))
 	b[4], b[5] = byte(f.Type), 0
 	if f.More {
@@ -209,14 +209,14 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 	default:
 		panic(fmt.Sprintf("frame: item of %s", it.Kind))
 	}
-	return frames(p, start, Frame{Type: Type(it.Kind), Channel: ch, Attempt: it.Attempt, Seq: it.Seq}), nil
+	return splitIntoFrames(p, start, Frame{Type: Type(it.Kind), Channel: ch, Attempt: it.Attempt, Seq: it.Seq}), nil
 }
 
 // finalClock is the flag of a barrier for dataflow.Clock.Final.
 const finalClock = 8
 
-// frames makes frames of dst[start:], which is room for a header and then the payload of them all.
-func frames(dst []byte, start int, f Frame) []byte {
+// splitIntoFrames makes frames of dst[start:], which is room for a header and then the payload of them all.
+func splitIntoFrames(dst []byte, start int, f Frame) []byte {
 	size := len(dst) - start - headerBytes
 	last := max(0, size-1) / maxChunk
 	dst = append(dst, make([]byte, last*Overhead+crcBytes)...)
@@ -228,7 +228,7 @@ func frames(dst []byte, start int, f Frame) []byte {
 			copy(b[headerBytes:], all[from:from+n])
 		}
 		f.Part, f.More = uint32(part), part < last
-		f.seal(b)
+		f.writeEnvelope(b)
 	}
 	return dst
 }
@@ -329,7 +329,7 @@ func (a *Assembler) Add(f Frame) (it channel.Item, ok bool, err error) {
 		a.kind, a.attempt, a.seq, a.part = f.Type, f.Attempt, f.Seq, f.Part+1
 		return channel.Item{}, false, nil
 	}
-	it, err = a.item(f, payload)
+	it, err = a.decodeItem(f, payload)
 	if cap(a.pending) > 4*MaxFrame {
 		a.pending = nil // one large row does not hold its memory for ever
 	}
@@ -337,7 +337,7 @@ func (a *Assembler) Add(f Frame) (it channel.Item, ok bool, err error) {
 	return it, err == nil, err
 }
 
-func (a *Assembler) item(f Frame, p []byte) (channel.Item, error) {
+func (a *Assembler) decodeItem(f Frame, p []byte) (channel.Item, error) {
 	it := channel.Item{Kind: channel.Kind(f.Type), Seq: f.Seq, Attempt: f.Attempt}
 	want := 0
 	switch it.Kind {
