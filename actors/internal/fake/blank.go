@@ -42,14 +42,14 @@ func (s *Blank) Check(dataflow.Connector, map[string]string) error { return nil 
 
 // Open returns the reader.
 func (s *Blank) Open(context.Context, spi.Env, []dataflow.SplitState, spi.SourceRunner) (spi.Reader, error) {
-	return &blank{s}, nil
+	return &blankReader{s}, nil
 }
 
-type blank struct{ s *Blank }
+type blankReader struct{ s *Blank }
 
-func (r *blank) Splits() ([]string, int) { return []string{"0"}, 1 }
+func (r *blankReader) Splits() ([]string, int) { return []string{"0"}, 1 }
 
-func (r *blank) Poll(b spi.Batch, max int, _ *[]spi.Rejected) (int, int, error) {
+func (r *blankReader) Poll(b spi.Batch, max int, _ *[]spi.Rejected) (int, int, error) {
 	n := int(min(int64(max), r.s.Rows-r.s.at))
 	if n > 0 {
 		rows := b.(*Batch[Row])
@@ -65,12 +65,12 @@ func (r *blank) Poll(b spi.Batch, max int, _ *[]spi.Rejected) (int, int, error) 
 	return 0, n, nil
 }
 
-func (r *blank) Ended() bool { return r.s.at >= r.s.Rows }
+func (r *blankReader) Ended() bool { return r.s.at >= r.s.Rows }
 
-func (r *blank) Snapshot() []dataflow.SplitState { return nil }
+func (r *blankReader) Snapshot() []dataflow.SplitState { return nil }
 
-func (r *blank) Completed(dataflow.Epoch, []dataflow.SplitState) {}
+func (r *blankReader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
 
-func (r *blank) Lag() int64 { return -1 }
+func (r *blankReader) Lag() int64 { return -1 }
 
-func (r *blank) Close() error { return nil }
+func (r *blankReader) Close() error { return nil }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
@@ -17,10 +16,10 @@ type Each struct {
 	// Suspend makes it stop within what one call of F emits when room is gone.
 	Suspend bool
 
-	rest  *Batch[Row] // emitted by F for the row in hand and not sent; nil: none is
-	doing Row         // that row
-	h     spi.Host
-	out   *Batch[Row]
+	unsent  *Batch[Row] // emitted by F for the row in hand and not sent; nil: none is
+	current Row         // that row
+	h       spi.Host
+	out     *Batch[Row]
 }
 
 var _ spi.Runner = (*Each)(nil)
@@ -37,26 +36,26 @@ func (e *Each) NewBatch(p, capacity int) spi.Batch { return NewBatch[Row](capaci
 // Step stops when room is gone; one call of F may overshoot.
 func (e *Each) Step(p int, in spi.Batch, from int) (int, error) {
 	b := in.(*Batch[Row])
-	if err := late(e.h, b, from); err != nil {
+	if err := checkNotLate(e.h, b, from); err != nil {
 		return 0, err
 	}
 	room := e.h.Room(0)
 	i := from
 	for e.Suspend && i < len(b.Values) && e.out.Len() < room {
-		if e.rest == nil {
-			e.rest, e.doing = NewBatch[Row](8), b.Values[i]
-			e.F(b.Values[i], b.head.Times[i], func(r Row, t int64) { e.rest.Push(r, t) })
-		} else if e.doing != b.Values[i] {
-			return 0, fmt.Errorf("fake: row %v came while %v was half done", b.Values[i], e.doing)
+		if e.unsent == nil {
+			e.unsent, e.current = NewBatch[Row](8), b.Values[i]
+			e.F(b.Values[i], b.head.Times[i], func(r Row, t int64) { e.unsent.Push(r, t) })
+		} else if e.current != b.Values[i] {
+			return 0, fmt.Errorf("fake: row %v came while %v was half done", b.Values[i], e.current)
 		}
-		n := min(room-e.out.Len(), e.rest.Len())
-		e.out.Append(e.rest, 0, n)
+		n := min(room-e.out.Len(), e.unsent.Len())
+		e.out.Append(e.unsent, 0, n)
 		rest := NewBatch[Row](8)
-		if n < e.rest.Len() {
-			rest.Append(e.rest, n, e.rest.Len())
-			e.rest = rest
+		if n < e.unsent.Len() {
+			rest.Append(e.unsent, n, e.unsent.Len())
+			e.unsent = rest
 		} else {
-			e.rest, i = nil, i+1
+			e.unsent, i = nil, i+1
 		}
 	}
 	for ; !e.Suspend && i < len(b.Values) && e.out.Len() < room; i++ {
@@ -68,8 +67,8 @@ func (e *Each) Step(p int, in spi.Batch, from int) (int, error) {
 	return i - from, nil
 }
 
-// late refuses rows behind the watermark: no source here makes any.
-func late(h spi.Host, b *Batch[Row], from int) error {
+// checkNotLate refuses rows behind the watermark: no source here makes any.
+func checkNotLate(h spi.Host, b *Batch[Row], from int) error {
 	wm := h.Watermark()
 	for _, t := range b.head.Times[from:] {
 		if t <= wm {
@@ -106,13 +105,13 @@ func (e *Each) Evict(n int64) int64 { return 0 }
 type Counter struct {
 	Every int64
 
-	h      spi.Host
-	out    *Batch[Row]
-	keys   map[uint64]*count
-	queue  []uint64 // keys with a timer, sorted by (at, key)
-	frozen *frozen
-	group  func(key uint64) int
-	passed int64
+	h           spi.Host
+	out         *Batch[Row]
+	keys        map[uint64]*count
+	queue       []uint64 // keys with a timer, sorted by (at, key)
+	frozen      *frozen
+	group       func(key uint64) int
+	overtakenTo int64
 }
 
 type count struct {
@@ -168,7 +167,7 @@ func (c *Counter) enqueue(key uint64, at int64) {
 // Step counts.
 func (c *Counter) Step(p int, in spi.Batch, from int) (int, error) {
 	b := in.(*Batch[Row])
-	if err := late(c.h, b, from); err != nil {
+	if err := checkNotLate(c.h, b, from); err != nil {
 		return 0, err
 	}
 	room := c.h.Room(0)
@@ -176,7 +175,7 @@ func (c *Counter) Step(p int, in spi.Batch, from int) (int, error) {
 	for ; i < len(b.Values) && c.out.Len() < room; i++ {
 		r, t := b.Values[i], b.head.Times[i]
 		e := c.touch(r.Key)
-		if e.at > 0 && e.at <= c.passed {
+		if e.at > 0 && e.at <= c.overtakenTo {
 			c.queue = slices.DeleteFunc(c.queue, func(k uint64) bool { return k == r.Key })
 			c.fire(r.Key, e)
 			if c.out.Len() >= room {
@@ -188,7 +187,7 @@ func (c *Counter) Step(p int, in spi.Batch, from int) (int, error) {
 		case c.Every == 0:
 			c.out.Push(Row{r.Key, e.n}, t)
 		case e.at == 0:
-			e.at = (max(t, c.passed, c.h.Watermark())/c.Every + 1) * c.Every
+			e.at = (max(t, c.overtakenTo, c.h.Watermark())/c.Every + 1) * c.Every
 			c.enqueue(r.Key, e.at)
 		}
 	}
@@ -227,7 +226,7 @@ func (c *Counter) fire(key uint64, e *count) {
 
 // Overtake lets rows come before what is due has fired: Step fires that of their keys.
 func (c *Counter) Overtake(wm int64) bool {
-	c.passed = max(c.passed, wm)
+	c.overtakenTo = max(c.overtakenTo, wm)
 	return true
 }
 
@@ -316,6 +315,3 @@ func (c *Counter) Memory() (total, dirty int64) {
 
 // Evict frees nothing: the counter must hold all keys.
 func (c *Counter) Evict(n int64) int64 { return 0 }
-
-// Far is a time later than all.
-const Far = math.MaxInt64 / 2

@@ -77,7 +77,7 @@ func (r *reader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (int, int, erro
 		if r.g.Rows >= 0 {
 			n = min(n, int(r.g.Rows-r.at[k]))
 		}
-		n = min(n, r.there(k), 512)
+		n = min(n, r.available(k), 512)
 		if n > 0 && r.g.Limit != nil {
 			n = min(n, r.g.Limit(r.splits[k]))
 		}
@@ -93,8 +93,8 @@ func (r *reader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (int, int, erro
 	return 0, 0, nil
 }
 
-// there is how many rows of split k from its position on exist.
-func (r *reader) there(k int) int {
+// available is how many rows of split k from its position on exist.
+func (r *reader) available(k int) int {
 	if r.g.Until == 0 {
 		return math.MaxInt
 	}
@@ -111,7 +111,7 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 		switch {
 		case r.g.Rows >= 0 && r.at[k] == r.g.Rows:
 			to = append(to, spi.Over)
-		case r.there(k) == 0:
+		case r.available(k) == 0:
 			to = append(to, spi.Dry)
 		default:
 			to = append(to, spi.Waiting)
