@@ -10,17 +10,29 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// asyncState is what an operator whose rows wait for calls has beside the others.
+// This file supports operators that call external systems asynchronously (spi.Waiter), like Flink's
+// AsyncWaitOperator. A call runs on another goroutine. Its callback runs on the subtask's own turn, after which the
+// operator emits the results. The file also connects the other optional interfaces of an opened operator, and handles
+// user calls that are paused for lack of output room.
+//
+// Invariants:
+//   - The watermark is held back while rows wait for their calls, so that their results do not become late.
+//   - A barrier does not wait for calls. Their rows are stored in the checkpoint, and resumed after a restore. If the
+//     restored operator cannot take them, the restore fails instead of dropping them.
+//   - State is not snapshotted while a user call is paused.
+
+// asyncState is an operator's state for asynchronous and paused calls.
 type asyncState struct {
-	waiter     spi.Waiter    // nil for the others
+	waiter     spi.Waiter    // the runner, if it implements this; else nil
 	pauser     spi.Pauser    // likewise
 	overtaker  spi.Overtaker // likewise
-	hasResults bool          // calls came back since Returned was done
-	calls      int           // that have not come back
-	forwarded  int64         // watermark that the consumers know
+	hasResults bool          // calls have returned, and not all their results are emitted
+	calls      int           // in flight
+	forwarded  int64         // the last watermark that was passed to the consumers
 }
 
-// finishOpen gives an opened operator the rows that waited in a former one.
+// finishOpen is called after the runner is opened. It looks up the runner's optional interfaces, and gives it the
+// restored rows whose calls were in flight.
 func (o *op) finishOpen() error {
 	o.waiter, _ = o.cfg.Runner.(spi.Waiter)
 	o.pauser, _ = o.cfg.Runner.(spi.Pauser)
@@ -34,7 +46,8 @@ func (o *op) finishOpen() error {
 	if r, ok := o.cfg.Runner.(spi.Deferrer); ok {
 		o.m.deferral = deferral{head: o, runner: r}
 	}
-	if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() { // it emits its restored state before it takes rows
+	// An operator that already holds results emits them before it takes rows.
+	if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() {
 		o.m.releasing, o.m.changed = o, true
 	}
 	if len(o.cfg.Loose) == 0 {
@@ -46,13 +59,13 @@ func (o *op) finishOpen() error {
 	return o.waiter.Resume(o.cfg.Loose)
 }
 
-// Go starts a call in the background; Machine.Returned files that it came back.
+// Go implements spi.Host. It starts a call in the background, whose callback Machine.Returned runs.
 func (h host) Go(call func(ctx context.Context), back func()) {
 	h.o.calls++
 	h.o.m.fx.Call(h.o.i, call, back)
 }
 
-// Returned answers Effects.Call.
+// Returned runs the callback of an Effects.Call that has returned. The results are emitted in the next turn.
 func (m *Machine) Returned(op int, back func()) {
 	o := m.ops[op]
 	was := m.enter(op)
@@ -63,8 +76,8 @@ func (m *Machine) Returned(op int, back func()) {
 	o.hasResults, m.hasAsyncResults = true, true
 }
 
-// emitAsyncResults lets operators send what came back, the last first. Rows that wait
-// inside the chain may wait for just that, so it comes first, or in turns with other work.
+// emitAsyncResults lets operators emit the results of their calls, starting downstream, and reports whether any made
+// progress. It runs even while rows are queued in the chain, because those may wait for the capacity that it frees.
 func (m *Machine) emitAsyncResults() (moved bool) {
 	if !m.hasAsyncResults {
 		return false
@@ -90,8 +103,7 @@ func (m *Machine) emitAsyncResults() (moved bool) {
 	return moved
 }
 
-// forwardWatermark lets the consumers know the watermark that has passed the operator: no row
-// that waits in it may be overtaken.
+// forwardWatermark passes the operator's watermark to its consumers, but only as far as watermarkHold allows.
 func (o *op) forwardWatermark() {
 	wm := min(o.reached, o.watermarkHold())
 	if wm <= o.forwarded {
@@ -105,6 +117,8 @@ func (o *op) forwardWatermark() {
 	}
 }
 
+// watermarkHold returns the highest watermark that overtakes no row in flight, or dataflow.MaxTime if there is no
+// such row.
 func (o *op) watermarkHold() int64 {
 	if o.waiter == nil {
 		return dataflow.MaxTime
@@ -112,8 +126,7 @@ func (o *op) watermarkHold() int64 {
 	return o.waiter.Holds()
 }
 
-// capacity returns how many rows the operator takes without holding up what is behind
-// them.
+// capacity returns how many rows the operator can accept now.
 func (o *op) capacity() int {
 	if o.paused() {
 		return 0
@@ -124,7 +137,7 @@ func (o *op) capacity() int {
 	return o.waiter.Room()
 }
 
-// inFlightRows returns the rows that wait in the operator, for a part.
+// inFlightRows returns the encoded rows that wait in the operator, for a checkpoint.
 func (o *op) inFlightRows() [][]byte {
 	if o.waiter == nil {
 		return nil
@@ -136,13 +149,13 @@ func (o *op) inFlightRows() [][]byte {
 	return rows
 }
 
-// paused reports whether the operator is within a user call that waits for room.
+// paused reports whether the operator is in the middle of a user call that waits for output room.
 func (o *op) paused() bool { return o.pauser != nil && o.pauser.Paused() }
 
-// paused reports whether some operator is: its state cannot be frozen.
+// paused reports whether any operator is paused.
 func (m *Machine) paused() bool { return slices.ContainsFunc(m.ops, (*op).paused) }
 
-// GiveUp ends what is paused and releases memory and files. The machine is not used any more.
+// GiveUp aborts paused calls and releases memory and temporary files. The Machine must not be used afterwards.
 func (m *Machine) GiveUp() {
 	for _, o := range m.ops {
 		o.memory.release()

@@ -6,22 +6,27 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// However few rows are in flight, an asynchronous operator can hold them up for long: its calls may all be slow,
-// the first of its ordered calls may be answered last, or a restore may have given it more rows than its capacity.
-// When a checkpoint has waited for a while, such an operator therefore queues the rows ahead of the barrier, and
-// the checkpoint stores them with the rows whose calls are in flight.
+// This file lets a checkpoint barrier get past an asynchronous operator that is at its capacity.
+//
+// However few rows are in flight, such an operator can hold them up for long: its calls may all be slow, the first of
+// its ordered calls may be answered last, or a restore may have given it more rows than its capacity. The barrier
+// would wait behind those rows. When a checkpoint has waited for overflowAfter, the operator therefore accepts the
+// rows in front of the barrier into a bounded overflow queue. The checkpoint stores them together with the rows whose
+// calls are in flight, so none is lost.
+//
+// Invariant: the queue accepts rows only while a barrier is expected.
 
-// overflowAfter is that while, in nanoseconds. It keeps frequent checkpoints from filling the queue.
+// overflowAfter is in nanoseconds. The delay keeps frequent checkpoints from filling the queue.
 const overflowAfter = 500_000_000
 
-// overflowState is what a machine knows of that.
+// overflowState controls the overflow queues of a chain.
 type overflowState struct {
 	overflowers    []spi.Overflower
 	expectsBarrier bool  // a barrier is on its way to this subtask, or waits in it
 	overflowAt     int64 // when the queues open for it, by Config.Monotonic
 }
 
-// updateOverflow opens or closes the queues, and returns the processing time at which it is to be called again.
+// updateOverflow opens or closes the queues. It returns the processing time of its next call, or math.MaxInt64.
 func (m *Machine) updateOverflow() (wakeAt int64) {
 	if !m.bounded || len(m.overflowers) == 0 {
 		return math.MaxInt64

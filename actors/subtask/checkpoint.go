@@ -13,73 +13,95 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// epochState is what a machine knows of checkpoints.
+// This file takes a subtask's share of a checkpoint, like Flink's SubtaskCheckpointCoordinator. An epoch is the id of
+// a checkpoint, and the share is called a part. A commit handle describes output that a sink has prepared for the
+// two-phase commit.
+//
+//	Trigger, or the barrier has arrived on all inputs: the epoch is due
+//	takeSnapshot       records source positions, freezes state, lets sinks prepare, forwards the barrier
+//	Written, Prepared  the state file and the sinks are done, in the background, while rows flow again
+//	ack                the part goes to the job manager
+//	Complete           all parts are in a manifest, so sinks may commit
+//	Finished           all sinks have committed
+//
+// An epoch can be aborted or declined at any step before Complete. The job then keeps running.
+//
+// Invariants:
+//   - A snapshot is taken only while no row is queued in the chain, so it holds exactly the effect of the rows before
+//     the barrier.
+//   - At most one snapshot is pending. A barrier that finds the snapshot of an earlier epoch pending is declined.
+//   - An acknowledgement lists every file of the store, and every commit handle that no complete epoch is known to
+//     contain. The state and output of an aborted epoch thus become part of the next one, and nothing is lost.
+//   - An acknowledgement never repeats a handle of a complete epoch, which would commit that output twice.
+
+// epochState is the checkpoint state of a Machine.
 type epochState struct {
-	lastSnapshot   dataflow.Epoch // newest epoch that was cut or declined here, or had files before
-	dueEpoch       dataflow.Epoch // aligned; to be cut as soon as no row waits in the chain
-	triggeredEpoch dataflow.Epoch // ordered, to be cut if the inputs end before its barrier comes
-	completed      dataflow.Epoch // newest known to be complete
-	committed      dataflow.Epoch // newest known to be finished
+	lastSnapshot   dataflow.Epoch // newest epoch that was snapshotted or declined, or Config.LastEpoch
+	dueEpoch       dataflow.Epoch // aligned, and snapshotted as soon as the chain is drained; 0: none
+	triggeredEpoch dataflow.Epoch // triggered; becomes due if the inputs end before its barrier arrives
+	completed      dataflow.Epoch // newest epoch known to be complete
+	committed      dataflow.Epoch // newest epoch that all sinks are known to have committed
 
 	flushEpoch dataflow.Epoch // the newest epoch that asks sinks to flush
 	flush      spi.Flush
 	microBatch microBatch
 
-	pending       *snapshot
-	handles       []pendingHandle
-	positions     map[dataflow.Epoch][]dataflow.SplitState // positions of cuts that may complete
-	droppedEpochs map[dataflow.Epoch]bool                  // epochs whose files are lost to a negative control
+	pending       *snapshot                                // being written or prepared; nil: none
+	handles       []pendingHandle                          // to include in the next ack
+	positions     map[dataflow.Epoch][]dataflow.SplitState // source positions of epochs that may still complete
+	droppedEpochs map[dataflow.Epoch]bool                  // only in tests; see dropIfAckChainOff
 
-	seqEpoch dataflow.Epoch // of the newest file
-	seq      int            // of the next file of seqEpoch
+	seqEpoch dataflow.Epoch // epoch of the newest state file
+	seq      int            // number of the next file within seqEpoch
 
-	endEpoch dataflow.Epoch // first cut that contains the end
-	endBegun bool           // some operator's End was called: no cut until all are done
+	endEpoch dataflow.Epoch // first epoch whose snapshot contains the end of input
+	endBegun bool           // some operator's End was called, so snapshots wait until all have ended
 }
 
-// pendingHandle is a commit handle that no complete epoch is known to contain.
+// A pendingHandle is a commit handle that no complete epoch is known to contain.
 type pendingHandle struct {
 	dataflow.CommitHandle
 	acked dataflow.Epoch // first ack that carried it; 0: none yet
 }
 
-// snapshot is an open freeze: of an epoch, or to free memory.
+// A snapshot is frozen state that is being written, for a checkpoint or for a spill.
 type snapshot struct {
 	epoch           dataflow.Epoch
-	spill           bool
+	spill           bool // it only frees memory, and is not acknowledged
 	part            dataflow.Part
-	source          spi.Progress
-	idleAt          int64
-	ops             []int // operators with frozen rows
+	source          spi.Progress // of the source, at the barrier
+	idleAt          int64        // Machine.idleAt at the barrier
+	ops             []int        // the index of the operator of each element of frozen
 	frozen          []spi.Frozen
-	writing         bool
-	syncNanos       int64 // ns that the subtask was kept from its rows
-	pendingPrepares int   // answers outstanding
-	aborted         bool  // aborted or declined: no ack
-	reported        bool  // part has its files, and the next attempt knows them
+	writing         bool  // Effects.Write has not responded yet
+	syncNanos       int64 // time for which it kept the subtask from processing rows
+	pendingPrepares int   // sinks that have not responded yet
+	aborted         bool  // the epoch was aborted or declined, so no ack is sent
+	reported        bool  // it was reported as a handover's final snapshot, which fixed part.Files
 }
 
-// writerState is what a machine keeps of a sink.
+// writerState is the checkpoint state of one sink.
 type writerState struct {
 	state        []byte // Prepared.Writer of the last successful Prepare
-	preparedLast bool   // Prepare(last) succeeded: nothing follows
+	preparedLast bool   // its last rows are prepared, so it is not asked again
 
-	failedPrepares int // Prepares that failed since one succeeded
+	failedPrepares int // in a row
 }
 
-// prepareTries is how many epochs in a row a sink may refuse before the attempt
-// fails: a writer says in Write that it is broken, but no row may come any more.
+// prepareTries is how many epochs in a row a sink may fail to prepare before the attempt fails. A broken writer
+// normally reports its error in Write, but no further row may arrive to cause that call.
 const prepareTries = 3
 
-// Trigger orders a barrier. A source, and a subtask whose inputs have ended, cut
-// at once; another waits for its inputs and cuts without them only if they end.
-// Complete of the newest complete epoch must have been called before: an ack that
-// carries again what an earlier manifest holds would have it committed twice.
+// Trigger starts the checkpoint of epoch e. A source, or a subtask whose inputs have ended, snapshots as soon as it
+// can. Any other subtask waits for the barrier, or for its inputs to end.
+//
+// The caller must first have called Complete for the newest complete epoch. Otherwise the ack would repeat handles of
+// that epoch, and they would be committed twice.
 func (m *Machine) Trigger(e dataflow.Epoch) {
 	if e <= m.lastSnapshot {
 		return
 	}
-	m.unproven.Since = 0
+	m.unproven.Since = 0 // a trigger proves that the cluster still owns the pipeline; see probe.go
 	m.failIfHandedOver()
 	if m.src != nil || m.phase != running || m.align.Live() == 0 {
 		m.dueEpoch = max(m.dueEpoch, e)
@@ -88,7 +110,8 @@ func (m *Machine) Trigger(e dataflow.Epoch) {
 	m.triggeredEpoch = max(m.triggeredEpoch, e)
 }
 
-// Flush notes what an epoch asks of sinks that buffer rows. It must come before the epoch is cut.
+// Flush records what an epoch asks of sinks that buffer rows across checkpoints. It must be called before the
+// snapshot of that epoch.
 func (m *Machine) Flush(e dataflow.Epoch, flush spi.Flush) {
 	if flush != spi.FlushNone && e >= m.flushEpoch {
 		m.flushEpoch, m.flush = e, flush
@@ -102,10 +125,10 @@ func (m *Machine) flushOf(e dataflow.Epoch) spi.Flush {
 	return m.flush
 }
 
-// Abort gives an epoch up, at any moment. What was made for it rides in the next
-// part.
+// Abort cancels an epoch, at any step. The files and handles that were made for it go into the next part.
 func (m *Machine) Abort(e dataflow.Epoch) {
 	m.align.Abort(e)
+	// The handover is cancelled. This attempt can continue only if it still has its operator.
 	if m.moveEpoch == e {
 		m.failIfHandedOver()
 	}
@@ -119,15 +142,15 @@ func (m *Machine) Abort(e dataflow.Epoch) {
 		m.triggeredEpoch = 0
 	}
 	if m.pending != nil && !m.pending.spill && m.pending.epoch == e {
-		m.pending.aborted = true
+		m.pending.aborted = true // it stays pending until its background work has returned
 	} else if e <= m.lastSnapshot && e > m.completed {
 		m.dropIfAckChainOff(e)
 	}
 	delete(m.positions, e)
 }
 
-// Complete tells that the manifest of e is in force: what its ack carried need not
-// be carried again.
+// Complete records that the checkpoint of e is complete. The handles that its ack carried are in its manifest, so
+// later acks omit them.
 func (m *Machine) Complete(e dataflow.Epoch) {
 	if e <= m.completed {
 		return
@@ -154,7 +177,7 @@ func (m *Machine) Complete(e dataflow.Epoch) {
 	maps.DeleteFunc(m.positions, func(k dataflow.Epoch, _ []dataflow.SplitState) bool { return k <= e })
 }
 
-// Finished tells that every sink has committed e.
+// Finished records that every sink of the job has committed epoch e.
 func (m *Machine) Finished(e dataflow.Epoch) {
 	m.committed = max(m.committed, e)
 	for _, o := range m.ops {
@@ -171,11 +194,12 @@ func (m *Machine) Finished(e dataflow.Epoch) {
 	}
 }
 
-// receiveBarrier takes the barrier that is next on input i.
+// receiveBarrier consumes the barrier at the front of input i.
 func (m *Machine) receiveBarrier(i int) {
 	it := *m.ins[i].recv.Head()
 	m.ins[i].pop(nil)
 	e := it.Epoch
+	// A barrier can overtake the job manager's messages, so it carries all that must be known before the snapshot.
 	m.Complete(it.Complete)
 	if it.Moves {
 		m.Move(e)
@@ -197,7 +221,7 @@ func (m *Machine) decline(e dataflow.Epoch, why error) {
 	m.fx.Declined(e, why)
 }
 
-// takeSnapshot cuts the epoch that is due: no row waits in the chain.
+// takeSnapshot is the synchronous phase of the checkpoint that is due. No row may be queued in the chain.
 func (m *Machine) takeSnapshot() {
 	e := m.dueEpoch
 	m.dueEpoch = 0
@@ -231,12 +255,16 @@ func (m *Machine) takeSnapshot() {
 	behind := m.endBatch(e)
 	for _, o := range m.ops {
 		st := snap.part.Operators[o.cfg.Name]
+		// This is lower than o.reached while asynchronous calls hold the watermark back.
 		st.Watermark = o.forwarded
 		st.Loose, st.Rate = o.inFlightRows(), o.sinkRate()
-		m.changed = m.changed || len(st.Loose) > 0 // their calls may end without a row
+		// The calls of these rows may return without output. The next part would still differ, so it is not skipped.
+		m.changed = m.changed || len(st.Loose) > 0
 		st.Unmatched = o.cfg.Unmatched + o.unmatched
 		if o.cfg.Runner != nil && o.finiteTarget > o.reached {
-			st.Target = o.finiteTarget // the end of time comes again with the end of the inputs
+			// The barrier is passing between two timers, and the rest must fire after a restore. dataflow.MaxTime is
+			// not recorded, because the inputs send it again when they end.
+			st.Target = o.finiteTarget
 		}
 		if o.cfg.Runner != nil {
 			st.Extra = o.cfg.Runner.Extra()
@@ -258,10 +286,10 @@ func (m *Machine) takeSnapshot() {
 	m.writeState(snap)
 	m.handOverOperator(snap)
 	snap.syncNanos += m.cfg.Monotonic() - begin
-	m.finishSnapshot()
+	m.finishSnapshot() // acknowledges at once if there is no background work
 }
 
-// freezeState fixes the rows of all runners.
+// freezeState freezes the changed state of all runners, without copying it. It reports whether that succeeded.
 func (m *Machine) freezeState(snap *snapshot) bool {
 	for _, o := range m.ops {
 		if o.cfg.Runner == nil {
@@ -282,7 +310,7 @@ func (m *Machine) freezeState(snap *snapshot) bool {
 	return true
 }
 
-// prepareSinks asks the sinks.
+// prepareSinks starts the first phase of the two-phase commit in each sink. Prepared receives the responses.
 func (m *Machine) prepareSinks(snap *snapshot) {
 	for i, o := range m.ops {
 		if o.cfg.Writer == nil || o.writer.preparedLast {
@@ -299,7 +327,7 @@ func (m *Machine) prepareSinks(snap *snapshot) {
 	}
 }
 
-// writeState starts writing what is frozen.
+// writeState starts to write the frozen state to one file.
 func (m *Machine) writeState(snap *snapshot) {
 	if len(snap.frozen) == 0 {
 		return
@@ -308,6 +336,7 @@ func (m *Machine) writeState(snap *snapshot) {
 		m.fail(snap.ops[0], errNoStore)
 		return
 	}
+	// Spills and the checkpoint that follows them can share an epoch, so the files of an epoch are numbered.
 	if snap.epoch != m.seqEpoch {
 		m.seqEpoch, m.seq = snap.epoch, 0
 	}
@@ -316,7 +345,7 @@ func (m *Machine) writeState(snap *snapshot) {
 	m.seq++
 }
 
-// Written answers Effects.Write.
+// Written receives the result of Effects.Write.
 func (m *Machine) Written(err error) {
 	snap := m.pending
 	if snap == nil || !snap.writing || m.err != nil {
@@ -332,6 +361,7 @@ func (m *Machine) Written(err error) {
 	snap.frozen = nil
 	snap.syncNanos += m.cfg.Monotonic() - begin
 	if err != nil {
+		// A checkpoint can be declined, but without the spill the subtask cannot stay within its memory.
 		if snap.spill {
 			m.fail(-1, fmt.Errorf("state that had to leave memory cannot be written: %w", err))
 			return
@@ -341,7 +371,7 @@ func (m *Machine) Written(err error) {
 	m.finishSnapshot()
 }
 
-// Prepared answers Effects.Prepared: what the sink at op prepared for e.
+// Prepared receives what the sink with index op has prepared for epoch e.
 func (m *Machine) Prepared(op int, e dataflow.Epoch, p spi.Prepared, err error) {
 	snap := m.pending
 	if snap == nil || snap.epoch != e || snap.pendingPrepares == 0 || m.err != nil {
@@ -356,13 +386,14 @@ func (m *Machine) Prepared(op int, e dataflow.Epoch, p spi.Prepared, err error) 
 		}
 		o.writer.failedPrepares++
 		if o.writer.failedPrepares >= prepareTries {
-			// A writer that lost rows it was given can only refuse: restore.
+			// A writer that has lost rows can never prepare again. Only a restore brings those rows back.
 			m.fail(op, fmt.Errorf("it could not prepare %d epochs in a row: %w", o.writer.failedPrepares, err))
 			return
 		}
 		m.declineSnapshot(snap, fmt.Errorf("operator %q: prepare: %w", o.cfg.Name, err))
 	} else {
 		o.writer.failedPrepares = 0
+		// The handles are kept even if the epoch was aborted, because the writer will not prepare these rows again.
 		for k, h := range p.Handles {
 			m.handles = append(m.handles, pendingHandle{CommitHandle: dataflow.CommitHandle{
 				Sink: o.cfg.Name, Subtask: m.cfg.Subtask.Index, Epoch: e, Seq: k, Data: h,
@@ -381,8 +412,8 @@ func (m *Machine) declineSnapshot(snap *snapshot, err error) {
 	}
 }
 
-// finishSnapshot ends the open cut when nothing of it is outstanding, with an ack if it is
-// of an epoch that is still wanted.
+// finishSnapshot ends the pending snapshot once all its background work has returned. It acknowledges the epoch,
+// unless that was aborted or the snapshot is a spill.
 func (m *Machine) finishSnapshot() {
 	m.reportFinalSnapshot()
 	snap := m.pending
@@ -401,8 +432,7 @@ func (m *Machine) finishSnapshot() {
 	m.ack(snap)
 }
 
-// ack hands over the part: every file the store reads and every handle that no
-// complete epoch is known to contain.
+// ack completes the part and sends it to the job manager.
 func (m *Machine) ack(snap *snapshot) {
 	p := snap.part
 	p.HeldNanos = snap.syncNanos
@@ -413,6 +443,7 @@ func (m *Machine) ack(snap *snapshot) {
 			p.Operators[o.cfg.Name] = st
 		}
 	}
+	// A final snapshot keeps the files that were reported to the next attempt, even if the store has compacted since.
 	if m.cfg.Store != nil && !snap.reported {
 		p.Files = slices.Clone(m.cfg.Store.Files())
 	}
@@ -423,7 +454,7 @@ func (m *Machine) ack(snap *snapshot) {
 		}
 		p.Commits = append(p.Commits, h.CommitHandle)
 	}
-	if len(m.droppedEpochs) > 0 { // negative control
+	if len(m.droppedEpochs) > 0 {
 		p.Files = slices.DeleteFunc(p.Files, func(f dataflow.FileRef) bool { return m.droppedEpochs[f.Epoch] })
 		p.Commits = slices.DeleteFunc(p.Commits, func(h dataflow.CommitHandle) bool { return m.droppedEpochs[h.Epoch] })
 	}
@@ -441,8 +472,8 @@ func (m *Machine) ack(snap *snapshot) {
 	m.fx.Acked(snap.epoch, p, fresh)
 }
 
-// dropIfAckChainOff forgets what an epoch that came to nothing made, if a negative control
-// says so.
+// dropIfAckChainOff makes later acks omit the files and handles of an aborted epoch. It does so only in tests that
+// switch the safeguard off, to prove that they notice the lost data.
 func (m *Machine) dropIfAckChainOff(e dataflow.Epoch) {
 	if !failpoint.Off(failpoint.AckChain) {
 		return

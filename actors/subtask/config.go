@@ -12,49 +12,57 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Store is what a Machine reads state from; writing is an effect.
+// This file declares everything that a Machine, the state machine of one subtask, is given from outside: its
+// operators and channels (Config), read access to its state (Store), and the actions that it can request (Effects).
+// Topology.Restore fills in what follows from the plan and the checkpoint, and package actors adds the rest.
+//
+// The Machine starts no I/O of its own. Every effect returns at once, and a result comes back later as a call of a
+// method of the Machine. An epoch is the id of a checkpoint, and a part is one subtask's contribution to it.
+
+// A Store gives a Machine read access to its keyed state. Writes go through Effects.Write. The first five methods
+// serve those of spi.Host with the same names.
 type Store interface {
 	Load(probes []uint64, keys [][]byte, got func(i int, row []byte) error) error
 	Scan(from, to []byte) iter.Seq2[[]byte, []byte]
 	ScanErr() error
 	Empty(id dataflow.StateID, group int) bool
 	Settled() bool
+	// Files returns all files that the store reads, not only the new ones.
 	Files() []dataflow.FileRef
+	// Completed notifies the store that a checkpoint is complete.
 	Completed(epoch dataflow.Epoch)
 }
 
-// Effects is what a Machine asks of its driver. Methods record or hand over; they
-// never block and never call the Machine. Except Prepared, they are called within
-// a call of the Machine.
+// Effects are the actions that a Machine requests of the actor that runs it. The methods never block and never call
+// back into the Machine. All except Prepared are called from within a method of the Machine.
 type Effects interface {
-	// Send hands an item to an output channel, by index in Config.Outs order.
+	// Send sends an item on an output channel. Channels are numbered across all of Config.Outs, in order.
 	Send(out int, it channel.Item)
 	// Grant sends credit to the sender of an input channel.
 	Grant(in int, c channel.Credit)
-	// Write starts Store.WriteEpoch in the background; Machine.Written answers. One
-	// at a time.
+	// Write starts to write frozen state to the store in the background. Machine.Written receives the result. Only
+	// one write runs at a time.
 	Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen)
-	// Acked hands over the part of an epoch; fresh are its files without an object.
+	// Acked acknowledges an epoch with its part. fresh are the files of the part that are not uploaded yet.
 	Acked(epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef)
-	// Cut hands over, before Acked, what the epoch of Machine.Leave leaves to the next attempt:
-	// all but what sinks prepare. Files may have no object yet.
+	// Cut reports the final snapshot of a handover (see Machine.Leave), before Acked. The part lacks what the sinks
+	// prepare, and its files may not be uploaded yet.
 	Cut(epoch dataflow.Epoch, part dataflow.Part)
-	// Passed tells, before Cut, that the barrier of Machine.Move has passed a subtask with a store.
+	// Passed reports, before Cut, that the barrier of Machine.Move has passed a subtask with a store.
 	Passed(epoch dataflow.Epoch, p Passage)
-	// CaughtUp tells that no row waits any more for key groups that were awaited.
+	// CaughtUp reports that all rows that were diverted during a rescale have been processed.
 	CaughtUp()
-	// Declined refuses an epoch.
+	// Declined reports that this subtask cannot take part in an epoch.
 	Declined(epoch dataflow.Epoch, err error)
-	// Ended tells that nothing is left to do or, before that, that sinks wait for an epoch
-	// to make their last rows visible.
+	// Ended reports the end of input. If waits is true, sinks still need a checkpoint to commit their last rows, and
+	// Ended(false) follows after that commit.
 	Ended(waits bool)
-	// WakeAt asks for a turn at processing time us, at the latest. An earlier wish
-	// stands.
+	// WakeAt requests a turn no later than processing time us. An earlier request stays in force.
 	WakeAt(us int64)
-	// Prepared brings the answer of a sink to Machine.Prepared. Any goroutine.
+	// Prepared delivers the response of a sink to Machine.Prepared. It may be called from any goroutine.
 	Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err error)
-	// Call runs call in the background, with a context that ends with the attempt, and
-	// then hands back to Machine.Returned.
+	// Call runs call in the background, with a context that ends with the attempt. It then passes back to
+	// Machine.Returned.
 	Call(op int, call func(ctx context.Context), back func())
 	// Count adds to a counter of an operator.
 	Count(op int, metric string, n int64)
@@ -69,59 +77,58 @@ type Op struct {
 	Port        int // input port fed by the parent
 	Outs        int // number of output ports
 
-	// Exactly one of the three, but for a sink that comes by Machine.Attach; Source comes with Reader.
+	// Exactly one of these three is set, except for a sink that Machine.Attach supplies later.
 	Runner spi.Runner
 	Source spi.SourceRunner
 	Writer spi.Writer
 
-	Reader spi.Reader // nil if the subtask was restored finished
-	// Bad makes batches of spi.Rejected for port 1 of a source or sink; nil if nothing
+	Reader spi.Reader // of a source; nil if it had finished in the restored checkpoint
+	// Bad makes batches of spi.Rejected for port 1, the dead-letter output of a source or sink. It is nil if nothing
 	// is connected there.
 	Bad func(capacity int) spi.Batch
-	// Letters is where a sink's writer leaves the rows that it refused.
+	// Letters collects the rows that a sink's writer has rejected.
 	Letters *Letters
 	// Flusher is the writer of a sink that buffers rows across checkpoints, or nil.
 	Flusher spi.Flusher
 	Sink    SinkTraits
 
-	// Watchers are the sinks that get the spi.Progress of this source or sink.
+	// Watchers are the sinks that receive the spi.Progress of this source or sink with each checkpoint.
 	Watchers []dataflow.OperatorID
 	// PublishesWatermark says that this is a sink with spi.WatermarkHook.
 	PublishesWatermark bool
 	// CatchUp says that a source with Watchers has the spi.CatchUpHook.
 	CatchUp bool
 
-	// Memory counts what the runner holds; nil if nothing does.
+	// Memory counts the runner's memory against the limit of the job. It may be nil.
 	Memory *jobmem.Operator
 
 	// State answers Host.State; nil if the operator has none.
 	State func(name string) (id dataflow.StateID, key, value spi.Codec, err error)
 
 	// Restored state of the operator.
-	Watermark int64 // dataflow.MinTime on a fresh start
-	Target    int64 // what to reach before the first row, if it is more; 0: none
-	Extra     []byte
-	Loose     [][]byte              // rows that waited in former subtasks and are this one's now
-	Writers   map[int][]byte        // of a sink: states of all former writers by subtask
-	Marks     map[string]int64      // of a source: watermarks of all its splits, whoever reads them
-	Until     map[string]int64      // as in spi.Env
-	Unmatched int64                 // its share of the dataflow.OpState.Unmatched of its former subtasks
-	Rate      int64                 // of a sink: the lowest dataflow.OpState.Rate of its former subtasks; 0: none had one
+	Watermark int64                 // dataflow.MinTime on a fresh start
+	Target    int64                 // a higher watermark to reach before the first row; 0: none
+	Extra     []byte                // operator state that is not keyed; see spi.Runner.Extra
+	Loose     [][]byte              // its share of the rows whose asynchronous calls were in flight
+	Writers   map[int][]byte        // of a sink: the states of all previous writers, by subtask
+	Marks     map[string]int64      // of a source: the watermarks of all splits, of all subtasks
+	Until     map[string]int64      // of a source: the offsets at which it stops; see spi.Env
+	Unmatched int64                 // its share of the restored dataflow.OpState.Unmatched
+	Rate      int64                 // of a sink: the lowest restored dataflow.OpState.Rate; 0: none
 	Splits    []dataflow.SplitState // of a source: positions of all its splits; nil on a fresh start
 }
 
 // An In is one input channel.
 type In struct {
 	Channel dataflow.ChannelID
-	From    string       // who sends, for people
+	From    string       // names the sender in statistics
 	Port    int          // input port of the head
-	Ear     dataflow.Ear // sources that it hears of
-	Keyed   bool         // at a keyed head: each of its rows is of one key group
-	Keyer   spi.Keyer    // tells the keys of its rows; nil if they have none
+	Ear     dataflow.Ear // the set of source subtasks that are upstream of this channel
+	Keyed   bool         // if the head is keyed, each row belongs to one key group
+	Keyer   spi.Keyer    // prints the keys of its rows; nil if they have none
 }
 
-// An Out is one outgoing edge: channels to every subtask of another chain, or to
-// one.
+// An Out is one outgoing edge. It has a channel to every subtask of another chain, or to just one of them.
 type Out struct {
 	Edge     int // index into Plan.Edges, for statistics
 	Op       int // index in Config.Ops of the operator it leaves
@@ -132,7 +139,7 @@ type Out struct {
 	Channels []dataflow.ChannelID
 }
 
-// Config is what a Machine is made of. All of it is restored and opened.
+// Config describes one subtask. Its state is already restored, and its connectors are open.
 type Config struct {
 	Subtask   dataflow.SubtaskID
 	Attempt   dataflow.Attempt
@@ -143,15 +150,15 @@ type Config struct {
 	Outs      []Out
 	Store     Store // nil: the chain has no keyed state
 	Effects   Effects
-	Awaited   *Awaited // nil: its state is here
-	Replays   []Replay // dead letters that come before all input
+	Awaited   *Awaited // set during a rescale if the state has yet to arrive
+	Replays   []Replay // dead letters to process before all input
 
 	LastEpoch dataflow.Epoch // newest epoch that may have files
 	Finished  bool           // restored from a part whose input had ended
-	Sources   int            // subtasks of sources in the plan
-	Source    int            // number of this one, if its head is a source or a retimer (see Hearing)
-	Alike     bool           // all subtasks of the chain hear of the same sources
-	// SourceRanges has the half-open range of those numbers for the subtasks of each source operator.
+	Sources   int            // number of source subtasks in the plan
+	Source    int            // this one's number among them, if its head is a source or a spi.Retimer
+	Alike     bool           // all subtasks of the chain have the same upstream source subtasks
+	// SourceRanges has, for each source operator, the half-open range of the numbers of its subtasks.
 	SourceRanges [][2]int
 
 	JobClock dataflow.Clock // of the restored checkpoint, or else of the deployment
@@ -163,38 +170,42 @@ type Config struct {
 	// MicroBatches says that the job has the spi.MicroBatchHook. FeedsView is then set too.
 	MicroBatches bool
 
-	// Drift is the least that a source of the job may be ahead of the slowest, µs; 0: none
-	// waits for others.
+	// Drift is the smallest drift that watermark alignment allows any source of the job, in µs. It is 0 in a job
+	// without watermark alignment.
 	Drift int64
 
-	BatchRows    int   // a batch is full at; 1024
-	Trace        bool  // until an epoch with rows is complete, they travel one by one with their place
-	MemoryBudget int64 // bytes that runners may hold; 64 MiB
-	Overflow     int64 // bytes that one user call may overshoot; 8 MiB
+	BatchRows    int   // rows in a full batch; default 1024
+	Trace        bool  // find the record at which the job's code fails; see trace.go
+	MemoryBudget int64 // bytes that runners may hold; default 64 MiB
+	Overflow     int64 // bytes that one user call may emit beyond the available room; default 8 MiB
 
 	// Monotonic returns nanoseconds. If it is nil, no time is measured, and the rows in flight are not bounded
 	// by time (inflight.go).
 	Monotonic func() int64
 
-	// Clock returns the processing time that operators see, where a simulation keeps it apart from the time of
-	// the turns. No turn is asked for when a timer comes due then. nil: the time of the turn.
+	// Clock overrides the processing time that operators see, for simulations. If it is set, the Machine requests no
+	// turns for processing-time timers. If it is nil, operators see the time of the turn.
 	Clock func() int64
 
-	// Probed gets the answer to Machine.Probe, and a second one if rows then wait for a proof of ownership. It is called
-	// as Effects are, and may be nil if no probe comes.
+	// Probed receives the response to Machine.Probe, and a second one if rows then have to wait for a checkpoint. It
+	// is called like the methods of Effects, and may be nil if Probe is never called.
 	Probed func(id control.ProbeID, changed bool)
 
-	// Crowded tells whether threads wait for a processor now. Behind a head start less state is read ahead then; nil: never.
+	// Crowded reports CPU contention: threads are waiting for a processor. After a handover, cache warming yields to
+	// them. nil means that there never is any.
 	Crowded func() bool
 
-	// Window is the first window of every channel, the same in all subtasks;
+	// Window is the initial credit of every channel, and must be the same in all subtasks. The default is
 	// channel.Initial, or channel.Legacy without Monotonic.
 	Window channel.Window
 }
 
 const (
-	flushMicros             = 1_500 // rows wait at most so long in an open batch, from turn to turn: 2 ms in all
-	watermarkIntervalMicros = 5_000 // watermarks of a channel leave at most so often
+	// flushMicros is how long rows linger in an open batch. It is checked only between turns, so they wait about 2
+	// ms.
+	flushMicros = 1_500
+	// watermarkIntervalMicros is the least time between two watermarks on a channel, unless the receiver needs one.
+	watermarkIntervalMicros = 5_000
 )
 
 const defaultOverflow = 8 << 20

@@ -7,74 +7,88 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// speedState is what a machine knows of its speed, and how much it lets wait for it.
+// This file sizes the credit window of a subtask's inputs, which is how many rows its senders may have in flight. A
+// large window gives throughput, but rows and checkpoint barriers wait behind all that it admits. As in Flink's
+// buffer debloating, the subtask therefore measures its speed and admits a fixed amount of working time over all
+// inputs:
+//
+//	100 ms  normally
+//	200 ms  if the first operator, the head, loads state from disk; more rows at once share more blocks
+//	 40 ms  if the store is so large (sparse) that even those rows would hardly share a block
+//	 12 ms  for such a store around a handover, when little state is in memory and the CPU is busy
+//
+// The file also throttles cache warming, which loads state that no row has asked for yet. After a handover (a live
+// rescale or upgrade), all subtasks have a cold cache at once, and warming it at full speed would delay the rows.
+//
+// These are heuristics that affect only latency and throughput. A window is always between 1 and maxRows rows, and
+// the throttle ends after maxThrottleMicros at the latest. inflight.go may lower the window further.
+
+// speedState holds the measured speed of a subtask, and the state of its throttle.
 type speedState struct {
-	window          channel.Window
-	speed           float64 // rows a nanosecond, lately
-	busy            int64   // ns measured and not yet turned into a window
-	busyRows        int64   // rows the head had consumed or foreseen when busy was 0
-	rowPriority     int64   // ns that are left of patienceNanos
-	throttled       bool    // it had a head start lately, and has not run out of patience since
-	keptNoGroups    bool    // all its keys have moved: a barrier may wait behind its rows, but senders have others to serve
-	wasFast         bool    // the former subtasks had swiftSpeed
-	firstTurnAt     int64   // its first turn, µs
-	warmedAt        int64   // when it let state be read ahead last, µs
-	workedSinceWarm int64   // ns of its turns since
-	contendedAt     int64   // when it left its time for that to threads that waited, µs
+	window          channel.Window // of each input
+	speed           float64        // rows a nanosecond, smoothed
+	busy            int64          // ns of work in the current measurement
+	busyRows        int64          // rows that the head had consumed or prefetched when that began
+	rowPriority     int64          // ns that are left of rowPriorityNanos
+	throttled       bool           // it began as a standby in a handover, and its throttle has not ended
+	keptNoGroups    bool           // all its key groups came from other subtasks
+	wasFast         bool           // the previous subtasks reached fastSpeed
+	firstTurnAt     int64          // µs
+	warmedAt        int64          // start of the last slice of cache warming, µs
+	workedSinceWarm int64          // ns of its turns since then
+	contendedAt     int64          // when it last skipped a slice because of CPU contention, µs
 }
 
-// The windows of all inputs hold about 100 ms of work together.
 const (
-	windowNanos     = 100_000_000
-	minMeasureNanos = 2_000_000 // least busy time that says something
-	maxRows         = 64 << 10
-	maxBytes        = 16 << 20 // all inputs together
-	minBytes        = 64 << 10
+	windowNanos     = 100_000_000 // the work that the windows of all inputs normally hold together
+	minMeasureNanos = 2_000_000   // shorter measurements are too noisy
+	maxRows         = 64 << 10    // of one input
+	maxBytes        = 16 << 20    // of all inputs together
+	minBytes        = 64 << 10    // of one input
 
-	// coldNanos is for a head that has state to load: the more rows it sees ahead, the fewer
-	// times it reads what lies together. A barrier waits behind them, so there is an end to it.
+	// coldNanos replaces windowNanos for a head that has to load state. It is still bounded, because a barrier waits
+	// behind those rows.
 	coldNanos = 200_000_000
-	coldRows  = 512 // are let in at least: looking ahead has a price of its own, and so has credit
+	coldRows  = 512 // admitted at least, because each prefetch and each credit message has a fixed cost
 
-	// sparseNanos is for such a head whose store is so large that hardly two of the rows that it
-	// could see lie together. Nothing is gained by letting them wait.
+	// sparseNanos replaces coldNanos if the store is sparse. Letting rows queue up then gains nothing.
 	sparseNanos = 40_000_000
 	sparseRows  = 256
 
-	// throttledNanos is for such a head behind a head start. With its memory empty it has little time to spare, and
-	// what it could do in that time takes thrice as long when others want the processor.
+	// throttledNanos replaces sparseNanos around a handover. With a cold cache the head has little time to spare, and
+	// its work takes three times as long while other threads compete for the CPU.
 	throttledNanos    = 12_000_000
-	maxThrottleMicros = 60_000_000 // for so long
+	maxThrottleMicros = 60_000_000 // the longest duration of the throttle
 
-	// sparseThrottleMicros is how long it lasts at least. What a large store compacts or reads ahead takes that long to pay
-	// for itself: to hurry with it would only take the processors from rows that are behind.
+	// sparseThrottleMicros is the shortest duration of the throttle for a sparse store. Compacting or warming a large
+	// store takes that long to pay off, so hurrying would only take CPU time from rows that are already behind.
 	sparseThrottleMicros = 30_000_000
 
-	// fastSpeed is in rows a second. Only state in memory allows it: a store that looks large then has the same rows many times.
+	// fastSpeed is in rows a second, and is possible only with the state in memory. If the store of such a subtask
+	// looks large, it just has many versions of the same keys.
 	fastSpeed = 200_000
 
-	// rowPriorityNanos is for how long rows that crowd come before state that is read ahead. A subtask that
-	// has fallen behind catches up sooner so; one that does not needs its state in memory first.
+	// rowPriorityNanos is how long queued rows have priority over cache warming. A subtask that has fallen behind
+	// catches up sooner that way. If it has not caught up by then, it needs its state in memory first.
 	rowPriorityNanos = 3_000_000_000
 
-	// Behind a head start all subtasks of a job have their memory to fill at once, and one that keeps up is in no
-	// hurry. Its slices of that are so far apart, and farther while its turns take over half of the time. A slice
-	// that finds threads waiting for a processor is left out: each of many subtasks has time to spare when the machine has none.
-	minWarmGapMicros = 25_000 // µs
+	// While throttled, slices of cache warming are this far apart. The gap is longer than the minimum while turns
+	// take over half of the time, or while the CPU is contended. Each of many subtasks can seem to have time to spare
+	// when the machine has none.
+	minWarmGapMicros = 25_000
 	maxWarmGapMicros = 250_000
 )
 
-// A sparseStore tells whether so many rows of it mostly lie in a block each.
+// A sparseStore reports whether a given number of random rows would mostly lie in different blocks.
 type sparseStore interface{ Sparse(rows int) bool }
 
-// An handoverStore knows of handovers.
+// A handoverStore is a store that takes part in handovers.
 type handoverStore interface {
-	Held() bool // one comes soon: nothing is worth reading ahead
-	Hurry()     // one is over, and what the store does in the background is wanted soon
+	Held() bool // reports that a handover is imminent, so cache warming is wasted
+	Hurry()     // ends the throttle on the store's background work after a handover
 }
 
-// Measure tells how long the last turn took. From it the machine sizes the
-// windows of its inputs.
+// Measure records how long the last turn took, and resizes the windows of the inputs.
 func (m *Machine) Measure(nanos int64) {
 	if len(m.ins) == 0 {
 		return
@@ -92,7 +106,8 @@ func (m *Machine) Measure(nanos int64) {
 			s.Hurry()
 		}
 	}
-	// Rows that were foreseen have cost most of their time. A short measure would miss the rest of it.
+	// Prefetched rows count as done, because loading their state is most of their cost. While there are any, the
+	// measurement runs longer, or it would miss the rest of that cost.
 	done := m.ops[0].rowsIn + m.prefetchedRows()
 	rows := done - m.busyRows
 	m.busy += nanos
@@ -101,7 +116,7 @@ func (m *Machine) Measure(nanos int64) {
 	}
 	if rows > 0 {
 		live := int64(max(1, m.align.Live()))
-		// Move half the way: one slow turn is not a slow operator.
+		// Both values move only halfway, because one slow turn does not mean a slow operator.
 		m.speed = (cmp.Or(m.speed, float64(rows)/float64(m.busy)) + float64(rows)/float64(m.busy)) / 2
 		m.window.Rows = min(maxRows, max(1, (m.window.Rows+m.targetRows(float64(rows)/float64(m.busy))/live)/2))
 		m.window.Bytes = max(minBytes, min(maxBytes/live, 4<<20))
@@ -109,18 +124,21 @@ func (m *Machine) Measure(nanos int64) {
 	m.busy, m.busyRows = 0, done
 }
 
-// shouldEndThrottle reports whether rows gain more from a hurry than they lose.
+// shouldEndThrottle reports whether the throttle has expired, or whether rows have queued up for so long that they
+// would gain from unthrottled warming.
 func (m *Machine) shouldEndThrottle() bool {
 	since := m.now - m.firstTurnAt
 	return since > maxThrottleMicros ||
 		m.rowPriority == 0 && (since > sparseThrottleMicros || m.wasFast || !m.storeIsSparse())
 }
 
-// targetRows returns how many rows may wait in all inputs if so many take a nanosecond.
+// targetRows returns how many rows may be in flight over all inputs, at a speed in rows a nanosecond.
 func (m *Machine) targetRows(speed float64) int64 {
 	if f, ok := m.ops[0].cfg.Runner.(spi.Foreseer); !ok || !f.Foresees() {
 		return int64(speed * windowNanos)
 	}
+	// A subtask without kept key groups has no rows whose latency a small window would protect. Such a window would
+	// only block its senders, which serve other subtasks too.
 	if m.throttledAndSparse() && m.keptNoGroups && !m.handoverSoon() {
 		return max(int64(speed*windowNanos), coldRows)
 	} else if m.throttledAndSparse() {
@@ -133,12 +151,12 @@ func (m *Machine) targetRows(speed float64) int64 {
 	return cold
 }
 
-// throttledAndSparse reports whether a handover comes soon or it has kept up since one, with a store that even a full batch
-// finds sparse.
+// throttledAndSparse reports whether the store is sparse, and a handover is imminent or has just happened.
 func (m *Machine) throttledAndSparse() bool {
 	return (m.throttled || m.handoverSoon()) && m.storeIsSparse()
 }
 
+// storeIsSparse reports whether even the rows of a full batch would mostly lie in different blocks.
 func (m *Machine) storeIsSparse() bool {
 	s, ok := m.cfg.Store.(sparseStore)
 	return ok && s.Sparse(m.cfg.BatchRows)
@@ -149,9 +167,10 @@ func (m *Machine) handoverSoon() bool {
 	return ok && s.Held()
 }
 
-// mayWarmCache reports whether it is time for the next slice of state that is read ahead.
+// mayWarmCache reports whether the next slice of cache warming may run now.
 func (m *Machine) mayWarmCache() bool {
-	if m.throttled && m.warmedAt == 0 { // the first rows come before the first slice
+	// The first rows go before the first slice, so that slice waits for the longest gap.
+	if m.throttled && m.warmedAt == 0 {
 		m.warmedAt, m.workedSinceWarm = m.now, maxWarmGapMicros*1000
 	}
 	since := m.now - m.warmedAt
@@ -169,7 +188,7 @@ func (m *Machine) mayWarmCache() bool {
 	return !m.handoverSoon()
 }
 
-// prefetchedRows returns how many of the rows that wait the head has seen.
+// prefetchedRows returns the number of queued rows whose state has been prefetched.
 func (m *Machine) prefetchedRows() (rows int64) {
 	for _, in := range m.ins {
 		seen := in.prefetched
@@ -188,5 +207,6 @@ func (m *Machine) prefetchedRows() (rows int64) {
 	return rows
 }
 
-// hasQueueBuildup reports whether more rows wait than come while one turn runs: a quarter of what may.
+// hasQueueBuildup reports whether the queued rows fill over a quarter of the windows. That is more than arrive during
+// one turn, so the subtask is falling behind.
 func (m *Machine) hasQueueBuildup() bool { return m.Queued() > m.window.Rows*int64(len(m.ins))/4 }

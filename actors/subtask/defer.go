@@ -6,21 +6,29 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// When rows come in no order of their keys and the state exceeds the budget, each row loads the state of its key, and
-// the next spill writes it again. A head that is a spi.Deferrer then sorts its rows first, as a batch engine would:
+// This file decides when a keyed operator buffers and sorts its input rows instead of processing them at once.
+//
+// If rows arrive in random key order and the state exceeds the memory budget, each row loads the state of its key,
+// and the next spill writes it again. The first operator of the chain (the head), if it is a spi.Deferrer, then sorts
+// its rows first, as Flink does in batch mode:
 //
 //	direct --spill--> sampling --many rewrites--> deferring --barrier, end, pause or limit--> passing --> direct
 //
-// A pass loads and writes each key once, in the order of the store, and its spilled files hardly overlap. If it spills,
-// the next rows are deferred too. A subtask whose changes between two barriers fit into memory never defers a row.
+// A pass loads and writes each key once, in the order of the store, so the files that it spills hardly overlap. If a
+// pass spills, the next rows are deferred too.
+//
+// Invariants:
+//   - Deferred rows are part of no checkpoint, so all of them are processed before a barrier or the end of input.
+//   - A subtask whose changes between two barriers fit into memory never defers a row.
 
 const (
-	// Rows are deferred if a sample of sampledRows has a rewrite for every rowsPerRewrite.
+	// Rows are deferred if a sample of sampledRows rows has at least one rewrite for every rowsPerRewrite rows. A
+	// rewrite is a change to state that had already been written to the store.
 	sampledRows    = 4096
 	rowsPerRewrite = 8
 
-	// passNanos is how long a pass should take, since a barrier waits for it. The rate of the next rows is only a guess,
-	// so passRows bounds them too.
+	// passNanos is how long a pass should take, since a barrier waits for it. The rate of the next rows is only a
+	// guess, so passRows bounds them too.
 	passNanos = 15e9
 	passRows  = 4 << 20
 
@@ -31,10 +39,10 @@ const (
 type deferPhase uint8
 
 const (
-	direct deferPhase = iota
-	sampling
-	deferring
-	passing
+	direct    deferPhase = iota // rows are processed as they arrive
+	sampling                    // the same, while rewrites are counted
+	deferring                   // rows are buffered
+	passing                     // the buffered rows are being processed
 )
 
 // A deferral decides when the head of a subtask defers rows. The zero value never does.
@@ -44,14 +52,15 @@ type deferral struct {
 	phase      deferPhase
 	hasSpilled bool // state has spilled since the last pass began
 
-	rows     int64   // of the sample, or that were deferred
-	began    int64   // the sample or the pass, by Config.Monotonic
-	rewrites int64   // before the sample
-	limit    int64   // of the deferred rows
+	rows     int64   // in the sample, or deferred
+	began    int64   // start of the sample or the pass, by Config.Monotonic
+	rewrites int64   // the runner's count before the sample
+	limit    int64   // number of deferred rows at which a pass begins
 	passRate float64 // rows a nanosecond in the last pass
-	pauseAt  int64   // processing time
+	pauseAt  int64   // processing time from which the input counts as paused
 }
 
+// hasRows reports whether deferred rows have yet to be processed.
 func (d *deferral) hasRows() bool { return d.phase >= deferring && d.rows > 0 }
 
 // noteSpill is called when dirty state has been frozen for lack of memory.
@@ -66,6 +75,7 @@ func (d *deferral) beginSample() {
 	d.phase, d.rows, d.began, d.rewrites = sampling, 0, d.head.m.cfg.Monotonic(), d.runner.Rewrites()
 }
 
+// rate returns the rows a nanosecond of the current sample or pass.
 func (d *deferral) rate() float64 {
 	return float64(d.rows) / float64(max(1, d.head.m.cfg.Monotonic()-d.began))
 }
@@ -80,6 +90,7 @@ func (d *deferral) noteConsumed(rows int) {
 		return
 	}
 	m := d.head.m
+	// Tracing follows single rows through the chain, and a handover needs quick barriers. Neither suits deferring.
 	traced, handingOver := m.normalBatchRows > 0, m.standby || m.handoverSoon()
 	if traced || handingOver || (d.runner.Rewrites()-d.rewrites)*rowsPerRewrite < d.rows {
 		d.beginSample()
@@ -93,37 +104,40 @@ func (d *deferral) beginDeferring() {
 	d.phase, d.rows = deferring, 0
 }
 
-// deferRows stands in for the head's Step while it is deferring.
+// deferRows replaces the head's Step in the phase deferring.
 func (d *deferral) deferRows(b spi.Batch, from int) (consumed int, err error) {
 	m := d.head.m
 	full, err := d.runner.Defer(m.port, b, from)
 	if full {
-		d.limit = 0
+		d.limit = 0 // the runner's buffer is full, so a pass begins next
 	}
 	d.rows, d.pauseAt = d.rows+int64(b.Len()-from), m.now+pauseMicros
 	return b.Len() - from, err
 }
 
-// needsPass reports whether a pass must begin or go on.
+// needsPass reports whether a pass must begin or continue.
 func (d *deferral) needsPass() bool {
 	if d.phase == passing {
 		return true
 	}
-	if !d.hasRows() || d.head.paused() { // in the release of keys that it held before
+	// A call of the head that is paused outside a pass must finish first.
+	if !d.hasRows() || d.head.paused() {
 		return false
 	}
 	m := d.head.m
 	return m.dueEpoch != 0 || m.phase != running || d.rows >= d.limit || m.now >= d.pauseAt && m.Queued() == 0
 }
 
-// runPass processes some deferred rows, and reports whether it could. Nothing else happens until all are processed, even
-// if the epoch is given up.
+// runPass processes some deferred rows, and reports whether it could. The subtask does nothing else until all are
+// processed, even if the checkpoint that started the pass is aborted.
 func (d *deferral) runPass() (moved bool) {
 	head, m := d.head, d.head.m
 	if d.phase != passing {
 		d.phase, d.began, d.hasSpilled = passing, m.cfg.Monotonic(), false
 	}
-	if !head.paused() { // under backpressure, every turn may end within a call, where nothing can spill
+	// Memory is normally checked at the end of a turn. Under backpressure every turn may end within a paused call,
+	// where nothing can spill, so it is checked here too.
+	if !head.paused() {
 		m.enforceMemoryBudget()
 	}
 	if !head.hasRoom() || m.memoryStalled && !head.paused() {
@@ -145,7 +159,7 @@ func (d *deferral) runPass() (moved bool) {
 	return true
 }
 
-// nextWakeup returns when a pause in the input would be long enough for a pass.
+// nextWakeup returns the time at which a pause in the input would start a pass, or math.MaxInt64.
 func (d *deferral) nextWakeup() int64 {
 	if d.hasRows() && d.pauseAt > d.head.m.now {
 		return d.pauseAt

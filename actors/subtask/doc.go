@@ -1,31 +1,43 @@
-// Package subtask decides what one subtask does: it drives a chain of operators
-// batch by batch, aligns barriers, keeps watermarks, freezes state, prepares
-// sinks and assembles what it contributes to an epoch.
+// Package subtask is the state machine of one subtask, which is one parallel instance of a chain of operators. It
+// corresponds to Flink's StreamTask. It passes batches of rows through the chain, aligns checkpoint barriers, tracks
+// watermarks, snapshots state and prepares sinks.
 //
-// A Machine is told of events (items and credit that arrived, orders of the job
-// manager, background work that ended) by methods that only file them, and acts in
-// Turn, which does at most one piece of work more than its budget allows. What it
-// wants done outside it says through Effects.
+// A Machine receives events through its methods: items and credit from channels, orders of the job manager, and the
+// results of background work. Most of these methods only record the event. The work is done in Turn, which never
+// blocks. The Machine requests all I/O through Effects, which package actors implements, so a simulation can run the
+// same code deterministically.
+//
+// Terms:
+//   - An epoch is the id of a checkpoint, and a part is one subtask's contribution to it.
+//   - An attempt is one execution of a job, and a handover moves a running job to a new attempt.
+//   - The head is the first operator of the chain. A runner (spi.Runner) is the code of one operator.
+//   - The end of time is the watermark dataflow.MaxTime, which follows the last row.
 //
 // Invariants:
-//   - rows enter the chain only while no row of an earlier batch and no watermark
-//     is stuck in it, so rows, watermarks and barriers keep their order;
-//   - a barrier leaves after every row that preceded it on any input, and what is
-//     snapshotted is exactly the effect of those rows;
-//   - an ack carries every file and commit handle made since the last epoch that
-//     this subtask knows to be complete;
-//   - the open batches of output channels never exceed the credit of their channel.
+//   - New input enters the chain only while no earlier row is queued inside it, so rows, watermarks and barriers keep
+//     their order.
+//   - A barrier leaves after every row that preceded it on any input, and the snapshot holds exactly the effect of
+//     those rows.
+//   - An acknowledgement carries every file and commit handle that was made since the last epoch that this subtask
+//     knows to be complete.
+//   - The rows in the open batch of an output channel never exceed the credit of that channel.
 //
-// Files: machine.go is the loop; op.go and host.go the chain; out.go the sending
-// side, input.go and align.go the receiving side; epoch.go checkpoints; end.go the
-// end of input; source.go reading; memory.go budget and spill; window.go how much may wait;
-// inflight.go and drain_meter.go the bound on rows in flight; timing.go the time of each operator;
-// overflow.go how barriers get past asynchronous calls; defer.go rows that are sorted because state spills;
-// retime.go watermarks that are made in mid-stream; tick.go processing-time timers;
-// headstart.go, move.go and aside.go how another attempt takes over.
+// Files:
 //
-// Concurrency: a Machine belongs to one goroutine at a time. Current alone may be
-// called from anywhere. There is no goroutine, no clock and no I/O in here.
+//	main loop     machine.go, config.go, op.go, host.go
+//	input         source.go, rate_limit.go, input.go, end_of_input.go
+//	output        out.go, dead_letters.go, replay.go, held_results.go
+//	checkpoints   checkpoint.go, align.go, restore.go, probe.go, progress.go, catch_up.go, micro_batch.go
+//	time          idle.go, final_watermark.go, watermark_alignment.go, watermark_generator.go,
+//	              processing_timers.go, job_clock.go
+//	flow control  credit_window.go, inflight.go, drain_meter.go
+//	async I/O     async.go, async_overflow.go
+//	memory        memory.go, memory_limit.go, defer.go
+//	handover      handover.go, move.go, divert.go
+//	diagnostics   stats.go, timing.go, hot_keys.go, tap.go, trace.go
+//
+// Concurrency: a Machine belongs to one goroutine at a time. Only Current may be called from any goroutine. The
+// package starts no goroutine, reads no system clock and does no I/O.
 //
 // Durability: none.
 package subtask

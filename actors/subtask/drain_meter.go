@@ -1,5 +1,13 @@
 package subtask
 
+// This file estimates how many rows an operator can process within drainNanos. The subtask admits no more rows than
+// that (inflight.go), so that a checkpoint barrier does not wait long behind them. Flink's buffer debloating has the
+// same goal. For example, an operator that takes 100 ms for each row gets a limit of 3 rows.
+//
+// Invariant: the estimate is at least 1, and otherwise never exceeds the number of rows that were observed. It
+// therefore starts at one row and at most doubles each time that many rows are processed, like the slow start of TCP.
+// This matters because credit that was granted cannot be taken back.
+
 // drainNanos is the time within which an operator should be able to process the rows that are queued for it.
 const drainNanos = 300_000_000
 
@@ -7,11 +15,8 @@ const drainNanos = 300_000_000
 // limit would grow very slowly after a long outage.
 const meterMemory = 10
 
-// A drainMeter estimates how many rows an operator processes within drainNanos. It reads no clock, and it is
-// told only of time in which the operator had rows to process.
-//
-// The estimate never exceeds the number of rows that were observed. It therefore starts at one row and at most
-// doubles each time that many rows are processed, like the slow start of TCP.
+// A drainMeter keeps a decaying average of an operator's rate. It reads no clock. Its caller reports only the time in
+// which the operator had rows to process.
 type drainMeter struct {
 	rows, nanos float64 // sums in which older observations weigh less
 	pending     int64   // ns since the last observation that had rows
@@ -21,16 +26,18 @@ type drainMeter struct {
 // wait records time in which the operator held rows and waited for an external system.
 func (d *drainMeter) wait(nanos int64) { d.pending += nanos }
 
-// observe records a call that completed so many rows.
+// observe records a call that completed the given number of rows in the given time.
 func (d *drainMeter) observe(rows, nanos int64) {
 	d.pending += nanos
 	if rows == 0 {
 		return
 	}
+	// A call with one row measures the fixed cost, and any faster call bounds it.
 	if rows == 1 || nanos < d.fixed {
 		d.fixed = nanos
 	}
 	span, took := d.span(), float64(d.pending)
+	// The longer this observation took, the less the older ones weigh.
 	keep := span / (span + took)
 	d.rows, d.nanos, d.pending = d.rows*keep+float64(rows), d.nanos*keep+took, 0
 	maxNanos := meterMemory * span

@@ -9,35 +9,46 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A job is handed over at a barrier. The subtasks before it tell what they leave as soon as that
-// is fixed, and those behind it go on from there at once, while the checkpoint is still being
-// completed and committed. Nobody can see what they make of that head start, for their sinks
-// are not open yet: rows wait before them. So it may come to nothing at any moment.
+// This file holds both sides of a live handover, which moves a running job to a new attempt (execution) for a rescale
+// or an upgrade, without the pause of Flink's stop-with-savepoint.
+//
+// The old attempt takes a final checkpoint and suspends its sources. Each old subtask reports its final snapshot as
+// soon as the state is written. The new attempt, the standby, starts from those snapshots at once, while the
+// checkpoint is still being completed and committed:
+//
+//	old subtask:      Leave -> barrier -> Effects.Cut -> Effects.Acked
+//	standby subtask:                      RunAhead -> Attach (sinks are opened) -> Start (sinks get rows)
+//
+// Invariants:
+//   - A standby attempt has no visible effect. Its rows are buffered in front of its sinks, and it takes part in no
+//     checkpoint before Start. It can therefore be discarded at any moment.
+//   - The final snapshot and the later acknowledgement list the same files.
 
-// handover is what a machine knows of either side of one.
+// handover is the state of a Machine on either side of a handover.
 type handover struct {
-	handoverEpoch      dataflow.Epoch // behind which another attempt is to go on; 0: none
-	suspendedUntil     int64          // until then the source is not read, µs; 0: it is
-	beforeFirstBarrier bool           // it had a head start, and no barrier since
-	standby            bool           // rows flow, and the sinks are not started
+	handoverEpoch      dataflow.Epoch // old side: the checkpoint from which the next attempt continues; 0: none
+	suspendedUntil     int64          // old side: the source is not read until then, µs; 0: not suspended
+	beforeFirstBarrier bool           // new side: it began as a standby, and has taken no snapshot yet
+	standby            bool           // new side: rows flow, but the sinks are not started
 }
 
 const (
-	// suspendMicros is how long a source rests behind the last barrier. What it read would only be
-	// read again; but the job manager that was to end it may be gone.
+	// suspendMicros is how long a source is suspended after the final barrier. Whatever it read would be read again
+	// by the next attempt. It resumes eventually, because the job manager that should end it may have failed.
 	suspendMicros = 5_000_000
 
-	standbyBufferBytes = 32 << 20 // may wait before a sink that is not started
+	standbyBufferBytes = 32 << 20 // the most that is buffered for one sink of a standby
 )
 
-// Leave tells, before its Trigger, that another attempt is to go on behind an epoch.
+// Leave announces that another attempt will continue from the checkpoint of epoch e. It is called before Trigger.
 func (m *Machine) Leave(e dataflow.Epoch) {
 	m.handoverEpoch = max(m.handoverEpoch, e)
-	m.reportFinalSnapshot()
+	m.reportFinalSnapshot() // the barrier may have overtaken this message
 }
 
-// reportFinalSnapshot hands over what the last epoch leaves, as soon as its state is written. The ack names
-// the same files: others that the next attempt had would be kept by no manifest.
+// reportFinalSnapshot reports the snapshot of the handover's epoch once its state is written, without waiting for the
+// sinks. It fixes the list of files for the ack too. If the lists differed, the next attempt would read files that no
+// manifest protects from deletion.
 func (m *Machine) reportFinalSnapshot() {
 	snap := m.pending
 	if snap == nil || snap.spill || snap.aborted || snap.writing || snap.reported ||
@@ -51,7 +62,8 @@ func (m *Machine) reportFinalSnapshot() {
 	m.fx.Cut(snap.epoch, snap.part.Clone())
 }
 
-// suspendIfHandingOver is called at each barrier.
+// suspendIfHandingOver is called at each barrier of a source. The final barrier suspends it, and any other resumes
+// it.
 func (m *Machine) suspendIfHandingOver(e dataflow.Epoch) {
 	m.suspendedUntil = 0
 	if e == m.handoverEpoch {
@@ -59,23 +71,23 @@ func (m *Machine) suspendIfHandingOver(e dataflow.Epoch) {
 	}
 }
 
-// isSuspended reports whether the source is not to be read now.
+// isSuspended reports whether the source must not be read now. A wall clock that was set back ends the suspension.
 func (m *Machine) isSuspended() bool {
 	return m.now < m.suspendedUntil && m.now >= m.suspendedUntil-suspendMicros
 }
 
-// RunAhead lets rows flow before Start, as far as the sinks. Config.Ops has no writers then.
+// RunAhead starts the subtask as a standby: rows flow as far as the sinks, for which Config.Ops has no writers yet.
 func (m *Machine) RunAhead() {
 	m.beginRunning()
 	m.standby, m.beforeFirstBarrier, m.throttled, m.rowPriority = true, true, true, rowPriorityNanos
 }
 
-// batchesToPrefetch returns how many of the batches that wait are foreseen at once. Behind a head start much
-// waits and no state is in memory: to load it for all would keep the first row as long as the last.
+// batchesToPrefetch returns for how many of the queued batches state is prefetched at once. Just after a handover,
+// many rows are queued and no state is in memory. Loading it for all would delay the first row as much as the last.
 func (m *Machine) batchesToPrefetch(next []spi.Batch) int {
 	rows, limit := 0, math.MaxInt
 	if m.throttledAndSparse() {
-		limit = m.cfg.BatchRows / smallBatchDivisor / 2 // more would not make a row cheaper
+		limit = m.cfg.BatchRows / smallBatchDivisor / 2 // in a sparse store, more would not make a row cheaper
 	} else if m.beforeFirstBarrier {
 		limit = m.cfg.BatchRows
 	}
@@ -88,8 +100,8 @@ func (m *Machine) batchesToPrefetch(next []spi.Batch) int {
 	return len(next)
 }
 
-// Attach gives a machine that runs ahead the sinks of ops, which are as Config.Ops with all
-// parts of the checkpoint. They take no row before Start.
+// Attach gives a standby its opened sinks. ops corresponds to Config.Ops, restored from the complete checkpoint. The
+// sinks receive no row before Start.
 func (m *Machine) Attach(ops []Op) {
 	for i, o := range m.ops {
 		if _, ok := o.cfg.Writer.(unopenedWriter); ok {
@@ -100,11 +112,12 @@ func (m *Machine) Attach(ops []Op) {
 	}
 }
 
-// bufferInStandby takes rows for a sink that is not started, and returns how many. Where dead letters are
-// read none wait: event time would go on without those that are among them. A slow sink is kept
-// a second of its work, because the next barrier waits for it.
+// bufferInStandby buffers rows for a sink that is not started, and returns how many it took.
 func (o *op) bufferInStandby(b spi.Batch, from int) int {
+	// A slow sink gets no more than one second of its work, because the next barrier waits for these rows.
 	isFull := o.standbyRows.bytes >= standbyBufferBytes || o.cfg.Rate > 0 && o.rowsIn >= o.cfg.Rate
+	// If the sink's dead letters feed other operators, nothing is buffered. The watermark would advance past the
+	// buffered rows, and their dead letters would be late.
 	routesDeadLetters := len(o.outs) > 1 && len(o.outs[1].to) > 0
 	if isFull || routesDeadLetters {
 		return 0
@@ -113,19 +126,19 @@ func (o *op) bufferInStandby(b spi.Batch, from int) int {
 	return b.Len() - from
 }
 
-// releaseStandbyRows lets the sinks have what was kept for them, before all else.
+// releaseStandbyRows ends the standby phase. The buffered rows go to the front of each sink's queue.
 func (m *Machine) releaseStandbyRows() {
 	m.standby = false
 	for _, o := range m.ops {
-		o.rowsIn -= o.standbyRows.len() // they are counted when it takes them
+		o.rowsIn -= o.standbyRows.len() // they are counted again when the sink takes them
 		for i := range o.standbyRows.batches {
-			o.standbyRows.batches[i].bytes = 0 // no call has overshot by them
+			o.standbyRows.batches[i].bytes = 0 // they do not count against Config.Overflow
 		}
 		o.waiting.batches, o.standbyRows = append(o.standbyRows.batches, o.waiting.batches...), rowQueue{}
 	}
 }
 
-// unopenedWriter stands for a writer until Attach. It is given no row and no barrier.
+// unopenedWriter is the placeholder for a sink's writer until Attach. It receives no row and no barrier.
 type unopenedWriter struct{}
 
 func (unopenedWriter) Start(context.Context) error                             { return nil }

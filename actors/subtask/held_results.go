@@ -2,8 +2,13 @@ package subtask
 
 import "github.com/weirstream/weir/stream/spi"
 
-// firstHolder returns the first operator that has results which must be sent before a barrier, or nil. An operator comes
-// after its parent, so it releases only when it has all rows of the epoch.
+// This file flushes operators that hold results back (spi.Releaser), such as an aggregation that emits one update for
+// many changes. It corresponds to Flink's prepareSnapshotPreBarrier.
+//
+// Invariant: held results are part of no checkpoint, so all of them are emitted before the barrier. Operators are
+// flushed in chain order, so each one has received all its rows of that checkpoint when it is flushed.
+
+// firstHolder returns the first operator of the chain that holds results back, or nil.
 func (m *Machine) firstHolder() *op {
 	for _, o := range m.ops {
 		if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() {
@@ -13,14 +18,15 @@ func (m *Machine) firstHolder() *op {
 	return nil
 }
 
-// releaseHeld lets an operator send some of those results, and reports whether it did. Once it has begun, nothing else
-// happens until all are sent, even if the epoch is given up: the runner may be paused.
+// releaseHeld lets an operator emit some of its held results, and reports whether it could. Once it has begun, the
+// subtask does nothing else until all are emitted, even if the checkpoint is aborted: the runner may be paused in the
+// middle of a call.
 func (m *Machine) releaseHeld(o *op) (moved bool) {
 	if !o.hasRoom() {
 		return false
 	}
 	was := m.enter(o.i)
-	m.position = "" // unless the operator has kept one
+	m.position = "" // the operator may restore the position of a held row with SetPlace
 	done, err := o.cfg.Runner.(spi.Releaser).Release()
 	m.leave(was)
 	if err != nil {

@@ -10,7 +10,14 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// host is the engine as one operator sees it.
+// This file implements spi.Host, the interface through which one operator uses the engine. It combines the roles of
+// Flink's Output and RuntimeContext: the operator emits rows, reads keyed state, and asks for the time and the
+// watermark. All methods run on the subtask's own turn, and spi.Host documents their contracts.
+//
+// Backpressure never blocks a call. An operator asks Room how many rows it may emit, and stops at 0. Send accepts a
+// batch in any case, and queues the rows that a consumer cannot take yet, in order.
+
+// host is the spi.Host of one operator.
 type host struct{ o *op }
 
 var _ spi.Host = host{}
@@ -23,8 +30,7 @@ func (h host) Groups() (owned dataflow.KeyGroups, total int) {
 	return h.o.m.cfg.Groups, h.o.m.cfg.KeyGroups
 }
 
-// Room is the least of what the consumers of the port take. A port that leads
-// nowhere takes everything.
+// Room returns the least room among the consumers of port p. A port without consumers has unlimited room.
 func (h host) Room(p int) int {
 	m := h.o.m
 	if m.err != nil {
@@ -40,6 +46,7 @@ func (h host) Room(p int) int {
 	return n
 }
 
+// Send passes b to all consumers of port p, and returns an empty batch for the operator to fill next.
 func (h host) Send(p int, b spi.Batch) spi.Batch {
 	if p >= len(h.o.outs) {
 		b.Reset()
@@ -61,18 +68,21 @@ func (h host) Send(p int, b spi.Batch) spi.Batch {
 	o.emitted += int64(b.Len())
 	kept := false
 	for i, c := range pt.to {
+		// Only the last consumer may keep the batch itself. The others copy the rows that they have to queue.
 		kept = c.take(b, i == len(pt.to)-1)
 	}
 	if !kept {
 		b.Reset()
 		return b
 	}
+	// The batch is gone, so the operator needs another. A recycled one is preferred.
 	n := len(pt.free)
 	if n > 0 {
 		f := pt.free[n-1]
 		pt.free = pt.free[:n-1]
 		return f
 	}
+	// The edge's spare batches fit only if its router does not change the row type.
 	if e, ok := pt.to[len(pt.to)-1].(*out); ok && e.sentSizer == e.sizer {
 		f := e.popFree()
 		if f != nil {
@@ -91,6 +101,7 @@ func (h host) State(name string) (id dataflow.StateID, key, value spi.Codec, err
 
 var errNoStore = errors.New("subtask: the chain has no store: its operators declare no state")
 
+// Load reads keyed state from the store. Its time is recorded separately; see op.processingNanos.
 func (h host) Load(probes []uint64, keys [][]byte, got func(i int, row []byte) error) error {
 	cfg := &h.o.m.cfg
 	if cfg.Store == nil {
@@ -123,19 +134,20 @@ func (h host) Empty(id dataflow.StateID, group int) bool {
 	return s == nil || s.Empty(id, group)
 }
 
-// Settled is false as well while other rows would pay for what is read ahead: a barrier is awaited, so that
-// the inputs which have brought theirs stand still, older credit has let in more than the windows allow now, or rows
-// have not crowded for long. Behind a head start it is true only now and then.
+// Settled reports whether the operator may now warm its cache, by reading state that no row has asked for yet.
+// Besides the store's own answer, it is false whenever that work would delay rows or a checkpoint.
 func (h host) Settled() bool {
 	m := h.o.m
 	_, aligning := m.align.Epoch()
+	// During alignment, the blocked inputs stand still. Older credit may have admitted more rows than the windows now
+	// allow. And queued rows have priority for a limited time; see rowPriorityNanos.
 	if aligning || m.Queued() > m.window.Rows*int64(len(m.ins)) || m.rowPriority > 0 && m.hasQueueBuildup() {
 		return false
 	}
 	return m.mayWarmCache() && (m.cfg.Store == nil || m.cfg.Store.Settled())
 }
 
-// AtEase implements spi.Easy.
+// AtEase implements spi.Easy. It asks for short slices of cache warming, around the handover of a large store.
 func (h host) AtEase() bool { return h.o.m.throttledAndSparse() }
 
 func (h host) Now() int64 {
@@ -146,9 +158,11 @@ func (h host) Now() int64 {
 	return h.o.m.now
 }
 
+// Watermark returns the operator's input watermark. During a rescale that may be the one of its previous subtask.
 func (h host) Watermark() int64 { return max(h.o.reached, h.o.inheritedWatermark) }
 
 func (h host) Count(metric string, n int64) {
+	// The balance of these two counters is checkpointed, so that a wrong result stays visible after a restart.
 	switch metric {
 	case spi.UnmatchedRetractions:
 		h.o.unmatched += n

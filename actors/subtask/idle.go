@@ -7,32 +7,40 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// An Idleness keeps which sources have nothing to give, as a subtask hears of it over
-// its inputs. Time goes on without an input when all sources behind it are idle, and to
-// the highest watermark that they reached when all sources are.
+// This file tracks which sources are idle, so that a silent source does not hold the watermark back. It corresponds
+// to Flink's WatermarkStatus, with one difference: idleness is announced for each source subtask, and not for each
+// channel. An announcement names the source and the watermark that it has reached, and every subtask forwards it.
 //
-// Word of one source may come over several inputs, and over some of them late: rows may
-// be under way there. So a source is idle here only when every live input that hears of
-// it says so, and names the same watermark.
+// An input stops holding the watermark back when all sources upstream of it are idle. When all sources are idle,
+// event time advances to the highest watermark that any of them has reached.
+//
+// Invariants:
+//   - A source counts as idle only when every live input that is downstream of it has announced so, with the same
+//     watermark. An announcement can be delayed on a path that still has rows of that source in flight, and those
+//     rows must not become late.
+//   - A subtask forwards idleness only after all earlier rows, including those that wait for asynchronous calls.
+
+// An Idleness merges the announcements of a subtask's inputs. Sources are identified by the numbers of their
+// subtasks.
 type Idleness struct {
 	ins            []inputIdleness
-	idleAt         []int64 // by source: the watermark at which it is idle, or awake
-	announced      []int64 // as told to the outputs
-	hasUnannounced bool
+	idleAt         []int64 // by source: the watermark at which it is idle, or active
+	announced      []int64 // by source: what was last sent downstream
+	hasUnannounced bool    // idleAt may differ from announced
 }
 
-// inputIdleness is what one input says.
+// inputIdleness is what one input has announced.
 type inputIdleness struct {
-	upstream      dataflow.Ear
-	idleAt        []int64 // by source, as Idleness.all
-	activeSources int     // sources in ear that are awake over all inputs
+	upstream      dataflow.Ear // the set of sources that are upstream of it
+	idleAt        []int64      // by source, as Idleness.idleAt; nil before the first announcement
+	activeSources int          // upstream sources that are active according to Idleness.idleAt
 	ended         bool
 }
 
-// active stands for the watermark of a source that is not idle.
+// active takes the place of the watermark for a source that is not idle.
 const active = dataflow.MaxTime
 
-// NewIdleness returns an Idleness of inputs that hear of the given sources, all awake.
+// NewIdleness returns an Idleness in which all sources are active. upstream has the set of sources of each input.
 func NewIdleness(sources int, upstream []dataflow.Ear) *Idleness {
 	d := &Idleness{idleAt: allActive(sources), announced: allActive(sources)}
 	for _, set := range upstream {
@@ -55,7 +63,7 @@ func allActive(sources int) []int64 {
 	return at
 }
 
-// Say files what input i says of a source: it is idle at a watermark, or awake.
+// Say records an announcement from input i: the source is idle at watermark at, or active if at is dataflow.MaxTime.
 func (d *Idleness) Say(i, source int, at int64) {
 	in := &d.ins[i]
 	if source < 0 || source >= len(d.idleAt) {
@@ -68,7 +76,7 @@ func (d *Idleness) Say(i, source int, at int64) {
 	d.merge(source)
 }
 
-// End tells that input i ended.
+// End records that input i has ended, so that its announcements no longer count.
 func (d *Idleness) End(i int) {
 	d.ins[i].ended = true
 	for s, isUpstream := range d.ins[i].upstream {
@@ -78,7 +86,8 @@ func (d *Idleness) End(i int) {
 	}
 }
 
-// merge finds out where a source stands. One that no live input hears of is over.
+// merge recomputes the state of a source from all inputs. A source that is upstream of no live input has ended, and
+// counts as idle at dataflow.MinTime.
 func (d *Idleness) merge(source int) {
 	at, seen := dataflow.MinTime, false
 	for i := range d.ins {
@@ -90,6 +99,7 @@ func (d *Idleness) merge(source int) {
 		if in.idleAt != nil {
 			reported = in.idleAt[source]
 		}
+		// Two inputs disagree, so one of them has yet to deliver a newer announcement, and perhaps rows.
 		if seen && reported != at {
 			reported = active
 		}
@@ -101,7 +111,7 @@ func (d *Idleness) merge(source int) {
 	d.set(source, at)
 }
 
-// set says where a source stands.
+// set changes the state of a source, and updates the inputs' counts of active sources.
 func (d *Idleness) set(source int, at int64) {
 	was := d.idleAt[source]
 	if was == at {
@@ -121,7 +131,7 @@ func (d *Idleness) set(source int, at int64) {
 	}
 }
 
-// Holds reports whether time waits for input i.
+// Holds reports whether input i holds the watermark back, because one of its sources is active.
 func (d *Idleness) Holds(i int) bool { return d.ins[i].activeSources > 0 }
 
 // High returns the highest watermark of the sources that are idle.
@@ -135,15 +145,17 @@ func (d *Idleness) High() int64 {
 	return high
 }
 
-// announceIdleness passes on what changed. No row waits in the chain, and every operator has
-// reached its watermark; while rows wait for calls, time must not go on behind.
+// announceIdleness sends the changes downstream, and reports whether it sent any. It may be called only when no row
+// is queued in the chain and every operator has reached its watermark.
 func (m *Machine) announceIdleness() (sent bool) {
 	d, held := m.idleness, m.awaitsCalls()
 	d.hasUnannounced = false
 	for s, at := range d.idleAt {
-		if at == d.announced[s] || m.generator != nil && s != m.cfg.Source { // behind a retimer only it is heard of
+		// A subtask that generates watermarks acts as a source, and hides the sources upstream of it.
+		if at == d.announced[s] || m.generator != nil && s != m.cfg.Source {
 			continue
 		}
+		// Downstream watermarks must not advance while rows still wait for asynchronous calls here.
 		if held && at != active {
 			d.hasUnannounced = true
 			continue
@@ -160,7 +172,7 @@ func (m *Machine) announceIdleness() (sent bool) {
 	return sent
 }
 
-// awaitsCalls reports whether rows wait for calls in some operator.
+// awaitsCalls reports whether rows wait for asynchronous calls in some operator.
 func (m *Machine) awaitsCalls() bool {
 	return slices.ContainsFunc(m.ops, func(o *op) bool { return o.watermarkHold() < dataflow.MaxTime })
 }

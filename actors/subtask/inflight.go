@@ -6,16 +6,19 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A barrier waits behind every row that a source has read or a channel has delivered. The rows in flight are
-// therefore bounded by the time that it takes to process them.
+// This file bounds the rows in flight by the time that it takes to process them, like Flink's buffer debloating. An
+// aligned checkpoint barrier waits behind every row that a source has read or a channel has delivered. With the
+// bound, checkpoints stay fast under backpressure.
 //
-// Each operator has a limit: the number of input rows that it and everything downstream can process within
-// drainNanos. That is the lowest of its own drainMeter and the limits of its consumers, each converted to input
-// rows by the recent ratio of input to output. The limit of a channel is the credit that its receiver grants, so
-// limits travel upstream across exchanges and processes.
+// Each operator has a limit: the number of input rows that it and everything downstream can process within drainNanos
+// (0.3 s). That is the lowest of its own drainMeter and the limits of its consumers, each converted to input rows by
+// the recent ratio of input to output. The limit of a channel is the credit that its receiver grants, so limits
+// travel upstream across exchanges and processes. For example, a filter that passes 1 row in 10 to a sink with a
+// limit of 3 has a limit of at most 30.
 //
-// The head's limit bounds the batches of a source and the credit of the inputs. Rows that no input row causes, such
-// as those of timers and the answers of calls, are bounded by the room that Host.Room reports.
+// The limit of the chain's first operator, the head, bounds the batches of a source and the credit of the inputs.
+// Rows that no input row causes, such as those of timers and the results of asynchronous calls, are bounded by the
+// room that Host.Room reports. Every limit is at least 1, so the job always makes progress.
 //
 // docs/rfc/20261230-rows-in-flight.md gives the reasons.
 
@@ -27,8 +30,8 @@ const (
 	// channel that gets no rows, and thus never more credit than for one, would force batches of one row.
 	overdraftRows = 256
 
-	// leastWindowRows keeps the shorter bounds of window.go from cutting a slow operator's input down to a single
-	// row, with which a sender could keep only one of its receivers busy.
+	// leastWindowRows keeps the shorter bounds of credit_window.go from cutting a slow operator's input down to a
+	// single row, with which a sender could keep only one of its receivers busy.
 	leastWindowRows = 8
 
 	// recentRows is the least number of input rows over which ratios are taken.
@@ -41,14 +44,14 @@ const (
 	fastSinkRate = 100_000
 )
 
-// inflight is what an operator knows of its limit.
+// inflight is an operator's limit, and the measurements that it is computed from.
 type inflight struct {
 	meter    drainMeter
 	limit    float64 // in input rows, at least 1, as of the last updateLimits
-	recent   int64   // rows consumed lately; see forget
+	recent   int64   // rows consumed lately; see decayRecentCounts
 	emitted  int64   // rows emitted lately, on all ports
 	stepping bool    // it is consuming rows
-	timers   int     // how many may fire in one call
+	timers   int     // how many timers may fire in one call
 }
 
 // updateLimits computes the limit of every operator, children first.
@@ -88,9 +91,11 @@ func inInputRows(limit float64, in, out int64) float64 {
 	return limit * float64(in) / float64(out)
 }
 
+// inputLimit implements consumer.
 func (o *op) inputLimit(in int64) float64 { return inInputRows(o.limit, in, o.recent) }
 
-// inputLimit is decided by the tightest channel, unless any receiver will do.
+// inputLimit implements consumer. The tightest channel decides, except on a rebalancing edge, where any receiver can
+// take a row.
 func (e *out) inputLimit(in int64) float64 {
 	tightest := float64(unlimited)
 	var windows, rows int64
@@ -124,9 +129,9 @@ func (m *Machine) decayRecentCounts() {
 // wholeRows rounds a limit.
 func wholeRows(limit float64) int64 { return max(1, int64(min(limit, unlimited)+0.5)) }
 
-// horizon returns the number of recent output rows against which a consumer's share is measured. A consumer that
-// gets a small share may overdraw its room accordingly. While the operator consumes rows, any overdraft is harmless,
-// because the next barrier waits for the output of those rows in any case.
+// horizon returns the number of recent output rows against which a consumer's share is measured. A consumer that gets
+// 1 row in 100 lets the operator emit 100 rows, even if its own limit is lower. While the operator consumes rows, any
+// such overdraft is harmless, because the next barrier waits for the output of those rows in any case.
 func (o *op) horizon() int64 {
 	switch {
 	case !o.m.bounded:
@@ -163,8 +168,8 @@ func (m *Machine) pollRows() int {
 	return int(min(int64(m.cfg.BatchRows), wholeRows(m.ops[0].limit)))
 }
 
-// windowRows returns the window of an input. Half of the head's limit is divided evenly among the inputs, and the
-// other half by the rows that each has delivered lately.
+// windowRows returns the credit window of an input, in rows. Half of the head's limit is divided evenly among the
+// inputs, and the other half by the rows that each has delivered lately.
 func (m *Machine) windowRows(in *input) int64 {
 	if !m.bounded {
 		return m.window.Rows
@@ -184,7 +189,8 @@ func (o *op) timerBudget() int {
 	return max(1, o.timers)
 }
 
-// adaptTimerBudget adapts the timer budget to a call that took so long, since a barrier can pass only between two calls.
+// adaptTimerBudget adapts the timer budget to the duration of the last call, since a barrier can pass only between
+// two calls. It aims at calls of a quarter to a half of drainNanos.
 func (o *op) adaptTimerBudget(nanos int64, done bool) {
 	switch budget := o.timerBudget(); {
 	case nanos > drainNanos/2:
@@ -194,19 +200,20 @@ func (o *op) adaptTimerBudget(nanos int64, done bool) {
 	}
 }
 
-// sinkRate returns dataflow.OpState.Rate.
+// sinkRate returns the rate of a slow sink for the checkpoint (dataflow.OpState.Rate), and otherwise 0.
 func (o *op) sinkRate() int64 {
 	switch rate := o.meter.perSecond(); {
 	case o.cfg.Writer == nil || rate >= fastSinkRate:
 		return 0
 	case rate == 0:
-		return o.cfg.Rate
+		return o.cfg.Rate // not measured yet, so the restored rate is kept
 	default:
 		return wholeRows(rate)
 	}
 }
 
-// handoverSpeed returns Passage.Speed. The speed that window.go measures leaves out calls, sinks and receivers.
+// handoverSpeed returns the rows a second that the subtask can process, for its successor (Passage.Speed). The speed
+// that credit_window.go measures leaves out calls, sinks and receivers, so the head's limit caps it.
 func (m *Machine) handoverSpeed() float64 {
 	speed, head := m.speed*1e9, m.ops[0]
 	if !m.bounded || head.rowsIn == 0 {

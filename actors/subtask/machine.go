@@ -11,49 +11,70 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Machine is one subtask. See the package's doc.
+// This file is the main loop of a subtask, one parallel instance of a chain of operators. It corresponds to the
+// mailbox loop of Flink's StreamTask. The subtask's actor calls Turn, which repeats small steps of work until its
+// time is used up or nothing is left to do. No step blocks: without room downstream, rows are queued and the turn
+// ends.
+//
+// Each step does the first of these that applies (doWork, doOtherWork):
+//
+//	1. emit the results of asynchronous calls
+//	2. move rows that are queued inside the chain
+//	3. continue work that must not be interrupted, and replay dead letters
+//	4. take the snapshot of a checkpoint whose barrier is aligned
+//	5. advance watermarks and fire timers
+//	6. announce idleness, or send the end of input
+//	7. read the source or an input channel
+//
+// Invariants:
+//   - Steps 3 to 7 run only while no row is queued inside the chain. No barrier or watermark therefore overtakes a
+//     row, and a snapshot holds exactly the effect of the rows before its barrier.
+//   - The first error is final. The Machine then does no more work, and the job restores a checkpoint.
+
+// A Machine is the state of one subtask. Its first operator is called the head. Only one goroutine may use a Machine
+// at a time.
 type Machine struct {
 	cfg   Config
 	fx    Effects
-	ops   []*op
+	ops   []*op // the head first, parents before children
 	outs  []*out
-	chans []*outChan // all channels of outs, flat
+	chans []*outChan // the channels of all outs
 	ins   []*input
 	align *Aligner
 	src   *source // nil unless the head is a source
 
-	generator        *watermarkGenerator // nil unless the head makes its own watermarks
-	processingTimers *processingTimers   // nil unless the head has processing-time timers, and all its key groups
+	generator        *watermarkGenerator // nil unless the head generates its own watermarks
+	processingTimers *processingTimers   // nil unless the head has such timers, and all its key groups
 
-	now     int64
-	port    int // input port of the rows in hand
-	current atomic.Int32
-	err     error // why it is dead
-	errOp   int
+	now     int64        // processing time of the current turn, µs
+	port    int          // the head's input port for the current rows
+	current atomic.Int32 // index of the operator whose code is running; -1: none
+	err     error        // the first failure
+	errOp   int          // index of the operator that failed; -1: none
 	started bool
-	bounded bool // the rows in flight are bounded by time
+	bounded bool // the rows in flight are bounded by time; see inflight.go
 
-	nextInput    int   // rotation over ins
-	partialInput int   // input whose batch is partly consumed; -1: none
-	virtualTime  int64 // dues of the input that was read last: no other can claim its share of the time before
+	nextInput    int   // where the round-robin over ins continues
+	partialInput int   // the input whose batch is partly consumed; -1: none
+	virtualTime  int64 // of fair queueing: that of the input that was read last
 
-	overtaking         bool  // the call of a row that timers are due before waits for room
-	timerDebt          int64 // rows that were read ahead of timers, less those that fired since
+	overtaking         bool  // a row that was read ahead of due timers is in a paused call
+	timerDebt          int64 // rows that were read ahead of timers, less the timers allowed to fire since
 	prefetch           prefetchScratch
 	hot                hotKeys
 	idleness           *Idleness
-	idle               bool  // no input, or split, holds time
-	slowestInput       int   // the one that holds it back; -1: none
-	announcedTimer     int64 // earliest over chain and receivers, as last announced
-	announcedAlignment int64 // what all from here on have reached, as last announced
+	idle               bool  // no input or split holds the watermark back
+	slowestInput       int   // the input or split that holds the watermark back; -1: none
+	announcedTimer     int64 // nextTimer, as last sent upstream
+	announcedAlignment int64 // alignmentWatermark, as last sent upstream
 	phase              phase
-	madeProgress       bool // an operator consumed or emitted something in this piece of work
-	hasAsyncResults    bool // calls of some operator came back
-	otherWorkFirst     bool // answers of calls were sent last and more wait, so other work comes first
-	releasing          *op  // it is sending the results that it held back; nil: none is
-	memoryStalled      bool // dirty memory is over the budget while a file is being written
+	madeProgress       bool // an operator has consumed or emitted rows in this step
+	hasAsyncResults    bool // some operator has results of asynchronous calls to emit
+	otherWorkFirst     bool // the last step emitted such results, and more are waiting
+	releasing          *op  // the operator that is emitting results that it held back; nil: none
+	memoryStalled      bool // no input is read, because dirty state exceeds the budget; see memory.go
 
-	diversion *diversion // nil: no input has a twin
+	diversion *diversion // nil unless rows of key groups in transit are diverted
 	deferral  deferral
 
 	timing
@@ -68,27 +89,27 @@ type Machine struct {
 	speedState
 }
 
-// phase is how far the end of input has come.
+// A phase says how far the end of input has progressed.
 type phase uint8
 
 const (
 	running  phase = iota
-	ending         // inputs are over: last watermark, then End of each operator
-	ended          // the end is sent; sinks wait for an epoch that contains it
-	finished       // Ended was reported
+	ending         // the inputs have ended; the operators get the last watermark and End
+	ended          // the end is sent downstream; sinks wait for a checkpoint that contains it
+	finished       // nothing is left to do, and that has been reported
 )
 
-// A Status says what a turn left behind.
+// A Status is the outcome of a turn.
 type Status uint8
 
 // The statuses of a turn.
 const (
-	More    Status = iota // there is work: post the next turn
-	Idle                  // nothing to do until mail, Wake or WakeAt
-	Blocked               // as Idle, but rows wait for credit or room in a sink
+	More    Status = iota // work is left, so the caller schedules another turn
+	Idle                  // nothing to do until a message, Wake or the time of WakeAt
+	Blocked               // like Idle, but rows wait for credit or for room in a sink
 )
 
-// New builds the machine of an opened subtask and opens its runners.
+// New builds the Machine of a subtask and opens its runners. Rows flow after Start or RunAhead.
 func New(cfg Config) (*Machine, error) {
 	bounded := cfg.Monotonic != nil
 	cfg.defaults()
@@ -101,18 +122,20 @@ func New(cfg Config) (*Machine, error) {
 	m.lastSnapshot = cfg.LastEpoch
 	m.clock.Clock, m.clockStopped = cfg.JobClock, cfg.JobClock.Final
 	m.window = m.cfg.Window
-	if bounded { // the limit of the head makes the slow start
+	// The head's limit provides the slow start, so the window need not start small as well.
+	if bounded {
 		m.window.Rows = max(m.window.Rows, sparseRows)
 	}
 	for i := range cfg.Ops {
 		c := &m.cfg.Ops[i]
 		if c.Runner == nil && c.Source == nil && c.Writer == nil {
-			c.Writer = unopenedWriter{}
+			c.Writer = unopenedWriter{} // a sink of a standby attempt; see Attach
 		}
 		o := &op{
 			m: m, i: i, cfg: c, outs: make([]port, c.Outs), target: c.Watermark, reached: c.Watermark,
 			finiteTarget: dataflow.MinTime, firingTo: dataflow.MinTime, inheritedWatermark: dataflow.MinTime,
 		}
+		// The head fires no timers before the state of all its key groups has arrived.
 		if cfg.Awaited == nil || i > 0 {
 			o.targetRestoredWatermark()
 		}
@@ -123,8 +146,11 @@ func New(cfg Config) (*Machine, error) {
 		if c.Parent >= 0 {
 			p := &m.ops[c.Parent].outs[c.ParentPort]
 			p.to = append(p.to, o)
+			// The barrier may have passed before this operator had reached the watermark that its parent had
+			// forwarded. The parent will not forward it again. The end of time does come again, with the end of the
+			// inputs.
 			wm := m.ops[c.Parent].forwarded
-			if wm < dataflow.MaxTime { // the end comes again
+			if wm < dataflow.MaxTime {
 				o.setWatermark(wm)
 			}
 		}
@@ -165,6 +191,7 @@ func New(cfg Config) (*Machine, error) {
 		m.cfg.Awaited = nil
 	}
 	for _, o := range m.ops {
+		// A head that awaits its state is opened later, by workWhileAwaiting.
 		if o.cfg.Runner == nil || o.i == 0 && m.incoming != nil {
 			continue
 		}
@@ -181,6 +208,7 @@ func New(cfg Config) (*Machine, error) {
 	return m, nil
 }
 
+// addOut connects an outgoing edge to the port of its operator.
 func (m *Machine) addOut(c *Out) {
 	e := &out{m: m, cfg: c, wm: dataflow.MinTime, finiteWM: dataflow.MinTime, rooms: make([]int, len(c.Channels))}
 	e.setWatermark(m.ops[c.Op].reached)
@@ -190,6 +218,7 @@ func (m *Machine) addOut(c *Out) {
 		e.chans = append(e.chans, oc)
 		m.chans = append(m.chans, oc)
 	}
+	// Each sender starts its round-robin at a different receiver.
 	if len(c.Channels) > 0 {
 		e.next = m.cfg.Subtask.Index % len(c.Channels)
 	}
@@ -198,7 +227,7 @@ func (m *Machine) addOut(c *Out) {
 	p.to = append(p.to, e)
 }
 
-// Start lets rows flow: every sink's writer has been started.
+// Start lets rows flow into the sinks. The caller has started all their writers.
 func (m *Machine) Start() {
 	if m.standby {
 		m.releaseStandbyRows()
@@ -207,10 +236,12 @@ func (m *Machine) Start() {
 	}
 }
 
+// beginRunning lets turns do work.
 func (m *Machine) beginRunning() {
 	m.started = true
 	if m.cfg.Finished {
-		// The checkpoint contains the end: only the word of it is sent again.
+		// The restored checkpoint contains the end of input. The operators do not end again, and only the message is
+		// sent downstream again.
 		m.phase, m.endBegun = ending, true
 		for _, o := range m.ops {
 			o.ended = true
@@ -223,8 +254,7 @@ func (m *Machine) beginRunning() {
 	}
 }
 
-// Err returns why the machine is dead, nil while it lives. op names the operator
-// that failed, "" if it was none.
+// Err returns why the subtask has failed, or nil. op names the operator that failed, or is "" if none did.
 func (m *Machine) Err() (op dataflow.OperatorID, err error) {
 	if m.err == nil || m.errOp < 0 {
 		return "", m.err
@@ -232,10 +262,11 @@ func (m *Machine) Err() (op dataflow.OperatorID, err error) {
 	return m.ops[m.errOp].cfg.Name, m.err
 }
 
-// Kill ends the machine for a reason outside of it.
+// Kill fails the subtask for an external reason.
 func (m *Machine) Kill(err error) { m.fail(-1, err) }
 
-// Doing says what the operator whose code is running is at, "" if it does not tell.
+// Doing describes the key and the record that the running operator is processing, for the message of a panic. It
+// returns "" if neither is known.
 func (m *Machine) Doing() (what string) {
 	i := m.current.Load()
 	if i >= 0 {
@@ -256,14 +287,15 @@ func (m *Machine) Current() dataflow.OperatorID {
 	return ""
 }
 
+// fail records the first error. op is the index of the operator that caused it, or -1.
 func (m *Machine) fail(op int, err error) {
 	if m.err == nil {
 		m.err, m.errOp = err, op
 	}
 }
 
-// Turn works until more says no or nothing is left to do. now is processing time
-// in microseconds. After an error (Err) it does nothing.
+// Turn does steps of work until more returns false or nothing is left to do. now is the processing time in
+// microseconds. After a failure (see Err), Turn does nothing.
 func (m *Machine) Turn(now int64, more func() bool) Status {
 	m.now = now // may go back, as wall clocks do
 	if m.err != nil || !m.started {
@@ -299,10 +331,11 @@ func (m *Machine) Turn(now int64, more func() bool) Status {
 	return Idle
 }
 
-// doWork does one piece of work: it reports whether there was any.
+// doWork does one step, and reports whether it made progress.
 func (m *Machine) doWork() bool {
 	m.madeProgress = false
-	if m.otherWorkFirst { // or a barrier would wait until a slow consumer has taken all answers
+	// Results alternate with other work. Otherwise a barrier would wait until a slow consumer has taken all results.
+	if m.otherWorkFirst {
 		m.otherWorkFirst = false
 		return m.doOtherWork() || m.emitAsyncResults()
 	}
@@ -313,10 +346,10 @@ func (m *Machine) doWork() bool {
 	return m.doOtherWork()
 }
 
-// doOtherWork does one piece of work other than sending the answers of calls.
+// doOtherWork does one step other than emitting the results of asynchronous calls.
 func (m *Machine) doOtherWork() bool {
 	if !m.drain() {
-		return m.madeProgress // rows wait for room: nothing may follow them
+		return m.madeProgress // rows wait for room, and nothing may overtake them
 	}
 	if m.releasing != nil {
 		return m.releaseHeld(m.releasing)
@@ -331,9 +364,10 @@ func (m *Machine) doOtherWork() bool {
 		m.replay()
 		return true
 	}
+	// State cannot be snapshotted while only some operators have ended, or in the middle of a paused call.
 	if m.dueEpoch != 0 && (m.phase != ending || !m.endBegun) && !m.paused() && !m.sourceDelaysBarrier() {
 		if m.pending != nil && m.pending.spill || m.standby {
-			return false // until the spilled file is written, and the sinks have their rows
+			return false // until the spill is written and the sinks are started
 		}
 		if m.awaitsTimers() {
 			_, moved := m.advanceEventTime()
@@ -350,12 +384,13 @@ func (m *Machine) doOtherWork() bool {
 		m.updateOverflow()
 		return true
 	}
+	// Very many timers may be due at once. Barriers, and the rows in front of them, need not wait for all.
 	if m.phase == running && m.hasPendingWatermark() {
 		if m.readBarrier() || m.readAheadOfTimers() {
 			return true
 		}
 		if m.overtaking {
-			return false // no timer comes before the end of the row's call
+			return false // no timer may fire while the row's call is paused
 		}
 	}
 	done, moved := m.advanceEventTime()
@@ -384,37 +419,38 @@ func (m *Machine) doOtherWork() bool {
 		return m.generator.work()
 	}
 	if m.src != nil {
+		// Even a suspended source reads on if a barrier waits for it.
 		return (!m.isSuspended() || m.sourceDelaysBarrier()) && m.src.poll()
 	}
 	return m.readInput()
 }
 
-// sourceDelaysBarrier reports whether a barrier waits for the end of what the source's reader is within, or of its backlog.
+// sourceDelaysBarrier reports whether the barrier that is due must wait until the source has read to the end of a
+// database transaction, or of its initial backlog.
 func (m *Machine) sourceDelaysBarrier() bool {
 	return m.dueEpoch != 0 && m.src != nil && m.phase == running && (m.src.inTransaction() || m.src.catchingUp())
 }
 
-// drain gives every waiting row its chance, the last operator first. It reports
-// whether none is left.
+// drain moves queued rows on, and reports whether none is left. It starts downstream, to make room for the rest.
 func (m *Machine) drain() bool {
 	drained := true
 	for _, e := range m.outs {
 		drained = e.drain() && drained
 	}
 	for i := len(m.ops) - 1; i >= 0; i-- {
-		// A child may have made rows for edges and children behind it.
 		drained = m.ops[i].drain() && drained
 	}
+	// An operator may have queued new rows for edges and children that were drained before it.
 	return drained && m.isDrained() && m.err == nil
 }
 
-// isDrained reports whether no row waits inside the chain.
+// isDrained reports whether no row is queued inside the chain.
 func (m *Machine) isDrained() bool {
 	return !slices.ContainsFunc(m.outs, func(e *out) bool { return !e.waiting.empty() }) &&
 		!slices.ContainsFunc(m.ops, func(o *op) bool { return !o.waiting.empty() })
 }
 
-// blocked reports whether something that could go on waits for room.
+// blocked reports, after a step without progress, whether work is waiting. The subtask is then backpressured.
 func (m *Machine) blocked() bool {
 	if !m.isDrained() || m.src != nil && m.src.backpressured || m.hasPendingWatermark() ||
 		m.releasing != nil || m.advancingClock || m.deferral.needsPass() {
@@ -433,8 +469,8 @@ func (m *Machine) hasPendingWatermark() bool {
 	return slices.ContainsFunc(m.ops, func(o *op) bool { return o.target > o.reached })
 }
 
-// advanceEventTime moves event time on by one call, in the last operator that is behind.
-// done: no operator is.
+// advanceEventTime makes one call towards a pending watermark, in the most downstream operator that can make
+// progress. done reports that every operator has reached its watermark.
 func (m *Machine) advanceEventTime() (done, moved bool) {
 	done = true
 	for i := len(m.ops) - 1; i >= 0; i-- {
@@ -447,7 +483,8 @@ func (m *Machine) advanceEventTime() (done, moved bool) {
 	return done, false
 }
 
-// finishTurn sends what is due and asks for the next turn.
+// finishTurn frees memory, sends the rows, watermarks and credit that are due, and requests the next wakeup. quiet
+// says that the turn has run out of work.
 func (m *Machine) finishTurn(quiet bool) {
 	m.enforceMemoryBudget()
 	wakeAt := int64(math.MaxInt64)
@@ -474,8 +511,7 @@ func (m *Machine) finishTurn(quiet bool) {
 	m.grantCredit()
 }
 
-// nextTimer is the earliest event time at which something happens here or at a
-// receiver.
+// nextTimer returns the earliest event-time timer here or downstream. Senders do not delay a watermark that fires it.
 func (m *Machine) nextTimer() int64 {
 	t := int64(dataflow.MaxTime)
 	for _, o := range m.ops {
@@ -491,7 +527,7 @@ func (m *Machine) nextTimer() int64 {
 	return t
 }
 
-// Credit files credit that came back for output channel i.
+// Credit records credit that the receiver of output channel i has granted.
 func (m *Machine) Credit(i int, c channel.Credit) {
 	m.chans[i].send.Grant(c)
 	for _, b := range c.Free {
@@ -499,7 +535,7 @@ func (m *Machine) Credit(i int, c channel.Credit) {
 	}
 }
 
-// Reuse gives back an empty container that left through output channel i.
+// Reuse takes back an empty batch that was sent on output channel i.
 func (m *Machine) Reuse(i int, b spi.Batch) {
 	for _, e := range m.outs {
 		if i < e.chans[0].i+len(e.chans) {
@@ -509,7 +545,7 @@ func (m *Machine) Reuse(i int, b spi.Batch) {
 	}
 }
 
-// Wake tells that a reader has rows or a writer has room.
+// Wake notifies the subtask that its reader has rows or that a writer has room.
 func (m *Machine) Wake() {
 	if m.src != nil {
 		m.src.dry = false

@@ -2,11 +2,24 @@ package subtask
 
 import "github.com/weirstream/weir/stream/spi"
 
-// memoryState is what a machine knows of its memory.
+// This file keeps the in-memory state of a subtask's operators within the memory budget. That state is a write-back
+// cache over the store on disk: clean entries can be dropped at any time, and dirty ones must be written first. After
+// each turn, three rules apply:
+//
+//	all state   > budget      clean entries are evicted
+//	dirty state > budget / 2  it is spilled: frozen and written in the background, without a checkpoint
+//	dirty state > budget      the subtask stops reading input until the pending write is done
+//
+// Invariant: at most one snapshot, for a spill or a checkpoint, is being written at a time. A spilled file becomes
+// part of the next checkpoint.
+
+// memoryState is the memory of all runners, as of the last enforceMemoryBudget.
 type memoryState struct{ memoryBytes, dirtyBytes int64 }
 
-// SetMemoryBudget changes Config.MemoryBudget from the next turn on. An heir keeps that of its legacy
-// until it has shed what went, and then gives it up little by little: rows wait while memory is evicted.
+// SetMemoryBudget changes Config.MemoryBudget from the next turn on.
+//
+// After a rescale, a successor keeps the budget of its handed-over operator until it has freed the key groups that it
+// lost. That budget then shrinks a little with each call, because rows wait while memory is evicted.
 func (m *Machine) SetMemoryBudget(bytes int64) {
 	if m.incoming == nil && m.shedder == nil && m.inheritedBudget > 0 {
 		m.inheritedBudget = min(m.inheritedBudget, m.memoryBytes) - m.inheritedBudget/evictSlackDivisor - 1
@@ -14,12 +27,11 @@ func (m *Machine) SetMemoryBudget(bytes int64) {
 	m.cfg.MemoryBudget = max(bytes, m.inheritedBudget)
 }
 
-// evictSlackDivisor is the part of the budget that is evicted beyond what must be, so that the
-// next rows find room. It is small: a million keys take Evict 0.4 s, a turn has 1 ms.
+// evictSlackDivisor gives the fraction of the budget that is evicted beyond the excess, so that the next rows find
+// room. The fraction is small, because evicting a million keys takes 0.4 s and a turn has 1 ms.
 const evictSlackDivisor = 1024
 
-// enforceMemoryBudget keeps the runners within the budget: clean rows are evicted, dirty
-// ones above half of it are written early.
+// enforceMemoryBudget evicts, spills or stalls as needed. It evicts from the operator with the most clean state.
 func (m *Machine) enforceMemoryBudget() {
 	var total, dirty, mostClean int64
 	largest := -1
@@ -30,7 +42,7 @@ func (m *Machine) enforceMemoryBudget() {
 		t, d := o.cfg.Runner.Memory()
 		o.countMemory(t)
 		total, dirty = total+t, dirty+d
-		_, buffers := o.cfg.Runner.(spi.Buffer)
+		_, buffers := o.cfg.Runner.(spi.Buffer) // a Buffer has nothing to evict
 		if t-d > mostClean && !buffers {
 			mostClean, largest = t-d, o.i
 		}
@@ -42,6 +54,7 @@ func (m *Machine) enforceMemoryBudget() {
 		m.leave(was)
 	}
 	m.memoryBytes, m.dirtyBytes = total, dirty
+	// A checkpoint that is about to be taken writes the dirty state anyway, and would have to wait for a spill.
 	snapshotSoon := m.dueEpoch != 0 && !m.sourceDelaysBarrier() && !m.advancingClock &&
 		!m.awaitsTimers() && !m.deferral.hasRows()
 	if dirty > m.cfg.MemoryBudget/2 && m.pending == nil && m.incoming == nil && m.cfg.Store != nil &&
@@ -51,8 +64,8 @@ func (m *Machine) enforceMemoryBudget() {
 	m.memoryStalled = (m.pending != nil || m.incoming != nil) && dirty > m.cfg.MemoryBudget
 }
 
-// spill freezes without a barrier. The file is numbered after the last cut, thus
-// at most with the epoch of the next, whose own file then follows it.
+// spill freezes and writes the dirty state without a barrier. The file gets the epoch after the last snapshot. That
+// is at most the epoch of the next checkpoint, so the store's files stay in order.
 func (m *Machine) spill() {
 	snap := &snapshot{epoch: m.lastSnapshot + 1, spill: true}
 	if !m.freezeState(snap) || len(snap.frozen) == 0 {

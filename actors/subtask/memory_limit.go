@@ -5,11 +5,22 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file counts each operator's memory against the limit of its job (package jobmem), so that one job cannot
+// exhaust a process that it shares with others. This is separate from the state budget (memory.go), which only evicts
+// and spills.
+//
+// Cached state is spillable, and is only reported. Pinned memory cannot be freed on request: the state of very large
+// keys, state that one call has loaded, and the output of one batch. It is reserved, where possible before it is
+// used.
+//
+// Invariant: a reservation that is refused fails the subtask. The job's error policy cannot turn that failure into
+// dead letters or dropped rows.
+
 const (
-	// surveyEvery is the number of turns between two looks for keys that have grown.
+	// surveyEvery is the number of turns between two searches for keys that have grown.
 	surveyEvery = 32
-	// loadedCopies is the memory of state that a call has loaded, as a multiple of its stored size: it is decoded, and the
-	// call may copy it.
+	// loadedCopies is the memory of state that a call has loaded, as a multiple of its stored size: it is decoded,
+	// and the call may copy it.
 	loadedCopies = 3
 )
 
@@ -51,9 +62,10 @@ func (o *op) countMemory(total int64) {
 		o.survey()
 	}
 	mem.cache.Report(total + mem.uncounted)
-	_ = o.pinKeys() // it has failed the machine
+	_ = o.pinKeys() // on an error, pin has already failed the subtask
 }
 
+// survey samples the state for memory that Runner.Memory misses, because that is an estimate from averages.
 func (o *op) survey() {
 	s, ok := o.cfg.Runner.(spi.Surveyor)
 	if !ok {
@@ -61,7 +73,8 @@ func (o *op) survey() {
 	}
 	mem := &o.memory
 	spillable, pinned := s.Survey(false)
-	if o.cfg.Memory.Pressure(spillable + pinned - mem.uncounted - mem.largeKeys) { // a sample must not fail a job
+	// Under pressure the large keys are measured exactly, because an inexact sample must not fail a job.
+	if o.cfg.Memory.Pressure(spillable + pinned - mem.uncounted - mem.largeKeys) {
 		spillable, pinned = s.Survey(true)
 	}
 	mem.uncounted, mem.largeKeys = spillable, pinned
@@ -81,15 +94,16 @@ func (o *op) countLoad(got func(i int, row []byte) error) func(i int, row []byte
 	}
 }
 
+// pinKeys reserves memory for the largest keys, or for the loaded state beyond the budget if that is more.
 func (o *op) pinKeys() error {
 	return o.pin(o.memory.keys, max(o.memory.largeKeys, loadedCopies*(o.memory.loaded-o.m.cfg.MemoryBudget)))
 }
 
-// pin fails the machine itself, so that no error policy can turn the lack of memory into dead letters.
+// pin resizes a reservation. If that is refused, pin fails the subtask itself, bypassing the operator's error policy.
 func (o *op) pin(r *jobmem.Reservation, bytes int64) error {
 	err := r.Resize(bytes)
 	if err != nil {
-		o.m.fail(-1, err) // it names the operator that has the most
+		o.m.fail(-1, err) // the error already names the operator that uses the most
 	}
 	return err
 }

@@ -7,16 +7,23 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// In a job with the spi.MicroBatchHook, an epoch is drained when all rows that the inputs had at its barrier have been
-// read. Each barrier says how far the newest such epoch is behind it, so a spi.Batcher knows that wherever it is.
+// This file lets the checkpoints (epochs) of a job stand for micro-batches, as clients of Spark Structured Streaming
+// expect. It applies to jobs with spi.MicroBatchHook. An epoch is drained when the sources have read all rows that
+// their inputs had at its barrier. A watermark generator (spi.Batcher) waits for that before it advances, so that
+// those rows do not become late.
+//
+// Each barrier carries the distance to the newest drained epoch. For example, if a source is still reading the
+// backlog of epoch 5 at barrier 7, and epoch 4 is drained, the barrier carries Behind = 3.
+//
+// Invariant: a subtask counts an epoch as drained only if the barriers of all its inputs say so.
 
-// A microBatch is what a subtask knows of that.
+// microBatch is a subtask's view of which epochs are drained.
 type microBatch struct {
-	epoch   dataflow.Epoch // in a source, the one whose backlog it reads; otherwise that of the newest barrier
-	drained dataflow.Epoch
+	epoch   dataflow.Epoch // in a source, the epoch whose backlog it reads; otherwise the newest barrier's
+	drained dataflow.Epoch // the newest drained epoch
 }
 
-// receiveBarrier takes the barrier of one input.
+// receiveBarrier records the barrier of one input, and keeps the minimum over the inputs.
 func (b *microBatch) receiveBarrier(e dataflow.Epoch, behind uint32) {
 	if e > b.epoch {
 		b.epoch, b.drained = e, e
@@ -26,7 +33,7 @@ func (b *microBatch) receiveBarrier(e dataflow.Epoch, behind uint32) {
 	}
 }
 
-// endBatch is called at the cut of an epoch. It returns channel.Item.Behind.
+// endBatch is called at the snapshot of epoch e. It returns channel.Item.Behind for the outgoing barrier.
 func (m *Machine) endBatch(e dataflow.Epoch) uint32 {
 	b := &m.microBatch
 	if m.src != nil && m.cfg.MicroBatches {
@@ -40,11 +47,12 @@ func (m *Machine) endBatch(e dataflow.Epoch) uint32 {
 	if b.drained >= e {
 		return 0
 	}
-	m.changed = true // only a later barrier can say that the backlog is read
+	m.changed = true // the next checkpoint is not skipped: only its barrier can report the drained backlog
 	return uint32(min(e-b.drained, math.MaxUint32))
 }
 
-// beginBacklog makes what the input has now the backlog of an epoch, unless an earlier one is still being read.
+// beginBacklog defines the backlog of epoch e as all rows that the input has now, unless an earlier backlog is still
+// being read.
 func (s *source) beginBacklog(e dataflow.Epoch) {
 	b := &s.m.microBatch
 	s.noteDrained()
@@ -58,6 +66,7 @@ func (s *source) beginBacklog(e dataflow.Epoch) {
 	s.noteDrained()
 }
 
+// noteDrained marks the current backlog as drained if the source has read it.
 func (s *source) noteDrained() {
 	b := &s.m.microBatch
 	if b.drained < b.epoch && s.isCaughtUp() {

@@ -9,75 +9,86 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Where only the plan of a job changes, key groups that stay do not wait for the handover. At the
-// last barrier a keyed subtask freezes its state as ever, and leaves its runner to an heir: a subtask
-// of the next attempt in the same process. That one takes rows of the groups that both own while
-// the files are written, and reads what is not in memory from the former store. Rows of other groups
-// wait aside (aside.go) until its own store is open, which has all its groups as of the barrier.
+// This file hands a running keyed operator over from one attempt (execution) of a job to the next, when only the plan
+// changes, as in a rescale. Key groups that stay in the process keep their in-memory state, and their rows are
+// processed almost without a pause.
 //
-// Event time stands still until then, for some timers of the groups that come may be behind.
-// The subtask that left its runner does no more than to complete its part, and fails if that is not enough.
+// At the final barrier, the old subtask freezes its state as for any checkpoint. It then passes its operator to a
+// successor, a subtask of the next attempt in the same process. The successor at once processes rows of the key
+// groups that both own, and reads cache misses from the old store. Rows of its other key groups are diverted
+// (divert.go) until its own store is open, which has all its groups as of the barrier.
+//
+//	old subtask, groups 0-63:    Move -> barrier -> handOverOperator -> awaitShutdown
+//	successor, groups 43-85:     awaitKeyGroups (processes 43-63) -> Arrive -> all groups -> shedMemory (frees 0-42)
+//
+// Invariants:
+//   - The successor's event time stands still until its store is open, because arriving key groups may have earlier
+//     timers.
+//   - A subtask that has handed its operator over processes no more rows, and only completes its part of the
+//     checkpoint. If its attempt has to continue after all, it fails with ErrMoved, and the job restores a
+//     checkpoint.
 
-// A Passage is what a keyed subtask tells when such a barrier has passed.
+// A Passage is what a keyed subtask reports when the final barrier of Move has passed it.
 type Passage struct {
-	Part   dataflow.Part // without files, and what sinks prepare
-	Speed  float64       // rows a second that it could take; 0: unknown
-	Legacy *Legacy       // nil: its runner cannot move
+	Part   dataflow.Part // its snapshot, without files and without what sinks prepare
+	Speed  float64       // rows a second that it could process; 0: unknown
+	Legacy *Legacy       // nil if its operator cannot be handed over
 }
 
-// A Legacy is a runner on its way to an heir.
+// A Legacy is a handed-over operator: a runner with its in-memory state, on its way to the successor.
 type Legacy struct {
 	runner  spi.Mover
-	frozen  spi.Frozen // being written; nil: nothing is
-	store   Store
-	groups  dataflow.KeyGroups
-	reached int64 // watermark whose timers have fired
-	target  int64 // the one that it was reaching
-	budget  int64
+	frozen  spi.Frozen         // its state that is being written for the final checkpoint; nil: none
+	store   Store              // of the old subtask
+	groups  dataflow.KeyGroups // of the old subtask
+	reached int64              // watermark whose timers have fired
+	target  int64              // watermark whose timers were firing
+	budget  int64              // memory budget of the old subtask
 }
 
-// Awaited says how a subtask begins whose state is on its way. Config has no Store then.
+// Awaited configures a subtask that starts before its state has arrived. Config has no Store then.
 type Awaited struct {
-	Speed  float64 // of the former subtasks, as in Passage
-	Legacy *Legacy // nil: all its key groups come
+	Speed  float64 // of the previous subtasks, as in Passage
+	Legacy *Legacy // nil if all its key groups have to arrive
 }
 
-// ErrMoved is why an attempt fails that was to go on after all.
+// ErrMoved is the failure of an attempt that has to continue although it has handed its operators over.
 var ErrMoved = errors.New("its state had gone on in the next attempt, which came to nothing")
 
 const (
-	shutdownGraceMicros = 1_000_000 // an attempt is left to be ended, once the epoch at which its state moved is finished
-	shedDelayMicros     = 3_000_000 // from its first turn, in which rows that crowd come before it frees any
-	shedMicros          = 2_000     // from one slice to the next: nothing waits for that memory, and much for the processor
+	shutdownGraceMicros = 1_000_000 // how long the old attempt waits to be stopped after its final commit
+	shedDelayMicros     = 3_000_000 // for so long after a successor's first turn, queued rows may postpone shedding
+	shedMicros          = 2_000     // between two slices of shedding; CPU time is scarcer than that memory
 )
 
-// moveState is what a machine knows of either side of a move.
+// moveState is the state of a Machine on either side of such a handover.
 type moveState struct {
-	moveEpoch     dataflow.Epoch // at which key groups move; 0: none
-	handedOver    bool           // the head's runner has
-	moveCommitted bool           // and that epoch is finished
-	failAt        int64          // µs; 0 until then
+	moveEpoch     dataflow.Epoch // old side: the epoch at which key groups move; 0: none
+	handedOver    bool           // the head's runner has gone to the successor
+	moveCommitted bool           // and all sinks have committed moveEpoch
+	failAt        int64          // when it stops waiting to be stopped, µs; 0 before moveCommitted
 
-	incoming        *incomingGroups // nil: the head has all its key groups
-	shedder         spi.Mover       // the head, while it has memory of groups that went
-	shedAt          int64           // when it frees the next slice of that, µs
-	inheritedBudget int64           // the least that Config.MemoryBudget is for now
+	incoming        *incomingGroups // new side: nil once the head has all its key groups
+	shedder         spi.Mover       // the head, while it holds memory of key groups that it has lost
+	shedAt          int64           // when it frees the next slice of that memory, µs
+	inheritedBudget int64           // a temporary lower bound for Config.MemoryBudget
 }
 
-// incomingGroups is what a machine has while key groups are on their way.
+// incomingGroups is the state of a subtask whose key groups are in transit.
 type incomingGroups struct {
-	runner    spi.Runner // to be opened, where there is no legacy
+	runner    spi.Runner // a new runner, which is opened only if there is no inherited one
 	inherited *Legacy
-	hasStore  bool // the store has
+	hasStore  bool // Arrive has been called
 }
 
-// Move is Leave for an epoch at which key groups move. Its barrier says so, too.
+// Move is like Leave, and also hands keyed operators over at epoch e. The barrier carries this order too.
 func (m *Machine) Move(e dataflow.Epoch) {
 	m.moveEpoch = max(m.moveEpoch, e)
 	m.Leave(e)
 }
 
-// handOverOperator is called when the barrier of c has, and its rows are frozen.
+// handOverOperator is called for each snapshot, after the state is frozen. At the epoch of Move, it gives up the
+// head's runner if that can move, and reports the Passage.
 func (m *Machine) handOverOperator(snap *snapshot) {
 	if snap.epoch != m.moveEpoch || m.cfg.Store == nil || m.phase != running || m.err != nil {
 		return
@@ -88,6 +99,7 @@ func (m *Machine) handOverOperator(snap *snapshot) {
 			runner: r, store: m.cfg.Store, groups: m.cfg.Groups,
 			reached: head.reached, target: head.finiteTarget, budget: m.cfg.MemoryBudget,
 		}
+		// The frozen state belongs to the runner. It is still written from here, but the successor calls its Done.
 		if len(snap.ops) > 0 && snap.ops[0] == 0 {
 			p.Legacy.frozen, snap.ops, snap.frozen = snap.frozen[0], snap.ops[1:], snap.frozen[1:]
 		}
@@ -97,14 +109,15 @@ func (m *Machine) handOverOperator(snap *snapshot) {
 	m.fx.Passed(snap.epoch, p)
 }
 
-// failIfHandedOver is called where the attempt is to go on behind the epoch at which key groups moved.
+// failIfHandedOver is called wherever the attempt would have to continue after the epoch of Move.
 func (m *Machine) failIfHandedOver() {
 	if m.handedOver {
 		m.fail(-1, ErrMoved)
 	}
 }
 
-// awaitShutdown is the turn of a machine whose runner has left. Another job manager may know nothing of that.
+// awaitShutdown is the turn of a subtask that has handed its operator over. If its attempt is not stopped soon after
+// the final commit, it fails. A new job manager may not know of the handover, and would let the job hang.
 func (m *Machine) awaitShutdown() {
 	if !m.moveCommitted {
 		return
@@ -119,7 +132,7 @@ func (m *Machine) awaitShutdown() {
 	}
 }
 
-// awaitKeyGroups begins with the key groups that stay.
+// awaitKeyGroups sets up a subtask whose state is in transit, with the handed-over operator if there is one.
 func (m *Machine) awaitKeyGroups(a *Awaited) {
 	head := m.ops[0]
 	m.incoming = &incomingGroups{runner: head.cfg.Runner, inherited: a.Legacy}
@@ -131,6 +144,8 @@ func (m *Machine) awaitKeyGroups(a *Awaited) {
 		m.cfg.Store, m.inheritedBudget = l.store, l.budget
 		l.runner.Move(head.host)
 		head.pauser, _ = l.runner.(spi.Pauser)
+		// If the barrier passed between two timers, the rest cannot fire yet. Rows of kept key groups may then be
+		// processed only if the runner lets rows overtake timers.
 		if o, ok := l.runner.(spi.Overtaker); l.target <= l.reached || ok && o.Overtake(l.target) {
 			kept = l.groups.Intersect(m.cfg.Groups)
 		}
@@ -138,18 +153,19 @@ func (m *Machine) awaitKeyGroups(a *Awaited) {
 	m.startDiversion(kept, a.Speed)
 }
 
-// Arrive gives a machine that awaits key groups its store. That of its legacy is not read any more.
+// Arrive gives a subtask that awaits key groups its own store. The old store is not read any more.
 func (m *Machine) Arrive(s Store) {
 	m.cfg.Store, m.incoming.hasStore, m.memoryStalled = s, true, false
 	l := m.incoming.inherited
 	if l != nil && l.frozen != nil {
 		was := m.enter(0)
-		l.frozen.Done(nil) // s has its rows
+		l.frozen.Done(nil) // the new store contains the frozen state
 		m.leave(was)
 	}
 }
 
-// workWhileAwaiting is a piece of work while key groups are on their way.
+// workWhileAwaiting does one step while key groups are in transit: it reads rows of the kept groups. Once the store
+// has arrived and no call is paused, it lets the head take on all its key groups.
 func (m *Machine) workWhileAwaiting() (moved bool) {
 	moved = (!m.memoryStalled || m.paused()) && m.readInput()
 	c, head := m.incoming, m.ops[0]
@@ -176,14 +192,15 @@ func (m *Machine) workWhileAwaiting() (moved bool) {
 	return true
 }
 
-// postponesShedding reports whether rows crowd in the first seconds behind a head start. Later they do not put off the
-// shedding: a runner that has not ended it cannot move.
+// postponesShedding reports whether queued rows have priority over shedding. They have it only in the first seconds,
+// because a runner that has not finished shedding cannot be handed over again.
 func (m *Machine) postponesShedding() bool {
 	return m.now-m.firstTurnAt < shedDelayMicros && m.throttledAndSparse() && m.hasQueueBuildup()
 }
 
-// shedMemory frees memory of key groups that went, and returns when it wants to go on.
+// shedMemory frees a slice of the memory of lost key groups. It returns the time of the next slice, or math.MaxInt64.
 func (m *Machine) shedMemory() (wakeAt int64) {
+	// The second comparison covers a wall clock that was set back.
 	if m.shedder != nil && (m.now >= m.shedAt || m.now < m.shedAt-shedMicros) {
 		m.shedAt = m.now + shedMicros
 		if !m.paused() && !m.postponesShedding() && m.shedder.Shed() {

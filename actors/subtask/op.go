@@ -10,16 +10,30 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A consumer takes the rows of an output port: a child in the chain or an
-// outgoing edge.
+// This file runs one operator of a subtask's chain. It passes rows and watermarks to the operator, whose output goes
+// by direct calls to its consumers, as in Flink's OperatorChain. A consumer is a chained operator or an outgoing
+// edge.
+//
+// No call blocks. Under backpressure, an operator consumes only a part of a batch, and the rest waits in a queue in
+// front of it. Watermarks are processed in resumable steps too, so that a barrier can pass between two timers.
+//
+// Invariants:
+//   - Rows reach an operator in order. While its queue is not empty, new rows go to the end of it, and the operator
+//     offers its parent no room.
+//   - An operator forwards a watermark only after all timers up to it have fired.
+//   - A queue is bounded. A user call that emits more than Config.Overflow bytes beyond the available room fails the
+//     subtask.
+
+// A consumer takes the rows of an output port. It is a chained operator or an outgoing edge.
 type consumer interface {
-	// room returns how many rows it takes now. horizon is that of the producer.
+	// room returns how many rows it takes now. horizon is the producer's op.horizon.
 	room(horizon int64) int
-	// inputLimit returns its limit in input rows of the producer, which has consumed in rows lately.
+	// inputLimit returns its limit on rows in flight (inflight.go), converted to input rows of the producer. The
+	// producer has lately consumed in rows.
 	inputLimit(in int64) float64
-	// take consumes b. owned tells that b may be kept; kept that it was.
+	// take processes or queues all rows of b. It may keep b itself only if owned is true, and reports whether it did.
 	take(b spi.Batch, owned bool) (kept bool)
-	// setWatermark tells that event time reached wm behind all rows taken.
+	// setWatermark passes it a watermark, which follows all rows that it has taken.
 	setWatermark(wm int64)
 }
 
@@ -32,13 +46,13 @@ type op struct {
 	outs []port
 
 	waiting     rowQueue // rows of the parent that found no room
-	standbyRows rowQueue // rows for a sink that is not started
+	standbyRows rowQueue // rows for a sink that is not started; see handover.go
 
-	target             int64 // watermark to reach
-	reached            int64 // its timers have fired
-	finiteTarget       int64 // watermark to reach before the end of time
-	firingTo           int64 // the one that Advance is told until it is done
-	inheritedWatermark int64 // that its rows are behind while key groups are on their way, and time stands still
+	target             int64 // the newest input watermark
+	reached            int64 // the watermark up to which its timers have fired
+	finiteTarget       int64 // the newest input watermark below dataflow.MaxTime
+	firingTo           int64 // the watermark that is passed to Advance until that is done
+	inheritedWatermark int64 // reached in the previous subtask; used while key groups are in transit
 	ended              bool  // End is done
 
 	writer writerState
@@ -54,11 +68,11 @@ type op struct {
 // port is one output port.
 type port struct {
 	to   []consumer
-	free []spi.Batch
-	tap  Look // nil: nobody looks
+	free []spi.Batch // empty batches for reuse
+	tap  Look        // nil unless its rows are being sampled
 }
 
-// rowQueue is rows that could not go on, in order.
+// A rowQueue holds the rows that a consumer could not take yet, in order.
 type rowQueue struct {
 	batches []partialBatch
 	bytes   int64
@@ -66,7 +80,7 @@ type rowQueue struct {
 	elem    reflect.Type
 }
 
-// partialBatch is what is left of a batch.
+// A partialBatch is rows [from, Len) of b.
 type partialBatch struct {
 	b     spi.Batch
 	from  int
@@ -83,7 +97,7 @@ func (q *rowQueue) len() (n int64) {
 	return n
 }
 
-// add keeps rows [from, Len) of b; unless owned it copies them.
+// add queues rows [from, Len) of b. It copies them unless owned is true.
 func (q *rowQueue) add(b spi.Batch, from int, owned bool) {
 	if q.sizer == nil || q.elem != b.Elem() {
 		q.elem = b.Elem()
@@ -112,11 +126,11 @@ func (q *rowQueue) pop() spi.Batch {
 	return r.b
 }
 
-// errOverflow is completed by the name of the operator whose call overshot.
+// errOverflow is reported together with the name of the operator that emitted the rows.
 var errOverflow = errors.New("one call emitted more rows than fit")
 
-// checkOverflow is called after rows were added to q. What one call may overshoot
-// is bounded, but one batch of large rows is no overshoot.
+// checkOverflow is called after rows were added to q. It fails the emitting operator if q is too large. A single
+// batch of normal length is allowed however large its rows are.
 func (m *Machine) checkOverflow(q *rowQueue, emitter int) {
 	if q.bytes > m.cfg.Overflow && (len(q.batches) > 1 || q.batches[0].b.Len() > m.cfg.BatchRows) {
 		m.fail(emitter, fmt.Errorf("%w: %d bytes wait where %d are allowed: emit them by FlatMap, or an actor's in Context.InPortions", errOverflow, q.bytes, m.cfg.Overflow))
@@ -153,7 +167,8 @@ func (o *op) setWatermark(wm int64) {
 	}
 }
 
-// targetRestoredWatermark lets it reach what former subtasks had, before its first row.
+// targetRestoredWatermark makes the operator reach the highest watermark of its previous subtasks before its first
+// row.
 func (o *op) targetRestoredWatermark() {
 	if o.cfg.Target != 0 {
 		o.setWatermark(o.cfg.Target)
@@ -179,7 +194,7 @@ func (o *op) step(b spi.Batch, from int) int {
 			n, err = o.cfg.Runner.Step(o.inPort(), b, from)
 		}
 		if err != nil {
-			if o.cfg.Writer == nil { // a writer also tells of rows before
+			if o.cfg.Writer == nil { // a writer's error may concern earlier rows, so it names no record
 				err = o.m.codeError(err)
 			}
 			o.m.fail(o.i, err)
@@ -191,6 +206,7 @@ func (o *op) step(b spi.Batch, from int) int {
 		from += n
 		// An operator may stop within a row that emits more than there was room for.
 		o.m.madeProgress = o.m.madeProgress || n > 0 || o.rowsOut > out
+		// A writer that takes only some rows is full, so it is not asked again now.
 		if n == 0 || o.cfg.Writer != nil {
 			break
 		}
@@ -201,7 +217,7 @@ func (o *op) step(b spi.Batch, from int) int {
 	return from
 }
 
-// inPort is the port of the rows in hand: the head may have several inputs.
+// inPort returns the input port of the current rows. For the head, that depends on the channel that is being read.
 func (o *op) inPort() int {
 	if o.cfg.Parent < 0 {
 		return o.m.port
@@ -209,7 +225,7 @@ func (o *op) inPort() int {
 	return o.cfg.Port
 }
 
-// drain gives waiting rows to the operator. It reports whether none is left.
+// drain gives queued rows to the operator. It reports whether none is left.
 func (o *op) drain() (drained bool) {
 	for !o.waiting.empty() && o.m.err == nil {
 		r := &o.waiting.batches[0]
@@ -222,7 +238,7 @@ func (o *op) drain() (drained bool) {
 	return o.m.err == nil
 }
 
-// recycle gives a consumed container back to the port it came from.
+// recycle returns a consumed batch to the port that it came from.
 func (o *op) recycle(b spi.Batch) {
 	if o.cfg.Parent < 0 {
 		return
@@ -237,14 +253,16 @@ func (o *op) recycle(b spi.Batch) {
 // timersPerCall bounds the timers that fire in one call, so that a turn can end.
 const timersPerCall = 256
 
-// advanceWatermark moves event time towards target by one call. It reports whether target
-// is reached; moved tells that the call may have done something.
+// advanceWatermark makes one call that fires timers towards target. done reports that target is reached, and moved
+// that the call may have made progress.
 func (o *op) advanceWatermark() (done, moved bool) {
 	if o.target <= o.reached {
 		return true, false
 	}
 	o.m.changed = true
-	if o.firingTo <= o.reached { // rows that overtake timers bring later watermarks
+	// Advance must get the same watermark until it is done, although rows that overtake timers can raise target. The
+	// last finite watermark is reached before the end of time, because timers behave differently at the end.
+	if o.firingTo <= o.reached {
 		o.firingTo = o.target
 		if o.finiteTarget > o.reached {
 			o.firingTo = o.finiteTarget
@@ -255,7 +273,7 @@ func (o *op) advanceWatermark() (done, moved bool) {
 			return false, false
 		}
 		was := o.m.enter(o.i)
-		o.m.position = "" // timers have none
+		o.m.position = "" // timers have no source record
 		began := o.m.switchedAt
 		done, err := o.cfg.Runner.Advance(o.firingTo, o.timerBudget())
 		o.m.leave(was)
@@ -269,7 +287,7 @@ func (o *op) advanceWatermark() (done, moved bool) {
 		}
 	}
 	if o.firingTo == dataflow.MaxTime && o.watermarkHold() < dataflow.MaxTime {
-		return false, false // until its calls are back
+		return false, false // End must wait until all asynchronous calls have returned
 	}
 	if o.firingTo == dataflow.MaxTime && !o.callEnd() {
 		return false, o.m.err != nil || o.hasRoom()

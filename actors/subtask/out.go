@@ -8,40 +8,49 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// out is an outgoing edge: it decides who gets a row and gathers rows into
-// batches. How bytes move is the driver's business.
+// This file is the sending side of an edge between two chains of operators, like Flink's RecordWriter. It chooses the
+// receiver of each row (by key, round-robin or broadcast) and collects the rows in one open batch for each channel. A
+// batch is sent when it is full, when it has lingered for flushMicros, or when the subtask runs out of work. Package
+// actors does the transport.
+//
+// Invariants:
+//   - The rows in a channel's open batch never exceed the channel's credit. A batch can therefore always be sent at
+//     once, for example in front of a barrier. Rows without credit wait in the edge's queue.
+//   - No watermark, barrier or end of input overtakes a row.
+
+// out is one outgoing edge.
 type out struct {
 	m         *Machine
 	cfg       *Out
 	chans     []*outChan
-	waiting   rowQueue
-	wm        int64 // reached behind all rows taken; sent to each channel in time
-	finiteWM  int64 // the last before the end of time, which each channel gets too: what fires at the end fires otherwise
-	next      int   // Rebalance: whose turn it is
-	rowBytes  int64
-	sizer     *channel.Sizer // of rows taken
-	sentSizer *channel.Sizer // of rows sent, which a router may make of them
-	free      []spi.Batch
+	waiting   rowQueue       // rows for which there was no credit
+	wm        int64          // the watermark after all rows taken; each channel gets it when that is due
+	finiteWM  int64          // the newest watermark below dataflow.MaxTime
+	next      int            // the next receiver in the round-robin
+	rowBytes  int64          // estimated size of a row
+	sizer     *channel.Sizer // for the rows taken
+	sentSizer *channel.Sizer // for the rows sent; a router may change their type
+	free      []spi.Batch    // empty batches for reuse
 
-	// scratch of route
+	// Scratch space of route, by channel.
 	rooms []int
 	open  []spi.Batch
 
 	rows, bytes, batches int64
 }
 
-// smallBatchDivisor of a full batch is too little to be worth a container of full size.
+// A batch with fewer than Config.BatchRows / smallBatchDivisor rows is not worth a buffer of full size.
 const smallBatchDivisor = 8
 
 // outChan is the sending end of one channel.
 type outChan struct {
 	i      int // index among all output channels of the subtask
 	send   *channel.Sender
-	open   spi.Batch // being filled; nil or empty if nothing waits
-	since  int64     // when its first row came, µs
-	wm     int64     // last sent
-	wmAt   int64     // when
-	recent int64     // rows sent lately; see Machine.forget
+	open   spi.Batch // the batch that is being filled; may be nil or empty
+	since  int64     // when its first row was added, µs
+	wm     int64     // the last watermark sent
+	wmAt   int64     // when that was sent, µs
+	recent int64     // rows sent lately; see Machine.decayRecentCounts
 	closed bool
 }
 
@@ -52,8 +61,8 @@ func (e *out) setWatermark(wm int64) {
 	}
 }
 
-// room is how many rows may come without one having to wait, whoever they are
-// for; with one receiver (or when any receiver will do) it is exact. An overdraft comes on top of that.
+// room returns how many rows the edge takes without queueing any, whichever receivers they are for. The number is
+// exact if there is one receiver, or if any receiver will do. It can be higher by an overdraft (inflight.go).
 func (e *out) room(horizon int64) int {
 	if !e.waiting.empty() {
 		return 0
@@ -74,7 +83,7 @@ func (e *out) room(horizon int64) int {
 	}
 }
 
-// creditLeft is how many more rows fit into c's credit.
+// creditLeft returns how many more rows fit into the credit of c.
 func (e *out) creditLeft(c *outChan) int64 {
 	n := c.send.Room(e.rowBytes)
 	if c.open != nil {
@@ -110,7 +119,7 @@ func (e *out) take(b spi.Batch, owned bool) (kept bool) {
 	return owned
 }
 
-// drain places waiting rows. It reports whether none is left.
+// drain distributes queued rows. It reports whether none is left.
 func (e *out) drain() (drained bool) {
 	for !e.waiting.empty() {
 		r := &e.waiting.batches[0]
@@ -128,11 +137,12 @@ func (e *out) drain() (drained bool) {
 	return true
 }
 
-// distribute moves rows [from, Len) of b into open batches, as far as credit goes, and
-// sends batches that are full. kept tells that b itself was taken.
+// distribute moves rows [from, Len) of b into open batches, as far as credit allows, and sends the batches that are
+// full. at is the first row that is left. kept reports that b itself was taken.
 func (e *out) distribute(b spi.Batch, from int, owned bool) (at int, kept bool) {
 	n := b.Len() - from
 	e.m.readPosition(b)
+	// The size of a row is estimated again every 64 batches.
 	if e.rowBytes == 0 || e.batches&63 == 0 {
 		e.rowBytes = max(1, e.sizer.Bytes(b, from, b.Len())/int64(max(1, n)))
 	}
@@ -168,6 +178,7 @@ func (e *out) route(b spi.Batch, from int) int {
 				stuck = false
 			}
 		}
+		// The router stops at the first row whose receiver has no room. If no full batch was sent, credit is lacking.
 		if n == 0 && stuck {
 			break
 		}
@@ -193,9 +204,9 @@ func (e *out) copyToAll(b spi.Batch, from int) int {
 	return from
 }
 
-// sendToOne gives rows to one receiver, the whole container if it may.
+// sendToOne gives each row to one receiver, in round-robin order, skipping receivers without credit.
 func (e *out) sendToOne(b spi.Batch, from int, owned bool) (at int, kept bool) {
-	end := b.Len() // a container that was flushed is the receiver's, who may have emptied it
+	end := b.Len() // read once: after a flush, b belongs to the receiver, which may empty it
 	for tries := 0; from < end && tries < len(e.chans); {
 		c := e.chans[e.next]
 		left, n := e.creditLeft(c), end-from
@@ -204,6 +215,7 @@ func (e *out) sendToOne(b spi.Batch, from int, owned bool) (at int, kept bool) {
 			tries++
 			continue
 		}
+		// A large batch is passed on as it is, which saves copying its rows.
 		if owned && from == 0 && left >= int64(n) && n >= e.m.cfg.BatchRows/smallBatchDivisor {
 			if c.open == nil || c.open.Len() == 0 || n >= e.m.cfg.BatchRows/2 {
 				e.flush(c)
@@ -243,7 +255,7 @@ func (e *out) append(c *outChan, b spi.Batch, from, to int) {
 	}
 }
 
-// newRouterBatch returns an empty batch of the router.
+// newRouterBatch returns an empty batch of the router's row type.
 func (e *out) newRouterBatch() spi.Batch {
 	b := e.popFree()
 	if b != nil {
@@ -252,6 +264,7 @@ func (e *out) newRouterBatch() spi.Batch {
 	return e.cfg.Router.NewBatch(e.m.cfg.BatchRows)
 }
 
+// popFree returns a spare batch, or nil.
 func (e *out) popFree() spi.Batch {
 	n := len(e.free)
 	if n > 0 {
@@ -263,15 +276,14 @@ func (e *out) popFree() spi.Batch {
 	return nil
 }
 
-// reuse keeps an empty container of this edge for later.
+// reuse keeps an empty batch for later, up to a limit.
 func (e *out) reuse(b spi.Batch) {
 	if b != nil && len(e.free) < 8*len(e.chans)+64 {
 		e.free = append(e.free, b)
 	}
 }
 
-// recycle gives a consumed container of the operator back to its port, if what
-// the channels return cannot be of use there.
+// recycle returns a consumed batch to the operator's port. The edge's own spare batches may have another row type.
 func (e *out) recycle(b spi.Batch) {
 	p := &e.m.ops[e.cfg.Op].outs[e.cfg.Port]
 	if len(p.free) < 4 {
@@ -280,8 +292,7 @@ func (e *out) recycle(b spi.Batch) {
 	}
 }
 
-// flush sends the open batch of c, if it holds rows. A few rows travel in a
-// container of their size, so that a trickle does not cost a full one each.
+// flush sends the open batch of c, if it has rows.
 func (e *out) flush(c *outChan) {
 	if c.open == nil || c.open.Len() == 0 {
 		return
@@ -291,6 +302,7 @@ func (e *out) flush(c *outChan) {
 	}
 	b := c.open
 	c.open, c.since = nil, -1
+	// A few rows are copied to a batch of their own size, so that a slow stream does not use a full buffer for each.
 	rows := b.Len()
 	if rows < e.m.cfg.BatchRows/smallBatchDivisor {
 		s := b.New(rows)
@@ -301,7 +313,8 @@ func (e *out) flush(c *outChan) {
 	h := b.Head()
 	e.m.stampPosition(b)
 	h.Watermark = dataflow.MinTime
-	if e.finiteWM > c.wm && e.waiting.empty() { // no watermark overtakes waiting rows
+	// The watermark travels with the batch, unless it would overtake queued rows.
+	if e.finiteWM > c.wm && e.waiting.empty() {
 		h.Watermark = e.finiteWM
 		c.wm, c.wmAt = e.finiteWM, e.m.now
 	}
@@ -313,10 +326,8 @@ func (e *out) flush(c *outChan) {
 	e.m.fx.Send(c.i, c.send.Stamp(channel.Item{Kind: channel.Rows, Batch: b, Bytes: n}))
 }
 
-// flushDue does what time asks for: it sends rows that waited long enough and
-// watermarks that are due. quiet tells that nothing else is to be done now, so
-// nothing is gained by waiting. It returns when it wants to be called again,
-// math.MaxInt64 for never.
+// flushDue sends the batches that have lingered long enough, and the watermarks that are due. quiet says that the
+// subtask has run out of work, so lingering gains nothing. It returns the time of its next call, or math.MaxInt64.
 func (e *out) flushDue(quiet bool) (wakeAt int64) {
 	wakeAt = math.MaxInt64
 	drained := e.waiting.empty()
@@ -324,13 +335,15 @@ func (e *out) flushDue(quiet bool) (wakeAt int64) {
 		if c.closed {
 			continue
 		}
+		// A time in the future, here and below, means that the wall clock was set back.
 		if c.open != nil && c.open.Len() > 0 && (quiet || e.m.now-c.since >= flushMicros || e.m.now < c.since) {
 			e.flush(c)
 		}
 		if !drained {
-			continue // rows wait that the watermark must not overtake
+			continue // the watermark must not overtake the queued rows
 		}
 		if e.wm > c.wm && (c.open == nil || c.open.Len() == 0) {
+			// Watermarks are rate-limited, except one that fires a timer downstream, and the end of time.
 			due := c.wmAt + watermarkIntervalMicros
 			if e.wm >= c.send.Timer() || e.m.now >= due || e.m.now < c.wmAt || e.wm == dataflow.MaxTime {
 				e.sendWatermark(c)
@@ -342,6 +355,8 @@ func (e *out) flushDue(quiet bool) (wakeAt int64) {
 	return wakeAt
 }
 
+// sendWatermark sends the current watermark on c. The end of time is preceded by the last finite watermark, because
+// timers that fire at the end of input behave differently from those that were due before it.
 func (e *out) sendWatermark(c *outChan) {
 	for _, wm := range [2]int64{e.finiteWM, e.wm} {
 		if wm > c.wm {
@@ -351,15 +366,15 @@ func (e *out) sendWatermark(c *outChan) {
 	}
 }
 
-// broadcast sends it on every channel, behind all rows taken; for items before which
-// nothing may wait.
+// broadcast sends a control item on every channel, after all rows taken. The edge's queue must be empty.
 func (e *out) broadcast(it channel.Item) {
 	for _, c := range e.chans {
 		if c.closed {
 			continue
 		}
 		e.flush(c)
-		// In a checkpoint, either all receivers have the final watermark or none has. A view needs that of every one.
+		// A barrier may overtake an unsent watermark, with two exceptions. In a checkpoint, either all receivers have
+		// the final watermark or none has. A materialized view needs that of every watermark.
 		if (it.Kind != channel.Barrier || e.wm == spi.FinalWatermark || e.m.cfg.FeedsView) && e.wm > c.wm {
 			e.sendWatermark(c)
 		}

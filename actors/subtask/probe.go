@@ -9,23 +9,32 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A runner's state and timers change only when it gets rows, a watermark or a tick. The machine makes those calls,
-// so it knows without asking whether its next part could differ from its last. Connectors do their own I/O, so they
-// have to say it: see spi.Idler.
+// This file lets an idle job skip periodic checkpoints. Before such a checkpoint, the job manager probes every
+// subtask, and it skips the checkpoint if none has changed since the last one.
+//
+// An operator's state and timers change only when it gets rows, a watermark or a processing-time timer. The subtask
+// makes those calls itself, so it knows whether its next snapshot could differ from its last. Connectors do their own
+// I/O, so they have to be asked (spi.Idler).
+//
+// Invariants:
+//   - A subtask reports "unchanged" only if a new checkpoint would add nothing to its last one. In doubt it reports a
+//     change, and a connector that is no spi.Idler prevents all skipping.
+//   - A checkpoint also proves that this cluster still owns the pipeline. After a skipped one, a sink that could
+//     disturb a new owner (spi.Fencer) gets no rows until the next checkpoint is triggered.
 
-// probeState is what a machine knows of the time since its last barrier.
+// probeState records what has happened since the last barrier.
 type probeState struct {
-	changed    bool     // an operator has had rows, a watermark or a tick
+	changed    bool     // an operator has had rows, a watermark or a processing-time timer
 	acked      baseline // of the newest ack
 	ackedBytes [2]int64 // the bytes of the files in the last two acks
 
-	// unproven is the probe since which a spi.Fencer gets no rows, or zero. The next Trigger ends that, because the job
-	// manager proves its ownership before it opens an epoch after a skipped one.
+	// unproven is the probe since which a spi.Fencer gets no rows, or zero. The next Trigger clears it, because the
+	// job manager proves its ownership before it starts a checkpoint after a skipped one.
 	unproven       control.ProbeID
-	proofRequested bool // for that Trigger
+	proofRequested bool // that Trigger has been requested
 }
 
-// A baseline is what a probe compares with.
+// A baseline is the part of the last acknowledged snapshot that a probe compares with.
 type baseline struct {
 	epoch    dataflow.Epoch
 	ended    bool
@@ -43,7 +52,7 @@ type SinkTraits struct {
 	Idlers []spi.Idler
 }
 
-// TraitsOf returns the traits of a driver's own writer.
+// TraitsOf returns the traits of a connector's own writer, before any wrappers.
 func TraitsOf(w spi.Writer) SinkTraits {
 	t := SinkTraits{Allows: control.AllowAll}
 	if _, ok := w.(spi.Bounded); ok {
@@ -56,7 +65,7 @@ func TraitsOf(w spi.Writer) SinkTraits {
 	return t
 }
 
-// Add includes a writer through which the sink's rows pass.
+// Add includes a writer through which the sink's rows pass. One that is no spi.Idler forbids all shortcuts.
 func (t *SinkTraits) Add(w spi.Writer) {
 	if idler, ok := w.(spi.Idler); ok {
 		t.Idlers = append(t.Idlers, idler)
@@ -65,7 +74,7 @@ func (t *SinkTraits) Add(w spi.Writer) {
 	}
 }
 
-// Allows returns the shortcuts that the connectors of the subtask permit.
+// Allows returns the shortcuts, such as skipping a checkpoint, that all connectors of the subtask permit.
 func (m *Machine) Allows() control.Allowance {
 	allows := control.AllowAll
 	for _, o := range m.ops {
@@ -80,7 +89,7 @@ func (m *Machine) Allows() control.Allowance {
 	return allows
 }
 
-// recordBaseline keeps what a probe needs of a part that is acknowledged.
+// recordBaseline keeps what later probes need of a snapshot that is being acknowledged.
 func (m *Machine) recordBaseline(snap *snapshot, p *dataflow.Part) {
 	m.acked = baseline{epoch: snap.epoch, ended: p.Finished, progress: snap.source, idleAt: snap.idleAt}
 	if m.src != nil {
@@ -89,8 +98,8 @@ func (m *Machine) recordBaseline(snap *snapshot, p *dataflow.Part) {
 	m.ackedBytes = [2]int64{m.ackedBytes[1], bytesOf(p.Files)}
 }
 
-// Probe answers with Config.Probed whether the subtask needs another checkpoint after the one that id names.
-// That epoch is complete, and finished if the second argument says so.
+// Probe reports through Config.Probed whether the subtask needs another checkpoint after epoch id.Since. That epoch
+// is complete. If finished is true, all sinks have also committed it.
 func (m *Machine) Probe(id control.ProbeID, finished bool) {
 	m.Complete(id.Since)
 	if finished && m.committed < id.Since {
@@ -104,7 +113,7 @@ func (m *Machine) Probe(id control.ProbeID, finished bool) {
 	m.cfg.Probed(id, changed)
 }
 
-// unchangedSince reports whether the machine has done nothing, and has nothing to do, since it acknowledged an epoch.
+// unchangedSince reports whether the subtask has done nothing, and has nothing to do, since it acknowledged epoch e.
 func (m *Machine) unchangedSince(e dataflow.Epoch) bool {
 	newest := m.acked.epoch == e && max(m.lastSnapshot, m.dueEpoch, m.triggeredEpoch) == e && m.pending == nil
 	samePhase := m.phase == running || m.acked.ended
@@ -112,7 +121,8 @@ func (m *Machine) unchangedSince(e dataflow.Epoch) bool {
 		m.Allows().Has(control.AllowSkip)
 }
 
-// wantsCheckpoint asks the connectors, and those runners that have an opinion.
+// wantsCheckpoint reports whether a connector or runner needs a checkpoint for its own reasons, such as to roll a
+// file.
 func (m *Machine) wantsCheckpoint() bool {
 	return slices.ContainsFunc(m.ops, func(o *op) bool {
 		was := m.enter(o.i)
@@ -140,14 +150,14 @@ func (m *Machine) sourceMoved() bool {
 		progress.CaughtUp != was.progress.CaughtUp || progress.Partial != was.progress.Partial
 }
 
-// stateShrunk reports whether compactions have halved the state's files since one of the last two checkpoints, which is
-// how many are retained by default. Without new ones, deleted rows would stay in the checkpoint store.
+// stateShrunk reports whether compactions have halved the state's files since one of the last two checkpoints, which
+// is how many are retained by default. Without new checkpoints, deleted rows would stay in the checkpoint store.
 func (m *Machine) stateShrunk() bool {
 	most := max(m.ackedBytes[0], m.ackedBytes[1])
 	if most < shrinkBytes {
 		return false
 	}
-	m.cfg.Store.Completed(m.completed) // which is when the store looks for files to give up
+	m.cfg.Store.Completed(m.completed) // this makes the store look for files that it can drop
 	return bytesOf(m.cfg.Store.Files()) < most/2
 }
 
@@ -158,13 +168,13 @@ func bytesOf(files []dataflow.FileRef) (n int64) {
 	return n
 }
 
-// awaitsProof reports whether a sink must not get rows yet, and then asks for the checkpoint that brings the proof.
+// awaitsProof reports whether a sink must not get rows until ownership is proven. It then requests a checkpoint.
 func (o *op) awaitsProof() bool {
 	m := o.m
 	if m.unproven.Since == 0 || o.cfg.Sink.Allows.Has(control.AllowUnprovenWrites) {
 		return false
 	}
-	if !m.proofRequested { // if this is lost, the next probe finds the change
+	if !m.proofRequested { // if the request is lost, the next probe finds the change
 		m.proofRequested = true
 		m.cfg.Probed(m.unproven, true)
 	}

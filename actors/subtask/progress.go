@@ -8,12 +8,24 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// hasHook reports whether an operator of a job, which may be nil, has a hook.
+// This file reports to sinks how far their input has progressed at each checkpoint. A materialized view, or a table
+// that publishes its watermark, needs to know the positions of its sources, their watermarks, and whether they have
+// caught up or are idle. A sink that asks for this is called a watcher.
+//
+// The first half of the file finds the watchers of each operator in the job graph. The second half builds a
+// spi.Progress at each barrier, and sends it to the watcher's committer as an extra commit handle in the checkpoint.
+//
+// Invariants:
+//   - A progress report describes exactly the barrier of its checkpoint. Unlike prepared output, it is therefore
+//     never carried over from an aborted checkpoint to the next one.
+//   - A sink is reported as idle only after it has received all rows that the watermark has released.
+
+// hasHook reports whether an operator has the named hook. job may be nil.
 func hasHook(job spi.Job, op dataflow.OperatorID, name string) bool {
 	return job != nil && slices.ContainsFunc(job.Hooks(op), func(h spi.Hook) bool { return h.Name == name })
 }
 
-// WithHooks returns a topology in which the sinks that ask for progress with a hook get it too.
+// WithHooks returns a copy of t that also knows the hooks of the job, by which further sinks become watchers.
 func (t *Topology) WithHooks(job spi.Job) *Topology {
 	hooked := *t
 	hooked.job, hooked.watchers = job, findWatchers(t.PlanIndex, job)
@@ -23,17 +35,19 @@ func (t *Topology) WithHooks(job spi.Job) *Topology {
 	return &hooked
 }
 
-// findWatchers returns the sinks with spi.ProgressOption that each operator leads to, or is, in the order of the graph.
+// findWatchers returns, for each operator, the watchers among itself and the sinks downstream of it, in the order of
+// the graph.
 func findWatchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]dataflow.OperatorID {
 	g, all := &x.Plan.Graph, map[dataflow.OperatorID][]dataflow.OperatorID{}
 	var watch func(op, sink dataflow.OperatorID, onlyKind string)
+	// watch walks upstream from a sink. If onlyKind is set, it skips connectors of other kinds.
 	watch = func(op, sink dataflow.OperatorID, onlyKind string) {
 		c := x.Operator(op).Connector
 		if onlyKind != "" && c != nil && c.Kind != onlyKind {
 			return
 		}
 		n := len(all[op])
-		if n > 0 && all[op][n-1] == sink {
+		if n > 0 && all[op][n-1] == sink { // already reached on another path
 			return
 		}
 		all[op] = append(all[op], sink)
@@ -53,7 +67,7 @@ func findWatchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]
 	return all
 }
 
-// feedsView reports whether a chain leads to a view. Other sinks ask for progress only with a hook.
+// feedsView reports whether a chain leads to a materialized view. Only views use the option; other sinks use a hook.
 func (t *Topology) feedsView(chain *dataflow.Chain) bool {
 	isView := func(sink dataflow.OperatorID) bool {
 		return t.Operator(sink).Connector.Options[spi.ProgressOption] == "true"
@@ -66,7 +80,7 @@ func (m *Machine) awaitsTimers() bool {
 	return m.cfg.FeedsView && slices.ContainsFunc(m.ops, func(o *op) bool { return o.finiteTarget > o.reached })
 }
 
-// noteCaughtUp finds out whether the source has read its backlog, unless that was so before or nobody asks.
+// noteCaughtUp checks whether a watched source has read its initial backlog. Once true, that stays true.
 func (s *source) noteCaughtUp() {
 	if s.caughtUp || s.m.ops[0].cfg.Watchers == nil {
 		return
@@ -74,6 +88,7 @@ func (s *source) noteCaughtUp() {
 	s.caughtUp, s.caughtUpAt = s.isCaughtUp(), s.m.now
 }
 
+// isCaughtUp asks the reader whether it has read its backlog, through the most exact interface that it offers.
 func (s *source) isCaughtUp() (is bool) {
 	switch table, versioned := readerAs[spi.VersionedReader](s.reader); {
 	case s.reader == nil || s.reader.Ended():
@@ -86,6 +101,7 @@ func (s *source) isCaughtUp() (is bool) {
 		is = s.reader.Lag() <= 0
 	}
 	r, ok := readerAs[spi.BacklogReader](s.reader)
+	// Under a steady stream, a reader may never run out of rows, and still be past its backlog.
 	return is || ok && r.PastBacklog()
 }
 
@@ -98,7 +114,8 @@ func (s *source) hasBacklog() bool {
 // settleMicros is the time that a watermark is given to reach the sinks after its source's idle timeout.
 const settleMicros = 3_000_000
 
-// settling returns spi.Progress.Settling.
+// settling reports whether the source's watermark may still advance without new input, because an idle timeout is
+// running (spi.Progress.Settling).
 func (s *source) settling() bool {
 	timer, ok := s.runner.(spi.IdleTimer)
 	if !ok || !s.hasWatermarks || s.m.phase != running {
@@ -114,15 +131,15 @@ func (s *source) settling() bool {
 	return s.m.now < s.settledAt
 }
 
-// progress returns what only the source knows of its spi.Progress.
+// progress returns the fields of spi.Progress that only the source knows.
 func (s *source) progress() spi.Progress {
 	s.noteCaughtUp()
 	r, ok := readerAs[spi.VersionedReader](s.reader)
 	return spi.Progress{CaughtUp: s.caughtUp, Partial: ok && r.Partial(), Settling: s.settling()}
 }
 
-// idleAt returns spi.Progress.IdleAt for the sinks of the chain that want it, or awake. As for an announcement to the
-// outputs, they must have all rows that the watermark has released.
+// idleAt returns the highest watermark of the sources if all are idle and the chain has a watching sink. Otherwise,
+// or if that sink may still lack rows, it returns active.
 func (m *Machine) idleAt() int64 {
 	if !m.idle || m.phase != running || m.idleness.hasUnannounced || m.awaitsCalls() {
 		return active
@@ -147,8 +164,7 @@ func (m *Machine) becameIdle() bool {
 	return at != active && at != m.acked.idleAt && slices.ContainsFunc(m.ops, publishes)
 }
 
-// progressHandles returns the handles that tell watching sinks of a cut, whose writers have prepared. Unlike other
-// handles they are not carried into a later epoch.
+// progressHandles returns the progress reports of a snapshot as commit handles. Its sinks must have prepared.
 func (m *Machine) progressHandles(snap *snapshot) (handles []dataflow.CommitHandle) {
 	for _, o := range m.ops {
 		if o.cfg.Watchers == nil {
@@ -164,7 +180,8 @@ func (m *Machine) progressHandles(snap *snapshot) (handles []dataflow.CommitHand
 		p.Writer, p.Splits, p.Clock = o.writer.state, st.Splits, snap.part.Clock.Micros
 		data, _ := json.Marshal(p) // plain data cannot fail
 		for _, sink := range o.cfg.Watchers {
-			if o.cfg.Source == nil && sink != o.cfg.Name { // it only gets the rows that this sink rejects
+			// A sink reports only to itself. A watcher downstream of it receives just its dead letters.
+			if o.cfg.Source == nil && sink != o.cfg.Name {
 				continue
 			}
 			handles = append(handles, dataflow.CommitHandle{

@@ -10,10 +10,25 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Topology is a plan with what all its subtasks need to know about it. It is safe for concurrent use.
+// This file computes the configuration of one subtask from the job's plan and from the parts of a checkpoint, where a
+// part is the snapshot of one previous subtask. It redistributes all state except keyed state, which the store
+// restores by key group. It corresponds to Flink's StateAssignmentOperation.
+//
+// State is matched by operator name, so parallelism and chaining may have changed since the checkpoint:
+//
+//	source positions, sink states   every subtask gets all of them, and the connector picks its own
+//	watermark                       the minimum over the previous subtasks
+//	target watermark (keyed only)   the maximum, which must be reached before the first row
+//	rows of asynchronous calls      previous subtask i goes to subtask i mod parallelism
+//	other operator state (Extra)    to the same index, or to all subtasks if only subtask 0 had any
+//
+// Invariant: a rescale never drops state silently. If operator state has no owner at the new parallelism, the restore
+// is refused.
+
+// A Topology is a plan with the indexes that all its subtasks share. It is safe for concurrent use.
 type Topology struct {
 	*dataflow.PlanIndex
-	reach    *dataflow.Hearing
+	reach    *dataflow.Hearing // which source subtasks are upstream of each subtask
 	watchers map[dataflow.OperatorID][]dataflow.OperatorID
 	sources  [][2]int // as Config.SourceRanges
 	job      spi.Job  // nil before WithHooks
@@ -21,7 +36,7 @@ type Topology struct {
 	microBatches bool // a source has the spi.MicroBatchHook
 }
 
-// NewTopology returns that of a plan, which must not change afterwards.
+// NewTopology indexes a plan, which must not change afterwards.
 func NewTopology(plan *dataflow.Plan) *Topology {
 	x := plan.Index()
 	h := Hearing(plan)
@@ -33,8 +48,8 @@ func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (
 	return NewTopology(plan).Restore(s, parts)
 }
 
-// PartsByChain returns for each chain the parts that have one of its operators or a source that it is aligned with,
-// in their order.
+// PartsByChain returns the parts that each chain needs for its restore, in their original order. Those are the parts
+// with one of its operators, or with a source that one of them is aligned with (dataflow.Operator.AlignWith).
 func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][]dataflow.Part {
 	by, last := map[dataflow.OperatorID][]dataflow.Part{}, map[*dataflow.Chain]*dataflow.Part{}
 	for i := range parts {
@@ -53,11 +68,9 @@ func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][
 	return by
 }
 
-// Restore returns what a plan and the parts of a checkpoint decide of a subtask: its
-// operators, each with what the former subtasks of that name left for it, and its
-// channels. There are no parts on a fresh start, and those of a checkpoint are all that have
-// its operators: they may have been cut into chains and key groups otherwise. The caller adds
-// runners, readers, writers and routers, the store and the effects.
+// Restore returns the operators of subtask s with their restored state, and its channels. parts is empty on a fresh
+// start, and otherwise includes all parts that have one of its operators. The caller adds the runners, readers,
+// writers, routers, store and effects.
 func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config, error) {
 	plan, chain := t.Plan, t.Chain(s.Chain)
 	c := Config{Subtask: s, Groups: t.Groups(s), KeyGroups: plan.KeyGroups, Finished: true}
@@ -75,6 +88,7 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		}
 		op.Until = t.alignedOffsets(name, parts)
 		c.Ops = append(c.Ops, op)
+		// The chain has ended only if all previous subtasks of all its operators had. A new operator has never run.
 		c.Finished = c.Finished && len(prior) > 0 &&
 			!slices.ContainsFunc(prior, func(f priorState) bool { return !f.finished })
 	}
@@ -96,6 +110,7 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		})
 	}
 	for _, ch := range t.Outputs(s) {
+		// The channels of one edge are adjacent, and share one Out.
 		n := len(c.Outs)
 		if n > 0 && c.Outs[n-1].Edge == ch.Edge {
 			c.Outs[n-1].Channels = append(c.Outs[n-1].Channels, ch)
@@ -114,7 +129,8 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 	return c, nil
 }
 
-// alignedOffsets returns spi.Env.Until for an operator.
+// alignedOffsets returns the offsets at which an aligned source stops (spi.Env.Until): for each split, the latest
+// restored position among the sources that it is aligned with. It returns nil for other operators.
 func (t *Topology) alignedOffsets(name dataflow.OperatorID, parts []dataflow.Part) offsets.Offsets {
 	sources := t.Operator(name).AlignWith
 	if sources == nil {
@@ -127,7 +143,7 @@ func (t *Topology) alignedOffsets(name dataflow.OperatorID, parts []dataflow.Par
 	return latest
 }
 
-// priorStates are what the former subtasks of one operator left, by index.
+// priorStates are the checkpointed states of one operator in its previous subtasks, sorted by subtask index.
 type priorStates []priorState
 
 type priorState struct {
@@ -147,7 +163,7 @@ func priorStatesOf(name dataflow.OperatorID, parts []dataflow.Part) (prior prior
 	return prior
 }
 
-// restore makes operator i of the chain in the subtask of that index.
+// restore returns operator i of the chain for the subtask with the given index.
 func (w priorStates) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, error) {
 	g := &t.Plan.Graph
 	name := chain.Operators[i]
@@ -173,7 +189,7 @@ func (w priorStates) restore(t *Topology, chain *dataflow.Chain, i, index int) (
 			}
 		}
 	default:
-		if index == 0 { // only the sum has a meaning
+		if index == 0 { // only the sum over all subtasks matters
 			c.Unmatched = w.unmatched()
 		}
 		if op.Keyed {
@@ -188,11 +204,11 @@ func (w priorStates) restore(t *Topology, chain *dataflow.Chain, i, index int) (
 	return c, w.checkParallelism(chain.Parallelism)
 }
 
-// restoreSource collects the positions and watermarks of all splits, wherever they were read.
+// restoreSource collects the positions and watermarks of all splits, whichever subtask read them.
 func (w priorStates) restoreSource(c *Op) error {
 	c.Marks = map[string]int64{}
 	if len(w) > 0 {
-		c.Splits = []dataflow.SplitState{}
+		c.Splits = []dataflow.SplitState{} // nil would mean a fresh start
 	}
 	for _, f := range w {
 		c.Splits = append(c.Splits, f.state.Splits...)
@@ -205,8 +221,8 @@ func (w priorStates) restoreSource(c *Op) error {
 	return nil
 }
 
-// restoreRetimer gives a retimer the Extra of all former subtasks, and the watermark that it had made, even if it
-// had not passed it on yet. At another parallelism that is the least of all.
+// restoreRetimer gives a watermark generator the Extra of all previous subtasks, and the watermark that it had
+// generated, even if it had not forwarded that yet. At another parallelism, it gets the minimum over all subtasks.
 func (w priorStates) restoreRetimer(c *Op, index int) {
 	least := dataflow.MaxTime
 	for _, f := range w {
@@ -224,7 +240,7 @@ func (w priorStates) restoreRetimer(c *Op, index int) {
 	}
 }
 
-// unmatched returns the retractions that have found no row in any of them.
+// unmatched returns the number of retractions that have found no row, over all subtasks.
 func (w priorStates) unmatched() (n int64) {
 	for _, f := range w {
 		n += f.state.Unmatched
@@ -232,7 +248,7 @@ func (w priorStates) unmatched() (n int64) {
 	return max(n, 0)
 }
 
-// watermark is what all of them had reached.
+// watermark returns the watermark that all subtasks had reached.
 func (w priorStates) watermark() int64 {
 	if len(w) == 0 {
 		return dataflow.MinTime
@@ -244,14 +260,14 @@ func (w priorStates) watermark() int64 {
 	return wm
 }
 
-// target is the watermark that some of them had reached or were reaching: they may
-// have fired what ends by it, so none of their keys takes a row before. It holds for
-// a keyed operator, each of whose subtasks hears from every sender.
+// target returns the highest watermark that any subtask had reached or was advancing to. That subtask may have fired
+// windows up to it, and a row that is accepted below it would open such a window again. Raising the watermark is safe
+// for a keyed operator, because each of its subtasks receives from every sender.
 func (w priorStates) target() int64 {
 	wm := w.watermark()
 	for _, f := range w {
 		st := f.state
-		if st.Watermark < dataflow.MaxTime { // one that has ended reached more than time
+		if st.Watermark < dataflow.MaxTime { // the end of input is not a point in event time
 			wm = max(wm, st.Watermark)
 			if st.Target != 0 {
 				wm = max(wm, st.Target)
@@ -261,8 +277,7 @@ func (w priorStates) target() int64 {
 	return wm
 }
 
-// checkParallelism refuses another parallelism where runners left something of their own: what
-// is not a row of some key group has no new owner.
+// checkParallelism refuses another parallelism if the operator has state for each subtask that is not keyed.
 func (w priorStates) checkParallelism(parallelism int) error {
 	if len(w) == 0 || len(w) == parallelism || w.hasSharedExtra() {
 		return nil
@@ -276,8 +291,7 @@ func (w priorStates) checkParallelism(parallelism int) error {
 	return nil
 }
 
-// hasSharedExtra tells that subtask 0 alone left something: it is the whole operator's, for
-// each subtask that comes after.
+// hasSharedExtra reports whether only subtask 0 has an Extra. That state belongs to the whole operator.
 func (w priorStates) hasSharedExtra() bool {
 	for _, f := range w {
 		if (f.index == 0) != (len(f.state.Extra) > 0) {
@@ -287,8 +301,8 @@ func (w priorStates) hasSharedExtra() bool {
 	return len(w) > 0
 }
 
-// inFlightRows deals out the rows that waited in former subtasks: those of one stay together
-// and in order.
+// inFlightRows returns this subtask's share of the rows whose asynchronous calls were in flight. The rows of one
+// previous subtask stay together and in order.
 func (w priorStates) inFlightRows(index, parallelism int) (rows [][]byte) {
 	for _, f := range w {
 		if f.index%parallelism == index {
@@ -298,7 +312,7 @@ func (w priorStates) inFlightRows(index, parallelism int) (rows [][]byte) {
 	return rows
 }
 
-// extra is what the runner of the same index left, or what they share.
+// extra returns the shared Extra, or else that of the previous subtask with the same index.
 func (w priorStates) extra(index int) []byte {
 	shared := w.hasSharedExtra()
 	for _, f := range w {

@@ -7,25 +7,29 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Stats are the counters of a machine since it was made.
+// This file collects the metrics of one subtask for the job's status and the web console: row counts, watermarks,
+// queue lengths, memory, and what the subtask is waiting for. The result is a copy of the state between two turns.
+// Collecting it moves no row, and no checkpoint depends on when it is collected.
+
+// Stats are the metrics of a subtask. Counters start when its Machine is created.
 type Stats struct {
 	Ended       bool
-	Epoch       dataflow.Epoch // newest cut
-	Lag         int64          // of the reader; -1 if unknown or none
+	Epoch       dataflow.Epoch // the newest checkpoint that was snapshotted or declined
+	Lag         int64          // records that the source has yet to read; -1 if unknown or not a source
 	Backlog     bool           // the source has yet to read what its input had when it started
-	Loading     bool           // it is within the first snapshot of a table
+	Loading     bool           // the source is within the first snapshot of a table
 	Splits      int            // of the reader
-	Outside     string         // what the reader waits for, other than rows; "": nothing
+	Outside     string         // the external problem that the reader waits for; "" if none
 	Memory      int64          // bytes held by the runners
-	Dirty       int64          // bytes of them that cannot be evicted
+	Dirty       int64          // bytes of Memory that cannot be evicted
 	Queued      int64          // rows waiting in the inputs
 	Ops         []OpStats
 	Outs        []OutStats
 	Ins         []InStats
-	IdleInput   bool
-	HeldBy      string // the input, or split, that holds event time back; "" if none
-	Early       bool   // a source leaves rows unread until slower ones have caught up
-	Awaits      string // the input whose barrier is missing though others brought it; "" if none
+	IdleInput   bool   // no input or split holds the watermark back
+	HeldBy      string // the input or split that holds the watermark back; "" if none
+	Early       bool   // watermark alignment has paused the source or some of its splits
+	Awaits      string // an input whose barrier is missing during alignment; "" if none
 	Uncommitted int    // commit handles that no complete epoch is known to contain
 }
 
@@ -33,11 +37,11 @@ type Stats struct {
 type OpStats struct {
 	Name            dataflow.OperatorID
 	RowsIn, RowsOut int64
-	Waiting         int64 // rows that the operator before it has made and it has not taken
+	Waiting         int64 // rows that are queued in front of it
 	Watermark       int64
-	Timer           int64   // the next window or timer; dataflow.MaxTime if none
-	HotKey          string  // that most of its rows have; "" if none
-	HotShare        float64 // of its rows
+	Timer           int64   // event time of the next window or timer; dataflow.MaxTime if none
+	HotKey          string  // the key that has most of its rows; "" if none
+	HotShare        float64 // that key's share of the rows
 	Worked          int64   // ns in its own code
 	Saturated       int64   // ns in which it took no rows, because it waited for its calls or its external system
 }
@@ -46,8 +50,8 @@ type OpStats struct {
 type OutStats struct {
 	Edge                 int
 	Rows, Bytes, Batches int64
-	Waiting              int64 // rows that are not sent
-	Credit               int64 // rows, the least of its channels
+	Waiting              int64 // rows that are not sent yet
+	Credit               int64 // in rows; the lowest among its channels
 }
 
 // InStats are the rows of one incoming edge that wait to be read.
@@ -59,7 +63,7 @@ type InStats struct {
 // A snapshotReader says whether it is within a first snapshot, which it can read to the end without a checkpoint.
 type snapshotReader interface{ LoadsSnapshot() bool }
 
-// Stats returns the counters. It belongs to the turn.
+// Stats returns the current metrics. It must not be called concurrently with a turn.
 func (m *Machine) Stats() Stats {
 	s := Stats{
 		Ended: m.phase >= ended, Epoch: m.lastSnapshot, Lag: -1, Memory: m.memoryBytes, Dirty: m.dirtyBytes,

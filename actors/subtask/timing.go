@@ -1,18 +1,27 @@
 package subtask
 
-// timing attributes the time of a subtask to its operators. It feeds their drainMeters and the statistics that
-// name the bottleneck of a job. All times are nanoseconds of Config.Monotonic.
+// This file attributes the time of a subtask to its operators. The measurements bound the rows in flight
+// (drain_meter.go), and the statistics use them to name the bottleneck of a job. All times are nanoseconds of
+// Config.Monotonic.
+//
+// Chained operators call each other directly, so every call into an operator is bracketed by enter and leave.
+//
+// Invariant: at most one operator is current at any moment, and only that one is charged. An operator's time thus
+// excludes that of the operators to which it emits. Time between turns counts only for an operator that waits for an
+// external system.
+
+// timing holds the timestamps of a subtask.
 type timing struct {
 	switchedAt int64 // when the current operator was entered or returned to
 	turnBegan  int64
 	turnEnded  int64
 }
 
-// opTime is what timing knows of one operator.
+// opTime holds the measurements of one operator.
 type opTime struct {
 	worked    int64 // in its own code, without that of its consumers in the chain
 	loading   int64 // the part of worked in which it read state
-	saturated int64 // between turns, while it was full
+	saturated int64 // between turns, while isFull was set
 	isFull    bool  // it takes no rows until an external system responds
 	calling   bool  // it had calls in flight at the end of the last turn
 	answered  int64 // rowsOut at that time
@@ -32,14 +41,15 @@ func (m *Machine) enter(op int) (was int32) {
 
 func (m *Machine) leave(was int32) { m.enter(int(was)) }
 
-// processingNanos returns the time of the operator that counts against its limit. Reading state does not, because
-// it gets cheaper with the number of rows that wait, and window.go bounds those.
+// processingNanos returns the time of the operator that counts against its limit on rows in flight. Reading state
+// does not count, because it gets cheaper with more queued rows, and credit_window.go bounds those.
 func (o *op) processingNanos() int64 { return o.worked - o.loading }
 
-// recordConsumed records a call in which the operator took so many rows. before is what processing returned before it.
+// recordConsumed records a call in which the operator took rows. before is processingNanos from before that call.
 func (o *op) recordConsumed(rows, before int64) {
 	o.rowsIn += rows
 	o.recent += rows
+	// Asynchronous operators are measured in endTiming, and the sink of a standby attempt has only buffered the rows.
 	if o.waiter == nil && (o.cfg.Writer == nil || !o.m.standby) {
 		o.meter.observe(rows, o.processingNanos()-before)
 	}
@@ -59,8 +69,8 @@ func (m *Machine) beginTiming() {
 	}
 }
 
-// endTiming measures the operators whose rows wait for calls. Their rate is that of their answers, because they
-// accept rows at once until their capacity is used up.
+// endTiming measures the asynchronous operators. Their rate is that of their results, because they accept rows at
+// once until their capacity is used up.
 func (m *Machine) endTiming() {
 	m.turnEnded = m.cfg.Monotonic()
 	for _, o := range m.ops {

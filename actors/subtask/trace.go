@@ -8,19 +8,25 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// When the job's code has failed, the next attempt is to say at which record. So that no
-// row ever carries that otherwise, rows then travel one by one, each in a batch that names
-// its place, until an epoch with rows is complete: the failure lies behind it, or is met again
-// from there. An epoch without rows brings the next attempt no closer to the record.
+// This file finds the source record at which a job's code fails, so that the error message can name it, for example
+// by partition and offset.
+//
+// Rows normally carry no source position, because that would slow every job down. After a failure in the job's code,
+// the next attempt (execution) runs in tracing mode: each batch has one row, and carries that row's position through
+// operators and channels. When the failure recurs, the CodeError includes the position.
+//
+// Tracing ends when a checkpoint that covers at least one row is complete. The bad record then either has been
+// passed, or will fail again from that checkpoint. A checkpoint without rows comes no closer to the record, so it
+// does not count. Tracing also ends after traceMicros.
 
-// traceMicros is how long a subtask traces at most: no epoch may ever be complete.
+// traceMicros is the longest time for which a subtask traces, in case no checkpoint completes.
 const traceMicros = 60_000_000
 
-// tracing is what a Machine has of it.
+// tracing is the state of tracing mode.
 type tracing struct {
-	normalBatchRows int    // Config.BatchRows afterwards; 0: rows are not traced
-	traceUntil      int64  // when it ends, µs
-	position        string // of the row in hand
+	normalBatchRows int    // Config.BatchRows to restore afterwards; 0: rows are not traced
+	traceUntil      int64  // when tracing ends at the latest, µs; 0 before the first turn
+	position        string // source position of the current row
 
 	firstWithRows dataflow.Epoch // the first epoch to cover a traced row; 0 before any row
 }
@@ -31,7 +37,7 @@ func (m *Machine) startTracing() {
 	}
 }
 
-// maybeStopTracing ends it when it is time, or now.
+// maybeStopTracing ends tracing mode if its time is up, or if force is set.
 func (m *Machine) maybeStopTracing(force bool) {
 	if m.normalBatchRows == 0 {
 		return
@@ -45,8 +51,7 @@ func (m *Machine) maybeStopTracing(force bool) {
 	}
 }
 
-// readPosition notes where the row of a batch comes from, leaveRow lets a batch that is made of
-// it tell the same. The container may still name a place of before.
+// readPosition makes the position of b's row the current one.
 func (m *Machine) readPosition(b spi.Batch) {
 	if m.normalBatchRows > 0 {
 		m.position = b.Head().Place
@@ -56,6 +61,8 @@ func (m *Machine) readPosition(b spi.Batch) {
 	}
 }
 
+// stampPosition gives an outgoing batch the current position. It does so even without tracing, because a recycled
+// batch may still carry an old one.
 func (m *Machine) stampPosition(b spi.Batch) { b.Head().Place = m.position }
 
 // Place implements spi.Tracer.
@@ -64,7 +71,7 @@ func (h host) Place() string { return h.o.m.position }
 // SetPlace implements spi.Tracer.
 func (h host) SetPlace(place string) { h.o.m.position = place }
 
-// describePosition completes what an operator was at.
+// describePosition returns the current position as a phrase. continues says that it follows another phrase.
 func (m *Machine) describePosition(continues bool) string {
 	switch {
 	case m.position == "":
@@ -78,18 +85,19 @@ func (m *Machine) describePosition(continues bool) string {
 // A CodeError is a failure of the job's own code.
 type CodeError struct {
 	Err   error  // what Unwrap returns
-	Place string // of the row that it had; "" if unknown
+	Place string // source position of the row that caused it; "" if unknown
 }
 
+// codeError marks err as a failure of the job's code at the current position.
 func (m *Machine) codeError(err error) error { return &CodeError{err, m.position} }
 
-// A curable error has a message that ends with its cure.
+// A curable error has a message that ends with advice on how to fix it.
 type curable interface {
 	error
 	Cure() string
 }
 
-// Error names the place after the cause, and before the cure.
+// Error inserts the position between the cause and the advice.
 func (e *CodeError) Error() string {
 	if e.Place == "" {
 		return e.Err.Error()

@@ -7,22 +7,32 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Sources that wait for each other learn from credit how far the others are: what a join
-// has reached is the time of the slowest source that holds it. Every subtask tells the
-// least of what it and all behind it have reached, so a source waits for those alone whose
-// rows meet its own, and an idle or ended one holds nobody back.
+// This file implements watermark alignment: a source, or a single split, pauses while its watermark is more than the
+// allowed drift ahead of the slowest source. That keeps the state of joins and windows small.
+//
+// Unlike in Flink, no coordinator is involved. With the credit that it grants, each subtask sends upstream the lowest
+// event time that it and all subtasks downstream of it have reached. The event time of a join is that of its slowest
+// input, so the fast source learns how far the slow one is:
+//
+//	fast source (12:30) --> join (12:00) <-- slow source (12:00)
+//	            <-- credit with 12:00 --
+//
+// A source therefore waits only for sources whose rows meet its own. A source that is idle or has ended holds no
+// other source back.
 
-// driftSteps is how often time is told while the slowest source goes on by the drift.
+// driftSteps is how many updates are sent upstream while the slowest source advances by the drift.
 const driftSteps = 4
 
-// alignmentWatermark returns the event time that all from here on have reached, in steps. They are the
-// same everywhere, or what is kept back at each of many subtasks would add up.
+// alignmentWatermark returns the event time that this subtask and all downstream subtasks have reached, rounded down
+// to a step. All subtasks round to the same steps, or the rounding errors would add up along a path.
 func (m *Machine) alignmentWatermark() int64 {
 	if m.cfg.Drift == 0 {
 		return dataflow.MinTime
 	}
 	t := int64(dataflow.MaxTime)
-	if m.generator != nil { // its time is not that of the sources, and may need their next rows to go on
+	// This subtask generates its own watermarks. They are not comparable to those of the sources, and may need
+	// further rows from the sources to advance.
+	if m.generator != nil {
 		return t
 	}
 	for _, o := range m.ops {
@@ -37,17 +47,17 @@ func (m *Machine) alignmentWatermark() int64 {
 	if t < dataflow.MinTime+step || t == dataflow.MaxTime {
 		return t
 	}
-	return t - (t%step+step)%step
+	return t - (t%step+step)%step // rounds down for negative times too
 }
 
-// pauseIfAhead reports whether the source is too far ahead to be read. Where its reader can leave
-// out single splits, only those wait.
+// pauseIfAhead reports whether the whole source is too far ahead to be read. If the reader can pause single splits,
+// it pauses those that are ahead instead, and returns false.
 func (s *source) pauseIfAhead() bool {
 	if s.drift == 0 {
 		return false
 	}
 	limit := s.m.alignmentWatermark()
-	if limit >= dataflow.MaxTime-s.drift {
+	if limit >= dataflow.MaxTime-s.drift { // the sum would overflow
 		limit = dataflow.MaxTime
 	} else {
 		limit += s.drift
@@ -59,7 +69,7 @@ func (s *source) pauseIfAhead() bool {
 			return false
 		}
 		s.pausedForAlignment = true
-		s.mayHaveRows = true // nobody knows: it is not asked
+		s.mayHaveRows = true // the reader is not polled, so its splits must not seem idle
 		return true
 	}
 	s.syncSplits()
@@ -74,7 +84,7 @@ func (s *source) pauseIfAhead() bool {
 	if changed {
 		s.pausedForAlignment = slices.Contains(s.pausedSplits, true)
 		r.Hold(s.pausedSplits)
-		s.dry = false
+		s.dry = false // a resumed split may have rows
 	}
 	return false
 }

@@ -8,11 +8,19 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Hearing is Plan.Hearing with the subtasks of retimers counted as sources. What is behind a retimer hears
-// of it, and not of the sources before it, whose watermarks do not count there.
+// This file runs a subtask whose operator generates watermarks in mid-stream (a spi.Retimer), like Flink's
+// assignTimestampsAndWatermarks after the source.
+//
+// Invariant: for event time, such a subtask is a source. Downstream subtasks see only its watermark and its idleness,
+// and not those of the sources upstream of it. Only the end of input and the final watermark pass through. The
+// generated watermark is the operator's own, so it is forwarded, checkpointed and restored like any other.
+
+// Hearing returns which source subtasks are upstream of each subtask. Unlike Plan.Hearing, it counts the subtasks of
+// watermark generators as sources, and hides the sources upstream of them.
 func Hearing(plan *dataflow.Plan) *dataflow.Hearing {
 	graph := plan.Graph.Index()
 	retimes := func(op dataflow.OperatorID) bool { return graph.Operator(op).Type == spi.RetimerType }
+	// An operator without inputs counts as a source, so a copy of the plan loses the edges into generators.
 	pruned := *plan
 	pruned.Edges = slices.DeleteFunc(slices.Clone(plan.Edges), func(e dataflow.PlanEdge) bool { return retimes(e.To) })
 	pruned.Graph.Edges = slices.Clone(plan.Graph.Edges)
@@ -24,8 +32,7 @@ func Hearing(plan *dataflow.Plan) *dataflow.Hearing {
 	return pruned.Hearing()
 }
 
-// watermarkGenerator keeps event time in a subtask whose head is a spi.Retimer. The head's watermark is the one that
-// it makes itself, so it is passed on, checkpointed and restored as any other.
+// watermarkGenerator keeps event time in a subtask whose first operator, the head, is a spi.Retimer.
 type watermarkGenerator struct {
 	m      *Machine
 	runner spi.Retimer
@@ -34,7 +41,7 @@ type watermarkGenerator struct {
 	final  bool          // no row follows on any input
 }
 
-// setInputTime files where the inputs stand: at wm, unless they are idle.
+// setInputTime records the watermark of the inputs. wm is ignored if they are idle.
 func (r *watermarkGenerator) setInputTime(wm int64, idle bool) {
 	r.in.Idle, r.in.High = idle, r.m.idleness.High()
 	if !idle {
@@ -42,13 +49,14 @@ func (r *watermarkGenerator) setInputTime(wm int64, idle bool) {
 	}
 }
 
-// work reads an input and moves event time. It reports whether either happened.
+// work reads an input and then asks the head for its watermark. It reports whether anything changed.
 func (r *watermarkGenerator) work() bool {
 	m, head := r.m, r.m.ops[0]
 	moved := m.readInput()
 	if m.phase != running || m.err != nil {
 		return moved
 	}
+	// The head must not take itself for idle while rows are queued for it.
 	supply := spi.Dry
 	if m.Queued() > 0 {
 		supply = spi.Waiting
@@ -65,7 +73,7 @@ func (r *watermarkGenerator) work() bool {
 	return moved || head.target > before || r.idle != wasIdle || m.idleness.hasUnannounced
 }
 
-// nextWakeup returns when the head is to be asked again although no input comes.
+// nextWakeup returns when the head is asked again if no input arrives, so that it can become idle.
 func (r *watermarkGenerator) nextWakeup() int64 {
 	if r.idle || r.m.phase != running {
 		return math.MaxInt64
