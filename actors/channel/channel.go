@@ -1,20 +1,19 @@
-// Package channel is the protocol of one channel, the ordered stream of batches
-// from one subtask to another, without its transport: items in order, credit in
-// rows and bytes, sequence numbers.
+// Package channel implements credit-based flow control for one channel, the ordered stream of items from one subtask
+// to another. It follows Flink's design, but counts credit in rows and bytes instead of buffers. The transport is not
+// part of this package.
 //
-// A Sender spends credit that a Receiver granted. Rows need credit; watermarks,
-// idle marks, barriers and the end of input need none, so they cannot be stuck
-// behind want of room, and credit is the only back-pressure there is.
+// A Sender starts with one window of credit, and spends it on rows. The Receiver queues the items, and grants new
+// credit when its subtask has consumed half a window. Watermarks, idleness, barriers and the end of input need no
+// credit, so a lack of credit never keeps them from being sent. Credit is the only form of backpressure.
 //
 // Invariants:
-//   - items are received in the order in which they were sent, without a gap;
-//   - rows on their way plus rows queued never exceed what was granted, but for
-//     one row that was larger than the byte credit, and for the first window of a
-//     sender that started with Legacy;
-//   - a receiver that consumes what it queued grants again: credit is never lost.
+//   - Items are received in the order in which they were sent. A gap or a duplicate is an error.
+//   - The rows in transit plus the queued rows never exceed the credit granted. The exceptions are one row that is
+//     larger than the byte credit, and the first window of a sender that started with Legacy.
+//   - A receiver that has consumed its queue always grants credit again, so a channel cannot deadlock.
 //
-// Concurrency: a Sender and a Receiver belong to their subtasks' turns. This
-// package starts no goroutine and reads no clock.
+// Concurrency: a Sender and a Receiver are each used only by their own subtask. This package starts no goroutine and
+// reads no clock.
 //
 // Durability: none.
 package channel
@@ -31,12 +30,12 @@ type Kind uint8
 
 // The kinds of items.
 const (
-	Rows      Kind = iota + 1 // Batch; its Head().Watermark holds after the last row
-	Watermark                 // Time
-	Idle                      // Source has nothing to give for now and has reached Time
-	Barrier                   // Epoch
+	Rows      Kind = iota + 1 // a Batch; its Head().Watermark applies after its last row
+	Watermark                 // event time has reached Time
+	Idle                      // Source is idle, at watermark Time
+	Barrier                   // the checkpoint barrier of Epoch
 	End                       // no item follows
-	Awake                     // Source has something to give again
+	Awake                     // Source is active again
 )
 
 // String returns the kind's name.
@@ -64,41 +63,41 @@ type Item struct {
 	Seq     uint64 // 1, 2, ... per channel and attempt
 	Attempt dataflow.Attempt
 	Batch   spi.Batch      // Rows
-	Bytes   int64          // Rows: what the sender spent
+	Bytes   int64          // Rows: the byte credit that the sender spent
 	Time    int64          // Watermark, Idle
-	Source  int            // Idle, Awake: number of a subtask of a source (see dataflow.Hearing)
-	Epoch   dataflow.Epoch // Barrier
-	// Complete is the newest complete epoch when the barrier was ordered: what its
-	// acks carried must not be in those of Epoch, and the word of the job manager may
-	// come later than the barrier.
+	Source  int            // Idle, Awake: the number of a source subtask (see dataflow.Hearing)
+	Epoch   dataflow.Epoch // Barrier: the id of the checkpoint
+	// The remaining fields belong to a Barrier. It carries them because it may overtake the job manager's messages.
+	//
+	// Complete is the newest checkpoint that was complete when this one was triggered. The receiver must not
+	// acknowledge that checkpoint's output again.
 	Complete dataflow.Epoch
-	// Moves says of a Barrier that it is the last of its attempt, and that keyed operators go on in the next one.
+	// Moves says that this is the final barrier before a rescale, at which keyed operators are handed over.
 	Moves bool
-	// Behind is by how many epochs the drained one of spi.Batcher precedes that of a Barrier.
+	// Behind is the distance from Epoch back to the newest epoch whose input is fully read; see spi.Batcher.
 	Behind uint32
-	// Flush is what a Barrier asks of sinks. The barrier carries it because it may overtake the trigger.
+	// Flush is what the checkpoint asks of sinks that buffer rows.
 	Flush spi.Flush
-	// Clock is that of a Barrier's epoch, for the same reason.
+	// Clock is the job's clock for this checkpoint.
 	Clock dataflow.Clock
 }
 
-// A Credit travels against the items.
+// A Credit is the message from a receiver to its sender. It allows further rows and bytes.
 type Credit struct {
 	Rows  int64
 	Bytes int64
-	// Timer is the next event time at which the receiver would do something: a
-	// watermark that reaches it should not wait. dataflow.MaxTime if there is none.
+	// Timer is the earliest event-time timer downstream, or dataflow.MaxTime. The sender does not delay a watermark
+	// that reaches it.
 	Timer int64
-	// Time is the event time that all behind the channel have reached, in steps, if Timed:
-	// where no source waits for others it is not told.
+	// Time is the event time that all downstream subtasks have reached, for watermark alignment. It is valid only if
+	// Timed is set, which it never is in a job without alignment.
 	Time  int64
 	Timed bool
-	// Free are consumed containers, reset, for the sender to fill again. Local
-	// channels only.
+	// Free are consumed, empty batches for the sender to fill again. They reach it only within a process.
 	Free []spi.Batch
 }
 
-// A Window is how much a receiver lets be on its way to it.
+// A Window is how much may be in transit or queued on a channel.
 type Window struct {
 	Rows  int64 // at least 1
 	Bytes int64 // at least 1
@@ -119,13 +118,12 @@ type Sender struct {
 	rows    int64 // credit left
 	bytes   int64 // credit left; may be overdrawn once, by one row
 	window  int64 // rows of credit after the last grant
-	timer   int64
-	time    int64
+	timer   int64 // the last Credit.Timer
+	time    int64 // the highest Credit.Time
 	ended   bool
 }
 
-// NewSender returns the sending end of a channel of an attempt. Its first credit
-// is the window, which both ends know.
+// NewSender returns the sending end of a channel. Its first credit is the window w, which both ends know.
 func NewSender(attempt dataflow.Attempt, w Window) *Sender {
 	return &Sender{attempt: attempt, rows: w.Rows, bytes: w.Bytes, window: w.Rows, timer: dataflow.MaxTime, time: dataflow.MinTime}
 }
@@ -146,13 +144,13 @@ func (s *Sender) Credit() (rows, bytes int64) { return s.rows, s.bytes }
 // all of the window if the receiver keeps up, and about half of it otherwise.
 func (s *Sender) Window() int64 { return s.window }
 
-// Timer returns what the receiver announced last.
+// Timer returns the earliest timer downstream, as the receiver last announced it.
 func (s *Sender) Timer() int64 { return s.timer }
 
-// Time returns the event time that all behind the channel have reached, as it was told.
+// Time returns the event time that all downstream subtasks have reached, as the receiver last announced it.
 func (s *Sender) Time() int64 { return s.time }
 
-// Grant adds credit that came back.
+// Grant adds credit that the receiver has sent.
 func (s *Sender) Grant(c Credit) {
 	s.rows += c.Rows
 	s.bytes += c.Bytes
@@ -165,8 +163,8 @@ func (s *Sender) Grant(c Credit) {
 	}
 }
 
-// Stamp numbers it as the next item of the channel and spends its credit. Sending
-// more rows than Room, or anything after End, is a bug.
+// Stamp gives an item the next sequence number and spends credit for it. It panics if the item has more rows than
+// there is credit for, or follows End.
 func (s *Sender) Stamp(it Item) Item {
 	if s.ended {
 		panic(fmt.Sprintf("channel: %s sent after the end", it.Kind))
@@ -185,8 +183,7 @@ func (s *Sender) Stamp(it Item) Item {
 	return it
 }
 
-// A Receiver is the receiving end of a channel: the items that arrived and are
-// not consumed, and what is to be granted.
+// A Receiver is the receiving end of a channel. It queues the items that are not consumed yet, and computes credit.
 type Receiver struct {
 	attempt        dataflow.Attempt
 	seq            uint64
@@ -194,18 +191,17 @@ type Receiver struct {
 	head           int
 	queued         int64 // rows waiting
 	window         Window
-	rows           int64 // granted or queued, and not consumed
-	bytes          int64
-	timer          int64
-	announcedTimer int64 // timer last announced
-	time           int64
-	announcedTime  int64 // time last announced
+	rows           int64 // credit that was granted, and whose rows are not consumed yet
+	bytes          int64 // likewise
+	timer          int64 // for the next Credit
+	announcedTimer int64 // of the last Credit
+	time           int64 // for the next Credit
+	announcedTime  int64 // of the last Credit
 	free           []spi.Batch
 	ended          bool
 }
 
-// NewReceiver returns the receiving end of a channel of an attempt; its window is
-// that of NewSender.
+// NewReceiver returns the receiving end of a channel. w is the window that its sender starts with.
 func NewReceiver(attempt dataflow.Attempt, w Window) *Receiver {
 	return &Receiver{
 		attempt: attempt, window: w, rows: w.Rows, bytes: w.Bytes,
@@ -214,8 +210,7 @@ func NewReceiver(attempt dataflow.Attempt, w Window) *Receiver {
 	}
 }
 
-// A GapError reports that items of a channel were lost or doubled. It fails the
-// attempt.
+// A GapError reports that items of a channel were lost or duplicated. It fails the attempt.
 type GapError struct {
 	Want, Got uint64
 }
@@ -224,8 +219,8 @@ func (e *GapError) Error() string {
 	return fmt.Sprintf("channel: item %d came where %d was due", e.Got, e.Want)
 }
 
-// Push files an item that arrived. Items of another attempt are dropped; a gap is
-// a *GapError.
+// Push queues an item that has arrived. It drops items of another attempt, and returns a *GapError for a wrong
+// sequence number.
 func (r *Receiver) Push(it Item) error {
 	if it.Attempt != r.attempt {
 		return nil
@@ -240,8 +235,10 @@ func (r *Receiver) Push(it Item) error {
 	r.ended = it.Kind == End
 	if it.Kind == Rows {
 		r.queued += int64(it.Batch.Len())
-		r.rows = max(r.rows, r.queued) // what a sender had of Legacy beyond the window is not granted again
+		// A sender that started with Legacy can exceed the window. That excess must not be granted again.
+		r.rows = max(r.rows, r.queued)
 	}
+	// The space of consumed items is reclaimed when the queue is empty, or when they take over half of it.
 	if r.head > 0 && r.head == len(r.queue) {
 		r.queue, r.head = r.queue[:0], 0
 	} else if r.head > 32 && r.head > len(r.queue)/2 {
@@ -272,8 +269,7 @@ func (r *Receiver) Head() *Item {
 // Push or Pop.
 func (r *Receiver) Waiting() []Item { return r.queue[r.head:] }
 
-// Pop removes the first item, which is consumed. free is its container if it may
-// be filled again.
+// Pop removes the first item, which has been consumed. free is its batch if that may be reused, and otherwise nil.
 func (r *Receiver) Pop(free spi.Batch) {
 	it := &r.queue[r.head]
 	if it.Kind == Rows {
@@ -291,8 +287,8 @@ func (r *Receiver) Pop(free spi.Batch) {
 	r.head++
 }
 
-// Lighten puts rest in the place of the newest item, which has rows. Those that rest has not wait
-// elsewhere: they count as consumed.
+// Lighten replaces the newest item, which must have rows, by rest, which has some of them or none. The caller has
+// moved the other rows to another queue, and they count as consumed.
 func (r *Receiver) Lighten(rest Item) {
 	it := &r.queue[len(r.queue)-1]
 	removed := int64(it.Batch.Len())
@@ -305,20 +301,20 @@ func (r *Receiver) Lighten(rest Item) {
 	*it = rest
 }
 
-// Add files an item that came by another channel, and spends no credit.
+// Add queues an item that was diverted from another Receiver. It spends no credit.
 func (r *Receiver) Add(it Item) {
 	it.Attempt, it.Seq = r.attempt, r.seq+1
 	if it.Kind == Rows {
 		r.rows += int64(it.Batch.Len())
 		r.bytes += it.Bytes
 	}
-	_ = r.Push(it) // the other channel has refused what follows the end
+	_ = r.Push(it) // cannot fail: the other Receiver has already rejected any item after the end
 }
 
-// maxFree bounds the containers that travel back with one credit.
+// maxFree bounds the empty batches that are returned with one Credit.
 const maxFree = 64
 
-// Resize sets the window, from now on. Rows granted already stay granted.
+// Resize changes the window for future grants. Credit that was already granted stays valid.
 func (r *Receiver) Resize(w Window) {
 	r.window = Window{Rows: max(1, w.Rows), Bytes: max(1, w.Bytes)}
 }
@@ -326,17 +322,17 @@ func (r *Receiver) Resize(w Window) {
 // Window returns the window in force.
 func (r *Receiver) Window() Window { return r.window }
 
-// Announce sets the next timer and the time reached that credit will carry.
+// Announce sets the Timer and the Time of the next Credit.
 func (r *Receiver) Announce(timer, time int64) { r.timer, r.time = timer, max(r.time, time) }
 
-// Due returns the credit to send back now, if it is worth a message: half a
-// window was consumed, or the next timer became earlier than announced, or later
-// and at least the announced one passed, or the time reached went on.
+// Due returns the credit to send now, if a message is worthwhile. That is so if half a window was consumed, if the
+// timer has changed in a way that matters, or if the time has advanced. watermark is that of the receiving subtask.
 func (r *Receiver) Due(watermark int64) (c Credit, ok bool) {
 	rows, bytes := r.window.Rows-r.rows, r.window.Bytes-r.bytes
-	// A sender without room has spent all rows or all bytes; once those are consumed
-	// here, one of the two is a whole window, so it is never left waiting.
+	// A blocked sender has spent all its rows or all its bytes. Once those are consumed, a whole window of one of the
+	// two is free, so the sender is never left waiting.
 	enough := rows >= max(1, r.window.Rows/2) || bytes >= max(1, r.window.Bytes/2)
+	// An earlier timer is always announced. A later one can wait until the announced one has passed.
 	timerChanged := r.timer < r.announcedTimer || r.timer > r.announcedTimer && watermark >= r.announcedTimer
 	if !enough && !timerChanged && r.time <= r.announcedTime || r.ended && r.Len() == 0 {
 		return Credit{}, false

@@ -7,26 +7,30 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Sizer estimates the bytes of the rows of one type: their fixed size and what
-// the strings and byte slices in them hold. It follows nested structs and arrays,
-// not pointers, maps or slices of anything but bytes; those count a flat 64 bytes.
+// This file estimates the size of rows in memory without encoding them. Flow control uses the estimate to bound the
+// bytes in flight, so it must be cheap, and need not be exact. Reflection finds the offsets of a row type's strings
+// and byte slices once. After that, a batch costs only reading those lengths in a sample of its rows.
+
+// A Sizer estimates the bytes of rows of one type: their fixed size, plus the contents of their strings and byte
+// slices. It follows nested structs and short arrays. Each pointer, map, interface or other slice counts as 64 bytes.
 type Sizer struct {
-	fixed   int64
-	strings []uintptr // offsets of string headers; the length is their second word
-	slices  []uintptr // offsets of byte slice headers; the same
-	size    uintptr
+	fixed   int64     // the estimate for a row whose strings and byte slices are empty
+	strings []uintptr // offsets of the strings in a row
+	slices  []uintptr // offsets of the byte slices in a row
+	size    uintptr   // distance between two rows of a batch
 }
 
-// indirectBytes is what a value behind a pointer is taken for.
+// indirectBytes is the assumed size of a value that the Sizer does not follow.
 const indirectBytes = 64
 
 // NewSizer compiles the sizer of a row type.
 func NewSizer(t reflect.Type) *Sizer {
-	s := &Sizer{fixed: int64(t.Size()) + 8, size: t.Size()} // a row has a time, too
+	s := &Sizer{fixed: int64(t.Size()) + 8, size: t.Size()} // 8 bytes for the row's event time
 	s.walk(t, 0)
 	return s
 }
 
+// walk adds a value of type t at offset at of the row.
 func (s *Sizer) walk(t reflect.Type, at uintptr) {
 	switch t.Kind() {
 	case reflect.String:
@@ -45,7 +49,7 @@ func (s *Sizer) walk(t reflect.Type, at uintptr) {
 			s.walk(f.Type, at+f.Offset)
 		}
 	case reflect.Array:
-		if t.Len() <= 16 {
+		if t.Len() <= 16 { // longer arrays count only with their fixed size
 			for i := range t.Len() {
 				s.walk(t.Elem(), at+uintptr(i)*t.Elem().Size())
 			}
@@ -53,7 +57,7 @@ func (s *Sizer) walk(t reflect.Type, at uintptr) {
 	}
 }
 
-// samples is how many rows of a batch are looked at.
+// samples is roughly how many rows of a batch are inspected.
 const samples = 16
 
 // Bytes estimates rows [from, to) of b from a sample of them.
