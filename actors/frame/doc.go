@@ -1,11 +1,10 @@
-// Package frame is how channels cross a connection: items and credit as frames of
-// at most 256 KiB, each with its channel, attempt, sequence number and checksum.
-// An item that is larger travels as continuation frames.
+// Package frame is the wire format of the data exchange between worker processes. One connection carries the items
+// and the credit of many channels, as frames of at most 256 KiB. Each frame has its channel, attempt, sequence number
+// and checksum. A larger item is split into several frames.
 //
-// How rows are encoded is not known here: see Codec.
+// The encoding of the rows themselves is up to a Codec.
 //
-// Concurrency: a Reader and an Assembler belong to one goroutine; functions are
-// pure.
+// Concurrency: an Assembler belongs to one goroutine. The functions are safe for concurrent use.
 //
-// Durability: none. The layout is drawn in docs/internals/format/frame.md.
+// Durability: none. docs/internals/format/frame.md specifies the layout.
 package frame

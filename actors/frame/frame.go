@@ -10,14 +10,31 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file encodes and decodes the frames in which worker processes exchange rows, watermarks, checkpoint barriers
+// and flow-control credit. Many channels share one connection, so a large item is split into frames of bounded size,
+// between which other channels can send. An Assembler joins them again. All numbers are little-endian:
+//
+//	offset  0        4      5       6      10     14   18        26    34     38        n-4
+//	        | length | type | flags | edge | from | to | attempt | seq | part | payload | crc32c |
+//
+// Invariants:
+//   - A frame with a wrong length, checksum or flag, or a part out of order, is a CorruptError. There is no
+//     resynchronization: the attempt fails, and the job restores a checkpoint.
+//   - A peer cannot make the receiver buffer without bound. A frame has at most MaxFrame bytes, and an Assembler
+//     limits the size of an item.
+//   - Nodes of different versions can exchange frames. Newer fields of a barrier or a credit are omitted when they
+//     are unused, and a sender uses a newer batch encoding only after the receiver's credit has offered it.
+//
+// docs/internals/format/frame.md specifies the payloads.
+
 // Limits of a frame, in bytes.
 const (
-	// MaxFrame is the most a frame measures, header and checksum included.
+	// MaxFrame is the size of the largest frame, including its header and checksum.
 	MaxFrame = 256 << 10
 	// MaxRow is the size of the largest row.
 	MaxRow = 16 << 20
 
-	// Overhead is what a frame measures beside its payload.
+	// Overhead is the size of a frame without its payload.
 	Overhead = headerBytes + crcBytes
 
 	headerBytes = 38
@@ -25,30 +42,28 @@ const (
 	maxChunk    = MaxFrame - Overhead
 )
 
-// Type says what a frame carries. Those of items are the kinds of package channel.
+// Type says what a frame carries. For an item, it is the item's channel.Kind.
 type Type uint8
 
-// Credit travels against the items of its channel.
+// Credit is the type of the frames that a channel's receiver sends to its sender.
 const Credit Type = 16
 
-const flagMore = 1 // the item goes on in the next frame of the channel
+const flagMore = 1 // the item continues in the channel's next frame
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A Frame is one frame of a connection. Payload is valid until the next call of
-// the Reader it came from.
+// A Frame is one frame of a connection. After Parse, Payload aliases the parsed buffer.
 type Frame struct {
 	Type    Type
 	More    bool // continued by the next frame of the channel
 	Channel dataflow.ChannelID
 	Attempt dataflow.Attempt
-	Seq     uint64 // of the item; of credit: what its sender Reads
+	Seq     uint64 // the item's sequence number; in a credit frame, the Encodings that the receiver reads
 	Part    uint32 // 0, 1, ... within the item
 	Payload []byte
 }
 
-// A CorruptError reports a frame that cannot have been sent. The connection is of
-// no further use, and the attempt fails.
+// A CorruptError reports a frame that no correct peer would send. The connection is unusable, and the attempt fails.
 type CorruptError struct{ Reason string }
 
 func (e *CorruptError) Error() string { return "frame: " + e.Reason }
@@ -59,29 +74,29 @@ func corrupt(format string, args ...any) error { return &CorruptError{fmt.Sprint
 type Codec interface {
 	// Append appends all rows of b with times, hashes and watermark.
 	Append(dst []byte, b spi.Batch) ([]byte, error)
-	// Decode returns the rows, in free if that is not nil: an empty batch of an earlier call.
-	// src may be reused afterwards.
+	// Decode returns the rows in src, which may be reused afterwards. If free is not nil, it is an empty batch from
+	// an earlier call, which Decode may fill.
 	Decode(src []byte, free spi.Batch) (spi.Batch, error)
 }
 
-// A ColumnCodec has cheaper encodings, which its Decode reads too. A worker of an older version does
-// not: they are for channels whose credit names them. It is for one end of one channel.
+// A ColumnCodec also has cheaper encodings, which its Decode reads too. Workers of older versions cannot read them,
+// so they are used only on channels whose credit offers them. A ColumnCodec serves one end of one channel.
 type ColumnCodec interface {
 	Codec
-	// For returns the codec that appends best for a receiver that reads these.
+	// For returns the best codec for sending to a receiver that reads the given encodings.
 	For(Encodings) Codec
 }
 
-// Encodings are bits in the seq of credit. Senders pass over those that they do not know.
+// Encodings is a set of batch encodings, sent in the Seq of a credit frame. Senders ignore unknown bits.
 type Encodings uint64
 
-// The encodings of batches beside that by rows.
+// The encodings of batches, in addition to the one by rows, which every version reads.
 const (
 	Columns      Encodings = 1 << iota
-	Dictionaries           // by columns, where texts of earlier batches are not sent again
+	Dictionaries           // columnar, without repeating the strings of earlier batches
 )
 
-// Reads returns what the receiver reads whose credit f is.
+// Reads returns the encodings that a credit frame offers, and 0 for any other frame.
 func (f Frame) Reads() Encodings {
 	if f.Type != Credit {
 		return 0
@@ -99,7 +114,7 @@ func appendFrame(dst []byte, f Frame) []byte {
 	return dst
 }
 
-// writeEnvelope writes the header and the checksum of a frame around its payload, which is there.
+// writeEnvelope fills in the header and the checksum of b, which is a whole frame with its payload already in place.
 func (f Frame) writeEnvelope(b []byte) {
 	binary.LittleEndian.PutUint32(b, uint32(len(b)))
 	b[4], b[5] = byte(f.Type), 0
@@ -116,8 +131,8 @@ func (f Frame) writeEnvelope(b []byte) {
 	binary.LittleEndian.PutUint32(b[end:], crc32.Checksum(b[:end], castagnoli))
 }
 
-// Parse takes the first frame of b apart and returns the bytes it measures; 0 if b
-// does not hold all of it yet. The payload aliases b.
+// Parse decodes the first frame of b and returns its size. The size is 0 if b does not hold the whole frame yet. The
+// payload aliases b.
 func Parse(b []byte) (f Frame, n int, err error) {
 	if len(b) < 4 {
 		return Frame{}, 0, nil
@@ -159,8 +174,8 @@ func channelOf(header []byte) dataflow.ChannelID {
 	}
 }
 
-// Claimed returns the type and the channel that the first frame of b claims. Nothing is
-// checked: it is for telling of a frame that was refused.
+// Claimed returns the type and the channel in the header of b's first frame, without any validation. It is for error
+// messages about a frame that Parse has rejected.
 func Claimed(b []byte) (f Frame, ok bool) {
 	if len(b) < headerBytes {
 		return Frame{}, false
@@ -171,6 +186,7 @@ func Claimed(b []byte) (f Frame, ok bool) {
 // AppendItem appends an item as one frame, or as many as it takes.
 func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]byte, error) {
 	start := len(dst)
+	// The payload is encoded behind room for one header, so that an item of one frame needs no copy.
 	p := append(dst, make([]byte, headerBytes)...)
 	switch it.Kind {
 	case channel.Rows:
@@ -189,6 +205,8 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 	case channel.Barrier:
 		p = binary.LittleEndian.AppendUint64(p, uint64(it.Epoch))
 		p = binary.LittleEndian.AppendUint64(p, uint64(it.Complete))
+		// Bit 0 is Moves, bits 1 and 2 are Flush, and bit 3 is finalClock. The clock, the flags and Behind are each
+		// omitted if they are zero.
 		flags := byte(it.Flush) << 1
 		if it.Moves {
 			flags |= 1
@@ -215,13 +233,15 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 // finalClock is the flag of a barrier for dataflow.Clock.Final.
 const finalClock = 8
 
-// splitIntoFrames makes frames of dst[start:], which is room for a header and then the payload of them all.
+// splitIntoFrames turns dst[start:], which is room for one header followed by an item's payload, into frames in
+// place.
 func splitIntoFrames(dst []byte, start int, f Frame) []byte {
 	size := len(dst) - start - headerBytes
 	last := max(0, size-1) / maxChunk
 	dst = append(dst, make([]byte, last*Overhead+crcBytes)...)
 	all := dst[start:]
-	for part := last; part >= 0; part-- { // from the end, where the room is
+	// Chunks move towards the end to make room for headers, so the last one must move first.
+	for part := last; part >= 0; part-- {
 		from, n := headerBytes+part*maxChunk, min(maxChunk, size-part*maxChunk)
 		b := all[part*MaxFrame:][:n+Overhead]
 		if part > 0 {
@@ -238,7 +258,7 @@ func AppendCredit(dst []byte, ch dataflow.ChannelID, a dataflow.Attempt, c chann
 	return appendCredit(dst, Frame{Channel: ch, Attempt: a}, c)
 }
 
-// AppendCredit appends credit for the sender of ch, and tells it what a reads.
+// AppendCredit appends credit for the sender of ch, and offers it the encodings that a can decode.
 func (a *Assembler) AppendCredit(dst []byte, ch dataflow.ChannelID, attempt dataflow.Attempt, c channel.Credit) []byte {
 	f := Frame{Channel: ch, Attempt: attempt}
 	if _, ok := a.codec.(ColumnCodec); ok {
@@ -259,7 +279,7 @@ func appendCredit(dst []byte, f Frame, c channel.Credit) []byte {
 	return appendFrame(dst, f)
 }
 
-// ParseCredit reads a frame of type Credit.
+// ParseCredit decodes a frame of type Credit.
 func ParseCredit(f Frame) (channel.Credit, error) {
 	if f.Type != Credit || f.More || len(f.Payload) != 24 && len(f.Payload) != 32 {
 		return channel.Credit{}, corrupt("credit of type %d with %d bytes", f.Type, len(f.Payload))
@@ -278,20 +298,20 @@ func ParseCredit(f Frame) (channel.Credit, error) {
 	return c, nil
 }
 
-// An Assembler makes items of the frames of one channel. It checks that parts
-// follow each other; that items do is the business of channel.Receiver.
+// An Assembler joins the frames of one channel into items. It checks the order of the frames within an item.
+// channel.Receiver checks the order of the items.
 type Assembler struct {
 	max     int
 	codec   Codec
-	pending []byte
+	pending []byte // the payload so far of an incomplete item, which the next three fields identify
 	kind    Type
 	attempt dataflow.Attempt
 	seq     uint64
-	part    uint32 // expected next; 0: a new item
+	part    uint32 // the part that is expected next; 0: a new item
 	free    []spi.Batch
 }
 
-// maxFree bounds the batches that wait to be filled again: as many as one credit brings.
+// maxFree bounds the empty batches that are kept for reuse. One credit returns at most as many.
 const maxFree = 64
 
 // Reuse takes back batches that were consumed and reset.
@@ -299,8 +319,8 @@ func (a *Assembler) Reuse(free []spi.Batch) {
 	a.free = append(a.free, free[:min(len(free), maxFree-len(a.free))]...)
 }
 
-// NewAssembler returns the assembler of a channel whose items measure at most
-// maxItem bytes (0: MaxRow and as much again for the rest of its batch).
+// NewAssembler returns the assembler of a channel whose items have at most maxItem bytes. 0 means twice MaxRow, which
+// leaves room for the largest row and the rest of its batch.
 func NewAssembler(c Codec, maxItem int) *Assembler {
 	if maxItem == 0 {
 		maxItem = 2 * MaxRow
@@ -308,8 +328,8 @@ func NewAssembler(c Codec, maxItem int) *Assembler {
 	return &Assembler{max: maxItem, codec: c}
 }
 
-// Add takes the next frame; ok tells that it completed an item. Rows are decoded
-// here: call it on the receiver's turn.
+// Add consumes the next frame, and ok reports that it has completed an item. Add decodes the rows, so it should run
+// on the turn of the receiving subtask.
 func (a *Assembler) Add(f Frame) (it channel.Item, ok bool, err error) {
 	if f.Part != a.part || a.part > 0 && (f.Seq != a.seq || f.Type != a.kind || f.Attempt != a.attempt) {
 		return channel.Item{}, false, corrupt("channel %s: part %d of item %d came where part %d was due", f.Channel, f.Part, f.Seq, a.part)
@@ -331,12 +351,13 @@ func (a *Assembler) Add(f Frame) (it channel.Item, ok bool, err error) {
 	}
 	it, err = a.decodeItem(f, payload)
 	if cap(a.pending) > 4*MaxFrame {
-		a.pending = nil // one large row does not hold its memory for ever
+		a.pending = nil // one large row must not pin its memory forever
 	}
 	a.pending, a.part = a.pending[:0], 0
 	return it, err == nil, err
 }
 
+// decodeItem decodes the joined payload p of an item whose last frame is f.
 func (a *Assembler) decodeItem(f Frame, p []byte) (channel.Item, error) {
 	it := channel.Item{Kind: channel.Kind(f.Type), Seq: f.Seq, Attempt: f.Attempt}
 	want := 0
@@ -363,6 +384,9 @@ func (a *Assembler) decodeItem(f Frame, p []byte) (channel.Item, error) {
 		want = 16
 	case channel.Barrier:
 		want = 16
+		// The length tells which optional fields follow the two epochs: 8 bytes of clock, 1 of flags and 4 of Behind.
+		// A sender omits a field that is zero, so such a field is not consumed here, and fails the length check
+		// below.
 		at := len(p) - 4
 		if at >= want && at%8 <= 1 && binary.LittleEndian.Uint32(p[at:]) != 0 {
 			it.Behind, p = binary.LittleEndian.Uint32(p[at:]), p[:at]
