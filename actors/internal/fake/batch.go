@@ -1,10 +1,11 @@
-// Package fake is a small job for the tests of package actors and below: a batch,
-// a source, a few operators with state, a sink and a store, all in memory and all
-// deterministic.
+// Package fake provides test doubles for package actors and its subpackages: a batch, a source, a few operators, a
+// transactional sink and a state store. All are in memory and deterministic, so that tests can check exactly-once
+// results under simulated failures.
 //
-// Concurrency: as spi asks; World and Table are safe for concurrent use.
+// Concurrency: each double follows the rules of its interface in package spi. World and Table are safe for concurrent
+// use.
 //
-// Durability: World stands for what survives a crash.
+// Durability: none. World and Table stand for the external systems that survive a simulated crash.
 package fake
 
 import (
@@ -14,7 +15,10 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Row is the one row type.
+// This file has the rows and batches of the fake job, and the router that partitions them by key. A batch always has
+// one event time for each row. It has either a hash for each row or none.
+
+// Row is the row type of all fake operators.
 type Row struct {
 	Key uint64
 	Val int64
@@ -33,19 +37,19 @@ func NewBatch[T any](capacity int) *Batch[T] {
 	return &Batch[T]{Values: make([]T, 0, capacity), head: spi.Head{Times: make([]int64, 0, capacity)}}
 }
 
-// Len is of spi.Batch, like the methods below.
+// Len implements spi.Batch, as do the methods below.
 func (b *Batch[T]) Len() int { return len(b.Values) }
 
 // Head returns times, hashes and watermark.
 func (b *Batch[T]) Head() *spi.Head { return &b.head }
 
-// Elem returns T.
+// Elem returns the type T.
 func (b *Batch[T]) Elem() reflect.Type { return reflect.TypeFor[T]() }
 
 // Base returns the address of the first row.
 func (b *Batch[T]) Base() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b.Values)) }
 
-// Extend appends zero rows.
+// Extend appends n zero rows, and returns the address of the first.
 func (b *Batch[T]) Extend(n int) unsafe.Pointer {
 	at := len(b.Values)
 	b.Values = append(b.Values, make([]T, n)...)
@@ -72,7 +76,7 @@ func (b *Batch[T]) Push(v T, time int64) {
 	b.head.Times = append(b.head.Times, time)
 }
 
-// Truncate drops rows.
+// Truncate drops the rows from index n on.
 func (b *Batch[T]) Truncate(n int) {
 	b.Values, b.head.Times = b.Values[:n], b.head.Times[:n]
 	b.head.Hashes = b.head.Hashes[:min(n, len(b.head.Hashes))]
@@ -88,7 +92,7 @@ func (b *Batch[T]) Reset() {
 // New returns an empty batch of T.
 func (b *Batch[T]) New(capacity int) spi.Batch { return NewBatch[T](capacity) }
 
-// Router sends rows where their key belongs.
+// Router sends each row to the owner of its key group. Groups is the number of key groups.
 type Router struct{ Groups int }
 
 var _ spi.Router = Router{}
@@ -99,12 +103,12 @@ func (Router) NewBatch(capacity int) spi.Batch { return NewBatch[Row](capacity) 
 // Hash is the hash of a key.
 func Hash(key uint64) uint32 { return uint32((key*0x9e3779b97f4a7c15 + 0x632be59bd9b4e019) >> 32) }
 
-// Route is of spi.Router.
+// Route implements spi.Router. It stops at the first row whose receiver has no room.
 func (r Router) Route(in spi.Batch, from int, owner []int32, room []int, out []spi.Batch) int {
 	b := in.(*Batch[Row])
 	for i := from; i < len(b.Values); i++ {
 		h := Hash(b.Values[i].Key)
-		to := owner[uint64(h)*uint64(r.Groups)>>32]
+		to := owner[uint64(h)*uint64(r.Groups)>>32] // maps the hash to its key group
 		if room[to] == 0 {
 			return i - from
 		}

@@ -7,7 +7,11 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Pass hands batches on as they are, copying rows; with Swallow it drops them.
+// This file has a source and an operator that do almost no work, so that benchmarks measure the engine alone. The
+// source reports no position, so it cannot be restored from a checkpoint.
+
+// Pass is an operator that copies its input to its output. With Swallow, it instead drops the rows and counts them in
+// Rows.
 type Pass struct {
 	Each
 
@@ -30,14 +34,14 @@ func (p *Pass) Step(_ int, in spi.Batch, from int) (int, error) {
 	return n, nil
 }
 
-// Blank is a source of one split of zero rows.
+// Blank is a source with one split, which has Rows rows of zero values.
 type Blank struct {
 	Rows int64
 
 	at int64
 }
 
-// Check is of spi.SourceDriver.
+// Check implements spi.SourceDriver.
 func (s *Blank) Check(dataflow.Connector, map[string]string) error { return nil }
 
 // Open returns the reader.

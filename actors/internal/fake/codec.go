@@ -7,6 +7,9 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file encodes batches of Row for tests of the exchange between workers. A batch is its watermark, followed by
+// the key, the value and the event time of each row. Each is 8 bytes, little-endian. Hashes are not transmitted.
+
 // Codec encodes batches of Row.
 type Codec struct{}
 

@@ -8,18 +8,21 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file lets a test build a job graph from fake operators, without the stream API. Job implements spi.Job, so the
+// engine runs it like a real job. All edges carry rows of type Row, and a stateful operator has one keyed counter.
+
 // Job is a graph with the functions that make its runners.
 type Job struct {
 	G        dataflow.Graph
 	Runners  map[dataflow.OperatorID]func() spi.Runner
-	Stateful map[dataflow.OperatorID]bool
-	Lag      int64
-	Groups   int
+	Stateful map[dataflow.OperatorID]bool // the operators that declare the state of Counter
+	Lag      int64                        // how far the sources' watermarks trail their rows
+	Groups   int                          // number of key groups
 }
 
 var _ spi.Job = (*Job)(nil)
 
-// Graph is of spi.Job, like the methods below.
+// Graph implements spi.Job, as do the methods below.
 func (j *Job) Graph() dataflow.Graph { return j.G }
 
 // States lists one state for stateful operators.
@@ -30,7 +33,7 @@ func (j *Job) States(op dataflow.OperatorID) []spi.StateType {
 	return []spi.StateType{{Name: "count", Kind: dataflow.ValueState, Key: reflect.TypeFor[uint64](), Value: reflect.TypeFor[int64]()}}
 }
 
-// Elem is Row.
+// Elem returns the type Row for every port.
 func (j *Job) Elem(op dataflow.OperatorID, port int) reflect.Type { return reflect.TypeFor[Row]() }
 
 // NewRunner calls the function of the operator.
@@ -50,10 +53,11 @@ func (j *Job) NewSource(op dataflow.OperatorID) (spi.SourceRunner, error) {
 // NewRouter routes by key.
 func (j *Job) NewRouter(edge int) (spi.Router, error) { return Router{j.Groups}, nil }
 
-// Hooks are none.
+// Hooks returns no hooks.
 func (j *Job) Hooks(op dataflow.OperatorID) []spi.Hook { return nil }
 
-// Add appends an operator; from names its inputs, which arrive by the exchange.
+// Add appends an operator with parallelism p. from names its inputs, one for each port, which are all connected by
+// exchange x. run makes its runners, and is nil for a source or a sink.
 func (j *Job) Add(name dataflow.OperatorID, kind dataflow.OpKind, p int, run func() spi.Runner, x dataflow.Exchange, from ...dataflow.OperatorID) {
 	op := dataflow.Operator{Name: name, Kind: kind, Type: "fake", Parallelism: p, Inputs: len(from), Outputs: []string{""}, Keyed: x == dataflow.Hash}
 	if kind != dataflow.KindOp {

@@ -10,21 +10,28 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Each is a stateless operator: F emits any number of rows for one.
+// This file has the operators of the fake job: Each, a stateless flat map, and Counter, a keyed counter with optional
+// event-time timers. They implement spi.Runner directly. Like real operators, they stop when their output has no
+// room, and continue in a later call.
+//
+// They also check the engine. They fail if a row arrives behind the watermark, if a half-processed row is not offered
+// again, or if state is frozen while an earlier freeze is still open.
+
+// Each is a stateless operator. F emits any number of rows for each input row.
 type Each struct {
 	F func(in Row, time int64, emit func(Row, int64))
-	// Suspend makes it stop within what one call of F emits when room is gone.
+	// Suspend makes it stop in the middle of one row's output when room runs out, instead of exceeding the room.
 	Suspend bool
 
-	unsent  *Batch[Row] // emitted by F for the row in hand and not sent; nil: none is
-	current Row         // that row
+	unsent  *Batch[Row] // output of the current row that is not sent yet; nil: none
+	current Row         // the row that produced unsent
 	h       spi.Host
 	out     *Batch[Row]
 }
 
 var _ spi.Runner = (*Each)(nil)
 
-// Open is of spi.Runner, like the methods below.
+// Open implements spi.Runner, as do the methods below.
 func (e *Each) Open(h spi.Host, extra []byte) error {
 	e.h, e.out = h, NewBatch[Row](64)
 	return nil
@@ -33,7 +40,7 @@ func (e *Each) Open(h spi.Host, extra []byte) error {
 // NewBatch returns an empty batch.
 func (e *Each) NewBatch(p, capacity int) spi.Batch { return NewBatch[Row](capacity) }
 
-// Step stops when room is gone; one call of F may overshoot.
+// Step processes rows until room runs out. Without Suspend, one call of F may exceed the room.
 func (e *Each) Step(p int, in spi.Batch, from int) (int, error) {
 	b := in.(*Batch[Row])
 	if err := checkNotLate(e.h, b, from); err != nil {
@@ -67,7 +74,7 @@ func (e *Each) Step(p int, in spi.Batch, from int) (int, error) {
 	return i - from, nil
 }
 
-// checkNotLate refuses rows behind the watermark: no source here makes any.
+// checkNotLate rejects rows behind the watermark. No fake source makes any, so such a row is a bug of the engine.
 func checkNotLate(h spi.Host, b *Batch[Row], from int) error {
 	wm := h.Watermark()
 	for _, t := range b.head.Times[from:] {
@@ -81,27 +88,26 @@ func checkNotLate(h spi.Host, b *Batch[Row], from int) error {
 // Advance has nothing to fire.
 func (e *Each) Advance(wm int64, budget int) (bool, error) { return true, nil }
 
-// NextTimer has none.
+// NextTimer reports that there is no timer.
 func (e *Each) NextTimer() int64 { return dataflow.MaxTime }
 
-// End has nothing to say.
+// End emits nothing.
 func (e *Each) End() (bool, error) { return true, nil }
 
-// Freeze has nothing dirty.
+// Freeze has no state to freeze.
 func (e *Each) Freeze() (spi.Frozen, error) { return nil, nil }
 
 // Extra is empty.
 func (e *Each) Extra() []byte { return nil }
 
-// Memory is none.
+// Memory reports no memory.
 func (e *Each) Memory() (total, dirty int64) { return 0, 0 }
 
-// Evict finds nothing.
+// Evict frees nothing.
 func (e *Each) Evict(n int64) int64 { return 0 }
 
-// Counter keeps a count per key and emits the new count for every row. With Every
-// set it emits instead, on a timer per key at the next multiple of Every, the
-// count so far, and at the end what is left.
+// Counter sums the values of each key, and emits the new sum for every row. If Every is set, it acts as a tumbling
+// window instead: a timer at the next multiple of Every emits the key's sum and resets it.
 type Counter struct {
 	Every int64
 
@@ -111,13 +117,13 @@ type Counter struct {
 	queue       []uint64 // keys with a timer, sorted by (at, key)
 	frozen      *frozen
 	group       func(key uint64) int
-	overtakenTo int64
+	overtakenTo int64 // the highest watermark passed to Overtake
 }
 
 type count struct {
 	n, at int64 // at: timer, 0 if none
-	dirty bool
-	clean bool // stored as it is
+	dirty bool  // changed since the last freeze
+	clean bool  // the store has this value; false while it is frozen
 }
 
 var _ spi.Overtaker = (*Counter)(nil)
@@ -164,7 +170,7 @@ func (c *Counter) enqueue(key uint64, at int64) {
 	c.queue = slices.Insert(c.queue, i, key)
 }
 
-// Step counts.
+// Step adds rows to the sums of their keys.
 func (c *Counter) Step(p int, in spi.Batch, from int) (int, error) {
 	b := in.(*Batch[Row])
 	if err := checkNotLate(c.h, b, from); err != nil {
@@ -175,6 +181,7 @@ func (c *Counter) Step(p int, in spi.Batch, from int) (int, error) {
 	for ; i < len(b.Values) && c.out.Len() < room; i++ {
 		r, t := b.Values[i], b.head.Times[i]
 		e := c.touch(r.Key)
+		// The row has overtaken a due timer of its own key, which must fire first.
 		if e.at > 0 && e.at <= c.overtakenTo {
 			c.queue = slices.DeleteFunc(c.queue, func(k uint64) bool { return k == r.Key })
 			c.fire(r.Key, e)
@@ -201,7 +208,7 @@ func (c *Counter) flush() {
 	}
 }
 
-// Advance fires timers: few in a call, so that rows overtake the others.
+// Advance fires due timers. It fires at most two in a call, so that tests see rows and barriers overtake the others.
 func (c *Counter) Advance(wm int64, budget int) (bool, error) {
 	room := c.h.Room(0)
 	budget = min(budget, 2)
@@ -224,13 +231,13 @@ func (c *Counter) fire(key uint64, e *count) {
 	e.at, e.n = 0, 0
 }
 
-// Overtake lets rows come before what is due has fired: Step fires that of their keys.
+// Overtake lets rows arrive before all due timers have fired. Step then fires the timer of a row's own key first.
 func (c *Counter) Overtake(wm int64) bool {
 	c.overtakenTo = max(c.overtakenTo, wm)
 	return true
 }
 
-// NextTimer is the first of the queue.
+// NextTimer returns the time of the earliest timer.
 func (c *Counter) NextTimer() int64 {
 	if len(c.queue) == 0 {
 		return dataflow.MaxTime
@@ -241,7 +248,7 @@ func (c *Counter) NextTimer() int64 {
 // End has nothing left: the last watermark fired all timers.
 func (c *Counter) End() (bool, error) { return true, nil }
 
-// frozen is the rows of a freeze, encoded at once.
+// frozen holds the entries that were dirty at a freeze. Unlike real state, they are encoded at once.
 type frozen struct {
 	c    *Counter
 	keys []uint64
@@ -274,7 +281,7 @@ func (c *Counter) Freeze() (spi.Frozen, error) {
 	return f, nil
 }
 
-// Drops lists none.
+// Drops returns no dropped key ranges.
 func (f *frozen) Drops() []spi.Span { return nil }
 
 // Rows yields the rows.
@@ -287,7 +294,7 @@ func (f *frozen) Rows(yield func(key, value []byte) bool) error {
 	return nil
 }
 
-// Done marks the rows clean, or dirty again.
+// Done marks the entries as clean, or as dirty again if the write has failed.
 func (f *frozen) Done(err error) {
 	f.c.frozen = nil
 	for _, key := range f.keys {

@@ -11,22 +11,30 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Table is where sinks commit: what an outside reader sees.
+// This file is an in-memory sink with a two-phase commit, for tests of exactly-once output. A writer buffers rows,
+// and Prepare returns them as the data of a commit handle, with 24 bytes for each row: key, value and event time.
+// Commit appends the rows of its handles to the Table.
+//
+// Invariant: rows are visible only after their commit, and a commit whose epoch (checkpoint id) is not newer than the
+// last one is ignored. The sink does not deduplicate rows, so a test sees any handle that the engine loses or
+// repeats.
+
+// Table is the sink's external system. Its three functions let a test inject faults.
 type Table struct {
 	// Fail, if set, may refuse a commit.
 	Fail func(epoch dataflow.Epoch) error
 	// Full, if set, says that a writer takes no rows now.
 	Full func() bool
-	// Refuse, if set, may fail a Prepare; its rows come with the next.
+	// Refuse, if set, may fail a Prepare. The rows then stay buffered for the next one.
 	Refuse func() error
 
 	mu    sync.Mutex
-	epoch dataflow.Epoch // newest committed; the txn of the table
+	epoch dataflow.Epoch // the newest committed epoch
 	rows  []Row
 	times []int64
 }
 
-// Rows returns what is visible and when.
+// Rows returns the committed rows and their event times.
 func (t *Table) Rows() ([]Row, []int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -40,7 +48,7 @@ func (t *Table) Len() int {
 	return len(t.rows)
 }
 
-// Check is of spi.SinkDriver.
+// Check implements spi.SinkDriver.
 func (t *Table) Check(dataflow.Connector, map[string]string) error { return nil }
 
 // OpenWriter returns a writer that keeps rows in memory until they are prepared.
@@ -48,7 +56,7 @@ func (t *Table) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]
 	return &writer{t: t}, nil
 }
 
-// OpenCommitter returns the table itself.
+// OpenCommitter returns a committer that calls Table.Commit.
 func (t *Table) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	return committer{t}, nil
 }
@@ -64,7 +72,7 @@ func (c committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []d
 	return "ok", c.t.Commit(epoch, handles)
 }
 
-// Commit is what a committer does.
+// Commit makes the rows of the handles visible, unless epoch or a later one is already committed.
 func (t *Table) Commit(epoch dataflow.Epoch, handles []dataflow.CommitHandle) error {
 	if t.Fail != nil {
 		if err := t.Fail(epoch); err != nil {

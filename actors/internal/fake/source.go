@@ -12,19 +12,26 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Gen makes the rows of a source: row i of split k.
+// This file is a replayable source for tests. Gen generates the rows, and Stamper tracks the watermarks of its
+// splits.
+//
+// Invariant: row i of split k is a pure function of k and i, and a split's position is just i. A restored reader thus
+// returns the same rows again, and a test can compute the expected result without running the engine. Event times
+// increase within each split.
+
+// Gen is the source's driver and its configuration.
 type Gen struct {
 	Splits int
-	Rows   int64 // per split; -1: endless
-	Keys   uint64
-	Lag    int64 // watermark = time of the last row - Lag
+	Rows   int64  // per split; -1: endless
+	Keys   uint64 // number of distinct keys
+	Lag    int64  // not read here; Stamper.Slack sets the watermark's lag
 	// Limit says how many more rows a split may give now; nil: no limit.
 	Limit func(split int) int
 	// Opened is called for each new reader, unless it is nil.
 	Opened func(spi.Env)
-	// Until is the time at which rows are not there yet; 0: all are.
+	// Until is the event time from which rows do not exist yet, so that splits run dry. 0 means no such limit.
 	Until int64
-	// Done is told positions of complete epochs.
+	// Done counts the notifications of complete checkpoints.
 	Done atomic.Int64
 }
 
@@ -36,10 +43,10 @@ func (g *Gen) At(k int, i int64) (Row, int64) {
 	return Row{Key: (x >> 33) % g.Keys, Val: 1}, i*int64(g.Splits) + int64(k)
 }
 
-// Check is of spi.SourceDriver.
+// Check implements spi.SourceDriver.
 func (g *Gen) Check(dataflow.Connector, map[string]string) error { return nil }
 
-// Open opens the splits that are owned: split k by k mod parallelism.
+// Open returns the reader of one subtask, at the restored positions. Split k belongs to subtask k mod parallelism.
 func (g *Gen) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, _ spi.SourceRunner) (spi.Reader, error) {
 	if g.Opened != nil {
 		g.Opened(env)
@@ -62,8 +69,8 @@ type reader struct {
 	g      *Gen
 	splits []int
 	ids    []string
-	at     []int64
-	next   int
+	at     []int64 // by split: index of the next row
+	next   int     // the split to poll next, in round-robin order
 }
 
 func (r *reader) Splits() ([]string, int) { return r.ids, 1 }
@@ -93,7 +100,7 @@ func (r *reader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (int, int, erro
 	return 0, 0, nil
 }
 
-// available is how many rows of split k from its position on exist.
+// available returns how many unread rows of the reader's split k have an event time before Gen.Until.
 func (r *reader) available(k int) int {
 	if r.g.Until == 0 {
 		return math.MaxInt
@@ -143,23 +150,23 @@ func (r *reader) Lag() int64 { return -1 }
 
 func (r *reader) Close() error { return nil }
 
-// Stamper is the typed half of a source. Its splits are idle as soon as they are dry.
+// Stamper is the spi.SourceRunner of the fake source. A split is idle as soon as it has no rows.
 type Stamper struct {
-	Slack int64 // its Lag
+	Slack int64 // how far a split's watermark trails its rows
 
-	marks []int64
-	low   int64 // last returned; 0: none yet
+	marks []int64 // by split: its watermark
+	low   int64   // the last watermark returned; 0: none yet
 }
 
 var _ spi.SourceRunner = (*Stamper)(nil)
 
-// NewBatch is of spi.SourceRunner, like the methods below.
+// NewBatch implements spi.SourceRunner, as do the methods below.
 func (s *Stamper) NewBatch(capacity int) spi.Batch { return NewBatch[Row](capacity) }
 
-// Assign takes the splits.
+// Assign sets the splits and their restored watermarks.
 func (s *Stamper) Assign(ids []string, marks []int64) { s.marks = append([]int64(nil), marks...) }
 
-// Stamp moves the split's watermark; the reader set the times.
+// Stamp advances the watermark of split n. The reader has already set the event times.
 func (s *Stamper) Stamp(n int, b spi.Batch, from int, now int64) error {
 	for _, t := range b.Head().Times[from:] {
 		s.marks[n] = max(s.marks[n], t-s.Slack)
@@ -173,10 +180,10 @@ func (s *Stamper) Mark(n int) int64 { return s.marks[n] }
 // Lag returns Slack.
 func (s *Stamper) Lag() (int64, bool) { return s.Slack, true }
 
-// High returns the highest mark of all splits.
+// High returns the highest watermark of all splits.
 func (s *Stamper) High() int64 { return slices.Max(append([]int64{dataflow.MinTime}, s.marks...)) }
 
-// Watermark returns the least of what is not dry, which never goes back.
+// Watermark returns the minimum over the splits that have unread rows. It never goes back.
 func (s *Stamper) Watermark(_ int64, supply []spi.Supply) spi.EventTime {
 	t := spi.EventTime{Low: dataflow.MaxTime, High: s.High(), Idle: true, Last: -1}
 	for i, m := range s.marks {
@@ -194,7 +201,7 @@ func (s *Stamper) Watermark(_ int64, supply []spi.Supply) spi.EventTime {
 	return t
 }
 
-// Generate is not offered.
+// Generate is not supported.
 func (s *Stamper) Generate(spi.Batch, int, int, int64, int) error {
 	return fmt.Errorf("fake: no generator")
 }

@@ -13,6 +13,14 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file is an in-memory state store for tests, in place of Pebble and the object store. Each write makes one
+// immutable sorted file in the World, which survives simulated crashes. A Store is restored by applying the files
+// that a checkpoint lists, oldest first, restricted to its key groups.
+//
+// Invariant: a restored store sees only the files that the checkpoint lists, so a test notices a file that the engine
+// has failed to list. A store rejects a file whose epoch (checkpoint id) and sequence number are not higher than
+// those of the previous one.
+
 // World holds every file that was ever written, as an object store would.
 type World struct {
 	mu    sync.Mutex
@@ -38,7 +46,7 @@ func (w *World) get(name string) []encoded {
 	return w.files[name]
 }
 
-// Store is the state of one subtask: the files of a chain, oldest first, merged.
+// Store is the keyed state of one subtask: a list of files, oldest first, and their merged rows.
 type Store struct {
 	w      *World
 	groups dataflow.KeyGroups
@@ -50,7 +58,7 @@ type Store struct {
 	Fail func() error
 }
 
-// Open restores a store from the files of all parts, clipped to groups.
+// Open restores a store for the given key groups from the parts of a checkpoint.
 func (w *World) Open(groups dataflow.KeyGroups, parts []dataflow.Part) *Store {
 	s := &Store{w: w, groups: groups, rows: map[string][]byte{}}
 	for _, p := range parts {
@@ -59,8 +67,7 @@ func (w *World) Open(groups dataflow.KeyGroups, parts []dataflow.Part) *Store {
 		}
 		s.files = append(s.files, p.Files...)
 	}
-	// Several parts may name one file, and a file of one may be older than one of
-	// another: oldest first over all of them.
+	// Several parts may list the same file, and their files interleave in time, so all are sorted together.
 	slices.SortStableFunc(s.files, func(a, b dataflow.FileRef) int {
 		return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Seq, b.Seq), cmp.Compare(a.Object, b.Object))
 	})
@@ -76,6 +83,7 @@ func (w *World) Open(groups dataflow.KeyGroups, parts []dataflow.Part) *Store {
 	return s
 }
 
+// apply merges one row of a file. A nil value is a deletion.
 func (s *Store) apply(r encoded) {
 	if r.value == nil {
 		delete(s.rows, string(r.key))
@@ -84,7 +92,7 @@ func (s *Store) apply(r encoded) {
 	}
 }
 
-// Load is of actors.Store, like the methods below.
+// Load implements actors.Store, as do the methods below.
 func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,13 +125,13 @@ func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// ScanErr is nil.
+// ScanErr returns nil, because a scan cannot fail.
 func (s *Store) ScanErr() error { return nil }
 
-// Empty knows nothing.
+// Empty returns false, which is always safe.
 func (s *Store) Empty(dataflow.StateID, int) bool { return false }
 
-// Settled is true.
+// Settled returns true, because no file has to be downloaded.
 func (s *Store) Settled() bool { return true }
 
 // WriteEpoch writes one file.
@@ -147,7 +155,8 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, seq int, f
 			return nil, err
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b encoded) int { return bytes.Compare(a.key, b.key) }) // drops come first
+	// The sort is stable, so the deletion of a dropped key stays before a new value of that key.
+	slices.SortStableFunc(rows, func(a, b encoded) int { return bytes.Compare(a.key, b.key) })
 	ref := dataflow.FileRef{Object: s.w.put(rows), Epoch: epoch, Seq: seq, Level: -1, Rows: int64(len(rows)), Groups: s.groups}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -162,15 +171,15 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, seq int, f
 	return []dataflow.FileRef{ref}, nil
 }
 
-// Files returns the chain.
+// Files returns the store's files, oldest first.
 func (s *Store) Files() []dataflow.FileRef {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.files)
 }
 
-// Completed is of no interest.
+// Completed does nothing.
 func (s *Store) Completed(dataflow.Epoch) {}
 
-// Close is of no interest.
+// Close does nothing.
 func (s *Store) Close() error { return nil }
