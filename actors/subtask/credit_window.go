@@ -85,7 +85,6 @@ type sparseStore interface{ Sparse(rows int) bool }
 // A handoverStore is a store that takes part in handovers.
 type handoverStore interface {
 	Held() bool // reports that a handover is imminent, so cache warming is wasted
-	Hurry()     // ends the throttle on the store's background work after a handover
 }
 
 // Measure records how long the last turn took, and resizes the windows of the inputs.
@@ -102,9 +101,6 @@ func (m *Machine) Measure(nanos int64) {
 	m.firstTurnAt = cmp.Or(m.firstTurnAt, m.now)
 	if m.throttled && m.shouldEndThrottle() {
 		m.throttled = false
-		if s, ok := m.cfg.Store.(handoverStore); ok {
-			s.Hurry()
-		}
 	}
 	// Prefetched rows count as done, because loading their state is most of their cost. While there are any, the
 	// measurement runs longer, or it would miss the rest of that cost.
