@@ -53,7 +53,7 @@ func readSparkSteps(t *testing.T, file string) (steps []sparkStep) {
 func recordSpark(t *testing.T, command string, args ...string) []sparkStep {
 	t.Helper()
 	if os.Getenv("WEIR_SPARK") == "" {
-		testenv.Missing(t, "WEIR_SPARK is not set: run make test-spark-statements")
+		testenv.Missing(t, "WEIR_SPARK is not set: run make test-spark")
 	}
 	file := filepath.Join(t.TempDir(), "steps.jsonl")
 	args = append([]string{"run", "-B", "testdata/statements/record.py", command, file}, args...)

@@ -86,7 +86,7 @@ func (r *taskRig) shows(text string, parts ...string) {
 
 func installed(t *testing.T, variable string) string {
 	if os.Getenv(variable) == "" {
-		testenv.Missing(t, "%s is not set: run make test-airflow-tasks", variable)
+		testenv.Missing(t, "%s is not set: run make test-airflow", variable)
 	}
 	return os.Getenv(variable)
 }

@@ -1,6 +1,6 @@
 // Package kubernetes tests the Helm chart and the Dockerfile. It has no code but tests; run them with
 //
-//	make test-kubernetes
+//	make test-releases
 //
 // etcd, the API server, the controller manager and Helm are real, so real controllers create the pods, pace the rolling
 // updates and enforce the disruption budgets. The tests play the kubelet and the network. They run each pod's command as

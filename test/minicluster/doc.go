@@ -57,7 +57,7 @@
 //	WEIR_SIM_IDLE=1            all of them have that pause
 //
 // planted_test.go proves that the simulation finds bugs: guards are switched off and cures
-// taken away. make test fails if none of the first 1,000 seeds notices one of them, make sim if
+// taken away. make test fails if none of the first 1,000 seeds notices one of them, make test-random if
 // too few do. What the simulation has found stays as a script of the decider that had it wrong
 // (testdata of jobmanager/job, taskmanager/attempt), not as a seed.
 //
