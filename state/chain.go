@@ -21,19 +21,19 @@ func (s *Store) Files() []dataflow.FileRef {
 	files := make(map[string]bool, len(out))
 	for i := range out {
 		f := &out[i]
-		src := s.storage.of(f)
-		if src != nil {
-			f.Local = src.local()
-			files[src.path] = true
+		backing := s.storage.lookup(f)
+		if backing != nil {
+			f.Local = backing.localPath()
+			files[backing.path] = true
 		} else {
 			files[s.pathOf(*f)] = true // Pebble no longer reads it, a manifest may
 		}
 	}
-	n := len(s.named)
-	if n > 0 && s.named[n-1].epoch == s.epoch {
-		maps.Copy(s.named[n-1].files, files)
+	n := len(s.listed)
+	if n > 0 && s.listed[n-1].epoch == s.epoch {
+		maps.Copy(s.listed[n-1].files, files)
 	} else {
-		s.named = append(s.named, named{s.epoch, files})
+		s.listed = append(s.listed, listedFiles{s.epoch, files})
 	}
 	return out
 }
@@ -57,9 +57,9 @@ func (s *Store) Uploaded(local, object string, offset int64) {
 			continue
 		}
 		f.Object, f.Offset = object, offset
-		src := s.storage.get(name)
-		if src != nil {
-			src.uploaded(object, offset)
+		backing := s.storage.get(name)
+		if backing != nil {
+			backing.setObject(object, offset)
 		}
 	}
 	for _, p := range s.pins {
@@ -73,36 +73,36 @@ func (s *Store) Uploaded(local, object string, offset int64) {
 // only earlier ones named is removed from this disk, unless Pebble reads it, and a chain
 // of rows that are gone is given up also if no new ones come. Any goroutine.
 func (s *Store) SetComplete(epoch dataflow.Epoch) {
-	s.shelf.clear()
+	s.cursors.clear()
 	s.mu.Lock()
 	before := min(epoch, s.epoch) // the epoch may have had nothing to write
-	n := len(s.named)
-	s.named = slices.DeleteFunc(s.named, func(n named) bool { return n.epoch < before })
-	due := len(s.named) < n || s.chainBytes() >= s.opts.RebaseBytes
+	n := len(s.listed)
+	s.listed = slices.DeleteFunc(s.listed, func(n listedFiles) bool { return n.epoch < before })
+	due := len(s.listed) < n || s.chainBytesLocked() >= s.opts.RebaseBytes
 	s.mu.Unlock()
 	if !due {
 		return
 	}
 	s.spawn(func() {
-		if s.write.TryLock() { // else the WriteEpoch that holds it does both
-			defer s.write.Unlock()
+		if s.writeMu.TryLock() { // else the WriteEpoch that holds it does both
+			defer s.writeMu.Unlock()
 			s.maybeRebase()
-			s.sweep()
+			s.removeObsoleteFiles()
 		}
 	})
 }
 
-// tend does what is due after an epoch. s.write is held.
-func (s *Store) tend() {
+// maintain does what is due after an epoch. s.write is held.
+func (s *Store) maintain() {
 	s.maybeRebase()
-	s.sweep()
+	s.removeObsoleteFiles()
 	s.maybeMerge()
 	s.maybeRebuildFilter()
 }
 
-// sweep removes local files that nobody can need: neither the chain, nor an epoch
+// removeObsoleteFiles removes local files that nobody can need: neither the chain, nor an epoch
 // that may still be restored, nor Pebble. s.write is held.
-func (s *Store) sweep() {
+func (s *Store) removeObsoleteFiles() {
 	keep, tables := map[string]bool{}, map[uint64]bool{}
 	for _, o := range s.db.ObjProvider().List() {
 		if o.IsExternal() {
@@ -116,7 +116,7 @@ func (s *Store) sweep() {
 	for _, f := range s.chain {
 		keep[s.pathOf(f)] = true
 	}
-	for _, n := range s.named {
+	for _, n := range s.listed {
 		for path := range n.files {
 			keep[path] = true
 		}
@@ -128,10 +128,10 @@ func (s *Store) sweep() {
 			delete(s.pins, n)
 		}
 	}
-	for path := range s.owned {
+	for path := range s.ownedFiles {
 		if !keep[path] {
 			gone = append(gone, path)
-			delete(s.owned, path)
+			delete(s.ownedFiles, path)
 			s.storage.remove(s.fs.PathBase(path))
 		}
 	}

@@ -16,118 +16,118 @@ import (
 // run, which costs a few rows more than reading them does.
 type cursor struct {
 	*pebble.Iterator
-	side   int                // of its shelf
-	groups dataflow.KeyGroups // of that side
-	doubt  bool               // it asks the filters of level 6
-	age    int64              // of its shelf when it was made
-	rows   int                // that it was asked for
-	many   bool               // the last that was looked at lay in many files
+	segment      int                // of its shelf
+	groups       dataflow.KeyGroups // of that side
+	useL6Filters bool               // it asks the filters of level 6
+	generation   int64              // of its shelf when it was made
+	rows         int                // that it was asked for
+	wasCostly    bool               // the last that was looked at lay in many files
 }
 
-// dear counts a row that it stands at, and tells now and then that the last ones have each taken many blocks
+// tooCostly counts a row that it stands at, and tells now and then that the last ones have each taken many blocks
 // from files because they lie in many. It may move on.
-func (c *cursor) dear() bool {
+func (c *cursor) tooCostly() bool {
 	c.rows++
-	if c.rows%dearRows != 0 {
+	if c.rows%costSampleRows != 0 {
 		return false
 	}
-	was := c.many
-	c.many = false
+	was := c.wasCostly
+	c.wasCostly = false
 	if c.Valid() {
 		c.Next() // over all versions of the row
-		did := c.Stats()
-		read := did.InternalStats.BlockBytes - did.InternalStats.BlockBytesInCache
-		c.many = did.ForwardStepCount[pebble.InternalIterCall] >= dearVersions && read > dearRows*dearBytes
+		stats := c.Stats()
+		read := stats.InternalStats.BlockBytes - stats.InternalStats.BlockBytesInCache
+		c.wasCostly = stats.ForwardStepCount[pebble.InternalIterCall] >= costlyVersions && read > costSampleRows*costlyBytesPerRow
 	}
 	c.ResetStats()
-	return was && c.many
+	return was && c.wasCostly
 }
 
-// A shelf holds the cursors of a store while nobody reads. A cursor sees the files that there were when
+// A cursorCache holds the cursors of a store while nobody reads. A cursor sees the files that there were when
 // it was made, and keeps them on disk: it is dropped when others are linked, and after each checkpoint.
 //
 // A store that was restored from several has the files of each side by side in its sorted runs. It has a
 // cursor for each side, for one that crosses a seam opens another table of every run.
-type shelf struct {
+type cursorCache struct {
 	open func(*pebble.IterOptions) (*pebble.Iterator, error)
 
-	mu    sync.Mutex
-	seams []int // key groups at which another side begins, ascending
-	kept  [mostSeams + 1]*cursor
-	age   int64 // times that it was cleared
+	mu         sync.Mutex
+	boundaries []int // key groups at which another side begins, ascending
+	idle       [maxBoundaries + 1]*cursor
+	generation int64 // times that it was cleared
 }
 
 const (
-	mostSeams = 7
-	seamFiles = 4 // begin at a group that is one, at least
+	maxBoundaries    = 7
+	minBoundaryFiles = 4 // begin at a group that is one, at least
 )
 
 // take returns a cursor for the side of a key group.
-func (s *shelf) take(group int, doubt bool) (*cursor, error) {
+func (s *cursorCache) take(group int, useL6Filters bool) (*cursor, error) {
 	s.mu.Lock()
-	side, _ := slices.BinarySearch(s.seams, group+1)
+	segment, _ := slices.BinarySearch(s.boundaries, group+1)
 	groups := dataflow.KeyGroups{To: math.MaxInt}
-	if side > 0 {
-		groups.From = s.seams[side-1]
+	if segment > 0 {
+		groups.From = s.boundaries[segment-1]
 	}
-	if side < len(s.seams) {
-		groups.To = s.seams[side]
+	if segment < len(s.boundaries) {
+		groups.To = s.boundaries[segment]
 	}
-	c, age := s.kept[side], s.age
-	s.kept[side] = nil
+	c, generation := s.idle[segment], s.generation
+	s.idle[segment] = nil
 	s.mu.Unlock()
-	if c != nil && c.doubt == doubt {
+	if c != nil && c.useL6Filters == useL6Filters {
 		return c, nil
 	}
 	c.close()
-	it, err := s.open(&pebble.IterOptions{UseL6Filters: doubt})
+	it, err := s.open(&pebble.IterOptions{UseL6Filters: useL6Filters})
 	if err != nil {
 		return nil, err
 	}
-	return &cursor{Iterator: it, side: side, groups: groups, doubt: doubt, age: age}, nil
+	return &cursor{Iterator: it, segment: segment, groups: groups, useL6Filters: useL6Filters, generation: generation}, nil
 }
 
 // put gives a cursor back, if there is one.
-func (s *shelf) put(c *cursor) {
+func (s *cursorCache) put(c *cursor) {
 	s.mu.Lock()
-	if c != nil && s.kept[c.side] == nil && c.age == s.age && c.Error() == nil {
-		s.kept[c.side], c = c, nil
+	if c != nil && s.idle[c.segment] == nil && c.generation == s.generation && c.Error() == nil {
+		s.idle[c.segment], c = c, nil
 	}
 	s.mu.Unlock()
 	c.close()
 }
 
 // clear drops the cursors, also one that is in use. Any goroutine.
-func (s *shelf) clear() {
+func (s *cursorCache) clear() {
 	s.mu.Lock()
 	defer s.mu.Unlock() // the store is not closed before its cursors are
-	s.drop()
+	s.clearLocked()
 }
 
-func (s *shelf) drop() {
-	for i, c := range s.kept {
+func (s *cursorCache) clearLocked() {
+	for i, c := range s.idle {
 		c.close()
-		s.kept[i] = nil
+		s.idle[i] = nil
 	}
-	s.age++
+	s.generation++
 }
 
-// divide finds the seams of a restored chain.
-func (s *shelf) divide(chain []dataflow.FileRef, owned dataflow.KeyGroups) {
-	begin := map[int]int{}
+// setSegments finds the seams of a restored chain.
+func (s *cursorCache) setSegments(chain []dataflow.FileRef, owned dataflow.KeyGroups) {
+	filesStartingAt := map[int]int{}
 	for _, f := range chain {
 		if f.Level < 0 && f.Groups.From > owned.From {
-			begin[f.Groups.From]++
+			filesStartingAt[f.Groups.From]++
 		}
 	}
-	maps.DeleteFunc(begin, func(_, files int) bool { return files < seamFiles })
-	seams := slices.SortedFunc(maps.Keys(begin), func(a, b int) int { return cmp.Or(begin[b]-begin[a], a-b) })
-	seams = seams[:min(len(seams), mostSeams)]
-	slices.Sort(seams)
+	maps.DeleteFunc(filesStartingAt, func(_, files int) bool { return files < minBoundaryFiles })
+	boundaries := slices.SortedFunc(maps.Keys(filesStartingAt), func(a, b int) int { return cmp.Or(filesStartingAt[b]-filesStartingAt[a], a-b) })
+	boundaries = boundaries[:min(len(boundaries), maxBoundaries)]
+	slices.Sort(boundaries)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seams = seams
-	s.drop()
+	s.boundaries = boundaries
+	s.clearLocked()
 }
 
 func (c *cursor) close() {

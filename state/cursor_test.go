@@ -39,8 +39,8 @@ func TestLoadsAcrossSeams(t *testing.T) {
 	if err := s.Restore(t.Context(), files); err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(s.shelf.seams, []int{40, 90}) {
-		t.Errorf("the seams are %v", s.shelf.seams)
+	if !slices.Equal(s.cursors.boundaries, []int{40, 90}) {
+		t.Errorf("the seams are %v", s.cursors.boundaries)
 	}
 	probes, keys := spreadKeys(50, total)
 	opened := func() int64 {
@@ -58,7 +58,7 @@ func TestLoadsAcrossSeams(t *testing.T) {
 	if n := opened(); n > int64(len(files)) {
 		t.Errorf("%d tables were opened %d times", len(files), n)
 	}
-	if s.shelf.divide(nil, s.Groups()); opened() <= int64(len(files)) {
+	if s.cursors.setSegments(nil, s.Groups()); opened() <= int64(len(files)) {
 		t.Error("one cursor for all sides opens no more: the test shows nothing")
 	}
 }
@@ -71,7 +71,7 @@ func TestNoFileIsReadOnceClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	linked, _, err := s.storage.ReadObject(t.Context(), fileName(files[0]))
-	own, oerr := newNotesFS(s).Open(files[0].Local)
+	own, oerr := newPebbleFS(s).Open(files[0].Local)
 	if err = errors.Join(err, oerr); err != nil {
 		t.Fatal(err)
 	}

@@ -13,18 +13,18 @@ import (
 func Fetch(ctx context.Context, o Options, files []dataflow.FileRef) error {
 	o = o.withDefaults()
 	s := &Store{opts: o, dir: o.FS.PathJoin(o.Dir, filesDir), ctx: ctx}
-	s.fs = lazyFS{o.FS}
+	s.fs = noSyncFS{o.FS}
 	if err := s.fs.MkdirAll(s.dir, 0o755); err != nil {
 		return fmt.Errorf("state: making %s: %w", s.dir, err)
 	}
-	var sources []*source
+	var backings []*backingFile
 	seen := map[string]bool{}
 	for _, f := range files {
 		name := fileName(f)
 		if !seen[name] {
 			seen[name] = true
-			sources = append(sources, s.newSource(f))
+			backings = append(backings, s.newBackingFile(f))
 		}
 	}
-	return fetch(ctx, o.Shared, sources)
+	return downloadAll(ctx, o.Shared, backings)
 }

@@ -25,14 +25,14 @@ type filter struct {
 type filterLayer struct {
 	words  []uint64
 	blocks uint64
-	left   int64 // keys it still has room for
+	room   int64 // keys it still has room for
 }
 
 const (
-	filterBitsPerKey = 12
-	filterBlockWords = 4
-	filterFirst      = 16 << 10 // keys of the first layer
-	filterGrowth     = 4
+	filterBitsPerKey     = 12
+	filterBlockWords     = 4
+	filterFirstLayerKeys = 16 << 10 // keys of the first layer
+	filterGrowth         = 4
 )
 
 // filterSalts are odd multipliers, one per bit that a key sets.
@@ -43,7 +43,7 @@ var filterSalts = [8]uint32{
 // newFilter returns a filter whose first layer has room for that many keys.
 func newFilter(keys int64) *filter {
 	f := &filter{}
-	first := []*filterLayer{newFilterLayer(max(keys, filterFirst))}
+	first := []*filterLayer{newFilterLayer(max(keys, filterFirstLayerKeys))}
 	f.layers.Store(&first)
 	f.size = first[0].bytes()
 	return f
@@ -51,7 +51,7 @@ func newFilter(keys int64) *filter {
 
 func newFilterLayer(keys int64) *filterLayer {
 	blocks := (keys*filterBitsPerKey + 64*filterBlockWords - 1) / (64 * filterBlockWords)
-	return &filterLayer{words: make([]uint64, blocks*filterBlockWords), blocks: uint64(blocks), left: keys}
+	return &filterLayer{words: make([]uint64, blocks*filterBlockWords), blocks: uint64(blocks), room: keys}
 }
 
 func (l *filterLayer) bytes() int64 { return int64(len(l.words)) * 8 }
@@ -84,7 +84,7 @@ func (l *filterLayer) add(h uint64) {
 			atomic.OrUint64(&b[i], m)
 		}
 	}
-	l.left--
+	l.room--
 }
 
 // has reports whether the key may have been added; false is certain.
@@ -98,13 +98,13 @@ func (f *filter) has(h uint64) bool {
 	return false
 }
 
-// warmKeys is how many keys are warmed at once: their blocks stay in the processor's cache.
-const warmKeys = 64
+// prefetchKeys is how many keys are warmed at once: their blocks stay in the processor's cache.
+const prefetchKeys = 64
 
-// warm reads the blocks of the first keys, so that their cache misses overlap.
-func (f *filter) warm(hashes []uint64) {
+// prefetch reads the blocks of the first keys, so that their cache misses overlap.
+func (f *filter) prefetch(hashes []uint64) {
 	for _, l := range *f.layers.Load() {
-		for _, h := range hashes[:min(len(hashes), warmKeys)] {
+		for _, h := range hashes[:min(len(hashes), prefetchKeys)] {
 			atomic.LoadUint64(&l.block(h)[0])
 		}
 	}
@@ -117,13 +117,13 @@ func (f *filter) add(hashes []uint64) (grown int64) {
 	layers := *f.layers.Load()
 	top := layers[len(layers)-1]
 	for i, h := range hashes {
-		if i%warmKeys == 0 {
-			f.warm(hashes[i:])
+		if i%prefetchKeys == 0 {
+			f.prefetch(hashes[i:])
 		}
 		if f.has(h) {
 			continue
 		}
-		if top.left <= 0 {
+		if top.room <= 0 {
 			keys := int64(len(top.words)) * 64 / filterBitsPerKey * filterGrowth
 			top = newFilterLayer(keys)
 			layers = append(layers[:len(layers):len(layers)], top)

@@ -43,7 +43,7 @@ func TestHeldStoreDoesNotCompact(t *testing.T) {
 // A merge or a compaction that is under way is given up then, long before the store is closed.
 func TestHeldStoreGivesUpItsWork(t *testing.T) {
 	r, s := rand.New(rand.NewPCG(1, 1)), openStore(t, Options{Shared: newShared(t), Total: 128, RebaseBytes: 1 << 40})
-	table, err := newNotesFS(s).Create(s.fs.PathJoin(s.opts.Dir, "some.sst"), vfs.WriteCategoryUnspecified)
+	table, err := newPebbleFS(s).Create(s.fs.PathJoin(s.opts.Dir, "some.sst"), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,11 +53,11 @@ func TestHeldStoreGivesUpItsWork(t *testing.T) {
 		if _, err := s.WriteEpoch(t.Context(), dataflow.Epoch(e+1), []spi.Frozen{sample(r, 1000, 1000, 16)}); err != nil {
 			t.Fatal(err)
 		}
-		w := s.newRun(s.epoch)
+		w := s.newRunWriter(s.epoch)
 		merged := s.mergeInto(t.Context(), w, s.Files(), true)
 		w.abort()
 		_, compacted := table.Write([]byte("rows"))
-		if errors.Is(merged, errLeaving) != held || errors.Is(compacted, pebble.ErrCancelledCompaction) != held {
+		if errors.Is(merged, errHandingOver) != held || errors.Is(compacted, pebble.ErrCancelledCompaction) != held {
 			t.Errorf("held: %v; a merge comes to %v, a compaction to %v", held, merged, compacted)
 		}
 	}
@@ -73,11 +73,11 @@ func TestFoldBeginsWithTheSmallest(t *testing.T) {
 		}
 	}
 	files := from.Files()
-	s := openStore(t, Options{Shared: sh, Total: 128, Clock: &racing{Clock: clock.Wall(), step: foldFor * 2 / 3}})
-	if _, err := s.attach(files); err != nil {
+	s := openStore(t, Options{Shared: sh, Total: 128, Clock: &racing{Clock: clock.Wall(), step: premergeBudget * 2 / 3}})
+	if _, err := s.registerFiles(files); err != nil {
 		t.Fatal(err)
 	}
-	if got := s.fold(t.Context(), files); len(got) != 6 || !slices.EqualFunc(got[1:], files[4:], sameFile) {
+	if got := s.premerge(t.Context(), files); len(got) != 6 || !slices.EqualFunc(got[1:], files[4:], sameFile) {
 		t.Errorf("of four small files, a large one and four between them %d are left, the first with %d rows", len(got), got[0].Rows)
 	}
 }

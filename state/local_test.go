@@ -48,7 +48,7 @@ func TestRestoreLocal(t *testing.T) {
 	<-b.Local()
 	local := time.Since(start)
 	b.buildFilter() // waits for none that runs
-	b.work.Wait()
+	b.background.Wait()
 	t.Logf("%d rows in %d files: first row after %v, all checked after %v, filter after %v", total, len(files), first, local, time.Since(start))
 	if err := b.Err(); err != nil {
 		t.Fatal(err)
@@ -83,12 +83,12 @@ func TestFilterWhenMissed(t *testing.T) {
 	for _, from := range []int{0, total} { // rows that are there, and others
 		var probes []uint64
 		var keys [][]byte
-		for i := range total/filterPerMiss + 1 {
+		for i := range total/filterRowsPerMiss + 1 {
 			k, h := sortedKey(from+i, total, 128)
 			keys, probes = append(keys, k), append(probes, h)
 		}
 		loadAll(t, b, probes, keys)
-		b.work.Wait()
+		b.background.Wait()
 		if built := b.filter.Load() != nil; built != (from == total) {
 			t.Errorf("after look-ups from row %d of %d there is a filter: %v", from, total, built)
 		}
@@ -103,13 +103,13 @@ func TestCompactionWaitsForEpoch(t *testing.T) {
 	ready := func() bool {
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
-		return s.queue.ready
+		return s.scheduler.enabled
 	}
 	if err := s.Restore(t.Context(), files); err != nil {
 		t.Fatal(err)
 	}
 	<-s.Local()
-	s.work.Wait()
+	s.background.Wait()
 	if ready() {
 		t.Error("it may compact as soon as its files are here")
 	}

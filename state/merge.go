@@ -27,15 +27,15 @@ const mergeTierUnit = 64 << 10
 // maybeMerge starts a merge if the chain has grown long. Any lock but mu may be held.
 func (s *Store) maybeMerge() {
 	s.mu.Lock()
-	run, bottom := pickRun(s.chain, s.opts.MergeFiles, s.opts.MergeFanIn)
-	if len(run) == 0 || s.merging || s.absent > 0 || s.closed || s.held() {
+	run, isOldest := pickRun(s.chain, s.opts.MergeFiles, s.opts.MergeFanIn)
+	if len(run) == 0 || s.merging || s.downloading > 0 || s.closed || s.heldLocked() {
 		s.mu.Unlock()
 		return
 	}
 	s.merging = true
 	s.mu.Unlock()
 	s.spawn(func() {
-		again := s.mergeRun(run, bottom)
+		again := s.mergeRun(run, isOldest)
 		s.mu.Lock()
 		s.merging = false
 		s.mu.Unlock()
@@ -51,7 +51,7 @@ func tier(length int64) int { return max(0, bits.Len64(uint64(length/mergeTierUn
 // pickRun chooses consecutive epoch files to merge: the oldest run of the lowest
 // tier that is long enough, or, when the chain is twice too long for that, the
 // cheapest run. bottom tells that nothing older is in the chain.
-func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef, bottom bool) {
+func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef, isOldest bool) {
 	first := slices.IndexFunc(chain, func(f dataflow.FileRef) bool { return f.Level < 0 })
 	if first < 0 || len(chain)-first <= limit {
 		return nil, false
@@ -92,19 +92,19 @@ func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef
 	return slices.Clone(chain[at : at+fanIn]), at == 0
 }
 
-// errLeaving ends a merge whose outcome would be thrown away.
-var errLeaving = errors.New("another store is about to take over")
+// errHandingOver ends a merge whose outcome would be thrown away.
+var errHandingOver = errors.New("another store is about to take over")
 
 // mergeRun merges files and puts the outcome in their place. It reports whether it
 // did; a failure is logged, for the chain is good without it.
-func (s *Store) mergeRun(run []dataflow.FileRef, bottom bool) bool {
+func (s *Store) mergeRun(run []dataflow.FileRef, isOldest bool) bool {
 	s.mu.Lock()
-	w := s.newRun(s.epoch)
+	w := s.newRunWriter(s.epoch)
 	s.mu.Unlock()
-	err := s.mergeInto(s.ctx, w, run, bottom)
+	err := s.mergeInto(s.ctx, w, run, isOldest)
 	if err != nil {
 		w.abort()
-		if s.ctx.Err() == nil && !errors.Is(err, errLeaving) {
+		if s.ctx.Err() == nil && !errors.Is(err, errHandingOver) {
 			s.opts.Log.Warn("epoch files not merged", "dir", s.opts.Dir, "error", err)
 		}
 		return false
@@ -112,16 +112,16 @@ func (s *Store) mergeRun(run []dataflow.FileRef, bottom bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.IndexFunc(s.chain, func(f dataflow.FileRef) bool { return sameFile(f, run[0]) })
-	if s.closed || s.held() || at < 0 || at+len(run) > len(s.chain) || !slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
+	if s.closed || s.heldLocked() || at < 0 || at+len(run) > len(s.chain) || !slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
 		w.abort() // held, rebased or excised meanwhile
 		return false
 	}
-	for _, f := range w.pieces {
-		s.owned[f.Local] = struct{}{}
+	for _, f := range w.files {
+		s.ownedFiles[f.Local] = struct{}{}
 		s.written.MergeBytes += f.Length
 	}
 	s.written.Merges++
-	s.chain = slices.Replace(s.chain, at, at+len(run), w.pieces...)
+	s.chain = slices.Replace(s.chain, at, at+len(run), w.files...)
 	return true
 }
 
@@ -131,7 +131,7 @@ func sameFile(a, b dataflow.FileRef) bool {
 
 // mergeInto writes what is left of files, oldest first, when the newest row of each
 // key wins and drops hide older rows. Tombstones stay unless bottom.
-func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.FileRef, bottom bool) error {
+func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.FileRef, isOldest bool) error {
 	readers := make([]*fileReader, len(files))
 	for i, f := range files {
 		r, err := s.openFile(ctx, f)
@@ -139,30 +139,30 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 			return err
 		}
 		defer r.close()
-		readers[i], r.place = r, i
-		if !bottom {
+		readers[i], r.order = r, i
+		if !isOldest {
 			for _, d := range r.drops {
 				w.drops = append(w.drops, spi.Span{From: bytes.Clone(d.From), To: bytes.Clone(d.To)})
 			}
 		}
 	}
-	w.drops = normalize(w.drops)
+	w.drops = normalizeSpans(w.drops)
 	dropping := slices.DeleteFunc(slices.Clone(readers), func(r *fileReader) bool { return len(r.drops) == 0 })
-	next := newestFirst(slices.DeleteFunc(readers, func(r *fileReader) bool { return !r.valid }))
+	next := readerHeap(slices.DeleteFunc(readers, func(r *fileReader) bool { return !r.valid }))
 	heap.Init(&next)
 	var last []byte
 	for n := 1; len(next) > 0; n++ {
 		if n&127 == 0 {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
-			} else if s.leaving.Load() {
-				return errLeaving
+			} else if s.compactionPaused.Load() {
+				return errHandingOver
 			}
 		}
 		r := next[0]
 		if n == 1 || !bytes.Equal(r.key, last) {
 			last = append(last[:0], r.key...)
-			if !dropped(dropping, r) && !(bottom && r.value == nil) {
+			if !isDropped(dropping, r) && !(isOldest && r.value == nil) {
 				if err := w.add(r.key, r.value); err != nil {
 					return err
 				}
@@ -181,35 +181,35 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 	return err
 }
 
-// newestFirst is a heap of files by their next row.
-type newestFirst []*fileReader
+// readerHeap is a heap of files by their next row.
+type readerHeap []*fileReader
 
-func (h newestFirst) Len() int      { return len(h) }
-func (h newestFirst) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *newestFirst) Push(r any)   { *h = append(*h, r.(*fileReader)) }
+func (h readerHeap) Len() int      { return len(h) }
+func (h readerHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *readerHeap) Push(r any)   { *h = append(*h, r.(*fileReader)) }
 
-func (h newestFirst) Less(i, j int) bool {
+func (h readerHeap) Less(i, j int) bool {
 	c := bytes.Compare(h[i].key, h[j].key)
-	return c < 0 || c == 0 && h[i].place > h[j].place
+	return c < 0 || c == 0 && h[i].order > h[j].order
 }
 
-func (h *newestFirst) Pop() any {
+func (h *readerHeap) Pop() any {
 	r := (*h)[len(*h)-1]
 	*h = (*h)[:len(*h)-1]
 	return r
 }
 
-// dropped reports whether a drop of a newer one of files covers the row that at has. Keys only grow.
-func dropped(files []*fileReader, at *fileReader) bool {
+// isDropped reports whether a drop of a newer one of files covers the row that at has. Keys only grow.
+func isDropped(files []*fileReader, at *fileReader) bool {
 	key := at.key
 	for _, r := range files {
-		if r.place <= at.place {
+		if r.order <= at.order {
 			continue
 		}
-		for len(r.left) > 0 && bytes.Compare(r.left[0].To, key) <= 0 {
-			r.left = r.left[1:]
+		for len(r.dropsAhead) > 0 && bytes.Compare(r.dropsAhead[0].To, key) <= 0 {
+			r.dropsAhead = r.dropsAhead[1:]
 		}
-		if len(r.left) > 0 && bytes.Compare(r.left[0].From, key) <= 0 {
+		if len(r.dropsAhead) > 0 && bytes.Compare(r.dropsAhead[0].From, key) <= 0 {
 			return true
 		}
 	}
@@ -218,22 +218,22 @@ func dropped(files []*fileReader, at *fileReader) bool {
 
 // A fileReader yields the rows of a sorted file within the groups of its FileRef.
 type fileReader struct {
-	r     *sstable.Reader
-	it    sstable.Iterator
-	place int // among those of a merge, from the oldest
-	begun bool
-	valid bool
-	key   []byte
-	value []byte     // nil: deletion
-	drops []spi.Span // sorted
-	left  []spi.Span // drops that dropped has not passed
+	r          *sstable.Reader
+	it         sstable.Iterator
+	order      int // among those of a merge, from the oldest
+	started    bool
+	valid      bool
+	key        []byte
+	value      []byte     // nil: deletion
+	drops      []spi.Span // sorted
+	dropsAhead []spi.Span // drops that dropped has not passed
 }
 
 func (s *Store) openFile(ctx context.Context, f dataflow.FileRef) (*fileReader, error) {
 	path := s.pathOf(f)
-	src := s.storage.of(&f)
-	if src != nil {
-		path = src.local()
+	backing := s.storage.lookup(&f)
+	if backing != nil {
+		path = backing.localPath()
 	}
 	if path == "" {
 		return nil, fmt.Errorf("state: file %s is not on this disk", fileName(f))
@@ -286,16 +286,16 @@ func (r *fileReader) readDrops(ctx context.Context, from, to []byte) error {
 		}
 		r.drops = append(r.drops, d)
 	}
-	r.drops = normalize(r.drops)
-	r.left = r.drops
+	r.drops = normalizeSpans(r.drops)
+	r.dropsAhead = r.drops
 	return err
 }
 
 // advance moves to the next row.
 func (r *fileReader) advance() error {
 	step := r.it.Next
-	if !r.begun {
-		step, r.begun = r.it.First, true
+	if !r.started {
+		step, r.started = r.it.First, true
 	}
 	kv := step()
 	if kv == nil {

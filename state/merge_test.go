@@ -49,7 +49,7 @@ func TestMergeAgainDuringSweep(t *testing.T) {
 		t.Fatalf("the rebase gave %v: %v", s.chain, err)
 	}
 	fs.removing = merge
-	s.sweep()
+	s.removeObsoleteFiles()
 	if fs.removing != nil {
 		t.Fatal("nothing was removed: the test is void")
 	}

@@ -110,17 +110,17 @@ func (w *world) step() {
 		s := w.store()
 		<-s.Local()
 		w.did("rebase")
-		s.write.Lock()
+		s.writeMu.Lock()
 		if err := s.rebase(); err != nil {
 			w.t.Errorf("rebase: %v", err)
 		}
-		s.sweep()
-		s.write.Unlock()
+		s.removeObsoleteFiles()
+		s.writeMu.Unlock()
 	case n < 84:
 		s := w.store()
 		<-s.Local()
 		w.did("compact")
-		s.queue.setReady(true) // or it waits for an epoch
+		s.scheduler.setEnabled(true) // or it waits for an epoch
 		if err := s.db.Compact(context.Background(), []byte{0}, []byte{0xff}, false); err != nil {
 			w.t.Errorf("compact: %v", err)
 		}

@@ -2,7 +2,6 @@ package state
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	iofs "io/fs"
@@ -11,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/stream/spi"
 )
 
 // A pin is a table that Pebble wrote, linked so that it outlives Pebble's interest
@@ -29,26 +27,26 @@ const rebaseSubLevels = compactSubLevels + 2
 // need not. A failure is logged, for the chain is good without it. s.write is held.
 func (s *Store) maybeRebase() {
 	s.mu.Lock()
-	all, skip, tangled := s.chainBytes(), s.absent > 0 || s.closed || s.held(), s.tangled
+	chainBytes, skip, overlapping := s.chainBytesLocked(), s.downloading > 0 || s.closed || s.heldLocked(), s.hasOverlappingRuns
 	s.mu.Unlock()
-	if skip || all < s.opts.RebaseBytes {
+	if skip || chainBytes < s.opts.RebaseBytes {
 		return
 	}
-	live, linked, loose, err := s.tableBytes()
-	ordered := tangled && linked < live/8
+	live, external, unpinned, err := s.tableBytes()
+	compactedSinceRestore := overlapping && external < live/8
 	switch {
 	case err != nil:
-	case all >= 4*live, (all >= 2*live || ordered && (loose < live/8 || s.opts.NoBackground)) && s.SubLevels() <= rebaseSubLevels:
+	case chainBytes >= 4*live, (chainBytes >= 2*live || compactedSinceRestore && (unpinned < live/8 || s.opts.NoBackground)) && s.SubLevels() <= rebaseSubLevels:
 		if err := s.rebase(); err != nil {
 			s.opts.Log.Warn("chain not rebased", "dir", s.opts.Dir, "error", err)
 		}
-	case (all >= 2*live-live/4 || ordered) && !s.opts.NoBackground:
+	case (chainBytes >= 2*live-live/4 || compactedSinceRestore) && !s.opts.NoBackground:
 		s.spawn(s.pinAhead)
 	}
 }
 
-// chainBytes returns the size of the chain. s.mu is held.
-func (s *Store) chainBytes() (n int64) {
+// chainBytesLocked returns the size of the chain. s.mu is held.
+func (s *Store) chainBytesLocked() (n int64) {
 	for _, f := range s.chain {
 		n += int64(clippedSize(f))
 	}
@@ -82,7 +80,7 @@ func (s *Store) pinAhead() {
 			}
 			s.mu.Lock()
 			s.pins[num] = p
-			s.owned[p.ref.Local] = struct{}{}
+			s.ownedFiles[p.ref.Local] = struct{}{}
 			s.mu.Unlock()
 		}
 	}
@@ -93,7 +91,7 @@ func (s *Store) pinAhead() {
 
 // tableBytes returns the size of Pebble's tables, of those that are files of the chain still, and of its own
 // that are not pinned.
-func (s *Store) tableBytes() (all, linked, loose int64, err error) {
+func (s *Store) tableBytes() (all, external, unpinned int64, err error) {
 	levels, err := s.db.SSTables()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,18 +99,18 @@ func (s *Store) tableBytes() (all, linked, loose int64, err error) {
 		for _, t := range l {
 			all += int64(t.Size)
 			if t.BackingType == pebble.BackingTypeExternal {
-				linked += int64(t.Size)
+				external += int64(t.Size)
 			} else if s.pins[uint64(t.BackingSSTNum)] == nil {
-				loose += int64(t.Size)
+				unpinned += int64(t.Size)
 			}
 		}
 	}
-	return all, linked, loose, err
+	return all, external, unpinned, err
 }
 
-// isTangled reports whether files that are linked in these batches are mostly in runs that overlap each other, so
+// runsOverlap reports whether files that are linked in these batches are mostly in runs that overlap each other, so
 // that Pebble will write all rows anew.
-func isTangled(batches [][]pebble.ExternalFile) bool {
+func runsOverlap(batches [][]pebble.ExternalFile) bool {
 	var all, largest uint64
 	for _, batch := range batches {
 		var run uint64
@@ -139,18 +137,18 @@ func (s *Store) rebase() error {
 	if err != nil {
 		return err
 	}
-	for i := len(chain) - 1; i >= 0 && s.storage.of(&chain[i]) != nil && chain[i].Level == 0; i-- {
+	for i := len(chain) - 1; i >= 0 && s.storage.lookup(&chain[i]) != nil && chain[i].Level == 0; i-- {
 		chain[i].Level = -1
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n, p := range pins {
 		s.pins[n] = p
-		s.owned[p.ref.Local] = struct{}{}
+		s.ownedFiles[p.ref.Local] = struct{}{}
 		s.written.RebaseBytes += p.ref.Length
 	}
 	s.written.Rebases++
-	s.chain, s.tangled = chain, false
+	s.chain, s.hasOverlappingRuns = chain, false
 	return nil
 }
 
@@ -186,11 +184,11 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 			names[uint64(o.DiskFileNum)] = o.Remote.CustomObjectName
 		}
 	}
-	named := map[string]bool{}
+	inChain := map[string]bool{}
 	s.mu.Lock()
 	groups, epoch := s.groups, s.epoch
 	for _, r := range s.chain {
-		named[fileName(r)] = true
+		inChain[fileName(r)] = true
 	}
 	s.mu.Unlock()
 	for level := len(levels) - 1; level >= 0; level-- {
@@ -199,12 +197,12 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 			num := uint64(t.BackingSSTNum)
 			var ref dataflow.FileRef
 			if t.BackingType == pebble.BackingTypeExternal {
-				src := s.storage.get(names[num])
-				if src == nil {
+				backing := s.storage.get(names[num])
+				if backing == nil {
 					return nil, made, fmt.Errorf("state: external table %d: %w", num, iofs.ErrNotExist)
 				}
-				ref = src.ref()
-				if !named[fileName(ref)] && src.local() != "" {
+				ref = backing.ref()
+				if !inChain[fileName(ref)] && backing.localPath() != "" {
 					// Merged away before Pebble let go of it: no manifest names its object any
 					// more, so that a sweep may have deleted it. It is uploaded again.
 					ref.Object, ref.Offset = "", 0
@@ -245,12 +243,12 @@ func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map
 	if path == "" {
 		return nil, false, fmt.Errorf("state: table %d: %w", num, iofs.ErrNotExist)
 	}
-	tmp := s.fs.PathJoin(s.dir, fmt.Sprintf("tmp-%d", s.numbers.Add(1)))
+	tmp := s.fs.PathJoin(s.dir, fmt.Sprintf("tmp-%d", s.lastFileNum.Add(1)))
 	if err := s.fs.Link(path, tmp); err != nil {
 		return nil, false, err
 	}
 	ref := dataflow.FileRef{Epoch: epoch, Seq: int(num)}
-	if ref.Length, ref.CRC32C, err = sumOf(s.ctx, s.fs, tmp, s.opts.Clock, func(time.Duration) {}); err == nil {
+	if ref.Length, ref.CRC32C, err = checksumOf(s.ctx, s.fs, tmp, s.opts.Clock, func(time.Duration) {}); err == nil {
 		ref.Local = s.pathOf(ref)
 		err = s.fs.Rename(tmp, ref.Local)
 	}
@@ -268,73 +266,4 @@ func tableBounds(t *pebble.SSTableInfo) (from, to []byte) {
 		return from, keyBelow(to)
 	}
 	return from, bytes.Clone(to)
-}
-
-// Excise gives up key groups: their rows vanish from the store and from Files. They
-// must be the first or the last of the groups owned. No WriteEpoch may bring rows of
-// them afterwards, until Restore takes them over again.
-func (s *Store) Excise(ctx context.Context, gone dataflow.KeyGroups) error {
-	s.write.Lock()
-	defer s.write.Unlock()
-	if err := s.Err(); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	owned := s.groups
-	s.mu.Unlock()
-	left := owned
-	switch {
-	case gone.Len() <= 0 || gone.Intersect(owned) != gone:
-		return fmt.Errorf("state: cannot give up key groups %v of %v", gone, owned)
-	case gone.From == owned.From:
-		left.From = gone.To
-	case gone.To == owned.To:
-		left.To = gone.From
-	default:
-		return fmt.Errorf("state: key groups %v are in the midst of %v: a store owns one range", gone, owned)
-	}
-	// Not pebble.DB.Excise: in 2.1.7 it gives what is left of an external file a loose
-	// bound of sequence number 0, and a range tombstone that begins there then fails an
-	// assertion of the table statistics, which ends the process.
-	s.mu.Lock()
-	run := s.newRun(s.epoch)
-	s.mu.Unlock()
-	run.drops = []spi.Span{{From: groupKey(gone.From), To: groupKey(gone.To)}}
-	pieces, err := run.finish()
-	if err == nil && ctx.Err() != nil {
-		err = context.Cause(ctx)
-	}
-	if err == nil {
-		err = s.ingest(pieces)
-	}
-	if err != nil {
-		run.abort()
-		return fmt.Errorf("state: giving up key groups %v: %w", gone, err)
-	}
-	s.mu.Lock()
-	s.owned[pieces[0].Local] = struct{}{} // Pebble's alone, no part of the chain
-	s.groups = left
-	s.chain = clip(s.chain, left)
-	s.present.clear(gone)
-	s.mu.Unlock()
-	return nil
-}
-
-// Own extends the groups owned by those next to them, which Restore then fills.
-func (s *Store) Own(more dataflow.KeyGroups) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch g := s.groups; {
-	case more.Len() <= 0 || more.From < 0 || more.To > s.opts.Total:
-		return fmt.Errorf("state: key groups %v are not within [0,%d)", more, s.opts.Total)
-	case g.Len() == 0:
-		s.groups = more
-	case more.From == g.To:
-		s.groups.To = more.To
-	case more.To == g.From:
-		s.groups.From = more.From
-	default:
-		return fmt.Errorf("state: key groups %v are not next to %v: a store owns one range", more, g)
-	}
-	return nil
 }

@@ -203,7 +203,7 @@ func TestChecksumsHaveTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(b) < 2*sumFileBuffer {
+	if len(b) < 2*checksumBufferBytes {
 		t.Fatalf("the file has %d bytes: one read compares it", len(b))
 	}
 	b[len(b)/3] ^= 1
@@ -219,12 +219,12 @@ func TestChecksumsHaveTime(t *testing.T) {
 	if err := time.AwaitPending(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
-	if !s.Settled() || s.mended.Load() {
-		t.Errorf("settled: %v, replaced already: %v", s.Settled(), s.mended.Load())
+	if !s.Settled() || s.replacedBadCopy.Load() {
+		t.Errorf("settled: %v, replaced already: %v", s.Settled(), s.replacedBadCopy.Load())
 	}
 	keys, _ := scanAll(t, s, nil, nil)
-	if len(keys) != total || !s.mended.Load() {
-		t.Errorf("%d rows, want %d; the bad copy was replaced: %v", len(keys), total, s.mended.Load())
+	if len(keys) != total || !s.replacedBadCopy.Load() {
+		t.Errorf("%d rows, want %d; the bad copy was replaced: %v", len(keys), total, s.replacedBadCopy.Load())
 	}
 }
 
@@ -265,11 +265,11 @@ func TestConcurrentWrite(t *testing.T) {
 			s.SetComplete(dataflow.Epoch(e + 2))
 			if e%20 == 10 {
 				s.buildFilter()
-				s.write.Lock()
+				s.writeMu.Lock()
 				if err := s.rebase(); err != nil {
 					t.Error(err)
 				}
-				s.write.Unlock()
+				s.writeMu.Unlock()
 			}
 		}
 	}()

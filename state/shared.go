@@ -51,23 +51,23 @@ func (o SharedOptions) validate() error {
 // cache of open files, the turns of their compactions and fetches. The worker owns
 // it and closes it after its stores.
 type Shared struct {
-	opts    SharedOptions
-	cache   *pebble.Cache
-	files   *pebble.FileCache
-	fetches chan struct{} // holds a token per fetch that runs
-	filters atomic.Int64  // bytes of all absence filters
-	poke    chan struct{} // wakes the granter
-	stop    chan struct{}
-	done    sync.WaitGroup
+	opts          SharedOptions
+	cache         *pebble.Cache
+	files         *pebble.FileCache
+	downloadSlots chan struct{} // holds a token per fetch that runs
+	filterBytes   atomic.Int64  // bytes of all absence filters
+	wakeup        chan struct{} // wakes the granter
+	stop          chan struct{}
+	done          sync.WaitGroup
 
-	mu      sync.Mutex // guards what follows and the fields of queues
-	idle    *sync.Cond // a queue's calls went to zero
-	queues  []*queue
-	running int // compactions that run now
+	mu         sync.Mutex // guards what follows and the fields of queues
+	callsDone  *sync.Cond // a queue's calls went to zero
+	schedulers []*compactionScheduler
+	running    int // compactions that run now
 
-	sizing  sync.Mutex // guards what follows
-	blocks  int64      // size of the block cache
-	reserve func()     // gives back the rest of CacheBytes; nil: there is none
+	sizeMu     sync.Mutex // guards what follows
+	cacheBytes int64      // size of the block cache
+	unreserve  func()     // gives back the rest of CacheBytes; nil: there is none
 }
 
 // NewShared returns a Shared without stores.
@@ -77,15 +77,15 @@ func NewShared(o SharedOptions) (*Shared, error) {
 		return nil, err
 	}
 	s := &Shared{
-		opts:    o,
-		cache:   pebble.NewCache(o.CacheBytes),
-		files:   pebble.NewFileCache(runtime.GOMAXPROCS(0), o.OpenFiles),
-		fetches: make(chan struct{}, o.Fetches),
-		poke:    make(chan struct{}, 1),
-		stop:    make(chan struct{}),
-		blocks:  o.CacheBytes,
+		opts:          o,
+		cache:         pebble.NewCache(o.CacheBytes),
+		files:         pebble.NewFileCache(runtime.GOMAXPROCS(0), o.OpenFiles),
+		downloadSlots: make(chan struct{}, o.Fetches),
+		wakeup:        make(chan struct{}, 1),
+		stop:          make(chan struct{}),
+		cacheBytes:    o.CacheBytes,
 	}
-	s.idle = sync.NewCond(&s.mu)
+	s.callsDone = sync.NewCond(&s.mu)
 	s.done.Add(1)
 	go s.grantLoop()
 	return s, nil
@@ -95,24 +95,24 @@ func NewShared(o SharedOptions) (*Shared, error) {
 // larger again, up to it.
 func (s *Shared) SetCacheBytes(n int64) {
 	n = min(n, s.opts.CacheBytes)
-	s.sizing.Lock()
-	defer s.sizing.Unlock()
-	if n == s.blocks {
+	s.sizeMu.Lock()
+	defer s.sizeMu.Unlock()
+	if n == s.cacheBytes {
 		return
 	}
-	if s.reserve != nil {
-		s.reserve() // first: a cache that is too small for a moment is emptied
+	if s.unreserve != nil {
+		s.unreserve() // first: a cache that is too small for a moment is emptied
 	}
-	s.blocks, s.reserve = n, s.cache.Reserve(int(s.opts.CacheBytes-n))
+	s.cacheBytes, s.unreserve = n, s.cache.Reserve(int(s.opts.CacheBytes-n))
 }
 
 // Memory returns the bytes that the stores hold outside the typed cache: the block
 // cache (C memory when built with cgo, at its full size, so that it can be
 // subtracted from a memory limit) and the absence filters.
 func (s *Shared) Memory() (blocks, filters int64) {
-	s.sizing.Lock()
-	defer s.sizing.Unlock()
-	return s.blocks, s.filters.Load()
+	s.sizeMu.Lock()
+	defer s.sizeMu.Unlock()
+	return s.cacheBytes, s.filterBytes.Load()
 }
 
 // cacheFull reports whether the block cache has nearly all the memory that it may.

@@ -84,7 +84,7 @@ func TestChainShrinksWhileRunsPileUp(t *testing.T) {
 	if err := s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
 		t.Fatal(err)
 	}
-	s.queue.setReady(false)
+	s.scheduler.setEnabled(false)
 	var most int64
 	for s.SubLevels() <= rebaseSubLevels {
 		most = write(20)
@@ -124,8 +124,8 @@ func TestOrderOutlivesRestore(t *testing.T) {
 		}
 	}
 	files := ordered(a, epochs+1)
-	if a.Written().Rebases != 0 || len(batches(files)) < epochs {
-		t.Fatalf("%d rebases without a restore, and %d runs", a.Written().Rebases, len(batches(files)))
+	if a.Written().Rebases != 0 || len(ingestBatches(files)) < epochs {
+		t.Fatalf("%d rebases without a restore, and %d runs", a.Written().Rebases, len(ingestBatches(files)))
 	}
 	for i, rebases := range []int64{1, 0} {
 		b := openStore(t, Options{Shared: sh, Objects: objs, NoBackground: true})
@@ -134,8 +134,8 @@ func TestOrderOutlivesRestore(t *testing.T) {
 		}
 		files = ordered(b, dataflow.Epoch(epochs+2+i))
 		k, h := rowKey(plainState, 0, 5*each, 16)
-		if got := loadAll(t, b, []uint64{h}, [][]byte{k})[0]; len(got) != 100 || int64(b.Written().Rebases) != rebases || len(batches(files)) > 2 {
-			t.Errorf("restore %d: a row of %d bytes, %d rebases, %d runs", i, len(got), b.Written().Rebases, len(batches(files)))
+		if got := loadAll(t, b, []uint64{h}, [][]byte{k})[0]; len(got) != 100 || int64(b.Written().Rebases) != rebases || len(ingestBatches(files)) > 2 {
+			t.Errorf("restore %d: a row of %d bytes, %d rebases, %d runs", i, len(got), b.Written().Rebases, len(ingestBatches(files)))
 		}
 	}
 }

@@ -104,7 +104,7 @@ type Rows struct {
 
 // A fileHead is the next row or tombstone of one file.
 type fileHead struct {
-	age        int // index of the file: a higher one is newer
+	order      int // index of the file: a higher one is newer
 	object     string
 	iter       sstable.Iterator
 	key, value []byte
@@ -113,7 +113,7 @@ type fileHead struct {
 
 // A fileDrop hides the rows of older files.
 type fileDrop struct {
-	age int
+	order int
 	spi.Span
 }
 
@@ -126,13 +126,13 @@ func (s *Snapshot) Scan(ctx context.Context, from, to []byte) (*Rows, error) {
 	for i, ref := range s.files {
 		within := spi.Span{From: from, To: to}
 		first, end := bounds(ref)
-		within = overlap(within, spi.Span{From: first, To: end})
+		within = intersectSpans(within, spi.Span{From: first, To: end})
 		if within.From == nil {
 			continue
 		}
 		f, err := s.file(ctx, i)
 		if err == nil {
-			err = rows.add(&fileHead{age: i, object: ref.Object}, f, within)
+			err = rows.add(&fileHead{order: i, object: ref.Object}, f, within)
 		}
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("state: reading %s: %w", ref.Object, err), rows.Close())
@@ -142,25 +142,11 @@ func (s *Snapshot) Scan(ctx context.Context, from, to []byte) (*Rows, error) {
 	return rows, nil
 }
 
-// overlap returns what two spans share, or the zero Span.
-func overlap(a, b spi.Span) spi.Span {
-	if bytes.Compare(b.From, a.From) > 0 {
-		a.From = b.From
-	}
-	if bytes.Compare(b.To, a.To) < 0 {
-		a.To = b.To
-	}
-	if bytes.Compare(a.From, a.To) >= 0 {
-		return spi.Span{}
-	}
-	return a
-}
-
 func (r *Rows) add(h *fileHead, f *snapshotFile, within spi.Span) (err error) {
 	for _, d := range f.drops {
-		d = overlap(d, within)
+		d = intersectSpans(d, within)
 		if d.From != nil {
-			r.drops = append(r.drops, fileDrop{h.age, d})
+			r.drops = append(r.drops, fileDrop{h.order, d})
 		}
 	}
 	if h.iter, err = f.reader.NewIter(sstable.NoTransforms, within.From, within.To, sstable.AssertNoBlobHandles); err != nil {
@@ -203,7 +189,7 @@ func (r *Rows) Next() bool {
 		newest := r.heads[0]
 		r.Key, r.Value = append(r.Key[:0], newest.key...), append(r.Value[:0], newest.value...)
 		live := newest.live && !slices.ContainsFunc(r.drops, func(d fileDrop) bool {
-			return d.age > newest.age && bytes.Compare(d.From, r.Key) <= 0 && bytes.Compare(r.Key, d.To) < 0
+			return d.order > newest.order && bytes.Compare(d.From, r.Key) <= 0 && bytes.Compare(r.Key, d.To) < 0
 		})
 		versions := 0
 		for ; r.err == nil && len(r.heads) > 0 && bytes.Equal(r.heads[0].key, r.Key); versions++ {
@@ -248,7 +234,7 @@ func (h *fileHeads) Push(x any)   { *h = append(*h, x.(*fileHead)) }
 
 func (h fileHeads) Less(i, j int) bool {
 	c := bytes.Compare(h[i].key, h[j].key)
-	return c < 0 || c == 0 && h[i].age > h[j].age
+	return c < 0 || c == 0 && h[i].order > h[j].order
 }
 
 func (h *fileHeads) Pop() any {

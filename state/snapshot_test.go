@@ -79,8 +79,8 @@ func TestSorter(t *testing.T) {
 		if keyGroup(key) == 20 {
 			want[string(key)] = string(value)
 		}
-		if err := sorter.Add(key, value); err != nil || sorter.held >= sorter.BufferBytes {
-			t.Fatalf("%v, with %d bytes in memory", err, sorter.held)
+		if err := sorter.Add(key, value); err != nil || sorter.bufferedBytes >= sorter.BufferBytes {
+			t.Fatalf("%v, with %d bytes in memory", err, sorter.bufferedBytes)
 		}
 	}
 	all := func([]byte) bool { return true }

@@ -22,10 +22,10 @@ type Sorter struct {
 	Epoch       dataflow.Epoch // of the files
 	BufferBytes int            // 32 MiB
 
-	buffer  []sortedRow
-	held    int
-	spilled []dataflow.FileRef
-	numbers atomic.Int64
+	buffer        []sortedRow
+	bufferedBytes int
+	spilled       []dataflow.FileRef
+	lastFileNum   atomic.Int64
 }
 
 type sortedRow struct{ key, value []byte }
@@ -40,20 +40,20 @@ func (s *Sorter) Add(key, value []byte) error {
 	both := slices.Concat(key, value)
 	s.buffer = append(s.buffer, sortedRow{both[:len(key)], both[len(key):]})
 	const overhead = 64
-	s.held += len(both) + overhead
-	if s.held < cmp.Or(s.BufferBytes, 32<<20) {
+	s.bufferedBytes += len(both) + overhead
+	if s.bufferedBytes < cmp.Or(s.BufferBytes, 32<<20) {
 		return nil
 	}
 	return s.spill()
 }
 
-func (s *Sorter) newRun() *runWriter {
-	return &runWriter{fs: Disk(), dir: s.Dir, epoch: s.Epoch, number: &s.numbers, limit: uint64(Options{}.withDefaults().FileBytes)}
+func (s *Sorter) newRunWriter() *runWriter {
+	return &runWriter{fs: Disk(), dir: s.Dir, epoch: s.Epoch, lastFileNum: &s.lastFileNum, limit: uint64(Options{}.withDefaults().FileBytes)}
 }
 
 func (s *Sorter) spill() error {
 	slices.SortFunc(s.buffer, func(a, b sortedRow) int { return bytes.Compare(a.key, b.key) })
-	run := s.newRun()
+	run := s.newRunWriter()
 	for i, row := range s.buffer {
 		err := error(&DuplicateError{row.key})
 		if i == 0 || !bytes.Equal(row.key, s.buffer[i-1].key) {
@@ -65,7 +65,7 @@ func (s *Sorter) spill() error {
 		}
 	}
 	files, err := run.finish()
-	s.spilled, s.buffer, s.held = append(s.spilled, files...), nil, 0
+	s.spilled, s.buffer, s.bufferedBytes = append(s.spilled, files...), nil, 0
 	return err
 }
 
@@ -81,7 +81,7 @@ func (s *Sorter) Finish(ctx context.Context, keep func(key []byte) bool) ([]data
 		}
 		return sstable.NewSimpleReadable(f)
 	})
-	run := s.newRun()
+	run := s.newRunWriter()
 	if err := errors.Join(copyRows(ctx, spilled, run, keep), spilled.Close()); err != nil {
 		run.abort()
 		return nil, err

@@ -52,22 +52,22 @@ func fileWriterOptions() sstable.WriterOptions {
 // A runWriter writes one sorted run, split into files of about Options.FileBytes.
 // Drops apply to what is older than the run, not to its own rows.
 type runWriter struct {
-	fs     vfs.FS
-	dir    string
-	epoch  dataflow.Epoch
-	number *atomic.Int64 // the store's, of its newest file
-	limit  uint64
+	fs          vfs.FS
+	dir         string
+	epoch       dataflow.Epoch
+	lastFileNum *atomic.Int64 // the store's, of its newest file
+	limit       uint64
 
-	drops  []spi.Span // sorted, disjoint; what the finished files have not covered
-	pieces []dataflow.FileRef
-	cur    *sstable.Writer
-	out    *sumFile
-	seq    int    // of cur
-	name   string // temporary name of cur
-	first  []byte // of cur
-	last   []byte
-	rows   int64 // of cur
-	total  int64 // of all files
+	drops []spi.Span // sorted, disjoint; what the finished files have not covered
+	files []dataflow.FileRef
+	cur   *sstable.Writer
+	out   *checksumFile
+	seq   int    // of cur
+	name  string // temporary name of cur
+	first []byte // of cur
+	last  []byte
+	rows  int64 // of cur
+	total int64 // of all files
 }
 
 // add appends a row; a nil value deletes. Keys are strictly increasing.
@@ -95,13 +95,13 @@ func (w *runWriter) add(key, value []byte) error {
 
 func (w *runWriter) openFile() error {
 	countFile()
-	w.seq = int(w.number.Add(1))
+	w.seq = int(w.lastFileNum.Add(1))
 	w.name = w.fs.PathJoin(w.dir, fmt.Sprintf("tmp-%d", w.seq))
 	f, err := w.fs.Create(w.name, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	w.out = &sumFile{f: f}
+	w.out = &checksumFile{f: f}
 	w.cur = sstable.NewWriter(w.out, fileWriterOptions())
 	w.rows = 0
 	return nil
@@ -156,7 +156,7 @@ func (w *runWriter) closeFile(next []byte) error {
 	w.name = ""
 	w.total += w.rows
 	w.rows = 0
-	w.pieces = append(w.pieces, ref)
+	w.files = append(w.files, ref)
 	return nil
 }
 
@@ -173,7 +173,7 @@ func (w *runWriter) finish() ([]dataflow.FileRef, error) {
 			return nil, err
 		}
 	}
-	return w.pieces, nil
+	return w.files, nil
 }
 
 // abort removes what the run made.
@@ -185,59 +185,11 @@ func (w *runWriter) abort() {
 	if w.name != "" {
 		w.fs.Remove(w.name)
 	}
-	for _, f := range w.pieces {
+	for _, f := range w.files {
 		w.fs.Remove(f.Local)
 	}
-	w.pieces = nil
+	w.files = nil
 }
-
-// groupsOf returns the key groups from one key to another, inclusive.
-func groupsOf(from, to []byte) dataflow.KeyGroups {
-	return dataflow.KeyGroups{From: keyGroup(from), To: max(keyGroup(to), keyGroup(from)) + 1}
-}
-
-// keyBelowPad is how many bytes keyBelow appends.
-const keyBelowPad = 32
-
-// keyBelow returns a key to be named as the last of a file that ends before k.
-// keyAfter turns it into k again, for Pebble wants to know exactly where to cut a
-// drop: that key or its successor would be wrong.
-func keyBelow(k []byte) []byte {
-	if len(k) == 0 {
-		return nil
-	}
-	last := k[len(k)-1]
-	below := bytes.Clone(k[:len(k)-1])
-	if last == 0 {
-		return below // nothing lies between
-	}
-	return append(append(below, last-1), bytes.Repeat([]byte{0xff}, keyBelowPad)...)
-}
-
-// keyAfter returns the key before which a file with this last key ends.
-func keyAfter(last []byte) []byte {
-	n := len(last) - keyBelowPad - 1
-	if n < 0 || last[n] == 0xff || bytes.Count(last[n+1:], []byte{0xff}) < keyBelowPad {
-		return append(bytes.Clone(last), 0)
-	}
-	k := bytes.Clone(last[:n+1])
-	k[n]++
-	return k
-}
-
-// keyGroup returns the group of a row key or of a bound, which may be short.
-func keyGroup(k []byte) int {
-	switch len(k) {
-	case 0:
-		return 0
-	case 1:
-		return int(k[0]) << 8
-	}
-	return int(k[0])<<8 | int(k[1])
-}
-
-// groupKey returns the smallest key of a group.
-func groupKey(g int) []byte { return []byte{byte(g >> 8), byte(g)} }
 
 // fileName returns the name that a file has in every files folder: it says what is
 // in it, so that a later attempt finds local copies by name.
@@ -266,22 +218,22 @@ func appendHex(b []byte, v uint64, digits int) []byte {
 	return b
 }
 
-// A sumFile is a file that is summed while it is written.
-type sumFile struct {
+// A checksumFile is a file that is summed while it is written.
+type checksumFile struct {
 	f      vfs.File
 	buf    []byte
 	length int64
 	sum    uint32
 }
 
-const sumFileBuffer = 256 << 10
+const checksumBufferBytes = 256 << 10
 
 // Write is part of objstorage.Writable.
-func (s *sumFile) Write(p []byte) error {
+func (s *checksumFile) Write(p []byte) error {
 	s.sum = crc32.Update(s.sum, castagnoli, p)
 	s.length += int64(len(p))
 	if s.buf == nil {
-		s.buf = sumBuffers.Get().(*[sumFileBuffer]byte)[:0]
+		s.buf = checksumBuffers.Get().(*[checksumBufferBytes]byte)[:0]
 	}
 	for len(p) > 0 {
 		n := min(cap(s.buf)-len(s.buf), len(p))
@@ -296,17 +248,17 @@ func (s *sumFile) Write(p []byte) error {
 	return nil
 }
 
-func (s *sumFile) flush() error {
+func (s *checksumFile) flush() error {
 	_, err := s.f.Write(s.buf)
 	s.buf = s.buf[:0]
 	return err
 }
 
 // Finish is part of objstorage.Writable.
-func (s *sumFile) Finish() error {
+func (s *checksumFile) Finish() error {
 	err := s.flush()
 	if s.buf != nil {
-		sumBuffers.Put((*[sumFileBuffer]byte)(s.buf[:sumFileBuffer]))
+		checksumBuffers.Put((*[checksumBufferBytes]byte)(s.buf[:checksumBufferBytes]))
 		s.buf = nil
 	}
 	if cerr := s.f.Close(); err == nil {
@@ -316,28 +268,28 @@ func (s *sumFile) Finish() error {
 }
 
 // Abort is part of objstorage.Writable.
-func (s *sumFile) Abort() { s.f.Close() }
+func (s *checksumFile) Abort() { s.f.Close() }
 
-// sumBuffers are those of sumFile and sumOf. A checkpoint may have hundreds of files, most of them smaller than one.
-var sumBuffers = sync.Pool{New: func() any { return new([sumFileBuffer]byte) }}
+// checksumBuffers are those of sumFile and sumOf. A checkpoint may have hundreds of files, most of them smaller than one.
+var checksumBuffers = sync.Pool{New: func() any { return new([checksumBufferBytes]byte) }}
 
-// sumOf returns the length and checksum of a file on disk. After each read it calls read with
+// checksumOf returns the length and checksum of a file on disk. After each read it calls read with
 // the time that it took.
-func sumOf(ctx context.Context, fs vfs.FS, path string, c clock.Clock, read func(took time.Duration)) (length int64, sum uint32, err error) {
+func checksumOf(ctx context.Context, fs vfs.FS, path string, c clock.Clock, afterRead func(took time.Duration)) (length int64, sum uint32, err error) {
 	f, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
 		return 0, 0, err
 	}
 	defer f.Close()
-	kept := sumBuffers.Get().(*[sumFileBuffer]byte)
-	defer sumBuffers.Put(kept)
+	kept := checksumBuffers.Get().(*[checksumBufferBytes]byte)
+	defer checksumBuffers.Put(kept)
 	buf := kept[:]
 	for ctx.Err() == nil {
 		begin := c.Monotonic()
 		n, err := f.Read(buf)
 		sum = crc32.Update(sum, castagnoli, buf[:n])
 		length += int64(n)
-		read(c.Monotonic() - begin)
+		afterRead(c.Monotonic() - begin)
 		if err == io.EOF {
 			return length, sum, nil
 		}
@@ -346,22 +298,4 @@ func sumOf(ctx context.Context, fs vfs.FS, path string, c clock.Clock, read func
 		}
 	}
 	return 0, 0, context.Cause(ctx)
-}
-
-// normalize sorts spans and joins those that touch.
-func normalize(spans []spi.Span) []spi.Span {
-	spans = slices.DeleteFunc(spans, func(s spi.Span) bool { return bytes.Compare(s.From, s.To) >= 0 })
-	slices.SortFunc(spans, func(a, b spi.Span) int { return bytes.Compare(a.From, b.From) })
-	out := spans[:0]
-	for _, s := range spans {
-		n := len(out)
-		if n > 0 && bytes.Compare(s.From, out[n-1].To) <= 0 {
-			if bytes.Compare(s.To, out[n-1].To) > 0 {
-				out[n-1].To = s.To
-			}
-			continue
-		}
-		out = append(out, s)
-	}
-	return out
 }

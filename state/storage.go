@@ -19,32 +19,32 @@ const locator remote.Locator = "weir"
 
 // A storage is how Pebble reaches sources: by name, read-only.
 type storage struct {
-	store   *Store
-	mu      sync.RWMutex
-	sources map[string]*source
+	store *Store
+	mu    sync.RWMutex
+	files map[string]*backingFile
 }
 
 var (
 	_ remote.StorageFactory = (*storage)(nil)
 	_ remote.Storage        = (*storage)(nil)
-	_ remote.ObjectReader   = (*sourceReader)(nil)
+	_ remote.ObjectReader   = (*backingReader)(nil)
 )
 
 var errReadOnly = errors.New("state: Pebble's external files are read-only")
 
-func (s *storage) get(name string) *source {
+func (s *storage) get(name string) *backingFile {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.sources[name]
+	return s.files[name]
 }
 
-// of returns the source of a file, nil if Pebble was not given it.
-func (s *storage) of(r *dataflow.FileRef) *source {
+// lookup returns the source of a file, nil if Pebble was not given it.
+func (s *storage) lookup(r *dataflow.FileRef) *backingFile {
 	var buf [fileNameLen]byte
 	name := appendFileName(buf[:0], r)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.sources[string(name)]
+	return s.files[string(name)]
 }
 
 // CreateStorage is part of remote.StorageFactory.
@@ -57,21 +57,21 @@ func (s *storage) CreateStorage(l remote.Locator) (remote.Storage, error) {
 
 // ReadObject is part of remote.Storage.
 func (s *storage) ReadObject(_ context.Context, name string) (remote.ObjectReader, int64, error) {
-	src := s.get(name)
-	if src == nil {
+	backing := s.get(name)
+	if backing == nil {
 		return nil, 0, fmt.Errorf("state: file %s: %w", name, iofs.ErrNotExist)
 	}
-	if err := src.open(); err != nil {
+	if err := backing.open(); err != nil {
 		return nil, 0, err
 	}
-	return &sourceReader{s.store, src}, src.length, nil
+	return &backingReader{s.store, backing}, backing.length, nil
 }
 
 // Size is part of remote.Storage.
 func (s *storage) Size(name string) (int64, error) {
-	src := s.get(name)
-	if src != nil {
-		return src.length, nil
+	backing := s.get(name)
+	if backing != nil {
+		return backing.length, nil
 	}
 	return 0, fmt.Errorf("state: file %s: %w", name, iofs.ErrNotExist)
 }
@@ -92,34 +92,34 @@ func (s *storage) List(string, string) ([]string, error) { return nil, errReadOn
 // Close is part of remote.Storage.
 func (s *storage) Close() error { return nil }
 
-type sourceReader struct {
-	store *Store
-	src   *source
+type backingReader struct {
+	store   *Store
+	backing *backingFile
 }
 
 // ReadAt is part of remote.ObjectReader.
-func (r *sourceReader) ReadAt(ctx context.Context, p []byte, off int64) error {
-	if r.src.ctx.Err() != nil {
+func (r *backingReader) ReadAt(ctx context.Context, p []byte, off int64) error {
+	if r.backing.ctx.Err() != nil {
 		return pebble.ErrCancelledCompaction // as of a table
 	}
-	return r.src.readAt(ctx, p, off)
+	return r.backing.readAt(ctx, p, off)
 }
 
 // Close is part of remote.ObjectReader.
-func (r *sourceReader) Close() error { return r.src.close() }
+func (r *backingReader) Close() error { return r.backing.close() }
 
-func (s *storage) put(src *source) {
+func (s *storage) put(backing *backingFile) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sources[src.name] = src
+	s.files[backing.name] = backing
 }
 
 func (s *storage) remove(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	src := s.sources[name]
-	if src != nil {
-		src.swept.Store(true)
+	backing := s.files[name]
+	if backing != nil {
+		backing.obsolete.Store(true)
 	}
-	delete(s.sources, name)
+	delete(s.files, name)
 }

@@ -98,57 +98,57 @@ func (o Options) validate() error {
 //     within the owned groups;
 //   - a row that Pebble holds is in the filter, or the filter is not asked.
 type Store struct {
-	opts    Options
-	fs      vfs.FS
-	dir     string // of the sorted files
-	db      *pebble.DB
-	queue   *queue
-	storage *storage
-	panes   map[dataflow.StateID]bool // known states, and whether they have panes
-	ctx     context.Context           // ends with Close
-	cancel  context.CancelCauseFunc
-	work    sync.WaitGroup // goroutines of this store
-	numbers atomic.Int64   // the newest file's; none has one twice, so that a sweep removes no other of the same content
+	opts        Options
+	fs          vfs.FS
+	dir         string // of the sorted files
+	db          *pebble.DB
+	scheduler   *compactionScheduler
+	storage     *storage
+	hasPanes    map[dataflow.StateID]bool // known states, and whether they have panes
+	ctx         context.Context           // ends with Close
+	cancel      context.CancelCauseFunc
+	background  sync.WaitGroup // goroutines of this store
+	lastFileNum atomic.Int64   // the newest file's; none has one twice, so that a sweep removes no other of the same content
 
-	filter  atomic.Pointer[filter] // nil: not built since a restore, ask Pebble
-	ahead   atomic.Bool            // no row waits for it yet
-	leaving atomic.Bool            // it was held when an epoch was written last: what it compacts would be thrown away
-	misses  atomic.Int64           // look-ups without it that found nothing
-	present presence
-	failure atomic.Pointer[error] // first error that makes the store useless
-	mended  atomic.Bool           // a bad local copy was replaced
-	hurry   chan struct{}         // closed by doubt
-	doubt   func()                // lets checksums be compared at once; any goroutine, any number of times
-	scanErr error                 // of the last Scan; the subtask's turn only
-	shelf   shelf
-	ask     []int // buffer of Load; the subtask's turn only
-	singly  int   // rows that Load is yet to get one by one; likewise
+	filter           atomic.Pointer[filter] // nil: not built since a restore, ask Pebble
+	standby          atomic.Bool            // no row waits for it yet
+	compactionPaused atomic.Bool            // it was held when an epoch was written last: what it compacts would be thrown away
+	misses           atomic.Int64           // look-ups without it that found nothing
+	presence         presence
+	failure          atomic.Pointer[error] // first error that makes the store useless
+	replacedBadCopy  atomic.Bool           // a bad local copy was replaced
+	verifyUrgent     chan struct{}         // closed by doubt
+	verifyNow        func()                // lets checksums be compared at once; any goroutine, any number of times
+	scanErr          error                 // of the last Scan; the subtask's turn only
+	cursors          cursorCache
+	loadBuffer       []int // buffer of Load; the subtask's turn only
+	pointGetsLeft    int   // rows that Load is yet to get one by one; likewise
 
-	// write is held by whatever changes the rows that Pebble holds: WriteEpoch,
+	// writeMu is held by whatever changes the rows that Pebble holds: WriteEpoch,
 	// Restore, Excise. It is taken before mu.
-	write sync.Mutex
+	writeMu sync.Mutex
 
-	mu       sync.Mutex          // guards what follows
-	groups   dataflow.KeyGroups  // owned
-	chain    []dataflow.FileRef  // in restore order
-	holdsTo  int                 // the chain is only added to while it is shorter
-	pauseEnd time.Duration       // monotonic time until which a held store does not compact
-	epoch    dataflow.Epoch      // newest written
-	named    []named             // what Files returned, by epoch, that is not subsumed
-	owned    map[string]struct{} // files in dir that are ours to remove
-	pins     map[uint64]*pin     // Pebble's tables that were linked for a rebase, by number
-	next     *build              // filter being built; gets what filter gets
-	rebuilt  int64               // keys of the filter when it was built last
-	absent   int                 // restores whose files are not all on this disk
-	unsure   int                 // restores whose files are not all compared with their checksums
-	resting  bool                // no epoch was written since the last restore
-	tangled  bool                // a restore brought runs that overlap, and the chain has them still
-	local    chan struct{}       // closed while unsure is 0
-	merging  bool                // a merge runs
-	pinning  bool                // pinAhead runs
-	building bool                // a filter is being built
-	written  Written             // totals
-	closed   bool
+	mu                 sync.Mutex          // guards what follows
+	groups             dataflow.KeyGroups  // owned
+	chain              []dataflow.FileRef  // in restore order
+	holdLimit          int                 // the chain is only added to while it is shorter
+	pauseEnd           time.Duration       // monotonic time until which a held store does not compact
+	epoch              dataflow.Epoch      // newest written
+	listed             []listedFiles       // what Files returned, by epoch, that is not subsumed
+	ownedFiles         map[string]struct{} // files in dir that are ours to remove
+	pins               map[uint64]*pin     // Pebble's tables that were linked for a rebase, by number
+	filterBuild        *filterBuild        // filter being built; gets what filter gets
+	keysAtLastBuild    int64               // keys of the filter when it was built last
+	downloading        int                 // restores whose files are not all on this disk
+	unverified         int                 // restores whose files are not all compared with their checksums
+	awaitsFirstEpoch   bool                // no epoch was written since the last restore
+	hasOverlappingRuns bool                // a restore brought runs that overlap, and the chain has them still
+	verified           chan struct{}       // closed while unsure is 0
+	merging            bool                // a merge runs
+	pinning            bool                // pinAhead runs
+	buildingFilter     bool                // a filter is being built
+	written            Written             // totals
+	closed             bool
 }
 
 // Written are totals since Open.
@@ -162,8 +162,8 @@ type Written struct {
 	Rebases     int64
 }
 
-// named is what Files answered last for an epoch.
-type named struct {
+// listedFiles is what Files answered last for an epoch.
+type listedFiles struct {
 	epoch dataflow.Epoch
 	files map[string]bool // local paths
 }
@@ -179,23 +179,23 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{
 		opts: o, groups: o.Groups,
-		panes: map[dataflow.StateID]bool{},
-		pins:  map[uint64]*pin{},
-		owned: map[string]struct{}{},
-		local: make(chan struct{}),
+		hasPanes:   map[dataflow.StateID]bool{},
+		pins:       map[uint64]*pin{},
+		ownedFiles: map[string]struct{}{},
+		verified:   make(chan struct{}),
 	}
-	s.storage = &storage{store: s, sources: map[string]*source{}}
-	s.fs = lazyFS{o.FS}
-	s.queue = &queue{shared: o.Shared, store: s, ready: true}
-	close(s.local)
-	s.hurry = make(chan struct{})
-	s.doubt = sync.OnceFunc(func() { close(s.hurry) })
+	s.storage = &storage{store: s, files: map[string]*backingFile{}}
+	s.fs = noSyncFS{o.FS}
+	s.scheduler = &compactionScheduler{shared: o.Shared, store: s, enabled: true}
+	close(s.verified)
+	s.verifyUrgent = make(chan struct{})
+	s.verifyNow = sync.OnceFunc(func() { close(s.verifyUrgent) })
 	if o.NoBackground {
-		s.doubt()
+		s.verifyNow()
 	}
 	s.dir = s.fs.PathJoin(o.Dir, filesDir)
 	for _, i := range o.Infos {
-		s.panes[i.ID] = i.Panes
+		s.hasPanes[i.ID] = i.Panes
 	}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	dbDir := s.fs.PathJoin(o.Dir, "pebble")
@@ -212,7 +212,7 @@ func Open(o Options) (*Store, error) {
 		s.cancel(ErrClosed)
 		return nil, fmt.Errorf("state: opening Pebble in %s: %w", dbDir, err)
 	}
-	s.db, s.shelf.open = db, db.NewIter
+	s.db, s.cursors.open = db, db.NewIter
 	s.setFilter(newFilter(0))
 	return s, nil
 }
@@ -226,7 +226,7 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	o := &pebble.Options{
 		Cache:                 s.opts.Shared.cache,
 		FileCache:             s.opts.Shared.files,
-		FS:                    newNotesFS(s),
+		FS:                    newPebbleFS(s),
 		FormatMajorVersion:    storeFormat,
 		DisableWAL:            true,
 		MemTableSize:          256 << 10,            // never used
@@ -251,9 +251,9 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	// bad local copy is replaced (readFailed).
 	o.EventListener = &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 		s.opts.Log.Warn("corrupt state file", "dir", s.opts.Dir, "path", i.Path, "error", i.Details)
-		s.doubt()
+		s.verifyNow()
 	}}
-	o.Experimental.CompactionScheduler = s.queue
+	o.Experimental.CompactionScheduler = s.scheduler
 	o.Experimental.RemoteStorage = s.storage
 	return o
 }
@@ -274,7 +274,7 @@ func (s *Store) setFilter(f *filter) {
 		_, n := old.stats()
 		grown -= n
 	}
-	s.opts.Shared.filters.Add(grown)
+	s.opts.Shared.filterBytes.Add(grown)
 }
 
 // Groups returns the key groups owned.
@@ -327,10 +327,10 @@ func (s *Store) fail(err error) {
 // Local is closed when every restored file is on this disk and its checksum is
 // right, or the store failed (see Err). There is no hurry with that until it is called. Any goroutine.
 func (s *Store) Local() <-chan struct{} {
-	s.doubt()
+	s.verifyNow()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.local
+	return s.verified
 }
 
 // spawn runs f in the background, or at once if there is none; f ends soon after
@@ -341,15 +341,15 @@ func (s *Store) spawn(f func()) {
 		s.mu.Unlock()
 		return
 	}
-	s.work.Add(1)
+	s.background.Add(1)
 	s.mu.Unlock()
 	if s.opts.NoBackground {
-		defer s.work.Done()
+		defer s.background.Done()
 		f()
 		return
 	}
 	go func() {
-		defer s.work.Done()
+		defer s.background.Done()
 		f()
 	}()
 }
@@ -365,10 +365,10 @@ func (s *Store) Close() error {
 	s.closed = true
 	s.mu.Unlock()
 	s.cancel(ErrClosed)
-	s.work.Wait()
-	s.write.Lock() // a WriteEpoch that is under way ends first
-	defer s.write.Unlock()
-	s.shelf.clear()
+	s.background.Wait()
+	s.writeMu.Lock() // a WriteEpoch that is under way ends first
+	defer s.writeMu.Unlock()
+	s.cursors.clear()
 	err := s.db.Close()
 	s.setFilter(nil)
 	s.fail(ErrClosed)

@@ -153,9 +153,9 @@ func TestSweep(t *testing.T) {
 		t.Fatal(err)
 	}
 	for late := time.After(time.Minute); ; { // Pebble lets go of files in the background, when it has their statistics
-		s.write.Lock()
-		s.sweep()
-		s.write.Unlock()
+		s.writeMu.Lock()
+		s.removeObsoleteFiles()
+		s.writeMu.Unlock()
 		files := FindLocal(Disk(), manifests[0], s.opts.Dir)
 		if !slices.ContainsFunc(files, func(f dataflow.FileRef) bool { return f.Local != "" }) {
 			return

@@ -46,7 +46,7 @@ func TestSweptFilesAreNotCompared(t *testing.T) {
 type unpaced struct{ clock.Clock }
 
 func (c *unpaced) NewTimer(d time.Duration) clock.Timer {
-	if d%restFor != 0 {
+	if d%verifyPauseFactor != 0 {
 		return clock.Wall().NewTimer(0)
 	}
 	return c.Clock.NewTimer(d)

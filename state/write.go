@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -25,8 +24,8 @@ import (
 //
 // The caller calls Done of each frozen on the subtask's turn afterwards.
 func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []spi.Frozen) ([]dataflow.FileRef, error) {
-	s.write.Lock()
-	defer s.write.Unlock()
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
 	if err := s.Err(); err != nil {
 		return nil, err
 	}
@@ -40,11 +39,11 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 		return nil, fmt.Errorf("state: epoch %d after epoch %d", epoch, s.epoch)
 	}
 	s.epoch = epoch
-	leaving := s.held() && s.opts.Clock.Monotonic() < s.pauseEnd
-	if s.leaving.Swap(leaving) && !leaving {
+	paused := s.heldLocked() && s.opts.Clock.Monotonic() < s.pauseEnd
+	if s.compactionPaused.Swap(paused) && !paused {
 		s.opts.Shared.wake() // Pebble does not ask twice
 	}
-	run := s.newRun(epoch)
+	run := s.newRunWriter(epoch)
 	owned := s.groups
 	s.mu.Unlock()
 
@@ -57,33 +56,33 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 		}
 		return nil, fmt.Errorf("state: writing epoch %d: %w", epoch, err)
 	}
-	if len(run.pieces) > 0 {
+	if len(run.files) > 0 {
 		failpoint.Hit(failpoint.PartWritten, failpoint.Int("epoch", int64(epoch)), failpoint.Int("records", run.total))
-		if err := s.ingest(run.pieces); err != nil {
+		if err := s.ingestOwnFiles(run.files); err != nil {
 			run.abort()
 			return nil, fmt.Errorf("state: linking the file of epoch %d: %w", epoch, err)
 		}
 	}
 	s.mu.Lock()
-	s.chain = append(s.chain, run.pieces...)
-	for _, f := range run.pieces {
-		s.owned[f.Local] = struct{}{}
+	s.chain = append(s.chain, run.files...)
+	for _, f := range run.files {
+		s.ownedFiles[f.Local] = struct{}{}
 		s.written.EpochBytes += f.Length
 	}
 	s.written.Rows += run.total
 	s.written.RowBytes += stats.bytes
-	rested := s.resting
-	s.resting = false
+	wasFirstEpoch := s.awaitsFirstEpoch
+	s.awaitsFirstEpoch = false
 	s.mu.Unlock()
-	if rested {
-		s.mayCompact()
+	if wasFirstEpoch {
+		s.maybeEnableCompactions()
 	}
-	s.tend()
-	return run.pieces, nil
+	s.maintain()
+	return run.files, nil
 }
 
-func (s *Store) newRun(epoch dataflow.Epoch) *runWriter {
-	return &runWriter{fs: s.fs, dir: s.dir, epoch: epoch, number: &s.numbers, limit: uint64(s.opts.FileBytes)}
+func (s *Store) newRunWriter(epoch dataflow.Epoch) *runWriter {
+	return &runWriter{fs: s.fs, dir: s.dir, epoch: epoch, lastFileNum: &s.lastFileNum, limit: uint64(s.opts.FileBytes)}
 }
 
 // runStats is what writeRun learned about the rows.
@@ -99,9 +98,9 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 			run.drops = append(run.drops, spi.Span{From: bytes.Clone(d.From), To: bytes.Clone(d.To)})
 		}
 	}
-	run.drops = normalize(run.drops)
+	run.drops = normalizeSpans(run.drops)
 	hashes := make([]uint64, 0, hashBatch)
-	var places []place
+	var stateGroups []stateGroup
 	var prefix [4]byte
 	panes, known := false, false
 	n := 0
@@ -123,8 +122,8 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 				failed = fmt.Errorf("row key %x is of key group %d, but the store owns %v", key, group, owned)
 				return false
 			}
-			panes, known = s.panes[state]
-			places = append(places, place{state, group})
+			panes, known = s.hasPanes[state]
+			stateGroups = append(stateGroups, stateGroup{state, group})
 		}
 		if value != nil && known {
 			k, ok := dataflow.ParseRowKey(key, panes)
@@ -134,7 +133,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 			}
 			hashes = append(hashes, dataflow.FilterHash(k.State, k.Pane, k.Hash))
 			if len(hashes) == hashBatch {
-				s.addHashes(hashes)
+				s.addToFilters(hashes)
 				hashes = hashes[:0]
 			}
 		}
@@ -148,18 +147,18 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 	if err != nil {
 		return st, err
 	}
-	s.addHashes(hashes)
+	s.addToFilters(hashes)
 	s.mu.Lock()
-	s.present.add(places)
-	if s.next != nil {
-		s.next.places = append(s.next.places, places...)
+	s.presence.add(stateGroups)
+	if s.filterBuild != nil {
+		s.filterBuild.written = append(s.filterBuild.written, stateGroups...)
 	}
 	s.mu.Unlock()
 	if _, err := run.finish(); err != nil {
 		return st, err
 	}
-	for i := range run.pieces {
-		run.pieces[i].Groups = run.pieces[i].Groups.Intersect(owned)
+	for i := range run.files {
+		run.files[i].Groups = run.files[i].Groups.Intersect(owned)
 	}
 	if ctx.Err() != nil {
 		return st, context.Cause(ctx)
@@ -167,144 +166,35 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 	return st, nil
 }
 
-// addHashes adds to the filter, and to the one that is being built.
-func (s *Store) addHashes(hashes []uint64) {
+// addToFilters adds to the filter, and to the one that is being built.
+func (s *Store) addToFilters(hashes []uint64) {
 	if len(hashes) == 0 {
 		return
 	}
 	s.mu.Lock()
-	next := s.next
+	next := s.filterBuild
 	s.mu.Unlock()
 	if next != nil {
 		next.filter.add(hashes)
 	}
 	f := s.filter.Load()
 	if f != nil && (next == nil || f != next.filter) {
-		s.opts.Shared.filters.Add(f.add(hashes))
+		s.opts.Shared.filterBytes.Add(f.add(hashes))
 	}
 }
 
-// ingest links files into Pebble in one atomic step. s.write is held.
-func (s *Store) ingest(files []dataflow.FileRef) error {
+// ingestOwnFiles links files into Pebble in one atomic step. s.write is held.
+func (s *Store) ingestOwnFiles(files []dataflow.FileRef) error {
 	ext := make([]pebble.ExternalFile, len(files))
 	for i, f := range files {
-		s.storage.put(s.ownSource(f))
-		ext[i] = external(f)
+		s.storage.put(s.newLocalBackingFile(f))
+		ext[i] = toExternalFile(f)
 	}
-	err := s.link(s.ctx, ext)
+	err := s.ingestExternal(s.ctx, ext)
 	if err != nil {
 		for _, e := range ext {
 			s.storage.remove(e.ObjName)
 		}
 	}
 	return err
-}
-
-// mergeFrozen yields the rows of all frozen in key order.
-func mergeFrozen(frozen []spi.Frozen, yield func(key, value []byte) bool) error {
-	switch len(frozen) {
-	case 0:
-		return nil
-	case 1:
-		return frozen[0].Rows(yield)
-	}
-	errs := make([]error, len(frozen))
-	var heads []*head
-	for i, f := range frozen {
-		next, stop := iter.Pull(chunks(f, &errs[i]))
-		defer stop()
-		h := &head{next: next}
-		if h.advance() {
-			heads = append(heads, h)
-		} else if errs[i] != nil {
-			return errs[i]
-		}
-	}
-	for len(heads) > 0 {
-		first := 0
-		for i := 1; i < len(heads); i++ {
-			if bytes.Compare(heads[i].key, heads[first].key) < 0 {
-				first = i
-			}
-		}
-		h := heads[first]
-		if !yield(h.key, h.value) {
-			return nil
-		}
-		if !h.advance() {
-			heads = slices.Delete(heads, first, first+1)
-			for _, err := range errs {
-				if err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
-// A chunk is a run of copied rows: handing over one at a time would cost more than
-// writing it.
-type chunk struct {
-	buf  []byte
-	rows []chunkRow
-}
-
-// chunkRow is where a row ends in buf; it begins where the one before ends.
-type chunkRow struct {
-	key, end int
-	deleted  bool
-}
-
-const (
-	chunkRows  = 512
-	chunkBytes = 64 << 10
-)
-
-// chunks yields the rows of a frozen by the chunk; each is valid until the next.
-func chunks(f spi.Frozen, failed *error) iter.Seq[*chunk] {
-	return func(yield func(*chunk) bool) {
-		c, more := &chunk{}, true
-		err := f.Rows(func(key, value []byte) bool {
-			c.buf = append(append(c.buf, key...), value...)
-			c.rows = append(c.rows, chunkRow{len(c.buf) - len(value), len(c.buf), value == nil})
-			if len(c.rows) >= chunkRows || len(c.buf) >= chunkBytes {
-				more = yield(c)
-				c.buf, c.rows = c.buf[:0], c.rows[:0]
-			}
-			return more
-		})
-		*failed = err
-		if err == nil && more && len(c.rows) > 0 {
-			yield(c)
-		}
-	}
-}
-
-// A head is the next row of one frozen among those that are merged.
-type head struct {
-	next       func() (*chunk, bool)
-	c          *chunk
-	at         int // next row of c
-	key, value []byte
-}
-
-func (h *head) advance() bool {
-	if h.c == nil || h.at == len(h.c.rows) {
-		var ok bool
-		if h.c, ok = h.next(); !ok {
-			return false
-		}
-		h.at = 0
-	}
-	from, r := 0, h.c.rows[h.at]
-	if h.at > 0 {
-		from = h.c.rows[h.at-1].end
-	}
-	h.key, h.value = h.c.buf[from:r.key:r.key], h.c.buf[r.key:r.end:r.end]
-	if r.deleted {
-		h.value = nil
-	}
-	h.at++
-	return true
 }

@@ -26,56 +26,56 @@ type Objects interface {
 	Fetch(ctx context.Context, object string, off, length int64, w io.Writer) error
 }
 
-// A source is one sorted file by content. Pebble knows it by its name. Its bytes
+// A backingFile is one sorted file by content. Pebble knows it by its name. Its bytes
 // come from the local copy as soon as there is one, before that from the tail that
 // was read ahead and from the object.
 //
 // Concurrency: safe for concurrent use.
-type source struct {
-	name    string // fileName
-	path    string // where the local copy is or will be
-	epoch   dataflow.Epoch
-	seq     int
-	length  int64
-	sum     uint32
-	fs      vfs.FS
-	objects Objects
-	ctx     context.Context // ends with the store
-	clock   clock.Clock
-	mended  *atomic.Bool // set when a bad local copy is given up
+type backingFile struct {
+	name            string // fileName
+	path            string // where the local copy is or will be
+	epoch           dataflow.Epoch
+	seq             int
+	length          int64
+	sum             uint32
+	fs              vfs.FS
+	objects         Objects
+	ctx             context.Context // ends with the store
+	clock           clock.Clock
+	replacedBadCopy *atomic.Bool // set when a bad local copy is given up
 
-	swept atomic.Bool   // nobody needs it any more: its local copy goes, and its object may
-	bring chan struct{} // has a token of whoever brings the local copy, which may take long; taken before mu
+	obsolete atomic.Bool   // nobody needs it any more: its local copy goes, and its object may
+	copyLock chan struct{} // has a token of whoever brings the local copy, which may take long; taken before mu
 
-	mu      sync.RWMutex // guards what follows
-	object  string
-	offset  int64
-	tried   string   // path of a local copy that was bad
-	onDisk  bool     // path holds the file
-	trusted bool     // its checksum was compared, or we wrote it
-	file    vfs.File // open while onDisk and readers > 0
-	readers int
-	tail    []byte // last bytes of the object, until onDisk
+	mu          sync.RWMutex // guards what follows
+	object      string
+	offset      int64
+	suspectPath string   // path of a local copy that was bad
+	onDisk      bool     // path holds the file
+	verified    bool     // its checksum was compared, or we wrote it
+	file        vfs.File // open while onDisk and readers > 0
+	readers     int
+	tail        []byte // last bytes of the object, until onDisk
 }
 
-func (s *Store) newSource(r dataflow.FileRef) *source {
+func (s *Store) newBackingFile(r dataflow.FileRef) *backingFile {
 	name := fileName(r)
-	return &source{
+	return &backingFile{
 		name: name, path: s.fs.PathJoin(s.dir, name), epoch: r.Epoch, seq: r.Seq, length: r.Length, sum: r.CRC32C,
-		fs: s.fs, objects: s.opts.Objects, ctx: s.ctx, clock: s.opts.Clock, mended: &s.mended, object: r.Object, offset: r.Offset,
-		bring: make(chan struct{}, 1),
+		fs: s.fs, objects: s.opts.Objects, ctx: s.ctx, clock: s.opts.Clock, replacedBadCopy: &s.replacedBadCopy, object: r.Object, offset: r.Offset,
+		copyLock: make(chan struct{}, 1),
 	}
 }
 
-// ownSource is newSource for a file that the store has just written.
-func (s *Store) ownSource(r dataflow.FileRef) *source {
-	src := s.newSource(r)
-	src.onDisk, src.trusted = true, true
-	return src
+// newLocalBackingFile is newSource for a file that the store has just written.
+func (s *Store) newLocalBackingFile(r dataflow.FileRef) *backingFile {
+	backing := s.newBackingFile(r)
+	backing.onDisk, backing.verified = true, true
+	return backing
 }
 
-// local returns the path of the local copy, "" when there is none.
-func (s *source) local() string {
+// localPath returns the path of the local copy, "" when there is none.
+func (s *backingFile) localPath() string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.onDisk {
@@ -85,21 +85,21 @@ func (s *source) local() string {
 }
 
 // ref returns what the file is called in a chain, without bounds.
-func (s *source) ref() dataflow.FileRef {
+func (s *backingFile) ref() dataflow.FileRef {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return dataflow.FileRef{Object: s.object, Offset: s.offset, Length: s.length, CRC32C: s.sum, Epoch: s.epoch, Seq: s.seq, Local: s.path}
 }
 
-// uploaded names the object that holds the file.
-func (s *source) uploaded(object string, offset int64) {
+// setObject names the object that holds the file.
+func (s *backingFile) setObject(object string, offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.object, s.offset = object, offset
 }
 
 // open counts a reader in.
-func (s *source) open() error {
+func (s *backingFile) open() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.readers++
@@ -110,7 +110,7 @@ func (s *source) open() error {
 	return nil
 }
 
-func (s *source) openLocked() error {
+func (s *backingFile) openLocked() error {
 	if !s.onDisk || s.file != nil || s.readers == 0 {
 		return nil
 	}
@@ -123,7 +123,7 @@ func (s *source) openLocked() error {
 }
 
 // close counts a reader out.
-func (s *source) close() error {
+func (s *backingFile) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.readers--
@@ -136,7 +136,7 @@ func (s *source) close() error {
 }
 
 // readAt fills p from offset off of the file.
-func (s *source) readAt(ctx context.Context, p []byte, off int64) error {
+func (s *backingFile) readAt(ctx context.Context, p []byte, off int64) error {
 	if off < 0 || off+int64(len(p)) > s.length {
 		return fmt.Errorf("state: read of bytes %d to %d of %s, which has %d", off, off+int64(len(p)), s.name, s.length)
 	}
@@ -170,10 +170,10 @@ func tailBytes(length int64) int64 { return min(length, 640<<10+length/16) }
 
 // readTail reads the end of the object ahead. A file that is no longer than that is
 // here then.
-func (s *source) readTail(ctx context.Context) error {
+func (s *backingFile) readTail(ctx context.Context) error {
 	select {
-	case s.bring <- struct{}{}:
-		defer func() { <-s.bring }()
+	case s.copyLock <- struct{}{}:
+		defer func() { <-s.copyLock }()
 	default:
 		return nil // a restore before this one is at it
 	}
@@ -192,7 +192,7 @@ func (s *source) readTail(ctx context.Context) error {
 		if crc32.Checksum(tail, castagnoli) != s.sum {
 			return nil // bringHere looks again
 		}
-		return s.fetch(func(w io.Writer) error {
+		return s.writeLocalCopy(func(w io.Writer) error {
 			_, err := w.Write(tail)
 			return err
 		})
@@ -203,9 +203,9 @@ func (s *source) readTail(ctx context.Context) error {
 	return nil
 }
 
-// link takes path as the local copy if it is there and of the right length. Its
+// adoptLocalCopy takes path as the local copy if it is there and of the right length. Its
 // checksum is compared later, by verify.
-func (s *source) link(path string) bool {
+func (s *backingFile) adoptLocalCopy(path string) bool {
 	if path == "" {
 		return false
 	}
@@ -223,89 +223,89 @@ func (s *source) link(path string) bool {
 		}
 	}
 	s.onDisk = true
-	s.tried = path
+	s.suspectPath = path
 	return true
 }
 
-// bringHere fetches the object, unless there is a local copy, good or not.
-func (s *source) bringHere(ctx context.Context) error {
-	if s.local() != "" {
+// ensureLocal fetches the object, unless there is a local copy, good or not.
+func (s *backingFile) ensureLocal(ctx context.Context) error {
+	if s.localPath() != "" {
 		return nil // without waiting for its comparison
 	}
-	s.bring <- struct{}{}
-	defer func() { <-s.bring }()
-	if s.local() != "" {
+	s.copyLock <- struct{}{}
+	defer func() { <-s.copyLock }()
+	if s.localPath() != "" {
 		return nil
 	}
-	return s.fetchWhole(ctx)
+	return s.download(ctx)
 }
 
-func (s *source) fetchWhole(ctx context.Context) error {
+func (s *backingFile) download(ctx context.Context) error {
 	s.mu.RLock()
 	object, offset := s.object, s.offset
 	s.mu.RUnlock()
-	return s.fetch(func(w io.Writer) error { return s.objects.Fetch(ctx, object, offset, s.length, w) })
+	return s.writeLocalCopy(func(w io.Writer) error { return s.objects.Fetch(ctx, object, offset, s.length, w) })
 }
 
-// compare compares the checksum of a local copy that link took, and fetches the object if that
+// verify compares the checksum of a local copy that link took, and fetches the object if that
 // is bad. See sumOf for read.
-func (s *source) compare(ctx context.Context, read func(took time.Duration)) error {
-	s.bring <- struct{}{}
-	defer func() { <-s.bring }()
+func (s *backingFile) verify(ctx context.Context, afterRead func(took time.Duration)) error {
+	s.copyLock <- struct{}{}
+	defer func() { <-s.copyLock }()
 	s.mu.RLock()
-	trusted := s.trusted
+	trusted := s.verified
 	s.mu.RUnlock()
 	if trusted {
 		return nil
 	}
-	length, sum, err := sumOf(ctx, s.fs, s.path, s.clock, read)
+	length, sum, err := checksumOf(ctx, s.fs, s.path, s.clock, afterRead)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if s.swept.Load() {
+	if s.obsolete.Load() {
 		return nil
 	}
 	s.mu.Lock()
 	if err == nil && length == s.length && sum == s.sum {
-		s.trusted, s.tried = true, ""
+		s.verified, s.suspectPath = true, ""
 		s.mu.Unlock()
 		return nil
 	}
-	s.dropLocked()
-	object, tried := s.object, s.tried
+	s.discardCopyLocked()
+	object, suspectPath := s.object, s.suspectPath
 	s.mu.Unlock()
 	if object == "" {
-		return &CorruptError{Length: s.length, Want: s.sum, Got: sum, Local: tried}
+		return &CorruptError{Length: s.length, Want: s.sum, Got: sum, Local: suspectPath}
 	}
-	return s.fetchWhole(ctx)
+	return s.download(ctx)
 }
 
-// dropLocked gives up a bad local copy.
-func (s *source) dropLocked() {
+// discardCopyLocked gives up a bad local copy.
+func (s *backingFile) discardCopyLocked() {
 	if s.file != nil {
 		s.file.Close()
 		s.file = nil
 	}
-	s.mended.Store(true)
+	s.replacedBadCopy.Store(true)
 	s.fs.Remove(s.path)
 	s.onDisk = false
 }
 
-// fetch brings the whole file here, as get writes it.
-func (s *source) fetch(get func(io.Writer) error) error {
+// writeLocalCopy brings the whole file here, as get writes it.
+func (s *backingFile) writeLocalCopy(write func(io.Writer) error) error {
 	s.mu.RLock()
-	object, offset, tried := s.object, s.offset, s.tried
+	object, offset, suspectPath := s.object, s.offset, s.suspectPath
 	s.mu.RUnlock()
 	tmp := s.path + ".fetch"
 	wait := objstore.Backoff{Tries: 4, First: 20 * time.Millisecond, Sleep: clock.Sleeper(s.clock)}
-	mayPass := func(error) bool { return true } // the fault may be on the way
-	err := wait.While(s.ctx, mayPass, func() error {
-		length, sum, err := s.fetchTo(tmp, get)
+	alwaysRetry := func(error) bool { return true } // the fault may be on the way
+	err := wait.While(s.ctx, alwaysRetry, func() error {
+		length, sum, err := s.writeTemp(tmp, write)
 		if err != nil {
 			return fmt.Errorf("state: fetching object %s: %w", object, err)
 		}
 		if length != s.length || sum != s.sum {
-			return &CorruptError{Object: object, Offset: offset, Length: s.length, Want: s.sum, Got: sum, Local: tried}
+			return &CorruptError{Object: object, Offset: offset, Length: s.length, Want: s.sum, Got: sum, Local: suspectPath}
 		}
 		return nil
 	})
@@ -318,7 +318,7 @@ func (s *source) fetch(get func(io.Writer) error) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.onDisk, s.trusted = true, true
+	s.onDisk, s.verified = true, true
 	if err := s.openLocked(); err != nil {
 		s.onDisk = false
 		return err
@@ -327,32 +327,32 @@ func (s *source) fetch(get func(io.Writer) error) error {
 	return nil
 }
 
-func (s *source) fetchTo(tmp string, get func(io.Writer) error) (length int64, sum uint32, err error) {
+func (s *backingFile) writeTemp(tmp string, write func(io.Writer) error) (length int64, sum uint32, err error) {
 	f, err := s.fs.Create(tmp, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return 0, 0, err
 	}
-	w := &countingWriter{w: f}
-	err = get(w)
+	w := &checksumWriter{w: f}
+	err = write(w)
 	if cerr := f.Close(); err == nil {
 		err = cerr
 	}
 	return w.length, w.sum, err
 }
 
-// A countingWriter writes a file that is fetched.
-type countingWriter struct {
-	w      vfs.File
-	length int64
-	sum    uint32
-	copy   []byte // a vfs.File may modify what it is given
+// A checksumWriter writes a file that is fetched.
+type checksumWriter struct {
+	w       vfs.File
+	length  int64
+	sum     uint32
+	scratch []byte // a vfs.File may modify what it is given
 }
 
-func (c *countingWriter) Write(p []byte) (int, error) {
+func (c *checksumWriter) Write(p []byte) (int, error) {
 	c.sum = crc32.Update(c.sum, castagnoli, p)
 	c.length += int64(len(p))
-	c.copy = append(c.copy[:0], p...)
-	if _, err := c.w.Write(c.copy); err != nil {
+	c.scratch = append(c.scratch[:0], p...)
+	if _, err := c.w.Write(c.scratch); err != nil {
 		return 0, err
 	}
 	return len(p), nil

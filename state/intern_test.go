@@ -11,7 +11,7 @@ import (
 )
 
 // What Pebble remembers of files that are gone is forgotten. When this fails because it
-// remembers nothing, texts.go has no purpose any more.
+// remembers nothing, intern.go has no purpose any more.
 func TestTextsAreForgotten(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	const want = 3000 * 12
@@ -38,7 +38,7 @@ func freedTexts(t *testing.T, files int) int64 {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := sstable.NewWriter(&sumFile{f: f}, fileWriterOptions())
+		w := sstable.NewWriter(&checksumFile{f: f}, fileWriterOptions())
 		value := make([]byte, 1+n)
 		binary.BigEndian.PutUint64(row, uint64(n))
 		if err := w.Set(row, value); err != nil {
@@ -64,6 +64,6 @@ func freedTexts(t *testing.T, files int) int64 {
 	}
 	runtime.GC() // all but what Pebble remembers, for one more collection
 	before := live()
-	forgetTexts()
+	purgeInternedStrings()
 	return before - live()
 }

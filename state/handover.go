@@ -19,8 +19,8 @@ func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...st
 	s.mu.Unlock()
 	var more []dataflow.FileRef
 	for _, f := range want { // only files with groups in common have an order
-		meets := func(o dataflow.FileRef) bool { return o.Groups.Intersect(f.Groups).Len() > 0 }
-		i := slices.IndexFunc(have, meets)
+		sharesGroups := func(o dataflow.FileRef) bool { return o.Groups.Intersect(f.Groups).Len() > 0 }
+		i := slices.IndexFunc(have, sharesGroups)
 		switch {
 		case i < 0:
 			more = append(more, f)
@@ -42,19 +42,19 @@ const maxCompactionPause = time.Minute
 // Time limits of the optional work before a handover. Together they are well within the minute in which the new
 // attempt must be ready.
 const (
-	foldFor = 14 * time.Second
-	warmFor = 4 * time.Second // for each call of Warm and Touch
+	premergeBudget = 14 * time.Second
+	warmBudget     = 4 * time.Second // for each call of Warm and Touch
 )
 
-// inTime returns a function that reports whether less than d has passed.
-func (s *Store) inTime(d time.Duration) func() bool {
+// timeBudget returns a function that reports whether less than d has passed.
+func (s *Store) timeBudget(d time.Duration) func() bool {
 	until := s.opts.Clock.Monotonic() + d
 	return func() bool { return s.opts.Clock.Monotonic() < until }
 }
 
 // Ahead says whether the store is opened before any row waits for it. Restore then takes the time to merge small
 // files, which makes the first reads cheaper. Any goroutine may call it.
-func (s *Store) Ahead(on bool) { s.ahead.Store(on) }
+func (s *Store) Ahead(on bool) { s.standby.Store(on) }
 
 // Hold lets the store only add to its files, or ends that: others that are restored from them meanwhile
 // can be extended. It compacts nothing then, for up to a minute. A chain that grows far too long is shortened all the same. Any goroutine.
@@ -62,11 +62,11 @@ func (s *Store) Hold(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !on {
-		s.holdsTo = 0
-	} else if s.holdsTo == 0 {
-		s.holdsTo = len(s.chain) + 2*s.opts.MergeFiles
+		s.holdLimit = 0
+	} else if s.holdLimit == 0 {
+		s.holdLimit = len(s.chain) + 2*s.opts.MergeFiles
 	}
-	if s.held() {
+	if s.heldLocked() {
 		s.pauseEnd = s.opts.Clock.Monotonic() + maxCompactionPause
 	}
 }
@@ -75,11 +75,11 @@ func (s *Store) Hold(on bool) {
 func (s *Store) Held() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.held()
+	return s.heldLocked()
 }
 
-// held reports whether the chain is to stay as it is. s.mu is held.
-func (s *Store) held() bool { return len(s.chain) < s.holdsTo }
+// heldLocked reports whether the chain is to stay as it is. s.mu is held.
+func (s *Store) heldLocked() bool { return len(s.chain) < s.holdLimit }
 
 // Warm does what the first rows would wait for: it fills the block cache, whose memory a new
 // process has to be given page by page. What fails here fails for them, too.
@@ -89,7 +89,7 @@ func (s *Store) Warm(ctx context.Context) {
 		return
 	}
 	defer it.Close()
-	inTime := s.inTime(warmFor)
+	inTime := s.timeBudget(warmBudget)
 	for n, ok := 0, it.First(); ok; n, ok = n+1, it.Next() {
 		if n&1023 == 0 && (ctx.Err() != nil || !inTime() || s.opts.Shared.cacheFull()) {
 			break
@@ -105,7 +105,7 @@ func (s *Store) Touch(ctx context.Context) {
 		return
 	}
 	defer it.Close()
-	inTime := s.inTime(warmFor)
+	inTime := s.timeBudget(warmBudget)
 	for g := s.Groups(); g.From < g.To && ctx.Err() == nil && inTime(); g.From++ {
 		it.SeekPrefixGE(groupKey(g.From))
 		it.SeekGE(groupKey(g.From))

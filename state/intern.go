@@ -10,18 +10,18 @@ import (
 // a steady stream would grow for ever, with each checkpoint. A pool forgets what was not used
 // between two collections.
 
-// textsOf is how many files' texts may be kept, some 100 bytes each on two processors.
-const textsOf = 20_000
+// filesPerInternPurge is how many files' texts may be kept, some 100 bytes each on two processors.
+const filesPerInternPurge = 20_000
 
 var filesWritten atomic.Int64
 
 func countFile() {
-	if filesWritten.Add(1)%textsOf == 0 {
-		go forgetTexts()
+	if filesWritten.Add(1)%filesPerInternPurge == 0 {
+		go purgeInternedStrings()
 	}
 }
 
-func forgetTexts() {
+func purgeInternedStrings() {
 	runtime.GC()
 	runtime.GC()
 }

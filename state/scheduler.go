@@ -2,77 +2,77 @@ package state
 
 import "github.com/cockroachdb/pebble/v2"
 
-// A queue is the compaction scheduler that one store's Pebble sees. Its fields are
+// A compactionScheduler is the compaction scheduler that one store's Pebble sees. Its fields are
 // guarded by Shared.mu, which is taken after Pebble's own mutex: TrySchedule is
 // called with that one held, so Shared.mu is never held while Pebble is called.
-type queue struct {
+type compactionScheduler struct {
 	shared  *Shared
 	store   *Store
 	db      pebble.DBForCompaction
-	ready   bool // the store's files are all local
+	enabled bool // the store's files are all local
 	closed  bool
 	running int // compactions of this store
 	calls   int // calls of db that are under way
 }
 
-var _ pebble.CompactionScheduler = (*queue)(nil)
+var _ pebble.CompactionScheduler = (*compactionScheduler)(nil)
 
 // Register is called by Pebble when it opens.
-func (q *queue) Register(_ int, db pebble.DBForCompaction) {
+func (q *compactionScheduler) Register(_ int, db pebble.DBForCompaction) {
 	q.shared.mu.Lock()
 	defer q.shared.mu.Unlock()
 	q.db = db
-	q.shared.queues = append(q.shared.queues, q)
+	q.shared.schedulers = append(q.shared.schedulers, q)
 }
 
 // Unregister is called by Pebble when it closes; afterwards db is not called.
-func (q *queue) Unregister() {
+func (q *compactionScheduler) Unregister() {
 	s := q.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q.closed = true
-	for i, o := range s.queues {
+	for i, o := range s.schedulers {
 		if o == q {
-			s.queues = append(s.queues[:i:i], s.queues[i+1:]...)
+			s.schedulers = append(s.schedulers[:i:i], s.schedulers[i+1:]...)
 			break
 		}
 	}
 	for q.calls > 0 {
-		s.idle.Wait()
+		s.callsDone.Wait()
 	}
 }
 
 // TrySchedule is called by Pebble when it would like to compact.
-func (q *queue) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+func (q *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	s := q.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !q.mayRun() || q.running >= q.db.GetAllowedWithoutPermission() {
+	if !q.mayRunLocked() || q.running >= q.db.GetAllowedWithoutPermission() {
 		return false, nil
 	}
-	return true, q.grant()
+	return true, q.newGrantLocked()
 }
 
 // UpdateGetAllowedWithoutPermission is called by Pebble when its wishes may have
 // changed.
-func (q *queue) UpdateGetAllowedWithoutPermission() { q.shared.wake() }
+func (q *compactionScheduler) UpdateGetAllowedWithoutPermission() { q.shared.wake() }
 
-func (q *queue) mayRun() bool {
-	return q.ready && !q.closed && !q.store.leaving.Load() && q.shared.running < q.shared.opts.Compactions
+func (q *compactionScheduler) mayRunLocked() bool {
+	return q.enabled && !q.closed && !q.store.compactionPaused.Load() && q.shared.running < q.shared.opts.Compactions
 }
 
-// setReady lets the store compact, or not begin another compaction.
-func (q *queue) setReady(ready bool) {
+// setEnabled lets the store compact, or not begin another compaction.
+func (q *compactionScheduler) setEnabled(ready bool) {
 	q.shared.mu.Lock()
-	q.ready = ready
+	q.enabled = ready
 	q.shared.mu.Unlock()
 	q.shared.wake()
 }
 
 // A grant is the permission to run one compaction.
-type grant struct{ q *queue }
+type grant struct{ scheduler *compactionScheduler }
 
-func (q *queue) grant() *grant {
+func (q *compactionScheduler) newGrantLocked() *grant {
 	q.running++
 	q.shared.running++
 	return &grant{q}
@@ -84,20 +84,20 @@ func (g *grant) MeasureCPU(pebble.CompactionGoroutineKind)         {}
 
 // Done is called by Pebble when the compaction is over.
 func (g *grant) Done() {
-	g.giveBack()
-	g.q.shared.wake()
+	g.release()
+	g.scheduler.shared.wake()
 }
 
-func (g *grant) giveBack() {
-	g.q.shared.mu.Lock()
-	defer g.q.shared.mu.Unlock()
-	g.q.running--
-	g.q.shared.running--
+func (g *grant) release() {
+	g.scheduler.shared.mu.Lock()
+	defer g.scheduler.shared.mu.Unlock()
+	g.scheduler.running--
+	g.scheduler.shared.running--
 }
 
 func (s *Shared) wake() {
 	select {
-	case s.poke <- struct{}{}:
+	case s.wakeup <- struct{}{}:
 	default:
 	}
 }
@@ -109,7 +109,7 @@ func (s *Shared) grantLoop() {
 		select {
 		case <-s.stop:
 			return
-		case <-s.poke:
+		case <-s.wakeup:
 		}
 		for s.grantOne() {
 		}
@@ -119,51 +119,51 @@ func (s *Shared) grantLoop() {
 // grantOne starts one waiting compaction; false when none waits or none may run.
 func (s *Shared) grantOne() bool {
 	s.mu.Lock()
-	all := append([]*queue(nil), s.queues...)
+	all := append([]*compactionScheduler(nil), s.schedulers...)
 	s.mu.Unlock()
-	var best *queue
+	var best *compactionScheduler
 	var want pebble.WaitingCompaction
 	for _, q := range all {
-		if !q.enter() {
+		if !q.beginCall() {
 			continue
 		}
 		waiting, w := q.db.GetWaitingCompaction()
-		q.leave()
+		q.endCall()
 		if waiting && (best == nil || moreUrgent(w, want)) {
 			best, want = q, w
 		}
 	}
-	if best == nil || !best.enter() {
+	if best == nil || !best.beginCall() {
 		return false
 	}
 	s.mu.Lock()
-	g := best.grant()
+	g := best.newGrantLocked()
 	s.mu.Unlock()
 	accepted := best.db.Schedule(g)
-	best.leave()
+	best.endCall()
 	if !accepted {
-		g.giveBack()
+		g.release()
 	}
 	return accepted
 }
 
-// enter begins a call of q.db if q may run a compaction.
-func (q *queue) enter() bool {
+// beginCall begins a call of q.db if q may run a compaction.
+func (q *compactionScheduler) beginCall() bool {
 	q.shared.mu.Lock()
 	defer q.shared.mu.Unlock()
-	if !q.mayRun() {
+	if !q.mayRunLocked() {
 		return false
 	}
 	q.calls++
 	return true
 }
 
-func (q *queue) leave() {
+func (q *compactionScheduler) endCall() {
 	q.shared.mu.Lock()
 	defer q.shared.mu.Unlock()
 	q.calls--
 	if q.calls == 0 {
-		q.shared.idle.Broadcast()
+		q.shared.callsDone.Broadcast()
 	}
 }
 
