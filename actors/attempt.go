@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -25,21 +24,21 @@ import (
 type Attempt struct {
 	rt         *Runtime
 	opts       Options
-	drivers    []*driver
-	byID       map[dataflow.SubtaskID]*driver
+	subtasks   []*subtaskActor
+	byID       map[dataflow.SubtaskID]*subtaskActor
 	committers map[dataflow.OperatorID]*committer // by sink
 	supervisor *supervisor
 	ctx        context.Context // done when the attempt is stopped
 	cancel     context.CancelFunc
 	work       sync.WaitGroup // background work
 
-	drift    func() (int64, error) // leastDrift, computed once
-	watching atomic.Bool           // the watchdog's timer is set
+	drift         func() (int64, error) // leastDrift, computed once
+	watchdogArmed atomic.Bool           // the watchdog's timer is set
 
 	mu struct {
 		sync.Mutex
-		watch   clock.Timer // of the watchdog
-		stopped bool        // background work is refused
+		armWatchdog clock.Timer // of the watchdog
+		stopped     bool        // background work is refused
 	}
 
 	halted  chan struct{} // closed when all but stores is closed
@@ -60,39 +59,39 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	ctx, cancel := context.WithCancel(jobsettings.NewContext(joblog.NewContext(context.Background(), o.Log), o.Settings))
 	ctx = tablewatch.NewContext(ctx, o.Tables)
 	ctx = objstore.WithCounter(ctx, o.Requests)
-	a := &Attempt{rt: r, opts: o, byID: map[dataflow.SubtaskID]*driver{}, ctx: ctx, cancel: cancel, halted: make(chan struct{}), stopped: make(chan struct{})}
+	a := &Attempt{rt: r, opts: o, byID: map[dataflow.SubtaskID]*subtaskActor{}, ctx: ctx, cancel: cancel, halted: make(chan struct{}), stopped: make(chan struct{})}
 	a.committers = map[dataflow.OperatorID]*committer{}
-	a.drift = sync.OnceValues(a.leastDrift)
-	a.watching.Store(true)
+	a.drift = sync.OnceValues(a.minDrift)
+	a.watchdogArmed.Store(true)
 	senders, receivers := map[dataflow.ChannelID]peer{}, map[dataflow.ChannelID]peer{}
 	for _, id := range o.Subtasks {
-		d := &driver{a: a, id: id, box: &mailbox{}, done: make(chan struct{}), log: o.Log.With("subtask", id.String())}
-		a.drivers = append(a.drivers, d)
-		a.byID[id] = d
+		sub := &subtaskActor{a: a, id: id, mailbox: &mailbox{}, done: make(chan struct{}), log: o.Log.With("subtask", id.String())}
+		a.subtasks = append(a.subtasks, sub)
+		a.byID[id] = sub
 		for _, op := range o.Topology.Chain(id.Chain).Operators {
-			if id.Index == 0 && d.isSink(op) {
-				a.committers[op] = &committer{a: a, subtask: d, sink: op}
+			if id.Index == 0 && sub.isSink(op) {
+				a.committers[op] = &committer{a: a, subtask: sub, sink: op}
 			}
 		}
 		for i, ch := range o.Topology.Outputs(id) {
-			senders[ch] = peer{d: d, i: i}
+			senders[ch] = peer{local: sub, index: i}
 		}
 		for i, ch := range o.Topology.Inputs(id) {
-			receivers[ch] = peer{d: d, i: i}
+			receivers[ch] = peer{local: sub, index: i}
 		}
 	}
-	for _, d := range a.drivers {
-		if err := a.connect(d, senders, receivers); err != nil {
+	for _, sub := range a.subtasks {
+		if err := a.connect(sub, senders, receivers); err != nil {
 			cancel()
-			return nil, fmt.Errorf("actors: subtask %s: %w", d.id, err)
+			return nil, fmt.Errorf("actors: subtask %s: %w", sub.id, err)
 		}
 	}
 	r.mu.Lock()
-	r.open++
+	r.liveAttempts++
 	r.mu.Unlock()
 	a.supervisor = spawnSupervisor(a)
 	a.mu.Lock()
-	a.mu.watch = r.clock.AfterFunc(watchEvery, a.watchdog)
+	a.mu.armWatchdog = r.clock.AfterFunc(watchEvery, a.watchdog)
 	a.mu.Unlock()
 	if !o.Ahead {
 		a.Confirm(*cmp.Or(o.Restored, &Restored{}))
@@ -100,31 +99,34 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	return a, nil
 }
 
+// Number returns Options.Attempt.
+func (a *Attempt) Number() dataflow.Attempt { return a.opts.Attempt }
+
 // connect finds the other ends of a subtask's channels.
-func (a *Attempt) connect(d *driver, senders, receivers map[dataflow.ChannelID]peer) error {
+func (a *Attempt) connect(sub *subtaskActor, senders, receivers map[dataflow.ChannelID]peer) error {
 	plan := a.opts.Plan
-	for _, ch := range a.opts.Topology.Outputs(d.id) {
+	for _, ch := range a.opts.Topology.Outputs(sub.id) {
 		to := dataflow.SubtaskID{Chain: plan.Edges[ch.Edge].To, Index: ch.To}
-		p, err := a.find(to, ch, receivers)
+		p, err := a.findPeer(to, ch, receivers)
 		if err != nil {
 			return err
 		}
-		d.peers = append(d.peers, p)
+		sub.outputs = append(sub.outputs, p)
 	}
-	for _, ch := range a.opts.Topology.Inputs(d.id) {
+	for _, ch := range a.opts.Topology.Inputs(sub.id) {
 		from := dataflow.SubtaskID{Chain: plan.Edges[ch.Edge].From, Index: ch.From}
-		p, err := a.find(from, ch, senders)
+		p, err := a.findPeer(from, ch, senders)
 		if err != nil {
 			return err
 		}
-		d.froms = append(d.froms, p)
+		sub.inputs = append(sub.inputs, p)
 	}
-	d.out = make([]*items, len(d.peers))
+	sub.outgoing = make([]*items, len(sub.outputs))
 	return nil
 }
 
-// find returns the end at id of a channel; ends are those of that side that run here.
-func (a *Attempt) find(id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[dataflow.ChannelID]peer) (peer, error) {
+// findPeer returns the end at id of a channel; ends are those of that side that run here.
+func (a *Attempt) findPeer(id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[dataflow.ChannelID]peer) (peer, error) {
 	if p, ok := ends[ch]; ok {
 		return p, nil
 	}
@@ -132,11 +134,11 @@ func (a *Attempt) find(id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[da
 		return peer{}, fmt.Errorf("channel %s leads to subtask %s, which does not run here, and there is no Dialer", ch, id)
 	}
 	r, err := a.dial(id, ch)
-	return peer{away: r}, err
+	return peer{remote: r}, err
 }
 
 // send posts a message to a subtask. After Stop it is dropped.
-func (a *Attempt) send(d *driver, msg message) { a.rt.system.Root.Send(d.pid, msg) }
+func (a *Attempt) send(sub *subtaskActor, msg message) { a.rt.system.Root.Send(sub.pid, msg) }
 
 // beginWork registers work that Stop must wait for, and reports false if the attempt is stopped. After true, the caller
 // must call a.work.Done.
@@ -159,31 +161,31 @@ func (a *Attempt) background(f func(ctx context.Context)) {
 	}
 }
 
-func (a *Attempt) order(v verb, e dataflow.Epoch) {
-	for _, d := range a.drivers {
-		a.send(d, order{v, e})
+func (a *Attempt) broadcast(v orderKind, e dataflow.Epoch) {
+	for _, sub := range a.subtasks {
+		a.send(sub, order{v, e})
 	}
 }
 
 // Start starts the sinks' writers and lets rows flow. Every subtask of the job is
 // Ready, and everything that the restored checkpoint prepared is committed.
-func (a *Attempt) Start() { a.order(start, 0) }
+func (a *Attempt) Start() { a.broadcast(orderStart, 0) }
 
 // Trigger orders the barrier of an epoch. It goes to every subtask: sources cut at
 // once, so do those whose inputs have ended; the others wait for the barrier on
 // their inputs and cut without it only where inputs end. Complete of the newest
 // complete epoch must have been called before, once more if it may have been lost:
 // else the acks carry again what is in its manifest, and it is committed twice.
-func (a *Attempt) Trigger(e dataflow.Epoch) { a.order(trigger, e) }
+func (a *Attempt) Trigger(e dataflow.Epoch) { a.broadcast(orderTrigger, e) }
 
 // Flush tells the subtasks, before the Trigger of an epoch, what that epoch asks of sinks that buffer rows.
 func (a *Attempt) Flush(e dataflow.Epoch, flush spi.Flush) {
 	switch flush {
 	case spi.FlushNone:
 	case spi.FlushWriters:
-		a.order(flushWriters, e)
+		a.broadcast(orderFlushWriters, e)
 	case spi.FlushQueues:
-		a.order(flushQueues, e)
+		a.broadcast(orderFlushQueues, e)
 	}
 }
 
@@ -192,31 +194,31 @@ func (a *Attempt) OrderClock(e dataflow.Epoch, c dataflow.Clock) {
 	if c.Micros == 0 {
 		return
 	}
-	for _, d := range a.drivers {
-		a.send(d, clockOrder{e, c})
+	for _, sub := range a.subtasks {
+		a.send(sub, clockOrder{e, c})
 	}
 }
 
 // Probe asks every subtask whether it needs a checkpoint. Each answers Events.Probed.
 func (a *Attempt) Probe(p control.Probe) {
-	for _, d := range a.drivers {
-		a.send(d, probe(p))
+	for _, sub := range a.subtasks {
+		a.send(sub, probe(p))
 	}
 }
 
 // Abort gives an epoch up.
-func (a *Attempt) Abort(e dataflow.Epoch) { a.order(abort, e) }
+func (a *Attempt) Abort(e dataflow.Epoch) { a.broadcast(orderAbort, e) }
 
 // Complete tells that the manifest of an epoch is in force.
 func (a *Attempt) Complete(e dataflow.Epoch) {
-	a.order(complete, e)
+	a.broadcast(orderComplete, e)
 	for _, c := range a.committers {
 		c.send(checkpointCompleted{e})
 	}
 }
 
 // Finished tells that every sink has committed an epoch.
-func (a *Attempt) Finished(e dataflow.Epoch) { a.order(finish, e) }
+func (a *Attempt) Finished(e dataflow.Epoch) { a.broadcast(orderFinish, e) }
 
 // Commit hands handles of all subtasks to the committers, of those sinks that are
 // keys of the map and whose committer runs here. Each answers Events.Committed,
@@ -229,11 +231,18 @@ func (a *Attempt) Commit(e dataflow.Epoch, handles map[dataflow.OperatorID][]dat
 	}
 }
 
+// Fail kills a subtask from outside, as when the link to another worker is lost.
+func (a *Attempt) Fail(s dataflow.SubtaskID, err error) {
+	if a.byID[s] != nil {
+		a.rt.system.Root.Send(a.supervisor.pid, externalFailure{s, err})
+	}
+}
+
 // Stop ends the attempt: no event is delivered after it returned, unless it
 // returned ctx's error because user code did not let go; then it may be called
 // again.
 func (a *Attempt) Stop(ctx context.Context) error {
-	err := a.halt(ctx, a.stopped)
+	err := a.stopAndWait(ctx, a.stopped)
 	if err == nil {
 		err = a.stopErr
 	}
@@ -242,18 +251,18 @@ func (a *Attempt) Stop(ctx context.Context) error {
 
 // Halt is the first half of Stop: when it returns without an error nothing here reads or writes
 // the outside any more, and another attempt may start. The stores close still.
-func (a *Attempt) Halt(ctx context.Context) error { return a.halt(ctx, a.halted) }
+func (a *Attempt) Halt(ctx context.Context) error { return a.stopAndWait(ctx, a.halted) }
 
-func (a *Attempt) halt(ctx context.Context, until <-chan struct{}) error {
+func (a *Attempt) stopAndWait(ctx context.Context, until <-chan struct{}) error {
 	a.mu.Lock()
 	first := !a.mu.stopped
 	a.mu.stopped = true
-	a.mu.watch.Stop()
+	a.mu.armWatchdog.Stop()
 	a.mu.Unlock()
 	if first {
 		a.cancel()
-		for _, d := range a.drivers {
-			d.box.close()
+		for _, sub := range a.subtasks {
+			sub.mailbox.close()
 		}
 		go a.shutdown()
 	}
@@ -269,40 +278,40 @@ func (a *Attempt) halt(ctx context.Context, until <-chan struct{}) error {
 // work runs. Actors go last: all that could still post has gone before them.
 func (a *Attempt) shutdown() {
 	defer close(a.stopped)
-	for _, d := range a.drivers {
-		d.mu.Lock() // the message in progress is the last
-		if d.timer != nil {
-			d.timer.Stop()
+	for _, sub := range a.subtasks {
+		sub.mu.Lock() // the message in progress is the last
+		if sub.timer != nil {
+			sub.timer.Stop()
 		}
-		d.running, d.over = false, true
-		d.mu.Unlock()
+		sub.running, sub.stopped = false, true
+		sub.mu.Unlock()
 	}
 	a.work.Wait()
 	var errs []error
-	for _, d := range a.drivers {
-		d.mu.Lock()
-		if d.m != nil {
-			d.m.GiveUp()
+	for _, sub := range a.subtasks {
+		sub.mu.Lock()
+		if sub.machine != nil {
+			sub.machine.GiveUp()
 		}
-		errs = append(errs, d.with.close())
-		d.with = resources{}
-		d.mu.Unlock()
+		errs = append(errs, sub.connectors.close())
+		sub.connectors = connectors{}
+		sub.mu.Unlock()
 	}
 	close(a.halted)
-	for _, d := range a.drivers {
-		errs = append(errs, d.letGo())
-		if d.store() != nil {
-			errs = append(errs, d.store().Close())
+	for _, sub := range a.subtasks {
+		errs = append(errs, sub.releasePredecessorStore())
+		if sub.store() != nil {
+			errs = append(errs, sub.store().Close())
 		}
 	}
 	a.supervisor.stop()
 	a.stopErr = errors.Join(errs...)
 	a.rt.mu.Lock()
-	a.rt.open--
+	a.rt.liveAttempts--
 	a.rt.mu.Unlock()
 }
 
-func (r *resources) close() error {
+func (r *connectors) close() error {
 	var errs []error
 	if r.reader != nil {
 		errs = append(errs, guard(r.reader.Close))
@@ -314,51 +323,4 @@ func (r *resources) close() error {
 		errs = append(errs, guard(c.Close))
 	}
 	return errors.Join(errs...)
-}
-
-// The watchdog looks every watchEvery for turns that last longer than longTurn.
-const (
-	watchEvery = 500 * time.Millisecond
-	longTurn   = time.Second
-)
-
-// watchdog names operators that do not let go of their turn, once per turn.
-func (a *Attempt) watchdog() {
-	a.watching.Store(false)
-	now, busy := a.rt.clock.Monotonic(), false
-	for _, d := range a.drivers {
-		start := d.turnStart.Load()
-		busy = busy || start != 0
-		begin := time.Duration(start - 1)
-		m := d.machine.Load()
-		if begin < 0 || now-begin < longTurn || m == nil || d.warned.Swap(start) == start {
-			continue
-		}
-		d.log.Warn("an operator holds its turn", "operator", string(m.Current()), "for", (now - begin).Round(time.Millisecond).String())
-	}
-	if busy {
-		a.watch()
-	}
-}
-
-// watch sets the watchdog's timer, which does not run while no subtask has a turn.
-func (a *Attempt) watch() {
-	if a.watching.Load() || a.watching.Swap(true) {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if !a.mu.stopped {
-		a.mu.watch.Reset(clock.Beat(a.rt.clock.Now(), watchEvery))
-	}
-}
-
-// Snapshot returns the counters of every subtask here. A subtask whose operator
-// holds its turn has the counters from before that turn, and the time of the turn so far.
-func (a *Attempt) Snapshot() []SubtaskStats {
-	out := make([]SubtaskStats, 0, len(a.drivers))
-	for _, d := range a.drivers {
-		out = append(out, d.snapshot())
-	}
-	return out
 }

@@ -58,7 +58,7 @@ type (
 // A committer is the actor that commits the output of one sink.
 type committer struct {
 	a       *Attempt
-	subtask *driver // subtask 0 of the sink, which opens and closes the connector
+	subtask *subtaskActor // subtask 0 of the sink, which opens and closes the connector
 	sink    dataflow.OperatorID
 	pid     *actor.PID
 

@@ -23,17 +23,17 @@ func TestSourcesGather(t *testing.T) {
 	} {
 		c := clock.NewFake(time.Unix(0, 0))
 		asked := &countedContext{Context: t.Context()}
-		d := &driver{a: &Attempt{rt: &Runtime{clock: c}, opts: Options{Gathers: tt.gathers}, ctx: asked}, froms: make([]peer, tt.inputs)}
-		d.wakeSoon()
-		d.wakeSoon()
+		sub := &subtaskActor{a: &Attempt{rt: &Runtime{clock: c}, opts: Options{Gathers: tt.gathers}, ctx: asked}, inputs: make([]peer, tt.inputs)}
+		sub.wakeFromConnector()
+		sub.wakeFromConnector()
 		at := asked.n
-		if c.Advance(gatherTime); tt.waits && (at != 0 || asked.n != 1) || !tt.waits && (at != 2 || asked.n != 2) {
+		if c.Advance(lingerTime); tt.waits && (at != 0 || asked.n != 1) || !tt.waits && (at != 2 || asked.n != 2) {
 			t.Errorf("%s: woken %d times at once and %d later", tt.name, at, asked.n-at)
 		}
 	}
 }
 
-// A countedContext counts the wakes of a driver, each of which asks it first, and lets none go further.
+// A countedContext counts the wakes of a subtask actor, each of which asks it first, and lets none go further.
 type countedContext struct {
 	context.Context
 	n int

@@ -20,12 +20,12 @@ type mailbox struct {
 
 	mu struct {
 		sync.Mutex
-		system  []any
-		user    []any
-		turn    bool
-		running bool // a goroutine is processing, or is scheduled to
-		closed  bool // user messages are dropped
-		suspend bool
+		handleSystem []any
+		user         []any
+		turn         bool
+		running      bool // a goroutine is processing, or is scheduled to
+		closed       bool // user messages are dropped
+		setSuspended bool
 	}
 
 	// Empty arrays to swap with those of mu, of the processing goroutine; nil while
@@ -54,7 +54,7 @@ func (b *mailbox) PostUserMessage(msg any) {
 
 func (b *mailbox) PostSystemMessage(msg any) {
 	b.mu.Lock()
-	b.mu.system = append(b.mu.system, msg)
+	b.mu.handleSystem = append(b.mu.handleSystem, msg)
 	b.scheduleLocked()
 }
 
@@ -90,19 +90,19 @@ func (b *mailbox) close() {
 // process runs until nothing is left: system messages, then all that was posted,
 // then one turn, and again.
 func (b *mailbox) process() {
-	for turned := false; ; {
+	for ranTurn := false; ; {
 		b.mu.Lock()
-		if turned && (b.mu.turn || len(b.mu.user) > 0) { // with nothing left, others come next anyway
+		if ranTurn && (b.mu.turn || len(b.mu.user) > 0) { // with nothing left, others come next anyway
 			b.mu.Unlock()
 			runtime.Gosched()
 			b.mu.Lock()
 		}
-		run := b.mu.turn && !b.mu.suspend
+		run := b.mu.turn && !b.mu.setSuspended
 		var system, user []any
-		if len(b.mu.system) > 0 {
-			system, b.mu.system, b.spareSystem = b.mu.system, b.spareSystem, nil
+		if len(b.mu.handleSystem) > 0 {
+			system, b.mu.handleSystem, b.spareSystem = b.mu.handleSystem, b.spareSystem, nil
 		}
-		if len(b.mu.user) > 0 && !b.mu.suspend {
+		if len(b.mu.user) > 0 && !b.mu.setSuspended {
 			user, b.mu.user, b.spareUser = b.mu.user, b.spareUser, nil
 		}
 		if system == nil && user == nil && !run {
@@ -115,7 +115,7 @@ func (b *mailbox) process() {
 		}
 		b.mu.Unlock()
 		for _, msg := range system {
-			b.system(msg)
+			b.handleSystem(msg)
 		}
 		for _, msg := range user {
 			b.invoker.InvokeUserMessage(msg)
@@ -128,48 +128,48 @@ func (b *mailbox) process() {
 			clear(user)
 			b.spareUser = user[:0]
 		}
-		turned = run
+		ranTurn = run
 		if run {
 			b.invoker.InvokeUserMessage(turn{})
 		}
 	}
 }
 
-func (b *mailbox) system(msg any) {
+func (b *mailbox) handleSystem(msg any) {
 	switch msg.(type) {
 	case *actor.SuspendMailbox:
-		b.suspend(true)
+		b.setSuspended(true)
 	case *actor.ResumeMailbox:
-		b.suspend(false)
+		b.setSuspended(false)
 	default:
 		b.invoker.InvokeSystemMessage(msg)
 	}
 }
 
-func (b *mailbox) suspend(on bool) {
+func (b *mailbox) setSuspended(on bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.mu.suspend = on
+	b.mu.setSuspended = on
 }
 
-// A resident is the dispatcher of one subtask: its goroutine waits for the next mail. A new one for
+// A stickyDispatcher is the dispatcher of one subtask: its goroutine waits for the next mail. A new one for
 // each would grow its stack anew, which takes as long as a few rows do.
-type resident struct {
+type stickyDispatcher struct {
 	work chan func()
 	done <-chan struct{}
 }
 
-var _ actor.Dispatcher = resident{}
+var _ actor.Dispatcher = stickyDispatcher{}
 
-func (r resident) Schedule(f func()) {
+func (r stickyDispatcher) Schedule(f func()) {
 	select {
 	case r.work <- f:
 	default:
-		go r.live(f)
+		go r.serve(f)
 	}
 }
 
-func (r resident) live(f func()) {
+func (r stickyDispatcher) serve(f func()) {
 	for {
 		f()
 		select {
@@ -180,4 +180,4 @@ func (r resident) live(f func()) {
 	}
 }
 
-func (resident) Throughput() int { return 1 } // the mailbox does not ask
+func (stickyDispatcher) Throughput() int { return 1 } // the mailbox does not ask

@@ -36,19 +36,19 @@ type (
 	// opened brings what was opened in the background.
 	opened struct {
 		cfg subtask.Config
-		opening
+		openMode
 	}
-	// arrived brings the store of one that awaits key groups.
-	arrived struct{ store Store }
+	// storeOpened brings the store of one that awaits key groups.
+	storeOpened struct{ store Store }
 	// confirmed tells one that runs ahead that it goes on, and from which checkpoint.
 	confirmed struct{ from Restored }
-	// attached brings its sinks.
-	attached struct{ ops []subtask.Op }
-	// started tells that the writers of the sinks are.
-	started struct{}
+	// sinksOpened brings its sinks.
+	sinksOpened struct{ ops []subtask.Op }
+	// writersStarted tells that the writers of the sinks are.
+	writersStarted struct{}
 	// order is a word of the job manager.
 	order struct {
-		verb  verb
+		kind  orderKind
 		epoch dataflow.Epoch
 	}
 	// clockOrder comes before the trigger of its epoch.
@@ -63,8 +63,8 @@ type (
 		in    int
 		items []channel.Item
 	}
-	// framed is an item, or part of one, from another worker.
-	framed struct {
+	// remoteFrame is an item, or part of one, from another worker.
+	remoteFrame struct {
 		in int
 		f  frame.Frame // its payload is its own
 	}
@@ -73,54 +73,54 @@ type (
 		out int
 		channel.Credit
 	}
-	written  struct{ err error }
-	returned struct { // a call of an operator came back
-		op   int
-		back func()
+	stateWritten struct{ err error }
+	callReturned struct { // a call of an operator came back
+		op       int
+		callback func()
 	}
-	prepared struct {
+	sinkPrepared struct {
 		op    int
 		epoch dataflow.Epoch
 		p     spi.Prepared
 		err   error
 	}
-	wake struct{}
-	died struct {
+	wake             struct{}
+	backgroundFailed struct {
 		op  dataflow.OperatorID
 		err error
 	}
 	turn struct{}
 )
 
-func (opened) subtaskMessage()     {}
-func (arrived) subtaskMessage()    {}
-func (confirmed) subtaskMessage()  {}
-func (attached) subtaskMessage()   {}
-func (started) subtaskMessage()    {}
-func (probe) subtaskMessage()      {}
-func (order) subtaskMessage()      {}
-func (clockOrder) subtaskMessage() {}
-func (*items) subtaskMessage()     {}
-func (*framed) subtaskMessage()    {}
-func (*credit) subtaskMessage()    {}
-func (written) subtaskMessage()    {}
-func (prepared) subtaskMessage()   {}
-func (returned) subtaskMessage()   {}
-func (wake) subtaskMessage()       {}
-func (died) subtaskMessage()       {}
-func (turn) subtaskMessage()       {}
+func (opened) subtaskMessage()           {}
+func (storeOpened) subtaskMessage()      {}
+func (confirmed) subtaskMessage()        {}
+func (sinksOpened) subtaskMessage()      {}
+func (writersStarted) subtaskMessage()   {}
+func (probe) subtaskMessage()            {}
+func (order) subtaskMessage()            {}
+func (clockOrder) subtaskMessage()       {}
+func (*items) subtaskMessage()           {}
+func (*remoteFrame) subtaskMessage()     {}
+func (*credit) subtaskMessage()          {}
+func (stateWritten) subtaskMessage()     {}
+func (sinkPrepared) subtaskMessage()     {}
+func (callReturned) subtaskMessage()     {}
+func (wake) subtaskMessage()             {}
+func (backgroundFailed) subtaskMessage() {}
+func (turn) subtaskMessage()             {}
 
-// verb is what the job manager orders.
-type verb uint8
+// orderKind is what the job manager orders.
+type orderKind uint8
 
 const (
-	start verb = iota + 1
-	leave
-	move
-	flushWriters
-	flushQueues
-	trigger
-	abort
-	complete
-	finish
+	orderStart orderKind = iota + 1
+	orderLeave
+	orderMove
+	orderFlushWriters
+	orderFlushQueues
+	orderTrigger
+	orderAbort
+	orderComplete
+	orderFinish
 )

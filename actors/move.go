@@ -23,32 +23,32 @@ type Legacy struct {
 // A sharedStore is closed by the last who reads it.
 type sharedStore struct {
 	Store
-	others atomic.Int32
+	extraRefs atomic.Int32
 }
 
 // Close implements Store.
 func (s *sharedStore) Close() error {
-	if s.others.Add(-1) >= 0 {
+	if s.extraRefs.Add(-1) >= 0 {
 		return nil
 	}
 	return s.Store.Close()
 }
 
 // Move is Leave where keyed subtasks leave a Legacy, and say Events.Passed.
-func (a *Attempt) Move(e dataflow.Epoch) { a.order(move, e) }
+func (a *Attempt) Move(e dataflow.Epoch) { a.broadcast(orderMove, e) }
 
 // Legacy takes what a subtask has left at an epoch, for Await; nil if there is none.
 func (a *Attempt) Legacy(s dataflow.SubtaskID, e dataflow.Epoch) *Legacy {
-	d := a.byID[s]
+	sub := a.byID[s]
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	l := d.legacy
+	l := sub.handedOver
 	if l == nil || l.epoch != e || a.mu.stopped {
 		return nil
 	}
-	d.legacy = nil
-	d.shared.others.Add(1)
-	l.release = sync.OnceValue(d.shared.Close)
+	sub.handedOver = nil
+	sub.shared.extraRefs.Add(1)
+	l.release = sync.OnceValue(sub.shared.Close)
 	return l
 }
 
@@ -56,57 +56,57 @@ func (a *Attempt) Legacy(s dataflow.SubtaskID, e dataflow.Epoch) *Legacy {
 // the key groups that stay; the others wait until RunAhead or Confirm has brought their state. speed is the least
 // that Events.Passed said of its chain. Events.CaughtUp follows.
 func (a *Attempt) Await(s dataflow.SubtaskID, from Restored, speed float64, l *Legacy) {
-	d, awaited := a.byID[s], &subtask.Awaited{Speed: speed}
+	sub, awaited := a.byID[s], &subtask.Awaited{Speed: speed}
 	a.mu.Lock()
-	d.ahead, d.awaits = true, true
+	sub.standby, sub.awaitsStore = true, true
 	stopped := a.mu.stopped
 	if l != nil && !stopped {
-		d.release, awaited.Legacy = l.release, l.state
+		sub.releaseOldStore, awaited.Legacy = l.release, l.state
 	}
 	a.mu.Unlock()
 	if l != nil && stopped {
 		_ = l.release() // nobody is left to hear of it
 	}
-	a.background(func(ctx context.Context) { d.open(ctx, from, opening{ahead: true, awaited: awaited}) })
+	a.background(func(ctx context.Context) { sub.open(ctx, from, openMode{standby: true, awaited: awaited}) })
 }
 
-// bring opens the store of a subtask that awaits it, and reports whether it did.
-func (a *Attempt) bring(d *driver, from Restored) bool {
+// openAwaitedStore opens the store of a subtask that awaits it, and reports whether it did.
+func (a *Attempt) openAwaitedStore(sub *subtaskActor, from Restored) bool {
 	a.mu.Lock()
-	awaits := d.awaits
-	d.awaits = false
+	awaits := sub.awaitsStore
+	sub.awaitsStore = false
 	a.mu.Unlock()
 	if awaits {
 		a.background(func(ctx context.Context) {
 			var s Store
-			err := guard(func() (err error) { s, err = d.openStore(ctx, from); return err })
+			err := guard(func() (err error) { s, err = sub.openStore(ctx, from); return err })
 			if err != nil {
-				a.send(d, died{err: fmt.Errorf("open: %w", err)})
+				a.send(sub, backgroundFailed{err: fmt.Errorf("open: %w", err)})
 				return
 			}
-			a.send(d, arrived{s})
+			a.send(sub, storeOpened{s})
 		})
 	}
 	return awaits
 }
 
-// arrive gives the machine its store, and goes on with what waited for that.
-func (d *driver) arrive(s Store) {
-	d.m.Arrive(s)
-	d.storeless = false
-	d.a.background(func(context.Context) {
-		if err := d.letGo(); err != nil {
-			d.log.Warn("the store of the attempt before was not closed", "err", err)
+// installStore gives the machine its store, and goes on with what waited for that.
+func (sub *subtaskActor) installStore(s Store) {
+	sub.machine.Arrive(s)
+	sub.lacksStore = false
+	sub.a.background(func(context.Context) {
+		if err := sub.releasePredecessorStore(); err != nil {
+			sub.log.Warn("the store of the attempt before was not closed", "err", err)
 		}
 	})
-	d.fileEarly()
+	sub.unstash()
 }
 
-// letGo gives up the share in the store of its legacy.
-func (d *driver) letGo() error {
-	d.a.mu.Lock()
-	release := d.release
-	d.a.mu.Unlock()
+// releasePredecessorStore gives up the share in the store of its legacy.
+func (sub *subtaskActor) releasePredecessorStore() error {
+	sub.a.mu.Lock()
+	release := sub.releaseOldStore
+	sub.a.mu.Unlock()
 	if release == nil {
 		return nil
 	}
@@ -114,13 +114,13 @@ func (d *driver) letGo() error {
 }
 
 func (e effects) Passed(epoch dataflow.Epoch, p subtask.Passage) {
-	d := e.d
+	sub := e.d
 	if p.Legacy != nil {
-		d.a.mu.Lock()
-		d.legacy = &Legacy{epoch: epoch, state: p.Legacy}
-		d.a.mu.Unlock()
+		sub.a.mu.Lock()
+		sub.handedOver = &Legacy{epoch: epoch, state: p.Legacy}
+		sub.a.mu.Unlock()
 	}
-	d.a.opts.Events.Passed(epoch, p.Part, p.Speed)
+	sub.a.opts.Events.Passed(epoch, p.Part, p.Speed)
 }
 
 func (e effects) CaughtUp() { e.d.a.opts.Events.CaughtUp(e.d.id) }

@@ -14,12 +14,12 @@ import (
 const (
 	// outageAfter is how long after a failure a request must have succeeded for the failure to go unreported.
 	outageAfter = 5 * time.Second
-	// causeEvery limits how often the cause of an outage changes, because weir dev prints each new one.
-	causeEvery = 30 * time.Second
+	// causeUpdateEvery limits how often the cause of an outage changes, because weir dev prints each new one.
+	causeUpdateEvery = 30 * time.Second
 )
 
-// requests tracks the external systems of one operator whose last request has failed. Any goroutine may use it.
-type requests struct {
+// outageTracker tracks the external systems of one operator whose last request has failed. Any goroutine may use it.
+type outageTracker struct {
 	clock clock.Clock
 
 	mu      sync.Mutex
@@ -32,7 +32,7 @@ type outage struct {
 }
 
 // report is a spi.RequestObserver.
-func (r *requests) report(system string, err error) {
+func (r *outageTracker) report(system string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil {
@@ -46,13 +46,13 @@ func (r *requests) report(system string, err error) {
 	switch o, known := r.outages[system]; {
 	case !known:
 		r.outages[system] = outage{now, now, err}
-	case now-o.updated >= causeEvery:
+	case now-o.updated >= causeUpdateEvery:
 		r.outages[system] = outage{o.began, now, err}
 	}
 }
 
 // failing describes the outages that have lasted, or returns "".
-func (r *requests) failing() string {
+func (r *outageTracker) failing() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var all []string

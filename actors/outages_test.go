@@ -10,7 +10,7 @@ import (
 
 func TestOnlyLastingOutagesAreReported(t *testing.T) {
 	c := clock.NewFake(time.Unix(0, 0))
-	r := requests{clock: c}
+	r := outageTracker{clock: c}
 	expect := func(want string) {
 		t.Helper()
 		if got := r.failing(); got != want {

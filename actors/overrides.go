@@ -17,7 +17,7 @@ func (o *Options) overrides(op *dataflow.Operator) []dataflow.Override {
 // skips returns the records that a source has yet to skip or correct after some restored positions.
 func (o *Options) skips(env *spi.Env, restored []dataflow.SplitState) *spi.Skips {
 	driver, ok := o.PlainSources[env.Connector.Kind].(spi.Skipper)
-	ahead := slices.DeleteFunc(slices.Clone(env.Overrides), func(override dataflow.Override) bool {
+	pending := slices.DeleteFunc(slices.Clone(env.Overrides), func(override dataflow.Override) bool {
 		i := slices.IndexFunc(restored, func(at dataflow.SplitState) bool { return at.Split == override.Split })
 		if !ok || i < 0 {
 			return false
@@ -25,5 +25,5 @@ func (o *Options) skips(env *spi.Env, restored []dataflow.SplitState) *spi.Skips
 		passed, err := driver.Passed(restored[i], override.Offset)
 		return passed && err == nil
 	})
-	return spi.SkipsOf(env.Operator, o.Skips).With(ahead)
+	return spi.SkipsOf(env.Operator, o.Skips).With(pending)
 }

@@ -13,14 +13,14 @@ import (
 
 // A panicError is a panic of user code: what it said, where in the user's code, and with
 // which key and row, in one line; the whole stack follows.
-func panicError(r any, doing string) error {
+func panicError(r any, input string) error {
 	stack := string(debug.Stack())
 	if p, ok := r.(spi.Panic); ok {
 		r, stack = p.Value, p.Stack
 	}
 	text := fmt.Sprintf("panic: %v", r)
-	if doing != "" {
-		text += " with " + doing
+	if input != "" {
+		text += " with " + input
 	}
 	at := userFrame(stack)
 	if at != "" {
@@ -32,8 +32,8 @@ func panicError(r any, doing string) error {
 // OfCode tells whether the job's own code failed.
 func OfCode(err error) bool { return errors.As(err, new(*subtask.CodeError)) }
 
-// ofEngine matches weir's own calls. Not all of its module are: people write their first jobs in its folder.
-var ofEngine = regexp.MustCompile(`^github\.com/(asynkron/protoactor-go/|weirstream/weir/(actors|checkpoint|connectors|dataflow|deltalake|flow|internal|local|state|stream|taskmanager)[./])`)
+// engineFrame matches weir's own calls. Not all of its module are: people write their first jobs in its folder.
+var engineFrame = regexp.MustCompile(`^github\.com/(asynkron/protoactor-go/|weirstream/weir/(actors|checkpoint|connectors|dataflow|deltalake|flow|internal|local|state|stream|taskmanager)[./])`)
 
 // userFrame returns file, line and function of the innermost call below the first panic of
 // a stack that is neither the standard library's nor weir's, "" without one.
@@ -55,11 +55,22 @@ func userFrame(stack string) string {
 		if !strings.Contains(module, ".") || !strings.Contains(call, "/") && module != "main" {
 			continue // of the standard library
 		}
-		if ofEngine.MatchString(call) {
+		if engineFrame.MatchString(call) {
 			continue
 		}
 		file, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " ")
 		return file + " in " + call
 	}
 	return ""
+}
+
+// guard turns a panic of a driver or of user code into an error with its stack.
+func guard(f func() error) (err error) {
+	defer func() {
+		r := recover()
+		if r != nil {
+			err = panicError(r, "")
+		}
+	}()
+	return f()
 }

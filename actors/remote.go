@@ -12,27 +12,27 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// remote is the far end of a channel in another worker.
-type remote struct {
-	ch    dataflow.ChannelID
-	far   dataflow.SubtaskID
-	link  Link
-	codec frame.Codec
-	out   []byte           // frames of this turn
-	asm   *frame.Assembler // of an input
+// remoteChannel is the far end of a channel in another worker.
+type remoteChannel struct {
+	ch        dataflow.ChannelID
+	farEnd    dataflow.SubtaskID
+	link      Link
+	codec     frame.Codec
+	pending   []byte           // frames of this turn
+	assembler *frame.Assembler // of an input
 
-	reads atomic.Uint64 // frame.Encodings that the receiver of an output has named
+	peerEncodings atomic.Uint64 // frame.Encodings that the receiver of an output has named
 }
 
 // encoding returns the best codec that the receiver is known to read.
-func (r *remote) encoding() frame.Codec {
+func (r *remoteChannel) encoding() frame.Codec {
 	if c, ok := r.codec.(frame.ColumnCodec); ok {
-		return c.For(frame.Encodings(r.reads.Load()))
+		return c.For(frame.Encodings(r.peerEncodings.Load()))
 	}
 	return r.codec
 }
 
-func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remote, error) {
+func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remoteChannel, error) {
 	link, err := a.opts.Dialer.Dial(id)
 	if err != nil {
 		return nil, fmt.Errorf("channel %s: subtask %s: %w", ch, id, err)
@@ -41,63 +41,63 @@ func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remote, e
 	if err != nil {
 		return nil, fmt.Errorf("channel %s: %w", ch, err)
 	}
-	return &remote{ch: ch, far: id, link: link, codec: c, asm: frame.NewAssembler(c, 0)}, nil
+	return &remoteChannel{ch: ch, farEnd: id, link: link, codec: c, assembler: frame.NewAssembler(c, 0)}, nil
 }
 
 // creditForOlderPeers tops up the first credit of channels to workers that may expect channel.Legacy.
-func (d *driver) creditForOlderPeers() {
-	for i, p := range d.peers {
-		if p.away != nil && d.a.opts.OlderPeers {
-			d.m.Credit(i, channel.Credit{Rows: channel.Legacy().Rows - channel.Initial().Rows, Timer: dataflow.MaxTime})
+func (sub *subtaskActor) creditForOlderPeers() {
+	for i, p := range sub.outputs {
+		if p.remote != nil && sub.a.opts.OlderPeers {
+			sub.machine.Credit(i, channel.Credit{Rows: channel.Legacy().Rows - channel.Initial().Rows, Timer: dataflow.MaxTime})
 		}
 	}
 }
 
-// sendAway encodes an item for another worker. Its container is free at once.
-func (d *driver) sendAway(out int, r *remote, it channel.Item) {
+// sendRemote encodes an item for another worker. Its container is free at once.
+func (sub *subtaskActor) sendRemote(out int, r *remoteChannel, it channel.Item) {
 	need := frame.Overhead + 16
 	if it.Kind == channel.Rows {
 		need += int(it.Bytes) + 16*it.Batch.Len() // as a rule
 	}
-	if len(r.out) > 0 && cap(r.out)-len(r.out) < need {
-		r.link.Send(r.out)
-		r.out = r.out[:0:0]
-	} else if len(r.out) == 0 {
-		d.dirty = append(d.dirty, out)
+	if len(r.pending) > 0 && cap(r.pending)-len(r.pending) < need {
+		r.link.Send(r.pending)
+		r.pending = r.pending[:0:0]
+	} else if len(r.pending) == 0 {
+		sub.unflushed = append(sub.unflushed, out)
 	}
-	if cap(r.out) == 0 {
-		r.out = frame.Buffer(need)
+	if cap(r.pending) == 0 {
+		r.pending = frame.Buffer(need)
 	}
-	b, err := frame.AppendItem(r.out, r.ch, it, r.encoding())
+	b, err := frame.AppendItem(r.pending, r.ch, it, r.encoding())
 	if err != nil {
-		d.m.Kill(err)
+		sub.machine.Kill(err)
 		return
 	}
-	r.out = b
+	r.pending = b
 	if it.Kind == channel.Rows {
 		it.Batch.Reset()
-		d.m.Reuse(out, it.Batch)
+		sub.machine.Reuse(out, it.Batch)
 	}
 }
 
-// unframe files an item from another worker.
-func (d *driver) unframe(msg *framed) {
-	r := d.froms[msg.in].away
-	it, ok, err := r.asm.Add(msg.f)
+// receiveFrame files an item from another worker.
+func (sub *subtaskActor) receiveFrame(msg *remoteFrame) {
+	r := sub.inputs[msg.in].remote
+	it, ok, err := r.assembler.Add(msg.f)
 	frame.Free(msg.f.Payload)
 	if err != nil {
-		d.m.Kill(d.a.between(r, err))
+		sub.machine.Kill(sub.a.channelError(r, err))
 	} else if ok {
-		d.m.Receive(msg.in, it)
-		if _, err := d.m.Err(); err != nil && errors.As(err, new(*channel.GapError)) {
-			d.fail("", d.a.between(r, err))
+		sub.machine.Receive(msg.in, it)
+		if _, err := sub.machine.Err(); err != nil && errors.As(err, new(*channel.GapError)) {
+			sub.fail("", sub.a.channelError(r, err))
 		}
 	}
 }
 
-// between adds the workers at both ends of a channel to an error of it.
-func (a *Attempt) between(r *remote, err error) error {
-	return fmt.Errorf("rows between %s: %w", a.opts.Dialer.Ends(r.far), err)
+// channelError adds the workers at both ends of a channel to an error of it.
+func (a *Attempt) channelError(r *remoteChannel, err error) error {
+	return fmt.Errorf("rows between %s: %w", a.opts.Dialer.Ends(r.farEnd), err)
 }
 
 // A DamagedError is what Deliver refuses a frame with whose header still names a sender.
@@ -113,8 +113,8 @@ func (e *DamagedError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *DamagedError) Unwrap() error { return e.Err }
 
-// damaged adds to err who the first frame of b claims to be from.
-func (a *Attempt) damaged(b []byte, err error) error {
+// attributeDamage adds to err who the first frame of b claims to be from.
+func (a *Attempt) attributeDamage(b []byte, err error) error {
 	f, ok := frame.Claimed(b)
 	if !ok || f.Channel.Edge < 0 || f.Channel.Edge >= len(a.opts.Plan.Edges) {
 		return err
@@ -135,19 +135,19 @@ func (a *Attempt) Deliver(b []byte) error {
 
 // deliverTo gives each frame to the Attempt that of returns for its subtask. One that is
 // for none is a's to refuse.
-func (a *Attempt) deliverTo(b []byte, of func(dataflow.SubtaskID) *Attempt) error {
+func (a *Attempt) deliverTo(b []byte, attemptOf func(dataflow.SubtaskID) *Attempt) error {
 	for len(b) > 0 {
 		f, n, err := frame.Parse(b)
 		if err != nil {
-			return a.damaged(b, err)
+			return a.attributeDamage(b, err)
 		}
 		if n == 0 {
-			return a.damaged(b, fmt.Errorf("actors: %d bytes are left behind the last frame", len(b)))
+			return a.attributeDamage(b, fmt.Errorf("actors: %d bytes are left behind the last frame", len(b)))
 		}
 		b = b[n:]
 		to := a
 		if f.Channel.Edge < len(a.opts.Plan.Edges) {
-			to = cmp.Or(of(a.addressee(f)), a)
+			to = cmp.Or(attemptOf(a.addressee(f)), a)
 		}
 		if f.Attempt != to.opts.Attempt || to.ctx.Err() != nil { // once stopped, frames go nowhere
 			continue
@@ -172,45 +172,38 @@ func (a *Attempt) deliver(f frame.Frame) error {
 	if f.Channel.Edge >= len(a.opts.Plan.Edges) {
 		return fmt.Errorf("actors: a frame of channel %s: the plan has %d edges", f.Channel, len(a.opts.Plan.Edges))
 	}
-	d := a.byID[a.addressee(f)]
+	sub := a.byID[a.addressee(f)]
 	if f.Type == frame.Credit {
 		c, err := frame.ParseCredit(f)
 		if err != nil {
 			return err
 		}
-		i := d.channel(f.Channel, false)
+		i := sub.remoteChannelIndex(f.Channel, false)
 		if i >= 0 {
-			d.peers[i].away.reads.Store(uint64(f.Reads()))
-			a.send(d, &credit{out: i, Credit: c})
+			sub.outputs[i].remote.peerEncodings.Store(uint64(f.Reads()))
+			a.send(sub, &credit{out: i, Credit: c})
 			return nil
 		}
 		return fmt.Errorf("actors: credit of channel %s, whose sender does not run here", f.Channel)
 	}
-	i := d.channel(f.Channel, true)
+	i := sub.remoteChannelIndex(f.Channel, true)
 	if i < 0 {
 		return fmt.Errorf("actors: a frame of channel %s, whose receiver does not run here", f.Channel)
 	}
 	f.Payload = append(frame.Buffer(len(f.Payload)), f.Payload...)
-	a.send(d, &framed{in: i, f: f})
+	a.send(sub, &remoteFrame{in: i, f: f})
 	return nil
 }
 
-// channel finds the number of a channel from or to another worker; -1 if it is not
+// remoteChannelIndex finds the number of a channel from or to another worker; -1 if it is not
 // one of d, which may be nil.
-func (d *driver) channel(ch dataflow.ChannelID, in bool) int {
-	if d == nil {
+func (sub *subtaskActor) remoteChannelIndex(ch dataflow.ChannelID, in bool) int {
+	if sub == nil {
 		return -1
 	}
-	peers := d.peers
+	peers := sub.outputs
 	if in {
-		peers = d.froms
+		peers = sub.inputs
 	}
-	return slices.IndexFunc(peers, func(p peer) bool { return p.away != nil && p.away.ch == ch })
-}
-
-// Fail kills a subtask from outside, as when the link to another worker is lost.
-func (a *Attempt) Fail(s dataflow.SubtaskID, err error) {
-	if a.byID[s] != nil {
-		a.rt.system.Root.Send(a.supervisor.pid, externalFailure{s, err})
-	}
+	return slices.IndexFunc(peers, func(p peer) bool { return p.remote != nil && p.remote.ch == ch })
 }

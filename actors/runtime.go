@@ -26,14 +26,14 @@ var system = sync.OnceValue(func() *actor.ActorSystem {
 
 // A Runtime hosts the subtasks of one worker.
 type Runtime struct {
-	clock  clock.Clock
-	log    *slog.Logger
-	system *actor.ActorSystem
-	pool   sync.Pool // of *items
+	clock     clock.Clock
+	log       *slog.Logger
+	system    *actor.ActorSystem
+	itemsPool sync.Pool // of *items
 
-	mu     sync.Mutex
-	open   int  // attempts not stopped; guarded by mu
-	closed bool // guarded by mu
+	mu           sync.Mutex
+	liveAttempts int  // attempts not stopped; guarded by mu
+	closed       bool // guarded by mu
 }
 
 // New returns a runtime without subtasks. It starts no goroutine.
@@ -42,8 +42,8 @@ func New(o RuntimeOptions) *Runtime {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	return &Runtime{
 		clock: o.Clock, log: o.Log,
-		system: system(),
-		pool:   sync.Pool{New: func() any { return new(items) }},
+		system:    system(),
+		itemsPool: sync.Pool{New: func() any { return new(items) }},
 	}
 }
 
@@ -51,8 +51,8 @@ func New(o RuntimeOptions) *Runtime {
 func (r *Runtime) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.open > 0 {
-		return fmt.Errorf("actors: %d attempts are not stopped: stop them before the runtime", r.open)
+	if r.liveAttempts > 0 {
+		return fmt.Errorf("actors: %d attempts are not stopped: stop them before the runtime", r.liveAttempts)
 	}
 	if r.closed {
 		return errors.New("actors: the runtime is closed already")

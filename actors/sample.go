@@ -23,40 +23,40 @@ const (
 	sampleBytes = 64 << 10 // of a row; larger ones are only told of
 )
 
-// sample asks a subtask for one.
-type sample struct {
+// sampleRequest asks a subtask for one.
+type sampleRequest struct {
 	id       int64
 	operator dataflow.OperatorID
 	port     int
 }
 
-func (sample) subtaskMessage() {}
+func (sampleRequest) subtaskMessage() {}
 
 // Sample asks for rows that leave an output port of an operator, which then are in a Snapshot. A new
 // question ends the one before; without any, nobody looks at rows.
 func (a *Attempt) Sample(id int64, operator dataflow.OperatorID, port int) {
-	for _, d := range a.drivers {
-		a.send(d, sample{id, operator, port})
+	for _, sub := range a.subtasks {
+		a.send(sub, sampleRequest{id, operator, port})
 	}
 }
 
-// look begins to take a sample.
-func (d *driver) look(s sample) {
-	if d.m == nil {
+// startSample begins to take a sample.
+func (sub *subtaskActor) startSample(s sampleRequest) {
+	if sub.machine == nil {
 		return
 	}
 	taken := &Sample{ID: s.id}
-	d.sample = taken
-	d.m.Watch(s.operator, s.port, func(b spi.Batch, from int) bool {
-		for i := from; i < b.Len() && len(taken.Rows) < sampleRows && d.sample == taken; i++ {
-			taken.Rows = append(taken.Rows, textOf(b.Elem(), unsafe.Add(b.Base(), uintptr(i)*b.Elem().Size())))
+	sub.sample = taken
+	sub.machine.Watch(s.operator, s.port, func(b spi.Batch, from int) bool {
+		for i := from; i < b.Len() && len(taken.Rows) < sampleRows && sub.sample == taken; i++ {
+			taken.Rows = append(taken.Rows, formatRow(b.Elem(), unsafe.Add(b.Base(), uintptr(i)*b.Elem().Size())))
 		}
-		return len(taken.Rows) < sampleRows && d.sample == taken
+		return len(taken.Rows) < sampleRows && sub.sample == taken
 	})
 }
 
-// textOf returns a row as JSON, as the text that it is, or as Go prints it.
-func textOf(t reflect.Type, row unsafe.Pointer) string {
+// formatRow returns a row as JSON, as the text that it is, or as Go prints it.
+func formatRow(t reflect.Type, row unsafe.Pointer) string {
 	text, err := encodeSample(t, row)
 	if err != nil {
 		text = fmt.Appendf(nil, "%+v", reflect.NewAt(t, row).Elem())

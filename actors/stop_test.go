@@ -19,8 +19,8 @@ type closing struct {
 	late   atomic.Int64
 }
 
-func (s *closing) Open(ctx context.Context, env spi.Env, was []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
-	r, err := s.Blank.Open(ctx, env, was, gen)
+func (s *closing) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
+	r, err := s.Blank.Open(ctx, env, restored, gen)
 	return &closingReader{r, s}, err
 }
 
@@ -76,12 +76,12 @@ func TestMailAfterStop(t *testing.T) {
 	if err := a.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	d := a.drivers[0]
-	for _, msg := range []message{started{}, turn{}, order{trigger, 1}, turn{}, order{finish, 1}, died{err: context.Canceled}} {
-		d.handle(msg) // as the goroutine that took it does
+	sub := a.subtasks[0]
+	for _, msg := range []message{writersStarted{}, turn{}, order{orderTrigger, 1}, turn{}, order{orderFinish, 1}, backgroundFailed{err: context.Canceled}} {
+		sub.handle(msg) // as the goroutine that took it does
 	}
-	if n := src.late.Load(); d.running || n > 0 {
-		t.Errorf("running %v, a closed reader was polled %d times", d.running, n)
+	if n := src.late.Load(); sub.running || n > 0 {
+		t.Errorf("running %v, a closed reader was polled %d times", sub.running, n)
 	}
 	if n := events.failed.Load(); n > 0 {
 		t.Errorf("%d failures were told after the stop", n)

@@ -4,19 +4,15 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -24,70 +20,70 @@ import (
 // is finished.
 const turnTime = time.Millisecond
 
-// A driver is the actor of one subtask: it files mail, runs turns, and carries
+// A subtaskActor is the actor of one subtask: it files mail, runs turns, and carries
 // out what the machine wants done.
 //
 // Receive and what it calls belong to the mailbox's goroutine. Fields below mu
 // are guarded by it; it is held during every message, so that a snapshot sees a
 // subtask between two of them.
-type driver struct {
-	a    *Attempt
-	id   dataflow.SubtaskID
-	pid  *actor.PID
-	box  *mailbox
-	log  *slog.Logger
-	done chan struct{} // closed when the actor has stopped
+type subtaskActor struct {
+	a       *Attempt
+	id      dataflow.SubtaskID
+	pid     *actor.PID
+	mailbox *mailbox
+	log     *slog.Logger
+	done    chan struct{} // closed when the actor has stopped
 
-	woken     atomic.Bool  // a wake is on its way
-	gathering atomic.Bool  // one is put off
-	turnStart atomic.Int64 // monotonic ns at which the turn in progress began; 0: none
-	warned    atomic.Int64 // turnStart of the turn that the watchdog named
-	machine   atomic.Pointer[subtask.Machine]
-	counted   atomic.Pointer[SubtaskStats] // what a snapshot during a long turn starts from
-	counts    []*counts                    // by operator
+	wakePending   atomic.Bool  // a wake is on its way
+	lingering     atomic.Bool  // one is put off
+	turnStart     atomic.Int64 // monotonic ns at which the turn in progress began; 0: none
+	warnedTurn    atomic.Int64 // turnStart of the turn that the watchdog named
+	sharedMachine atomic.Pointer[subtask.Machine]
+	lastStats     atomic.Pointer[SubtaskStats] // what a snapshot during a long turn starts from
+	counters      []*opCounters                // by operator
 
 	// Guarded by a.mu.
-	ahead   bool         // RunAhead or Await was called for it
-	awaits  bool         // the latter, and nobody opens its store yet
-	shared  *sharedStore // nil: it has no store
-	legacy  *Legacy      // that it has left, and nobody has taken
-	release func() error // of the one that it took
+	standby         bool         // RunAhead or Await was called for it
+	awaitsStore     bool         // the latter, and nobody opens its store yet
+	shared          *sharedStore // nil: it has no store
+	handedOver      *Legacy      // that it has left, and nobody has taken
+	releaseOldStore func() error // of the one that it took
 
-	mu        sync.Mutex
-	m         *subtask.Machine
-	with      resources
-	dead      error
-	over      bool // the attempt was stopped: mail that is still on its way comes to nothing
-	running   bool
-	storeless bool      // it awaits key groups
-	begun     bool      // the writers of its sinks are started, or about to be
-	early     []message // came before it was opened
-	peers     []peer    // by output channel
-	froms     []peer    // by input channel: where credit goes
-	out       []*items
-	dirty     []int // output channels with items to post
-	timer     clock.Timer
-	wakeAt    int64 // µs at which timer fires; 0: not set
-	again     bool  // a turn is to be posted
-	since     time.Duration
-	status    subtask.Status
-	busy      time.Duration
-	blocked   time.Duration
-	idle      time.Duration
-	mail      int64
-	sample    *Sample // being taken
+	mu             sync.Mutex
+	machine        *subtask.Machine
+	connectors     connectors
+	failure        error
+	stopped        bool // the attempt was stopped: mail that is still on its way comes to nothing
+	running        bool
+	lacksStore     bool      // it awaits key groups
+	writersStarted bool      // the writers of its sinks are started, or about to be
+	stashed        []message // came before it was opened
+	outputs        []peer    // by output channel
+	inputs         []peer    // by input channel: where credit goes
+	outgoing       []*items
+	unflushed      []int // output channels with items to post
+	timer          clock.Timer
+	wakeAt         int64 // µs at which timer fires; 0: not set
+	needsTurn      bool  // a turn is to be posted
+	lastTurnEnd    time.Duration
+	status         subtask.Status
+	busy           time.Duration
+	blocked        time.Duration
+	idle           time.Duration
+	mail           int64
+	sample         *Sample // being taken
 }
 
 // peer is the other end of a channel: a subtask and the channel's number there, or
 // the way to another worker.
 type peer struct {
-	d    *driver
-	i    int
-	away *remote
+	local  *subtaskActor
+	index  int
+	remote *remoteChannel
 }
 
-// resources is what was opened for a subtask and is closed with it.
-type resources struct {
+// connectors is what was opened for a subtask and is closed with it.
+type connectors struct {
 	reader     spi.Reader
 	writers    []spi.Writer
 	sequences  [][]spi.Writer // the same, grouped into those that start in order
@@ -95,420 +91,278 @@ type resources struct {
 }
 
 // Receive is the actor.
-func (d *driver) Receive(c actor.Context) {
+func (sub *subtaskActor) Receive(c actor.Context) {
 	switch msg := c.Message().(type) {
 	case message:
-		if err := d.handle(msg); err != nil {
+		if err := sub.handle(msg); err != nil {
 			escalate(c, err)
 		}
 	case *actor.Stopped:
-		close(d.done)
+		close(sub.done)
 	}
 }
 
 // handle files one message or runs a turn. A panic of user code, whoever called
 // it, kills the subtask and names the operator. It returns the error of which the subtask died in this call.
-func (d *driver) handle(msg message) (failure error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.dead != nil || d.over {
+func (sub *subtaskActor) handle(msg message) (failure error) {
+	sub.mu.Lock()
+	defer sub.mu.Unlock()
+	if sub.failure != nil || sub.stopped {
 		return nil
 	}
 	defer func() {
 		r := recover()
 		if r != nil {
-			d.fail(d.current(), panicError(r, d.doing()))
+			sub.fail(sub.currentOperator(), panicError(r, sub.describeInput()))
 		}
-		d.turnStart.Store(0)
-		failure = d.dead
+		sub.turnStart.Store(0)
+		failure = sub.failure
 	}()
-	now := d.a.rt.clock.Monotonic()
-	d.turnStart.Store(int64(now) + 1)
-	d.a.watch()
-	d.mail++
+	now := sub.a.rt.clock.Monotonic()
+	sub.turnStart.Store(int64(now) + 1)
+	sub.a.armWatchdog()
+	sub.mail++
 	if _, ok := msg.(turn); ok {
-		d.turn(now)
+		sub.runTurn(now)
 	} else {
-		d.file(msg)
+		sub.dispatch(msg)
 	}
-	d.post()
-	if d.m == nil {
+	sub.flushOutputs()
+	if sub.machine == nil {
 		return nil
 	}
-	if op, err := d.m.Err(); err != nil {
-		d.fail(op, err)
-	} else if d.again {
-		d.again = false
-		d.a.send(d, turn{})
+	if op, err := sub.machine.Err(); err != nil {
+		sub.fail(op, err)
+	} else if sub.needsTurn {
+		sub.needsTurn = false
+		sub.a.send(sub, turn{})
 	}
 	return nil
 }
 
-// doing says which key the operator was at, if it can tell.
-func (d *driver) doing() (what string) {
+// describeInput says which key the operator was at, if it can tell.
+func (sub *subtaskActor) describeInput() (what string) {
 	defer func() { _ = recover() }() // it is in the middle of something
-	if d.m != nil {
-		what = d.m.Doing()
+	if sub.machine != nil {
+		what = sub.machine.Doing()
 	}
 	return what
 }
 
-func (d *driver) current() dataflow.OperatorID {
-	if d.m == nil {
+func (sub *subtaskActor) currentOperator() dataflow.OperatorID {
+	if sub.machine == nil {
 		return ""
 	}
-	return d.m.Current()
+	return sub.machine.Current()
 }
 
-// file gives a message to the machine; a turn then acts on it.
-func (d *driver) file(msg message) {
-	if d.putOff(msg) {
+// dispatch gives a message to the machine; a turn then acts on it.
+func (sub *subtaskActor) dispatch(msg message) {
+	if sub.stash(msg) {
 		return
 	}
-	d.again = true
+	sub.needsTurn = true
 	switch msg := msg.(type) {
 	case *items:
 		for i := range msg.items {
-			d.m.Receive(msg.in, msg.items[i])
+			sub.machine.Receive(msg.in, msg.items[i])
 		}
 		clear(msg.items)
 		msg.items = msg.items[:0]
-		d.a.rt.pool.Put(msg)
-	case *framed:
-		d.unframe(msg)
+		sub.a.rt.itemsPool.Put(msg)
+	case *remoteFrame:
+		sub.receiveFrame(msg)
 	case *credit:
-		d.m.Credit(msg.out, msg.Credit)
+		sub.machine.Credit(msg.out, msg.Credit)
 	case wake:
-		d.woken.Store(false)
-		d.wakeAt = 0 // the machine says again what it waits for
-		if d.m != nil {
-			d.m.Wake()
+		sub.wakePending.Store(false)
+		sub.wakeAt = 0 // the machine says again what it waits for
+		if sub.machine != nil {
+			sub.machine.Wake()
 		}
-	case written:
-		d.m.Written(msg.err)
-	case prepared:
-		d.m.Prepared(msg.op, msg.epoch, msg.p, msg.err)
-	case returned:
-		d.m.Returned(msg.op, msg.back)
-	case sample:
-		d.look(msg)
+	case stateWritten:
+		sub.machine.Written(msg.err)
+	case sinkPrepared:
+		sub.machine.Prepared(msg.op, msg.epoch, msg.p, msg.err)
+	case callReturned:
+		sub.machine.Returned(msg.op, msg.callback)
+	case sampleRequest:
+		sub.startSample(msg)
 	case order:
-		d.obey(msg)
+		sub.handleOrder(msg)
 	case clockOrder:
-		if d.m != nil {
-			d.m.OrderClock(msg.epoch, msg.clock)
+		if sub.machine != nil {
+			sub.machine.OrderClock(msg.epoch, msg.clock)
 		}
 	case probe:
-		if d.m != nil {
-			d.m.ProbeClock(msg.Clock)
-			d.m.Probe(msg.ID, msg.Finished)
+		if sub.machine != nil {
+			sub.machine.ProbeClock(msg.Clock)
+			sub.machine.Probe(msg.ID, msg.Finished)
 		}
 	case opened:
-		d.opened(msg)
-	case arrived:
-		d.arrive(msg.store)
+		sub.createMachine(msg)
+	case storeOpened:
+		sub.installStore(msg.store)
 	case confirmed:
-		d.a.background(func(ctx context.Context) { d.openSinks(ctx, msg.from) })
-	case attached:
-		d.m.Attach(msg.ops)
-		d.a.opts.Events.Ready(d.id)
-	case started:
-		d.run()
-		d.m.Start()
-	case died:
-		d.fail(msg.op, msg.err)
+		sub.a.background(func(ctx context.Context) { sub.openStandbySinks(ctx, msg.from) })
+	case sinksOpened:
+		sub.machine.Attach(msg.ops)
+		sub.a.opts.Events.Ready(sub.id)
+	case writersStarted:
+		sub.enableTurns()
+		sub.machine.Start()
+	case backgroundFailed:
+		sub.fail(msg.op, msg.err)
 	default:
 		panic(fmt.Sprintf("actors: unhandled message %T", msg))
 	}
 }
 
-func (d *driver) obey(o order) {
-	if d.m == nil {
+func (sub *subtaskActor) handleOrder(o order) {
+	if sub.machine == nil {
 		return // not opened: no epoch can concern it
 	}
-	switch o.verb {
-	case start:
-		d.startWriters()
-	case leave:
-		d.m.Leave(o.epoch)
-	case move:
-		d.m.Move(o.epoch)
-	case flushWriters:
-		d.m.Flush(o.epoch, spi.FlushWriters)
-	case flushQueues:
-		d.m.Flush(o.epoch, spi.FlushQueues)
-	case trigger:
-		d.m.Trigger(o.epoch)
-	case abort:
-		d.m.Abort(o.epoch)
-	case complete:
-		d.m.Complete(o.epoch)
-	case finish:
-		d.m.Finished(o.epoch)
+	switch o.kind {
+	case orderStart:
+		sub.startWriters()
+	case orderLeave:
+		sub.machine.Leave(o.epoch)
+	case orderMove:
+		sub.machine.Move(o.epoch)
+	case orderFlushWriters:
+		sub.machine.Flush(o.epoch, spi.FlushWriters)
+	case orderFlushQueues:
+		sub.machine.Flush(o.epoch, spi.FlushQueues)
+	case orderTrigger:
+		sub.machine.Trigger(o.epoch)
+	case orderAbort:
+		sub.machine.Abort(o.epoch)
+	case orderComplete:
+		sub.machine.Complete(o.epoch)
+	case orderFinish:
+		sub.machine.Finished(o.epoch)
 	}
 }
 
-// opened builds the machine around what the background opened.
-func (d *driver) opened(o opened) {
+// createMachine builds the machine around what the background opened.
+func (sub *subtaskActor) createMachine(o opened) {
 	if o.cfg.Effects == nil {
 		return // opening failed: what was opened is here to be closed, the cause comes next
 	}
 	m, err := subtask.New(o.cfg)
 	if err != nil {
-		d.fail("", err)
+		sub.fail("", err)
 		return
 	}
-	d.m, d.storeless = m, o.cfg.Awaited != nil
-	d.creditForOlderPeers()
-	d.machine.Store(m)
-	if o.ahead {
-		d.run()
+	sub.machine, sub.lacksStore = m, o.cfg.Awaited != nil
+	sub.creditForOlderPeers()
+	sub.sharedMachine.Store(m)
+	if o.standby {
+		sub.enableTurns()
 		m.RunAhead()
 	} else {
-		d.a.opts.Events.Ready(d.id)
+		sub.a.opts.Events.Ready(sub.id)
 	}
-	d.fileEarly()
+	sub.unstash()
 }
 
-// run lets it have turns.
-func (d *driver) run() {
-	if !d.running {
-		d.running, d.since = true, d.a.rt.clock.Monotonic()
-		d.count()
+// enableTurns lets it have turns.
+func (sub *subtaskActor) enableTurns() {
+	if !sub.running {
+		sub.running, sub.lastTurnEnd = true, sub.a.rt.clock.Monotonic()
+		sub.collectStats()
 	}
 }
 
 // startWriters starts the sinks' writers, which may block, and then the rows.
-func (d *driver) startWriters() {
-	if d.begun {
+func (sub *subtaskActor) startWriters() {
+	if sub.writersStarted {
 		return
 	}
-	d.begun = true
-	sequences := d.with.sequences
+	sub.writersStarted = true
+	sequences := sub.connectors.sequences
 	if len(sequences) == 0 {
-		d.a.send(d, started{})
+		sub.a.send(sub, writersStarted{})
 		return
 	}
-	d.a.background(func(ctx context.Context) {
+	sub.a.background(func(ctx context.Context) {
 		if err := startSequences(ctx, sequences); err != nil {
-			d.a.send(d, died{err: fmt.Errorf("sink: start: %w", err)})
+			sub.a.send(sub, backgroundFailed{err: fmt.Errorf("sink: start: %w", err)})
 			return
 		}
-		d.a.send(d, started{})
+		sub.a.send(sub, writersStarted{})
 	})
 }
 
-// turn lets the machine work for a millisecond.
-func (d *driver) turn(begin time.Duration) {
-	if !d.running {
+// runTurn lets the machine work for a millisecond.
+func (sub *subtaskActor) runTurn(begin time.Duration) {
+	if !sub.running {
 		return
 	}
-	c := d.a.rt.clock
-	gap := begin - d.since
-	switch d.status {
+	c := sub.a.rt.clock
+	gap := begin - sub.lastTurnEnd
+	switch sub.status {
 	case subtask.Blocked:
-		d.blocked += gap
+		sub.blocked += gap
 	case subtask.Idle:
-		d.idle += gap
+		sub.idle += gap
 	default:
-		d.busy += gap // waiting for a processor
+		sub.busy += gap // waiting for a processor
 	}
-	d.again = false
-	d.m.SetMemoryBudget(d.a.opts.MemoryBudget())
-	d.status = d.m.Turn(c.Now().UnixMicro(), func() bool { return c.Monotonic()-begin < turnTime })
-	d.since = c.Monotonic()
-	d.busy += d.since - begin
-	d.m.Measure(int64(d.since - begin))
-	d.again = d.again || d.status == subtask.More
-	if d.since-begin > snapshotPatience {
-		d.count()
+	sub.needsTurn = false
+	sub.machine.SetMemoryBudget(sub.a.opts.MemoryBudget())
+	sub.status = sub.machine.Turn(c.Now().UnixMicro(), func() bool { return c.Monotonic()-begin < turnTime })
+	sub.lastTurnEnd = c.Monotonic()
+	sub.busy += sub.lastTurnEnd - begin
+	sub.machine.Measure(int64(sub.lastTurnEnd - begin))
+	sub.needsTurn = sub.needsTurn || sub.status == subtask.More
+	if sub.lastTurnEnd-begin > maxSnapshotWait {
+		sub.collectStats()
 	}
 }
 
-// post sends the items of this turn, one message per channel.
-func (d *driver) post() {
-	for _, i := range d.dirty {
-		r := d.peers[i].away
+// flushOutputs sends the items of this turn, one message per channel.
+func (sub *subtaskActor) flushOutputs() {
+	for _, i := range sub.unflushed {
+		r := sub.outputs[i].remote
 		if r != nil {
-			r.link.Send(r.out)
-			r.out = nil
+			r.link.Send(r.pending)
+			r.pending = nil
 			continue
 		}
-		msg := d.out[i]
-		d.out[i] = nil
-		d.a.send(d.peers[i].d, msg)
+		msg := sub.outgoing[i]
+		sub.outgoing[i] = nil
+		sub.a.send(sub.outputs[i].local, msg)
 	}
-	d.dirty = d.dirty[:0]
+	sub.unflushed = sub.unflushed[:0]
 }
 
 // fail marks the subtask as dead. Only its first error counts, and handle passes that on to the supervisor.
-func (d *driver) fail(op dataflow.OperatorID, err error) {
-	if d.dead == nil {
-		d.dead, d.running = operatorError(op, err), false
+func (sub *subtaskActor) fail(op dataflow.OperatorID, err error) {
+	if sub.failure == nil {
+		sub.failure, sub.running = operatorError(op, err), false
 	}
 }
 
 // wakeUp asks for a turn. Any goroutine.
-func (d *driver) wakeUp() {
-	if d.a.ctx.Err() == nil && d.woken.CompareAndSwap(false, true) {
-		d.a.send(d, wake{})
+func (sub *subtaskActor) wakeUp() {
+	if sub.a.ctx.Err() == nil && sub.wakePending.CompareAndSwap(false, true) {
+		sub.a.send(sub, wake{})
 	}
 }
 
-// gatherTime is how long a source lets rows gather where processors are scarce.
-const gatherTime = 5 * time.Millisecond
+// lingerTime is how long a source lets rows gather where processors are scarce.
+const lingerTime = 5 * time.Millisecond
 
-// wakeSoon is wakeUp for a connector. Any goroutine.
-func (d *driver) wakeSoon() {
-	gathers := d.a.opts.Gathers
-	if gathers == nil || len(d.froms) > 0 || !gathers() {
-		d.wakeUp()
-	} else if d.gathering.CompareAndSwap(false, true) {
-		d.a.rt.clock.AfterFunc(gatherTime, func() {
-			d.gathering.Store(false)
-			d.wakeUp()
+// wakeFromConnector is wakeUp for a connector. Any goroutine.
+func (sub *subtaskActor) wakeFromConnector() {
+	gathers := sub.a.opts.Gathers
+	if gathers == nil || len(sub.inputs) > 0 || !gathers() {
+		sub.wakeUp()
+	} else if sub.lingering.CompareAndSwap(false, true) {
+		sub.a.rt.clock.AfterFunc(lingerTime, func() {
+			sub.lingering.Store(false)
+			sub.wakeUp()
 		})
 	}
-}
-
-// effects carries out what the machine asks for, on its turn.
-type effects struct{ d *driver }
-
-var _ subtask.Effects = effects{}
-
-// flushItems is how many items of one channel wait for the end of the turn.
-const flushItems = 16
-
-func (e effects) Send(out int, it channel.Item) {
-	d := e.d
-	r := d.peers[out].away
-	if r != nil {
-		d.sendAway(out, r, it)
-		return
-	}
-	msg := d.out[out]
-	if msg == nil {
-		msg = d.a.rt.pool.Get().(*items)
-		msg.in = d.peers[out].i
-		d.out[out] = msg
-		d.dirty = append(d.dirty, out)
-	}
-	msg.items = append(msg.items, it)
-	if len(msg.items) >= flushItems {
-		d.out[out] = nil
-		d.dirty = slices.DeleteFunc(d.dirty, func(i int) bool { return i == out })
-		d.a.send(d.peers[out].d, msg)
-	}
-}
-
-func (e effects) Grant(in int, c channel.Credit) {
-	p := e.d.froms[in]
-	if p.away != nil {
-		p.away.asm.Reuse(c.Free)
-		p.away.link.Send(p.away.asm.AppendCredit(nil, p.away.ch, e.d.a.opts.Attempt, c))
-		return
-	}
-	e.d.a.send(p.d, &credit{out: p.i, Credit: c})
-}
-
-func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
-	d := e.d
-	d.a.background(func(ctx context.Context) {
-		store := d.store()
-		err := guard(func() error {
-			_, err := store.WriteEpoch(ctx, epoch, seq, politely(d.a.rt.clock, frozen))
-			return err
-		})
-		d.a.send(d, written{err})
-	})
-}
-
-func (e effects) Acked(epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef) {
-	e.d.a.opts.Events.Acked(e.d.id, epoch, part, fresh, e.d.m.Allows())
-}
-
-func (e effects) Cut(epoch dataflow.Epoch, part dataflow.Part) { e.d.a.opts.Events.Cut(epoch, part) }
-
-func (e effects) Declined(epoch dataflow.Epoch, err error) {
-	e.d.a.opts.Events.Declined(e.d.id, epoch, err)
-}
-
-func (e effects) Ended(waits bool) {
-	e.d.count() // the job's last report may be made before this turn is over
-	e.d.a.opts.Events.Ended(e.d.id, waits)
-}
-
-func (e effects) WakeAt(us int64) {
-	d := e.d
-	c := d.a.rt.clock
-	now := c.Now().UnixMicro()
-	if d.wakeAt > now && d.wakeAt <= us {
-		return
-	}
-	if us <= now {
-		d.again = true
-		return
-	}
-	d.wakeAt = us
-	wait := time.Duration(us-now) * time.Microsecond
-	if d.timer == nil {
-		d.timer = c.AfterFunc(wait, d.wakeUp)
-	} else {
-		d.timer.Reset(wait)
-	}
-}
-
-func (e effects) Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err error) {
-	e.d.a.send(e.d, prepared{op, epoch, p, err})
-}
-
-func (e effects) Call(op int, call func(ctx context.Context), back func()) {
-	d := e.d
-	name := d.a.opts.Topology.Chain(d.id.Chain).Operators[op]
-	requests, memory := &d.counts[op].requests, d.counts[op].memory
-	d.a.background(func(ctx context.Context) {
-		ctx = jobmem.NewContext(spi.WithRequests(ctx, requests.report), memory)
-		if err := guard(func() error { call(ctx); return nil }); err != nil {
-			d.a.send(d, died{op: name, err: err})
-			return
-		}
-		d.a.send(d, returned{op, back})
-	})
-}
-
-func (e effects) Count(op int, metric string, n int64) { e.d.counts[op].add(metric, n) }
-
-// guard turns a panic of a driver or of user code into an error with its stack.
-func guard(f func() error) (err error) {
-	defer func() {
-		r := recover()
-		if r != nil {
-			err = panicError(r, "")
-		}
-	}()
-	return f()
-}
-
-// counts are the named counters of one operator, and the outcomes of its requests.
-type counts struct {
-	requests requests
-	memory   *jobmem.Operator
-
-	mu sync.Mutex
-	by map[string]int64 // guarded by mu
-}
-
-func (c *counts) add(metric string, n int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.by == nil {
-		c.by = map[string]int64{}
-	}
-	c.by[metric] += n
-}
-
-func (c *counts) snapshot() map[string]int64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return maps.Clone(c.by)
 }

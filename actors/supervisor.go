@@ -62,11 +62,11 @@ func propsOf(a actor.Actor, options ...actor.PropsOption) *actor.Props {
 func (s *supervisor) Receive(c actor.Context) {
 	switch msg := c.Message().(type) {
 	case *actor.Started:
-		for _, d := range s.a.drivers {
-			d.pid = c.Spawn(propsOf(d,
-				actor.WithMailbox(func() actor.Mailbox { return d.box }),
-				actor.WithDispatcher(resident{make(chan func()), d.done})))
-			s.subtaskOf[d.pid.Id] = d.id
+		for _, sub := range s.a.subtasks {
+			sub.pid = c.Spawn(propsOf(sub,
+				actor.WithMailbox(func() actor.Mailbox { return sub.mailbox }),
+				actor.WithDispatcher(stickyDispatcher{make(chan func()), sub.done})))
+			s.subtaskOf[sub.pid.Id] = sub.id
 		}
 		for _, committer := range s.a.committers {
 			committer.pid = c.Spawn(propsOf(committer))

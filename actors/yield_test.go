@@ -19,10 +19,10 @@ func TestPoliteness(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, yields := clock.NewFake(time.Unix(0, 0)), 0
-			p := &politeness{clock: c, since: c.Monotonic(), yield: func() { yields++; c.Advance(tt.others) }}
+			p := &yielder{clock: c, sliceStart: c.Monotonic(), yield: func() { yields++; c.Advance(tt.others) }}
 			for range 200_000 {
 				c.Advance(5 * time.Microsecond)
-				p.row()
+				p.countRow()
 			}
 			if took := c.Now().Sub(time.Unix(0, 0)); yields < tt.yields || took > 1550*time.Millisecond {
 				t.Errorf("%d yields in %v, want %d at least in 1.5 s", yields, took, tt.yields)

@@ -1,0 +1,120 @@
+package actors
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/actors/channel"
+	"github.com/weirstream/weir/actors/subtask"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/jobmem"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// effects carries out what the machine asks for, on its turn.
+type effects struct{ d *subtaskActor }
+
+var _ subtask.Effects = effects{}
+
+// flushItems is how many items of one channel wait for the end of the turn.
+const flushItems = 16
+
+func (e effects) Send(out int, it channel.Item) {
+	sub := e.d
+	r := sub.outputs[out].remote
+	if r != nil {
+		sub.sendRemote(out, r, it)
+		return
+	}
+	msg := sub.outgoing[out]
+	if msg == nil {
+		msg = sub.a.rt.itemsPool.Get().(*items)
+		msg.in = sub.outputs[out].index
+		sub.outgoing[out] = msg
+		sub.unflushed = append(sub.unflushed, out)
+	}
+	msg.items = append(msg.items, it)
+	if len(msg.items) >= flushItems {
+		sub.outgoing[out] = nil
+		sub.unflushed = slices.DeleteFunc(sub.unflushed, func(i int) bool { return i == out })
+		sub.a.send(sub.outputs[out].local, msg)
+	}
+}
+
+func (e effects) Grant(in int, c channel.Credit) {
+	p := e.d.inputs[in]
+	if p.remote != nil {
+		p.remote.assembler.Reuse(c.Free)
+		p.remote.link.Send(p.remote.assembler.AppendCredit(nil, p.remote.ch, e.d.a.opts.Attempt, c))
+		return
+	}
+	e.d.a.send(p.local, &credit{out: p.index, Credit: c})
+}
+
+func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
+	sub := e.d
+	sub.a.background(func(ctx context.Context) {
+		store := sub.store()
+		err := guard(func() error {
+			_, err := store.WriteEpoch(ctx, epoch, seq, withYields(sub.a.rt.clock, frozen))
+			return err
+		})
+		sub.a.send(sub, stateWritten{err})
+	})
+}
+
+func (e effects) Acked(epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef) {
+	e.d.a.opts.Events.Acked(e.d.id, epoch, part, fresh, e.d.machine.Allows())
+}
+
+func (e effects) Cut(epoch dataflow.Epoch, part dataflow.Part) { e.d.a.opts.Events.Cut(epoch, part) }
+
+func (e effects) Declined(epoch dataflow.Epoch, err error) {
+	e.d.a.opts.Events.Declined(e.d.id, epoch, err)
+}
+
+func (e effects) Ended(waits bool) {
+	e.d.collectStats() // the job's last report may be made before this turn is over
+	e.d.a.opts.Events.Ended(e.d.id, waits)
+}
+
+func (e effects) WakeAt(us int64) {
+	sub := e.d
+	c := sub.a.rt.clock
+	now := c.Now().UnixMicro()
+	if sub.wakeAt > now && sub.wakeAt <= us {
+		return
+	}
+	if us <= now {
+		sub.needsTurn = true
+		return
+	}
+	sub.wakeAt = us
+	wait := time.Duration(us-now) * time.Microsecond
+	if sub.timer == nil {
+		sub.timer = c.AfterFunc(wait, sub.wakeUp)
+	} else {
+		sub.timer.Reset(wait)
+	}
+}
+
+func (e effects) Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err error) {
+	e.d.a.send(e.d, sinkPrepared{op, epoch, p, err})
+}
+
+func (e effects) Call(op int, call func(ctx context.Context), callback func()) {
+	sub := e.d
+	name := sub.a.opts.Topology.Chain(sub.id.Chain).Operators[op]
+	requests, memory := &sub.counters[op].requests, sub.counters[op].memory
+	sub.a.background(func(ctx context.Context) {
+		ctx = jobmem.NewContext(spi.WithRequests(ctx, requests.report), memory)
+		if err := guard(func() error { call(ctx); return nil }); err != nil {
+			sub.a.send(sub, backgroundFailed{op: name, err: err})
+			return
+		}
+		sub.a.send(sub, callReturned{op, callback})
+	})
+}
+
+func (e effects) Count(op int, metric string, n int64) { e.d.counters[op].add(metric, n) }
