@@ -49,7 +49,7 @@ func (c *cursor) tooCostly() bool {
 // A store that was restored from several has the files of each side by side in its sorted runs. It has a
 // cursor for each side, for one that crosses a seam opens another table of every run.
 type cursorCache struct {
-	open func(*pebble.IterOptions) (*pebble.Iterator, error)
+	db *pebble.DB
 
 	mu         sync.Mutex
 	boundaries []int // key groups at which another side begins, ascending
@@ -80,7 +80,7 @@ func (s *cursorCache) take(group int, useL6Filters bool) (*cursor, error) {
 		return c, nil
 	}
 	c.close()
-	it, err := s.open(&pebble.IterOptions{UseL6Filters: useL6Filters})
+	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: useL6Filters})
 	if err != nil {
 		return nil, err
 	}

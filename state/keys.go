@@ -108,7 +108,8 @@ func bounds(f dataflow.FileRef) (from, to []byte) {
 	if bytes.Compare(g, from) > 0 {
 		from = g
 	}
-	if g := groupKey(f.Groups.To); bytes.Compare(g, to) < 0 {
+	g = groupKey(f.Groups.To)
+	if bytes.Compare(g, to) < 0 {
 		to = g
 	}
 	return from, to

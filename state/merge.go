@@ -270,23 +270,11 @@ func (s *Store) openFile(ctx context.Context, f dataflow.FileRef) (*fileReader, 
 }
 
 func (r *fileReader) readDrops(ctx context.Context, from, to []byte) error {
-	it, err := r.r.NewRawRangeDelIter(ctx, sstable.NoFragmentTransforms, sstable.NoReadEnv)
-	if err != nil || it == nil {
-		return err
+	drops, err := dropsOf(ctx, r.r)
+	for i := range drops {
+		drops[i] = intersectSpans(drops[i], spi.Span{From: from, To: to})
 	}
-	defer it.Close()
-	span, err := it.First()
-	for ; span != nil && err == nil; span, err = it.Next() {
-		d := spi.Span{From: bytes.Clone(span.Start), To: bytes.Clone(span.End)}
-		if bytes.Compare(d.From, from) < 0 {
-			d.From = from
-		}
-		if bytes.Compare(d.To, to) > 0 {
-			d.To = to
-		}
-		r.drops = append(r.drops, d)
-	}
-	r.drops = normalizeSpans(r.drops)
+	r.drops = normalizeSpans(drops)
 	r.dropsAhead = r.drops
 	return err
 }

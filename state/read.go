@@ -54,19 +54,13 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 			}
 		}()
 	}
-	return s.loadFromPebble(indexes, keys, s.Sparse(len(indexes)), f == nil, got)
+	return s.loadFromPebble(indexes, keys, f == nil, got)
 }
 
 // loadFromPebble reads rows with the cursors of the shelf, and one by one what those do not give.
-func (s *Store) loadFromPebble(indexes []int, keys [][]byte, sparse, useL6Filters bool, got func(i int, row []byte) error) error {
-	slices.SortFunc(indexes, func(a, b int) int {
-		c := bytes.Compare(keys[a], keys[b])
-		if c != 0 {
-			return c
-		}
-		return cmp.Compare(a, b)
-	})
-	if sparse {
+func (s *Store) loadFromPebble(indexes []int, keys [][]byte, useL6Filters bool, got func(i int, row []byte) error) error {
+	slices.SortFunc(indexes, func(a, b int) int { return cmp.Or(bytes.Compare(keys[a], keys[b]), cmp.Compare(a, b)) })
+	if s.Sparse(len(indexes)) {
 		slices.Reverse(indexes) // Pebble takes look-ups that go forward for a scan, and reads up to a MiB of a file ahead of each
 	}
 	done := 0

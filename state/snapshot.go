@@ -60,7 +60,7 @@ func (s *Snapshot) closeBefore(group int) error {
 }
 
 func (s *Snapshot) file(ctx context.Context, i int) (*snapshotFile, error) {
-	if f := s.readers[i]; f != nil {
+	if f, ok := s.readers[i]; ok {
 		return f, nil
 	}
 	readable, err := s.open(s.files[i])

@@ -212,7 +212,7 @@ func Open(o Options) (*Store, error) {
 		s.cancel(ErrClosed)
 		return nil, fmt.Errorf("state: opening Pebble in %s: %w", dbDir, err)
 	}
-	s.db, s.cursors.open = db, db.NewIter
+	s.db, s.cursors.db = db, db
 	s.setFilter(newFilter(0))
 	return s, nil
 }

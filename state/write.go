@@ -48,7 +48,7 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 	s.mu.Unlock()
 
 	frozen = slices.DeleteFunc(slices.Clone(frozen), func(f spi.Frozen) bool { return f == nil })
-	stats, err := s.writeRun(ctx, run, frozen, owned)
+	rowBytes, err := s.writeRun(ctx, run, frozen, owned)
 	if err != nil {
 		run.abort()
 		if ctx.Err() != nil {
@@ -70,7 +70,7 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 		s.written.EpochBytes += f.Length
 	}
 	s.written.Rows += run.total
-	s.written.RowBytes += stats.bytes
+	s.written.RowBytes += rowBytes
 	wasFirstEpoch := s.awaitsFirstEpoch
 	s.awaitsFirstEpoch = false
 	s.mu.Unlock()
@@ -85,14 +85,11 @@ func (s *Store) newRunWriter(epoch dataflow.Epoch) *runWriter {
 	return &runWriter{fs: s.fs, dir: s.dir, epoch: epoch, lastFileNum: &s.lastFileNum, limit: uint64(s.opts.FileBytes)}
 }
 
-// runStats is what writeRun learned about the rows.
-type runStats struct{ bytes int64 }
-
 const hashBatch = 4096
 
 // writeRun writes the frozen rows and tells the filter and the presence map.
 // Those may then know rows that never become visible, which is harmless.
-func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Frozen, owned dataflow.KeyGroups) (st runStats, err error) {
+func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Frozen, owned dataflow.KeyGroups) (rowBytes int64, err error) {
 	for _, f := range frozen {
 		for _, d := range f.Drops() {
 			run.drops = append(run.drops, spi.Span{From: bytes.Clone(d.From), To: bytes.Clone(d.To)})
@@ -137,7 +134,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 				hashes = hashes[:0]
 			}
 		}
-		st.bytes += int64(len(key) + len(value))
+		rowBytes += int64(len(key) + len(value))
 		failed = run.add(key, value)
 		return failed == nil
 	})
@@ -145,7 +142,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 		err = failed
 	}
 	if err != nil {
-		return st, err
+		return rowBytes, err
 	}
 	s.addToFilters(hashes)
 	s.mu.Lock()
@@ -155,15 +152,15 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 	}
 	s.mu.Unlock()
 	if _, err := run.finish(); err != nil {
-		return st, err
+		return rowBytes, err
 	}
 	for i := range run.files {
 		run.files[i].Groups = run.files[i].Groups.Intersect(owned)
 	}
 	if ctx.Err() != nil {
-		return st, context.Cause(ctx)
+		return rowBytes, context.Cause(ctx)
 	}
-	return st, nil
+	return rowBytes, nil
 }
 
 // addToFilters adds to the filter, and to the one that is being built.
