@@ -246,9 +246,6 @@ func (sub *subtaskActor) handleOrder(o order) {
 
 // createMachine builds the machine around what the background opened.
 func (sub *subtaskActor) createMachine(o opened) {
-	if o.cfg.Effects == nil {
-		return // opening failed: what was opened is here to be closed, the cause comes next
-	}
 	m, err := subtask.New(o.cfg)
 	if err != nil {
 		sub.fail("", err)
