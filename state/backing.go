@@ -16,23 +16,29 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// Objects is how a store reads the checkpoint store. It is safe for concurrent use.
+// This file provides the bytes of one sorted file to Pebble, wherever they currently are. That is what lets a subtask
+// process rows before its state is downloaded. A read uses the first of these that is available:
+//   - the local copy, which was written here, downloaded, or adopted from an earlier attempt
+//   - the file's tail, with its index and Bloom filter, which Restore has read into memory
+//   - a range request to the checkpoint store
+//
+// Invariants:
+//   - The file is immutable, so reads can switch between these at any time without Pebble noticing.
+//   - A download becomes the local copy only after its length and checksum have matched.
+//   - An adopted copy is used at once, and verified later. If it is bad, it is discarded and downloaded again.
+//   - Only the holder of copyLock downloads or verifies the file. Reads do not wait for that lock.
+
+// Objects gives a store read access to the checkpoint store. It is safe for concurrent use.
 type Objects interface {
-	// ReadAt fills p from offset off of the object. It repeats passing failures
-	// itself; an error is final.
+	// ReadAt fills p from offset off of the object. It retries transient failures itself, so an error is final.
 	ReadAt(ctx context.Context, object string, p []byte, off int64) error
-	// Fetch writes bytes [off, off+length) of the object to w. It does not repeat what
-	// failed: the store does, from the start.
+	// Fetch writes the bytes [off, off+length) of the object to w. It does not retry. The store does, from the start.
 	Fetch(ctx context.Context, object string, off, length int64, w io.Writer) error
 }
 
-// A backingFile is one sorted file by content. Pebble knows it by its name. Its bytes
-// come from the local copy as soon as there is one, before that from the tail that
-// was read ahead and from the object.
-//
-// Concurrency: safe for concurrent use.
+// A backingFile is one sorted file, identified by its name. It is safe for concurrent use.
 type backingFile struct {
-	name            string // fileName
+	name            string // see fileName
 	path            string // where the local copy is or will be
 	epoch           dataflow.Epoch
 	seq             int
@@ -40,22 +46,22 @@ type backingFile struct {
 	sum             uint32
 	fs              vfs.FS
 	objects         Objects
-	ctx             context.Context // ends with the store
+	ctx             context.Context // canceled when the store closes
 	clock           clock.Clock
-	replacedBadCopy *atomic.Bool // set when a bad local copy is given up
+	replacedBadCopy *atomic.Bool // the store's flag, set when a bad local copy is discarded
 
-	obsolete atomic.Bool   // nobody needs it any more: its local copy goes, and its object may
-	copyLock chan struct{} // has a token of whoever brings the local copy, which may take long; taken before mu
+	obsolete atomic.Bool   // the store is removing the local copy, and the object may be gone too
+	copyLock chan struct{} // a lock that readTail can try without blocking; taken before mu
 
-	mu          sync.RWMutex // guards what follows
+	mu          sync.RWMutex // guards the fields below
 	object      string
 	offset      int64
-	suspectPath string   // path of a local copy that was bad
-	onDisk      bool     // path holds the file
-	verified    bool     // its checksum was compared, or we wrote it
+	suspectPath string   // where an adopted copy came from, for the message if it is bad
+	onDisk      bool     // the file is at path
+	verified    bool     // the local copy has passed its checksum, or this store wrote it
 	file        vfs.File // open while onDisk and readers > 0
 	readers     int
-	tail        []byte // last bytes of the object, until onDisk
+	tail        []byte // the last bytes of the file, until it is downloaded
 }
 
 func (s *Store) newBackingFile(r dataflow.FileRef) *backingFile {
@@ -67,14 +73,14 @@ func (s *Store) newBackingFile(r dataflow.FileRef) *backingFile {
 	}
 }
 
-// newLocalBackingFile is newSource for a file that the store has just written.
+// newLocalBackingFile returns the backing file of a file that the store has just written.
 func (s *Store) newLocalBackingFile(r dataflow.FileRef) *backingFile {
 	backing := s.newBackingFile(r)
 	backing.onDisk, backing.verified = true, true
 	return backing
 }
 
-// localPath returns the path of the local copy, "" when there is none.
+// localPath returns the path of the local copy, or "" if there is none.
 func (s *backingFile) localPath() string {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -84,21 +90,21 @@ func (s *backingFile) localPath() string {
 	return ""
 }
 
-// ref returns what the file is called in a chain, without bounds.
+// ref returns a reference to the file, without level or bounds.
 func (s *backingFile) ref() dataflow.FileRef {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return dataflow.FileRef{Object: s.object, Offset: s.offset, Length: s.length, CRC32C: s.sum, Epoch: s.epoch, Seq: s.seq, Local: s.path}
 }
 
-// setObject names the object that holds the file.
+// setObject records where the file was uploaded to.
 func (s *backingFile) setObject(object string, offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.object, s.offset = object, offset
 }
 
-// open counts a reader in.
+// open adds a reader. The local copy is kept open for as long as there are readers.
 func (s *backingFile) open() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,7 +128,7 @@ func (s *backingFile) openLocked() error {
 	return nil
 }
 
-// close counts a reader out.
+// close removes a reader.
 func (s *backingFile) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,19 +169,19 @@ func (s *backingFile) readAt(ctx context.Context, p []byte, off int64) error {
 	return s.objects.ReadAt(s.ctx, object, p, offset+off)
 }
 
-// tailBytes guesses how many bytes at the end of a file hold its filter, index,
-// properties and footer: 10 bits per row in the filter, rows of some 30 bytes once
-// compressed. Pebble asks for half a MiB before an index that it does not know yet.
+// tailBytes estimates how many bytes at the end of a file hold its Bloom filter, index, properties and footer. The
+// share of 1/16 allows for 10 bits of filter for each compressed row of about 30 bytes. The constant covers the 512 KiB
+// that Pebble reads ahead of an index that it has not seen yet.
 func tailBytes(length int64) int64 { return min(length, 640<<10+length/16) }
 
-// readTail reads the end of the object ahead. A file that is no longer than that is
-// here then.
+// readTail reads the file's tail into memory, so that Pebble can open the file without further requests. If the tail is
+// the whole file, it becomes the local copy.
 func (s *backingFile) readTail(ctx context.Context) error {
 	select {
 	case s.copyLock <- struct{}{}:
 		defer func() { <-s.copyLock }()
 	default:
-		return nil // a restore before this one is at it
+		return nil // an earlier Restore is downloading or verifying the file
 	}
 	s.mu.RLock()
 	object, offset, skip := s.object, s.offset, s.onDisk || s.tail != nil
@@ -190,7 +196,7 @@ func (s *backingFile) readTail(ctx context.Context) error {
 	}
 	if n == s.length {
 		if crc32.Checksum(tail, castagnoli) != s.sum {
-			return nil // bringHere looks again
+			return nil // ensureLocal downloads it again, with retries
 		}
 		return s.writeLocalCopy(func(w io.Writer) error {
 			_, err := w.Write(tail)
@@ -203,8 +209,8 @@ func (s *backingFile) readTail(ctx context.Context) error {
 	return nil
 }
 
-// adoptLocalCopy takes path as the local copy if it is there and of the right length. Its
-// checksum is compared later, by verify.
+// adoptLocalCopy hard-links or copies path as the local copy, if it exists and has the right length. It reports whether
+// it has one now, and false for an empty path. The checksum is left to verify.
 func (s *backingFile) adoptLocalCopy(path string) bool {
 	if path == "" {
 		return false
@@ -227,10 +233,10 @@ func (s *backingFile) adoptLocalCopy(path string) bool {
 	return true
 }
 
-// ensureLocal fetches the object, unless there is a local copy, good or not.
+// ensureLocal downloads the file, unless it has a local copy, verified or not.
 func (s *backingFile) ensureLocal(ctx context.Context) error {
 	if s.localPath() != "" {
-		return nil // without waiting for its comparison
+		return nil // without waiting for copyLock, which a slow verification may hold
 	}
 	s.copyLock <- struct{}{}
 	defer func() { <-s.copyLock }()
@@ -247,8 +253,8 @@ func (s *backingFile) download(ctx context.Context) error {
 	return s.writeLocalCopy(func(w io.Writer) error { return s.objects.Fetch(ctx, object, offset, s.length, w) })
 }
 
-// verify compares the checksum of a local copy that link took, and fetches the object if that
-// is bad. See sumOf for read.
+// verify compares an adopted local copy with its checksum, and downloads the file if the copy is bad. afterRead is as
+// for checksumOf.
 func (s *backingFile) verify(ctx context.Context, afterRead func(took time.Duration)) error {
 	s.copyLock <- struct{}{}
 	defer func() { <-s.copyLock }()
@@ -262,6 +268,7 @@ func (s *backingFile) verify(ctx context.Context, afterRead func(took time.Durat
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	// The store may have removed the file during the verification. That is not corruption.
 	if s.obsolete.Load() {
 		return nil
 	}
@@ -280,7 +287,7 @@ func (s *backingFile) verify(ctx context.Context, afterRead func(took time.Durat
 	return s.download(ctx)
 }
 
-// discardCopyLocked gives up a bad local copy.
+// discardCopyLocked removes a bad local copy. Reads go to the checkpoint store until it is replaced.
 func (s *backingFile) discardCopyLocked() {
 	if s.file != nil {
 		s.file.Close()
@@ -291,14 +298,15 @@ func (s *backingFile) discardCopyLocked() {
 	s.onDisk = false
 }
 
-// writeLocalCopy brings the whole file here, as get writes it.
+// writeLocalCopy creates the local copy from the bytes that write produces, and tries up to four times. The caller
+// holds copyLock.
 func (s *backingFile) writeLocalCopy(write func(io.Writer) error) error {
 	s.mu.RLock()
 	object, offset, suspectPath := s.object, s.offset, s.suspectPath
 	s.mu.RUnlock()
 	tmp := s.path + ".fetch"
 	wait := objstore.Backoff{Tries: 4, First: 20 * time.Millisecond, Sleep: clock.Sleeper(s.clock)}
-	alwaysRetry := func(error) bool { return true } // the fault may be on the way
+	alwaysRetry := func(error) bool { return true } // even a wrong checksum may be a fault of the transfer
 	err := wait.While(s.ctx, alwaysRetry, func() error {
 		length, sum, err := s.writeTemp(tmp, write)
 		if err != nil {
@@ -319,6 +327,7 @@ func (s *backingFile) writeLocalCopy(write func(io.Writer) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.onDisk, s.verified = true, true
+	// Readers that are already open switch to the local copy.
 	if err := s.openLocked(); err != nil {
 		s.onDisk = false
 		return err
@@ -340,12 +349,12 @@ func (s *backingFile) writeTemp(tmp string, write func(io.Writer) error) (length
 	return w.length, w.sum, err
 }
 
-// A checksumWriter writes a file that is fetched.
+// A checksumWriter writes a download to a file, and computes its length and CRC32C.
 type checksumWriter struct {
 	w       vfs.File
 	length  int64
 	sum     uint32
-	scratch []byte // a vfs.File may modify what it is given
+	scratch []byte // a vfs.File may modify the slice that it is given, which an io.Writer must not
 }
 
 func (c *checksumWriter) Write(p []byte) (int, error) {

@@ -7,13 +7,27 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Files returns every file that makes up the store as of the newest WriteEpoch, in
-// the order in which Restore must link them: the tables of a rebase, lowest level
-// first, then epoch files, oldest first. Files of aborted epochs are among them.
+// This file connects the store to incremental checkpoints, and removes local files that are no longer needed. The chain
+// is the ordered list of files that restores the store. For each checkpoint, the calls are:
 //
-// A file without Object is to be uploaded from Local, and Uploaded told, before a
-// manifest may name it. The files of the answer stay on disk until SetComplete of a
-// later epoch. Any goroutine, but not during WriteEpoch.
+//	WriteEpoch   appends the epoch's files to the chain
+//	Files        returns the whole chain, for the subtask's part of the checkpoint
+//	Uploaded     records where a file is in the checkpoint store, so that it is not uploaded again
+//	SetComplete  releases the files that only older checkpoints list
+//
+// Invariants:
+//   - Files lists every file of the store, not only the new ones. An aborted checkpoint therefore loses nothing: the
+//     next one lists and uploads its files.
+//   - A local file is removed only when neither the chain, nor Pebble, nor the last complete checkpoint or a later one
+//     refers to it. So uploads always find their files, and a restart on this machine can reuse them, as with Flink's
+//     local recovery.
+
+// Files returns the chain as of the newest WriteEpoch, in the order in which Restore needs it: the tables of a rebase
+// from level 6 to level 0, and then the epoch files, oldest first.
+//
+// A file without an Object must be uploaded from Local, and reported to Uploaded, before a manifest may list it. The
+// files stay on disk until SetComplete is called for a later epoch. Any goroutine may call Files, but not during
+// WriteEpoch.
 func (s *Store) Files() []dataflow.FileRef {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -23,13 +37,14 @@ func (s *Store) Files() []dataflow.FileRef {
 		f := &out[i]
 		backing := s.storage.lookup(f)
 		if backing != nil {
-			f.Local = backing.localPath()
+			f.Local = backing.localPath() // empty until it is downloaded
 			files[backing.path] = true
 		} else {
-			files[s.pathOf(*f)] = true // Pebble no longer reads it, a manifest may
+			files[s.pathOf(*f)] = true // a merged file or a pinned table, which Pebble was not given
 		}
 	}
 	n := len(s.listed)
+	// A merge or rebase may change the chain between two calls for one epoch. Either answer may be in a manifest.
 	if n > 0 && s.listed[n-1].epoch == s.epoch {
 		maps.Copy(s.listed[n-1].files, files)
 	} else {
@@ -41,12 +56,11 @@ func (s *Store) Files() []dataflow.FileRef {
 // pathOf returns where the local copy of a file is or will be.
 func (s *Store) pathOf(r dataflow.FileRef) string { return s.fs.PathJoin(s.dir, fileName(r)) }
 
-// Uploaded tells that the local file is in the checkpoint store: its bytes begin at
-// offset of object. Any goroutine.
+// Uploaded records that a local file is in the checkpoint store, at an offset of an object. Any goroutine may call it.
 func (s *Store) Uploaded(local, object string, offset int64) {
 	name := s.fs.PathBase(local)
 	if s.fs.PathJoin(s.dir, name) != local {
-		return // another store's
+		return // the file belongs to another store
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,6 +76,7 @@ func (s *Store) Uploaded(local, object string, offset int64) {
 			backing.setObject(object, offset)
 		}
 	}
+	// The next rebase takes its references from the pins, and must not upload the table again.
 	for _, p := range s.pins {
 		if p.ref.Local == local {
 			p.ref.Object, p.ref.Offset = object, offset
@@ -69,13 +84,14 @@ func (s *Store) Uploaded(local, object string, offset int64) {
 	}
 }
 
-// SetComplete tells that the checkpoint of epoch is complete: in the background, what
-// only earlier ones named is removed from this disk, unless Pebble reads it, and a chain
-// of rows that are gone is given up also if no new ones come. Any goroutine.
+// SetComplete records that the checkpoint of an epoch is complete. In the background, it removes the local files that
+// only earlier checkpoints needed. It also rebases the chain if that is due, so that checkpoints shrink after deletions
+// even when nothing more is written. Any goroutine may call it.
 func (s *Store) SetComplete(epoch dataflow.Epoch) {
-	s.cursors.clear()
+	s.cursors.clear() // idle iterators keep obsolete files alive
 	s.mu.Lock()
-	before := min(epoch, s.epoch) // the epoch may have had nothing to write
+	// If the epoch had nothing to write, its files were listed under the last epoch that had.
+	before := min(epoch, s.epoch)
 	n := len(s.listed)
 	s.listed = slices.DeleteFunc(s.listed, func(n listedFiles) bool { return n.epoch < before })
 	due := len(s.listed) < n || s.chainBytesLocked() >= s.opts.RebaseBytes
@@ -84,7 +100,7 @@ func (s *Store) SetComplete(epoch dataflow.Epoch) {
 		return
 	}
 	s.spawn(func() {
-		if s.writeMu.TryLock() { // else the WriteEpoch that holds it does both
+		if s.writeMu.TryLock() { // otherwise the WriteEpoch that holds the lock does both
 			defer s.writeMu.Unlock()
 			s.maybeRebase()
 			s.removeObsoleteFiles()
@@ -92,7 +108,7 @@ func (s *Store) SetComplete(epoch dataflow.Epoch) {
 	})
 }
 
-// maintain does what is due after an epoch. s.write is held.
+// maintain does the housekeeping that is due after an epoch. s.writeMu is held.
 func (s *Store) maintain() {
 	s.maybeRebase()
 	s.removeObsoleteFiles()
@@ -100,8 +116,7 @@ func (s *Store) maintain() {
 	s.maybeRebuildFilter()
 }
 
-// removeObsoleteFiles removes local files that nobody can need: neither the chain, nor an epoch
-// that may still be restored, nor Pebble. s.write is held.
+// removeObsoleteFiles removes the local files that nothing refers to any more. s.writeMu is held.
 func (s *Store) removeObsoleteFiles() {
 	keep, tables := map[string]bool{}, map[uint64]bool{}
 	for _, o := range s.db.ObjProvider().List() {
@@ -123,7 +138,7 @@ func (s *Store) removeObsoleteFiles() {
 	}
 	for n, p := range s.pins {
 		if tables[n] {
-			keep[p.ref.Local] = true // the next rebase may want it
+			keep[p.ref.Local] = true // Pebble still has the table, so the next rebase may list it
 		} else if !keep[p.ref.Local] {
 			delete(s.pins, n)
 		}
@@ -143,9 +158,8 @@ func (s *Store) removeObsoleteFiles() {
 	}
 }
 
-// FindLocal returns files with Local set to a local copy in one of the given store
-// directories, those of former attempts on this disk, where there is one. Restore
-// judges whether it is any good.
+// FindLocal returns a copy of files in which Local points to a copy in one of dirs, or is empty. dirs are the store
+// directories of earlier attempts on this machine. Only names and lengths are compared. Restore verifies the checksums.
 func FindLocal(disk FS, files []dataflow.FileRef, dirs ...string) []dataflow.FileRef {
 	out := slices.Clone(files)
 	for i := range out {

@@ -12,20 +12,35 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A cursor is an iterator that is kept from one Load to the next. A new one opens a table of every sorted
-// run, which costs a few rows more than reading them does.
+// This file caches the Pebble iterators of Store.Load between calls. A new iterator opens a file in every sorted run,
+// which costs more than reading a few rows.
+//
+// After a scale-in, a store has the files of several former subtasks side by side in each sorted run. An iterator that
+// crosses from one former subtask's key groups to the next must open another file in every run. The key groups are
+// therefore divided into segments at those boundaries, with one iterator for each:
+//
+//	key groups  0 ............ 42 | 43 ........... 85 | 86 .......... 127
+//	files       former subtask 0  | former subtask 1  | former subtask 2
+//	cursor      segment 0         | segment 1         | segment 2
+//
+// Invariant: a cursor is never reused after files were ingested, because an iterator sees only the files that existed
+// when it was created. Every ingestion clears the cache and increments its generation, so a cursor that was in use
+// meanwhile is closed when it is returned. Each complete checkpoint clears the cache too, because an open iterator
+// keeps obsolete files on disk.
+
+// A cursor is a Pebble iterator for one segment.
 type cursor struct {
 	*pebble.Iterator
-	segment      int                // of its shelf
-	groups       dataflow.KeyGroups // of that side
-	useL6Filters bool               // it asks the filters of level 6
-	generation   int64              // of its shelf when it was made
-	rows         int                // that it was asked for
-	wasCostly    bool               // the last that was looked at lay in many files
+	segment      int                // its index in cursorCache.idle
+	groups       dataflow.KeyGroups // of that segment
+	useL6Filters bool               // the option that the iterator was created with
+	generation   int64              // of the cache when the cursor was created
+	rows         int                // the number of lookups so far
+	wasCostly    bool               // the last sample was costly
 }
 
-// tooCostly counts a row that it stands at, and tells now and then that the last ones have each taken many blocks
-// from files because they lie in many. It may move on.
+// tooCostly is called after each lookup. It samples the cost every costSampleRows lookups, and reports whether two
+// samples in a row read many blocks because their rows have versions in many files. It may move the iterator.
 func (c *cursor) tooCostly() bool {
 	c.rows++
 	if c.rows%costSampleRows != 0 {
@@ -34,7 +49,7 @@ func (c *cursor) tooCostly() bool {
 	was := c.wasCostly
 	c.wasCostly = false
 	if c.Valid() {
-		c.Next() // over all versions of the row
+		c.Next() // steps over all versions of the row, which the statistics count
 		stats := c.Stats()
 		read := stats.InternalStats.BlockBytes - stats.InternalStats.BlockBytesInCache
 		c.wasCostly = stats.ForwardStepCount[pebble.InternalIterCall] >= costlyVersions && read > costSampleRows*costlyBytesPerRow
@@ -43,26 +58,22 @@ func (c *cursor) tooCostly() bool {
 	return was && c.wasCostly
 }
 
-// A cursorCache holds the cursors of a store while nobody reads. A cursor sees the files that there were when
-// it was made, and keeps them on disk: it is dropped when others are linked, and after each checkpoint.
-//
-// A store that was restored from several has the files of each side by side in its sorted runs. It has a
-// cursor for each side, for one that crosses a seam opens another table of every run.
+// A cursorCache holds a store's cursors while they are not in use. It is safe for concurrent use.
 type cursorCache struct {
 	db *pebble.DB
 
 	mu         sync.Mutex
-	boundaries []int // key groups at which another side begins, ascending
+	boundaries []int // the first key group of each segment but the first, ascending
 	idle       [maxBoundaries + 1]*cursor
-	generation int64 // times that it was cleared
+	generation int64 // incremented whenever the cache is cleared
 }
 
 const (
 	maxBoundaries    = 7
-	minBoundaryFiles = 4 // begin at a group that is one, at least
+	minBoundaryFiles = 4 // a key group is a boundary only if this many epoch files begin at it
 )
 
-// take returns a cursor for the side of a key group.
+// take removes the cursor for a key group's segment from the cache, or creates one. The caller returns it with put.
 func (s *cursorCache) take(group int, useL6Filters bool) (*cursor, error) {
 	s.mu.Lock()
 	segment, _ := slices.BinarySearch(s.boundaries, group+1)
@@ -87,7 +98,7 @@ func (s *cursorCache) take(group int, useL6Filters bool) (*cursor, error) {
 	return &cursor{Iterator: it, segment: segment, groups: groups, useL6Filters: useL6Filters, generation: generation}, nil
 }
 
-// put gives a cursor back, if there is one.
+// put returns a cursor to the cache, or closes it if it is stale, has failed or is not needed. c may be nil.
 func (s *cursorCache) put(c *cursor) {
 	s.mu.Lock()
 	if c != nil && s.idle[c.segment] == nil && c.generation == s.generation && c.Error() == nil {
@@ -97,10 +108,10 @@ func (s *cursorCache) put(c *cursor) {
 	c.close()
 }
 
-// clear drops the cursors, also one that is in use. Any goroutine.
+// clear closes the idle cursors, and makes those in use stale.
 func (s *cursorCache) clear() {
 	s.mu.Lock()
-	defer s.mu.Unlock() // the store is not closed before its cursors are
+	defer s.mu.Unlock() // held while closing, so that Store.Close cannot overtake another caller
 	s.clearLocked()
 }
 
@@ -112,7 +123,8 @@ func (s *cursorCache) clearLocked() {
 	s.generation++
 }
 
-// setSegments finds the seams of a restored chain.
+// setSegments derives the segments from a restored chain. The boundaries are the key groups at which the most epoch
+// files begin.
 func (s *cursorCache) setSegments(chain []dataflow.FileRef, owned dataflow.KeyGroups) {
 	filesStartingAt := map[int]int{}
 	for _, f := range chain {
@@ -132,6 +144,6 @@ func (s *cursorCache) setSegments(chain []dataflow.FileRef, owned dataflow.KeyGr
 
 func (c *cursor) close() {
 	if c != nil {
-		_ = c.Close() // its error is that of a read, which was repeated
+		_ = c.Close() // any error is that of a failed read, which Load has repeated
 	}
 }

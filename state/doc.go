@@ -1,42 +1,57 @@
-// Package state keeps the keyed state of one subtask: a byte store on Pebble
-// whose rows arrive as one sorted file per epoch and leave as the same file.
+// Package state stores the keyed state of one subtask in Pebble. It is the counterpart of Flink's RocksDB state backend
+// with incremental checkpoints. Keys and values are opaque bytes, and each pair is called a row.
 //
-// A Store owns one contiguous key-group range. Rows sort by key group first, so
-// moving a range to another subtask is a list of files and bounds, never a rehash.
-// Nothing passes through Pebble's log or memtable: WriteEpoch merges the frozen
-// rows of an epoch into a file (an SST), links it into Pebble as an external file,
-// and names it in Files, from where it is uploaded. Restore links such files again,
-// oldest first; those that are not on this disk yet are read from the object store
-// until they have been fetched.
+// A Store owns one contiguous range of key groups. Rows sort by key group first, so a rescale assigns files and key
+// bounds to the new subtasks and never rehashes a row.
 //
-// What is where:
+// Nothing passes through Pebble's write-ahead log or memtable. Operators keep changed rows in their own memory and
+// freeze them at a barrier. WriteEpoch writes those rows to one sorted file (an SST), which Pebble ingests as an
+// external file. The same file is uploaded for the checkpoint. Restore ingests such files again, oldest first. A file
+// that is not on the local disk yet is read from the object store until it has been downloaded.
 //
-//	shared.go    what all stores of a worker share
-//	schedule.go  which store may compact now
-//	store.go     Open, Close
-//	notes.go     what Pebble writes down and nobody reads
-//	read.go      Load, Scan, Empty
-//	cursor.go    the iterators that Load keeps
-//	filter.go    the absence filter
-//	write.go     WriteEpoch
-//	sst.go       writing and reading sorted files
-//	texts.go     what Pebble would remember of every file for ever
-//	source.go    one sorted file: its local copy, its object, its verification
-//	storage.go   Pebble's way to sources
-//	restore.go   Restore and the fetching behind it
-//	extend.go    a store that is opened before its checkpoint is taken
-//	fold.go      its newest files merged for Pebble
-//	chain.go     Files, Uploaded, SetComplete: what a checkpoint must name
-//	merge.go     epoch files merged among themselves
-//	rebase.go    Pebble's own tables in place of a long chain
-//	snapshot.go  the rows of a checkpoint's files, read without a store
-//	sorter.go    files made of rows that come in any order
+// The package uses these terms:
 //
-// Concurrency: Load, Scan, ScanErr and Empty belong to the subtask's turn. All other
-// methods may be called from one other goroutine at a time, concurrently with
-// them, unless they say otherwise. A Shared is safe for concurrent use.
+//	epoch       the id of a checkpoint
+//	epoch file  a sorted file with the rows of one epoch, or several such files merged; its FileRef.Level is -1
+//	table       a sorted file that one of Pebble's compactions wrote
+//	chain       the ordered list of files that restores the store, and that a checkpoint lists
+//	drop        a range tombstone, which hides the rows of older files
+//	rebase      replacing the chain by the files that Pebble currently has
+//	handover    the live move of a job to a new attempt, for a rescale, an upgrade or a drain
 //
-// Durability: none on its own. No sync is relied on; after a crash the directory is
-// worth what the checksums of its files say, and the subtask restores the last
-// complete checkpoint. Row layout and file properties: docs/internals/format/rows.md.
+// Its files are:
+//
+//	store.go         the Store, its options, Open and Close
+//	shared.go        the caches and limits that all stores of a worker share
+//	scheduler.go     which store may run a compaction
+//	read.go          Load and Scan
+//	cursor.go        the Pebble iterators that Load reuses
+//	filter.go        the Bloom filter that answers for absent rows
+//	filter_build.go  when and how that filter is rebuilt
+//	presence.go      which states have rows in which key groups
+//	write.go         WriteEpoch
+//	frozen.go        merging the frozen rows of several operators
+//	sst.go           writing, naming and checksumming sorted files
+//	keys.go          key bounds and spans
+//	chain.go         Files, Uploaded and SetComplete, and the removal of obsolete files
+//	merge.go         shortening the chain by merging epoch files
+//	rebase.go        shortening the chain by a rebase
+//	restore.go       Restore, with its downloads and verification
+//	backing.go       the bytes of one file, from the local disk or the object store
+//	storage.go       the adapter through which Pebble reads those bytes
+//	fetch.go         downloading files before there is a store
+//	handover.go      what the old and the new store do during a handover
+//	premerge.go      merging small restored files before Pebble gets them
+//	keygroups.go     changing the key groups of an open store
+//	snapshot.go      reading a checkpoint's rows without a store
+//	sorter.go        writing files from unsorted rows
+//	pebblefs.go      the file system that Pebble sees, with nosync.go
+//	intern.go        a workaround for a memory leak in Pebble
+//
+// Concurrency: Load, Scan, ScanErr and Empty are called only on the subtask's turn. All other methods may run
+// concurrently with those, on one other goroutine at a time, unless their comments allow more. A Shared is safe for
+// concurrent use.
+//
+// Durability: none of its own. No file is synced. After a crash the subtask restores the last complete checkpoint, and
+// checksums decide which local files it can reuse. docs/internals/format/rows.md specifies rows and files.
 package state

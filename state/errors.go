@@ -5,17 +5,18 @@ import (
 	"fmt"
 )
 
+// This file has the errors of a store that callers can test for.
+
 // ErrClosed reports a call on a closed store.
 var ErrClosed = errors.New("state: store is closed")
 
-// A CorruptError says that an object's bytes are not what the manifest promised,
-// and that no good local copy was found. The attempt must fail; restoring the same
-// checkpoint again fails again.
+// A CorruptError reports that a state file does not match the checksum in the checkpoint's manifest, and that no good
+// copy was found. The attempt must fail. Restoring the same checkpoint will fail again.
 type CorruptError struct {
 	Object string // key in the checkpoint store; "" if the file was never uploaded
 	Offset int64
 	Length int64
-	Want   uint32 // CRC32C by the manifest
+	Want   uint32 // the CRC32C in the manifest
 	Got    uint32
 	Local  string // the local copy that was tried first, if any
 }

@@ -7,17 +7,22 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Fetch brings files from the checkpoint store into o.Dir, which is no store's, so that
-// FindLocal finds them there. Of o it needs Dir, Shared and Objects, and heeds FS and Clock. It
-// returns when they are all there or one cannot be had; what was brought by then is good.
+// This file downloads a checkpoint's files before any store needs them, so that a later Restore finds them on the local
+// disk. A file gets its final name only when it is complete and its checksum matches.
+
+// Fetch downloads files from the checkpoint store into o.Dir, where FindLocal finds them. No Store may use that
+// directory. Fetch needs o.Dir, o.Shared and o.Objects, and also uses o.FS and o.Clock. It returns when all files are
+// there or one has failed. The files that were downloaded until then remain usable.
 func Fetch(ctx context.Context, o Options, files []dataflow.FileRef) error {
 	o = o.withDefaults()
+	// This Store has no Pebble. It only carries the settings that backing files need.
 	s := &Store{opts: o, dir: o.FS.PathJoin(o.Dir, filesDir), ctx: ctx}
 	s.fs = noSyncFS{o.FS}
 	if err := s.fs.MkdirAll(s.dir, 0o755); err != nil {
 		return fmt.Errorf("state: making %s: %w", s.dir, err)
 	}
 	var backings []*backingFile
+	// A checkpoint may list one file several times, with different bounds.
 	seen := map[string]bool{}
 	for _, f := range files {
 		name := fileName(f)

@@ -5,33 +5,38 @@ import (
 	"sync/atomic"
 )
 
-// A filter answers, without touching Pebble, that a row is surely absent. It is a
-// row of blocked Bloom filters of 12 bits per key, each four times the one before;
-// a key goes to the newest unless one of them claims it already, so that rewriting
-// the same rows does not fill it. Nothing is ever removed: after enough drops the
-// store builds a new one.
+// This file has the absence filter, an in-memory Bloom filter over the keys of a whole store. It lets Load skip Pebble
+// for keys that were never written. Pebble's own filters would have to be asked file by file.
 //
-// has may be called concurrently with add; add is serialized by its mutex.
-type filter struct {
-	layers atomic.Pointer[[]*filterLayer]
+// The number of keys is not known in advance, so the filter is a list of layers. When the newest layer is full, one
+// that is four times as large is appended. A lookup asks every layer. A key that some layer already claims is not added
+// again, so rewriting the same rows does not fill the filter. Each layer is a blocked Bloom filter: all bits of a key
+// lie in one block of 32 bytes, so that it costs one cache miss.
+//
+// Invariant: there are no false negatives. Bits and layers are only ever added. The keys of deleted rows therefore stay
+// until the store builds a new filter (see filter_build.go).
 
-	mu   sync.Mutex // held by add
-	keys int64      // keys added
-	size int64      // bytes
+// A filter is a growing set of 64-bit key hashes, with false positives. has takes no lock, and may run concurrently
+// with add.
+type filter struct {
+	layers atomic.Pointer[[]*filterLayer] // oldest first; copied on write
+
+	mu   sync.Mutex // serializes add, and guards the fields below
+	keys int64      // the number of keys added
+	size int64      // in bytes
 }
 
-// A filterLayer is a blocked Bloom filter: a key sets 8 bits, one in each half of
-// the 4 words of one block.
+// A filterLayer is one blocked Bloom filter. A key sets 8 bits, one in each half of the 4 words of its block.
 type filterLayer struct {
 	words  []uint64
 	blocks uint64
-	room   int64 // keys it still has room for
+	room   int64 // the number of keys that it can still take
 }
 
 const (
 	filterBitsPerKey     = 12
 	filterBlockWords     = 4
-	filterFirstLayerKeys = 16 << 10 // keys of the first layer
+	filterFirstLayerKeys = 16 << 10 // at least
 	filterGrowth         = 4
 )
 
@@ -56,11 +61,15 @@ func newFilterLayer(keys int64) *filterLayer {
 
 func (l *filterLayer) bytes() int64 { return int64(len(l.words)) * 8 }
 
+// block returns the block of a hash. The upper 32 bits choose it, with a multiplication and a shift in place of a
+// modulo.
 func (l *filterLayer) block(h uint64) *[filterBlockWords]uint64 {
 	i := (h >> 32) * l.blocks >> 32 * filterBlockWords
 	return (*[filterBlockWords]uint64)(l.words[i:])
 }
 
+// filterMask returns the two bits that the lower half of a hash sets in word i of its block. The top 5 bits of each
+// product choose one of 32 positions.
 func filterMask(low uint32, i int) uint64 {
 	return 1<<(low*filterSalts[2*i]>>27) | 1<<(32+low*filterSalts[2*i+1]>>27)
 }
@@ -80,6 +89,7 @@ func (l *filterLayer) add(h uint64) {
 	b, low := l.block(h), uint32(h)
 	for i := range b {
 		m := filterMask(low, i)
+		// This read need not be atomic, because filter.mu admits only one writer.
 		if b[i]&m != m {
 			atomic.OrUint64(&b[i], m)
 		}
@@ -87,7 +97,7 @@ func (l *filterLayer) add(h uint64) {
 	l.room--
 }
 
-// has reports whether the key may have been added; false is certain.
+// has reports whether the key may have been added. False is certain.
 func (f *filter) has(h uint64) bool {
 	layers := *f.layers.Load()
 	for i := len(layers) - 1; i >= 0; i-- {
@@ -98,10 +108,10 @@ func (f *filter) has(h uint64) bool {
 	return false
 }
 
-// prefetchKeys is how many keys are warmed at once: their blocks stay in the processor's cache.
+// prefetchKeys is the number of keys that are prefetched at once. Their blocks fit into the processor's cache.
 const prefetchKeys = 64
 
-// prefetch reads the blocks of the first keys, so that their cache misses overlap.
+// prefetch reads the blocks of the first prefetchKeys hashes, so that the processor's cache misses overlap.
 func (f *filter) prefetch(hashes []uint64) {
 	for _, l := range *f.layers.Load() {
 		for _, h := range hashes[:min(len(hashes), prefetchKeys)] {
@@ -126,6 +136,7 @@ func (f *filter) add(hashes []uint64) (grown int64) {
 		if top.room <= 0 {
 			keys := int64(len(top.words)) * 64 / filterBitsPerKey * filterGrowth
 			top = newFilterLayer(keys)
+			// Limiting the capacity forces a copy, because has may be reading the old list.
 			layers = append(layers[:len(layers):len(layers)], top)
 			f.layers.Store(&layers)
 			grown += top.bytes()

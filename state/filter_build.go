@@ -10,16 +10,25 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// filterRowsPerMiss is how many rows are taken into a filter in the time of one look-up that
-// finds nothing because there is none.
+// This file decides when the absence filter (filter.go) is rebuilt, and rebuilds it by scanning all rows in the
+// background. The same scan makes the presence map exact. There are two reasons for a build:
+//   - A restore has dropped the filter, and lookups of absent keys have since cost about as much as the scan will.
+//   - Most keys in the filter belong to deleted rows, which a Bloom filter cannot forget.
+//
+// Invariant: a new filter is installed only if it contains every row of the store. The build is registered and its
+// iterator is opened under Store.writeMu. So each row is either seen by the iterator, or written later by WriteEpoch,
+// which adds it to the registered build too. Restore does not know its rows, so it cancels the build, which then starts
+// again.
+
+// filterRowsPerMiss is how many rows a build scans in the time that Pebble needs to look up one absent key.
 const filterRowsPerMiss = 16
 
-// recordMisses counts look-ups since a restore that found no row. A filter is built when they have
-// cost about as much as that will: a job that knows its keys needs none, and has better to do
-// than to read all its state when it has just started again.
+// recordMisses counts n lookups that found no row while there was no filter, and starts a build when it pays. A job
+// that only reads existing keys needs no filter, and so does not scan all its state right after a restart. A small
+// store gets its filter at once.
 func (s *Store) recordMisses(n int64) {
 	n = s.misses.Add(n)
-	if s.opts.NoBackground || !s.Settled() { // Restore builds it, or localize asks again
+	if s.opts.NoBackground || !s.Settled() { // Restore builds it, or downloadAndVerify calls again
 		return
 	}
 	s.mu.Lock()
@@ -35,18 +44,17 @@ func (s *Store) recordMisses(n int64) {
 	}
 }
 
-// A filterBuild is a filter that is being built, with the places that were written
-// meanwhile.
+// A filterBuild is a filter that is being built.
 type filterBuild struct {
 	filter  *filter
-	written []stateGroup
+	written []stateGroup // by WriteEpoch since the build began
 }
 
-// filterRebuildKeys is the number of keys below which a filter is never rebuilt.
+// filterRebuildKeys is the size below which a filter is cheap: it is built right after a restore, and is never rebuilt
+// for deleted keys.
 const filterRebuildKeys = 256 << 10
 
-// maybeRebuildFilter starts a new filter when more than half of the keys in the old
-// one are of rows that are gone.
+// maybeRebuildFilter starts a build if more than half of the filter's keys seem to belong to deleted rows.
 func (s *Store) maybeRebuildFilter() {
 	f := s.filter.Load()
 	if f == nil || s.opts.NoBackground {
@@ -56,13 +64,14 @@ func (s *Store) maybeRebuildFilter() {
 	if keys < filterRebuildKeys || !s.Settled() {
 		return
 	}
+	// The estimate may be too low. Requiring twice the keys of the last build keeps it from causing endless builds.
 	if rows, ok := s.estimateRows(); ok && keys > 2*max(rows, s.lastBuildKeys()) {
 		s.spawn(s.buildFilter)
 	}
 }
 
-// estimateRows returns about how many rows Pebble's tables hold, superseded ones
-// included; ok is false while nothing is known about half of them.
+// estimateRows estimates the number of rows in Pebble, including overwritten ones. ok is false until Pebble has loaded
+// the statistics for more than half of its bytes.
 func (s *Store) estimateRows() (rows int64, ok bool) {
 	levels, err := s.db.SSTables()
 	var known, unknown uint64 // bytes
@@ -70,6 +79,7 @@ func (s *Store) estimateRows() (rows int64, ok bool) {
 		for _, t := range l {
 			n := t.TableStats.NumEntries
 			if n > 0 {
+				// A tombstone is no row itself, and presumably hides one.
 				rows += int64(n) - int64(min(n, 2*t.TableStats.NumDeletions))
 				known += t.Size
 			} else {
@@ -83,16 +93,15 @@ func (s *Store) estimateRows() (rows int64, ok bool) {
 	return int64(float64(rows) * float64(known+unknown) / float64(known)), true
 }
 
-// lastBuildKeys returns how many keys the last filter build found.
+// lastBuildKeys returns the number of keys that the last build found.
 func (s *Store) lastBuildKeys() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.keysAtLastBuild
 }
 
-// buildFilter builds the filter and the presence map from the rows that Pebble
-// holds, again if a Restore comes between. With Options.NoBackground s.write is held
-// by the caller, else it is taken.
+// buildFilter rebuilds the filter and the presence map, and starts again if a Restore interferes. With
+// Options.NoBackground, the caller holds s.writeMu. Otherwise it must not.
 func (s *Store) buildFilter() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,7 +117,7 @@ func (s *Store) buildFilter() {
 	s.buildingFilter = false
 }
 
-// tryBuildFilter reports false if a Restore made its work useless.
+// tryBuildFilter runs one build. It returns false if a Restore has canceled it.
 func (s *Store) tryBuildFilter() bool {
 	if !s.opts.NoBackground {
 		s.writeMu.Lock()
@@ -124,7 +133,7 @@ func (s *Store) tryBuildFilter() bool {
 		keys, _ := f.stats()
 		rows = min(rows, keys)
 	}
-	// Room for half as many again, but for no more rows than fit into the tables.
+	// Leave room for 50% more keys. The chain also counts overwritten rows, so cap that at 8 bytes of files per row.
 	b := &filterBuild{filter: newFilter(min(rows+rows/2, bytes/8))}
 	s.filterBuild = b
 	s.mu.Unlock()
@@ -154,6 +163,7 @@ func (s *Store) tryBuildFilter() bool {
 	return true
 }
 
+// fillFilter adds every row of it to f, and closes it. It returns the states and key groups that have rows.
 func (s *Store) fillFilter(f *filter, it *pebble.Iterator) (stateGroups []stateGroup, err error) {
 	hashes := make([]uint64, 0, hashBatch)
 	var prefix []byte
@@ -163,6 +173,7 @@ func (s *Store) fillFilter(f *filter, it *pebble.Iterator) (stateGroups []stateG
 		if len(key) < 4 {
 			continue
 		}
+		// The first four bytes of a key are its key group and its state.
 		if !bytes.Equal(prefix, key[:4]) {
 			prefix = append(prefix[:0], key[:4]...)
 			group, state := dataflow.RowGroup(key)

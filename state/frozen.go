@@ -8,7 +8,15 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// mergeFrozen yields the rows of all frozen in key order.
+// This file merges the frozen rows of several operators into one stream in key order, so that an epoch becomes one
+// sorted file. Each spi.Frozen yields its own rows sorted, and no two of them share a key, so the merge has no
+// duplicates to resolve.
+//
+// A Frozen pushes its rows into a callback, while a merge must pull them. iter.Pull converts one into the other, at the
+// price of a coroutine switch for each value. That would cost more than writing a row, so rows cross in chunks.
+
+// mergeFrozen yields the rows of all frozen in key order. A nil value is a deletion. The slices are valid only during
+// the call of yield.
 func mergeFrozen(frozen []spi.Frozen, yield func(key, value []byte) bool) error {
 	switch len(frozen) {
 	case 0:
@@ -29,6 +37,7 @@ func mergeFrozen(frozen []spi.Frozen, yield func(key, value []byte) bool) error 
 		}
 	}
 	for len(heads) > 0 {
+		// There is one head for each operator of a subtask, which is too few for a heap to pay off.
 		first := 0
 		for i := 1; i < len(heads); i++ {
 			if bytes.Compare(heads[i].key, heads[first].key) < 0 {
@@ -41,6 +50,7 @@ func mergeFrozen(frozen []spi.Frozen, yield func(key, value []byte) bool) error 
 		}
 		if !h.advance() {
 			heads = slices.Delete(heads, first, first+1)
+			// The input may have ended because it failed.
 			for _, err := range errs {
 				if err != nil {
 					return err
@@ -51,14 +61,13 @@ func mergeFrozen(frozen []spi.Frozen, yield func(key, value []byte) bool) error 
 	return nil
 }
 
-// A chunk is a run of copied rows: handing over one at a time would cost more than
-// writing it.
+// A chunk holds copies of consecutive rows.
 type chunk struct {
 	buf  []byte
 	rows []chunkRow
 }
 
-// chunkRow is where a row ends in buf; it begins where the one before ends.
+// A chunkRow has the offsets in chunk.buf at which a row's key and value end. A row begins where the previous one ends.
 type chunkRow struct {
 	key, end int
 	deleted  bool
@@ -69,7 +78,7 @@ const (
 	chunkBytes = 64 << 10
 )
 
-// chunks yields the rows of a frozen by the chunk; each is valid until the next.
+// chunks yields the rows of f in chunks, each of which is valid until the next. It stores f's error in *failed.
 func chunks(f spi.Frozen, failed *error) iter.Seq[*chunk] {
 	return func(yield func(*chunk) bool) {
 		c, more := &chunk{}, true
@@ -89,14 +98,15 @@ func chunks(f spi.Frozen, failed *error) iter.Seq[*chunk] {
 	}
 }
 
-// A frozenHead is the next row of one frozen among those that are merged.
+// A frozenHead is the current row of one input of the merge.
 type frozenHead struct {
 	next       func() (*chunk, bool)
 	c          *chunk
-	at         int // next row of c
+	at         int // index of the next row in c
 	key, value []byte
 }
 
+// advance moves to the next row, and reports whether there is one.
 func (h *frozenHead) advance() bool {
 	if h.c == nil || h.at == len(h.c.rows) {
 		var ok bool

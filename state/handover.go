@@ -10,15 +10,28 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Extend brings a store that was restored, and not written to since, on to a later checkpoint of
-// the same subtasks: it links those of files that it lacks, from dirs where FindLocal finds them. ok is false, and nothing has changed,
-// where that takes more, for files were merged in between.
+// This file has the store's share in a handover, which moves a running job to a new attempt with only a short pause.
+// The new attempt opens standby stores from a recent checkpoint while the old attempt is still running. At the final
+// barrier, they only have to add the newest files:
+//
+//	old store      Hold(true)                       chain: a b     a b c     a b c d (final)
+//	standby store  Ahead(true), Restore, Warm, Touch       a b     Extend c  Extend d, Placed
+//
+// Invariant: Extend succeeds only if the later checkpoint merely appends files to the store's chain. Otherwise it
+// changes nothing, and the caller restores a new store. Hold makes it succeed, by suspending the old store's merges and
+// rebases. Ahead, Warm and Touch only make the first reads faster.
+
+// Extend advances a store that was restored, and not written since, to a later checkpoint of the same subtasks. It
+// restores those of files that the store lacks, and looks for local copies in dirs. ok is false, and nothing has
+// changed, if files is not the store's chain with files appended, as after a merge or a rebase.
 func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...string) (ok bool, err error) {
 	s.mu.Lock()
 	have, want := slices.Clone(s.chain), clip(files, s.groups)
 	s.mu.Unlock()
 	var more []dataflow.FileRef
-	for _, f := range want { // only files with groups in common have an order
+	// Files of different former subtasks may interleave differently, so order is compared only between files that share
+	// key groups.
+	for _, f := range want {
 		sharesGroups := func(o dataflow.FileRef) bool { return o.Groups.Intersect(f.Groups).Len() > 0 }
 		i := slices.IndexFunc(have, sharesGroups)
 		switch {
@@ -36,7 +49,7 @@ func (s *Store) Extend(ctx context.Context, files []dataflow.FileRef, dirs ...st
 	return true, s.Restore(ctx, FindLocal(s.opts.FS, more, dirs...))
 }
 
-// maxCompactionPause is how long a held store goes without compactions. A handover takes less, or has failed.
+// maxCompactionPause is how long compactions stay paused after a call of Hold. A handover takes less, or has failed.
 const maxCompactionPause = time.Minute
 
 // Time limits of the optional work before a handover. Together they are well within the minute in which the new
@@ -46,18 +59,20 @@ const (
 	warmBudget     = 4 * time.Second // for each call of Warm and Touch
 )
 
-// timeBudget returns a function that reports whether less than d has passed.
+// timeBudget returns a function that reports whether less than d has passed since this call.
 func (s *Store) timeBudget(d time.Duration) func() bool {
 	until := s.opts.Clock.Monotonic() + d
 	return func() bool { return s.opts.Clock.Monotonic() < until }
 }
 
-// Ahead says whether the store is opened before any row waits for it. Restore then takes the time to merge small
-// files, which makes the first reads cheaper. Any goroutine may call it.
+// Ahead sets whether this is a standby store, for which no rows are waiting yet. Restore then takes the time to merge
+// small files (see premerge.go). Any goroutine may call it.
 func (s *Store) Ahead(on bool) { s.standby.Store(on) }
 
-// Hold lets the store only add to its files, or ends that: others that are restored from them meanwhile
-// can be extended. It compacts nothing then, for up to a minute. A chain that grows far too long is shortened all the same. Any goroutine.
+// Hold sets whether the chain is append-only, so that standby stores can follow it with Extend. From its next epoch on,
+// a held store also stops compacting, for up to maxCompactionPause, because it is about to be discarded. The hold
+// lapses when the chain has grown by twice Options.MergeFiles, so that a stuck handover cannot make it grow without
+// bound. Any goroutine may call Hold.
 func (s *Store) Hold(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,18 +86,18 @@ func (s *Store) Hold(on bool) {
 	}
 }
 
-// Held reports whether another store is about to take over. Any goroutine.
+// Held reports whether a Hold is in effect, which means that a handover is near. Any goroutine may call it.
 func (s *Store) Held() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.heldLocked()
 }
 
-// heldLocked reports whether the chain is to stay as it is. s.mu is held.
+// heldLocked is Held for callers that hold s.mu.
 func (s *Store) heldLocked() bool { return len(s.chain) < s.holdLimit }
 
-// Warm does what the first rows would wait for: it fills the block cache, whose memory a new
-// process has to be given page by page. What fails here fails for them, too.
+// Warm fills the block cache by scanning rows, so that the first real reads do not wait for a new process to fault in
+// that memory. It ignores errors, which those reads will meet again.
 func (s *Store) Warm(ctx context.Context) {
 	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
@@ -97,8 +112,8 @@ func (s *Store) Warm(ctx context.Context) {
 	}
 }
 
-// Touch brings the index and the filter of every file into the block cache, of which the first row would else read
-// megabytes. The store that still has the rows drives them out within seconds, so it is called just before they come.
+// Touch loads the index and Bloom filter of every file into the block cache, so that the first lookup need not read
+// megabytes. It is called just before rows arrive, because the old store evicts those blocks within seconds.
 func (s *Store) Touch(ctx context.Context) {
 	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
@@ -107,13 +122,13 @@ func (s *Store) Touch(ctx context.Context) {
 	defer it.Close()
 	inTime := s.timeBudget(warmBudget)
 	for g := s.Groups(); g.From < g.To && ctx.Err() == nil && inTime(); g.From++ {
-		it.SeekPrefixGE(groupKey(g.From))
-		it.SeekGE(groupKey(g.From))
+		it.SeekPrefixGE(groupKey(g.From)) // loads the Bloom filters
+		it.SeekGE(groupKey(g.From))       // loads the indexes, also of files that the filters ruled out
 	}
 }
 
-// Placed tells where files lie in the checkpoint store that were restored from this disk before
-// they had an object. Any goroutine.
+// Placed records the objects of files that were restored from the local disk before the old attempt had uploaded them.
+// Without it, the next checkpoint would upload them again. Any goroutine may call it.
 func (s *Store) Placed(files []dataflow.FileRef) {
 	placed := map[string]dataflow.FileRef{}
 	for _, f := range files {

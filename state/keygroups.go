@@ -8,9 +8,14 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Excise gives up key groups: their rows vanish from the store and from Files. They
-// must be the first or the last of the groups owned. No WriteEpoch may bring rows of
-// them afterwards, until Restore takes them over again.
+// This file changes the key groups of an open store. Excise gives some up, and Own followed by Restore takes some over.
+// Neither rewrites any rows.
+//
+// Invariant: a store always owns one contiguous range, so key groups are added and removed only at its ends. After
+// Excise, neither reads nor the files of a checkpoint yield a row of the removed groups.
+
+// Excise gives up the first or the last of the owned key groups. Their rows disappear from the store and from Files.
+// WriteEpoch must not get rows of them afterwards, unless the store takes them over again.
 func (s *Store) Excise(ctx context.Context, gone dataflow.KeyGroups) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -31,9 +36,9 @@ func (s *Store) Excise(ctx context.Context, gone dataflow.KeyGroups) error {
 	default:
 		return fmt.Errorf("state: key groups %v are in the midst of %v: a store owns one range", gone, owned)
 	}
-	// Not pebble.DB.Excise: in 2.1.7 it gives what is left of an external file a loose
-	// bound of sequence number 0, and a range tombstone that begins there then fails an
-	// assertion of the table statistics, which ends the process.
+	// The rows are hidden by ingesting a range tombstone. pebble.DB.Excise is not usable in version 2.1.7: it gives the
+	// rest of an external file a loose bound with sequence number 0. A range tombstone that begins there then fails an
+	// assertion in the table statistics, which ends the process.
 	s.mu.Lock()
 	run := s.newRunWriter(s.epoch)
 	s.mu.Unlock()
@@ -50,7 +55,8 @@ func (s *Store) Excise(ctx context.Context, gone dataflow.KeyGroups) error {
 		return fmt.Errorf("state: giving up key groups %v: %w", gone, err)
 	}
 	s.mu.Lock()
-	s.ownedFiles[files[0].Local] = struct{}{} // Pebble's alone, no part of the chain
+	// Only Pebble needs the tombstone. The chain is clipped instead.
+	s.ownedFiles[files[0].Local] = struct{}{}
 	s.groups = left
 	s.chain = clip(s.chain, left)
 	s.presence.clear(gone)
@@ -58,7 +64,7 @@ func (s *Store) Excise(ctx context.Context, gone dataflow.KeyGroups) error {
 	return nil
 }
 
-// Own extends the groups owned by those next to them, which Restore then fills.
+// Own adds adjacent key groups to the owned ones. The caller then restores their rows with Restore.
 func (s *Store) Own(more dataflow.KeyGroups) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

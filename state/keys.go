@@ -8,17 +8,29 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// groupsOf returns the key groups from one key to another, inclusive.
+// This file computes with row keys, key ranges and the bounds of files. A row key starts with its key group as two
+// big-endian bytes, so a range of key groups is a range of keys. A file is assigned to a subtask by narrowing its
+// bounds.
+//
+// A dataflow.FileRef stores an inclusive last key, but a file that ends with a range tombstone has an exclusive end.
+// keyBelow encodes such an end as a last key, and keyAfter decodes it:
+//
+//	exclusive end  FileRef.Largest
+//	01 05 00       01 05
+//	01 05          01 04 ff ff ... ff  (keyBelowPad times ff)
+//
+// Invariant: keyAfter(keyBelow(k)) is k. The end must be exact. An earlier one would let deleted rows reappear, and a
+// later one would hide or expose the row at k. The encoding is stored in checkpoints, so it must not change.
+
+// groupsOf returns the key groups that the keys in [from, to] belong to.
 func groupsOf(from, to []byte) dataflow.KeyGroups {
 	return dataflow.KeyGroups{From: keyGroup(from), To: max(keyGroup(to), keyGroup(from)) + 1}
 }
 
-// keyBelowPad is how many bytes keyBelow appends.
+// keyBelowPad is the number of 0xff bytes that mark an encoded exclusive end.
 const keyBelowPad = 32
 
-// keyBelow returns a key to be named as the last of a file that ends before k.
-// keyAfter turns it into k again, for Pebble wants to know exactly where to cut a
-// drop: that key or its successor would be wrong.
+// keyBelow returns the inclusive last key that stands for the exclusive end k.
 func keyBelow(k []byte) []byte {
 	if len(k) == 0 {
 		return nil
@@ -26,12 +38,13 @@ func keyBelow(k []byte) []byte {
 	last := k[len(k)-1]
 	below := bytes.Clone(k[:len(k)-1])
 	if last == 0 {
-		return below // nothing lies between
+		return below // no key lies between this one and k
 	}
 	return append(append(below, last-1), bytes.Repeat([]byte{0xff}, keyBelowPad)...)
 }
 
-// keyAfter returns the key before which a file with this last key ends.
+// keyAfter returns the exclusive end for an inclusive last key. It inverts keyBelow, and otherwise returns the key's
+// immediate successor.
 func keyAfter(last []byte) []byte {
 	n := len(last) - keyBelowPad - 1
 	if n < 0 || last[n] == 0xff || bytes.Count(last[n+1:], []byte{0xff}) < keyBelowPad {
@@ -42,7 +55,7 @@ func keyAfter(last []byte) []byte {
 	return k
 }
 
-// keyGroup returns the group of a row key or of a bound, which may be short.
+// keyGroup returns the key group of a row key or of a bound, which may be shorter than two bytes.
 func keyGroup(k []byte) int {
 	switch len(k) {
 	case 0:
@@ -56,7 +69,7 @@ func keyGroup(k []byte) int {
 // groupKey returns the smallest key of a group.
 func groupKey(g int) []byte { return []byte{byte(g >> 8), byte(g)} }
 
-// normalizeSpans sorts spans and joins those that touch.
+// normalizeSpans sorts spans, removes empty ones, and joins those that overlap or touch. It reuses the slice.
 func normalizeSpans(spans []spi.Span) []spi.Span {
 	spans = slices.DeleteFunc(spans, func(s spi.Span) bool { return bytes.Compare(s.From, s.To) >= 0 })
 	slices.SortFunc(spans, func(a, b spi.Span) int { return bytes.Compare(a.From, b.From) })
@@ -74,7 +87,7 @@ func normalizeSpans(spans []spi.Span) []spi.Span {
 	return out
 }
 
-// intersectSpans returns what two spans share, or the zero Span.
+// intersectSpans returns the intersection of two spans, or the zero Span if it is empty.
 func intersectSpans(a, b spi.Span) spi.Span {
 	if bytes.Compare(b.From, a.From) > 0 {
 		a.From = b.From
@@ -88,7 +101,7 @@ func intersectSpans(a, b spi.Span) spi.Span {
 	return a
 }
 
-// clip cuts files to the owned groups and leaves out what has none of them.
+// clip limits the Groups of files to the owned key groups, and omits the files that have no keys left.
 func clip(files []dataflow.FileRef, owned dataflow.KeyGroups) []dataflow.FileRef {
 	var out []dataflow.FileRef
 	for _, f := range files {
@@ -101,7 +114,7 @@ func clip(files []dataflow.FileRef, owned dataflow.KeyGroups) []dataflow.FileRef
 	return out
 }
 
-// bounds returns the part [from, to) of a file that its Groups leave.
+// bounds returns the keys [from, to) of a file that lie within its Groups.
 func bounds(f dataflow.FileRef) (from, to []byte) {
 	from, to = f.Smallest, keyAfter(f.Largest)
 	g := groupKey(f.Groups.From)
@@ -115,7 +128,7 @@ func bounds(f dataflow.FileRef) (from, to []byte) {
 	return from, to
 }
 
-// clippedSize estimates how many bytes of a file are in its groups.
+// clippedSize estimates how many bytes of a file belong to its Groups, assuming that key groups are equally large.
 func clippedSize(r dataflow.FileRef) uint64 {
 	whole := groupsOf(r.Smallest, r.Largest)
 	return max(1, uint64(r.Length)*uint64(r.Groups.Len())/uint64(max(1, whole.Len())))

@@ -17,14 +17,23 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Epoch files merge among themselves only, so that a restore links few of them.
-// What comes out is for checkpoints alone: Pebble holds the rows already, and
-// compacts them in its own way.
+// This file keeps the chain, which is the list of files that a checkpoint refers to, short enough for a fast restore.
+// When it has more than Options.MergeFiles epoch files, Options.MergeFanIn consecutive ones are merged in the
+// background. The merge is size-tiered: it prefers small files of similar size, so that each row is rewritten and
+// uploaded only a few times.
 //
-// mergeTierUnit is in bytes; files of up to 16 times as much are of tier 0.
+// The result serves only checkpoints. Pebble already has the rows, and compacts them on its own.
+//
+// Invariants:
+//   - The chain restores the same rows before and after a merge. Only consecutive files are merged, the newest version
+//     of each key wins, and the result takes their place.
+//   - Tombstones and drops (range tombstones) are kept, unless the merge includes the oldest file of the chain.
+//   - The merge runs without a lock, so its result is installed only if its inputs are still in the chain, unchanged.
+
+// mergeTierUnit is the unit of tier, in bytes.
 const mergeTierUnit = 64 << 10
 
-// maybeMerge starts a merge if the chain has grown long. Any lock but mu may be held.
+// maybeMerge starts a merge if the chain is too long and no merge is running. s.mu must not be held.
 func (s *Store) maybeMerge() {
 	s.mu.Lock()
 	run, isOldest := pickRun(s.chain, s.opts.MergeFiles, s.opts.MergeFanIn)
@@ -45,12 +54,11 @@ func (s *Store) maybeMerge() {
 	})
 }
 
-// tier returns the size class of an epoch file; each is 16 times the one before.
+// tier returns the size class of an epoch file: 0 below 1 MiB, 1 below 16 MiB, and so on by factors of 16.
 func tier(length int64) int { return max(0, bits.Len64(uint64(length/mergeTierUnit))-1) / 4 }
 
-// pickRun chooses consecutive epoch files to merge: the oldest run of the lowest
-// tier that is long enough, or, when the chain is twice too long for that, the
-// cheapest run. bottom tells that nothing older is in the chain.
+// pickRun chooses fanIn consecutive epoch files to merge, or none if the chain has at most limit of them. It takes the
+// oldest run of equal tier in the lowest tier that has one. isOldest reports that the run begins the chain.
 func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef, isOldest bool) {
 	first := slices.IndexFunc(chain, func(f dataflow.FileRef) bool { return f.Level < 0 })
 	if first < 0 || len(chain)-first <= limit {
@@ -58,7 +66,7 @@ func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef
 	}
 	best, at, size := -1, 0, int64(0)
 	for i, n := first, 0; i < len(chain); i++ {
-		if chain[i].Level >= 0 { // restored parts follow each other
+		if chain[i].Level >= 0 { // after a rescale, another part's tables can follow epoch files
 			n = 0
 			continue
 		}
@@ -72,12 +80,13 @@ func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef
 			best, at = t, i+1-fanIn
 		}
 	}
+	// No tier has enough consecutive files, but the chain is twice too long. Take the run with the fewest bytes.
 	if best < 0 && len(chain)-first > 2*limit {
 		for i := first; i+fanIn <= len(chain); i++ {
 			var sum int64
 			for _, f := range chain[i : i+fanIn] {
 				if f.Level >= 0 {
-					sum = 1 << 62
+					sum = 1 << 62 // disqualifies a run that contains a table
 				}
 				sum += f.Length / int64(fanIn)
 			}
@@ -92,11 +101,11 @@ func pickRun(chain []dataflow.FileRef, limit, fanIn int) (run []dataflow.FileRef
 	return slices.Clone(chain[at : at+fanIn]), at == 0
 }
 
-// errHandingOver ends a merge whose outcome would be thrown away.
+// errHandingOver aborts a merge in a store that is about to be replaced.
 var errHandingOver = errors.New("another store is about to take over")
 
-// mergeRun merges files and puts the outcome in their place. It reports whether it
-// did; a failure is logged, for the chain is good without it.
+// mergeRun merges run, replaces it in the chain, and reports whether it did. A failure is only logged, because the
+// chain is correct without the merge.
 func (s *Store) mergeRun(run []dataflow.FileRef, isOldest bool) bool {
 	s.mu.Lock()
 	w := s.newRunWriter(s.epoch)
@@ -113,7 +122,7 @@ func (s *Store) mergeRun(run []dataflow.FileRef, isOldest bool) bool {
 	defer s.mu.Unlock()
 	at := slices.IndexFunc(s.chain, func(f dataflow.FileRef) bool { return sameFile(f, run[0]) })
 	if s.closed || s.heldLocked() || at < 0 || at+len(run) > len(s.chain) || !slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
-		w.abort() // held, rebased or excised meanwhile
+		w.abort() // Hold, a rebase or Excise came in between
 		return false
 	}
 	for _, f := range w.files {
@@ -125,12 +134,13 @@ func (s *Store) mergeRun(run []dataflow.FileRef, isOldest bool) bool {
 	return true
 }
 
+// sameFile reports whether two references have the same content, level and key groups, wherever they are stored.
 func sameFile(a, b dataflow.FileRef) bool {
 	return a.Epoch == b.Epoch && a.Seq == b.Seq && a.Length == b.Length && a.CRC32C == b.CRC32C && a.Level == b.Level && a.Groups == b.Groups
 }
 
-// mergeInto writes what is left of files, oldest first, when the newest row of each
-// key wins and drops hide older rows. Tombstones stay unless bottom.
+// mergeInto merges files, which are ordered oldest first, into w and finishes it. With isOldest, there is nothing older
+// to hide, so tombstones and drops are left out.
 func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.FileRef, isOldest bool) error {
 	readers := make([]*fileReader, len(files))
 	for i, f := range files {
@@ -160,6 +170,8 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 			}
 		}
 		r := next[0]
+		// The heap yields the newest version of a key first. A drop never hides rows of its own file, so the rows that
+		// it covers must be left out here.
 		if n == 1 || !bytes.Equal(r.key, last) {
 			last = append(last[:0], r.key...)
 			if !isDropped(dropping, r) && !(isOldest && r.value == nil) {
@@ -181,7 +193,7 @@ func (s *Store) mergeInto(ctx context.Context, w *runWriter, files []dataflow.Fi
 	return err
 }
 
-// readerHeap is a heap of files by their next row.
+// readerHeap is a min-heap of readers by current key. Among equal keys, the newest file comes first.
 type readerHeap []*fileReader
 
 func (h readerHeap) Len() int      { return len(h) }
@@ -199,7 +211,8 @@ func (h *readerHeap) Pop() any {
 	return r
 }
 
-// isDropped reports whether a drop of a newer one of files covers the row that at has. Keys only grow.
+// isDropped reports whether a drop in a newer file covers the current row of at. Successive calls must have ascending
+// keys, because it discards the drops that it has passed.
 func isDropped(files []*fileReader, at *fileReader) bool {
 	key := at.key
 	for _, r := range files {
@@ -216,19 +229,20 @@ func isDropped(files []*fileReader, at *fileReader) bool {
 	return false
 }
 
-// A fileReader yields the rows of a sorted file within the groups of its FileRef.
+// A fileReader iterates over the rows and tombstones of a local sorted file, within the bounds of its FileRef.
 type fileReader struct {
 	r          *sstable.Reader
 	it         sstable.Iterator
-	order      int // among those of a merge, from the oldest
+	order      int // its position among the inputs of a merge; 0 is the oldest
 	started    bool
 	valid      bool
 	key        []byte
-	value      []byte     // nil: deletion
-	drops      []spi.Span // sorted
-	dropsAhead []spi.Span // drops that dropped has not passed
+	value      []byte     // nil for a tombstone
+	drops      []spi.Span // sorted and disjoint
+	dropsAhead []spi.Span // the drops that isDropped has not passed yet
 }
 
+// openFile returns a reader that is positioned at the first row of a local file.
 func (s *Store) openFile(ctx context.Context, f dataflow.FileRef) (*fileReader, error) {
 	path := s.pathOf(f)
 	backing := s.storage.lookup(&f)
@@ -269,6 +283,7 @@ func (s *Store) openFile(ctx context.Context, f dataflow.FileRef) (*fileReader, 
 	return fr, nil
 }
 
+// readDrops loads the file's range tombstones, clipped to [from, to).
 func (r *fileReader) readDrops(ctx context.Context, from, to []byte) error {
 	drops, err := dropsOf(ctx, r.r)
 	for i := range drops {
@@ -296,6 +311,7 @@ func (r *fileReader) advance() error {
 		return nil
 	case pebble.InternalKeyKindSet:
 		v, _, err := kv.Value(nil)
+		// An empty value must not look like a tombstone.
 		if v == nil {
 			v = []byte{}
 		}

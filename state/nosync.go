@@ -2,7 +2,8 @@ package state
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-// noSyncFS is a file system that never syncs, because a Pebble directory is thrown away after a crash.
+// noSyncFS is a file system on which syncing does nothing. Local state need not be durable: after a crash, Pebble's
+// directory is discarded, and a sorted file is reused only if its checksum matches.
 type noSyncFS struct{ vfs.FS }
 
 type noSyncFile struct{ vfs.File }
@@ -32,5 +33,5 @@ func (fs noSyncFS) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.
 	return fs.wrap(fs.FS.ReuseForWrite(from, to, c))
 }
 
-// Unwrap lets Pebble find the file system below.
+// Unwrap implements vfs.FS.
 func (fs noSyncFS) Unwrap() vfs.FS { return fs.FS }

@@ -7,18 +7,25 @@ import (
 	"github.com/weirstream/weir/internal/scratchfs"
 )
 
-// newPebbleFS returns the file system of the store's Pebble directory.
+// This file has the file system that a store gives to Pebble. It lets the store abort Pebble's compactions.
+//
+// Closing Pebble waits for running compactions, which can take as long as rewriting all state. So once the store is
+// closed, every read and write of a table fails with pebble.ErrCancelledCompaction. Writes also fail while compactions
+// are paused for a handover (see Store.Hold). A compaction notices a failed write only at the end of its output file,
+// so it must be aborted well before the handover closes the store. No row is lost, because a failed compaction leaves
+// its input files in place.
+
+// newPebbleFS returns the file system of the store's Pebble directory. Only tables reach the disk. Package scratchfs
+// discards Pebble's manifest and options, because the database is never reopened.
 func newPebbleFS(s *Store) vfs.FS { return scratchfs.New(cancelableFS{s.fs, s}) }
 
-// cancelableFS has the tables of a store. They can no longer be written or read once the store is closed, nor written while
-// it is leaving.
+// cancelableFS opens and creates tables as cancelableFiles.
 type cancelableFS struct {
 	vfs.FS
 	store *Store
 }
 
-// A cancelableFile is written or read by a compaction, for whose end a DB waits that is closed. That learns of a write
-// that failed only at the end of its file: so one that comes to nothing is told before the handover, which has no time for that.
+// A cancelableFile is a table whose I/O fails when its store no longer wants compactions.
 type cancelableFile struct {
 	vfs.File
 	store *Store
@@ -53,5 +60,5 @@ func (fs cancelableFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) 
 	return fs.wrap(fs.FS.Open(name, o...))
 }
 
-// Unwrap lets Pebble find the file system below.
+// Unwrap implements vfs.FS.
 func (fs cancelableFS) Unwrap() vfs.FS { return fs.FS }

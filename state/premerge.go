@@ -8,24 +8,34 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A chain ends with dozens of small files, and a read asks each of them: that is more than half of its time. Pebble
-// would merge them only with all that lies below. A store that is restored ahead has the time to merge them among
-// themselves first. What comes of it is Pebble's alone: the chain names the files as they were.
+// This file merges small restored files before Pebble ingests them. A chain ends with dozens of small epoch files, and
+// searching each of them takes more than half of a read's time. Pebble would merge them only together with all the
+// older data below them. A standby store, which is restored before a handover while no rows wait for it, has the time
+// to merge them among themselves first.
+//
+// Invariants:
+//   - Only files that are consecutive in the chain are merged, and tombstones are kept. Pebble therefore ends up with
+//     the same rows.
+//   - Only Pebble gets the merged files. The chain keeps the original ones, so nothing is uploaded again, and
+//     Store.Extend can still compare the chain with a later checkpoint.
+//   - The merge is optional. After a failure, or when the time is up, the original files are ingested.
+
 const (
-	premergeMinFiles     = 4        // fewer are left as they are
-	premergeMaxFileBytes = 4 << 20  // a larger one costs more to write again than it does the first reads
-	premergeMaxRunBytes  = 48 << 20 // of one run
+	premergeMinFiles     = 4        // fewer files are not merged
+	premergeMaxFileBytes = 4 << 20  // rewriting a larger file costs more than it saves the first reads
+	premergeMaxRunBytes  = 48 << 20 // the input of one merge
 )
 
-// A premergeGroup are files of a chain that follow each other.
+// A premergeGroup is a sequence of consecutive files of a chain.
 type premergeGroup struct {
 	files []dataflow.FileRef
 	bytes uint64
 }
 
-// premergeGroups divides refs into runs that may be merged, and single files between them.
+// premergeGroups divides refs into groups, in order. Consecutive small epoch files share a group, and every other file
+// has its own. The groups are filled from the newest file backwards.
 func premergeGroups(refs []dataflow.FileRef) (runs []*premergeGroup) {
-	var run *premergeGroup // that may grow
+	var run *premergeGroup // the group that may still grow
 	for end := len(refs); end > 0; end-- {
 		size := clippedSize(refs[end-1])
 		small := refs[end-1].Level < 0 && size <= premergeMaxFileBytes
@@ -42,11 +52,12 @@ func premergeGroups(refs []dataflow.FileRef) (runs []*premergeGroup) {
 	return runs
 }
 
-// premerge returns files with the same rows as refs, and fewer of them. Where that fails they stay as they are.
-// The smallest files come first, wherever they lie: each saves a read as much, and the time may not do for all.
+// premerge returns fewer files with the same rows as refs.
 func (s *Store) premerge(ctx context.Context, refs []dataflow.FileRef) (result []dataflow.FileRef) {
 	inTime, runs := s.timeBudget(premergeBudget), premergeGroups(refs)
 	meanSize := func(r *premergeGroup) uint64 { return r.bytes / uint64(len(r.files)) }
+	// The time may not suffice for all groups. Each file that is merged away saves reads the same work, so the groups
+	// with the smallest files come first.
 	for _, run := range slices.SortedStableFunc(slices.Values(runs), func(a, b *premergeGroup) int { return cmp.Compare(meanSize(a), meanSize(b)) }) {
 		if len(run.files) < premergeMinFiles || !inTime() {
 			continue
@@ -63,7 +74,7 @@ func (s *Store) premerge(ctx context.Context, refs []dataflow.FileRef) (result [
 	return result
 }
 
-// premergeRun writes the rows of files into new ones that Pebble may be given.
+// premergeRun downloads and merges files, and registers the result so that Pebble can ingest it.
 func (s *Store) premergeRun(ctx context.Context, files []dataflow.FileRef) ([]dataflow.FileRef, error) {
 	var backings []*backingFile
 	for i := range files {

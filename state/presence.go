@@ -6,15 +6,22 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Empty reports whether the store surely holds no row of the state in the group.
-// False may mean that it did once, or that restored files were not looked at yet.
+// This file tracks which states may have rows in which key groups, with one bit for each pair. Operators ask Empty to
+// skip scans that cannot find anything.
+//
+// Invariant: the answer errs only towards "may have rows". A bit is set before a row becomes visible, and deleting rows
+// does not clear it. A restore sets the bits of all states in the restored key groups, because it does not read the
+// files. Rebuilding the absence filter scans all rows, and makes the bits exact again.
+
+// Empty reports whether the store certainly has no row of a state in a key group. It may be false although all such
+// rows were deleted, or because restored files have not been scanned yet.
 func (s *Store) Empty(state dataflow.StateID, group int) bool { return !s.presence.has(state, group) }
 
-// presence knows in which groups a state may have rows.
+// presence is a set of bitmaps that are indexed by key group. It is safe for concurrent use.
 type presence struct {
 	mu       sync.RWMutex
-	states   map[dataflow.StateID][]uint64 // bitmap of groups
-	anyState []uint64                      // groups in which any state may have rows
+	states   map[dataflow.StateID][]uint64 // the key groups in which each state may have rows
+	anyState []uint64                      // the key groups in which every state may have rows
 }
 
 func hasBit(b []uint64, g int) bool { return g>>6 < len(b) && b[g>>6]&(1<<(g&63)) != 0 }
@@ -33,13 +40,13 @@ func (p *presence) has(state dataflow.StateID, group int) bool {
 	return hasBit(p.anyState, group) || hasBit(p.states[state], group)
 }
 
-// A stateGroup is a state in a group.
+// A stateGroup identifies the rows of one state in one key group.
 type stateGroup struct {
 	state dataflow.StateID
 	group int
 }
 
-// add says that there are rows at these places.
+// add records that these pairs have rows.
 func (p *presence) add(stateGroups []stateGroup) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -51,7 +58,7 @@ func (p *presence) add(stateGroups []stateGroup) {
 	}
 }
 
-// addAll says that any state may have rows in these groups.
+// addAll records that every state may have rows in the key groups r.
 func (p *presence) addAll(r dataflow.KeyGroups) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -60,7 +67,7 @@ func (p *presence) addAll(r dataflow.KeyGroups) {
 	}
 }
 
-// replace says that there are rows at these places only.
+// replace records that only these pairs have rows.
 func (p *presence) replace(stateGroups []stateGroup) {
 	states := map[dataflow.StateID][]uint64{}
 	for _, x := range stateGroups {
@@ -71,7 +78,7 @@ func (p *presence) replace(stateGroups []stateGroup) {
 	p.anyState, p.states = nil, states
 }
 
-// clear says that the groups are empty.
+// clear records that the key groups r are empty.
 func (p *presence) clear(r dataflow.KeyGroups) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

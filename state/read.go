@@ -13,17 +13,28 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Load reads the rows keys[i], whose filter hashes are probes[i]
-// (dataflow.FilterHash). got is called once for each, in any order, with nil for
-// rows that are absent; row is valid during the call only. An error of got ends
-// Load and is returned as it is. Any other error means that the attempt must fail.
+// This file has the store's read path. Load reads a batch of rows by key, and Scan reads a range. Both run on the
+// subtask's turn, and see every epoch whose WriteEpoch has returned.
+//
+// Load tries the cheapest way first:
+//   - The absence filter rules out keys that were never written, without touching Pebble.
+//   - The other keys are sorted, and read with a reused iterator (see cursor.go).
+//   - Point gets read what remains if the iterator has failed or has proved too costly.
+//
+// Invariant: a corrupt local file does not fail a read while the checkpoint store has a good copy. Restored files are
+// used before their checksums are verified, and Pebble checks each block that it reads. A failed read therefore waits
+// for the verification, which replaces bad copies, and is then retried. The caller still gets each row only once.
+
+// Load reads the rows of keys. probes[i] is the dataflow.FilterHash of keys[i]. Load calls got once for each key, in
+// any order, with a nil row if it is absent. The row is valid only during that call. An error from got ends Load and is
+// returned unchanged. Any other error means that the attempt must fail.
 func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte) error) error {
 	if err := s.Err(); err != nil {
 		return err
 	}
 	f := s.filter.Load()
-	indexes := s.loadBuffer[:0]
-	s.loadBuffer = nil // got may call Load
+	indexes := s.loadBuffer[:0] // of the keys that Pebble must be asked for
+	s.loadBuffer = nil          // got may call Load, which must not reuse the buffer
 	defer func() { s.loadBuffer = indexes[:0] }()
 	for i, key := range keys {
 		if f != nil && i%prefetchKeys == 0 {
@@ -40,6 +51,7 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 	if len(indexes) == 0 {
 		return nil
 	}
+	// There is no filter after a restore. The number of misses decides when it pays to build one.
 	if f == nil {
 		report, misses := got, int64(0)
 		got = func(i int, row []byte) error {
@@ -57,11 +69,13 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 	return s.loadFromPebble(indexes, keys, f == nil, got)
 }
 
-// loadFromPebble reads rows with the cursors of the shelf, and one by one what those do not give.
+// loadFromPebble reads keys[i] for each i in indexes. useL6Filters makes Pebble consult the Bloom filters of its last
+// level too, which pays only if absent keys are likely.
 func (s *Store) loadFromPebble(indexes []int, keys [][]byte, useL6Filters bool, got func(i int, row []byte) error) error {
 	slices.SortFunc(indexes, func(a, b int) int { return cmp.Or(bytes.Compare(keys[a], keys[b]), cmp.Compare(a, b)) })
 	if s.Sparse(len(indexes)) {
-		slices.Reverse(indexes) // Pebble takes look-ups that go forward for a scan, and reads up to a MiB of a file ahead of each
+		// Pebble takes ascending lookups for a scan, and reads up to 1 MiB ahead of each.
+		slices.Reverse(indexes)
 	}
 	done := 0
 	if s.pointGetsLeft <= 0 && (len(indexes) >= smallLoadRows || s.Settled()) {
@@ -71,7 +85,7 @@ func (s *Store) loadFromPebble(indexes []int, keys [][]byte, useL6Filters bool, 
 		}
 	}
 	s.pointGetsLeft = max(0, s.pointGetsLeft-(len(indexes)-done))
-	for _, i := range indexes[done:] { // as a rule none
+	for _, i := range indexes[done:] { // usually none
 		if err := s.get(keys[i], i, got); err != nil {
 			return err
 		}
@@ -79,13 +93,13 @@ func (s *Store) loadFromPebble(indexes []int, keys [][]byte, useL6Filters bool, 
 	return nil
 }
 
-// Sparse reports whether so many rows lie so far from each other, in files of this disk, that
-// most blocks are not asked for.
+// Sparse reports whether a load of that many rows would skip most blocks of the store's files. It is false for very few
+// rows, and while files are still being downloaded.
 func (s *Store) Sparse(rows int) bool {
 	return rows >= smallLoadRows && s.Settled() && s.fileBytes()/int64(rows) > 4*blockBytes
 }
 
-// fileBytes returns the size of the files that the chain names, with the rows of other key groups.
+// fileBytes returns the size of the chain's files, including their rows of other key groups.
 func (s *Store) fileBytes() (all int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,13 +109,15 @@ func (s *Store) fileBytes() (all int64) {
 	return all
 }
 
-// smallLoadRows is the number below which it does not matter how rows lie. They are got one by one while files are
-// not here yet: an iterator reads a block of every file that has a row, a get only that of the newest.
+// A load of fewer than smallLoadRows rows is never sparse, and uses point gets while files are still being downloaded.
+// An iterator reads a block from every file that has the key, while a get stops at the newest one.
 const smallLoadRows = 4
 
-// Rows that change often lie in many files. When an iterator has twice read more than dearBytes for each of dearRows,
-// the last of which had dearVersions, the next singlyRows are got one by one. Other rows would be slower so: a get
-// has to find the index and the filter of each file again, which a small cache does not keep.
+// Rows that change often have versions in many files, all of which an iterator reads. The cost is therefore sampled
+// every costSampleRows rows. A sample is costly if it read more than costlyBytesPerRow for each row, and its last row
+// had at least costlyVersions versions. After two costly samples in a row, the next pointGetRows rows are read with
+// point gets. For other rows, gets are slower: each must find the index and filter of every file again, which a small
+// block cache does not keep.
 const (
 	costlyVersions    = 4
 	costlyBytesPerRow = 2 * blockBytes
@@ -109,9 +125,8 @@ const (
 	pointGetRows      = 8192
 )
 
-// loadWithCursors reads rows in one pass and returns how many of ask it has done: all, or
-// those before a read that failed or before it became too dear. doubt tells that absence is likely: the filters of
-// level 6, where most rows are, are worth asking then.
+// loadWithCursors reads rows with cached iterators, and returns how many of indexes it has done. It stops early if the
+// iterator becomes too costly or fails. It does not return such a failure, because get repeats the read and handles it.
 func (s *Store) loadWithCursors(indexes []int, keys [][]byte, useL6Filters bool, got func(i int, row []byte) error) (done int, err error) {
 	var it *cursor
 	defer func() { s.cursors.put(it) }()
@@ -125,6 +140,7 @@ func (s *Store) loadWithCursors(indexes []int, keys [][]byte, useL6Filters bool,
 		}
 		var row []byte
 		if it.SeekPrefixGE(keys[i]) && bytes.Equal(it.Key(), keys[i]) {
+			// A row with an empty value must not look absent.
 			if row, err = it.ValueAndErr(); row == nil {
 				row = []byte{}
 			}
@@ -143,6 +159,7 @@ func (s *Store) loadWithCursors(indexes []int, keys [][]byte, useL6Filters bool,
 	return len(indexes), nil
 }
 
+// get reads one row with a point get, and passes it to got with the index i.
 func (s *Store) get(key []byte, i int, got func(i int, row []byte) error) error {
 	row, closer, err := s.db.Get(key)
 	for try := 0; try < readRetries && err != nil && !errors.Is(err, pebble.ErrNotFound); try++ {
@@ -166,7 +183,7 @@ func (s *Store) get(key []byte, i int, got func(i int, row []byte) error) error 
 	return err
 }
 
-// isFiltered reports whether the rows of key's state are in the filter.
+// isFiltered reports whether the absence filter covers the key. It covers only the states in Options.Infos.
 func (s *Store) isFiltered(key []byte) bool {
 	if len(key) < 4 {
 		return false
@@ -176,13 +193,12 @@ func (s *Store) isFiltered(key []byte) bool {
 	return ok
 }
 
-// readRetries is how often a read is repeated that may have met a bad local copy: the
-// second may still join another's attempt, begun before, to open the file.
+// readRetries is how often a read is retried that may have hit a bad local copy. One retry is not enough: it may still
+// join another goroutine's attempt to open the file, which began before the copy was replaced.
 const readRetries = 2
 
-// awaitVerification is asked after a failed read. It waits until every restored file has
-// been compared with its checksum: the fault may have been a bad local copy, which
-// has then been replaced. It returns nil if the read is worth repeating.
+// awaitVerification is called after a failed read. It waits until every restored file is verified, and so until any bad
+// local copy is replaced. It returns nil if the read should be retried.
 func (s *Store) awaitVerification() error {
 	select {
 	case <-s.Local():
@@ -192,8 +208,9 @@ func (s *Store) awaitVerification() error {
 	}
 }
 
+// readError converts an error of Pebble into the one that the caller gets.
 func (s *Store) readError(doing string, err error) error {
-	if errors.Is(err, pebble.ErrCancelledCompaction) { // what files answer when the store is closed
+	if errors.Is(err, pebble.ErrCancelledCompaction) { // what files return once the store is closed
 		return ErrClosed
 	}
 	if errors.Is(err, ErrClosed) || errors.As(err, new(*CorruptError)) {
@@ -202,9 +219,9 @@ func (s *Store) readError(doing string, err error) error {
 	return fmt.Errorf("state: %s in %s: %w", doing, s.opts.Dir, err)
 }
 
-// Scan yields the rows in [from, to), sorted; a nil to means no bound. Slices are
-// valid until the next row. An error ends the sequence and is what ScanErr then
-// returns. Rows ingested after the start of the loop are not seen.
+// Scan yields the rows in [from, to) in key order. A nil to means no upper bound. The slices are valid until the next
+// row. An error ends the sequence, and ScanErr then returns it. Rows that are ingested after the loop has started are
+// not seen.
 func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, row []byte) bool) {
 		s.scanErr = s.Err()
@@ -212,7 +229,9 @@ func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 			return
 		}
 		s.mu.Lock()
-		resume := s.unverified > 0 || s.replacedBadCopy.Load() // every row moves from, if a file can be bad
+		// A retry must continue behind the last row that was yielded. Tracking that costs an allocation for each row,
+		// so it is done only if a file may be bad.
+		resume := s.unverified > 0 || s.replacedBadCopy.Load()
 		s.mu.Unlock()
 		err := s.scan(&from, to, resume, yield)
 		for try := 0; try < readRetries && resume && err != nil; try++ {
@@ -226,7 +245,7 @@ func (s *Store) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// scan yields the rows in [*from, to). With resume it moves from behind each.
+// scan yields the rows in [*from, to). With resume, it advances *from past each row that it yields.
 func (s *Store) scan(from *[]byte, to []byte, resume bool, yield func(key, row []byte) bool) error {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: *from, UpperBound: to})
 	if err != nil {
@@ -235,7 +254,7 @@ func (s *Store) scan(from *[]byte, to []byte, resume bool, yield func(key, row [
 	for ok := it.First(); ok; ok = it.Next() {
 		row, err := it.ValueAndErr()
 		if err != nil {
-			break // Close returns it, too
+			break // it.Close returns the same error
 		}
 		if row == nil {
 			row = []byte{}

@@ -12,19 +12,32 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A pin is a table that Pebble wrote, linked so that it outlives Pebble's interest
-// in it. Its FileRef is what the table is called in a chain, without bounds.
+// This file keeps checkpoints from growing without bound. Every epoch appends a file to the chain, which is the list of
+// files that a checkpoint refers to, so overwritten and deleted rows pile up in it. Pebble's compactions have already
+// removed those rows from its own tables. A rebase therefore replaces the chain by the files that Pebble has now:
+//
+//	before  e1 e2 e3 ... e98 e99 e100        (epoch files)
+//	after   L6 tables, L5 tables, ... e99 e100   (Pebble has not compacted e99 and e100 yet)
+//
+// Flink's incremental checkpoints upload the output of every compaction. Weir uploads tables only at a rebase, which
+// normally waits until the chain is twice as large as Pebble's files. That bounds both the upload and the restore.
+//
+// Invariants:
+//   - The new chain restores the same rows as the old one. Store.writeMu keeps epochs out during a rebase, and the
+//     files are listed from the oldest data to the newest.
+//   - A table is pinned with a hard link before the chain lists it, because a compaction may delete Pebble's own name
+//     for it at any time.
+//   - A failed rebase leaves the old chain in place, which is still correct.
+
+// A pin is a hard link to one of Pebble's tables, with its length and checksum. Its FileRef has no level or bounds.
 type pin struct{ ref dataflow.FileRef }
 
-// rebaseSubLevels is the number of sorted runs in level 0 above which a rebase
-// waits for compactions, unless three quarters of the chain are superseded: where epochs come
-// faster than Pebble follows, there never are fewer.
+// With more than rebaseSubLevels sorted runs in level 0, a rebase waits for the compactions that are about to replace
+// those files.
 const rebaseSubLevels = compactSubLevels + 2
 
-// maybeRebase replaces the chain by Pebble's own tables when more than half of its
-// bytes are superseded: when the epoch files have reached the live size, or rows are
-// gone. It also does when Pebble has put in order what a restore gave it, so that the next one
-// need not. A failure is logged, for the chain is good without it. s.write is held.
+// maybeRebase rebases the chain if that is due, or prepares a rebase that will be due soon. A failure is only logged.
+// s.writeMu is held.
 func (s *Store) maybeRebase() {
 	s.mu.Lock()
 	chainBytes, skip, overlapping := s.chainBytesLocked(), s.downloading > 0 || s.closed || s.heldLocked(), s.hasOverlappingRuns
@@ -33,9 +46,12 @@ func (s *Store) maybeRebase() {
 		return
 	}
 	live, external, unpinned, err := s.tableBytes()
+	// If Pebble has compacted the overlapping files of a restore, a rebase saves the next restore that work.
 	compactedSinceRestore := overlapping && external < live/8
 	switch {
 	case err != nil:
+	// At four times the live size, the rebase stops waiting for level 0, which never shrinks if epochs arrive faster
+	// than Pebble compacts.
 	case chainBytes >= 4*live, (chainBytes >= 2*live || compactedSinceRestore && (unpinned < live/8 || s.opts.NoBackground)) && s.SubLevels() <= rebaseSubLevels:
 		if err := s.rebase(); err != nil {
 			s.opts.Log.Warn("chain not rebased", "dir", s.opts.Dir, "error", err)
@@ -45,7 +61,7 @@ func (s *Store) maybeRebase() {
 	}
 }
 
-// chainBytesLocked returns the size of the chain. s.mu is held.
+// chainBytesLocked estimates the bytes of the chain that belong to the owned key groups. s.mu is held.
 func (s *Store) chainBytesLocked() (n int64) {
 	for _, f := range s.chain {
 		n += int64(clippedSize(f))
@@ -53,8 +69,8 @@ func (s *Store) chainBytesLocked() (n int64) {
 	return n
 }
 
-// pinAhead links and sums the tables that a rebase will want soon, so that it need
-// not do so while an epoch waits for it.
+// pinAhead pins Pebble's tables in the background, so that the coming rebase need not compute their checksums while an
+// epoch waits for it.
 func (s *Store) pinAhead() {
 	s.mu.Lock()
 	busy, epoch := s.pinning, s.epoch
@@ -63,7 +79,7 @@ func (s *Store) pinAhead() {
 	if busy {
 		return
 	}
-	levels, err := s.db.SSTables() // not the provider's list: that has tables being written
+	levels, err := s.db.SSTables() // unlike the object provider's list, this omits unfinished tables
 	if err != nil {
 		levels = nil
 	}
@@ -76,7 +92,7 @@ func (s *Store) pinAhead() {
 			}
 			p, fresh, err := s.pinTable(num, paths[num], epoch, nil)
 			if err != nil || !fresh {
-				continue // compacted away, or pinned before
+				continue // it was compacted away meanwhile, or is already pinned
 			}
 			s.mu.Lock()
 			s.pins[num] = p
@@ -89,7 +105,7 @@ func (s *Store) pinAhead() {
 	s.mu.Unlock()
 }
 
-// tableBytes returns the size of Pebble's tables, of those that are files of the chain still, and of its own
+// tableBytes returns the size of all files that Pebble holds, of the ingested files among them, and of its own tables
 // that are not pinned.
 func (s *Store) tableBytes() (all, external, unpinned int64, err error) {
 	levels, err := s.db.SSTables()
@@ -108,8 +124,8 @@ func (s *Store) tableBytes() (all, external, unpinned int64, err error) {
 	return all, external, unpinned, err
 }
 
-// runsOverlap reports whether files that are linked in these batches are mostly in runs that overlap each other, so
-// that Pebble will write all rows anew.
+// runsOverlap reports whether restored files consist mostly of overlapping sorted runs, so that Pebble will rewrite all
+// rows. Each batch is one run, and the test is that none has a third of the bytes.
 func runsOverlap(batches [][]pebble.ExternalFile) bool {
 	var all, largest uint64
 	for _, batch := range batches {
@@ -122,14 +138,12 @@ func runsOverlap(batches [][]pebble.ExternalFile) bool {
 	return largest < all/3
 }
 
-// rebase makes Pebble's current tables the chain: level 6 first, level 0 last, there
-// oldest first. Tables that are epoch files stay what they are, and those at the end
-// go on being epoch files.
+// rebase replaces the chain by Pebble's current files. s.writeMu is held.
 func (s *Store) rebase() error {
 	var chain []dataflow.FileRef
 	var pins map[uint64]*pin
 	var err error
-	for range 3 { // a table that a compaction removed meanwhile cannot be linked
+	for range 3 { // a compaction may delete a table between listing and pinning it
 		if chain, pins, err = s.listTables(); !errors.Is(err, iofs.ErrNotExist) {
 			break
 		}
@@ -137,6 +151,7 @@ func (s *Store) rebase() error {
 	if err != nil {
 		return err
 	}
+	// Ingested files at the end of level 0 count as epoch files again, so that they can still be merged.
 	for i := len(chain) - 1; i >= 0 && s.storage.lookup(&chain[i]) != nil && chain[i].Level == 0; i-- {
 		chain[i].Level = -1
 	}
@@ -152,8 +167,7 @@ func (s *Store) rebase() error {
 	return nil
 }
 
-// tablePaths returns where the tables that Pebble wrote, or is writing, are, by
-// number.
+// tablePaths returns the paths of the tables that Pebble has written or is writing, by file number.
 func (s *Store) tablePaths() map[uint64]string {
 	paths := map[uint64]string{}
 	for _, o := range s.db.ObjProvider().List() {
@@ -164,7 +178,8 @@ func (s *Store) tablePaths() map[uint64]string {
 	return paths
 }
 
-// listTables returns Pebble's tables in restore order and the pins made for it.
+// listTables returns Pebble's files in restore order: from level 6 to level 0, and oldest first within level 0. It also
+// returns the pins that it has made, which it removes again after an error.
 func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, err error) {
 	made = map[uint64]*pin{}
 	defer func() {
@@ -203,8 +218,8 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 				}
 				ref = backing.ref()
 				if !inChain[fileName(ref)] && backing.localPath() != "" {
-					// Merged away before Pebble let go of it: no manifest names its object any
-					// more, so that a sweep may have deleted it. It is uploaded again.
+					// A merge has removed this file from the chain, but Pebble still uses it. No recent manifest lists
+					// its object, so the garbage collector may have deleted that. It must be uploaded again.
 					ref.Object, ref.Offset = "", 0
 				}
 			} else {
@@ -218,6 +233,7 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 				ref = p.ref
 			}
 			ref.Level = level
+			// Pebble may use only a part of the file, so the bounds come from Pebble.
 			ref.Smallest, ref.Largest = tableBounds(t)
 			ref.Groups = groupsOf(ref.Smallest, ref.Largest).Intersect(groups)
 			ref.Rows = int64(t.TableStats.NumEntries)
@@ -229,7 +245,8 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 	return chain, made, nil
 }
 
-// pinTable links a table of Pebble and sums it, unless that was done before. step is called after each read.
+// pinTable returns the pin of a table from s.pins or from made. If there is none, it makes one and reports it as fresh,
+// and the caller must record it.
 func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map[uint64]*pin) (p *pin, fresh bool, err error) {
 	s.mu.Lock()
 	p = s.pins[num]
@@ -243,6 +260,7 @@ func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map
 	if path == "" {
 		return nil, false, fmt.Errorf("state: table %d: %w", num, iofs.ErrNotExist)
 	}
+	// The final name contains the checksum, which is not known yet.
 	tmp := s.fs.PathJoin(s.dir, fmt.Sprintf("tmp-%d", s.lastFileNum.Add(1)))
 	if err := s.fs.Link(path, tmp); err != nil {
 		return nil, false, err
@@ -259,7 +277,7 @@ func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map
 	return &pin{ref}, true, nil
 }
 
-// tableBounds returns the first and last key that a table may hold.
+// tableBounds returns the first and the last key that a table may hold, both inclusive.
 func tableBounds(t *pebble.SSTableInfo) (from, to []byte) {
 	from, to = bytes.Clone(t.Smallest.UserKey), t.Largest.UserKey
 	if t.Largest.IsExclusiveSentinel() {

@@ -13,19 +13,35 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// tailReads is how many object tails one restore reads at a time.
+// This file restores a store from the files of a checkpoint. The restore is lazy: Restore returns, and the subtask
+// processes rows, before the files are downloaded or verified.
+//
+//	Restore     clips the files to the owned key groups, and adopts local copies of the right length
+//	            reads the tail of each other file, which has its index and Bloom filter
+//	            ingests all files into Pebble, oldest first, without reading their rows
+//	background  downloads the missing files, whose blocks are read from the object store meanwhile (see Settled)
+//	            verifies the checksums of the adopted copies, slowly, and replaces bad ones (see Local)
+//
+// A rescale uses the same path. The store gets the files of every former subtask that overlaps its key groups, and
+// Pebble ignores the rows outside the bounds that each file is ingested with.
+//
+// Invariants:
+//   - Overlapping files are ingested in the order of the checkpoint, because a later file hides the rows of earlier
+//     ones.
+//   - Reading an unverified file is safe, because Pebble checks the checksum of every block.
+//   - The absence filter is dropped before restored rows become visible, because it does not know them.
+//   - No compaction starts until all files are local and one epoch has been written.
+
+// tailReads is the number of file tails that one restore reads concurrently.
 const tailReads = 128
 
-// Restore links the files of one or more parts into the store, clipped to the key
-// groups owned. The files of one part must stay in their order, oldest first, and
-// have Groups cut to what their part owned, as Files returns them. Files whose Local
-// is set are linked on this disk if their length is right; the others are read from
-// the object store, and fetched in the background. Settled tells when all of it is here, and
-// Local when it is compared with its checksums as well; a file that is bad here and there makes
-// the store fail with a *CorruptError.
+// Restore adds the files of one or more parts of a checkpoint to the store, clipped to the owned key groups. The files
+// of each part must be as Files returned them: in order, and with Groups limited to what that subtask owned. A file is
+// taken from its Local path if that has the right length, and otherwise from the checkpoint store. If neither copy is
+// good, the store fails with a *CorruptError, possibly after Restore has returned.
 //
-// It may be called more than once, to take over key groups, or with files that are newer than
-// all that their groups hold. An error means that the attempt must fail.
+// Restore may be called again, to take over key groups, or with files that are newer than everything in their key
+// groups. An error means that the attempt must fail.
 func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -56,7 +72,7 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 		return err
 	}
 	s.mu.Lock()
-	s.filterBuild = nil // what is being built does not know these rows
+	s.filterBuild = nil // a build in progress does not see these rows, and must start again
 	s.mu.Unlock()
 	s.setFilter(nil)
 	s.misses.Store(0)
@@ -76,6 +92,7 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 		s.downloading++
 	}
 	s.mu.Unlock()
+	// This starts before the ingestion, which waits for the verification if it hits a bad local copy.
 	s.spawn(func() { s.downloadAndVerify(backings, missing) })
 	linked := refs
 	if s.standby.Load() {
@@ -84,13 +101,14 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	runs := ingestBatches(linked)
 	for _, batch := range runs {
 		if err := s.ingestExternal(ctx, batch); err != nil {
+			// Earlier batches may be visible, so Pebble no longer matches the chain.
 			s.fail(fmt.Errorf("state: linking restored files: %w", err))
 			return s.Err()
 		}
 	}
 	s.mu.Lock()
 	for i := range refs {
-		refs[i].Local = ""
+		refs[i].Local = "" // it may be in another attempt's directory; Files fills in this store's path
 	}
 	s.chain, s.hasOverlappingRuns = append(s.chain, refs...), s.hasOverlappingRuns || runsOverlap(runs)
 	chain := slices.Clone(s.chain)
@@ -99,13 +117,14 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	if s.opts.NoBackground {
 		s.buildFilter()
 	}
-	s.recordMisses(0)
+	s.recordMisses(0) // a small store gets its filter at once
 	return nil
 }
 
-// ingestExternal links files into Pebble in one atomic step. s.write is held.
+// ingestExternal ingests registered files into Pebble in one atomic step. Like a read, it is retried after a bad local
+// copy may have been replaced. s.writeMu is held.
 func (s *Store) ingestExternal(ctx context.Context, files []pebble.ExternalFile) error {
-	defer s.cursors.clear()
+	defer s.cursors.clear() // cached iterators do not see the new files
 	_, err := s.db.IngestExternalFiles(ctx, files)
 	for try := 0; try < readRetries && err != nil && ctx.Err() == nil && s.awaitVerification() == nil; try++ {
 		_, err = s.db.IngestExternalFiles(ctx, files)
@@ -113,8 +132,8 @@ func (s *Store) ingestExternal(ctx context.Context, files []pebble.ExternalFile)
 	return err
 }
 
-// toExternalFile returns a file as Pebble takes it. The end is exclusive, for Pebble
-// refuses an inclusive one inside a drop.
+// toExternalFile describes a file to Pebble. The end key is exclusive, because Pebble rejects an inclusive one that
+// lies inside a range tombstone.
 func toExternalFile(f dataflow.FileRef) pebble.ExternalFile {
 	from, to := bounds(f)
 	return pebble.ExternalFile{
@@ -123,7 +142,8 @@ func toExternalFile(f dataflow.FileRef) pebble.ExternalFile {
 	}
 }
 
-// registerFiles makes the sources of restored files known and links their local copies.
+// registerFiles registers a backing file for each distinct file of refs, and adopts the local copies. It fails if a
+// file has neither a local copy nor an object.
 func (s *Store) registerFiles(refs []dataflow.FileRef) ([]*backingFile, error) {
 	var backings []*backingFile
 	seen := map[string]bool{}
@@ -146,8 +166,8 @@ func (s *Store) registerFiles(refs []dataflow.FileRef) ([]*backingFile, error) {
 	return backings, nil
 }
 
-// ingestBatches groups files into calls of IngestExternalFiles: consecutive ones that do
-// not overlap.
+// ingestBatches groups files into calls of IngestExternalFiles, whose files must not overlap. A batch has consecutive
+// files of one level.
 func ingestBatches(refs []dataflow.FileRef) (out [][]pebble.ExternalFile) {
 	var batch []pebble.ExternalFile
 	level := 0
@@ -173,8 +193,8 @@ func overlaps(batch []pebble.ExternalFile, e *pebble.ExternalFile) bool {
 	})
 }
 
-// downloadAndVerify brings the absent files of a restore here, then lets Pebble compact and builds the
-// filter. At last it compares the files that were here before with their checksums.
+// downloadAndVerify is the background half of a Restore. It downloads the missing files, and then verifies those that
+// were adopted from the local disk.
 func (s *Store) downloadAndVerify(backings, missing []*backingFile) {
 	var err error
 	if len(missing) > 0 {
@@ -193,7 +213,8 @@ func (s *Store) downloadAndVerify(backings, missing []*backingFile) {
 	s.endRestorePhase(err, &s.unverified)
 }
 
-// endRestorePhase ends one half of localize, which left counts the restores of.
+// endRestorePhase ends the download or the verification of one Restore. left points to the counter of that phase. An
+// error fails the store before those who wait for the verification are woken.
 func (s *Store) endRestorePhase(err error, left *int) {
 	if s.ctx.Err() != nil {
 		err = ErrClosed
@@ -209,14 +230,14 @@ func (s *Store) endRestorePhase(err error, left *int) {
 	}
 }
 
-// verifyPauseFactor is how many times as long as a read for a comparison took nothing is read for it: the
-// first rows of an attempt wait for the same disk, and Pebble checks each block that it reads.
+// Verification is throttled, because the first rows of an attempt need the same disk. After each read, it pauses
+// verifyPauseFactor times as long as the read took, and so uses the disk for at most 5% of the time.
 const (
 	verifyPauseFactor = 19
-	minVerifyRead     = 100 * time.Microsecond // is taken for the time of a shorter one
+	minVerifyRead     = 100 * time.Microsecond // a faster read counts as this long
 )
 
-// throttleVerification is called after each read of a comparison, until somebody wants to know what comes of it.
+// throttleVerification pauses after a read of the verification, unless somebody is waiting for its result.
 func (s *Store) throttleVerification(took time.Duration) {
 	took = max(took, minVerifyRead)
 	t := s.opts.Clock.NewTimer(verifyPauseFactor * took)
@@ -228,7 +249,7 @@ func (s *Store) throttleVerification(took time.Duration) {
 	}
 }
 
-// downloadAll brings the files of sources here, as many files at a time as the stores of the worker may.
+// downloadAll downloads the files that have no local copy, within the worker's limit on concurrent downloads.
 func downloadAll(ctx context.Context, shared *Shared, backings []*backingFile) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, backing := range backings {
@@ -245,9 +266,9 @@ func downloadAll(ctx context.Context, shared *Shared, backings []*backingFile) e
 	return g.Wait()
 }
 
-// maybeEnableCompactions lets Pebble compact if all files are here and an epoch was written since the
-// restore: many files at once want all rows written anew, and the first barrier of an attempt
-// has rows before it that are slow enough.
+// maybeEnableCompactions enables compactions once all files are local and an epoch was written since the restore.
+// Ingesting many files at once makes Pebble rewrite all rows. That would slow down the rows before an attempt's first
+// barrier, which already find nothing in memory.
 func (s *Store) maybeEnableCompactions() {
 	s.mu.Lock()
 	ready := s.downloading == 0 && !s.awaitsFirstEpoch
@@ -257,7 +278,8 @@ func (s *Store) maybeEnableCompactions() {
 	}
 }
 
-// Settled reports whether every restored file is on this disk. Any goroutine.
+// Settled reports whether all restored files are on the local disk, verified or not, and the store has not failed. Any
+// goroutine may call it.
 func (s *Store) Settled() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

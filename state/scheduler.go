@@ -2,17 +2,29 @@ package state
 
 import "github.com/cockroachdb/pebble/v2"
 
-// A compactionScheduler is the compaction scheduler that one store's Pebble sees. Its fields are
-// guarded by Shared.mu, which is taken after Pebble's own mutex: TrySchedule is
-// called with that one held, so Shared.mu is never held while Pebble is called.
+// This file limits the compactions of all stores in a worker together. Each subtask has its own Pebble database, and
+// uncoordinated compactions would take the processors from the subtasks.
+//
+// Each database gets a compactionScheduler, which Pebble asks before it starts a compaction. If it refuses, Pebble
+// remembers the compaction. Shared.grantLoop offers each slot that becomes free to the store whose waiting compaction
+// is the most urgent.
+//
+// Invariants:
+//   - A compaction is granted only while fewer than SharedOptions.Compactions are running, and only to a store that has
+//     not disabled or paused its compactions.
+//   - Pebble calls TrySchedule with its own mutex held, so Shared.mu is taken after that mutex. Shared.mu is therefore
+//     never held during a call that takes Pebble's mutex.
+//   - No call into a database is in progress once its Unregister has returned.
+
+// A compactionScheduler is one store's pebble.CompactionScheduler. Shared.mu guards its fields.
 type compactionScheduler struct {
 	shared  *Shared
 	store   *Store
 	db      pebble.DBForCompaction
-	enabled bool // the store's files are all local
+	enabled bool // false from a restore until Store.maybeEnableCompactions
 	closed  bool
-	running int // compactions of this store
-	calls   int // calls of db that are under way
+	running int // this store's running compactions
+	calls   int // calls into db that are in progress
 }
 
 var _ pebble.CompactionScheduler = (*compactionScheduler)(nil)
@@ -25,7 +37,7 @@ func (q *compactionScheduler) Register(_ int, db pebble.DBForCompaction) {
 	q.shared.schedulers = append(q.shared.schedulers, q)
 }
 
-// Unregister is called by Pebble when it closes; afterwards db is not called.
+// Unregister is called by Pebble when it closes. It waits for the calls into db that are in progress.
 func (q *compactionScheduler) Unregister() {
 	s := q.shared
 	s.mu.Lock()
@@ -42,7 +54,7 @@ func (q *compactionScheduler) Unregister() {
 	}
 }
 
-// TrySchedule is called by Pebble when it would like to compact.
+// TrySchedule is called by Pebble when it wants to start a compaction.
 func (q *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	s := q.shared
 	s.mu.Lock()
@@ -53,15 +65,14 @@ func (q *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle)
 	return true, q.newGrantLocked()
 }
 
-// UpdateGetAllowedWithoutPermission is called by Pebble when its wishes may have
-// changed.
+// UpdateGetAllowedWithoutPermission is called by Pebble when the number of compactions that it wants may have changed.
 func (q *compactionScheduler) UpdateGetAllowedWithoutPermission() { q.shared.wake() }
 
 func (q *compactionScheduler) mayRunLocked() bool {
 	return q.enabled && !q.closed && !q.store.compactionPaused.Load() && q.shared.running < q.shared.opts.Compactions
 }
 
-// setEnabled lets the store compact, or not begin another compaction.
+// setEnabled allows or forbids new compactions of the store. Running ones continue.
 func (q *compactionScheduler) setEnabled(ready bool) {
 	q.shared.mu.Lock()
 	q.enabled = ready
@@ -95,6 +106,7 @@ func (g *grant) release() {
 	g.scheduler.shared.running--
 }
 
+// wake makes grantLoop look for waiting compactions. It never blocks.
 func (s *Shared) wake() {
 	select {
 	case s.wakeup <- struct{}{}:
@@ -102,7 +114,7 @@ func (s *Shared) wake() {
 	}
 }
 
-// grantLoop hands free turns to the stores that wait, the most urgent first.
+// grantLoop grants free slots to waiting compactions, until the Shared is closed.
 func (s *Shared) grantLoop() {
 	defer s.done.Done()
 	for {
@@ -116,7 +128,7 @@ func (s *Shared) grantLoop() {
 	}
 }
 
-// grantOne starts one waiting compaction; false when none waits or none may run.
+// grantOne starts the most urgent waiting compaction, and reports whether one was started.
 func (s *Shared) grantOne() bool {
 	s.mu.Lock()
 	all := append([]*compactionScheduler(nil), s.schedulers...)
@@ -147,7 +159,8 @@ func (s *Shared) grantOne() bool {
 	return accepted
 }
 
-// beginCall begins a call of q.db if q may run a compaction.
+// beginCall reports whether the store may start a compaction. If so, the caller may use q.db without Shared.mu until it
+// calls endCall.
 func (q *compactionScheduler) beginCall() bool {
 	q.shared.mu.Lock()
 	defer q.shared.mu.Unlock()
@@ -167,6 +180,7 @@ func (q *compactionScheduler) endCall() {
 	}
 }
 
+// moreUrgent orders compactions: required ones before optional ones, then by priority, then by score.
 func moreUrgent(a, b pebble.WaitingCompaction) bool {
 	switch {
 	case a.Optional != b.Optional:

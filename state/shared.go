@@ -11,12 +11,18 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// SharedOptions configures a Shared. A zero field means its default.
+// This file has the resources that all stores of a worker process share: one block cache, one cache of open files, and
+// the limits on concurrent compactions and downloads. Sharing them keeps the worker's memory and background work
+// bounded, however many subtasks it runs. Flink does the same for the RocksDB instances of a slot.
+//
+// Invariant: a Shared outlives its stores. The worker closes it after all of them.
+
+// SharedOptions configures a Shared. A zero field means the default that its comment ends with.
 type SharedOptions struct {
-	CacheBytes  int64 // block cache of all stores, at most: see SetCacheBytes; 64 MiB
+	CacheBytes  int64 // the maximum size of the block cache (see SetCacheBytes); 64 MiB
 	OpenFiles   int   // files that Pebble keeps open; 4,096
-	Compactions int   // compactions that run at a time; half the CPUs, at least 1
-	Fetches     int   // objects fetched at a time, by all stores; 16
+	Compactions int   // concurrent compactions; half the CPUs, at least 1
+	Fetches     int   // concurrent downloads; 16
 }
 
 func (o SharedOptions) withDefaults() SharedOptions {
@@ -47,27 +53,25 @@ func (o SharedOptions) validate() error {
 	return nil
 }
 
-// A Shared is what the stores of one worker have in common: one block cache, one
-// cache of open files, the turns of their compactions and fetches. The worker owns
-// it and closes it after its stores.
+// A Shared holds what the stores of one worker share. It is safe for concurrent use.
 type Shared struct {
 	opts          SharedOptions
 	cache         *pebble.Cache
 	files         *pebble.FileCache
-	downloadSlots chan struct{} // holds a token per fetch that runs
+	downloadSlots chan struct{} // a semaphore, with one token for each running download
 	filterBytes   atomic.Int64  // bytes of all absence filters
-	wakeup        chan struct{} // wakes the granter
+	wakeup        chan struct{} // wakes grantLoop
 	stop          chan struct{}
 	done          sync.WaitGroup
 
-	mu         sync.Mutex // guards what follows and the fields of queues
-	callsDone  *sync.Cond // a queue's calls went to zero
+	mu         sync.Mutex // guards the fields below, and those of the schedulers
+	callsDone  *sync.Cond // signaled when a scheduler's calls reach zero
 	schedulers []*compactionScheduler
-	running    int // compactions that run now
+	running    int // running compactions of all stores
 
-	sizeMu     sync.Mutex // guards what follows
-	cacheBytes int64      // size of the block cache
-	unreserve  func()     // gives back the rest of CacheBytes; nil: there is none
+	sizeMu     sync.Mutex // guards the fields below
+	cacheBytes int64      // the current size of the block cache
+	unreserve  func()     // releases the reservation that shrinks the cache; nil before the first
 }
 
 // NewShared returns a Shared without stores.
@@ -91,8 +95,8 @@ func NewShared(o SharedOptions) (*Shared, error) {
 	return s, nil
 }
 
-// SetCacheBytes makes the block cache smaller than SharedOptions.CacheBytes, or
-// larger again, up to it.
+// SetCacheBytes resizes the block cache, up to SharedOptions.CacheBytes. Pebble's cache has a fixed capacity, so the
+// difference is reserved in it.
 func (s *Shared) SetCacheBytes(n int64) {
 	n = min(n, s.opts.CacheBytes)
 	s.sizeMu.Lock()
@@ -101,27 +105,27 @@ func (s *Shared) SetCacheBytes(n int64) {
 		return
 	}
 	if s.unreserve != nil {
-		s.unreserve() // first: a cache that is too small for a moment is emptied
+		// The old reservation goes first. Both together could empty the cache for a moment.
+		s.unreserve()
 	}
 	s.cacheBytes, s.unreserve = n, s.cache.Reserve(int(s.opts.CacheBytes-n))
 }
 
-// Memory returns the bytes that the stores hold outside the typed cache: the block
-// cache (C memory when built with cgo, at its full size, so that it can be
-// subtracted from a memory limit) and the absence filters.
+// Memory returns the bytes of the block cache and of the absence filters. The cache counts with its whole current size
+// even if it is not full, so that the caller can subtract it from a memory limit. With cgo, it is outside the Go heap.
 func (s *Shared) Memory() (blocks, filters int64) {
 	s.sizeMu.Lock()
 	defer s.sizeMu.Unlock()
 	return s.cacheBytes, s.filterBytes.Load()
 }
 
-// cacheFull reports whether the block cache has nearly all the memory that it may.
+// cacheFull reports whether at least seven eighths of the block cache are in use.
 func (s *Shared) cacheFull() bool {
 	blocks, _ := s.Memory()
 	return s.cache.Size() >= blocks-blocks/8
 }
 
-// Close releases the caches. Every store must be closed before.
+// Close releases the caches. All stores must be closed first.
 func (s *Shared) Close() {
 	close(s.stop)
 	s.done.Wait()

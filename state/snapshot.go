@@ -16,11 +16,19 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Snapshot reads the rows of a checkpoint's files where they lie, without a Store and without a local copy. It
-// reads only the blocks that a scan needs, and Pebble verifies the checksum of each.
+// This file reads the rows of a checkpoint directly from its files in the object store, without a Pebble database or a
+// local copy. Tools use it to inspect state, like Flink's State Processor API. A scan merges the files that overlap its
+// range, and reads only the blocks that it needs. Pebble's table reader verifies the checksum of each block.
 //
-// Scans are cheapest in the order of key groups. All cursors of a group must be closed before a later group is
-// scanned. A Snapshot is not safe for concurrent use.
+// Invariant: a scan yields the same rows as a Store that is restored from the same files. Files are listed oldest
+// first, and count only within their bounds. The newest version of a key wins. It is omitted if it is a tombstone, or
+// if a drop (a range tombstone) in a newer file covers it.
+
+// A Snapshot is a read-only view of a checkpoint's files.
+//
+// Scans are cheapest in the order of key groups, because a scan closes the files that end before its first key group.
+// For the same reason, all cursors of a key group must be closed before a later one is scanned. A Snapshot is not safe
+// for concurrent use.
 type Snapshot struct {
 	files   []dataflow.FileRef
 	open    func(dataflow.FileRef) (objstorage.Readable, error)
@@ -35,7 +43,7 @@ type snapshotFile struct {
 // ReadAtFunc fills p from an offset of an object.
 type ReadAtFunc func(ctx context.Context, object string, p []byte, offset int64) error
 
-// NewSnapshot returns the Snapshot of files that are listed as for Store.Restore.
+// NewSnapshot returns a Snapshot of files, which are listed as for Store.Restore.
 func NewSnapshot(files []dataflow.FileRef, read ReadAtFunc) *Snapshot {
 	return newSnapshot(files, func(f dataflow.FileRef) (objstorage.Readable, error) { return &pagedFile{ref: f, read: read}, nil })
 }
@@ -59,6 +67,7 @@ func (s *Snapshot) closeBefore(group int) error {
 	return errors.Join(errs...)
 }
 
+// file returns the open file with index i, and opens it if necessary.
 func (s *Snapshot) file(ctx context.Context, i int) (*snapshotFile, error) {
 	if f, ok := s.readers[i]; ok {
 		return f, nil
@@ -79,6 +88,7 @@ func (s *Snapshot) file(ctx context.Context, i int) (*snapshotFile, error) {
 	return f, nil
 }
 
+// dropsOf returns the range tombstones of a file.
 func dropsOf(ctx context.Context, r *sstable.Reader) (drops []spi.Span, err error) {
 	it, err := r.NewRawRangeDelIter(ctx, sstable.NoFragmentTransforms, sstable.NoReadEnv)
 	if err != nil || it == nil {
@@ -98,20 +108,20 @@ type Rows struct {
 
 	heads    fileHeads
 	drops    []fileDrop
-	repeated bool // more than one file has Key
+	repeated bool // more than one file has Key, which the Sorter rejects
 	err      error
 }
 
-// A fileHead is the next row or tombstone of one file.
+// A fileHead is the current row or tombstone of one file.
 type fileHead struct {
-	order      int // index of the file: a higher one is newer
+	order      int // index of the file; a higher one is newer
 	object     string
 	iter       sstable.Iterator
 	key, value []byte
-	live       bool
+	live       bool // false for a tombstone
 }
 
-// A fileDrop hides the rows of older files.
+// A fileDrop is a range tombstone, which hides the rows of files with a lower order.
 type fileDrop struct {
 	order int
 	spi.Span
@@ -142,6 +152,7 @@ func (s *Snapshot) Scan(ctx context.Context, from, to []byte) (*Rows, error) {
 	return rows, nil
 }
 
+// add adds a file's rows and drops within a span to the merge.
 func (r *Rows) add(h *fileHead, f *snapshotFile, within spi.Span) (err error) {
 	for _, d := range f.drops {
 		d = intersectSpans(d, within)
@@ -159,7 +170,8 @@ func (r *Rows) add(h *fileHead, f *snapshotFile, within spi.Span) (err error) {
 	return err
 }
 
-// step moves to the first entry from a key on, or with nil to the next one. At the end it closes the iterator.
+// step seeks to the first entry at or after from. If from is nil, it moves to the next entry. It closes the iterator at
+// the end of the file and after an error.
 func (h *fileHead) step(from []byte) (more bool, err error) {
 	next := h.iter.Next
 	if from != nil {
@@ -177,7 +189,8 @@ func (h *fileHead) step(from []byte) (more bool, err error) {
 	return true, nil
 }
 
-// seekFunc binds a seek to its key. The types of its flags and its result are internal to Pebble.
+// seekFunc binds a seek to its key. It is generic, because the types of the flags and of the result are internal to
+// Pebble, and cannot be named here.
 func seekFunc[Flags, KV any](seek func([]byte, Flags) KV, key []byte) func() KV {
 	var none Flags
 	return func() KV { return seek(key, none) }
@@ -191,6 +204,7 @@ func (r *Rows) Next() bool {
 		live := newest.live && !slices.ContainsFunc(r.drops, func(d fileDrop) bool {
 			return d.order > newest.order && bytes.Compare(d.From, r.Key) <= 0 && bytes.Compare(r.Key, d.To) < 0
 		})
+		// Skip this key in all files, including its older versions.
 		versions := 0
 		for ; r.err == nil && len(r.heads) > 0 && bytes.Equal(r.heads[0].key, r.Key); versions++ {
 			r.advance()
@@ -225,7 +239,7 @@ func (r *Rows) Close() error {
 	return r.err
 }
 
-// fileHeads is a heap with the least key on top, and of equal keys that of the newest file.
+// fileHeads is a min-heap by key. Among equal keys, the newest file comes first.
 type fileHeads []*fileHead
 
 func (h fileHeads) Len() int      { return len(h) }
@@ -249,11 +263,11 @@ const (
 	keptPages = 8
 )
 
-// A pagedFile is an objstorage.Readable that keeps the pages that were used last.
+// A pagedFile is an objstorage.Readable with a small LRU cache of pages.
 type pagedFile struct {
 	ref   dataflow.FileRef
 	read  ReadAtFunc
-	pages []page // the one that was used last is at the end
+	pages []page // the most recently used is last
 }
 
 type page struct {

@@ -15,12 +15,18 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A Sorter turns rows that come in any order into the files of a part. It holds BufferBytes of rows in memory, and
-// spills the others to sorted files, which it merges at the end. It is not safe for concurrent use.
+// This file has an external merge sort, which turns rows in any order into the sorted files of a checkpoint. It lets
+// tools write state without a running job, as Flink's State Processor API does. Rows are buffered in memory, each full
+// buffer is spilled as a sorted run, and Finish merges the runs.
+//
+// Invariant: every key occurs once. A key that is added twice is a *DuplicateError, whether both rows are in one buffer
+// or meet only in the final merge.
+
+// A Sorter sorts rows into files. It is not safe for concurrent use.
 type Sorter struct {
-	Dir         string         // for its files; the caller makes and removes it
-	Epoch       dataflow.Epoch // of the files
-	BufferBytes int            // 32 MiB
+	Dir         string         // for its files; the caller creates and removes it
+	Epoch       dataflow.Epoch // that the files are named after
+	BufferBytes int            // of rows in memory; 0 means 32 MiB
 
 	buffer        []sortedRow
 	bufferedBytes int
@@ -39,7 +45,7 @@ func (e *DuplicateError) Error() string { return fmt.Sprintf("state: row %x was 
 func (s *Sorter) Add(key, value []byte) error {
 	both := slices.Concat(key, value)
 	s.buffer = append(s.buffer, sortedRow{both[:len(key)], both[len(key):]})
-	const overhead = 64
+	const overhead = 64 // bytes of slice headers and allocation for each row, roughly
 	s.bufferedBytes += len(both) + overhead
 	if s.bufferedBytes < cmp.Or(s.BufferBytes, 32<<20) {
 		return nil
@@ -51,6 +57,7 @@ func (s *Sorter) newRunWriter() *runWriter {
 	return &runWriter{fs: Disk(), dir: s.Dir, epoch: s.Epoch, lastFileNum: &s.lastFileNum, limit: uint64(Options{}.withDefaults().FileBytes)}
 }
 
+// spill writes the buffer as one sorted run, and empties it.
 func (s *Sorter) spill() error {
 	slices.SortFunc(s.buffer, func(a, b sortedRow) int { return bytes.Compare(a.key, b.key) })
 	run := s.newRunWriter()
@@ -69,7 +76,8 @@ func (s *Sorter) spill() error {
 	return err
 }
 
-// Finish returns the files of the rows for which keep is true. They lie in Dir and have no object yet.
+// Finish merges all rows, and returns files with those for which keep is true. The files are in Dir, and are not
+// uploaded yet.
 func (s *Sorter) Finish(ctx context.Context, keep func(key []byte) bool) ([]dataflow.FileRef, error) {
 	if err := s.spill(); err != nil {
 		return nil, err
@@ -89,12 +97,13 @@ func (s *Sorter) Finish(ctx context.Context, keep func(key []byte) bool) ([]data
 	return run.finish()
 }
 
+// copyRows writes the rows of from that keep accepts, and fails if a key is in more than one file.
 func copyRows(ctx context.Context, from *Snapshot, to *runWriter, keep func(key []byte) bool) error {
 	rows, err := from.Scan(ctx, groupKey(0), groupKey(dataflow.MaxKeyGroups))
 	if err != nil {
 		return err
 	}
-	rows.Value = []byte{} // a nil value would be a deletion
+	rows.Value = []byte{} // an empty value must not stay nil, which would be written as a deletion
 	for err == nil && rows.Next() {
 		switch {
 		case rows.repeated:

@@ -23,8 +23,18 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// The formats that every file and every store is written in. A store refuses files
-// above them; docs/internals/format/rows.md tells what a change means.
+// This file writes sorted files (SSTs) in Pebble's table format, and names and checksums them. Epochs, merges and the
+// Sorter all write through a runWriter. docs/internals/format/rows.md specifies the format.
+//
+// Invariants:
+//   - The files of one run have disjoint key ranges, so Pebble can ingest them in one step. A drop (a range tombstone)
+//     that spans two files is cut at the first key of the second.
+//   - A drop hides rows of older files, never those of its own run.
+//   - A file is written under a temporary name, and renamed when it is complete. Its final name contains its length and
+//     checksum, so later attempts and other versions find local copies by name. That form must not change.
+
+// These are the formats of Pebble's database and of every file. A store rejects files of a newer format. Read
+// docs/internals/format/rows.md before changing them.
 const (
 	storeFormat = pebble.FormatTableFormatV6
 	fileFormat  = sstable.TableFormatPebblev6
@@ -49,28 +59,28 @@ func fileWriterOptions() sstable.WriterOptions {
 	}
 }
 
-// A runWriter writes one sorted run, split into files of about Options.FileBytes.
-// Drops apply to what is older than the run, not to its own rows.
+// A runWriter writes one sorted run, split into files of about limit bytes. The caller sets drops before the first add,
+// and ends with finish or abort.
 type runWriter struct {
 	fs          vfs.FS
 	dir         string
 	epoch       dataflow.Epoch
-	lastFileNum *atomic.Int64 // the store's, of its newest file
+	lastFileNum *atomic.Int64 // the owner's counter, which numbers the files
 	limit       uint64
 
-	drops []spi.Span // sorted, disjoint; what the finished files have not covered
-	files []dataflow.FileRef
-	cur   *sstable.Writer
+	drops []spi.Span         // sorted and disjoint; those that are not in a finished file yet
+	files []dataflow.FileRef // the finished files
+	cur   *sstable.Writer    // the file that is being written, or nil
 	out   *checksumFile
 	seq   int    // of cur
 	name  string // temporary name of cur
-	first []byte // of cur
-	last  []byte
-	rows  int64 // of cur
-	total int64 // of all files
+	first []byte // first key of cur
+	last  []byte // last key of cur
+	rows  int64  // in cur
+	total int64  // rows in the finished files
 }
 
-// add appends a row; a nil value deletes. Keys are strictly increasing.
+// add appends a row, or a tombstone if value is nil. Keys must be strictly ascending.
 func (w *runWriter) add(key, value []byte) error {
 	if w.cur != nil && w.rows&255 == 0 && w.cur.Raw().EstimatedSize() >= w.limit {
 		if err := w.closeFile(key); err != nil {
@@ -107,8 +117,8 @@ func (w *runWriter) openFile() error {
 	return nil
 }
 
-// closeFile ends the current file below next (nil: no row follows) and gives it
-// the drops that begin below next.
+// closeFile finishes the current file, and gives it the drops below next. next is the first key of the following file,
+// or nil if there is none.
 func (w *runWriter) closeFile(next []byte) error {
 	from, to, empty := w.first, w.last, w.rows == 0
 	n := 0
@@ -124,6 +134,7 @@ func (w *runWriter) closeFile(next []byte) error {
 		if err := w.cur.DeleteRange(d.From, end); err != nil {
 			return err
 		}
+		// The file's bounds must include its drops, because Pebble ignores whatever lies outside them.
 		if empty || bytes.Compare(d.From, from) < 0 {
 			from = d.From
 		}
@@ -132,7 +143,7 @@ func (w *runWriter) closeFile(next []byte) error {
 		}
 		empty = false
 		if cut {
-			d.From = end
+			d.From = end // the rest goes into the next file
 			break
 		}
 		n++
@@ -160,8 +171,9 @@ func (w *runWriter) closeFile(next []byte) error {
 	return nil
 }
 
-// finish ends the run. Without rows and drops there are no pieces.
+// finish completes the run and returns its files. A run without rows and drops has none.
 func (w *runWriter) finish() ([]dataflow.FileRef, error) {
+	// A run that has only drops still needs a file for them.
 	if w.cur == nil && len(w.drops) > 0 {
 		if err := w.openFile(); err != nil {
 			return nil, err
@@ -176,10 +188,10 @@ func (w *runWriter) finish() ([]dataflow.FileRef, error) {
 	return w.files, nil
 }
 
-// abort removes what the run made.
+// abort removes all files of the run.
 func (w *runWriter) abort() {
 	if w.cur != nil {
-		w.cur.Close() // the error is that of the run, or of no interest
+		w.cur.Close() // its error does not matter, because the file is removed
 		w.cur = nil
 	}
 	if w.name != "" {
@@ -191,8 +203,7 @@ func (w *runWriter) abort() {
 	w.files = nil
 }
 
-// fileName returns the name that a file has in every files folder: it says what is
-// in it, so that a later attempt finds local copies by name.
+// fileName returns the name of a file's local copy: EPOCH-SEQ-LENGTH-CRC.sst, all in hexadecimal.
 func fileName(r dataflow.FileRef) string {
 	var buf [fileNameLen]byte
 	return string(appendFileName(buf[:0], &r))
@@ -201,7 +212,8 @@ func fileName(r dataflow.FileRef) string {
 // fileNameLen is the length of the longest name.
 const fileNameLen = 4*16 + len("---.sst")
 
-// appendFileName appends fileName: every file of a chain is named with each epoch.
+// appendFileName appends fileName(r) to b. It avoids fmt and allocations, because each checkpoint computes the name of
+// every file in the chain.
 func appendFileName(b []byte, r *dataflow.FileRef) []byte {
 	b = appendHex(b, uint64(r.Epoch), 16)
 	b = appendHex(append(b, '-'), uint64(r.Seq), 4)
@@ -210,7 +222,7 @@ func appendFileName(b []byte, r *dataflow.FileRef) []byte {
 	return append(b, ".sst"...)
 }
 
-// appendHex appends v in at least so many digits.
+// appendHex appends v in hexadecimal, padded with zeros to the given number of digits.
 func appendHex(b []byte, v uint64, digits int) []byte {
 	for i := max(digits, (bits.Len64(v)+3)/4) - 1; i >= 0; i-- {
 		b = append(b, "0123456789abcdef"[v>>(4*i)&15])
@@ -218,7 +230,7 @@ func appendHex(b []byte, v uint64, digits int) []byte {
 	return b
 }
 
-// A checksumFile is a file that is summed while it is written.
+// A checksumFile is a buffered file that computes the length and CRC32C of what is written to it.
 type checksumFile struct {
 	f      vfs.File
 	buf    []byte
@@ -270,11 +282,12 @@ func (s *checksumFile) Finish() error {
 // Abort is part of objstorage.Writable.
 func (s *checksumFile) Abort() { s.f.Close() }
 
-// checksumBuffers are those of sumFile and sumOf. A checkpoint may have hundreds of files, most of them smaller than one.
+// checksumBuffers pools the buffers of checksumFile and checksumOf. A checkpoint may have hundreds of files, most of
+// which are smaller than one buffer.
 var checksumBuffers = sync.Pool{New: func() any { return new([checksumBufferBytes]byte) }}
 
-// checksumOf returns the length and checksum of a file on disk. After each read it calls read with
-// the time that it took.
+// checksumOf returns the length and CRC32C of a file on disk. After each read, it calls afterRead with the time that
+// the read took, so that the caller can throttle it.
 func checksumOf(ctx context.Context, fs vfs.FS, path string, c clock.Clock, afterRead func(took time.Duration)) (length int64, sum uint32, err error) {
 	f, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {

@@ -14,14 +14,21 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// locator is the name under which Pebble knows the one storage of a store.
+// This file adapts a store's files to Pebble's remote.Storage interface. Pebble treats every epoch file and restored
+// file as an external object, also when it is on the local disk. The storage maps the name that Pebble asks for to a
+// backingFile, which reads from the local copy or from the checkpoint store.
+//
+// Invariants: a file is registered here before Pebble ingests it, and stays registered for as long as Pebble refers to
+// it. Pebble only reads. It never creates or deletes these files, because checkpoints share them.
+
+// locator is the name under which Pebble knows the storage. Each store has only one.
 const locator remote.Locator = "weir"
 
-// A storage is how Pebble reaches sources: by name, read-only.
+// A storage is the registry of the backing files that were given to one store's Pebble. It is safe for concurrent use.
 type storage struct {
 	store *Store
 	mu    sync.RWMutex
-	files map[string]*backingFile
+	files map[string]*backingFile // by fileName
 }
 
 var (
@@ -38,7 +45,7 @@ func (s *storage) get(name string) *backingFile {
 	return s.files[name]
 }
 
-// lookup returns the source of a file, nil if Pebble was not given it.
+// lookup returns the backing file of r, or nil if it is not registered. Unlike get(fileName(r)), it does not allocate.
 func (s *storage) lookup(r *dataflow.FileRef) *backingFile {
 	var buf [fileNameLen]byte
 	name := appendFileName(buf[:0], r)
@@ -79,11 +86,10 @@ func (s *storage) Size(name string) (int64, error) {
 // IsNotExistError is part of remote.Storage.
 func (s *storage) IsNotExistError(err error) bool { return errors.Is(err, iofs.ErrNotExist) }
 
-// CreateObject is part of remote.Storage; Pebble never calls it, for it creates
-// nothing on shared storage.
+// CreateObject is part of remote.Storage. Pebble never calls it, because it is not configured to create shared objects.
 func (s *storage) CreateObject(string) (io.WriteCloser, error) { return nil, errReadOnly }
 
-// Delete is part of remote.Storage; external objects are not Pebble's to delete.
+// Delete is part of remote.Storage. Pebble does not own external files, so it must not delete them.
 func (s *storage) Delete(string) error { return errReadOnly }
 
 // List is part of remote.Storage.
@@ -92,6 +98,7 @@ func (s *storage) List(string, string) ([]string, error) { return nil, errReadOn
 // Close is part of remote.Storage.
 func (s *storage) Close() error { return nil }
 
+// A backingReader is one of Pebble's open handles on a backing file.
 type backingReader struct {
 	store   *Store
 	backing *backingFile
@@ -99,8 +106,9 @@ type backingReader struct {
 
 // ReadAt is part of remote.ObjectReader.
 func (r *backingReader) ReadAt(ctx context.Context, p []byte, off int64) error {
+	// Closing Pebble waits for its compactions. This error ends them at their next read, as cancelableFile does.
 	if r.backing.ctx.Err() != nil {
-		return pebble.ErrCancelledCompaction // as of a table
+		return pebble.ErrCancelledCompaction
 	}
 	return r.backing.readAt(ctx, p, off)
 }
@@ -114,6 +122,7 @@ func (s *storage) put(backing *backingFile) {
 	s.files[backing.name] = backing
 }
 
+// remove unregisters a file, and marks it so that a verification in progress does not report it as missing.
 func (s *storage) remove(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

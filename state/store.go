@@ -18,27 +18,38 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// Options configures a Store. A zero field means its default; Dir, Shared and Total
-// have none.
+// This file defines the Store, and opens, configures and closes its Pebble database. Reading, writing, checkpointing
+// and restoring have files of their own, which doc.go lists.
+//
+// Invariants:
+//   - Ingesting the files of the chain in order yields exactly the rows that Pebble holds in the owned key groups. A
+//     checkpoint is therefore just a copy of that list.
+//   - Every row that Pebble holds of a declared state is in the absence filter, unless the filter is nil.
+//   - Pebble's directory is only a cache. Open wipes it and Close removes it. The sorted files beside it outlive Close,
+//     so that the next attempt need not download them.
+//   - The first fatal error is kept, and every later read, write or restore returns it.
+
+// Options configures a Store. Dir, Shared and Total are required. Any other zero field means the default that its
+// comment ends with.
 type Options struct {
-	Dir     string             // of this attempt alone; what is in it is removed
-	Shared  *Shared            // of the worker
-	Groups  dataflow.KeyGroups // owned
-	Total   int                // key groups of the pipeline
-	Objects Objects            // the checkpoint store; nil: only local files can be restored
+	Dir     string             // used by this store alone; Open removes an earlier store's files
+	Shared  *Shared            // the worker's caches and limits
+	Groups  dataflow.KeyGroups // the key groups that the store owns
+	Total   int                // the number of key groups of the pipeline
+	Objects Objects            // the checkpoint store; if nil, only local files can be restored
 	Infos   []dataflow.StateInfo
-	Log     *slog.Logger // discarded
+	Log     *slog.Logger // logs are discarded
 
 	FileBytes    int64       // an epoch's file is split at about this size; 64 MiB
-	MergeFiles   int         // chains of more epoch files than this are merged; 48
-	MergeFanIn   int         // files that are merged into one; 16
-	RebaseBytes  int64       // shorter chains are never rebased; 1 MiB
-	FS           FS          // the disk
-	Clock        clock.Clock // pauses between tries to fetch; the wall clock
-	NoBackground bool        // merges and filter rebuilds run inside WriteEpoch and Restore, for simulation
+	MergeFiles   int         // a chain with more epoch files than this is merged; 48
+	MergeFanIn   int         // the number of files in one merge; 16
+	RebaseBytes  int64       // a smaller chain is never rebased; 1 MiB
+	FS           FS          // the local disk
+	Clock        clock.Clock // for retries, throttling and time limits; the wall clock
+	NoBackground bool        // runs background work inline, for deterministic simulation
 }
 
-// FS is the file system that local state lies in.
+// FS is the file system that holds local state.
 type FS = vfs.FS
 
 // Disk returns the file system of this machine.
@@ -92,77 +103,73 @@ func (o Options) validate() error {
 }
 
 // A Store holds the rows of one subtask.
-//
-// Invariants:
-//   - the files of chain, linked in order, yield exactly the rows that Pebble holds
-//     within the owned groups;
-//   - a row that Pebble holds is in the filter, or the filter is not asked.
 type Store struct {
-	opts        Options
-	fs          vfs.FS
-	dir         string // of the sorted files
-	db          *pebble.DB
-	scheduler   *compactionScheduler
-	storage     *storage
-	hasPanes    map[dataflow.StateID]bool // known states, and whether they have panes
-	ctx         context.Context           // ends with Close
-	cancel      context.CancelCauseFunc
-	background  sync.WaitGroup // goroutines of this store
-	lastFileNum atomic.Int64   // the newest file's; none has one twice, so that a sweep removes no other of the same content
+	opts       Options
+	fs         vfs.FS
+	dir        string // holds the sorted files
+	db         *pebble.DB
+	scheduler  *compactionScheduler
+	storage    *storage
+	hasPanes   map[dataflow.StateID]bool // by declared state: whether its row keys contain a window pane
+	ctx        context.Context           // canceled by Close
+	cancel     context.CancelCauseFunc
+	background sync.WaitGroup // the goroutines of spawn
+	// lastFileNum numbers new files. No number is used twice, so two files with equal content still have different
+	// names, and removing the obsolete one cannot hit the other.
+	lastFileNum atomic.Int64
 
-	filter           atomic.Pointer[filter] // nil: not built since a restore, ask Pebble
-	standby          atomic.Bool            // no row waits for it yet
-	compactionPaused atomic.Bool            // it was held when an epoch was written last: what it compacts would be thrown away
-	misses           atomic.Int64           // look-ups without it that found nothing
+	filter           atomic.Pointer[filter] // nil from a restore until it is rebuilt
+	standby          atomic.Bool            // see Ahead
+	compactionPaused atomic.Bool            // the store was held at the last WriteEpoch; see Hold
+	misses           atomic.Int64           // lookups that found no row while there was no filter
 	presence         presence
-	failure          atomic.Pointer[error] // first error that makes the store useless
-	replacedBadCopy  atomic.Bool           // a bad local copy was replaced
-	verifyUrgent     chan struct{}         // closed by doubt
-	verifyNow        func()                // lets checksums be compared at once; any goroutine, any number of times
-	scanErr          error                 // of the last Scan; the subtask's turn only
+	failure          atomic.Pointer[error] // the first fatal error
+	replacedBadCopy  atomic.Bool           // a local copy failed its verification
+	verifyUrgent     chan struct{}         // closed when verification is no longer throttled
+	verifyNow        func()                // closes verifyUrgent; idempotent and safe on any goroutine
+	scanErr          error                 // of the last Scan; used only on the subtask's turn
 	cursors          cursorCache
-	loadBuffer       []int // buffer of Load; the subtask's turn only
-	pointGetsLeft    int   // rows that Load is yet to get one by one; likewise
+	loadBuffer       []int // reused by Load; only on the subtask's turn
+	pointGetsLeft    int   // rows that Load will still read without a cursor; likewise
 
-	// writeMu is held by whatever changes the rows that Pebble holds: WriteEpoch,
-	// Restore, Excise. It is taken before mu.
+	// writeMu is held by everything that changes Pebble's rows: WriteEpoch, Restore and Excise. It is taken before mu.
 	writeMu sync.Mutex
 
-	mu                 sync.Mutex          // guards what follows
-	groups             dataflow.KeyGroups  // owned
-	chain              []dataflow.FileRef  // in restore order
-	holdLimit          int                 // the chain is only added to while it is shorter
-	pauseEnd           time.Duration       // monotonic time until which a held store does not compact
-	epoch              dataflow.Epoch      // newest written
-	listed             []listedFiles       // what Files returned, by epoch, that is not subsumed
-	ownedFiles         map[string]struct{} // files in dir that are ours to remove
-	pins               map[uint64]*pin     // Pebble's tables that were linked for a rebase, by number
-	filterBuild        *filterBuild        // filter being built; gets what filter gets
-	keysAtLastBuild    int64               // keys of the filter when it was built last
-	downloading        int                 // restores whose files are not all on this disk
-	unverified         int                 // restores whose files are not all compared with their checksums
+	mu                 sync.Mutex          // guards the fields below
+	groups             dataflow.KeyGroups  // the key groups that the store owns
+	chain              []dataflow.FileRef  // the files that restore the store, in order
+	holdLimit          int                 // the store is held while the chain is shorter than this
+	pauseEnd           time.Duration       // monotonic time at which a held store compacts again
+	epoch              dataflow.Epoch      // the newest epoch that was written
+	listed             []listedFiles       // what Files returned for the epochs that may be restored
+	ownedFiles         map[string]struct{} // paths in dir that this store removes when obsolete
+	pins               map[uint64]*pin     // Pebble's tables that are kept for a rebase, by number
+	filterBuild        *filterBuild        // the filter that is being built, or nil
+	keysAtLastBuild    int64               // the number of keys that the last build found
+	downloading        int                 // calls of Restore whose files are not all local yet
+	unverified         int                 // calls of Restore whose files are not all verified yet
 	awaitsFirstEpoch   bool                // no epoch was written since the last restore
-	hasOverlappingRuns bool                // a restore brought runs that overlap, and the chain has them still
-	verified           chan struct{}       // closed while unsure is 0
-	merging            bool                // a merge runs
-	pinning            bool                // pinAhead runs
-	buildingFilter     bool                // a filter is being built
-	written            Written             // totals
+	hasOverlappingRuns bool                // the chain still has a restore's overlapping sorted runs
+	verified           chan struct{}       // closed while unverified is 0
+	merging            bool                // a merge of epoch files is running
+	pinning            bool                // pinAhead is running
+	buildingFilter     bool                // buildFilter is running
+	written            Written
 	closed             bool
 }
 
-// Written are totals since Open.
+// Written counts what a store has written since Open.
 type Written struct {
 	Rows        int64 // frozen rows written to epoch files
-	RowBytes    int64 // keys and values of those
-	EpochBytes  int64 // epoch files
-	MergeBytes  int64 // merged epoch files
-	RebaseBytes int64 // Pebble's tables named by a rebase
+	RowBytes    int64 // bytes of their keys and values
+	EpochBytes  int64 // bytes of epoch files
+	MergeBytes  int64 // bytes of merged epoch files
+	RebaseBytes int64 // bytes of Pebble's tables that rebases added to the chain
 	Merges      int64
 	Rebases     int64
 }
 
-// listedFiles is what Files answered last for an epoch.
+// listedFiles is the set of all files that Files has returned for one epoch.
 type listedFiles struct {
 	epoch dataflow.Epoch
 	files map[string]bool // local paths
@@ -171,7 +178,7 @@ type listedFiles struct {
 // filesDir is where a store keeps its sorted files, below Options.Dir.
 const filesDir = "files"
 
-// Open returns an empty store. Whatever is in Dir is removed.
+// Open returns an empty store. It removes the files of any earlier store in Dir.
 func Open(o Options) (*Store, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -187,9 +194,10 @@ func Open(o Options) (*Store, error) {
 	s.storage = &storage{store: s, files: map[string]*backingFile{}}
 	s.fs = noSyncFS{o.FS}
 	s.scheduler = &compactionScheduler{shared: o.Shared, store: s, enabled: true}
-	close(s.verified)
+	close(s.verified) // nothing is restored yet
 	s.verifyUrgent = make(chan struct{})
 	s.verifyNow = sync.OnceFunc(func() { close(s.verifyUrgent) })
+	// Verification runs inline then, so its pauses would block the caller.
 	if o.NoBackground {
 		s.verifyNow()
 	}
@@ -217,9 +225,9 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// compactSubLevels is the number of sorted runs in level 0 from which they are compacted. Epoch
-// files arrive far more often than memtables would be flushed, and our own filter answers most
-// absent keys: more runs cost few reads and save much rewriting.
+// compactSubLevels is the number of sorted runs in level 0 at which Pebble compacts them. It is high, because epoch
+// files arrive far more often than memtables would be flushed. The absence filter answers most lookups of missing keys,
+// so more runs cost few reads and save much rewriting.
 const compactSubLevels = 12
 
 func (s *Store) pebbleOptions() *pebble.Options {
@@ -229,12 +237,12 @@ func (s *Store) pebbleOptions() *pebble.Options {
 		FS:                    newPebbleFS(s),
 		FormatMajorVersion:    storeFormat,
 		DisableWAL:            true,
-		MemTableSize:          256 << 10,            // never used
-		L0CompactionThreshold: 2 * compactSubLevels, // Pebble begins at half of it
+		MemTableSize:          256 << 10,            // the memtable is never written
+		L0CompactionThreshold: 2 * compactSubLevels, // Pebble starts to compact at half of this
 		LBaseMaxBytes:         baseBytes(s.opts.Shared.opts.CacheBytes),
-		L0StopWritesThreshold: 1 << 30, // nothing is ever written but by ingestion
+		L0StopWritesThreshold: 1 << 30, // never stall: ingestion is the only way to write
 		Logger:                pebbleLog{s.opts.Log},
-		// The scheduler of the worker decides; this is what one store may have.
+		// This limits one store. The compactionScheduler enforces the same limit for the whole worker.
 		CompactionConcurrencyRange: func() (int, int) { return 1, s.opts.Shared.opts.Compactions },
 	}
 	for i := range o.Levels {
@@ -247,8 +255,8 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	for i := range o.TargetFileSizes {
 		o.TargetFileSizes[i] = 8 << 20
 	}
-	// By default Pebble ends the process here. Who reads gets the error anyhow, and a
-	// bad local copy is replaced (readFailed).
+	// By default, Pebble ends the process on corruption. Here the reader gets the error, and verification replaces a
+	// bad local copy (see awaitVerification).
 	o.EventListener = &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 		s.opts.Log.Warn("corrupt state file", "dir", s.opts.Dir, "path", i.Path, "error", i.Details)
 		s.verifyNow()
@@ -258,12 +266,13 @@ func (s *Store) pebbleOptions() *pebble.Options {
 	return o
 }
 
-// baseBytes returns how large the level may be that epoch files are compacted into, for a
-// block cache of that size. Where memory is short, or rows change slowly, those files are small, and
-// merging a few of them with all that is stored would write it again for every few rows.
+// baseBytes returns the target size of Pebble's base level, into which epoch files are compacted, for a block cache of
+// the given size. With little memory or slowly changing rows, epoch files are small. A large base level would then be
+// rewritten for every few new rows.
 func baseBytes(cache int64) int64 { return min(16*cache, 64<<20) }
 
-// setFilter replaces the filter; nil means that Pebble is asked instead.
+// setFilter replaces the absence filter, and updates the worker's count of filter memory. With nil, every lookup goes
+// to Pebble.
 func (s *Store) setFilter(f *filter) {
 	var grown int64
 	if f != nil {
@@ -277,28 +286,29 @@ func (s *Store) setFilter(f *filter) {
 	s.opts.Shared.filterBytes.Add(grown)
 }
 
-// Groups returns the key groups owned.
+// Groups returns the key groups that the store owns.
 func (s *Store) Groups() dataflow.KeyGroups {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.groups
 }
 
-// FilesDir returns the folder of the files that Files names.
+// FilesDir returns the directory of the files that Files lists.
 func (s *Store) FilesDir() string { return s.dir }
 
-// Written returns totals since Open. Any goroutine.
+// Written returns the totals since Open. Any goroutine may call it.
 func (s *Store) Written() Written {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.written
 }
 
-// SubLevels returns how many sorted runs a read may have to ask in Pebble's level 0. Any goroutine.
+// SubLevels returns the number of sorted runs in Pebble's level 0, each of which a read may have to search. Any
+// goroutine may call it.
 func (s *Store) SubLevels() int { return int(s.db.Metrics().Levels[0].Sublevels) }
 
-// Bytes returns the size of the tables that Pebble holds: the live rows, and what
-// compactions have yet to remove. Any goroutine.
+// Bytes returns the size of the files that Pebble holds, including obsolete rows that compactions have not removed yet.
+// Any goroutine may call it.
 func (s *Store) Bytes() int64 {
 	n, _, _, err := s.tableBytes()
 	if err != nil {
@@ -307,8 +317,7 @@ func (s *Store) Bytes() int64 {
 	return n
 }
 
-// Err returns the error that made the store useless, such as a *CorruptError; nil
-// while it is not. Any goroutine.
+// Err returns the store's fatal error, such as a *CorruptError, or nil. Any goroutine may call it.
 func (s *Store) Err() error {
 	p := s.failure.Load()
 	if p != nil {
@@ -317,15 +326,15 @@ func (s *Store) Err() error {
 	return nil
 }
 
-// fail makes err the answer of everything from now on, unless there is one.
+// fail records a fatal error. Only the first one is kept.
 func (s *Store) fail(err error) {
 	if s.failure.CompareAndSwap(nil, &err) && !errors.Is(err, ErrClosed) {
 		s.opts.Log.Error("state store failed", "dir", s.opts.Dir, "error", err)
 	}
 }
 
-// Local is closed when every restored file is on this disk and its checksum is
-// right, or the store failed (see Err). There is no hurry with that until it is called. Any goroutine.
+// Local returns a channel that is closed when every restored file is on the local disk and has passed its checksum, or
+// has failed the store (see Err). Calling it ends the throttling of that verification. Any goroutine may call it.
 func (s *Store) Local() <-chan struct{} {
 	s.verifyNow()
 	s.mu.Lock()
@@ -333,8 +342,8 @@ func (s *Store) Local() <-chan struct{} {
 	return s.verified
 }
 
-// spawn runs f in the background, or at once if there is none; f ends soon after
-// s.ctx. It does nothing once the store is closed. s.mu must not be held.
+// spawn runs f on a goroutine that Close waits for, or inline with Options.NoBackground. f must return soon after s.ctx
+// is canceled. A closed store does not run f. s.mu must not be held.
 func (s *Store) spawn(f func()) {
 	s.mu.Lock()
 	if s.closed {
@@ -354,8 +363,8 @@ func (s *Store) spawn(f func()) {
 	}()
 }
 
-// Close stops what runs in the background and closes Pebble; files stay for the
-// next attempt to link. No Scan may be under way. It is idempotent.
+// Close stops the background work and closes Pebble. The sorted files stay on disk for the next attempt. No Scan may be
+// in progress. Close is idempotent.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	if s.closed {
@@ -366,9 +375,9 @@ func (s *Store) Close() error {
 	s.mu.Unlock()
 	s.cancel(ErrClosed)
 	s.background.Wait()
-	s.writeMu.Lock() // a WriteEpoch that is under way ends first
+	s.writeMu.Lock() // waits for a WriteEpoch that is in progress
 	defer s.writeMu.Unlock()
-	s.cursors.clear()
+	s.cursors.clear() // Pebble reports open iterators as an error
 	err := s.db.Close()
 	s.setFilter(nil)
 	s.fail(ErrClosed)
@@ -391,7 +400,7 @@ func (s *Store) Remove() error {
 	return err
 }
 
-// pebbleLog hands Pebble's log on.
+// pebbleLog forwards Pebble's log messages to the store's logger.
 type pebbleLog struct{ log *slog.Logger }
 
 func (l pebbleLog) Infof(format string, args ...any) {
@@ -404,7 +413,7 @@ func (l pebbleLog) Errorf(format string, args ...any) {
 	l.log.Error("pebble", "message", fmt.Sprintf(format, args...))
 }
 
-// Fatalf must not return: Pebble's state is broken, and so is this process's.
+// Fatalf panics, because Pebble expects it not to return.
 func (l pebbleLog) Fatalf(format string, args ...any) {
 	l.Errorf(format, args...)
 	panic("state: pebble: " + fmt.Sprintf(format, args...))

@@ -13,16 +13,28 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// WriteEpoch writes the rows that were frozen for epoch as one sorted file (more if
-// it is large), links it into Pebble and appends it to Files. It runs off the
-// subtask's turn. Several calls for one epoch are allowed (spills come first);
-// epochs never go back.
+// This file is the store's only write path, and the asynchronous phase of a checkpoint in Flink's terms. At a barrier,
+// the subtask's operators freeze their changed rows. WriteEpoch then runs in the background:
 //
-// It returns the files written, none if nothing was frozen. On an error, which
-// declines the epoch, nothing is visible and nothing stays behind. If ctx ends before
-// the rows are visible, it returns its cause and the same holds.
+//	frozen rows --merge--> one sorted file --ingest--> Pebble, which serves reads
+//	                                       --append--> the chain, which the checkpoint lists and uploads
 //
-// The caller calls Done of each frozen on the subtask's turn afterwards.
+// One file serves both purposes, so no memtable is flushed and no row is written twice.
+//
+// Invariants:
+//   - An epoch is atomic. All its files are ingested in one step, and a failure leaves neither rows nor files behind.
+//   - A row is added to the absence filter and the presence map before it becomes visible, so a concurrent read never
+//     misses it. They may also know rows of a failed epoch, which only costs a lookup.
+//   - Epochs never decrease, and every row belongs to an owned key group.
+
+// WriteEpoch writes the rows that were frozen for an epoch to a sorted file, or to several if they are large. It makes
+// the rows readable, and appends the files to the chain. It does not run on the subtask's turn. One epoch may be
+// written in several calls, because operators spill rows before the barrier when memory is short.
+//
+// It returns the new files, and none if nothing was frozen. After an error nothing was written, and the subtask
+// declines the epoch. If ctx ends before the rows are visible, the error is its cause.
+//
+// Afterwards, the caller must call Done of each frozen on the subtask's turn.
 func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []spi.Frozen) ([]dataflow.FileRef, error) {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -41,7 +53,7 @@ func (s *Store) WriteEpoch(ctx context.Context, epoch dataflow.Epoch, frozen []s
 	s.epoch = epoch
 	paused := s.heldLocked() && s.opts.Clock.Monotonic() < s.pauseEnd
 	if s.compactionPaused.Swap(paused) && !paused {
-		s.opts.Shared.wake() // Pebble does not ask twice
+		s.opts.Shared.wake() // Pebble does not ask again for a compaction that was refused
 	}
 	run := s.newRunWriter(epoch)
 	owned := s.groups
@@ -85,10 +97,11 @@ func (s *Store) newRunWriter(epoch dataflow.Epoch) *runWriter {
 	return &runWriter{fs: s.fs, dir: s.dir, epoch: epoch, lastFileNum: &s.lastFileNum, limit: uint64(s.opts.FileBytes)}
 }
 
+// hashBatch is the number of hashes that are added to a filter under one lock.
 const hashBatch = 4096
 
-// writeRun writes the frozen rows and tells the filter and the presence map.
-// Those may then know rows that never become visible, which is harmless.
+// writeRun writes the frozen rows and drops to run, and records the rows in the absence filter and the presence map. It
+// returns the size of their keys and values.
 func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Frozen, owned dataflow.KeyGroups) (rowBytes int64, err error) {
 	for _, f := range frozen {
 		for _, d := range f.Drops() {
@@ -112,6 +125,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 			failed = fmt.Errorf("row key %x is too short", key)
 			return false
 		}
+		// The first four bytes of a key are its key group and its state. Rows are sorted, so these rarely change.
 		if n == 1 || !bytes.Equal(prefix[:], key[:4]) {
 			copy(prefix[:], key)
 			group, state := dataflow.RowGroup(key)
@@ -122,6 +136,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 			panes, known = s.hasPanes[state]
 			stateGroups = append(stateGroups, stateGroup{state, group})
 		}
+		// Deletions need no entry in the filter, and Load does not ask it about undeclared states.
 		if value != nil && known {
 			k, ok := dataflow.ParseRowKey(key, panes)
 			if !ok {
@@ -147,6 +162,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 	s.addToFilters(hashes)
 	s.mu.Lock()
 	s.presence.add(stateGroups)
+	// A build that is in progress does not see these rows, and will replace the presence map.
 	if s.filterBuild != nil {
 		s.filterBuild.written = append(s.filterBuild.written, stateGroups...)
 	}
@@ -154,6 +170,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 	if _, err := run.finish(); err != nil {
 		return rowBytes, err
 	}
+	// A drop can extend a file's bounds beyond the owned key groups.
 	for i := range run.files {
 		run.files[i].Groups = run.files[i].Groups.Intersect(owned)
 	}
@@ -163,7 +180,7 @@ func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Froze
 	return rowBytes, nil
 }
 
-// addToFilters adds to the filter, and to the one that is being built.
+// addToFilters adds hashes to the current filter, and to the one that is being built.
 func (s *Store) addToFilters(hashes []uint64) {
 	if len(hashes) == 0 {
 		return
@@ -175,12 +192,13 @@ func (s *Store) addToFilters(hashes []uint64) {
 		next.filter.add(hashes)
 	}
 	f := s.filter.Load()
+	// If the build has just finished, both are the same filter.
 	if f != nil && (next == nil || f != next.filter) {
 		s.opts.Shared.filterBytes.Add(f.add(hashes))
 	}
 }
 
-// ingestOwnFiles links files into Pebble in one atomic step. s.write is held.
+// ingestOwnFiles registers files that this store has written, and ingests them in one atomic step. s.writeMu is held.
 func (s *Store) ingestOwnFiles(files []dataflow.FileRef) error {
 	ext := make([]pebble.ExternalFile, len(files))
 	for i, f := range files {
