@@ -68,8 +68,8 @@ func (s *Store) newBackingFile(r dataflow.FileRef) *backingFile {
 	name := fileName(r)
 	return &backingFile{
 		name: name, path: s.fs.PathJoin(s.dir, name), epoch: r.Epoch, seq: r.Seq, length: r.Length, sum: r.CRC32C,
-		fs: s.fs, objects: s.opts.Objects, ctx: s.ctx, clock: s.opts.Clock, replacedBadCopy: &s.replacedBadCopy, object: r.Object, offset: r.Offset,
-		copyLock: make(chan struct{}, 1),
+		fs: s.fs, objects: s.opts.Objects, ctx: s.ctx, clock: s.opts.Clock, replacedBadCopy: &s.replacedBadCopy,
+		object: r.Object, offset: r.Offset, copyLock: make(chan struct{}, 1),
 	}
 }
 
@@ -81,92 +81,94 @@ func (s *Store) newLocalBackingFile(r dataflow.FileRef) *backingFile {
 }
 
 // localPath returns the path of the local copy, or "" if there is none.
-func (s *backingFile) localPath() string {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.onDisk {
-		return s.path
+func (b *backingFile) localPath() string {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	if b.onDisk {
+		return b.path
 	}
 	return ""
 }
 
 // ref returns a reference to the file, without level or bounds.
-func (s *backingFile) ref() dataflow.FileRef {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return dataflow.FileRef{Object: s.object, Offset: s.offset, Length: s.length, CRC32C: s.sum, Epoch: s.epoch, Seq: s.seq, Local: s.path}
+func (b *backingFile) ref() dataflow.FileRef {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return dataflow.FileRef{
+		Object: b.object, Offset: b.offset, Length: b.length, CRC32C: b.sum, Epoch: b.epoch, Seq: b.seq, Local: b.path,
+	}
 }
 
 // setObject records where the file was uploaded to.
-func (s *backingFile) setObject(object string, offset int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.object, s.offset = object, offset
+func (b *backingFile) setObject(object string, offset int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.object, b.offset = object, offset
 }
 
 // open adds a reader. The local copy is kept open for as long as there are readers.
-func (s *backingFile) open() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.readers++
-	if err := s.openLocked(); err != nil {
-		s.readers--
+func (b *backingFile) open() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.readers++
+	if err := b.openLocked(); err != nil {
+		b.readers--
 		return err
 	}
 	return nil
 }
 
-func (s *backingFile) openLocked() error {
-	if !s.onDisk || s.file != nil || s.readers == 0 {
+func (b *backingFile) openLocked() error {
+	if !b.onDisk || b.file != nil || b.readers == 0 {
 		return nil
 	}
-	f, err := s.fs.Open(s.path, vfs.RandomReadsOption)
+	f, err := b.fs.Open(b.path, vfs.RandomReadsOption)
 	if err != nil {
 		return fmt.Errorf("state: opening a local state file: %w", err)
 	}
-	s.file = f
+	b.file = f
 	return nil
 }
 
 // close removes a reader.
-func (s *backingFile) close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.readers--
-	if s.readers == 0 && s.file != nil {
-		f := s.file
-		s.file = nil
+func (b *backingFile) close() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.readers--
+	if b.readers == 0 && b.file != nil {
+		f := b.file
+		b.file = nil
 		return f.Close()
 	}
 	return nil
 }
 
 // readAt fills p from offset off of the file.
-func (s *backingFile) readAt(ctx context.Context, p []byte, off int64) error {
-	if off < 0 || off+int64(len(p)) > s.length {
-		return fmt.Errorf("state: read of bytes %d to %d of %s, which has %d", off, off+int64(len(p)), s.name, s.length)
+func (b *backingFile) readAt(ctx context.Context, p []byte, off int64) error {
+	if off < 0 || off+int64(len(p)) > b.length {
+		return fmt.Errorf("state: read of bytes %d to %d of %s, which has %d", off, off+int64(len(p)), b.name, b.length)
 	}
-	s.mu.RLock()
-	if s.file != nil {
-		defer s.mu.RUnlock()
-		_, err := s.file.ReadAt(p, off)
+	b.mu.RLock()
+	if b.file != nil {
+		defer b.mu.RUnlock()
+		_, err := b.file.ReadAt(p, off)
 		return err
 	}
-	at := s.length - int64(len(s.tail))
-	if off >= at && s.tail != nil {
-		defer s.mu.RUnlock()
-		copy(p, s.tail[off-at:])
+	at := b.length - int64(len(b.tail))
+	if off >= at && b.tail != nil {
+		defer b.mu.RUnlock()
+		copy(p, b.tail[off-at:])
 		return nil
 	}
-	object, offset := s.object, s.offset
-	s.mu.RUnlock()
+	object, offset := b.object, b.offset
+	b.mu.RUnlock()
 	if object == "" {
-		return fmt.Errorf("state: %s has neither a local copy nor an object", s.name)
+		return fmt.Errorf("state: %s has neither a local copy nor an object", b.name)
 	}
-	if s.ctx.Err() != nil {
+	if b.ctx.Err() != nil {
 		return ErrClosed
 	}
-	return s.objects.ReadAt(s.ctx, object, p, offset+off)
+	return b.objects.ReadAt(b.ctx, object, p, offset+off)
 }
 
 // tailBytes estimates how many bytes at the end of a file hold its Bloom filter, index, properties and footer. The
@@ -176,168 +178,170 @@ func tailBytes(length int64) int64 { return min(length, 640<<10+length/16) }
 
 // readTail reads the file's tail into memory, so that Pebble can open the file without further requests. If the tail is
 // the whole file, it becomes the local copy.
-func (s *backingFile) readTail(ctx context.Context) error {
+func (b *backingFile) readTail(ctx context.Context) error {
 	select {
-	case s.copyLock <- struct{}{}:
-		defer func() { <-s.copyLock }()
+	case b.copyLock <- struct{}{}:
+		defer func() { <-b.copyLock }()
 	default:
 		return nil // an earlier Restore is downloading or verifying the file
 	}
-	s.mu.RLock()
-	object, offset, skip := s.object, s.offset, s.onDisk || s.tail != nil
-	s.mu.RUnlock()
+	b.mu.RLock()
+	object, offset, skip := b.object, b.offset, b.onDisk || b.tail != nil
+	b.mu.RUnlock()
 	if skip {
 		return nil
 	}
-	n := tailBytes(s.length)
+	n := tailBytes(b.length)
 	tail := make([]byte, n)
-	if err := s.objects.ReadAt(ctx, object, tail, offset+s.length-n); err != nil {
+	if err := b.objects.ReadAt(ctx, object, tail, offset+b.length-n); err != nil {
 		return fmt.Errorf("state: reading the end of object %s: %w", object, err)
 	}
-	if n == s.length {
-		if crc32.Checksum(tail, castagnoli) != s.sum {
+	if n == b.length {
+		if crc32.Checksum(tail, castagnoli) != b.sum {
 			return nil // ensureLocal downloads it again, with retries
 		}
-		return s.writeLocalCopy(func(w io.Writer) error {
+		return b.writeLocalCopy(func(w io.Writer) error {
 			_, err := w.Write(tail)
 			return err
 		})
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.tail = tail
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.tail = tail
 	return nil
 }
 
 // adoptLocalCopy hard-links or copies path as the local copy, if it exists and has the right length. It reports whether
 // it has one now, and false for an empty path. The checksum is left to verify.
-func (s *backingFile) adoptLocalCopy(path string) bool {
+func (b *backingFile) adoptLocalCopy(path string) bool {
 	if path == "" {
 		return false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.onDisk {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.onDisk {
 		return true
 	}
-	if st, err := s.fs.Stat(path); err != nil || st.Size() != s.length {
+	if st, err := b.fs.Stat(path); err != nil || st.Size() != b.length {
 		return false
 	}
-	if path != s.path {
-		if err := vfs.LinkOrCopy(s.fs, path, s.path); err != nil {
+	if path != b.path {
+		if err := vfs.LinkOrCopy(b.fs, path, b.path); err != nil {
 			return false
 		}
 	}
-	s.onDisk = true
-	s.suspectPath = path
+	b.onDisk = true
+	b.suspectPath = path
 	return true
 }
 
 // ensureLocal downloads the file, unless it has a local copy, verified or not.
-func (s *backingFile) ensureLocal(ctx context.Context) error {
-	if s.localPath() != "" {
+func (b *backingFile) ensureLocal(ctx context.Context) error {
+	if b.localPath() != "" {
 		return nil // without waiting for copyLock, which a slow verification may hold
 	}
-	s.copyLock <- struct{}{}
-	defer func() { <-s.copyLock }()
-	if s.localPath() != "" {
+	b.copyLock <- struct{}{}
+	defer func() { <-b.copyLock }()
+	if b.localPath() != "" {
 		return nil
 	}
-	return s.download(ctx)
+	return b.download(ctx)
 }
 
-func (s *backingFile) download(ctx context.Context) error {
-	s.mu.RLock()
-	object, offset := s.object, s.offset
-	s.mu.RUnlock()
-	return s.writeLocalCopy(func(w io.Writer) error { return s.objects.Fetch(ctx, object, offset, s.length, w) })
+func (b *backingFile) download(ctx context.Context) error {
+	b.mu.RLock()
+	object, offset := b.object, b.offset
+	b.mu.RUnlock()
+	return b.writeLocalCopy(func(w io.Writer) error { return b.objects.Fetch(ctx, object, offset, b.length, w) })
 }
 
 // verify compares an adopted local copy with its checksum, and downloads the file if the copy is bad. afterRead is as
 // for checksumOf.
-func (s *backingFile) verify(ctx context.Context, afterRead func(took time.Duration)) error {
-	s.copyLock <- struct{}{}
-	defer func() { <-s.copyLock }()
-	s.mu.RLock()
-	trusted := s.verified
-	s.mu.RUnlock()
+func (b *backingFile) verify(ctx context.Context, afterRead func(took time.Duration)) error {
+	b.copyLock <- struct{}{}
+	defer func() { <-b.copyLock }()
+	b.mu.RLock()
+	trusted := b.verified
+	b.mu.RUnlock()
 	if trusted {
 		return nil
 	}
-	length, sum, err := checksumOf(ctx, s.fs, s.path, s.clock, afterRead)
+	length, sum, err := checksumOf(ctx, b.fs, b.path, b.clock, afterRead)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	// The store may have removed the file during the verification. That is not corruption.
-	if s.obsolete.Load() {
+	if b.obsolete.Load() {
 		return nil
 	}
-	s.mu.Lock()
-	if err == nil && length == s.length && sum == s.sum {
-		s.verified, s.suspectPath = true, ""
-		s.mu.Unlock()
+	b.mu.Lock()
+	if err == nil && length == b.length && sum == b.sum {
+		b.verified, b.suspectPath = true, ""
+		b.mu.Unlock()
 		return nil
 	}
-	s.discardCopyLocked()
-	object, suspectPath := s.object, s.suspectPath
-	s.mu.Unlock()
+	b.discardCopyLocked()
+	object, suspectPath := b.object, b.suspectPath
+	b.mu.Unlock()
 	if object == "" {
-		return &CorruptError{Length: s.length, Want: s.sum, Got: sum, Local: suspectPath}
+		return &CorruptError{Length: b.length, Want: b.sum, Got: sum, Local: suspectPath}
 	}
-	return s.download(ctx)
+	return b.download(ctx)
 }
 
 // discardCopyLocked removes a bad local copy. Reads go to the checkpoint store until it is replaced.
-func (s *backingFile) discardCopyLocked() {
-	if s.file != nil {
-		s.file.Close()
-		s.file = nil
+func (b *backingFile) discardCopyLocked() {
+	if b.file != nil {
+		b.file.Close()
+		b.file = nil
 	}
-	s.replacedBadCopy.Store(true)
-	s.fs.Remove(s.path)
-	s.onDisk = false
+	b.replacedBadCopy.Store(true)
+	b.fs.Remove(b.path)
+	b.onDisk = false
 }
 
 // writeLocalCopy creates the local copy from the bytes that write produces, and tries up to four times. The caller
 // holds copyLock.
-func (s *backingFile) writeLocalCopy(write func(io.Writer) error) error {
-	s.mu.RLock()
-	object, offset, suspectPath := s.object, s.offset, s.suspectPath
-	s.mu.RUnlock()
-	tmp := s.path + ".fetch"
-	wait := objstore.Backoff{Tries: 4, First: 20 * time.Millisecond, Sleep: clock.Sleeper(s.clock)}
+func (b *backingFile) writeLocalCopy(write func(io.Writer) error) error {
+	b.mu.RLock()
+	object, offset, suspectPath := b.object, b.offset, b.suspectPath
+	b.mu.RUnlock()
+	tmp := b.path + ".fetch"
+	wait := objstore.Backoff{Tries: 4, First: 20 * time.Millisecond, Sleep: clock.Sleeper(b.clock)}
 	alwaysRetry := func(error) bool { return true } // even a wrong checksum may be a fault of the transfer
-	err := wait.While(s.ctx, alwaysRetry, func() error {
-		length, sum, err := s.writeTemp(tmp, write)
+	err := wait.While(b.ctx, alwaysRetry, func() error {
+		length, sum, err := b.writeTemp(tmp, write)
 		if err != nil {
 			return fmt.Errorf("state: fetching object %s: %w", object, err)
 		}
-		if length != s.length || sum != s.sum {
-			return &CorruptError{Object: object, Offset: offset, Length: s.length, Want: s.sum, Got: sum, Local: suspectPath}
+		if length != b.length || sum != b.sum {
+			return &CorruptError{
+				Object: object, Offset: offset, Length: b.length, Want: b.sum, Got: sum, Local: suspectPath,
+			}
 		}
 		return nil
 	})
 	if err != nil {
-		s.fs.Remove(tmp)
+		b.fs.Remove(tmp)
 		return err
 	}
-	if err := s.fs.Rename(tmp, s.path); err != nil {
+	if err := b.fs.Rename(tmp, b.path); err != nil {
 		return fmt.Errorf("state: fetching object %s: %w", object, err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.onDisk, s.verified = true, true
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.onDisk, b.verified = true, true
 	// Readers that are already open switch to the local copy.
-	if err := s.openLocked(); err != nil {
-		s.onDisk = false
+	if err := b.openLocked(); err != nil {
+		b.onDisk = false
 		return err
 	}
-	s.tail = nil
+	b.tail = nil
 	return nil
 }
 
-func (s *backingFile) writeTemp(tmp string, write func(io.Writer) error) (length int64, sum uint32, err error) {
-	f, err := s.fs.Create(tmp, vfs.WriteCategoryUnspecified)
+func (b *backingFile) writeTemp(tmp string, write func(io.Writer) error) (length int64, sum uint32, err error) {
+	f, err := b.fs.Create(tmp, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -52,7 +52,8 @@ func (c *cursor) tooCostly() bool {
 		c.Next() // steps over all versions of the row, which the statistics count
 		stats := c.Stats()
 		read := stats.InternalStats.BlockBytes - stats.InternalStats.BlockBytesInCache
-		c.wasCostly = stats.ForwardStepCount[pebble.InternalIterCall] >= costlyVersions && read > costSampleRows*costlyBytesPerRow
+		c.wasCostly = stats.ForwardStepCount[pebble.InternalIterCall] >= costlyVersions &&
+			read > costSampleRows*costlyBytesPerRow
 	}
 	c.ResetStats()
 	return was && c.wasCostly
@@ -74,58 +75,59 @@ const (
 )
 
 // take removes the cursor for a key group's segment from the cache, or creates one. The caller returns it with put.
-func (s *cursorCache) take(group int, useL6Filters bool) (*cursor, error) {
-	s.mu.Lock()
-	segment, _ := slices.BinarySearch(s.boundaries, group+1)
+func (cache *cursorCache) take(group int, useL6Filters bool) (*cursor, error) {
+	cache.mu.Lock()
+	segment, _ := slices.BinarySearch(cache.boundaries, group+1)
 	groups := dataflow.KeyGroups{To: math.MaxInt}
 	if segment > 0 {
-		groups.From = s.boundaries[segment-1]
+		groups.From = cache.boundaries[segment-1]
 	}
-	if segment < len(s.boundaries) {
-		groups.To = s.boundaries[segment]
+	if segment < len(cache.boundaries) {
+		groups.To = cache.boundaries[segment]
 	}
-	c, generation := s.idle[segment], s.generation
-	s.idle[segment] = nil
-	s.mu.Unlock()
+	c, generation := cache.idle[segment], cache.generation
+	cache.idle[segment] = nil
+	cache.mu.Unlock()
 	if c != nil && c.useL6Filters == useL6Filters {
 		return c, nil
 	}
 	c.close()
-	it, err := s.db.NewIter(&pebble.IterOptions{UseL6Filters: useL6Filters})
+	it, err := cache.db.NewIter(&pebble.IterOptions{UseL6Filters: useL6Filters})
 	if err != nil {
 		return nil, err
 	}
-	return &cursor{Iterator: it, segment: segment, groups: groups, useL6Filters: useL6Filters, generation: generation}, nil
+	c = &cursor{Iterator: it, segment: segment, groups: groups, useL6Filters: useL6Filters, generation: generation}
+	return c, nil
 }
 
 // put returns a cursor to the cache, or closes it if it is stale, has failed or is not needed. c may be nil.
-func (s *cursorCache) put(c *cursor) {
-	s.mu.Lock()
-	if c != nil && s.idle[c.segment] == nil && c.generation == s.generation && c.Error() == nil {
-		s.idle[c.segment], c = c, nil
+func (cache *cursorCache) put(c *cursor) {
+	cache.mu.Lock()
+	if c != nil && cache.idle[c.segment] == nil && c.generation == cache.generation && c.Error() == nil {
+		cache.idle[c.segment], c = c, nil
 	}
-	s.mu.Unlock()
+	cache.mu.Unlock()
 	c.close()
 }
 
 // clear closes the idle cursors, and makes those in use stale.
-func (s *cursorCache) clear() {
-	s.mu.Lock()
-	defer s.mu.Unlock() // held while closing, so that Store.Close cannot overtake another caller
-	s.clearLocked()
+func (cache *cursorCache) clear() {
+	cache.mu.Lock()
+	defer cache.mu.Unlock() // held while closing, so that Store.Close cannot overtake another caller
+	cache.clearLocked()
 }
 
-func (s *cursorCache) clearLocked() {
-	for i, c := range s.idle {
+func (cache *cursorCache) clearLocked() {
+	for i, c := range cache.idle {
 		c.close()
-		s.idle[i] = nil
+		cache.idle[i] = nil
 	}
-	s.generation++
+	cache.generation++
 }
 
 // setSegments derives the segments from a restored chain. The boundaries are the key groups at which the most epoch
 // files begin.
-func (s *cursorCache) setSegments(chain []dataflow.FileRef, owned dataflow.KeyGroups) {
+func (cache *cursorCache) setSegments(chain []dataflow.FileRef, owned dataflow.KeyGroups) {
 	filesStartingAt := map[int]int{}
 	for _, f := range chain {
 		if f.Level < 0 && f.Groups.From > owned.From {
@@ -133,13 +135,14 @@ func (s *cursorCache) setSegments(chain []dataflow.FileRef, owned dataflow.KeyGr
 		}
 	}
 	maps.DeleteFunc(filesStartingAt, func(_, files int) bool { return files < minBoundaryFiles })
-	boundaries := slices.SortedFunc(maps.Keys(filesStartingAt), func(a, b int) int { return cmp.Or(filesStartingAt[b]-filesStartingAt[a], a-b) })
+	mostFilesFirst := func(a, b int) int { return cmp.Or(filesStartingAt[b]-filesStartingAt[a], a-b) }
+	boundaries := slices.SortedFunc(maps.Keys(filesStartingAt), mostFilesFirst)
 	boundaries = boundaries[:min(len(boundaries), maxBoundaries)]
 	slices.Sort(boundaries)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.boundaries = boundaries
-	s.clearLocked()
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	cache.boundaries = boundaries
+	cache.clearLocked()
 }
 
 func (c *cursor) close() {

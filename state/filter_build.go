@@ -36,7 +36,8 @@ func (s *Store) recordMisses(n int64) {
 	for _, f := range s.chain {
 		rows += f.Rows
 	}
-	due := !s.buildingFilter && s.filter.Load() == nil && rows > 0 && (rows < filterRebuildKeys || n > rows/filterRowsPerMiss)
+	due := !s.buildingFilter && s.filter.Load() == nil && rows > 0 &&
+		(rows < filterRebuildKeys || n > rows/filterRowsPerMiss)
 	s.mu.Unlock()
 	if due {
 		s.misses.Store(0)

@@ -121,7 +121,8 @@ func (s *Store) mergeRun(run []dataflow.FileRef, isOldest bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := slices.IndexFunc(s.chain, func(f dataflow.FileRef) bool { return sameFile(f, run[0]) })
-	if s.closed || s.heldLocked() || at < 0 || at+len(run) > len(s.chain) || !slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
+	if s.closed || s.heldLocked() || at < 0 || at+len(run) > len(s.chain) ||
+		!slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
 		w.abort() // Hold, a rebase or Excise came in between
 		return false
 	}
@@ -136,7 +137,8 @@ func (s *Store) mergeRun(run []dataflow.FileRef, isOldest bool) bool {
 
 // sameFile reports whether two references have the same content, level and key groups, wherever they are stored.
 func sameFile(a, b dataflow.FileRef) bool {
-	return a.Epoch == b.Epoch && a.Seq == b.Seq && a.Length == b.Length && a.CRC32C == b.CRC32C && a.Level == b.Level && a.Groups == b.Groups
+	return a.Epoch == b.Epoch && a.Seq == b.Seq && a.Length == b.Length && a.CRC32C == b.CRC32C &&
+		a.Level == b.Level && a.Groups == b.Groups
 }
 
 // mergeInto merges files, which are ordered oldest first, into w and finishes it. With isOldest, there is nothing older

@@ -34,42 +34,43 @@ type premergeGroup struct {
 
 // premergeGroups divides refs into groups, in order. Consecutive small epoch files share a group, and every other file
 // has its own. The groups are filled from the newest file backwards.
-func premergeGroups(refs []dataflow.FileRef) (runs []*premergeGroup) {
-	var run *premergeGroup // the group that may still grow
+func premergeGroups(refs []dataflow.FileRef) (groups []*premergeGroup) {
+	var group *premergeGroup // the group that may still grow
 	for end := len(refs); end > 0; end-- {
 		size := clippedSize(refs[end-1])
 		small := refs[end-1].Level < 0 && size <= premergeMaxFileBytes
-		if run == nil || !small || run.bytes+size > premergeMaxRunBytes {
-			run = &premergeGroup{}
-			runs = append(runs, run)
+		if group == nil || !small || group.bytes+size > premergeMaxRunBytes {
+			group = &premergeGroup{}
+			groups = append(groups, group)
 		}
-		run.files, run.bytes = refs[end-1:end+len(run.files)], run.bytes+size
+		group.files, group.bytes = refs[end-1:end+len(group.files)], group.bytes+size
 		if !small {
-			run = nil
+			group = nil
 		}
 	}
-	slices.Reverse(runs)
-	return runs
+	slices.Reverse(groups)
+	return groups
 }
 
 // premerge returns fewer files with the same rows as refs.
 func (s *Store) premerge(ctx context.Context, refs []dataflow.FileRef) (result []dataflow.FileRef) {
-	inTime, runs := s.timeBudget(premergeBudget), premergeGroups(refs)
+	inTime, groups := s.timeBudget(premergeBudget), premergeGroups(refs)
 	meanSize := func(r *premergeGroup) uint64 { return r.bytes / uint64(len(r.files)) }
+	smallestFirst := func(a, b *premergeGroup) int { return cmp.Compare(meanSize(a), meanSize(b)) }
 	// The time may not suffice for all groups. Each file that is merged away saves reads the same work, so the groups
 	// with the smallest files come first.
-	for _, run := range slices.SortedStableFunc(slices.Values(runs), func(a, b *premergeGroup) int { return cmp.Compare(meanSize(a), meanSize(b)) }) {
-		if len(run.files) < premergeMinFiles || !inTime() {
+	for _, group := range slices.SortedStableFunc(slices.Values(groups), smallestFirst) {
+		if len(group.files) < premergeMinFiles || !inTime() {
 			continue
 		}
-		if merged, err := s.premergeRun(ctx, run.files); err == nil {
-			run.files = merged
+		if merged, err := s.premergeRun(ctx, group.files); err == nil {
+			group.files = merged
 		} else if ctx.Err() == nil {
 			s.opts.Log.Info("restored files not merged", "dir", s.opts.Dir, "error", err)
 		}
 	}
-	for _, run := range runs {
-		result = append(result, run.files...)
+	for _, group := range groups {
+		result = append(result, group.files...)
 	}
 	return result
 }

@@ -71,7 +71,9 @@ func (s *Store) Load(probes []uint64, keys [][]byte, got func(i int, row []byte)
 
 // loadFromPebble reads keys[i] for each i in indexes. useL6Filters makes Pebble consult the Bloom filters of its last
 // level too, which pays only if absent keys are likely.
-func (s *Store) loadFromPebble(indexes []int, keys [][]byte, useL6Filters bool, got func(i int, row []byte) error) error {
+func (s *Store) loadFromPebble(
+	indexes []int, keys [][]byte, useL6Filters bool, got func(i int, row []byte) error,
+) error {
 	slices.SortFunc(indexes, func(a, b int) int { return cmp.Or(bytes.Compare(keys[a], keys[b]), cmp.Compare(a, b)) })
 	if s.Sparse(len(indexes)) {
 		// Pebble takes ascending lookups for a scan, and reads up to 1 MiB ahead of each.
@@ -127,7 +129,9 @@ const (
 
 // loadWithCursors reads rows with cached iterators, and returns how many of indexes it has done. It stops early if the
 // iterator becomes too costly or fails. It does not return such a failure, because get repeats the read and handles it.
-func (s *Store) loadWithCursors(indexes []int, keys [][]byte, useL6Filters bool, got func(i int, row []byte) error) (done int, err error) {
+func (s *Store) loadWithCursors(
+	indexes []int, keys [][]byte, useL6Filters bool, got func(i int, row []byte) error,
+) (done int, err error) {
 	var it *cursor
 	defer func() { s.cursors.put(it) }()
 	for n, i := range indexes {

@@ -16,8 +16,8 @@ import (
 // files that a checkpoint refers to, so overwritten and deleted rows pile up in it. Pebble's compactions have already
 // removed those rows from its own tables. A rebase therefore replaces the chain by the files that Pebble has now:
 //
-//	before  e1 e2 e3 ... e98 e99 e100        (epoch files)
-//	after   L6 tables, L5 tables, ... e99 e100   (Pebble has not compacted e99 and e100 yet)
+//	before  e1 e2 e3 ... e98          e99 e100  (epoch files)
+//	after   L6 tables, L5 tables, ... e99 e100  (Pebble has not compacted e99 and e100 yet)
 //
 // Flink's incremental checkpoints upload the output of every compaction. Weir uploads tables only at a rebase, which
 // normally waits until the chain is twice as large as Pebble's files. That bounds both the upload and the restore.
@@ -40,19 +40,22 @@ const rebaseSubLevels = compactSubLevels + 2
 // s.writeMu is held.
 func (s *Store) maybeRebase() {
 	s.mu.Lock()
-	chainBytes, skip, overlapping := s.chainBytesLocked(), s.downloading > 0 || s.closed || s.heldLocked(), s.hasOverlappingRuns
+	chainBytes, overlapping := s.chainBytesLocked(), s.hasOverlappingRuns
+	skip := s.downloading > 0 || s.closed || s.heldLocked()
 	s.mu.Unlock()
 	if skip || chainBytes < s.opts.RebaseBytes {
 		return
 	}
 	live, external, unpinned, err := s.tableBytes()
-	// If Pebble has compacted the overlapping files of a restore, a rebase saves the next restore that work.
+	// If Pebble has compacted the overlapping files of a restore, a rebase saves the next restore that
+	// work. It waits until pinAhead has pinned most tables.
 	compactedSinceRestore := overlapping && external < live/8
+	due := chainBytes >= 2*live || compactedSinceRestore && (unpinned < live/8 || s.opts.NoBackground)
 	switch {
 	case err != nil:
 	// At four times the live size, the rebase stops waiting for level 0, which never shrinks if epochs arrive faster
 	// than Pebble compacts.
-	case chainBytes >= 4*live, (chainBytes >= 2*live || compactedSinceRestore && (unpinned < live/8 || s.opts.NoBackground)) && s.SubLevels() <= rebaseSubLevels:
+	case chainBytes >= 4*live, due && s.SubLevels() <= rebaseSubLevels:
 		if err := s.rebase(); err != nil {
 			s.opts.Log.Warn("chain not rebased", "dir", s.opts.Dir, "error", err)
 		}
@@ -247,7 +250,9 @@ func (s *Store) listTables() (chain []dataflow.FileRef, made map[uint64]*pin, er
 
 // pinTable returns the pin of a table from s.pins or from made. If there is none, it makes one and reports it as fresh,
 // and the caller must record it.
-func (s *Store) pinTable(num uint64, path string, epoch dataflow.Epoch, made map[uint64]*pin) (p *pin, fresh bool, err error) {
+func (s *Store) pinTable(
+	num uint64, path string, epoch dataflow.Epoch, made map[uint64]*pin,
+) (p *pin, fresh bool, err error) {
 	s.mu.Lock()
 	p = s.pins[num]
 	s.mu.Unlock()

@@ -79,7 +79,7 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	for _, r := range refs {
 		s.presence.addAll(r.Groups)
 	}
-	missing := slices.DeleteFunc(slices.Clone(backings), func(backing *backingFile) bool { return backing.localPath() != "" })
+	missing := slices.DeleteFunc(slices.Clone(backings), func(b *backingFile) bool { return b.localPath() != "" })
 	s.mu.Lock()
 	for _, backing := range backings {
 		s.ownedFiles[backing.path] = struct{}{}
@@ -94,11 +94,11 @@ func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	s.mu.Unlock()
 	// This starts before the ingestion, which waits for the verification if it hits a bad local copy.
 	s.spawn(func() { s.downloadAndVerify(backings, missing) })
-	linked := refs
+	toIngest := refs
 	if s.standby.Load() {
-		linked = s.premerge(ctx, refs)
+		toIngest = s.premerge(ctx, refs)
 	}
-	runs := ingestBatches(linked)
+	runs := ingestBatches(toIngest)
 	for _, batch := range runs {
 		if err := s.ingestExternal(ctx, batch); err != nil {
 			// Earlier batches may be visible, so Pebble no longer matches the chain.
@@ -158,7 +158,8 @@ func (s *Store) registerFiles(refs []dataflow.FileRef) ([]*backingFile, error) {
 			backing = s.newBackingFile(r)
 		}
 		if !backing.adoptLocalCopy(r.Local) && (r.Object == "" || s.opts.Objects == nil) {
-			return nil, fmt.Errorf("state: file %s of epoch %d has no object and no local copy of %d bytes at %q", name, r.Epoch, r.Length, r.Local)
+			return nil, fmt.Errorf("state: file %s of epoch %d has no object and no local copy of %d bytes at %q",
+				name, r.Epoch, r.Length, r.Local)
 		}
 		s.storage.put(backing)
 		backings = append(backings, backing)

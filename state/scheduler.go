@@ -10,8 +10,8 @@ import "github.com/cockroachdb/pebble/v2"
 // is the most urgent.
 //
 // Invariants:
-//   - A compaction is granted only while fewer than SharedOptions.Compactions are running, and only to a store that has
-//     not disabled or paused its compactions.
+//   - Before each grant, the scheduler checks that fewer than SharedOptions.Compactions are running in the worker, and
+//     that the store has not disabled or paused its compactions.
 //   - Pebble calls TrySchedule with its own mutex held, so Shared.mu is taken after that mutex. Shared.mu is therefore
 //     never held during a call that takes Pebble's mutex.
 //   - No call into a database is in progress once its Unregister has returned.
@@ -30,63 +30,63 @@ type compactionScheduler struct {
 var _ pebble.CompactionScheduler = (*compactionScheduler)(nil)
 
 // Register is called by Pebble when it opens.
-func (q *compactionScheduler) Register(_ int, db pebble.DBForCompaction) {
-	q.shared.mu.Lock()
-	defer q.shared.mu.Unlock()
-	q.db = db
-	q.shared.schedulers = append(q.shared.schedulers, q)
+func (cs *compactionScheduler) Register(_ int, db pebble.DBForCompaction) {
+	cs.shared.mu.Lock()
+	defer cs.shared.mu.Unlock()
+	cs.db = db
+	cs.shared.schedulers = append(cs.shared.schedulers, cs)
 }
 
 // Unregister is called by Pebble when it closes. It waits for the calls into db that are in progress.
-func (q *compactionScheduler) Unregister() {
-	s := q.shared
+func (cs *compactionScheduler) Unregister() {
+	s := cs.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	q.closed = true
+	cs.closed = true
 	for i, o := range s.schedulers {
-		if o == q {
+		if o == cs {
 			s.schedulers = append(s.schedulers[:i:i], s.schedulers[i+1:]...)
 			break
 		}
 	}
-	for q.calls > 0 {
+	for cs.calls > 0 {
 		s.callsDone.Wait()
 	}
 }
 
 // TrySchedule is called by Pebble when it wants to start a compaction.
-func (q *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
-	s := q.shared
+func (cs *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+	s := cs.shared
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !q.mayRunLocked() || q.running >= q.db.GetAllowedWithoutPermission() {
+	if !cs.mayRunLocked() || cs.running >= cs.db.GetAllowedWithoutPermission() {
 		return false, nil
 	}
-	return true, q.newGrantLocked()
+	return true, cs.newGrantLocked()
 }
 
 // UpdateGetAllowedWithoutPermission is called by Pebble when the number of compactions that it wants may have changed.
-func (q *compactionScheduler) UpdateGetAllowedWithoutPermission() { q.shared.wake() }
+func (cs *compactionScheduler) UpdateGetAllowedWithoutPermission() { cs.shared.wake() }
 
-func (q *compactionScheduler) mayRunLocked() bool {
-	return q.enabled && !q.closed && !q.store.compactionPaused.Load() && q.shared.running < q.shared.opts.Compactions
+func (cs *compactionScheduler) mayRunLocked() bool {
+	return cs.enabled && !cs.closed && !cs.store.compactionPaused.Load() && cs.shared.running < cs.shared.opts.Compactions
 }
 
 // setEnabled allows or forbids new compactions of the store. Running ones continue.
-func (q *compactionScheduler) setEnabled(ready bool) {
-	q.shared.mu.Lock()
-	q.enabled = ready
-	q.shared.mu.Unlock()
-	q.shared.wake()
+func (cs *compactionScheduler) setEnabled(ready bool) {
+	cs.shared.mu.Lock()
+	cs.enabled = ready
+	cs.shared.mu.Unlock()
+	cs.shared.wake()
 }
 
 // A grant is the permission to run one compaction.
 type grant struct{ scheduler *compactionScheduler }
 
-func (q *compactionScheduler) newGrantLocked() *grant {
-	q.running++
-	q.shared.running++
-	return &grant{q}
+func (cs *compactionScheduler) newGrantLocked() *grant {
+	cs.running++
+	cs.shared.running++
+	return &grant{cs}
 }
 
 func (g *grant) Started()                                          {}
@@ -135,14 +135,14 @@ func (s *Shared) grantOne() bool {
 	s.mu.Unlock()
 	var best *compactionScheduler
 	var want pebble.WaitingCompaction
-	for _, q := range all {
-		if !q.beginCall() {
+	for _, cs := range all {
+		if !cs.beginCall() {
 			continue
 		}
-		waiting, w := q.db.GetWaitingCompaction()
-		q.endCall()
+		waiting, w := cs.db.GetWaitingCompaction()
+		cs.endCall()
 		if waiting && (best == nil || moreUrgent(w, want)) {
-			best, want = q, w
+			best, want = cs, w
 		}
 	}
 	if best == nil || !best.beginCall() {
@@ -159,24 +159,24 @@ func (s *Shared) grantOne() bool {
 	return accepted
 }
 
-// beginCall reports whether the store may start a compaction. If so, the caller may use q.db without Shared.mu until it
+// beginCall reports whether the store may start a compaction. If so, the caller may use cs.db without Shared.mu until it
 // calls endCall.
-func (q *compactionScheduler) beginCall() bool {
-	q.shared.mu.Lock()
-	defer q.shared.mu.Unlock()
-	if !q.mayRunLocked() {
+func (cs *compactionScheduler) beginCall() bool {
+	cs.shared.mu.Lock()
+	defer cs.shared.mu.Unlock()
+	if !cs.mayRunLocked() {
 		return false
 	}
-	q.calls++
+	cs.calls++
 	return true
 }
 
-func (q *compactionScheduler) endCall() {
-	q.shared.mu.Lock()
-	defer q.shared.mu.Unlock()
-	q.calls--
-	if q.calls == 0 {
-		q.shared.callsDone.Broadcast()
+func (cs *compactionScheduler) endCall() {
+	cs.shared.mu.Lock()
+	defer cs.shared.mu.Unlock()
+	cs.calls--
+	if cs.calls == 0 {
+		cs.shared.callsDone.Broadcast()
 	}
 }
 

@@ -54,7 +54,8 @@ func (s *Sorter) Add(key, value []byte) error {
 }
 
 func (s *Sorter) newRunWriter() *runWriter {
-	return &runWriter{fs: Disk(), dir: s.Dir, epoch: s.Epoch, lastFileNum: &s.lastFileNum, limit: uint64(Options{}.withDefaults().FileBytes)}
+	limit := uint64(Options{}.withDefaults().FileBytes)
+	return &runWriter{fs: Disk(), dir: s.Dir, epoch: s.Epoch, lastFileNum: &s.lastFileNum, limit: limit}
 }
 
 // spill writes the buffer as one sorted run, and empties it.

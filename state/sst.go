@@ -288,15 +288,17 @@ var checksumBuffers = sync.Pool{New: func() any { return new([checksumBufferByte
 
 // checksumOf returns the length and CRC32C of a file on disk. After each read, it calls afterRead with the time that
 // the read took, so that the caller can throttle it.
-func checksumOf(ctx context.Context, fs vfs.FS, path string, c clock.Clock, afterRead func(took time.Duration)) (length int64, sum uint32, err error) {
+func checksumOf(
+	ctx context.Context, fs vfs.FS, path string, c clock.Clock, afterRead func(took time.Duration),
+) (length int64, sum uint32, err error) {
 	f, err := fs.Open(path, vfs.SequentialReadsOption)
 	if err != nil {
 		return 0, 0, err
 	}
 	defer f.Close()
-	kept := checksumBuffers.Get().(*[checksumBufferBytes]byte)
-	defer checksumBuffers.Put(kept)
-	buf := kept[:]
+	pooled := checksumBuffers.Get().(*[checksumBufferBytes]byte)
+	defer checksumBuffers.Put(pooled)
+	buf := pooled[:]
 	for ctx.Err() == nil {
 		begin := c.Monotonic()
 		n, err := f.Read(buf)

@@ -102,7 +102,9 @@ const hashBatch = 4096
 
 // writeRun writes the frozen rows and drops to run, and records the rows in the absence filter and the presence map. It
 // returns the size of their keys and values.
-func (s *Store) writeRun(ctx context.Context, run *runWriter, frozen []spi.Frozen, owned dataflow.KeyGroups) (rowBytes int64, err error) {
+func (s *Store) writeRun(
+	ctx context.Context, run *runWriter, frozen []spi.Frozen, owned dataflow.KeyGroups,
+) (rowBytes int64, err error) {
 	for _, f := range frozen {
 		for _, d := range f.Drops() {
 			run.drops = append(run.drops, spi.Span{From: bytes.Clone(d.From), To: bytes.Clone(d.To)})
@@ -186,14 +188,14 @@ func (s *Store) addToFilters(hashes []uint64) {
 		return
 	}
 	s.mu.Lock()
-	next := s.filterBuild
+	build := s.filterBuild
 	s.mu.Unlock()
-	if next != nil {
-		next.filter.add(hashes)
+	if build != nil {
+		build.filter.add(hashes)
 	}
 	f := s.filter.Load()
 	// If the build has just finished, both are the same filter.
-	if f != nil && (next == nil || f != next.filter) {
+	if f != nil && (build == nil || f != build.filter) {
 		s.opts.Shared.filterBytes.Add(f.add(hashes))
 	}
 }
