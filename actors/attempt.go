@@ -59,13 +59,17 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	ctx, cancel := context.WithCancel(jobsettings.NewContext(joblog.NewContext(context.Background(), o.Log), o.Settings))
 	ctx = tablewatch.NewContext(ctx, o.Tables)
 	ctx = objstore.WithCounter(ctx, o.Requests)
-	a := &Attempt{rt: r, opts: o, byID: map[dataflow.SubtaskID]*subtaskActor{}, ctx: ctx, cancel: cancel, halted: make(chan struct{}), stopped: make(chan struct{})}
+	a := &Attempt{
+		rt: r, opts: o, byID: map[dataflow.SubtaskID]*subtaskActor{}, ctx: ctx, cancel: cancel,
+		halted: make(chan struct{}), stopped: make(chan struct{}),
+	}
 	a.committers = map[dataflow.OperatorID]*committer{}
 	a.drift = sync.OnceValues(a.minDrift)
 	a.watchdogArmed.Store(true)
 	senders, receivers := map[dataflow.ChannelID]peer{}, map[dataflow.ChannelID]peer{}
 	for _, id := range o.Subtasks {
-		sub := &subtaskActor{a: a, id: id, mailbox: &mailbox{}, done: make(chan struct{}), log: o.Log.With("subtask", id.String())}
+		sub := &subtaskActor{a: a, id: id, mailbox: &mailbox{}, done: make(chan struct{})}
+		sub.log = o.Log.With("subtask", id.String())
 		a.subtasks = append(a.subtasks, sub)
 		a.byID[id] = sub
 		for _, op := range o.Topology.Chain(id.Chain).Operators {
@@ -126,7 +130,9 @@ func (a *Attempt) connect(sub *subtaskActor, senders, receivers map[dataflow.Cha
 }
 
 // findPeer returns the end at id of a channel; ends are those of that side that run here.
-func (a *Attempt) findPeer(id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[dataflow.ChannelID]peer) (peer, error) {
+func (a *Attempt) findPeer(
+	id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[dataflow.ChannelID]peer,
+) (peer, error) {
 	if p, ok := ends[ch]; ok {
 		return p, nil
 	}

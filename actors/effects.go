@@ -13,7 +13,7 @@ import (
 )
 
 // effects carries out what the machine asks for, on its turn.
-type effects struct{ d *subtaskActor }
+type effects struct{ sub *subtaskActor }
 
 var _ subtask.Effects = effects{}
 
@@ -21,7 +21,7 @@ var _ subtask.Effects = effects{}
 const flushItems = 16
 
 func (e effects) Send(out int, it channel.Item) {
-	sub := e.d
+	sub := e.sub
 	r := sub.outputs[out].remote
 	if r != nil {
 		sub.sendRemote(out, r, it)
@@ -43,17 +43,17 @@ func (e effects) Send(out int, it channel.Item) {
 }
 
 func (e effects) Grant(in int, c channel.Credit) {
-	p := e.d.inputs[in]
+	p := e.sub.inputs[in]
 	if p.remote != nil {
 		p.remote.assembler.Reuse(c.Free)
-		p.remote.link.Send(p.remote.assembler.AppendCredit(nil, p.remote.ch, e.d.a.opts.Attempt, c))
+		p.remote.link.Send(p.remote.assembler.AppendCredit(nil, p.remote.ch, e.sub.a.opts.Attempt, c))
 		return
 	}
-	e.d.a.send(p.local, &credit{out: p.index, Credit: c})
+	e.sub.a.send(p.local, &credit{out: p.index, Credit: c})
 }
 
 func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
-	sub := e.d
+	sub := e.sub
 	sub.a.background(func(ctx context.Context) {
 		store := sub.store()
 		err := guard(func() error {
@@ -65,22 +65,22 @@ func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
 }
 
 func (e effects) Acked(epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef) {
-	e.d.a.opts.Events.Acked(e.d.id, epoch, part, fresh, e.d.machine.Allows())
+	e.sub.a.opts.Events.Acked(e.sub.id, epoch, part, fresh, e.sub.machine.Allows())
 }
 
-func (e effects) Cut(epoch dataflow.Epoch, part dataflow.Part) { e.d.a.opts.Events.Cut(epoch, part) }
+func (e effects) Cut(epoch dataflow.Epoch, part dataflow.Part) { e.sub.a.opts.Events.Cut(epoch, part) }
 
 func (e effects) Declined(epoch dataflow.Epoch, err error) {
-	e.d.a.opts.Events.Declined(e.d.id, epoch, err)
+	e.sub.a.opts.Events.Declined(e.sub.id, epoch, err)
 }
 
 func (e effects) Ended(waits bool) {
-	e.d.collectStats() // the job's last report may be made before this turn is over
-	e.d.a.opts.Events.Ended(e.d.id, waits)
+	e.sub.collectStats() // the job's last report may be made before this turn is over
+	e.sub.a.opts.Events.Ended(e.sub.id, waits)
 }
 
 func (e effects) WakeAt(us int64) {
-	sub := e.d
+	sub := e.sub
 	c := sub.a.rt.clock
 	now := c.Now().UnixMicro()
 	if sub.wakeAt > now && sub.wakeAt <= us {
@@ -100,15 +100,15 @@ func (e effects) WakeAt(us int64) {
 }
 
 func (e effects) Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err error) {
-	e.d.a.send(e.d, sinkPrepared{op, epoch, p, err})
+	e.sub.a.send(e.sub, sinkPrepared{op, epoch, p, err})
 }
 
 func (e effects) Call(op int, call func(ctx context.Context), callback func()) {
-	sub := e.d
+	sub := e.sub
 	name := sub.a.opts.Topology.Chain(sub.id.Chain).Operators[op]
-	requests, memory := &sub.counters[op].requests, sub.counters[op].memory
+	outages, memory := &sub.counters[op].outages, sub.counters[op].memory
 	sub.a.background(func(ctx context.Context) {
-		ctx = jobmem.NewContext(spi.WithRequests(ctx, requests.report), memory)
+		ctx = jobmem.NewContext(spi.WithRequests(ctx, outages.report), memory)
 		if err := guard(func() error { call(ctx); return nil }); err != nil {
 			sub.a.send(sub, backgroundFailed{op: name, err: err})
 			return
@@ -117,4 +117,4 @@ func (e effects) Call(op int, call func(ctx context.Context), callback func()) {
 	})
 }
 
-func (e effects) Count(op int, metric string, n int64) { e.d.counters[op].add(metric, n) }
+func (e effects) Count(op int, metric string, n int64) { e.sub.counters[op].add(metric, n) }

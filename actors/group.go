@@ -22,14 +22,14 @@ type members struct {
 // Put adds an Attempt, in the place of the one that had some of its subtasks and is stopped.
 func (g *Group) Put(a *Attempt) {
 	next := &members{bySubtask: map[dataflow.SubtaskID]*Attempt{}}
-	restored := g.current.Load()
-	if restored != nil {
+	previous := g.current.Load()
+	if previous != nil {
 		replaced := map[*Attempt]bool{}
 		for _, s := range a.opts.Subtasks {
-			replaced[restored.bySubtask[s]] = true
+			replaced[previous.bySubtask[s]] = true
 		}
-		next.all = slices.DeleteFunc(slices.Clone(restored.all), func(o *Attempt) bool { return replaced[o] })
-		next.bySubtask = maps.Clone(restored.bySubtask)
+		next.all = slices.DeleteFunc(slices.Clone(previous.all), func(o *Attempt) bool { return replaced[o] })
+		next.bySubtask = maps.Clone(previous.bySubtask)
 	}
 	next.all = append(next.all, a)
 	for _, s := range a.opts.Subtasks {

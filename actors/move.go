@@ -114,7 +114,7 @@ func (sub *subtaskActor) releasePredecessorStore() error {
 }
 
 func (e effects) Passed(epoch dataflow.Epoch, p subtask.Passage) {
-	sub := e.d
+	sub := e.sub
 	if p.Legacy != nil {
 		sub.a.mu.Lock()
 		sub.handedOver = &Legacy{epoch: epoch, state: p.Legacy}
@@ -123,4 +123,4 @@ func (e effects) Passed(epoch dataflow.Epoch, p subtask.Passage) {
 	sub.a.opts.Events.Passed(epoch, p.Part, p.Speed)
 }
 
-func (e effects) CaughtUp() { e.d.a.opts.Events.CaughtUp(e.d.id) }
+func (e effects) CaughtUp() { e.sub.a.opts.Events.CaughtUp(e.sub.id) }

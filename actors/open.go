@@ -66,7 +66,7 @@ func (sub *subtaskActor) prepareConfig(ctx context.Context, restored Restored, o
 	}
 	sub.counters = make([]*opCounters, len(cfg.Ops))
 	for i := range cfg.Ops {
-		sub.counters[i] = &opCounters{requests: outageTracker{clock: a.rt.clock}, memory: sub.memory(cfg.Ops[i].Name)}
+		sub.counters[i] = &opCounters{outages: outageTracker{clock: a.rt.clock}, memory: sub.memory(cfg.Ops[i].Name)}
 		n := cfg.Ops[i].Unmatched
 		if n > 0 {
 			sub.counters[i].add(spi.UnmatchedRetractions, n)
@@ -169,7 +169,8 @@ func (a *Attempt) minDrift() (least int64, err error) {
 func (sub *subtaskActor) hasState() bool {
 	ops := sub.a.opts.Topology.Chain(sub.id.Chain).Operators
 	// Without keys there are no rows in a store: the state says how others are encoded.
-	return sub.a.opts.Topology.Operator(ops[0]).Keyed && slices.ContainsFunc(ops, func(op dataflow.OperatorID) bool { return len(sub.a.opts.Job.States(op)) > 0 })
+	return sub.a.opts.Topology.Operator(ops[0]).Keyed &&
+		slices.ContainsFunc(ops, func(op dataflow.OperatorID) bool { return len(sub.a.opts.Job.States(op)) > 0 })
 }
 
 // maxConcurrentSinks is how many sinks of a chain are opened concurrently. Each may take many round trips.
@@ -177,7 +178,9 @@ const maxConcurrentSinks = 32
 
 // openSinkOps opens the sinks of the chain. Those of one path are opened in order, because the first creates the table.
 // So are a job's own connectors, which need not expect anything else.
-func (sub *subtaskActor) openSinkOps(ctx context.Context, cfg *subtask.Config, restored dataflow.Epoch, conns *connectors) error {
+func (sub *subtaskActor) openSinkOps(
+	ctx context.Context, cfg *subtask.Config, restored dataflow.Epoch, conns *connectors,
+) error {
 	var own map[string]spi.SinkDriver
 	if job, ok := sub.a.opts.Job.(spi.OwnConnectors); ok {
 		_, own = job.OwnConnectors()
@@ -237,7 +240,9 @@ func startSequences(ctx context.Context, sequences [][]spi.Writer) error {
 }
 
 // openOp opens what operator i of the chain runs.
-func (sub *subtaskActor) openOp(ctx context.Context, cfg *subtask.Config, i int, restored dataflow.Epoch, conns *connectors) (err error) {
+func (sub *subtaskActor) openOp(
+	ctx context.Context, cfg *subtask.Config, i int, restored dataflow.Epoch, conns *connectors,
+) (err error) {
 	a, c := sub.a, &cfg.Ops[i]
 	if a.opts.State != nil {
 		c.State = func(state string) (dataflow.StateID, spi.Codec, spi.Codec, error) { return a.opts.State(c.Name, state) }
@@ -269,7 +274,7 @@ func (sub *subtaskActor) connectorEnv(op *dataflow.Operator, i int) (spi.Env, er
 		Log:   sub.log.With("operator", string(op.Name)),
 		Now:   func() int64 { return a.rt.clock.Now().UnixMicro() },
 		Wake:  sub.wakeFromConnector,
-		Count: sub.counters[i].add, Requests: sub.counters[i].requests.report,
+		Count: sub.counters[i].add, Requests: sub.counters[i].outages.report,
 	}
 	env.Overrides = a.opts.overrides(op)
 	if a.opts.Note != nil {
@@ -285,7 +290,9 @@ func (sub *subtaskActor) connectorEnv(op *dataflow.Operator, i int) (spi.Env, er
 	return env, nil
 }
 
-func (sub *subtaskActor) openSource(ctx context.Context, op *dataflow.Operator, c *subtask.Op, finished bool, conns *connectors) error {
+func (sub *subtaskActor) openSource(
+	ctx context.Context, op *dataflow.Operator, c *subtask.Op, finished bool, conns *connectors,
+) error {
 	a := sub.a
 	runner, err := a.opts.Job.NewSource(op.Name)
 	if err != nil {
@@ -332,7 +339,9 @@ func (sub *subtaskActor) openDeadLetters(op *dataflow.Operator, c *subtask.Op) e
 	return nil
 }
 
-func (sub *subtaskActor) openSink(ctx context.Context, op *dataflow.Operator, i int, c *subtask.Op, restored dataflow.Epoch, conns *connectors) error {
+func (sub *subtaskActor) openSink(
+	ctx context.Context, op *dataflow.Operator, i int, c *subtask.Op, restored dataflow.Epoch, conns *connectors,
+) error {
 	a := sub.a
 	env, err := sub.connectorEnv(op, i)
 	if err == nil {

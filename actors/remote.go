@@ -48,7 +48,8 @@ func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remoteCha
 func (sub *subtaskActor) creditForOlderPeers() {
 	for i, p := range sub.outputs {
 		if p.remote != nil && sub.a.opts.OlderPeers {
-			sub.machine.Credit(i, channel.Credit{Rows: channel.Legacy().Rows - channel.Initial().Rows, Timer: dataflow.MaxTime})
+			missing := channel.Legacy().Rows - channel.Initial().Rows
+			sub.machine.Credit(i, channel.Credit{Rows: missing, Timer: dataflow.MaxTime})
 		}
 	}
 }

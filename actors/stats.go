@@ -115,7 +115,10 @@ func (sub *subtaskActor) statsDuringTurn(m *subtask.Machine, age int64) SubtaskS
 
 // collectStats copies the counters, and keeps them for duringTurn. d.mu is held.
 func (sub *subtaskActor) collectStats() SubtaskStats {
-	s := SubtaskStats{Subtask: sub.id, Busy: int64(sub.busy), Blocked: int64(sub.blocked), Idle: int64(sub.idle), Messages: sub.mailbox.posted.Load(), Lag: -1}
+	s := SubtaskStats{
+		Subtask: sub.id, Busy: int64(sub.busy), Blocked: int64(sub.blocked), Idle: int64(sub.idle),
+		Messages: sub.mailbox.posted.Load(), Lag: -1,
+	}
 	if sub.machine == nil {
 		return s
 	}
@@ -133,8 +136,10 @@ func (sub *subtaskActor) collectStats() SubtaskStats {
 	s.Barrier, s.Splits = m.Epoch, m.Splits
 	for i, o := range m.Ops {
 		s.Operators = append(s.Operators, OperatorStats{
-			Operator: o.Name, RowsIn: o.RowsIn, RowsOut: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, Timer: o.Timer, HeldBy: m.HeldBy, Awaits: m.Awaits, Idle: m.IdleInput, Early: m.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: sub.counters[i].snapshot(),
-			Worked: o.Worked, Saturated: o.Saturated, Failing: sub.counters[i].requests.failing(),
+			Operator: o.Name, RowsIn: o.RowsIn, RowsOut: o.RowsOut, Waiting: o.Waiting,
+			Watermark: o.Watermark, Timer: o.Timer, HeldBy: m.HeldBy, Awaits: m.Awaits, Idle: m.IdleInput,
+			Early: m.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: sub.counters[i].snapshot(),
+			Worked: o.Worked, Saturated: o.Saturated, Failing: sub.counters[i].outages.failing(),
 		})
 	}
 	for _, o := range m.Outs {
@@ -157,8 +162,8 @@ func (a *Attempt) Messages() (n int64) {
 
 // opCounters are the named counters of one operator, and the outcomes of its requests.
 type opCounters struct {
-	requests outageTracker
-	memory   *jobmem.Operator
+	outages outageTracker
+	memory  *jobmem.Operator
 
 	mu     sync.Mutex
 	byName map[string]int64 // guarded by mu

@@ -70,7 +70,6 @@ type subtaskActor struct {
 	busy           time.Duration
 	blocked        time.Duration
 	idle           time.Duration
-	mail           int64
 	sample         *Sample // being taken
 }
 
@@ -121,7 +120,6 @@ func (sub *subtaskActor) handle(msg message) (failure error) {
 	now := sub.a.rt.clock.Monotonic()
 	sub.turnStart.Store(int64(now) + 1)
 	sub.a.armWatchdog()
-	sub.mail++
 	if _, ok := msg.(turn); ok {
 		sub.runTurn(now)
 	} else {

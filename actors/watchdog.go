@@ -24,7 +24,8 @@ func (a *Attempt) watchdog() {
 		if begin < 0 || now-begin < longTurn || m == nil || sub.warnedTurn.Swap(start) == start {
 			continue
 		}
-		sub.log.Warn("an operator holds its turn", "operator", string(m.Current()), "for", (now - begin).Round(time.Millisecond).String())
+		sub.log.Warn("an operator holds its turn", "operator", string(m.Current()),
+			"for", (now - begin).Round(time.Millisecond).String())
 	}
 	if busy {
 		a.armWatchdog()
