@@ -14,8 +14,10 @@ import (
 // The new attempt opens standby stores from a recent checkpoint while the old attempt is still running. At the final
 // barrier, they only have to add the newest files:
 //
-//	old store      Hold(true)                       chain: a b     a b c     a b c d (final)
-//	standby store  Ahead(true), Restore, Warm, Touch       a b     Extend c  Extend d, Placed
+//	checkpoint  old store's files    standby store
+//	n           a b      (Hold)      Ahead, Restore a b, Warm, Touch
+//	n+1         a b c                Extend adds c, Touch
+//	final       a b c d              Extend adds d, Placed
 //
 // Invariant: Extend succeeds only if the later checkpoint merely appends files to the store's chain. Otherwise it
 // changes nothing, and the caller restores a new store. Hold makes it succeed, by suspending the old store's merges and

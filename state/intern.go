@@ -11,7 +11,7 @@ import (
 // collections, which does not happen in a busy job. The process therefore forces two collections in a row now and then,
 // which bounds the leak and affects no state.
 
-// filesPerInternPurge is the number of files between two purges. Each leaks about 100 bytes on two processors.
+// filesPerInternPurge is the number of files between two purges. A file leaks about 100 bytes on two processors.
 const filesPerInternPurge = 20_000
 
 // filesWritten counts the sorted files of the whole process.

@@ -32,8 +32,8 @@ import (
 // A pin is a hard link to one of Pebble's tables, with its length and checksum. Its FileRef has no level or bounds.
 type pin struct{ ref dataflow.FileRef }
 
-// With more than rebaseSubLevels sorted runs in level 0, a rebase waits for the compactions that are about to replace
-// those files.
+// rebaseSubLevels is the number of sorted runs in level 0 above which a rebase waits for the compactions that are about
+// to replace those files.
 const rebaseSubLevels = compactSubLevels + 2
 
 // maybeRebase rebases the chain if that is due, or prepares a rebase that will be due soon. A failure is only logged.
@@ -47,8 +47,8 @@ func (s *Store) maybeRebase() {
 		return
 	}
 	live, external, unpinned, err := s.tableBytes()
-	// If Pebble has compacted the overlapping files of a restore, a rebase saves the next restore that
-	// work. It waits until pinAhead has pinned most tables.
+	// If Pebble has compacted the overlapping files of a restore, a rebase saves the next restore that work. Such a
+	// rebase waits until pinAhead has pinned most tables.
 	compactedSinceRestore := overlapping && external < live/8
 	due := chainBytes >= 2*live || compactedSinceRestore && (unpinned < live/8 || s.opts.NoBackground)
 	switch {

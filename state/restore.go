@@ -18,7 +18,7 @@ import (
 //
 //	Restore     clips the files to the owned key groups, and adopts local copies of the right length
 //	            reads the tail of each other file, which has its index and Bloom filter
-//	            ingests all files into Pebble, oldest first, without reading their rows
+//	            ingests all files into Pebble, oldest first, without copying their rows
 //	background  downloads the missing files, whose blocks are read from the object store meanwhile (see Settled)
 //	            verifies the checksums of the adopted copies, slowly, and replaces bad ones (see Local)
 //

@@ -69,7 +69,8 @@ func (cs *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle
 func (cs *compactionScheduler) UpdateGetAllowedWithoutPermission() { cs.shared.wake() }
 
 func (cs *compactionScheduler) mayRunLocked() bool {
-	return cs.enabled && !cs.closed && !cs.store.compactionPaused.Load() && cs.shared.running < cs.shared.opts.Compactions
+	return cs.enabled && !cs.closed && !cs.store.compactionPaused.Load() &&
+		cs.shared.running < cs.shared.opts.Compactions
 }
 
 // setEnabled allows or forbids new compactions of the store. Running ones continue.
@@ -159,8 +160,8 @@ func (s *Shared) grantOne() bool {
 	return accepted
 }
 
-// beginCall reports whether the store may start a compaction. If so, the caller may use cs.db without Shared.mu until it
-// calls endCall.
+// beginCall reports whether the store may start a compaction. If so, the caller may use cs.db without Shared.mu until
+// it calls endCall.
 func (cs *compactionScheduler) beginCall() bool {
 	cs.shared.mu.Lock()
 	defer cs.shared.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 
 // This file has the resources that all stores of a worker process share: one block cache, one cache of open files, and
 // the limits on concurrent compactions and downloads. Sharing them keeps the worker's memory and background work
-// bounded, however many subtasks it runs. Flink does the same for the RocksDB instances of a slot.
+// bounded, however many subtasks it runs. Flink likewise shares memory among the RocksDB instances of a slot.
 //
 // Invariant: a Shared outlives its stores. The worker closes it after all of them.
 

@@ -18,8 +18,10 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// This file defines the Store, and opens, configures and closes its Pebble database. Reading, writing, checkpointing
-// and restoring have files of their own, which doc.go lists.
+// This file defines the Store, which holds one subtask's keyed state in a Pebble database, and opens, configures and
+// closes that database. Rows enter it only as sorted files, one for each checkpoint (epoch). Beside Pebble, the store
+// keeps the chain, which is the ordered list of files that restores it, and the absence filter, a Bloom filter over all
+// its keys. Reading, writing, checkpointing and restoring have files of their own, which doc.go lists.
 //
 // Invariants:
 //   - Ingesting the files of the chain in order yields exactly the rows that Pebble holds in the owned key groups. A
