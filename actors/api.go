@@ -21,169 +21,177 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Store keeps the keyed rows of one subtask.
+// This file has the contract between a worker and this package: the Options and interfaces that the worker supplies,
+// and the Events through which it gets answers. An Attempt is one execution of some of a job's subtasks. The worker
+// drives it through this life cycle, with methods that return at once:
+//   - Open. Runtime.NewAttempt restores and opens each subtask in the background, and each reports Events.Ready.
+//   - Recover. If the restored checkpoint's output may not be committed yet, Commit commits it again.
+//   - Start. When all subtasks of the job are ready and those commits are answered, Start lets rows flow.
+//   - Checkpoint, repeatedly. Trigger injects the barrier of an epoch, which is a checkpoint's id. Each subtask answers
+//     with Events.Acked or Events.Declined. The worker then calls Abort, or else Complete, Commit and Finished.
+//   - Stop. Stop blocks until everything is closed. It must always be called, also after Events.Failed.
+//
+// A handover moves a running job to a new attempt. The old attempt gets Leave or Move before its last Trigger. The new
+// one is created with Options.Ahead, and gets Await, RunAhead and Confirm before it is ready (see standby.go and
+// move.go).
+//
+// Invariants: no row reaches a sink before Start. A failed attempt is never resumed. No event is delivered after Stop
+// has returned successfully.
+
+// A Store holds the keyed state of one subtask. The worker implements it with package state.
 type Store interface {
-	// Load, Scan, ScanErr, Empty and Settled are as in spi.Host; they are called on the
-	// subtask's turn.
+	// Load, Scan, ScanErr, Empty and Settled are as in spi.Host. They are called on the subtask's turn.
 	Load(probes []uint64, keys [][]byte, got func(i int, row []byte) error) error
 	Scan(from, to []byte) iter.Seq2[[]byte, []byte]
 	ScanErr() error
 	Empty(id dataflow.StateID, group int) bool
 	Settled() bool
-	// WriteEpoch writes the drops and rows of frozen (disjoint row keys) as the file
-	// (epoch, seq), makes them readable here and returns what is new: one file, or
-	// none if there was nothing to write. It is called in the background,
-	// concurrently with the turn's reads, never twice at a time. After an error
-	// nothing was written.
+	// WriteEpoch writes the rows and range deletions of frozen, whose keys are disjoint, and makes them readable. seq
+	// numbers the calls of one epoch. It returns the new files, and none if there was nothing to write. After an error,
+	// nothing was written. It is called in the background, concurrently with reads, but never twice at a time.
 	WriteEpoch(ctx context.Context, epoch dataflow.Epoch, seq int, frozen []spi.Frozen) ([]dataflow.FileRef, error)
-	// Files returns every file that the store reads, oldest first, with the Object of
-	// those uploaded meanwhile. It is called on the turn, after WriteEpoch returned.
+	// Files returns all files that make up the store, oldest first. Those that are uploaded have an Object. It is
+	// called on the turn, after WriteEpoch has returned.
 	Files() []dataflow.FileRef
-	// Completed tells on the turn that the epoch is complete.
+	// Completed is called on the turn when the checkpoint of an epoch is complete.
 	Completed(epoch dataflow.Epoch)
 	// Close is called once, when no other call is running. It may block.
 	Close() error
 }
 
-// Events is how an attempt reports. Methods are called on the turn of the subtask
-// concerned (or while it is opened or closed), thus concurrently for different
-// subtasks; they must not block and must not call Stop or Snapshot.
+// Events receives the reports of an attempt. Its methods are called concurrently, from actors and from background work.
+// They must not block, and must not call Stop or Snapshot.
 type Events interface {
-	// Ready: the subtask is restored and opened and waits for Start.
+	// Ready reports that a subtask is restored and opened, and waits for Start.
 	Ready(s dataflow.SubtaskID)
-	// Acked: the part of the epoch is complete as far as the subtask is concerned.
-	// fresh are the files of part without an Object, those to be uploaded; a file may
-	// be fresh in several acks until the store knows its object. The receiver owns
-	// both.
+	// Acked acknowledges a checkpoint with the subtask's part of it. fresh are the files of part that have no Object
+	// and must be uploaded. A file is fresh in every acknowledgement until the store knows its object. The receiver
+	// owns part and fresh.
 	Acked(s dataflow.SubtaskID, e dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef, a control.Allowance)
-	// Probed answers Probe, as subtask.Config.Probed says.
+	// Probed answers Attempt.Probe. See subtask.Config.Probed.
 	Probed(s dataflow.SubtaskID, id control.ProbeID, changed bool)
-	// Cut: before Acked of the epoch of Attempt.Leave, what the next attempt needs of the part.
+	// Cut reports a subtask's final snapshot in a handover: what the next attempt needs of its part. It comes before
+	// Acked of the epoch that was given to Attempt.Leave.
 	Cut(epoch dataflow.Epoch, part dataflow.Part)
-	// Passed: before that, the barrier of Attempt.Move has passed a subtask with a store. part has no files;
-	// speed is how many rows a second it could take, 0 if it does not know.
+	// Passed reports, before Cut, that the barrier of Attempt.Move has passed a subtask with a store. part has no files
+	// yet. speed is the subtask's capacity in rows per second, or 0 if that is unknown.
 	Passed(epoch dataflow.Epoch, part dataflow.Part, speed float64)
-	// CaughtUp: no row waits any more for the key groups of Attempt.Await.
+	// CaughtUp reports that a subtask of Attempt.Await has processed the rows that waited for their key groups.
 	CaughtUp(s dataflow.SubtaskID)
-	// Declined: the subtask takes no part in the epoch. The job goes on.
+	// Declined reports that a subtask cannot take part in a checkpoint. The job continues.
 	Declined(s dataflow.SubtaskID, epoch dataflow.Epoch, err error)
-	// Committed answers Commit: everything of sink up to epoch is visible. result
-	// is for people. bypassed is what a spi.Failover reports, 0 for other sinks.
+	// Committed answers Attempt.Commit: all output of the sink up to the epoch is visible. result is a text for people.
+	// bypassed is what a spi.Failover reports, and 0 for other sinks.
 	Committed(sink dataflow.OperatorID, epoch dataflow.Epoch, result string, bypassed int)
-	// CommitRetry: a commit failed for the tries-th time and is tried again.
+	// CommitRetry reports that a commit has failed tries times, and will be retried.
 	CommitRetry(sink dataflow.OperatorID, epoch dataflow.Epoch, tries int, err error)
-	// Failed: the subtask is dead, and the attempt with it. stop tells that no
-	// restart can help (spi.ErrStop). The supervisor reports it, at most once per subtask.
+	// Failed reports that a subtask has failed, and the attempt with it. stop means that a restart cannot help (see
+	// spi.ErrStop). It is called at most once for each subtask.
 	Failed(s dataflow.SubtaskID, err error, stop bool)
-	// Ended: the subtask has nothing left to do: its inputs ended and, if it has a
-	// sink, an epoch that contains the end is finished. It keeps answering Trigger
-	// with its last part until the attempt is stopped. Before, if it waits for that epoch,
-	// it says so.
+	// Ended reports that a subtask's inputs have ended. If waits is true, its sinks still need a checkpoint to commit
+	// their last rows, and a second call without waits follows. An ended subtask keeps answering Trigger with its last
+	// part until the attempt is stopped.
 	Ended(s dataflow.SubtaskID, waits bool)
 }
 
-// A Dialer reaches the workers in which other subtasks of the attempt run.
+// A Dialer connects to the other workers that run subtasks of the attempt.
 type Dialer interface {
-	// Dial returns the link to the worker of s. It is called while the attempt is
-	// made, once per channel, and should answer with one link per worker.
+	// Dial returns the link to the worker of s. NewAttempt calls it once for each channel. It should return the same
+	// link for all subtasks of a worker.
 	Dial(s dataflow.SubtaskID) (Link, error)
 
-	// Ends names this worker and that of s for people, as "a and b". It is called on the
-	// turn of a subtask that fails of what s sent.
+	// Ends names this worker and that of s for an error message, as "a and b". It is called on the turn of a subtask
+	// that has received bad data from s.
 	Ends(s dataflow.SubtaskID) string
 }
 
 // A Link is one direction of the connection between two workers.
 type Link interface {
-	// Send sends whole frames (package frame), in the order of the calls. It is
-	// called on turns, of different subtasks concurrently, keeps b, which it may give to
-	// frame.Free, and never blocks: what cannot be sent now is queued, which credit bounds.
-	// A link that breaks is told by Attempt.Fail.
+	// Send sends whole frames (see package frame), in the order of the calls. It is called concurrently on the turns of
+	// different subtasks, and never blocks: it queues what it cannot send now, and credit bounds that queue. It takes
+	// ownership of b, and may pass it to frame.Free. The worker reports a broken link with Attempt.Fail.
 	Send(b []byte)
 }
 
-// Restored is the checkpoint an attempt starts from.
+// Restored is the checkpoint that an attempt starts from.
 type Restored struct {
 	Epoch dataflow.Epoch
-	// Parts are all parts of the manifest, of all former subtasks at the former
-	// parallelism. They are matched by the names of operators.
+	// Parts are the parts of all former subtasks, at the former parallelism. They are matched by operator name.
 	Parts []dataflow.Part
 }
 
-// Options configures an Attempt. A zero field means its default; those without
-// one are required.
+// Options configures an Attempt. Job, Plan, Attempt, Events and the drivers of the job's connectors are required.
 type Options struct {
 	Job      spi.Job
 	Plan     *dataflow.Plan
 	Pipeline dataflow.Pipeline
 	Attempt  dataflow.Attempt
-	// Subtasks are those to run here; nil: all of the plan.
+	// Subtasks are those that run here. nil means all subtasks of the plan.
 	Subtasks []dataflow.SubtaskID
 	Events   Events
 
-	// LastEpoch is the newest epoch number ever opened for the pipeline; files that
-	// are spilled before the first barrier are numbered after it.
+	// LastEpoch is the newest epoch that the pipeline has ever used. Files that are spilled before the first barrier
+	// get a later one.
 	LastEpoch dataflow.Epoch
-	// StartClock is the job's clock, in microseconds, for subtasks that restore none.
+	// StartClock is the job's clock in microseconds, for subtasks whose checkpoint has none.
 	StartClock int64
 	Abandoned  dataflow.Epoch // see spi.Env
 	Periodic   bool           // see spi.Env.PeriodicCheckpoints
 	// Restored is nil on a fresh start.
 	Restored *Restored
-	// Ahead says that the attempt has a head start: no subtask is opened before RunAhead or
-	// Confirm, which say from what.
+	// Ahead makes this the standby attempt of a handover. Its subtasks are opened only by Await, RunAhead or Confirm,
+	// which name the checkpoint.
 	Ahead bool
-	// Gathers is asked whenever a source has rows again, by any goroutine. If it says so, the source is read a few
-	// milliseconds later, for more rows at once. Never.
+	// Gathers reports whether sources should linger: wait a few milliseconds when they have new rows, and then read a
+	// larger batch. Any goroutine may call it. nil means never.
 	Gathers func() bool
-	// Crowded is that of subtask.Config. Any goroutine.
+	// Crowded reports CPU contention, which means that threads are waiting for a processor. Any goroutine may call it.
+	// nil means never.
 	Crowded func() bool
 
-	// OpenStore opens the store of a subtask, restored from parts. It is called in the
-	// background for chains that have states. nil is allowed for jobs without state.
+	// OpenStore opens a subtask's store and restores it from parts. It is called in the background, for chains with
+	// keyed state. It may be nil for a job without state.
 	OpenStore func(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (Store, error)
-	// State answers spi.Host.State. nil is allowed for jobs without state.
+	// State implements spi.Host.State. It may be nil for a job without state.
 	State func(op dataflow.OperatorID, name string) (id dataflow.StateID, key, value spi.Codec, err error)
-	// Topology is that of Plan, which the Attempts of a Group share; nil: NewAttempt derives it.
+	// Topology is derived from Plan. The attempts of a Group share it. If it is nil, NewAttempt derives it.
 	Topology *subtask.Topology
 	// Sources and Sinks are the drivers by dataflow.Connector.Kind.
 	Sources map[string]spi.SourceDriver
 	Sinks   map[string]spi.SinkDriver
-	// Value makes the codec of a connector's format; nil where no connector of the
-	// job has one.
+	// Value returns the codec for a connector's format. It may be nil if no connector of the job has a format.
 	Value func(op dataflow.Operator, elem reflect.Type) (spi.Codec, error)
-	// Note gets what connectors say of a restore, from any goroutine; nil: nobody listens.
+	// Note receives the notices of connectors about a restore, on any goroutine. It may be nil.
 	Note func(op dataflow.OperatorID, text string)
-	// Log is what the attempt says, with the fields job and attempt; the runtime's.
+	// Log is the attempt's logger, with the fields job and attempt. The default is derived from the runtime's.
 	Log *slog.Logger
 	// Settings are the worker's named connections and lake settings.
 	Settings map[string]string
-	// Requests counts what connectors and operators ask of object stores; nil: nothing does.
+	// Requests counts the object store requests of connectors and operators. It may be nil.
 	Requests *objstore.Counter
-	// Tables is given to connectors and operators in their contexts; nil: they get no notices of commits.
+	// Tables notifies connectors and operators of table commits. They find it in their contexts. It may be nil.
 	Tables *tablewatch.Client
-	// Dialer reaches subtasks elsewhere; nil: all subtasks must be here. What arrives
-	// from there is given to Attempt.Deliver.
+	// Dialer connects to subtasks in other workers. Frames from those go to Attempt.Deliver. If it is nil, all subtasks
+	// must run here.
 	Dialer Dialer
-	// Rows makes the codec of the rows of a graph edge; needed with a Dialer.
+	// Rows returns the codec for the rows of a graph edge. It is required with a Dialer.
 	Rows func(edge int) (frame.Codec, error)
-	// OlderPeers says that other workers may run an older version, so that channels to them must start with
-	// channel.Legacy.
+	// OlderPeers says that other workers may run an older version, so that channels to them must start with the credit
+	// of channel.Legacy.
 	OlderPeers bool
 
-	// MemoryBudget returns the number of bytes that the runners of each keyed subtask
-	// may hold now; nil is 64 MiB. Half of it may be dirty before it is spilled. Every
-	// turn asks, from goroutines of its own.
+	// MemoryBudget returns the bytes that the operators of each keyed subtask may hold now. Changed state is spilled
+	// when it reaches half of that. Every turn calls it, concurrently with other subtasks. nil means 64 MiB.
 	MemoryBudget func() int64
 	// Memory counts what operators hold. Their background calls and sinks find it in their contexts. It may be nil.
 	Memory *jobmem.Account
-	// CommitBackoff is the pause after a failed commit, doubled up to 64 times its
-	// value; 100 ms.
+	// CommitBackoff is the first pause after a failed commit. It doubles up to 64 times this value. The default is 100
+	// ms.
 	CommitBackoff time.Duration
-	// BatchRows is the number of rows at which a batch is full; 1024.
+	// BatchRows is the number of rows in a full batch. The default is 1024.
 	BatchRows int
-	// Trace lets failures of the job's code name the record, at some expense, until an epoch
-	// with rows is complete.
+	// Trace makes a failure of the job's code name the source record that caused it. That is slow, so it ends when a
+	// checkpoint with rows is complete.
 	Trace bool
 	// Skips are records that sources must not read.
 	Skips []dataflow.Skip
@@ -193,7 +201,7 @@ type Options struct {
 	SourceContext func(context.Context) context.Context
 	// PlainSources are Sources without wrappers. They tell which overrides a source has passed.
 	PlainSources map[string]spi.SourceDriver
-	// Letters are dead letters that go back to their operators before any other row.
+	// Letters are dead letters to replay. They reach their operators before any other row.
 	Letters []dataflow.Letter
 }
 
@@ -251,35 +259,8 @@ func (o *Options) validate() error {
 	return nil
 }
 
-// RuntimeOptions configures a Runtime. A zero field means its default.
+// RuntimeOptions configures a Runtime. A zero field means the default in its comment.
 type RuntimeOptions struct {
 	Clock clock.Clock  // the wall clock
-	Log   *slog.Logger // discards
+	Log   *slog.Logger // logs are discarded
 }
-
-// The life of an Attempt, as a worker drives it; methods return at once and may be
-// called from any goroutine unless noted:
-//
-//	func New(o RuntimeOptions) *Runtime
-//	func (r *Runtime) NewAttempt(o Options) (*Attempt, error) // opening begins; Events.Ready for each subtask
-//	func (r *Runtime) Close() error                           // after every attempt was stopped
-//
-//	func (a *Attempt) Await(s dataflow.SubtaskID, from Restored, speed float64, l *Legacy) // before RunAhead, where key groups move
-//	func (a *Attempt) RunAhead(s dataflow.SubtaskID, from Restored) // with Options.Ahead: s runs, up to its sinks
-//	func (a *Attempt) Confirm(from Restored)                        // likewise, once: Events.Ready follows for each subtask
-//	func (a *Attempt) Commit(epoch dataflow.Epoch, handles map[dataflow.OperatorID][]dataflow.CommitHandle)
-//	      // before Start: the restored epoch, if it is not finished. handles of all subtasks, for the sinks that
-//	      // are keys of the map; each whose committer (subtask 0) runs here answers Events.Committed, also when its
-//	      // list is empty. Repeat freely.
-//	func (a *Attempt) Start()                       // after every Ready of the job and those answers
-//	func (a *Attempt) Trigger(epoch dataflow.Epoch) // to every subtask here; each answers Acked or Declined.
-//	      // Complete(newest complete epoch) must precede it: let the order of a barrier carry that epoch too.
-//	func (a *Attempt) Leave(epoch dataflow.Epoch) // before the Trigger behind which another attempt goes on
-//	func (a *Attempt) Move(epoch dataflow.Epoch)  // in its place, where that one takes a Legacy
-//	func (a *Attempt) Abort(epoch dataflow.Epoch)
-//	func (a *Attempt) Complete(epoch dataflow.Epoch) // the manifest is in force
-//	func (a *Attempt) Finished(epoch dataflow.Epoch) // every sink has committed it
-//	func (a *Attempt) Deliver(frames []byte) error // what a link of another worker sent
-//	func (a *Attempt) Fail(s dataflow.SubtaskID, err error)
-//	func (a *Attempt) Snapshot() []SubtaskStats
-//	func (a *Attempt) Stop(ctx context.Context) error // always, also after Failed; blocks until all is closed

@@ -19,8 +19,17 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// An Attempt is the subtasks of one execution of a job's plan that run in this
-// worker. See api.go for the order of calls.
+// This file creates, controls and stops an Attempt. NewAttempt makes an actor for each subtask, and wires their
+// channels. The methods for checkpoints only post messages to the actors, and return at once. The answers come through
+// Events. api.go gives the order of the calls.
+//
+// Invariant: nothing uses a connector or a store after it is closed. Stopping therefore has a fixed order:
+//   - Refuse new background work, cancel the context, and close the mailboxes.
+//   - Wait for the messages that are being handled, and then for the background work.
+//   - Close the connectors. The attempt no longer affects external systems, so Halt returns.
+//   - Close the stores, and stop the actors. Then Stop returns.
+
+// An Attempt runs some subtasks of one execution of a job in this worker. They fail and stop together.
 type Attempt struct {
 	rt         *Runtime
 	opts       Options
@@ -28,26 +37,26 @@ type Attempt struct {
 	byID       map[dataflow.SubtaskID]*subtaskActor
 	committers map[dataflow.OperatorID]*committer // by sink
 	supervisor *supervisor
-	ctx        context.Context // done when the attempt is stopped
+	ctx        context.Context // canceled when the attempt is stopped
 	cancel     context.CancelFunc
-	work       sync.WaitGroup // background work
+	work       sync.WaitGroup // see beginWork
 
-	drift         func() (int64, error) // leastDrift, computed once
-	watchdogArmed atomic.Bool           // the watchdog's timer is set
+	drift         func() (int64, error) // minDrift, computed once
+	watchdogArmed atomic.Bool           // the watchdog's timer is running
 
 	mu struct {
 		sync.Mutex
-		armWatchdog clock.Timer // of the watchdog
-		stopped     bool        // background work is refused
+		watchdog clock.Timer
+		stopped  bool // background work is refused
 	}
 
-	halted  chan struct{} // closed when all but stores is closed
-	stopped chan struct{} // closed when all is closed
-	stopErr error         // set before
+	halted  chan struct{} // closed when the connectors are closed
+	stopped chan struct{} // closed when everything is closed
+	stopErr error         // set before stopped is closed
 }
 
-// NewAttempt spawns an actor for each subtask and begins to open it. What cannot
-// be opened is reported by Events.Failed.
+// NewAttempt spawns an actor for each subtask, and starts to open it unless Options.Ahead is set. A subtask that cannot
+// be opened is reported to Events.Failed.
 func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	o.defaults()
 	if o.Log == nil {
@@ -65,7 +74,7 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	}
 	a.committers = map[dataflow.OperatorID]*committer{}
 	a.drift = sync.OnceValues(a.minDrift)
-	a.watchdogArmed.Store(true)
+	a.watchdogArmed.Store(true) // keeps armWatchdog away from the timer, which is created below
 	senders, receivers := map[dataflow.ChannelID]peer{}, map[dataflow.ChannelID]peer{}
 	for _, id := range o.Subtasks {
 		sub := &subtaskActor{a: a, id: id, mailbox: &mailbox{}, done: make(chan struct{})}
@@ -95,7 +104,7 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	r.mu.Unlock()
 	a.supervisor = spawnSupervisor(a)
 	a.mu.Lock()
-	a.mu.armWatchdog = r.clock.AfterFunc(watchEvery, a.watchdog)
+	a.mu.watchdog = r.clock.AfterFunc(watchEvery, a.watchdog)
 	a.mu.Unlock()
 	if !o.Ahead {
 		a.Confirm(*cmp.Or(o.Restored, &Restored{}))
@@ -106,7 +115,7 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 // Number returns Options.Attempt.
 func (a *Attempt) Number() dataflow.Attempt { return a.opts.Attempt }
 
-// connect finds the other ends of a subtask's channels.
+// connect finds the other end of each of a subtask's channels. senders and receivers have the ends that run here.
 func (a *Attempt) connect(sub *subtaskActor, senders, receivers map[dataflow.ChannelID]peer) error {
 	plan := a.opts.Plan
 	for _, ch := range a.opts.Topology.Outputs(sub.id) {
@@ -129,7 +138,7 @@ func (a *Attempt) connect(sub *subtaskActor, senders, receivers map[dataflow.Cha
 	return nil
 }
 
-// findPeer returns the end at id of a channel; ends are those of that side that run here.
+// findPeer returns the end of channel ch at subtask id. If that is not among the local ends, it dials id's worker.
 func (a *Attempt) findPeer(
 	id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[dataflow.ChannelID]peer,
 ) (peer, error) {
@@ -137,13 +146,14 @@ func (a *Attempt) findPeer(
 		return p, nil
 	}
 	if a.opts.Dialer == nil {
-		return peer{}, fmt.Errorf("channel %s leads to subtask %s, which does not run here, and there is no Dialer", ch, id)
+		return peer{}, fmt.Errorf("channel %s leads to subtask %s, which does not run here, and there is no Dialer",
+			ch, id)
 	}
 	r, err := a.dial(id, ch)
 	return peer{remote: r}, err
 }
 
-// send posts a message to a subtask. After Stop it is dropped.
+// send posts a message to a subtask. After Stop, the message is dropped.
 func (a *Attempt) send(sub *subtaskActor, msg message) { a.rt.system.Root.Send(sub.pid, msg) }
 
 // beginWork registers work that Stop must wait for, and reports false if the attempt is stopped. After true, the caller
@@ -157,7 +167,7 @@ func (a *Attempt) beginWork() bool {
 	return !a.mu.stopped
 }
 
-// background runs f on a goroutine of its own, unless the attempt is stopped.
+// background runs f on a new goroutine that Stop waits for. It does nothing if the attempt is stopped.
 func (a *Attempt) background(f func(ctx context.Context)) {
 	if a.beginWork() {
 		go func() {
@@ -167,24 +177,25 @@ func (a *Attempt) background(f func(ctx context.Context)) {
 	}
 }
 
+// broadcast sends an order to every subtask.
 func (a *Attempt) broadcast(v orderKind, e dataflow.Epoch) {
 	for _, sub := range a.subtasks {
 		a.send(sub, order{v, e})
 	}
 }
 
-// Start starts the sinks' writers and lets rows flow. Every subtask of the job is
-// Ready, and everything that the restored checkpoint prepared is committed.
+// Start starts the sinks' writers and lets rows flow. Every subtask of the job must be ready, and all output of the
+// restored checkpoint must be committed.
 func (a *Attempt) Start() { a.broadcast(orderStart, 0) }
 
-// Trigger orders the barrier of an epoch. It goes to every subtask: sources cut at
-// once, so do those whose inputs have ended; the others wait for the barrier on
-// their inputs and cut without it only where inputs end. Complete of the newest
-// complete epoch must have been called before, once more if it may have been lost:
-// else the acks carry again what is in its manifest, and it is committed twice.
+// Trigger starts the checkpoint of an epoch. Sources, and subtasks whose inputs have ended, take their snapshot without
+// waiting for a barrier. The others wait for the barrier on their inputs.
+//
+// Complete must have been called for the newest complete epoch, and again if that message may have been lost. Otherwise
+// the subtasks list that epoch's prepared output once more, and it is committed twice.
 func (a *Attempt) Trigger(e dataflow.Epoch) { a.broadcast(orderTrigger, e) }
 
-// Flush tells the subtasks, before the Trigger of an epoch, what that epoch asks of sinks that buffer rows.
+// Flush tells the subtasks, before the Trigger of an epoch, what sinks that buffer rows must flush at its barrier.
 func (a *Attempt) Flush(e dataflow.Epoch, flush spi.Flush) {
 	switch flush {
 	case spi.FlushNone:
@@ -195,7 +206,7 @@ func (a *Attempt) Flush(e dataflow.Epoch, flush spi.Flush) {
 	}
 }
 
-// OrderClock tells the subtasks the clock of an epoch, before its Trigger.
+// OrderClock gives the subtasks the job's clock for an epoch, before its Trigger. A zero clock is ignored.
 func (a *Attempt) OrderClock(e dataflow.Epoch, c dataflow.Clock) {
 	if c.Micros == 0 {
 		return
@@ -205,17 +216,17 @@ func (a *Attempt) OrderClock(e dataflow.Epoch, c dataflow.Clock) {
 	}
 }
 
-// Probe asks every subtask whether it needs a checkpoint. Each answers Events.Probed.
+// Probe asks every subtask whether it has changed enough to need a checkpoint. Each answers with Events.Probed.
 func (a *Attempt) Probe(p control.Probe) {
 	for _, sub := range a.subtasks {
 		a.send(sub, probe(p))
 	}
 }
 
-// Abort gives an epoch up.
+// Abort aborts the checkpoint of an epoch.
 func (a *Attempt) Abort(e dataflow.Epoch) { a.broadcast(orderAbort, e) }
 
-// Complete tells that the manifest of an epoch is in force.
+// Complete notifies the subtasks and committers that the checkpoint of an epoch is complete.
 func (a *Attempt) Complete(e dataflow.Epoch) {
 	a.broadcast(orderComplete, e)
 	for _, c := range a.committers {
@@ -223,12 +234,12 @@ func (a *Attempt) Complete(e dataflow.Epoch) {
 	}
 }
 
-// Finished tells that every sink has committed an epoch.
+// Finished notifies the subtasks that every sink has committed an epoch.
 func (a *Attempt) Finished(e dataflow.Epoch) { a.broadcast(orderFinish, e) }
 
-// Commit hands handles of all subtasks to the committers, of those sinks that are
-// keys of the map and whose committer runs here. Each answers Events.Committed,
-// also when it has no handle. Epochs of one sink must come in order.
+// Commit commits the prepared output of an epoch. handles has the output of all subtasks, by sink. Each of those sinks
+// whose committer runs here answers with Events.Committed, even if its list is empty. A call may be repeated, but the
+// epochs of one sink must come in order.
 func (a *Attempt) Commit(e dataflow.Epoch, handles map[dataflow.OperatorID][]dataflow.CommitHandle) {
 	for sink, c := range a.committers {
 		if h, ok := handles[sink]; ok {
@@ -237,16 +248,15 @@ func (a *Attempt) Commit(e dataflow.Epoch, handles map[dataflow.OperatorID][]dat
 	}
 }
 
-// Fail kills a subtask from outside, as when the link to another worker is lost.
+// Fail fails a subtask from outside, for example when the link to another worker is lost.
 func (a *Attempt) Fail(s dataflow.SubtaskID, err error) {
 	if a.byID[s] != nil {
 		a.rt.system.Root.Send(a.supervisor.pid, externalFailure{s, err})
 	}
 }
 
-// Stop ends the attempt: no event is delivered after it returned, unless it
-// returned ctx's error because user code did not let go; then it may be called
-// again.
+// Stop ends the attempt, and waits until everything is closed. No event is delivered afterwards. If ctx ends first, for
+// example because user code does not return, Stop returns that error and may be called again.
 func (a *Attempt) Stop(ctx context.Context) error {
 	err := a.stopAndWait(ctx, a.stopped)
 	if err == nil {
@@ -255,15 +265,16 @@ func (a *Attempt) Stop(ctx context.Context) error {
 	return err
 }
 
-// Halt is the first half of Stop: when it returns without an error nothing here reads or writes
-// the outside any more, and another attempt may start. The stores close still.
+// Halt is like Stop, but waits only until the connectors are closed. After it has returned nil, this attempt reads and
+// writes no external system, and another may start. The stores may still be closing.
 func (a *Attempt) Halt(ctx context.Context) error { return a.stopAndWait(ctx, a.halted) }
 
+// stopAndWait starts the shutdown if this is the first call, and waits until the given channel is closed.
 func (a *Attempt) stopAndWait(ctx context.Context, until <-chan struct{}) error {
 	a.mu.Lock()
 	first := !a.mu.stopped
 	a.mu.stopped = true
-	a.mu.armWatchdog.Stop()
+	a.mu.watchdog.Stop()
 	a.mu.Unlock()
 	if first {
 		a.cancel()
@@ -280,12 +291,12 @@ func (a *Attempt) stopAndWait(ctx context.Context, until <-chan struct{}) error 
 	}
 }
 
-// shutdown closes everything once no message is being handled and no background
-// work runs. Actors go last: all that could still post has gone before them.
+// shutdown closes everything, in the order that the top of this file gives. The actors stop last, when nothing is left
+// that could send to them.
 func (a *Attempt) shutdown() {
 	defer close(a.stopped)
 	for _, sub := range a.subtasks {
-		sub.mu.Lock() // the message in progress is the last
+		sub.mu.Lock() // waits for the message in progress, which is the last
 		if sub.timer != nil {
 			sub.timer.Stop()
 		}
@@ -317,6 +328,7 @@ func (a *Attempt) shutdown() {
 	a.rt.mu.Unlock()
 }
 
+// close closes all connectors, even if some fail or panic.
 func (r *connectors) close() error {
 	var errs []error
 	if r.reader != nil {

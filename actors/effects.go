@@ -12,14 +12,25 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// effects carries out what the machine asks for, on its turn.
+// This file implements subtask.Effects. A subtask's state machine does no I/O itself. It asks its actor to send rows
+// and credit, write state, run an operator's asynchronous call, set a timer, or report to the worker. move.go has the
+// effects of a handover.
+//
+// Invariants:
+//   - No effect blocks. Slow work runs in the background, and its result comes back as a message to the actor.
+//   - The items of a channel (batches of rows, watermarks and barriers) reach the receiver in the order of Send. They
+//     are buffered during a turn, so that many items share one message.
+
+// effects carries out the requests of a subtask's machine. Except for Prepared, its methods are called with the actor's
+// mutex held.
 type effects struct{ sub *subtaskActor }
 
 var _ subtask.Effects = effects{}
 
-// flushItems is how many items of one channel wait for the end of the turn.
+// flushItems is the number of items at which a local channel is flushed before the turn ends.
 const flushItems = 16
 
+// Send buffers an item for an output channel. A local receiver gets the batch itself, without a copy.
 func (e effects) Send(out int, it channel.Item) {
 	sub := e.sub
 	r := sub.outputs[out].remote
@@ -42,9 +53,11 @@ func (e effects) Send(out int, it channel.Item) {
 	}
 }
 
+// Grant sends credit to the sender of an input channel, at once.
 func (e effects) Grant(in int, c channel.Credit) {
 	p := e.sub.inputs[in]
 	if p.remote != nil {
+		// Empty batches cannot go back to a remote sender. The next frames are decoded into them.
 		p.remote.assembler.Reuse(c.Free)
 		p.remote.link.Send(p.remote.assembler.AppendCredit(nil, p.remote.ch, e.sub.a.opts.Attempt, c))
 		return
@@ -52,6 +65,7 @@ func (e effects) Grant(in int, c channel.Credit) {
 	e.sub.a.send(p.local, &credit{out: p.index, Credit: c})
 }
 
+// Write writes frozen state to the store in the background.
 func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
 	sub := e.sub
 	sub.a.background(func(ctx context.Context) {
@@ -75,14 +89,17 @@ func (e effects) Declined(epoch dataflow.Epoch, err error) {
 }
 
 func (e effects) Ended(waits bool) {
-	e.sub.collectStats() // the job's last report may be made before this turn is over
+	// The job's last report may be made before this turn is over, and must have the final counters.
+	e.sub.collectStats()
 	e.sub.a.opts.Events.Ended(e.sub.id, waits)
 }
 
+// WakeAt asks for a turn at the processing time us, in microseconds, or earlier.
 func (e effects) WakeAt(us int64) {
 	sub := e.sub
 	c := sub.a.rt.clock
 	now := c.Now().UnixMicro()
+	// The timer is already set, and fires early enough.
 	if sub.wakeAt > now && sub.wakeAt <= us {
 		return
 	}
@@ -103,6 +120,7 @@ func (e effects) Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err erro
 	e.sub.a.send(e.sub, sinkPrepared{op, epoch, p, err})
 }
 
+// Call runs an operator's asynchronous call in the background. The callback then runs in the actor.
 func (e effects) Call(op int, call func(ctx context.Context), callback func()) {
 	sub := e.sub
 	name := sub.a.opts.Topology.Chain(sub.id.Chain).Operators[op]

@@ -8,31 +8,39 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// mailbox keeps a subtask's control and its turns apart: everything that was
-// posted is filed before the next turn runs, however long the turns' work is, and
-// turns of one actor yield to those of others. protoactor's own mailbox is one
-// FIFO, in which a turn message waits behind a flood or control behind a turn.
+// This file has the mailbox and the dispatcher of a subtask's actor. A subtask processes rows in turns of about a
+// millisecond, which it requests by posting a turn message to itself. protoactor's default mailbox is a single FIFO
+// queue, in which turns would pile up, and control messages would wait behind them. This mailbox keeps the turn as a
+// flag, and runs in rounds:
 //
-// Any goroutine posts; one at a time processes.
+//	system messages -> all queued user messages -> at most one turn -> yield to other goroutines
+//
+// Invariants:
+//   - Any goroutine may post, but only one processes messages at a time.
+//   - User messages are delivered once and in the order of posting, until the mailbox is closed or suspended.
+//   - Any number of requests for a turn result in one turn, which runs after the messages that were posted before them.
+//     So neither messages nor turns can starve the other.
+
+// A mailbox implements actor.Mailbox for a subtaskActor.
 type mailbox struct {
 	invoker    actor.MessageInvoker
 	dispatcher actor.Dispatcher
 
 	mu struct {
 		sync.Mutex
-		handleSystem []any
-		user         []any
-		turn         bool
-		running      bool // a goroutine is processing, or is scheduled to
-		closed       bool // user messages are dropped
-		setSuspended bool
+		system    []any
+		user      []any
+		turn      bool // a turn is requested
+		running   bool // a goroutine is processing, or is scheduled to
+		closed    bool // user messages are dropped
+		suspended bool // only system messages are delivered, because the actor has failed
 	}
 
-	// Empty arrays to swap with those of mu, of the processing goroutine; nil while
-	// both of a pair are in use.
+	// These empty slices are swapped with the queues, so that a round does not allocate. Only the processing goroutine
+	// uses them. One is nil while both arrays of its pair are in use.
 	spareSystem, spareUser []any
 
-	posted atomic.Int64 // user messages and turns
+	posted atomic.Int64 // the number of user messages and turns so far
 }
 
 var _ actor.Mailbox = (*mailbox)(nil)
@@ -54,11 +62,11 @@ func (b *mailbox) PostUserMessage(msg any) {
 
 func (b *mailbox) PostSystemMessage(msg any) {
 	b.mu.Lock()
-	b.mu.handleSystem = append(b.mu.handleSystem, msg)
+	b.mu.system = append(b.mu.system, msg)
 	b.scheduleLocked()
 }
 
-// scheduleLocked unlocks mu.
+// scheduleLocked makes sure that a goroutine processes the mailbox. It is called with mu held, and unlocks it.
 func (b *mailbox) scheduleLocked() {
 	start := !b.mu.running
 	b.mu.running = true
@@ -80,29 +88,29 @@ func (b *mailbox) UserMessageCount() int {
 	return len(b.mu.user)
 }
 
-// close drops user messages from now on, waiting ones included.
+// close drops the queued user messages, and all later ones.
 func (b *mailbox) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.closed, b.mu.user, b.mu.turn = true, nil, false
 }
 
-// process runs until nothing is left: system messages, then all that was posted,
-// then one turn, and again.
+// process runs rounds until nothing is left.
 func (b *mailbox) process() {
 	for ranTurn := false; ; {
 		b.mu.Lock()
-		if ranTurn && (b.mu.turn || len(b.mu.user) > 0) { // with nothing left, others come next anyway
+		// Let other subtasks run between two turns. If nothing is left, this goroutine gives way by returning.
+		if ranTurn && (b.mu.turn || len(b.mu.user) > 0) {
 			b.mu.Unlock()
 			runtime.Gosched()
 			b.mu.Lock()
 		}
-		run := b.mu.turn && !b.mu.setSuspended
+		run := b.mu.turn && !b.mu.suspended
 		var system, user []any
-		if len(b.mu.handleSystem) > 0 {
-			system, b.mu.handleSystem, b.spareSystem = b.mu.handleSystem, b.spareSystem, nil
+		if len(b.mu.system) > 0 {
+			system, b.mu.system, b.spareSystem = b.mu.system, b.spareSystem, nil
 		}
-		if len(b.mu.user) > 0 && !b.mu.setSuspended {
+		if len(b.mu.user) > 0 && !b.mu.suspended {
 			user, b.mu.user, b.spareUser = b.mu.user, b.spareUser, nil
 		}
 		if system == nil && user == nil && !run {
@@ -149,11 +157,11 @@ func (b *mailbox) handleSystem(msg any) {
 func (b *mailbox) setSuspended(on bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.mu.setSuspended = on
+	b.mu.suspended = on
 }
 
-// A stickyDispatcher is the dispatcher of one subtask: its goroutine waits for the next mail. A new one for
-// each would grow its stack anew, which takes as long as a few rows do.
+// A stickyDispatcher runs one subtask's mailbox on a goroutine that stays for the next message. protoactor's default
+// starts a new goroutine each time. That must grow its stack again, which costs as much as processing a few rows.
 type stickyDispatcher struct {
 	work chan func()
 	done <-chan struct{}
@@ -165,6 +173,7 @@ func (r stickyDispatcher) Schedule(f func()) {
 	select {
 	case r.work <- f:
 	default:
+		// No goroutine is waiting: this is the first message, or the last goroutine has not reached its select yet.
 		go r.serve(f)
 	}
 }
@@ -180,4 +189,4 @@ func (r stickyDispatcher) serve(f func()) {
 	}
 }
 
-func (stickyDispatcher) Throughput() int { return 1 } // the mailbox does not ask
+func (stickyDispatcher) Throughput() int { return 1 } // this mailbox does not use it

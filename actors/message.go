@@ -9,75 +9,80 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Messages of the subtask actor. They stay inside one attempt of one process, so
-// none is lost while the attempt lives; once it is stopped all are dropped.
+// A message is sent to a subtaskActor. This file defines them, except for sampleRequest. Messages never leave their
+// process or their attempt. So none is lost while the attempt runs, and those of one sender keep their order. Once the
+// attempt has failed or is stopped, all are dropped. "Background" is a goroutine that does blocking work for the actor.
 //
-//	message   from                answer
-//	opened    background          Events.Ready
-//	arrived   background          Events.CaughtUp
-//	confirmed worker              attached
-//	attached  background          Events.Ready
-//	started   background          none: rows flow
-//	order     worker              Events.Acked, Declined, Ended
-//	probe     worker              Events.Probed
-//	sample    worker              a Snapshot has it
-//	*items    upstream subtask    *credit, when half a window was consumed
-//	*framed   a link's reader     *credit, as a frame
-//	*credit   downstream subtask  none
-//	written   background          none
-//	prepared  a sink, anywhere    none
-//	returned  background          none
-//	wake      a driver, the clock none: a turn runs
-//	died      background          Events.Failed
-//	turn      the actor itself    none
+//	message           from                  answer
+//	opened            background            Events.Ready, unless the subtask is a standby
+//	storeOpened       background            Events.CaughtUp
+//	confirmed         worker                sinksOpened
+//	sinksOpened       background            Events.Ready
+//	writersStarted    background            none; rows start to flow
+//	order             worker                for a trigger, Events.Acked or Events.Declined
+//	clockOrder        worker                none
+//	probe             worker                Events.Probed
+//	sampleRequest     worker                a Sample in a later Snapshot
+//	*items            upstream subtask      *credit, when enough was consumed
+//	*remoteFrame      another worker        the same, as a frame
+//	*credit           downstream subtask    none
+//	stateWritten      background            none
+//	sinkPrepared      a sink's writer       none
+//	callReturned      background            none
+//	wake              a connector, a timer  none; a turn runs
+//	backgroundFailed  background            Events.Failed
+//	turn              the actor itself      none
 type message interface{ subtaskMessage() }
 
 type (
-	// opened brings what was opened in the background.
+	// opened carries the machine's configuration, with the store, operators and connectors that were opened.
 	opened struct {
 		cfg subtask.Config
 		openMode
 	}
-	// storeOpened brings the store of one that awaits key groups.
+	// storeOpened carries the store of a subtask that Attempt.Await has opened without one.
 	storeOpened struct{ store Store }
-	// confirmed tells one that runs ahead that it goes on, and from which checkpoint.
+	// confirmed tells a standby subtask that its attempt takes over, and from which checkpoint.
 	confirmed struct{ from Restored }
-	// sinksOpened brings its sinks.
+	// sinksOpened carries the sinks of a standby subtask.
 	sinksOpened struct{ ops []subtask.Op }
-	// writersStarted tells that the writers of the sinks are.
+	// writersStarted reports that the writers of all sinks of the subtask have started.
 	writersStarted struct{}
-	// order is a word of the job manager.
+	// order is a command of the job manager.
 	order struct {
 		kind  orderKind
 		epoch dataflow.Epoch
 	}
-	// clockOrder comes before the trigger of its epoch.
+	// clockOrder carries the job's clock for an epoch. It comes before that epoch's trigger.
 	clockOrder struct {
 		epoch dataflow.Epoch
 		clock dataflow.Clock
 	}
 	// probe asks whether the subtask needs a checkpoint.
 	probe control.Probe
-	// items are what one turn of a sender put on one channel. Pooled.
+	// items is what a local sender has put on one channel during a turn. The receiver returns it to Runtime.itemsPool.
 	items struct {
-		in    int
+		in    int // the index of the receiver's input channel
 		items []channel.Item
 	}
-	// remoteFrame is an item, or part of one, from another worker.
+	// remoteFrame is an item from another worker, or a fragment of one.
 	remoteFrame struct {
 		in int
-		f  frame.Frame // its payload is its own
+		f  frame.Frame // the receiver owns and frees its payload
 	}
-	// credit came back from the receiver of an output channel.
+	// credit comes from the receiver of an output channel.
 	credit struct {
 		out int
 		channel.Credit
 	}
+	// stateWritten reports that Store.WriteEpoch has returned.
 	stateWritten struct{ err error }
-	callReturned struct { // a call of an operator came back
+	// callReturned reports that an operator's asynchronous call has returned.
+	callReturned struct {
 		op       int
 		callback func()
 	}
+	// sinkPrepared carries the output that a sink has prepared for an epoch.
 	sinkPrepared struct {
 		op    int
 		epoch dataflow.Epoch
@@ -110,7 +115,7 @@ func (wake) subtaskMessage()             {}
 func (backgroundFailed) subtaskMessage() {}
 func (turn) subtaskMessage()             {}
 
-// orderKind is what the job manager orders.
+// An orderKind is named after the method of Attempt that sends it.
 type orderKind uint8
 
 const (

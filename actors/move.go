@@ -10,23 +10,39 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// ErrMoved is what subtasks fail of whose attempt is to go on behind the epoch of Move.
+// This file passes a live keyed operator from a subtask of the old attempt to its successor in the new one, during a
+// handover that does not change the job's code. Both run in the same process. The successor gets the operator with its
+// in-memory state, so it processes the key groups that both own at once, without waiting for a restore:
+//
+//	old attempt  Move, Trigger        at the barrier, the subtask gives up its operator, and reports Events.Passed
+//	             Legacy               the worker takes that operator
+//	new attempt  Await                the successor runs it on the old store; rows of other key groups are diverted
+//	             RunAhead or Confirm  its own store is opened, and it processes the diverted rows (Events.CaughtUp)
+//
+// Invariants:
+//   - A handed-over operator is taken at most once. The old subtask cannot continue without it, and fails with ErrMoved
+//     if the handover is abandoned.
+//   - The old store stays open for as long as either subtask may read it, even after the old attempt was stopped. It is
+//     reference-counted, and the last user closes it.
+
+// ErrMoved is the failure of a subtask that has handed its operator over, but whose attempt was to continue after all.
 var ErrMoved = subtask.ErrMoved
 
-// A Legacy is what a keyed subtask has left at the barrier of Move: its runner, and a share in its store.
+// A Legacy is a handed-over operator: the runner that a keyed subtask has given up at the barrier of Move, and a
+// reference to that subtask's store.
 type Legacy struct {
 	epoch   dataflow.Epoch
 	state   *subtask.Legacy
-	release func() error // gives the share up, once
+	release func() error // releases that reference; idempotent
 }
 
-// A sharedStore is closed by the last who reads it.
+// A sharedStore is a reference-counted Store.
 type sharedStore struct {
 	Store
-	extraRefs atomic.Int32
+	extraRefs atomic.Int32 // the references besides that of the subtask that opened it
 }
 
-// Close implements Store.
+// Close releases one reference, and closes the store if that was the last.
 func (s *sharedStore) Close() error {
 	if s.extraRefs.Add(-1) >= 0 {
 		return nil
@@ -34,15 +50,17 @@ func (s *sharedStore) Close() error {
 	return s.Store.Close()
 }
 
-// Move is Leave where keyed subtasks leave a Legacy, and say Events.Passed.
+// Move is like Leave, but keyed subtasks also hand their operators over (see Legacy), and report Events.Passed.
 func (a *Attempt) Move(e dataflow.Epoch) { a.broadcast(orderMove, e) }
 
-// Legacy takes what a subtask has left at an epoch, for Await; nil if there is none.
+// Legacy takes the operator that a subtask has handed over at an epoch, or returns nil. The caller must pass it to
+// Await of the new attempt, which releases the old store.
 func (a *Attempt) Legacy(s dataflow.SubtaskID, e dataflow.Epoch) *Legacy {
 	sub := a.byID[s]
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	l := sub.handedOver
+	// A stopped attempt may already be closing the store.
 	if l == nil || l.epoch != e || a.mu.stopped {
 		return nil
 	}
@@ -52,9 +70,9 @@ func (a *Attempt) Legacy(s dataflow.SubtaskID, e dataflow.Epoch) *Legacy {
 	return l
 }
 
-// Await opens a keyed subtask of a head start from parts that have no files yet. With a Legacy it takes rows of
-// the key groups that stay; the others wait until RunAhead or Confirm has brought their state. speed is the least
-// that Events.Passed said of its chain. Events.CaughtUp follows.
+// Await opens a keyed subtask of a standby attempt without its store, from parts that have no files yet. With a Legacy,
+// the subtask processes the key groups that it shares with its predecessor. Other rows wait until RunAhead or Confirm
+// has opened the store. speed is the lowest that Events.Passed has reported for the chain. Events.CaughtUp follows.
 func (a *Attempt) Await(s dataflow.SubtaskID, from Restored, speed float64, l *Legacy) {
 	sub, awaited := a.byID[s], &subtask.Awaited{Speed: speed}
 	a.mu.Lock()
@@ -65,12 +83,14 @@ func (a *Attempt) Await(s dataflow.SubtaskID, from Restored, speed float64, l *L
 	}
 	a.mu.Unlock()
 	if l != nil && stopped {
-		_ = l.release() // nobody is left to hear of it
+		// The shutdown may be past releasing it. A stopped attempt has nobody to report an error to.
+		_ = l.release()
 	}
 	a.background(func(ctx context.Context) { sub.open(ctx, from, openMode{standby: true, awaited: awaited}) })
 }
 
-// openAwaitedStore opens the store of a subtask that awaits it, and reports whether it did.
+// openAwaitedStore starts to open the store of a subtask that Await has opened without one. It reports false if the
+// subtask awaits no store, or an earlier call has done this.
 func (a *Attempt) openAwaitedStore(sub *subtaskActor, from Restored) bool {
 	a.mu.Lock()
 	awaits := sub.awaitsStore
@@ -90,7 +110,8 @@ func (a *Attempt) openAwaitedStore(sub *subtaskActor, from Restored) bool {
 	return awaits
 }
 
-// installStore gives the machine its store, and goes on with what waited for that.
+// installStore gives the machine its own store, and releases the predecessor's in the background, because closing a
+// store may block.
 func (sub *subtaskActor) installStore(s Store) {
 	sub.machine.Arrive(s)
 	sub.lacksStore = false
@@ -102,7 +123,7 @@ func (sub *subtaskActor) installStore(s Store) {
 	sub.unstash()
 }
 
-// releasePredecessorStore gives up the share in the store of its legacy.
+// releasePredecessorStore releases the reference that came with a handed-over operator, if any. It is idempotent.
 func (sub *subtaskActor) releasePredecessorStore() error {
 	sub.a.mu.Lock()
 	release := sub.releaseOldStore
@@ -113,6 +134,7 @@ func (sub *subtaskActor) releasePredecessorStore() error {
 	return release()
 }
 
+// Passed records the handed-over operator before it reports the event, upon which the worker calls Attempt.Legacy.
 func (e effects) Passed(epoch dataflow.Epoch, p subtask.Passage) {
 	sub := e.sub
 	if p.Legacy != nil {

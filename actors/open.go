@@ -15,18 +15,32 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// An openMode says what a subtask is opened without.
+// This file opens a subtask. It restores the subtask's share of a checkpoint, opens its state store, creates its
+// operators and routers, and opens its connectors. The result is the subtask.Config from which the actor creates its
+// state machine. All of this may block, so it runs in the background and not in the actor.
+//
+// A standby subtask, which runs ahead during a handover, is opened without its sinks and perhaps without its store.
+// standby.go and move.go add those later.
+//
+// Invariants:
+//   - Whatever was opened is recorded in the actor, also after an error or a panic, so that stopping the attempt closes
+//     it.
+//   - Only subtask 0 of a sink opens the sink's committer.
+//   - A sink's writer takes no row after its attempt was stopped (see fencedWriter).
+
+// An openMode says what is left out when a subtask is opened.
 type openMode struct {
-	standby bool             // sinks
-	awaited *subtask.Awaited // its store, unless this is nil
+	standby bool             // the sinks are left out
+	awaited *subtask.Awaited // unless this is nil, the store is left out
 }
 
-// open makes everything a machine needs, off the turn, and sends it to the actor.
+// open opens the subtask, and sends the result or the error to its actor. It runs in the background.
 func (sub *subtaskActor) open(ctx context.Context, restored Restored, mode openMode) {
 	o := opened{openMode: mode}
 	var conns connectors
 	err := guard(func() error { return sub.prepareConfig(ctx, restored, &o, &conns) })
-	sub.mu.Lock() // the attempt closes it, also if it was stopped meanwhile
+	// Attempt.shutdown waits for this goroutine and then closes the connectors. The actor may never get the message.
+	sub.mu.Lock()
 	sub.connectors = conns
 	sub.mu.Unlock()
 	if err != nil {
@@ -36,7 +50,7 @@ func (sub *subtaskActor) open(ctx context.Context, restored Restored, mode openM
 	sub.a.send(sub, o)
 }
 
-// prepareConfig fills o; what it opened, also before an error, is in with.
+// prepareConfig fills o.cfg. It records the connectors in conns as it opens them, even if it fails later.
 func (sub *subtaskActor) prepareConfig(ctx context.Context, restored Restored, o *opened, conns *connectors) error {
 	a := sub.a
 	cfg := &o.cfg
@@ -45,6 +59,7 @@ func (sub *subtaskActor) prepareConfig(ctx context.Context, restored Restored, o
 		return err
 	}
 	cfg.Attempt, cfg.Effects, cfg.LastEpoch = a.opts.Attempt, effects{sub}, a.opts.LastEpoch
+	// A standby attempt is created before the checkpoint that it restores is taken.
 	if a.opts.Ahead {
 		cfg.LastEpoch = max(cfg.LastEpoch, restored.Epoch)
 	}
@@ -71,6 +86,7 @@ func (sub *subtaskActor) prepareConfig(ctx context.Context, restored Restored, o
 		if n > 0 {
 			sub.counters[i].add(spi.UnmatchedRetractions, n)
 		}
+		// Sinks are opened together, below.
 		if sub.isSink(cfg.Ops[i].Name) {
 			continue
 		}
@@ -96,7 +112,8 @@ func (sub *subtaskActor) prepareConfig(ctx context.Context, restored Restored, o
 		if err != nil {
 			return err
 		}
-		// The graph has an edge of stream.Partition as Rebalance, but each of its rows has one receiver, as with Hash.
+		// The graph lists an edge of stream.Partition as Rebalance, but its router chooses each row's receiver, as with
+		// Hash.
 		_, choosesReceivers := router.(interface{ ChoosesReceivers() })
 		if choosesReceivers || out.Exchange == dataflow.Hash {
 			out.Exchange, out.Router = dataflow.Hash, router
@@ -105,7 +122,7 @@ func (sub *subtaskActor) prepareConfig(ctx context.Context, restored Restored, o
 	return nil
 }
 
-// openStore opens the store, which the attempt closes.
+// openStore opens the subtask's state store, and records it so that the attempt closes it.
 func (sub *subtaskActor) openStore(ctx context.Context, restored Restored) (Store, error) {
 	a := sub.a
 	if a.opts.OpenStore == nil {
@@ -121,14 +138,14 @@ func (sub *subtaskActor) openStore(ctx context.Context, restored Restored) (Stor
 	return s, nil
 }
 
-// store returns what openStore has; nil before.
+// store returns the subtask's state store, or nil if none is open.
 func (sub *subtaskActor) store() *sharedStore {
 	sub.a.mu.Lock()
 	defer sub.a.mu.Unlock()
 	return sub.shared
 }
 
-// openKeyers lets inputs of rows with keys tell these.
+// openKeyers gives each hash-partitioned input a spi.Keyer, with which the subtask can name a row's key for people.
 func (sub *subtaskActor) openKeyers(ins []subtask.In) error {
 	plan, keyers := sub.a.opts.Plan, map[int]spi.Keyer{}
 	for i := range ins {
@@ -148,8 +165,8 @@ func (sub *subtaskActor) openKeyers(ins []subtask.In) error {
 	return nil
 }
 
-// minDrift returns the least that a source of the job may be ahead of the slowest; 0: none
-// waits for others.
+// minDrift returns the tightest limit of watermark alignment: the least that any source of the job may be ahead of the
+// slowest one. It is 0 if no source has a limit.
 func (a *Attempt) minDrift() (least int64, err error) {
 	for _, op := range a.opts.Plan.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
@@ -166,18 +183,20 @@ func (a *Attempt) minDrift() (least int64, err error) {
 	return least, nil
 }
 
+// hasState reports whether the subtask needs a state store.
 func (sub *subtaskActor) hasState() bool {
 	ops := sub.a.opts.Topology.Chain(sub.id.Chain).Operators
-	// Without keys there are no rows in a store: the state says how others are encoded.
+	// A chain without keys stores no rows. Its declared states only describe how other data is encoded.
 	return sub.a.opts.Topology.Operator(ops[0]).Keyed &&
 		slices.ContainsFunc(ops, func(op dataflow.OperatorID) bool { return len(sub.a.opts.Job.States(op)) > 0 })
 }
 
-// maxConcurrentSinks is how many sinks of a chain are opened concurrently. Each may take many round trips.
+// maxConcurrentSinks is how many sinks of a chain are opened or started concurrently. Each may take many round trips.
 const maxConcurrentSinks = 32
 
-// openSinkOps opens the sinks of the chain. Those of one path are opened in order, because the first creates the table.
-// So are a job's own connectors, which need not expect anything else.
+// openSinkOps opens the sinks of the chain concurrently, in sequences. Sinks with the same path form one sequence,
+// because the first of them creates the table. So do all connectors that the job itself defines, which need not be safe
+// for concurrent use.
 func (sub *subtaskActor) openSinkOps(
 	ctx context.Context, cfg *subtask.Config, restored dataflow.Epoch, conns *connectors,
 ) error {
@@ -196,6 +215,7 @@ func (sub *subtaskActor) openSinkOps(
 			sequences[key] = append(sequences[key], i)
 		}
 	}
+	// Each sink has its own element, so the goroutines need no lock.
 	opened, errs := make([]connectors, len(cfg.Ops)), make([]error, len(cfg.Ops))
 	var g errgroup.Group
 	g.SetLimit(maxConcurrentSinks)
@@ -210,7 +230,7 @@ func (sub *subtaskActor) openSinkOps(
 			return nil
 		})
 	}
-	_ = g.Wait() // the first error in the order of the chain counts
+	_ = g.Wait() // errs has the errors, and the first in the order of the chain is returned
 	for _, o := range opened {
 		conns.writers = append(conns.writers, o.writers...)
 	}
@@ -224,7 +244,7 @@ func (sub *subtaskActor) openSinkOps(
 	return cmp.Or(errs...)
 }
 
-// startSequences starts writers as concurrently as openSinkOps has opened them.
+// startSequences starts the writers, in the same sequences in which openSinkOps has opened them.
 func startSequences(ctx context.Context, sequences [][]spi.Writer) error {
 	var g errgroup.Group
 	g.SetLimit(maxConcurrentSinks)
@@ -239,7 +259,7 @@ func startSequences(ctx context.Context, sequences [][]spi.Writer) error {
 	return g.Wait()
 }
 
-// openOp opens what operator i of the chain runs.
+// openOp opens operator i of the chain, which is a source, a sink or a runner of the job's code.
 func (sub *subtaskActor) openOp(
 	ctx context.Context, cfg *subtask.Config, i int, restored dataflow.Epoch, conns *connectors,
 ) (err error) {
@@ -259,10 +279,12 @@ func (sub *subtaskActor) openOp(
 	}
 }
 
+// memory returns the account for an operator's memory in this subtask.
 func (sub *subtaskActor) memory(op dataflow.OperatorID) *jobmem.Operator {
 	return sub.a.opts.Memory.Operator(string(op), sub.id.Index)
 }
 
+// connectorEnv returns what the connector of op, which is operator i of the chain, gets from the engine.
 func (sub *subtaskActor) connectorEnv(op *dataflow.Operator, i int) (spi.Env, error) {
 	a := sub.a
 	env := spi.Env{
@@ -302,6 +324,7 @@ func (sub *subtaskActor) openSource(
 	if err := sub.openDeadLetters(op, c); err != nil {
 		return err
 	}
+	// The source had reached its end in the restored checkpoint, so it needs no reader.
 	if finished {
 		return nil
 	}
@@ -324,7 +347,7 @@ func (sub *subtaskActor) openSource(
 	return err
 }
 
-// openDeadLetters finds out what takes the dead letters of a source or sink.
+// openDeadLetters sets c.Bad if an operator reads the dead letters of a source or sink, which leave on its port 1.
 func (sub *subtaskActor) openDeadLetters(op *dataflow.Operator, c *subtask.Op) error {
 	a := sub.a
 	for _, k := range a.opts.Topology.Out(op.Name) {
@@ -360,6 +383,7 @@ func (sub *subtaskActor) openSink(
 	if err != nil {
 		return err
 	}
+	// The writer's optional interfaces are looked up before wrappers hide them.
 	c.Flusher, _ = w.(spi.Flusher)
 	c.Sink = subtask.TraitsOf(w)
 	for _, h := range env.Hooks {
@@ -382,11 +406,12 @@ func (sub *subtaskActor) openSink(
 	}
 	conns.committers = append(conns.committers, connector)
 	a.committers[op.Name].send(committerOpened{connector, restored})
+	// The committer may refuse to continue from the restored epoch.
 	return connector.Check(ctx, restored)
 }
 
-// A fencedWriter takes no row once its attempt is stopped. User code that did not let
-// go of its turn then may still return, beside an attempt that reads the same rows.
+// A fencedWriter takes no rows once its attempt is stopped. User code that was stuck at that time may return later and
+// emit rows, while a new attempt is already processing the same input.
 type fencedWriter struct {
 	spi.Writer
 	attempt context.Context

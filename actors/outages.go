@@ -11,14 +11,22 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+// This file detects that an external system is down, so that a job's status can show it. Connectors and operators retry
+// failed requests on their own, so the job would otherwise just look slow. They report the outcome of each request
+// here.
+//
+// Invariant: a system is reported only if its requests have failed for outageAfter without a single success. One
+// success ends the outage at once.
+
 const (
-	// outageAfter is how long after a failure a request must have succeeded for the failure to go unreported.
+	// outageAfter is how long requests must keep failing before that is reported.
 	outageAfter = 5 * time.Second
-	// causeUpdateEvery limits how often the cause of an outage changes, because weir dev prints each new one.
+	// causeUpdateEvery limits how often the reported cause changes, because weir dev prints each new one.
 	causeUpdateEvery = 30 * time.Second
 )
 
-// outageTracker tracks the external systems of one operator whose last request has failed. Any goroutine may use it.
+// An outageTracker tracks the external systems of one operator whose last request has failed. It is safe for concurrent
+// use.
 type outageTracker struct {
 	clock clock.Clock
 
@@ -27,7 +35,7 @@ type outageTracker struct {
 }
 
 type outage struct {
-	began, updated time.Duration // monotonic
+	began, updated time.Duration // monotonic times of the first failure and of cause
 	cause          error
 }
 
@@ -51,7 +59,7 @@ func (r *outageTracker) report(system string, err error) {
 	}
 }
 
-// failing describes the outages that have lasted, or returns "".
+// failing describes the outages that have lasted for outageAfter, or returns "".
 func (r *outageTracker) failing() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

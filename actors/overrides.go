@@ -7,14 +7,21 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// overrides returns spi.Env.Overrides for a source or a sink.
+// This file selects the overrides that apply to one connector. An override records that a user has skipped or corrected
+// a bad source record. It holds whenever that record is read again, for example after a restore.
+//
+// Invariant: a source is spared an override only if its restored position is certainly past that record. If that is
+// unknown, the override is kept.
+
+// overrides returns spi.Env.Overrides. A source gets those of its own records. A sink gets all, except those whose
+// original record it had already received.
 func (o *Options) overrides(op *dataflow.Operator) []dataflow.Override {
 	return slices.DeleteFunc(slices.Clone(o.Overrides), func(override dataflow.Override) bool {
 		return slices.Contains(override.Except, op.Name) || op.Kind != dataflow.KindSink && override.Source != op.Name
 	})
 }
 
-// skips returns the records that a source has yet to skip or correct after some restored positions.
+// skips returns the records that a source must still skip or correct when it starts from the restored positions.
 func (o *Options) skips(env *spi.Env, restored []dataflow.SplitState) *spi.Skips {
 	driver, ok := o.PlainSources[env.Connector.Kind].(spi.Skipper)
 	pending := slices.DeleteFunc(slices.Clone(env.Overrides), func(override dataflow.Override) bool {

@@ -12,19 +12,32 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// remoteChannel is the far end of a channel in another worker.
+// This file has the channels between subtasks in different workers. The sender encodes its items (batches of rows,
+// watermarks and barriers) as frames, and gives them to the Link that all channels to that worker share. The receiving
+// worker calls Deliver, which routes each frame to its subtask's mailbox. Credit travels back in the same way.
+//
+//	sender's turn: sendRemote -> Link.Send -> network -> Deliver -> mailbox -> receiver's actor: receiveFrame
+//
+// Invariants:
+//   - The frames of a channel keep their order. A damaged or missing frame fails the attempt, and is never skipped.
+//   - Every frame carries the number of its attempt. Frames of another or a stopped attempt are dropped, which fences
+//     off the senders of an earlier attempt.
+//   - Deliver never waits for a subtask, because credit bounds what can be in flight. So one slow channel does not
+//     block the others on its link.
+
+// A remoteChannel is the local end of a channel whose other end is in another worker.
 type remoteChannel struct {
 	ch        dataflow.ChannelID
 	farEnd    dataflow.SubtaskID
 	link      Link
 	codec     frame.Codec
-	pending   []byte           // frames of this turn
-	assembler *frame.Assembler // of an input
+	pending   []byte           // of an output: the frames that are not sent yet
+	assembler *frame.Assembler // of an input: decodes frames, and joins fragments
 
-	peerEncodings atomic.Uint64 // frame.Encodings that the receiver of an output has named
+	peerEncodings atomic.Uint64 // of an output: the frame.Encodings that the receiver announces with its credit
 }
 
-// encoding returns the best codec that the receiver is known to read.
+// encoding returns the best codec that the receiver is known to read. It may run an older version.
 func (r *remoteChannel) encoding() frame.Codec {
 	if c, ok := r.codec.(frame.ColumnCodec); ok {
 		return c.For(frame.Encodings(r.peerEncodings.Load()))
@@ -44,7 +57,8 @@ func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remoteCha
 	return &remoteChannel{ch: ch, farEnd: id, link: link, codec: c, assembler: frame.NewAssembler(c, 0)}, nil
 }
 
-// creditForOlderPeers tops up the first credit of channels to workers that may expect channel.Legacy.
+// creditForOlderPeers raises the initial credit of remote outputs to channel.Legacy. A receiver of an older version
+// grants no credit until it has consumed half of that, so the channel would otherwise stall.
 func (sub *subtaskActor) creditForOlderPeers() {
 	for i, p := range sub.outputs {
 		if p.remote != nil && sub.a.opts.OlderPeers {
@@ -54,12 +68,13 @@ func (sub *subtaskActor) creditForOlderPeers() {
 	}
 }
 
-// sendRemote encodes an item for another worker. Its container is free at once.
+// sendRemote encodes an item into the pending frames of an output. Its batch can be reused at once.
 func (sub *subtaskActor) sendRemote(out int, r *remoteChannel, it channel.Item) {
 	need := frame.Overhead + 16
 	if it.Kind == channel.Rows {
-		need += int(it.Bytes) + 16*it.Batch.Len() // as a rule
+		need += int(it.Bytes) + 16*it.Batch.Len() // an estimate; the buffer grows if it is too low
 	}
+	// Sending a full buffer is cheaper than growing it. The link keeps the buffer, so a new one is needed.
 	if len(r.pending) > 0 && cap(r.pending)-len(r.pending) < need {
 		r.link.Send(r.pending)
 		r.pending = r.pending[:0:0]
@@ -81,7 +96,7 @@ func (sub *subtaskActor) sendRemote(out int, r *remoteChannel, it channel.Item) 
 	}
 }
 
-// receiveFrame files an item from another worker.
+// receiveFrame decodes a frame, and passes the item to the machine once it is complete.
 func (sub *subtaskActor) receiveFrame(msg *remoteFrame) {
 	r := sub.inputs[msg.in].remote
 	it, ok, err := r.assembler.Add(msg.f)
@@ -90,52 +105,52 @@ func (sub *subtaskActor) receiveFrame(msg *remoteFrame) {
 		sub.machine.Kill(sub.a.channelError(r, err))
 	} else if ok {
 		sub.machine.Receive(msg.in, it)
+		// A gap in the sequence numbers means that the link has lost a frame, so the error should name both workers.
 		if _, err := sub.machine.Err(); err != nil && errors.As(err, new(*channel.GapError)) {
 			sub.fail("", sub.a.channelError(r, err))
 		}
 	}
 }
 
-// channelError adds the workers at both ends of a channel to an error of it.
+// channelError adds the workers at both ends of a channel to an error.
 func (a *Attempt) channelError(r *remoteChannel, err error) error {
 	return fmt.Errorf("rows between %s: %w", a.opts.Dialer.Ends(r.farEnd), err)
 }
 
-// A DamagedError is what Deliver refuses a frame with whose header still names a sender.
-// The attempt must fail.
+// A DamagedError reports a corrupt frame whose header still names a sender. The attempt must fail.
 type DamagedError struct {
-	From dataflow.SubtaskID // by the header, which may be what is damaged
-	Err  error              // what Unwrap returns
+	From dataflow.SubtaskID // according to the header, which may itself be damaged
+	Err  error
 }
 
-// Error is that of the cause.
+// Error returns the message of the cause.
 func (e *DamagedError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the cause.
 func (e *DamagedError) Unwrap() error { return e.Err }
 
-// attributeDamage adds to err who the first frame of b claims to be from.
+// attributeDamage wraps err in a DamagedError if the first frame of b names a plausible sender.
 func (a *Attempt) attributeDamage(b []byte, err error) error {
 	f, ok := frame.Claimed(b)
 	if !ok || f.Channel.Edge < 0 || f.Channel.Edge >= len(a.opts.Plan.Edges) {
 		return err
 	}
 	edge := a.opts.Plan.Edges[f.Channel.Edge]
+	// Credit flows against the direction of its channel.
 	if f.Type == frame.Credit {
 		return &DamagedError{dataflow.SubtaskID{Chain: edge.To, Index: f.Channel.To}, err}
 	}
 	return &DamagedError{dataflow.SubtaskID{Chain: edge.From, Index: f.Channel.From}, err}
 }
 
-// Deliver takes whole frames that the link of another worker sent, in the order in
-// which they were sent. It does not keep b. Frames of another attempt are
-// dropped. After an error the connection is of no further use.
+// Deliver takes whole frames that another worker has sent, in the order in which they were sent. It does not keep b.
+// After an error, the connection must not be used any more.
 func (a *Attempt) Deliver(b []byte) error {
 	return a.deliverTo(b, func(dataflow.SubtaskID) *Attempt { return a })
 }
 
-// deliverTo gives each frame to the Attempt that of returns for its subtask. One that is
-// for none is a's to refuse.
+// deliverTo gives each frame to the attempt that attemptOf returns for its subtask. A frame without one goes to a,
+// which drops or rejects it.
 func (a *Attempt) deliverTo(b []byte, attemptOf func(dataflow.SubtaskID) *Attempt) error {
 	for len(b) > 0 {
 		f, n, err := frame.Parse(b)
@@ -150,7 +165,7 @@ func (a *Attempt) deliverTo(b []byte, attemptOf func(dataflow.SubtaskID) *Attemp
 		if f.Channel.Edge < len(a.opts.Plan.Edges) {
 			to = cmp.Or(attemptOf(a.addressee(f)), a)
 		}
-		if f.Attempt != to.opts.Attempt || to.ctx.Err() != nil { // once stopped, frames go nowhere
+		if f.Attempt != to.opts.Attempt || to.ctx.Err() != nil {
 			continue
 		}
 		if err := to.deliver(f); err != nil {
@@ -160,7 +175,7 @@ func (a *Attempt) deliverTo(b []byte, attemptOf func(dataflow.SubtaskID) *Attemp
 	return nil
 }
 
-// addressee returns the subtask that a frame is for.
+// addressee returns the subtask that a frame is for. Credit is for the channel's sender.
 func (a *Attempt) addressee(f frame.Frame) dataflow.SubtaskID {
 	edge := a.opts.Plan.Edges[f.Channel.Edge]
 	if f.Type == frame.Credit {
@@ -169,6 +184,7 @@ func (a *Attempt) addressee(f frame.Frame) dataflow.SubtaskID {
 	return dataflow.SubtaskID{Chain: edge.To, Index: f.Channel.To}
 }
 
+// deliver posts a frame to the mailbox of its subtask.
 func (a *Attempt) deliver(f frame.Frame) error {
 	if f.Channel.Edge >= len(a.opts.Plan.Edges) {
 		return fmt.Errorf("actors: a frame of channel %s: the plan has %d edges", f.Channel, len(a.opts.Plan.Edges))
@@ -191,13 +207,13 @@ func (a *Attempt) deliver(f frame.Frame) error {
 	if i < 0 {
 		return fmt.Errorf("actors: a frame of channel %s, whose receiver does not run here", f.Channel)
 	}
-	f.Payload = append(frame.Buffer(len(f.Payload)), f.Payload...)
+	f.Payload = append(frame.Buffer(len(f.Payload)), f.Payload...) // a copy, because the caller may reuse its buffer
 	a.send(sub, &remoteFrame{in: i, f: f})
 	return nil
 }
 
-// remoteChannelIndex finds the number of a channel from or to another worker; -1 if it is not
-// one of d, which may be nil.
+// remoteChannelIndex returns the index of a remote channel among the subtask's inputs or outputs. It returns -1 if
+// there is no such channel, or if sub is nil.
 func (sub *subtaskActor) remoteChannelIndex(ch dataflow.ChannelID, in bool) int {
 	if sub == nil {
 		return -1

@@ -13,8 +13,11 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+// This file has the Runtime, which holds what all attempts of a worker share: the clock, the logger, the actor system
+// and a pool of messages. It counts its attempts, and refuses to close until all of them are stopped.
+
 // system is shared by all runtimes of a process, because creating one allocates 32,768 maps. It has nothing to log:
-// drivers report their own failures, and a message to a stopped subtask is dropped by design.
+// supervisors report failures, and a message to a stopped subtask is dropped by design.
 var system = sync.OnceValue(func() *actor.ActorSystem {
 	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
 	s := actor.NewActorSystem(actor.WithLoggerFactory(silent))
@@ -32,7 +35,7 @@ type Runtime struct {
 	itemsPool sync.Pool // of *items
 
 	mu           sync.Mutex
-	liveAttempts int  // attempts not stopped; guarded by mu
+	liveAttempts int  // those that are not stopped; guarded by mu
 	closed       bool // guarded by mu
 }
 

@@ -12,18 +12,25 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Sample is some of the rows that leave an output port of an operator, as people read them.
+// This file samples the rows that leave an operator of a running job, so that a user can look at them. The worker asks
+// with Attempt.Sample. Each subtask that has the operator formats up to sampleRows rows as text, and the next Snapshot
+// returns them.
+//
+// Invariants: sampling only observes rows, and costs nothing unless it is requested. A subtask takes one sample at a
+// time, and returns it once. A new request or that return ends the sampling.
+
+// A Sample is some rows from an output port of an operator, formatted for people.
 type Sample struct {
-	ID   int64 // who asks chooses it
+	ID   int64 // chosen by the requester
 	Rows []string
 }
 
 const (
-	sampleRows  = 10       // of each subtask
-	sampleBytes = 64 << 10 // of a row; larger ones are only told of
+	sampleRows  = 10       // for each subtask
+	sampleBytes = 64 << 10 // a larger row is replaced by a note of its size
 )
 
-// sampleRequest asks a subtask for one.
+// sampleRequest is the message that asks a subtask for a sample.
 type sampleRequest struct {
 	id       int64
 	operator dataflow.OperatorID
@@ -32,15 +39,14 @@ type sampleRequest struct {
 
 func (sampleRequest) subtaskMessage() {}
 
-// Sample asks for rows that leave an output port of an operator, which then are in a Snapshot. A new
-// question ends the one before; without any, nobody looks at rows.
+// Sample asks for rows that leave an output port of an operator. A later Snapshot has them.
 func (a *Attempt) Sample(id int64, operator dataflow.OperatorID, port int) {
 	for _, sub := range a.subtasks {
 		a.send(sub, sampleRequest{id, operator, port})
 	}
 }
 
-// startSample begins to take a sample.
+// startSample makes the machine show it the rows of a port, until the sample is full, returned or replaced.
 func (sub *subtaskActor) startSample(s sampleRequest) {
 	if sub.machine == nil {
 		return
@@ -55,7 +61,8 @@ func (sub *subtaskActor) startSample(s sampleRequest) {
 	})
 }
 
-// formatRow returns a row as JSON, as the text that it is, or as Go prints it.
+// formatRow formats a row of type t. Raw bytes are shown as text, and other rows as JSON or, failing that, as Go prints
+// them.
 func formatRow(t reflect.Type, row unsafe.Pointer) string {
 	text, err := encodeSample(t, row)
 	if err != nil {

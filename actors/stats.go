@@ -10,27 +10,33 @@ import (
 	"github.com/weirstream/weir/internal/jobmem"
 )
 
-// SubtaskStats are the counters of one subtask since it was opened. Times are
-// nanoseconds of the runtime's clock.
+// This file collects the counters of subtasks, from which the worker reports metrics such as throughput, watermarks and
+// backpressure. Like Flink, it divides a subtask's time into busy, backpressured (Blocked) and idle.
+//
+// Invariant: counters are copied between two messages of the subtask's actor, so they are consistent with each other. A
+// snapshot does not wait for a turn that has already run for maxSnapshotWait, because that is when the metrics are
+// needed most. It returns the last copy instead, with the time of that turn added.
+
+// SubtaskStats are the counters of one subtask since it was opened. Times are in nanoseconds.
 type SubtaskStats struct {
 	Subtask   dataflow.SubtaskID
-	Busy      int64  // inside turns
-	Blocked   int64  // between turns, for want of credit or room in a sink
-	Idle      int64  // between turns, for want of input
+	Busy      int64  // in turns, or waiting for a processor
+	Blocked   int64  // backpressured: waiting for credit, or for room in a sink
+	Idle      int64  // waiting for input
 	Messages  int64  // mailbox messages received
-	Lag       int64  // of a source: records known to wait; -1 if unknown or none
-	Backlog   bool   // as in subtask.Stats
-	Loading   bool   // likewise
+	Lag       int64  // the records that a source has yet to read; -1 if unknown or no source
+	Backlog   bool   // the source has not yet read what its input had when it started
+	Loading   bool   // the source is reading the first snapshot of a table
 	Outside   string // what a source waits for, other than rows
-	Memory    int64  // bytes held by the runners
-	Dirty     int64  // bytes of them not evictable
+	Memory    int64  // bytes that the operators hold
+	Dirty     int64  // those of them that cannot be evicted yet
 	Operators []OperatorStats
 	Outputs   []EdgeStats
-	Inputs    []EdgeStats // only what waits
-	Sample    *Sample     // what was seen since it was asked for, once; nil: nothing new
+	Inputs    []EdgeStats // only Edge and Waiting are set
+	Sample    *Sample     // see Attempt.Sample; returned once, and otherwise nil
 
-	Barrier dataflow.Epoch // the newest that has passed
-	Splits  int            // of its source
+	Barrier dataflow.Epoch // the newest barrier that has passed
+	Splits  int            // the number of splits that its source reads
 }
 
 // OperatorStats are the counters of one operator of a subtask.
@@ -38,35 +44,34 @@ type OperatorStats struct {
 	Operator  dataflow.OperatorID
 	RowsIn    int64
 	RowsOut   int64
-	Waiting   int64            // rows that the operator before it has made and it has not taken
-	Watermark int64            // reached, timers fired; dataflow.MinTime before any
-	Timer     int64            // the next window or timer; dataflow.MaxTime if none
+	Waiting   int64            // rows that the previous operator has emitted and this one has not taken
+	Watermark int64            // up to which timers have fired; dataflow.MinTime at first
+	Timer     int64            // the time of the next window or timer; dataflow.MaxTime if none
 	HeldBy    string           // the input, or split, that holds the watermark back; "" if none
-	Idle      bool             // nothing that it reads holds event time back
-	Early     bool             // its source waits for slower ones
-	Awaits    string           // the input that a barrier is awaited from, though others brought it; "" if none
-	HotKey    string           // that most of its rows have, for people; "" if none
-	HotShare  float64          // of its rows
+	Idle      bool             // its inputs are idle, and do not hold event time back
+	Early     bool             // its source is paused by watermark alignment
+	Awaits    string           // the input that barrier alignment is waiting for; "" if none
+	HotKey    string           // the key of most of its rows, formatted for people; "" if none
+	HotShare  float64          // that key's share of its rows
 	Worked    int64            // ns in its own code
-	Saturated int64            // ns in which it took no rows, because it waited for its calls or its external system
+	Saturated int64            // ns in which it took no rows, because it waited for an external system
 	Counts    map[string]int64 // what the operator or connector counted by name
 	Failing   string           // the external systems whose requests keep failing, and why; "" if none
 }
 
-// EdgeStats are the counters of one channel group: an edge of the plan.
+// EdgeStats are the counters of a subtask's channels on one edge of the plan.
 type EdgeStats struct {
 	Edge  int // index into Plan.Edges
 	Rows  int64
 	Bytes int64 // estimated from samples for local channels
 
-	Waiting int64 // rows that are not sent, or not read
+	Waiting int64 // rows that an output has not sent, or an input has not read
 }
 
-// maxSnapshotWait is the age of a turn from which a snapshot does not wait for its end.
+// maxSnapshotWait is the age of a turn beyond which a snapshot does not wait for its end.
 const maxSnapshotWait = 10 * turnTime
 
-// Snapshot returns the counters of every subtask here. A subtask whose operator
-// holds its turn has the counters from before that turn, and the time of the turn so far.
+// Snapshot returns the counters of every subtask. It has nothing to do with a snapshot of state.
 func (a *Attempt) Snapshot() []SubtaskStats {
 	out := make([]SubtaskStats, 0, len(a.subtasks))
 	for _, sub := range a.subtasks {
@@ -75,8 +80,7 @@ func (a *Attempt) Snapshot() []SubtaskStats {
 	return out
 }
 
-// snapshot copies the counters between two messages. It waits for the message in
-// progress, unless that is longer than a turn should be.
+// snapshot returns the subtask's counters, and its sample if that has rows.
 func (sub *subtaskActor) snapshot() SubtaskStats {
 	m := sub.sharedMachine.Load()
 	if m == nil || !sub.mu.TryLock() {
@@ -95,8 +99,8 @@ func (sub *subtaskActor) snapshot() SubtaskStats {
 	return s
 }
 
-// statsDuringTurn returns the last counters, and adds the turn in progress to the operator that is running. A subtask
-// with a slow operator is nearly always in such a turn.
+// statsDuringTurn returns the last counters, and adds the age of the current turn to the operator that is running. A
+// subtask with a slow operator is nearly always in such a turn.
 func (sub *subtaskActor) statsDuringTurn(m *subtask.Machine, age int64) SubtaskStats {
 	last := sub.lastStats.Load()
 	if last == nil || m == nil {
@@ -113,7 +117,7 @@ func (sub *subtaskActor) statsDuringTurn(m *subtask.Machine, age int64) SubtaskS
 	return s
 }
 
-// collectStats copies the counters, and keeps them for duringTurn. d.mu is held.
+// collectStats copies the counters, and keeps the copy for statsDuringTurn. sub.mu is held.
 func (sub *subtaskActor) collectStats() SubtaskStats {
 	s := SubtaskStats{
 		Subtask: sub.id, Busy: int64(sub.busy), Blocked: int64(sub.blocked), Idle: int64(sub.idle),
@@ -122,7 +126,8 @@ func (sub *subtaskActor) collectStats() SubtaskStats {
 	if sub.machine == nil {
 		return s
 	}
-	if sub.running { // a subtask that is stuck has no turns that would count
+	// Waiting time is added up at the next turn, which a stuck subtask never has. So add the current wait here.
+	if sub.running {
 		switch gap := int64(sub.a.rt.clock.Monotonic() - sub.lastTurnEnd); sub.status {
 		case subtask.Blocked:
 			s.Blocked += gap
@@ -152,7 +157,7 @@ func (sub *subtaskActor) collectStats() SubtaskStats {
 	return s
 }
 
-// Messages returns how many the subtasks have got so far. It is much cheaper than Snapshot.
+// Messages returns the number of messages that the subtasks have received so far. It is much cheaper than Snapshot.
 func (a *Attempt) Messages() (n int64) {
 	for _, sub := range a.subtasks {
 		n += sub.mailbox.posted.Load()
@@ -160,7 +165,8 @@ func (a *Attempt) Messages() (n int64) {
 	return n
 }
 
-// opCounters are the named counters of one operator, and the outcomes of its requests.
+// opCounters are the named counters of one operator, its outages and its memory account. They are safe for concurrent
+// use, because connectors and background calls update them.
 type opCounters struct {
 	outages outageTracker
 	memory  *jobmem.Operator

@@ -16,16 +16,21 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// turnTime is how long a turn may last; the piece of work that is begun within it
-// is finished.
+// This file has the actor of one subtask, the counterpart of the mailbox loop in Flink's StreamTask. The subtask's
+// logic is a subtask.Machine, which does no I/O. The actor passes each message to the machine, which mostly just
+// records it, and then posts a turn to itself. In a turn, the machine processes rows for about a millisecond. Turns
+// follow each other while there is work. An idle subtask has none until a message or its timer wakes it.
+//
+// Invariants:
+//   - Only one goroutine runs the machine at a time, with mu held. Operators therefore need no locks.
+//   - A turn never blocks. Whatever may block runs in the background, and its result comes back as a message.
+//   - After the first error or panic, and once the attempt is stopped, no message has any effect. The error goes to the
+//     supervisor, and the actor is never restarted.
+
+// turnTime is the time limit of a turn. Work that has begun by then is still finished.
 const turnTime = time.Millisecond
 
-// A subtaskActor is the actor of one subtask: it files mail, runs turns, and carries
-// out what the machine wants done.
-//
-// Receive and what it calls belong to the mailbox's goroutine. Fields below mu
-// are guarded by it; it is held during every message, so that a snapshot sees a
-// subtask between two of them.
+// A subtaskActor is the actor of one subtask.
 type subtaskActor struct {
 	a       *Attempt
 	id      dataflow.SubtaskID
@@ -34,62 +39,63 @@ type subtaskActor struct {
 	log     *slog.Logger
 	done    chan struct{} // closed when the actor has stopped
 
-	wakePending   atomic.Bool  // a wake is on its way
-	lingering     atomic.Bool  // one is put off
-	turnStart     atomic.Int64 // monotonic ns at which the turn in progress began; 0: none
-	warnedTurn    atomic.Int64 // turnStart of the turn that the watchdog named
-	sharedMachine atomic.Pointer[subtask.Machine]
-	lastStats     atomic.Pointer[SubtaskStats] // what a snapshot during a long turn starts from
-	counters      []*opCounters                // by operator
+	// Other goroutines use these fields without a lock.
+	wakePending   atomic.Bool                     // a wake message is in the mailbox
+	lingering     atomic.Bool                     // a wake is delayed by lingerTime
+	turnStart     atomic.Int64                    // 1 + the monotonic ns at which the current message began; 0 if none
+	warnedTurn    atomic.Int64                    // the turnStart that the watchdog has last warned about
+	sharedMachine atomic.Pointer[subtask.Machine] // machine, for the watchdog and for statistics
+	lastStats     atomic.Pointer[SubtaskStats]    // for a snapshot during a long turn
+	counters      []*opCounters                   // by operator; set while the subtask is opened
 
 	// Guarded by a.mu.
-	standby         bool         // RunAhead or Await was called for it
-	awaitsStore     bool         // the latter, and nobody opens its store yet
-	shared          *sharedStore // nil: it has no store
-	handedOver      *Legacy      // that it has left, and nobody has taken
-	releaseOldStore func() error // of the one that it took
+	standby         bool         // RunAhead or Await was called for this subtask
+	awaitsStore     bool         // Await was called, and the store is not being opened yet
+	shared          *sharedStore // the state store, or nil
+	handedOver      *Legacy      // the operator that it has handed over, until a successor takes it
+	releaseOldStore func() error // releases its predecessor's store, if it has taken an operator over
 
+	// mu guards the fields below. It is held during every message, so statistics see the subtask between two of them.
 	mu             sync.Mutex
-	machine        *subtask.Machine
+	machine        *subtask.Machine // nil until the subtask is opened
 	connectors     connectors
-	failure        error
-	stopped        bool // the attempt was stopped: mail that is still on its way comes to nothing
-	running        bool
-	lacksStore     bool      // it awaits key groups
-	writersStarted bool      // the writers of its sinks are started, or about to be
-	stashed        []message // came before it was opened
-	outputs        []peer    // by output channel
-	inputs         []peer    // by input channel: where credit goes
-	outgoing       []*items
-	unflushed      []int // output channels with items to post
+	failure        error     // the first error
+	stopped        bool      // the attempt was stopped
+	running        bool      // turns are enabled
+	lacksStore     bool      // opened by Await, and its store has not arrived yet
+	writersStarted bool      // startWriters was called
+	stashed        []message // see stash
+	outputs        []peer    // the receiver of each output channel
+	inputs         []peer    // the sender of each input channel, which gets the credit
+	outgoing       []*items  // by output channel: what is not posted yet to a local receiver
+	unflushed      []int     // the output channels that have unsent items
 	timer          clock.Timer
-	wakeAt         int64 // µs at which timer fires; 0: not set
-	needsTurn      bool  // a turn is to be posted
+	wakeAt         int64 // the time in µs at which timer fires; 0 if it is not set
+	needsTurn      bool  // a turn is to be posted after the current message
 	lastTurnEnd    time.Duration
-	status         subtask.Status
+	status         subtask.Status // of the last turn
 	busy           time.Duration
 	blocked        time.Duration
 	idle           time.Duration
-	sample         *Sample // being taken
+	sample         *Sample // the sample that is being taken, or nil
 }
 
-// peer is the other end of a channel: a subtask and the channel's number there, or
-// the way to another worker.
+// A peer is the other end of a channel. It is either a local subtask with the channel's index there, or remote.
 type peer struct {
 	local  *subtaskActor
 	index  int
 	remote *remoteChannel
 }
 
-// connectors is what was opened for a subtask and is closed with it.
+// connectors are the readers, writers and committers that were opened for a subtask, and must be closed with it.
 type connectors struct {
 	reader     spi.Reader
 	writers    []spi.Writer
-	sequences  [][]spi.Writer // the same, grouped into those that start in order
+	sequences  [][]spi.Writer // the writers again; those of one sequence start in order
 	committers []spi.Committer
 }
 
-// Receive is the actor.
+// Receive implements actor.Actor.
 func (sub *subtaskActor) Receive(c actor.Context) {
 	switch msg := c.Message().(type) {
 	case message:
@@ -101,11 +107,12 @@ func (sub *subtaskActor) Receive(c actor.Context) {
 	}
 }
 
-// handle files one message or runs a turn. A panic of user code, whoever called
-// it, kills the subtask and names the operator. It returns the error of which the subtask died in this call.
+// handle processes one message, which may be a turn. It returns an error if the subtask has failed in this call. A
+// panic becomes such an error, and names the operator that was running.
 func (sub *subtaskActor) handle(msg message) (failure error) {
 	sub.mu.Lock()
 	defer sub.mu.Unlock()
+	// The mailbox may have dequeued this message before the subtask failed or was stopped.
 	if sub.failure != nil || sub.stopped {
 		return nil
 	}
@@ -118,7 +125,7 @@ func (sub *subtaskActor) handle(msg message) (failure error) {
 		failure = sub.failure
 	}()
 	now := sub.a.rt.clock.Monotonic()
-	sub.turnStart.Store(int64(now) + 1)
+	sub.turnStart.Store(int64(now) + 1) // never 0, even with a fake clock
 	sub.a.armWatchdog()
 	if _, ok := msg.(turn); ok {
 		sub.runTurn(now)
@@ -138,9 +145,9 @@ func (sub *subtaskActor) handle(msg message) (failure error) {
 	return nil
 }
 
-// describeInput says which key the operator was at, if it can tell.
+// describeInput describes the key or row that the operator was processing, or returns "".
 func (sub *subtaskActor) describeInput() (what string) {
-	defer func() { _ = recover() }() // it is in the middle of something
+	defer func() { _ = recover() }() // the first panic may have left the machine inconsistent
 	if sub.machine != nil {
 		what = sub.machine.Doing()
 	}
@@ -154,7 +161,7 @@ func (sub *subtaskActor) currentOperator() dataflow.OperatorID {
 	return sub.machine.Current()
 }
 
-// dispatch gives a message to the machine; a turn then acts on it.
+// dispatch passes a message to the machine, and asks for a turn in which the machine can act on it.
 func (sub *subtaskActor) dispatch(msg message) {
 	if sub.stash(msg) {
 		return
@@ -173,8 +180,8 @@ func (sub *subtaskActor) dispatch(msg message) {
 	case *credit:
 		sub.machine.Credit(msg.out, msg.Credit)
 	case wake:
-		sub.wakePending.Store(false)
-		sub.wakeAt = 0 // the machine says again what it waits for
+		sub.wakePending.Store(false) // first, so that a wake from now on is not lost
+		sub.wakeAt = 0               // the machine calls WakeAt again if it still needs the timer
 		if sub.machine != nil {
 			sub.machine.Wake()
 		}
@@ -218,7 +225,7 @@ func (sub *subtaskActor) dispatch(msg message) {
 
 func (sub *subtaskActor) handleOrder(o order) {
 	if sub.machine == nil {
-		return // not opened: no epoch can concern it
+		return // no epoch can concern a subtask that is not open yet
 	}
 	switch o.kind {
 	case orderStart:
@@ -242,7 +249,7 @@ func (sub *subtaskActor) handleOrder(o order) {
 	}
 }
 
-// createMachine builds the machine around what the background opened.
+// createMachine creates the machine from what was opened in the background.
 func (sub *subtaskActor) createMachine(o opened) {
 	m, err := subtask.New(o.cfg)
 	if err != nil {
@@ -253,6 +260,7 @@ func (sub *subtaskActor) createMachine(o opened) {
 	sub.creditForOlderPeers()
 	sub.sharedMachine.Store(m)
 	if o.standby {
+		// A standby subtask processes rows at once, and is ready only when its sinks are open too.
 		sub.enableTurns()
 		m.RunAhead()
 	} else {
@@ -261,15 +269,16 @@ func (sub *subtaskActor) createMachine(o opened) {
 	sub.unstash()
 }
 
-// enableTurns lets it have turns.
+// enableTurns lets turns run from now on.
 func (sub *subtaskActor) enableTurns() {
 	if !sub.running {
 		sub.running, sub.lastTurnEnd = true, sub.a.rt.clock.Monotonic()
-		sub.collectStats()
+		sub.collectStats() // so that a snapshot has counters even if the first turn is long
 	}
 }
 
-// startWriters starts the sinks' writers, which may block, and then the rows.
+// startWriters starts the sinks' writers in the background, because that may block. The message writersStarted then
+// starts the machine.
 func (sub *subtaskActor) startWriters() {
 	if sub.writersStarted {
 		return
@@ -289,12 +298,13 @@ func (sub *subtaskActor) startWriters() {
 	})
 }
 
-// runTurn lets the machine work for a millisecond.
+// runTurn lets the machine work for up to turnTime.
 func (sub *subtaskActor) runTurn(begin time.Duration) {
 	if !sub.running {
 		return
 	}
 	c := sub.a.rt.clock
+	// The time between two turns is attributed to the reason for which the last one ended.
 	gap := begin - sub.lastTurnEnd
 	switch sub.status {
 	case subtask.Blocked:
@@ -302,7 +312,7 @@ func (sub *subtaskActor) runTurn(begin time.Duration) {
 	case subtask.Idle:
 		sub.idle += gap
 	default:
-		sub.busy += gap // waiting for a processor
+		sub.busy += gap // it had work, and waited for a processor
 	}
 	sub.needsTurn = false
 	sub.machine.SetMemoryBudget(sub.a.opts.MemoryBudget())
@@ -311,12 +321,13 @@ func (sub *subtaskActor) runTurn(begin time.Duration) {
 	sub.busy += sub.lastTurnEnd - begin
 	sub.machine.Measure(int64(sub.lastTurnEnd - begin))
 	sub.needsTurn = sub.needsTurn || sub.status == subtask.More
+	// Snapshots do not wait for turns as long as this one, so they need recent counters to start from.
 	if sub.lastTurnEnd-begin > maxSnapshotWait {
 		sub.collectStats()
 	}
 }
 
-// flushOutputs sends the items of this turn, one message per channel.
+// flushOutputs sends the items that the machine has emitted, with one message for each channel.
 func (sub *subtaskActor) flushOutputs() {
 	for _, i := range sub.unflushed {
 		r := sub.outputs[i].remote
@@ -332,24 +343,25 @@ func (sub *subtaskActor) flushOutputs() {
 	sub.unflushed = sub.unflushed[:0]
 }
 
-// fail marks the subtask as dead. Only its first error counts, and handle passes that on to the supervisor.
+// fail marks the subtask as failed. Only the first error counts, and handle passes it on to the supervisor.
 func (sub *subtaskActor) fail(op dataflow.OperatorID, err error) {
 	if sub.failure == nil {
 		sub.failure, sub.running = operatorError(op, err), false
 	}
 }
 
-// wakeUp asks for a turn. Any goroutine.
+// wakeUp asks for a turn. Repeated calls share one message. Any goroutine may call it.
 func (sub *subtaskActor) wakeUp() {
 	if sub.a.ctx.Err() == nil && sub.wakePending.CompareAndSwap(false, true) {
 		sub.a.send(sub, wake{})
 	}
 }
 
-// lingerTime is how long a source lets rows gather where processors are scarce.
+// lingerTime is how long a source waits for more rows under CPU contention. Larger batches need fewer messages.
 const lingerTime = 5 * time.Millisecond
 
-// wakeFromConnector is wakeUp for a connector. Any goroutine.
+// wakeFromConnector is the wakeUp that connectors call. It delays the turn of a source, which is a subtask without
+// inputs, if Options.Gathers says so. Any goroutine may call it.
 func (sub *subtaskActor) wakeFromConnector() {
 	gathers := sub.a.opts.Gathers
 	if gathers == nil || len(sub.inputs) > 0 || !gathers() {

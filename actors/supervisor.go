@@ -13,7 +13,7 @@ import (
 // This file has the root of an attempt's tree of actors:
 //
 //	supervisor           one for each Attempt, which is one failover region on this worker
-//	├── driver           one for each subtask
+//	├── subtaskActor     one for each subtask
 //	└── committer        one for each sink whose subtask 0 runs here
 //
 // A child that fails escalates to the supervisor, which stops all children and reports the failure. It never restarts

@@ -8,25 +8,29 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Go lets a goroutine keep its processor for 10 to 20 ms. With a file of state being written on each
-// processor, every turn on the way of a row would wait for that long.
+// This file keeps the background writing of a checkpoint from adding latency to rows. Go preempts a goroutine only
+// after 10 to 20 ms. If every processor is writing a state file, each subtask on a row's path would wait that long for
+// its turn. So the frozen rows are wrapped, and the writer yields its processor after every 200 µs of reading them.
+//
+// Invariant: a write stops yielding while it has waited for longer than yieldAllowance plus half the time that it has
+// worked. A checkpoint therefore finishes even if the subtasks are always busy.
+
 const (
-	yieldAfter     = 200 * time.Microsecond // of writing, after which turns that wait come first
-	yieldCheckRows = 32                     // between two looks at the clock
-	yieldAllowance = 20 * time.Millisecond  // that a write waits in any case
+	yieldAfter     = 200 * time.Microsecond // of work between two yields
+	yieldCheckRows = 32                     // rows between two readings of the clock
+	yieldAllowance = 20 * time.Millisecond  // that any write may spend waiting
 )
 
-// A yielder lets turns come between the rows of one write. Beyond politeGrace it waits for half as long as it
-// works, at most: where the turns never end, a checkpoint still does.
+// A yielder decides when one write yields. It is not safe for concurrent use.
 type yielder struct {
 	clock          clock.Clock
 	yield          func()
 	rows           int
-	sliceStart     time.Duration // when it last looked up from its work
+	sliceStart     time.Duration // when the current stretch of work began
 	worked, waited time.Duration
 }
 
-// countRow is called for each row.
+// countRow is called for each row, and yields if that is due.
 func (p *yielder) countRow() {
 	p.rows++
 	if p.rows%yieldCheckRows != 0 {
@@ -44,7 +48,7 @@ func (p *yielder) countRow() {
 	}
 }
 
-// yieldingFrozen are frozen rows that are read with politeness.
+// A yieldingFrozen is a spi.Frozen that yields the processor between rows.
 type yieldingFrozen struct {
 	spi.Frozen
 	yielder *yielder
@@ -58,7 +62,8 @@ func (f yieldingFrozen) Rows(yield func(key, value []byte) bool) error {
 	})
 }
 
-// withYields returns the same rows, for one goroutine that reads them from now on.
+// withYields wraps frozen for one write, which starts now. All wrappers share one yielder, so they must not be read
+// concurrently.
 func withYields(c clock.Clock, frozen []spi.Frozen) []spi.Frozen {
 	p := &yielder{clock: c, yield: runtime.Gosched, sliceStart: c.Monotonic()}
 	all := make([]spi.Frozen, len(frozen))
