@@ -42,7 +42,6 @@
 //	fetch.go         downloading files before there is a store
 //	handover.go      what the old and the new store do during a handover
 //	premerge.go      merging small restored files before Pebble gets them
-//	keygroups.go     changing the key groups of an open store
 //	snapshot.go      reading a checkpoint's rows without a store
 //	sorter.go        writing files from unsorted rows
 //	pebblefs.go      the file system that Pebble sees, with nosync.go

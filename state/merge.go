@@ -123,7 +123,7 @@ func (s *Store) mergeRun(run []dataflow.FileRef, isOldest bool) bool {
 	at := slices.IndexFunc(s.chain, func(f dataflow.FileRef) bool { return sameFile(f, run[0]) })
 	if s.closed || s.heldLocked() || at < 0 || at+len(run) > len(s.chain) ||
 		!slices.EqualFunc(s.chain[at:at+len(run)], run, sameFile) {
-		w.abort() // Hold, a rebase or Excise came in between
+		w.abort() // Hold or a rebase came in between
 		return false
 	}
 	for _, f := range w.files {

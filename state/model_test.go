@@ -124,8 +124,6 @@ func (w *world) step() {
 		if err := s.db.Compact(context.Background(), []byte{0}, []byte{0xff}, false); err != nil {
 			w.t.Errorf("compact: %v", err)
 		}
-	case n < 90:
-		w.move()
 	case n < 94:
 		s := w.store()
 		<-s.Local()
@@ -326,42 +324,6 @@ func (w *world) checkpoint() {
 	w.complete, w.saved = manifest, maps.Clone(w.truth)
 	for _, s := range w.stores {
 		s.SetComplete(w.epoch)
-	}
-}
-
-// move hands a key group from a store to its neighbour, by the files of the last
-// epoch.
-func (w *world) move() {
-	if len(w.stores) < 2 {
-		return
-	}
-	i := w.r.IntN(len(w.stores) - 1)
-	from, to := w.stores[i], w.stores[i+1]
-	moved := dataflow.KeyGroups{From: from.Groups().To - 1, To: from.Groups().To}
-	if w.r.IntN(2) == 0 {
-		from, to = to, from
-		moved = dataflow.KeyGroups{From: from.Groups().From, To: from.Groups().From + 1}
-	}
-	if from.Groups().Len() < 2 {
-		return
-	}
-	w.did("move ", moved)
-	w.epoch++
-	if _, err := from.WriteEpoch(context.Background(), w.epoch, nil); err != nil {
-		w.t.Fatal(err)
-	}
-	files := upload(w.t, from, w.objs, fmt.Sprintf("m%d", w.epoch))
-	if err := from.Excise(context.Background(), moved); err != nil {
-		w.t.Fatal(err)
-	}
-	if err := to.Own(moved); err != nil {
-		w.t.Fatal(err)
-	}
-	for i := range files {
-		files[i].Groups = files[i].Groups.Intersect(moved)
-	}
-	if err := to.Restore(context.Background(), files); err != nil {
-		w.t.Fatal(err)
 	}
 }
 

@@ -77,19 +77,3 @@ func (p *presence) replace(stateGroups []stateGroup) {
 	defer p.mu.Unlock()
 	p.anyState, p.states = nil, states
 }
-
-// clear records that the key groups r are empty.
-func (p *presence) clear(r dataflow.KeyGroups) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for g := r.From; g < r.To; g++ {
-		if g>>6 < len(p.anyState) {
-			p.anyState[g>>6] &^= 1 << (g & 63)
-		}
-		for _, b := range p.states {
-			if g>>6 < len(b) {
-				b[g>>6] &^= 1 << (g & 63)
-			}
-		}
-	}
-}

@@ -40,7 +40,7 @@ const tailReads = 128
 // taken from its Local path if that has the right length, and otherwise from the checkpoint store. If neither copy is
 // good, the store fails with a *CorruptError, possibly after Restore has returned.
 //
-// Restore may be called again, to take over key groups, or with files that are newer than everything in their key
+// Restore may be called again, with files that are newer than everything in their key
 // groups. An error means that the attempt must fail.
 func (s *Store) Restore(ctx context.Context, files []dataflow.FileRef) error {
 	s.writeMu.Lock()

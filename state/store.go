@@ -134,7 +134,7 @@ type Store struct {
 	loadBuffer       []int // reused by Load; only on the subtask's turn
 	pointGetsLeft    int   // rows that Load will still read without a cursor; likewise
 
-	// writeMu is held by everything that changes Pebble's rows: WriteEpoch, Restore and Excise. It is taken before mu.
+	// writeMu is held by everything that changes Pebble's rows: WriteEpoch and Restore. It is taken before mu.
 	writeMu sync.Mutex
 
 	mu                 sync.Mutex          // guards the fields below
