@@ -12,8 +12,17 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Coming returns what is known of the next checkpoint of a running job. A new version goes on from that,
-// and the newest that there is may be of the version before.
+// This file checks whether a new version of a job can restore a checkpoint, like Flink's state compatibility check.
+// Operators and states are matched by name, and the fields of a state by its Avro schema. The functions are pure.
+//
+// Invariant: a restore never reinterprets or drops state silently.
+//   - A change that would give state another meaning is always refused: the number of key groups, or an operator's
+//     key type, windows, join bounds, connector or all of its topics.
+//   - Removing an operator with state, a state or a field needs the user's consent (--allow-non-restored-state).
+//   - Additions are allowed, and so is renaming a field if its old name is an alias.
+
+// Coming returns a stand-in for the manifest of a running job's next checkpoint. An upgrade is checked against it,
+// because the newest existing checkpoint may have been written by an earlier version of the job.
 func Coming(j *fsm.Job, p *fsm.Pipeline) *checkpoint.Manifest {
 	all := dataflow.Part{Operators: map[dataflow.OperatorID]dataflow.OpState{}}
 	for _, op := range j.Plan.Graph.Operators {
@@ -22,8 +31,8 @@ func Coming(j *fsm.Job, p *fsm.Pipeline) *checkpoint.Manifest {
 	return &checkpoint.Manifest{Pipeline: j.Pipeline, Plan: j.Plan, States: p.States, Parts: []dataflow.Part{all}}
 }
 
-// CheckRestore refuses a plan that cannot take over the state of m. skip: the user agreed
-// that what is gone from the job is dropped.
+// CheckRestore returns an error if a plan cannot restore the state of m. With skip, the user has agreed to drop the
+// state that the plan no longer has.
 func CheckRestore(m *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error {
 	if m.Plan.KeyGroups != plan.KeyGroups {
 		return fmt.Errorf("epoch %d has %d key groups, the job %d: max-parallelism is fixed for a pipeline", m.Epoch, m.Plan.KeyGroups, plan.KeyGroups)
@@ -56,10 +65,10 @@ func CheckRestore(m *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error 
 	return errors.Join(errs...)
 }
 
-// checkOperator refuses what would make kept state mean something else.
+// checkOperator refuses a change of an operator that would give its state another meaning.
 func checkOperator(was, now *dataflow.Operator) error {
 	refuse := func(both, after, before string) error {
-		if before == "" || after == "" || before == after {
+		if before == "" || after == "" || before == after { // an older release may not have described it
 			return nil
 		}
 		return fmt.Errorf("operator %q cannot go on from its state: "+both+"; keep that as it was, or give the operator another name, which begins anew", was.Name, after, before)
@@ -83,14 +92,14 @@ func checkOperator(was, now *dataflow.Operator) error {
 	return errors.Join(errs...)
 }
 
-// A Change is how the rows of one state differ from those of a checkpoint.
+// A Change lists the fields that were added to or dropped from the rows of one state since a checkpoint.
 type Change struct {
 	Operator       dataflow.OperatorID `json:"operator"`
 	State          string              `json:"state"`
 	Added, Dropped []string            // paths of fields
 }
 
-// String is for the report of a restore.
+// String formats the change for the report of a restore.
 func (c Change) String() string {
 	text := fmt.Sprintf("%s/%s:", c.Operator, c.State)
 	if len(c.Added) > 0 {
@@ -102,8 +111,7 @@ func (c Change) String() string {
 	return text
 }
 
-// Changes compares the fields of the states that a job has in common with the one that
-// made m.
+// Changes compares the fields of each state that exists both in the checkpoint m and in the graph g.
 func Changes(m *checkpoint.Manifest, g *dataflow.Graph) (out []Change) {
 	for _, op := range m.Plan.Graph.Operators {
 		for _, was := range op.States {
@@ -152,12 +160,13 @@ type field struct {
 func newSchema(text string) *schema {
 	s := &schema{records: map[string]*record{}}
 	if json.Unmarshal([]byte(text), &s.root) != nil {
-		s.root = nil // the codec refuses it, with a reason
+		s.root = nil // the state codec reports an invalid schema
 	}
 	return s
 }
 
-// record returns the record that a value of type t is or holds, nil if none.
+// record returns the record that a value of type t is or contains, or nil. It remembers each definition, because
+// later occurrences refer to it by name.
 func (s *schema) record(t any) *record {
 	switch t := t.(type) {
 	case string:
@@ -187,8 +196,8 @@ func (s *schema) record(t any) *record {
 	return nil
 }
 
-// compare notes the fields that only one of two types has. A field may have had another
-// name, which is an alias then.
+// compare collects the fields that only one of two types has. A renamed field matches by its alias. seen ends the
+// recursion for recursive types.
 func (c *Change) compare(before, after *schema, was, now any, path string, seen map[string]bool) {
 	a, b := before.record(was), after.record(now)
 	if a == nil || b == nil || seen[a.Name+" "+b.Name] {

@@ -57,7 +57,7 @@ func (d *Driver) act(e checkpoint.Effect) {
 		t.Flush = uint8(d.flushOf(e))
 		t.Targets = d.Targets()
 		t.Clock = d.epochClock()
-		d.clock.ordered = t.Clock
+		d.clock.triggered = t.Clock
 		d.tell(func(to control.To) control.Message { t.To = to; return t })
 	case checkpoint.PublishManifest:
 		d.publish(e)

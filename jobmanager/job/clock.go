@@ -12,8 +12,8 @@ import (
 // A jobClock chooses the dataflow.Clock of each epoch. Subtasks never go back, so its memory only saves checkpoints:
 // a leader whose time is behind learns that from the first part.
 type jobClock struct {
-	latest  int64          // that a subtask is known to have, or was told
-	ordered dataflow.Clock // for the pending epoch
+	latest    int64          // that a subtask is known to have, or was told
+	triggered dataflow.Clock // for the pending epoch
 }
 
 // observe notes the clocks of parts.
@@ -27,8 +27,8 @@ func (c *jobClock) observe(parts ...dataflow.Part) {
 func (c *jobClock) check(ack checkpoint.Acked) checkpoint.Event {
 	c.observe(ack.Part)
 	got := ack.Part.Clock
-	if c.ordered.Micros != 0 && !got.Final && got != c.ordered {
-		by := time.Duration(got.Micros-c.ordered.Micros) * time.Microsecond
+	if c.triggered.Micros != 0 && !got.Final && got != c.triggered {
+		by := time.Duration(got.Micros-c.triggered.Micros) * time.Microsecond
 		reason := fmt.Sprintf("an earlier checkpoint is %v ahead of this job manager's clock: "+
 			"synchronize the clocks of the job managers", by)
 		return checkpoint.Declined{Epoch: ack.Epoch, Subtask: ack.Part.Subtask, Reason: reason}

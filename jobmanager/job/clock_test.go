@@ -12,7 +12,7 @@ func TestPartsMustHaveTheClockOfTheirEpoch(t *testing.T) {
 	for part, accepted := range map[dataflow.Clock]bool{
 		{Micros: 2000}: true, {Micros: 1000, Final: true}: true, {Micros: 3000}: false, {Micros: 1000}: false,
 	} {
-		c := jobClock{latest: 2000, ordered: dataflow.Clock{Micros: 2000}}
+		c := jobClock{latest: 2000, triggered: dataflow.Clock{Micros: 2000}}
 		_, got := c.check(checkpoint.Acked{Part: dataflow.Part{Clock: part}}).(checkpoint.Acked)
 		if got != accepted || c.latest != max(2000, part.Micros) {
 			t.Errorf("%v: accepted %v, and the next clock is %d", part, got, c.latest)

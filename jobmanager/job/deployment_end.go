@@ -162,9 +162,9 @@ func (d *Driver) failedAnd(msg control.Failed, mv *move) {
 		next = fsm.Failed
 	}
 	if next == fsm.Restarting {
-		why := d.again.refuse(d.now, d.restarted(), d.job.Options.MaxRestarts)
+		why := d.again.recordFailure(d.now, d.restarted(), d.job.Options.MaxRestarts)
 		if why != "" {
-			next, reason = fsm.Failed, behindFirstLine(reason, "; "+why)
+			next, reason = fsm.Failed, appendToFirstLine(reason, "; "+why)
 		}
 	}
 	if next == fsm.Restarting && d.mendable(msg) && d.mendsSoon() {
@@ -188,7 +188,7 @@ func reasonOf(msg control.Failed) string {
 
 // backoff returns how long it is until the next restart.
 func (d *Driver) backoff() time.Duration {
-	wait := d.again.wait()
+	wait := d.again.nextDelay()
 	if d.opts.Jitter != nil {
 		wait += time.Duration(d.opts.Jitter() * float64(wait/8))
 	}
@@ -219,7 +219,7 @@ func (d *Driver) end(e ending) {
 			d.set(fsm.Cancelling, "", nil)
 		}
 		if d.stage == running {
-			d.again.ran(d.now.Sub(d.since))
+			d.again.recordUptime(d.now.Sub(d.since))
 		}
 		d.sayCancel()
 		effects := d.coord.Step(d.now, checkpoint.Stopped{Reason: "the attempt ended: " + string(e.phase)})
@@ -329,8 +329,8 @@ func (d *Driver) exit(e *ending, err error) {
 	}
 }
 
-// behindFirstLine adds to the sentence of a reason, which a stack may follow.
-func behindFirstLine(reason, more string) string {
+// appendToFirstLine adds to the sentence of a reason, which a stack may follow.
+func appendToFirstLine(reason, more string) string {
 	line, _, _ := strings.Cut(reason, "\n")
 	return line + more + reason[len(line):]
 }

@@ -132,7 +132,7 @@ type Driver struct {
 	ran     Layout          // of the last one that did: its nodes have the files of its state
 	heard   map[string]bool // nodes that are ready while deploying, or have stopped while halting
 	told    time.Time       // when Cancel or Drain was said last
-	again   restarts
+	again   restartPolicy
 	retryAt time.Time
 	gather  time.Time   // until then nodes are still coming to a new job manager
 	apart   []fsm.Apart // nodes that the job avoids, the newest failure at the end; replaced, never written
@@ -191,7 +191,7 @@ func New(opts Options, now time.Time, j *fsm.Job, p *fsm.Pipeline) *Driver {
 		answers: map[int]func(Done){}, heard: map[string]bool{}, requests: map[string]func(checkpoint.Ref, string){},
 		planned: j.Phase != fsm.Restarting || j.Planned} // that a job manager went is no failure of the job
 	d.gather, d.coming, d.apart, d.left = now.Add(opts.Claim), true, j.Apart, j.Left
-	d.again = newRestarts(j.Options.Restart, d.opts.Times)
+	d.again = newRestartPolicy(j.Options.Restart, d.opts.Times)
 	d.now, d.journal.epoch = now, p.Epoch
 	d.awaitNodes()
 	if (j.Phase == fsm.Running || j.Phase == fsm.Stopping) && opts.Claim > 0 {

@@ -9,34 +9,38 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// An Event is what happened to a job.
+// This file is the protocol between a Driver and its caller, the job manager: events go into Driver.Step, and effects
+// come out. Both are closed sets of plain values, so the Driver needs no I/O and a simulation can replay any history.
+// An effect with an ID is answered by a Done event with that ID. A user's request is answered by at most one Reply.
+
+// An Event is something that happened to a job.
 //
-//	event                          from
+//	event                          source
 //	Tick                           the clock, at the time of the last Wake
 //	Message                        a node that runs subtasks of the job
-//	Nodes                          membership: who can run subtasks from now on
-//	Cancel, Stop, Take             a user; the Reply has its ID
+//	Nodes                          cluster membership
+//	Cancel, Stop, Take             a user; the Reply carries the same ID
 //	Rescale, Upgrade               likewise
-//	InputRead                      the board of the tables that jobs read
+//	InputRead                      the job manager's tracking of the tables that jobs read
 //	Disowned, Unverified           the pipeline's journal, between two Records
-//	Garbage                        the job manager
-//	Done                           the world, for each effect that has an ID
+//	Garbage, PutOff                the job manager
+//	Done                           the caller, for each effect that has an ID
 type Event interface{ event() }
 
 // The events.
 type (
 	// Tick says that time has passed.
 	Tick struct{}
-	// Message is what a node says.
+	// Message is a control message from a node.
 	Message struct{ control.Message }
-	// Nodes replaces the set of nodes. What ran on one that is gone is over.
+	// Nodes replaces the set of nodes. Subtasks on a node that is missing from it count as failed.
 	Nodes struct{ Nodes []Node }
 
-	// Cancel ends the job at once.
+	// Cancel ends the job without a savepoint.
 	Cancel struct{ ID int }
-	// Stop ends the job behind a savepoint; with Drain its sources end first. Suspend
-	// is the cluster's own shutdown: the job goes on with the next Driver. With Rest it ends
-	// like that, and the next job of its pipeline goes on.
+	// Stop ends the job with a savepoint. With Drain, its sources end first. Suspend is for a shutdown of the cluster:
+	// the job continues under the next Driver. With Rest, the job takes the same kind of checkpoint as for Suspend but
+	// finishes, and the next job of its pipeline continues from there.
 	Stop struct {
 		ID                   int
 		Drain, Suspend, Rest bool
@@ -44,24 +48,24 @@ type (
 	// Rescale hands the job over to an attempt with another plan.
 	Rescale struct {
 		ID          int
-		Parallelism int            // the new default, for the graph that the job has when the request gets its turn
+		Parallelism int            // the new default, for the graph that the job has when the request is handled
 		Autoscale   *fsm.Autoscale // if set, it takes the place of Parallelism
 		Plan        dataflow.Plan  // likewise, for simulations that rescale each operator separately
-		FromLast    bool           // it need not wait for a stalled checkpoint
+		FromLast    bool           // if its checkpoint stalls, it may start from the last completed one
 	}
-	// Upgrade hands the job over to other code and settings, those of Job, or with Trial tells
-	// whether the nodes could run them.
+	// Upgrade hands the job over to the code and settings of Job. With Trial, it only checks whether the nodes could
+	// run them.
 	Upgrade struct {
 		ID     int
 		Job    fsm.Job
 		Trial  bool
-		Strict bool // it may lose nothing of what runs, whatever Job.SkipState says of older checkpoints
+		Strict bool // it must drop no state of the running job, whatever Job.SkipState allows for older checkpoints
 
-		FromLast bool // as that of Rescale
+		FromLast bool // as in Rescale
 
 		RecomputesRemoved bool // the sinks that it removes need not publish their output
 
-		Unprobed []dataflow.OperatorID // as that of control.Prepare
+		Unprobed []dataflow.OperatorID // as in control.Prepare
 	}
 	// Take takes a checkpoint or a savepoint now.
 	Take struct {
@@ -69,24 +73,24 @@ type (
 		Kind checkpoint.Kind
 	}
 
-	// Disowned says that another cluster has taken the pipeline over.
+	// Disowned says that another cluster has taken the pipeline over, so this one is fenced.
 	Disowned struct{ Err error }
 
-	// Unverified says that the journal could not be read. A checkpoint follows, whose failure users get to see.
+	// Unverified says that the journal could not be read. The next checkpoint is not skipped, so users see it fail.
 	Unverified struct{}
-	// Garbage says that there is something to sweep: a user has disposed of a savepoint, or a Sweep was not completed.
+	// Garbage says that there are objects to delete: a user has disposed of a savepoint, or a Sweep did not finish.
 	Garbage struct{}
 
-	// Done answers an effect by its ID. Only what the effect asks for is set.
+	// Done answers the effect with the same ID. Only the fields that belong to that effect are set.
 	Done struct {
 		ID       int
 		Err      error
-		Result   fsm.Result           // of Append
-		Job      *fsm.Job             // of Append: the state behind the entry; nil if it is forgotten
-		Pipeline *fsm.Pipeline        // of Append: likewise
-		Manifest *checkpoint.Manifest // of Load
-		Ref      checkpoint.Ref       // of Publish and Adopt
-		Bytes    int64                // of Adopt: of all files that the copy names
+		Result   fsm.Result           // for Append
+		Job      *fsm.Job             // for Append: the record after the entry; nil if the log has dropped it
+		Pipeline *fsm.Pipeline        // for Append: likewise
+		Manifest *checkpoint.Manifest // for Load
+		Ref      checkpoint.Ref       // for Publish and Adopt
+		Bytes    int64                // for Adopt: the size of all files that the copy lists
 	}
 )
 
@@ -103,20 +107,18 @@ func (Unverified) event() {}
 func (Garbage) event()    {}
 func (Done) event()       {}
 
-// An Effect is what the caller of Step must do. Those with an ID are answered by Done.
-// Entries of the log are appended in order, and so are objects read and written; the
-// two do not wait for each other, and nothing else waits for them.
+// An Effect is something that the caller of Step must do. Raft entries are appended in the order of their effects, and
+// objects are read and written in the order of theirs. These two queues are independent, and block no other effect.
 type Effect interface{ effect() }
 
 // The effects.
 type (
-	// Append adds an entry to the log and is answered when it is applied. At and Term
-	// are the caller's to fill in.
+	// Append proposes a Raft entry, and is answered when that is applied. The caller fills in At and Term.
 	Append struct {
 		ID      int
 		Command fsm.Command
 	}
-	// Send takes a message to the node that it is for. It may be lost.
+	// Send sends a message to the node that it names. It may be lost.
 	Send struct{ Message control.Message }
 
 	// Record writes what the log has of the pipeline to its journal. The error is fsm.ErrNotOwner if
@@ -135,24 +137,23 @@ type (
 		ID       int
 		Manifest *checkpoint.Manifest
 	}
-	// Mark says beside a manifest that its epoch is complete, or that all output of it
-	// is committed.
+	// Mark writes a marker next to a manifest: the epoch is complete or, with Finished, its output is committed.
 	Mark struct {
 		ID       int
 		Ref      checkpoint.Ref
 		Finished bool
 	}
-	// Adopt copies a savepoint of someone else as an epoch of the job's own pipeline.
+	// Adopt copies a savepoint of another pipeline or cluster as an epoch of the job's own pipeline.
 	Adopt struct {
 		ID       int
 		Manifest *checkpoint.Manifest
 		From     checkpoint.Ref
 		As       dataflow.Epoch
 	}
-	// StopAdopt cuts an Adopt short, whose answer no longer counts.
+	// StopAdopt cancels an Adopt. Its answer is ignored.
 	StopAdopt struct{}
-	// Sweep deletes what given-up epochs of the pipeline, as it stands here, left behind
-	// and nobody touched since Before. One sweep at a time is enough.
+	// Sweep deletes the objects of the epochs that Pipeline has dropped, if they were last modified before Before.
+	// One sweep at a time is enough.
 	Sweep struct {
 		Pipeline *fsm.Pipeline
 		Before   time.Time
@@ -164,9 +165,9 @@ type (
 		Ref checkpoint.Ref
 		Err error
 	}
-	// Wake asks for a Tick at a time; it replaces the one before.
+	// Wake sets the time of the next Tick. It replaces the previous Wake.
 	Wake struct{ At time.Time }
-	// Note is for the job manager's own log.
+	// Note is a line for the job manager's log file.
 	Note struct {
 		Level Level
 		Text  string
@@ -174,7 +175,7 @@ type (
 	}
 )
 
-// Level is how much a Note matters.
+// Level is the severity of a Note.
 type Level int
 
 // The levels.

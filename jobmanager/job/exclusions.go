@@ -69,15 +69,15 @@ func (d *Driver) node(name string) Node {
 func (d *Driver) place(j *fsm.Job) (out []Placement, err error) {
 	d.apart = slices.DeleteFunc(slices.Clone(d.apart), func(p fsm.Apart) bool { return d.now.UnixMicro() >= p.Until }) // the log has them, too
 	for i := range len(d.apart) + 1 {
-		if out, err = d.ran.PlaceState(j, d.pipe, amicable(d.opts.Nodes, d.apart[i:])); err == nil {
+		if out, err = d.ran.PlaceState(j, d.pipe, withoutExcluded(d.opts.Nodes, d.apart[i:])); err == nil {
 			break
 		}
 	}
 	return out, err
 }
 
-// amicable leaves out the nodes with the most that speaks against them, until nothing does.
-func amicable(nodes []Node, all []fsm.Apart) []Node {
+// withoutExcluded leaves out the nodes with the most that speaks against them, until nothing does.
+func withoutExcluded(nodes []Node, all []fsm.Apart) []Node {
 	nodes = slices.Clone(nodes)
 	there := func(name string) bool {
 		return slices.ContainsFunc(nodes, func(n Node) bool { return n.Process() == name })
@@ -107,7 +107,7 @@ func amicable(nodes []Node, all []fsm.Apart) []Node {
 
 // hasRoom reports whether the job fits on nodes that nothing speaks against.
 func (d *Driver) hasRoom() bool {
-	_, err := Layout{}.PlaceState(d.job, d.pipe, amicable(d.opts.Nodes, d.apart))
+	_, err := Layout{}.PlaceState(d.job, d.pipe, withoutExcluded(d.opts.Nodes, d.apart))
 	return err == nil
 }
 

@@ -308,7 +308,7 @@ func (d *Driver) succeed(e *ending) {
 	}
 	d.append(c, func(a Done) {
 		if n.code && a.Err == nil { // what was found out about the code before does not hold for this
-			d.coord, d.again = checkpoint.NewCoordinator(d.job.Options.Checkpoint), newRestarts(d.job.Options.Restart, d.opts.Times)
+			d.coord, d.again = checkpoint.NewCoordinator(d.job.Options.Checkpoint), newRestartPolicy(d.job.Options.Restart, d.opts.Times)
 			d.apart, d.trace = n.apart, false
 		}
 		d.coming, d.retryAt = true, d.now

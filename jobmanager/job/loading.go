@@ -19,25 +19,25 @@ const loadingLease = 5 * time.Second
 type firstLoad map[dataflow.SubtaskID]control.OperatorReport
 
 // observe returns what the coordinator must be told after a report, if anything.
-func (l firstLoad) observe(g *dataflow.Graph, r control.Report) (_ checkpoint.Loading, tell bool) {
-	works, ended := false, false
+func (l firstLoad) observe(g *dataflow.Graph, r control.Report) (_ checkpoint.Loading, notify bool) {
+	advanced, ended := false, false
 	for _, o := range r.Operators {
 		switch was := l[o.Subtask]; {
 		case o.Loading:
-			works = works || o.Out > was.Out || o.Held > 0
+			advanced = advanced || o.Out > was.Out || o.Held > 0
 			l[o.Subtask] = o
 		case was.Operator == o.Operator:
 			ended = true
 			delete(l, o.Subtask)
 		}
 	}
-	if len(l) == 0 || !l.holdsAllSinks(g) {
+	if len(l) == 0 || !l.blocksAllSinks(g) {
 		return checkpoint.Loading{}, ended
 	}
-	return checkpoint.Loading{For: loadingLease}, works
+	return checkpoint.Loading{For: loadingLease}, advanced
 }
 
-func (l firstLoad) holdsAllSinks(g *dataflow.Graph) bool {
+func (l firstLoad) blocksAllSinks(g *dataflow.Graph) bool {
 	waits := map[dataflow.OperatorID]bool{}
 	for _, o := range l {
 		waits[o.Operator] = true

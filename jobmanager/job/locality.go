@@ -8,15 +8,25 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// A Layout is a plan as it runs.
+// This file keeps keyed state local when a job is placed again, like Flink's local recovery. A key group that stays
+// on its node needs no download. Two greedy matchings, largest overlap of key groups first, achieve that:
+// keepKeyGroups chooses a node for each slot, and pairSuccessors chooses the old subtask whose in-memory state a new
+// one takes over in a handover.
+//
+// For example, if nodes b and a ran subtasks 0 and 1, a rescale to 4 puts the new subtasks on b, b, a, a.
+//
+// Invariant: locality never costs balance. Each node keeps the number of slots that place.go gave it, and the slot
+// groups are spread no worse.
+
+// A Layout is a plan together with the nodes that run its subtasks.
 type Layout struct {
 	Plan   *dataflow.Plan
 	Placed []Placement
 }
 
-// heirs pairs keyed subtasks of next with those of l on their node, the most key groups in common first.
-// It returns how many of its groups stay so, of all.
-func (l Layout) heirs(next Layout) (heirs []control.Heir, stay, all int) {
+// pairSuccessors pairs each keyed subtask of next with at most one subtask of l on the same node, and the reverse. It
+// also returns how many key groups the pairs have in common, and how many the keyed subtasks of next have in total.
+func (l Layout) pairSuccessors(next Layout) (successors []control.Heir, kept, total int) {
 	common := func(h control.Heir) int { return l.Plan.Groups(h.Of).Intersect(next.Plan.Groups(h.Subtask)).Len() }
 	for _, on := range next.Placed {
 		var pairs []control.Heir
@@ -25,12 +35,12 @@ func (l Layout) heirs(next Layout) (heirs []control.Heir, stay, all int) {
 			if len(next.Plan.Graph.Operator(s.Chain).States) == 0 {
 				continue
 			}
-			all += next.Plan.Groups(s).Len()
+			total += next.Plan.Groups(s).Len()
 			if i < 0 {
 				continue
 			}
 			for _, was := range l.Placed[i].Subtasks {
-				h := (control.Heir{Subtask: s, Of: was})
+				h := control.Heir{Subtask: s, Of: was}
 				if was.Chain == s.Chain && common(h) > 0 {
 					pairs = append(pairs, h)
 				}
@@ -38,72 +48,79 @@ func (l Layout) heirs(next Layout) (heirs []control.Heir, stay, all int) {
 		}
 		slices.SortStableFunc(pairs, func(a, b control.Heir) int { return cmp.Compare(common(b), common(a)) })
 		for _, h := range pairs {
-			if !slices.ContainsFunc(heirs, func(o control.Heir) bool { return o.Subtask == h.Subtask || o.Of == h.Of }) {
-				heirs, stay = append(heirs, h), stay+common(h)
+			conflicts := func(o control.Heir) bool { return o.Subtask == h.Subtask || o.Of == h.Of }
+			if !slices.ContainsFunc(successors, conflicts) {
+				successors, kept = append(successors, h), kept+common(h)
 			}
 		}
 	}
-	return heirs, stay, all
+	return successors, kept, total
 }
 
-// first returns nodes with those in front that run something of it. That they are busy may be its own doing.
-func (l Layout) first(nodes []Node) []Node {
+// sortUsedFirst moves the nodes that l uses to the front, even busy ones, because this very job may be their load.
+// It overwrites its argument.
+func (l Layout) sortUsedFirst(nodes []Node) []Node {
 	other := func(n Node) bool { return !runsOn(l.Placed, n.Name) }
-	return append(slices.DeleteFunc(slices.Clone(nodes), other), slices.DeleteFunc(nodes, func(n Node) bool { return !other(n) })...)
+	used := slices.DeleteFunc(slices.Clone(nodes), other)
+	return append(used, slices.DeleteFunc(nodes, func(n Node) bool { return !other(n) })...)
 }
 
-// stay deals the nodes of slots out again, so that most key groups of p are where they were. Each
-// node keeps its number of slots, and slot groups are spread as well as they were.
-func (l Layout) stay(p *dataflow.Plan, slots []string, groups slotGroups, slotOf func(dataflow.SubtaskID) int) []string {
-	var all []choice
+// keepKeyGroups permutes the nodes of slots, so that most key groups of p stay where l has them.
+func (l Layout) keepKeyGroups(
+	p *dataflow.Plan, slots []string, groups slotGroups, slotOf func(dataflow.SubtaskID) int,
+) []string {
+	var preferences []slotPreference
 	for _, on := range l.Placed {
-		stays := make([]int, len(slots))
+		kept := make([]int, len(slots))
 		for _, was := range on.Subtasks {
 			had, c := l.Plan.Groups(was), p.Chain(was.Chain)
 			if had.Len() <= 0 || c == nil {
 				continue
 			}
-			for i := dataflow.OwnerOf(had.From, p.KeyGroups, c.Parallelism); i <= dataflow.OwnerOf(had.To-1, p.KeyGroups, c.Parallelism); i++ {
+			last := dataflow.OwnerOf(had.To-1, p.KeyGroups, c.Parallelism)
+			for i := dataflow.OwnerOf(had.From, p.KeyGroups, c.Parallelism); i <= last; i++ {
 				s := dataflow.SubtaskID{Chain: c.ID, Index: i}
-				stays[slotOf(s)] += p.Groups(s).Intersect(had).Len()
+				kept[slotOf(s)] += p.Groups(s).Intersect(had).Len()
 			}
 		}
-		for slot, n := range stays {
+		for slot, n := range kept {
 			if n > 0 {
-				all = append(all, choice{slot, on.Node, n})
+				preferences = append(preferences, slotPreference{slot, on.Node, n})
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b choice) int { return cmp.Compare(b.groups, a.groups) })
-	out := deal(slots, 0, all)
-	if groups.crowding(out) > groups.crowding(slots) {
+	slices.SortStableFunc(preferences, func(a, b slotPreference) int { return cmp.Compare(b.groups, a.groups) })
+	out := reassignSlots(slots, 0, preferences)
+	if groups.imbalance(out) > groups.imbalance(slots) {
+		// Permuting all slots has concentrated a slot group, so permute only within each group.
 		out = nil
 		for from := 0; from < len(slots); from = len(out) {
-			out = append(out, deal(slots[from:groups.end(from)], from, all)...)
+			out = append(out, reassignSlots(slots[from:groups.end(from)], from, preferences)...)
 		}
 	}
 	return out
 }
 
-// A choice is a node for a slot.
-type choice struct {
+// A slotPreference says that a node already has some of the key groups of a slot.
+type slotPreference struct {
 	slot   int
 	node   string
-	groups int // key groups that stay by it
+	groups int // how many
 }
 
-// deal gives the slots from the first on their nodes in another order, by the earliest choices that can be had.
-func deal(slots []string, first int, all []choice) []string {
-	out, dealt, left := make([]string, len(slots)), make([]bool, len(slots)), slices.Clone(slots)
-	for _, c := range all {
-		i, slot := slices.Index(left, c.node), c.slot-first
-		if i >= 0 && slot >= 0 && slot < len(slots) && !dealt[slot] {
-			out[slot], dealt[slot], left = c.node, true, slices.Delete(left, i, i+1)
+// reassignSlots permutes the nodes of slots, whose first element is slot number first. It grants the preferences in
+// order where it can, and fills the remaining slots with the remaining nodes.
+func reassignSlots(slots []string, first int, preferences []slotPreference) []string {
+	out, assigned, unused := make([]string, len(slots)), make([]bool, len(slots)), slices.Clone(slots)
+	for _, c := range preferences {
+		i, slot := slices.Index(unused, c.node), c.slot-first
+		if i >= 0 && slot >= 0 && slot < len(slots) && !assigned[slot] {
+			out[slot], assigned[slot], unused = c.node, true, slices.Delete(unused, i, i+1)
 		}
 	}
 	for slot := range out {
-		if !dealt[slot] {
-			out[slot], left = left[0], left[1:]
+		if !assigned[slot] {
+			out[slot], unused = unused[0], unused[1:]
 		}
 	}
 	return out

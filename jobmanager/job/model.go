@@ -2,8 +2,10 @@ package job
 
 import "github.com/weirstream/weir/internal/model"
 
-// The types that this package shares with package api.
+// These aliases name the result types that this package shares with the public package api.
 type (
-	Fate  = model.Fate
+	// Fate is the outcome for one state when a checkpoint is restored with a changed graph.
+	Fate = model.Fate
+	// Share is the part of a job that runs on one task manager.
 	Share = model.Share
 )

@@ -12,23 +12,34 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A Node is a process that runs subtasks. A process that starts again is another one.
+// This file assigns the subtasks of a plan to task managers, as Flink's slot sharing does. The functions are pure.
+//
+// A slot holds one subtask of each operator of a slot group, so a group needs as many slots as its highest
+// parallelism, and subtasks with the same index share a node. Placement has three steps:
+//
+//   1. Order the nodes: those that ran the job come first, and busy ones come after others.
+//   2. Hand out the slots round-robin, so that the job and each slot group are spread evenly.
+//   3. Permute the result, so that most key groups stay on the node that has their files (locality.go).
+//
+// Invariant: no node gets more slots than it offers, and a drained node gets none. Other jobs are not counted.
+
+// A Node is a task manager process. A process that was restarted is a different Node.
 type Node struct {
 	Name    string
-	First   string // name that its process had first, if it got others since
+	First   string // the first name of its process, if it has rejoined under another name since
 	Slots   int
-	Drained bool // it is to be left: it takes no more
-	Busy    bool // others are better, if there are enough; hearsay
+	Drained bool // it is being decommissioned, and gets no new subtasks
+	Busy    bool // according to gossip; other nodes are preferred if they suffice
 	Version string
-	Foreign bool    // it runs another weir than the job manager
+	Foreign bool    // it runs a different build of Weir than the job manager
 	Address string  // where other task managers reach it
-	Load    float64 // threads that run or wait for each processor of its machine; hearsay
+	Load    float64 // runnable threads per processor of its machine, according to gossip
 
-	NoRounds      bool // it speaks an older protocol than control.Rounds
-	NoSortedJoins bool // or than control.SortedJoins
+	NoRounds      bool // its protocol version is older than control.Rounds
+	NoSortedJoins bool // its protocol version is older than control.SortedJoins
 }
 
-// Process names the process of a node, which may lose its place and get another name.
+// Process identifies the process of a node. It stays the same when the node rejoins under another name.
 func (n Node) Process() string { return cmp.Or(n.First, n.Name) }
 
 // A Placement says which subtasks of a plan run on which node.
@@ -43,20 +54,20 @@ func Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) ([]Placement, error) {
 	return Layout{}.Place(j, p, nodes)
 }
 
-// Place is as the function, and leaves as many key groups as it can on the nodes that have them in l.
+// Place is like the function Place, but keeps as many key groups as possible on the nodes that have them in l.
 func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placement, err error) {
 	all := nodes
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Drained || n.Slots < 1 })
 	slotOf, groups := slotsOf(p)
-	if len(nodes) > 0 { // jobs begin with different nodes: small ones would all meet on the first
-		at := turn(j.ID) % len(nodes)
-		nodes = l.first(calmFirst(slices.Concat(nodes[at:], nodes[:at])))
+	if len(nodes) > 0 { // each job starts at another node, or all small jobs would share the first one
+		at := jobIndex(j.ID) % len(nodes)
+		nodes = l.sortUsedFirst(sortBusyLast(slices.Concat(nodes[at:], nodes[:at])))
 	}
-	slots, err := spread(nodes, groups, j.Together)
+	slots, err := spreadSlots(nodes, groups, j.Together)
 	if err != nil {
-		return nil, fmt.Errorf("%w%s", err, undrain(all))
+		return nil, fmt.Errorf("%w%s", err, describeDrained(all))
 	}
-	slots = l.stay(p, slots, groups, slotOf)
+	slots = l.keepKeyGroups(p, slots, groups, slotOf)
 	for _, s := range p.Subtasks() {
 		node := slots[slotOf(s)]
 		i := slices.IndexFunc(out, func(o Placement) bool { return o.Node == node })
@@ -74,7 +85,7 @@ func Slots(p *dataflow.Plan) int {
 	return len(groups)
 }
 
-// slotGroups has the name of its group for each slot; those of a group are neighbours.
+// slotGroups has the name of the slot group for each slot. The slots of a group are adjacent.
 type slotGroups []string
 
 // slotsOf numbers the slots that a plan needs.
@@ -92,8 +103,8 @@ func slotsOf(p *dataflow.Plan) (slotOf func(dataflow.SubtaskID) int, groups slot
 	return func(s dataflow.SubtaskID) int { return first[groupOf[s.Chain]] + s.Index }, groups
 }
 
-// undrain says which nodes would have room, but are drained.
-func undrain(nodes []Node) (text string) {
+// describeDrained returns the part of an error message that names the drained nodes which have slots.
+func describeDrained(nodes []Node) (text string) {
 	for _, n := range nodes {
 		if n.Drained && n.Slots > 0 {
 			text += fmt.Sprintf("; %s is drained: weir nodes drain %s --undo gives back its %d", n.Name, n.Name, n.Slots)
@@ -102,24 +113,25 @@ func undrain(nodes []Node) (text string) {
 	return text
 }
 
-// turn returns the number of a job, from 0.
-func turn(id dataflow.JobID) int {
+// jobIndex returns the sequence number in a job's ID, counted from 0.
+func jobIndex(id dataflow.JobID) int {
 	n, err := strconv.Atoi(string(id[strings.LastIndexByte(string(id), '-')+1:]))
 	if err != nil {
-		return 0 // it has none yet
+		return 0 // the job has no ID yet
 	}
 	return max(n-1, 0)
 }
 
-// spread returns the nodes of slots, neighbours together. No node has two more than another that
-// has room, of all and of each group.
-func spread(nodes []Node, groups slotGroups, together bool) (slots []string, err error) {
+// spreadSlots returns a node for each slot. The numbers of slots on nodes that have room differ by at most one. Within
+// a slot group, the slots of a node are adjacent. With together, all slots must be on one node.
+func spreadSlots(nodes []Node, groups slotGroups, together bool) (slots []string, err error) {
 	need, all, most := len(groups), 0, 0
 	for _, n := range nodes {
 		all, most = all+n.Slots, max(most, n.Slots)
 	}
 	if need > all {
-		return nil, fmt.Errorf("the job needs %d slots, the cluster has %d: lower the parallelism or add task managers", need, all)
+		return nil, fmt.Errorf("the job needs %d slots, the cluster has %d: lower the parallelism or add task managers",
+			need, all)
 	}
 	if together {
 		for _, n := range nodes {
@@ -129,26 +141,26 @@ func spread(nodes []Node, groups slotGroups, together bool) (slots []string, err
 		}
 		return nil, fmt.Errorf("the job was built with an older weir, whose process needs %d slots of one task manager, the largest has %d: build it again with this one, lower the parallelism, or start a task manager with more --slots", need, most)
 	}
-	var dealt []int // in turn, and each group begins where the one before ended
-	for round := 0; len(dealt) < need; round++ {
+	var chosen []int // indexes of nodes, round-robin; each group continues where the previous one ended
+	for round := 0; len(chosen) < need; round++ {
 		for i, n := range nodes {
-			if round < n.Slots && len(dealt) < need {
-				dealt = append(dealt, i)
+			if round < n.Slots && len(chosen) < need {
+				chosen = append(chosen, i)
 			}
 		}
 	}
 	for from := 0; from < need; {
 		to := groups.end(from)
-		slices.Sort(dealt[from:to])
+		slices.Sort(chosen[from:to])
 		from = to
 	}
-	for _, i := range dealt {
+	for _, i := range chosen {
 		slots = append(slots, nodes[i].Name)
 	}
 	return slots, nil
 }
 
-// end returns the first slot behind the group of a slot.
+// end returns the first slot after the group that a slot belongs to.
 func (g slotGroups) end(slot int) int {
 	for group := g[slot]; slot < len(g) && g[slot] == group; {
 		slot++
@@ -156,12 +168,18 @@ func (g slotGroups) end(slot int) int {
 	return slot
 }
 
-// crowding is least where each group is spread evenly over the nodes of slots.
-func (g slotGroups) crowding(slots []string) (pairs int) {
+// imbalance counts the pairs of slots that share both a group and a node. It is lowest for an even spread.
+func (g slotGroups) imbalance(slots []string) (pairs int) {
 	has := map[[2]string]int{}
 	for i, node := range slots {
 		pairs += has[[2]string{g[i], node}]
 		has[[2]string{g[i], node}]++
 	}
 	return pairs
+}
+
+// sortBusyLast returns the nodes with the busy ones at the end, and otherwise in order. It overwrites its argument.
+func sortBusyLast(nodes []Node) []Node {
+	others := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Busy })
+	return append(others, slices.DeleteFunc(nodes, func(n Node) bool { return !n.Busy })...)
 }

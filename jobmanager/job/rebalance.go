@@ -39,7 +39,7 @@ func (d *Driver) rebalance() {
 	d.balanceAt = time.Time{}
 	j := d.job
 	placed, err := d.place(j)
-	if err != nil || j.Together || j.Drain || j.Options.Checkpoint.Interval < 0 || crowding(placed, &j.Plan) >= crowding(d.placed, &j.Plan) {
+	if err != nil || j.Together || j.Drain || j.Options.Checkpoint.Interval < 0 || slotImbalance(placed, &j.Plan) >= slotImbalance(d.placed, &j.Plan) {
 		return
 	}
 	n := (&handover{job: *j, placed: placed})
@@ -49,10 +49,10 @@ func (d *Driver) rebalance() {
 	}
 }
 
-// crowding is the lower the more evenly slots are spread.
-func crowding(placed []Placement, plan *dataflow.Plan) (sum int) {
+// slotImbalance is the lower the more evenly slots are spread.
+func slotImbalance(placed []Placement, plan *dataflow.Plan) (sum int) {
 	for _, p := range placed {
-		slots := len(bySlot(p.Subtasks, plan))
+		slots := len(groupBySlot(p.Subtasks, plan))
 		sum += slots * slots
 	}
 	return sum

@@ -65,7 +65,7 @@ func (d *Driver) mendable(m control.Failed) bool {
 // mendsSoon reports whether the next checkpoint would come in time. Until then the rest of the job holds
 // back its output, in transactions that a broker ends after a while.
 func (d *Driver) mendsSoon() bool {
-	d.again.ran(d.now.Sub(d.since))
+	d.again.recordUptime(d.now.Sub(d.since))
 	return d.again.backoff <= d.opts.Times.Mend && (d.ailing.IsZero() || d.now.Sub(d.ailing)+d.again.backoff <= d.opts.Times.Mend+d.job.Options.Checkpoint.Interval)
 }
 

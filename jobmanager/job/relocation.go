@@ -52,13 +52,13 @@ func (d *Driver) moveOf(i int) *move {
 	if there(lost) {
 		return &move{subtasks: mv.subtasks, placed: d.placed, takers: []string{lost.Node}}
 	}
-	nodes := calmFirst(slices.DeleteFunc(amicable(d.opts.Nodes, d.apart), func(n Node) bool { return n.Drained || n.Foreign }))
+	nodes := sortBusyLast(slices.DeleteFunc(withoutExcluded(d.opts.Nodes, d.apart), func(n Node) bool { return n.Drained || n.Foreign }))
 	for _, r := range regions {
 		homeless := slices.DeleteFunc(slices.Clone(r), func(s dataflow.SubtaskID) bool { return !its(s) })
 		if len(homeless) == len(r) && mv.give(r, &d.job.Plan, nodes) { // its rows need no connection
 			continue
 		}
-		for _, slot := range bySlot(homeless, &d.job.Plan) {
+		for _, slot := range groupBySlot(homeless, &d.job.Plan) {
 			if !mv.give(slot, &d.job.Plan, nodes) {
 				return nil
 			}
@@ -67,8 +67,8 @@ func (d *Driver) moveOf(i int) *move {
 	return mv
 }
 
-// bySlot divides subtasks by the slot that they take.
-func bySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflow.SubtaskID {
+// groupBySlot divides subtasks by the slot that they take.
+func groupBySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflow.SubtaskID {
 	slotOf, groups := slotsOf(plan)
 	need := len(groups)
 	slots := make([][]dataflow.SubtaskID, need)
@@ -80,7 +80,7 @@ func bySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflow.Sub
 
 // give puts subtasks on the node that has their slots already, or else the fewest. It reports whether one has room.
 func (mv *move) give(subtasks []dataflow.SubtaskID, plan *dataflow.Plan, nodes []Node) bool {
-	slots := func(some []dataflow.SubtaskID) int { return len(bySlot(some, plan)) }
+	slots := func(some []dataflow.SubtaskID) int { return len(groupBySlot(some, plan)) }
 	var best Placement
 	at, least := -1, -1
 	for _, n := range nodes {

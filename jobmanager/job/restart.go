@@ -17,54 +17,54 @@ func (d *Driver) Resting() string {
 	return "it waits until " + d.retryAt.UTC().Format(time.RFC3339) + " by its restart strategy"
 }
 
-// restarts decides when a job that failed comes back.
-type restarts struct {
-	how     fsm.Restart
-	backoff time.Duration
-	failed  []time.Time // FailureRate: within its interval
+// restartPolicy decides when a job that failed comes back.
+type restartPolicy struct {
+	config   fsm.Restart
+	backoff  time.Duration
+	failures []time.Time // FailureRate: within its interval
 }
 
-func newRestarts(how fsm.Restart, t Times) restarts {
-	how.Delay, how.MaxDelay = cmp.Or(how.Delay, t.BackoffMin), cmp.Or(how.MaxDelay, t.BackoffMax)
-	if how.Strategy == "" || how.Strategy == fsm.ExponentialDelay {
-		how.Interval = cmp.Or(how.Interval, t.BackoffReset)
+func newRestartPolicy(config fsm.Restart, t Times) restartPolicy {
+	config.Delay, config.MaxDelay = cmp.Or(config.Delay, t.BackoffMin), cmp.Or(config.MaxDelay, t.BackoffMax)
+	if config.Strategy == "" || config.Strategy == fsm.ExponentialDelay {
+		config.Interval = cmp.Or(config.Interval, t.BackoffReset)
 	}
-	how = how.WithDefaults()
-	return restarts{how: how, backoff: how.Delay}
+	config = config.WithDefaults()
+	return restartPolicy{config: config, backoff: config.Delay}
 }
 
-// refuse notes a failure and says why no restart follows, "" if one does. before counts the
+// recordFailure notes a failure and says why no restart follows, "" if one does. before counts the
 // restarts of the job; max is Options.MaxRestarts.
-func (r *restarts) refuse(now time.Time, before, most int) string {
+func (r *restartPolicy) recordFailure(now time.Time, restarts, limit int) string {
 	switch {
-	case r.how.Strategy == fsm.NoRestart:
+	case r.config.Strategy == fsm.NoRestart:
 		return "its restart strategy is none"
-	case most != 0 && before >= max(most, 0):
-		if before == 1 {
+	case limit != 0 && restarts >= max(limit, 0):
+		if restarts == 1 {
 			return "restarted once, max_restarts allows no more"
 		}
-		return fmt.Sprintf("restarted %d times, max_restarts allows no more", before)
-	case r.how.Strategy == fsm.FailureRate:
-		r.failed = slices.DeleteFunc(append(r.failed, now), func(t time.Time) bool { return now.Sub(t) > r.how.Interval })
-		if len(r.failed) > r.how.Failures {
-			return fmt.Sprintf("failed %d times within %v, its restart strategy allows %d", len(r.failed), r.how.Interval, r.how.Failures)
+		return fmt.Sprintf("restarted %d times, max_restarts allows no more", restarts)
+	case r.config.Strategy == fsm.FailureRate:
+		r.failures = slices.DeleteFunc(append(r.failures, now), func(t time.Time) bool { return now.Sub(t) > r.config.Interval })
+		if len(r.failures) > r.config.Failures {
+			return fmt.Sprintf("failed %d times within %v, its restart strategy allows %d", len(r.failures), r.config.Interval, r.config.Failures)
 		}
 	}
 	return ""
 }
 
-// ran hears how long an attempt did.
-func (r *restarts) ran(d time.Duration) {
-	if d > r.how.Interval {
-		r.backoff = r.how.Delay
+// recordUptime hears how long an attempt did.
+func (r *restartPolicy) recordUptime(d time.Duration) {
+	if d > r.config.Interval {
+		r.backoff = r.config.Delay
 	}
 }
 
-// wait returns the time until the next attempt.
-func (r *restarts) wait() time.Duration {
+// nextDelay returns the time until the next attempt.
+func (r *restartPolicy) nextDelay() time.Duration {
 	w := r.backoff
-	if r.how.Strategy == fsm.ExponentialDelay {
-		r.backoff = min(r.backoff*2, r.how.MaxDelay)
+	if r.config.Strategy == fsm.ExponentialDelay {
+		r.backoff = min(r.backoff*2, r.config.MaxDelay)
 	}
 	return w
 }

@@ -21,7 +21,7 @@ func (d *Driver) Shares() []Share {
 		at := slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == n.Name })
 		if at >= 0 {
 			has := d.placed[at].Subtasks
-			all[i].Slots, all[i].Subtasks = len(bySlot(has, &d.job.Plan)), len(has)
+			all[i].Slots, all[i].Subtasks = len(groupBySlot(has, &d.job.Plan)), len(has)
 			most = max(most, all[i].Slots)
 		}
 	}
@@ -55,27 +55,27 @@ func (d *Driver) whyNone(n Node, most int) string {
 			if p.A != p.B {
 				what = p.A + " and " + p.B + " lost their connection"
 			}
-			return what + ": the job keeps away until " + stamp(time.UnixMicro(p.Until)) + ", then " + spreadBy
+			return what + ": the job keeps away until " + formatTime(time.UnixMicro(p.Until)) + ", then " + spreadHint
 		}
 	}
 	switch {
 	case most < 2:
 		return "no other has more than one slot of the job: weir rescale gives it more"
 	case d.opts.StayPut:
-		return "the job managers have --stay-put: " + spreadBy
+		return "the job managers have --stay-put: " + spreadHint
 	case d.job.Options.Checkpoint.Interval < 0:
-		return "the job takes no checkpoints by itself: " + spreadBy
+		return "the job takes no checkpoints by itself: " + spreadHint
 	case n.Foreign || d.foreign(&handover{}) != "":
-		return "it, or one that has the job, runs another weir than the job manager: " + spreadBy
+		return "it, or one that has the job, runs another weir than the job manager: " + spreadHint
 	case !d.balanceAt.IsZero():
-		return "the job spreads over it from " + stamp(d.balanceAt) + " on"
+		return "the job spreads over it from " + formatTime(d.balanceAt) + " on"
 	}
-	return "the job does not spread over it by itself: " + spreadBy
+	return "the job does not spread over it by itself: " + spreadHint
 }
 
-const spreadBy = "weir rescale to the same parallelism spreads it"
+const spreadHint = "weir rescale to the same parallelism spreads it"
 
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // Graph returns the graph of the job's plan, which the caller must not change.
 func (d *Driver) Graph() *dataflow.Graph { return &d.job.Plan.Graph }

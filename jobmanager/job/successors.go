@@ -22,7 +22,7 @@ func (d *Driver) heirsOf(n *handover) (heirs []control.Heir, stay, all int) {
 	if n.code || n.whole || n.plain != "" || d.foreign(n) != "" {
 		return nil, 0, 0
 	}
-	return Layout{&d.job.Plan, d.placed}.heirs(Layout{&n.job.Plan, n.placed})
+	return Layout{&d.job.Plan, d.placed}.pairSuccessors(Layout{&n.job.Plan, n.placed})
 }
 
 // inherits reports whether a node has an heir.

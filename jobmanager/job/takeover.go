@@ -56,7 +56,7 @@ func (d *Driver) Claiming() string {
 	if d.stage != claiming {
 		return ""
 	}
-	return "a new job manager leads, and waits until " + stamp(d.gather) + " for the task managers that ran the job; without them it restarts"
+	return "a new job manager leads, and waits until " + formatTime(d.gather) + " for the task managers that ran the job; without them it restarts"
 }
 
 // unclaimed gives up waiting: who has not come has stopped what it ran.

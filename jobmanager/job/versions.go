@@ -10,9 +10,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// This file restricts placement in a cluster with mixed versions of Weir, so that a job runs only on nodes that can
+// read its state.
+//
 // During a rolling upgrade, task managers may write one state in different layouts. They can share an attempt, because
-// each reads only its own rows. But the log has the schemas of all before a row flows, and from then on an older task
-// manager may refuse the job.
+// each reads only its own rows. But the Raft log records the schemas of all of them before a row flows, and from then
+// on an older task manager may refuse the job.
 
 // PlaceState is Place on nodes that can read the job's state. A job whose state may be converted stays on the older
 // nodes while only these have room for all of it, because it could not come back to them.
@@ -57,7 +60,8 @@ func joinLayoutOf(j *fsm.Job, pipe *fsm.Pipeline) (layout control.JoinLayout) {
 	return layout
 }
 
-// mergeSchemas adds what one more node has compiled. All nodes list the states of their Deploy, in its order.
+// mergeSchemas adds the state schemas that one more node has reported, and keeps the longer history of each state.
+// It merges by index, because all nodes list the states in the order of their Deploy.
 func mergeSchemas(all, reported []dataflow.StateInfo) []dataflow.StateInfo {
 	if len(all) == 0 {
 		return slices.Clone(reported)
