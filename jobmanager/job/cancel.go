@@ -9,8 +9,14 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Sources delete or acknowledge their input when a checkpoint is complete, so a cancel must not delete a checkpoint
-// whose output is unpublished. It first lets the sinks publish. If they cannot, the checkpoints stay for the next job.
+// This file is the part of the stopper (stop.go) that cancels a job. A cancel takes no savepoint, and normally deletes
+// the job's checkpoints.
+//
+// Invariant: a cancel does not delete a checkpoint whose output is unpublished. Sources delete or acknowledge their
+// input when a checkpoint is complete, so that output could not be produced again. The cancel therefore gives the sinks
+// up to cancelGrace to publish. If they cannot, the checkpoints stay for the pipeline's next job.
+//
+// The simulation turns this off with failpoint.Publish, to check that it would detect the loss.
 
 // cancelGrace is how long a cancel waits for the sinks.
 const cancelGrace = 15 * time.Second
@@ -20,81 +26,79 @@ const keptOnCancel = "its checkpoints are kept because they may have unpublished
 
 // A cancellation is a cancel that waits for the sinks.
 type cancellation struct {
-	asked    int
-	until    time.Time
-	flushing bool // a last checkpoint is being taken
-	flushed  bool // it is complete
+	requestID int
+	deadline  time.Time
+	flushing  bool // a last checkpoint is being taken, to flush buffered rows
+	flushed   bool // it is complete
 }
 
-// blocks reports whether an effect would make another checkpoint, for which the cancel would have to wait too.
-func (c *cancellation) blocks(e checkpoint.Effect) bool {
-	switch e.(type) {
-	case checkpoint.OpenEpoch, checkpoint.RecordComplete:
-		return c != nil && !c.flushing
-	}
-	return false
-}
+func (s *stopper) isCancelling() bool { return s.cancelling != nil }
 
-// cancel ends the job. A second cancel, and one that interrupts a stop or a handover, does not wait for the sinks.
-func (d *Driver) cancel(asked int) {
-	busy := d.cancelling != nil || d.stopping || d.behind != nil || d.next != nil || d.mend != nil
-	flush := buffersRows(&d.job.Plan.Graph) && d.canFlush()
-	if d.stage != running || busy || !flush && !d.committing() || failpoint.Off(failpoint.Publish) {
-		d.end(ending{phase: fsm.Canceled, asked: asked})
+// blocksNewEpochs reports whether no epoch may be opened or completed, because the cancel would wait for it too.
+func (s *stopper) blocksNewEpochs() bool { return s.cancelling != nil && !s.cancelling.flushing }
+
+// cancel ends the job. A second cancel does not wait for the sinks, nor does one that interrupts a stop, a handover or
+// a region failover.
+func (s *stopper) cancel(requestID int) {
+	interrupts := s.isCancelling() || s.stopping || s.inTransition()
+	flush := buffersRows(&s.job.Plan.Graph) && canFlush(s.env, s.attempt.current().placed)
+	allPublished := !flush && !s.checkpoints.isCommitting()
+	if !s.attempt.isIn(running) || interrupts || allPublished || failpoint.Off(failpoint.Publish) {
+		s.attempt.end(outcome{phase: fsm.Canceled, requestID: requestID})
 		return
 	}
-	c := &cancellation{asked: asked, until: d.now.Add(cancelGrace), flushing: flush}
-	d.cancelling = c
-	d.set(fsm.Cancelling, "", nil)
+	c := &cancellation{requestID: requestID, deadline: s.now.Add(cancelGrace), flushing: flush}
+	s.cancelling = c
+	s.attempt.setPhase(fsm.Cancelling, "", nil)
 	if flush {
-		d.request(checkpoint.OnDemand, true, func(_ checkpoint.Ref, reason string) {
-			c.flushing, c.flushed = false, reason == ""
+		s.checkpoints.request(checkpoint.OnDemand, true, func(_ checkpoint.Ref, failure string) {
+			c.flushing, c.flushed = false, failure == ""
 		})
 	}
 }
 
-// committing reports whether a checkpoint is complete, or about to be, and not committed yet.
-func (d *Driver) committing() bool {
-	return d.coord.Unfinished() > 0 || d.completing != 0 && d.completing == d.coord.Pending()
-}
-
-// tendCancel ends the attempt when the sinks are done, fail, or take too long.
-func (d *Driver) tendCancel() {
-	c := d.cancelling
-	if c != nil && (!c.flushing && !d.committing() || len(d.coord.FailingSinks()) > 0 || d.now.After(c.until)) {
-		d.end(ending{phase: fsm.Canceled})
-	}
-}
-
-// orCancel returns the cancel that waits, if one does, in place of any other end of the attempt.
-func (d *Driver) orCancel(e ending) ending {
-	c := d.cancelling
+// advanceCancel ends the attempt when the sinks have published everything, fail, or take too long.
+func (s *stopper) advanceCancel() {
+	c := s.cancelling
 	if c == nil {
-		return e
+		return
 	}
-	d.cancelling = nil
-	cancel := ending{phase: fsm.Canceled, asked: c.asked, flushed: c.flushed}
-	if e.phase == fsm.Canceled && e.asked != 0 {
-		cancel.asked, e.asked = e.asked, c.asked
+	published := !c.flushing && !s.checkpoints.isCommitting()
+	if published || len(s.checkpoints.coordinator().FailingSinks()) > 0 || s.now.After(c.deadline) {
+		s.attempt.end(outcome{phase: fsm.Canceled}) // preferCancel adds the request
 	}
-	d.superseded(&e)
+}
+
+// preferCancel returns the outcome of the waiting cancel, if there is one, in place of any other outcome.
+func (s *stopper) preferCancel(o outcome) outcome {
+	c := s.cancelling
+	if c == nil {
+		return o
+	}
+	s.cancelling = nil
+	cancel := outcome{phase: fsm.Canceled, requestID: c.requestID, flushed: c.flushed}
+	if o.phase == fsm.Canceled && o.requestID != 0 { // a second cancel supersedes the first
+		cancel.requestID, o.requestID = o.requestID, c.requestID
+	}
+	rejectSuperseded(s.env, &o)
 	return cancel
 }
 
-// dropCheckpoints gives up the checkpoints of a cancelled job, unless they are wanted or needed.
-func (d *Driver) dropCheckpoints(e *ending) {
-	own := d.pipe.Own(d.job)
+// dropCheckpointsOnCancel drops the checkpoints of a cancelled job, unless its options retain them or they may have
+// unpublished output. In the latter case it says so in the outcome's reason.
+func dropCheckpointsOnCancel(e *env, o *outcome) {
+	own := e.pipe.Own(e.job)
 	if len(own) == 0 {
 		return
 	}
-	uncommitted := slices.ContainsFunc(d.pipe.Epochs, func(r fsm.EpochRecord) bool {
+	uncommitted := slices.ContainsFunc(e.pipe.Epochs, func(r fsm.EpochRecord) bool {
 		return !r.Finished && slices.Contains(own, r.Epoch)
 	})
-	unpublished := uncommitted || buffersRows(&d.job.Plan.Graph) && !e.flushed
+	unpublished := uncommitted || buffersRows(&e.job.Plan.Graph) && !o.flushed
 	switch {
-	case unpublished && d.pipe.Latest().Kind != checkpoint.Final && !failpoint.Off(failpoint.Publish):
-		e.reason = keptOnCancel
-	case !d.job.Options.RetainOnCancel:
-		d.append(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: d.pipe.Name, Epochs: own, All: true}}, nil)
+	case unpublished && e.pipe.Latest().Kind != checkpoint.Final && !failpoint.Off(failpoint.Publish):
+		o.reason = keptOnCancel
+	case !e.job.Options.RetainOnCancel:
+		e.propose(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: e.pipe.Name, Epochs: own, All: true}}, nil)
 	}
 }

@@ -1,225 +1,344 @@
 package job
 
 import (
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/stream/spi"
 )
 
-// step advances the Coordinator and carries out what it answers.
-func (d *Driver) step(ev checkpoint.Event) {
-	if d.stage != running {
+// The checkpoints machine takes each epoch of a running attempt through its two-phase commit. It owns the job's
+// checkpoint.Coordinator, the counterpart of Flink's CheckpointCoordinator, which decides when the next step is due.
+// This machine turns those decisions into messages, Raft entries and writes to the checkpoint store, and feeds the
+// answers back.
+//
+//	state of an epoch  entered by       left when
+//	opening            OpenEpoch        the Raft log has assigned its number
+//	pending            Trigger          all subtasks have acknowledged it, or it is aborted
+//	publishing         PublishManifest  its manifest is in the checkpoint store
+//	completing         RecordComplete   the Raft log and then the journal have it as complete
+//	committing         Commit           all sinks have committed its output
+//	finishing          RecordFinished   the Raft log and, unless journal.go defers it, the journal have it as finished
+//
+// Invariants:
+//   - sinks commit an epoch only after the Raft log and the journal have it as complete, so every recovery resumes
+//     at or after visible output;
+//   - writers are told that an epoch is finished only after the journal has that, so no recovery commits a
+//     transaction again that a sink has forgotten;
+//   - the coordinator gets events only while the attempt is running.
+
+type checkpoints struct {
+	*env
+	attempt interface {
+		attemptView
+		broadcast(func(control.To) control.Message)
+		end(outcome)
+	}
+	handover interface {
+		isActive() bool
+		awaitsCheckpoint() bool
+		removesSink() bool
+		buildTrigger(checkpoint.Trigger) control.Trigger
+		onEpochAborted(dataflow.Epoch)
+	}
+	failover interface {
+		isActive() bool
+		fail(control.Failed)
+		onCheckpointComplete()
+		finishRegionFailover() dataflow.Attempt
+	}
+	stopper interface {
+		blocksNewEpochs() bool
+		advance()
+	}
+	journal   *journal
+	retention *retention
+	clock     *jobClock
+
+	coord      *checkpoint.Coordinator
+	requests   map[string]func(checkpoint.Ref, string) // callbacks of requested epochs, by the coordinator's ID
+	newestKind checkpoint.Kind                         // of the newest epoch
+	completing dataflow.Epoch                          // the newest epoch that was proposed as complete
+	inDoubt    bool                                    // see isInDoubt
+
+	// The newest manifest that was written during a handover. The next attempt need not read it back.
+	cachedRef checkpoint.Ref
+	cached    *checkpoint.Manifest
+
+	sources map[dataflow.OperatorID]sourceProgress // see stall.go
+	loading firstLoad
+}
+
+// A checkpointView is how the other machines see the checkpoints. They must not step the coordinator themselves.
+type checkpointView interface {
+	coordinator() *checkpoint.Coordinator
+	isCommitting() bool
+}
+
+func (c *checkpoints) coordinator() *checkpoint.Coordinator { return c.coord }
+
+// isCommitting reports whether an epoch is complete, or about to be, and its output is not committed yet.
+func (c *checkpoints) isCommitting() bool {
+	return c.coord.Unfinished() > 0 || c.completing != 0 && c.completing == c.coord.Pending()
+}
+
+// isInDoubt reports whether a proposal to complete an epoch of this attempt has returned an error. The coordinator
+// has aborted that epoch, but the Raft log may have it as complete.
+func (c *checkpoints) isInDoubt() bool { return c.inDoubt }
+
+// reset is called when the deployment changes its stage.
+func (c *checkpoints) reset() { c.inDoubt = false }
+
+// replaceCoordinator applies the checkpoint options of an upgraded job.
+func (c *checkpoints) replaceCoordinator() {
+	c.coord = checkpoint.NewCoordinator(c.job.Options.Checkpoint)
+}
+
+// start begins checkpointing for an attempt that has entered the stage running.
+func (c *checkpoints) start(ev checkpoint.Deployed) {
+	c.loading = firstLoad{}
+	c.step(ev)
+}
+
+// stop abandons the epochs of an attempt that ends, and fails the requests for new ones.
+func (c *checkpoints) stop(reason string) {
+	for _, e := range c.coord.Step(c.now, checkpoint.Stopped{Reason: reason}) {
+		c.apply(e)
+	}
+}
+
+// request asks a running attempt for an epoch. With last, the attempt ends after it. then is called with the epoch,
+// or with the reason why it was not taken.
+func (c *checkpoints) request(kind checkpoint.Kind, last bool, then func(ref checkpoint.Ref, failure string)) {
+	id := fmt.Sprint(c.newID())
+	c.requests[id] = then
+	c.step(checkpoint.Request{ID: id, Kind: kind, Last: last})
+}
+
+// step passes an event to the coordinator, and carries out its effects.
+func (c *checkpoints) step(ev checkpoint.Event) {
+	if !c.attempt.isIn(running) {
 		return
 	}
 	if ack, ok := ev.(checkpoint.Acked); ok {
-		ev = d.clock.check(ack)
+		ev = c.clock.check(ack)
 	}
-	for _, e := range d.coord.Step(d.now, ev) {
-		d.act(e)
+	for _, e := range c.coord.Step(c.now, ev) {
+		c.apply(e)
 	}
-	b := d.behind
-	if b != nil && d.coord.Finished(b.ref.Epoch) {
-		d.behind = nil
-		d.end(*b)
-	}
-	d.tendCancel()
+	c.stopper.advance()
 }
 
-// act carries out one effect of the Coordinator.
-func (d *Driver) act(e checkpoint.Effect) {
-	if d.cancelling.blocks(e) {
-		return
-	}
+// apply carries out one effect of the coordinator.
+func (c *checkpoints) apply(e checkpoint.Effect) {
 	switch e := e.(type) {
 	case checkpoint.OpenEpoch:
-		d.opening = e.Kind
-		d.mayOpen(func() {
-			d.append(fsm.Command{Open: &fsm.OpenEpoch{Job: d.job.ID, Attempt: e.Attempt}}, func(a Done) {
-				d.step(checkpoint.Opened{Attempt: e.Attempt, Epoch: a.Result.Epoch, Err: a.Err})
-			})
-		})
+		c.open(e)
 	case checkpoint.Probe:
-		p := control.Probe{ID: e.ID, Finished: d.durablyFinished(e.ID.Since), Clock: d.epochClock()}
-		d.tell(func(to control.To) control.Message { p.To = to; return p })
+		p := control.Probe{ID: e.ID, Finished: c.isDurablyFinished(e.ID.Since), Clock: c.epochClock()}
+		c.attempt.broadcast(func(to control.To) control.Message { p.To = to; return p })
 	case checkpoint.Skipped:
-		d.journal.unproven = !d.coord.Allows().Has(control.AllowUnprovenWrites)
+		c.journal.onCheckpointSkipped(c.coord.Allows())
 	case checkpoint.Trigger:
-		if d.durablyFinished(e.Complete) { // the word of that may have been lost, and a sink wait for it
-			d.tellFinished(e.Complete)
-		}
-		t := d.triggerOf(e)
-		t.Flush = uint8(d.flushOf(e))
-		t.Targets = d.Targets()
-		t.Clock = d.epochClock()
-		d.clock.triggered = t.Clock
-		d.tell(func(to control.To) control.Message { t.To = to; return t })
+		c.trigger(e)
 	case checkpoint.PublishManifest:
-		d.publish(e)
+		c.publish(e)
 	case checkpoint.RecordComplete:
-		d.completing = e.Ref.Epoch
-		d.complete(e)
+		c.complete(e)
 	case checkpoint.NotifyComplete:
-		if d.mend == nil {
-			d.ailing = time.Time{}
-		}
-		d.tell(func(to control.To) control.Message { return control.Complete{To: to, Epoch: e.Epoch} })
-		d.note(Info, dataflow.CheckpointComplete, "epoch", e.Epoch, "attempt", e.Attempt)
+		c.failover.onCheckpointComplete()
+		c.attempt.broadcast(func(to control.To) control.Message { return control.Complete{To: to, Epoch: e.Epoch} })
+		c.log(Info, dataflow.CheckpointComplete, "epoch", e.Epoch, "attempt", e.Attempt)
 	case checkpoint.Commit:
-		d.do(Send{control.Commit{To: d.to(d.committer(e.Sink)), Epoch: e.Epoch, Sink: e.Sink, Handles: e.Handles}})
+		to := c.address(c.committerNode(e.Sink))
+		c.emit(Send{control.Commit{To: to, Epoch: e.Epoch, Sink: e.Sink, Handles: e.Handles}})
 	case checkpoint.RecordFinished:
-		d.finish(e)
+		c.finish(e)
 	case checkpoint.NotifyFinished:
-		if d.durablyFinished(e.Epoch) {
-			d.tellFinished(e.Epoch)
+		if c.isDurablyFinished(e.Epoch) {
+			c.notifyFinished(e.Epoch)
 		}
-		d.retain()
+		c.retention.onEpochFinished()
 	case checkpoint.Abort:
-		d.note(Warn, "checkpoint aborted", "epoch", e.Epoch, "reason", e.Reason)
-		d.tell(func(to control.To) control.Message { return control.Abort{To: to, Epoch: e.Epoch, Reason: e.Reason} })
-		if d.early != nil && d.early.epoch == e.Epoch {
-			d.forgo("")
-		}
+		c.log(Warn, "checkpoint aborted", "epoch", e.Epoch, "reason", e.Reason)
+		c.attempt.broadcast(func(to control.To) control.Message {
+			return control.Abort{To: to, Epoch: e.Epoch, Reason: e.Reason}
+		})
+		c.handover.onEpochAborted(e.Epoch)
 	case checkpoint.Start:
-		as := d.started()
-		d.tell(func(to control.To) control.Message { return control.Start{To: to, As: as} })
+		as := c.failover.finishRegionFailover()
+		c.attempt.broadcast(func(to control.To) control.Message { return control.Start{To: to, As: as} })
 	case checkpoint.Fail:
-		d.failed(control.Failed{Reason: e.Reason, Stop: e.Stop})
+		c.failover.fail(control.Failed{Reason: e.Reason, Stop: e.Stop})
 	case checkpoint.Answer:
-		f := d.requests[e.ID]
-		if f != nil {
-			delete(d.requests, e.ID)
-			d.later = append(d.later, func() { f(checkpoint.Ref{Epoch: e.Epoch, Kind: e.Kind, Key: e.Key}, e.Reason) })
+		then := c.requests[e.ID]
+		if then != nil {
+			delete(c.requests, e.ID)
+			// The callback may end the attempt, so the coordinator's remaining effects must come first.
+			c.afterEvent(func() { then(checkpoint.Ref{Epoch: e.Epoch, Kind: e.Kind, Key: e.Key}, e.Reason) })
 		}
 	case checkpoint.JobEnded:
-		d.end(ending{phase: fsm.Finished})
+		c.attempt.end(outcome{phase: fsm.Finished})
 	default:
 		panic(fmt.Sprintf("job: unhandled effect %T", e))
 	}
 }
 
-// committer returns the node of a sink's committer, which is with its first subtask.
-func (d *Driver) committer(sink dataflow.OperatorID) string {
-	chains := d.job.Plan.Chains
-	i := slices.IndexFunc(chains, func(c dataflow.Chain) bool { return slices.Contains(c.Operators, sink) })
-	for _, p := range d.placed {
+// open gets the number of the next epoch from the Raft log.
+func (c *checkpoints) open(e checkpoint.OpenEpoch) {
+	if c.stopper.blocksNewEpochs() {
+		return
+	}
+	c.newestKind = e.Kind
+	c.journal.beforeOpen(func() {
+		c.propose(fsm.Command{Open: &fsm.OpenEpoch{Job: c.job.ID, Attempt: e.Attempt}}, func(a Done) {
+			c.step(checkpoint.Opened{Attempt: e.Attempt, Epoch: a.Result.Epoch, Err: a.Err})
+		})
+	})
+}
+
+// trigger tells the nodes to inject the barrier of an epoch.
+func (c *checkpoints) trigger(e checkpoint.Trigger) {
+	if c.isDurablyFinished(e.Complete) { // the first Finished may have been lost, and a sink may wait for it
+		c.notifyFinished(e.Complete)
+	}
+	t := c.handover.buildTrigger(e)
+	t.Flush, t.Targets = uint8(c.flushMode(e)), c.job.Targets
+	t.Clock = c.epochClock()
+	c.clock.expect(t.Clock)
+	c.attempt.broadcast(func(to control.To) control.Message { t.To = to; return t })
+}
+
+// flushMode returns what the sinks must flush at a barrier. Only savepoints and an attempt's last epoch flush.
+func (c *checkpoints) flushMode(t checkpoint.Trigger) spi.Flush {
+	switch {
+	case !t.Last && c.newestKind != checkpoint.Savepoint, !canFlush(c.env, c.attempt.current().placed):
+	case t.Last && c.handover.removesSink():
+		return spi.FlushQueues
+	case buffersRows(&c.job.Plan.Graph):
+		return spi.FlushWriters
+	}
+	return spi.FlushNone
+}
+
+// epochClock returns the clock that an epoch would have now. It is final when all sources have ended.
+func (c *checkpoints) epochClock() dataflow.Clock {
+	p := &c.job.Plan
+	reads := func(s dataflow.SubtaskID) bool {
+		return !c.coord.HasEnded(s) && p.Graph.Operator(s.Chain).Kind == dataflow.KindSource
+	}
+	micros := c.clock.read(p)
+	return dataflow.Clock{Micros: micros, Final: micros != 0 && !slices.ContainsFunc(p.Subtasks(), reads)}
+}
+
+// publish writes the manifest of an epoch that has all its parts.
+func (c *checkpoints) publish(e checkpoint.PublishManifest) {
+	m := &checkpoint.Manifest{
+		Version: checkpoint.ManifestVersion, Pipeline: c.job.Pipeline, Job: c.job.ID, Attempt: e.Attempt,
+		Term: c.opts.Term, Epoch: e.Epoch, Kind: e.Kind, TimeMicros: e.Opened.UnixMicro(), Pack: c.job.PackHash,
+		Plan: c.job.Plan, States: c.pipe.States, Parts: e.Parts,
+	}
+	c.journal.onManifest(m)
+	c.call(func(id int) Effect { return Publish{id, m} }, func(a Done) {
+		if c.handover.isActive() {
+			c.cachedRef, c.cached = a.Ref, m
+		}
+		c.step(checkpoint.Published{Epoch: e.Epoch, Ref: a.Ref, Err: a.Err})
+	})
+}
+
+// cachedManifest returns the manifest of ref if it is the cached one, and otherwise nil.
+func (c *checkpoints) cachedManifest(ref checkpoint.Ref) *checkpoint.Manifest {
+	if c.cachedRef != ref {
+		return nil
+	}
+	return c.cached
+}
+
+// takeCachedManifest is cachedManifest for the last reader. It empties the cache.
+func (c *checkpoints) takeCachedManifest(ref checkpoint.Ref) *checkpoint.Manifest {
+	m := c.cachedManifest(ref)
+	c.cachedRef, c.cached = checkpoint.Ref{}, nil
+	return m
+}
+
+// complete proposes the entry that makes an epoch complete.
+func (c *checkpoints) complete(e checkpoint.RecordComplete) {
+	if c.stopper.blocksNewEpochs() {
+		return
+	}
+	c.completing = e.Ref.Epoch
+	entry := &fsm.CompleteEpoch{Job: c.job.ID, Attempt: e.Attempt, Ref: e.Ref, Bytes: e.Bytes}
+	c.propose(fsm.Command{Complete: entry}, func(a Done) {
+		completed := checkpoint.Completed{Epoch: e.Ref.Epoch, Key: e.Ref.Key, Err: a.Err}
+		if a.Err != nil {
+			c.inDoubt = c.inDoubt || e.Attempt == c.job.Attempt
+			c.step(completed)
+			return
+		}
+		c.persistAndStep(e.Ref, false, e.Allows, completed)
+	})
+}
+
+// committerNode returns the node of a sink's committer, which runs next to the sink's subtask 0.
+func (c *checkpoints) committerNode(sink dataflow.OperatorID) string {
+	chains, placed := c.job.Plan.Chains, c.attempt.current().placed
+	i := slices.IndexFunc(chains, func(chain dataflow.Chain) bool { return slices.Contains(chain.Operators, sink) })
+	for _, p := range placed {
 		if i >= 0 && slices.Contains(p.Subtasks, dataflow.SubtaskID{Chain: chains[i].ID}) {
 			return p.Node
 		}
 	}
-	return d.placed[0].Node
+	return placed[0].Node
 }
 
-func (d *Driver) publish(e checkpoint.PublishManifest) {
-	m := &checkpoint.Manifest{
-		Version: checkpoint.ManifestVersion, Pipeline: d.job.Pipeline, Job: d.job.ID, Attempt: e.Attempt, Term: d.opts.Term,
-		Epoch: e.Epoch, Kind: e.Kind, TimeMicros: e.Opened.UnixMicro(), Pack: d.job.PackHash, Plan: d.job.Plan, States: d.pipe.States, Parts: e.Parts,
-	}
-	if m.OnlyViewsCommit() {
-		d.journal.late = m.Epoch
-	}
-	d.ask(func(id int) Effect { return Publish{id, m} }, func(a Done) {
-		if d.next != nil {
-			d.last = written{a.Ref, m}
-		}
-		d.step(checkpoint.Published{Epoch: e.Epoch, Ref: a.Ref, Err: a.Err})
-	})
-}
-
-// complete appends the entry that makes an epoch complete. The marker, which only a
-// restore by path asks for, is put while the sinks commit, but before a user is told of
-// an epoch that they asked for.
-func (d *Driver) complete(e checkpoint.RecordComplete) {
-	d.append(fsm.Command{Complete: &fsm.CompleteEpoch{Job: d.job.ID, Attempt: e.Attempt, Ref: e.Ref, Bytes: e.Bytes}}, func(a Done) {
-		d.unsure = d.unsure || a.Err != nil && e.Attempt == d.job.Attempt
-		d.record(e.Ref, false, e.Allows, a.Err, checkpoint.Completed{Epoch: e.Ref.Epoch, Key: e.Ref.Key, Err: a.Err})
-	})
-}
-
-// finish appends the entry which says that all output of an epoch is committed.
-func (d *Driver) finish(e checkpoint.RecordFinished) {
-	d.append(fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: d.job.Pipeline, Epoch: e.Epoch}}, func(a Done) {
+// finish proposes the entry which says that all output of an epoch is committed.
+func (c *checkpoints) finish(e checkpoint.RecordFinished) {
+	c.propose(fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: c.job.Pipeline, Epoch: e.Epoch}}, func(a Done) {
 		recorded := checkpoint.FinishRecorded{Epoch: e.Epoch, Err: a.Err}
-		rec := d.pipe.Record(e.Epoch)
-		if rec != nil && a.Err == nil && !d.withhold(rec.Ref) {
-			d.record(rec.Ref, true, d.coord.Allows(), nil, recorded)
-		} else {
-			d.step(recorded)
+		rec := c.pipe.Record(e.Epoch)
+		// Until the journal has the entry, a recovery commits the epoch again. The writers must allow that, which they
+		// do not before they have started. Writers that start in a region failover would fence its transactions.
+		mayDefer := c.coord.Allows().Has(control.AllowLateFinish) && !c.failover.isActive()
+		if rec == nil || a.Err != nil || mayDefer && c.journal.deferFinished(rec.Ref) {
+			c.step(recorded)
+			return
 		}
+		c.persistAndStep(rec.Ref, true, c.coord.Allows(), recorded)
 	})
 }
 
-// record goes on with ev, which says that the log has an epoch as complete or finished, when the
-// journal has that too, and marks its manifest. Only for epochs that a user asked for ev waits for
-// the marker, and not where rows wait for the next attempt, or would the longer for it.
-//
-// The periodic checkpoints of a job that may skip them get no markers. A restore by path finds them in the journal.
-func (d *Driver) record(ref checkpoint.Ref, finished bool, allows control.Allowance, err error, ev checkpoint.Event) {
-	if err != nil {
-		d.step(ev)
-		return
-	}
+// persistAndStep follows the Raft entry that makes an epoch complete or finished. It writes the journal and the
+// epoch's marker, and passes ev to the coordinator.
+func (c *checkpoints) persistAndStep(ref checkpoint.Ref, finished bool, allows control.Allowance, ev checkpoint.Event) {
 	why := BeforeCommit
 	if finished {
 		why = BeforeFinish
 	}
-	d.insist(why, func() {
+	c.journal.persistWithRetry(why, func() {
 		switch {
 		case ref.Kind == checkpoint.Periodic && allows.Has(control.AllowSkip):
-			d.step(ev)
-		case ref.Kind == checkpoint.Periodic,
-			ref.Kind == checkpoint.OnDemand && (d.handing() || d.early != nil && d.next != nil && d.next.warming):
-			d.mark(ref, finished, nil)
-			d.step(ev)
+			// A job that may skip checkpoints saves the marker. A restore by path finds the epoch in the journal.
+			c.step(ev)
+		case ref.Kind == checkpoint.Periodic, ref.Kind == checkpoint.OnDemand && c.handover.awaitsCheckpoint():
+			// No user waits for this epoch's path, and commits or a handover would be delayed by the marker.
+			writeMarker(c.env, ref, finished, nil)
+			c.step(ev)
 		default:
-			d.mark(ref, finished, func() { d.step(ev) })
+			writeMarker(c.env, ref, finished, func() { c.step(ev) })
 		}
 	})
 }
 
-func (d *Driver) mark(ref checkpoint.Ref, finished bool, then func()) {
-	d.ask(func(id int) Effect { return Mark{id, ref, finished} }, func(a Done) {
-		if a.Err != nil {
-			d.note(Warn, "a marker is missing beside a manifest: the epoch can be restored here, but not by its path in other clusters", "epoch", ref.Epoch, "finished", finished, "err", a.Err)
-		}
-		if then != nil {
-			then()
-		}
-	})
+// isDurablyFinished reports whether writers may be told that an epoch is finished.
+func (c *checkpoints) isDurablyFinished(e dataflow.Epoch) bool {
+	return e != 0 && c.coord.Finished(e) && !c.journal.hasDeferred()
 }
 
-// markLast marks the periodic checkpoint that a job leaves behind when it ends, so that it can be restored from a copy
-// of the pipeline's folder alone.
-func (d *Driver) markLast(then func()) {
-	last := d.pipe.Latest()
-	switch {
-	case last == nil || last.Kind != checkpoint.Periodic:
-		then()
-	case last.Finished:
-		d.mark(last.Ref, false, nil)
-		d.mark(last.Ref, true, then)
-	default:
-		d.mark(last.Ref, false, then)
-	}
-}
-
-// request asks the Coordinator of a running attempt for an epoch; last: the attempt stops behind
-// it. then is called with what came of it: a reference, or a reason why not.
-func (d *Driver) request(kind checkpoint.Kind, last bool, then func(checkpoint.Ref, string)) {
-	d.lastID++
-	id := fmt.Sprint(d.lastID)
-	d.requests[id] = then
-	d.step(checkpoint.Request{ID: id, Kind: kind, Last: last})
-}
-
-func errorOf(reason string) error {
-	if reason == "" {
-		return nil
-	}
-	return errors.New(reason)
+func (c *checkpoints) notifyFinished(e dataflow.Epoch) {
+	c.attempt.broadcast(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e} })
 }

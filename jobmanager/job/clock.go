@@ -2,28 +2,51 @@ package job
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A jobClock chooses the dataflow.Clock of each epoch. Subtasks never go back, so its memory only saves checkpoints:
-// a leader whose time is behind learns that from the first part.
+// A jobClock chooses the time that each epoch carries to the subtasks of a job with a time filter, such as a view of
+// the last 24 hours. All subtasks then add and retract rows by the same time, whatever their own clocks say.
+//
+// Invariants:
+//   - the time never decreases under one leader;
+//   - no checkpoint completes with parts of different times, except for subtasks whose clock is final.
+//
+// Subtasks never set their time back. So a new leader whose clock is behind gets a part with a later time, declines
+// that checkpoint, and uses the later time from then on. The memory here only saves such checkpoints.
 type jobClock struct {
-	latest    int64          // that a subtask is known to have, or was told
-	triggered dataflow.Clock // for the pending epoch
+	*env
+	latest    int64          // the latest time that a subtask has reported or was sent, in microseconds
+	triggered dataflow.Clock // of the pending epoch
 }
 
-// observe notes the clocks of parts.
+// read returns the current time for a job with the plan p, in microseconds, or 0 if that has no time filter.
+func (c *jobClock) read(p *dataflow.Plan) int64 {
+	if !p.Graph.HasClock() {
+		return 0
+	}
+	now := c.now
+	if c.opts.ViewClock != nil {
+		now = c.opts.ViewClock()
+	}
+	c.latest = max(c.latest, now.UnixMilli()*1000)
+	return c.latest
+}
+
+// observe advances the clock to the times of parts.
 func (c *jobClock) observe(parts ...dataflow.Part) {
 	for i := range parts {
 		c.latest = max(c.latest, parts[i].Clock.Micros)
 	}
 }
 
-// check returns an ack, or a refusal in its place if the part has another clock than its epoch.
+// expect notes the time with which an epoch was triggered.
+func (c *jobClock) expect(triggered dataflow.Clock) { c.triggered = triggered }
+
+// check returns ack, or a Declined in its place if the part has another time than its epoch.
 func (c *jobClock) check(ack checkpoint.Acked) checkpoint.Event {
 	c.observe(ack.Part)
 	got := ack.Part.Clock
@@ -34,27 +57,4 @@ func (c *jobClock) check(ack checkpoint.Acked) checkpoint.Event {
 		return checkpoint.Declined{Epoch: ack.Epoch, Subtask: ack.Part.Subtask, Reason: reason}
 	}
 	return ack
-}
-
-// readClock returns the time for a job with a plan, or 0 if that needs none.
-func (d *Driver) readClock(p *dataflow.Plan) int64 {
-	if !p.Graph.HasClock() {
-		return 0
-	}
-	now := d.now
-	if d.opts.ViewClock != nil {
-		now = d.opts.ViewClock()
-	}
-	d.clock.latest = max(d.clock.latest, now.UnixMilli()*1000)
-	return d.clock.latest
-}
-
-// epochClock returns the clock that an epoch would have now.
-func (d *Driver) epochClock() dataflow.Clock {
-	p := &d.job.Plan
-	reads := func(s dataflow.SubtaskID) bool {
-		return !d.coord.HasEnded(s) && p.Graph.Operator(s.Chain).Kind == dataflow.KindSource
-	}
-	micros := d.readClock(p)
-	return dataflow.Clock{Micros: micros, Final: micros != 0 && !slices.ContainsFunc(p.Subtasks(), reads)}
 }

@@ -12,137 +12,181 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// deploy starts the next attempt from the newest complete epoch.
-func (d *Driver) deploy() {
-	reserved := d.reserved()
-	if _, err := d.place(d.job); err != nil && reserved == 0 {
-		d.retryAt = d.now.Add(d.opts.Times.BackoffMin)
-		if d.now.Before(d.gather) || d.shrink() {
-			return
-		}
-		d.coming = false
-		why := err.Error()
-		if d.anySlots() {
-			why += fmt.Sprintf("; weir rescale %s -p N lowers the parallelism", d.job.Pipeline)
-		}
-		if d.lost != "" {
-			why = fmt.Sprintf("task manager %s is lost, and %s", d.lost, why)
-		}
-		if d.job.Reason != why {
-			d.note(Warn, "the job waits for slots", "reason", why)
-			d.set(fsm.Restarting, why, nil)
-		}
+// This file is the part of the deployment machine (deployment.go) that starts an attempt. Each step waits for the
+// answer to the one before:
+//
+//	deploy           the Raft log assigns the attempt's number, and the journal records it
+//	loadAndDeploy    the manifest of the newest checkpoint is read and checked against the plan
+//	sendDeploy       each node restores its subtasks, and answers Ready
+//	onReady          the Raft log records the schemas of the state
+//	loadUncommitted  the manifests of complete epochs with uncommitted output are read
+//	start            the Raft log and the journal record the job as running, and the coordinator takes over
+//
+// Invariants:
+//   - no node is told to deploy an attempt before its number is durable, so the number is never reused and can fence;
+//   - the coordinator, which lets rows flow, is given all uncommitted output of earlier attempts to commit first.
+//
+// An error in any step after the first goes to the failover machine, like a failure of a subtask.
+
+// deploy starts the next attempt from the newest complete epoch. It promotes the standby attempt of a handover if
+// that is still usable.
+func (d *deployment) deploy() {
+	standby := d.handover.checkStandby()
+	if _, err := d.placer.place(d.job); err != nil && standby == 0 {
+		d.waitForSlots(err)
 		return
 	}
 	d.enter(recording)
-	d.append(fsm.Command{Attempt: &fsm.NewAttempt{Job: d.job.ID, Restart: !d.planned, Reserved: reserved}}, func(a Done) {
+	c := &fsm.NewAttempt{Job: d.job.ID, Restart: !d.planned, Reserved: standby}
+	d.propose(fsm.Command{Attempt: c}, func(a Done) {
 		if a.Err != nil {
-			d.note(Error, "attempt was not recorded", "err", a.Err)
+			d.log(Error, "attempt was not recorded", "err", a.Err)
 			d.retryAt = d.now.Add(d.opts.Times.BackoffMin)
 		}
-		if a.Err != nil || d.ending != nil || reserved != d.reserved() {
-			d.forgo("")
-			d.rest()
+		// While the entry was applied, the job may have been told to end, or the standby may have been lost.
+		if a.Err != nil || d.outcome != nil || standby != d.handover.checkStandby() {
+			d.handover.cancelStandby("")
+			d.becomeIdle()
 			return
 		}
-		d.confirms = reserved != 0
-		if d.confirms {
-			d.placed, d.holds, d.early = d.early.placed, d.early.held(), nil
+		d.fromStandby = standby != 0
+		if d.fromStandby {
+			d.placed, d.standbyParts = d.handover.promoteStandby()
 		}
 		d.planned = false
 		d.enter(deploying)
-		d.from, d.prepared = d.pipe.RestoreRef(d.job, d.avoid), false
-		d.persistThen(BeforeDeploy, d.restore)
+		d.restoredFrom, d.restoredOutput = d.restore.newest(), false
+		next := d.ifUnchanged(func(a Done) {
+			if a.Err != nil {
+				d.failover.fail(control.Failed{Reason: a.Err.Error()})
+				return
+			}
+			d.loadAndDeploy()
+		})
+		d.journal.persist(BeforeDeploy, func(err error) { next(Done{Err: err}) })
 	})
 }
 
-// persistThen writes the journal for an attempt that is being deployed, which fails if that does.
-func (d *Driver) persistThen(why Purpose, then func()) {
-	next := d.still(func(a Done) {
-		if a.Err != nil {
-			d.failed(control.Failed{Reason: a.Err.Error()})
-			return
-		}
-		then()
-	})
-	d.persist(why, func(err error) { next(Done{Err: err}) })
-}
-
-// restore deploys the attempt from d.from.
-func (d *Driver) restore() {
-	switch {
-	case len(d.avoid) > 0 && (d.from == nil || d.from.Epoch < d.back || d.disposed(d.from)): // it would begin anew, or before committed output
-		d.failed(control.Failed{Reason: "the checkpoint that the job was to fall back to was disposed of meanwhile", Stop: true})
-		return
-	case d.from == nil:
-		d.send(nil)
+// waitForSlots keeps a job idle that cannot be placed, and records the reason once.
+func (d *deployment) waitForSlots(err error) {
+	d.retryAt = d.now.Add(d.opts.Times.BackoffMin)
+	if d.now.Before(d.claimUntil) || d.scaleDownToFit() {
 		return
 	}
-	d.load(*d.from, func(m *checkpoint.Manifest) {
-		if err := CheckRestore(m, &d.job.Plan, d.job.SkipState); err != nil {
-			d.failed(control.Failed{Reason: "restore refused: " + err.Error(), Stop: true})
-			return
-		}
-		d.prepared = len(m.Output()) > 0
-		d.send(m)
-	})
+	d.startsSoon = false
+	why := err.Error()
+	if slices.ContainsFunc(d.opts.Nodes, takesSubtasks) {
+		why += fmt.Sprintf("; weir rescale %s -p N lowers the parallelism", d.job.Pipeline)
+	}
+	if d.lostNode != "" {
+		why = fmt.Sprintf("task manager %s is lost, and %s", d.lostNode, why)
+	}
+	if d.job.Reason != why {
+		d.log(Warn, "the job waits for slots", "reason", why)
+		d.setPhase(fsm.Restarting, why, nil)
+	}
 }
 
-// send deploys what is restored from m, or starts afresh.
-func (d *Driver) send(m *checkpoint.Manifest) {
-	j := d.job
-	msg := d.deployOf()
-	msg.Restored, msg.Parts = d.origin(m)
-	msg.Abandoned = d.abandoned(m)
+// loadAndDeploy deploys the attempt from d.restoredFrom, if the plan can restore that.
+func (d *deployment) loadAndDeploy() {
+	switch {
+	case d.restore.missesFallback(d.restoredFrom):
+		const reason = "the checkpoint that the job was to fall back to was disposed of meanwhile"
+		d.failover.fail(control.Failed{Reason: reason, Stop: true})
+	case d.restoredFrom == nil:
+		d.sendDeploy(nil)
+	default:
+		d.loadOrFail(*d.restoredFrom, func(m *checkpoint.Manifest) {
+			if err := CheckRestore(m, &d.job.Plan, d.job.SkipState); err != nil {
+				d.failover.fail(control.Failed{Reason: "restore refused: " + err.Error(), Stop: true})
+				return
+			}
+			d.restoredOutput = len(m.Output()) > 0
+			d.sendDeploy(m)
+		})
+	}
+}
+
+// loadOrFail reads a manifest that the attempt cannot start without.
+func (d *deployment) loadOrFail(ref checkpoint.Ref, then func(*checkpoint.Manifest)) {
+	cached := d.checkpoints.takeCachedManifest(ref)
+	if cached != nil {
+		then(cached)
+		return
+	}
+	d.loadManifest(ref, d.ifUnchanged(func(a Done) {
+		var corrupt *checkpoint.CorruptError
+		switch {
+		case errors.As(a.Err, &corrupt):
+			f := control.Failed{Reason: a.Err.Error(), Stop: true}
+			if ref == *d.restoredFrom {
+				// A fallback may be possible. The manifest cannot tell whether it had output, so assume that it had.
+				f.Corrupt, d.restoredOutput = corrupt.Object, true
+			}
+			d.failover.fail(f)
+		case a.Err != nil:
+			d.failover.fail(control.Failed{Reason: a.Err.Error()})
+		default:
+			then(a.Manifest)
+		}
+	}))
+}
+
+// skipCorruptCheckpoint makes the next attempt start from the checkpoint before this one's, or says why it must not.
+func (d *deployment) skipCorruptCheckpoint() error {
+	return d.restore.fallBack(d.restoredFrom, d.restoredOutput)
+}
+
+// sendDeploy tells the nodes to restore m, or to start without state if m is nil.
+func (d *deployment) sendDeploy(m *checkpoint.Manifest) {
+	msg := d.baseDeploy()
+	msg.Restored, msg.Parts = d.restore.contentOf(m)
+	msg.Abandoned = abandonedEpoch(d.job, d.pipe, m)
 	d.clock.observe(msg.Parts...)
-	d.restored, d.regions, d.left, d.lagging = msg.Restored, nil, nil, nil
-	msg.To, msg.Confirms = d.to(""), d.confirms
-	if !d.confirms {
+	d.restoredEpoch, d.regions, d.evicted, d.lagging = msg.Restored, nil, nil, nil
+	msg.To, msg.Confirms = d.address(""), d.fromStandby
+	if d.fromStandby {
+		msg, d.standbyParts = msg.Without(d.standbyParts), nil
+	} else {
 		var err error
-		if d.placed, err = d.place(j); err != nil { // a node went meanwhile
-			d.failed(control.Failed{Reason: err.Error()})
+		d.placed, err = d.placer.place(d.job)
+		if err != nil { // a node has left since deploy checked
+			d.failover.fail(control.Failed{Reason: err.Error()})
 			return
 		}
-	} else {
-		msg, d.holds = msg.Without(d.holds), nil
 	}
-	d.note(Info, "deploying", "attempt", j.Attempt, "restored", msg.Restored)
-	d.sayDeploy(msg, d.placed)
+	d.log(Info, "deploying", "attempt", d.job.Attempt, "restored", msg.Restored)
+	sendToPlacement(d.env, msg, d.placed)
 }
 
-// deployOf returns what every Deploy of the attempt says.
-func (d *Driver) deployOf() control.Deploy {
+// baseDeploy returns the fields that every Deploy of the attempt has.
+func (d *deployment) baseDeploy() control.Deploy {
 	j := d.job
-	return control.Deploy{Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings,
-		Plan: j.Plan, States: d.pipe.States, LastEpoch: d.pipe.Epoch, Trace: d.trace,
-		Periodic: j.Options.Checkpoint.Interval >= 0, Clock: d.readClock(&j.Plan)}
-}
-
-// origin returns what subtasks are told of the checkpoint that they begin at, or of none.
-func (d *Driver) origin(m *checkpoint.Manifest) (restored dataflow.Epoch, parts []dataflow.Part) {
-	switch {
-	case m != nil:
-		return m.Committed(), m.Parts
-	case d.job.Fresh: // sinks may have output of all epochs before
-		return d.job.After, nil
+	return control.Deploy{
+		Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings,
+		Plan: j.Plan, States: d.pipe.States, LastEpoch: d.pipe.Epoch, Trace: d.failover.wantsTrace(),
+		Periodic: j.Options.Checkpoint.Interval >= 0, Clock: d.clock.read(&j.Plan),
 	}
-	return 0, nil
 }
 
-// sayDeploy tells each node its subtasks.
-func (d *Driver) sayDeploy(msg control.Deploy, placed []Placement) {
+// relocationDeploy returns the Deploy that replaces a region failover's Halt for a node that also gets new subtasks.
+func (d *deployment) relocationDeploy(halt control.Halt) control.Deploy {
+	msg := d.baseDeploy()
+	msg.To, msg.Restored, msg.Takes, msg.Regions = halt.To, d.restoredEpoch, &halt, d.regions
+	msg.SameBuild = d.sameBuild(d.placed)
+	msg.Subtasks = d.placed[indexOfNode(d.placed, halt.Node)].Subtasks
+	return msg
+}
+
+// sendToPlacement sends each node a copy of msg that lists its own subtasks.
+func sendToPlacement(e *env, msg control.Deploy, placed []Placement) {
 	if len(placed) > 1 {
-		msg.Peers, msg.SameBuild = peersOf(placed), d.sameBuild(placed)
+		msg.Peers, msg.SameBuild = peersOf(placed), e.sameBuild(placed)
 	}
 	for _, p := range placed {
 		msg.Node, msg.Subtasks = p.Node, p.Subtasks
-		d.do(Send{msg})
+		e.emit(Send{msg})
 	}
-}
-
-// sameBuild reports whether all nodes of a placement run the job manager's binary.
-func (d *Driver) sameBuild(placed []Placement) bool {
-	return !slices.ContainsFunc(placed, func(p Placement) bool { return d.node(p.Node).Foreign })
 }
 
 func peersOf(placed []Placement) (peers []control.Peer) {
@@ -152,194 +196,123 @@ func peersOf(placed []Placement) (peers []control.Peer) {
 	return peers
 }
 
-// load reads a manifest that this attempt needs.
-func (d *Driver) load(ref checkpoint.Ref, then func(*checkpoint.Manifest)) {
-	last := d.last
-	d.last = (written{})
-	if last.manifest != nil && last.ref == ref {
-		then(last.manifest)
+// onReady handles a node's report that its subtasks are restored.
+func (d *deployment) onReady(m control.Ready) {
+	if d.stage != deploying {
 		return
 	}
-	d.ask(func(id int) Effect { return Load{id, ref} }, d.still(func(a Done) {
-		var corrupt *checkpoint.CorruptError
-		switch {
-		case errors.As(a.Err, &corrupt):
-			msg := control.Failed{Reason: a.Err.Error(), Stop: true}
-			if ref == *d.from {
-				msg.Corrupt, d.prepared = corrupt.Object, true // it does not say what it committed
-			}
-			d.failed(msg)
-		case a.Err != nil:
-			d.failed(control.Failed{Reason: a.Err.Error()})
-		default:
-			then(a.Manifest)
-		}
-	}))
-}
-
-// ready is called when every subtask is restored. What is not committed is, before rows
-// flow.
-func (d *Driver) ready(states []dataflow.StateInfo) {
-	d.append(fsm.Command{Schemas: &fsm.SetSchemas{Job: d.job.ID, Attempt: d.job.Attempt, States: states}}, d.still(func(a Done) {
+	if m.Behind && !d.answered[m.Node] {
+		d.lagging = append(d.lagging, m.Node)
+	}
+	d.schemas = mergeSchemas(d.schemas, m.States)
+	if !d.recordAnswer(m.Node) {
+		return
+	}
+	d.regions = m.Regions
+	c := &fsm.SetSchemas{Job: d.job.ID, Attempt: d.job.Attempt, States: slices.Clone(d.schemas)}
+	d.propose(fsm.Command{Schemas: c}, d.ifUnchanged(func(a Done) {
 		if a.Err != nil {
-			d.failed(control.Failed{Reason: a.Err.Error()})
+			d.failover.fail(control.Failed{Reason: a.Err.Error()})
 			return
 		}
-		d.unfinished(d.pipe.Uncommitted(d.job, d.avoid), nil)
+		d.loadUncommitted(d.restore.uncommitted(), nil)
 	}))
 }
 
-// unfinished reads what the sinks prepared in the epochs of refs, and then lets the
-// attempt run.
-func (d *Driver) unfinished(refs []checkpoint.Ref, got []checkpoint.Unfinished) {
+// loadUncommitted reads, one manifest at a time, what the sinks prepared in the epochs of refs. Then it starts the
+// attempt.
+func (d *deployment) loadUncommitted(refs []checkpoint.Ref, loaded []checkpoint.Unfinished) {
 	if len(refs) == 0 {
-		for _, rec := range d.pipe.Epochs { // what is passed over is done, so that retention lets it go
-			if d.avoid[rec.Epoch] && !rec.Finished && !rec.Abandoned {
-				got = append(got, checkpoint.Unfinished{Epoch: rec.Epoch})
-			}
-		}
-		d.run(got)
+		d.start(append(loaded, d.restore.skippedUnfinished()...))
 		return
 	}
-	d.load(refs[0], func(m *checkpoint.Manifest) {
+	d.loadOrFail(refs[0], func(m *checkpoint.Manifest) {
 		handles := checkpoint.HandlesOf(m.Parts)
 		maps.DeleteFunc(handles, func(op dataflow.OperatorID, _ []dataflow.CommitHandle) bool {
-			return d.job.Plan.Graph.Operator(op) == nil
+			return d.job.Plan.Graph.Operator(op) == nil // a removed sink has no committer
 		})
-		d.unfinished(refs[1:], append(got, checkpoint.Unfinished{Epoch: m.Epoch, Handles: handles}))
+		d.loadUncommitted(refs[1:], append(loaded, checkpoint.Unfinished{Epoch: m.Epoch, Handles: handles}))
 	})
 }
 
-// run lets the Coordinator start the attempt, once the log has it as running: that makes
-// final where the job started.
-func (d *Driver) run(unfinished []checkpoint.Unfinished) {
+// start hands the attempt to the coordinator, once the Raft log and the journal have the job as running. That entry
+// makes it final which checkpoint the job has started from.
+func (d *deployment) start(unfinished []checkpoint.Unfinished) {
 	attempt := d.job.Attempt
-	deployed := checkpoint.Deployed{Attempt: attempt, Subtasks: d.job.Plan.Subtasks(), Unfinished: unfinished, Running: d.goesOn()}
-	d.taken = nil
+	deployed := checkpoint.Deployed{
+		Attempt: attempt, Subtasks: d.job.Plan.Subtasks(), Unfinished: unfinished, Running: d.takenOverProgress(),
+	}
+	d.wasStarted = false
 	begin := func(err error) {
 		switch {
-		case attempt != d.job.Attempt || d.stage != deploying:
+		case attempt != d.job.Attempt || d.stage != deploying: // the attempt has ended meanwhile
 		case err != nil:
-			d.failed(control.Failed{Reason: err.Error()})
+			d.failover.fail(control.Failed{Reason: err.Error()})
 		default:
 			d.enter(running)
-			d.loading = firstLoad{}
-			d.coming, d.confirms, d.ran = false, false, Layout{&d.job.Plan, d.placed}
-			d.vacateAt, d.stays, d.lost = d.now, "", ""
-			if d.job.Drain {
-				d.set(fsm.Stopping, "draining", nil)
-				d.sayDrain()
+			d.startsSoon, d.fromStandby, d.lostNode = false, false, ""
+			d.placer.onStart(d.placed)
+			d.onStart()
+			if d.job.Drain { // a drain outlasts restarts and leaders
+				d.setPhase(fsm.Stopping, "draining", nil)
+				d.sendDrain()
 			}
-			d.step(deployed)
+			d.checkpoints.start(deployed)
 			if len(d.lagging) > 0 {
-				d.step(checkpoint.PutOff{For: d.opts.Times.CatchUp})
+				// A barrier would queue behind the backlog of the key groups that moved, and its alignment would
+				// block all other key groups meanwhile. So periodic checkpoints wait for onCaughtUp.
+				d.checkpoints.step(checkpoint.PutOff{For: d.opts.Times.CatchUp})
 			}
 		}
 	}
-	if d.job.Phase == fsm.Running { // it is taken over
+	if d.job.Phase == fsm.Running { // a takeover
 		begin(nil)
-	} else {
-		d.set(fsm.Running, "", func(err error) {
-			if err != nil {
-				begin(err)
-				return
-			}
-			d.persist(BeforeStart, begin)
-		})
+		return
+	}
+	d.setPhase(fsm.Running, "", func(err error) {
+		if err != nil {
+			begin(err)
+			return
+		}
+		d.journal.persist(BeforeStart, begin)
+	})
+}
+
+// onCaughtUp handles a node's report that it has worked off the backlog of the key groups that moved.
+func (d *deployment) onCaughtUp(node string) {
+	before := len(d.lagging)
+	d.lagging = slices.DeleteFunc(d.lagging, func(o string) bool { return o == node })
+	if before > 0 && len(d.lagging) == 0 {
+		d.checkpoints.step(checkpoint.PutOff{})
 	}
 }
 
-// adopt copies what the job starts from under the pipeline's own prefix and records the
-// copy as its first checkpoint. The savepoint cannot be disposed of meanwhile.
-func (d *Driver) adopt() {
+// adoptSavepoint copies the savepoint that the job starts from under the pipeline's own prefix, and records the copy
+// as its first checkpoint. So a job never runs on objects that another pipeline or cluster may delete.
+func (d *deployment) adoptSavepoint() {
 	d.enter(adopting)
-	d.coming = false // that may take long
+	d.startsSoon = false // the copy may take long
 	j := d.job
-	d.note(Info, "copying a savepoint", "from", j.Restore.Key, "epoch", j.Adopt)
-	d.ask(func(id int) Effect { return Load{id, *j.Restore} }, d.still(func(a Done) {
-		if a.Err != nil {
-			d.notAdopted(a.Err)
-			return
-		}
-		d.ask(func(id int) Effect { return Adopt{id, a.Manifest, *j.Restore, j.Adopt} }, d.still(func(a Done) {
-			if a.Err != nil {
-				d.notAdopted(a.Err)
-				return
+	d.log(Info, "copying a savepoint", "from", j.Restore.Key, "epoch", j.Adopt)
+	onSuccess := func(then func(Done)) func(Done) {
+		return d.ifUnchanged(func(a Done) {
+			switch {
+			case a.Err == nil:
+				then(a)
+			case errors.As(a.Err, new(*checkpoint.CorruptError)):
+				d.end(outcome{phase: fsm.Failed, reason: a.Err.Error()})
+			default:
+				d.log(Warn, "savepoint was not copied, it is tried again", "err", a.Err)
+				d.end(outcome{phase: fsm.Restarting, reason: a.Err.Error()})
 			}
-			d.append(fsm.Command{Adopt: &fsm.Adopt{Job: j.ID, Ref: a.Ref, Bytes: a.Bytes}}, d.still(func(r Done) {
-				if r.Err != nil {
-					d.notAdopted(r.Err)
-					return
-				}
-				d.mark(a.Ref, false, nil)
+		})
+	}
+	d.loadManifest(*j.Restore, onSuccess(func(a Done) {
+		d.call(func(id int) Effect { return Adopt{id, a.Manifest, *j.Restore, j.Adopt} }, onSuccess(func(a Done) {
+			d.propose(fsm.Command{Adopt: &fsm.Adopt{Job: j.ID, Ref: a.Ref, Bytes: a.Bytes}}, onSuccess(func(Done) {
+				writeMarker(d.env, a.Ref, false, nil)
 				d.enter(idle)
 			}))
 		}))
 	}))
-}
-
-func (d *Driver) notAdopted(err error) {
-	next := fsm.Restarting
-	if errors.As(err, new(*checkpoint.CorruptError)) {
-		next = fsm.Failed
-	} else {
-		d.note(Warn, "savepoint was not copied, it is tried again", "err", err)
-	}
-	d.end(ending{phase: next, reason: err.Error()})
-}
-
-// passOver gives up the epoch that the attempt was restored from because an object of it
-// is corrupt, if that cannot lose or double anything: nothing of it was committed, or
-// every sink takes duplicates.
-func (d *Driver) passOver() error {
-	if d.from == nil {
-		return errors.New("there is no checkpoint to fall back from")
-	}
-	avoid := maps.Clone(d.avoid)
-	if avoid == nil {
-		avoid = map[dataflow.Epoch]bool{}
-	}
-	avoid[d.from.Epoch] = true
-	j := d.job
-	if d.from.Epoch <= j.After && !j.Elsewhere() { // the one before it may be of another history
-		return fmt.Errorf("epoch %d was taken by an earlier job: say with --restore which older one to go on from", d.from.Epoch)
-	}
-	to := d.pipe.RestoreRef(j, avoid)
-	if to == nil || d.disposed(to) || to == j.Restore && (j.Adopt != 0 || avoid[to.Epoch]) { // an adopted one is gone, its origin is not ours
-		return fmt.Errorf("there is no checkpoint before epoch %d to fall back to", d.from.Epoch)
-	}
-	committed, next := "", to.Epoch+1
-	for avoid[next] && next < d.from.Epoch { // they were passed over already
-		next++
-	}
-	switch {
-	case allAtLeastOnce(&j.Plan.Graph):
-	case d.prepared:
-		committed = fmt.Sprintf("epoch %d", d.from.Epoch)
-	case next != d.from.Epoch: // one that is not kept any more
-		committed = fmt.Sprintf("an epoch between %d and %d", to.Epoch, d.from.Epoch)
-	}
-	if committed != "" {
-		return fmt.Errorf("%s may already be committed to a sink, so falling back to epoch %d would double its output: restore the object, or start a savepoint of a copy of the tables", committed, to.Epoch)
-	}
-	d.avoid, d.back = avoid, to.Epoch
-	d.append(fsm.Command{FallBack: &fsm.FallBack{Job: j.ID, Attempt: j.Attempt, Epoch: to.Epoch}}, nil) // so that nobody disposes of it
-	d.note(Warn, "falling back to the checkpoint before", "corrupt", d.from.Epoch, "epoch", to.Epoch)
-	return nil
-}
-
-// disposed reports that ref is the savepoint that the job began at, and was given up since: a
-// sweep may delete its objects at any time.
-func (d *Driver) disposed(ref *checkpoint.Ref) bool {
-	return ref == d.job.Restore && d.job.Adopt == 0 && d.pipe.Record(ref.Epoch) == nil
-}
-
-func allAtLeastOnce(g *dataflow.Graph) bool {
-	return !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool {
-		if op.Kind != dataflow.KindSink {
-			return false
-		}
-		guarantee := op.Connector.Options["guarantee"]
-		return guarantee != "at_least_once" && guarantee != "none"
-	})
 }

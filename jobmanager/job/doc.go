@@ -1,14 +1,48 @@
-// Package job decides what becomes of one job: when an attempt starts, where, from
-// which checkpoint, when epochs are taken and committed, what follows a failure, and
-// how the job ends.
+// Package job makes all decisions about one job: when and where an attempt starts and from which checkpoint, when
+// epochs are taken and committed, what follows a failure, and how the job is changed or ended. It is the counterpart of
+// Flink's JobMaster.
 //
-// A Driver is a state machine without I/O, clock or chance: Step takes what happened
-// and returns what the caller must do. The job manager carries that out over Raft,
-// the object store and the network; the simulated cluster runs the very same Driver
-// over its own. What the log must agree on is decided in jobmanager/fsm.
+// A Driver has no I/O, clock or randomness of its own. Step takes an event, and returns the effects that the caller
+// must carry out. The job manager does that with Raft, the object store and the network. The simulated cluster runs
+// the same Driver against models of those. What all job managers must agree on is decided in jobmanager/fsm.
+//
+// # Terms
+//
+// An attempt is one execution of the job's plan, and an epoch is one try at a checkpoint. An epoch is complete when the
+// Raft log has its manifest, and finished when the sinks have committed its output. A pipeline is the history of
+// checkpoints that successive jobs of one name share, and its journal is a copy of that history in the checkpoint
+// store. A handover replaces a running attempt with one that has other code, another plan or other nodes.
+//
+// # State machines
+//
+// The Driver (driver.go, events.go, options.go, status.go, shares.go) dispatches each event to four machines. The first
+// file of each has its states and invariants.
+//
+//	deployment   starts and ends attempts       deployment.go, deploy.go, takeover.go, deployment_end.go
+//	checkpoints  commits epochs in two phases   checkpoints.go, markers.go, pace.go, loading.go, stall.go
+//	handover     rescales, upgrades and moves   handover.go, standby.go, successors.go, sinks.go, stall.go
+//	failover     restarts a region or the job   failover.go, region_failover.go, relocation.go, restart.go
+//
+// Smaller types support them:
+//
+//	env            the time, the job's records, and effects     env.go
+//	stopper        stop, drain, suspend and cancel              stop.go, cancel.go
+//	savepoints     the epochs that users request                savepoints.go
+//	journal        when the journal is written                  journal.go
+//	retention      deleting expired checkpoints                 retention.go
+//	restorePoints  which checkpoint is restored                 restore_points.go
+//	jobClock       the time for time filters                    clock.go
+//	placer         which nodes are used                         placer.go, place.go, locality.go, versions.go
+//	rebalancer     leaving drained nodes, and using new ones    rebalance.go
+//	autoscaler     following the load                           scaling.go
+//
+// changes.go and state_outcomes.go check whether a new version of a job can restore a checkpoint.
+//
+// Each type writes only its own fields. Its struct begins with what it needs from the others, and New connects them. A
+// machine sees another machine only through an interface with the methods that it uses. Calls are synchronous and may
+// be reentrant: a step of the checkpoints can end the attempt, for example.
 //
 // Concurrency: a Driver is confined to one goroutine.
 //
-// Durability: none of its own. A Driver that is made anew from the log goes on where
-// the last one stood.
+// Durability: none of its own. A new Driver continues from the records in the Raft log.
 package job

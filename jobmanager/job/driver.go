@@ -1,306 +1,159 @@
 package job
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Options configures a Driver. A zero field means its default.
-type Options struct {
-	Nodes    []Node // who can run subtasks; required
-	Term     dataflow.Term
-	KeepJobs int           // how many jobs that are over the log remembers; 0: all
-	Lease    time.Duration // objects of given-up epochs live twice as long; 8s
-	// DropAtOnce is how many expired epochs are given up together; 16: a log entry for
-	// each would be one too many.
-	DropAtOnce int
-	Jitter     func() float64 // in [0, 1): spreads restarts of many jobs; nil: none
-	// Claim is how long a job that was running waits for its nodes to say that they run it
-	// still; 0: none outlives its job manager.
-	Claim   time.Duration
-	StayPut bool // a running job does not spread over nodes that join
-	Journal bool // decisions wait for the effect Record; false: the log alone decides
-	Times   Times
-	// AnySinkLate lets the finished record wait for all sinks that allow it, and not only for views. It is for tests.
-	AnySinkLate bool
-	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
-	ViewClock func() time.Time
-}
+// This file is the entry point of the package. The Driver connects the state machines of one job, passes each event
+// to those that it concerns, and decides when it needs the next tick. It also queues users' requests while the job is
+// in transition. doc.go has a map of the machines.
 
-// Times are how long a Driver waits for what.
-type Times struct {
-	Tick         time.Duration // between two ticks at most, while there is something to wait for; 20ms
-	Ready        time.Duration // for an attempt to be restored, and half of it for a head start; 2m
-	Stopped      time.Duration // for an attempt to stop; 30s
-	Repeat       time.Duration // until Cancel or Drain is said again; 2s
-	BackoffMin   time.Duration // before the first restart, doubled with each; 1s
-	BackoffMax   time.Duration // 1m
-	BackoffReset time.Duration // an attempt that ran so long starts the back-off anew; 10m
-	Mend         time.Duration // regions that restart may put off a checkpoint; 30s
-	Follow       time.Duration // a head start that takes longer to open a checkpoint is given the next one; 100ms
-	CatchUp      time.Duration // key groups that moved may put off the first checkpoint; 10s
-	Join         time.Duration // after a node has joined, until jobs spread over it; 2s
-	Stall        time.Duration // a checkpoint that waits so long for its parts has stalled; StallAfter
-	Wary         time.Duration // in its place for a job that has lost one lately; 1m
-	Sweep        time.Duration // between two sweeps, at least; 1m
-	Tidy         time.Duration // until fewer than DropAtOnce expired epochs are given up; 1h
-}
-
-func (o Options) withDefaults() Options {
-	o.DropAtOnce = cmp.Or(o.DropAtOnce, 16)
-	o.Lease = cmp.Or(o.Lease, 8*time.Second)
-	t := &o.Times
-	t.Tick = cmp.Or(t.Tick, 20*time.Millisecond)
-	t.Ready = cmp.Or(t.Ready, 2*time.Minute)
-	t.Stopped = cmp.Or(t.Stopped, 30*time.Second)
-	t.Repeat = cmp.Or(t.Repeat, 2*time.Second)
-	t.BackoffMin = cmp.Or(t.BackoffMin, time.Second)
-	t.BackoffMax = cmp.Or(t.BackoffMax, time.Minute)
-	t.BackoffReset = cmp.Or(t.BackoffReset, 10*time.Minute)
-	t.Mend = cmp.Or(t.Mend, 30*time.Second)
-	t.Follow = cmp.Or(t.Follow, 100*time.Millisecond)
-	t.CatchUp = cmp.Or(t.CatchUp, 10*time.Second)
-	t.Join = cmp.Or(t.Join, 2*time.Second)
-	t.Stall = cmp.Or(t.Stall, StallAfter)
-	t.Wary = cmp.Or(t.Wary, time.Minute)
-	t.Sweep = cmp.Or(t.Sweep, time.Minute)
-	t.Tidy = cmp.Or(t.Tidy, time.Hour)
-	return o
-}
-
-const (
-	tickLeast = time.Millisecond // the shortest time between two ticks
-	tickQuiet = time.Second      // the longest of a job that waits for its next epoch alone
-	tickIdle  = 10 * time.Second // the same while it skips them
-)
-
-// stage is where the driver stands with the current attempt.
-type stage int
-
-const (
-	idle      stage = iota // no attempt; the next one starts at retryAt
-	claiming               // a job manager before this one may have left an attempt running
-	recording              // no attempt; the log is being told what comes next
-	adopting               // what the job starts from is being copied
-	deploying              // Deploy sent, not every node is Ready
-	running                // the Coordinator rules
-	halting                // Cancel sent, not every node has Stopped
-)
-
-func (s stage) String() string {
-	return []string{"idle", "claiming", "recording", "adopting", "deploying", "running", "halting"}[s]
-}
-
-// A Driver decides for one job. It owns the job's Coordinator.
+// A Driver makes all decisions for one job, as Flink's JobMaster does. It may read the fields of its machines, but
+// changes them only through their methods.
 //
 // Invariants:
-//   - rows flow only after the log and the journal have the job as running;
-//   - sinks commit an epoch only after the log and the journal have it as complete;
-//   - at most one attempt runs: the next one is deployed when every node of the last has
-//     stopped, or was given up; a head start does not count, for nobody sees what it does;
-//   - each question of a user gets at most one Reply, and one that has none when the job
-//     is over came too late.
+//   - rows flow only after the Raft log and the journal have the job as running;
+//   - sinks commit an epoch only after the Raft log and the journal have it as complete;
+//   - at most one attempt runs: the next one is deployed when every node of the previous one has stopped, is lost or
+//     has timed out. A standby attempt does not count, because it has no visible effect;
+//   - each request of a user gets at most one Reply. One that has none when the job is over came too late.
 type Driver struct {
-	opts    Options
-	job     *fsm.Job      // as of the newest answer of the log
-	pipe    *fsm.Pipeline // likewise
-	coord   *checkpoint.Coordinator
-	clock   jobClock
-	read    map[dataflow.OperatorID]sourceProgress // of governed sources, at their last reports
-	loading firstLoad
-	journal journal
-	scaling scaling
+	*env
 
-	now     time.Time // of the step that is being taken
-	out     []Effect
-	later   []func()           // what the step does at its end
-	answers map[int]func(Done) // by the ID of an effect
-	lastID  int
+	deployment  deployment
+	checkpoints checkpoints
+	handover    handover
+	failover    failover
 
-	stage   stage
-	since   time.Time // of stage
-	wake    time.Time
-	placed  []Placement     // of the attempt
-	ran     Layout          // of the last one that did: its nodes have the files of its state
-	heard   map[string]bool // nodes that are ready while deploying, or have stopped while halting
-	told    time.Time       // when Cancel or Drain was said last
-	again   restartPolicy
-	retryAt time.Time
-	gather  time.Time   // until then nodes are still coming to a new job manager
-	apart   []fsm.Apart // nodes that the job avoids, the newest failure at the end; replaced, never written
+	stopper    stopper
+	savepoints savepoints
+	journal    journal
+	retention  retention
+	placer     placer
+	rebalancer rebalancer
+	autoscaler autoscaler
 
-	retention retention
-
-	balanceAt time.Time // when it is looked whether nodes that joined are of use; zero: none did
-	lostAt    time.Time // when the job lost a node last
-
-	from     *checkpoint.Ref         // what the attempt was restored from
-	prepared bool                    // that names output that may be committed
-	avoid    map[dataflow.Epoch]bool // corrupt, and allowed to be passed over; replaced, never written
-	back     dataflow.Epoch          // the one that takes their place
-	vacateAt time.Time               // when the job may be moved away from a node
-	stays    string                  // why the last try of that came to nothing
-	lost     string                  // the node that ended the last attempt, until another runs
-	planned  bool                    // the next attempt was asked for: it is no restart
-	coming   bool                    // nothing is known that keeps the job from running soon
-	trace    bool                    // the last one failed of the job's own code
-
-	restored dataflow.Epoch  // as the attempt's nodes were told
-	regions  control.Regions // of the attempt
-	left     []string        // nodes whose subtasks of it others have; replaced, never written
-
-	mend   *mend                                   // nil: no region restarts
-	mended map[dataflow.SubtaskID]dataflow.Attempt // the newest number that each was to restart under
-	ailing time.Time                               // when the first region failed since the newest checkpoint; zero: none did
-	unsure bool                                    // the log may have an epoch of the attempt as complete that the Coordinator gave up
-
-	taken *taken  // what is known of the attempt that is being taken over; nil: none is
-	held  []Event // what users asked meanwhile
-
-	requests map[string]func(checkpoint.Ref, string) // epochs that were asked for, by the Coordinator's id
-	last     written                                 // the newest while a handover is under way
-	next     *handover                               // what is being prepared beside the attempt that runs; nil: nothing
-	early    *headStart                              // of that; nil: it has none
-	confirms bool                                    // the attempt had one, and is not running yet
-	holds    []dataflow.Part                         // by that one, until it is told
-	lagging  []string                                // nodes of such a one whose key groups have yet to catch up
-
-	compiled []dataflow.StateInfo // by the nodes that are ready while deploying
-	behind   *ending              // what follows when the output of its epoch is committed
-	ending   *ending              // what follows when the attempt has stopped
-	draining []int                // questions that wait for the job to drain
-	stopping bool                 // a user has asked it to stop with a savepoint
-	over     bool
-
-	opening    checkpoint.Kind // of the newest epoch
-	completing dataflow.Epoch  // the newest one that the log was asked to complete
-	cancelling *cancellation   // nil: no cancel waits for the sinks
+	queued []Event   // users' requests that wait for a transition to end, oldest first
+	wakeAt time.Time // of the last Wake
 }
 
-// New returns the Driver of a job that is not over, as the log has it.
+// New returns the Driver of a job that has not ended, from its records in the Raft log.
 func New(opts Options, now time.Time, j *fsm.Job, p *fsm.Pipeline) *Driver {
-	d := &Driver{opts: opts.withDefaults(), job: j, pipe: p, coord: checkpoint.NewCoordinator(j.Options.Checkpoint), since: now,
-		answers: map[int]func(Done){}, heard: map[string]bool{}, requests: map[string]func(checkpoint.Ref, string){},
-		planned: j.Phase != fsm.Restarting || j.Planned} // that a job manager went is no failure of the job
-	d.gather, d.coming, d.apart, d.left = now.Add(opts.Claim), true, j.Apart, j.Left
-	d.again = newRestartPolicy(j.Options.Restart, d.opts.Times)
-	d.now, d.journal.epoch = now, p.Epoch
-	d.awaitNodes()
-	if (j.Phase == fsm.Running || j.Phase == fsm.Stopping) && opts.Claim > 0 {
-		d.stage, d.taken = claiming, new(taken)
+	e := &env{opts: opts.withDefaults(), job: j, pipe: p, now: now, callbacks: map[int]func(Done){}}
+	d := &Driver{env: e}
+	clock, restore := &jobClock{env: e}, &restorePoints{env: e}
+	d.deployment = deployment{
+		env: e, checkpoints: &d.checkpoints, handover: &d.handover, failover: &d.failover, stopper: &d.stopper,
+		journal: &d.journal, placer: &d.placer, restore: restore, clock: clock,
+		scaleDownToFit: d.autoscaler.scaleDownToFit, onStageChange: d.onStageChange, onStart: d.rebalancer.onStart,
 	}
-	if j.Phase == fsm.Cancelling { // its checkpoints may be given up already: it is not deployed again
-		d.ending, d.stage = &ending{phase: fsm.Canceled}, halting
-		for _, n := range d.opts.Nodes {
-			d.placed = append(d.placed, Placement{Node: n.Name})
-		}
+	d.checkpoints = checkpoints{
+		env: e, attempt: &d.deployment, handover: &d.handover, failover: &d.failover, stopper: &d.stopper,
+		journal: &d.journal, retention: &d.retention, clock: clock,
+		coord: checkpoint.NewCoordinator(j.Options.Checkpoint), requests: map[string]func(checkpoint.Ref, string){},
 	}
+	d.handover = handover{
+		env: e, attempt: &d.deployment, checkpoints: &d.checkpoints, stopper: &d.stopper,
+		journal: &d.journal, placer: &d.placer, restore: restore, clock: clock,
+		queuedFromLast: d.queuedFromLast, onAbort: d.onHandoverAborted,
+	}
+	d.failover = failover{
+		env: e, attempt: &d.deployment, checkpoints: &d.checkpoints, handover: &d.handover, stopper: &d.stopper,
+		journal: &d.journal, placer: &d.placer, restore: restore,
+		policy: newRestartPolicy(j.Options.Restart, e.opts.Times),
+	}
+	d.stopper = stopper{
+		env: e, attempt: &d.deployment, checkpoints: &d.checkpoints, savepoints: &d.savepoints, restore: restore,
+		inTransition: d.inTransition,
+	}
+	d.savepoints = savepoints{
+		env: e, attempt: &d.deployment, request: d.checkpoints.request,
+		journal: &d.journal, placer: &d.placer, restore: restore,
+	}
+	d.journal = journal{
+		env: e, epoch: p.Epoch, onFenced: d.deployment.onFenced, notifyFinished: d.checkpoints.notifyFinished,
+	}
+	d.retention = retention{env: e, journal: &d.journal}
+	d.placer = placer{env: e, exclusions: j.Apart}
+	d.rebalancer = rebalancer{
+		env: e, attempt: &d.deployment, placer: &d.placer, inTransition: d.inTransition, handOver: d.handover.begin,
+	}
+	d.autoscaler = autoscaler{env: e, isUnsteady: d.isUnsteady, handOver: d.handover.begin}
+	d.deployment.resume()
 	return d
 }
 
-// Over reports that the job is, or this driver's part in it. There are no more events.
-func (d *Driver) Over() bool { return d.over }
-
-// Attempt returns the newest attempt; messages of others are dropped.
-func (d *Driver) Attempt() dataflow.Attempt { return d.job.Attempt }
-
-// Coordinator is for looking at: its events come through the Driver.
-func (d *Driver) Coordinator() *checkpoint.Coordinator { return d.coord }
-
-// String says how the driver stands, for people.
-func (d *Driver) String() string {
-	return fmt.Sprintf("%s since %v, job %s attempt %d, epoch %d pending, %d effects unanswered", d.stage, d.now.Sub(d.since), d.job.Phase, d.job.Attempt, d.coord.Pending(), len(d.answers))
-}
-
-// Step advances the job by one event and returns what the caller must do, in order. The
-// same history always yields the same effects.
+// Step advances the job by one event, and returns what the caller must do, in order. The same history always yields
+// the same effects.
 func (d *Driver) Step(now time.Time, ev Event) []Effect {
-	d.now, d.out = now, nil
-	if d.over {
+	d.now, d.effects = now, nil
+	if d.Over() {
 		return nil
 	}
 	d.handle(ev)
-	d.release()
-	for len(d.later) > 0 {
-		f := d.later[0]
-		d.later = d.later[1:]
+	d.releaseQueued()
+	for len(d.deferred) > 0 { // a deferred function may defer more
+		f := d.deferred[0]
+		d.deferred = d.deferred[1:]
 		f()
 	}
 	_, tick := ev.(Tick)
-	if !d.over {
-		next := now.Add(d.pause())
-		if tick || next.Before(d.wake) {
-			d.wake = next
-			d.do(Wake{next})
+	if !d.Over() {
+		// A tick has used up the last Wake. Other events may only bring it forward, or they could starve the ticks.
+		next := now.Add(d.untilNextTick())
+		if tick || next.Before(d.wakeAt) {
+			d.wakeAt = next
+			d.emit(Wake{next})
 		}
 	}
-	return d.out
+	return d.effects
 }
 
 func (d *Driver) handle(ev Event) {
+	if d.mustQueue(ev) {
+		d.queued = append(d.queued, ev)
+		return
+	}
 	switch ev := ev.(type) {
 	case Tick:
 		d.tick()
 	case Message:
-		if d.early != nil && ev.Target().Attempt == d.early.deploy.Attempt {
-			d.heardEarly(ev.Message)
-		} else if m, ok := ev.Message.(control.Running); ok {
-			d.claimed(m)
-		} else if m, ok := ev.Message.(control.Prepared); ok {
-			d.heardPrepared(m)
-		} else if to := ev.Target(); to.Attempt == d.job.Attempt && !slices.Contains(d.left, to.Node) { // else of what is over
-			d.message(ev.Message)
-		}
+		d.routeMessage(ev.Message)
 	case Nodes:
-		d.nodes(ev.Nodes)
+		d.setNodes(ev.Nodes)
 	case Cancel:
-		d.cancel(ev.ID)
+		d.stopper.cancel(ev.ID)
 	case Stop:
 		if ev.Suspend {
-			d.restartAll() // the cluster does not wait for a region
+			d.failover.escalate("") // a cluster that shuts down does not wait for a region failover
 		}
-		if ev.Suspend || !d.hold(ev) {
-			d.stop(ev)
-		}
+		d.stopper.stop(ev)
 	case Rescale:
-		if !d.hold(ev) {
-			d.rescale(ev)
-		}
+		d.handover.rescale(ev)
 	case Upgrade:
-		if !d.hold(ev) {
-			d.upgrade(ev)
-		}
+		d.handover.upgrade(ev)
 	case Take:
-		if d.hold(ev) {
-			return
-		}
-		if d.stage != running {
-			d.sayAgain(ev.Kind, func(ref checkpoint.Ref, err error) { d.reply(ev.ID, ref, err) })
-			return
-		}
-		d.request(ev.Kind, false, func(ref checkpoint.Ref, reason string) { d.reply(ev.ID, ref, errorOf(reason)) })
+		d.savepoints.take(ev)
 	case InputRead:
-		d.inputRead(ev)
+		d.checkpoints.onInputRead(ev)
 	case PutOff:
-		d.step(checkpoint.PutOff(ev))
+		d.checkpoints.step(checkpoint.PutOff(ev))
 	case Disowned:
-		d.disowned(ev.Err)
+		d.deployment.onFenced(ev.Err)
 	case Garbage:
-		d.retention.tidyAt = d.now
+		d.retention.onGarbage()
 	case Unverified:
-		d.step(checkpoint.DoNotSkip{})
+		d.checkpoints.step(checkpoint.DoNotSkip{})
 	case Done:
-		f := d.answers[ev.ID]
+		f := d.callbacks[ev.ID]
 		if f != nil {
-			delete(d.answers, ev.ID)
+			delete(d.callbacks, ev.ID)
 			f(ev)
 		}
 	default:
@@ -308,278 +161,215 @@ func (d *Driver) handle(ev Event) {
 	}
 }
 
-func (d *Driver) tick() {
-	switch t := &d.opts.Times; d.stage {
-	case idle:
-		switch {
-		case d.next != nil:
-			d.tend()
-		case d.now.Before(d.retryAt):
-		case d.pipe.Adopting(d.job):
-			d.adopt()
-		default:
-			d.deploy()
-		}
-	case claiming:
-		if d.now.Sub(d.since) > d.opts.Claim {
-			d.unclaimed()
-		}
-	case recording, adopting: // as long as it takes
-	case deploying:
-		if d.now.Sub(d.since) > t.Ready {
-			d.failed(control.Failed{Reason: fmt.Sprintf("the task manager was not ready within %v%s", t.Ready, silent(d.placed, d.heard))})
-		}
-	case running:
-		if d.job.Drain && d.now.Sub(d.told) > t.Repeat {
-			d.sayDrain()
-		}
-		d.tendJournal()
-		d.step(checkpoint.Tick{})
-		if d.cancelling != nil {
-			return
-		}
-		d.tendRetention()
-		d.tendMend()
-		d.vacate()
-		d.rebalance()
-		d.tend()
-	case halting:
-		if d.now.Sub(d.since) > t.Stopped {
-			d.note(Error, "attempt did not stop in time", "attempt", d.job.Attempt)
-			d.settle()
-		} else if d.now.Sub(d.told) > t.Repeat {
-			d.sayCancel()
+// routeMessage passes a message on by the attempt that sent it. It drops messages of earlier attempts, and those of
+// lost nodes whose subtasks have been relocated.
+func (d *Driver) routeMessage(m control.Message) {
+	from := m.Target()
+	if d.handover.isStandby(from.Attempt) {
+		d.handover.onStandbyMessage(m)
+		return
+	}
+	switch m := m.(type) {
+	case control.Running:
+		d.deployment.onClaim(m)
+	case control.Prepared:
+		d.handover.onPrepared(m)
+	default:
+		if from.Attempt == d.job.Attempt && !slices.Contains(d.deployment.evicted, from.Node) {
+			d.handleMessage(m)
 		}
 	}
 }
 
-// pause returns the time until the next tick: shorter than usual if an epoch is due
-// before.
-func (d *Driver) pause() time.Duration {
-	if d.stage == idle && d.next == nil && !d.now.Before(d.retryAt) {
-		return min(tickLeast, d.opts.Times.Tick)
-	}
-	if d.stage != running {
-		return d.opts.Times.Tick
-	}
-	most := d.opts.Times.Tick
-	if d.next == nil && d.behind == nil && d.mend == nil && !d.job.Drain && d.coord.Pending() == 0 && d.coord.Unfinished() == 0 && !d.onDrained() {
-		wait := d.coord.Wait(d.now, tickIdle)
-		if wait > 2*tickQuiet && d.onlyProbes() {
-			// Probes move to the start of a second, where those of several jobs wake the processes once.
-			return max(wait, d.now.Add(wait+tickQuiet*9/10).Truncate(tickQuiet).Sub(d.now))
-		}
-		most = max(most, d.now.Truncate(tickQuiet).Add(tickQuiet).Sub(d.now)) // all jobs at once
-	}
-	return max(min(tickLeast, d.opts.Times.Tick), d.coord.Wait(d.now, most))
-}
-
-// onlyProbes reports whether the job skips its checkpoints, and nothing else needs a tick within seconds.
-func (d *Driver) onlyProbes() bool {
-	recorded := d.journal.withheld == 0 && d.journal.retries == nil
-	return !d.coord.IdleAsOf().IsZero() && recorded && d.balanceAt.IsZero() && d.cancelling == nil
-}
-
-// message acts on what a node says of the current attempt.
-func (d *Driver) message(m control.Message) {
+// handleMessage dispatches a message from a node of the current attempt.
+func (d *Driver) handleMessage(m control.Message) {
+	c := &d.checkpoints
 	switch m := m.(type) {
 	case control.Ready:
-		if d.stage == deploying && m.Behind && !d.heard[m.Node] {
-			d.lagging = append(d.lagging, m.Node)
-		}
-		if d.stage == deploying {
-			d.compiled = mergeSchemas(d.compiled, m.States)
-		}
-		if d.stage == deploying && d.all(m.To) {
-			d.regions = m.Regions
-			d.ready(slices.Clone(d.compiled))
-		}
+		d.deployment.onReady(m)
 	case control.CaughtUp:
-		d.caughtUp(m.Node)
+		d.deployment.onCaughtUp(m.Node)
+	case control.Stopped:
+		d.deployment.onStopped(m.Node)
 	case control.Cut:
-		d.pass(m)
+		d.handover.forwardPart(m)
 	case control.Acked:
-		d.pass(control.Cut{Epoch: m.Epoch, Part: m.Part})
-		d.step(checkpoint.Acked{Epoch: m.Epoch, Part: m.Part, Allows: m.Allows})
+		d.handover.forwardPart(control.Cut{Epoch: m.Epoch, Part: m.Part}) // the Cut may have been lost
+		c.step(checkpoint.Acked{Epoch: m.Epoch, Part: m.Part, Allows: m.Allows})
 	case control.Probed:
-		d.step(checkpoint.Probed(m))
+		c.step(checkpoint.Probed(m))
 	case control.Declined:
-		d.step(checkpoint.Declined{Epoch: m.Epoch, Subtask: m.Subtask, Reason: m.Reason, StillOpen: m.StillOpen})
+		c.step(checkpoint.Declined{Epoch: m.Epoch, Subtask: m.Subtask, Reason: m.Reason, StillOpen: m.StillOpen})
 	case control.Committed:
-		d.step(checkpoint.Committed{Epoch: m.Epoch, Sink: m.Sink})
+		c.step(checkpoint.Committed{Epoch: m.Epoch, Sink: m.Sink})
 	case control.CommitFailed:
-		d.step(checkpoint.CommitFailed{Epoch: m.Epoch, Sink: m.Sink, Tries: m.Tries, Reason: m.Reason})
+		c.step(checkpoint.CommitFailed{Epoch: m.Epoch, Sink: m.Sink, Tries: m.Tries, Reason: m.Reason})
 	case control.Ended:
-		if !d.outlived(m.As, m.Subtask) {
-			d.step(checkpoint.Ended{Attempt: m.Attempt, Subtask: m.Subtask, Waits: m.Waits})
+		if !d.failover.isStale(m.As, m.Subtask) {
+			c.step(checkpoint.Ended{Attempt: m.Attempt, Subtask: m.Subtask, Waits: m.Waits})
 		}
 	case control.Failed:
-		switch {
-		case m.Gone:
-			d.gone(m.Node, m)
-		case d.outlived(m.As, m.Region...):
-			d.startAgain(m)
-		default:
-			d.failed(m)
-		}
+		d.failover.onFailed(m)
 	case control.Halted:
-		d.heardMend(m.Node, m.As, stopping)
+		d.failover.onRegionAnswer(m.Node, m.As, regionHalting)
 	case control.Resumed:
-		d.heardMend(m.Node, m.As, opening)
-	case control.Stopped:
-		if d.stage == halting && d.all(m.To) {
-			d.settle()
-		}
-	case control.TablesChanged: // InputRead follows if it matters
+		d.failover.onRegionAnswer(m.Node, m.As, regionResuming)
+	case control.TablesChanged: // an InputRead event follows if it matters
 	case control.Report:
-		d.noteAdvance(m)
-		d.noteLoading(m)
-		d.autoscale(m)
+		c.trackSourceProgress(m)
+		c.trackFirstLoad(m)
+		if d.Runs() {
+			d.autoscaler.onReport(m)
+		}
 	default:
 		panic(fmt.Sprintf("job: a node sent %T", m))
 	}
 }
 
-// all notes that a node has answered and reports whether it was the last one to.
-func (d *Driver) all(from control.To) bool {
-	if d.heard[from.Node] || !runsOn(d.placed, from.Node) {
-		return false
-	}
-	d.heard[from.Node] = true
-	return len(d.heard) == len(d.placed)
-}
-
-// silent names the nodes that have not answered, behind a colon.
-func silent(placed []Placement, heard map[string]bool) (names string) {
-	for _, p := range placed {
-		if !heard[p.Node] && p.Node != "" {
-			names += ", " + p.Node
-		}
-	}
-	return strings.Replace(names, ",", ":", 1)
-}
-
-// nodes takes note of who is there. What ran on one that is lost restarts.
-func (d *Driver) nodes(now []Node) {
-	shut := d.stage == idle && len(d.apart) > 0 && !d.hasRoom()
-	joined := len(now) > len(d.opts.Nodes)
+// setNodes applies a change of the cluster's membership.
+func (d *Driver) setNodes(nodes []Node) {
+	idling := d.deployment.isIn(idle)
+	blocked := idling && len(d.placer.exclusions) > 0 && !d.placer.hasRoom()
 	before := d.opts.Nodes
-	d.opts.Nodes = now
-	d.absolve(before)
-	defer d.moved()
-	defer d.offered(before)
-	if shut && d.hasRoom() { // it has not failed of itself
-		d.retryAt = d.now
+	d.opts.Nodes = nodes
+	d.placer.forgetLostPeers(before)
+	if blocked && d.placer.hasRoom() { // the nodes were at fault, not the job, so it need not back off
+		d.deployment.retryNow()
 	}
-	if joined && d.stage == idle {
-		d.awaitNodes()
+	if idling && len(nodes) > len(before) {
+		d.deployment.awaitMoreNodes()
 	}
-	for _, p := range d.placed {
-		if slices.ContainsFunc(now, func(n Node) bool { return n.Name == p.Node }) {
+	for _, p := range d.deployment.placed {
+		if isMember(nodes, p.Node) {
 			continue
 		}
-		d.lost, d.lostAt = p.Node, d.now
-		lost := fmt.Sprintf("task manager %s is lost", p.Node)
-		e := d.ending
-		if e != nil && e.phase == fsm.Restarting && e.apart != "" && e.apart == p.Node { // the connection was the first sign of it
-			e.reason = lost
+		d.rebalancer.onNodeLost()
+		if d.deployment.onNodeLost(p.Node) {
+			break
 		}
-		d.gone(p.Node, control.Failed{Reason: lost})
-		if d.stage == halting && d.all(control.To{Node: p.Node}) {
-			d.settle()
+	}
+	d.rebalancer.onNodesChanged(before)
+	d.handover.onNodesChanged()
+}
+
+func (d *Driver) tick() {
+	switch {
+	case d.deployment.isIn(idle) && d.handover.isActive():
+		d.handover.advance() // it changes what the next attempt is, so that is not deployed yet
+	case d.Runs():
+		d.deployment.tick()
+		d.journal.tick()
+		d.checkpoints.step(checkpoint.Tick{})
+		if d.stopper.isCancelling() {
 			return
 		}
+		d.retention.tick()
+		d.failover.advance()
+		d.rebalancer.vacate()
+		d.rebalancer.rebalance()
+		d.handover.advance()
+	default:
+		d.deployment.tick()
 	}
 }
 
-func (d *Driver) enter(s stage) {
-	d.stage, d.since = s, d.now
-	clear(d.heard)
-	d.scaling, d.compiled = scaling{}, nil
-	d.mend, d.mended, d.unsure, d.journal.retries = nil, nil, false, nil
-	d.journal.withheld, d.journal.unproven = 0, false
+const (
+	minTick   = time.Millisecond // the shortest gap between two ticks
+	quietTick = time.Second      // the longest gap for a job that only waits for its next epoch
+	idleTick  = 10 * time.Second // the longest gap for a job that also skips its checkpoints
+)
+
+// untilNextTick returns the time until the next tick. That is Times.Tick while something is in progress, less if an
+// epoch is due earlier, and more for a quiet job, which should cost next to no CPU.
+func (d *Driver) untilNextTick() time.Duration {
+	usual, coord := d.opts.Times.Tick, d.Coordinator()
+	if d.deployment.isIn(idle) && !d.handover.isActive() && !d.now.Before(d.deployment.retryAt) {
+		return min(minTick, usual)
+	}
+	if !d.Runs() {
+		return usual
+	}
+	longest := usual
+	checkpointing := coord.Pending() != 0 || coord.Unfinished() != 0
+	if !d.inTransition() && !d.job.Drain && !checkpointing && !d.rebalancer.usesDrainedNode() {
+		// Ticks move to the start of a second, so that those of many jobs wake the processes only once.
+		wait := coord.Wait(d.now, idleTick)
+		if wait > 2*quietTick && d.onlyProbes() {
+			return max(wait, d.now.Add(wait+quietTick*9/10).Truncate(quietTick).Sub(d.now))
+		}
+		longest = max(longest, d.now.Truncate(quietTick).Add(quietTick).Sub(d.now))
+	}
+	return max(min(minTick, usual), coord.Wait(d.now, longest))
 }
 
-// do adds an effect without an answer.
-func (d *Driver) do(e Effect) { d.out = append(d.out, e) }
-
-// ask adds the effect that e returns for an ID; then is called with its answer.
-func (d *Driver) ask(e func(id int) Effect, then func(Done)) {
-	d.lastID++
-	d.answers[d.lastID] = then
-	d.do(e(d.lastID))
+// onlyProbes reports whether the job skips its checkpoints, and nothing else needs a tick within seconds.
+func (d *Driver) onlyProbes() bool {
+	return !d.Coordinator().IdleAsOf().IsZero() && d.journal.isUpToDate() && d.rebalancer.rebalanceAt.IsZero() &&
+		!d.stopper.isCancelling()
 }
 
-// still returns then for an answer that counts only as long as the attempt and its stage
-// are what they are now.
-func (d *Driver) still(then func(Done)) func(Done) {
-	stage, attempt := d.stage, d.job.Attempt
-	return func(a Done) {
-		if d.stage == stage && d.job.Attempt == attempt {
-			then(a)
+// mustQueue reports whether an event is a request that has to wait, because the job is about to run or to become
+// idle. It is then answered by the state that results, and not refused for one that lasts a moment.
+func (d *Driver) mustQueue(ev Event) bool {
+	busy := d.deployment.isBusy() || d.failover.isActive() || d.stopper.isCancelling()
+	switch ev := ev.(type) {
+	case Rescale, Upgrade:
+		return busy || d.handover.isActive() // one handover at a time
+	case Stop:
+		return busy && !ev.Suspend
+	case Take:
+		return busy
+	}
+	return false
+}
+
+// releaseQueued handles the queued requests that need not wait any longer. One of them may make the next one queue
+// again.
+func (d *Driver) releaseQueued() {
+	queued := d.queued
+	d.queued = nil
+	for _, ev := range queued {
+		if d.mustQueue(ev) {
+			d.queued = append(d.queued, ev)
+		} else {
+			d.afterEvent(func() { d.handle(ev) })
 		}
 	}
 }
 
-// append adds an entry to the log; then, which may be nil, sees the state behind it.
-func (d *Driver) append(c fsm.Command, then func(Done)) {
-	d.ask(func(id int) Effect { return Append{id, c} }, func(a Done) {
-		if a.Job != nil { // else it is over, and forgotten already
-			d.job = a.Job
-		}
-		if a.Pipeline != nil {
-			d.pipe = a.Pipeline
-		}
-		if then != nil {
-			then(a)
-		}
+// queuedFromLast reports whether a queued request allows starting from the last completed checkpoint.
+func (d *Driver) queuedFromLast() bool {
+	return slices.ContainsFunc(d.queued, func(ev Event) bool {
+		rescale, _ := ev.(Rescale)
+		upgrade, _ := ev.(Upgrade)
+		return rescale.FromLast || upgrade.FromLast
 	})
 }
 
-// set records a phase.
-func (d *Driver) set(p fsm.Phase, reason string, then func(error)) {
-	c := &fsm.SetPhase{Job: d.job.ID, Phase: p, Reason: reason, Keep: d.opts.KeepJobs}
-	if p == fsm.Restarting {
-		c.Planned, c.Apart = d.planned, d.apart
+// inTransition reports whether a handover or a region failover is in progress, or the attempt's last epoch is being
+// committed.
+func (d *Driver) inTransition() bool {
+	return d.handover.isActive() || d.failover.isActive() || d.stopper.awaitsCommit()
+}
+
+// isUnsteady reports whether the job's metrics are distorted by something other than its load.
+func (d *Driver) isUnsteady() bool {
+	ending := d.stopper.isStopping() || d.stopper.isCancelling() || d.job.Drain
+	return ending || d.inTransition() || d.Coordinator().CommitsInTrouble(d.now)
+}
+
+// onStageChange discards what the other machines knew about the deployment's previous stage.
+func (d *Driver) onStageChange() {
+	d.autoscaler.reset()
+	d.failover.reset()
+	d.checkpoints.reset()
+	d.journal.reset()
+}
+
+// onHandoverAborted tells the machines that begin handovers on their own that one has failed.
+func (d *Driver) onHandoverAborted(n *pendingHandover, reason string) {
+	if n.scaling != nil && n.requestID == 0 {
+		d.autoscaler.recordLimit("the rescale failed: " + reason)
 	}
-	d.append(fsm.Command{Phase: c}, func(a Done) {
-		if a.Err != nil {
-			d.note(Error, "phase was not recorded", "phase", p, "err", a.Err)
-		}
-		if then != nil {
-			then(a.Err)
-		}
-	})
-}
-
-func (d *Driver) reply(id int, ref checkpoint.Ref, err error) {
-	if id != 0 {
-		d.do(Reply{id, ref, err})
-	}
-}
-
-func (d *Driver) note(l Level, text string, args ...any) { d.do(Note{l, text, args}) }
-
-// tell sends a message to every node of the attempt.
-func (d *Driver) tell(m func(to control.To) control.Message) {
-	for _, p := range d.placed {
-		d.do(Send{m(d.to(p.Node))})
-	}
-}
-
-// to is what every message to a node begins with.
-func (d *Driver) to(node string) control.To {
-	return control.To{Job: d.job.ID, Attempt: d.job.Attempt, Node: node}
-}
-
-func (d *Driver) sayCancel() {
-	d.told = d.now
-	final := d.ending != nil && d.ending.phase != fsm.Restarting
-	d.tell(func(to control.To) control.Message { return control.Cancel{To: to, Final: final} })
-}
-
-func (d *Driver) sayDrain() {
-	d.told = d.now
-	drain := control.Drain{Epoch: d.pipe.Epoch, Targets: d.Targets()}
-	d.tell(func(to control.To) control.Message { drain.To = to; return drain })
+	d.rebalancer.onHandoverAborted(reason)
 }

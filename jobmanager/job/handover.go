@@ -12,314 +12,367 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A running job gets other code, another plan or other nodes by a handover: the nodes of the
-// next attempt prepare for it while this one runs. Then this one takes a last checkpoint and
-// stops, and the next one starts from there. What is prepared reads and writes nothing and
-// holds no slot; a Deploy does without, only longer. So nothing that goes wrong before the last
-// checkpoint is complete touches the attempt that runs. Rows wait for all of that unless the next
-// attempt has a head start (headstart.go).
+// The handover machine gives a running job new code, another plan or other nodes: an upgrade, a rescale or a move.
+// Flink would stop with a savepoint and then deploy. Here the nodes of the next attempt load its code and download its
+// state while the current attempt still runs. That one then takes a last checkpoint and stops, and the next one starts
+// from there. With a standby attempt (standby.go), rows do not even wait for those last steps.
+//
+//	state       fields                 left when
+//	none        pending == nil         a user, the autoscaler or the rebalancer begins a handover
+//	preparing   !pending.isPrepared()  all nodes have answered Prepare; a trial ends here
+//	warming     pending.warming        a checkpoint is taken and sent to the standby attempt
+//	restoring   !standby.isReady()     the standby has restored it; if that was slow, warming is repeated
+//	finalizing  pending.finalizing     the last checkpoint is committed, and the deployment ends the attempt
+//
+// Without a standby attempt, finalizing follows preparing. A last checkpoint that fails is retried. A handover is
+// aborted when a node refuses it, or after Times.Ready unless it is finalizing.
+//
+// Invariants:
+//   - at most one handover is pending;
+//   - a prepared node reads no input, writes no output and holds no slot, and a Deploy works without a Prepare. So an
+//     aborted handover leaves the running attempt as it was;
+//   - the job's record gets the new plan or code only after the current attempt has stopped.
 
-// A handover is the next attempt of a running job, until that one ends.
 type handover struct {
-	job   fsm.Job // as it goes on
-	code  bool    // with other code and settings
-	trial bool    // it is only asked whether it could
-	asked int     // the question that it answers; 0: nobody asked
+	*env
+	attempt interface {
+		attemptView
+		end(outcome)
+	}
+	checkpoints interface {
+		checkpointView
+		request(kind checkpoint.Kind, last bool, then func(checkpoint.Ref, string))
+		cachedManifest(checkpoint.Ref) *checkpoint.Manifest
+		isSlow() bool
+		stalledEpoch() dataflow.Epoch
+	}
+	stopper interface {
+		endAfterEpoch(kind checkpoint.Kind, o outcome, onFailure func(reason string))
+		awaitsCommit() bool
+		isStopping() bool
+	}
+	journal        *journal
+	placer         *placer
+	restore        *restorePoints
+	clock          *jobClock
+	queuedFromLast func() bool // reports whether a queued request allows skipping a stalled checkpoint
+	onAbort        func(n *pendingHandover, reason string)
 
-	fromLast bool         // it need not wait for a stalled checkpoint
-	scaling  *fsm.Scaling // what it changes about autoscaling; nil: nothing
-
-	unprobed          []dataflow.OperatorID
-	recomputesRemoved bool
-
-	placed []Placement
-	heard  map[string]bool // nodes that are prepared
-	told   time.Time       // when Prepare was said last
-	until  time.Time       // given up
-	tryAt  time.Time       // when the last checkpoint is asked for
-	asking bool            // it was: nothing but the end of the attempt stops the handover now
-	reason string          // why it was not taken before
-	apart  []fsm.Apart     // nodes that cannot have its code
-
-	warming bool   // its head start is about to be deployed
-	stale   bool   // nodes are to be prepared anew if the last checkpoint is not taken
-	plain   string // why it has none
-	whole   bool   // some node cannot give it heirs
+	pending *pendingHandover // until the current attempt ends
+	standby *standbyAttempt  // until the deployment promotes it, which is after that
 }
 
-// handoverAgain is how long it is waited after a last checkpoint that was not taken.
-const handoverAgain = time.Second
+// A pendingHandover is a requested change of a job, and the progress of its preparation.
+type pendingHandover struct {
+	job       fsm.Job      // as it is to be
+	newCode   bool         // it is an upgrade, with other code and settings
+	trial     bool         // it only checks whether the nodes could run the job
+	requestID int          // the user's request that it answers; 0: none
+	fromLast  bool         // it may skip a stalled checkpoint
+	scaling   *fsm.Scaling // what it changes about autoscaling; nil: nothing
 
-// ErrFailed is why a handover came to nothing whose next attempt was not prepared yet.
+	unprobed          []dataflow.OperatorID // as in Upgrade
+	recomputesRemoved bool                  // likewise
+
+	placed     []Placement     // of the next attempt; nil: no node is prepared for it
+	prepared   map[string]bool // the nodes that have answered Prepare
+	exclusions []fsm.Apart     // the nodes that cannot run its code
+	sentAt     time.Time       // when Prepare was last sent
+	deadline   time.Time
+
+	warming           bool
+	finalizing        bool
+	checkpointFailure string    // why its most recent failed checkpoint was not taken
+	retryAt           time.Time // when the next one may be requested
+	mustPrepareAgain  bool      // the standby was cancelled while finalizing; it matters if the last checkpoint fails
+	whyNoStandby      string    // "": it has a standby attempt, or may get one
+	noSuccessors      bool      // some node cannot pass state on in memory
+}
+
+func (n *pendingHandover) isPrepared() bool {
+	return !slices.ContainsFunc(n.placed, func(p Placement) bool { return !n.prepared[p.Node] })
+}
+
+// checkpointRetryDelay is how long a handover waits after one of its checkpoints has failed.
+const checkpointRetryDelay = time.Second
+
+// ErrFailed is the answer to a handover whose job failed before the next attempt was prepared.
 var ErrFailed = errors.New("the job failed meanwhile and restarts as it was")
 
-// upgrade refuses code that could not go on from the last checkpoint of the attempt that runs. That need
-// not be the one that ran, or failed, when it was asked for.
-func (d *Driver) upgrade(ev Upgrade) {
-	if d.stage == running {
-		err := CheckRestore(Coming(d.job, d.pipe), &ev.Job.Plan, !ev.Strict)
+func (h *handover) isActive() bool { return h.pending != nil }
+
+// awaitsCheckpoint reports whether the handover waits for its last checkpoint, or for a further one for its standby.
+func (h *handover) awaitsCheckpoint() bool {
+	return h.pending != nil && (h.pending.finalizing || h.standby != nil && h.pending.warming)
+}
+
+// upgrade begins a handover to new code, unless that could not restore the running attempt's next checkpoint. The check
+// is made here because the request may have been queued, and another version may be running by now.
+func (h *handover) upgrade(ev Upgrade) {
+	if h.attempt.isIn(running) {
+		err := CheckRestore(Coming(h.job, h.pipe), &ev.Job.Plan, !ev.Strict)
 		if err == nil {
-			err = d.checkDisplaced(&ev.Job.Plan.Graph)
+			err = h.checkDisplacedSinks(&ev.Job.Plan.Graph)
 		}
 		if err != nil {
-			d.reply(ev.ID, checkpoint.Ref{}, err)
+			h.reject(ev.ID, err)
 			return
 		}
 	}
-	d.handOverAsked(&handover{
-		asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial, fromLast: ev.FromLast, unprobed: ev.Unprobed,
+	h.beginRequested(&pendingHandover{
+		requestID: ev.ID, job: ev.Job, newCode: true, trial: ev.Trial, fromLast: ev.FromLast, unprobed: ev.Unprobed,
 		recomputesRemoved: ev.RecomputesRemoved,
 	})
 }
 
-// handOver lets a running job go on as n says.
-func (d *Driver) handOver(n *handover) {
-	n.heard, n.until = map[string]bool{}, d.now.Add(d.opts.Times.Ready)
-	asked, j := n.asked, n.job
+// rescale begins a handover to another parallelism. The request also turns autoscaling on or off.
+func (h *handover) rescale(ev Rescale) {
+	n := &pendingHandover{requestID: ev.ID, job: *h.job, fromLast: ev.FromLast}
+	n.job.Plan, n.job.Options.Autoscale = ev.Plan, ev.Autoscale
+	if ev.Autoscale == nil && ev.Plan.Chains == nil {
+		next, err := h.job.At(ev.Parallelism)
+		if err != nil {
+			h.reject(ev.ID, err)
+			return
+		}
+		n.job.Plan = next.Plan
+	}
+	if ev.Autoscale != nil {
+		n.scaling = &fsm.Scaling{Bounds: ev.Autoscale, Reason: "the parallelism was set to " + ev.Autoscale.String()}
+	} else if h.job.Options.Autoscale != nil {
+		n.scaling = &fsm.Scaling{Reason: fsm.AutoscalingOff}
+	}
+	h.beginRequested(n)
+}
+
+// beginRequested begins a user's handover. With autoscaling, the job keeps the parallelism that it has now, which may
+// have changed since the request was made.
+func (h *handover) beginRequested(n *pendingHandover) {
+	bounds := n.job.Options.Autoscale
+	if bounds != nil {
+		j, err := n.job.At(bounds.Clamp(h.job.Parallelism()))
+		if err != nil {
+			h.reject(n.requestID, err)
+			return
+		}
+		n.job = j
+	}
+	h.begin(n)
+}
+
+// begin places the next attempt, and tells its nodes to prepare.
+func (h *handover) begin(n *pendingHandover) {
+	n.prepared, n.deadline = map[string]bool{}, h.now.Add(h.opts.Times.Ready)
+	stage := h.attempt.current().stage
 	var err error
 	switch {
-	case d.stage == adopting && n.code:
+	case stage == adopting && n.newCode:
 		err = ErrFailed
-	case d.stage != running && d.stage != idle || d.behind != nil:
-		err = fmt.Errorf("job %s is %s: it cannot be changed now", d.job.ID, d.job.Phase)
+	case stage != running && stage != idle || h.stopper.awaitsCommit():
+		err = fmt.Errorf("job %s is %s: it cannot be changed now", h.job.ID, h.job.Phase)
 	default:
-		n.placed, err = d.place(&j)
+		n.placed, err = h.placer.place(&n.job)
 	}
 	if err != nil {
-		d.reply(asked, checkpoint.Ref{}, err)
+		h.reject(n.requestID, err)
 		return
 	}
-	d.next = n
-	if j.Together || d.stage == idle && !n.code {
-		n.placed = nil // an older weir knows nothing of this, and a job that waits has no time to win
+	h.pending = n
+	if n.job.Together || stage == idle && !n.newCode {
+		// A job built with an older release does not know Prepare, and an idle job has no downtime to save.
+		n.placed = nil
 	}
-	d.note(Info, "preparing the next attempt", "attempt", d.nextAttempt(), "nodes", len(n.placed))
-	d.sayPrepare()
-	d.tend()
+	h.log(Info, "preparing the next attempt", "attempt", h.nextAttempt(), "nodes", len(n.placed))
+	h.prepareNodes()
+	h.advance()
 }
 
-// handing reports whether the job waits for the checkpoint behind which its next attempt begins.
-func (d *Driver) handing() bool { return d.next != nil && d.next.asking }
-
-// written is a manifest that this driver had written, so that it need not be read.
-type written struct {
-	ref      checkpoint.Ref
-	manifest *checkpoint.Manifest
-}
-
-// nextAttempt is the number that the log will give to the next attempt.
-func (d *Driver) nextAttempt() dataflow.Attempt { return d.pipe.Attempt + 1 }
-
-// sayPrepare tells the nodes what comes, with the files of the newest checkpoint: the last one
-// will have most of them, too.
-func (d *Driver) sayPrepare() {
-	n := d.next
-	n.told = d.now
-	if d.early != nil {
+// prepareNodes sends Prepare with the files of the newest checkpoint, most of which the last one will list too. Nodes
+// that run a standby attempt need none.
+func (h *handover) prepareNodes() {
+	n := h.pending
+	n.sentAt = h.now
+	if h.standby != nil {
 		return
 	}
-	last := d.pipe.Latest()
+	last := h.pipe.Latest()
 	if last == nil || len(n.placed) == 0 || n.trial {
-		d.prepare(nil)
+		h.sendPrepare(nil)
 		return
 	}
-	d.ask(func(id int) Effect { return Load{id, last.Ref} }, func(a Done) {
-		if d.next == n && d.early == nil {
-			d.prepare(a.Manifest) // without one the state comes later
+	h.loadManifest(last.Ref, func(a Done) {
+		if h.pending == n && h.standby == nil {
+			h.sendPrepare(a.Manifest) // nil after an error: the nodes then download the state when they deploy
 		}
 	})
 }
 
-func (d *Driver) prepare(m *checkpoint.Manifest) {
-	j := d.next.job
-	msg := control.Deploy{Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings, Plan: j.Plan}
+func (h *handover) sendPrepare(m *checkpoint.Manifest) {
+	n, j := h.pending, &h.pending.job
+	msg := control.Deploy{
+		Pipeline: h.job.Pipeline, Term: h.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings, Plan: j.Plan,
+	}
 	if m != nil {
 		msg.Restored, msg.Parts = m.Committed(), m.Parts
 	}
-	heirs, _, _ := d.heirsOf(d.next)
-	for _, p := range d.next.placed {
-		msg.To, msg.Subtasks = control.To{Job: d.job.ID, Attempt: d.nextAttempt(), Node: p.Node}, p.Subtasks
-		d.do(Send{control.Prepare{Deploy: msg, Probe: d.next.code, Stays: inherits(p, heirs), Unprobed: d.next.unprobed}})
+	successors, _, _ := h.successorsOf(n)
+	for _, p := range n.placed {
+		msg.To, msg.Subtasks = control.To{Job: h.job.ID, Attempt: h.nextAttempt(), Node: p.Node}, p.Subtasks
+		stays := hasSuccessor(p, successors)
+		h.emit(Send{control.Prepare{Deploy: msg, Probe: n.newCode, Stays: stays, Unprobed: n.unprobed}})
 	}
 }
 
-// heardPrepared hears a node of the next attempt.
-func (d *Driver) heardPrepared(m control.Prepared) {
-	n := d.next
+// keepPrepared repeats Prepare, because a node forgets it after control.PreparedFor. That also applies while the last
+// checkpoint is taken and committed.
+func (h *handover) keepPrepared() {
+	if h.now.Sub(h.pending.sentAt) > control.PreparedFor/3 {
+		h.prepareNodes()
+	}
+}
+
+// onPrepared handles a node's answer to Prepare.
+func (h *handover) onPrepared(m control.Prepared) {
+	n := h.pending
 	switch {
-	case n == nil || n.asking || m.Attempt != d.nextAttempt(): // late, or asked again
-	case m.Refused != "" && (m.Unfit || d.node(m.Node).Foreign) && d.without(m.Node):
-		d.sayPrepare()
+	case n == nil || n.finalizing || m.Attempt != h.nextAttempt(): // it is late, or answers a repetition
+	case m.Refused != "" && (m.Unfit || h.node(m.Node).Foreign) && h.placeWithout(m.Node):
+		h.prepareNodes() // the node may be at fault and not the job, so others are asked
 	case m.Refused != "" && m.Node != "":
-		d.giveUp("task manager " + m.Node + ": " + m.Refused)
+		h.abort("task manager " + m.Node + ": " + m.Refused)
 	case m.Refused != "":
-		d.giveUp(m.Refused)
+		h.abort(m.Refused)
 	default:
-		n.heard[m.Node] = true
+		n.prepared[m.Node] = true
 		if !m.Ahead {
-			n.plain = otherWeir(m.Node)
+			n.whyNoStandby = describeForeignBuild(m.Node)
 		}
-		n.whole = n.whole || !m.Moves
-		d.tend()
+		n.noSuccessors = n.noSuccessors || !m.Moves
+		h.advance()
 	}
 }
 
-// ready reports whether all nodes are.
-func (n *handover) ready() bool {
-	return !slices.ContainsFunc(n.placed, func(p Placement) bool { return !n.heard[p.Node] })
-}
-
-// tend goes on with a handover: it asks for the last checkpoint when everybody is prepared.
-func (d *Driver) tend() {
-	n := d.next
-	switch {
-	case n == nil || d.stage != running && d.stage != idle:
-	case n.code && !n.trial && n.ready() && d.repairs(n):
-		d.end(ending{phase: fsm.Restarting, atOnce: true})
-	case d.maySkipStalled(n):
-		d.skipStalled()
-	case n.asking:
-		d.remind()
-	case !d.now.Before(n.until) && n.ready() && d.Stalled() != 0:
-		d.giveUp(d.whyStalled(n))
-	case !d.now.Before(n.until) && n.reason != "":
-		d.giveUp("no checkpoint was taken: " + n.reason)
-	case !d.now.Before(n.until):
-		d.giveUp(fmt.Sprintf("the next attempt was not prepared within %v%s", d.opts.Times.Ready, silent(n.placed, n.heard)))
-	case n.ready() && n.trial:
-		d.next = nil
-		d.reply(n.asked, checkpoint.Ref{}, nil)
-	case n.ready() && d.stage == idle:
-		d.restartAs(n)
-	case n.ready() && !d.now.Before(n.tryAt) && !d.leads(n):
-		n.asking = true
-		if d.early == nil {
-			d.note(Warn, FromCheckpoint, "reason", n.plain)
-		}
-		d.endBehind(checkpoint.OnDemand, ending{phase: fsm.Restarting, next: n}, func(reason string) {
-			n.asking, n.reason, n.tryAt = false, reason, d.now.Add(handoverAgain)
-			if d.next == n && n.stale {
-				d.prepareAnew()
-			}
-		})
-	default:
-		d.remind()
+// placeWithout excludes a node that has refused the next attempt, and reports whether the others have room for it.
+func (h *handover) placeWithout(node string) bool {
+	n := h.pending
+	n.exclusions = append(n.exclusions, h.placer.excludeNode(node))
+	hasRefused := func(p Placement) bool {
+		return slices.ContainsFunc(n.exclusions, func(x fsm.Apart) bool { return x.A == h.node(p.Node).Process() })
 	}
-}
-
-// remind keeps the nodes prepared, also while the last checkpoint is taken and committed.
-func (d *Driver) remind() {
-	if d.now.Sub(d.next.told) > control.PreparedFor/3 {
-		d.sayPrepare()
-	}
-}
-
-// without places the next attempt on other nodes than those that have said they cannot have it, if they have room.
-func (d *Driver) without(node string) bool {
-	d.keepApart(control.Failed{To: control.To{Node: node}, Unfit: true})
-	n := d.next
-	n.apart = append(n.apart, d.apart[len(d.apart)-1])
-	placed, err := d.place(&n.job)
-	if err != nil || slices.ContainsFunc(placed, func(p Placement) bool {
-		return slices.ContainsFunc(n.apart, func(a fsm.Apart) bool { return a.A == d.node(p.Node).Process() })
-	}) {
+	placed, err := h.placer.place(&n.job)
+	if err != nil || slices.ContainsFunc(placed, hasRefused) { // place ignores exclusions when it lacks room
 		return false
 	}
 	n.placed = placed
 	return true
 }
 
-// giveUp leaves the job as it is.
-func (d *Driver) giveUp(reason string) {
-	n := d.next
-	d.next = nil
-	d.forgo("")
-	if n.code { // what nodes made of that says nothing of the code that runs
-		d.apart = slices.DeleteFunc(slices.Clone(d.apart), func(p fsm.Apart) bool { return slices.Contains(n.apart, p) })
+// advance takes the next step that is due. The order of the cases is their priority.
+func (h *handover) advance() {
+	n := h.pending
+	if n == nil || !h.attempt.isIn(running) && !h.attempt.isIn(idle) {
+		return
+	}
+	expired := !h.now.Before(n.deadline)
+	switch {
+	case n.newCode && !n.trial && n.isPrepared() && h.repairsSink(n):
+		h.attempt.end(outcome{phase: fsm.Restarting, immediate: true}) // onAttemptEnding adds the handover
+	case h.maySkipCheckpoint(n):
+		h.skipCheckpoint()
+	case n.finalizing:
+		h.keepPrepared()
+	case expired && n.isPrepared() && h.checkpoints.stalledEpoch() != 0:
+		h.abort(h.explainStall(n))
+	case expired && n.checkpointFailure != "":
+		h.abort("no checkpoint was taken: " + n.checkpointFailure)
+	case expired:
+		missing := listMissing(n.placed, n.prepared)
+		h.abort(fmt.Sprintf("the next attempt was not prepared within %v%s", h.opts.Times.Ready, missing))
+	case n.isPrepared() && n.trial:
+		h.pending = nil
+		h.reply(n.requestID, checkpoint.Ref{}, nil)
+	case n.isPrepared() && h.attempt.isIn(idle): // there is no attempt that could take a last checkpoint
+		h.pending = nil
+		h.log(Info, WhileWaiting, "what", "another plan")
+		h.attempt.end(outcome{phase: fsm.Restarting, handover: n})
+	case n.isPrepared() && !h.now.Before(n.retryAt) && h.advanceStandby(n):
+		h.finalize(n)
+	default:
+		h.keepPrepared()
+	}
+}
+
+// finalize requests the last checkpoint, after which the attempt ends.
+func (h *handover) finalize(n *pendingHandover) {
+	n.finalizing = true
+	if h.standby == nil {
+		h.log(Warn, FromCheckpoint, "reason", n.whyNoStandby)
+	}
+	h.stopper.endAfterEpoch(checkpoint.OnDemand, outcome{phase: fsm.Restarting, handover: n}, func(reason string) {
+		n.finalizing, n.checkpointFailure, n.retryAt = false, reason, h.now.Add(checkpointRetryDelay)
+		if h.pending == n && n.mustPrepareAgain {
+			h.prepareAgain()
+		}
+	})
+}
+
+// abort gives the handover up, and leaves the job as it is.
+func (h *handover) abort(reason string) {
+	n := h.pending
+	h.pending = nil
+	h.cancelStandby("")
+	if n.newCode { // a node that refused the new code can still run the old one
+		h.placer.removeExclusions(n.exclusions)
 	}
 	if n.trial {
-		d.reply(n.asked, checkpoint.Ref{}, errors.New(reason))
+		h.reject(n.requestID, errors.New(reason))
 		return
 	}
-	d.note(Warn, "the job goes on as it was", "reason", reason)
-	if n.scaling != nil && n.asked == 0 {
-		d.noteLimit("the rescale failed: " + reason)
-	}
-	d.vacateAt, d.stays = d.now.Add(vacateAgain), reason
-	d.reply(n.asked, checkpoint.Ref{}, errors.New("the job goes on as it was: "+reason))
+	h.log(Warn, "the job goes on as it was", "reason", reason)
+	h.onAbort(n, reason)
+	h.reject(n.requestID, errors.New("the job goes on as it was: "+reason))
 }
 
-// moved places the next attempt anew, for nodes came or went.
-func (d *Driver) moved() {
-	n := d.next
+// onNodesChanged places the next attempt again, unless it has a standby that still has all its nodes.
+func (h *handover) onNodesChanged() {
+	n := h.pending
 	switch {
-	case d.earlyHolds():
-		return
-	case n == nil || n.asking:
-		d.forgo("a task manager of it is gone")
-		return
+	case h.standby != nil && h.standby.hasAllNodes():
+	case n == nil || n.finalizing:
+		h.cancelStandby("a task manager of it is gone")
 	case n.job.Together:
-		return
-	case d.early != nil:
-		d.forgo("") // which comes here again
-		return
-	}
-	var err error
-	if n.placed, err = d.place(&n.job); err != nil {
-		d.giveUp(err.Error())
-		return
-	}
-	d.sayPrepare()
-}
-
-// follow decides what a handover comes to when the attempt ends for another reason: it takes
-// the place of one that failed, if it is ready.
-func (d *Driver) follow(e *ending) {
-	n := d.next
-	d.next = nil
-	defer func() {
-		if e.next == nil {
-			d.forgo("")
-		}
-	}()
-	switch {
-	case n == nil || e.next != nil:
-	case e.phase == fsm.Restarting && !n.trial && d.strands(n):
-		d.reply(n.asked, checkpoint.Ref{}, fmt.Errorf("the job failed before its sinks had published their rows, and "+
-			"restarts unchanged (%s): repeat the upgrade, or lose those rows and the job's state with "+
-			"weir cancel and weir run", e.reason))
-	case e.phase == fsm.Restarting && n.ready() && !n.trial:
-		e.next = n
-	case e.phase == fsm.Restarting:
-		d.reply(n.asked, checkpoint.Ref{}, fmt.Errorf("%w: %s", ErrFailed, e.reason))
+	case h.standby != nil:
+		h.cancelStandby("") // it calls this method again
 	default:
-		d.reply(n.asked, checkpoint.Ref{}, errSuperseded)
+		var err error
+		n.placed, err = h.placer.place(&n.job)
+		if err != nil {
+			h.abort(err.Error())
+			return
+		}
+		h.prepareNodes()
 	}
 }
 
-// succeed records what the next attempt is, now that nothing of the last one is left.
-func (d *Driver) succeed(e *ending) {
-	n := e.next
-	d.planned = e.reason == "" || e.atOnce
-	d.set(fsm.Restarting, e.reason, nil)
-	c := fsm.Command{Rescale: &fsm.Rescale{Job: d.job.ID, Plan: n.job.Plan, Scaling: n.scaling}}
-	if n.code {
-		c = fsm.Command{Replace: &fsm.Replace{Job: n.job}}
+// onAttemptEnding resolves the pending handover when the attempt ends. If the job restarts anyway, a prepared handover
+// becomes part of the outcome. Otherwise it is rejected.
+func (h *handover) onAttemptEnding(o *outcome) {
+	n := h.pending
+	h.pending = nil
+	switch {
+	case n == nil || o.handover != nil:
+	case o.phase == fsm.Restarting && !n.trial && h.strandsOutput(n):
+		h.reject(n.requestID, fmt.Errorf("the job failed before its sinks had published their rows, and "+
+			"restarts unchanged (%s): repeat the upgrade, or lose those rows and the job's state with "+
+			"weir cancel and weir run", o.reason))
+	case o.phase == fsm.Restarting && n.isPrepared() && !n.trial:
+		o.handover = n
+	case o.phase == fsm.Restarting:
+		h.reject(n.requestID, fmt.Errorf("%w: %s", ErrFailed, o.reason))
+	default:
+		h.reject(n.requestID, errSuperseded)
 	}
-	d.append(c, func(a Done) {
-		if n.code && a.Err == nil { // what was found out about the code before does not hold for this
-			d.coord, d.again = checkpoint.NewCoordinator(d.job.Options.Checkpoint), newRestartPolicy(d.job.Options.Restart, d.opts.Times)
-			d.apart, d.trace = n.apart, false
-		}
-		d.coming, d.retryAt = true, d.now
-		ref := d.pipe.RestoreRef(d.job, d.avoid)
-		if ref != nil { // a checkpoint may be complete since the attempt failed
-			e.ref = *ref
-		}
-		if a.Err != nil {
-			d.forgo("")
-		}
-		d.reply(n.asked, e.ref, a.Err)
-		d.rest()
-	})
+	if o.handover == nil {
+		h.cancelStandby("")
+	}
 }

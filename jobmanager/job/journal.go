@@ -10,171 +10,170 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// The Raft log may be lost, or replaced by an older copy. So a decision that the outside world can see
-// takes effect only when the pipeline's journal in the checkpoint store has it too. Writing to the
-// journal also proves that this cluster still owns the pipeline.
+// This file decides when the pipeline's journal is written. The journal is a copy of the pipeline's Raft records in the
+// checkpoint store. The Raft log may be lost, or replaced by an older copy, and the journal survives that. A write to
+// the journal also proves that this cluster still owns the pipeline, so it fences a cluster that has lost it.
+//
+// Invariant: a decision that the outside world can see takes effect only after the journal has it. Each Purpose names
+// one such decision.
+//
+// Every write is a request that costs money, so one is saved where that is safe: the fact that a view's epoch is
+// finished waits for the next checkpoint's entry. Until then a recovery would commit the epoch again, so its writers
+// are not told that it is finished.
 
 // A Purpose says what waits for a Record.
 type Purpose string
 
-// The purposes.
+// The purposes, each with what it guarantees.
 const (
 	BeforeDeploy Purpose = "deploy" // an attempt's number is never used again
 	BeforeStart  Purpose = "start"  // writers discard what earlier attempts prepared
 	BeforeOpen   Purpose = "open"   // an epoch's number is never used again
 	BeforeWrite  Purpose = "write"  // after a skipped checkpoint, only the owner's sinks begin transactions
-	BeforeCommit Purpose = "commit" // output is visible only if a recovery resumes behind it
+	BeforeCommit Purpose = "commit" // output is visible only if a recovery resumes after it
 	BeforeFinish Purpose = "finish" // sinks forget a transaction only if no recovery commits it again
 	BeforeSweep  Purpose = "sweep"  // objects are deleted only if no recovery needs them
-	BeforeReply  Purpose = "reply"  // what a user was told survives the log
+	BeforeReply  Purpose = "reply"  // what a user was told survives the loss of the Raft log
 )
 
-// journal is what the Driver knows of the pipeline's journal.
+// journal tracks what the pipeline's journal is known to have, and the writes that wait for a retry.
 type journal struct {
-	epoch   dataflow.Epoch // the newest that is known to be opened there
+	*env
+	onFenced       func(error)          // another cluster owns the pipeline
+	notifyFinished func(dataflow.Epoch) // tells the writers of an epoch that was deferred
+
+	epoch   dataflow.Epoch // the newest epoch that the journal has as opened
 	err     error          // of the last Record
-	retries []func()       // what waits for the store to come back
+	retries []func()       // failed writes, which are repeated at retryAt
 	retryAt time.Time
 
-	late dataflow.Epoch // the newest that a restore accepts without knowing that it is finished
-
-	// withheld is an epoch that only the log has as finished, or 0. Writers are told when the next entry has it too.
-	withheld dataflow.Epoch
-	flushAt  time.Time // when that entry is written, if no checkpoint has written one; zero: it is under way
-	unproven bool      // a checkpoint was skipped, so writers wait for a proof of ownership
+	deferrable    dataflow.Epoch // the newest epoch that a restore accepts without knowing that it is finished
+	deferredEpoch dataflow.Epoch // an epoch that only the Raft log has as finished, or 0
+	flushAt       time.Time      // when that is written if no checkpoint comes first; zero: the write has begun
+	needsProof    bool           // a checkpoint was skipped, so writers wait for a proof of ownership
 }
 
-// A finished epoch waits so many intervals for the next entry, and at most so long.
+// A finished epoch waits for the next entry for so many checkpoint intervals, and at most for maxDeferral.
 const (
-	withheldIntervals = 6
-	withheldAtMost    = time.Minute
+	deferralIntervals = 6
+	maxDeferral       = time.Minute
 )
 
-// persist writes the journal once, and calls then with the outcome. If another cluster owns the
-// pipeline, the job fails first.
-func (d *Driver) persist(why Purpose, then func(error)) {
-	if !d.opts.Journal {
+// reset forgets what only a running attempt waits for. It is called when the deployment changes its stage.
+func (j *journal) reset() { j.retries, j.deferredEpoch, j.needsProof = nil, 0, false }
+
+func (j *journal) hasDeferred() bool { return j.deferredEpoch != 0 }
+
+// isUpToDate reports whether no write is deferred or waits for a retry.
+func (j *journal) isUpToDate() bool { return !j.hasDeferred() && j.retries == nil }
+
+// persist writes the journal once, and calls then with the result. If another cluster owns the pipeline, it fails the
+// job first.
+func (j *journal) persist(why Purpose, then func(error)) {
+	if !j.opts.Journal {
 		then(nil)
 		return
 	}
-	epoch, finished := d.pipe.Epoch, d.journal.withheld
-	d.ask(func(id int) Effect { return Record{id, why} }, func(a Done) {
-		d.journal.err = a.Err
+	// The write is only certain to include what the Raft log has now, and not what it has when the answer comes.
+	epoch, finished := j.pipe.Epoch, j.deferredEpoch
+	j.call(func(id int) Effect { return Record{id, why} }, func(a Done) {
+		j.err = a.Err
 		if a.Err == nil {
-			d.journal.epoch = epoch
-			d.releaseFinished(finished)
+			j.epoch = epoch
+			j.releaseFinished(finished)
 		}
-		if errors.Is(a.Err, fsm.ErrNotOwner) && !d.job.Phase.Terminal() {
-			d.disowned(a.Err)
+		if errors.Is(a.Err, fsm.ErrNotOwner) && !j.job.Phase.Terminal() {
+			j.onFenced(a.Err)
 		}
 		then(a.Err)
 	})
 }
 
-// insist is persist for a running attempt that cannot go on without it. It tries again for as long as
-// the attempt runs, and calls then when it has succeeded.
-func (d *Driver) insist(why Purpose, then func()) {
-	attempt := d.job.Attempt
-	d.persist(why, func(err error) {
+// persistWithRetry is persist for a running attempt that cannot continue without it. It retries for as long as the
+// attempt runs, and calls then after a success.
+func (j *journal) persistWithRetry(why Purpose, then func()) {
+	attempt := j.job.Attempt
+	j.persist(why, func(err error) {
 		if err == nil {
 			then()
 			return
 		}
-		d.journal.retryAt = d.now.Add(d.opts.Times.Repeat)
-		d.journal.retries = append(d.journal.retries, func() {
-			if d.job.Attempt == attempt {
-				d.insist(why, then)
+		j.retryAt = j.now.Add(j.opts.Times.Repeat)
+		j.retries = append(j.retries, func() {
+			if j.job.Attempt == attempt {
+				j.persistWithRetry(why, then)
 			}
 		})
 	})
 }
 
-// withhold reports whether the record that an epoch is finished may wait for the next entry. Until then a recovery
-// commits the epoch again, so nothing may happen first that makes such a commit fail.
-func (d *Driver) withhold(ref checkpoint.Ref) bool {
-	interval := d.job.Options.Checkpoint.WithDefaults().Interval
+// onManifest notes whether the epoch of a new manifest may be deferred.
+func (j *journal) onManifest(m *checkpoint.Manifest) {
+	if m.OnlyViewsCommit() {
+		j.deferrable = m.Epoch
+	}
+}
+
+// deferFinished lets the fact that an epoch is finished wait for the next entry if it may, and reports whether it
+// does. The caller has checked that the writers allow it.
+func (j *journal) deferFinished(ref checkpoint.Ref) bool {
+	interval := checkpointInterval(j.job)
 	switch {
-	case !d.opts.Journal, ref.Kind != checkpoint.Periodic, interval < 0:
+	case !j.opts.Journal, ref.Kind != checkpoint.Periodic, interval < 0:
 		return false
-	case ref.Epoch != d.journal.late && !d.opts.AnySinkLate:
+	case ref.Epoch != j.deferrable && !j.opts.AnySinkLate:
 		return false
-	case !d.coord.Allows().Has(control.AllowLateFinish): // also before the attempt's writers have started
-		return false
-	case d.mend != nil: // writers that start fence its transactions
-		return false
-	case d.pipe.Completed != ref.Epoch: // a later epoch has its entry already, and sinks would commit it next
+	case j.pipe.Completed != ref.Epoch: // a later epoch has its entry already, and sinks would commit it next
 		return false
 	}
-	d.journal.withheld = ref.Epoch
-	d.journal.flushAt = d.now.Add(withheldIntervals * min(interval, withheldAtMost/withheldIntervals))
+	j.deferredEpoch = ref.Epoch
+	j.flushAt = j.now.Add(deferralIntervals * min(interval, maxDeferral/deferralIntervals))
 	return true
 }
 
-// releaseFinished is called when the journal has an epoch as finished that was withheld. e may be 0.
-func (d *Driver) releaseFinished(e dataflow.Epoch) {
-	if e == 0 || d.journal.withheld == 0 {
+// releaseFinished is called when the journal has a deferred epoch as finished. e may be 0.
+func (j *journal) releaseFinished(e dataflow.Epoch) {
+	if e == 0 || !j.hasDeferred() {
 		return
 	}
-	if d.journal.withheld == e {
-		d.journal.withheld = 0
+	if j.deferredEpoch == e {
+		j.deferredEpoch = 0
 	}
-	d.tellFinished(e)
+	j.notifyFinished(e)
 }
 
-// durablyFinished reports whether writers may be told that an epoch is finished.
-func (d *Driver) durablyFinished(e dataflow.Epoch) bool {
-	return e != 0 && d.coord.Finished(e) && d.journal.withheld == 0
-}
-
-func (d *Driver) tellFinished(e dataflow.Epoch) {
-	d.tell(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e} })
-}
-
-// tendJournal is called at each tick of a running attempt.
-func (d *Driver) tendJournal() {
-	j := &d.journal
-	if j.withheld != 0 && !j.flushAt.IsZero() && !d.now.Before(j.flushAt) {
+// tick begins the writes that are due. It is called only while an attempt runs.
+func (j *journal) tick() {
+	if j.hasDeferred() && !j.flushAt.IsZero() && !j.now.Before(j.flushAt) {
 		j.flushAt = time.Time{}
-		d.insist(BeforeFinish, func() {})
+		j.persistWithRetry(BeforeFinish, func() {})
 	}
-	if d.now.Before(d.journal.retryAt) {
+	if j.now.Before(j.retryAt) {
 		return
 	}
-	retries := d.journal.retries
-	d.journal.retries = nil
+	retries := j.retries
+	j.retries = nil
 	for _, retry := range retries {
 		retry()
 	}
 }
 
-// mayOpen calls then when the next epoch is one that a later owner of the pipeline would skip, and when its Trigger may
-// release the rows that wait for a proof of ownership.
-func (d *Driver) mayOpen(then func()) {
+// onCheckpointSkipped notes that an interval has passed without a write, and so without a proof of ownership.
+func (j *journal) onCheckpointSkipped(allows control.Allowance) {
+	j.needsProof = !allows.Has(control.AllowUnprovenWrites)
+}
+
+// beforeOpen calls then when the next epoch may be opened. Mostly that needs no write.
+func (j *journal) beforeOpen(then func()) {
 	switch {
-	case d.journal.unproven:
-		d.insist(BeforeWrite, func() {
-			d.journal.unproven = false
+	case j.needsProof: // the epoch's Trigger releases the rows that wait for the proof
+		j.persistWithRetry(BeforeWrite, func() {
+			j.needsProof = false
 			then()
 		})
-	case d.pipe.Epoch >= d.journal.epoch+fsm.EpochGap/2:
-		d.insist(BeforeOpen, then)
+	case j.pipe.Epoch >= j.epoch+fsm.EpochGap/2: // a later owner skips only EpochGap numbers beyond the journal's
+		j.persistWithRetry(BeforeOpen, then)
 	default:
 		then()
 	}
-}
-
-// disowned fails the job, because another cluster continues its pipeline.
-func (d *Driver) disowned(err error) {
-	if d.ending == nil {
-		d.note(Error, "the job stops", "reason", err)
-	}
-	d.end(ending{phase: fsm.Failed, reason: err.Error()})
-}
-
-// Unrecorded says why a running job waits for the checkpoint store, or returns "".
-func (d *Driver) Unrecorded() string {
-	if d.stage != running || d.journal.err == nil {
-		return ""
-	}
-	return "output waits until the checkpoint store can be written: " + d.journal.err.Error()
 }

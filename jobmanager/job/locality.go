@@ -30,7 +30,7 @@ func (l Layout) pairSuccessors(next Layout) (successors []control.Heir, kept, to
 	common := func(h control.Heir) int { return l.Plan.Groups(h.Of).Intersect(next.Plan.Groups(h.Subtask)).Len() }
 	for _, on := range next.Placed {
 		var pairs []control.Heir
-		i := slices.IndexFunc(l.Placed, func(p Placement) bool { return p.Node == on.Node })
+		i := indexOfNode(l.Placed, on.Node)
 		for _, s := range on.Subtasks {
 			if len(next.Plan.Graph.Operator(s.Chain).States) == 0 {
 				continue

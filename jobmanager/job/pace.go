@@ -6,40 +6,41 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/jobmanager/fsm"
 )
+
+// This file has the events that move a job's next periodic checkpoint. A job that reads a table checkpoints as soon as
+// it has read that table's new commit, so a change passes a chain of jobs without waiting an interval in each. The
+// checkpoint coordinator does the scheduling. These events change only when a checkpoint is taken, not what it holds.
 
 // InputRead says that the job has read new rows of a table, up to its last announced commit.
 type InputRead struct {
-	Round bool // the rows wait for the checkpoint, whose targets let them in
+	Round bool // the rows are read only in the next epoch, whose Targets admit them
 }
 
 func (InputRead) event() {}
 
-// PutOff delays the periodic checkpoints of the running attempt. It replaces the one before.
+// PutOff delays the periodic checkpoints of the running attempt. It replaces the previous PutOff.
 type PutOff struct{ For time.Duration }
 
 func (PutOff) event() {}
 
-// mostSlack is how late a checkpoint may be if a sink's transactions may expire. See spi.PacedSink.
-const mostSlack = 10 * time.Second
+// maxSlack is how late a checkpoint may be if a sink's transactions may expire. See spi.PacedSink.
+const maxSlack = 10 * time.Second
 
-// Runs reports whether an attempt is deployed and not stopping.
-func (d *Driver) Runs() bool { return d.stage == running }
+func checkpointInterval(j *fsm.Job) time.Duration {
+	return j.Options.Checkpoint.WithDefaults().Interval
+}
 
-// Interval returns that of the job's checkpoints. It is negative if they are only taken on demand.
-func (d *Driver) Interval() time.Duration { return d.job.Options.Checkpoint.WithDefaults().Interval }
-
-// Targets returns those of the attempt's newest epoch in the log.
-func (d *Driver) Targets() progress.Targets { return d.job.Targets }
-
-func (d *Driver) inputRead(ev InputRead) {
+// onInputRead passes the event on with the slack, the time by which each later checkpoint may be postponed to make
+// up for an early one.
+func (c *checkpoints) onInputRead(ev InputRead) {
 	mayExpire := func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSink && op.Connector.Kind != checkpoint.ViewKind && op.Connector.Kind != "delta"
 	}
-	slack := d.Interval() / 4
-	if slack > mostSlack && slices.ContainsFunc(d.Graph().Operators, mayExpire) {
-		slack = mostSlack
+	slack := checkpointInterval(c.job) / 4
+	if slack > maxSlack && slices.ContainsFunc(c.job.Plan.Graph.Operators, mayExpire) {
+		slack = maxSlack
 	}
-	d.step(checkpoint.InputRead{Slack: slack, Round: ev.Round})
+	c.step(checkpoint.InputRead{Slack: slack, Round: ev.Round})
 }

@@ -21,7 +21,7 @@ import (
 //   2. Hand out the slots round-robin, so that the job and each slot group are spread evenly.
 //   3. Permute the result, so that most key groups stay on the node that has their files (locality.go).
 //
-// Invariant: no node gets more slots than it offers, and a drained node gets none. Other jobs are not counted.
+// Invariant: no node gets more slots than it offers, and a drained node gets none.
 
 // A Node is a task manager process. A process that was restarted is a different Node.
 type Node struct {
@@ -42,11 +42,23 @@ type Node struct {
 // Process identifies the process of a node. It stays the same when the node rejoins under another name.
 func (n Node) Process() string { return cmp.Or(n.First, n.Name) }
 
+func takesSubtasks(n Node) bool { return !n.Drained && n.Slots > 0 }
+
+func isMember(nodes []Node, name string) bool {
+	return slices.ContainsFunc(nodes, func(n Node) bool { return n.Name == name })
+}
+
 // A Placement says which subtasks of a plan run on which node.
 type Placement struct {
 	Node     string
 	Subtasks []dataflow.SubtaskID
 }
+
+func indexOfNode(placed []Placement, node string) int {
+	return slices.IndexFunc(placed, func(p Placement) bool { return p.Node == node })
+}
+
+func runsOn(placed []Placement, node string) bool { return indexOfNode(placed, node) >= 0 }
 
 // Place divides the subtasks of a plan of j evenly over nodes, or says how many slots are
 // missing. A slot takes one subtask of each operator of a slot group.
@@ -57,7 +69,7 @@ func Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) ([]Placement, error) {
 // Place is like the function Place, but keeps as many key groups as possible on the nodes that have them in l.
 func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placement, err error) {
 	all := nodes
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.Drained || n.Slots < 1 })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !takesSubtasks(n) })
 	slotOf, groups := slotsOf(p)
 	if len(nodes) > 0 { // each job starts at another node, or all small jobs would share the first one
 		at := jobIndex(j.ID) % len(nodes)
@@ -70,7 +82,7 @@ func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placeme
 	slots = l.keepKeyGroups(p, slots, groups, slotOf)
 	for _, s := range p.Subtasks() {
 		node := slots[slotOf(s)]
-		i := slices.IndexFunc(out, func(o Placement) bool { return o.Node == node })
+		i := indexOfNode(out, node)
 		if i < 0 {
 			i, out = len(out), append(out, Placement{Node: node})
 		}
@@ -101,6 +113,16 @@ func slotsOf(p *dataflow.Plan) (slotOf func(dataflow.SubtaskID) int, groups slot
 		groups = append(groups, slices.Repeat([]string{group}, widest[group])...)
 	}
 	return func(s dataflow.SubtaskID) int { return first[groupOf[s.Chain]] + s.Index }, groups
+}
+
+// groupBySlot divides subtasks by the slot that they use, and omits empty slots.
+func groupBySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflow.SubtaskID {
+	slotOf, groups := slotsOf(plan)
+	slots := make([][]dataflow.SubtaskID, len(groups))
+	for _, s := range subtasks {
+		slots[slotOf(s)] = append(slots[slotOf(s)], s)
+	}
+	return slices.DeleteFunc(slots, func(slot []dataflow.SubtaskID) bool { return len(slot) == 0 })
 }
 
 // describeDrained returns the part of an error message that names the drained nodes which have slots.

@@ -13,277 +13,305 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A region is the subtasks that hang together, by rows or by a connector; the node of one that fails names
-// it. It restarts where it ran (but see move.go), from the newest checkpoint, while the rest of the attempt goes on. The log gives it the
-// number of an attempt, which its channels and connectors go by, and which tells what its subtasks say from
-// what those before them said.
+// This file is the part of the failover machine (failover.go) that restarts one failover region while the rest of the
+// attempt keeps running, like Flink's RestartPipelinedRegionFailoverStrategy. A region is a set of subtasks that are
+// connected by rows or by a connector. The node that reports a failure names the region. It restarts from the newest
+// checkpoint, on the same nodes unless one of them is lost (relocation.go), through the steps of regionStep.
 //
-// It is only ever a shorter way: any other fault meanwhile restarts the whole job. What users ask waits.
+// The Raft log reserves an attempt number for each region failover. The restarted subtasks use it for their channels
+// and connectors, which fences their predecessors, and it tells their messages from stale ones.
+//
+// Invariants:
+//   - no checkpoint is opened during a region failover, and the region restores only once it is certain which
+//     checkpoint is the newest;
+//   - it is only a shortcut. If anything else goes wrong meanwhile, it escalates to a restart of the whole job.
 
-// A mend is the restart of some regions.
-type mend struct {
-	subtasks []dataflow.SubtaskID
-	as       dataflow.Attempt
-	reasons  []string // of the failures, each once
-	counted  bool     // the log has the failure
-	step     mendStep
-	since    time.Time // of step
-	told     time.Time
-	retryAt  time.Time
-	silent   []string // nodes that have yet to answer
-	takers   []string // nodes that may not know of all their subtasks
-	parted   []string // nodes to which a connection was lost
-	resume   control.Resume
-}
-
-// reason is the text for users.
-func (m *mend) reason() string { return strings.Join(m.reasons, "; ") }
-
-type mendStep int
+// A regionStep is a state of a region failover. The steps are taken in this order.
+type regionStep int
 
 const (
-	settling mendStep = iota // an epoch that has every part is being completed
-	noting                   // the log is being told; from its answer on the newest checkpoint is known for sure
-	stopping                 // Halt is said
-	resting                  // until retryAt
-	loading                  // the manifest
-	opening                  // Resume is said
-	owing                    // until the output of the checkpoint is committed
+	regionAwaitingEpoch  regionStep = iota // an epoch that has all its parts is being completed
+	regionReserving                        // the Raft log reserves the number; after that the newest epoch is certain
+	regionHalting                          // Halt was sent, and not all nodes have answered
+	regionBackingOff                       // until retryAt
+	regionLoading                          // the manifest is being read
+	regionResuming                         // Resume was sent, and not all nodes have answered
+	regionAwaitingCommit                   // the coordinator sends Start when the checkpoint's output is committed
 )
 
-// outlived reports whether subtasks that said something under a number have been given another since.
-func (d *Driver) outlived(as dataflow.Attempt, subtasks ...dataflow.SubtaskID) bool {
-	return len(subtasks) > 0 && !slices.ContainsFunc(subtasks, func(s dataflow.SubtaskID) bool { return d.mended[s] <= as })
+// A regionFailover is the restart of one or more regions.
+type regionFailover struct {
+	subtasks []dataflow.SubtaskID
+	number   dataflow.Attempt // under which they restart
+	reasons  []string         // of the failures, without duplicates
+	counted  bool             // the Raft log has counted it as a restart
+	retryAt  time.Time
+
+	step     regionStep
+	since    time.Time // when Halt or Resume was first sent
+	sentAt   time.Time // and when it was last sent
+	awaiting []string  // the nodes that have not answered it
+	resume   control.Resume
+
+	receivers   []string // the nodes that get relocated subtasks, and may not know of them yet
+	unreachable []string // the nodes to which a connection broke
 }
 
-// mendable reports whether the region of a failure can restart by itself.
-func (d *Driver) mendable(m control.Failed) bool {
-	return d.stage == running && len(m.Region) > 0 && !m.Stop && d.next == nil && d.behind == nil && len(d.draining) == 0 && !d.job.Drain && !d.unsure &&
-		d.coord.Steady() && !slices.ContainsFunc(d.placed, func(p Placement) bool { return d.node(p.Node).Foreign })
+func (r *regionFailover) reason() string { return strings.Join(r.reasons, "; ") }
+
+func (r *regionFailover) includes(s dataflow.SubtaskID) bool { return slices.Contains(r.subtasks, s) }
+
+// isCounted reports whether the Raft log has counted the restart, or is about to.
+func (r *regionFailover) isCounted() bool { return r.counted || r.step == regionReserving }
+
+// isActive reports whether a region failover is in progress.
+func (f *failover) isActive() bool { return f.region != nil }
+
+// canJoin reports whether a failure would become part of the failover in progress, which has reopened nothing yet.
+func (f *failover) canJoin() bool { return f.region != nil && f.region.step < regionResuming }
+
+// isStale reports whether all subtasks that reported under a number have been given a newer one since.
+func (f *failover) isStale(number dataflow.Attempt, subtasks ...dataflow.SubtaskID) bool {
+	isCurrent := func(s dataflow.SubtaskID) bool { return f.restartedAs[s] <= number }
+	return len(subtasks) > 0 && !slices.ContainsFunc(subtasks, isCurrent)
 }
 
-// mendsSoon reports whether the next checkpoint would come in time. Until then the rest of the job holds
-// back its output, in transactions that a broker ends after a while.
-func (d *Driver) mendsSoon() bool {
-	d.again.recordUptime(d.now.Sub(d.since))
-	return d.again.backoff <= d.opts.Times.Mend && (d.ailing.IsZero() || d.now.Sub(d.ailing)+d.again.backoff <= d.opts.Times.Mend+d.job.Options.Checkpoint.Interval)
+// canFailOverRegion reports whether the region of a failure can restart alone.
+func (f *failover) canFailOverRegion(m control.Failed) bool {
+	ending := f.handover.isActive() || f.stopper.awaitsCommit() || f.stopper.isDraining() || f.job.Drain
+	return f.attempt.isIn(running) && len(m.Region) > 0 && !m.Stop && !ending && !f.checkpoints.isInDoubt() &&
+		f.checkpoints.coordinator().Steady() && f.sameBuild(f.attempt.current().placed)
 }
 
-// Mending says which subtasks restart while the others run, and why; "" if none do.
-func (d *Driver) Mending() string {
-	if d.mend == nil {
+// regionRestartsInTime reports whether the next checkpoint would come soon enough. Until then the other regions hold
+// their output back, in transactions that a broker aborts after a while.
+func (f *failover) regionRestartsInTime() bool {
+	f.recordUptime()
+	backoff, limit := f.policy.backoff, f.opts.Times.Mend
+	return backoff <= limit &&
+		(f.failingSince.IsZero() || f.now.Sub(f.failingSince)+backoff <= limit+f.job.Options.Checkpoint.Interval)
+}
+
+func (f *failover) onCheckpointComplete() {
+	if f.region == nil {
+		f.failingSince = time.Time{}
+	}
+}
+
+// describe says which subtasks restart and why, or returns "".
+func (f *failover) describe() string {
+	r := f.region
+	if r == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%d of %d subtasks restart: %s", len(d.mend.subtasks), len(d.job.Plan.Subtasks()), d.mend.reason())
-	wait := d.mend.retryAt.Sub(d.now)
-	if d.mend.step == resting && wait > 2*time.Second {
-		text += fmt.Sprintf("; by its restart strategy at %s", d.mend.retryAt.UTC().Format(time.RFC3339))
+	text := fmt.Sprintf("%d of %d subtasks restart: %s", len(r.subtasks), len(f.job.Plan.Subtasks()), r.reason())
+	if r.step == regionBackingOff && r.retryAt.Sub(f.now) > 2*time.Second {
+		text += "; by its restart strategy at " + formatTime(r.retryAt)
 	}
 	return text
 }
 
-// joins reports whether a failure is one with that of the mend under way: nothing of that is opened yet.
-func (d *Driver) joins() bool { return d.mend != nil && d.mend.step < opening }
-
-// restarted returns how often the job has, with the time that the log is about to hear of.
-func (d *Driver) restarted() int {
-	if d.mend != nil && d.mend.step == noting && !d.mend.counted {
-		return d.job.Restarts + 1
-	}
-	return d.job.Restarts
-}
-
-// mendRegion restarts a region, together with those that are not running again yet.
-func (d *Driver) mendRegion(f control.Failed, reason string, mv *move) {
-	was, m := d.mend, &mend{subtasks: slices.Clone(f.Region), as: d.nextAttempt(), reasons: []string{reason}}
-	if d.joins() {
-		m.reasons, m.counted, m.retryAt, m.parted = was.reasons, was.counted || was.step == noting, was.retryAt, was.parted
-		if mv != nil && !slices.Contains(m.reasons, reason) {
-			m.reasons = append(m.reasons, reason)
+// failOverRegion begins to restart the region of m. A failover in progress starts over together with it, under a new
+// number. moved may be nil.
+func (f *failover) failOverRegion(m control.Failed, reason string, moved *relocation) {
+	previous := f.region
+	r := &regionFailover{subtasks: slices.Clone(m.Region), number: f.nextAttempt(), reasons: []string{reason}}
+	if f.canJoin() { // both count as one restart, with one backoff
+		r.reasons, r.counted = previous.reasons, previous.isCounted()
+		r.retryAt, r.unreachable = previous.retryAt, previous.unreachable
+		if moved != nil && !slices.Contains(r.reasons, reason) {
+			r.reasons = append(r.reasons, reason)
 		}
 	} else {
-		m.retryAt = d.now.Add(d.backoff())
+		r.retryAt = f.now.Add(f.nextBackoff())
 	}
-	if f.Apart != "" {
-		m.parted = append(m.parted, f.Apart)
+	if m.Apart != "" {
+		r.unreachable = append(r.unreachable, m.Apart)
 	}
-	if d.ailing.IsZero() {
-		d.ailing = d.now
+	if f.failingSince.IsZero() {
+		f.failingSince = f.now
 	}
-	if was != nil {
-		m.as, m.takers = max(m.as, was.as+1), was.takers
-		m.subtasks = append(slices.DeleteFunc(m.subtasks, func(s dataflow.SubtaskID) bool { return slices.Contains(was.subtasks, s) }), was.subtasks...)
+	if previous != nil {
+		// The previous number may not have reached the Raft log yet.
+		r.number, r.receivers = max(r.number, previous.number+1), previous.receivers
+		r.subtasks = append(slices.DeleteFunc(r.subtasks, previous.includes), previous.subtasks...)
 	}
-	if mv != nil {
-		d.apply(mv, m)
+	if moved != nil {
+		r.receivers = append(r.receivers, moved.receivers...)
 	}
-	d.mend, d.since = m, d.now
-	if d.mended == nil {
-		d.mended = map[dataflow.SubtaskID]dataflow.Attempt{}
+	f.attempt.onRegionFailover(moved)
+	f.region = r
+	if f.restartedAs == nil {
+		f.restartedAs = map[dataflow.SubtaskID]dataflow.Attempt{}
 	}
-	for _, s := range m.subtasks {
-		d.mended[s] = m.as
+	for _, s := range r.subtasks {
+		f.restartedAs[s] = r.number
 	}
-	d.step(checkpoint.Hold{Subtasks: m.subtasks, Reason: reason})
-	d.tendMend()
+	f.checkpoints.step(checkpoint.Hold{Subtasks: r.subtasks, Reason: reason})
+	f.advance()
 }
 
-// tendMend goes on with what time or the Coordinator lets.
-func (d *Driver) tendMend() {
-	m, t := d.mend, &d.opts.Times
+// advance takes the step of the region failover that is due, if there is one.
+func (f *failover) advance() {
+	r, t := f.region, &f.opts.Times
 	switch {
-	case m == nil:
-	case d.unsure:
-		d.restartAll()
-	case m.step == settling && d.coord.Pending() == 0:
-		d.noteMend()
-	case m.step == resting && !d.now.Before(m.retryAt):
-		d.loadMend()
-	case m.step == stopping && d.now.Sub(m.since) > t.Stopped, m.step == opening && d.now.Sub(m.since) > t.Ready:
-		d.failed(control.Failed{Reason: fmt.Sprintf("subtasks that were to restart did not answer in time on %q", m.silent)})
-	case (m.step == stopping || m.step == opening) && d.now.Sub(m.told) > t.Repeat:
-		d.sayMend()
+	case r == nil:
+	case f.checkpoints.isInDoubt(): // the region could restore another epoch than the rest has as its newest
+		f.escalate("")
+	case r.step == regionAwaitingEpoch && f.checkpoints.coordinator().Pending() == 0:
+		f.reserveNumber()
+	case r.step == regionBackingOff && !f.now.Before(r.retryAt):
+		f.restoreRegion()
+	case r.step == regionHalting && f.now.Sub(r.since) > t.Stopped,
+		r.step == regionResuming && f.now.Sub(r.since) > t.Ready:
+		reason := fmt.Sprintf("subtasks that were to restart did not answer in time on %q", r.awaiting)
+		f.fail(control.Failed{Reason: reason})
+	case (r.step == regionHalting || r.step == regionResuming) && f.now.Sub(r.sentAt) > t.Repeat:
+		f.sendRegionStep()
 	}
 }
 
-// noteMend has the log count the restart and keep its number.
-func (d *Driver) noteMend() {
-	m := d.mend
-	m.step = noting
-	c := &fsm.Reserve{Job: d.job.ID, Attempt: m.as, Left: d.left}
-	if !m.counted {
-		c.Failed = d.Mending()
+// reserveNumber has the Raft log count the restart and reserve its number, and then halts the region.
+func (f *failover) reserveNumber() {
+	r := f.region
+	r.step = regionReserving
+	c := &fsm.Reserve{Job: f.job.ID, Attempt: r.number, Left: f.attempt.current().evicted}
+	if !r.counted {
+		c.Failed = f.describe()
 	}
-	d.append(fsm.Command{Reserve: c}, func(a Done) {
-		m.counted = true
-		if a.Err != nil && d.stage == running && d.mend != nil { // some job manager does not know of this yet
-			d.end(ending{phase: fsm.Restarting, reason: m.reason()})
-		} else if d.mend == m {
-			d.insist(BeforeDeploy, func() {
-				if d.mend == m {
-					d.note(Info, "restarting a region", "attempt", d.job.Attempt, "as", m.as, "subtasks", len(m.subtasks))
-					d.askMend(stopping)
+	f.propose(fsm.Command{Reserve: c}, func(a Done) {
+		r.counted = true
+		if a.Err != nil && f.attempt.isIn(running) && f.region != nil { // an older job manager may not know the entry
+			f.attempt.end(outcome{phase: fsm.Restarting, reason: r.reason()})
+		} else if f.region == r {
+			f.journal.persistWithRetry(BeforeDeploy, func() {
+				if f.region == r {
+					f.log(Info, "restarting a region",
+						"attempt", f.job.Attempt, "as", r.number, "subtasks", len(r.subtasks))
+					f.beginRegionStep(regionHalting)
 				}
 			})
 		}
 	})
 }
 
-// loadMend reads the newest checkpoint and has the subtasks opened from it.
-func (d *Driver) loadMend() {
-	m := d.mend
-	m.step = loading
-	open := func(from *checkpoint.Manifest) {
-		m.resume = control.Resume{As: m.as, LastEpoch: d.pipe.Epoch, Trace: d.trace, Peers: peersOf(d.placed)}
-		m.resume.Restored, m.resume.Parts = d.origin(from)
-		d.askMend(opening)
+// restoreRegion reads the newest checkpoint, and tells the nodes to resume the subtasks from it.
+func (f *failover) restoreRegion() {
+	r := f.region
+	r.step = regionLoading
+	resume := func(from *checkpoint.Manifest) {
+		peers := peersOf(f.attempt.current().placed)
+		r.resume = control.Resume{As: r.number, LastEpoch: f.pipe.Epoch, Trace: f.wantsTrace(), Peers: peers}
+		r.resume.Restored, r.resume.Parts = f.restore.contentOf(from)
+		f.beginRegionStep(regionResuming)
 	}
-	ref := d.pipe.RestoreRef(d.job, d.avoid)
+	ref := f.restore.newest()
 	if ref == nil {
-		open(nil)
+		resume(nil)
 		return
 	}
-	d.ask(func(id int) Effect { return Load{id, *ref} }, func(a Done) {
-		if d.mend == m && (a.Err != nil || d.splitsEnded(a.Manifest)) {
-			d.restartAll()
-		} else if d.mend == m {
-			open(a.Manifest)
+	f.loadManifest(*ref, func(a Done) {
+		switch {
+		case f.region != r:
+		case a.Err != nil || r.splitsEndedSource(&f.job.Plan, a.Manifest):
+			f.escalate("")
+		default:
+			resume(a.Manifest)
 		}
 	})
 }
 
-// splitsEnded reports whether only some subtasks restart of a source that has ended. It is restored without
-// readers, and its first subtask then keeps the positions of all.
-func (d *Driver) splitsEnded(from *checkpoint.Manifest) bool {
-	plan := &d.job.Plan
+// splitsEndedSource reports whether only some subtasks restart of a source that has ended. Such a source is restored
+// without readers, and its first subtask then keeps the positions of all. So it can only restart as a whole.
+func (r *regionFailover) splitsEndedSource(plan *dataflow.Plan, from *checkpoint.Manifest) bool {
 	return slices.ContainsFunc(plan.Chains, func(c dataflow.Chain) bool {
-		some := 0
-		for _, s := range d.mend.subtasks {
+		restarting := 0
+		for _, s := range r.subtasks {
 			if s.Chain == c.ID {
-				some++
+				restarting++
 			}
 		}
-		left := func(p dataflow.Part) bool { _, ok := p.Operators[c.ID]; return ok }
-		return some > 0 && some < c.Parallelism && plan.Graph.Operator(c.ID).Kind == dataflow.KindSource && slices.ContainsFunc(from.Parts, left) &&
-			!slices.ContainsFunc(from.Parts, func(p dataflow.Part) bool { return left(p) && !p.Finished })
+		hasState := func(p dataflow.Part) bool { _, ok := p.Operators[c.ID]; return ok }
+		stillReads := func(p dataflow.Part) bool { return hasState(p) && !p.Finished }
+		return restarting > 0 && restarting < c.Parallelism && plan.Graph.Operator(c.ID).Kind == dataflow.KindSource &&
+			slices.ContainsFunc(from.Parts, hasState) && !slices.ContainsFunc(from.Parts, stillReads)
 	})
 }
 
-// askMend begins a step that all nodes of the subtasks have to answer.
-func (d *Driver) askMend(step mendStep) {
-	m := d.mend
-	m.step, m.since, m.silent = step, d.now, nil
-	for _, p := range d.placed {
-		if slices.ContainsFunc(p.Subtasks, func(s dataflow.SubtaskID) bool { return slices.Contains(m.subtasks, s) }) {
-			m.silent = append(m.silent, p.Node)
+// beginRegionStep begins a step that every node with subtasks of the region has to answer.
+func (f *failover) beginRegionStep(step regionStep) {
+	r := f.region
+	r.step, r.since, r.awaiting = step, f.now, nil
+	for _, p := range f.attempt.current().placed {
+		if slices.ContainsFunc(p.Subtasks, r.includes) {
+			r.awaiting = append(r.awaiting, p.Node)
 		}
 	}
-	d.sayMend()
+	f.sendRegionStep()
 }
 
-func (d *Driver) sayMend() {
-	m := d.mend
-	m.told = d.now
-	for _, node := range m.silent {
-		halt := control.Halt{To: d.to(node), As: m.as, Subtasks: m.subtasks}
-		switch m.resume.To = halt.To; {
-		case m.step == opening:
-			d.do(Send{m.resume})
-		case slices.Contains(m.takers, node):
-			d.do(Send{d.handTo(halt)})
+// sendRegionStep sends Halt or Resume to the nodes that have not answered it.
+func (f *failover) sendRegionStep() {
+	r := f.region
+	r.sentAt = f.now
+	for _, node := range r.awaiting {
+		halt := control.Halt{To: f.address(node), As: r.number, Subtasks: r.subtasks}
+		switch {
+		case r.step == regionResuming:
+			r.resume.To = halt.To
+			f.emit(Send{r.resume})
+		case slices.Contains(r.receivers, node):
+			f.emit(Send{f.attempt.relocationDeploy(halt)})
 		default:
-			d.do(Send{halt})
+			f.emit(Send{halt})
 		}
 	}
 }
 
-// heardMend hears that a node is through with a step.
-func (d *Driver) heardMend(node string, as dataflow.Attempt, step mendStep) {
-	m := d.mend
-	if m == nil || m.as != as || m.step != step {
+// onRegionAnswer handles a node's report that it has completed a step.
+func (f *failover) onRegionAnswer(node string, number dataflow.Attempt, step regionStep) {
+	r := f.region
+	if r == nil || r.number != number || r.step != step {
 		return
 	}
-	it := func(n string) bool { return n == node }
-	m.takers, m.silent = slices.DeleteFunc(m.takers, it), slices.DeleteFunc(m.silent, it)
-	if len(m.silent) > 0 {
+	isNode := func(n string) bool { return n == node }
+	r.receivers, r.awaiting = slices.DeleteFunc(r.receivers, isNode), slices.DeleteFunc(r.awaiting, isNode)
+	if len(r.awaiting) > 0 {
 		return
 	}
-	m.step++
-	if m.step == owing {
-		d.step(checkpoint.Restored{})
+	r.step++
+	if r.step == regionAwaitingCommit {
+		f.checkpoints.step(checkpoint.Restored{})
 	}
-	d.tendMend()
+	f.advance()
 }
 
-// started returns the number of the subtasks that a Start is for, which ends their mend; 0 if none had one.
-func (d *Driver) started() (as dataflow.Attempt) {
-	if d.mend != nil {
-		as, d.mend = d.mend.as, nil
+// finishRegionFailover is called when Start is sent. It returns the number of the failover that this ends, or 0.
+func (f *failover) finishRegionFailover() (number dataflow.Attempt) {
+	if f.region != nil {
+		number, f.region = f.region.number, nil
 	}
-	return as
+	return number
 }
 
-// startAgain answers a node that still says of subtasks that they are down, though they were told to start.
-func (d *Driver) startAgain(m control.Failed) {
-	as := m.As + 1
-	if (d.mend == nil || d.mend.as != as) && slices.ContainsFunc(m.Region, func(s dataflow.SubtaskID) bool { return d.mended[s] == as }) {
-		d.do(Send{control.Start{To: d.to(m.Node), As: as}})
+// repeatStart answers a node that has missed a Start, and so still reports restarted subtasks as failed.
+func (f *failover) repeatStart(m control.Failed) {
+	number := m.As + 1
+	wasRestarted := func(s dataflow.SubtaskID) bool { return f.restartedAs[s] == number }
+	if (f.region == nil || f.region.number != number) && slices.ContainsFunc(m.Region, wasRestarted) {
+		f.emit(Send{control.Start{To: f.address(m.Node), As: number}})
 	}
 }
 
-// restartAll gives a mend up, if there is one, for something that needs all of the job. That is no further restart.
-func (d *Driver) restartAll() { d.restartAllFor("") }
-
-// restartAllFor is restartAll with a reason for users.
-func (d *Driver) restartAllFor(reason string) {
-	m := d.mend
-	if m == nil {
+// escalate replaces the region failover, if there is one, with a restart of the whole job. Both count as one restart.
+// reason may be "".
+func (f *failover) escalate(reason string) {
+	r := f.region
+	if r == nil {
 		return
 	}
-	e := ending{phase: fsm.Restarting, reason: reason}
-	d.planned = m.counted || m.step == noting
-	if !d.planned {
-		e.reason = cmp.Or(reason, m.reason())
+	if !r.isCounted() { // the Raft log does not have the region's reason yet
+		reason = cmp.Or(reason, r.reason())
 	}
-	d.end(e)
+	f.attempt.endEscalated(reason, r.isCounted())
 }

@@ -7,87 +7,88 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// When a node is lost, or the job's process on it, the regions restart that had subtasks there, on all their
-// nodes. The subtasks of a lost node go to others. It may still run them for a while, fenced by their
-// new number as a former attempt is; and it may tell the next job manager that it does, so the log has its name.
+// This file is the part of the failover machine (failover.go) that handles the loss of a node, or of the job's process
+// on it, without restarting the whole job. Every region that had a subtask there restarts, on all of its nodes. The
+// subtasks of a lost node are relocated to nodes with free slots, and all other subtasks stay where they are. If no
+// region would survive, or the slots do not suffice, the whole job restarts.
+//
+// Invariant: a lost node never becomes part of the attempt again. It may still run its subtasks for a while, fenced by
+// their new number as an earlier attempt is. It may also report them to the next leader, so the Raft log records its
+// name as evicted.
 
-// A move says where subtasks are to run whose process is gone.
-type move struct {
-	subtasks []dataflow.SubtaskID // all that restart for it
-	placed   []Placement          // of the whole attempt
-	takers   []string             // nodes that do not have all of theirs
-	left     string               // the node that is lost; "": none
+// A relocation says where the subtasks of a lost process are to run.
+type relocation struct {
+	subtasks  []dataflow.SubtaskID // all that restart because of the loss
+	placed    []Placement          // the new placement of the whole attempt
+	receivers []string             // the nodes that must be sent subtasks
+	evicted   string               // the lost node; "": only the job's process on it has ended
 }
 
-// gone ends the attempt for the failure of a node, or restarts what ran there.
-func (d *Driver) gone(node string, msg control.Failed) {
-	var mv *move
-	i := slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == node })
-	if i >= 0 && !msg.Unfit {
-		mv = d.moveOf(i)
-		if mv != nil {
-			msg.Region = mv.subtasks
+// onProcessGone handles the loss of a node, or of the job's process on it.
+func (f *failover) onProcessGone(node string, m control.Failed) {
+	var moved *relocation
+	i := indexOfNode(f.attempt.current().placed, node)
+	if i >= 0 && !m.Unfit {
+		moved = f.planRelocation(i)
+		if moved != nil {
+			m.Region = moved.subtasks
 		}
 	}
-	if mv == nil && d.joins() && slices.Contains(d.mend.parted, node) { // that was the first sign of it
-		d.restartAllFor(reasonOf(msg))
+	if moved == nil && f.canJoin() && slices.Contains(f.region.unreachable, node) {
+		// The broken connection that began the region failover was a symptom of this, so it is the same failure.
+		f.escalate(describeFailure(m))
 		return
 	}
-	d.failedAnd(msg, mv)
+	f.handleFailure(m, moved)
 }
 
-// moveOf returns how the regions of d.placed[i] can restart without the rest; nil if they cannot, or there is no rest.
-func (d *Driver) moveOf(i int) *move {
-	lost, rest := d.placed[i], slices.Delete(slices.Clone(d.placed), i, i+1)
-	there := func(p Placement) bool {
-		return slices.ContainsFunc(d.opts.Nodes, func(n Node) bool { return n.Name == p.Node })
+// planRelocation returns how the regions on the attempt's i-th node can restart alone, or nil if they cannot.
+func (f *failover) planRelocation(i int) *relocation {
+	attempt, plan := f.attempt.current(), &f.job.Plan
+	lost, others := attempt.placed[i], slices.Delete(slices.Clone(attempt.placed), i, i+1)
+	isLost := func(s dataflow.SubtaskID) bool { return slices.Contains(lost.Subtasks, s) }
+	regions := slices.DeleteFunc(slices.Clone(attempt.regions), func(region []dataflow.SubtaskID) bool {
+		return !slices.ContainsFunc(region, isLost)
+	})
+	moved := &relocation{subtasks: slices.Concat(regions...), placed: others, evicted: lost.Node}
+	survives := func(s dataflow.SubtaskID) bool { return !slices.Contains(moved.subtasks, s) }
+	hasSurvivor := func(p Placement) bool {
+		return isMember(f.opts.Nodes, p.Node) && slices.ContainsFunc(p.Subtasks, survives)
 	}
-	its := func(s dataflow.SubtaskID) bool { return slices.Contains(lost.Subtasks, s) }
-	regions := slices.DeleteFunc(slices.Clone(d.regions), func(r []dataflow.SubtaskID) bool { return !slices.ContainsFunc(r, its) })
-	mv := &move{subtasks: slices.Concat(regions...), placed: rest, left: lost.Node}
-	spared := func(s dataflow.SubtaskID) bool { return !slices.Contains(mv.subtasks, s) }
-	if len(regions) == 0 || !slices.ContainsFunc(rest, func(p Placement) bool { return there(p) && slices.ContainsFunc(p.Subtasks, spared) }) {
+	if len(regions) == 0 || !slices.ContainsFunc(others, hasSurvivor) {
 		return nil
 	}
-	if there(lost) {
-		return &move{subtasks: mv.subtasks, placed: d.placed, takers: []string{lost.Node}}
+	if isMember(f.opts.Nodes, lost.Node) { // the node starts a new process for the same subtasks
+		return &relocation{subtasks: moved.subtasks, placed: attempt.placed, receivers: []string{lost.Node}}
 	}
-	nodes := sortBusyLast(slices.DeleteFunc(withoutExcluded(d.opts.Nodes, d.apart), func(n Node) bool { return n.Drained || n.Foreign }))
-	for _, r := range regions {
-		homeless := slices.DeleteFunc(slices.Clone(r), func(s dataflow.SubtaskID) bool { return !its(s) })
-		if len(homeless) == len(r) && mv.give(r, &d.job.Plan, nodes) { // its rows need no connection
+	unusable := func(n Node) bool { return n.Drained || n.Foreign }
+	nodes := sortBusyLast(slices.DeleteFunc(f.placer.allowedNodes(), unusable))
+	for _, region := range regions {
+		unplaced := slices.DeleteFunc(slices.Clone(region), func(s dataflow.SubtaskID) bool { return !isLost(s) })
+		// A region that was all on the lost node stays together if it can, so that its rows need no network.
+		if len(unplaced) == len(region) && moved.assign(region, plan, nodes) {
 			continue
 		}
-		for _, slot := range groupBySlot(homeless, &d.job.Plan) {
-			if !mv.give(slot, &d.job.Plan, nodes) {
+		for _, slot := range groupBySlot(unplaced, plan) {
+			if !moved.assign(slot, plan, nodes) {
 				return nil
 			}
 		}
 	}
-	return mv
+	return moved
 }
 
-// groupBySlot divides subtasks by the slot that they take.
-func groupBySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflow.SubtaskID {
-	slotOf, groups := slotsOf(plan)
-	need := len(groups)
-	slots := make([][]dataflow.SubtaskID, need)
-	for _, s := range subtasks {
-		slots[slotOf(s)] = append(slots[slotOf(s)], s)
-	}
-	return slices.DeleteFunc(slots, func(slot []dataflow.SubtaskID) bool { return len(slot) == 0 })
-}
-
-// give puts subtasks on the node that has their slots already, or else the fewest. It reports whether one has room.
-func (mv *move) give(subtasks []dataflow.SubtaskID, plan *dataflow.Plan, nodes []Node) bool {
+// assign puts subtasks on a node where they need no new slot, or else on the one that ends up with the fewest slots
+// in use. It reports whether any node has room.
+func (r *relocation) assign(subtasks []dataflow.SubtaskID, plan *dataflow.Plan, nodes []Node) bool {
 	slots := func(some []dataflow.SubtaskID) int { return len(groupBySlot(some, plan)) }
 	var best Placement
 	at, least := -1, -1
 	for _, n := range nodes {
 		var has []dataflow.SubtaskID
-		i := slices.IndexFunc(mv.placed, func(p Placement) bool { return p.Node == n.Name })
+		i := indexOfNode(r.placed, n.Name)
 		if i >= 0 {
-			has = mv.placed[i].Subtasks
+			has = r.placed[i].Subtasks
 		}
 		all := slices.Concat(has, subtasks)
 		cost := slots(all)
@@ -105,28 +106,10 @@ func (mv *move) give(subtasks []dataflow.SubtaskID, plan *dataflow.Plan, nodes [
 	case least < 0:
 		return false
 	case at < 0:
-		mv.placed = append(mv.placed, best)
+		r.placed = append(r.placed, best)
 	default:
-		mv.placed[at] = best
+		r.placed[at] = best
 	}
-	mv.takers = append(mv.takers, best.Node)
+	r.receivers = append(r.receivers, best.Node)
 	return true
-}
-
-// apply makes a move part of a mend.
-func (d *Driver) apply(mv *move, m *mend) {
-	d.placed, d.ran.Placed, d.lost = mv.placed, mv.placed, ""
-	m.takers = append(m.takers, mv.takers...)
-	if mv.left != "" {
-		d.left = append(slices.Clone(d.left), mv.left)
-	}
-}
-
-// handTo returns a Halt for a node that has to be given subtasks with it.
-func (d *Driver) handTo(h control.Halt) control.Deploy {
-	msg := d.deployOf()
-	msg.To, msg.Restored, msg.Takes, msg.Regions = h.To, d.restored, &h, d.regions
-	msg.SameBuild = d.sameBuild(d.placed)
-	msg.Subtasks = d.placed[slices.IndexFunc(d.placed, func(p Placement) bool { return p.Node == h.Node })].Subtasks
-	return msg
 }

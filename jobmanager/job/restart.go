@@ -9,19 +9,15 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Resting says until when the whole job waits for its restart, if that is long; else "".
-func (d *Driver) Resting() string {
-	if d.stage != idle || d.retryAt.Sub(d.now) <= 2*d.opts.Times.BackoffMin {
-		return ""
-	}
-	return "it waits until " + d.retryAt.UTC().Format(time.RFC3339) + " by its restart strategy"
-}
-
-// restartPolicy decides when a job that failed comes back.
+// A restartPolicy decides whether a failed job restarts, and after what delay. It implements the strategies that Flink
+// has too: none, fixed delay, exponential delay (the default) and failure rate.
+//
+// Its state is in memory only, so a new leader starts with the shortest delay. The number of restarts, which
+// max_restarts limits, comes from the Raft log.
 type restartPolicy struct {
 	config   fsm.Restart
-	backoff  time.Duration
-	failures []time.Time // FailureRate: within its interval
+	backoff  time.Duration // the delay of the next restart
+	failures []time.Time   // for the strategy FailureRate: those within its interval
 }
 
 func newRestartPolicy(config fsm.Restart, t Times) restartPolicy {
@@ -33,8 +29,8 @@ func newRestartPolicy(config fsm.Restart, t Times) restartPolicy {
 	return restartPolicy{config: config, backoff: config.Delay}
 }
 
-// recordFailure notes a failure and says why no restart follows, "" if one does. before counts the
-// restarts of the job; max is Options.MaxRestarts.
+// recordFailure notes a failure, and says why no restart may follow, or returns "". restarts is the job's count so far.
+// limit is fsm.Options.MaxRestarts: 0 means no limit, and a negative number means no restart.
 func (r *restartPolicy) recordFailure(now time.Time, restarts, limit int) string {
 	switch {
 	case r.config.Strategy == fsm.NoRestart:
@@ -45,26 +41,28 @@ func (r *restartPolicy) recordFailure(now time.Time, restarts, limit int) string
 		}
 		return fmt.Sprintf("restarted %d times, max_restarts allows no more", restarts)
 	case r.config.Strategy == fsm.FailureRate:
-		r.failures = slices.DeleteFunc(append(r.failures, now), func(t time.Time) bool { return now.Sub(t) > r.config.Interval })
+		isOld := func(t time.Time) bool { return now.Sub(t) > r.config.Interval }
+		r.failures = slices.DeleteFunc(append(r.failures, now), isOld)
 		if len(r.failures) > r.config.Failures {
-			return fmt.Sprintf("failed %d times within %v, its restart strategy allows %d", len(r.failures), r.config.Interval, r.config.Failures)
+			return fmt.Sprintf("failed %d times within %v, its restart strategy allows %d",
+				len(r.failures), r.config.Interval, r.config.Failures)
 		}
 	}
 	return ""
 }
 
-// recordUptime hears how long an attempt did.
-func (r *restartPolicy) recordUptime(d time.Duration) {
-	if d > r.config.Interval {
+// recordUptime resets the delay after an attempt that ran for longer than the strategy's interval.
+func (r *restartPolicy) recordUptime(uptime time.Duration) {
+	if uptime > r.config.Interval {
 		r.backoff = r.config.Delay
 	}
 }
 
-// nextDelay returns the time until the next attempt.
+// nextDelay returns the delay of a restart. An exponential strategy doubles it for the one after.
 func (r *restartPolicy) nextDelay() time.Duration {
-	w := r.backoff
+	delay := r.backoff
 	if r.config.Strategy == fsm.ExponentialDelay {
 		r.backoff = min(r.backoff*2, r.config.MaxDelay)
 	}
-	return w
+	return delay
 }

@@ -7,72 +7,80 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Expired checkpoints are given up in batches, and one sweep follows each batch, so that its requests are shared by
-// many checkpoints. A batch that does not fill, as in an idle job, is given up after Times.Tidy.
-
-// retention is when a running job next does something about its garbage. A zero time means that nothing is due.
+// retention deletes the expired checkpoints of a running job, in two steps. It drops their epochs in the Raft log, and
+// later a sweep deletes their objects from the checkpoint store.
+//
+// Epochs are dropped in batches, and one sweep follows each batch, so that many checkpoints share its requests. A batch
+// that does not fill, as in an idle job, is dropped after Times.Tidy.
+//
+// Invariant: a sweep begins only after the journal has the drop, so no recovery needs what it deletes. It spares
+// objects that are younger than twice Options.Lease.
 type retention struct {
-	tidyAt  time.Time
-	sweepAt time.Time
-	swept   time.Time // when the last sweep began
+	*env
+	journal *journal
+
+	dropAt  time.Time // when an incomplete batch is dropped; zero: none is due
+	sweepAt time.Time // zero: no sweep is due
+	sweptAt time.Time // when the last sweep began
 }
 
-// retain is called when an epoch is finished.
-func (d *Driver) retain() {
-	r := &d.retention
-	gone := d.pipe.Expired(d.job.Options.Retain)
-	full := len(gone) >= d.opts.DropAtOnce
+func (r *retention) onEpochFinished() {
+	expired := r.pipe.Expired(r.job.Options.Retain)
+	full := len(expired) >= r.opts.DropAtOnce
 	if full {
-		d.drop(gone)
+		r.drop(expired)
 	}
-	if full || r.tidyAt.IsZero() {
-		r.tidyAt = d.now.Add(d.opts.Times.Tidy)
+	if full || r.dropAt.IsZero() {
+		r.dropAt = r.now.Add(r.opts.Times.Tidy)
 	}
-	if r.swept.IsZero() { // earlier jobs and leaders may have left something
-		d.sweep()
+	if r.sweptAt.IsZero() { // earlier jobs and leaders may have left garbage
+		r.sweep()
 	}
 }
 
-// tendRetention is called at each tick of a running attempt.
-func (d *Driver) tendRetention() {
-	switch r := &d.retention; {
+// onGarbage makes a drop due now, and so a sweep.
+func (r *retention) onGarbage() { r.dropAt = r.now }
+
+// tick is called only while an attempt runs.
+func (r *retention) tick() {
+	switch {
 	case !r.sweepAt.IsZero():
-		if d.now.After(r.sweepAt) {
-			d.sweep()
+		if r.now.After(r.sweepAt) {
+			r.sweep()
 		}
-	case !r.tidyAt.IsZero() && d.now.After(r.tidyAt):
-		r.tidyAt = time.Time{}
-		d.drop(d.pipe.Expired(d.job.Options.Retain))
+	case !r.dropAt.IsZero() && r.now.After(r.dropAt):
+		r.dropAt = time.Time{}
+		r.drop(r.pipe.Expired(r.job.Options.Retain))
 	}
 }
 
-// drop gives epochs up, and plans their sweep. Even without epochs, the log's answer tells which savepoints users have
-// disposed of.
-func (d *Driver) drop(gone []dataflow.Epoch) {
-	d.append(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: d.pipe.Name, Epochs: gone}}, func(a Done) {
+// drop proposes to drop epochs, and schedules their sweep. Even without epochs, the answer tells which savepoints users
+// have disposed of.
+func (r *retention) drop(expired []dataflow.Epoch) {
+	r.propose(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: r.pipe.Name, Epochs: expired}}, func(a Done) {
 		if a.Err != nil {
-			d.retention.tidyAt = d.now.Add(d.opts.Times.Tidy)
+			r.dropAt = r.now.Add(r.opts.Times.Tidy)
 		}
-		d.planSweep()
+		r.scheduleSweep()
 	})
 }
 
-// planSweep makes a sweep due when all objects that exist now are old enough for it, unless one is planned already.
-func (d *Driver) planSweep() {
-	r := &d.retention
+// scheduleSweep makes a sweep due when all objects that exist now are old enough for it, unless one is due already.
+func (r *retention) scheduleSweep() {
 	if r.sweepAt.IsZero() {
-		r.sweepAt = d.now.Add(max(2*d.opts.Lease, d.opts.Times.Sweep-d.now.Sub(r.swept)))
+		r.sweepAt = r.now.Add(max(2*r.opts.Lease, r.opts.Times.Sweep-r.now.Sub(r.sweptAt)))
 	}
 }
 
-func (d *Driver) sweep() {
-	d.retention.sweepAt, d.retention.swept = time.Time{}, d.now
-	sweep := Sweep{d.pipe, d.now.Add(-2 * d.opts.Lease)}
-	d.persist(BeforeSweep, func(err error) {
+func (r *retention) sweep() {
+	r.sweepAt, r.sweptAt = time.Time{}, r.now
+	// The record is taken before the journal is written, so the sweep knows of no drop that the journal lacks.
+	sweep := Sweep{r.pipe, r.now.Add(-2 * r.opts.Lease)}
+	r.journal.persist(BeforeSweep, func(err error) {
 		if err != nil {
-			d.planSweep()
+			r.scheduleSweep()
 			return
 		}
-		d.do(sweep)
+		r.emit(sweep)
 	})
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -8,136 +9,122 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A job waits for slots, or until it restarts. Nothing runs that could take a checkpoint or
-// prepare a handover, and nothing has changed since the newest checkpoint: a savepoint says that
-// one again, and another plan begins there at once.
+// This file takes the savepoints and checkpoints that users request. For a running job the checkpoint coordinator does
+// that. An idle job, which waits for slots or for its restart, has no subtask that could take one. But its state has
+// not changed since its newest checkpoint, so the savepoint is a new epoch whose manifest lists the same files.
 //
-// A job that waits may have output that is complete and not committed. Only an attempt commits
-// it, so the job does not end before: finished means that all output is there.
+// Invariant: such a copy has no commit handles. Uncommitted output stays with the epoch that prepared it, and the copy
+// is recorded as finished only if there is none.
 
-// WhileWaiting is the Note that a job is changed, or a savepoint taken of it, though nothing runs.
+// WhileWaiting is the text of the Note that an idle job is changed, or a savepoint is taken of it.
 const WhileWaiting = "done while the job waits"
 
-// restartAs lets the next attempt of a job that waits be n.
-func (d *Driver) restartAs(n *handover) {
-	d.next = nil
-	d.note(Info, WhileWaiting, "what", "another plan")
-	d.end(ending{phase: fsm.Restarting, next: n})
+type savepoints struct {
+	*env
+	attempt interface {
+		attemptView
+		enter(stage)
+		becomeIdle()
+	}
+	request func(kind checkpoint.Kind, last bool, then func(checkpoint.Ref, string)) // an epoch of a running attempt
+	journal *journal
+	placer  *placer
+	restore *restorePoints
 }
 
-// stopWaiting ends a job that waits behind a savepoint.
-func (d *Driver) stopWaiting(ev Stop, e ending) {
-	kind, why := checkpoint.Savepoint, ""
-	switch {
-	case ev.Rest:
-		kind = checkpoint.Suspend
-	case ev.Drain:
-		why = "its sources cannot end before it does"
-	}
-	left := d.pipe.Uncommitted(d.job, d.avoid)
-	if len(left) > 0 {
-		why = fmt.Sprintf("the output of %s %d is committed when it does", left[0].Kind, left[0].Epoch)
-	}
-	if why != "" {
-		d.reply(ev.ID, checkpoint.Ref{}, fmt.Errorf("job %s does not run, and %s: %s, then stop it", d.job.ID, why, d.wayOut()))
+func (s *savepoints) take(ev Take) {
+	if !s.attempt.isIn(running) {
+		s.repeatNewest(ev.Kind, func(ref checkpoint.Ref, err error) { s.reply(ev.ID, ref, err) })
 		return
 	}
-	d.sayAgain(kind, func(ref checkpoint.Ref, err error) {
-		if err == nil && d.ending != nil {
-			err = errSuperseded
-		}
-		if err != nil {
-			d.reply(ev.ID, checkpoint.Ref{}, err)
-			return
-		}
-		e.ref = ref
-		if buffersRows(&d.job.Plan.Graph) {
-			e.reason = "the job was not running, so rows may still wait for roll_interval: weir run publishes them"
-		}
-		d.end(e)
-	})
+	s.request(ev.Kind, false, func(ref checkpoint.Ref, failure string) { s.reply(ev.ID, ref, errorOf(failure)) })
 }
 
-// wayOut says how a job that waits comes to run.
-func (d *Driver) wayOut() string {
-	if _, err := d.place(d.job); err == nil {
+func errorOf(failure string) error {
+	if failure == "" {
+		return nil
+	}
+	return errors.New(failure)
+}
+
+// howToRun tells users what makes an idle job run.
+func (s *savepoints) howToRun() string {
+	if _, err := s.placer.place(s.job); err == nil {
 		return "wait until it has restarted"
 	}
-	if !d.anySlots() {
+	if !slices.ContainsFunc(s.opts.Nodes, takesSubtasks) {
 		return "add task managers"
 	}
-	return fmt.Sprintf("add task managers, or let it run with fewer subtasks (weir rescale %s -p N)", d.job.Pipeline)
+	return fmt.Sprintf("add task managers, or let it run with fewer subtasks (weir rescale %s -p N)", s.job.Pipeline)
 }
 
-// anySlots reports whether a plan may be small enough.
-func (d *Driver) anySlots() bool {
-	return slices.ContainsFunc(d.opts.Nodes, func(n Node) bool { return n.Slots > 0 && !n.Drained })
-}
-
-// sayAgain makes an epoch of that kind which says what the newest one does. Output that waits to
-// be committed stays with the epoch that named it first.
-func (d *Driver) sayAgain(kind checkpoint.Kind, then func(checkpoint.Ref, error)) {
-	last, from := d.pipe.Latest(), d.pipe.RestoreRef(d.job, d.avoid)
+// repeatNewest makes an epoch of the given kind with the state of the newest checkpoint, for a job that does not run.
+func (s *savepoints) repeatNewest(kind checkpoint.Kind, then func(checkpoint.Ref, error)) {
+	last, from := s.pipe.Latest(), s.restore.newest()
 	why := ""
 	switch {
-	case d.stage != idle:
+	case !s.attempt.isIn(idle):
 		why = "and copies what it starts from: ask again when it runs"
-	case len(d.avoid) > 0:
-		why = "and its newest checkpoint is damaged: " + d.wayOut()
+	case s.restore.hasFallenBack():
+		why = "and its newest checkpoint is damaged: " + s.howToRun()
 	case last == nil || from == nil || *from != last.Ref:
 		why = "and has no checkpoint yet: weir cancel ends it and loses nothing"
 	case last.Kind == checkpoint.Final:
-		why = "and all its input has ended: " + d.wayOut() + ", and it finishes"
+		why = "and all its input has ended: " + s.howToRun() + ", and it finishes"
 	}
 	if why != "" {
-		then(checkpoint.Ref{}, fmt.Errorf("job %s does not run, %s", d.job.ID, why))
+		then(checkpoint.Ref{}, fmt.Errorf("job %s does not run, %s", s.job.ID, why))
 		return
 	}
-	d.note(Info, WhileWaiting, "what", kind, "of", last.Epoch)
-	d.enter(recording)
-	end := func(ref checkpoint.Ref, err error) {
-		if err != nil {
-			then(ref, err)
-			d.rest()
-			return
-		}
-		d.persist(BeforeReply, func(err error) {
-			then(ref, err)
-			d.rest()
-		})
-	}
-	ok := func(next func(Done)) func(Done) {
+	s.log(Info, WhileWaiting, "what", kind, "of", last.Epoch)
+	s.attempt.enter(recording) // no attempt may start meanwhile
+	s.copyEpoch(last, kind, func(ref checkpoint.Ref, err error) {
+		then(ref, err)
+		s.attempt.becomeIdle()
+	})
+}
+
+// copyEpoch takes a new epoch through the steps of any other, but with the parts of last: open, publish, complete and,
+// if no output is uncommitted, finish.
+func (s *savepoints) copyEpoch(last *fsm.EpochRecord, kind checkpoint.Kind, done func(checkpoint.Ref, error)) {
+	onSuccess := func(then func(Done)) func(Done) {
 		return func(a Done) {
 			if a.Err != nil {
-				end(checkpoint.Ref{}, fmt.Errorf("no %s was taken, the job waits on: %w", kind, a.Err))
+				done(checkpoint.Ref{}, fmt.Errorf("no %s was taken, the job waits on: %w", kind, a.Err))
 				return
 			}
-			next(a)
+			then(a)
 		}
 	}
-	committed := len(d.pipe.Uncommitted(d.job, nil)) == 0
-	d.ask(func(id int) Effect { return Load{id, last.Ref} }, ok(func(a Done) {
+	committed := len(s.pipe.Uncommitted(s.job, nil)) == 0
+	finish := func(ref checkpoint.Ref) {
+		persist := func() { s.journal.persist(BeforeReply, func(err error) { done(ref, err) }) }
+		if !committed {
+			persist()
+			return
+		}
+		s.propose(fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: s.pipe.Name, Epoch: ref.Epoch}}, onSuccess(func(Done) {
+			writeMarker(s.env, ref, true, persist)
+		}))
+	}
+	complete := func(ref checkpoint.Ref) {
+		c := &fsm.CompleteEpoch{
+			Job: s.job.ID, Attempt: s.job.Attempt, Ref: ref, Bytes: last.Bytes, Repeats: s.job.Replay != nil,
+		}
+		s.propose(fsm.Command{Complete: c}, onSuccess(func(Done) {
+			writeMarker(s.env, ref, false, func() { finish(ref) })
+		}))
+	}
+	s.loadManifest(last.Ref, onSuccess(func(a Done) {
 		m := *a.Manifest
-		d.append(fsm.Command{Open: &fsm.OpenEpoch{Job: d.job.ID, Attempt: d.job.Attempt}}, ok(func(a Done) {
-			m.Job, m.Attempt, m.Term, m.Epoch, m.Kind, m.TimeMicros, m.Origin = d.job.ID, d.pipe.Attempt, d.opts.Term, a.Result.Epoch, kind, d.now.UnixMicro(), nil
+		s.propose(fsm.Command{Open: &fsm.OpenEpoch{Job: s.job.ID, Attempt: s.job.Attempt}}, onSuccess(func(a Done) {
+			m.Job, m.Attempt, m.Term, m.Epoch = s.job.ID, s.pipe.Attempt, s.opts.Term, a.Result.Epoch
+			m.Kind, m.TimeMicros, m.Origin = kind, s.now.UnixMicro(), nil
 			m.Parts = slices.Clone(m.Parts)
 			for i := range m.Parts {
 				m.Parts[i].Commits = nil
 			}
-			d.ask(func(id int) Effect { return Publish{id, &m} }, ok(func(a Done) {
-				ref := a.Ref
-				d.append(fsm.Command{Complete: &fsm.CompleteEpoch{Job: d.job.ID, Attempt: d.job.Attempt, Ref: ref, Bytes: last.Bytes, Repeats: d.job.Replay != nil}}, ok(func(Done) {
-					d.mark(ref, false, func() {
-						if !committed {
-							end(ref, nil)
-							return
-						}
-						d.append(fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: d.pipe.Name, Epoch: ref.Epoch}}, ok(func(Done) {
-							d.mark(ref, true, func() { end(ref, nil) })
-						}))
-					})
-				}))
-			}))
+			s.call(func(id int) Effect { return Publish{id, &m} }, onSuccess(func(a Done) { complete(a.Ref) }))
 		}))
 	}))
 }

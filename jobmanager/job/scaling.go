@@ -3,129 +3,103 @@ package job
 import (
 	"sort"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/autoscale"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// scaling is the autoscaler of the running attempt. It is zero for a job with a fixed parallelism.
-type scaling struct {
-	scaler  *autoscale.Scaler
+// The autoscaler connects a job to package autoscale, which chooses a parallelism from the metrics of the subtasks. It
+// feeds that package the nodes' reports, and carries a decision out as a handover. It also scales a job down that has
+// lost slots, so that it need not wait for them, like Flink's adaptive scheduler. It does nothing for a job with a
+// fixed parallelism.
+//
+// Invariants:
+//   - measurements belong to one attempt. What must outlast it goes into the Raft log with the rescale;
+//   - a reason why the job cannot scale is added to its history only once between two handovers.
+type autoscaler struct {
+	*env
+	isUnsteady func() bool // reports that the metrics are distorted, for example by a handover
+	handOver   func(*pendingHandover)
+
+	scaler  *autoscale.Scaler // of the running attempt; nil before its first report
 	verdict model.Scaling
 }
 
-// Scaling returns the autoscaler's newest verdict.
-func (d *Driver) Scaling() model.Scaling { return d.scaling.verdict }
+// reset is called when the deployment changes its stage.
+func (a *autoscaler) reset() { a.scaler, a.verdict = nil, model.Scaling{} }
 
-// autoscale takes the report of a node, and carries out a decision if one is due.
-func (d *Driver) autoscale(r control.Report) {
-	if d.job.Options.Autoscale == nil || d.stage != running {
+// onReport takes the metrics of a node of the running attempt, and carries out a decision if one is due.
+func (a *autoscaler) onReport(r control.Report) {
+	if a.job.Options.Autoscale == nil {
 		return
 	}
-	s := &d.scaling
-	if s.scaler == nil {
-		s.scaler = autoscale.New(d.job, d.now)
+	if a.scaler == nil {
+		a.scaler = autoscale.New(a.job, a.now)
 	}
-	ends := d.stopping || d.job.Drain || d.behind != nil || d.cancelling != nil
-	if ends || d.next != nil || d.mend != nil || d.coord.CommitsInTrouble(d.now) {
-		s.scaler.Disturb(d.now)
+	if a.isUnsteady() {
+		a.scaler.Disturb(a.now)
 	}
-	s.scaler.Observe(r)
-	decision, ok := s.scaler.Decide(d.now, d.fit)
+	a.scaler.Observe(r)
+	decision, ok := a.scaler.Decide(a.now, a.maxFitting)
 	if !ok {
 		return
 	}
-	s.verdict = model.Scaling{}
+	a.verdict = model.Scaling{}
 	if decision.To != 0 {
-		d.scaleTo(decision)
+		a.scaleTo(decision)
 	} else if decision.Reason != "" {
-		d.noteLimit(decision.Reason)
+		a.recordLimit(decision.Reason)
 	}
 	if decision.Wanted != 0 {
-		wanted, _ := d.job.At(decision.Wanted) // it is within the key groups
-		s.verdict.Slots = Slots(&wanted.Plan)
+		wanted, _ := a.job.At(decision.Wanted) // it cannot fail: Wanted does not exceed the key groups
+		a.verdict.Slots = Slots(&wanted.Plan)
 	}
 }
 
-// fit returns the highest parallelism, up to most, for which the nodes have slots, or 0.
-func (d *Driver) fit(most int) int {
-	return sort.Search(most, func(below int) bool {
-		j, err := d.job.At(below + 1)
+// maxFitting returns the highest parallelism, up to limit, for which the nodes have slots, or 0.
+func (a *autoscaler) maxFitting(limit int) int {
+	return sort.Search(limit, func(below int) bool {
+		j, err := a.job.At(below + 1)
 		if err == nil {
-			_, err = Layout{}.PlaceState(&j, d.pipe, d.opts.Nodes)
+			_, err = Layout{}.PlaceState(&j, a.pipe, a.opts.Nodes)
 		}
 		return err != nil
 	})
 }
 
-func (d *Driver) scaleTo(decision autoscale.Decision) {
-	j, err := d.job.At(decision.To)
+func (a *autoscaler) scaleTo(decision autoscale.Decision) {
+	j, err := a.job.At(decision.To)
 	if err != nil {
-		d.noteLimit(err.Error())
+		a.recordLimit(err.Error())
 		return
 	}
-	d.note(Info, "autoscaling", "from", d.job.Parallelism(), "to", decision.To, "reason", decision.Reason)
+	a.log(Info, "autoscaling", "from", a.job.Parallelism(), "to", decision.To, "reason", decision.Reason)
 	change := &fsm.Scaling{Bounds: j.Options.Autoscale, Memory: decision.Memory, Reason: decision.Reason}
-	d.handOver(&handover{job: j, scaling: change})
+	a.handOver(&pendingHandover{job: j, scaling: change})
 }
 
-// noteLimit shows why the job is not rescaled, and adds that to its history once.
-func (d *Driver) noteLimit(reason string) {
-	d.scaling.verdict.Limit = reason
-	c := (&fsm.ScalingLimit{Job: d.job.ID, Reason: reason})
-	if !d.pipe.HasNoted(c) {
-		d.note(Warn, "the job is not rescaled", "reason", reason)
-		d.append(fsm.Command{Limit: c}, nil)
+// recordLimit shows why the job is not rescaled, and adds that to its history.
+func (a *autoscaler) recordLimit(reason string) {
+	a.verdict.Limit = reason
+	c := &fsm.ScalingLimit{Job: a.job.ID, Reason: reason}
+	if !a.pipe.HasNoted(c) {
+		a.log(Warn, "the job is not rescaled", "reason", reason)
+		a.propose(fsm.Command{Limit: c}, nil)
 	}
 }
 
-// shrink lets a job that would wait for slots run on those that are left, if its bounds allow that.
-func (d *Driver) shrink() bool {
-	bounds := d.job.Options.Autoscale
+// scaleDownToFit lets a job that would wait for slots run on those that are left. It reports whether the job's bounds
+// allow that.
+func (a *autoscaler) scaleDownToFit() bool {
+	bounds := a.job.Options.Autoscale
 	if bounds == nil {
 		return false
 	}
-	to := d.fit(d.job.Parallelism())
-	if bounds.Clamp(to) != to || to == d.job.Parallelism() {
+	to := a.maxFitting(a.job.Parallelism())
+	if bounds.Clamp(to) != to || to == a.job.Parallelism() {
 		return false
 	}
-	d.scaleTo(autoscale.Decision{To: to, Memory: d.job.Scaling, Reason: "the cluster has lost slots"})
+	a.scaleTo(autoscale.Decision{To: to, Memory: a.job.Scaling, Reason: "the cluster has lost slots"})
 	return true
-}
-
-// rescale carries out a user's request, which also turns autoscaling on or off.
-func (d *Driver) rescale(ev Rescale) {
-	n := &handover{asked: ev.ID, job: *d.job, fromLast: ev.FromLast}
-	n.job.Plan, n.job.Options.Autoscale = ev.Plan, ev.Autoscale
-	if ev.Autoscale == nil && ev.Plan.Chains == nil {
-		next, err := d.job.At(ev.Parallelism)
-		if err != nil {
-			d.reply(ev.ID, checkpoint.Ref{}, err)
-			return
-		}
-		n.job.Plan = next.Plan
-	}
-	if ev.Autoscale != nil {
-		n.scaling = &fsm.Scaling{Bounds: ev.Autoscale, Reason: "the parallelism was set to " + ev.Autoscale.String()}
-	} else if d.job.Options.Autoscale != nil {
-		n.scaling = &fsm.Scaling{Reason: fsm.AutoscalingOff}
-	}
-	d.handOverAsked(n)
-}
-
-// handOverAsked begins a user's handover. With autoscaling, the job keeps the parallelism that it has now, which may
-// have changed since the request was made.
-func (d *Driver) handOverAsked(n *handover) {
-	bounds := n.job.Options.Autoscale
-	if bounds != nil {
-		j, err := n.job.At(bounds.Clamp(d.job.Parallelism()))
-		if err != nil {
-			d.reply(n.asked, checkpoint.Ref{}, err)
-			return
-		}
-		n.job = j
-	}
-	d.handOver(n)
 }

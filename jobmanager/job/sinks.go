@@ -4,14 +4,24 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file decides what happens to unpublished output when a job stops, changes or starts from another point.
+// This file protects output that sinks have not published yet when a job stops, is upgraded or starts from another
+// point. There are two kinds: rows that a sink with a roll interval buffers across checkpoints, and prepared output
+// whose commit is pending. Only the same sink, at the same path, can publish them later.
+//
+// Invariant: an upgrade of a running job that removes a sink or changes its path ("displaces" it) takes effect only
+// when that sink can have no such output, or when the request says that the output is recomputed. Otherwise the job
+// stays as it was.
+//
+// The simulation turns these rules off with failpoint.Publish, to check that it would detect the loss.
 
 // Buffers reports whether an operator is a sink whose writers keep rows across checkpoints.
 func Buffers(op dataflow.Operator) bool {
@@ -30,64 +40,66 @@ func Displaces(g *dataflow.Graph, sink dataflow.Operator) bool {
 }
 
 // canFlush reports whether barriers may ask for a flush. A node of an older release would refuse such a frame.
-func (d *Driver) canFlush() bool {
-	return (len(d.placed) == 1 || d.sameBuild(d.placed)) && !failpoint.Off(failpoint.Publish)
+func canFlush(e *env, placed []Placement) bool {
+	return (len(placed) == 1 || e.sameBuild(placed)) && !failpoint.Off(failpoint.Publish)
 }
 
-// flushOf returns what an epoch asks of the sinks.
-func (d *Driver) flushOf(t checkpoint.Trigger) spi.Flush {
-	removed := func(op dataflow.Operator) bool {
-		return op.Kind == dataflow.KindSink && d.next.job.Plan.Graph.Operator(op.Name) == nil
-	}
-	switch g := &d.job.Plan.Graph; {
-	case !t.Last && d.opening != checkpoint.Savepoint, !d.canFlush():
-	case t.Last && d.handing() && slices.ContainsFunc(g.Operators, removed):
-		return spi.FlushQueues
-	case buffersRows(g):
-		return spi.FlushWriters
-	}
-	return spi.FlushNone
+// removesSink reports whether the handover waits for its last checkpoint, and the next attempt lacks one of the sinks.
+func (h *handover) removesSink() bool {
+	n := h.pending
+	return n != nil && n.finalizing && slices.ContainsFunc(h.job.Plan.Graph.Operators, func(op dataflow.Operator) bool {
+		return op.Kind == dataflow.KindSink && n.job.Plan.Graph.Operator(op.Name) == nil
+	})
 }
 
-// checkDisplaced refuses an upgrade of a running job that displaces a sink which cannot publish its rows first.
-func (d *Driver) checkDisplaced(next *dataflow.Graph) error {
-	for _, op := range d.job.Plan.Graph.Operators {
+// checkDisplacedSinks refuses an upgrade of a running job that displaces a sink which cannot publish its rows first.
+func (h *handover) checkDisplacedSinks(next *dataflow.Graph) error {
+	for _, op := range h.job.Plan.Graph.Operators {
 		switch {
 		case !Displaces(next, op) || failpoint.Off(failpoint.Publish):
-		case slices.Contains(d.coord.FailingSinks(), op.Name):
+		case slices.Contains(h.checkpoints.coordinator().FailingSinks(), op.Name):
 			return fmt.Errorf("sink %q cannot commit its output now, and the new version removes it or changes its "+
 				"path: repair the sink first, or give that output up with weir cancel and "+
 				"weir run -n --allow-lost-output, under another name for the sink", op.Name)
-		case Buffers(op) && !d.canFlush():
+		case Buffers(op) && !canFlush(h.env, h.attempt.current().placed):
 			return fmt.Errorf("sink %q cannot publish its buffered rows while the job's nodes run different builds: "+
-				"upgrade to a version without roll_interval first, and then remove the sink or change its path", op.Name)
+				"upgrade to a version without roll_interval first, and then remove the sink or change its path",
+				op.Name)
 		}
 	}
 	return nil
 }
 
-// strands reports whether a handover without a last checkpoint could leave output of a displaced sink unpublished.
-func (d *Driver) strands(n *handover) bool {
-	return slices.ContainsFunc(d.job.Plan.Graph.Operators, func(op dataflow.Operator) bool {
+// strandsOutput reports whether a handover without a last checkpoint could leave a displaced sink's output unpublished.
+func (h *handover) strandsOutput(n *pendingHandover) bool {
+	return slices.ContainsFunc(h.job.Plan.Graph.Operators, func(op dataflow.Operator) bool {
 		recomputed := n.recomputesRemoved && n.job.Plan.Graph.Operator(op.Name) == nil
-		return !recomputed && Displaces(&n.job.Plan.Graph, op) && (Buffers(op) || d.committing())
+		return !recomputed && Displaces(&n.job.Plan.Graph, op) && (Buffers(op) || h.checkpoints.isCommitting())
 	})
 }
 
-// repairs reports whether a handover changes the options of a sink that cannot commit. It must not wait for that
+// needsFlush reports whether a handover displaces a sink that may have rows which only a last checkpoint publishes.
+func (h *handover) needsFlush(n *pendingHandover) bool {
+	return h.strandsOutput(n) || slices.ContainsFunc(h.job.Plan.Graph.Operators, func(op dataflow.Operator) bool {
+		return Displaces(&n.job.Plan.Graph, op) && strings.HasPrefix(op.Connector.Kind, dataflow.FailoverKindPrefix)
+	})
+}
+
+// repairsSink reports whether a handover changes the options of a sink that cannot commit. It must not wait for that
 // commit, which the new version repeats.
-func (d *Driver) repairs(n *handover) bool {
-	return !d.strands(n) && slices.ContainsFunc(d.coord.FailingSinks(), func(sink dataflow.OperatorID) bool {
-		was, now := d.job.Plan.Graph.Operator(sink), n.job.Plan.Graph.Operator(sink)
+func (h *handover) repairsSink(n *pendingHandover) bool {
+	isChanged := func(sink dataflow.OperatorID) bool {
+		was, now := h.job.Plan.Graph.Operator(sink), n.job.Plan.Graph.Operator(sink)
 		return was.Connector != nil &&
-			(!maps.Equal(was.Connector.Options, now.Connector.Options) || !maps.Equal(d.job.Settings, n.job.Settings))
-	})
+			(!maps.Equal(was.Connector.Options, now.Connector.Options) || !maps.Equal(h.job.Settings, n.job.Settings))
+	}
+	return !h.strandsOutput(n) && slices.ContainsFunc(h.checkpoints.coordinator().FailingSinks(), isChanged)
 }
 
-// abandoned returns spi.Env.Abandoned for an attempt that restores m, which may be nil.
-func (d *Driver) abandoned(m *checkpoint.Manifest) dataflow.Epoch {
-	j := d.job
-	last := min(d.pipe.Completed, j.After)
+// abandonedEpoch returns spi.Env.Abandoned for an attempt that restores m, which may be nil. That is the last epoch of
+// the pipeline's earlier jobs if the attempt does not continue from there, and otherwise 0.
+func abandonedEpoch(j *fsm.Job, pipe *fsm.Pipeline, m *checkpoint.Manifest) dataflow.Epoch {
+	last := min(pipe.Completed, j.After)
 	continues := m != nil && m.Epoch != j.Adopt && (!j.Elsewhere() || m.Epoch >= last)
 	if continues || failpoint.Off(failpoint.Publish) {
 		return 0

@@ -2,8 +2,6 @@ package job
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -12,9 +10,14 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A handover needs a checkpoint, whose barrier a slow operator can hold for hours. With a user's consent it does
-// without: the attempt ends as if it had failed, and the next one starts from the last completed checkpoint. Consent
-// is needed because calls and at-least-once output are repeated.
+// This file detects a stalled checkpoint, and lets a handover (a rescale or an upgrade) go ahead without it.
+//
+// A handover needs a checkpoint, whose barrier a slow operator can hold for hours. With the user's consent, the attempt
+// ends as if it had failed, and the next one starts from the last completed checkpoint. Consent is needed because
+// external calls and at-least-once output are repeated.
+//
+// Invariant: the checkpoint is never skipped without consent, nor if a sink that the upgrade removes or moves needs it
+// to publish its rows.
 
 // StallAfter is the default of Times.Stall.
 const StallAfter = 30 * time.Second
@@ -22,69 +25,62 @@ const StallAfter = 30 * time.Second
 // StallCure tells users how to change a job whose checkpoint has stalled.
 const StallCure = "with --from-last-checkpoint, weir upgrade, rescale and apply do not wait for it"
 
-// SkipsCheckpoint is the Note that a handover does not wait for a stalled checkpoint.
+// SkipsCheckpoint is the text of the Note that a handover does not wait for a stalled checkpoint.
 const SkipsCheckpoint = "the job is changed from its last completed checkpoint"
 
+// sourceProgress is how far a governed source had read at its last report. Such a source reads up to a table version
+// that the job manager sets for each epoch.
 type sourceProgress struct{ version, rows int64 }
 
-// noteAdvance tells the coordinator if a governed source has read on. Such a source reads its whole backlog before its
-// barrier, so its checkpoint has neither stalled nor timed out while it does. It cannot read beyond its target.
-func (d *Driver) noteAdvance(r control.Report) {
+// trackSourceProgress tells the coordinator when a governed source has advanced. Such a source reads its whole backlog
+// before its barrier, so its checkpoint has neither stalled nor timed out while it does. That wait is bounded, because
+// the source cannot read beyond its target.
+func (c *checkpoints) trackSourceProgress(r control.Report) {
 	for i := range r.Operators {
 		t := r.Governed(&r.Operators[i])
 		if t == nil {
 			continue
 		}
-		if d.read == nil {
-			d.read = map[dataflow.OperatorID]sourceProgress{}
+		if c.sources == nil {
+			c.sources = map[dataflow.OperatorID]sourceProgress{}
 		}
-		now := (sourceProgress{t.Version, r.Operators[i].Out})
-		if now != d.read[t.Source] {
-			d.read[t.Source] = now
-			d.step(checkpoint.Advanced{})
+		now := sourceProgress{t.Version, r.Operators[i].Out}
+		if now != c.sources[t.Source] {
+			c.sources[t.Source] = now
+			c.step(checkpoint.Advanced{})
 		}
 	}
 }
 
-func (d *Driver) waitedLong() bool { return d.coord.Waited(d.now) >= d.opts.Times.Stall }
+// isSlow reports whether the pending epoch has waited for Times.Stall, even if its sources advance.
+func (c *checkpoints) isSlow() bool { return c.coord.Waited(c.now) >= c.opts.Times.Stall }
 
-// Stalled returns the pending epoch if it has waited for Times.Stall without advancing, and otherwise 0.
-func (d *Driver) Stalled() dataflow.Epoch {
-	if !d.waitedLong() || d.coord.AdvancedWithin(d.now, d.opts.Times.Stall) {
+// stalledEpoch returns the pending epoch if it is slow and no source advances, and otherwise 0.
+func (c *checkpoints) stalledEpoch() dataflow.Epoch {
+	if !c.isSlow() || c.coord.AdvancedWithin(c.now, c.opts.Times.Stall) {
 		return 0
 	}
-	return d.coord.Pending()
+	return c.coord.Pending()
 }
 
-// maySkipStalled reports whether a handover is to go ahead without the stalled checkpoint. The consent of a request
-// that is queued behind it counts too.
-func (d *Driver) maySkipStalled(n *handover) bool {
-	consents := func(ev Event) bool {
-		rescale, _ := ev.(Rescale)
-		upgrade, _ := ev.(Upgrade)
-		return rescale.FromLast || upgrade.FromLast
-	}
-	return d.waitedLong() && n.ready() && !n.trial && !d.stopping && !d.needsFlush(n) &&
-		(n.fromLast || slices.ContainsFunc(d.held, consents))
+// maySkipCheckpoint reports whether a handover is to go ahead without the pending checkpoint. The consent of a request
+// that is queued behind it counts too, because that request would otherwise wait for the same checkpoint.
+func (h *handover) maySkipCheckpoint(n *pendingHandover) bool {
+	return h.checkpoints.isSlow() && n.isPrepared() && !n.trial && !h.stopper.isStopping() && !h.needsFlush(n) &&
+		(n.fromLast || h.queuedFromLast())
 }
 
-// needsFlush reports whether a handover displaces a sink that may have rows which only a last checkpoint publishes.
-func (d *Driver) needsFlush(n *handover) bool {
-	return d.strands(n) || slices.ContainsFunc(d.job.Plan.Graph.Operators, func(op dataflow.Operator) bool {
-		return Displaces(&n.job.Plan.Graph, op) && strings.HasPrefix(op.Connector.Kind, dataflow.FailoverKindPrefix)
-	})
+func (h *handover) skipCheckpoint() {
+	epoch := h.checkpoints.coordinator().Pending()
+	h.log(Warn, SkipsCheckpoint, "stalled", epoch)
+	reason := fmt.Sprintf("checkpoint %d has stalled, so %s", epoch, SkipsCheckpoint)
+	h.attempt.end(outcome{phase: fsm.Restarting, reason: reason, immediate: true})
 }
 
-func (d *Driver) skipStalled() {
-	d.note(Warn, SkipsCheckpoint, "stalled", d.coord.Pending())
-	reason := fmt.Sprintf("checkpoint %d has stalled, so %s", d.coord.Pending(), SkipsCheckpoint)
-	d.end(ending{phase: fsm.Restarting, reason: reason, atOnce: true})
-}
-
-// whyStalled explains a handover that has timed out behind a stalled checkpoint.
-func (d *Driver) whyStalled(n *handover) string {
+// explainStall gives the reason for a handover that has timed out behind a stalled checkpoint.
+func (h *handover) explainStall(n *pendingHandover) string {
 	cure := StallCure
-	if d.needsFlush(n) {
+	if h.needsFlush(n) {
 		cure = "a sink that is removed or moved needs it to publish its rows, so keep that sink in this upgrade"
 	}
 	return "its checkpoint has stalled: " + cure

@@ -11,270 +11,322 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// The next attempt of a handover has a head start where all nodes can give it one. It is deployed
-// beside the one that runs, and is passed each part of the last barrier as that is cut, so that a
-// subtask waits for its own state alone: not for that of others, the manifest, the log or the sinks'
-// commits. It opens no sink, and so is nothing to anybody, until the handover has taken its usual
-// course and the Deploy at the end of that confirms it. On any other course it is cancelled, and
-// its number, which the log keeps for it, is never used.
+// This file is the part of the handover machine (handover.go) that keeps rows flowing during a rescale or an upgrade.
+// If all nodes support it, the next attempt is deployed as a standby attempt while the current one still runs. Messages
+// to users call this a head start.
+//
+//  1. The job takes a checkpoint, the Raft log reserves an attempt number, and the standby restores that checkpoint.
+//  2. If that was slow, the standby is given up to maxCatchUpRounds newer checkpoints, so that little is left to load.
+//  3. The job takes its last checkpoint. Each part is forwarded to the standby as soon as it is written. A new subtask
+//     thus waits only for its own state, and not for other subtasks, the manifest, the Raft log or the sinks' commits.
+//  4. When that checkpoint is committed and the old attempt has stopped, the deployment promotes the standby.
+//
+// Invariants:
+//   - a standby opens no sink before it is promoted, so it can be cancelled at any time without a visible effect;
+//   - it is promoted only if the checkpoint to restore is exactly the one whose parts it was forwarded;
+//   - the number of a cancelled standby is never used again.
 
-// A headStart is such an attempt, until the log has it as the job's.
-type headStart struct {
-	deploy control.Deploy // but for whom it is
-	placed []Placement
-	heirs  []control.Heir
-	poised map[string]bool // nodes that are ready for rows
-	since  time.Time       // when it was given the checkpoint of deploy
-	told   time.Time       // when Deploy was said last
-	rounds int             // later checkpoints that it was given
-	fixed  bool            // some node cannot follow them
-	wordy  bool            // some node has to be told all files each time
-	had    []dataflow.Part // what all held before that of deploy, and are not told again
+// A standbyAttempt is the next attempt of a job, from its deployment until the Raft log has it as the current one.
+type standbyAttempt struct {
+	*env
+	deploy     control.Deploy // for all its nodes
+	placed     []Placement
+	successors []control.Heir
 
-	epoch  dataflow.Epoch              // whose parts it is passed; 0: none is triggered yet
-	passed map[dataflow.SubtaskID]bool // with all files in the checkpoint store
+	ready   map[string]bool // the nodes that have restored the checkpoint of deploy
+	givenAt time.Time       // when it was given that checkpoint
+	sentAt  time.Time       // when Deploy was last sent
+	rounds  int             // how many checkpoints it was given after the first
+	known   []dataflow.Part // of the previous checkpoint; all nodes have these files, so Deploy omits them
+
+	// Limits of nodes with older builds.
+	cannotCatchUp bool // some node cannot be given a newer checkpoint
+	needsAllFiles bool // some node must be sent the whole list of files each time
+
+	lastEpoch dataflow.Epoch              // the epoch whose parts are forwarded; 0: it is not triggered yet
+	forwarded map[dataflow.SubtaskID]bool // the parts that were forwarded with all files in the checkpoint store
 }
 
-// What changes while a head start opens a checkpoint has to be written and linked while rows wait. So one
-// that took longer than Times.Follow is given the next checkpoint first, so many times at most.
-const followRounds = 3
+// maxCatchUpRounds limits step 2. What changes while a standby restores must be written and loaded while rows wait,
+// so a restore that took longer than Times.Follow is followed by another, shorter one.
+const maxCatchUpRounds = 3
 
-// FromCheckpoint is the Note that rows wait until a handover is over, with the reason.
+// FromCheckpoint is the text of the Note that a handover has no standby attempt, so that rows wait until it is over.
 const FromCheckpoint = "rows wait until the last checkpoint is committed, for the next attempt has no head start"
 
-// leads reports whether the last checkpoint of a handover that is prepared has to wait for its head
-// start, and goes on with that.
-func (d *Driver) leads(n *handover) bool {
-	switch e := d.early; {
-	case n.warming:
-	case e != nil && len(e.poised) == len(e.placed):
-		if e.fixed || e.rounds == followRounds || d.now.Sub(e.since) <= d.opts.Times.Follow {
-			return false
-		}
-		d.warm(n)
-	case e != nil && (d.now.Sub(e.since) > d.opts.Times.Ready/2 || n.until.Sub(d.now) < d.opts.Times.Ready/8): // or the handover is given up
-		d.forgo("it was not ready in time" + silent(e.placed, e.poised))
-	case e != nil && d.now.Sub(e.told) > d.opts.Times.Repeat:
-		d.sayBeside()
-	case e != nil:
-	case n.plain != "":
-		return false
-	case d.job.Drain:
-		n.plain = "the job is being drained"
-		return false
-	case len(n.placed) == 0:
-		n.plain = "the job was built with an older weir than the job manager's: build it again"
-		return false
-	case d.foreign(n) != "":
-		n.plain = otherWeir(d.foreign(n))
-		return false
-	default:
-		d.warm(n)
-	}
-	return true
+func (s *standbyAttempt) isReady() bool { return len(s.ready) == len(s.placed) }
+
+// hasAllNodes reports whether all its nodes are still members of the cluster, and none is drained.
+func (s *standbyAttempt) hasAllNodes() bool {
+	return !slices.ContainsFunc(s.placed, func(p Placement) bool {
+		return !slices.ContainsFunc(s.opts.Nodes, func(n Node) bool { return n.Name == p.Node && !n.Drained })
+	})
 }
 
-// foreign names a node of either side of a handover that has another weir, if there is one.
-func (d *Driver) foreign(n *handover) string {
-	for _, p := range slices.Concat(d.placed, n.placed) {
-		if d.node(p.Node).Foreign {
+// heldParts returns the parts that all its nodes have, and need not be sent again.
+func (s *standbyAttempt) heldParts() []dataflow.Part {
+	if s.needsAllFiles || s.cannotCatchUp || len(s.ready) < len(s.placed) {
+		return nil
+	}
+	return s.deploy.Parts
+}
+
+// restoreFrom tells the standby to restore a checkpoint of the running attempt.
+func (s *standbyAttempt) restoreFrom(m *checkpoint.Manifest) {
+	s.known = s.heldParts()
+	s.ready, s.givenAt = map[string]bool{}, s.now
+	s.deploy.Parts = m.Parts
+	s.deploy.Beside = &control.Beside{Attempt: s.job.Attempt, Plan: s.job.Plan, Epoch: m.Epoch, Heirs: s.successors}
+	s.sendDeploy()
+}
+
+func (s *standbyAttempt) sendDeploy() {
+	s.sentAt = s.now
+	sendToPlacement(s.env, s.deploy.Without(s.known), s.placed)
+}
+
+func (s *standbyAttempt) broadcast(build func(control.To) control.Message) {
+	to := s.deploy.To
+	for _, p := range s.placed {
+		to.Node = p.Node
+		s.emit(Send{build(to)})
+	}
+}
+
+// advanceStandby takes the standby's next step for a prepared handover. It reports whether the last checkpoint may be
+// requested: the standby is ready, or there will be none.
+func (h *handover) advanceStandby(n *pendingHandover) (done bool) {
+	s, t := h.standby, &h.opts.Times
+	switch {
+	case n.warming:
+	case s == nil:
+		if n.whyNoStandby == "" {
+			n.whyNoStandby = h.ruleOutStandby(n)
+		}
+		if n.whyNoStandby != "" {
+			return true
+		}
+		h.warmStandby(n)
+	case s.isReady():
+		if s.cannotCatchUp || s.rounds == maxCatchUpRounds || h.now.Sub(s.givenAt) <= t.Follow {
+			return true
+		}
+		h.warmStandby(n)
+	case h.now.Sub(s.givenAt) > t.Ready/2 || n.deadline.Sub(h.now) < t.Ready/8:
+		// There must be time left to go on without a standby, or the whole handover would be aborted.
+		h.cancelStandby("it was not ready in time" + listMissing(s.placed, s.ready))
+	case h.now.Sub(s.sentAt) > t.Repeat:
+		s.sendDeploy()
+	}
+	return false
+}
+
+// ruleOutStandby says why a handover cannot have a standby attempt, or returns "".
+func (h *handover) ruleOutStandby(n *pendingHandover) string {
+	foreign := firstForeignNode(h.env, h.attempt.current().placed, n.placed)
+	switch {
+	case h.job.Drain:
+		return "the job is being drained"
+	case len(n.placed) == 0:
+		return "the job was built with an older weir than the job manager's: build it again"
+	case foreign != "":
+		return describeForeignBuild(foreign)
+	}
+	return ""
+}
+
+// firstForeignNode returns the name of a node that runs another build than the job manager, or "".
+func firstForeignNode(e *env, placements ...[]Placement) string {
+	for _, p := range slices.Concat(placements...) {
+		if e.node(p.Node).Foreign {
 			return p.Node
 		}
 	}
 	return ""
 }
 
-// otherWeir is why a node gives no head start.
-func otherWeir(node string) string {
-	return cmp.Or(node, "a worker") + " runs the job with another weir than the job manager's: give both that of the job manager"
+func describeForeignBuild(node string) string {
+	return cmp.Or(node, "a worker") +
+		" runs the job with another weir than the job manager's: give both that of the job manager"
 }
 
-// warm takes a checkpoint that leaves little for the last one to write, and gives it to the head
-// start, which the first one deploys.
-func (d *Driver) warm(n *handover) {
+// warmStandby takes a checkpoint, which leaves little for the last one to write, and gives it to the standby. The first
+// time, it reserves the standby's number and deploys it.
+func (h *handover) warmStandby(n *pendingHandover) {
 	n.warming = true
-	e := d.early
-	on := func(then func(Done)) func(Done) {
+	s := h.standby
+	// Between two steps the handover may end, be placed again or lose its standby.
+	onSuccess := func(then func(Done)) func(Done) {
 		return func(a Done) {
-			if d.next != n || d.stage != running || !n.ready() || d.early != e {
+			switch {
+			case h.pending != n || !h.attempt.isIn(running) || !n.isPrepared() || h.standby != s:
 				n.warming = false
-			} else if a.Err != nil {
-				n.warming, n.plain = false, a.Err.Error()
-				d.forgo(n.plain)
-			} else {
+			case a.Err != nil:
+				n.warming, n.whyNoStandby = false, a.Err.Error()
+				h.cancelStandby(n.whyNoStandby)
+			default:
 				then(a)
 			}
 		}
 	}
-	loaded := on(func(a Done) {
+	onLoaded := onSuccess(func(a Done) {
 		m := a.Manifest
-		if e != nil {
-			e.rounds++
-			d.give(n, m)
+		if s != nil {
+			s.rounds++
+			n.warming = false
+			s.restoreFrom(m)
 			return
 		}
-		d.append(fsm.Command{Reserve: &fsm.Reserve{Job: d.job.ID, Attempt: d.nextAttempt()}}, func(a Done) {
-			begin := on(func(a Done) { d.beside(n, a.Result.Attempt, m) })
+		h.propose(fsm.Command{Reserve: &fsm.Reserve{Job: h.job.ID, Attempt: h.nextAttempt()}}, func(a Done) {
+			deploy := onSuccess(func(a Done) { h.deployStandby(n, a.Result.Attempt, m) })
 			if a.Err != nil {
-				begin(a)
+				deploy(a)
 				return
 			}
-			d.persist(BeforeDeploy, func(err error) {
+			h.journal.persist(BeforeDeploy, func(err error) {
 				a.Err = err
-				begin(a)
-				if d.next == n && d.early == nil { // the number is gone that nodes are prepared for
-					d.prepareAnew()
+				deploy(a)
+				if h.pending == n && h.standby == nil { // the number that the nodes are prepared for is used up
+					h.prepareAgain()
 				}
 			})
 		})
 	})
-	d.request(checkpoint.OnDemand, false, func(_ checkpoint.Ref, reason string) {
-		switch {
-		case reason != "":
-			n.warming, n.reason, n.tryAt = false, reason, d.now.Add(handoverAgain)
-		case d.last.manifest != nil && d.last.ref == d.pipe.Latest().Ref:
-			loaded(Done{Manifest: d.last.manifest})
-		default:
-			d.ask(func(id int) Effect { return Load{id, d.pipe.Latest().Ref} }, loaded)
+	h.checkpoints.request(checkpoint.OnDemand, false, func(_ checkpoint.Ref, failure string) {
+		if failure != "" {
+			n.warming, n.checkpointFailure, n.retryAt = false, failure, h.now.Add(checkpointRetryDelay)
+			return
 		}
+		ref := h.pipe.Latest().Ref
+		m := h.checkpoints.cachedManifest(ref)
+		if m != nil {
+			onLoaded(Done{Manifest: m})
+			return
+		}
+		h.loadManifest(ref, onLoaded)
 	})
 }
 
-// beside deploys the next attempt with the parts of m.
-func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Manifest) {
+// deployStandby deploys the next attempt under a reserved number, with the parts of m.
+func (h *handover) deployStandby(n *pendingHandover, attempt dataflow.Attempt, m *checkpoint.Manifest) {
 	j := &n.job
-	d.early = &headStart{placed: n.placed, passed: map[dataflow.SubtaskID]bool{}, deploy: control.Deploy{
-		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings, Plan: j.Plan,
-		States: d.pipe.StatesWith(&j.Plan.Graph), Periodic: j.Options.Checkpoint.Interval >= 0, Clock: d.readClock(&j.Plan),
-	}}
-	heirs, stay, all := d.heirsOf(n)
-	d.note(Info, "the next attempt gets a head start", "attempt", attempt)
-	d.early.heirs = heirs
-	if len(heirs) > 0 {
-		d.note(Info, "only key groups that move will wait", "move", all-stay, "stay", stay)
+	deploy := control.Deploy{
+		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: h.job.Pipeline, Term: h.opts.Term, Pack: j.Pack,
+		Params: j.Params, Settings: j.Settings, Plan: j.Plan, States: h.pipe.StatesWith(&j.Plan.Graph),
+		Periodic: j.Options.Checkpoint.Interval >= 0, Clock: h.clock.read(&j.Plan),
 	}
-	d.give(n, m)
-}
-
-// give lets the head start open the state of a checkpoint.
-func (d *Driver) give(n *handover, m *checkpoint.Manifest) {
-	e := d.early
-	e.had = e.held()
-	n.warming, e.poised, e.since = false, map[string]bool{}, d.now
-	e.deploy.Parts, e.deploy.Beside = m.Parts, &control.Beside{Attempt: d.job.Attempt, Plan: d.job.Plan, Epoch: m.Epoch, Heirs: e.heirs}
-	d.sayBeside()
-}
-
-func (d *Driver) sayBeside() {
-	d.early.told = d.now
-	d.sayDeploy(d.early.deploy.Without(d.early.had), d.early.placed)
-}
-
-// held returns the parts that all its nodes have, and need not be told again.
-func (e *headStart) held() []dataflow.Part {
-	if e.wordy || e.fixed || len(e.poised) < len(e.placed) {
-		return nil
+	successors, kept, total := h.successorsOf(n)
+	h.log(Info, "the next attempt gets a head start", "attempt", attempt)
+	if len(successors) > 0 {
+		h.log(Info, "only key groups that move will wait", "move", total-kept, "stay", kept)
 	}
-	return e.deploy.Parts
-}
-
-// tellEarly sends a message to every node of the head start.
-func (d *Driver) tellEarly(m func(to control.To) control.Message) {
-	to := d.early.deploy.To
-	for _, p := range d.early.placed {
-		to.Node = p.Node
-		d.do(Send{m(to)})
+	n.warming = false
+	h.standby = &standbyAttempt{
+		env: h.env, deploy: deploy, placed: n.placed, successors: successors, forwarded: map[dataflow.SubtaskID]bool{},
 	}
+	h.standby.restoreFrom(m)
 }
 
-// heardEarly hears a node of the head start.
-func (d *Driver) heardEarly(m control.Message) {
+func (h *handover) isStandby(attempt dataflow.Attempt) bool {
+	return h.standby != nil && h.standby.deploy.Attempt == attempt
+}
+
+// onStandbyMessage handles a message from a node of the standby attempt.
+func (h *handover) onStandbyMessage(m control.Message) {
 	switch m := m.(type) {
 	case control.Running:
-		e := d.early
-		if m.Poised && runsOn(e.placed, m.Node) && (m.Holds == 0 || m.Holds == e.deploy.Beside.Epoch) {
-			e.poised[m.Node], e.fixed, e.wordy = true, e.fixed || m.Holds == 0, e.wordy || !m.Keeps
-			d.tend()
+		s := h.standby
+		// A report for an earlier checkpoint is stale. Older builds name none, and so cannot be given a second one.
+		if m.Poised && runsOn(s.placed, m.Node) && (m.Holds == 0 || m.Holds == s.deploy.Beside.Epoch) {
+			s.ready[m.Node] = true
+			s.cannotCatchUp, s.needsAllFiles = s.cannotCatchUp || m.Holds == 0, s.needsAllFiles || !m.Keeps
+			h.advance()
 		}
 	case control.Failed:
-		d.forgo("it failed: " + m.Reason)
+		h.cancelStandby("it failed: " + m.Reason)
 	}
 }
 
-// triggerOf returns the order for an epoch, which may be the one that the head start goes on from.
-func (d *Driver) triggerOf(t checkpoint.Trigger) control.Trigger {
-	e := d.early
-	m := control.Trigger{Epoch: t.Epoch, Complete: t.Complete, Followed: d.next != nil && !d.next.trial && d.next.plain == ""}
-	if e != nil && t.Last && e.epoch == 0 && len(e.poised) == len(e.placed) {
-		e.epoch, m.Last, m.Moves = t.Epoch, true, len(e.heirs) > 0
-		if !e.fixed {
-			m.Since = e.deploy.Beside.Epoch
+// buildTrigger returns the Trigger message for an epoch. If that is the attempt's last and the standby is ready, the
+// standby is bound to it.
+func (h *handover) buildTrigger(t checkpoint.Trigger) control.Trigger {
+	n, s := h.pending, h.standby
+	m := control.Trigger{Epoch: t.Epoch, Complete: t.Complete, Followed: n != nil && !n.trial && n.whyNoStandby == ""}
+	if s != nil && t.Last && s.lastEpoch == 0 && s.isReady() {
+		s.lastEpoch, m.Last, m.Moves = t.Epoch, true, len(s.successors) > 0
+		if !s.cannotCatchUp {
+			m.Since = s.deploy.Beside.Epoch
 		}
 	}
 	return m
 }
 
-// pass gives a part of that epoch to the head start, unless it knows all of it or cannot make it whole.
-func (d *Driver) pass(c control.Cut) {
-	e := d.early
-	if e == nil || e.epoch != c.Epoch || e.passed[c.Part.Subtask] {
+// forwardPart sends a part of the last epoch to the standby. A part may come several times: when the barrier has
+// passed, when its files are on the local disk, and when they are uploaded.
+func (h *handover) forwardPart(c control.Cut) {
+	s := h.standby
+	if s == nil || s.lastEpoch != c.Epoch || s.forwarded[c.Part.Subtask] {
 		return
 	}
-	if _, ok := c.Whole(e.deploy.Parts); !ok {
-		return // its ack follows
+	if _, ok := c.Whole(s.deploy.Parts); !ok {
+		return // it omits files that the standby does not know; the Acked that follows lists all
 	}
-	c.Part.Commits = nil
-	e.passed[c.Part.Subtask] = !c.Passed && !slices.ContainsFunc(c.Part.Files, func(f dataflow.FileRef) bool { return f.Object == "" })
-	d.tellEarly(func(to control.To) control.Message { c.To = to; return c })
+	c.Part.Commits = nil // the old attempt commits its own output
+	isLocal := func(f dataflow.FileRef) bool { return f.Object == "" }
+	s.forwarded[c.Part.Subtask] = !c.Passed && !slices.ContainsFunc(c.Part.Files, isLocal)
+	s.broadcast(func(to control.To) control.Message { c.To = to; return c })
 }
 
-// forgo cancels the head start, if there is one. A handover that goes on does without, unless no
-// reason is given.
-func (d *Driver) forgo(reason string) {
-	if d.early == nil {
+// onEpochAborted cancels a standby that may have started from the parts of that epoch.
+func (h *handover) onEpochAborted(epoch dataflow.Epoch) {
+	if h.standby != nil && h.standby.lastEpoch == epoch {
+		h.cancelStandby("")
+	}
+}
+
+// cancelStandby cancels the standby attempt, if there is one. With a reason, the handover continues without a standby.
+// With "", it may get a new one.
+func (h *handover) cancelStandby(reason string) {
+	if h.standby == nil {
 		return
 	}
-	d.tellEarly(func(to control.To) control.Message { return control.Cancel{To: to} })
-	d.early = nil
-	if reason != "" && (d.next == nil || d.next.asking) { // else it is said with the last checkpoint
-		d.note(Warn, FromCheckpoint, "reason", reason)
+	h.standby.broadcast(func(to control.To) control.Message { return control.Cancel{To: to} })
+	h.standby = nil
+	n := h.pending
+	if reason != "" && (n == nil || n.finalizing) { // otherwise finalize logs it
+		h.log(Warn, FromCheckpoint, "reason", reason)
 	}
-	n := d.next
 	if n != nil {
-		n.plain = reason
-		d.prepareAnew()
+		n.whyNoStandby = reason
+		h.prepareAgain()
 	}
 }
 
-// prepareAnew prepares the nodes for an attempt of another number.
-func (d *Driver) prepareAnew() {
-	n := d.next
-	n.stale = n.asking
-	if n.stale {
-		d.sayPrepare() // if it is taken, they have their processes at least
+// prepareAgain prepares the nodes for a new attempt number, because a standby has used up the previous one.
+func (h *handover) prepareAgain() {
+	n := h.pending
+	n.mustPrepareAgain = n.finalizing
+	if n.finalizing {
+		h.prepareNodes() // no answer is awaited, but the nodes can start their processes meanwhile
 		return
 	}
-	clear(n.heard)
-	d.moved()
+	clear(n.prepared)
+	h.onNodesChanged()
 }
 
-// earlyHolds reports whether all nodes of the head start are still to have it.
-func (d *Driver) earlyHolds() bool {
-	return d.early != nil && !slices.ContainsFunc(d.early.placed, func(p Placement) bool {
-		return !slices.ContainsFunc(d.opts.Nodes, func(n Node) bool { return n.Name == p.Node && !n.Drained })
-	})
-}
-
-// reserved returns the number of the head start if that can be the next attempt, else 0.
-func (d *Driver) reserved() dataflow.Attempt {
-	from := d.pipe.RestoreRef(d.job, d.avoid)
-	if !d.earlyHolds() || from == nil || from.Epoch != d.early.epoch {
-		d.forgo("the job failed meanwhile, or lost a task manager")
+// checkStandby returns the standby's number if it can become the next attempt. Otherwise it cancels it, and returns 0.
+func (h *handover) checkStandby() dataflow.Attempt {
+	s, from := h.standby, h.restore.newest()
+	if s == nil || !s.hasAllNodes() || from == nil || from.Epoch != s.lastEpoch {
+		h.cancelStandby("the job failed meanwhile, or lost a task manager")
 		return 0
 	}
-	return d.early.deploy.Attempt
+	return s.deploy.Attempt
 }
 
-func runsOn(placed []Placement, node string) bool {
-	return slices.ContainsFunc(placed, func(p Placement) bool { return p.Node == node })
+// promoteStandby passes the standby to the deployment. It returns its placement, and the parts that its nodes have.
+func (h *handover) promoteStandby() ([]Placement, []dataflow.Part) {
+	s := h.standby
+	h.standby = nil
+	return s.placed, s.heldParts()
 }

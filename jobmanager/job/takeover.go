@@ -10,120 +10,81 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// An attempt outlives its job manager as long as its nodes do. They tell the next one what
-// they run; when that is all of the attempt, it goes on as if nothing had happened.
+// This file is the part of the deployment machine (deployment.go) that lets a job survive a change of the leading job
+// manager without a restart. Flink restarts a streaming job in that case.
+//
+// Nodes keep running an attempt when its leader goes away, and report their subtasks to the next leader. That one
+// waits in the stage claiming, for Options.Claim at most. When the reports cover the whole plan, it commits what the
+// previous leader may have left uncommitted, and the attempt continues. Otherwise the job restarts.
+//
+// Invariant: an attempt is taken over whole or not at all, and only if it is the newest in the Raft log. A node that
+// reports anything else is told to cancel it.
 
-// taken is what nodes say of the attempt together.
-type taken struct {
-	started bool // rows flow
-}
-
-// claimed hears that a node runs subtasks which this driver did not send there. What it
-// cannot use is stopped.
-func (d *Driver) claimed(m control.Running) {
-	known := m.Attempt == d.job.Attempt && runsOn(d.placed, m.Node)
+// onClaim handles a node's report that it runs subtasks which this Driver did not deploy.
+func (d *deployment) onClaim(m control.Running) {
 	switch {
-	case known: // doubled
-	case d.stage != claiming || m.Attempt != d.job.Attempt || slices.Contains(d.left, m.Node):
-		to := d.to(m.Node)
-		to.Attempt = m.Attempt
-		d.do(Send{control.Cancel{To: to}})
+	case m.Attempt == d.job.Attempt && runsOn(d.placed, m.Node): // a duplicate
+	case d.stage != claiming || m.Attempt != d.job.Attempt || slices.Contains(d.evicted, m.Node):
+		d.emit(Send{control.Cancel{To: control.To{Job: d.job.ID, Attempt: m.Attempt, Node: m.Node}}})
 	default:
 		d.placed = append(d.placed, Placement{m.Node, m.Subtasks})
-		d.taken.started, d.restored, d.regions = d.taken.started || m.Started, m.Restored, m.Regions
-		if d.whole() {
-			d.note(Info, "taking over", "attempt", d.job.Attempt, "nodes", len(d.placed))
-			d.planned = false
-			d.enter(deploying)
-			refs := d.pipe.Uncommitted(d.job, nil)
-			if failpoint.Off(failpoint.Handover) {
-				refs = nil
-			}
-			d.unfinished(refs, nil)
+		d.wasStarted, d.restoredEpoch, d.regions = d.wasStarted || m.Started, m.Restored, m.Regions
+		if !coversPlan(d.placed, &d.job.Plan) {
+			return
 		}
+		d.log(Info, "taking over", "attempt", d.job.Attempt, "nodes", len(d.placed))
+		d.planned = false
+		d.enter(deploying)
+		refs := d.pipe.Uncommitted(d.job, nil)
+		if failpoint.Off(failpoint.Handover) { // a planted bug, which the simulation must detect
+			refs = nil
+		}
+		d.loadUncommitted(refs, nil)
 	}
 }
 
-// whole reports whether every subtask of the attempt runs somewhere.
-func (d *Driver) whole() bool {
-	return !slices.ContainsFunc(d.job.Plan.Subtasks(), func(s dataflow.SubtaskID) bool {
-		return !slices.ContainsFunc(d.placed, func(p Placement) bool { return slices.Contains(p.Subtasks, s) })
+// coversPlan reports whether every subtask of a plan runs on some node.
+func coversPlan(placed []Placement, plan *dataflow.Plan) bool {
+	return !slices.ContainsFunc(plan.Subtasks(), func(s dataflow.SubtaskID) bool {
+		return !slices.ContainsFunc(placed, func(p Placement) bool { return slices.Contains(p.Subtasks, s) })
 	})
 }
 
-// Claiming says for people what a job waits for that the log has as running; "" if it is not that.
-func (d *Driver) Claiming() string {
-	if d.stage != claiming {
-		return ""
-	}
-	return "a new job manager leads, and waits until " + formatTime(d.gather) + " for the task managers that ran the job; without them it restarts"
-}
-
-// unclaimed gives up waiting: who has not come has stopped what it ran.
-func (d *Driver) unclaimed() {
+// abandonTakeover restarts the job when the wait is over. A node that has not reported by then has stopped its
+// subtasks on its own.
+func (d *deployment) abandonTakeover() {
 	if len(d.placed) == 0 {
-		d.end(ending{phase: fsm.Restarting, reason: "no task manager ran it any more when a job manager led again", atOnce: true})
+		const reason = "no task manager ran it any more when a job manager led again"
+		d.end(outcome{phase: fsm.Restarting, reason: reason, immediate: true})
 		return
 	}
-	d.end(ending{phase: fsm.Restarting, reason: "not all task managers of the job came back to its new job manager"})
-	d.coming = true
+	const reason = "not all task managers of the job came back to its new job manager"
+	d.end(outcome{phase: fsm.Restarting, reason: reason})
+	d.startsSoon = true
 }
 
-// goesOn returns where the attempt stands that is taken over, nil if no rows flow yet: a
-// Start is said only when all output of before is committed, so that comes first then.
-func (d *Driver) goesOn() *checkpoint.Running {
-	if d.taken == nil || !d.taken.started {
+// takenOverProgress returns the epochs that an attempt has reached under earlier leaders. It returns nil if no rows
+// flow yet. The coordinator then proceeds as for a new attempt: it commits the old output first, and sends Start.
+func (d *deployment) takenOverProgress() *checkpoint.Running {
+	if !d.wasStarted {
 		return nil
 	}
 	r := &checkpoint.Running{Opened: d.pipe.Epoch}
 	last := d.pipe.Latest()
-	if last != nil && last.Epoch > d.restored && last.Kind != checkpoint.Adopted {
+	if last != nil && last.Epoch > d.restoredEpoch && last.Kind != checkpoint.Adopted { // the attempt took it
 		r.Complete, r.Final = last.Epoch, last.Kind == checkpoint.Final
 	}
 	return r
 }
 
-// hold keeps what a user asks of a job that is about to run, or to wait: one that is taken over,
-// that somebody has just started, rescaled or moved, whose attempt has failed and stops, or of which a region restarts.
-func (d *Driver) hold(ev Event) bool {
-	wait := d.waits(ev)
-	if wait {
-		d.held = append(d.held, ev)
-	}
-	return wait
-}
+// joinGapDivisor gives the expected gap between two nodes that connect to a new leader, as a part of Options.Claim.
+const joinGapDivisor = 32
 
-// waits reports whether ev has to: one handover comes after the other.
-func (d *Driver) waits(ev Event) bool {
-	soon := d.coming || d.stage == recording || d.stage == deploying || d.stage == halting || d.mend != nil ||
-		d.cancelling != nil
-	switch ev.(type) {
-	case Rescale, Upgrade:
-		return soon || d.next != nil
-	}
-	return soon
-}
-
-// release takes up what was held, when the job runs or does not come to it.
-func (d *Driver) release() {
-	held := d.held
-	d.held = nil
-	for _, ev := range held {
-		if d.waits(ev) {
-			d.held = append(d.held, ev)
-		} else {
-			d.later = append(d.later, func() { d.handle(ev) })
-		}
-	}
-}
-
-// joinsApart is the part of Options.Claim by which nodes come to a new job manager one after the other.
-const joinsApart = 32
-
-// awaitNodes lets a job that is to restart wait until they have: all of it would go to the first.
-func (d *Driver) awaitNodes() {
-	until := d.now.Add(d.opts.Claim / joinsApart)
-	if d.job.Phase == fsm.Restarting && d.now.Before(d.gather) && until.After(d.retryAt) {
+// awaitMoreNodes delays a restart while nodes are still connecting to a new leader. Otherwise the whole job would be
+// placed on the first one.
+func (d *deployment) awaitMoreNodes() {
+	until := d.now.Add(d.opts.Claim / joinGapDivisor)
+	if d.job.Phase == fsm.Restarting && d.now.Before(d.claimUntil) && until.After(d.retryAt) {
 		d.retryAt = until
 	}
 }
