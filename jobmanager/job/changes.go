@@ -35,7 +35,8 @@ func Coming(j *fsm.Job, p *fsm.Pipeline) *checkpoint.Manifest {
 // state that the plan no longer has.
 func CheckRestore(m *checkpoint.Manifest, plan *dataflow.Plan, skip bool) error {
 	if m.Plan.KeyGroups != plan.KeyGroups {
-		return fmt.Errorf("epoch %d has %d key groups, the job %d: max-parallelism is fixed for a pipeline", m.Epoch, m.Plan.KeyGroups, plan.KeyGroups)
+		return fmt.Errorf("epoch %d has %d key groups, the job %d: max-parallelism is fixed for a pipeline",
+			m.Epoch, m.Plan.KeyGroups, plan.KeyGroups)
 	}
 	var errs []error
 	for i := range m.Plan.Graph.Operators {
@@ -85,7 +86,8 @@ func checkOperator(was, now *dataflow.Operator) error {
 			errs = append(errs, refuse("its connector is %s and was %s", b.Kind, a.Kind))
 		}
 		before, after := a.Options["topics"], b.Options["topics"]
-		if was.Kind == dataflow.KindSource && !slices.ContainsFunc(strings.Split(after, ","), func(t string) bool { return slices.Contains(strings.Split(before, ","), t) }) {
+		wasRead := func(topic string) bool { return slices.Contains(strings.Split(before, ","), topic) }
+		if was.Kind == dataflow.KindSource && !slices.ContainsFunc(strings.Split(after, ","), wasRead) {
 			errs = append(errs, refuse("it reads %s and read %s", after, before))
 		}
 	}

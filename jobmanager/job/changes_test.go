@@ -14,8 +14,8 @@ func rows(fields string) []string {
 	return []string{`{"type":"record","name":"Row","fields":[{"name":"sum","type":"long","default":0},{"name":"last","type":["null",{"type":"record","name":"Last","fields":[` + fields + `]}],"default":null}]}`}
 }
 
-// What would make kept state mean something else is refused with both sides; a field that
-// is gone needs consent, one that has another name does not.
+// A change that would give state another meaning is refused, and the message names both versions. Removing a field
+// needs consent, and renaming one with an alias does not.
 func TestCheckRestore(t *testing.T) {
 	graph := func() dataflow.Graph {
 		g := graph()
@@ -70,7 +70,7 @@ func TestCheckRestore(t *testing.T) {
 	}
 }
 
-// An operator that keeps nothing may go; one that keeps anything needs consent.
+// An operator without state may be removed. Removing one with any state needs consent.
 func TestOperatorsGo(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
@@ -95,7 +95,7 @@ func TestOperatorsGo(t *testing.T) {
 	}
 }
 
-// Every state of the old job and of the new one has one fate.
+// Every state of the old job and of the new one has one outcome.
 func TestFates(t *testing.T) {
 	state := func(op dataflow.OperatorID, name, schema string) dataflow.StateInfo {
 		return dataflow.StateInfo{Operator: op, Name: name, Schemas: []string{schema}}

@@ -47,7 +47,7 @@ func TestKeyGroupsStay(t *testing.T) {
 	}
 }
 
-// To keep key groups where they are does not crowd a slot group on one node.
+// Keeping key groups on their nodes does not concentrate a slot group on one node.
 func TestSlotGroupsStaySpread(t *testing.T) {
 	g := graph()
 	g.Operator("count").SlotGroup = "heavy"

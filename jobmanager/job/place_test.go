@@ -46,7 +46,7 @@ func TestPlace(t *testing.T) {
 }
 
 // Jobs share the nodes evenly: within one, where there is room, and each begins with the
-// next node. What is to be left gets nothing, and one process needs one node.
+// next node. A drained node gets nothing, and a job that must run in one process needs one node.
 func TestPlaceSpreads(t *testing.T) {
 	for _, tt := range []struct {
 		name        string

@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A world answers a driver: a log that applies at once, objects in a map, and nodes that
-// do what they are told. What a script names under lose does not reach its receiver.
+// A world is a Driver's surroundings: a Raft log that applies entries at once, a checkpoint store in a map, and nodes
+// that answer every message. It prints what happens to out. Messages of the kinds in lost are dropped.
 type world struct {
 	t       *testing.T
 	now     time.Time
@@ -32,17 +32,17 @@ type world struct {
 	objects map[dataflow.Epoch]*checkpoint.Manifest
 	damaged map[dataflow.Epoch]bool
 	lost    map[string]bool // kinds of messages
-	refuses string          // why no node can be prepared, or no foreign one
-	unfit   []string        // or none of these, for a reason of its own
+	refuses string          // why nodes refuse a Prepare; if some are foreign, only those do
+	unfit   []string        // if set, only these nodes refuse, and blame themselves
 	output  bool            // the sink prepares some with each epoch
-	ahead   bool            // nodes can give an attempt a head start
-	follows bool            // and that can follow checkpoints
-	keeps   []string        // nodes that say so; with any, each epoch adds a file to the state
-	spreads bool            // over nodes that join
-	moves   bool            // and have heirs
-	regions control.Regions // as nodes say them
+	ahead   bool            // nodes support standby attempts
+	follows bool            // a standby can catch up on later checkpoints
+	keeps   []string        // nodes that know Deploy.Kept; with any, each epoch adds a file to the state
+	spreads bool            // the job is rebalanced when nodes join
+	moves   bool            // nodes support successors
+	regions control.Regions // as the nodes report them
 	placed  map[string][]dataflow.SubtaskID
-	beside  control.To // the newest head start
+	beside  control.To // the newest standby attempt
 	plan    dataflow.Plan
 	out     strings.Builder
 
@@ -91,7 +91,7 @@ func (w *world) lead(claim time.Duration) {
 	w.d = job.New(job.Options{Nodes: w.nodes, Term: w.term, DropAtOnce: 1, Claim: claim, StayPut: !w.spreads}, w.now, j, w.machine.Pipeline(j.Pipeline))
 }
 
-// step takes an event and everything that follows from it at once.
+// step passes an event to the Driver, and then all events that its effects cause.
 func (w *world) step(ev job.Event) {
 	for events := []job.Event{ev}; len(events) > 0; {
 		effects := w.d.Step(w.now, events[0])
@@ -166,7 +166,7 @@ func (w *world) logged(c fsm.Command, r fsm.Result) {
 	}
 }
 
-// told is a node's answer to a message.
+// told prints a message to a node, and returns the node's answers.
 func (w *world) told(m control.Message) (says []job.Event) {
 	kind := strings.ToLower(reflect.TypeOf(m).Name())
 	to := m.Target()
@@ -278,8 +278,7 @@ func (w *world) told(m control.Message) (says []job.Event) {
 	return says
 }
 
-// The scripts are the specification of what becomes of a job. Bugs that were found are
-// among them, each as the history that showed it.
+// The scripts in testdata specify how a job reacts to each history of events. They include the histories of past bugs.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		var w *world
@@ -378,12 +377,14 @@ func (w *world) command(d *datadriven.TestData) {
 				w.step(job.Tick{})
 			}
 		}
-	case "lose": // messages of these kinds, from now on; log: entries; last: the trigger that a head start waits for; moves: that nodes can; time: heirs are behind
+	case "lose":
+		// Messages of the named kinds are lost from now on. Also: "log" loses Raft entries and "last" the trigger of a
+		// standby's last epoch, "moves" turns successors off, and "time" makes them report a backlog.
 		w.lost = map[string]bool{}
 		for _, a := range d.CmdArgs {
 			w.lost[a.Key] = true
 		}
-	case "nodes": // who is there; foreign: with another weir
+	case "nodes": // the new members; foreign: those with another build
 		w.nodesAre(names, n)
 		var drained, foreign []string
 		d.MaybeScanArgs(w.t, "drained", &drained)
@@ -414,9 +415,9 @@ func (w *world) command(d *datadriven.TestData) {
 			m.Corrupt = "an object"
 		}
 		w.step(job.Message{Message: m})
-	case "fail-ahead": // the head start does
+	case "fail-ahead": // the standby attempt fails
 		w.step(job.Message{Message: control.Failed{To: w.beside, Reason: text, Stop: true}})
-	case "poised": // a node of the head start says so again; n: with that epoch
+	case "poised": // a node of the standby reports again that it is ready; n: with that epoch
 		w.step(job.Message{Message: control.Running{To: w.beside, Poised: true, Holds: dataflow.Epoch(n)}})
 	case "caught-up":
 		for _, node := range names {
