@@ -47,6 +47,11 @@ type world struct {
 	out     strings.Builder
 
 	tamper func(fsm.Command) // changes an entry before it is applied; may be nil
+
+	journal  bool             // the Driver waits for the journal
+	pauses   job.Purpose      // writes to the journal for this purpose are not answered
+	paused   []job.Record     // those writes
+	finished []dataflow.Epoch // one for each Finished that a node was sent
 }
 
 func graph() dataflow.Graph {
@@ -88,7 +93,10 @@ func (w *world) job() *fsm.Job {
 func (w *world) lead(claim time.Duration) {
 	w.term++
 	j := w.job()
-	w.d = job.New(job.Options{Nodes: w.nodes, Term: w.term, DropAtOnce: 1, Claim: claim, StayPut: !w.spreads}, w.now, j, w.machine.Pipeline(j.Pipeline))
+	opts := job.Options{
+		Nodes: w.nodes, Term: w.term, DropAtOnce: 1, Claim: claim, StayPut: !w.spreads, Journal: w.journal,
+	}
+	w.d = job.New(opts, w.now, j, w.machine.Pipeline(j.Pipeline))
 }
 
 // step passes an event to the Driver, and then all events that its effects cause.
@@ -114,6 +122,13 @@ func (w *world) carry(e job.Effect) []job.Event {
 		return []job.Event{job.Done{ID: e.ID, Err: r.Err, Result: r, Job: j, Pipeline: w.machine.Pipeline(j.Pipeline)}}
 	case job.Send:
 		return w.told(e.Message)
+	case job.Record:
+		w.printf("journal: %s", e.Why)
+		if e.Why == w.pauses {
+			w.paused = append(w.paused, e)
+			return nil
+		}
+		return []job.Event{job.Done{ID: e.ID}}
 	case job.Load:
 		if w.damaged[e.Ref.Epoch] {
 			return []job.Event{job.Done{ID: e.ID, Err: &checkpoint.CorruptError{Object: "manifest", Epoch: e.Ref.Epoch, Err: errors.New("another hash")}}}
@@ -212,7 +227,9 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		}
 	case control.Start:
 		w.printf("%s: start%s", to.Node, map[bool]string{true: fmt.Sprint(" as ", m.As)}[m.As != 0])
-	case control.Complete, control.Finished:
+	case control.Complete:
+	case control.Finished:
+		w.finished = append(w.finished, m.Epoch)
 	case control.Cut:
 		if m.Part.Subtask == (dataflow.SubtaskID{Chain: "count"}) { // it stands for all
 			w.printf("%s: parts of %d for attempt %d", to.Node, m.Epoch, to.Attempt)
@@ -372,11 +389,7 @@ func (w *world) command(d *datadriven.TestData) {
 	case "tick":
 		w.step(job.Tick{})
 	case "wait": // n: seconds
-		for range n * 10 {
-			if w.now = w.now.Add(100 * time.Millisecond); !w.d.Over() {
-				w.step(job.Tick{})
-			}
-		}
+		w.wait(n)
 	case "lose":
 		// Messages of the named kinds are lost from now on. Also: "log" loses Raft entries and "last" the trigger of a
 		// standby's last epoch, "moves" turns successors off, and "time" makes them report a backlog.
@@ -460,5 +473,15 @@ func (w *world) nodesAre(names []string, slots int) {
 	w.nodes = nil
 	for _, name := range names {
 		w.nodes = append(w.nodes, job.Node{Name: name, Slots: slots})
+	}
+}
+
+// wait lets seconds of simulated time pass, with ten ticks in each.
+func (w *world) wait(seconds int) {
+	for range seconds * 10 {
+		w.now = w.now.Add(100 * time.Millisecond)
+		if !w.d.Over() {
+			w.step(job.Tick{})
+		}
 	}
 }
