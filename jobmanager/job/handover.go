@@ -297,7 +297,7 @@ func (h *handover) advance() {
 		h.attempt.end(outcome{phase: fsm.Restarting, handover: n})
 	case n.isPrepared() && !h.now.Before(n.retryAt) && h.advanceStandby(n):
 		h.finalize(n)
-	default:
+	case h.pending != nil: // the checkpoint that advanceStandby requests can end the attempt, and the handover with it
 		h.keepPrepared()
 	}
 }
