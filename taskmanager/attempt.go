@@ -33,7 +33,7 @@ import (
 
 const (
 	reportEvery = time.Second
-	stopWithin  = 20 * time.Second
+	stopTimeout = 20 * time.Second
 )
 
 // An attempt runs the subtasks of one Deploy and carries out what its machine decides.
@@ -51,49 +51,49 @@ type attempt struct {
 
 	topology *subtask.Topology // of deploy.Plan
 
-	former []string // store folders of earlier attempts; written with m.mu held
-	keyed  int64    // subtasks that it counts with in m.keyed
-	early  headStart
-	thrift thrift
-	ahead  *ahead        // more files for its stores, until they are open; nil: none
-	final  bool          // no attempt of the job follows
-	over   chan struct{} // closed when nothing of it is left that others see
-	closed chan struct{} // and then its stores
-	before *attempt      // of this process, that it has a head start on; nil: none, or it is ready
+	inheritedDirs []string // store folders of earlier attempts; written with m.mu held
+	keyed         int64    // subtasks that it counts with in m.keyed
+	standby       standbyStores
+	linger        lingerPolicy
+	prefetch      *prefetch     // more files for its stores, until they are open; nil: none
+	final         bool          // no attempt of the job follows
+	ended         chan struct{} // closed when nothing of it is left that others see
+	closed        chan struct{} // and then its stores
+	predecessor   *attempt      // of this process, that it has a head start on; nil: none, or it is ready
 
 	*decide.Machine
-	live    actors.Group // empty if it could not be opened
-	regions regions
-	states  *stateTable
-	wires   []*wire // to other task managers
-	up      *uploader
-	stopped bool
-	drain   drain
-	tables  *tablewatch.Client
-	notes   struct {
+	live     actors.Group // empty if it could not be opened
+	regions  regions
+	states   *stateTable
+	wires    []*wire // to other task managers
+	uploader *uploader
+	stopped  bool
+	drain    drain
+	tables   *tablewatch.Client
+	notes    struct {
 		sync.Mutex
 		all []string
 	}
-	spent map[dataflow.SubtaskID]shares // at the last report
-	pace  reportPace
+	lastTimes map[dataflow.SubtaskID]timeSample // at the last report
+	pace      reportPace
 }
 
 func newAttempt(m *Manager, d control.Deploy) *attempt {
-	a := &attempt{m: m, deploy: d, over: make(chan struct{}), closed: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
+	a := &attempt{m: m, deploy: d, ended: make(chan struct{}), closed: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), lastTimes: map[dataflow.SubtaskID]timeSample{},
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
 	a.topology = subtask.NewTopology(&d.Plan)
 	a.ctx, a.cancel = context.WithCancel(objstore.WithCounter(context.Background(), &a.requests))
 	a.tables = m.tables.NewClient()
 	a.tables.SetTargets(0, d.Targets)
 	a.openAccount()
-	a.up, a.regions.as, a.regions.here = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
+	a.uploader, a.regions.restartNumbers, a.regions.local = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
 	return a
 }
 
 // run lives from the Deploy to the Cancel. Another attempt may begin when it returns.
 func (a *attempt) run() {
 	if err := a.open(); err != nil {
-		a.step(failure(dataflow.SubtaskID{}, err, errors.As(err, new(*RefusedError))))
+		a.step(classifyFailure(dataflow.SubtaskID{}, err, errors.As(err, new(*RefusedError))))
 	}
 	tick := a.m.opts.Clock.NewTimer(reportEvery)
 	defer tick.Stop()
@@ -114,7 +114,7 @@ func (a *attempt) run() {
 		}
 	}
 	a.report() // what the job is shown with when it is over
-	a.leave()
+	a.endProcessing()
 }
 
 func (a *attempt) open() error {
@@ -130,7 +130,7 @@ func (a *attempt) open() error {
 		return err
 	}
 	a.States = a.states.infos
-	a.states.divide(a.topology.PlanIndex)
+	a.states.groupByChain(a.topology.PlanIndex)
 	settings := control.MergeSettings(a.m.opts.Settings, d.Settings)
 	sources, sinks, err := a.m.connectors(job, &d.Plan.Graph, settings)
 	if err != nil {
@@ -140,15 +140,15 @@ func (a *attempt) open() error {
 		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Events: events{a},
 		LastEpoch: d.LastEpoch, Abandoned: d.Abandoned, Periodic: d.Periodic, OpenStore: a.openStore, State: a.states.lookup,
 		PlainSources: sources,
-		Sources:      a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
+		Sources:      a.drain.sources(sources), Sinks: sinks, Value: a.valueCodec, Settings: settings,
 		MemoryBudget: a.cacheBudget(), Memory: a.memory,
-		BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
+		BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.addNote, Trace: d.Trace, Ahead: d.Beside != nil,
 		Tables:     a.tables,
 		Requests:   &a.requests,
 		StartClock: d.Clock,
 		OlderPeers: !d.SameBuild,
-		Gathers:    func() bool { return a.thrift.gathers(&a.m.opts) },
-		Crowded:    func() bool { return a.thrift.crowded(&a.m.opts) },
+		Gathers:    func() bool { return a.linger.shouldLinger(&a.m.opts) },
+		Crowded:    func() bool { return a.linger.cpuContended(&a.m.opts) },
 	}
 	opts.Topology = a.topology
 	opts.Skips, opts.Letters, opts.Overrides = d.Records.Skips, d.Records.Letters, d.Records.Overrides
@@ -167,17 +167,17 @@ func (a *attempt) open() error {
 		a.step(decide.Message{Message: d})
 		return nil
 	}
-	if err := a.spawn(opts, 0, d.Subtasks, d.Peers); err != nil {
+	if err := a.openSubtasks(opts, 0, d.Subtasks, d.Peers); err != nil {
 		return err
 	}
 	if opts.Ahead {
-		a.poise(sources)
+		a.startStandby(sources)
 	}
 	return nil
 }
 
-// note keeps what a connector says of its restore: several subtasks may say it.
-func (a *attempt) note(op dataflow.OperatorID, text string) {
+// addNote keeps what a connector says of its restore: several subtasks may say it.
+func (a *attempt) addNote(op dataflow.OperatorID, text string) {
 	a.notes.Lock()
 	defer a.notes.Unlock()
 	text = string(op) + ": " + text
@@ -186,73 +186,73 @@ func (a *attempt) note(op dataflow.OperatorID, text string) {
 	}
 }
 
-// halt lets the subtasks stop, by either half of it.
-func (a *attempt) halt(stop func(*actors.Attempt, context.Context) error) {
+// stopSubtasks lets the subtasks stop, by either half of it.
+func (a *attempt) stopSubtasks(stop func(*actors.Attempt, context.Context) error) {
 	if err := stopAll(a.live.All(), stop); err != nil {
 		a.log.Error("attempt did not stop cleanly", "err", err)
 	}
 }
 
-// leave ends all that others see of the attempt. Its stores take longer to close, which nobody
+// endProcessing ends all that others see of the attempt. Its stores take longer to close, which nobody
 // waits for but a job that begins in the same folder.
-func (a *attempt) leave() {
+func (a *attempt) endProcessing() {
 	for _, w := range a.wires {
 		w.Close()
 	}
-	a.up.close()
+	a.uploader.close()
 	if a.final {
 		a.close()
 	} else {
-		a.halt((*actors.Attempt).Halt)
+		a.stopSubtasks((*actors.Attempt).Halt)
 	}
 }
 
 func (a *attempt) close() {
 	defer close(a.closed)
 	defer a.cancel()
-	a.halt((*actors.Attempt).Stop)
+	a.stopSubtasks((*actors.Attempt).Stop)
 	if err := a.memory.Close(); err != nil {
 		a.log.Warn("spilled files were not removed", "err", err)
 	}
-	if err := a.early.close(); err != nil {
+	if err := a.standby.close(); err != nil {
 		a.log.Warn("state that no subtask took was not closed", "err", err)
 	}
-	a.dropAhead()
+	a.dropPrefetch()
 	if a.Ahead() {
-		a.remove(a.m.localDir(a.deploy))
+		a.removeDir(a.m.localDir(a.deploy))
 	}
-	for _, store := range a.former { // they lie in their attempt's folder
-		a.remove(filepath.Dir(store))
+	for _, store := range a.inheritedDirs { // they lie in their attempt's folder
+		a.removeDir(filepath.Dir(store))
 	}
 	if a.final {
-		a.endHeadStarts()
-		a.remove(filepath.Dir(a.m.localDir(a.deploy))) // the job's
+		a.cancelStandbys()
+		a.removeDir(filepath.Dir(a.m.localDir(a.deploy))) // the job's
 	}
 }
 
-func (a *attempt) dropAhead() {
-	if a.ahead != nil {
-		a.ahead.drop()
+func (a *attempt) dropPrefetch() {
+	if a.prefetch != nil {
+		a.prefetch.drop()
 	}
 }
 
-func (a *attempt) remove(dir string) {
+func (a *attempt) removeDir(dir string) {
 	if err := a.m.opts.FS.RemoveAll(dir); err != nil {
 		a.log.Warn("local state was not removed", "err", err)
 	}
 }
 
-// left returns the store folders that a later attempt may link files from.
-func (a *attempt) left() []string {
+// reusableDirs returns the store folders that a later attempt may link files from.
+func (a *attempt) reusableDirs() []string {
 	if a.final || a.Ahead() {
 		return nil
 	}
-	return a.stores("")
+	return a.storeDirs("")
 }
 
-// stores returns the folders of its stores: those of a chain, or all if that is empty. Any goroutine.
-func (a *attempt) stores(chain dataflow.OperatorID) (dirs []string) {
-	for _, s := range a.regions.subtasks() {
+// storeDirs returns the folders of its stores: those of a chain, or all if that is empty. Any goroutine.
+func (a *attempt) storeDirs(chain dataflow.OperatorID) (dirs []string) {
+	for _, s := range a.regions.localSubtasks() {
 		if (chain == "" || s.Chain == chain) && a.topology.Groups(s).Len() > 0 {
 			dirs = append(dirs, a.storeDir(s))
 		}
@@ -262,10 +262,10 @@ func (a *attempt) stores(chain dataflow.OperatorID) (dirs []string) {
 
 // step lets the machine take an event and carries out what it wants done.
 func (a *attempt) step(ev decide.Event) {
-	a.pace.see(ev)
+	a.pace.observe(ev)
 	if m, ok := ev.(decide.Message); ok {
 		if cut, ok := m.Message.(control.Cut); ok {
-			ev = decide.Message{Message: a.found(cut)}
+			ev = decide.Message{Message: a.withLocalFiles(cut)}
 		}
 	}
 	switch ev := ev.(type) {
@@ -287,35 +287,35 @@ func (a *attempt) step(ev decide.Event) {
 	for i, e := range effects {
 		switch e := e.(type) {
 		case decide.Send:
-			if i < len(effects)-1 || !a.spoils(e.Message) {
+			if i < len(effects)-1 || !a.injectAckFault(e.Message) {
 				a.send(e.Message)
 			}
-			a.tidy(e.Message)
+			a.removeLinkSources(e.Message)
 		case decide.Order:
-			a.order(e.Message)
+			a.forwardToSubtasks(e.Message)
 		case decide.Own:
-			a.own(e.Subtasks)
+			a.setSubtasks(e.Subtasks)
 		case decide.Halt:
 			a.haltRegion(e)
 		case decide.Resume:
 			a.resumeRegion(e)
 		case decide.Follow:
-			a.follow(e.Parts)
+			a.catchUp(e.Parts)
 			for _, w := range a.wires {
 				w.Connect() // all were poised once
 			}
 		case decide.Await:
-			a.await(e)
+			a.openAwaitingState(e)
 		case decide.RunAhead:
 			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)
-			a.thrift.begin(&a.m.opts)
+			a.linger.openWindow(&a.m.opts)
 			a.live.Of(e.Subtask).RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
 		case decide.Confirm:
-			a.confirm(e.Deploy)
+			a.promoteStandby(e.Deploy)
 		case decide.Upload:
-			a.up.start(e.Upload)
+			a.uploader.start(e.Upload)
 		case decide.Place:
-			e.Each(a.states.placed)
+			e.Each(a.states.markUploaded)
 		case decide.Stop:
 			a.stopped, a.final = true, e.Final
 		default:
@@ -324,21 +324,21 @@ func (a *attempt) step(ev decide.Event) {
 	}
 }
 
-// tidy removes what stores were linked from, once a message says that they are open.
-func (a *attempt) tidy(said control.Message) {
-	switch said.(type) {
+// removeLinkSources removes what stores were linked from, once a message says that they are open.
+func (a *attempt) removeLinkSources(sent control.Message) {
+	switch sent.(type) {
 	case control.Ready:
-		a.dropAhead()
-		a.dropFormer()
+		a.dropPrefetch()
+		a.removePredecessorDir()
 	case control.Resumed:
-		for _, dir := range a.regions.former(true) {
-			a.remove(dir)
+		for _, dir := range a.regions.retiredDirs(true) {
+			a.removeDir(dir)
 		}
 	}
 }
 
-// order passes a message of the job manager on to the subtasks.
-func (a *attempt) order(m control.Message) {
+// forwardToSubtasks passes a message of the job manager on to the subtasks.
+func (a *attempt) forwardToSubtasks(m control.Message) {
 	if d, ok := m.(control.Drain); ok {
 		if d.Targets != nil { // or else those of the deployment hold
 			a.tables.SetTargets(d.Epoch, d.Targets)
@@ -352,19 +352,19 @@ func (a *attempt) order(m control.Message) {
 	}
 	if t, ok := m.(control.Trigger); ok {
 		a.tables.SetTargets(t.Epoch, t.Targets)
-		for _, st := range a.states.all() {
+		for _, st := range a.states.openStores() {
 			st.Hold(t.Followed)
 		}
 		if t.Followed {
-			a.thrift.begin(&a.m.opts)
+			a.linger.openWindow(&a.m.opts)
 		}
 	}
 	for _, live := range a.live.Live() {
-		order(live, m)
+		forwardToRegion(live, m)
 	}
 }
 
-func order(live *actors.Attempt, m control.Message) {
+func forwardToRegion(live *actors.Attempt, m control.Message) {
 	switch m := m.(type) {
 	case control.Start:
 		s := m.Sample
@@ -397,8 +397,8 @@ func order(live *actors.Attempt, m control.Message) {
 	}
 }
 
-// spoils withholds the last ack of an epoch that a fault test spoils.
-func (a *attempt) spoils(m control.Message) bool {
+// injectAckFault withholds the last ack of an epoch that a fault test spoils.
+func (a *attempt) injectAckFault(m control.Message) bool {
 	ack, ok := m.(control.Acked)
 	if !ok {
 		return false
@@ -413,8 +413,8 @@ func (a *attempt) spoils(m control.Message) bool {
 	return false
 }
 
-// failure says what a subtask failed of, and whether a restart may cure it.
-func failure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
+// classifyFailure says what a subtask failed of, and whether a restart may cure it.
+func classifyFailure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
 	f := control.Failed{Subtask: s, Reason: err.Error(), Stop: stop, Code: actors.OfCode(err), Moved: errors.Is(err, actors.ErrMoved)}
 	if corrupt, ok := errors.AsType[*state.CorruptError](err); ok {
 		f.Stop, f.Corrupt = true, cmp.Or(corrupt.Object, corrupt.Local)
@@ -426,17 +426,19 @@ func failure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
 	if errors.As(err, &lost) {
 		f.Apart = lost.There.Node
 	}
-	f.Unfit = unfit(err)
+	f.Unfit = isNodeFault(err)
 	return decide.Failed{Failed: f}
 }
 
-// unfit reports whether an error is one of this node, which another one may not have.
-func unfit(err error) bool { return errors.As(err, new(*loadError)) || errors.Is(err, syscall.ENOSPC) }
+// isNodeFault reports whether an error is one of this node, which another one may not have.
+func isNodeFault(err error) bool {
+	return errors.As(err, new(*loadError)) || errors.Is(err, syscall.ENOSPC)
+}
 
 func (a *attempt) send(m control.Message) { a.m.opts.Up.Send(m) }
 
-// value makes the codec of a connector's format.
-func (a *attempt) value(op dataflow.Operator, elem reflect.Type) (spi.Codec, error) {
+// valueCodec makes the codec of a connector's format.
+func (a *attempt) valueCodec(op dataflow.Operator, elem reflect.Type) (spi.Codec, error) {
 	c, err := a.m.opts.Value(op, elem)
 	if err != nil {
 		return nil, &RefusedError{fmt.Errorf("operator %q: %w", op.Name, err)}
@@ -488,7 +490,7 @@ func (e events) CommitRetry(sink dataflow.OperatorID, epoch dataflow.Epoch, trie
 }
 
 func (e events) Failed(s dataflow.SubtaskID, err error, stop bool) {
-	e.a.inbox.Put(e.a.regional(failure(s, err, stop)))
+	e.a.inbox.Put(e.a.withRegion(classifyFailure(s, err, stop)))
 }
 
 func (e events) Ended(s dataflow.SubtaskID, waits bool) {

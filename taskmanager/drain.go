@@ -66,7 +66,7 @@ type drainReader struct {
 }
 
 func (r drainReader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (int, int, error) {
-	if r.over() {
+	if r.isDrained() {
 		return 0, 0, nil
 	}
 	return r.Reader.Poll(b, max, bad)
@@ -75,7 +75,7 @@ func (r drainReader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (int, int, 
 // Unwrap lets the subtask find the optional interfaces of the reader.
 func (r drainReader) Unwrap() spi.Reader { return r.Reader }
 
-func (r drainReader) over() bool {
+func (r drainReader) isDrained() bool {
 	if !r.d.started() {
 		return false
 	}
@@ -83,4 +83,4 @@ func (r drainReader) over() bool {
 	return !ok || !t.Within()
 }
 
-func (r drainReader) Ended() bool { return r.over() || r.Reader.Ended() }
+func (r drainReader) Ended() bool { return r.isDrained() || r.Reader.Ended() }

@@ -8,20 +8,21 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// leftoverFor is how long the local state of an attempt waits for the next attempt of its job. None may come, because
+// leftoverRetention is how long the local state of an attempt waits for the next attempt of its job. None may come, because
 // the job has moved to other nodes, or has ended between two attempts.
-const leftoverFor = time.Hour
+const leftoverRetention = time.Hour
 
 // expireLater removes the folder of a job unless another attempt comes in time. m.mu is held.
 func (m *Manager) expireLater(job dataflow.JobID) {
-	if timer := m.mu.expiries[job]; timer != nil {
-		timer.Stop()
+	previous := m.mu.expiries[job]
+	if previous != nil {
+		previous.Stop()
 	}
 	if m.mu.closed {
 		return
 	}
 	var timer clock.Timer
-	timer = m.opts.Clock.AfterFunc(leftoverFor, func() {
+	timer = m.opts.Clock.AfterFunc(leftoverRetention, func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if m.mu.expiries[job] == timer && !m.mu.closed {
@@ -39,11 +40,11 @@ func (m *Manager) expire(job dataflow.JobID) {
 			return // its end sets another timer
 		}
 	}
-	if m.mu.soon[job] != nil {
+	if m.mu.prefetches[job] != nil {
 		m.expireLater(job)
 		return
 	}
-	delete(m.mu.former, job)
+	delete(m.mu.formerDirs, job)
 	dir := filepath.Join(m.opts.Dir, string(job))
 	gone := dir + ".expired"
 	if m.opts.FS.Rename(dir, gone) != nil { // which frees the name for an attempt that begins during the removal

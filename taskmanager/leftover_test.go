@@ -29,11 +29,11 @@ func TestLeftoverState(t *testing.T) {
 		if err := m.opts.FS.MkdirAll("/state/j/2/count-0", 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if left(leftoverFor+time.Second) != 1 {
+		if left(leftoverRetention+time.Second) != 1 {
 			t.Error("the state of a deployed attempt was removed")
 		}
 		m.Send(control.Cancel{To: deployOf(2).To})
-		if left(leftoverFor-time.Second) != 1 {
+		if left(leftoverRetention-time.Second) != 1 {
 			t.Error("the state was not kept for the next attempt")
 		}
 		if left(2*time.Second) != 0 {
@@ -58,7 +58,7 @@ func (l heldLink) Send(m control.Message) {
 }
 
 // When a job ends during a head start, its folder stays until that attempt has closed its stores.
-func TestJobEndsDuringHeadStart(t *testing.T) {
+func TestJobEndsWithStandbyAttempt(t *testing.T) {
 	for _, canceledFirst := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			next := deployOf(2)

@@ -101,14 +101,14 @@ type Manager struct {
 
 	mu struct {
 		sync.Mutex
-		roster   decide.Roster
-		attempts map[control.To]*attempt
-		unclosed map[*attempt]bool              // those, and the ones that are over but still close their stores
-		former   map[dataflow.JobID][]string    // store folders of attempts that are over, whose files the next one may link
-		expiries map[dataflow.JobID]clock.Timer // that remove the folder of a job for which no attempt comes
-		soon     map[dataflow.JobID]*ahead
-		aheads   int // ever
-		closed   bool
+		roster        decide.Roster
+		attempts      map[control.To]*attempt
+		unclosed      map[*attempt]bool              // those, and the ones that are over but still close their stores
+		formerDirs    map[dataflow.JobID][]string    // store folders of attempts that are over, whose files the next one may link
+		expiries      map[dataflow.JobID]clock.Timer // that remove the folder of a job for which no attempt comes
+		prefetches    map[dataflow.JobID]*prefetch
+		prefetchCount int // ever
+		closed        bool
 	}
 	wg sync.WaitGroup // attempts' goroutines
 
@@ -140,7 +140,8 @@ func New(opts Options) (*Manager, error) {
 	m.tables = tablewatch.New(opts.Clock)
 	m.memory = newPool(&opts)
 	m.budget.Store(opts.StateBudget)
-	m.mu.attempts, m.mu.former, m.mu.soon = map[control.To]*attempt{}, map[dataflow.JobID][]string{}, map[dataflow.JobID]*ahead{}
+	m.mu.attempts, m.mu.formerDirs = map[control.To]*attempt{}, map[dataflow.JobID][]string{}
+	m.mu.prefetches = map[dataflow.JobID]*prefetch{}
 	m.mu.expiries = map[dataflow.JobID]clock.Timer{}
 	m.mu.unclosed = map[*attempt]bool{}
 	return m, nil
@@ -156,15 +157,15 @@ func (m *Manager) Send(msg control.Message) {
 		return
 	}
 	if p, ok := msg.(control.Prepare); ok {
-		a := m.soon(p.Job)
-		m.wg.Go(func() { m.prepare(p, a) })
+		pre := m.ensurePrefetch(p.Job)
+		m.wg.Go(func() { m.prepare(p, pre) })
 		return
 	}
 	switch verdict, before := m.mu.roster.Judge(msg); verdict {
 	case decide.Begin:
 		m.deploy(msg.(control.Deploy), before)
 	case decide.Confirms:
-		m.confirm(msg.(control.Deploy), before)
+		m.forwardConfirmation(msg.(control.Deploy), before)
 	case decide.Missed:
 		go m.opts.Up.Send(control.Failed{To: to, Reason: decide.NotAhead})
 	case decide.Deliver:
@@ -178,36 +179,36 @@ func (m *Manager) Send(msg control.Message) {
 // deploy begins an attempt when those before it, which it ends, are over: two at a
 // time would fence each other's transactions. m.mu is held.
 func (m *Manager) deploy(d control.Deploy, former []control.To) {
-	before := m.end(former)
+	before := m.cancelAttempts(former)
 	a := newAttempt(m, d)
-	a.ahead = m.take(d.Job)
+	a.prefetch = m.takePrefetch(d.Job)
 	for to, b := range m.mu.attempts {
 		if d.Beside != nil && to.Job == d.Job && to.Attempt == d.Beside.Attempt {
-			a.before = b
+			a.predecessor = b
 		}
 	}
 	m.mu.attempts[d.To], m.mu.unclosed[a] = a, true
 	m.wg.Go(func() {
 		for _, b := range before {
-			<-b.over
+			<-b.ended
 		}
 		if d.Beside == nil {
-			a.inherit()
+			a.inheritResources()
 		}
 		a.run()
 		m.keyed.Add(-a.keyed)
 		m.mu.Lock()
 		delete(m.mu.attempts, d.To)
 		m.mu.roster.Over(d.To)
-		left := a.left()
-		if len(left) > 0 {
-			m.mu.former[d.Job] = left
+		reusable := a.reusableDirs()
+		if len(reusable) > 0 {
+			m.mu.formerDirs[d.Job] = reusable
 		}
 		if !a.final {
 			m.expireLater(d.Job)
 		}
 		m.mu.Unlock()
-		close(a.over)
+		close(a.ended)
 		m.opts.Up.Send(control.Stopped{To: d.To})
 		if !a.final {
 			a.close()
@@ -218,8 +219,8 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 	})
 }
 
-// end ends attempts and returns them. m.mu is held.
-func (m *Manager) end(all []control.To) (ending []*attempt) {
+// cancelAttempts ends attempts and returns them. m.mu is held.
+func (m *Manager) cancelAttempts(all []control.To) (ending []*attempt) {
 	for _, to := range all {
 		m.mu.attempts[to].inbox.Put(decide.Message{Message: control.Cancel{To: to}})
 		ending = append(ending, m.mu.attempts[to])
@@ -227,14 +228,14 @@ func (m *Manager) end(all []control.To) (ending []*attempt) {
 	return ending
 }
 
-// inherit gives an attempt the folders of those before it, and its share of the memory.
-func (a *attempt) inherit() {
+// inheritResources gives an attempt the folders of those before it, and its share of the memory.
+func (a *attempt) inheritResources() {
 	a.keyed = int64(a.deploy.Keyed())
 	a.m.keyed.Add(a.keyed)
 	a.m.mu.Lock()
 	defer a.m.mu.Unlock()
-	a.former = a.m.mu.former[a.deploy.Job]
-	delete(a.m.mu.former, a.deploy.Job)
+	a.inheritedDirs = a.m.mu.formerDirs[a.deploy.Job]
+	delete(a.m.mu.formerDirs, a.deploy.Job)
 }
 
 // Close stops every attempt and waits for them. Options.Dir stays.
@@ -247,8 +248,8 @@ func (m *Manager) Close() error {
 	for _, timer := range m.mu.expiries {
 		timer.Stop()
 	}
-	for job := range m.mu.soon {
-		m.wg.Go(m.take(job).drop)
+	for job := range m.mu.prefetches {
+		m.wg.Go(m.takePrefetch(job).drop)
 	}
 	m.mu.Unlock()
 	m.wg.Wait()
@@ -269,14 +270,14 @@ func (m *Manager) SetStateBudget(bytes int64) {
 	m.shared.SetCacheBytes(blockCache(bytes))
 }
 
-// leastCache is the typed cache without which a keyed subtask would write and load for
+// minTypedCache is the typed cache without which a keyed subtask would write and load for
 // every few rows.
-const leastCache = 1 << 20
+const minTypedCache = 1 << 20
 
 // typedCache is how many bytes the typed cache of each keyed subtask may hold now:
 // three quarters of the budget are divided over all that run here, of whatever job.
 func (m *Manager) typedCache() int64 {
-	return max(min(m.budget.Load(), m.memory.Room())/4*3/max(m.keyed.Load(), 1), leastCache)
+	return max(min(m.budget.Load(), m.memory.Room())/4*3/max(m.keyed.Load(), 1), minTypedCache)
 }
 
 var errNoStates = errors.New("taskmanager: operator has no such state")

@@ -24,7 +24,7 @@ func newPool(o *Options) *jobmem.Pool {
 }
 
 func (a *attempt) openAccount() {
-	a.memory = a.m.memory.Open(func(err error) { a.inbox.Put(failure(dataflow.SubtaskID{}, err, false)) })
+	a.memory = a.m.memory.Open(func(err error) { a.inbox.Put(classifyFailure(dataflow.SubtaskID{}, err, false)) })
 	a.memory.Warn = func(text string) {
 		a.log.Warn("the job is beyond its memory limit, and may fail if the node runs short", "reason", text)
 	}
@@ -36,6 +36,6 @@ func (a *attempt) cacheBudget() func() int64 {
 	keyed := int64(max(a.deploy.Keyed(), 1))
 	return func() int64 {
 		own := max(a.memory.Room()/2, a.m.opts.Memory.Job/4)
-		return min(a.m.typedCache(), max(own/keyed, leastCache))
+		return min(a.m.typedCache(), max(own/keyed, minTypedCache))
 	}
 }

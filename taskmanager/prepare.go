@@ -17,108 +17,109 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// fetchAhead is how long Prepared waits for state at most. What has not come by then is
+// prefetchTimeout is how long Prepared waits for state at most. What has not come by then is
 // fetched after the Deploy.
-const fetchAhead = time.Minute
+const prefetchTimeout = time.Minute
 
 // prepare loads the code of an attempt that may begin here soon, brings its state here, and says
 // whether it could begin. A Loader keeps what it has opened.
-func (m *Manager) prepare(p control.Prepare, a *ahead) {
+func (m *Manager) prepare(p control.Prepare, pre *prefetch) {
 	job, err := m.opts.Loader.Load(p.Pack, p.Params)
 	if err != nil {
 		err = &loadError{err}
-	} else if err = m.probe(job, p); err == nil {
-		err = a.fetch(p.Deploy)
+	} else if err = m.probeConnectors(job, p); err == nil {
+		err = pre.fetch(p.Deploy)
 	}
 	answer := control.Prepared{To: p.To, Ahead: true, Moves: true}
 	if err != nil {
-		answer.Refused, answer.Unfit = err.Error(), unfit(err)
+		answer.Refused, answer.Unfit = err.Error(), isNodeFault(err)
 	}
 	m.opts.Up.Send(answer)
 }
 
-// An ahead has files for the next attempt of a job that no store on this node has. They lie in
+// An prefetch has files for the next attempt of a job that no store on this node has. They lie in
 // a folder of their own, from which that attempt links them.
-type ahead struct {
+type prefetch struct {
 	m      *Manager
-	store  string // named like the folder of one
+	dir    string // named like the folder of one
 	ctx    context.Context
 	cancel context.CancelFunc
-	forget clock.Timer
+	expiry clock.Timer
 
 	fetching sync.Mutex // held while files come or go
 }
 
-// soon returns the ahead of a job, which is kept for PreparedFor from now. m.mu is held.
-func (m *Manager) soon(job dataflow.JobID) *ahead {
-	if a := m.mu.soon[job]; a != nil {
-		a.forget.Reset(control.PreparedFor)
-		return a
+// ensurePrefetch returns the ahead of a job, which is kept for PreparedFor from now. m.mu is held.
+func (m *Manager) ensurePrefetch(job dataflow.JobID) *prefetch {
+	old := m.mu.prefetches[job]
+	if old != nil {
+		old.expiry.Reset(control.PreparedFor)
+		return old
 	}
-	m.mu.aheads++
-	a := &ahead{m: m, store: filepath.Join(m.opts.Dir, string(job), fmt.Sprintf("ahead.%d", m.mu.aheads), "all")}
-	a.ctx, a.cancel = context.WithCancel(context.Background())
-	a.forget = m.opts.Clock.AfterFunc(control.PreparedFor, func() {
+	m.mu.prefetchCount++
+	pre := &prefetch{m: m, dir: filepath.Join(m.opts.Dir, string(job), fmt.Sprintf("ahead.%d", m.mu.prefetchCount), "all")}
+	pre.ctx, pre.cancel = context.WithCancel(context.Background())
+	pre.expiry = m.opts.Clock.AfterFunc(control.PreparedFor, func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.mu.soon[job] == a {
-			m.take(job)
-			m.wg.Go(a.drop)
+		if m.mu.prefetches[job] == pre {
+			m.takePrefetch(job)
+			m.wg.Go(pre.drop)
 		}
 	})
-	m.mu.soon[job] = a
-	return a
+	m.mu.prefetches[job] = pre
+	return pre
 }
 
-// take returns the ahead of a job for good, nil if there is none. It fetches no more. m.mu is held.
-func (m *Manager) take(job dataflow.JobID) *ahead {
-	a := m.mu.soon[job]
-	if a != nil {
-		delete(m.mu.soon, job)
-		a.forget.Stop()
-		a.cancel()
+// takePrefetch returns the ahead of a job for good, nil if there is none. It fetches no more. m.mu is held.
+func (m *Manager) takePrefetch(job dataflow.JobID) *prefetch {
+	pre := m.mu.prefetches[job]
+	if pre != nil {
+		delete(m.mu.prefetches, job)
+		pre.expiry.Stop()
+		pre.cancel()
 	}
-	return a
+	return pre
 }
 
 // fetch brings what the subtasks of d need and nobody here has. Only a full disk is an error: it
 // would be full for the attempt, too.
-func (a *ahead) fetch(d control.Deploy) error {
+func (pre *prefetch) fetch(d control.Deploy) error {
 	var files []dataflow.FileRef
-	a.fetching.Lock()
-	defer a.fetching.Unlock()
+	pre.fetching.Lock()
+	defer pre.fetching.Unlock()
 	for _, s := range d.Subtasks {
 		own := checkpoint.Files(d.Parts, &d.Plan, s)
 		if len(own) > 0 {
-			files = append(files, state.FindLocal(a.m.opts.FS, own, append(a.m.stores(d.Job, s.Chain), a.store)...)...)
+			files = append(files, state.FindLocal(pre.m.opts.FS, own, append(pre.m.storeDirs(d.Job, s.Chain), pre.dir)...)...)
 		}
 	}
 	files = slices.DeleteFunc(files, func(f dataflow.FileRef) bool { return f.Local != "" })
-	if len(files) == 0 || a.ctx.Err() != nil {
+	if len(files) == 0 || pre.ctx.Err() != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, fetchAhead)
+	ctx, cancel := context.WithTimeout(pre.ctx, prefetchTimeout)
 	defer cancel()
-	err := state.Fetch(ctx, state.Options{Dir: a.store, Shared: a.m.shared, Objects: objects{a.m.opts.Store, a.m.opts.Clock, nil}, FS: a.m.opts.FS, Clock: a.m.opts.Clock}, files)
+	err := state.Fetch(ctx, state.Options{Dir: pre.dir, Shared: pre.m.shared, Objects: objectReader{pre.m.opts.Store, pre.m.opts.Clock, nil}, FS: pre.m.opts.FS, Clock: pre.m.opts.Clock}, files)
 	if errors.Is(err, syscall.ENOSPC) {
-		a.remove()
+		pre.remove()
 		return err
 	}
 	if err != nil { // a file may be gone with its checkpoint
-		a.m.opts.Log.Info("not all state was fetched ahead", "job", d.Job, "err", err)
+		pre.m.opts.Log.Info("not all state was fetched ahead", "job", d.Job, "err", err)
 	}
 	return nil
 }
 
 // drop removes the files when none comes any more.
-func (a *ahead) drop() {
-	a.fetching.Lock()
-	defer a.fetching.Unlock()
-	a.remove()
+func (pre *prefetch) drop() {
+	pre.fetching.Lock()
+	defer pre.fetching.Unlock()
+	pre.remove()
 }
 
-func (a *ahead) remove() {
-	if err := a.m.opts.FS.RemoveAll(filepath.Dir(a.store)); err != nil {
-		a.m.opts.Log.Warn("state that was fetched ahead was not removed", "err", err)
+func (pre *prefetch) remove() {
+	if err := pre.m.opts.FS.RemoveAll(filepath.Dir(pre.dir)); err != nil {
+		pre.m.opts.Log.Warn("state that was fetched ahead was not removed", "err", err)
 	}
 }

@@ -65,7 +65,7 @@ func TestPreparedState(t *testing.T) {
 }
 
 // A preparation that is given up leaves nothing.
-func TestPreparedInVain(t *testing.T) {
+func TestUnusedPrefetchIsRemoved(t *testing.T) {
 	k := newKeyed(t, &counted{Mem: objstore.NewMem(nil)})
 	disk := vfs.NewMem()
 	k.write(disk, k.open(k.manager(1, disk), 1, 2), 1)
@@ -81,7 +81,7 @@ func TestPreparedInVain(t *testing.T) {
 		t.Errorf("when it is prepared it has %s", got)
 	}
 	m.mu.Lock()
-	a := m.take(dataflow.JobID("j"))
+	a := m.takePrefetch(dataflow.JobID("j"))
 	m.mu.Unlock()
 	a.drop()
 	if got := there(); got != "[]" {

@@ -20,10 +20,10 @@ type regions struct {
 	opts actors.Options         // what the attempt was opened with
 
 	// mu guards the rest, which stores are opened by.
-	mu      sync.Mutex
-	here    []dataflow.SubtaskID                    // on this node; replaced, never written
-	as      map[dataflow.SubtaskID]dataflow.Attempt // of those that were opened again
-	retired []string                                // folders of their stores before, to link files from
+	mu             sync.Mutex
+	local          []dataflow.SubtaskID                    // on this node; replaced, never written
+	restartNumbers map[dataflow.SubtaskID]dataflow.Attempt // of those that were opened again
+	retired        []string                                // folders of their stores before, to link files from
 }
 
 // regionsOf divides a plan. Connectors tie their subtasks together unless they say otherwise.
@@ -41,8 +41,8 @@ func regionsOf(p *dataflow.Plan, sources map[string]spi.SourceDriver, sinks map[
 	})
 }
 
-// around returns the region of a subtask; nil if that is the whole job.
-func (r *regions) around(s dataflow.SubtaskID) []dataflow.SubtaskID {
+// regionOf returns the region of a subtask; nil if that is the whole job.
+func (r *regions) regionOf(s dataflow.SubtaskID) []dataflow.SubtaskID {
 	i := slices.IndexFunc(r.all, func(region []dataflow.SubtaskID) bool { return slices.Contains(region, s) })
 	if i >= 0 && len(r.all) > 1 {
 		return r.all[i]
@@ -50,9 +50,9 @@ func (r *regions) around(s dataflow.SubtaskID) []dataflow.SubtaskID {
 	return nil
 }
 
-// spawn begins to open subtasks, those of each region apart. The others are as for connect.
-func (a *attempt) spawn(opts actors.Options, as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) error {
-	w, err := a.connect(as, subtasks, peers)
+// openSubtasks begins to open subtasks, those of each region apart. The others are as for connect.
+func (a *attempt) openSubtasks(opts actors.Options, as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) error {
+	w, err := a.openWire(as, subtasks, peers)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (a *attempt) spawn(opts actors.Options, as dataflow.Attempt, subtasks []dat
 		}
 		a.live.Put(live)
 		if w != nil {
-			w.users = append(w.users, wireUser{live, opts.Subtasks[0], decide.Neighbours(a.topology.PlanIndex, opts.Subtasks)})
+			w.regions = append(w.regions, wireRegion{live, opts.Subtasks[0], decide.Neighbours(a.topology.PlanIndex, opts.Subtasks)})
 		}
 	}
 	if w != nil {
@@ -85,7 +85,7 @@ func (a *attempt) spawn(opts actors.Options, as dataflow.Attempt, subtasks []dat
 
 // stopAll stops subtasks side by side, by Stop or Halt.
 func stopAll(all []*actors.Attempt, stop func(*actors.Attempt, context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), stopWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	errs := make([]error, len(all))
 	var wg sync.WaitGroup
@@ -96,21 +96,21 @@ func stopAll(all []*actors.Attempt, stop func(*actors.Attempt, context.Context) 
 	return errors.Join(errs...)
 }
 
-// own makes the attempt one of more subtasks.
-func (a *attempt) own(all []dataflow.SubtaskID) {
+// setSubtasks makes the attempt one of more subtasks.
+func (a *attempt) setSubtasks(all []dataflow.SubtaskID) {
 	keyed := int64(control.Deploy{Plan: a.deploy.Plan, Subtasks: all}.Keyed())
 	a.m.keyed.Add(keyed - a.keyed)
 	a.keyed = keyed
 	a.regions.mu.Lock()
 	defer a.regions.mu.Unlock()
-	a.regions.here = all
+	a.regions.local = all
 }
 
-// subtasks returns those on this node.
-func (r *regions) subtasks() []dataflow.SubtaskID {
+// localSubtasks returns those on this node.
+func (r *regions) localSubtasks() []dataflow.SubtaskID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.here
+	return r.local
 }
 
 // haltRegion closes subtasks. Those that do not let go take the attempt with them, and so its process.
@@ -124,13 +124,13 @@ func (a *attempt) haltRegion(h decide.Halt) {
 	}
 	err := stopAll(some, (*actors.Attempt).Stop)
 	if errors.Is(err, context.DeadlineExceeded) {
-		a.inbox.Put(failure(h.Subtasks[0], err, false))
+		a.inbox.Put(classifyFailure(h.Subtasks[0], err, false))
 		return
 	}
 	if err != nil {
 		a.log.Warn("subtasks did not stop cleanly", "err", err)
 	}
-	a.disconnect()
+	a.closeUnusedWires()
 	a.inbox.Put(decide.Halted{As: h.As}) // behind all that they have said
 }
 
@@ -140,9 +140,9 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	for _, s := range e.Subtasks {
 		dir := a.storeDir(s)
 		r.mu.Lock()
-		r.as[s], r.retired = e.As, append(r.retired, dir)
+		r.restartNumbers[s], r.retired = e.As, append(r.retired, dir)
 		r.mu.Unlock()
-		delete(a.spent, s)
+		delete(a.lastTimes, s)
 	}
 	opts := r.opts
 	opts.Attempt, opts.LastEpoch, opts.Trace, opts.Ahead, opts.Restored = e.As, e.LastEpoch, e.Trace, false, nil
@@ -155,23 +155,23 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	if e.Peers == nil {
 		e.Peers = a.deploy.Peers
 	}
-	if err := a.spawn(opts, e.As, e.Subtasks, e.Peers); err != nil {
-		a.inbox.Put(failure(e.Subtasks[0], err, false))
+	if err := a.openSubtasks(opts, e.As, e.Subtasks, e.Peers); err != nil {
+		a.inbox.Put(classifyFailure(e.Subtasks[0], err, false))
 	}
 }
 
-// suffix is what the folder of a subtask's store ends with.
-func (r *regions) suffix(s dataflow.SubtaskID) string {
+// dirSuffix is what the folder of a subtask's store ends with.
+func (r *regions) dirSuffix(s dataflow.SubtaskID) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.as[s] == 0 {
+	if r.restartNumbers[s] == 0 {
 		return ""
 	}
-	return fmt.Sprint(".", r.as[s])
+	return fmt.Sprint(".", r.restartNumbers[s])
 }
 
-// former returns the retired folders, which with forget are no longer needed.
-func (r *regions) former(forget bool) []string {
+// retiredDirs returns the retired folders, which with forget are no longer needed.
+func (r *regions) retiredDirs(forget bool) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	dirs := slices.Clone(r.retired)
@@ -181,10 +181,10 @@ func (r *regions) former(forget bool) []string {
 	return dirs
 }
 
-// regional gives a failure its region, unless it is one of the node or the checkpoint.
-func (a *attempt) regional(f decide.Failed) decide.Failed {
+// withRegion gives a failure its region, unless it is one of the node or the checkpoint.
+func (a *attempt) withRegion(f decide.Failed) decide.Failed {
 	if f.Local() {
-		f.Region = a.regions.around(f.Subtask)
+		f.Region = a.regions.regionOf(f.Subtask)
 	}
 	return f
 }

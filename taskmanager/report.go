@@ -10,16 +10,16 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// shares is what an attempt's subtasks had spent when the last report was made.
-type shares struct {
+// timeSample is what an attempt's subtasks had spent when the last report was made.
+type timeSample struct {
 	busy, blocked, all int64
 	at                 time.Duration          // of the monotonic clock
 	operators          []actors.OperatorStats // nil: there was no report
 }
 
-// operator returns the shares of the time since was in which operator i worked and was saturated. The time is
+// operatorShares returns the shares of the time since was in which operator i worked and was saturated. The time is
 // taken from the clock too, because the counters of a subtask that is in a long turn are out of date.
-func (now shares) operator(i int, was shares) (working, saturated float64) {
+func (now timeSample) operatorShares(i int, was timeSample) (working, saturated float64) {
 	o, elapsed := now.operators[i], now.all-was.all
 	if i < len(was.operators) {
 		o.Worked, o.Saturated = o.Worked-was.operators[i].Worked, o.Saturated-was.operators[i].Saturated
@@ -34,7 +34,7 @@ func (a *attempt) report() {
 	for _, live := range a.live.All() {
 		messages += live.Messages()
 	}
-	if len(a.live.All()) == 0 || !a.pace.collects(at, messages) {
+	if len(a.live.All()) == 0 || !a.pace.shouldCollect(at, messages) {
 		return
 	}
 	var stats []actors.SubtaskStats
@@ -48,13 +48,13 @@ func (a *attempt) report() {
 	}
 	r.Operators = slices.Grow(r.Operators, operators)
 	for _, s := range stats {
-		now := shares{s.Busy, s.Blocked, s.Busy + s.Blocked + s.Idle, a.m.opts.Clock.Monotonic(), s.Operators}
-		was := a.spent[s.Subtask]
-		a.spent[s.Subtask] = now
+		now := timeSample{s.Busy, s.Blocked, s.Busy + s.Blocked + s.Idle, a.m.opts.Clock.Monotonic(), s.Operators}
+		was := a.lastTimes[s.Subtask]
+		a.lastTimes[s.Subtask] = now
 		busy, held := share(now.busy-was.busy, now.all-was.all), share(now.blocked-was.blocked, now.all-was.all)
 		for i, o := range s.Operators {
 			op := control.OperatorReport{Operator: o.Operator, Subtask: s.Subtask, In: o.RowsIn, Out: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, HeldBy: o.HeldBy, Awaits: o.Awaits, Idle: o.Idle, Early: o.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: o.Counts, Busy: busy, Held: held, Lag: -1}
-			op.Working, op.Saturated = now.operator(i, was)
+			op.Working, op.Saturated = now.operatorShares(i, was)
 			op.Memory = a.memory.Operator(string(o.Operator), s.Subtask.Index).Bytes()
 			op.Barrier = s.Barrier
 			if o.Timer != dataflow.MaxTime {
@@ -68,12 +68,12 @@ func (a *attempt) report() {
 			op.Outside = cmp.Or(op.Outside, o.Failing)
 			r.Operators = append(r.Operators, op)
 		}
-		r.Edges = append(r.Edges, edges(s, held)...)
+		r.Edges = append(r.Edges, edgeReports(s, held)...)
 		if s.Sample != nil {
 			r.Samples = append(r.Samples, control.Sample{ID: s.Sample.ID, Rows: s.Sample.Rows})
 		}
 	}
-	if !a.pace.sends(at, &r) {
+	if !a.pace.shouldSend(at, &r) {
 		return
 	}
 	r.StoreWrites, r.StoreReads = a.requests.Writes.Swap(0), a.requests.Reads.Swap(0)
@@ -88,7 +88,7 @@ func (a *attempt) sendTables() {
 	}
 }
 
-func edges(s actors.SubtaskStats, held float64) (out []control.EdgeReport) {
+func edgeReports(s actors.SubtaskStats, held float64) (out []control.EdgeReport) {
 	for _, e := range s.Outputs {
 		out = append(out, control.EdgeReport{Edge: e.Edge, From: s.Subtask, Rows: e.Rows, Bytes: e.Bytes, Held: held, Waiting: e.Waiting})
 	}

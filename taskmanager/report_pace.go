@@ -28,8 +28,8 @@ type reportPace struct {
 	messages        int64          // that the subtasks had got when the figures were collected
 }
 
-// see takes note of an event of the attempt.
-func (p *reportPace) see(ev decide.Event) {
+// observe takes note of an event of the attempt.
+func (p *reportPace) observe(ev decide.Event) {
 	switch ev := ev.(type) {
 	case decide.Repeat:
 		return
@@ -49,30 +49,30 @@ func (p *reportPace) see(ev decide.Event) {
 	*p = reportPace{}
 }
 
-// collects reports whether the figures are to be collected now.
-func (p *reportPace) collects(now time.Duration, messages int64) bool {
-	if p.silent && messages == p.messages && now-p.collected < idleCollectEvery && !p.repeats(now) {
+// shouldCollect reports whether the figures are to be collected now.
+func (p *reportPace) shouldCollect(now time.Duration, messages int64) bool {
+	if p.silent && messages == p.messages && now-p.collected < idleCollectEvery && !p.isRepeatDue(now) {
 		return false
 	}
 	p.collected, p.messages = now, messages
 	return true
 }
 
-// repeats reports whether this is the last tick before the announced silence ends.
-func (p *reportPace) repeats(now time.Duration) bool {
+// isRepeatDue reports whether this is the last tick before the announced silence ends.
+func (p *reportPace) isRepeatDue(now time.Duration) bool {
 	return now-p.sent > idleReportEvery-reportEvery/2
 }
 
-// sends reports whether a report is to be sent, and sets its Next. Silence begins after two equal reports, so that the
+// shouldSend reports whether a report is to be sent, and sets its Next. Silence begins after two equal reports, so that the
 // job manager's rates are zero.
-func (p *reportPace) sends(now time.Duration, r *control.Report) bool {
+func (p *reportPace) shouldSend(now time.Duration, r *control.Report) bool {
 	if !p.idle {
 		return true
 	}
-	figures := figuresOf(*r)
+	figures := comparableMetrics(*r)
 	lags := slices.ContainsFunc(r.Operators, func(o control.OperatorReport) bool { return o.Lag > 0 })
 	same := !lags && reflect.DeepEqual(figures, p.last)
-	if same && p.silent && !p.repeats(now) {
+	if same && p.silent && !p.isRepeatDue(now) {
 		return false
 	}
 	p.last, p.silent, p.sent = figures, same, now
@@ -82,8 +82,8 @@ func (p *reportPace) sends(now time.Duration, r *control.Report) bool {
 	return true
 }
 
-// figuresOf returns a copy of a report without what differs from one moment to the next.
-func figuresOf(r control.Report) control.Report {
+// comparableMetrics returns a copy of a report without what differs from one moment to the next.
+func comparableMetrics(r control.Report) control.Report {
 	r.At, r.Operators = time.Time{}, slices.Clone(r.Operators)
 	for i := range r.Operators {
 		r.Operators[i].Busy, r.Operators[i].Working = 0, 0

@@ -31,15 +31,15 @@ func TestReportPace(t *testing.T) {
 		var figures control.OperatorReport
 		var sent []int
 		messages, promised := int64(0), reportEvery
-		p.see(decide.Message{Message: control.Probe{}})
+		p.observe(decide.Message{Message: control.Probe{}})
 		for second := 1; second <= 73; second++ {
 			if second == 63 {
-				p.see(tt.event)
+				p.observe(tt.event)
 				figures, messages = tt.figures, tt.messages
 			}
 			now := time.Duration(second) * time.Second
 			r := control.Report{At: time.Unix(int64(second), 0), Operators: []control.OperatorReport{figures}}
-			if p.collects(now, messages) && p.sends(now, &r) {
+			if p.shouldCollect(now, messages) && p.shouldSend(now, &r) {
 				sent, promised = append(sent, second), now+max(r.Next, reportEvery)
 			} else if now >= promised {
 				t.Errorf("%s: the report that was promised for %v is missing", tt.name, promised)

@@ -20,7 +20,7 @@ import (
 // that are open. lookup, opened, closed, placed and all are safe for concurrent use.
 type stateTable struct {
 	infos  []dataflow.StateInfo // of the pipeline, with the schemas that this job version adds
-	by     map[stateName]stateCodecs
+	codecs map[stateName]stateCodecs
 	chains map[dataflow.OperatorID][]dataflow.StateInfo // infos by chain; those of removed operators are under ""
 
 	mu     sync.Mutex
@@ -53,7 +53,7 @@ func forStates(job spi.Job, infos []dataflow.StateInfo) (spi.Job, error) {
 // compileStates makes the codecs of a job whose pipeline knows infos. It refuses
 // types that cannot read what older versions wrote.
 func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error) {
-	t := &stateTable{infos: slices.Clone(infos), by: map[stateName]stateCodecs{}, stores: map[string]*state.Store{}}
+	t := &stateTable{infos: slices.Clone(infos), codecs: map[stateName]stateCodecs{}, stores: map[string]*state.Store{}}
 	position, values := map[stateName]int{}, map[valueFormat]valueCodec{}
 	for i, s := range slices.Backward(infos) {
 		position[stateName{s.Operator, s.Name}] = i
@@ -68,7 +68,7 @@ func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error)
 			if err != nil {
 				return nil, &RefusedError{fmt.Errorf("state %q of operator %q: %w", st.Name, op.Name, err)}
 			}
-			t.by[stateName{op.Name, st.Name}] = c
+			t.codecs[stateName{op.Name, st.Name}] = c
 		}
 	}
 	return t, nil
@@ -114,8 +114,8 @@ func compileState(info *dataflow.StateInfo, st spi.StateType, values map[valueFo
 	return c, nil
 }
 
-// divide sorts the states by the chains of a plan.
-func (t *stateTable) divide(plan *dataflow.PlanIndex) {
+// groupByChain sorts the states by the chains of a plan.
+func (t *stateTable) groupByChain(plan *dataflow.PlanIndex) {
 	t.chains = map[dataflow.OperatorID][]dataflow.StateInfo{}
 	for _, s := range t.infos {
 		var id dataflow.OperatorID
@@ -133,20 +133,20 @@ func (t *stateTable) ofChain(id dataflow.OperatorID) []dataflow.StateInfo {
 }
 
 func (t *stateTable) lookup(op dataflow.OperatorID, name string) (dataflow.StateID, spi.Codec, spi.Codec, error) {
-	c, ok := t.by[stateName{op, name}]
+	c, ok := t.codecs[stateName{op, name}]
 	if !ok {
 		return 0, nil, nil, fmt.Errorf("operator %q, state %q: %w", op, name, errNoStates)
 	}
 	return c.id, c.key, c.value, nil
 }
 
-func (t *stateTable) opened(s *state.Store) {
+func (t *stateTable) addStore(s *state.Store) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.stores[s.FilesDir()] = s
 }
 
-func (t *stateTable) closed(s *state.Store) {
+func (t *stateTable) removeStore(s *state.Store) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stores[s.FilesDir()] == s {
@@ -154,8 +154,8 @@ func (t *stateTable) closed(s *state.Store) {
 	}
 }
 
-// placed tells the store of a file where that was uploaded to.
-func (t *stateTable) placed(local string, p checkpoint.Place) {
+// markUploaded tells the store of a file where that was uploaded to.
+func (t *stateTable) markUploaded(local string, p checkpoint.Place) {
 	t.mu.Lock()
 	s := t.stores[filepath.Dir(local)]
 	t.mu.Unlock()
@@ -164,7 +164,7 @@ func (t *stateTable) placed(local string, p checkpoint.Place) {
 	}
 }
 
-func (t *stateTable) all() []*state.Store {
+func (t *stateTable) openStores() []*state.Store {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Collect(maps.Values(t.stores))

@@ -24,12 +24,12 @@ func blockCache(budget int64) int64 { return max(budget/8, 1<<20) }
 
 // storeDir is where a subtask of the attempt keeps its rows.
 func (a *attempt) storeDir(s dataflow.SubtaskID) string {
-	return filepath.Join(a.m.localDir(a.deploy), fmt.Sprintf("%s-%d%s", url.PathEscape(string(s.Chain)), s.Index, a.regions.suffix(s)))
+	return filepath.Join(a.m.localDir(a.deploy), fmt.Sprintf("%s-%d%s", url.PathEscape(string(s.Chain)), s.Index, a.regions.dirSuffix(s)))
 }
 
-// stores returns the store folders of a job on this node, also of an attempt that runs. Unless chain is empty, it
+// storeDirs returns the store folders of a job on this node, also of an attempt that runs. Unless chain is empty, it
 // leaves out those of other chains, so that a restore does not look for each file in every folder.
-func (m *Manager) stores(job dataflow.JobID, chain dataflow.OperatorID) (stores []string) {
+func (m *Manager) storeDirs(job dataflow.JobID, chain dataflow.OperatorID) (stores []string) {
 	prefix := url.PathEscape(string(chain))
 	add := func(dirs []string) {
 		for _, dir := range dirs {
@@ -39,20 +39,20 @@ func (m *Manager) stores(job dataflow.JobID, chain dataflow.OperatorID) (stores 
 		}
 	}
 	m.mu.Lock()
-	add(m.mu.former[job])
+	add(m.mu.formerDirs[job])
 	for to, a := range m.mu.attempts {
 		if to.Job == job {
-			add(a.former)
-			add(a.stores(chain))
+			add(a.inheritedDirs)
+			add(a.storeDirs(chain))
 		}
 	}
 	m.mu.Unlock()
-	add(m.left(job))
+	add(m.formerProcessDirs(job))
 	return stores
 }
 
-// left returns the store folders of a job in Options.Former, the newest first.
-func (m *Manager) left(job dataflow.JobID) (stores []string) {
+// formerProcessDirs returns the store folders of a job in Options.Former, the newest first.
+func (m *Manager) formerProcessDirs(job dataflow.JobID) (stores []string) {
 	for _, dir := range m.opts.Former {
 		dir = filepath.Join(dir, string(job))
 		attempts, _ := m.opts.FS.List(dir) // what cannot be listed cannot be linked
@@ -76,52 +76,52 @@ var _ actors.Store = store{}
 
 // openStore opens and restores the rows of a keyed subtask.
 func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (actors.Store, error) {
-	a.early.busy.Wait()
+	a.standby.catchingUp.Wait()
 	files := checkpoint.Files(parts, &a.deploy.Plan, s)
-	st, err := a.extend(ctx, s, files, false)
+	st, err := a.extendStore(ctx, s, files, false)
 	if st == nil && err == nil {
-		st, err = a.restore(ctx, s, files, false)
+		st, err = a.restoreStore(ctx, s, files, false)
 	}
 	if err != nil {
 		return nil, err
 	}
-	a.states.opened(st)
-	a.early.place(st)
+	a.states.addStore(st)
+	a.standby.setFileLocations(st)
 	return store{st, a}, nil
 }
 
-// restore opens the store of a subtask with files; ahead: no row waits for it.
-func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, ahead bool) (*state.Store, error) {
+// restoreStore opens the store of a subtask with files; ahead: no row waits for it.
+func (a *attempt) restoreStore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, isStandby bool) (*state.Store, error) {
 	st, err := state.Open(state.Options{
 		Dir: a.storeDir(s), Shared: a.m.shared,
-		Groups: a.topology.Groups(s), Total: a.deploy.Plan.KeyGroups, Objects: objects{a.m.opts.Store, a.m.opts.Clock, &a.requests},
+		Groups: a.topology.Groups(s), Total: a.deploy.Plan.KeyGroups, Objects: objectReader{a.m.opts.Store, a.m.opts.Clock, &a.requests},
 		Infos: a.states.ofChain(s.Chain), FS: a.m.opts.FS, Clock: a.m.opts.Clock, Log: a.log.With("subtask", s.String()),
 	})
 	if err != nil {
 		return nil, err
 	}
-	if ahead {
+	if isStandby {
 		st.Ahead(true)
 	}
 	if len(files) == 0 {
 		return st, nil
 	}
-	if err := st.Restore(ctx, state.FindLocal(a.m.opts.FS, files, a.folders(s.Chain)...)); err != nil {
+	if err := st.Restore(ctx, state.FindLocal(a.m.opts.FS, files, a.linkableDirs(s.Chain)...)); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil
 }
 
-// folders returns those that the attempt may link the files of a chain from. Any goroutine.
-func (a *attempt) folders(chain dataflow.OperatorID) []string {
-	own := a.stores(chain) // may be emptied at any time
-	dirs := slices.DeleteFunc(a.m.stores(a.deploy.Job, chain), func(dir string) bool { return slices.Contains(own, dir) })
-	if a.ahead != nil {
-		a.ahead.fetching.Lock() // it ends soon
-		dirs = append(dirs, a.ahead.store)
-		a.ahead.fetching.Unlock()
+// linkableDirs returns those that the attempt may link the files of a chain from. Any goroutine.
+func (a *attempt) linkableDirs(chain dataflow.OperatorID) []string {
+	own := a.storeDirs(chain) // may be emptied at any time
+	dirs := slices.DeleteFunc(a.m.storeDirs(a.deploy.Job, chain), func(dir string) bool { return slices.Contains(own, dir) })
+	if a.prefetch != nil {
+		a.prefetch.fetching.Lock() // it ends soon
+		dirs = append(dirs, a.prefetch.dir)
+		a.prefetch.fetching.Unlock()
 	}
-	return append(dirs, a.regions.former(false)...)
+	return append(dirs, a.regions.retiredDirs(false)...)
 }
 
 // WriteEpoch implements actors.Store.
@@ -134,23 +134,23 @@ func (s store) Completed(e dataflow.Epoch) { s.SetComplete(e) }
 
 // Close implements actors.Store.
 func (s store) Close() error {
-	s.a.states.closed(s.Store)
+	s.a.states.removeStore(s.Store)
 	return s.Store.Close()
 }
 
-// objects is the checkpoint store as state reads it; it repeats passing failures.
-type objects struct {
+// objectReader is the checkpoint store as state reads it; it repeats passing failures.
+type objectReader struct {
 	store    objstore.Store
 	clock    clock.Clock
 	requests *objstore.Counter // may be nil
 }
 
-func (o objects) ReadAt(ctx context.Context, object string, p []byte, off int64) error {
+func (o objectReader) ReadAt(ctx context.Context, object string, p []byte, off int64) error {
 	ctx = objstore.WithCounter(ctx, o.requests)
 	return objstore.Backoff{Sleep: clock.Sleeper(o.clock)}.Do(ctx, func() error { return objstore.ReadAt(ctx, o.store, object, p, off) })
 }
 
-func (o objects) Fetch(ctx context.Context, object string, off, length int64, w io.Writer) error {
+func (o objectReader) Fetch(ctx context.Context, object string, off, length int64, w io.Writer) error {
 	r, err := o.store.GetRange(objstore.WithCounter(ctx, o.requests), object, off, length)
 	if err != nil {
 		return err

@@ -21,22 +21,22 @@ type uploader struct {
 	a      *attempt
 	ctx    context.Context
 	cancel context.CancelFunc
-	idle   chan struct{} // closed when the last upload is over
+	done   chan struct{} // closed when the last upload is over
 }
 
 func newUploader(a *attempt) *uploader {
-	u := &uploader{a: a, idle: make(chan struct{})}
+	u := &uploader{a: a, done: make(chan struct{})}
 	u.ctx, u.cancel = context.WithCancel(a.ctx)
-	close(u.idle)
+	close(u.done)
 	return u
 }
 
 // start carries an upload out.
 func (u *uploader) start(up *checkpoint.Upload) {
-	idle := make(chan struct{})
-	u.idle = idle
+	done := make(chan struct{})
+	u.done = done
 	go func() {
-		defer close(idle)
+		defer close(done)
 		var err error
 		if len(up.Paths) > 0 {
 			if err = u.put(up.Key, up.Paths, up.Size); err != nil {
@@ -54,24 +54,24 @@ func (u *uploader) start(up *checkpoint.Upload) {
 func (u *uploader) put(key string, paths []string, size int64) error {
 	o := u.a.m.opts
 	return objstore.Backoff{Sleep: clock.Sleeper(o.Clock)}.Rewrite(u.ctx, func() error {
-		r := &concat{paths: slices.Clone(paths), disk: o.FS}
+		r := &concatReader{paths: slices.Clone(paths), disk: o.FS}
 		return errors.Join(o.Store.Put(u.ctx, key, r, size), r.close())
 	})
 }
 
 func (u *uploader) close() {
 	u.cancel()
-	<-u.idle
+	<-u.done
 }
 
-// concat reads files one after the other, opening each when its turn comes.
-type concat struct {
+// concatReader reads files one after the other, opening each when its turn comes.
+type concatReader struct {
 	paths []string
 	file  io.ReadCloser
 	disk  state.FS
 }
 
-func (c *concat) Read(p []byte) (int, error) {
+func (c *concatReader) Read(p []byte) (int, error) {
 	for {
 		if c.file == nil {
 			if len(c.paths) == 0 {
@@ -95,7 +95,7 @@ func (c *concat) Read(p []byte) (int, error) {
 	}
 }
 
-func (c *concat) close() error {
+func (c *concatReader) close() error {
 	if c.file == nil {
 		return nil
 	}

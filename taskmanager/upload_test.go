@@ -76,8 +76,8 @@ func newUploadTest(t *testing.T) *uploadTest {
 		deploy: control.Deploy{To: control.To{Job: "j", Attempt: 4}, Pipeline: "p", Subtasks: []dataflow.SubtaskID{{Chain: "c", Index: 0}, {Chain: "c", Index: 1}}}}
 	ut.a.ctx, ut.a.cancel = context.WithCancel(context.Background())
 	ut.a.tables = tablewatch.New(m.opts.Clock).NewClient()
-	ut.a.Machine, ut.a.up = decide.New(ut.a.deploy, m.opts.Node), newUploader(ut.a)
-	t.Cleanup(func() { ut.a.cancel(); ut.a.up.close() })
+	ut.a.Machine, ut.a.uploader = decide.New(ut.a.deploy, m.opts.Node), newUploader(ut.a)
+	t.Cleanup(func() { ut.a.cancel(); ut.a.uploader.close() })
 	return ut
 }
 
@@ -169,7 +169,7 @@ func TestOneObjectPerEpoch(t *testing.T) {
 
 // A barrier from another node may be here before the order of its epoch: parts that it cut
 // count, unless the epoch was given up by then.
-func TestPartsComeBeforeTheOrder(t *testing.T) {
+func TestPartsComeBeforeTheTrigger(t *testing.T) {
 	ut := newUploadTest(t)
 	ut.ack(1, 0, ut.file("a"))
 	ut.told(control.Trigger{Epoch: 1})
@@ -187,7 +187,7 @@ func TestPartsComeBeforeTheOrder(t *testing.T) {
 // What an aborted epoch uploaded is not uploaded again; what a complete epoch does not
 // name is, for a sweep may have deleted its object. The next Trigger says which is
 // complete where the word of it was lost.
-func TestPlacesOfFiles(t *testing.T) {
+func TestLocationsOfUploadedFiles(t *testing.T) {
 	t.Run("told", func(t *testing.T) { testPlacesOfFiles(t, false) })
 	t.Run("lost", func(t *testing.T) { testPlacesOfFiles(t, true) })
 }

@@ -82,7 +82,7 @@ func (k *keyed) deploy(n dataflow.Attempt, parallelism int) control.Deploy {
 func (k *keyed) open(m *Manager, n dataflow.Attempt, parallelism int) (all []*state.Store) {
 	a := newAttempt(m, k.deploy(n, parallelism))
 	m.mu.Lock()
-	a.ahead = m.take(a.deploy.Job)
+	a.prefetch = m.takePrefetch(a.deploy.Job)
 	m.mu.Unlock()
 	a.states = &stateTable{stores: map[string]*state.Store{}}
 	for i := range parallelism {
@@ -97,7 +97,7 @@ func (k *keyed) open(m *Manager, n dataflow.Attempt, parallelism int) (all []*st
 		})
 		all = append(all, s.(store).Store)
 	}
-	a.dropAhead()
+	a.dropPrefetch()
 	return all
 }
 
@@ -158,11 +158,11 @@ func TestFoldersOfOneChain(t *testing.T) {
 			d.Plan.Chains = append(d.Plan.Chains, dataflow.Chain{ID: id, Parallelism: 2, Keyed: true})
 		}
 		d.Subtasks = d.Plan.Subtasks()
-		m.mu.former[d.Job] = newAttempt(m, d).left()
+		m.mu.formerDirs[d.Job] = newAttempt(m, d).reusableDirs()
 		d.Attempt++
 		a := newAttempt(m, d)
 		return testing.AllocsPerRun(20, func() {
-			if dirs := a.folders("view 0"); len(dirs) != 2 {
+			if dirs := a.linkableDirs("view 0"); len(dirs) != 2 {
 				t.Errorf("got %q, want the two stores of the attempt before", dirs)
 			}
 		})

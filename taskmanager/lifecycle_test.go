@@ -58,7 +58,7 @@ func deployOf(attempt dataflow.Attempt) control.Deploy {
 
 // What an attempt failed of is told until the job manager cancels it, for one word may
 // be lost; then it is over, and a Cancel of what is not here is answered all the same.
-func TestFailureIsToldUntilCancelled(t *testing.T) {
+func TestFailureIsReportedUntilCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		up := new(sent)
 		m := newTestManager(t, up)
@@ -204,7 +204,7 @@ func TestShares(t *testing.T) {
 			t.Errorf("share(%d, %d) = %v, want %v", tt.part, tt.all, got, tt.want)
 		}
 	}
-	got := edges(actors.SubtaskStats{Subtask: dataflow.SubtaskID{Chain: "c", Index: 1}, Outputs: []actors.EdgeStats{{Edge: 2, Rows: 7, Bytes: 70}}}, 0.5)
+	got := edgeReports(actors.SubtaskStats{Subtask: dataflow.SubtaskID{Chain: "c", Index: 1}, Outputs: []actors.EdgeStats{{Edge: 2, Rows: 7, Bytes: 70}}}, 0.5)
 	want := []control.EdgeReport{{Edge: 2, From: dataflow.SubtaskID{Chain: "c", Index: 1}, Rows: 7, Bytes: 70, Held: 0.5}}
 	if !slices.Equal(got, want) {
 		t.Errorf("edges %+v, want %+v", got, want)

@@ -19,20 +19,20 @@ import (
 // restart get another, so what becomes of the connections of before is nothing to them.
 type wire struct {
 	*exchange.Wire
-	group *actors.Group
-	where map[dataflow.SubtaskID]exchange.Peer
-	users []wireUser // not changed once it is attached
+	group   *actors.Group
+	peers   map[dataflow.SubtaskID]exchange.Peer
+	regions []wireRegion // not changed once it is attached
 }
 
-// A wireUser is what runs here of one region.
-type wireUser struct {
+// A wireRegion is what runs here of one region.
+type wireRegion struct {
 	live       *actors.Attempt
 	first      dataflow.SubtaskID
 	neighbours []dataflow.SubtaskID
 }
 
-// connect returns the wire of subtasks that are opened under a number, 0 at first; nil if they need none.
-func (a *attempt) connect(as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) (*wire, error) {
+// openWire returns the wire of subtasks that are opened under a number, 0 at first; nil if they need none.
+func (a *attempt) openWire(as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) (*wire, error) {
 	d := a.deploy
 	neighbours := decide.Neighbours(a.topology.PlanIndex, subtasks)
 	if len(peers) < 2 || len(neighbours) == 0 {
@@ -41,15 +41,15 @@ func (a *attempt) connect(as dataflow.Attempt, subtasks []dataflow.SubtaskID, pe
 	if a.m.opts.Exchange == nil {
 		return nil, errors.New("the job runs on several task managers, and this one takes no rows from others")
 	}
-	w := &wire{group: &a.live, where: map[dataflow.SubtaskID]exchange.Peer{}}
+	w := &wire{group: &a.live, peers: map[dataflow.SubtaskID]exchange.Peer{}}
 	for _, p := range peers { // the subtasks outlive the connections to others
 		if slices.Contains(p.Subtasks, subtasks[0]) || slices.ContainsFunc(neighbours, func(s dataflow.SubtaskID) bool { return slices.Contains(p.Subtasks, s) }) {
 			for _, s := range p.Subtasks {
-				w.where[s] = exchange.Peer{Node: p.Node, Address: p.Address}
+				w.peers[s] = exchange.Peer{Node: p.Node, Address: p.Address}
 			}
 		}
 	}
-	w.Wire = a.m.opts.Exchange.Open(exchange.Key{Job: d.Job, Attempt: d.Attempt, As: as}, w.where, subtasks[0])
+	w.Wire = a.m.opts.Exchange.Open(exchange.Key{Job: d.Job, Attempt: d.Attempt, As: as}, w.peers, subtasks[0])
 	a.wires = append(a.wires, w)
 	return w, nil
 }
@@ -59,19 +59,19 @@ func (w *wire) Deliver(frames []byte) error { return w.group.Deliver(frames) }
 
 // Fail implements exchange.Attempt, for the regions that had a use for the connection.
 func (w *wire) Fail(_ dataflow.SubtaskID, err error) {
-	lost, one := errors.AsType[*exchange.LostError](err)
-	for _, u := range w.users {
-		if slices.ContainsFunc(u.neighbours, func(s dataflow.SubtaskID) bool { return !one || w.where[s].Address == lost.There.Address }) {
+	lost, isConnectionLoss := errors.AsType[*exchange.LostError](err)
+	for _, u := range w.regions {
+		if slices.ContainsFunc(u.neighbours, func(s dataflow.SubtaskID) bool { return !isConnectionLoss || w.peers[s].Address == lost.There.Address }) {
 			u.live.Fail(u.first, err)
 		}
 	}
 }
 
-// disconnect closes the wires that nobody uses any more.
-func (a *attempt) disconnect() {
+// closeUnusedWires closes the wires that nobody uses any more.
+func (a *attempt) closeUnusedWires() {
 	live := a.live.Live()
 	a.wires = slices.DeleteFunc(a.wires, func(w *wire) bool {
-		used := slices.ContainsFunc(w.users, func(u wireUser) bool { return slices.Contains(live, u.live) })
+		used := slices.ContainsFunc(w.regions, func(u wireRegion) bool { return slices.Contains(live, u.live) })
 		if !used {
 			w.Close()
 		}
@@ -81,14 +81,14 @@ func (a *attempt) disconnect() {
 
 // rowsCodec encodes the rows of an edge, for one channel.
 type rowsCodec struct {
-	row   spi.Codec
-	rows  spi.Router // makes batches of them
-	texts *codec.Channel
-	arena spi.Arena
+	row          spi.Codec
+	router       spi.Router // makes batches of them
+	dictionaries *codec.Channel
+	arena        spi.Arena
 }
 
-// edgeTexts is the most bytes that the dictionaries of all channels of an edge take at their senders, and again at their receivers.
-const edgeTexts = 32 << 20
+// edgeDictionaryBytes is the most bytes that the dictionaries of all channels of an edge take at their senders, and again at their receivers.
+const edgeDictionaryBytes = 32 << 20
 
 // newRowsCodec returns one for an edge of the graph that has so many channels at most.
 func newRowsCodec(job spi.Job, g *dataflow.Graph, edge, channels int) (*rowsCodec, error) {
@@ -101,7 +101,7 @@ func newRowsCodec(job spi.Job, g *dataflow.Graph, edge, channels int) (*rowsCode
 	if err != nil {
 		return nil, fmt.Errorf("rows of %q: %w", e.From, err)
 	}
-	return &rowsCodec{row: row, rows: r, texts: codec.NewChannel(row, edgeTexts/channels)}, nil
+	return &rowsCodec{row: row, router: r, dictionaries: codec.NewChannel(row, edgeDictionaryBytes/channels)}, nil
 }
 
 // channelsOf returns how many channels an edge of a plan's graph has at most.
@@ -131,7 +131,7 @@ type dictionaryCodec struct{ *rowsCodec }
 
 // Append implements frame.Codec.
 func (c dictionaryCodec) Append(dst []byte, b spi.Batch) ([]byte, error) {
-	return c.texts.Append(dst, b)
+	return c.dictionaries.Append(dst, b)
 }
 
 // columnsCodec is a rowsCodec that appends by columns.
@@ -145,7 +145,7 @@ func (c columnsCodec) Append(dst []byte, b spi.Batch) ([]byte, error) {
 // Decode implements frame.Codec.
 func (c *rowsCodec) Decode(src []byte, b spi.Batch) (spi.Batch, error) {
 	if b == nil {
-		b = c.rows.NewBatch(0)
+		b = c.router.NewBatch(0)
 	}
-	return b, c.texts.Decode(src, b, &c.arena)
+	return b, c.dictionaries.Decode(src, b, &c.arena)
 }

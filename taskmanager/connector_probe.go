@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	probeFor     = 15 * time.Second // for each connector
-	probesAtOnce = 16
+	probeTimeout        = 15 * time.Second // for each connector
+	maxConcurrentProbes = 16
 )
 
-// probe lets connectors look at what they would open: each where its first subtask is to run.
-func (m *Manager) probe(job spi.Job, p control.Prepare) error {
+// probeConnectors lets connectors look at what they would open: each where its first subtask is to run.
+func (m *Manager) probeConnectors(job spi.Job, p control.Prepare) error {
 	settings := control.MergeSettings(m.opts.Settings, p.Settings)
 	sources, sinks, err := m.connectors(job, &p.Plan.Graph, settings)
 	if err != nil || !p.Probe {
@@ -38,7 +38,7 @@ func (m *Manager) probe(job spi.Job, p control.Prepare) error {
 		if op.Kind == dataflow.KindSource {
 			driver = sources[op.Connector.Kind]
 		}
-		look, ok := driver.(spi.Prober)
+		prober, ok := driver.(spi.Prober)
 		if !ok || slices.Contains(p.Unprobed, op.Name) {
 			continue
 		}
@@ -52,7 +52,7 @@ func (m *Manager) probe(job spi.Job, p control.Prepare) error {
 				return fmt.Errorf("operator %q: %w", op.Name, err)
 			}
 		}
-		probes = append(probes, probe{look, env, isOwn(job, op.Connector.Kind)})
+		probes = append(probes, probe{prober, env, isOwn(job, op.Connector.Kind)})
 	}
 	return runProbes(probes)
 }
@@ -76,13 +76,13 @@ func isOwn(job spi.Job, kind string) bool {
 func runProbes(probes []probe) error {
 	errs := make([]error, len(probes))
 	g, failed := errgroup.WithContext(context.Background())
-	g.SetLimit(probesAtOnce)
+	g.SetLimit(maxConcurrentProbes)
 	for i, p := range probes {
 		run := func() error {
-			if failed.Err() != nil && i >= probesAtOnce {
+			if failed.Err() != nil && i >= maxConcurrentProbes {
 				return nil
 			}
-			ctx, cancel := context.WithTimeout(context.Background(), probeFor)
+			ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 			defer cancel()
 			if err := p.Probe(ctx, p.env); err != nil {
 				errs[i] = fmt.Errorf("operator %q: %w", p.env.Operator, err)

@@ -14,7 +14,7 @@ import (
 )
 
 // Rows that were added up before they are sent come to another task manager as they are.
-func TestRowsAddedUpTravel(t *testing.T) {
+func TestPreAggregatedRowsAreEncoded(t *testing.T) {
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
 		rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }), stream.RecordTime[int64](0))
 		stream.Discard(stream.Windowed(stream.KeyBy(rows, func(i int64) int64 { return i % 2 }), "all", stream.Tumbling(time.Minute),
