@@ -161,93 +161,96 @@ type Machine struct {
 	// Regions too: those of the plan.
 	Regions control.Regions
 
-	to       control.To
-	subtasks []dataflow.SubtaskID
-	gather   *checkpoint.Gatherer
-	ready    map[dataflow.SubtaskID]bool
-	started  bool
-	failed   bool
-	ahead    *headStart           // nil: it has none, or is confirmed
-	last     control.Trigger      // that another attempt goes on behind
-	behind   []dataflow.SubtaskID // have rows that waited for their key groups
-	ends     []Ended              // came before the start, when the job manager would not have heard them
-	again    []control.Message    // Failed and Ended: one may be lost
-	forbids  control.Allowance    // what some subtask here does not allow
-	probing  probing
-	out      []Effect
-	mending
+	to           control.To
+	subtasks     []dataflow.SubtaskID
+	gatherer     *checkpoint.Gatherer
+	ready        map[dataflow.SubtaskID]bool
+	started      bool
+	failed       bool
+	standby      *standby             // nil: it has none, or is confirmed
+	finalTrigger control.Trigger      // that another attempt goes on behind
+	catchingUp   []dataflow.SubtaskID // have rows that waited for their key groups
+	earlyEnds    []Ended              // came before the start, when the job manager would not have heard them
+	repeated     []control.Message    // Failed and Ended: one may be lost
+	forbidden    control.Allowance    // what some subtask here does not allow
+	probing      probeRound
+	effects      []Effect
+	regionFailover
 }
 
 // New returns the Machine of a Deploy that has reached the node of that name. One with Takes opens no subtask, and
 // is its first Message.
 func New(d control.Deploy, node string) *Machine {
-	m := &Machine{to: d.To, subtasks: d.Subtasks, ready: map[dataflow.SubtaskID]bool{}, gather: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
+	m := &Machine{to: d.To, subtasks: d.Subtasks, ready: map[dataflow.SubtaskID]bool{}, gatherer: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
 		return checkpoint.DataKey(d.Pipeline, e, d.Attempt, node)
 	})}
 	if d.Takes != nil {
 		m.subtasks, m.started = nil, true
 	}
 	if d.Beside != nil {
-		m.ahead = &headStart{plan: &d.Plan, former: &d.Beside.Plan, held: d.Parts, heirs: d.Beside.Heirs, poised: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch, Keeps: true}}
+		m.standby = &standby{plan: &d.Plan, formerPlan: &d.Beside.Plan, baseParts: d.Parts, successors: d.Beside.Heirs, status: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch, Keeps: true}}
 	}
 	return m
 }
 
 // Ahead reports whether the attempt has a head start that is not confirmed.
-func (m *Machine) Ahead() bool { return m.ahead != nil }
+func (m *Machine) Ahead() bool { return m.standby != nil }
 
 // Step advances the attempt by one event and returns what the caller must do, in order.
 func (m *Machine) Step(ev Event) []Effect {
-	m.out = nil
+	m.effects = nil
 	switch ev := ev.(type) {
 	case Message:
-		m.message(ev.Message)
+		m.handleMessage(ev.Message)
 	case Ready:
 		if m.halt.As != 0 {
-			m.regionReady(ev.Subtask)
-		} else if m.ready[ev.Subtask] = true; len(m.ready) == len(m.subtasks) {
-			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes, Regions: m.Regions, Moves: true, Behind: len(m.behind) > 0})
+			m.handleRegionReady(ev.Subtask)
+			break
+		}
+		m.ready[ev.Subtask] = true
+		if len(m.ready) == len(m.subtasks) {
+			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes, Regions: m.Regions, Moves: true, Behind: len(m.catchingUp) > 0})
 		}
 	case Poised:
-		m.poised(ev)
+		m.handleStandbyReady(ev)
 	case Cut:
-		m.tellCut(ev.Epoch, ev.Part)
+		m.sendFinalSnapshot(ev.Epoch, ev.Part)
 	case Passed:
 		m.send(control.Cut{To: m.to, Epoch: ev.Epoch, Part: ev.Part, Passed: true, Speed: ev.Speed})
 	case CaughtUp:
-		m.caughtUp(ev.Subtask)
+		m.handleCaughtUp(ev.Subtask)
 	case Probed:
-		m.probed(ev)
+		m.handleProbed(ev)
 	case Acked:
-		m.forbids |= ^ev.Allows
-		m.upload(m.gather.Add(ev.Epoch, ev.Part))
+		m.forbidden |= ^ev.Allows
+		m.startUpload(m.gatherer.Add(ev.Epoch, ev.Part))
 	case Uploaded:
-		m.uploaded(ev)
+		m.handleUploaded(ev)
 	case Ended:
-		m.ended(ev)
+		m.handleEnded(ev)
 	case Failed:
 		m.fail(ev.Failed)
 	case Committed:
-		m.noteCommit(ev.Committed)
+		m.reportCommit(ev.Committed)
 	case Halted:
-		m.regionHalted(ev.As)
+		m.handleRegionHalted(ev.As)
 	case Repeat:
-		if m.ahead != nil && m.ahead.poised.Poised { // also to a job manager that knows nothing of it, and ends it
-			m.send(m.ahead.poised)
+		if m.standby != nil && m.standby.status.Poised { // also to a job manager that knows nothing of it, and ends it
+			m.send(m.standby.status)
 		}
-		for _, msg := range m.again {
+		for _, msg := range m.repeated {
 			m.send(msg)
 		}
-		for _, f := range m.broken {
+		for _, f := range m.failures {
 			m.send(f.Failed)
 		}
 	default:
 		panic(fmt.Sprintf("attempt: unhandled event %T", ev))
 	}
-	return m.out
+	return m.effects
 }
 
-func (m *Machine) message(msg control.Message) {
+func (m *Machine) handleMessage(msg control.Message) {
 	switch msg := msg.(type) {
 	case control.Start:
 		m.start()
@@ -257,43 +260,43 @@ func (m *Machine) message(msg control.Message) {
 		}
 	case control.Trigger:
 		m.start() // no epoch is opened before Start, which may have been lost
-		m.gather.Begin(msg.Epoch, msg.Complete)
+		m.gatherer.Begin(msg.Epoch, msg.Complete)
 		if msg.Last {
-			m.last = msg
+			m.finalTrigger = msg
 		}
 		if msg.Complete != 0 { // the word of that may have been lost as well
 			m.order(control.Complete{To: m.to, Epoch: msg.Complete})
 		}
 		m.order(msg)
 	case control.Probe:
-		m.probe(msg)
+		m.handleProbe(msg)
 	case control.Abort:
-		m.gather.Abort(msg.Epoch)
+		m.gatherer.Abort(msg.Epoch)
 		m.order(msg)
 	case control.Complete:
-		m.gather.Complete(msg.Epoch)
+		m.gatherer.Complete(msg.Epoch)
 		m.order(msg)
 	case control.Commit:
-		m.commit(msg)
+		m.handleCommit(msg)
 	case control.Finished, control.Drain, control.Notice:
 		m.order(msg)
 	case control.Cancel:
-		m.do(Stop{msg.Final})
+		m.emit(Stop{msg.Final})
 	case control.Halt:
 		m.haltRegion(msg)
 	case control.Resume:
 		m.resumeRegion(msg)
 	case control.Cut:
-		m.cut(msg)
+		m.handleFinalSnapshot(msg)
 	case control.Deploy:
 		switch {
 		case m.failed:
 		case msg.Confirms:
-			m.confirm(msg)
+			m.confirmStandby(msg)
 		case msg.Beside != nil:
-			m.follow(msg)
+			m.advanceStandby(msg)
 		case msg.Takes != nil:
-			m.take(msg)
+			m.takeOverSubtasks(msg)
 		}
 	default:
 		panic(fmt.Sprintf("attempt: the job manager sent %T", msg))
@@ -304,21 +307,22 @@ func (m *Machine) start() {
 	if !m.started && len(m.ready) == len(m.subtasks) {
 		m.started = true
 		m.order(control.Start{To: m.to})
-		for _, ev := range m.ends {
-			m.ended(ev)
+		for _, ev := range m.earlyEnds {
+			m.handleEnded(ev)
 		}
 	}
 }
 
-func (m *Machine) ended(ev Ended) {
-	switch msg := (control.Ended{To: m.to, Subtask: ev.Subtask, Waits: ev.Waits, As: m.as[ev.Subtask]}); {
-	case m.closed(ev.Subtask):
+func (m *Machine) handleEnded(ev Ended) {
+	msg := control.Ended{To: m.to, Subtask: ev.Subtask, Waits: ev.Waits, As: m.restartNumbers[ev.Subtask]}
+	switch {
+	case m.isHalted(ev.Subtask):
 	case !m.started:
-		m.ends = append(m.ends, ev)
+		m.earlyEnds = append(m.earlyEnds, ev)
 	case ev.Waits:
 		m.send(msg) // the next epoch comes without it, only later
 	default:
-		m.must(msg)
+		m.sendRepeatedly(msg)
 	}
 }
 
@@ -327,27 +331,27 @@ func (m *Machine) fail(msg control.Failed) {
 		m.failRegion(msg)
 	} else if !m.failed {
 		m.failed, msg.To, msg.Region = true, m.to, nil
-		m.must(msg)
+		m.sendRepeatedly(msg)
 	}
 }
 
-// upload begins an upload, if there is one.
-func (m *Machine) upload(up *checkpoint.Upload) {
+// startUpload begins an upload, if there is one.
+func (m *Machine) startUpload(up *checkpoint.Upload) {
 	if up != nil {
-		m.do(Upload{up})
+		m.emit(Upload{up})
 	}
 }
 
-// uploaded acks the parts of a finished upload, unless its epoch was given up.
-func (m *Machine) uploaded(ev Uploaded) {
+// handleUploaded acks the parts of a finished upload, unless its epoch was given up.
+func (m *Machine) handleUploaded(ev Uploaded) {
 	if ev.Err == nil {
-		m.do(Place{ev.Upload})
+		m.emit(Place{ev.Upload})
 	}
-	current, next := m.gather.Done(ev.Upload, ev.Err != nil)
-	m.upload(next)
+	current, next := m.gatherer.Done(ev.Upload, ev.Err != nil)
+	m.startUpload(next)
 	for _, part := range ev.Parts {
-		if current && ev.Err == nil && ev.Epoch == m.last.Epoch && m.last.Since != 0 && part.NewBytes > 0 { // an ack takes longer
-			m.tellCut(ev.Epoch, part)
+		if current && ev.Err == nil && ev.Epoch == m.finalTrigger.Epoch && m.finalTrigger.Since != 0 && part.NewBytes > 0 { // an ack takes longer
+			m.sendFinalSnapshot(ev.Epoch, part)
 		}
 	}
 	for _, part := range ev.Parts {
@@ -356,17 +360,17 @@ func (m *Machine) uploaded(ev Uploaded) {
 		case ev.Err != nil:
 			m.send(control.Declined{To: m.to, Epoch: ev.Epoch, Subtask: part.Subtask, Reason: ev.Err.Error()})
 		default:
-			m.send(control.Acked{To: m.to, Epoch: ev.Epoch, Part: part, Allows: ^m.forbids})
+			m.send(control.Acked{To: m.to, Epoch: ev.Epoch, Part: part, Allows: ^m.forbidden})
 		}
 	}
 }
 
-// must says what is said again until the attempt ends.
-func (m *Machine) must(msg control.Message) {
-	m.again = append(m.again, msg)
+// sendRepeatedly says what is said again until the attempt ends.
+func (m *Machine) sendRepeatedly(msg control.Message) {
+	m.repeated = append(m.repeated, msg)
 	m.send(msg)
 }
 
-func (m *Machine) do(e Effect)               { m.out = append(m.out, e) }
-func (m *Machine) send(msg control.Message)  { m.do(Send{msg}) }
-func (m *Machine) order(msg control.Message) { m.do(Order{msg}) }
+func (m *Machine) emit(e Effect)             { m.effects = append(m.effects, e) }
+func (m *Machine) send(msg control.Message)  { m.emit(Send{msg}) }
+func (m *Machine) order(msg control.Message) { m.emit(Order{msg}) }

@@ -37,7 +37,7 @@ func (l *Ledger) Down(m control.Message) control.Message {
 		if l.newest == nil {
 			l.newest = map[dataflow.JobID]dataflow.Attempt{}
 		}
-		switch e := l.entry(m.To); {
+		switch e := l.find(m.To); {
 		case e != nil && m.Confirms:
 			e.Restored = m.Restored
 		case m.Number() <= l.newest[m.Job]: // it is doubled, or late and never begins
@@ -51,7 +51,7 @@ func (l *Ledger) Down(m control.Message) control.Message {
 			l.live = append(l.live, entry{Running: control.Running{To: m.To, Subtasks: m.Subtasks, Restored: m.Restored, Regions: m.Regions}})
 		}
 	case control.Start, control.Trigger:
-		e := l.entry(m.Target())
+		e := l.find(m.Target())
 		if e != nil {
 			e.Started = true
 		}
@@ -64,14 +64,14 @@ func (l *Ledger) Up(m control.Message) control.Message {
 	m = control.Readdress(m, func(t *control.To) { t.Node, t.Term = l.Node, 0 })
 	switch m := m.(type) {
 	case control.Ready:
-		e := l.entry(m.To)
+		e := l.find(m.To)
 		if e != nil {
 			e.Regions = m.Regions
 		}
 	case control.Stopped:
 		l.live = slices.DeleteFunc(l.live, func(e entry) bool { return e.To == m.To })
 	case control.Failed:
-		e := l.entry(m.To)
+		e := l.find(m.To)
 		if e != nil && e.failed == nil && len(m.Region) == 0 { // that of a region may be mended, and is repeated until then
 			e.failed = &m
 		}
@@ -91,7 +91,7 @@ func (l *Ledger) Running() (out []control.Message) {
 	return out
 }
 
-func (l *Ledger) entry(to control.To) *entry {
+func (l *Ledger) find(to control.To) *entry {
 	i := slices.IndexFunc(l.live, func(e entry) bool { return e.To == to })
 	if i >= 0 {
 		return &l.live[i]

@@ -14,21 +14,21 @@ type Probed struct {
 
 func (Probed) event() {}
 
-// probing merges the answers of a node's subtasks to the newest probe into one message.
-type probing struct {
+// probeRound merges the answers of a node's subtasks to the newest probe into one message.
+type probeRound struct {
 	id        control.ProbeID
 	unchanged []dataflow.SubtaskID
 	changed   bool // the job manager was told so
 }
 
-func (m *Machine) probe(p control.Probe) {
+func (m *Machine) handleProbe(p control.Probe) {
 	if p.ID.After(m.probing.id) {
-		m.probing = probing{id: p.ID}
+		m.probing = probeRound{id: p.ID}
 		m.order(p)
 	}
 }
 
-func (m *Machine) probed(ev Probed) {
+func (m *Machine) handleProbed(ev Probed) {
 	switch p := &m.probing; {
 	case ev.ID != p.id || p.changed:
 	case ev.Changed:

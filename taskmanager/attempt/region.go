@@ -11,19 +11,19 @@ import (
 // operator that is tied. Each is in the order of the plan.
 func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]dataflow.SubtaskID) {
 	index := p.Index()
-	above := map[dataflow.SubtaskID]dataflow.SubtaskID{}
-	var top func(s dataflow.SubtaskID) dataflow.SubtaskID
-	top = func(s dataflow.SubtaskID) dataflow.SubtaskID {
-		if up, ok := above[s]; ok {
-			above[s] = top(up)
-			return above[s]
+	parent := map[dataflow.SubtaskID]dataflow.SubtaskID{}
+	var root func(s dataflow.SubtaskID) dataflow.SubtaskID
+	root = func(s dataflow.SubtaskID) dataflow.SubtaskID {
+		if up, ok := parent[s]; ok {
+			parent[s] = root(up)
+			return parent[s]
 		}
 		return s
 	}
 	join := func(a dataflow.OperatorID, i int, b dataflow.OperatorID, j int) {
-		x, y := top(dataflow.SubtaskID{Chain: a, Index: i}), top(dataflow.SubtaskID{Chain: b, Index: j})
+		x, y := root(dataflow.SubtaskID{Chain: a, Index: i}), root(dataflow.SubtaskID{Chain: b, Index: j})
 		if x != y {
-			above[x] = y
+			parent[x] = y
 		}
 	}
 	tie := func(c *dataflow.Chain) {
@@ -46,12 +46,12 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 			join(e.From, i, e.To, i)
 		}
 	}
-	place := map[dataflow.SubtaskID]int{}
+	regionIndex := map[dataflow.SubtaskID]int{}
 	for _, s := range p.Subtasks() {
-		if _, ok := place[top(s)]; !ok {
-			place[top(s)], all = len(all), append(all, nil)
+		if _, ok := regionIndex[root(s)]; !ok {
+			regionIndex[root(s)], all = len(all), append(all, nil)
 		}
-		all[place[top(s)]] = append(all[place[top(s)]], s)
+		all[regionIndex[root(s)]] = append(all[regionIndex[root(s)]], s)
 	}
 	return all
 }
@@ -71,32 +71,32 @@ func Neighbours(x *dataflow.PlanIndex, some []dataflow.SubtaskID) (others []data
 	return slices.DeleteFunc(others, func(s dataflow.SubtaskID) bool { return own[s] })
 }
 
-// mending is what a Machine knows of subtasks that restart while the attempt goes on.
+// regionFailover is what a Machine knows of subtasks that restart while the attempt goes on.
 //
 // From a failure or a Halt until their Start they are said to have failed, again and again. The job manager
 // that restarts them knows by the number that this is no news; another one restarts them anew.
-type mending struct {
-	as        map[dataflow.SubtaskID]dataflow.Attempt // that a subtask was opened under; none: the attempt's
-	broken    []failure
-	committed map[dataflow.OperatorID]control.Committed // the newest of each sink
+type regionFailover struct {
+	restartNumbers map[dataflow.SubtaskID]dataflow.Attempt // that a subtask was opened under; none: the attempt's
+	failures       []regionFailure
+	committed      map[dataflow.OperatorID]control.Committed // the newest of each sink
 
-	halt    control.Halt         // the newest
-	mine    []dataflow.SubtaskID // of it
-	step    mendStep
-	waiting []dataflow.SubtaskID // not opened yet
-	opened  []dataflow.Attempt   // numbers under which subtasks wait for their Start
+	halt       control.Halt         // the newest
+	restarting []dataflow.SubtaskID // of it
+	phase      failoverPhase
+	notReady   []dataflow.SubtaskID // not opened yet
+	notStarted []dataflow.Attempt   // numbers under which subtasks wait for their Start
 }
 
-// A failure is repeated to the job manager until its region restarts.
-type failure struct {
+// A regionFailure is repeated to the job manager until its region restarts.
+type regionFailure struct {
 	control.Failed
-	ordered bool // nothing failed here: it stands for a Halt whose Start has yet to come
+	synthetic bool // nothing failed here: it stands for a Halt whose Start has yet to come
 }
 
-type mendStep int
+type failoverPhase int
 
 const (
-	halting mendStep = iota // those of the newest Halt, if there is one, are being closed
+	halting failoverPhase = iota // those of the newest Halt, if there is one, are being closed
 	halted
 	opening
 )
@@ -104,44 +104,44 @@ const (
 // NotRestarted is the failure of subtasks whose job manager was gone before they ran again.
 const NotRestarted = "the job manager changed while subtasks here were restarting"
 
-// closed reports whether what s says is of a subtask that is given up.
-func (m *Machine) closed(s dataflow.SubtaskID) bool {
-	return (m.step == halting || m.step == halted) && slices.Contains(m.mine, s)
+// isHalted reports whether what s says is of a subtask that is given up.
+func (m *Machine) isHalted(s dataflow.SubtaskID) bool {
+	return (m.phase == halting || m.phase == halted) && slices.Contains(m.restarting, s)
 }
 
 // failRegion tells of the first failure in a region.
 func (m *Machine) failRegion(f control.Failed) {
-	f.To, f.As = m.to, m.as[f.Subtask]
-	echo := func(o failure) bool { return o.As >= f.As && slices.Contains(o.Region, f.Subtask) }
-	if !m.failed && !m.closed(f.Subtask) && !slices.ContainsFunc(m.broken, echo) {
-		m.broken = append(m.broken, failure{Failed: f})
+	f.To, f.As = m.to, m.restartNumbers[f.Subtask]
+	isCause := func(o regionFailure) bool { return o.As >= f.As && slices.Contains(o.Region, f.Subtask) }
+	if !m.failed && !m.isHalted(f.Subtask) && !slices.ContainsFunc(m.failures, isCause) {
+		m.failures = append(m.failures, regionFailure{Failed: f})
 		m.send(f)
 	}
 }
 
 // haltRegion closes subtasks, or says again that they are.
 func (m *Machine) haltRegion(h control.Halt) {
-	if h.As == m.halt.As && m.step == halted {
+	if h.As == m.halt.As && m.phase == halted {
 		m.send(control.Halted{To: m.to, As: h.As})
 	}
 	if h.As <= m.halt.As {
 		return
 	}
 	m.start() // the others run, whether the word of that came or not
-	m.halt, m.step = h, halting
-	m.mine = slices.DeleteFunc(slices.Clone(m.subtasks), func(s dataflow.SubtaskID) bool { return !slices.Contains(h.Subtasks, s) })
-	m.forget(h)
+	m.halt, m.phase = h, halting
+	m.restarting = slices.DeleteFunc(slices.Clone(m.subtasks), func(s dataflow.SubtaskID) bool { return !slices.Contains(h.Subtasks, s) })
+	m.dropSupersededFailures(h)
 	notRestarted := control.Failed{To: m.to, Reason: NotRestarted, Region: h.Subtasks, As: h.As - 1}
-	m.broken = append(m.broken, failure{Failed: notRestarted, ordered: true})
-	m.again = slices.DeleteFunc(m.again, func(msg control.Message) bool {
+	m.failures = append(m.failures, regionFailure{Failed: notRestarted, synthetic: true})
+	m.repeated = slices.DeleteFunc(m.repeated, func(msg control.Message) bool {
 		e, ok := msg.(control.Ended)
-		return ok && slices.Contains(m.mine, e.Subtask)
+		return ok && slices.Contains(m.restarting, e.Subtask)
 	})
-	m.do(Halt{h.As, m.mine})
+	m.emit(Halt{h.As, m.restarting})
 }
 
-// take adds the subtasks that a Deploy has more, and halts what it says.
-func (m *Machine) take(d control.Deploy) {
+// takeOverSubtasks adds the subtasks that a Deploy has more, and halts what it says.
+func (m *Machine) takeOverSubtasks(d control.Deploy) {
 	if d.Takes.As > m.halt.As {
 		if slices.ContainsFunc(d.Subtasks, func(s dataflow.SubtaskID) bool {
 			return !slices.Contains(m.subtasks, s) && !slices.Contains(d.Takes.Subtasks, s)
@@ -151,25 +151,25 @@ func (m *Machine) take(d control.Deploy) {
 		}
 		m.start() // those that were here
 		m.subtasks = d.Subtasks
-		m.gather.Expect(len(d.Subtasks))
-		m.do(Own{d.Subtasks})
+		m.gatherer.Expect(len(d.Subtasks))
+		m.emit(Own{d.Subtasks})
 	}
 	m.haltRegion(*d.Takes)
 }
 
-// forget takes the subtasks of a Halt out of the failures before it, and drops those that have none of this node left.
-func (m *Machine) forget(h control.Halt) {
-	for i, f := range m.broken {
-		m.broken[i].Region = slices.DeleteFunc(slices.Clone(f.Region), func(s dataflow.SubtaskID) bool { return slices.Contains(h.Subtasks, s) })
+// dropSupersededFailures takes the subtasks of a Halt out of the failures before it, and drops those that have none of this node left.
+func (m *Machine) dropSupersededFailures(h control.Halt) {
+	for i, f := range m.failures {
+		m.failures[i].Region = slices.DeleteFunc(slices.Clone(f.Region), func(s dataflow.SubtaskID) bool { return slices.Contains(h.Subtasks, s) })
 	}
-	m.broken = slices.DeleteFunc(m.broken, func(f failure) bool {
+	m.failures = slices.DeleteFunc(m.failures, func(f regionFailure) bool {
 		return !slices.ContainsFunc(f.Region, func(s dataflow.SubtaskID) bool { return slices.Contains(m.subtasks, s) })
 	})
 }
 
-func (m *Machine) regionHalted(as dataflow.Attempt) {
+func (m *Machine) handleRegionHalted(as dataflow.Attempt) {
 	if as == m.halt.As {
-		m.step = halted
+		m.phase = halted
 		m.send(control.Halted{To: m.to, As: as})
 	}
 }
@@ -178,26 +178,26 @@ func (m *Machine) regionHalted(as dataflow.Attempt) {
 func (m *Machine) resumeRegion(r control.Resume) {
 	switch {
 	case r.As != m.halt.As:
-	case m.step == halted:
-		m.step, m.waiting = opening, slices.Clone(m.mine)
-		if m.as == nil {
-			m.as = map[dataflow.SubtaskID]dataflow.Attempt{}
+	case m.phase == halted:
+		m.phase, m.notReady = opening, slices.Clone(m.restarting)
+		if m.restartNumbers == nil {
+			m.restartNumbers = map[dataflow.SubtaskID]dataflow.Attempt{}
 		}
-		for _, s := range m.mine {
-			m.as[s] = r.As
+		for _, s := range m.restarting {
+			m.restartNumbers[s] = r.As
 		}
-		m.do(Resume{r, m.mine})
-	case m.step == opening && len(m.waiting) == 0:
+		m.emit(Resume{r, m.restarting})
+	case m.phase == opening && len(m.notReady) == 0:
 		m.send(control.Resumed{To: m.to, As: r.As})
 	}
 }
 
-func (m *Machine) regionReady(s dataflow.SubtaskID) {
-	i := slices.Index(m.waiting, s)
-	if m.step == opening && i >= 0 {
-		m.waiting = slices.Delete(m.waiting, i, i+1)
-		if len(m.waiting) == 0 {
-			m.opened = append(m.opened, m.halt.As)
+func (m *Machine) handleRegionReady(s dataflow.SubtaskID) {
+	i := slices.Index(m.notReady, s)
+	if m.phase == opening && i >= 0 {
+		m.notReady = slices.Delete(m.notReady, i, i+1)
+		if len(m.notReady) == 0 {
+			m.notStarted = append(m.notStarted, m.halt.As)
 			m.send(control.Resumed{To: m.to, As: m.halt.As})
 		}
 	}
@@ -205,16 +205,16 @@ func (m *Machine) regionReady(s dataflow.SubtaskID) {
 
 // startRegion starts the subtasks that were opened under a number, once.
 func (m *Machine) startRegion(as dataflow.Attempt) {
-	i := slices.Index(m.opened, as)
+	i := slices.Index(m.notStarted, as)
 	if i >= 0 {
-		m.opened = slices.Delete(m.opened, i, i+1)
-		m.broken = slices.DeleteFunc(m.broken, func(f failure) bool { return f.As == as-1 && f.ordered })
+		m.notStarted = slices.Delete(m.notStarted, i, i+1)
+		m.failures = slices.DeleteFunc(m.failures, func(f regionFailure) bool { return f.As == as-1 && f.synthetic })
 		m.order(control.Start{To: m.to, As: as})
 	}
 }
 
-// noteCommit tells that a sink has committed.
-func (m *Machine) noteCommit(c control.Committed) {
+// reportCommit tells that a sink has committed.
+func (m *Machine) reportCommit(c control.Committed) {
 	c.To = m.to
 	if m.committed == nil {
 		m.committed = map[dataflow.OperatorID]control.Committed{}
@@ -225,9 +225,9 @@ func (m *Machine) noteCommit(c control.Committed) {
 	m.send(c)
 }
 
-// commit passes a Commit on unless it is done. A committer that was opened again does not know that, and
+// handleCommit passes a Commit on unless it is done. A committer that was opened again does not know that, and
 // would find the transactions fenced by the writers that were.
-func (m *Machine) commit(c control.Commit) {
+func (m *Machine) handleCommit(c control.Commit) {
 	done := m.committed[c.Sink]
 	if c.Epoch <= done.Epoch {
 		done.Epoch = c.Epoch

@@ -14,7 +14,7 @@ func takes(as dataflow.Attempt, all, halted []dataflow.SubtaskID) control.Deploy
 
 // A node takes subtasks over as it restarts a region, and waits for their parts from then on. One that would have to
 // have run some of them itself is a new process: it cannot go on.
-func TestTakes(t *testing.T) {
+func TestTakeOverSubtasks(t *testing.T) {
 	both := []dataflow.SubtaskID{{Chain: "c"}, {Chain: "c", Index: 1}}
 	m := New(takes(2, both[:1], both[:1]), "w")
 	for _, tt := range []struct {
@@ -47,7 +47,7 @@ func TestTakes(t *testing.T) {
 }
 
 // The next job manager hears of subtasks that were taken over, and no longer of the process that they replace.
-func TestLedgerOfTakes(t *testing.T) {
+func TestLedgerOfTakeOver(t *testing.T) {
 	both := []dataflow.SubtaskID{{Chain: "c"}, {Chain: "c", Index: 1}}
 	l, d := Ledger{Node: "w"}, takes(2, both, both)
 	l.Down(control.Deploy{To: d.To, Subtasks: both[:1]})

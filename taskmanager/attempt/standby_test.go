@@ -23,7 +23,7 @@ func planOf(t *testing.T, parallelism int) dataflow.Plan {
 
 // Each subtask of a head start waits for what it goes on from, and for nothing else: of three that
 // follow two, the first has its state on this disk, the second half of it, and the last none.
-func TestHeadStart(t *testing.T) {
+func TestStandby(t *testing.T) {
 	before, plan := planOf(t, 2), planOf(t, 3)
 	m := New(control.Deploy{Plan: plan, Subtasks: plan.Subtasks(), Beside: &control.Beside{Attempt: 1, Plan: before}}, "w")
 	cut := func(e dataflow.Epoch, chain dataflow.OperatorID, index int, file dataflow.FileRef) Event {
@@ -76,7 +76,7 @@ func TestHeadStart(t *testing.T) {
 }
 
 // What ran ahead from one checkpoint does not pass for a restore of another.
-func TestHeadStartOfAnotherEpoch(t *testing.T) {
+func TestStandbyOfAnotherEpoch(t *testing.T) {
 	plan := planOf(t, 1)
 	m := New(control.Deploy{Plan: plan, Subtasks: plan.Subtasks(), Beside: &control.Beside{Plan: plan}}, "w")
 	m.Step(Message{control.Cut{Epoch: 7}})
@@ -87,7 +87,7 @@ func TestHeadStartOfAnotherEpoch(t *testing.T) {
 
 // A head start follows later checkpoints, one at a time. Of the last one the attempt before tells only what
 // is new since, at once and when that is uploaded; a subtask runs with all of its files.
-func TestHeadStartFollows(t *testing.T) {
+func TestStandbyCatchesUp(t *testing.T) {
 	plan, count := planOf(t, 1), dataflow.SubtaskID{Chain: "count"}
 	part := func(epochs int) dataflow.Part {
 		p := dataflow.Part{Subtask: count, Groups: plan.Groups(count), Operators: map[dataflow.OperatorID]dataflow.OpState{"count": {}}}
@@ -134,7 +134,7 @@ func TestHeadStartFollows(t *testing.T) {
 }
 
 // A head start is told only the files that it lacks, and goes on from all of them or not at all.
-func TestHeadStartKeepsFiles(t *testing.T) {
+func TestStandbyKeepsFiles(t *testing.T) {
 	plan := planOf(t, 1)
 	parts := func(objects ...string) []dataflow.Part {
 		p := dataflow.Part{Subtask: dataflow.SubtaskID{Chain: "count"}}
