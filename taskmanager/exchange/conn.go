@@ -23,12 +23,12 @@ import (
 //
 // One without a rest says only that the sender lives (alive.go).
 const (
-	greeting   = "weir-exchange 2 "
-	maxMessage = 128 << 20 // frames of one turn, of which one may be a row at its limit
-	maxAddress = 4 << 10
-	readAhead  = 16 << 10  // bytes beyond a message: with more, large ones would be moved, and leave the processor's cache
-	readBytes  = 2 << 20   // of a buffer that is kept
-	writeBytes = 512 << 10 // may wait in a unix socket: its default of 208 KiB wakes the reader for each batch, more leaves the cache
+	greeting      = "weir-exchange 2 "
+	maxMessage    = 128 << 20 // frames of one turn, of which one may be a row at its limit
+	maxAddress    = 4 << 10
+	readAhead     = 16 << 10  // bytes beyond a message: with more, large ones would be moved, and leave the processor's cache
+	maxKeptBuffer = 2 << 20   // of a buffer that is kept
+	writeBytes    = 512 << 10 // may wait in a unix socket: its default of 208 KiB wakes the reader for each batch, more leaves the cache
 )
 
 // peer is the way to another worker.
@@ -37,7 +37,7 @@ type peer struct {
 	out    *queue.Queue[message]
 	ctx    context.Context
 	cancel context.CancelFunc
-	outlet
+	connWriter
 }
 
 // A message is what an attempt has for another worker, or the begin of it. Its frames are the queue's own.
@@ -66,10 +66,11 @@ func (h *Hub) peer(address string) (*peer, error) {
 	if h.host != nil {
 		return &peer{to: address, out: h.host.out}, nil
 	}
-	if p := h.peers[address]; p != nil {
+	p := h.peers[address]
+	if p != nil {
 		return p, nil
 	}
-	p := &peer{out: queue.New[message]()}
+	p = &peer{out: queue.New[message]()}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	h.peers[address] = p
 	h.wg.Go(func() {
@@ -78,7 +79,7 @@ func (h *Hub) peer(address string) (*peer, error) {
 		h.mu.Lock()
 		delete(h.peers, address)
 		h.mu.Unlock()
-		h.lost(address, err)
+		h.failPeer(address, err)
 	})
 	return p, nil
 }
@@ -94,7 +95,7 @@ func (h *Hub) dial(ctx context.Context, address, kind string) (net.Conn, error) 
 
 // run connects and sends until the connection breaks.
 func (p *peer) run(address string, from *Hub) error {
-	c, err := from.dial(p.ctx, address, rows)
+	c, err := from.dial(p.ctx, address, rowsService)
 	if err != nil {
 		return err
 	}
@@ -102,21 +103,21 @@ func (p *peer) run(address string, from *Hub) error {
 	if _, err := io.WriteString(c, greeting+from.Address()+"\n"); err != nil {
 		return errors.Join(err, c.Close())
 	}
-	return p.speak(from.ear(c))
+	return p.sendLoop(from.withTimeout(c))
 }
 
-// speak sends until the connection breaks, and closes it.
-func (p *peer) speak(c ear) error {
+// sendLoop sends until the connection breaks, and closes it.
+func (p *peer) sendLoop(c timeoutConn) error {
 	gone := make(chan error, 1)
 	go func() {
 		_, err := io.Copy(io.Discard, c) // signs of life
 		gone <- cmp.Or(err, io.EOF)
 		c.Close() // which ends a Write that waits
 	}()
-	defer p.disconnected()
+	defer p.clearConn()
 	defer c.Close()
-	p.connected(c.Conn)
-	alive := time.NewTicker(c.silence / 4)
+	p.setConn(c.Conn)
+	alive := time.NewTicker(c.timeout / 4)
 	defer alive.Stop()
 	for {
 		var err error
@@ -124,7 +125,7 @@ func (p *peer) speak(c ear) error {
 		case <-p.out.Ready():
 			err = p.flush(c.Conn, p.out.Take())
 		case <-alive.C:
-			p.put(message{})
+			p.enqueue(message{})
 		case err := <-gone:
 			return err
 		}
@@ -139,8 +140,8 @@ func (p *peer) speak(c ear) error {
 	}
 }
 
-// write writes what head appends and the frames of each message, whose memory is free then.
-func write(c net.Conn, all []message, head func([]byte, message) []byte) error {
+// writeMessages writes what head appends and the frames of each message, whose memory is free then.
+func writeMessages(c net.Conn, all []message, head func([]byte, message) []byte) error {
 	bufs, heads := make(net.Buffers, 0, 2*len(all)), make([]byte, 0, 64*len(all))
 	for _, m := range all {
 		begin := len(heads)
@@ -161,50 +162,50 @@ func header(key Key) []byte {
 }
 
 // accept calls f with each connection until l is closed.
-func (h *Hub) accept(l net.Listener, f func(ear)) {
+func (h *Hub) accept(l net.Listener, f func(timeoutConn)) {
 	for {
 		c, err := l.Accept()
 		if err != nil {
 			return // closed
 		}
-		h.wg.Go(func() { f(h.ear(c)) })
+		h.wg.Go(func() { f(h.withTimeout(c)) })
 	}
 }
 
-// enter keeps a connection for Close, until leave. After Close it closes it.
-func (h *Hub) enter(c net.Conn) bool {
+// trackConn keeps a connection for Close, until leave. After Close it closes it.
+func (h *Hub) trackConn(c net.Conn) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
 		c.Close()
 	} else {
-		h.in[c] = true
+		h.inbound[c] = true
 	}
 	return !h.closed
 }
 
-func (h *Hub) leave(c net.Conn) {
+func (h *Hub) closeConn(c net.Conn) {
 	c.Close()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.in, c)
+	delete(h.inbound, c)
 }
 
-// receiveAll is the life of a connection from another worker.
-func (h *Hub) receiveAll(c ear) {
-	if !h.enter(c.Conn) {
+// serveConn is the life of a connection from another worker.
+func (h *Hub) serveConn(c timeoutConn) {
+	if !h.trackConn(c.Conn) {
 		return
 	}
 	from, err := h.receive(c)
-	h.leave(c.Conn)
+	h.closeConn(c.Conn)
 	if from != "" {
-		h.lost(from, err)
+		h.failPeer(from, err)
 	}
 }
 
 // receive delivers what comes until the connection ends. from is the sender's address,
 // once it said so.
-func (h *Hub) receive(c ear) (from string, err error) {
+func (h *Hub) receive(c timeoutConn) (from string, err error) {
 	r := bufio.NewReaderSize(c, maxAddress)
 	line, err := r.ReadSlice('\n')
 	if err != nil || len(line) > maxAddress {
@@ -217,12 +218,12 @@ func (h *Hub) receive(c ear) (from string, err error) {
 	}
 	done := make(chan struct{})
 	defer close(done)
-	go c.beat([]byte{0}, done)
-	return from, messages(io.MultiReader(io.LimitReader(r, int64(r.Buffered())), c), h.deliver)
+	go c.sendHeartbeats([]byte{0}, done)
+	return from, readMessages(io.MultiReader(io.LimitReader(r, int64(r.Buffered())), c), h.deliver)
 }
 
-// messages calls f with each message until the end of r, or f's error. f does not keep it.
-func messages(r io.Reader, f func(b []byte) error) error {
+// readMessages calls f with each message until the end of r, or f's error. f does not keep it.
+func readMessages(r io.Reader, f func(b []byte) error) error {
 	var buf []byte
 	for from, to := 0, 0; ; {
 		need := 4
@@ -243,7 +244,7 @@ func messages(r io.Reader, f func(b []byte) error) error {
 			if from == to {
 				from, to = 0, 0
 			}
-			if to == 0 && len(buf) > readBytes {
+			if to == 0 && len(buf) > maxKeptBuffer {
 				buf = nil // one large row does not hold its memory for ever
 			}
 			continue
@@ -263,20 +264,20 @@ func messages(r io.Reader, f func(b []byte) error) error {
 	}
 }
 
-// keep copies what the next message overwrites.
-func keep(b []byte) []byte { return append(frame.Buffer(len(b)), b...) }
+// copyMessage copies what the next message overwrites.
+func copyMessage(b []byte) []byte { return append(frame.Buffer(len(b)), b...) }
 
 func (h *Hub) deliver(b []byte) error {
-	key, frames, err := keyOf(b)
+	key, frames, err := parseHeader(b)
 	if err != nil {
 		return err
 	}
 	h.mu.Lock()
-	w, process := h.wires[key], h.process(key)
+	w, process := h.wires[key], h.workerFor(key)
 	h.mu.Unlock()
 	if w == nil {
 		if process != nil {
-			process.out.Put(message{frames: keep(b)})
+			process.out.Put(message{frames: copyMessage(b)})
 		}
 		return nil // else it is over here
 	}

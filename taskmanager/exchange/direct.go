@@ -29,58 +29,58 @@ import (
 //
 // A host of an older version refuses, and the rows pass through the hosts.
 const (
-	workerRows = "worker-rows" // what such a connection wants of a port
+	workerRowsService = "worker-rows" // what such a connection wants of a port
 
 	granted, incoming, refused = "+", "<", "-"
 )
 
-// A way leads from an attempt to a worker.
-type way struct {
+// A route leads from an attempt to a worker.
+type route struct {
 	key     Key
 	address string
 }
 
 // Sealed reports whether the connections of worker processes are encrypted.
-func (h *Hub) Sealed() bool { return h.sealed }
+func (h *Hub) Sealed() bool { return h.encrypted }
 
-// way returns the connection of an attempt to the worker at address.
-func (w *Wire) way(address string) *peer {
+// directPeer returns the connection of an attempt to the worker at address.
+func (w *Wire) directPeer(address string) *peer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p := w.ways[address]
+	p := w.directPeers[address]
 	if p == nil {
 		p = &peer{out: queue.New[message](), ctx: w.ctx}
-		w.ways[address] = p
-		w.h.wg.Go(func() { w.run(p, address) })
+		w.directPeers[address] = p
+		w.h.wg.Go(func() { w.runDirect(p, address) })
 	}
 	return p
 }
 
 // Connect says that all processes of the attempt are there, so that the first rows need not wait for their connections.
-func (w *Wire) Connect() { w.once.Do(func() { close(w.there) }) }
+func (w *Wire) Connect() { w.once.Do(func() { close(w.peersReady) }) }
 
-func (w *Wire) run(p *peer, address string) {
+func (w *Wire) runDirect(p *peer, address string) {
 	select {
 	case <-p.out.Ready(): // all subtasks said that they are ready, so their processes are there
-	case <-w.there:
+	case <-w.peersReady:
 	case <-w.ctx.Done():
 		return
 	}
-	c := w.h.ask(w.ctx, way{w.key, address})
+	c := w.h.requestConn(w.ctx, route{w.key, address})
 	if c.Conn == nil {
 		p.out.Each(w.ctx, func(m message) { w.h.host.out.Put(message{to: address, head: m.head, frames: m.frames}) })
 		return
 	}
 	defer context.AfterFunc(w.ctx, func() { c.Close() })()
-	p.put(message{}) // Ready says it again
-	w.h.ended(way{w.key, address}, c.silence, p.speak(c))
+	p.enqueue(message{}) // Ready says it again
+	w.h.handleDirectLoss(route{w.key, address}, c.timeout, p.sendLoop(c))
 }
 
-// ask returns a connection that the host made, none if it could not.
-func (h *Hub) ask(ctx context.Context, to way) (c ear) {
-	answer := make(chan ear, 1)
+// requestConn returns a connection that the host made, none if it could not.
+func (h *Hub) requestConn(ctx context.Context, to route) (c timeoutConn) {
+	answer := make(chan timeoutConn, 1)
 	h.mu.Lock()
-	h.asked[to] = answer
+	h.pendingDials[to] = answer
 	h.mu.Unlock()
 	h.host.out.Put(message{to: to.address, head: header(to.key)})
 	select {
@@ -89,49 +89,49 @@ func (h *Hub) ask(ctx context.Context, to way) (c ear) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.asked, to)
+	delete(h.pendingDials, to)
 	return c
 }
 
-// hear takes what a host says of connections. It reports false if it says something else.
-func (h *Hub) hear(said string, b []byte, file func() (net.Conn, error)) (bool, error) {
-	if said == "" || !strings.Contains(granted+incoming+refused, said[:1]) {
+// handleConnMessage takes what a host says of connections. It reports false if it says something else.
+func (h *Hub) handleConnMessage(address string, b []byte, file func() (net.Conn, error)) (bool, error) {
+	if address == "" || !strings.Contains(granted+incoming+refused, address[:1]) {
 		return false, nil
 	}
-	key, rest, err := keyOf(b)
+	key, rest, err := parseHeader(b)
 	if err != nil || len(rest) < 8 {
 		return true, errors.Join(errors.New("a connection for nobody"), err)
 	}
-	c, at := h.ear(nil), way{key, said[1:]}
-	c.silence = time.Duration(binary.LittleEndian.Uint64(rest))
-	if said[:1] != refused {
+	c, at := h.withTimeout(nil), route{key, address[1:]}
+	c.timeout = time.Duration(binary.LittleEndian.Uint64(rest))
+	if address[:1] != refused {
 		socket, err := file()
 		if err != nil {
 			return true, err
 		}
-		if c.Conn, err = cluster.Reseal(socket, rest[8:], said[:1] == granted); err != nil {
+		if c.Conn, err = cluster.Reseal(socket, rest[8:], address[:1] == granted); err != nil {
 			return true, errors.Join(err, socket.Close())
 		}
 	}
-	if said[:1] == incoming {
-		h.wg.Go(func() { h.take(at, c) })
+	if address[:1] == incoming {
+		h.wg.Go(func() { h.receiveFrom(at, c) })
 		return true, nil
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	answer := h.asked[at]
+	answer := h.pendingDials[at]
 	if answer != nil {
 		answer <- c
-		delete(h.asked, at)
+		delete(h.pendingDials, at)
 	} else if c.Conn != nil {
 		c.Close()
 	}
 	return true, nil
 }
 
-// introduce connects a worker process to that of the same attempt at another host.
-func (h *Hub) introduce(p *host, to string, head []byte) {
-	answer := message{to: refused + to, head: head, frames: binary.LittleEndian.AppendUint64(nil, uint64(h.silence.Load()))}
+// dialForWorker connects a worker process to that of the same attempt at another host.
+func (h *Hub) dialForWorker(p *hostConn, to string, head []byte) {
+	answer := message{to: refused + to, head: head, frames: binary.LittleEndian.AppendUint64(nil, uint64(h.timeout.Load()))}
 	_, err := h.peer(to) // tells when the other host is gone
 	if err == nil && h.direct {
 		var seal []byte
@@ -147,7 +147,7 @@ func (h *Hub) introduce(p *host, to string, head []byte) {
 
 // dialDirect returns a socket to the host at an address, which knows whose it is.
 func (h *Hub) dialDirect(to string, head []byte) (socket net.Conn, seal []byte, err error) {
-	c, err := h.dial(h.ctx, to, workerRows)
+	c, err := h.dial(h.ctx, to, workerRowsService)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -163,15 +163,15 @@ func (h *Hub) dialDirect(to string, head []byte) (socket net.Conn, seal []byte, 
 	return socket, seal, nil
 }
 
-// receiveDirect hands a connection from another host to the worker process that it is for.
-func (h *Hub) receiveDirect(c ear) {
+// acceptDirect hands a connection from another host to the worker process that it is for.
+func (h *Hub) acceptDirect(c timeoutConn) {
 	var size [2]byte
 	_, err := io.ReadFull(c, size[:])
 	hello := make([]byte, binary.LittleEndian.Uint16(size[:]))
 	if err == nil {
 		_, err = io.ReadFull(c, hello)
 	}
-	key, from, err1 := keyOf(hello)
+	key, from, err1 := parseHeader(hello)
 	if err != nil || err1 != nil {
 		c.Close()
 		return
@@ -182,35 +182,35 @@ func (h *Hub) receiveDirect(c ear) {
 		return
 	}
 	h.mu.Lock()
-	here, process := h.wires[key], h.process(key)
+	here, process := h.wires[key], h.workerFor(key)
 	h.mu.Unlock()
 	if here == nil && process != nil {
-		process.out.Put(message{to: incoming + string(from), head: header(key), frames: append(binary.LittleEndian.AppendUint64(nil, uint64(c.silence)), seal...), conn: socket})
+		process.out.Put(message{to: incoming + string(from), head: header(key), frames: append(binary.LittleEndian.AppendUint64(nil, uint64(c.timeout)), seal...), conn: socket})
 		return
 	}
 	if c.Conn, err = cluster.Reseal(socket, seal, false); err != nil {
 		socket.Close()
 		return
 	}
-	h.take(way{key, string(from)}, c)
+	h.receiveFrom(route{key, string(from)}, c)
 }
 
-// take delivers what an attempt of another worker sends until the connection ends.
-func (h *Hub) take(from way, c ear) {
-	if !h.enter(c.Conn) {
+// receiveFrom delivers what an attempt of another worker sends until the connection ends.
+func (h *Hub) receiveFrom(from route, c timeoutConn) {
+	if !h.trackConn(c.Conn) {
 		return
 	}
 	done := make(chan struct{})
-	go c.beat([]byte{0}, done)
-	err := messages(c, h.deliver)
+	go c.sendHeartbeats([]byte{0}, done)
+	err := readMessages(c, h.deliver)
 	close(done)
-	h.leave(c.Conn)
-	h.ended(from, c.silence, err)
+	h.closeConn(c.Conn)
+	h.handleDirectLoss(from, c.timeout, err)
 }
 
-// ended fails an attempt that lost a connection of its own. If that was closed the other process is over, or its node.
+// handleDirectLoss fails an attempt that lost a connection of its own. If that was closed the other process is over, or its node.
 // Those who know say why, and end the attempt: it fails of the connection only if nobody does.
-func (h *Hub) ended(at way, silence time.Duration, err error) {
+func (h *Hub) handleDirectLoss(at route, timeout time.Duration, err error) {
 	fail := func() {
 		h.mu.Lock()
 		w, closed := h.wires[at.key], h.closed
@@ -218,21 +218,21 @@ func (h *Hub) ended(at way, silence time.Duration, err error) {
 		if w == nil || closed {
 			return
 		}
-		if there, ok := w.at(at.address); ok {
+		if there, ok := w.peerAt(at.address); ok {
 			w.fail(&LostError{w.where[w.self], there, err})
 		}
 	}
 	for _, over := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE} {
 		if errors.Is(err, over) {
-			time.AfterFunc(silence, fail)
+			time.AfterFunc(timeout, fail)
 			return
 		}
 	}
 	fail()
 }
 
-// keyOf returns the attempt that a message is for, and the rest of it.
-func keyOf(b []byte) (Key, []byte, error) {
+// parseHeader returns the attempt that a message is for, and the rest of it.
+func parseHeader(b []byte) (Key, []byte, error) {
 	if len(b) == 0 || len(b) < 1+int(b[0])+8 {
 		return Key{}, nil, errors.New("a message that ends too early")
 	}
@@ -241,14 +241,14 @@ func keyOf(b []byte) (Key, []byte, error) {
 	return Key{dataflow.JobID(b[1:at]), dataflow.Attempt(attempt), dataflow.Attempt(as)}, b[at+8:], nil
 }
 
-// files reads from a socket on which files come, too.
-type files struct {
+// fdConn reads from a socket on which files come, too.
+type fdConn struct {
 	*net.UnixConn
-	got []int
+	fds []int
 }
 
 // Read implements io.Reader.
-func (f *files) Read(b []byte) (int, error) {
+func (f *fdConn) Read(b []byte) (int, error) {
 	oob := make([]byte, 64)
 	n, rights, _, _, err := f.ReadMsgUnix(b, oob)
 	n = max(n, 0)
@@ -258,24 +258,24 @@ func (f *files) Read(b []byte) (int, error) {
 	all, err1 := syscall.ParseSocketControlMessage(oob[:rights])
 	for _, m := range all {
 		fds, err := syscall.ParseUnixRights(&m)
-		f.got, err1 = append(f.got, fds...), errors.Join(err1, err)
+		f.fds, err1 = append(f.fds, fds...), errors.Join(err1, err)
 	}
 	return n, errors.Join(err, err1)
 }
 
-// next returns the connection that came first.
-func (f *files) next() (net.Conn, error) {
-	if len(f.got) == 0 {
+// nextConn returns the connection that came first.
+func (f *fdConn) nextConn() (net.Conn, error) {
+	if len(f.fds) == 0 {
 		return nil, errors.New("a connection did not come")
 	}
-	file := os.NewFile(uintptr(f.got[0]), "rows")
-	f.got = f.got[1:]
+	file := os.NewFile(uintptr(f.fds[0]), "rows")
+	f.fds = f.fds[1:]
 	c, err := net.FileConn(file)
 	return c, errors.Join(err, file.Close())
 }
 
-// send writes b with a connection, and closes that here.
-func (f *files) send(b []byte, c net.Conn) error {
+// sendConn writes b with a connection, and closes that here.
+func (f *fdConn) sendConn(b []byte, c net.Conn) error {
 	defer c.Close()
 	of, ok := c.(interface{ File() (*os.File, error) })
 	if !ok {

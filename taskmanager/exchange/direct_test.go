@@ -69,7 +69,7 @@ func newKeys(t *testing.T) *cluster.Keys {
 }
 
 // A worker process reaches subtasks that a task manager runs itself, too.
-func TestSealedToHost(t *testing.T) {
+func TestEncryptedToHost(t *testing.T) {
 	keys, key := newKeys(t), Key{"j", 3, 0}
 	var hosts [2]*Hub
 	for i := range hosts {
@@ -154,7 +154,7 @@ func TestDirect(t *testing.T) {
 			}
 			workers[1].mu.Lock()
 			by := ""
-			for c := range workers[1].in {
+			for c := range workers[1].inbound {
 				if _, ok := c.(*tls.Conn); ok {
 					by += "TLS on "
 				}

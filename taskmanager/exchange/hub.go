@@ -73,25 +73,25 @@ type Attempt interface {
 
 // A Hub is one worker's end of all connections.
 type Hub struct {
-	log  *slog.Logger
-	port *cluster.Port // nil in a worker process, which has a host
-	host *host
-	ctx  context.Context // until Close
-	end  context.CancelFunc
-	wg   sync.WaitGroup
+	log    *slog.Logger
+	port   *cluster.Port // nil in a worker process, which has a host
+	host   *hostConn
+	ctx    context.Context // until Close
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
 
-	direct bool // worker processes have connections of their own
-	sealed bool // which are encrypted
+	direct    bool // worker processes have connections of their own
+	encrypted bool // which are encrypted
 
-	silence atomic.Int64 // time.Duration
+	timeout atomic.Int64 // time.Duration
 
-	mu     sync.Mutex
-	wires  map[Key]*Wire
-	peers  map[string]*peer
-	in     map[net.Conn]bool
-	lent   map[Key]*host // worker processes, by the first attempt that each runs
-	asked  map[way]chan<- ear
-	closed bool
+	mu           sync.Mutex
+	wires        map[Key]*Wire
+	peers        map[string]*peer
+	inbound      map[net.Conn]bool
+	workers      map[Key]*hostConn // worker processes, by the first attempt that each runs
+	pendingDials map[route]chan<- timeoutConn
+	closed       bool
 }
 
 // Listen returns a Hub that others reach by its Address.
@@ -101,11 +101,11 @@ func Listen(opts Options) (*Hub, error) {
 		return nil, err
 	}
 	h := newHub(opts.Log)
-	h.port, h.direct, h.sealed = port, true, opts.Keys.API() != nil
-	l := port.Take(rows)
-	h.wg.Go(func() { h.accept(l, h.receiveAll) })
-	own := port.Take(workerRows)
-	h.wg.Go(func() { h.accept(own, h.receiveDirect) })
+	h.port, h.direct, h.encrypted = port, true, opts.Keys.API() != nil
+	l := port.Take(rowsService)
+	h.wg.Go(func() { h.accept(l, h.serveConn) })
+	own := port.Take(workerRowsService)
+	h.wg.Go(func() { h.accept(own, h.acceptDirect) })
 	return h, nil
 }
 
@@ -113,14 +113,14 @@ func newHub(log *slog.Logger) *Hub {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	h := &Hub{log: log, wires: map[Key]*Wire{}, peers: map[string]*peer{}, in: map[net.Conn]bool{}, lent: map[Key]*host{}, asked: map[way]chan<- ear{}}
-	h.ctx, h.end = context.WithCancel(context.Background())
-	h.SetSilence(defaultSilence)
+	h := &Hub{log: log, wires: map[Key]*Wire{}, peers: map[string]*peer{}, inbound: map[net.Conn]bool{}, workers: map[Key]*hostConn{}, pendingDials: map[route]chan<- timeoutConn{}}
+	h.ctx, h.cancel = context.WithCancel(context.Background())
+	h.SetSilence(defaultTimeout)
 	return h
 }
 
-// rows is what workers say to a port that they want.
-const rows = "rows"
+// rowsService is what workers say to a port that they want.
+const rowsService = "rows"
 
 // Address is what other workers dial.
 func (h *Hub) Address() string { return h.port.Address() }
@@ -130,14 +130,16 @@ func (h *Hub) Port() *cluster.Port { return h.port }
 
 // SetSilence says how long others may say nothing on the connections to come; 0 means the
 // default, for a job manager that does not say.
-func (h *Hub) SetSilence(d time.Duration) { h.silence.Store(int64(cmp.Or(d, defaultSilence))) }
+func (h *Hub) SetSilence(d time.Duration) { h.timeout.Store(int64(cmp.Or(d, defaultTimeout))) }
 
-func (h *Hub) ear(c net.Conn) ear { return ear{c, time.Duration(h.silence.Load()), clock.Wall()} }
+func (h *Hub) withTimeout(c net.Conn) timeoutConn {
+	return timeoutConn{c, time.Duration(h.timeout.Load()), clock.Wall()}
+}
 
 // Open returns the wire of an attempt whose subtasks run at these places. self is a
 // subtask that runs here: it fails with a connection.
 func (h *Hub) Open(key Key, where map[dataflow.SubtaskID]Peer, self dataflow.SubtaskID) *Wire {
-	w := &Wire{h: h, key: key, where: where, self: self, ways: map[string]*peer{}, there: make(chan struct{})}
+	w := &Wire{h: h, key: key, where: where, self: self, directPeers: map[string]*peer{}, peersReady: make(chan struct{})}
 	w.ctx, w.cancel = context.WithCancel(h.ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -149,14 +151,14 @@ func (h *Hub) Open(key Key, where map[dataflow.SubtaskID]Peer, self dataflow.Sub
 func (h *Hub) Close() error {
 	h.mu.Lock()
 	h.closed = true
-	h.end()
+	h.cancel()
 	var err error
 	if h.host != nil {
 		err = h.host.c.Close()
 	} else {
 		err = h.port.Close()
 	}
-	for c := range h.in {
+	for c := range h.inbound {
 		_ = c.Close() // it may have ended by itself
 	}
 	for _, p := range h.peers {
@@ -174,23 +176,23 @@ type Wire struct {
 	where map[dataflow.SubtaskID]Peer
 	self  dataflow.SubtaskID
 
-	ctx    context.Context // until Close
-	cancel context.CancelFunc
-	there  chan struct{} // closed by Connect
-	once   sync.Once
+	ctx        context.Context // until Close
+	cancel     context.CancelFunc
+	peersReady chan struct{} // closed by Connect
+	once       sync.Once
 
-	mu   sync.Mutex
-	ways map[string]*peer // connections of its own, by address
-	to   Attempt
-	lost error // came before Attach
+	mu          sync.Mutex
+	directPeers map[string]*peer // connections of its own, by address
+	receiver    Attempt
+	earlyErr    error // came before Attach
 }
 
 // Attach names the attempt that frames are for. None comes before all its subtasks said
 // that they are ready.
 func (w *Wire) Attach(a Attempt) {
 	w.mu.Lock()
-	w.to = a
-	lost := w.lost
+	w.receiver = a
+	lost := w.earlyErr
 	w.mu.Unlock()
 	if lost != nil {
 		a.Fail(w.self, lost)
@@ -200,14 +202,14 @@ func (w *Wire) Attach(a Attempt) {
 func (w *Wire) attempt() Attempt {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.to
+	return w.receiver
 }
 
 func (w *Wire) fail(err error) {
 	w.mu.Lock()
-	to := w.to
+	to := w.receiver
 	if to == nil {
-		w.lost = err
+		w.earlyErr = err
 	}
 	w.mu.Unlock()
 	if to != nil {
@@ -222,7 +224,7 @@ func (w *Wire) Dial(s dataflow.SubtaskID) (actors.Link, error) {
 		return nil, fmt.Errorf("exchange: nobody said where subtask %s runs", s)
 	}
 	if w.h.host != nil && w.h.direct {
-		return link{w.way(to.Address), header(w.key)}, nil
+		return link{w.directPeer(to.Address), header(w.key)}, nil
 	}
 	p, err := w.h.peer(to.Address)
 	if err != nil {
@@ -236,8 +238,8 @@ func (w *Wire) Ends(s dataflow.SubtaskID) string {
 	return fmt.Sprintf("%s and %s", w.where[w.self], w.where[s])
 }
 
-// at returns who runs subtasks of the attempt at address.
-func (w *Wire) at(address string) (p Peer, ok bool) {
+// peerAt returns who runs subtasks of the attempt at address.
+func (w *Wire) peerAt(address string) (p Peer, ok bool) {
 	for _, p := range w.where {
 		if p.Address == address {
 			return p, true
@@ -256,17 +258,17 @@ func (w *Wire) Close() {
 	}
 }
 
-// lost fails every attempt that has subtasks at address.
-func (h *Hub) lost(address string, err error) {
+// failPeer fails every attempt that has subtasks at address.
+func (h *Hub) failPeer(address string, err error) {
 	h.mu.Lock()
 	hit := map[*Wire]Peer{}
 	for _, w := range h.wires {
-		if p, ok := w.at(address); ok {
+		if p, ok := w.peerAt(address); ok {
 			hit[w] = p
 		}
 	}
 	closed := h.closed
-	for _, p := range h.lent {
+	for _, p := range h.workers {
 		p.out.Put(message{to: address, frames: []byte(err.Error())})
 	}
 	h.mu.Unlock()

@@ -138,7 +138,7 @@ func TestFramesArriveInOrder(t *testing.T) {
 
 // Large messages are written by who sends them. They stay whole and in order among small ones and those
 // of others, also where the socket is full in the middle of one.
-func TestLargeMessagesKeepTheirPlace(t *testing.T) {
+func TestLargeMessagesKeepTheirOrder(t *testing.T) {
 	for _, listen := range []string{"", "unix:" + t.TempDir() + "/rows"} {
 		here, there := hub(t, ""), hub(t, listen)
 		where, key, to := places(here, there), exchange.Key{Job: "one", Attempt: 1}, newHeap()

@@ -13,39 +13,39 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// atOnce is the size from which a message is written by who sends it. Its frames are still in that
+// inlineWriteBytes is the size from which a message is written by who sends it. Its frames are still in that
 // processor's cache then, and no goroutine is woken for it. So is a smaller one that comes alone, as credit does, for
 // which a sender may be waiting. Those that follow one within burst share the system calls of the peer's goroutine.
 const (
-	atOnce = 8 << 10
-	burst  = 100 * time.Microsecond
+	inlineWriteBytes = 8 << 10
+	burstWindow      = 100 * time.Microsecond
 )
 
-// An outlet is a peer's connection, for all who write to it.
+// An connWriter is a peer's connection, for all who write to it.
 //
 // Invariants:
 //   - a message is written at once only while none is queued or begun, so none overtakes;
 //   - what is left of a message that was begun is written before anything else.
-type outlet struct {
+type connWriter struct {
 	queued atomic.Int64 // messages that were put to the peer's queue and are not written
 
-	mu     sync.Mutex      // held by who writes; senders only try it
-	socket syscall.RawConn // nil: not connected, or encrypted
-	head   []byte          // of the last message that was written at once
-	begun  net.Buffers     // what the socket had no room for
-	frames []byte          // the memory of begun
-	small  time.Duration   // when the last small one was, monotonic
+	mu        sync.Mutex      // held by who writes; senders only try it
+	socket    syscall.RawConn // nil: not connected, or encrypted
+	head      []byte          // of the last message that was written at once
+	unwritten net.Buffers     // what the socket had no room for
+	frames    []byte          // the memory of begun
+	lastSmall time.Duration   // when the last small one was, monotonic
 }
 
 // send sends m behind all that was sent before. It never blocks.
 func (p *peer) send(m message) {
 	if len(m.frames) == 0 || !p.mu.TryLock() {
-		p.put(m)
+		p.enqueue(m)
 		return
 	}
 	defer p.mu.Unlock()
-	if p.socket == nil || p.queued.Load() > 0 || len(m.frames) < atOnce && !p.alone() {
-		p.put(m)
+	if p.socket == nil || p.queued.Load() > 0 || len(m.frames) < inlineWriteBytes && !p.admitSmall() {
+		p.enqueue(m)
 		return
 	}
 	p.head = appendHead(p.head[:0], m)
@@ -54,28 +54,28 @@ func (p *peer) send(m message) {
 		frame.Free(m.frames)
 		return
 	}
-	p.begun, p.frames = net.Buffers{p.head[min(n, len(p.head)):], m.frames[max(0, n-len(p.head)):]}, m.frames
-	p.put(message{}) // wakes the goroutine, which also meets the error, if there was one
+	p.unwritten, p.frames = net.Buffers{p.head[min(n, len(p.head)):], m.frames[max(0, n-len(p.head)):]}, m.frames
+	p.enqueue(message{}) // wakes the goroutine, which also meets the error, if there was one
 }
 
-// alone reports whether no small message was written at once just before. o.mu is held.
-func (o *outlet) alone() bool {
+// admitSmall reports whether no small message was written at once just before. o.mu is held.
+func (o *connWriter) admitSmall() bool {
 	now := clock.Wall().Monotonic()
-	if now-o.small < burst {
+	if now-o.lastSmall < burstWindow {
 		return false
 	}
-	o.small = now
+	o.lastSmall = now
 	return true
 }
 
-// put leaves m to the peer's goroutine.
-func (p *peer) put(m message) {
+// enqueue leaves m to the peer's goroutine.
+func (p *peer) enqueue(m message) {
 	p.queued.Add(1)
 	p.out.Put(m)
 }
 
-// connected lets senders write to c, if that is a plain socket.
-func (o *outlet) connected(c net.Conn) {
+// setConn lets senders write to c, if that is a plain socket.
+func (o *connWriter) setConn(c net.Conn) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if plain, ok := c.(syscall.Conn); ok {
@@ -83,25 +83,25 @@ func (o *outlet) connected(c net.Conn) {
 	}
 }
 
-// disconnected is called when the connection is closed.
-func (o *outlet) disconnected() {
+// clearConn is called when the connection is closed.
+func (o *connWriter) clearConn() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.socket = nil
 }
 
 // flush writes messages that were queued, and waits for room. After an error nothing is written at once any more.
-func (o *outlet) flush(c net.Conn, all []message) error {
+func (o *connWriter) flush(c net.Conn, all []message) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.begun != nil {
-		if _, err := o.begun.WriteTo(c); err != nil {
+	if o.unwritten != nil {
+		if _, err := o.unwritten.WriteTo(c); err != nil {
 			return err
 		}
 		frame.Free(o.frames)
-		o.begun, o.frames = nil, nil
+		o.unwritten, o.frames = nil, nil
 	}
-	if err := write(c, all, appendHead); err != nil {
+	if err := writeMessages(c, all, appendHead); err != nil {
 		return err
 	}
 	o.queued.Add(-int64(len(all)))

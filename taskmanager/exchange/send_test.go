@@ -30,8 +30,8 @@ func socketEnds(t *testing.T) (p *peer, here, there net.Conn) {
 		t.Cleanup(func() { ends[i].Close() })
 	}
 	p = &peer{out: queue.New[message]()}
-	p.connected(ends[0])
-	t.Cleanup(p.disconnected)
+	p.setConn(ends[0])
+	t.Cleanup(p.clearConn)
 	return p, ends[0], ends[1]
 }
 
@@ -47,7 +47,7 @@ func TestFramesArriveWhole(t *testing.T) {
 	p, here, there := socketEnds(t)
 	r, got := rand.New(rand.NewPCG(1, 2)), make(chan []byte, 8)
 	go func() {
-		_ = messages(there, func(b []byte) error { got <- bytes.Clone(b); return nil }) // it ends with the test
+		_ = readMessages(there, func(b []byte) error { got <- bytes.Clone(b); return nil }) // it ends with the test
 		close(got)
 	}()
 	for round := range 40 {
@@ -72,7 +72,7 @@ func TestFramesArriveWhole(t *testing.T) {
 func TestSendingToClosedSocketFails(t *testing.T) {
 	p, here, there := socketEnds(t)
 	there.Close()
-	m, _ := filled(2*atOnce, 'a')
+	m, _ := filled(2*inlineWriteBytes, 'a')
 	p.send(m)
 	if err := p.flush(here, p.out.Take()); err == nil {
 		t.Error("no error")

@@ -36,10 +36,10 @@ func TestOnlySilenceEndsConnections(t *testing.T) {
 		p, sent, received := &peer{out: queue.New[message]()}, make(chan error), make(chan error)
 		go func() {
 			_, err := io.WriteString(a, greeting+"here\n")
-			sent <- errors.Join(err, p.speak(h.ear(a)))
+			sent <- errors.Join(err, p.sendLoop(h.withTimeout(a)))
 		}()
 		go func() {
-			_, err := h.receive(h.ear(b))
+			_, err := h.receive(h.withTimeout(b))
 			received <- err
 		}()
 		for range 3 {
@@ -61,14 +61,14 @@ func TestOnlySilenceEndsConnections(t *testing.T) {
 		<-sent
 		<-received
 
-		for name, listen := range map[string]func(ear) error{
-			"sender":   p.speak,
-			"receiver": func(c ear) error { _, err := h.receive(c); return err },
+		for name, listen := range map[string]func(timeoutConn) error{
+			"sender":   p.sendLoop,
+			"receiver": func(c timeoutConn) error { _, err := h.receive(c); return err },
 		} {
 			a, b := net.Pipe()
 			go func() { _, _ = io.Copy(io.Discard, b) }() // b is mute, and a hears that it is read
 			since := time.Now()
-			if err := listen(h.ear(a)); err == nil || time.Since(since) != defaultSilence || !strings.Contains(err.Error(), "nothing was heard for 4s") {
+			if err := listen(h.withTimeout(a)); err == nil || time.Since(since) != defaultTimeout || !strings.Contains(err.Error(), "nothing was heard for 4s") {
 				t.Errorf("the %s ended after %v with %v", name, time.Since(since), err)
 			}
 			a.Close()

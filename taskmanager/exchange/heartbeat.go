@@ -17,30 +17,30 @@ import (
 // Any byte counts as heard, and only the time spent waiting for one is measured: a row that
 // takes long to arrive is waited for, and so is a receiver that takes long with what it has.
 
-// defaultSilence holds until SetSilence.
-const defaultSilence = 4 * time.Second
+// defaultTimeout holds until SetSilence.
+const defaultTimeout = 4 * time.Second
 
-// An ear is a connection on which a Read fails that waits too long.
-type ear struct {
+// An timeoutConn is a connection on which a Read fails that waits too long.
+type timeoutConn struct {
 	net.Conn
-	silence time.Duration
+	timeout time.Duration
 	clock   clock.Clock
 }
 
-func (e ear) Read(b []byte) (int, error) {
-	if err := e.SetReadDeadline(e.clock.Now().Add(e.silence)); err != nil {
+func (e timeoutConn) Read(b []byte) (int, error) {
+	if err := e.SetReadDeadline(e.clock.Now().Add(e.timeout)); err != nil {
 		return 0, err
 	}
 	n, err := read(e.Conn, b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = fmt.Errorf("nothing was heard for %v: the network between them drops packets, or one of them stands still", e.silence)
+		err = fmt.Errorf("nothing was heard for %v: the network between them drops packets, or one of them stands still", e.timeout)
 	}
 	return n, err
 }
 
-// beat writes b every quarter of the silence until that fails or done is closed.
-func (e ear) beat(b []byte, done <-chan struct{}) {
-	t := time.NewTicker(e.silence / 4)
+// sendHeartbeats writes b every quarter of the silence until that fails or done is closed.
+func (e timeoutConn) sendHeartbeats(b []byte, done <-chan struct{}) {
+	t := time.NewTicker(e.timeout / 4)
 	defer t.Stop()
 	for {
 		select {

@@ -25,16 +25,18 @@ import (
 // To the host that is where the message goes. From the host it names a worker to which the
 // connection is lost, and the reason follows; what has come from others has none.
 
-// host is the connection between a worker process and its host, at either end.
-type host struct {
-	c   *files
+// hostConn is the connection between a worker process and its host, at either end.
+type hostConn struct {
+	c   *fdConn
 	out *queue.Queue[message]
 }
 
-func newHost(c *net.UnixConn) *host { return &host{&files{UnixConn: c}, queue.New[message]()} }
+func newHostConn(c *net.UnixConn) *hostConn {
+	return &hostConn{&fdConn{UnixConn: c}, queue.New[message]()}
+}
 
 // run sends what is put to out, and gives what comes to got, until the connection ends.
-func (p *host) run(got func(address string, b []byte) error) error {
+func (p *hostConn) run(got func(address string, b []byte) error) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	sent := make(chan struct{})
 	go func() {
@@ -50,7 +52,7 @@ func (p *host) run(got func(address string, b []byte) error) error {
 			}
 		}
 	}()
-	err := messages(p.c, func(b []byte) error {
+	err := readMessages(p.c, func(b []byte) error {
 		if len(b) < 2 || len(b) < 2+int(binary.LittleEndian.Uint16(b)) {
 			return errors.New("a message without an address")
 		}
@@ -63,7 +65,7 @@ func (p *host) run(got func(address string, b []byte) error) error {
 	return err
 }
 
-func (p *host) write(all []message) error {
+func (p *hostConn) write(all []message) error {
 	head := func(b []byte, m message) []byte {
 		b = binary.LittleEndian.AppendUint32(b, uint32(2+len(m.to)+len(m.head)+len(m.frames)))
 		b = append(binary.LittleEndian.AppendUint16(b, uint16(len(m.to))), m.to...)
@@ -72,7 +74,7 @@ func (p *host) write(all []message) error {
 	for len(all) > 0 {
 		n := slices.IndexFunc(all, func(m message) bool { return m.conn != nil })
 		if n == 0 {
-			if err := p.c.send(append(head(nil, all[0]), all[0].frames...), all[0].conn); err != nil {
+			if err := p.c.sendConn(append(head(nil, all[0]), all[0].frames...), all[0].conn); err != nil {
 				return err
 			}
 			all = all[1:]
@@ -80,7 +82,7 @@ func (p *host) write(all []message) error {
 		} else if n < 0 {
 			n = len(all)
 		}
-		if err := write(p.c, all[:n], head); err != nil {
+		if err := writeMessages(p.c, all[:n], head); err != nil {
 			return err
 		}
 		all = all[n:]
@@ -91,41 +93,41 @@ func (p *host) write(all []message) error {
 // Lend carries the rows of an attempt, and of those after it, for the worker process at the
 // other end of c, whose Hub is one of Through, until c ends.
 func (h *Hub) Lend(from Key, c *net.UnixConn) {
-	p := newHost(c)
+	p := newHostConn(c)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
 		c.Close()
 		return
 	}
-	h.in[c], h.lent[from] = true, p
+	h.inbound[c], h.workers[from] = true, p
 	h.wg.Go(func() {
 		err := p.run(func(to string, b []byte) error {
-			if _, frames, err := keyOf(b); err == nil && len(frames) == 0 {
+			if _, frames, err := parseHeader(b); err == nil && len(frames) == 0 {
 				head := bytes.Clone(b)
-				h.wg.Go(func() { h.introduce(p, to, head) })
+				h.wg.Go(func() { h.dialForWorker(p, to, head) })
 				return nil
 			}
 			far, err := h.peer(to)
 			if err == nil {
-				far.send(message{frames: keep(b)})
+				far.send(message{frames: copyMessage(b)})
 			}
 			return err
 		})
 		h.log.Debug("a worker process sends no more rows", "job", from.Job, "err", err)
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		delete(h.in, c)
-		if h.lent[from] == p { // else the next one has begun
-			delete(h.lent, from)
+		delete(h.inbound, c)
+		if h.workers[from] == p { // else the next one has begun
+			delete(h.workers, from)
 		}
 	})
 }
 
-// process returns the worker process of an attempt, nil if there is none. h.mu is held.
-func (h *Hub) process(of Key) (p *host) {
+// workerFor returns the worker process of an attempt, nil if there is none. h.mu is held.
+func (h *Hub) workerFor(of Key) (p *hostConn) {
 	var newest dataflow.Attempt
-	for from, o := range h.lent {
+	for from, o := range h.workers {
 		if from.Job == of.Job && from.Attempt <= of.Attempt && from.Attempt >= newest {
 			p, newest = o, from.Attempt
 		}
@@ -136,18 +138,18 @@ func (h *Hub) process(of Key) (p *host) {
 // Through returns the Hub of a worker process whose host is at the other end of c. direct: the host hands over connections.
 func Through(c *net.UnixConn, direct bool, log *slog.Logger) *Hub {
 	h := newHub(log)
-	h.host, h.direct = newHost(c), direct
+	h.host, h.direct = newHostConn(c), direct
 	h.wg.Go(func() {
-		err := h.host.run(func(lost string, b []byte) error {
-			if ok, err := h.hear(lost, b, h.host.c.next); ok {
+		err := h.host.run(func(address string, b []byte) error {
+			if ok, err := h.handleConnMessage(address, b, h.host.c.nextConn); ok {
 				return err
 			}
-			if lost != "" {
-				h.lost(lost, errors.New(string(b)))
+			if address != "" {
+				h.failPeer(address, errors.New(string(b)))
 				return nil
 			}
 			if err := h.deliver(b); err != nil {
-				return h.refuse(b, err)
+				return h.failReceiver(b, err)
 			}
 			return nil
 		})
@@ -163,10 +165,10 @@ func Through(c *net.UnixConn, direct bool, log *slog.Logger) *Hub {
 	return h
 }
 
-// refuse fails the attempt that could not take a message which the host passed on. The way
+// failReceiver fails the attempt that could not take a message which the host passed on. The way
 // through the host is sound, and other attempts go on using it.
-func (h *Hub) refuse(b []byte, why error) error {
-	key, _, err := keyOf(b)
+func (h *Hub) failReceiver(b []byte, why error) error {
+	key, _, err := parseHeader(b)
 	if err != nil {
 		return err
 	}
@@ -174,14 +176,14 @@ func (h *Hub) refuse(b []byte, why error) error {
 	w := h.wires[key]
 	h.mu.Unlock()
 	if w != nil { // not with a LostError, which spares the regions that have no use for one sender
-		w.fail(fmt.Errorf("rows between %s and %s: %w", w.where[w.self], w.sender(why), why))
+		w.fail(fmt.Errorf("rows between %s and %s: %w", w.where[w.self], w.describeSender(why), why))
 	}
 	return nil
 }
 
-// sender names who sent what was refused. A host does not say where a message came from, so
+// describeSender names who sent what was refused. A host does not say where a message came from, so
 // among several that is who the frame claims, or else any of them.
-func (w *Wire) sender(why error) string {
+func (w *Wire) describeSender(why error) string {
 	others := map[string]bool{}
 	for _, p := range w.where {
 		others[p.String()] = true
