@@ -38,8 +38,8 @@ type Launch struct {
 // ErrUnwanted is the cause of a task's context if the task was cancelled, cleared or marked.
 var ErrUnwanted = errors.New("its run does not want it any more")
 
-// looksUp reports whether a task has a version of the stand-in package that asks for variables and connections.
-func (o *TaskOptions) looksUp(m control.RunTask) bool {
+// usesLookups reports whether a task has a version of the stand-in package that asks for variables and connections.
+func (o *TaskOptions) usesLookups(m control.RunTask) bool {
 	return o.Airflow != nil && m.Files["airflow/_lookup.py"] != ""
 }
 

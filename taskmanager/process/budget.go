@@ -5,26 +5,26 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// shares divides one state budget over the keyed subtasks that run, in whatever
+// budgetShares divides one state budget over the keyed subtasks that run, in whatever
 // process they do.
-type shares struct {
+type budgetShares struct {
 	budget int64 // bytes
 	keyed  map[control.To]int64
 }
 
-// begin counts the keyed subtasks of an attempt.
-func (s *shares) begin(d control.Deploy) {
+// add counts the keyed subtasks of an attempt.
+func (s *budgetShares) add(d control.Deploy) {
 	if s.keyed == nil {
 		s.keyed = map[control.To]int64{}
 	}
 	s.keyed[d.To] = int64(d.Keyed())
 }
 
-// end forgets an attempt.
-func (s *shares) end(to control.To) { delete(s.keyed, to) }
+// remove forgets an attempt.
+func (s *budgetShares) remove(to control.To) { delete(s.keyed, to) }
 
-// endJob forgets all attempts of a job.
-func (s *shares) endJob(job dataflow.JobID) {
+// removeJob forgets all attempts of a job.
+func (s *budgetShares) removeJob(job dataflow.JobID) {
 	for to := range s.keyed {
 		if to.Job == job {
 			delete(s.keyed, to)
@@ -33,7 +33,7 @@ func (s *shares) endJob(job dataflow.JobID) {
 }
 
 // has reports whether an attempt of a job is counted, which every one is that runs on this node.
-func (s *shares) has(job dataflow.JobID) bool {
+func (s *budgetShares) has(job dataflow.JobID) bool {
 	for to := range s.keyed {
 		if to.Job == job {
 			return true
@@ -44,7 +44,7 @@ func (s *shares) has(job dataflow.JobID) bool {
 
 // of returns the bytes for the attempts of the jobs that in says; all of the budget
 // as long as nothing keyed runs.
-func (s *shares) of(in func(dataflow.JobID) bool) int64 {
+func (s *budgetShares) of(in func(dataflow.JobID) bool) int64 {
 	var here, all int64
 	for to, n := range s.keyed {
 		all += n
@@ -58,8 +58,8 @@ func (s *shares) of(in func(dataflow.JobID) bool) int64 {
 	return s.budget / all * here
 }
 
-// divide tells every process its share. w.mu is held.
-func (w *Workers) divide() {
+// distributeBudget tells every process its share. w.mu is held.
+func (w *Workers) distributeBudget() {
 	for job, p := range w.byJob {
 		share := w.opts.Limits.stateBudget(w.shares.of(func(j dataflow.JobID) bool { return j == job }))
 		if share != p.share {
@@ -67,26 +67,26 @@ func (w *Workers) divide() {
 			p.budget.Put(share)
 		}
 	}
-	w.here.SetStateBudget(w.shares.of(func(j dataflow.JobID) bool { return w.byJob[j] == nil }))
+	w.local.SetStateBudget(w.shares.of(func(j dataflow.JobID) bool { return w.byJob[j] == nil }))
 }
 
-// stopped hears from this process's task manager that an attempt is over.
-func (w *Workers) stopped(to control.To) {
+// handleLocalStopped hears from this process's task manager that an attempt is over.
+func (w *Workers) handleLocalStopped(to control.To) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.outlives(to, nil)
-	w.divide()
+	w.releaseShare(to, nil)
+	w.distributeBudget()
 }
 
 // Up returns the way up for the task manager of this process: its messages pass, and w
 // hears which attempts are over.
-func (w *Workers) Up() control.Link { return listener{w} }
+func (w *Workers) Up() control.Link { return localUplink{w} }
 
-type listener struct{ w *Workers }
+type localUplink struct{ w *Workers }
 
-func (l listener) Send(m control.Message) {
+func (l localUplink) Send(m control.Message) {
 	if s, ok := m.(control.Stopped); ok {
-		l.w.stopped(s.To)
+		l.w.handleLocalStopped(s.To)
 	}
 	l.w.opts.Up.Send(m)
 }

@@ -44,13 +44,13 @@ func openLease(f *os.File, access int) (*lease, error) {
 	return &lease{f, memory}, nil
 }
 
-func (l *lease) end() *atomic.Int64 { return (*atomic.Int64)(unsafe.Pointer(&l.memory[0])) }
+func (l *lease) expiry() *atomic.Int64 { return (*atomic.Int64)(unsafe.Pointer(&l.memory[0])) }
 
-func (l *lease) renew(left time.Duration) { l.end().Store(int64(machineTime() + left)) }
+func (l *lease) renew(left time.Duration) { l.expiry().Store(int64(machineTime() + left)) }
 
-func (l *lease) left() time.Duration {
+func (l *lease) remaining() time.Duration {
 	now := machineTime() // first, for this process may stand still in between
-	return time.Duration(l.end().Load()) - now
+	return time.Duration(l.expiry().Load()) - now
 }
 
 func (l *lease) close() error { return errors.Join(unix.Munmap(l.memory), l.file.Close()) }
@@ -64,27 +64,27 @@ func machineTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// heedLease ends this process when the lease behind a file descriptor is over, as a crash would: others may have its
+// enforceLease ends this process when the lease behind a file descriptor is over, as a crash would: others may have its
 // key groups from then on, and an orderly end would wait for the job's code.
-func heedLease(fd int) error {
+func enforceLease(fd int) error {
 	unix.CloseOnExec(fd)
 	l, err := openLease(os.NewFile(uintptr(fd), "lease"), unix.PROT_READ)
 	if err != nil || failpoint.Off(failpoint.Lease) {
 		return err
 	}
 	go func() {
-		for left := l.left(); left > 0; left = l.left() {
+		for left := l.remaining(); left > 0; left = l.remaining() {
 			<-time.After(left)
 		}
-		time.AfterFunc(lastWords, func() { os.Exit(1) })
+		time.AfterFunc(exitMessageTimeout, func() { os.Exit(1) })
 		fmt.Fprintln(os.Stderr, "its lease ran out: the task manager stands still, or hears no job manager")
 		os.Exit(1)
 	}()
 	return nil
 }
 
-// lastWords is how long they wait for a host that reads no more.
-const lastWords = 10 * time.Millisecond
+// exitMessageTimeout is how long they wait for a host that reads no more.
+const exitMessageTimeout = 10 * time.Millisecond
 
 // Renew lets the workers run for so long from now, if Options.Lease is set. It must not be called during or after Close.
 func (w *Workers) Renew(left time.Duration) {

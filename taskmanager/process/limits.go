@@ -19,17 +19,17 @@ type Limits struct {
 }
 
 const (
-	lookEvery = 250 * time.Millisecond
-	beatEvery = time.Second
-	// stillLooks is how many looks may find nothing new said. They are counted, not timed: where
+	checkEvery     = 250 * time.Millisecond
+	heartbeatEvery = time.Second
+	// maxSilentChecks is how many looks may find nothing new said. They are counted, not timed: where
 	// the whole machine stood still, so did this process.
-	stillLooks = 120
-	// leastStill is what a worker has though the lease is shorter.
-	leastStill = 5 * beatEvery
+	maxSilentChecks = 120
+	// minSilence is what a worker has though the lease is shorter.
+	minSilence = 5 * heartbeatEvery
 )
 
-// beatLine is what a worker says when asked to, whatever its job does.
-const beatLine = `{"alive":true}` + "\n"
+// heartbeatLine is what a worker says when asked to, whatever its job does.
+const heartbeatLine = `{"alive":true}` + "\n"
 
 // environ returns the environment of a worker.
 func (l Limits) environ() []string {
@@ -55,46 +55,46 @@ func (l Limits) stateBudget(share int64) int64 {
 	return min(share, l.Memory/2)
 }
 
-// A watch decides, look by look, whether a worker is to be killed.
-type watch struct {
+// A watchdog decides, look by look, whether a worker is to be killed.
+type watchdog struct {
 	Limits
-	lease time.Duration // 0: there is none
-	beats int64         // at the last look
-	still int           // looks since that changed
+	lease        time.Duration // 0: there is none
+	heartbeats   int64         // at the last look
+	silentChecks int           // looks since that changed
 }
 
-// look returns why, "" if it is not. A worker of an older weir never beats. One that is urged holds up
+// check returns why, "" if it is not. A worker of an older weir never beats. One that is urged holds up
 // its job's restart, and has no more time for that than a machine that stands still.
-func (w *watch) look(resident, beats int64, urged bool) string {
-	w.still++
-	if beats != w.beats || beats == 0 {
-		w.beats, w.still = beats, 0
+func (w *watchdog) check(resident, heartbeats int64, stopPending bool) string {
+	w.silentChecks++
+	if heartbeats != w.heartbeats || heartbeats == 0 {
+		w.heartbeats, w.silentChecks = heartbeats, 0
 	}
-	switch still := time.Duration(w.still) * lookEvery; {
+	switch silence := time.Duration(w.silentChecks) * checkEvery; {
 	case w.Memory > 0 && resident > w.Memory:
 		return fmt.Sprintf("it took %d MiB of memory, where a job may have %d here: let it keep less outside its state, or raise --job-memory of the task manager", (resident+1<<20-1)>>20, w.Memory>>20)
-	case w.still >= stillLooks, urged && w.lease > 0 && still >= max(w.lease, leastStill):
-		return fmt.Sprintf("it stood still for %v and was killed: see whether the machine swaps", still)
+	case w.silentChecks >= maxSilentChecks, stopPending && w.lease > 0 && silence >= max(w.lease, minSilence):
+		return fmt.Sprintf("it stood still for %v and was killed: see whether the machine swaps", silence)
 	}
 	return ""
 }
 
 // watch kills the process of p when it takes too much or stands still.
 func (w *Workers) watch(p *worker, pid int) {
-	tick := time.NewTimer(clock.InStep(clock.Wall(), lookEvery))
+	tick := time.NewTimer(clock.InStep(clock.Wall(), checkEvery))
 	defer tick.Stop()
-	for by := (watch{Limits: w.opts.Limits, lease: w.opts.Lease}); ; {
+	for dog := (watchdog{Limits: w.opts.Limits, lease: w.opts.Lease}); ; {
 		select {
 		case <-tick.C:
-			tick.Reset(clock.InStep(clock.Wall(), lookEvery))
+			tick.Reset(clock.InStep(clock.Wall(), checkEvery))
 		case <-p.ctx.Done():
 			return
 		}
-		var has int64
-		if by.Memory > 0 {
-			has = resident(pid)
+		var rss int64
+		if dog.Memory > 0 {
+			rss = resident(pid)
 		}
-		why := by.look(has, p.beats.Load(), p.urged.Load())
+		why := dog.check(rss, p.heartbeats.Load(), p.stopPending.Load())
 		if why != "" {
 			w.opts.Log.Error("a worker process is killed", "job", p.job, "pid", pid, "reason", why)
 			p.kill(why)
@@ -105,7 +105,7 @@ func (w *Workers) watch(p *worker, pid int) {
 
 // kill ends the process for a reason of the host's. Any goroutine.
 func (p *worker) kill(why string) {
-	p.killed.CompareAndSwap(nil, &why)
+	p.killReason.CompareAndSwap(nil, &why)
 	_ = p.cmd.Process.Kill() // it may be dead already
 }
 
@@ -118,17 +118,17 @@ func resident(pid int) int64 {
 	return kib << 10
 }
 
-// beat tells the host that this process runs, until done is closed.
-func (w *wire) beat(done <-chan struct{}) {
-	tick := time.NewTimer(clock.InStep(clock.Wall(), beatEvery))
+// sendHeartbeats tells the host that this process runs, until done is closed.
+func (w *lineWriter) sendHeartbeats(done <-chan struct{}) {
+	tick := time.NewTimer(clock.InStep(clock.Wall(), heartbeatEvery))
 	defer tick.Stop()
 	for {
 		w.mu.Lock()
-		_, _ = w.to.Write([]byte(beatLine)) // if the host is gone the input ends, too
+		_, _ = w.to.Write([]byte(heartbeatLine)) // if the host is gone the input ends, too
 		w.mu.Unlock()
 		select {
 		case <-tick.C:
-			tick.Reset(clock.InStep(clock.Wall(), beatEvery))
+			tick.Reset(clock.InStep(clock.Wall(), heartbeatEvery))
 		case <-done:
 			return
 		}

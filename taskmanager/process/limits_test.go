@@ -14,21 +14,21 @@ import (
 )
 
 // Only a worker that has beaten is missed, and only when it never does in all those looks.
-func TestWatch(t *testing.T) {
+func TestWatchdog(t *testing.T) {
 	for name, tt := range map[string]struct {
 		beats func(look int64) int64
 		urged bool
 		want  string
 	}{
 		"it beats":          {func(look int64) int64 { return look / 4 }, true, ""},
-		"seldom":            {func(look int64) int64 { return 1 + look/stillLooks }, false, ""},
+		"seldom":            {func(look int64) int64 { return 1 + look/maxSilentChecks }, false, ""},
 		"of an older one":   {func(int64) int64 { return 0 }, true, ""},
 		"no more":           {func(look int64) int64 { return min(look, 7) }, false, "it stood still for 30s"},
 		"and its job waits": {func(look int64) int64 { return min(look, 7) }, true, "it stood still for 8s"},
 	} {
-		w, got := watch{lease: 8 * time.Second}, ""
-		for look := int64(0); look < 3*stillLooks && got == ""; look++ {
-			got = w.look(1<<40, tt.beats(look), tt.urged)
+		w, got := watchdog{lease: 8 * time.Second}, ""
+		for look := int64(0); look < 3*maxSilentChecks && got == ""; look++ {
+			got = w.check(1<<40, tt.beats(look), tt.urged)
 		}
 		if !strings.HasPrefix(got, tt.want) || (got == "") != (tt.want == "") {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)

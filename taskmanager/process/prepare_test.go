@@ -80,7 +80,7 @@ func (h host) cancel(a dataflow.Attempt) {
 }
 
 // An attempt with an heir runs in the process of the one before, which keeps a share of the memory between them.
-func TestGuest(t *testing.T) {
+func TestColocatedAttempt(t *testing.T) {
 	h, pid := newHost(t, "true")
 	if got := h.prepare(2, true); got != pid {
 		t.Fatalf("process %s is prepared, want %s", got, pid)
@@ -98,7 +98,7 @@ func TestGuest(t *testing.T) {
 }
 
 // A process does not outlive its attempt for a guest that has no head start, or loses it.
-func TestGuestThatComesToNothing(t *testing.T) {
+func TestColocatedAttemptIsDiscarded(t *testing.T) {
 	for name, end := range map[string]func(h host){
 		"no head start": func(h host) { h.cancel(1) },
 		"cancelled":     func(h host) { h.outlive(2); h.Send(control.Cancel{To: attemptOf(2).To}) },
@@ -125,7 +125,7 @@ func TestGuestThatComesToNothing(t *testing.T) {
 	}
 }
 
-func TestOlderWorkerHasNoGuest(t *testing.T) {
+func TestOlderWorkerCannotColocate(t *testing.T) {
 	if h, pid := newHost(t, "false"); h.prepare(2, true) == pid {
 		t.Error("it is prepared in a process that cannot keep state for it")
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // A prepared process stands back until its rows come, whether by a head start or not, and in the end is as any other.
-func TestRanks(t *testing.T) {
+func TestPriorities(t *testing.T) {
 	own, back := niceness()
 	if !back {
 		testenv.NotApplicable(t, "this user may not raise a priority")
@@ -25,7 +25,7 @@ func TestRanks(t *testing.T) {
 		w := newWorkers(t, dir, &agent{heard: up}, up, func(string) ([]string, error) { return []string{exe}, nil })
 		w.Send(control.Prepare{Deploy: next})
 		<-up.got
-		p := w.next["j"]
+		p := w.prepared["j"]
 		now := func() int {
 			w.mu.Lock()
 			defer w.mu.Unlock()

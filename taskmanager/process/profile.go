@@ -58,8 +58,8 @@ func takeProfile(ctx context.Context, kind string, duration time.Duration) ([]by
 
 var errEnded = errors.New("the job's process ended before the profile was complete")
 
-// profile asks the process that runs a job for profiles. w.mu is held.
-func (w *Workers) profile(m control.TakeProfiles) {
+// requestProfiles asks the process that runs a job for profiles. w.mu is held.
+func (w *Workers) requestProfiles(m control.TakeProfiles) {
 	refuse := func(why string) { w.opts.Up.Send(control.Diagnosis{To: m.To, ID: m.ID, Error: why}) }
 	switch p := w.byJob[m.Job]; {
 	case w.closed || !w.shares.has(m.Job) || p != nil && p.cmd == nil:
@@ -78,8 +78,8 @@ func (w *Workers) profile(m control.TakeProfiles) {
 	}
 }
 
-// profiled hears that a worker has answered.
-func (w *Workers) profiled(p *worker, id int64) {
+// handleProfileAnswer hears that a worker has answered.
+func (w *Workers) handleProfileAnswer(p *worker, id int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	stop := p.profiling[id]

@@ -76,14 +76,14 @@ func budgetOf(line []byte) (budget int64, ok bool) {
 	return *b.StateBudget, true
 }
 
-// A wire is a control.Link that writes a JSON object a line. What cannot be
+// A lineWriter is a control.Link that writes a JSON object a line. What cannot be
 // written is lost: the other side is gone then.
-type wire struct {
+type lineWriter struct {
 	mu sync.Mutex
 	to io.Writer
 }
 
-func (w *wire) Send(m control.Message) {
+func (w *lineWriter) Send(m control.Message) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	_ = writeMessage(w.to, m) // a lost message is the protocol's to repeat

@@ -48,7 +48,7 @@ func Serve(start func(c Config, rows *net.UnixConn, up control.Link) (Agent, err
 		}
 	}
 	if config.Lease != 0 {
-		if err := heedLease(config.Lease); err != nil {
+		if err := enforceLease(config.Lease); err != nil {
 			return fmt.Errorf("worker: %w", err)
 		}
 	}
@@ -58,10 +58,10 @@ func Serve(start func(c Config, rows *net.UnixConn, up control.Link) (Agent, err
 			return fmt.Errorf("worker: %w", err)
 		}
 	}
-	up, done := &wire{to: out}, make(chan struct{})
+	up, done := &lineWriter{to: out}, make(chan struct{})
 	defer close(done)
 	if config.Beat {
-		go up.beat(done)
+		go up.sendHeartbeats(done)
 	}
 	agent, err := start(config, rows, up)
 	if err != nil {

@@ -18,27 +18,27 @@ import (
 // A taskLog puts what a process prints into objects of the store, whole lines soon after they
 // came. Of a long output it keeps the beginning and the end. It is an io.Writer.
 type taskLog struct {
-	store     objstore.Store
-	dir       string
-	hide      func(string) string
-	head, end int // bytes that are kept of the beginning and of the end
-	wake      chan struct{}
-	done      chan error
+	store                objstore.Store
+	dir                  string
+	hide                 func(string) string
+	headLimit, tailLimit int // bytes that are kept of the beginning and of the end
+	wake                 chan struct{}
+	done                 chan error
 
 	// Only run uses these.
 	next      int        // the number of the next piece
-	gap       string     // the key between the beginning and the end, once the beginning is full
-	noted     bool       // the object at gap says that output is missing
+	gapKey    string     // the key between the beginning and the end, once the beginning is full
+	gapNoted  bool       // the object at gap says that output is missing
 	tail      []logPiece // the pieces behind gap, the oldest first
 	tailBytes int
 
-	mu    sync.Mutex
-	room  sync.Cond
-	buf   []byte
-	line  string // the last that says something
-	taken int    // bytes that have left buf for the store
-	cut   bool   // output was dropped from buf, so the pieces of tail no longer lead up to it
-	ended bool
+	mu      sync.Mutex
+	room    sync.Cond
+	buf     []byte
+	line    string // the last that says something
+	taken   int    // bytes that have left buf for the store
+	dropped bool   // output was dropped from buf, so the pieces of tail no longer lead up to it
+	ended   bool
 }
 
 // A logPiece is one object of a log.
@@ -48,16 +48,16 @@ type logPiece struct {
 }
 
 const (
-	logSoon   = time.Second // after which a line is in the store at the latest, at first
-	logLate   = 10 * time.Second
-	logChunk  = 256 << 10
-	logHead   = 56 << 20
-	logTail   = 8 << 20
-	logSecret = 8 << 10 // the longest secret that is masked where a very long line is cut
+	minLogPause    = time.Second // after which a line is in the store at the latest, at first
+	maxLogPause    = 10 * time.Second
+	logChunk       = 256 << 10
+	logHead        = 56 << 20
+	logTail        = 8 << 20
+	maxSecretBytes = 8 << 10 // the longest secret that is masked where a very long line is cut
 )
 
 func newTaskLog(store objstore.Store, dir string, hide func(string) string, head, end int) *taskLog {
-	l := &taskLog{store: store, dir: dir, hide: hide, head: head, end: end, wake: make(chan struct{}, 1), done: make(chan error, 1)}
+	l := &taskLog{store: store, dir: dir, hide: hide, headLimit: head, tailLimit: end, wake: make(chan struct{}, 1), done: make(chan error, 1)}
 	l.room.L = &l.mu
 	go func() { l.done <- l.run() }()
 	return l
@@ -66,19 +66,19 @@ func newTaskLog(store objstore.Store, dir string, hide func(string) string, head
 func (l *taskLog) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for len(l.buf) > 4*logChunk && l.taken < l.head && !l.ended {
+	for len(l.buf) > 4*logChunk && l.taken < l.headLimit && !l.ended {
 		l.room.Wait()
 	}
 	l.buf = append(l.buf, b...)
-	if l.taken >= l.head && len(l.buf) > 2*l.end { // past the beginning, the store does not slow the task down
-		from := len(l.buf) - l.end
+	if l.taken >= l.headLimit && len(l.buf) > 2*l.tailLimit { // past the beginning, the store does not slow the task down
+		from := len(l.buf) - l.tailLimit
 		i := bytes.LastIndexByte(l.buf[:from], '\n')
-		if i >= from-l.end/2 {
+		if i >= from-l.tailLimit/2 {
 			from = i + 1
 		} else {
-			from = l.between(from)
+			from = l.safeSplit(from)
 		}
-		l.buf, l.cut = bytes.Clone(l.buf[from:]), true
+		l.buf, l.dropped = bytes.Clone(l.buf[from:]), true
 	}
 	last := lastLine(b)
 	if last != "" {
@@ -91,8 +91,8 @@ func (l *taskLog) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// said is a line that says something: not the place of a fault in a line of code.
-var said = regexp.MustCompile(`[A-Za-z]{3}`)
+// hasWord is a line that says something: not the place of a fault in a line of code.
+var hasWord = regexp.MustCompile(`[A-Za-z]{3}`)
 
 // lastLine returns the last line that says something, or the last that weir itself said.
 func lastLine(b []byte) (last string) {
@@ -102,7 +102,7 @@ func lastLine(b []byte) (last string) {
 		if strings.HasPrefix(line, "weir: ") || strings.HasPrefix(line, "weir sql: ") {
 			return line
 		}
-		if last == "" && said.MatchString(line) {
+		if last == "" && hasWord.MatchString(line) {
 			last = line
 		}
 	}
@@ -126,7 +126,7 @@ func (l *taskLog) Close() error {
 
 // run writes chunks until Close. A store that fails does not hold the process up for long.
 func (l *taskLog) run() (err error) {
-	pause := logSoon
+	pause := minLogPause
 	for {
 		_, open := <-l.wake
 		if open {
@@ -136,12 +136,12 @@ func (l *taskLog) run() (err error) {
 			}
 		}
 		for {
-			chunk, inTail, cut := l.take(!open)
+			chunk, inTail, cut := l.takeChunk(!open)
 			if len(chunk) == 0 {
 				break
 			}
-			err = cmp.Or(err, l.keep(l.hide(string(chunk)), inTail, cut))
-			pause = min(pause*5/4, logLate)
+			err = cmp.Or(err, l.storeChunk(l.hide(string(chunk)), inTail, cut))
+			pause = min(pause*5/4, maxLogPause)
 		}
 		if !open {
 			return err
@@ -149,32 +149,32 @@ func (l *taskLog) run() (err error) {
 	}
 }
 
-// take returns whole lines, and at the end all. inTail says that they come after the beginning of the log,
+// takeChunk returns whole lines, and at the end all. inTail says that they come after the beginning of the log,
 // and cut that output is missing before them.
-func (l *taskLog) take(all bool) (chunk []byte, inTail, cut bool) {
+func (l *taskLog) takeChunk(all bool) (chunk []byte, inTail, cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := min(len(l.buf), logChunk)
 	switch i := bytes.LastIndexByte(l.buf[:n], '\n'); {
 	case i >= 0:
 		n = i + 1
-	case all || len(l.buf) >= logChunk+logSecret: // a line that is longer is cut
-		n = l.between(n)
+	case all || len(l.buf) >= logChunk+maxSecretBytes: // a line that is longer is cut
+		n = l.safeSplit(n)
 	default:
 		return nil, false, false
 	}
-	chunk, inTail, cut = l.buf[:n:n], l.taken >= l.head, l.cut
-	l.buf, l.taken, l.cut = l.buf[n:], l.taken+n, false
+	chunk, inTail, cut = l.buf[:n:n], l.taken >= l.headLimit, l.dropped
+	l.buf, l.taken, l.dropped = l.buf[n:], l.taken+n, false
 	l.room.Broadcast()
 	return chunk, inTail, cut
 }
 
-// between returns a position in buf, at or shortly before another, that is not in the middle of a secret.
-func (l *taskLog) between(at int) int {
-	from := max(0, at-2*logSecret)
-	around := string(l.buf[from:min(len(l.buf), at+logSecret)])
+// safeSplit returns a position in buf, at or shortly before another, that is not in the middle of a secret.
+func (l *taskLog) safeSplit(at int) int {
+	from := max(0, at-2*maxSecretBytes)
+	around := string(l.buf[from:min(len(l.buf), at+maxSecretBytes)])
 	whole := l.hide(around)
-	for n := at; n > max(0, at-logSecret); n-- {
+	for n := at; n > max(0, at-maxSecretBytes); n-- {
 		if l.hide(around[:n-from])+l.hide(around[n-from:]) == whole {
 			return n
 		}
@@ -182,10 +182,10 @@ func (l *taskLog) between(at int) int {
 	return at
 }
 
-// keep stores the next piece. Behind the beginning of the log, it deletes those that are no longer its end.
-func (l *taskLog) keep(text string, inTail, cut bool) error {
-	if inTail && l.gap == "" {
-		l.gap = l.newKey()
+// storeChunk stores the next piece. Behind the beginning of the log, it deletes those that are no longer its end.
+func (l *taskLog) storeChunk(text string, inTail, cut bool) error {
+	if inTail && l.gapKey == "" {
+		l.gapKey = l.newKey()
 	}
 	key := l.newKey()
 	err := l.put(key, text)
@@ -194,14 +194,14 @@ func (l *taskLog) keep(text string, inTail, cut bool) error {
 	}
 	l.tail, l.tailBytes = append(l.tail, logPiece{key, len(text)}), l.tailBytes+len(text)
 	missing := cut
-	for len(l.tail) > 1 && (cut || l.tailBytes-l.tail[0].size >= l.end) {
+	for len(l.tail) > 1 && (cut || l.tailBytes-l.tail[0].size >= l.tailLimit) {
 		oldest := l.tail[0]
 		err = cmp.Or(err, l.retry(func(ctx context.Context) error { return l.store.Delete(ctx, oldest.key) }))
 		l.tail, l.tailBytes, missing = l.tail[1:], l.tailBytes-oldest.size, true
 	}
-	if missing && !l.noted {
-		l.noted = true
-		err = cmp.Or(err, l.put(l.gap, fmt.Sprintf("\n[output is missing here: a log keeps its first %d MiB and its last %d MiB]\n", l.head>>20, l.end>>20)))
+	if missing && !l.gapNoted {
+		l.gapNoted = true
+		err = cmp.Or(err, l.put(l.gapKey, fmt.Sprintf("\n[output is missing here: a log keeps its first %d MiB and its last %d MiB]\n", l.headLimit>>20, l.tailLimit>>20)))
 	}
 	return err
 }

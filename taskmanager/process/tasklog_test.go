@@ -41,7 +41,7 @@ func TestLogKeepsBothEnds(t *testing.T) {
 func TestLongLineKeepsSecretsMasked(t *testing.T) {
 	store := objstore.NewMem(time.Now)
 	l := newTaskLog(store, "log/k", strings.NewReplacer("swordfish", "***").Replace, logHead, logTail)
-	before, after := strings.Repeat("x", logChunk-4), strings.Repeat("y", 2*logSecret)
+	before, after := strings.Repeat("x", logChunk-4), strings.Repeat("y", 2*maxSecretBytes)
 	l.Write([]byte(before + "swordfish" + after))
 	if err := l.Close(); err != nil {
 		t.Fatal(err)

@@ -13,15 +13,15 @@ import (
 // sensitive matches the names of fields and variables whose values are credentials.
 var sensitive = regexp.MustCompile(`(?i)passw|pwd|passphrase|secret|token|credential|authorization|(api|access|private|account|service)[_-]?key|keyfile|service_account|connection_string|auth_header|bearer|dsn|prox(y|ies)|webhook_url`)
 
-// shortestPart is the shortest text that is masked. Shorter ones would mask ordinary words and numbers.
-const shortestPart = 4
+// minSecretLength is the shortest text that is masked. Shorter ones would mask ordinary words and numbers.
+const minSecretLength = 4
 
 // secretParts collects the parts of secrets that a task may print by themselves, with what replaces each.
 type secretParts map[string]string
 
 // A Masker hides the secrets of one task. It is safe for concurrent use.
 type Masker struct {
-	node func(string) string // hides the secrets that the node has looked up
+	hideNodeSecrets func(string) string // hides the secrets that the node has looked up
 
 	mu       sync.Mutex
 	parts    secretParts
@@ -36,14 +36,14 @@ func (m *Masker) Hide(text string) string {
 	}
 	replacer := m.replacer
 	m.mu.Unlock()
-	return replacer.Replace(m.node(text))
+	return replacer.Replace(m.hideNodeSecrets(text))
 }
 
 // Add masks a decoded JSON value if it is secret, and in any case the credentials inside it.
 func (m *Masker) Add(value any, isSecret bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.parts.field(value, isSecret)
+	m.parts.addField(value, isSecret)
 	m.replacer = nil
 }
 
@@ -57,14 +57,14 @@ func NewMasker(node func(string) string, given, revealed map[string]string, inhe
 	parts := secretParts{}
 	for _, entry := range inherited {
 		name, value, _ := strings.Cut(entry, "=")
-		parts.airflow(name, value)
+		parts.addAirflow(name, value)
 	}
 	for name, value := range revealed {
-		parts.airflow(name, value)
+		parts.addAirflow(name, value)
 		// The run's own variables, such as a mapped element, differ from given only by their escaping.
 		if value != given[name] && !strings.HasPrefix(name, "WEIR_ITEM") {
-			parts.inside(value)
-			parts.lines(value)
+			parts.addEmbedded(value)
+			parts.addLines(value)
 		} else if secret.IsCredential(name) {
 			parts.add(value)
 		}
@@ -73,27 +73,27 @@ func NewMasker(node func(string) string, given, revealed map[string]string, inhe
 	if token != "" {
 		parts[token] = "WEIR_TOKEN"
 	}
-	return &Masker{node: node, parts: parts}
+	return &Masker{hideNodeSecrets: node, parts: parts}
 }
 
-func (p secretParts) airflow(name, value string) {
+func (p secretParts) addAirflow(name, value string) {
 	variable, isVariable := strings.CutPrefix(name, "AIRFLOW_VAR_")
 	if isVariable && sensitive.MatchString(variable) {
 		p.add(value)
 	}
 	if isVariable || strings.HasPrefix(name, "AIRFLOW_CONN_") {
-		p.inside(value)
+		p.addEmbedded(value)
 	}
 }
 
 func (p secretParts) add(value string) {
-	if len(value) >= shortestPart {
+	if len(value) >= minSecretLength {
 		p[value] = "***"
-		p.lines(value)
+		p.addLines(value)
 	}
 }
 
-func (p secretParts) lines(value string) {
+func (p secretParts) addLines(value string) {
 	if json.Valid([]byte(value)) {
 		return
 	}
@@ -105,13 +105,13 @@ func (p secretParts) lines(value string) {
 // uri matches the password and the query of a URI. It takes what net/url refuses, such as an escaped host.
 var uri = regexp.MustCompile(`^[A-Za-z][\w+.-]*://(?:[^:/?]*:([^/?]*)@)?[^?]*(?:\?(.*))?`)
 
-// inside adds the credentials within a URI or a JSON document.
-func (p secretParts) inside(text string) {
+// addEmbedded adds the credentials within a URI or a JSON document.
+func (p secretParts) addEmbedded(text string) {
 	var document any
 	decoder := json.NewDecoder(strings.NewReader(text))
 	decoder.UseNumber()
 	if strings.HasPrefix(strings.TrimSpace(text), "{") && decoder.Decode(&document) == nil {
-		p.field(document, false)
+		p.addField(document, false)
 		return
 	}
 	m := uri.FindStringSubmatch(strings.TrimSpace(text))
@@ -124,30 +124,30 @@ func (p secretParts) inside(text string) {
 	}
 	for pair := range strings.SplitSeq(m[2], "&") {
 		name, value, _ := strings.Cut(pair, "=")
-		p.field(value, sensitive.MatchString(name))
+		p.addField(value, sensitive.MatchString(name))
 		if plain, err := url.QueryUnescape(value); err == nil {
-			p.field(plain, sensitive.MatchString(name))
+			p.addField(plain, sensitive.MatchString(name))
 		}
 	}
 }
 
-// field adds a JSON value if it lies below a sensitive name, and looks inside it in any case.
-func (p secretParts) field(value any, hidden bool) {
+// addField adds a JSON value if it lies below a sensitive name, and looks inside it in any case.
+func (p secretParts) addField(value any, hidden bool) {
 	switch value := value.(type) {
 	case map[string]any:
 		for name, inner := range value {
-			p.field(inner, hidden || sensitive.MatchString(name))
+			p.addField(inner, hidden || sensitive.MatchString(name))
 		}
 	case []any:
 		for _, inner := range value {
-			p.field(inner, hidden)
+			p.addField(inner, hidden)
 		}
 	case json.Number:
-		p.field(value.String(), hidden)
+		p.addField(value.String(), hidden)
 	case string:
 		if hidden {
 			p.add(value)
 		}
-		p.inside(value)
+		p.addEmbedded(value)
 	}
 }

@@ -19,8 +19,8 @@ const taskGrace = 10 * time.Second
 
 var errTimeout = errors.New("it was stopped after its time-out")
 
-// A supervised is the command of a task with every process that it starts.
-type supervised struct {
+// A supervisedCommand is the command of a task with every process that it starts.
+type supervisedCommand struct {
 	cmd            *exec.Cmd
 	user           *syscall.Credential // nil: the user of this process
 	out            io.Writer           // takes standard output and standard error
@@ -29,7 +29,7 @@ type supervised struct {
 
 // run returns when none of the processes is left. When ctx ends they are killed at once, because the task
 // may then start elsewhere. After the time-out they get SIGTERM first, and the error is errTimeout.
-func (s supervised) run(ctx context.Context) error {
+func (s supervisedCommand) run(ctx context.Context) error {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (s supervised) run(ctx context.Context) error {
 		select { // a filter in the background may still be writing
 		case <-output.done:
 		case <-ctx.Done():
-		case <-clock.After(clock.Wall(), linger):
+		case <-clock.After(clock.Wall(), pipeDrainTimeout):
 		}
 	}
 	process.Close() // what is left would run beside the next try
@@ -72,19 +72,19 @@ func (s supervised) run(ctx context.Context) error {
 
 // A taskOutput reads what the processes of a task print.
 type taskOutput struct {
-	pipe *os.File
-	over atomic.Bool // the group is dead, so only a process that left it can still hold the pipe
-	done chan struct{}
+	pipe      *os.File
+	groupDead atomic.Bool // the group is dead, so only a process that left it can still hold the pipe
+	done      chan struct{}
 }
 
-// pipeMost is the most that a pipe can hold.
-const pipeMost = 1 << 20
+// maxPipeBytes is the most that a pipe can hold.
+const maxPipeBytes = 1 << 20
 
 func (o *taskOutput) copyTo(out io.Writer) {
 	defer close(o.done)
 	buf := make([]byte, 64<<10)
-	for left := pipeMost; left > 0; {
-		over := o.over.Load()
+	for left := maxPipeBytes; left > 0; {
+		over := o.groupDead.Load()
 		if over { // the time that out takes does not count, or a slow store would cost the last lines
 			o.stopSoon()
 		}
@@ -99,12 +99,12 @@ func (o *taskOutput) copyTo(out io.Writer) {
 }
 
 func (o *taskOutput) stopSoon() {
-	_ = o.pipe.SetReadDeadline(clock.Wall().Now().Add(linger)) // pipes have deadlines
+	_ = o.pipe.SetReadDeadline(clock.Wall().Now().Add(pipeDrainTimeout)) // pipes have deadlines
 }
 
 // finish returns when all that the group has printed is copied.
 func (o *taskOutput) finish() {
-	o.over.Store(true)
+	o.groupDead.Store(true)
 	o.stopSoon()
 	<-o.done
 }

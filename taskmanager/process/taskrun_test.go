@@ -30,7 +30,7 @@ func TestTerminate(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer r.Close()
-			s := supervised{cmd: exec.Command("/bin/sh", "-c", tt.script), grace: tt.grace}
+			s := supervisedCommand{cmd: exec.Command("/bin/sh", "-c", tt.script), grace: tt.grace}
 			s.cmd.Stdout = w
 			group, err := child.Start(s.cmd, child.Options{Mode: child.Guarded})
 			w.Close()
@@ -61,7 +61,7 @@ func TestTerminate(t *testing.T) {
 
 // A task that has timed out has failed, and the signal that ended it was SIGTERM.
 func TestTimeoutFails(t *testing.T) {
-	s := supervised{cmd: exec.Command("sleep", "600"), out: new(strings.Builder), timeout: time.Millisecond, grace: time.Minute}
+	s := supervisedCommand{cmd: exec.Command("sleep", "600"), out: new(strings.Builder), timeout: time.Millisecond, grace: time.Minute}
 	err := s.run(t.Context())
 	if signal := s.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal(); !errors.Is(err, errTimeout) || signal != syscall.SIGTERM {
 		t.Errorf("it ended by %v with %v", signal, err)

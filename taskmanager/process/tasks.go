@@ -46,23 +46,23 @@ type TaskOptions struct {
 // Tasks runs the processes of scheduled tasks, each once however often it is asked for. They
 // die with this process.
 type Tasks struct {
-	opts   TaskOptions
-	as     *syscall.Credential // nil: as this process
-	door   *door
-	wg     sync.WaitGroup
-	ctx    context.Context
-	cancel context.CancelFunc
+	opts     TaskOptions
+	user     *syscall.Credential // nil: as this process
+	listener *apiListener
+	wg       sync.WaitGroup
+	ctx      context.Context
+	cancel   context.CancelFunc
 
-	mu  sync.Mutex
-	all map[dataflow.JobID]*task // also those that are forgotten, the last keptTasks
-	old []dataflow.JobID
+	mu        sync.Mutex
+	all       map[dataflow.JobID]*task // also those that are forgotten, the last keptTasks
+	forgotten []dataflow.JobID
 }
 
 // A task is one process.
 type task struct {
-	kill  context.CancelCauseFunc
-	ended *control.TaskEnded // nil: it runs
-	gone  bool               // the job manager has heard its end, or does not want to
+	kill      context.CancelCauseFunc
+	ended     *control.TaskEnded // nil: it runs
+	forgotten bool               // the job manager has heard its end, or does not want to
 }
 
 // keptTasks is how many ends are remembered that the job manager has heard: a late RunTask
@@ -95,7 +95,7 @@ func NewTasks(o TaskOptions) (*Tasks, error) {
 		}
 		o.Weir = self
 	}
-	t := &Tasks{opts: o, as: as, door: newDoor(o.API), all: map[dataflow.JobID]*task{}}
+	t := &Tasks{opts: o, user: as, listener: newAPIListener(o.API), all: map[dataflow.JobID]*task{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t, nil
 }
@@ -104,15 +104,16 @@ func NewTasks(o TaskOptions) (*Tasks, error) {
 func (t *Tasks) Close() {
 	t.cancel()
 	t.wg.Wait()
-	t.door.stop()
+	t.listener.stop()
 }
 
 // Run starts a process, or says again how it ended.
 func (t *Tasks) Run(m control.RunTask) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if x := t.all[m.Job]; x != nil {
-		if x.ended != nil && !x.gone {
+	x := t.all[m.Job]
+	if x != nil {
+		if x.ended != nil && !x.forgotten {
 			t.opts.Up.Send(*x.ended)
 		}
 		return
@@ -121,7 +122,7 @@ func (t *Tasks) Run(m control.RunTask) {
 		return
 	}
 	ctx, kill := context.WithCancelCause(t.ctx)
-	x := &task{kill: kill}
+	x = &task{kill: kill}
 	t.all[m.Job] = x
 	t.wg.Go(func() {
 		defer kill(nil)
@@ -129,7 +130,7 @@ func (t *Tasks) Run(m control.RunTask) {
 		end.To = m.To
 		t.mu.Lock()
 		x.ended = &end
-		gone := x.gone
+		gone := x.forgotten
 		t.mu.Unlock()
 		if !gone && t.ctx.Err() == nil { // else nobody knows how it would have ended
 			t.opts.Up.Send(end)
@@ -146,15 +147,15 @@ func (t *Tasks) End(m control.EndTask) {
 		x = &task{kill: func(error) {}}
 		t.all[m.Job] = x
 	}
-	if x.gone {
+	if x.forgotten {
 		return
 	}
-	x.gone = true
+	x.forgotten = true
 	x.kill(ErrUnwanted)
-	t.old = append(t.old, m.Job)
-	if len(t.old) > keptTasks {
-		delete(t.all, t.old[0])
-		t.old = t.old[1:]
+	t.forgotten = append(t.forgotten, m.Job)
+	if len(t.forgotten) > keptTasks {
+		delete(t.all, t.forgotten[0])
+		t.forgotten = t.forgotten[1:]
 	}
 }
 
@@ -214,7 +215,7 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 	default:
 		end = failed(errors.Join(err, errors.New(out.last())))
 	}
-	if end.Exit < 0 && t.opts.looksUp(m) {
+	if end.Exit < 0 && t.opts.usesLookups(m) {
 		end.Answer, _ = readAnswer(answer) // the stand-in saves each XCom there when it is pushed
 	}
 	return end
@@ -224,18 +225,18 @@ const answerFile = "answer.json"
 
 // prepare fills the folder of a task and computes its environment.
 func (t *Tasks) prepare(ctx context.Context, m control.RunTask, dir string) (*Launch, error) {
-	if t.opts.looksUp(m) {
+	if t.opts.usesLookups(m) {
 		m.Env = withoutPrefetched(m.Env)
 	}
 	work, results := filepath.Join(dir, "work"), filepath.Join(dir, "results.json")
-	if err := t.lay(ctx, work, m.Files); err != nil {
+	if err := t.fetchFiles(ctx, work, m.Files); err != nil {
 		return nil, err
 	}
 	own, earlier, err := t.opts.input(m)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.WriteFile(results, earlier, 0o600), child.Give(dir, t.as)); err != nil {
+	if err := errors.Join(os.WriteFile(results, earlier, 0o600), child.Give(dir, t.user)); err != nil {
 		return nil, err
 	}
 	env := map[string]string{}
@@ -246,7 +247,7 @@ func (t *Tasks) prepare(ctx context.Context, m control.RunTask, dir string) (*La
 	env["WEIR_RESULTS"], env["WEIR_ANSWER"] = results, filepath.Join(dir, answerFile)
 	env["PATH"] = os.Getenv("PATH") + string(os.PathListSeparator) + filepath.Dir(t.opts.Weir)
 	if t.opts.API != nil {
-		if env["WEIR_JOB_MANAGER"], err = t.door.open(); err != nil {
+		if env["WEIR_JOB_MANAGER"], err = t.listener.open(); err != nil {
 			return nil, err
 		}
 	}
@@ -268,7 +269,7 @@ func (t *Tasks) execute(ctx context.Context, l *Launch) error {
 	for name, value := range l.Env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
-	if t.opts.looksUp(l.Task) {
+	if t.opts.usesLookups(l.Task) {
 		socket, stop, err := t.opts.Airflow.Lookups(ctx, l)
 		if err != nil {
 			return err
@@ -276,11 +277,11 @@ func (t *Tasks) execute(ctx context.Context, l *Launch) error {
 		defer stop()
 		cmd.ExtraFiles, cmd.Env = []*os.File{socket}, append(cmd.Env, "AIRFLOW_WEIR_LOOKUP_FD=3")
 	}
-	return supervised{cmd: cmd, user: t.as, out: l.Out, timeout: l.Task.Timeout, grace: taskGrace}.run(ctx)
+	return supervisedCommand{cmd: cmd, user: t.user, out: l.Out, timeout: l.Task.Timeout, grace: taskGrace}.run(ctx)
 }
 
-// mostAnswer is more than any answer may have, so that one that is too long is named.
-const mostAnswer = 1 << 20
+// maxAnswerBytes is more than any answer may have, so that one that is too long is named.
+const maxAnswerBytes = 1 << 20
 
 func readAnswer(path string) (json.RawMessage, error) {
 	f, err := os.Open(path)
@@ -291,20 +292,20 @@ func readAnswer(path string) (json.RawMessage, error) {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, mostAnswer+1))
+	b, err := io.ReadAll(io.LimitReader(f, maxAnswerBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
-	case len(b) > mostAnswer:
-		return nil, fmt.Errorf("what it wrote to $WEIR_ANSWER has more than %d bytes", mostAnswer)
+	case len(b) > maxAnswerBytes:
+		return nil, fmt.Errorf("what it wrote to $WEIR_ANSWER has more than %d bytes", maxAnswerBytes)
 	case len(b) > 0 && !json.Valid(b):
 		return nil, fmt.Errorf("what it wrote to $WEIR_ANSWER is no JSON: %.100q", b)
 	}
 	return b, nil
 }
 
-// lay puts files into a new folder.
-func (t *Tasks) lay(ctx context.Context, dir string, files map[string]string) error {
+// fetchFiles puts files into a new folder.
+func (t *Tasks) fetchFiles(ctx context.Context, dir string, files map[string]string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func printed(t *testing.T, store objstore.Store, key string) string {
 
 // A process reaches the cluster with its own token, which no log shows, and not with what its
 // task manager has.
-func TestTaskAsks(t *testing.T) {
+func TestTaskCallsAPI(t *testing.T) {
 	t.Setenv("WEIR_JOB_MANAGER", "where task managers join")
 	t.Setenv("WEIR_SECRET_FILE", "the cluster's")
 	store, up := objstore.NewMem(time.Now), make(ends, 10)

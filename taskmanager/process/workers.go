@@ -52,18 +52,18 @@ type Options struct {
 // job manager cancels the attempt, as Stopped: nothing of it can run any more.
 type Workers struct {
 	opts    Options
-	here    Agent // this process's task manager
+	local   Agent // this process's task manager
 	folders *folders
 	lease   *lease          // nil: Options.Lease is 0
 	ctx     context.Context // done when it is closed
 	cancel  context.CancelFunc
 
-	mu     sync.Mutex
-	byJob  map[dataflow.JobID]*worker
-	next   map[dataflow.JobID]*worker // prepared, for the attempt after
-	shares shares
-	closed bool
-	wg     sync.WaitGroup
+	mu       sync.Mutex
+	byJob    map[dataflow.JobID]*worker
+	prepared map[dataflow.JobID]*worker // prepared, for the attempt after
+	shares   budgetShares
+	closed   bool
+	wg       sync.WaitGroup
 
 	started atomic.Int64 // processes, ever
 }
@@ -71,61 +71,61 @@ type Workers struct {
 // A worker is a process that runs one job, or will be one when its command is
 // known; it may turn out that there is none.
 type worker struct {
-	job    dataflow.JobID
-	out    *queue.Queue[control.Message] // to the process
-	budget *queue.Queue[int64]           // its share of the state budget, to the process
-	ctx    context.Context               // ends with the process
-	end    context.CancelFunc
-	retire chan struct{}
-	once   sync.Once
+	job     dataflow.JobID
+	out     *queue.Queue[control.Message] // to the process
+	budget  *queue.Queue[int64]           // its share of the state budget, to the process
+	ctx     context.Context               // ends with the process
+	cancel  context.CancelFunc
+	retired chan struct{}
+	once    sync.Once
 
 	pack string // that it was started for
 
-	spoke  bool                   // so it could start the job's code; listen writes it
-	beats  atomic.Int64           // that it said
-	urged  atomic.Bool            // since the last of them it was told to stop subtasks, which its job waits for
-	killed atomic.Pointer[string] // why the host did; nil: it has not
+	hasWritten  bool                   // so it could start the job's code; listen writes it
+	heartbeats  atomic.Int64           // that it said
+	stopPending atomic.Bool            // since the last of them it was told to stop subtasks, which its job waits for
+	killReason  atomic.Pointer[string] // why the host did; nil: it has not
 
-	to    control.To // newest attempt deployed; Workers.mu guards it and what follows
-	share int64      // of the state budget; -1: it was told none
-	cmd   *exec.Cmd  // nil until it started, then it stays
-	dir   string     // likewise
-	asked prepared   // while it is in Workers.next
-	ahead bool       // it was prepared, and got no Deploy yet
-	rank  rank
+	to          control.To  // newest attempt deployed; Workers.mu guards it and what follows
+	share       int64       // of the state budget; -1: it was told none
+	cmd         *exec.Cmd   // nil until it started, then it stays
+	dir         string      // likewise
+	preparation preparation // while it is in Workers.next
+	unclaimed   bool        // it was prepared, and got no Deploy yet
+	priority    priority
 
 	canProfile bool
 	profiling  map[int64]func() bool // by the id of each open request, what stops its refusal at the end of the process
 
-	moves   bool // it can have a guest
-	lingers bool // for one, though its own attempts are over
+	canColocate    bool // it can have a guest
+	keptForStandby bool // for one, though its own attempts are over
 }
 
-// linger is how long what a worker wrote is read after its death. Children of its
+// pipeDrainTimeout is how long what a worker wrote is read after its death. Children of its
 // own may hold its files open for ever.
-const linger = time.Second
+const pipeDrainTimeout = time.Second
 
 // New returns Workers without a worker.
 func New(opts Options) (*Workers, error) {
 	opts.Log = cmp.Or(opts.Log, slog.New(slog.DiscardHandler))
-	left, err := findFolders(opts.Dir, opts.Log)
+	found, err := findFolders(opts.Dir, opts.Log)
 	if err != nil {
 		return nil, fmt.Errorf("workers: %w", err)
 	}
 	var shared *lease
 	if opts.Lease > 0 {
 		if shared, err = newLease(); err != nil {
-			left.close()
+			found.close()
 			return nil, fmt.Errorf("workers: %w", err)
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Workers{ctx: ctx, cancel: cancel, opts: opts, lease: shared, folders: left, byJob: map[dataflow.JobID]*worker{}, next: map[dataflow.JobID]*worker{}, shares: shares{budget: opts.StateBudget}}, nil
+	return &Workers{ctx: ctx, cancel: cancel, opts: opts, lease: shared, folders: found, byJob: map[dataflow.JobID]*worker{}, prepared: map[dataflow.JobID]*worker{}, shares: budgetShares{budget: opts.StateBudget}}, nil
 }
 
 // Attach names the task manager of this process, before the first Send. Messages that
 // are for no worker go to it, and it is told its share of the state budget.
-func (w *Workers) Attach(here Agent) { w.here = here }
+func (w *Workers) Attach(here Agent) { w.local = here }
 
 // Pid returns the id of the process of a job, 0 without one.
 func (w *Workers) Pid(job dataflow.JobID) int {
@@ -149,10 +149,10 @@ func (w *Workers) Send(m control.Message) {
 		return
 	}
 	if take, ok := m.(control.TakeProfiles); ok {
-		w.profile(take)
+		w.requestProfiles(take)
 		return
 	}
-	if w.beside(m) {
+	if w.routeToStandby(m) {
 		return
 	}
 	d, deploys := m.(control.Deploy)
@@ -166,14 +166,14 @@ func (w *Workers) Send(m control.Message) {
 		w.wg.Go(func() { w.launch(p, d) })
 	}
 	if deploys {
-		w.shares.begin(d)
-		w.divide()
+		w.shares.add(d)
+		w.distributeBudget()
 	}
 	if c, ok := m.(control.Cancel); ok && c.Final && !w.closed {
-		w.wg.Go(func() { w.folders.over(to.Job) })
+		w.wg.Go(func() { w.folders.discardJob(to.Job) })
 	}
 	if p == nil {
-		w.here.Send(m) // which answers Cancel with Stopped
+		w.local.Send(m) // which answers Cancel with Stopped
 		return
 	}
 	if deploys && d.Attempt > p.to.Attempt {
@@ -181,14 +181,14 @@ func (w *Workers) Send(m control.Message) {
 	}
 	switch m.(type) {
 	case control.Cancel, control.Halt:
-		p.urged.Store(true)
+		p.stopPending.Store(true)
 	}
 	p.out.Put(m)
 }
 
 func newWorker(d control.Deploy) *worker {
-	p := &worker{job: d.Job, pack: d.Pack, out: queue.New[control.Message](), budget: queue.New[int64](), to: d.To, retire: make(chan struct{}), share: -1, profiling: map[int64]func() bool{}}
-	p.ctx, p.end = context.WithCancel(context.Background())
+	p := &worker{job: d.Job, pack: d.Pack, out: queue.New[control.Message](), budget: queue.New[int64](), to: d.To, retired: make(chan struct{}), share: -1, profiling: map[int64]func() bool{}}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
 
@@ -205,16 +205,16 @@ func (w *Workers) launch(p *worker, d control.Deploy) {
 	}
 	w.mu.Lock()
 	delete(w.byJob, p.job)
-	p.end()
+	p.cancel()
 	to := p.to
 	closed = w.closed
 	if err != nil || closed {
-		w.shares.endJob(p.job)
+		w.shares.removeJob(p.job)
 	}
-	w.divide()
+	w.distributeBudget()
 	for _, m := range p.out.Take() {
 		if _, ok := m.(control.Deploy); !ok || err == nil && !closed {
-			w.here.Send(m) // which answers Cancel with Stopped
+			w.local.Send(m) // which answers Cancel with Stopped
 		}
 	}
 	w.mu.Unlock()
@@ -225,11 +225,11 @@ func (w *Workers) launch(p *worker, d control.Deploy) {
 
 // start starts the process for an attempt.
 func (w *Workers) start(p *worker, command []string, to control.To) error {
-	dir, former := w.folders.begin(to.Job, fmt.Sprintf("%s-%d.%d", to.Job, to.Attempt, w.started.Add(1)))
+	dir, former := w.folders.allocate(to.Job, fmt.Sprintf("%s-%d.%d", to.Job, to.Attempt, w.started.Add(1)))
 	started := false
 	defer func() {
 		if !started {
-			w.folders.end(dir, true)
+			w.folders.release(dir, true)
 		}
 	}()
 	config := Config{Dir: dir, Former: former, Checkpoints: w.opts.Checkpoints, Settings: w.opts.Settings, StateBudget: w.opts.Limits.stateBudget(w.opts.StateBudget), Memory: w.opts.Limits.Memory, Beat: true, Protocol: Version,
@@ -242,7 +242,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("worker: %w", err), in.Close(), toChild.Close())
 	}
-	said := newSayings(w.opts.Log.With("job", to.Job), func() dataflow.Attempt { return w.attemptOf(p) })
+	output := newWorkerOutput(w.opts.Log.With("job", to.Job), func() dataflow.Attempt { return w.attemptOf(p) })
 	cmd := exec.Command(command[0], append(slices.Clone(command[1:]), Arg)...)
 	cmd.ExtraFiles, cmd.Env = []*os.File{in, out}, w.opts.Limits.environ()
 	var rows *net.UnixConn
@@ -257,8 +257,8 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	if w.lease != nil {
 		config.Lease, cmd.ExtraFiles = 3+len(cmd.ExtraFiles), append(cmd.ExtraFiles, w.lease.file)
 	}
-	cmd.Stdout, cmd.Stderr = said, said
-	cmd.WaitDelay = linger
+	cmd.Stdout, cmd.Stderr = output, output
+	cmd.WaitDelay = pipeDrainTimeout
 	process, err := child.Start(cmd, child.Options{})
 	err = errors.Join(err, in.Close(), out.Close())
 	if rows != nil {
@@ -275,33 +275,33 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	w.opts.Log.Info("worker started", "job", to.Job, "attempt", to.Attempt, "pid", cmd.Process.Pid)
 	w.mu.Lock()
 	p.cmd, p.dir = cmd, dir
-	if p.ahead {
-		w.rank(p, preparing)
+	if p.unclaimed {
+		w.setPriority(p, preparingPriority)
 	}
 	w.mu.Unlock()
-	heard := make(chan struct{})
-	w.wg.Go(func() { p.feed(toChild, config) })
-	w.wg.Go(p.expire)
+	readDone := make(chan struct{})
+	w.wg.Go(func() { p.writeToWorker(toChild, config) })
+	w.wg.Go(p.killIfStuck)
 	w.wg.Go(func() { w.watch(p, cmd.Process.Pid) })
 	w.wg.Go(func() {
-		defer close(heard)
-		w.listen(p, fromChild)
+		defer close(readDone)
+		w.readFromWorker(p, fromChild)
 	})
 	w.wg.Go(func() {
 		err := process.Wait() // not the end of its messages: a child may have inherited the pipe
-		p.end()
+		p.cancel()
 		toChild.Close()
-		late := time.AfterFunc(linger, func() { fromChild.Close() })
-		<-heard
+		late := time.AfterFunc(pipeDrainTimeout, func() { fromChild.Close() })
+		<-readDone
 		late.Stop()
 		fromChild.Close()
 		w.mu.Lock()
-		unused := p.ahead
+		unused := p.unclaimed
 		w.mu.Unlock()
-		w.folders.end(dir, unused) // first: who hears that it is over may start the next
-		why := said.fault(err)
+		w.folders.release(dir, unused) // first: who hears that it is over may start the next
+		why := output.exitReason(err)
 		w.opts.Log.Info("worker ended", "job", to.Job, "attempt", w.attemptOf(p), "pid", cmd.Process.Pid, "status", cmd.ProcessState.String())
-		w.over(p, *cmp.Or(p.killed.Load(), &why))
+		w.handleExit(p, *cmp.Or(p.killReason.Load(), &why))
 	})
 	return nil
 }
@@ -313,8 +313,8 @@ func (w *Workers) attemptOf(p *worker) dataflow.Attempt {
 	return p.to.Attempt
 }
 
-// feed writes the config, then messages and budgets, until the worker retires or ends.
-func (p *worker) feed(to io.WriteCloser, config Config) {
+// writeToWorker writes the config, then messages and budgets, until the worker retires or ends.
+func (p *worker) writeToWorker(to io.WriteCloser, config Config) {
 	defer to.Close() // again when the process ended, which is no fault
 	enc := json.NewEncoder(to)
 	if enc.Encode(config) != nil {
@@ -334,7 +334,7 @@ func (p *worker) feed(to io.WriteCloser, config Config) {
 		select {
 		case <-p.out.Ready():
 		case <-p.budget.Ready():
-		case <-p.retire:
+		case <-p.retired:
 			return
 		case <-p.ctx.Done():
 			return
@@ -342,24 +342,24 @@ func (p *worker) feed(to io.WriteCloser, config Config) {
 	}
 }
 
-// listen passes on what the worker says until it ends.
-func (w *Workers) listen(p *worker, from io.Reader) {
+// readFromWorker passes on what the worker says until it ends.
+func (w *Workers) readFromWorker(p *worker, from io.Reader) {
 	err := readLines(bufio.NewReader(from), func(line []byte) error {
-		p.spoke = true
-		if string(line) == beatLine {
-			p.beats.Add(1)
-			p.urged.Store(false)
+		p.hasWritten = true
+		if string(line) == heartbeatLine {
+			p.heartbeats.Add(1)
+			p.stopPending.Store(false)
 			return nil
 		}
 		if version, err := versionOf(line); version.Protocol != 0 {
 			if err == nil {
-				w.speaks(p, version)
+				w.handleVersion(p, version)
 			}
 			return err
 		}
 		m, err := control.Decode(line)
 		if err == nil {
-			w.hear(p, m)
+			w.handleWorkerMessage(p, m)
 		}
 		return err
 	})
@@ -369,33 +369,33 @@ func (w *Workers) listen(p *worker, from io.Reader) {
 	}
 }
 
-// hear passes one message on.
-func (w *Workers) hear(p *worker, m control.Message) {
+// handleWorkerMessage passes one message on.
+func (w *Workers) handleWorkerMessage(p *worker, m control.Message) {
 	switch m := m.(type) {
 	case control.Stopped:
 		w.mu.Lock()
-		guest := w.outlives(m.To, p)
+		hasStandby := w.releaseShare(m.To, p)
 		if m.To == p.to {
-			p.lingers = guest
-			if !guest { // its last attempt: the next one gets a process of its own
-				w.forget(w.guest(m.Job, p))
+			p.keptForStandby = hasStandby
+			if !hasStandby { // its last attempt: the next one gets a process of its own
+				w.discardPrepared(w.colocatedIn(m.Job, p))
 				w.retire(p)
 			}
 		}
-		w.divide()
+		w.distributeBudget()
 		w.mu.Unlock()
 	case control.Ready:
 		w.mu.Lock()
-		p.moves = m.Moves
+		p.canColocate = m.Moves
 		w.mu.Unlock()
-		w.wg.Go(func() { w.folders.linked(p.job, p.dir) })
+		w.wg.Go(func() { w.folders.markLinked(p.job, p.dir) })
 	case control.Diagnosis:
-		w.profiled(p, m.ID)
+		w.handleProfileAnswer(p, m.ID)
 	case control.Resumed:
-		w.wg.Go(func() { w.folders.linked(p.job, p.dir) })
+		w.wg.Go(func() { w.folders.markLinked(p.job, p.dir) })
 	case control.Failed:
-		if m.Unfit && !w.waits(p) { // the job goes on elsewhere, and the disk may be full
-			w.wg.Go(func() { w.folders.over(p.job) })
+		if m.Unfit && !w.isUnclaimed(p) { // the job goes on elsewhere, and the disk may be full
+			w.wg.Go(func() { w.folders.discardJob(p.job) })
 		}
 	}
 	w.opts.Up.Send(m)
@@ -407,18 +407,18 @@ func (w *Workers) retire(p *worker) {
 		delete(w.byJob, p.job)
 	}
 	if p.ctx.Err() == nil {
-		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, leaving) // it ends without that, too
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, retiredNiceness) // it ends without that, too
 	}
-	p.leave()
+	p.closeInput()
 }
 
-// leave ends the worker's input, and soon the worker.
-func (p *worker) leave() { p.once.Do(func() { close(p.retire) }) }
+// closeInput ends the worker's input, and soon the worker.
+func (p *worker) closeInput() { p.once.Do(func() { close(p.retired) }) }
 
-// expire kills a worker that does not end by itself within 30 s of leave.
-func (p *worker) expire() {
+// killIfStuck kills a worker that does not end by itself within 30 s of leave.
+func (p *worker) killIfStuck() {
 	select {
-	case <-p.retire:
+	case <-p.retired:
 	case <-p.ctx.Done():
 		return
 	}
@@ -431,32 +431,32 @@ func (p *worker) expire() {
 	}
 }
 
-// over reports a worker that died with an attempt of its own.
-func (w *Workers) over(p *worker, fault string) {
+// handleExit reports a worker that died with an attempt of its own.
+func (w *Workers) handleExit(p *worker, reason string) {
 	w.mu.Lock()
 	to, died := p.to, w.byJob[p.job] == p && !w.closed
 	if w.byJob[p.job] == p {
 		delete(w.byJob, p.job)
-		w.shares.endJob(p.job)
-		w.divide()
+		w.shares.removeJob(p.job)
+		w.distributeBudget()
 	}
-	g := w.guest(p.job, p)
+	g := w.colocatedIn(p.job, p)
 	if g != nil {
-		w.forget(g)
-		if g.asked.begun && p.lingers {
+		w.discardPrepared(g)
+		if g.preparation.isStandby && p.keptForStandby {
 			to = g.to
 		}
 	}
-	if w.next[p.job] == p {
-		delete(w.next, p.job)
-		died = p.asked.begun
+	if w.prepared[p.job] == p {
+		delete(w.prepared, p.job)
+		died = p.preparation.isStandby
 		if !died {
-			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + fault, Unfit: !p.spoke})
+			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + reason, Unfit: !p.hasWritten})
 		}
 	}
 	w.mu.Unlock()
 	if died {
-		w.opts.Up.Send(control.Failed{To: to, Reason: "the worker process ended: " + fault, Unfit: !p.spoke, Gone: true})
+		w.opts.Up.Send(control.Failed{To: to, Reason: "the worker process ended: " + reason, Unfit: !p.hasWritten, Gone: true})
 	}
 }
 
@@ -466,10 +466,10 @@ func (w *Workers) Close() {
 	w.mu.Lock()
 	w.closed = true
 	for _, p := range w.byJob {
-		p.leave()
+		p.closeInput()
 	}
-	for _, p := range w.next {
-		p.leave()
+	for _, p := range w.prepared {
+		p.closeInput()
 	}
 	w.mu.Unlock()
 	w.wg.Wait()

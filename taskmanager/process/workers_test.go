@@ -142,9 +142,9 @@ done
 	}
 }
 
-func TestSayings(t *testing.T) {
+func TestWorkerOutput(t *testing.T) {
 	var logged bytes.Buffer
-	s := newSayings(slog.New(slog.NewTextHandler(&logged, nil)), func() dataflow.Attempt { return 1 })
+	s := newWorkerOutput(slog.New(slog.NewTextHandler(&logged, nil)), func() dataflow.Attempt { return 1 })
 	say := func(text string) {
 		t.Helper()
 		if n, err := io.WriteString(s, text); n != len(text) || err != nil {
@@ -152,13 +152,13 @@ func TestSayings(t *testing.T) {
 		}
 	}
 	say("no such shop\ntime=12:00 level=INFO\n\n")
-	if got := s.fault(errors.New("exit status 3")); !strings.HasPrefix(got, "exit status 3; ") || !strings.HasSuffix(got, ": no such shop") {
+	if got := s.exitReason(errors.New("exit status 3")); !strings.HasPrefix(got, "exit status 3; ") || !strings.HasSuffix(got, ": no such shop") {
 		t.Errorf("after an exit: %q", got)
 	}
 	say("weir: a hiccup, long ago\nall is well\n\npan")
 	say("ic: at last\ngoroutine 1\n")
-	if s.fault(nil) != "panic: at last" {
-		t.Errorf("last is %q", s.fault(nil))
+	if s.exitReason(nil) != "panic: at last" {
+		t.Errorf("last is %q", s.exitReason(nil))
 	}
 	for range 64 {
 		say(strings.Repeat("x", 10_000))
@@ -167,14 +167,14 @@ func TestSayings(t *testing.T) {
 	if n := strings.Count(logged.String(), "x"); n < joblog.MaxLine || n > joblog.MaxLine+100 {
 		t.Errorf("%d bytes of a long line are logged", n)
 	}
-	if s.fault(nil) != "weir: after it" {
-		t.Errorf("last is %q", s.fault(nil))
+	if s.exitReason(nil) != "weir: after it" {
+		t.Errorf("last is %q", s.exitReason(nil))
 	}
 }
 
 // A head start goes to whoever was prepared for it, is ended with what it was prepared for, and
 // fails where nobody was.
-func TestHeadStartInThisProcess(t *testing.T) {
+func TestStandbyInThisProcess(t *testing.T) {
 	here, up := heard{make(chan control.Message, 9)}, heard{make(chan control.Message, 9)}
 	w := newWorkers(t, t.TempDir(), &agent{heard: here}, up, func(string) ([]string, error) { return nil, nil })
 	defer w.Close()

@@ -8,16 +8,16 @@ import (
 	"github.com/weirstream/weir/internal/conns"
 )
 
-// A door lets the processes of tasks ask the cluster, each with its own token. It opens on the
+// A apiListener lets the processes of tasks ask the cluster, each with its own token. It opens on the
 // loopback interface when the first one begins.
-type door struct {
+type apiListener struct {
 	api  http.Handler
 	open func() (address string, err error)
 	stop func()
 }
 
-func newDoor(api http.Handler) *door {
-	d := &door{api: api, stop: func() {}}
+func newAPIListener(api http.Handler) *apiListener {
+	d := &apiListener{api: api, stop: func() {}}
 	d.open = sync.OnceValues(func() (string, error) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

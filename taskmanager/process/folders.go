@@ -14,9 +14,9 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// leftFor is how long the files of a worker that is gone wait for another attempt of its
+// folderRetention is how long the files of a worker that is gone wait for another attempt of its
 // job. None may come: the job runs elsewhere now, or ended while this node was away.
-const leftFor = time.Hour
+const folderRetention = time.Hour
 
 // folders are those of the workers of a node, with the files of their jobs' state. They
 // outlive a worker, and the process that started it: the next attempt of the job here links
@@ -30,38 +30,38 @@ type folders struct {
 }
 
 type folder struct {
-	path  string
-	job   dataflow.JobID
-	live  bool        // its worker runs
-	spent bool        // no attempt will link from it
-	timer *time.Timer // makes it spent; nil while live
+	path     string
+	job      dataflow.JobID
+	live     bool        // its worker runs
+	obsolete bool        // no attempt will link from it
+	timer    *time.Timer // makes it spent; nil while live
 }
 
 // findFolders returns folders with those that are in dir.
 func findFolders(dir string, log *slog.Logger) (*folders, error) {
-	left, err := os.ReadDir(dir)
+	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	f := &folders{dir: dir, log: log}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, e := range left {
+	for _, e := range entries {
 		job := e.Name()[:max(0, strings.LastIndexByte(e.Name(), '-'))]
 		d := &folder{path: filepath.Join(dir, e.Name()), job: dataflow.JobID(job)}
 		f.all = append(f.all, d)
-		f.wait(d)
+		f.expireLater(d)
 	}
 	return f, nil
 }
 
-// begin returns the folder for a worker of a job, and those that it may link from, the
+// allocate returns the folder for a worker of a job, and those that it may link from, the
 // newest first.
-func (f *folders) begin(job dataflow.JobID, name string) (path string, former []string) {
+func (f *folders) allocate(job dataflow.JobID, name string) (path string, former []string) {
 	path = filepath.Join(f.dir, name)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.all = slices.DeleteFunc(f.all, func(d *folder) bool { return d.path == path && d.stop() }) // of a cluster that is gone
+	f.all = slices.DeleteFunc(f.all, func(d *folder) bool { return d.path == path && d.stopTimer() }) // of a cluster that is gone
 	for _, d := range slices.Backward(f.all) {
 		if d.job == job {
 			former = append(former, d.path)
@@ -71,46 +71,46 @@ func (f *folders) begin(job dataflow.JobID, name string) (path string, former []
 	return path, former
 }
 
-// linked says that the worker in path has what it needs of the others of its job.
-func (f *folders) linked(job dataflow.JobID, path string) {
-	f.change(func(d *folder) {
+// markLinked says that the worker in path has what it needs of the others of its job.
+func (f *folders) markLinked(job dataflow.JobID, path string) {
+	f.update(func(d *folder) {
 		if d.job == job && d.path != path {
-			d.spent = true
+			d.obsolete = true
 		}
 	})
 }
 
-// over says that no attempt of the job follows here.
-func (f *folders) over(job dataflow.JobID) {
-	f.change(func(d *folder) { d.spent = d.spent || d.job == job })
+// discardJob says that no attempt of the job follows here.
+func (f *folders) discardJob(job dataflow.JobID) {
+	f.update(func(d *folder) { d.obsolete = d.obsolete || d.job == job })
 }
 
-// end says that the worker in path is gone. One that was unused leaves nothing.
-func (f *folders) end(path string, unused bool) {
-	f.change(func(d *folder) {
+// release says that the worker in path is gone. One that was unused leaves nothing.
+func (f *folders) release(path string, unused bool) {
+	f.update(func(d *folder) {
 		if d.path == path {
-			d.live, d.spent = false, d.spent || unused
-			f.wait(d)
+			d.live, d.obsolete = false, d.obsolete || unused
+			f.expireLater(d)
 		}
 	})
 }
 
-// wait keeps a folder for a while. f.mu is held.
-func (f *folders) wait(d *folder) {
-	d.timer = time.AfterFunc(leftFor, func() { f.change(func(o *folder) { o.spent = o.spent || o == d }) })
+// expireLater keeps a folder for a while. f.mu is held.
+func (f *folders) expireLater(d *folder) {
+	d.timer = time.AfterFunc(folderRetention, func() { f.update(func(o *folder) { o.obsolete = o.obsolete || o == d }) })
 }
 
-// change changes folders, and removes those that are of no more use.
-func (f *folders) change(one func(*folder)) {
+// update changes folders, and removes those that are of no more use.
+func (f *folders) update(one func(*folder)) {
 	var gone []*folder
 	f.mu.Lock()
 	f.all = slices.DeleteFunc(f.all, func(d *folder) bool {
 		one(d)
-		if d.live || !d.spent {
+		if d.live || !d.obsolete {
 			return false
 		}
 		gone = append(gone, d)
-		return d.stop()
+		return d.stopTimer()
 	})
 	f.mu.Unlock()
 	for _, d := range gone {
@@ -120,7 +120,7 @@ func (f *folders) change(one func(*folder)) {
 	}
 }
 
-func (d *folder) stop() bool {
+func (d *folder) stopTimer() bool {
 	if d.timer != nil {
 		d.timer.Stop()
 	}
@@ -132,7 +132,7 @@ func (f *folders) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, d := range f.all {
-		d.stop()
+		d.stopTimer()
 	}
 	f.all = nil
 }
@@ -147,5 +147,5 @@ func SetAside(dir string) (former string, stop func() bool, err error) {
 	if err := os.Rename(dir, former); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", nil, err
 	}
-	return former, time.AfterFunc(leftFor, func() { os.RemoveAll(former) }).Stop, nil
+	return former, time.AfterFunc(folderRetention, func() { os.RemoveAll(former) }).Stop, nil
 }

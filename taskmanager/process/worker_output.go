@@ -15,47 +15,47 @@ import (
 // maxQuoted is the longest line that a reason repeats. None is cut: half a secret would not be recognized.
 const maxQuoted = 500
 
-// sayings logs what a worker writes, and keeps the last line that may tell why it died.
-type sayings struct {
+// workerOutput logs what a worker writes, and keeps the last line that may tell why it died.
+type workerOutput struct {
 	*joblog.Output
 	log     *slog.Logger
 	attempt func() dataflow.Attempt // that the worker runs now
 
-	mu   sync.Mutex
-	why  string
-	said string // the last short line that is not of its log
+	mu        sync.Mutex
+	fatalLine string
+	lastLine  string // the last short line that is not of its log
 }
 
-func newSayings(log *slog.Logger, attempt func() dataflow.Attempt) *sayings {
-	s := &sayings{log: log, attempt: attempt}
-	s.Output = joblog.NewOutput(s.line)
+func newWorkerOutput(log *slog.Logger, attempt func() dataflow.Attempt) *workerOutput {
+	s := &workerOutput{log: log, attempt: attempt}
+	s.Output = joblog.NewOutput(s.handleLine)
 	return s
 }
 
-// line takes a whole line.
-func (s *sayings) line(text string) {
+// handleLine takes a whole line.
+func (s *workerOutput) handleLine(text string) {
 	joblog.Print(s.log, "worker", text, slog.Uint64("attempt", uint64(s.attempt())))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, begin := range []string{"panic: ", "fatal error: ", "weir: "} {
 		if strings.HasPrefix(text, begin) {
-			s.why = text
+			s.fatalLine = text
 		}
 	}
 	if text != "" && len(text) <= maxQuoted && !strings.HasPrefix(text, "time=") {
-		s.said = text
+		s.lastLine = text
 	}
 }
 
-// fault says why a worker ended, by what it said last and what Wait returned. One
+// exitReason says why a worker ended, by what it said last and what Wait returned. One
 // that was killed did not say why, but what it said may help.
-func (s *sayings) fault(err error) string {
+func (s *workerOutput) exitReason(err error) string {
 	s.End()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	why, words := s.why, ""
-	if s.said != "" {
-		words = "; its last line in weir log: " + s.said
+	why, hint := s.fatalLine, ""
+	if s.lastLine != "" {
+		hint = "; its last line in weir log: " + s.lastLine
 	}
 	var exit *exec.ExitError
 	killed := false
@@ -71,7 +71,7 @@ func (s *sayings) fault(err error) string {
 	case killed:
 		return err.Error()
 	case err != nil:
-		return err.Error() + words
+		return err.Error() + hint
 	}
-	return "it exited by itself" + words
+	return "it exited by itself" + hint
 }
