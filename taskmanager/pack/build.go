@@ -51,7 +51,7 @@ func Build(ctx context.Context, opts BuildOptions) (built *Built, err error) {
 	if opts.Step == nil {
 		opts.Step = func(string) {}
 	}
-	key, err := signer(opts.Sign)
+	key, err := optionalKey(opts.Sign)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func Build(ctx context.Context, opts BuildOptions) (built *Built, err error) {
 		return nil, err
 	}
 	if !opts.Static {
-		if err := tools.canPlugin(ctx); err != nil {
+		if err := tools.checkPluginSupport(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -148,9 +148,9 @@ type builder struct {
 func (b *builder) compile(ctx context.Context) (file string, deps []goPackage, err error) {
 	if b.opts.Static {
 		b.built.Kind = KindStatic
-		return b.static(ctx)
+		return b.buildStatic(ctx)
 	}
-	file, deps, err = b.plugin(ctx)
+	file, deps, err = b.buildPlugin(ctx)
 	if err == nil || !b.opts.Fix || !errors.As(err, new(*ClashError)) && len(b.built.Pinned) == 0 || ctx.Err() != nil {
 		return file, deps, err
 	}
@@ -158,7 +158,7 @@ func (b *builder) compile(ctx context.Context) (file string, deps []goPackage, e
 	b.built.Kind, b.built.Pinned = KindStatic, nil
 	b.built.Fallback = strings.ReplaceAll(err.Error(), "\n", "; ")
 	b.opts.Step("no plugin can be made, a static pack is: " + b.built.Fallback)
-	return b.static(ctx)
+	return b.buildStatic(ctx)
 }
 
 func (b *builder) workspace(ctx context.Context, name string) (*workspace, error) {
@@ -173,7 +173,7 @@ func (b *builder) workspace(ctx context.Context, name string) (*workspace, error
 // something else asks for.
 const maxPins = 32
 
-func (b *builder) plugin(ctx context.Context) (so string, deps []goPackage, err error) {
+func (b *builder) buildPlugin(ctx context.Context) (so string, deps []goPackage, err error) {
 	w, err := b.workspace(ctx, "plugin")
 	if err != nil {
 		return "", nil, err
@@ -184,7 +184,7 @@ func (b *builder) plugin(ctx context.Context) (so string, deps []goPackage, err 
 		if deps, hash, err = w.list(ctx, source); err != nil {
 			return "", nil, fmt.Errorf("pack: what %s imports cannot be found: %w", b.job.ImportPath, err)
 		}
-		found := clashes(deps, b.opts.Host, w.tree)
+		found := findClashes(deps, b.opts.Host, w.tree)
 		if len(found) == 0 {
 			so = filepath.Join(b.tmp, pluginName)
 			b.opts.Step("compiling the plugin")
@@ -206,10 +206,10 @@ func (b *builder) plugin(ctx context.Context) (so string, deps []goPackage, err 
 			}
 		}
 	}
-	return "", nil, &ClashError{Clashes: clashes(deps, b.opts.Host, w.tree)}
+	return "", nil, &ClashError{Clashes: findClashes(deps, b.opts.Host, w.tree)}
 }
 
-func (b *builder) static(ctx context.Context) (exe string, deps []goPackage, err error) {
+func (b *builder) buildStatic(ctx context.Context) (exe string, deps []goPackage, err error) {
 	w, err := b.workspace(ctx, "static")
 	if err != nil {
 		return "", nil, err

@@ -131,7 +131,7 @@ func TestOpenRefusals(t *testing.T) {
 
 // A job that shares a package with an opened one in another version gets a process of
 // its own, though Go would open it and run the package's old code.
-func TestChangedPackageRunsApart(t *testing.T) {
+func TestChangedPackageRunsInOwnProcess(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"job": "code"})
 	sum, err := sumOf(filepath.Join(dir, "job"))
 	if err != nil {

@@ -60,10 +60,10 @@ func linkedInHost(m *debug.Module) string {
 	return m.Version
 }
 
-// clashes compares the modules of a job's packages with those of the host. tree is
+// findClashes compares the modules of a job's packages with those of the host. tree is
 // the folder of weir's source tree that the job is built with, "" if weir comes
 // by version.
-func clashes(deps []goPackage, info *debug.BuildInfo, tree string) []Clash {
+func findClashes(deps []goPackage, info *debug.BuildInfo, tree string) []Clash {
 	host := map[string]*debug.Module{}
 	for _, d := range info.Deps {
 		host[d.Path] = d
@@ -100,7 +100,7 @@ func clashOf(m *goModule, h *debug.Module, tree string) Clash {
 	case m.Replace != nil:
 		c.pin = h.Version
 		c.Cure = "drop the replacement in the job's go.mod, or weir build --fix"
-	case tree != "" && older(m.Version, h.Version):
+	case tree != "" && isOlderVersion(m.Version, h.Version):
 		c.Cure = "this weir is not built from " + tree + " as it is now: build it again there"
 	default:
 		c.pin, c.selected = h.Version, m.Version
@@ -140,11 +140,11 @@ func Release(info *debug.BuildInfo) string {
 	return info.Main.Version
 }
 
-// older compares two versions by their numbers; pre-releases and builds come
+// isOlderVersion compares two versions by their numbers; pre-releases and builds come
 // before the release. Equal or unreadable ones are not older.
-func older(a, b string) bool {
-	na, pa := numbers(a)
-	nb, pb := numbers(b)
+func isOlderVersion(a, b string) bool {
+	na, pa := parseVersion(a)
+	nb, pb := parseVersion(b)
 	c := slices.Compare(na, nb)
 	if c != 0 {
 		return c < 0
@@ -156,7 +156,7 @@ func older(a, b string) bool {
 	return pa < pb // enough for pseudo-versions: they begin with their time
 }
 
-func numbers(v string) (n []int, pre string) {
+func parseVersion(v string) (n []int, pre string) {
 	v, _, _ = strings.Cut(strings.TrimPrefix(v, "v"), "+")
 	v, pre, _ = strings.Cut(v, "-")
 	for _, part := range strings.Split(v, ".") {

@@ -34,7 +34,7 @@ func TestClashes(t *testing.T) {
 		"a.io/newer: the job has v1.2.0, this weir v1.0.0: go get a.io/newer@v1.0.0 in the job's module, or weir build --fix",
 		"a.io/old: the job has v1.9.0, this weir v1.10.0: this weir is not built from /tree as it is now: build it again there",
 	}
-	if got := (&ClashError{Clashes: clashes(deps, host, "/tree")}).Error(); got != strings.Join(want, "\n") {
+	if got := (&ClashError{Clashes: findClashes(deps, host, "/tree")}).Error(); got != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", got, strings.Join(want, "\n"))
 	}
 }
@@ -57,7 +57,7 @@ func TestWeirClash(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.job.Path = weirModule
-			got := clashes([]goPackage{{Module: &tt.job}}, tt.host, "")
+			got := findClashes([]goPackage{{Module: &tt.job}}, tt.host, "")
 			if tt.want == "" && len(got) > 0 || tt.want != "" && (len(got) != 1 || !strings.Contains(got[0].Cure, tt.want)) {
 				t.Errorf("clashes %v, want %q", got, tt.want)
 			}
@@ -70,8 +70,8 @@ func TestOlder(t *testing.T) {
 	order := []string{"v0.0.0-20230101000000-aaaaaaaaaaaa", "v0.0.0-20240101000000-000000000000", "v0.0.1", "v0.9.0", "v0.10.0-rc.1", "v0.10.0", "v2.0.0+incompatible", "v10.0.0"}
 	for i, a := range order {
 		for j, b := range order {
-			if got := older(a, b); got != (i < j) {
-				t.Errorf("older(%s, %s) = %v", a, b, got)
+			if got := isOlderVersion(a, b); got != (i < j) {
+				t.Errorf("isOlderVersion(%s, %s) = %v", a, b, got)
 			}
 		}
 	}

@@ -38,8 +38,8 @@ func SumOfProgram(path string) (string, error) {
 	return sumOf(path)
 }
 
-// self returns the checksum of this process's executable.
-func (l *Loader) self() (string, error) {
+// ownChecksum returns the checksum of this process's executable.
+func (l *Loader) ownChecksum() (string, error) {
 	l.once.Do(func() { l.sum, l.sumErr = ownSum() })
 	return l.sum, l.sumErr
 }
@@ -68,11 +68,11 @@ func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
 		}
 		return string(sum), nil
 	}
-	self, err := l.self()
+	self, err := l.ownChecksum()
 	if err != nil {
 		return "", err
 	}
-	if err := unpack(path, m, l.plugin(m)); err != nil {
+	if err := unpack(path, m, l.pluginPath(m)); err != nil {
 		return "", err
 	}
 	sums := []string{self}
@@ -81,30 +81,30 @@ func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
 		sums = append(sums, strings.TrimSuffix(filepath.Base(exe), weirSuffix))
 	}
 	for _, sum := range sums {
-		cmd := l.apart(sum, m)
+		cmd := l.workerCommand(sum, m)
 		// Without its arguments the question is refused, but only behind the plugin.
-		_, said, _ := capture(exec.Command(cmd[0], append(cmd[1:], InspectArg)...))
-		if strings.Contains(said, InspectArg) {
+		_, stderrText, _ := capture(exec.Command(cmd[0], append(cmd[1:], InspectArg)...))
+		if strings.Contains(stderrText, InspectArg) {
 			return sum, errors.Join(err, WriteWhole(note, strings.NewReader(sum), 0o644))
 		}
 	}
 	return "", err
 }
 
-// apart returns the command that runs a plugin in a process of a host.
-func (l *Loader) apart(sum string, m *Manifest) []string {
+// workerCommand returns the command that runs a plugin in a process of a host.
+func (l *Loader) workerCommand(sum string, m *Manifest) []string {
 	exe := filepath.Join(l.Dir, sum+weirSuffix)
 	if _, err := os.Stat(exe); err != nil {
-		exe = unreplaced(l.Apart[0])
+		exe = runningExecutable(l.Apart[0])
 	}
-	return slices.Concat([]string{exe}, l.Apart[1:], []string{l.plugin(m)})
+	return slices.Concat([]string{exe}, l.Apart[1:], []string{l.pluginPath(m)})
 }
 
 // startedAs is the name that the executable of this process had at its start, "" if that is not known.
 var startedAs, _ = os.Executable()
 
-// unreplaced returns exe, or what that was where it names this program and an upgrade has taken its place.
-func unreplaced(exe string) string {
+// runningExecutable returns exe, or what that was where it names this program and an upgrade has taken its place.
+func runningExecutable(exe string) string {
 	if exe != startedAs {
 		return exe
 	}
@@ -116,24 +116,24 @@ func unreplaced(exe string) string {
 	return ownExecutable // which a child has in common with its parent until it runs another
 }
 
-// older returns the command that runs the plugin in the pack at path in a process of its
+// otherHostCommand returns the command that runs the plugin in the pack at path in a process of its
 // host, nil if this process is that.
-func (l *Loader) older(path string, m *Manifest) ([]string, error) {
+func (l *Loader) otherHostCommand(path string, m *Manifest) ([]string, error) {
 	host, err := l.hostOf(path, m)
-	self, serr := l.self()
+	self, serr := l.ownChecksum()
 	if err = errors.Join(err, serr); err != nil || host == self {
 		return nil, err
 	}
-	if here, err := l.bring(host); err != nil {
+	if here, err := l.fetchHost(host); err != nil {
 		return nil, fmt.Errorf("job %s was built for another weir, which cannot be brought here: %w", m.Name, err)
 	} else if !here {
 		return nil, fmt.Errorf("job %s was built for another weir, which is not kept here: weir run FOLDER builds it for this one and goes on from the newest checkpoint, weir dev --older-weir FILE lets that weir run it", m.Name)
 	}
-	return l.apart(host, m), unpack(path, m, l.plugin(m))
+	return l.workerCommand(host, m), unpack(path, m, l.pluginPath(m))
 }
 
-// bring reports whether the executable of a host is here, after it was looked for elsewhere.
-func (l *Loader) bring(host string) (bool, error) {
+// fetchHost reports whether the executable of a host is here, after it was looked for elsewhere.
+func (l *Loader) fetchHost(host string) (bool, error) {
 	exe := filepath.Join(l.Dir, host+weirSuffix)
 	if _, err := os.Stat(exe); err == nil || host == "" || l.Fetch == nil {
 		return err == nil && host != "", nil
@@ -157,7 +157,7 @@ func (l *Loader) Loads(path string, m *Manifest) bool {
 		return true
 	}
 	host, err := l.hostOf(path, m)
-	self, serr := l.self()
+	self, serr := l.ownChecksum()
 	return err == nil && serr == nil && host == self
 }
 

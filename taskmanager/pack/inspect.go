@@ -81,15 +81,15 @@ func (b *builder) inspect(ctx context.Context, file string) (*Manifest, error) {
 	if b.built.Kind == KindPlugin {
 		argv = slices.Concat(b.opts.Apart, argv)
 	}
-	out, said, err := capture(exec.CommandContext(ctx, argv[0], argv[1:]...))
+	out, stderrText, err := capture(exec.CommandContext(ctx, argv[0], argv[1:]...))
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	if err != nil {
-		if said == "" {
-			said = strings.TrimSpace(string(out) + " " + err.Error())
+		if stderrText == "" {
+			stderrText = strings.TrimSpace(string(out) + " " + err.Error())
 		}
-		return nil, b.refusal(said)
+		return nil, b.explainLoadError(stderrText)
 	}
 	raw, err := os.ReadFile(answer)
 	if err != nil {
@@ -101,22 +101,22 @@ func (b *builder) inspect(ctx context.Context, file string) (*Manifest, error) {
 
 var otherPackage = regexp.MustCompile(`plugin was built with a different version of package (\S+)`)
 
-// refusal words what the scratch process said.
-func (b *builder) refusal(said string) error {
-	m := otherPackage.FindStringSubmatch(said)
+// explainLoadError words what the scratch process said.
+func (b *builder) explainLoadError(stderrText string) error {
+	m := otherPackage.FindStringSubmatch(stderrText)
 	if m != nil {
 		pkg := strings.TrimRight(m[1], ":;,")
 		if strings.HasPrefix(pkg, weirModule) {
 			return fmt.Errorf("pack: the source tree that the job is built with has another %s than this weir: build weir again from it (make build), or name this weir's with --weir-source", pkg)
 		}
-		return fmt.Errorf("pack: job and weir link different builds of %s though the versions are equal: build weir again (%s), or the job with --static", pkg, again(b.opts.Host))
+		return fmt.Errorf("pack: job and weir link different builds of %s though the versions are equal: build weir again (%s), or the job with --static", pkg, rebuildCommand(b.opts.Host))
 	}
-	i := strings.Index(said, "\ngoroutine ")
+	i := strings.Index(stderrText, "\ngoroutine ")
 	if i >= 0 { // a panic in an init function
-		said = said[:i]
+		stderrText = stderrText[:i]
 	}
-	said = strings.TrimSpace(strings.TrimPrefix(said, "weir: "))
-	return fmt.Errorf("pack: the job compiles but does not load: %s", said)
+	stderrText = strings.TrimSpace(strings.TrimPrefix(stderrText, "weir: "))
+	return fmt.Errorf("pack: the job compiles but does not load: %s", stderrText)
 }
 
 // InspectJob is what the scratch process does: build its job with params (a JSON

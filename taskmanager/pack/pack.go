@@ -102,14 +102,14 @@ func readManifest(path string, peek bool) (*Manifest, error) {
 	if m.Version != want {
 		return nil, fmt.Errorf("pack %s has version %d, this weir reads %d: build it again with this weir", path, m.Version, want)
 	}
-	if !checksum.MatchString(m.Sum + m.Host) {
+	if !checksumPattern.MatchString(m.Sum + m.Host) {
 		return nil, fmt.Errorf("pack %s: its manifest is damaged: a checksum is none: build it again", path)
 	}
 	return m, nil
 }
 
-// content returns the name of the pack's code.
-func (m *Manifest) content() string {
+// codeEntry returns the name of the pack's code.
+func (m *Manifest) codeEntry() string {
 	switch m.Kind {
 	case KindStatic:
 		return executableName
@@ -155,7 +155,7 @@ func writeWith(path string, m *Manifest, key ed25519.PrivateKey, code func(io.Wr
 		}
 	}
 	// Stored, not deflated: packs are opened far more often than they are sent.
-	if w, err = z.CreateHeader(&zip.FileHeader{Name: m.content(), Method: zip.Store}); err != nil {
+	if w, err = z.CreateHeader(&zip.FileHeader{Name: m.codeEntry(), Method: zip.Store}); err != nil {
 		return err
 	}
 	if err := code(w); err != nil {
@@ -231,7 +231,7 @@ func (l *Loader) Load(path string, params map[string]string) (spi.Job, error) {
 
 func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Job, error), error) {
 	if m.IsText() {
-		return l.text(path, m)
+		return l.openText(path, m)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -241,11 +241,11 @@ func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Jo
 	if m.Kind == KindStatic {
 		return nil, fmt.Errorf("pack %s is static: it runs in a process of its own, not in this one", path)
 	}
-	so := l.plugin(m)
+	so := l.pluginPath(m)
 	if err := unpack(path, m, so); err != nil {
 		return nil, err
 	}
-	other := l.changed(m)
+	other := l.conflictingPackage(m)
 	if other != "" {
 		return nil, fmt.Errorf("pack %s: this process has opened a job with another version of package %s", path, other)
 	}
@@ -261,10 +261,10 @@ func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Jo
 	return f, nil
 }
 
-// changed names a package that an opened plugin has in another version, "" without.
+// conflictingPackage names a package that an opened plugin has in another version, "" without.
 // Go itself compares what packages export only: where the body of a function differs
 // it opens the plugin and runs the code that was there first.
-func (l *Loader) changed(m *Manifest) string {
+func (l *Loader) conflictingPackage(m *Manifest) string {
 	for _, path := range slices.Sorted(maps.Keys(m.Code)) {
 		was := l.code[path]
 		if was != "" && was != m.Code[path] {
@@ -274,15 +274,15 @@ func (l *Loader) changed(m *Manifest) string {
 	return ""
 }
 
-// plugin returns where the plugin of a pack is unpacked.
-func (l *Loader) plugin(m *Manifest) string { return filepath.Join(l.Dir, m.Sum+".so") }
+// pluginPath returns where the plugin of a pack is unpacked.
+func (l *Loader) pluginPath(m *Manifest) string { return filepath.Join(l.Dir, m.Sum+".so") }
 
 // unpack puts the pack's code into file, unless it is there, and checks it.
 func unpack(path string, m *Manifest, file string) error {
 	if sum, err := sumOf(file); err == nil && sum == m.Sum {
 		return nil
 	}
-	if err := extract(path, m.content(), file); err != nil {
+	if err := extract(path, m.codeEntry(), file); err != nil {
 		return fmt.Errorf("pack %s: %w", path, err)
 	}
 	if sum, err := sumOf(file); err != nil || sum != m.Sum {

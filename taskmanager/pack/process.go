@@ -38,19 +38,20 @@ func (l *Loader) Command(path string) ([]string, error) {
 	}
 	if m.Kind != KindStatic {
 		if len(l.Apart) > 0 {
-			if older, err := l.older(path, m); older != nil || err != nil {
-				return older, err
+			command, err := l.otherHostCommand(path, m)
+			if command != nil || err != nil {
+				return command, err
 			}
 			if l.Alone {
 				l.mu.Lock()
 				defer l.mu.Unlock()
-				return l.apart(l.sum, m), unpack(path, m, l.plugin(m))
+				return l.workerCommand(l.sum, m), unpack(path, m, l.pluginPath(m))
 			}
 		}
 		if _, err := l.open(path, m); err == nil || len(l.Apart) == 0 || !l.hasOpened() {
 			return nil, nil // Load says what is wrong
 		}
-		return l.apart(l.sum, m), nil
+		return l.workerCommand(l.sum, m), nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,7 +89,7 @@ func DescribeApart(ctx context.Context, command []string, params map[string]stri
 	if err := answer.Close(); err != nil {
 		return a, err
 	}
-	if err := ask(ctx, command, nil, InspectArg, answer.Name(), string(p)); err != nil {
+	if err := runJobProcess(ctx, command, nil, InspectArg, answer.Name(), string(p)); err != nil {
 		return a, readRefusal(answer.Name(), err, params)
 	}
 	b, err := os.ReadFile(answer.Name())
@@ -114,7 +115,7 @@ func CheckApart(ctx context.Context, command []string, params map[string]string,
 	if err != nil {
 		return err
 	}
-	return ask(ctx, command, b, CheckArg, string(p))
+	return runJobProcess(ctx, command, b, CheckArg, string(p))
 }
 
 // CheckJob is what the process of a job does for CheckApart.
@@ -131,20 +132,20 @@ func CheckJob(build func(map[string]string) (spi.Job, error), params string, in 
 	return CheckStates(job, old)
 }
 
-func ask(ctx context.Context, command []string, in []byte, args ...string) error {
+func runJobProcess(ctx context.Context, command []string, in []byte, args ...string) error {
 	cmd := exec.CommandContext(ctx, command[0], slices.Concat(command[1:], args)...)
 	cmd.Stdin = bytes.NewReader(in)
-	_, said, err := capture(cmd)
+	_, stderrText, err := capture(cmd)
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if own, ok := strings.CutPrefix(said, "weir: "); ok {
+	if own, ok := strings.CutPrefix(stderrText, "weir: "); ok {
 		return errors.New(own)
-	} else if said != "" {
-		return fmt.Errorf("the job's process ended with %w: %s", err, said)
+	} else if stderrText != "" {
+		return fmt.Errorf("the job's process ended with %w: %s", err, stderrText)
 	}
 	return fmt.Errorf("the job's process: %w", err)
 }

@@ -90,8 +90,8 @@ func manifestOf(z *zip.Reader) ([]byte, error) {
 	return b, errors.Join(err, f.Close())
 }
 
-// signer returns the private key in a file, nil for "".
-func signer(file string) (ed25519.PrivateKey, error) {
+// optionalKey returns the private key in a file, nil for "".
+func optionalKey(file string) (ed25519.PrivateKey, error) {
 	if file == "" {
 		return nil, nil
 	}

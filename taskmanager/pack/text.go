@@ -46,7 +46,7 @@ type Text struct {
 
 // WriteText makes a pack at path. It is signed with the key in the file sign, unless that is empty.
 func WriteText(path string, t Text, sign string) error {
-	key, err := signer(sign)
+	key, err := optionalKey(sign)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func WriteText(path string, t Text, sign string) error {
 	}
 	// As for other jobs, Package and Code tell a new version from another job.
 	m := &Manifest{Version: versionOf(t.Kind), Kind: t.Kind, Name: t.Name, Package: t.Kind + "/" + t.Name, Go: runtime.Version(), Sum: Sum(t.Content), Graph: t.Graph}
-	m.Code = map[string]string{m.content(): Sum(t.Source)}
+	m.Code = map[string]string{m.codeEntry(): Sum(t.Source)}
 	return writeWith(path, m, key, func(w io.Writer) error {
 		_, err := w.Write(t.Content)
 		return err
@@ -68,8 +68,8 @@ func Sum(content []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// text opens the flow or the SQL job in the pack at path.
-func (l *Loader) text(path string, m *Manifest) (func(map[string]string) (spi.Job, error), error) {
+// openText opens the flow or the SQL job in the pack at path.
+func (l *Loader) openText(path string, m *Manifest) (func(map[string]string) (spi.Job, error), error) {
 	if l.Text == nil {
 		return nil, fmt.Errorf("pack %s holds a flow or an SQL job, which this program does not run", path)
 	}
@@ -87,7 +87,7 @@ func ReadText(path string, m *Manifest) (file string, text []byte, err error) {
 		return "", nil, err
 	}
 	defer z.Close()
-	f, err := z.Open(m.content())
+	f, err := z.Open(m.codeEntry())
 	if err != nil {
 		return "", nil, fmt.Errorf("pack %s: %w", path, err)
 	}
@@ -98,5 +98,5 @@ func ReadText(path string, m *Manifest) (file string, text []byte, err error) {
 	if Sum(text) != m.Sum {
 		return "", nil, fmt.Errorf("pack %s: its job is not the one that its manifest names: run the file again", path)
 	}
-	return m.Name + filepath.Ext(m.content()), text, nil
+	return m.Name + filepath.Ext(m.codeEntry()), text, nil
 }

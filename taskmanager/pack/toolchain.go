@@ -66,11 +66,11 @@ func newToolchain(ctx context.Context, info *debug.BuildInfo) (*toolchain, error
 	return t, nil
 }
 
-// canPlugin says in one sentence why the host cannot load plugins, or that no C
+// checkPluginSupport says in one sentence why the host cannot load plugins, or that no C
 // compiler is there to make one.
-func (t *toolchain) canPlugin(ctx context.Context) error {
+func (t *toolchain) checkPluginSupport(ctx context.Context) error {
 	if t.host["CGO_ENABLED"] == "0" {
-		return errors.New("this weir was built with CGO_ENABLED=0 and cannot load plugins: build it with a C compiler there (" + again(t.info) + "), or build the job with --static")
+		return errors.New("this weir was built with CGO_ENABLED=0 and cannot load plugins: build it with a C compiler there (" + rebuildCommand(t.info) + "), or build the job with --static")
 	}
 	if !t.hasCompiler(ctx) {
 		return errors.New("weir build needs a C compiler, because Go plugins use cgo: install gcc or clang, or build the job with --static")
@@ -106,29 +106,29 @@ func (t *toolchain) runIn(ctx context.Context, dir string, env []string, progres
 	if err == nil {
 		return out, nil
 	}
-	said := strings.TrimSpace(stderr.String())
+	stderrText := strings.TrimSpace(stderr.String())
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	m := needsGo.FindStringSubmatch(said)
+	m := needsGo.FindStringSubmatch(stderrText)
 	if m != nil {
 		return nil, fmt.Errorf("%s asks for go %s, this weir was built with %s: lower that go line, or build weir with go %s", m[1], m[2], t.version, m[2])
 	}
-	return nil, errors.New(cmp.Or(said, err.Error()))
+	return nil, errors.New(cmp.Or(stderrText, err.Error()))
 }
 
 var needsGo = regexp.MustCompile(`(?:go: )?(?:module )?(\S+) requires go >= (\S+)`)
 
 // capture runs a command; said is what it wrote to standard error.
-func capture(cmd *exec.Cmd) (out []byte, said string, err error) {
+func capture(cmd *exec.Cmd) (out []byte, stderrText string, err error) {
 	var o, e bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &o, &e
 	err = cmd.Run()
 	return o.Bytes(), strings.TrimSpace(e.String()), err
 }
 
-// again says how a host is built anew.
-func again(info *debug.BuildInfo) string {
+// rebuildCommand says how a host is built anew.
+func rebuildCommand(info *debug.BuildInfo) string {
 	v := Release(info)
 	if v != "" {
 		return "go install " + weirModule + "/cmd/weir@" + v

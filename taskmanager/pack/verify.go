@@ -12,7 +12,7 @@ import (
 )
 
 // checksum is what one looks like, if there is one. Files are named after them.
-var checksum = regexp.MustCompile(`^[0-9a-zA-Z]*$`)
+var checksumPattern = regexp.MustCompile(`^[0-9a-zA-Z]*$`)
 
 // Verify returns why the pack at path is not that of the code with a checksum, nil if it is.
 func Verify(path, sum string) error {
@@ -25,7 +25,7 @@ func Verify(path, sum string) error {
 		return err
 	}
 	defer z.Close()
-	code, err := z.Open(m.content())
+	code, err := z.Open(m.codeEntry())
 	if err != nil {
 		return err
 	}

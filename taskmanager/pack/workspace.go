@@ -33,13 +33,13 @@ const listFields = "-json=Dir,ImportPath,Name,Standard,Module,GoFiles,CgoFiles,C
 // compiled code, so that a job that reaches weir by a `replace` would get other
 // packages than the worker has.
 type workspace struct {
-	tools *toolchain
-	dir   string   // temporary
-	uses  []string // folders of modules, absolute
-	own   []string // go.mod files of the job's side, which --fix rewrites by overlay
-	tree  string   // weir's source tree; "" where weir comes by version
-	job   goPackage
-	exclu []string // MODULE@VERSION that --fix excludes
+	tools       *toolchain
+	dir         string   // temporary
+	uses        []string // folders of modules, absolute
+	jobModFiles []string // go.mod files of the job's side, which --fix rewrites by overlay
+	tree        string   // weir's source tree; "" where weir comes by version
+	job         goPackage
+	excludes    []string // MODULE@VERSION that --fix excludes
 
 	replaces []workReplace // of the user's go.work, without what --fix pins
 }
@@ -63,25 +63,25 @@ func newWorkspace(ctx context.Context, tools *toolchain, tmp string, job goPacka
 	theirs := strings.TrimSpace(string(out))
 	if theirs == "" || theirs == "off" {
 		w.uses = []string{job.Module.Dir}
-	} else if err := w.join(ctx, theirs); err != nil {
+	} else if err := w.adoptUserWorkspace(ctx, theirs); err != nil {
 		return nil, err
 	}
 	for _, dir := range w.uses {
-		w.own = append(w.own, filepath.Join(dir, "go.mod"))
+		w.jobModFiles = append(w.jobModFiles, filepath.Join(dir, "go.mod"))
 	}
 	if Release(o.Host) == "" {
 		if w.tree, err = findTree(ctx, tools, job, o.WeirSource); err != nil {
 			return nil, err
 		}
-		w.own = slices.DeleteFunc(w.own, func(f string) bool { return samePath(filepath.Dir(f), w.tree) })
+		w.jobModFiles = slices.DeleteFunc(w.jobModFiles, func(f string) bool { return samePath(filepath.Dir(f), w.tree) })
 		w.uses = slices.DeleteFunc(w.uses, func(d string) bool { return samePath(d, w.tree) })
 		w.uses = append(w.uses, w.tree)
 	}
-	return w, os.MkdirAll(w.gen(), 0o755)
+	return w, os.MkdirAll(w.mainDir(), 0o755)
 }
 
-// join takes over the modules and replacements of the user's own go.work.
-func (w *workspace) join(ctx context.Context, file string) error {
+// adoptUserWorkspace takes over the modules and replacements of the user's own go.work.
+func (w *workspace) adoptUserWorkspace(ctx context.Context, file string) error {
 	out, err := w.tools.run(ctx, filepath.Dir(file), "work", "edit", "-json", file)
 	if err != nil {
 		return err
@@ -166,7 +166,7 @@ func samePath(a, b string) bool {
 	return errA == nil && errB == nil && ra == rb
 }
 
-func (w *workspace) gen() string { return filepath.Join(w.dir, "gen") }
+func (w *workspace) mainDir() string { return filepath.Join(w.dir, "gen") }
 
 // generate writes the main module: its path ends in the hash of the content, for
 // one process refuses two plugins of one path and must not confuse two versions.
@@ -181,10 +181,10 @@ func (w *workspace) generate(hash, source string) error {
 	if w.tree == "" {
 		mod += fmt.Sprintf("\nrequire %s %s\n", weirModule, Release(w.tools.info))
 	}
-	for _, e := range w.exclu {
+	for _, e := range w.excludes {
 		mod += "\nexclude " + strings.Replace(e, "@", " ", 1) + "\n"
 	}
-	work := fmt.Sprintf("go %s\n\nuse %q\n", strings.TrimPrefix(w.tools.version, "go"), w.gen())
+	work := fmt.Sprintf("go %s\n\nuse %q\n", strings.TrimPrefix(w.tools.version, "go"), w.mainDir())
 	for _, dir := range w.uses {
 		work += fmt.Sprintf("use %q\n", dir)
 	}
@@ -192,8 +192,8 @@ func (w *workspace) generate(hash, source string) error {
 		work += r.String() + "\n"
 	}
 	return errors.Join(
-		os.WriteFile(filepath.Join(w.gen(), "go.mod"), []byte(mod), 0o644),
-		os.WriteFile(filepath.Join(w.gen(), "main.go"), []byte(source), 0o644),
+		os.WriteFile(filepath.Join(w.mainDir(), "go.mod"), []byte(mod), 0o644),
+		os.WriteFile(filepath.Join(w.mainDir(), "main.go"), []byte(source), 0o644),
 		os.WriteFile(filepath.Join(w.dir, "go.work"), []byte(work), 0o644))
 }
 
@@ -202,7 +202,7 @@ func (w *workspace) run(ctx context.Context, progress func(line string) bool, ar
 	if _, err := os.Stat(w.overlay()); err == nil {
 		args = slices.Insert(args, 1, "-overlay", w.overlay())
 	}
-	return w.tools.runIn(ctx, w.gen(), []string{"GOWORK=" + filepath.Join(w.dir, "go.work")}, progress, args...)
+	return w.tools.runIn(ctx, w.mainDir(), []string{"GOWORK=" + filepath.Join(w.dir, "go.work")}, progress, args...)
 }
 
 func (w *workspace) overlay() string { return filepath.Join(w.dir, "overlay.json") }
@@ -245,8 +245,8 @@ func (w *workspace) pin(ctx context.Context, clashes []Clash) (bool, error) {
 		w.replaces = slices.DeleteFunc(w.replaces, func(r workReplace) bool { return r.Old.Path == c.Module })
 		if c.selected != "" {
 			e := c.Module + "@" + c.selected
-			if !slices.Contains(w.exclu, e) {
-				w.exclu = append(w.exclu, e)
+			if !slices.Contains(w.excludes, e) {
+				w.excludes = append(w.excludes, e)
 			}
 		}
 		edit = append(edit, "-dropreplace="+c.Module, "-require="+c.Module+"@"+c.pin)
@@ -254,7 +254,7 @@ func (w *workspace) pin(ctx context.Context, clashes []Clash) (bool, error) {
 	if !pinned {
 		return false, nil
 	}
-	for i, own := range w.own {
+	for i, own := range w.jobModFiles {
 		copied := filepath.Join(w.dir, fmt.Sprintf("own%d.mod", i))
 		if _, err := os.Stat(copied); err != nil {
 			b, err := os.ReadFile(own)
