@@ -31,13 +31,26 @@ import (
 	"github.com/weirstream/weir/taskmanager/exchange"
 )
 
+// This file runs the subtasks of one attempt in this process. An attempt is one execution of a job, from a start or
+// restart to the next. All decisions are made by a state machine without I/O (package taskmanager/attempt, imported as
+// decide). The code here feeds it events and carries out its effects:
+//
+//	job manager's messages --+                              +--> messages to the job manager
+//	subtasks' callbacks -----+--> inbox --> Machine.Step ---+--> orders to subtasks (start, barrier, commit)
+//	finished uploads --------+                              +--> uploads, region failover, handover steps
+//
+// Invariants:
+//   - Only the attempt's goroutine calls the machine, and it carries out the effects in order. Other goroutines put
+//     events into the inbox.
+//   - Stopping has two phases. After endProcessing the attempt no longer touches external systems, so the next attempt
+//     may start. close then closes the stores, which is slower and does not delay the restart.
+
 const (
-	reportEvery = time.Second
-	stopTimeout = 20 * time.Second
+	reportEvery = time.Second      // also how often messages that must not be lost are repeated
+	stopTimeout = 20 * time.Second // how long a job's code may take to return
 )
 
-// An attempt runs the subtasks of one Deploy and carries out what its machine decides.
-// Its goroutine owns it; subtasks report through the inbox.
+// An attempt runs the subtasks of one Deploy. Its goroutine owns it.
 type attempt struct {
 	m      *Manager
 	deploy control.Deploy
@@ -47,19 +60,19 @@ type attempt struct {
 	cancel context.CancelFunc
 	memory *jobmem.Account
 
-	requests objstore.Counter // since the last report
+	requests objstore.Counter // to object stores, since the last report
 
 	topology *subtask.Topology // of deploy.Plan
 
-	inheritedDirs []string // store folders of earlier attempts; written with m.mu held
-	keyed         int64    // subtasks that it counts with in m.keyed
+	inheritedDirs []string // store folders of earlier attempts, to link files from; written with m.mu held
+	keyed         int64    // its contribution to m.keyed
 	standby       standbyStores
 	linger        lingerPolicy
-	prefetch      *prefetch     // more files for its stores, until they are open; nil: none
-	final         bool          // no attempt of the job follows
-	ended         chan struct{} // closed when nothing of it is left that others see
-	closed        chan struct{} // and then its stores
-	predecessor   *attempt      // of this process, that it has a head start on; nil: none, or it is ready
+	prefetch      *prefetch     // files that were downloaded before the Deploy; may be nil
+	final         bool          // no attempt of the job follows here, so its local state may be deleted
+	ended         chan struct{} // closed after endProcessing
+	closed        chan struct{} // closed after its stores are
+	predecessor   *attempt      // in a handover, the old attempt if it runs in this process; nil once this one is ready
 
 	*decide.Machine
 	live     actors.Group // empty if it could not be opened
@@ -90,8 +103,9 @@ func newAttempt(m *Manager, d control.Deploy) *attempt {
 	return a
 }
 
-// run lives from the Deploy to the Cancel. Another attempt may begin when it returns.
+// run is the attempt's event loop, from the Deploy to the Cancel. Another attempt may start when it returns.
 func (a *attempt) run() {
+	// After a failure the loop still runs, to repeat the failure until the job manager cancels the attempt.
 	if err := a.open(); err != nil {
 		a.step(classifyFailure(dataflow.SubtaskID{}, err, errors.As(err, new(*RefusedError))))
 	}
@@ -110,13 +124,15 @@ func (a *attempt) run() {
 		case <-tick.C():
 			a.report()
 			a.step(decide.Repeat{})
-			tick.Reset(clock.InStep(a.m.opts.Clock, reportEvery)) // rates are of half that time at least
+			// InStep aligns the process's timers. It waits at least half the interval, so rates stay meaningful.
+			tick.Reset(clock.InStep(a.m.opts.Clock, reportEvery))
 		}
 	}
-	a.report() // what the job is shown with when it is over
+	a.report() // the final metrics, which are shown for a job that has ended
 	a.endProcessing()
 }
 
+// open loads the job's code and starts to restore its subtasks. Each of them reports Ready or Failed later.
 func (a *attempt) open() error {
 	d := a.deploy
 	job, err := a.m.opts.Loader.Load(d.Pack, d.Params)
@@ -163,6 +179,8 @@ func (a *attempt) open() error {
 	if len(a.regions.all) > 1 {
 		a.Regions = a.regions.all
 	}
+	// The node joins a running attempt in place of a lost worker. Its subtasks are opened by the region failover that
+	// this Deploy starts.
 	if d.Takes != nil {
 		a.step(decide.Message{Message: d})
 		return nil
@@ -176,7 +194,8 @@ func (a *attempt) open() error {
 	return nil
 }
 
-// addNote keeps what a connector says of its restore: several subtasks may say it.
+// addNote records a connector's remark about its restore, for the Ready message. Duplicates are dropped, because
+// several subtasks may make the same remark.
 func (a *attempt) addNote(op dataflow.OperatorID, text string) {
 	a.notes.Lock()
 	defer a.notes.Unlock()
@@ -186,15 +205,16 @@ func (a *attempt) addNote(op dataflow.OperatorID, text string) {
 	}
 }
 
-// stopSubtasks lets the subtasks stop, by either half of it.
+// stopSubtasks stops all subtasks. stop is Halt, which ends their external I/O, or Stop, which also closes their
+// stores.
 func (a *attempt) stopSubtasks(stop func(*actors.Attempt, context.Context) error) {
 	if err := stopAll(a.live.All(), stop); err != nil {
 		a.log.Error("attempt did not stop cleanly", "err", err)
 	}
 }
 
-// endProcessing ends all that others see of the attempt. Its stores take longer to close, which nobody
-// waits for but a job that begins in the same folder.
+// endProcessing ends all activity that other nodes and external systems can observe. The stores normally close later.
+// After a job's last attempt they close now, because a job with the same folder may start next.
 func (a *attempt) endProcessing() {
 	for _, w := range a.wires {
 		w.Close()
@@ -207,6 +227,7 @@ func (a *attempt) endProcessing() {
 	}
 }
 
+// close closes the stores and deletes the local files that no later attempt can use.
 func (a *attempt) close() {
 	defer close(a.closed)
 	defer a.cancel()
@@ -218,15 +239,16 @@ func (a *attempt) close() {
 		a.log.Warn("state that no subtask took was not closed", "err", err)
 	}
 	a.dropPrefetch()
+	// A standby attempt that was never promoted leaves nothing behind.
 	if a.Ahead() {
 		a.removeDir(a.m.localDir(a.deploy))
 	}
-	for _, store := range a.inheritedDirs { // they lie in their attempt's folder
+	for _, store := range a.inheritedDirs { // each is inside the folder of its attempt
 		a.removeDir(filepath.Dir(store))
 	}
 	if a.final {
 		a.cancelStandbys()
-		a.removeDir(filepath.Dir(a.m.localDir(a.deploy))) // the job's
+		a.removeDir(filepath.Dir(a.m.localDir(a.deploy))) // the job's folder
 	}
 }
 
@@ -250,7 +272,7 @@ func (a *attempt) reusableDirs() []string {
 	return a.storeDirs("")
 }
 
-// storeDirs returns the folders of its stores: those of a chain, or all if that is empty. Any goroutine.
+// storeDirs returns the store folders of one operator chain, or of all if chain is empty. Any goroutine may call it.
 func (a *attempt) storeDirs(chain dataflow.OperatorID) (dirs []string) {
 	for _, s := range a.regions.localSubtasks() {
 		if (chain == "" || s.Chain == chain) && a.topology.Groups(s).Len() > 0 {
@@ -260,10 +282,11 @@ func (a *attempt) storeDirs(chain dataflow.OperatorID) (dirs []string) {
 	return dirs
 }
 
-// step lets the machine take an event and carries out what it wants done.
+// step passes an event to the state machine and carries out the resulting effects.
 func (a *attempt) step(ev decide.Event) {
 	a.pace.observe(ev)
 	if m, ok := ev.(decide.Message); ok {
+		// The machine does no I/O, so the files of a final snapshot are looked up on the disk for it.
 		if cut, ok := m.Message.(control.Cut); ok {
 			ev = decide.Message{Message: a.withLocalFiles(cut)}
 		}
@@ -287,6 +310,7 @@ func (a *attempt) step(ev decide.Event) {
 	for i, e := range effects {
 		switch e := e.(type) {
 		case decide.Send:
+			// A fault test may withhold the last acknowledgement of an upload, after the others went out.
 			if i < len(effects)-1 || !a.injectAckFault(e.Message) {
 				a.send(e.Message)
 			}
@@ -302,7 +326,7 @@ func (a *attempt) step(ev decide.Event) {
 		case decide.Follow:
 			a.catchUp(e.Parts)
 			for _, w := range a.wires {
-				w.Connect() // all were poised once
+				w.Connect() // the standby attempt has been ready once on every node, so all its processes exist
 			}
 		case decide.Await:
 			a.openAwaitingState(e)
@@ -324,7 +348,8 @@ func (a *attempt) step(ev decide.Event) {
 	}
 }
 
-// removeLinkSources removes what stores were linked from, once a message says that they are open.
+// removeLinkSources deletes the folders that files were linked from, once the sent message shows that all stores are
+// open.
 func (a *attempt) removeLinkSources(sent control.Message) {
 	switch sent.(type) {
 	case control.Ready:
@@ -340,7 +365,7 @@ func (a *attempt) removeLinkSources(sent control.Message) {
 // forwardToSubtasks passes a message of the job manager on to the subtasks.
 func (a *attempt) forwardToSubtasks(m control.Message) {
 	if d, ok := m.(control.Drain); ok {
-		if d.Targets != nil { // or else those of the deployment hold
+		if d.Targets != nil { // otherwise those of the Deploy still apply
 			a.tables.SetTargets(d.Epoch, d.Targets)
 		}
 		a.drain.start()
@@ -352,6 +377,8 @@ func (a *attempt) forwardToSubtasks(m control.Message) {
 	}
 	if t, ok := m.(control.Trigger); ok {
 		a.tables.SetTargets(t.Epoch, t.Targets)
+		// While a standby attempt follows the checkpoints, the stores postpone compaction. Each checkpoint then only
+		// adds files, and the standby can extend its stores instead of restoring them again.
 		for _, st := range a.states.openStores() {
 			st.Hold(t.Followed)
 		}
@@ -364,10 +391,13 @@ func (a *attempt) forwardToSubtasks(m control.Message) {
 	}
 }
 
+// forwardToRegion passes a message on to the local subtasks of one failover region.
 func forwardToRegion(live *actors.Attempt, m control.Message) {
 	switch m := m.(type) {
 	case control.Start:
 		s := m.Sample
+		// A Start with a Sample only asks for example rows. One with As is for the regions that were restarted under
+		// that number.
 		if s != nil {
 			live.Sample(s.ID, s.Operator, s.Port)
 		} else if m.As == 0 || m.As == live.Number() {
@@ -376,6 +406,8 @@ func forwardToRegion(live *actors.Attempt, m control.Message) {
 	case control.Trigger:
 		live.OrderClock(m.Epoch, m.Clock)
 		live.Flush(m.Epoch, spi.Flush(m.Flush))
+		// Subtasks must know before the barrier that it is the final one of a handover. With Moves they also pass their
+		// in-memory state on to their successors.
 		if m.Moves {
 			live.Move(m.Epoch)
 		} else if m.Last {
@@ -397,7 +429,7 @@ func forwardToRegion(live *actors.Attempt, m control.Message) {
 	}
 }
 
-// injectAckFault withholds the last ack of an epoch that a fault test spoils.
+// injectAckFault reports whether a fault test replaces or drops this checkpoint acknowledgement.
 func (a *attempt) injectAckFault(m control.Message) bool {
 	ack, ok := m.(control.Acked)
 	if !ok {
@@ -413,7 +445,8 @@ func (a *attempt) injectAckFault(m control.Message) bool {
 	return false
 }
 
-// classifyFailure says what a subtask failed of, and whether a restart may cure it.
+// classifyFailure turns an error into a failure event, with the facts from which the job manager chooses how to
+// recover. stop means that no restart can cure it.
 func classifyFailure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
 	f := control.Failed{Subtask: s, Reason: err.Error(), Stop: stop, Code: actors.OfCode(err), Moved: errors.Is(err, actors.ErrMoved)}
 	if corrupt, ok := errors.AsType[*state.CorruptError](err); ok {
@@ -424,20 +457,20 @@ func classifyFailure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
 	}
 	var lost *exchange.LostError
 	if errors.As(err, &lost) {
-		f.Apart = lost.There.Node
+		f.Apart = lost.There.Node // the node that could not be reached
 	}
 	f.Unfit = isNodeFault(err)
 	return decide.Failed{Failed: f}
 }
 
-// isNodeFault reports whether an error is one of this node, which another one may not have.
+// isNodeFault reports whether an error is specific to this node, so that the job may succeed on another one.
 func isNodeFault(err error) bool {
 	return errors.As(err, new(*loadError)) || errors.Is(err, syscall.ENOSPC)
 }
 
 func (a *attempt) send(m control.Message) { a.m.opts.Up.Send(m) }
 
-// valueCodec makes the codec of a connector's format.
+// valueCodec makes the codec of a connector's format. An error is permanent, since a restart would repeat it.
 func (a *attempt) valueCodec(op dataflow.Operator, elem reflect.Type) (spi.Codec, error) {
 	c, err := a.m.opts.Value(op, elem)
 	if err != nil {
@@ -446,8 +479,8 @@ func (a *attempt) valueCodec(op dataflow.Operator, elem reflect.Type) (spi.Codec
 	return c, nil
 }
 
-// events turns what subtasks report into mail of the attempt's goroutine, or
-// sends it on where order does not matter.
+// events receives the callbacks of subtasks, on their goroutines. It puts them into the attempt's inbox, or sends them
+// straight to the job manager where their order does not matter.
 type events struct{ a *attempt }
 
 func (e events) Ready(s dataflow.SubtaskID) { e.a.inbox.Put(decide.Ready{Subtask: s}) }
@@ -497,7 +530,7 @@ func (e events) Ended(s dataflow.SubtaskID, waits bool) {
 	e.a.inbox.Put(decide.Ended{Subtask: s, Waits: waits})
 }
 
-// A loadError is that of a Loader.
+// A loadError means that the job's code could not be loaded on this node.
 type loadError struct{ err error }
 
 func (e *loadError) Error() string { return "load job: " + e.err.Error() }

@@ -14,12 +14,19 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file checks a job's connectors before it is deployed. While the job manager prepares a new version of a job,
+// each connector that implements spi.Prober looks at the topic, table or server that it would open. A wrong address is
+// thus refused while the old version still runs.
+//
+// Each connector is probed once in the cluster, by the node that is to run its subtask 0. Probes run concurrently, each
+// with its own timeout. These probes are unrelated to control.Probe, which is part of checkpointing.
+
 const (
 	probeTimeout        = 15 * time.Second // for each connector
 	maxConcurrentProbes = 16
 )
 
-// probeConnectors lets connectors look at what they would open: each where its first subtask is to run.
+// probeConnectors validates the job's own connectors and, if p asks for it, runs this node's probes.
 func (m *Manager) probeConnectors(job spi.Job, p control.Prepare) error {
 	settings := control.MergeSettings(m.opts.Settings, p.Settings)
 	sources, sinks, err := m.connectors(job, &p.Plan.Graph, settings)
@@ -60,7 +67,7 @@ func (m *Manager) probeConnectors(job spi.Job, p control.Prepare) error {
 type probe struct {
 	spi.Prober
 	env spi.Env
-	own bool // of the job's own connector, which need not expect concurrent calls
+	own bool // the connector is part of the job's code, and may not expect concurrent calls
 }
 
 func isOwn(job spi.Job, kind string) bool {
@@ -79,6 +86,8 @@ func runProbes(probes []probe) error {
 	g.SetLimit(maxConcurrentProbes)
 	for i, p := range probes {
 		run := func() error {
+			// After a failure, queued probes are skipped. The first batch always runs, so that the reported error does
+			// not depend on which goroutine was faster.
 			if failed.Err() != nil && i >= maxConcurrentProbes {
 				return nil
 			}

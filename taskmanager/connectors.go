@@ -8,9 +8,11 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// connectors returns the drivers that an attempt of the job may use: those that are
-// linked into this process and those that the job brings. Nobody else has asked the
-// latter yet whether they take their options.
+// This file assembles the connector drivers of a job: the built-in ones, and custom ones from the job's own code. The
+// shared maps in Options are never modified, so one job's drivers are invisible to other jobs.
+
+// connectors returns the drivers that an attempt of the job may use. It also validates the options of custom
+// connectors, which no earlier step has done. Invalid options are a RefusedError.
 func (m *Manager) connectors(job spi.Job, g *dataflow.Graph, settings map[string]string) (map[string]spi.SourceDriver, map[string]spi.SinkDriver, error) {
 	own, ok := job.(spi.OwnConnectors)
 	if !ok {

@@ -1,13 +1,12 @@
-// Package taskmanager is the node agent: it holds slots, loads jobs, runs the
-// subtasks of attempts, uploads their parts and reports to the job manager.
+// Package taskmanager runs the subtasks that the job manager deploys to one process, like Flink's TaskExecutor. It
+// loads a job's code, opens and restores its state stores, uploads their checkpoint files, and reports status and
+// metrics.
 //
-// It adapts state and the object store to what package actors declares, and
-// speaks package internal/control upwards. What an attempt decides by itself lies in
-// taskmanager/attempt; all else was decided by the job manager.
+// It connects package actors, which runs subtasks, to package state and to the object store, and it talks to the job
+// manager in the messages of internal/control. The decisions that an attempt makes locally are in taskmanager/attempt,
+// which does no I/O. This package carries them out.
 //
-// Concurrency: Send may be called from any goroutine and does not block; each
-// attempt has one goroutine that owns it.
+// Concurrency: Send may be called from any goroutine and does not block. Each attempt is owned by one goroutine.
 //
-// Durability: none of its own. Everything under Options.Dir is a cache and is
-// wiped at start.
+// Durability: none of its own. Everything under Options.Dir is a cache and is wiped at start.
 package taskmanager

@@ -10,15 +10,20 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A drain lets an attempt end all its sources as if their input had ended here:
-// readers hand out what is left of a transaction, then nothing more, and report the end.
+// This file implements draining, like Flink's "stop --drain": all sources of an attempt behave as if their input had
+// ended, so the job finishes normally. Every source driver is wrapped, which makes this work for any connector.
+//
+// Invariant: a reader never ends in the middle of a source transaction. It emits the rest of the transaction first, so
+// the final checkpoint is a state that the source database really had.
+
+// A drain is the switch that all readers of an attempt watch.
 type drain struct {
 	mu   sync.Mutex
 	on   bool
-	wake []func()
+	wake []func() // wakes the subtask of each reader, which may be waiting for input
 }
 
-// start ends every source, also those that open later. Any goroutine.
+// start ends every source, including those that open later. Any goroutine may call it.
 func (d *drain) start() {
 	d.mu.Lock()
 	d.on = true
@@ -75,6 +80,7 @@ func (r drainReader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (int, int, 
 // Unwrap lets the subtask find the optional interfaces of the reader.
 func (r drainReader) Unwrap() spi.Reader { return r.Reader }
 
+// isDrained reports whether the drain has started and the reader is between transactions.
 func (r drainReader) isDrained() bool {
 	if !r.d.started() {
 		return false

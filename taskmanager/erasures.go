@@ -9,7 +9,11 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// sourceContext returns actors.Options.SourceContext.
+// This file gives sources access to the lake's erasure ledger, the list of people whose data was erased on request.
+// Sources use it so that reading old input again does not bring erased data back. Without a lake, loading the ledger is
+// an error and not an empty list, so that erasures are never silently ignored.
+
+// sourceContext returns actors.Options.SourceContext, or nil if the job does not apply erasures.
 func (m *Manager) sourceContext(r control.Records) func(context.Context) context.Context {
 	if !r.Erases {
 		return nil

@@ -8,8 +8,14 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// leftoverRetention is how long the local state of an attempt waits for the next attempt of its job. None may come, because
-// the job has moved to other nodes, or has ended between two attempts.
+// This file deletes the local state of jobs that do not come back. When an attempt ends, its state files stay on disk
+// so that the job's next attempt can link them instead of downloading them. A timer deletes the job's folder if no
+// attempt arrives.
+//
+// Invariant: the timer never deletes the folder while the job has an attempt or a prefetch on this node.
+
+// leftoverRetention is how long local state is kept for the job's next attempt. There may be none, because the job has
+// moved to other nodes or has ended between two attempts.
 const leftoverRetention = time.Hour
 
 // expireLater removes the folder of a job unless another attempt comes in time. m.mu is held.
@@ -25,6 +31,7 @@ func (m *Manager) expireLater(job dataflow.JobID) {
 	timer = m.opts.Clock.AfterFunc(leftoverRetention, func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
+		// A timer that was replaced may have fired already and been waiting for the lock.
 		if m.mu.expiries[job] == timer && !m.mu.closed {
 			delete(m.mu.expiries, job)
 			m.expire(job)
@@ -37,7 +44,7 @@ func (m *Manager) expireLater(job dataflow.JobID) {
 func (m *Manager) expire(job dataflow.JobID) {
 	for to := range m.mu.attempts {
 		if to.Job == job {
-			return // its end sets another timer
+			return // the end of that attempt sets a new timer
 		}
 	}
 	if m.mu.prefetches[job] != nil {
@@ -47,7 +54,8 @@ func (m *Manager) expire(job dataflow.JobID) {
 	delete(m.mu.formerDirs, job)
 	dir := filepath.Join(m.opts.Dir, string(job))
 	gone := dir + ".expired"
-	if m.opts.FS.Rename(dir, gone) != nil { // which frees the name for an attempt that begins during the removal
+	// Renaming first frees the name for an attempt that starts during the slow removal.
+	if m.opts.FS.Rename(dir, gone) != nil {
 		return // a job without state has no folder
 	}
 	m.wg.Go(func() {

@@ -5,20 +5,28 @@ import (
 	"time"
 )
 
-// handoverWindow is how long processors are scarce behind a handover: until memory has filled, as a rule.
+// This file decides when sources linger, in the sense of Kafka's linger.ms: they wait a few milliseconds before
+// reading, to get larger batches. In a handover, where a running job moves to a new attempt, the old and the new
+// attempt compete for the CPU. Rows that travel a few at a time can then use a third of two cores for messaging alone.
+//
+// Invariant: sources linger only within handoverWindow of a handover, and only during or just after CPU contention. At
+// all other times latency is not traded for throughput.
+
+// handoverWindow is how long CPU time is considered scarce after a handover. That is usually enough for the new
+// attempt's caches to fill.
 const handoverWindow = time.Minute
 
-// lingerFor is how long rows gather since threads were seen waiting. That they wait no more just then is often the gathering's doing.
+// lingerFor is how long sources keep lingering after contention was seen. Lingering itself often ends the contention,
+// so stopping at once would only bring it back.
 const lingerFor = 50 * time.Millisecond
 
-// A lingerPolicy lets the sources of an attempt gather their rows around a handover, while threads wait for a processor. Rows
-// that travel a few at a time take a third of two processors for their messages alone.
+// A lingerPolicy belongs to one attempt. It is safe for concurrent use.
 type lingerPolicy struct {
-	windowEnd atomic.Int64 // monotonic; 0: there was no handover
-	lingerEnd atomic.Int64 // monotonic: rows do until then
+	windowEnd atomic.Int64 // monotonic time; 0 if there was no handover
+	lingerEnd atomic.Int64 // monotonic time
 }
 
-// openWindow is called when a handover is near, or has just been.
+// openWindow is called when a handover is near or has just happened.
 func (t *lingerPolicy) openWindow(o *Options) {
 	t.windowEnd.Store(int64(o.Clock.Monotonic() + handoverWindow))
 	if o.Scarce != nil {
@@ -26,7 +34,7 @@ func (t *lingerPolicy) openWindow(o *Options) {
 	}
 }
 
-// shouldLinger is actors.Options.Gathers.
+// shouldLinger reports whether a source should wait for more rows. It is actors.Options.Gathers.
 func (t *lingerPolicy) shouldLinger(o *Options) bool {
 	if t.windowEnd.Load() == 0 {
 		return false
@@ -38,7 +46,7 @@ func (t *lingerPolicy) shouldLinger(o *Options) bool {
 	return int64(now) < t.lingerEnd.Load()
 }
 
-// cpuContended is actors.Options.Crowded.
+// cpuContended reports whether threads are waiting for a processor within the window. It is actors.Options.Crowded.
 func (t *lingerPolicy) cpuContended(o *Options) bool {
 	until := t.windowEnd.Load()
 	return until != 0 && o.Crowded != nil && int64(o.Clock.Monotonic()) < until && o.Crowded()

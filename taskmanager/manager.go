@@ -25,6 +25,18 @@ import (
 	"github.com/weirstream/weir/taskmanager/exchange"
 )
 
+// This file has the Manager, the counterpart of Flink's TaskExecutor. It routes the job manager's messages to attempts,
+// starts and ends attempts, and divides the memory for keyed state among them. An attempt is one execution of a job,
+// from a start or restart to the next.
+//
+// Invariants:
+//   - A new attempt starts only after the older attempts of its job in this process have stopped reading and writing
+//     external systems. Two at once would fence each other's sink transactions. The exception is a standby attempt
+//     (standby.go), which runs beside its predecessor but opens no sink until that has ended.
+//   - Send never waits for an attempt. It only puts the message into the attempt's inbox.
+//   - Local state is a cache. The next attempt of a job hard-links files from the folders of the previous one, like
+//     Flink's local recovery, and downloads what is missing.
+
 // A Loader opens the code of a job.
 type Loader interface {
 	// Load returns the job in the pack, built with params. It may be called often
@@ -32,13 +44,12 @@ type Loader interface {
 	Load(pack string, params map[string]string) (spi.Job, error)
 }
 
-// Options configures a Manager. A zero field means its default; those without
-// one are required.
+// Options configures a Manager. A field's comment ends with its default, or says that it is required.
 type Options struct {
 	Node   string         // "worker-1"
 	Dir    string         // for local state; required, wiped at start
-	Former []string       // such folders of processes before this one, whose files it may link
-	FS     state.FS       // where Dir lies; the disk
+	Former []string       // the Dir of earlier processes, whose state files may be linked
+	FS     state.FS       // the file system of Dir; the disk
 	Store  objstore.Store // checkpoints; required
 	Up     control.Link   // to the job manager; required
 	Loader Loader         // required
@@ -48,25 +59,28 @@ type Options struct {
 	Sources  map[string]spi.SourceDriver
 	Sinks    map[string]spi.SinkDriver
 	Settings map[string]string // named connections, lake root
-	// StateBudget is the memory in bytes for keyed state of the whole worker: three
-	// quarters for typed caches, split over the keyed subtasks of all jobs, an eighth
-	// for Pebble's blocks, the rest for filters; 512 MiB. SetStateBudget may lower it.
+	// StateBudget is the memory in bytes for all keyed state in this process; 512 MiB. Three quarters are for the
+	// caches of decoded values, divided among the keyed subtasks of all jobs. An eighth is for Pebble's block cache,
+	// and the rest is for filters. SetStateBudget may lower it.
 	StateBudget int64
-	BatchRows   int // at which a batch is full; 1024
+	BatchRows   int // rows in a full batch; 1024
 	// Memory limits the jobs that run in this process; no limits.
 	Memory jobmem.Limits
-	// Exchange carries rows to and from other task managers; nil where this one runs all
-	// subtasks.
+	// Exchange carries rows to and from other task managers. It is nil if this one runs all subtasks.
 	Exchange *exchange.Hub
-	// Crowded tells whether threads wait for a processor now. Around a handover what can wait does so then. They never do.
+	// Crowded reports whether there is CPU contention now, that is, whether threads are waiting for a processor. It is
+	// consulted only around a handover (linger.go). If it is nil, there is never contention.
 	Crowded func() bool
-	// Scarce is told that it is such a time, for so long from now. It must not block.
+	// Scarce is notified that a handover is near, so that CPU time will be scarce for the given duration. It must not
+	// block, and may be nil.
 	Scarce func(time.Duration)
-	// Calm is called before a head start says that it is ready for rows. It returns when the process has nothing else on its hands.
+	// Calm is called before a standby attempt reports that it is ready for rows. It returns when the process has no
+	// background work, such as a garbage collection, that would delay the first rows. It may be nil.
 	Calm  func(context.Context)
 	Clock clock.Clock  // the wall clock
 	Log   *slog.Logger // discards
-	// Stores open the lake, for its erasures. Without them it must be a local folder.
+	// Stores open the lake to read its list of erased people (erasures.go). Without them the lake must be a local
+	// folder.
 	Stores objstore.Openers
 }
 
@@ -91,7 +105,7 @@ func (o *Options) validate() error {
 	return nil
 }
 
-// A Manager is one node's agent.
+// A Manager is the task manager of one process.
 type Manager struct {
 	opts   Options
 	rt     *actors.Runtime
@@ -101,18 +115,20 @@ type Manager struct {
 
 	mu struct {
 		sync.Mutex
-		roster        decide.Roster
-		attempts      map[control.To]*attempt
-		unclosed      map[*attempt]bool              // those, and the ones that are over but still close their stores
-		formerDirs    map[dataflow.JobID][]string    // store folders of attempts that are over, whose files the next one may link
-		expiries      map[dataflow.JobID]clock.Timer // that remove the folder of a job for which no attempt comes
-		prefetches    map[dataflow.JobID]*prefetch
-		prefetchCount int // ever
+		roster   decide.Roster
+		attempts map[control.To]*attempt
+		// unclosed has the running attempts, and those that have ended but are still closing their stores.
+		unclosed map[*attempt]bool
+		// formerDirs has the store folders of ended attempts, from which the job's next attempt may link files.
+		formerDirs    map[dataflow.JobID][]string
+		expiries      map[dataflow.JobID]clock.Timer // see leftover.go
+		prefetches    map[dataflow.JobID]*prefetch   // see prepare.go
+		prefetchCount int                            // only grows, so that each prefetch gets a folder of its own
 		closed        bool
 	}
 	wg sync.WaitGroup // attempts' goroutines
 
-	budget atomic.Int64 // bytes: Options.StateBudget, or what SetStateBudget said
+	budget atomic.Int64 // bytes: Options.StateBudget, or the last value of SetStateBudget
 	keyed  atomic.Int64 // keyed subtasks of all attempts
 }
 
@@ -147,8 +163,8 @@ func New(opts Options) (*Manager, error) {
 	return m, nil
 }
 
-// Send hands a message of the job manager to the attempt it is for. Messages of
-// attempts that are not here are answered as lost.
+// Send routes a message of the job manager to the attempt that it addresses. If that attempt is not here, a Cancel is
+// answered with Stopped, a Deploy that continues a standby attempt with Failed, and other messages are dropped.
 func (m *Manager) Send(msg control.Message) {
 	to := msg.Target()
 	m.mu.Lock()
@@ -167,6 +183,7 @@ func (m *Manager) Send(msg control.Message) {
 	case decide.Confirms:
 		m.forwardConfirmation(msg.(control.Deploy), before)
 	case decide.Missed:
+		// The answer is sent on another goroutine, because Send must not block and m.mu is held.
 		go m.opts.Up.Send(control.Failed{To: to, Reason: decide.NotAhead})
 	case decide.Deliver:
 		m.mu.attempts[to].inbox.Put(decide.Message{Message: msg})
@@ -176,8 +193,7 @@ func (m *Manager) Send(msg control.Message) {
 	}
 }
 
-// deploy begins an attempt when those before it, which it ends, are over: two at a
-// time would fence each other's transactions. m.mu is held.
+// deploy cancels the former attempts and starts a new one once they have ended. m.mu is held.
 func (m *Manager) deploy(d control.Deploy, former []control.To) {
 	before := m.cancelAttempts(former)
 	a := newAttempt(m, d)
@@ -192,6 +208,7 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 		for _, b := range before {
 			<-b.ended
 		}
+		// A standby attempt inherits later, when it is promoted, because its predecessor still runs.
 		if d.Beside == nil {
 			a.inheritResources()
 		}
@@ -208,6 +225,7 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 			m.expireLater(d.Job)
 		}
 		m.mu.Unlock()
+		// The next attempt may start from here on, while this one closes its stores.
 		close(a.ended)
 		m.opts.Up.Send(control.Stopped{To: d.To})
 		if !a.final {
@@ -219,7 +237,7 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 	})
 }
 
-// cancelAttempts ends attempts and returns them. m.mu is held.
+// cancelAttempts asks attempts to stop and returns them, so that the caller can wait for them. m.mu is held.
 func (m *Manager) cancelAttempts(all []control.To) (ending []*attempt) {
 	for _, to := range all {
 		m.mu.attempts[to].inbox.Put(decide.Message{Message: control.Cancel{To: to}})
@@ -228,7 +246,8 @@ func (m *Manager) cancelAttempts(all []control.To) (ending []*attempt) {
 	return ending
 }
 
-// inheritResources gives an attempt the folders of those before it, and its share of the memory.
+// inheritResources gives an attempt the store folders of the job's previous attempt, and counts its keyed subtasks in
+// the division of the state budget.
 func (a *attempt) inheritResources() {
 	a.keyed = int64(a.deploy.Keyed())
 	a.m.keyed.Add(a.keyed)
@@ -258,24 +277,24 @@ func (m *Manager) Close() error {
 	return err
 }
 
-// localDir is where an attempt keeps its rows.
+// localDir returns the folder that holds the state stores of an attempt.
 func (m *Manager) localDir(d control.Deploy) string {
 	return filepath.Join(m.opts.Dir, string(d.Job), fmt.Sprintf("%d", d.Attempt))
 }
 
-// SetStateBudget makes the budget a share of Options.StateBudget, for the attempts
-// that run and for those to come.
+// SetStateBudget sets the memory for keyed state, for running and future attempts. A node calls it to divide
+// Options.StateBudget among its processes.
 func (m *Manager) SetStateBudget(bytes int64) {
 	m.budget.Store(bytes)
 	m.shared.SetCacheBytes(blockCache(bytes))
 }
 
-// minTypedCache is the typed cache without which a keyed subtask would write and load for
-// every few rows.
+// minTypedCache is the smallest cache of decoded values. With less, a keyed subtask would write to and load from its
+// store every few rows.
 const minTypedCache = 1 << 20
 
-// typedCache is how many bytes the typed cache of each keyed subtask may hold now:
-// three quarters of the budget are divided over all that run here, of whatever job.
+// typedCache returns how many bytes each keyed subtask may now use for its cache of decoded values. Three quarters of
+// the budget are divided equally among the keyed subtasks of all jobs.
 func (m *Manager) typedCache() int64 {
 	return max(min(m.budget.Load(), m.memory.Room())/4*3/max(m.keyed.Load(), 1), minTypedCache)
 }

@@ -17,12 +17,20 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// prefetchTimeout is how long Prepared waits for state at most. What has not come by then is
-// fetched after the Deploy.
+// This file handles Prepare, which the job manager sends before it deploys an attempt that replaces a running one. The
+// node loads the job's code, probes its connectors and prefetches the state files that it lacks, so that little is left
+// to do once rows are waiting. It answers with Prepared, which may refuse the attempt.
+//
+// Invariants:
+//   - Preparing opens no subtask and does not disturb the running attempt.
+//   - The prefetch is only an optimization. What it misses is downloaded after the Deploy.
+//   - A job has at most one pending prefetch. The next Deploy takes it over, or it is deleted when no Prepare has
+//     renewed it for control.PreparedFor.
+
+// prefetchTimeout is the longest that the answer to a Prepare waits for downloads.
 const prefetchTimeout = time.Minute
 
-// prepare loads the code of an attempt that may begin here soon, brings its state here, and says
-// whether it could begin. A Loader keeps what it has opened.
+// prepare handles one Prepare. The Loader caches the code, so the Deploy finds it loaded.
 func (m *Manager) prepare(p control.Prepare, pre *prefetch) {
 	job, err := m.opts.Loader.Load(p.Pack, p.Params)
 	if err != nil {
@@ -30,6 +38,7 @@ func (m *Manager) prepare(p control.Prepare, pre *prefetch) {
 	} else if err = m.probeConnectors(job, p); err == nil {
 		err = pre.fetch(p.Deploy)
 	}
+	// Ahead and Moves announce that this version supports standby attempts and handing over in-memory state.
 	answer := control.Prepared{To: p.To, Ahead: true, Moves: true}
 	if err != nil {
 		answer.Refused, answer.Unfit = err.Error(), isNodeFault(err)
@@ -37,19 +46,18 @@ func (m *Manager) prepare(p control.Prepare, pre *prefetch) {
 	m.opts.Up.Send(answer)
 }
 
-// An prefetch has files for the next attempt of a job that no store on this node has. They lie in
-// a folder of their own, from which that attempt links them.
+// A prefetch holds state files that were downloaded for the next attempt of a job, which links them from its folder.
 type prefetch struct {
 	m      *Manager
-	dir    string // named like the folder of one
+	dir    string // laid out like the folder of a store
 	ctx    context.Context
 	cancel context.CancelFunc
 	expiry clock.Timer
 
-	fetching sync.Mutex // held while files come or go
+	fetching sync.Mutex // held while files are downloaded or deleted
 }
 
-// ensurePrefetch returns the ahead of a job, which is kept for PreparedFor from now. m.mu is held.
+// ensurePrefetch returns the prefetch of a job, creating it if needed, and restarts its expiry. m.mu is held.
 func (m *Manager) ensurePrefetch(job dataflow.JobID) *prefetch {
 	old := m.mu.prefetches[job]
 	if old != nil {
@@ -71,7 +79,8 @@ func (m *Manager) ensurePrefetch(job dataflow.JobID) *prefetch {
 	return pre
 }
 
-// takePrefetch returns the ahead of a job for good, nil if there is none. It fetches no more. m.mu is held.
+// takePrefetch cancels the downloads of a job's prefetch and returns it, or nil if there is none. The caller must drop
+// it. m.mu is held.
 func (m *Manager) takePrefetch(job dataflow.JobID) *prefetch {
 	pre := m.mu.prefetches[job]
 	if pre != nil {
@@ -82,8 +91,8 @@ func (m *Manager) takePrefetch(job dataflow.JobID) *prefetch {
 	return pre
 }
 
-// fetch brings what the subtasks of d need and nobody here has. Only a full disk is an error: it
-// would be full for the attempt, too.
+// fetch downloads the files that the subtasks of d need and that are not on this disk. Only a full disk is an error,
+// because the attempt would fail of it too.
 func (pre *prefetch) fetch(d control.Deploy) error {
 	var files []dataflow.FileRef
 	pre.fetching.Lock()
@@ -105,13 +114,13 @@ func (pre *prefetch) fetch(d control.Deploy) error {
 		pre.remove()
 		return err
 	}
-	if err != nil { // a file may be gone with its checkpoint
+	if err != nil { // a file may have been deleted with its checkpoint
 		pre.m.opts.Log.Info("not all state was fetched ahead", "job", d.Job, "err", err)
 	}
 	return nil
 }
 
-// drop removes the files when none comes any more.
+// drop waits for a running download and deletes the files.
 func (pre *prefetch) drop() {
 	pre.fetching.Lock()
 	defer pre.fetching.Unlock()

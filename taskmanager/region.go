@@ -14,19 +14,31 @@ import (
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
 
-// regions are the parts of an attempt that restart by themselves. Most jobs have one.
+// This file carries out region failover, as in Flink's RestartPipelinedRegionFailoverStrategy. A region is a set of
+// subtasks that must restart together, because they exchange rows or share a connector that cannot restart in part.
+// When a subtask fails, only its region is stopped (haltRegion) and restored from a checkpoint (resumeRegion), while
+// the other regions keep running. Most jobs have a single region. attempt/region.go makes the decisions.
+//
+// Invariants:
+//   - The local subtasks of each region are one actors.Attempt, so they can stop without the others.
+//   - A restarted region runs under a new attempt number, called As in messages. Its stores get new folders with that
+//     number as a suffix, and the old folders are kept until the new stores have linked their files.
+//   - Halted is queued behind every event of the stopped subtasks, so no stale event follows it.
+
+// regions holds what an attempt needs to restart its regions.
 type regions struct {
 	all  [][]dataflow.SubtaskID // on all nodes; not changed once subtasks run
 	opts actors.Options         // what the attempt was opened with
 
-	// mu guards the rest, which stores are opened by.
+	// mu guards the fields below, which the goroutines that open stores read.
 	mu             sync.Mutex
-	local          []dataflow.SubtaskID                    // on this node; replaced, never written
-	restartNumbers map[dataflow.SubtaskID]dataflow.Attempt // of those that were opened again
-	retired        []string                                // folders of their stores before, to link files from
+	local          []dataflow.SubtaskID                    // on this node; replaced, never modified in place
+	restartNumbers map[dataflow.SubtaskID]dataflow.Attempt // only of subtasks that were restarted
+	retired        []string                                // their store folders before the restart
 }
 
-// regionsOf divides a plan. Connectors tie their subtasks together unless they say otherwise.
+// regionsOf divides a plan into regions. All subtasks of a connector are in one region, unless its driver declares them
+// separable.
 func regionsOf(p *dataflow.Plan, sources map[string]spi.SourceDriver, sinks map[string]spi.SinkDriver) [][]dataflow.SubtaskID {
 	return decide.Regions(p, func(op *dataflow.Operator) bool {
 		if op.Connector == nil {
@@ -41,7 +53,7 @@ func regionsOf(p *dataflow.Plan, sources map[string]spi.SourceDriver, sinks map[
 	})
 }
 
-// regionOf returns the region of a subtask; nil if that is the whole job.
+// regionOf returns the region of a subtask, or nil if that is the whole job.
 func (r *regions) regionOf(s dataflow.SubtaskID) []dataflow.SubtaskID {
 	i := slices.IndexFunc(r.all, func(region []dataflow.SubtaskID) bool { return slices.Contains(region, s) })
 	if i >= 0 && len(r.all) > 1 {
@@ -50,7 +62,7 @@ func (r *regions) regionOf(s dataflow.SubtaskID) []dataflow.SubtaskID {
 	return nil
 }
 
-// openSubtasks begins to open subtasks, those of each region apart. The others are as for connect.
+// openSubtasks starts to open subtasks, grouped by region. as and peers are passed to openWire.
 func (a *attempt) openSubtasks(opts actors.Options, as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) error {
 	w, err := a.openWire(as, subtasks, peers)
 	if err != nil {
@@ -78,12 +90,13 @@ func (a *attempt) openSubtasks(opts actors.Options, as dataflow.Attempt, subtask
 		}
 	}
 	if w != nil {
+		// Attach comes last, because from then on other goroutines read w.regions.
 		w.Attach(w)
 	}
 	return nil
 }
 
-// stopAll stops subtasks side by side, by Stop or Halt.
+// stopAll calls stop, which is Stop or Halt, on all regions concurrently and waits up to stopTimeout.
 func stopAll(all []*actors.Attempt, stop func(*actors.Attempt, context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
@@ -96,7 +109,7 @@ func stopAll(all []*actors.Attempt, stop func(*actors.Attempt, context.Context) 
 	return errors.Join(errs...)
 }
 
-// setSubtasks makes the attempt one of more subtasks.
+// setSubtasks replaces the list of local subtasks when the node takes over those of a lost worker.
 func (a *attempt) setSubtasks(all []dataflow.SubtaskID) {
 	keyed := int64(control.Deploy{Plan: a.deploy.Plan, Subtasks: all}.Keyed())
 	a.m.keyed.Add(keyed - a.keyed)
@@ -106,14 +119,15 @@ func (a *attempt) setSubtasks(all []dataflow.SubtaskID) {
 	a.regions.local = all
 }
 
-// localSubtasks returns those on this node.
+// localSubtasks returns the subtasks on this node.
 func (r *regions) localSubtasks() []dataflow.SubtaskID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.local
 }
 
-// haltRegion closes subtasks. Those that do not let go take the attempt with them, and so its process.
+// haltRegion stops and closes subtasks. If their code does not return in time, the whole attempt fails, which also ends
+// its worker process.
 func (a *attempt) haltRegion(h decide.Halt) {
 	var some []*actors.Attempt
 	for _, s := range h.Subtasks {
@@ -131,14 +145,14 @@ func (a *attempt) haltRegion(h decide.Halt) {
 		a.log.Warn("subtasks did not stop cleanly", "err", err)
 	}
 	a.closeUnusedWires()
-	a.inbox.Put(decide.Halted{As: h.As}) // behind all that they have said
+	a.inbox.Put(decide.Halted{As: h.As})
 }
 
-// resumeRegion opens subtasks again, with stores in new folders.
+// resumeRegion restores halted subtasks, with stores in new folders.
 func (a *attempt) resumeRegion(e decide.Resume) {
 	r := &a.regions
 	for _, s := range e.Subtasks {
-		dir := a.storeDir(s)
+		dir := a.storeDir(s) // the old folder, because the restart number is not updated yet
 		r.mu.Lock()
 		r.restartNumbers[s], r.retired = e.As, append(r.retired, dir)
 		r.mu.Unlock()
@@ -152,7 +166,7 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	if e.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: e.Restored, Parts: e.Parts}
 	}
-	if e.Peers == nil {
+	if e.Peers == nil { // from a job manager of an older version
 		e.Peers = a.deploy.Peers
 	}
 	if err := a.openSubtasks(opts, e.As, e.Subtasks, e.Peers); err != nil {
@@ -160,7 +174,7 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	}
 }
 
-// dirSuffix is what the folder of a subtask's store ends with.
+// dirSuffix returns the suffix of a subtask's store folder, which is empty until the subtask is restarted.
 func (r *regions) dirSuffix(s dataflow.SubtaskID) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -170,7 +184,7 @@ func (r *regions) dirSuffix(s dataflow.SubtaskID) string {
 	return fmt.Sprint(".", r.restartNumbers[s])
 }
 
-// retiredDirs returns the retired folders, which with forget are no longer needed.
+// retiredDirs returns the store folders from before the restarts. With forget, it also clears the list.
 func (r *regions) retiredDirs(forget bool) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -181,7 +195,7 @@ func (r *regions) retiredDirs(forget bool) []string {
 	return dirs
 }
 
-// withRegion gives a failure its region, unless it is one of the node or the checkpoint.
+// withRegion adds the subtask's region to a failure that a region failover can cure.
 func (a *attempt) withRegion(f decide.Failed) decide.Failed {
 	if f.Local() {
 		f.Region = a.regions.regionOf(f.Subtask)

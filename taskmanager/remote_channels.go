@@ -15,23 +15,32 @@ import (
 	"github.com/weirstream/weir/taskmanager/exchange"
 )
 
-// A wire connects subtasks that were opened together to their neighbours on other task managers. Regions that
-// restart get another, so what becomes of the connections of before is nothing to them.
+// This file connects an attempt's subtasks to those on other task managers. It has two parts: wires, which tie failover
+// regions to the connections of package exchange, and the codec that serializes batches of rows for a remote channel.
+//
+// Invariants:
+//   - A lost connection fails only the regions that exchange rows with that peer.
+//   - Restarted regions get a new wire under their new attempt number, so that errors and frames of their earlier run
+//     cannot reach them.
+//   - A sender uses only an encoding that the receiver has announced, so nodes of different versions work together.
+
+// A wire connects subtasks that were opened together to their neighbours on other task managers.
 type wire struct {
 	*exchange.Wire
 	group   *actors.Group
 	peers   map[dataflow.SubtaskID]exchange.Peer
-	regions []wireRegion // not changed once it is attached
+	regions []wireRegion // not changed after Attach
 }
 
-// A wireRegion is what runs here of one region.
+// A wireRegion is the local part of one region that uses a wire.
 type wireRegion struct {
 	live       *actors.Attempt
-	first      dataflow.SubtaskID
+	first      dataflow.SubtaskID // the subtask that a connection failure is attributed to
 	neighbours []dataflow.SubtaskID
 }
 
-// openWire returns the wire of subtasks that are opened under a number, 0 at first; nil if they need none.
+// openWire returns the wire for subtasks that are opened together, or nil if they have no remote neighbours. as is
+// their restart number, which is 0 before any region failover.
 func (a *attempt) openWire(as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) (*wire, error) {
 	d := a.deploy
 	neighbours := decide.Neighbours(a.topology.PlanIndex, subtasks)
@@ -42,7 +51,8 @@ func (a *attempt) openWire(as dataflow.Attempt, subtasks []dataflow.SubtaskID, p
 		return nil, errors.New("the job runs on several task managers, and this one takes no rows from others")
 	}
 	w := &wire{group: &a.live, peers: map[dataflow.SubtaskID]exchange.Peer{}}
-	for _, p := range peers { // the subtasks outlive the connections to others
+	// Only this node and the nodes of neighbours are listed, so that losing any other node does not fail the subtasks.
+	for _, p := range peers {
 		if slices.Contains(p.Subtasks, subtasks[0]) || slices.ContainsFunc(neighbours, func(s dataflow.SubtaskID) bool { return slices.Contains(p.Subtasks, s) }) {
 			for _, s := range p.Subtasks {
 				w.peers[s] = exchange.Peer{Node: p.Node, Address: p.Address}
@@ -57,7 +67,8 @@ func (a *attempt) openWire(as dataflow.Attempt, subtasks []dataflow.SubtaskID, p
 // Deliver implements exchange.Attempt.
 func (w *wire) Deliver(frames []byte) error { return w.group.Deliver(frames) }
 
-// Fail implements exchange.Attempt, for the regions that had a use for the connection.
+// Fail implements exchange.Attempt. A lost connection fails the regions that have a neighbour behind it. Any other
+// error fails all regions that have neighbours.
 func (w *wire) Fail(_ dataflow.SubtaskID, err error) {
 	lost, isConnectionLoss := errors.AsType[*exchange.LostError](err)
 	for _, u := range w.regions {
@@ -67,7 +78,7 @@ func (w *wire) Fail(_ dataflow.SubtaskID, err error) {
 	}
 }
 
-// closeUnusedWires closes the wires that nobody uses any more.
+// closeUnusedWires closes the wires whose regions have all stopped.
 func (a *attempt) closeUnusedWires() {
 	live := a.live.Live()
 	a.wires = slices.DeleteFunc(a.wires, func(w *wire) bool {
@@ -79,18 +90,19 @@ func (a *attempt) closeUnusedWires() {
 	})
 }
 
-// rowsCodec encodes the rows of an edge, for one channel.
+// rowsCodec encodes the rows of one channel. It writes row by row, which every version can read.
 type rowsCodec struct {
 	row          spi.Codec
-	router       spi.Router // makes batches of them
+	router       spi.Router // only used to allocate batches
 	dictionaries *codec.Channel
 	arena        spi.Arena
 }
 
-// edgeDictionaryBytes is the most bytes that the dictionaries of all channels of an edge take at their senders, and again at their receivers.
+// edgeDictionaryBytes limits the string dictionaries of all channels of an edge together, once at the senders and once
+// at the receivers.
 const edgeDictionaryBytes = 32 << 20
 
-// newRowsCodec returns one for an edge of the graph that has so many channels at most.
+// newRowsCodec returns a codec for one channel of an edge. channels is the most channels that the edge can have.
 func newRowsCodec(job spi.Job, g *dataflow.Graph, edge, channels int) (*rowsCodec, error) {
 	e := g.Edges[edge]
 	r, err := job.NewRouter(edge)
@@ -115,7 +127,7 @@ func (c *rowsCodec) Append(dst []byte, b spi.Batch) ([]byte, error) {
 	return codec.AppendBatch(dst, b, c.row)
 }
 
-// For implements frame.ColumnCodec.
+// For implements frame.ColumnCodec. It returns the most compact encoding that the receiver can read.
 func (c *rowsCodec) For(reads frame.Encodings) frame.Codec {
 	switch {
 	case reads&frame.Dictionaries != 0:

@@ -10,15 +10,23 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// timeSample is what an attempt's subtasks had spent when the last report was made.
+// This file builds the metrics report that an attempt sends to the job manager every second: row counts, watermarks,
+// lag, memory, and the busy and backpressured shares of time, like Flink's busyTimeMsPerSecond and
+// backPressuredTimeMsPerSecond.
+//
+// Row counts are cumulative, so a lost report loses none. Shares of time are computed over the interval since the
+// previous sample and are always between 0 and 1. report_pace.go suppresses the reports of idle attempts.
+
+// A timeSample holds a subtask's cumulative time counters at one moment.
 type timeSample struct {
 	busy, blocked, all int64
 	at                 time.Duration          // of the monotonic clock
 	operators          []actors.OperatorStats // nil: there was no report
 }
 
-// operatorShares returns the shares of the time since was in which operator i worked and was saturated. The time is
-// taken from the clock too, because the counters of a subtask that is in a long turn are out of date.
+// operatorShares returns the fractions of the time since the sample was in which operator i was working and was
+// saturated. The elapsed time is also taken from the clock, because a subtask updates its counters only between turns,
+// and a turn may be long.
 func (now timeSample) operatorShares(i int, was timeSample) (working, saturated float64) {
 	o, elapsed := now.operators[i], now.all-was.all
 	if i < len(was.operators) {
@@ -28,7 +36,7 @@ func (now timeSample) operatorShares(i int, was timeSample) (working, saturated 
 	return share(o.Worked, elapsed), share(o.Saturated, elapsed)
 }
 
-// report sends the attempt's figures up.
+// report collects the attempt's metrics and sends them to the job manager.
 func (a *attempt) report() {
 	at, messages := a.m.opts.Clock.Monotonic(), int64(0)
 	for _, live := range a.live.All() {
@@ -60,6 +68,7 @@ func (a *attempt) report() {
 			if o.Timer != dataflow.MaxTime {
 				op.Timer = o.Timer
 			}
+			// Metrics of the whole subtask are reported with the first operator of its chain.
 			if i == 0 {
 				op.Backlog, op.Loading = s.Backlog, s.Loading
 				op.Lag, op.Outside, op.State, op.Dirty = s.Lag, s.Outside, s.Memory, s.Dirty
@@ -76,11 +85,12 @@ func (a *attempt) report() {
 	if !a.pace.shouldSend(at, &r) {
 		return
 	}
+	// These two are deltas, so they are reset only for a report that is really sent.
 	r.StoreWrites, r.StoreReads = a.requests.Writes.Swap(0), a.requests.Reads.Swap(0)
 	a.send(r)
 }
 
-// sendTables tells the job manager at once of table versions that were committed or read.
+// sendTables reports table versions that were committed or read, without waiting for the next report.
 func (a *attempt) sendTables() {
 	changes := a.tables.Changes()
 	if changes != nil {

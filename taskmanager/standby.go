@@ -19,21 +19,36 @@ import (
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
 
-// A standbyStores has the stores of an attempt that begins beside the one that runs. They follow the
-// checkpoints before its last one, so that only the newest files are linked while rows wait.
-// Any goroutine, but for what poise sets.
+// This file carries out the task manager's side of a handover, which moves a running job to a new attempt for a
+// rescale, an upgrade or a drain. The new attempt is first deployed as a standby beside its running predecessor, like a
+// standby task of Kafka Streams. attempt/standby.go makes the decisions. The steps are:
+//
+//	startStandby     restore stores from a recent checkpoint, and report readiness
+//	catchUp          extend them to each later checkpoint
+//	openStore        at the predecessor's final barrier, add the last files; rows flow up to the sinks
+//	promoteStandby   when the final checkpoint is committed and the predecessor has ended, open the sinks
+//
+// Most of the restore thus happens while the old attempt still processes rows.
+//
+// Invariants:
+//   - Until it is promoted, a standby attempt opens no sink and can be discarded without a visible effect.
+//   - A source runs early only if two attempts can read its input at the same time.
+//   - Each standby store is either taken by exactly one subtask or closed by standbyStores.close.
+
+// standbyStores holds the stores that a standby attempt has opened before its subtasks. It is safe for concurrent use,
+// except for the fields that startStandby sets.
 type standbyStores struct {
-	eager      []dataflow.SubtaskID // may run before the attempt is confirmed
+	eager      []dataflow.SubtaskID // the subtasks that may run before the promotion
 	ctx        context.Context      // ends before the stores are closed
 	cancel     context.CancelFunc
-	catchingUp sync.WaitGroup // while stores follow
+	catchingUp sync.WaitGroup // not zero while stores are being advanced
 
 	mu             sync.Mutex
-	stores         map[dataflow.SubtaskID]*state.Store // that no subtask has taken
-	confirmedFiles []dataflow.FileRef                  // of the complete checkpoint; nil until it is confirmed
+	stores         map[dataflow.SubtaskID]*state.Store // not yet taken by their subtasks
+	confirmedFiles []dataflow.FileRef                  // of the completed final checkpoint; nil until the promotion
 }
 
-// startStandby begins to open the stores of the subtasks that may run before the attempt is confirmed.
+// startStandby chooses the subtasks that may run before the promotion, and starts to open their stores.
 func (a *attempt) startStandby(sources map[string]spi.SourceDriver) {
 	d, sb := a.deploy, &a.standby
 	sb.stores = map[dataflow.SubtaskID]*state.Store{}
@@ -51,7 +66,8 @@ func (a *attempt) startStandby(sources map[string]spi.SourceDriver) {
 	a.catchUp(d.Parts)
 }
 
-// catchUp brings the stores on to a checkpoint, in the background.
+// catchUp advances the stores to a checkpoint in the background. It then reports that the attempt is ready for rows,
+// with the event decide.Poised.
 func (a *attempt) catchUp(parts []dataflow.Part) {
 	sb := &a.standby
 	sb.catchingUp.Go(func() {
@@ -77,7 +93,8 @@ func (a *attempt) catchUp(parts []dataflow.Part) {
 	})
 }
 
-// advanceStore lets the store of a subtask have files, and opens it anew where they do not only add to it.
+// advanceStore makes the standby store of a subtask consist of files. It extends the store if files were only added,
+// and restores it from scratch otherwise.
 func (a *attempt) advanceStore(s dataflow.SubtaskID, files []dataflow.FileRef) error {
 	sb := &a.standby
 	st, err := a.extendStore(sb.ctx, s, files, true)
@@ -94,8 +111,8 @@ func (a *attempt) advanceStore(s dataflow.SubtaskID, files []dataflow.FileRef) e
 	return err
 }
 
-// extendStore takes the store that was opened for a subtask and adds files to it. It returns nil if there is
-// none, or that is not enough.
+// extendStore takes the standby store of a subtask and adds the files that it lacks. It returns nil if there is no such
+// store, or if files were compacted in the meantime, in which case it closes the store.
 func (a *attempt) extendStore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, isStandby bool) (*state.Store, error) {
 	st := a.standby.take(s)
 	if st == nil {
@@ -109,7 +126,9 @@ func (a *attempt) extendStore(ctx context.Context, s dataflow.SubtaskID, files [
 	return st, nil
 }
 
-// preloadIndexes is the last that is done before rows may come. sb.busy is held, so no store is taken or closed.
+// preloadIndexes loads the index and filter blocks of all stores into the block cache. It is the last step before rows
+// may come, because the running attempt evicts them within seconds. The caller counts in catchingUp, so no store is
+// taken or closed meanwhile.
 func (sb *standbyStores) preloadIndexes() {
 	var all sync.WaitGroup
 	sb.mu.Lock()
@@ -120,7 +139,7 @@ func (sb *standbyStores) preloadIndexes() {
 	all.Wait()
 }
 
-// take returns the store that was opened for a subtask, nil if there is none.
+// take removes the standby store of a subtask and returns it, or nil if there is none.
 func (sb *standbyStores) take(s dataflow.SubtaskID) *state.Store {
 	sb.mu.Lock()
 	defer sb.mu.Unlock()
@@ -129,14 +148,15 @@ func (sb *standbyStores) take(s dataflow.SubtaskID) *state.Store {
 	return st
 }
 
-// setFileLocations tells a store where its files lie, if that is known by now.
+// setFileLocations tells a store where its files are in the checkpoint store, if that is known by now. It may have
+// linked some of them before they were uploaded.
 func (sb *standbyStores) setFileLocations(st *state.Store) {
 	sb.mu.Lock()
 	defer sb.mu.Unlock()
 	st.Placed(sb.confirmedFiles)
 }
 
-// close closes the stores that nobody took.
+// close stops the catch-up and closes the stores that no subtask has taken.
 func (sb *standbyStores) close() (err error) {
 	if sb.cancel != nil {
 		sb.cancel()
@@ -151,7 +171,8 @@ func (sb *standbyStores) close() (err error) {
 	return err
 }
 
-// withLocalFiles returns a Cut with the copies that this disk has of files which are not uploaded yet.
+// withLocalFiles takes the final snapshot of one of the predecessor's subtasks, and fills in the local paths of its
+// files that are not uploaded yet but are on this disk.
 func (a *attempt) withLocalFiles(m control.Cut) control.Cut {
 	m.Part = m.Part.Clone()
 	dirs := a.linkableDirs(m.Part.Subtask.Chain)
@@ -164,7 +185,8 @@ func (a *attempt) withLocalFiles(m control.Cut) control.Cut {
 	return m
 }
 
-// openAwaitingState opens a keyed subtask with what the one before it has left here.
+// openAwaitingState opens a keyed subtask before its store is available. If it is the successor of a subtask in this
+// process, it takes over that subtask's operator and in-memory state.
 func (a *attempt) openAwaitingState(e decide.Await) {
 	var handedOver *actors.Legacy
 	old := a.predecessor
@@ -177,8 +199,8 @@ func (a *attempt) openAwaitingState(e decide.Await) {
 	a.live.Of(e.Subtask).Await(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts}, e.Speed, handedOver)
 }
 
-// removePredecessorDir removes the folder of the attempt that it had a head start on, when that has closed its
-// stores. Its own have what they need of it.
+// removePredecessorDir deletes the predecessor's folder as soon as that has closed its stores. This attempt has linked
+// the files that it needs by now.
 func (a *attempt) removePredecessorDir() {
 	old := a.predecessor
 	a.predecessor = nil
@@ -192,8 +214,8 @@ func (a *attempt) removePredecessorDir() {
 	})
 }
 
-// cancelStandbys cancels the attempts that have a head start on this one, and waits until their stores are closed.
-// Those are in the job's folder, and Pebble reports a file that is removed under it as corrupt.
+// cancelStandbys cancels the standby attempts of this one, and waits until their stores are closed. It precedes the
+// deletion of the job's folder, because Pebble reports a file that is removed under it as corrupt.
 func (a *attempt) cancelStandbys() {
 	a.m.mu.Lock()
 	all := slices.Collect(maps.Keys(a.m.mu.unclosed))
@@ -207,7 +229,8 @@ func (a *attempt) cancelStandbys() {
 	}
 }
 
-// promoteStandby lets an attempt with a head start open the rest. Those before it are over.
+// promoteStandby turns a standby attempt into a normal one, and opens its remaining subtasks and its sinks. All earlier
+// attempts have ended.
 func (a *attempt) promoteStandby(d control.Deploy) {
 	a.inheritResources()
 	a.standby.mu.Lock()
@@ -223,7 +246,8 @@ func (a *attempt) promoteStandby(d control.Deploy) {
 	}
 }
 
-// forwardConfirmation passes the Deploy that does on to an attempt, when those before it are over. m.mu is held.
+// forwardConfirmation cancels the former attempts and, once they have ended, passes the confirming Deploy on to the
+// standby attempt. m.mu is held.
 func (m *Manager) forwardConfirmation(d control.Deploy, former []control.To) {
 	a, before := m.mu.attempts[d.To], m.cancelAttempts(former)
 	m.wg.Go(func() {

@@ -16,8 +16,18 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A stateTable holds the numbers and codecs of a job's states, and the stores
-// that are open. lookup, opened, closed, placed and all are safe for concurrent use.
+// This file matches the states that a job's code declares with those that its pipeline has recorded, and builds their
+// codecs. It is the counterpart of Flink's serializer compatibility check on restore. It also keeps the list of an
+// attempt's open stores.
+//
+// Invariants:
+//   - A state is identified by its operator and name, and keeps its numeric id across versions of the job.
+//   - The kind and the key type of a state never change. Its value type may evolve if it can read every recorded
+//     schema.
+//   - An incompatible job fails with a RefusedError before any store is opened, and is not restarted.
+
+// A stateTable holds the ids and codecs of a job's states, and the open stores. After groupByChain it is safe for
+// concurrent use.
 type stateTable struct {
 	infos  []dataflow.StateInfo // of the pipeline, with the schemas that this job version adds
 	codecs map[stateName]stateCodecs
@@ -37,12 +47,12 @@ type stateCodecs struct {
 	key, value spi.Codec
 }
 
-// An adaptable job runs differently on states that older versions began.
+// An adaptable job changes how it runs to match states that an older version created.
 type adaptable interface {
 	ForStates(infos []dataflow.StateInfo) (spi.Job, error)
 }
 
-// forStates returns the job as it must run in a pipeline that knows infos.
+// forStates returns the job as it must run on the recorded states.
 func forStates(job spi.Job, infos []dataflow.StateInfo) (spi.Job, error) {
 	if a, ok := job.(adaptable); ok {
 		return a.ForStates(infos)
@@ -50,12 +60,12 @@ func forStates(job spi.Job, infos []dataflow.StateInfo) (spi.Job, error) {
 	return job, nil
 }
 
-// compileStates makes the codecs of a job whose pipeline knows infos. It refuses
-// types that cannot read what older versions wrote.
+// compileStates builds the codecs of a job, given the states that its pipeline has recorded. It refuses types that
+// cannot read what older versions wrote.
 func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error) {
 	t := &stateTable{infos: slices.Clone(infos), codecs: map[stateName]stateCodecs{}, stores: map[string]*state.Store{}}
 	position, values := map[stateName]int{}, map[valueFormat]valueCodec{}
-	for i, s := range slices.Backward(infos) {
+	for i, s := range slices.Backward(infos) { // backward, so that the first entry of a name wins
 		position[stateName{s.Operator, s.Name}] = i
 	}
 	for _, op := range job.Graph().Operators {
@@ -74,7 +84,7 @@ func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error)
 	return t, nil
 }
 
-// A valueFormat decides the codec of a state's values. The states of an SQL job have few different ones.
+// A valueFormat is the key under which value codecs are cached. The many states of an SQL job share few formats.
 type valueFormat struct {
 	typ     reflect.Type
 	schemas string
@@ -85,6 +95,7 @@ type valueCodec struct {
 	schemas []string
 }
 
+// compileState builds the codecs of one state, and updates info with its current schemas.
 func compileState(info *dataflow.StateInfo, st spi.StateType, values map[valueFormat]valueCodec) (stateCodecs, error) {
 	c := stateCodecs{id: info.ID}
 	if st.Kind != info.Kind || st.Panes != info.Panes {
@@ -114,7 +125,7 @@ func compileState(info *dataflow.StateInfo, st spi.StateType, values map[valueFo
 	return c, nil
 }
 
-// groupByChain sorts the states by the chains of a plan.
+// groupByChain groups the states by the operator chains of a plan.
 func (t *stateTable) groupByChain(plan *dataflow.PlanIndex) {
 	t.chains = map[dataflow.OperatorID][]dataflow.StateInfo{}
 	for _, s := range t.infos {
@@ -127,7 +138,7 @@ func (t *stateTable) groupByChain(plan *dataflow.PlanIndex) {
 	}
 }
 
-// ofChain returns the states that the stores of a chain may hold.
+// ofChain returns the states that the stores of a chain may hold: its own, and those of removed operators.
 func (t *stateTable) ofChain(id dataflow.OperatorID) []dataflow.StateInfo {
 	return slices.Concat(t.chains[id], t.chains[""])
 }
@@ -149,12 +160,12 @@ func (t *stateTable) addStore(s *state.Store) {
 func (t *stateTable) removeStore(s *state.Store) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.stores[s.FilesDir()] == s {
+	if t.stores[s.FilesDir()] == s { // a newer store may have taken the folder
 		delete(t.stores, s.FilesDir())
 	}
 }
 
-// markUploaded tells the store of a file where that was uploaded to.
+// markUploaded tells the store that owns a local file where the file now is in the checkpoint store.
 func (t *stateTable) markUploaded(local string, p checkpoint.Place) {
 	t.mu.Lock()
 	s := t.stores[filepath.Dir(local)]

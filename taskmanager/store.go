@@ -19,16 +19,24 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// blockCache is the part of a state budget that is for Pebble's blocks.
+// This file opens and restores the state store of a keyed subtask, and adapts it to the interface that subtasks use. It
+// implements what Flink calls local recovery: a restore hard-links every checkpoint file that is already on this disk,
+// and reads only the others from the checkpoint store. Local copies are searched in the folders of earlier attempts and
+// processes, of a running predecessor, of a prefetch, and of regions before their restart.
+//
+// Invariant: the checkpoint alone decides which files a store has. Local copies only save downloads, and the restore
+// checks each of them, so a missing or stale folder costs time but not correctness.
+
+// blockCache returns the size of Pebble's block cache for a state budget.
 func blockCache(budget int64) int64 { return max(budget/8, 1<<20) }
 
-// storeDir is where a subtask of the attempt keeps its rows.
+// storeDir returns the folder of a subtask's store.
 func (a *attempt) storeDir(s dataflow.SubtaskID) string {
 	return filepath.Join(a.m.localDir(a.deploy), fmt.Sprintf("%s-%d%s", url.PathEscape(string(s.Chain)), s.Index, a.regions.dirSuffix(s)))
 }
 
-// storeDirs returns the store folders of a job on this node, also of an attempt that runs. Unless chain is empty, it
-// leaves out those of other chains, so that a restore does not look for each file in every folder.
+// storeDirs returns the store folders of a job on this node, including those of running attempts. Unless chain is
+// empty, it leaves out those of other chains, so that a restore does not look for each file in every folder.
 func (m *Manager) storeDirs(job dataflow.JobID, chain dataflow.OperatorID) (stores []string) {
 	prefix := url.PathEscape(string(chain))
 	add := func(dirs []string) {
@@ -51,7 +59,7 @@ func (m *Manager) storeDirs(job dataflow.JobID, chain dataflow.OperatorID) (stor
 	return stores
 }
 
-// formerProcessDirs returns the store folders of a job in Options.Former, the newest first.
+// formerProcessDirs returns the store folders of a job that earlier processes left in Options.Former, in that order.
 func (m *Manager) formerProcessDirs(job dataflow.JobID) (stores []string) {
 	for _, dir := range m.opts.Former {
 		dir = filepath.Join(dir, string(job))
@@ -74,8 +82,10 @@ type store struct {
 
 var _ actors.Store = store{}
 
-// openStore opens and restores the rows of a keyed subtask.
+// openStore opens the store of a keyed subtask and restores it from the parts of a checkpoint.
 func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (actors.Store, error) {
+	// A standby attempt may already have a store at an earlier checkpoint. Once that is no longer being written, adding
+	// the newest files to it is faster than a full restore.
 	a.standby.catchingUp.Wait()
 	files := checkpoint.Files(parts, &a.deploy.Plan, s)
 	st, err := a.extendStore(ctx, s, files, false)
@@ -90,7 +100,8 @@ func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []d
 	return store{st, a}, nil
 }
 
-// restoreStore opens the store of a subtask with files; ahead: no row waits for it.
+// restoreStore opens a new store from checkpoint files. isStandby means that no rows are waiting for it, so it may take
+// the time to merge small files.
 func (a *attempt) restoreStore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, isStandby bool) (*state.Store, error) {
 	st, err := state.Open(state.Options{
 		Dir: a.storeDir(s), Shared: a.m.shared,
@@ -112,12 +123,12 @@ func (a *attempt) restoreStore(ctx context.Context, s dataflow.SubtaskID, files 
 	return st, nil
 }
 
-// linkableDirs returns those that the attempt may link the files of a chain from. Any goroutine.
+// linkableDirs returns the folders from which the attempt may link the files of a chain. Any goroutine may call it.
 func (a *attempt) linkableDirs(chain dataflow.OperatorID) []string {
-	own := a.storeDirs(chain) // may be emptied at any time
+	own := a.storeDirs(chain) // excluded, because opening a store empties its folder
 	dirs := slices.DeleteFunc(a.m.storeDirs(a.deploy.Job, chain), func(dir string) bool { return slices.Contains(own, dir) })
 	if a.prefetch != nil {
-		a.prefetch.fetching.Lock() // it ends soon
+		a.prefetch.fetching.Lock() // waits for the download to stop; the Deploy has cancelled it
 		dirs = append(dirs, a.prefetch.dir)
 		a.prefetch.fetching.Unlock()
 	}
@@ -138,7 +149,8 @@ func (s store) Close() error {
 	return s.Store.Close()
 }
 
-// objectReader is the checkpoint store as state reads it; it repeats passing failures.
+// objectReader gives package state read access to the checkpoint store, and counts the requests. ReadAt retries
+// transient errors.
 type objectReader struct {
 	store    objstore.Store
 	clock    clock.Clock

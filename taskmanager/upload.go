@@ -15,13 +15,21 @@ import (
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
 
-// An uploader puts the files of one epoch at a time. It is owned by the attempt's
-// goroutine; the upload itself runs beside it.
+// This file uploads checkpoint files, which corresponds to the asynchronous phase of a Flink checkpoint. The new state
+// files that all subtasks of an attempt in this process have written for one epoch (checkpoint id) are concatenated
+// into one object. A checkpoint thus costs one write request per process, however many files it has.
+//
+// Invariants:
+//   - One upload runs at a time, which the attempt's state machine ensures.
+//   - Every upload ends with one Uploaded event, and only after that are the subtasks' parts acknowledged.
+//   - An object's key is unique to its epoch, attempt and node, so a retry can safely overwrite it.
+
+// An uploader is owned by the attempt's goroutine. Each upload runs on a goroutine of its own.
 type uploader struct {
 	a      *attempt
 	ctx    context.Context
 	cancel context.CancelFunc
-	done   chan struct{} // closed when the last upload is over
+	done   chan struct{} // closed when the latest upload has ended
 }
 
 func newUploader(a *attempt) *uploader {
@@ -31,14 +39,14 @@ func newUploader(a *attempt) *uploader {
 	return u
 }
 
-// start carries an upload out.
+// start runs an upload in the background.
 func (u *uploader) start(up *checkpoint.Upload) {
 	done := make(chan struct{})
 	u.done = done
 	go func() {
 		defer close(done)
 		var err error
-		if len(up.Paths) > 0 {
+		if len(up.Paths) > 0 { // an epoch without new files needs no object
 			if err = u.put(up.Key, up.Paths, up.Size); err != nil {
 				err = fmt.Errorf("upload of %s: %w", up.Key, err)
 			} else {
@@ -49,8 +57,7 @@ func (u *uploader) start(up *checkpoint.Upload) {
 	}()
 }
 
-// put writes the concatenation of files. The key is this attempt's and epoch's
-// own, so writing it again is harmless.
+// put writes the concatenation of files to key, and retries transient errors.
 func (u *uploader) put(key string, paths []string, size int64) error {
 	o := u.a.m.opts
 	return objstore.Backoff{Sleep: clock.Sleeper(o.Clock)}.Rewrite(u.ctx, func() error {
@@ -59,12 +66,13 @@ func (u *uploader) put(key string, paths []string, size int64) error {
 	})
 }
 
+// close cancels a running upload and waits for it.
 func (u *uploader) close() {
 	u.cancel()
 	<-u.done
 }
 
-// concatReader reads files one after the other, opening each when its turn comes.
+// concatReader reads files one after the other, with only one open at a time.
 type concatReader struct {
 	paths []string
 	file  io.ReadCloser
