@@ -1,12 +1,10 @@
-// Package attempt decides what a task manager does for the subtasks of one attempt: when
-// they start, which files of an epoch are uploaded, and what the job manager is told,
-// and told again.
+// Package attempt decides what a task manager does for the subtasks of one attempt: when they start, which checkpoint
+// files are uploaded, and what is reported to the job manager.
 //
-// A Machine is a state machine without I/O, clock or chance: Step takes what happened and
-// returns what the caller must do. The task manager carries that out over the actors and
-// the object store, the simulated cluster over its own.
+// A Machine is a deterministic state machine without I/O or a clock. Step takes an event and returns the effects that
+// the caller must carry out. The real task manager and the simulated cluster both run it.
 //
-// Concurrency: a Machine and a Roster are confined to one goroutine or lock.
+// Concurrency: a Machine, a Roster and a Ledger are each confined to one goroutine or lock.
 //
 // Durability: none; an attempt does not survive its process.
 package attempt
@@ -19,30 +17,52 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// An Event is what happened to the attempt.
+// This file has the Machine, its events and effects, and the normal life of an attempt: restore, start, checkpoints,
+// failure and cancellation. An attempt is one execution of a job, an epoch is the id of a checkpoint, and a part is one
+// subtask's contribution to it. A checkpoint looks like this:
+//
+//	event                       effect
+//	Message{Trigger}            Order{Trigger}: the subtasks take their snapshots
+//	Acked, from every subtask   Upload: their new files become one object
+//	Uploaded                    Send{Acked} for each part, or Send{Declined} if the upload failed
+//
+// Messages to and from the job manager may be lost or duplicated. The Machine therefore ignores duplicates, infers a
+// lost Start or Complete from the next Trigger, and repeats what the job manager would otherwise wait for forever.
+//
+// Invariants:
+//   - Subtasks start only when all are restored, and only once. A second start of a sink's writers would abort what
+//     they have written.
+//   - Only the first failure of the attempt, or of a region, is reported. Later ones are its consequences.
+//   - A part is acknowledged only when all files that it names are in the object store.
+//
+// region.go adds region failover, and standby.go and successor.go add handovers.
+
+// An Event is an input of the Machine.
 type Event interface{ event() }
 
 // The events.
 type (
-	// Message is what the job manager says. Files of a Cut have Local where this disk has them.
+	// Message is a message of the job manager. In a control.Cut, the caller sets Local for the files on this disk.
 	Message struct{ control.Message }
 	// Ready says that a subtask is restored.
 	Ready struct{ Subtask dataflow.SubtaskID }
-	// Poised says that an attempt with a head start is ready for rows, at first and for each Follow. Eager
-	// are those of its subtasks that need not wait until the attempt before is over.
+	// Poised says that a standby attempt is ready for rows. It comes after the first restore and after each Follow.
+	// Eager lists the subtasks that may run before the previous attempt has ended.
 	Poised struct{ Eager []dataflow.SubtaskID }
-	// Cut brings what a subtask leaves to the next attempt, before Acked.
+	// Cut brings a subtask's final snapshot in a handover. It comes before Acked, so that the next attempt need not
+	// wait for the upload.
 	Cut struct {
 		Epoch dataflow.Epoch
 		Part  dataflow.Part
 	}
-	// Passed says, before that, that the barrier at which key groups move has passed a subtask.
+	// Passed says that the final barrier of a handover with successors has passed a subtask. It comes before Cut, and
+	// its Part has no files yet. Speed is the rows per second that the subtask could process.
 	Passed struct {
 		Epoch dataflow.Epoch
 		Part  dataflow.Part
 		Speed float64
 	}
-	// CaughtUp answers Await.
+	// CaughtUp says that a subtask opened by Await has processed the rows that waited for its state.
 	CaughtUp struct{ Subtask dataflow.SubtaskID }
 	// Acked brings the part that a subtask gives to an epoch. Its files are local.
 	Acked struct {
@@ -55,19 +75,18 @@ type (
 		*checkpoint.Upload
 		Err error
 	}
-	// Ended says that a subtask has processed the end of its inputs, or that only its sinks
-	// wait for an epoch still.
+	// Ended says that a subtask has processed the end of its inputs. With Waits, its sinks still need a checkpoint.
 	Ended struct {
 		Subtask dataflow.SubtaskID
 		Waits   bool
 	}
-	// Failed says that a subtask cannot go on. To and As are the Machine's to fill in.
+	// Failed says that a subtask cannot continue. The Machine fills in To and As.
 	Failed struct{ control.Failed }
-	// Committed says that a sink has. To is the Machine's to fill in.
+	// Committed says that a sink has committed an epoch. The Machine fills in To.
 	Committed struct{ control.Committed }
-	// Halted answers Halt, behind all that its subtasks have said.
+	// Halted answers Halt. It comes after all other events of the halted subtasks.
 	Halted struct{ As dataflow.Attempt }
-	// Repeat comes now and then: what must not be lost is said again.
+	// Repeat is a periodic tick, at which messages that must not be lost are sent again.
 	Repeat struct{}
 )
 
@@ -90,46 +109,47 @@ type Effect interface{ effect() }
 
 // The effects.
 type (
-	// Send tells the job manager.
+	// Send sends a message to the job manager.
 	Send struct{ Message control.Message }
 	// Order passes a Start, Probe, Trigger, Abort, Complete, Commit, Finished, Drain or Notice on to the
 	// subtasks.
 	Order struct{ Message control.Message }
-	// Follow brings the stores of a head start on to a later checkpoint; Poised answers.
+	// Follow advances the stores of a standby attempt to a later checkpoint; Poised answers.
 	Follow struct{ Parts []dataflow.Part }
-	// Await opens a keyed subtask of a head start without its store, and lets it run.
+	// Await opens a keyed subtask of a standby attempt before its store is available, and lets it run.
 	Await struct {
 		Subtask dataflow.SubtaskID
 		Epoch   dataflow.Epoch
 		Parts   []dataflow.Part
-		Speed   float64             // the most of those before it
-		Of      *dataflow.SubtaskID // whose heir it is; nil: nobody's
+		Speed   float64             // rows per second of the slowest old subtask of its chain
+		Of      *dataflow.SubtaskID // the old subtask whose in-memory state it takes over; may be nil
 	}
-	// RunAhead opens a subtask of a head start, without sinks, and lets it run; or the store of one that awaits it.
+	// RunAhead opens a subtask of a standby attempt without its sinks, and lets it run. If Await has opened the subtask
+	// already, RunAhead gives it its store.
 	RunAhead struct {
 		Subtask dataflow.SubtaskID
 		Epoch   dataflow.Epoch
 		Parts   []dataflow.Part
 	}
-	// Confirm opens what is left of a head start; Ready of each subtask answers.
+	// Confirm promotes a standby attempt and opens the rest of it; Ready of each subtask answers.
 	Confirm struct{ control.Deploy }
-	// Own says which subtasks are here from now on. The new ones are closed until a Resume.
+	// Own sets the list of this node's subtasks. The new ones stay closed until a Resume.
 	Own struct{ Subtasks []dataflow.SubtaskID }
-	// Halt closes some subtasks; Halted answers.
+	// Halt closes the subtasks of some regions; Halted answers.
 	Halt struct {
 		As       dataflow.Attempt
 		Subtasks []dataflow.SubtaskID
 	}
-	// Resume opens them again; Ready of each answers. A Start with their number is for them alone.
+	// Resume restores halted subtasks; Ready of each answers. A Start with the same As then starts only them.
 	Resume struct {
 		control.Resume
 		Subtasks []dataflow.SubtaskID
 	}
-	// Upload puts files; Uploaded answers. There is one at a time.
+	// Upload writes files to the checkpoint store; Uploaded answers. Only one runs at a time.
 	Upload struct{ *checkpoint.Upload }
-	// Place tells the stores where files of theirs lie now.
+	// Place tells the state stores in which object, and at which offset, their uploaded files are.
 	Place struct{ *checkpoint.Upload }
-	// Stop ends everything. Final: no attempt of the job follows here.
+	// Stop ends the attempt. Final means that no attempt of the job follows on this node.
 	Stop struct{ Final bool }
 )
 
@@ -146,19 +166,14 @@ func (Upload) effect()   {}
 func (Place) effect()    {}
 func (Stop) effect()     {}
 
-// A Machine decides for the subtasks of one Deploy.
-//
-// Invariants:
-//   - the subtasks start once, for a second Start of a sink's writers would abort what
-//     the first one's have written, and never before all are ready;
-//   - of the failures only the first is told, of each region: it is the cause, the rest are its echo;
-//   - an ack goes out when all files that it names lie in the object store.
+// A Machine decides for the subtasks of one Deploy. The caller sets the exported fields, which are copied into the
+// Ready message.
 type Machine struct {
-	// States are what Ready says: the numbers and schemas as this job version has them.
+	// States has the ids and schemas of the states as this version of the job compiled them.
 	States []dataflow.StateInfo
-	// Notes too: what connectors found when they were restored.
+	// Notes has the remarks of connectors about their restore.
 	Notes []string
-	// Regions too: those of the plan.
+	// Regions has the failover regions of the plan, if there are several.
 	Regions control.Regions
 
 	to           control.To
@@ -167,19 +182,19 @@ type Machine struct {
 	ready        map[dataflow.SubtaskID]bool
 	started      bool
 	failed       bool
-	standby      *standby             // nil: it has none, or is confirmed
-	finalTrigger control.Trigger      // that another attempt goes on behind
-	catchingUp   []dataflow.SubtaskID // have rows that waited for their key groups
-	earlyEnds    []Ended              // came before the start, when the job manager would not have heard them
-	repeated     []control.Message    // Failed and Ended: one may be lost
-	forbidden    control.Allowance    // what some subtask here does not allow
+	standby      *standby             // nil unless this is a standby attempt that is not confirmed yet
+	finalTrigger control.Trigger      // of the checkpoint at which this attempt hands over to the next
+	catchingUp   []dataflow.SubtaskID // subtasks whose rows still wait for the state of moved key groups
+	earlyEnds    []Ended              // held back until the start, because the job manager would ignore them
+	repeated     []control.Message    // Failed and Ended, which are sent again at each Repeat
+	forbidden    control.Allowance    // checkpoint shortcuts that some local subtask does not allow
 	probing      probeRound
 	effects      []Effect
 	regionFailover
 }
 
-// New returns the Machine of a Deploy that has reached the node of that name. One with Takes opens no subtask, and
-// is its first Message.
+// New returns the Machine for a Deploy that has reached the named node. A Deploy with Takes joins a running attempt:
+// the Machine then starts without subtasks, and the caller must pass the Deploy as the first Message.
 func New(d control.Deploy, node string) *Machine {
 	m := &Machine{to: d.To, subtasks: d.Subtasks, ready: map[dataflow.SubtaskID]bool{}, gatherer: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
 		return checkpoint.DataKey(d.Pipeline, e, d.Attempt, node)
@@ -193,7 +208,7 @@ func New(d control.Deploy, node string) *Machine {
 	return m
 }
 
-// Ahead reports whether the attempt has a head start that is not confirmed.
+// Ahead reports whether this is a standby attempt that is not confirmed yet.
 func (m *Machine) Ahead() bool { return m.standby != nil }
 
 // Step advances the attempt by one event and returns what the caller must do, in order.
@@ -203,7 +218,7 @@ func (m *Machine) Step(ev Event) []Effect {
 	case Message:
 		m.handleMessage(ev.Message)
 	case Ready:
-		if m.halt.As != 0 {
+		if m.halt.As != 0 { // the attempt has started, so this is a restarted subtask
 			m.handleRegionReady(ev.Subtask)
 			break
 		}
@@ -235,7 +250,8 @@ func (m *Machine) Step(ev Event) []Effect {
 	case Halted:
 		m.handleRegionHalted(ev.As)
 	case Repeat:
-		if m.standby != nil && m.standby.status.Poised { // also to a job manager that knows nothing of it, and ends it
+		// A new job manager that does not know the standby attempt learns of it this way, and cancels it.
+		if m.standby != nil && m.standby.status.Poised {
 			m.send(m.standby.status)
 		}
 		for _, msg := range m.repeated {
@@ -259,12 +275,12 @@ func (m *Machine) handleMessage(msg control.Message) {
 			m.order(msg)
 		}
 	case control.Trigger:
-		m.start() // no epoch is opened before Start, which may have been lost
+		m.start() // a Trigger implies Start, which may have been lost
 		m.gatherer.Begin(msg.Epoch, msg.Complete)
 		if msg.Last {
 			m.finalTrigger = msg
 		}
-		if msg.Complete != 0 { // the word of that may have been lost as well
+		if msg.Complete != 0 { // the Complete message may have been lost as well
 			m.order(control.Complete{To: m.to, Epoch: msg.Complete})
 		}
 		m.order(msg)
@@ -303,6 +319,7 @@ func (m *Machine) handleMessage(msg control.Message) {
 	}
 }
 
+// start starts the subtasks if all are restored and they have not started yet.
 func (m *Machine) start() {
 	if !m.started && len(m.ready) == len(m.subtasks) {
 		m.started = true
@@ -313,6 +330,7 @@ func (m *Machine) start() {
 	}
 }
 
+// handleEnded reports the end of a subtask's input, unless the subtask is being restarted.
 func (m *Machine) handleEnded(ev Ended) {
 	msg := control.Ended{To: m.to, Subtask: ev.Subtask, Waits: ev.Waits, As: m.restartNumbers[ev.Subtask]}
 	switch {
@@ -320,12 +338,13 @@ func (m *Machine) handleEnded(ev Ended) {
 	case !m.started:
 		m.earlyEnds = append(m.earlyEnds, ev)
 	case ev.Waits:
-		m.send(msg) // the next epoch comes without it, only later
+		m.send(msg) // not repeated: if it is lost, the next checkpoint only comes later
 	default:
 		m.sendRepeatedly(msg)
 	}
 }
 
+// fail reports the first failure. Before the start, even a failure of one region fails the whole attempt.
 func (m *Machine) fail(msg control.Failed) {
 	if len(msg.Region) > 0 && m.started {
 		m.failRegion(msg)
@@ -342,7 +361,7 @@ func (m *Machine) startUpload(up *checkpoint.Upload) {
 	}
 }
 
-// handleUploaded acks the parts of a finished upload, unless its epoch was given up.
+// handleUploaded acknowledges or declines the parts of a finished upload, unless its epoch was aborted.
 func (m *Machine) handleUploaded(ev Uploaded) {
 	if ev.Err == nil {
 		m.emit(Place{ev.Upload})
@@ -350,7 +369,9 @@ func (m *Machine) handleUploaded(ev Uploaded) {
 	current, next := m.gatherer.Done(ev.Upload, ev.Err != nil)
 	m.startUpload(next)
 	for _, part := range ev.Parts {
-		if current && ev.Err == nil && ev.Epoch == m.finalTrigger.Epoch && m.finalTrigger.Since != 0 && part.NewBytes > 0 { // an ack takes longer
+		// In a handover, the final snapshot is sent again with its files' locations, so that other nodes can download
+		// them. The acknowledgement has the same information, but reaches the standby attempt later.
+		if current && ev.Err == nil && ev.Epoch == m.finalTrigger.Epoch && m.finalTrigger.Since != 0 && part.NewBytes > 0 {
 			m.sendFinalSnapshot(ev.Epoch, part)
 		}
 	}
@@ -365,7 +386,7 @@ func (m *Machine) handleUploaded(ev Uploaded) {
 	}
 }
 
-// sendRepeatedly says what is said again until the attempt ends.
+// sendRepeatedly sends a message now and at every Repeat, until the attempt ends.
 func (m *Machine) sendRepeatedly(msg control.Message) {
 	m.repeated = append(m.repeated, msg)
 	m.send(msg)

@@ -5,6 +5,12 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
+// This file merges the answers to a checkpoint probe. Before a periodic checkpoint, the job manager asks whether
+// anything has changed since the last one, and skips the checkpoint if nothing has.
+//
+// A node sends at most one answer per probe: "changed" as soon as one subtask says so, or "unchanged" when all its
+// subtasks have. Answers to older probes are ignored. A lost answer is safe, because the checkpoint is then taken.
+
 // Probed is the answer of one subtask to a control.Probe.
 type Probed struct {
 	Subtask dataflow.SubtaskID
@@ -14,13 +20,14 @@ type Probed struct {
 
 func (Probed) event() {}
 
-// probeRound merges the answers of a node's subtasks to the newest probe into one message.
+// probeRound collects the answers to the newest probe.
 type probeRound struct {
 	id        control.ProbeID
 	unchanged []dataflow.SubtaskID
-	changed   bool // the job manager was told so
+	changed   bool // already reported to the job manager
 }
 
+// handleProbe passes a probe on to the subtasks, unless it is a duplicate or outdated.
 func (m *Machine) handleProbe(p control.Probe) {
 	if p.ID.After(m.probing.id) {
 		m.probing = probeRound{id: p.ID}

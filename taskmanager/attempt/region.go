@@ -7,10 +7,27 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// Regions divides the subtasks of a plan into those that restart together: they exchange rows, or are of one
-// operator that is tied. Each is in the order of the plan.
+// This file decides a node's part in region failover, as in Flink's RestartPipelinedRegionFailoverStrategy: after a
+// failure, only the connected subtasks restart and the rest of the attempt keeps running. The job manager gives each
+// restart a new, higher number, called As, and drives it in three steps:
+//
+//	job manager     node
+//	Halt{As}    ->  close the subtasks        -> Halted{As}
+//	Resume{As}  ->  restore them              -> Resumed{As}
+//	Start{As}   ->  let them process rows
+//
+// Invariants:
+//   - Each step runs once per number. A duplicate only repeats the answer, and a lower number is ignored.
+//   - From a failure or a Halt until the Start, the region is reported as failed at every tick. The job manager that is
+//     restarting it recognizes the report by its number and ignores it. A new leader restarts the region, so a restart
+//     is never left half done.
+//   - Failures and ends of subtasks that are being closed are not reported.
+
+// Regions divides the subtasks of a plan into failover regions. Two subtasks are in one region if they exchange rows,
+// or if they run the same operator and tied reports true for it. Each region is in the order of the plan.
 func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]dataflow.SubtaskID) {
 	index := p.Index()
+	// This is a union-find with path compression.
 	parent := map[dataflow.SubtaskID]dataflow.SubtaskID{}
 	var root func(s dataflow.SubtaskID) dataflow.SubtaskID
 	root = func(s dataflow.SubtaskID) dataflow.SubtaskID {
@@ -38,6 +55,7 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 		}
 	}
 	for _, e := range p.Edges {
+		// Any exchange but Forward connects all subtasks of both chains.
 		if p.Graph.Edges[e.Edge].Exchange != dataflow.Forward {
 			tie(index.Chain(e.From))
 			tie(index.Chain(e.To))
@@ -56,7 +74,7 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 	return all
 }
 
-// Neighbours returns the other subtasks of a plan that some exchange rows with, as often as they have a channel.
+// Neighbours returns the subtasks outside some that exchange rows with it. A subtask appears once per channel.
 func Neighbours(x *dataflow.PlanIndex, some []dataflow.SubtaskID) (others []dataflow.SubtaskID) {
 	p, own := x.Plan, map[dataflow.SubtaskID]bool{}
 	for _, s := range some {
@@ -71,45 +89,42 @@ func Neighbours(x *dataflow.PlanIndex, some []dataflow.SubtaskID) (others []data
 	return slices.DeleteFunc(others, func(s dataflow.SubtaskID) bool { return own[s] })
 }
 
-// regionFailover is what a Machine knows of subtasks that restart while the attempt goes on.
-//
-// From a failure or a Halt until their Start they are said to have failed, again and again. The job manager
-// that restarts them knows by the number that this is no news; another one restarts them anew.
+// regionFailover is the Machine's state for region restarts.
 type regionFailover struct {
-	restartNumbers map[dataflow.SubtaskID]dataflow.Attempt // that a subtask was opened under; none: the attempt's
+	restartNumbers map[dataflow.SubtaskID]dataflow.Attempt // the As of each subtask's last restart
 	failures       []regionFailure
-	committed      map[dataflow.OperatorID]control.Committed // the newest of each sink
+	committed      map[dataflow.OperatorID]control.Committed // the newest commit of each sink
 
 	halt       control.Halt         // the newest
-	restarting []dataflow.SubtaskID // of it
+	restarting []dataflow.SubtaskID // the local subtasks of halt
 	phase      failoverPhase
-	notReady   []dataflow.SubtaskID // not opened yet
-	notStarted []dataflow.Attempt   // numbers under which subtasks wait for their Start
+	notReady   []dataflow.SubtaskID // those of them that are still being restored
+	notStarted []dataflow.Attempt   // restarts that are restored and wait for their Start
 }
 
 // A regionFailure is repeated to the job manager until its region restarts.
 type regionFailure struct {
 	control.Failed
-	synthetic bool // nothing failed here: it stands for a Halt whose Start has yet to come
+	synthetic bool // nothing failed here: it stands for a Halt whose Start has not come yet
 }
 
 type failoverPhase int
 
 const (
-	halting failoverPhase = iota // those of the newest Halt, if there is one, are being closed
+	halting failoverPhase = iota // the subtasks of the newest Halt, if there is one, are being closed
 	halted
 	opening
 )
 
-// NotRestarted is the failure of subtasks whose job manager was gone before they ran again.
+// NotRestarted is the reason of a synthetic failure. It takes effect only if the job manager changes during a restart.
 const NotRestarted = "the job manager changed while subtasks here were restarting"
 
-// isHalted reports whether what s says is of a subtask that is given up.
+// isHalted reports whether s is being closed or is closed for a restart, so that its events are stale.
 func (m *Machine) isHalted(s dataflow.SubtaskID) bool {
 	return (m.phase == halting || m.phase == halted) && slices.Contains(m.restarting, s)
 }
 
-// failRegion tells of the first failure in a region.
+// failRegion reports the first failure of a region since its last restart.
 func (m *Machine) failRegion(f control.Failed) {
 	f.To, f.As = m.to, m.restartNumbers[f.Subtask]
 	isCause := func(o regionFailure) bool { return o.As >= f.As && slices.Contains(o.Region, f.Subtask) }
@@ -119,7 +134,7 @@ func (m *Machine) failRegion(f control.Failed) {
 	}
 }
 
-// haltRegion closes subtasks, or says again that they are.
+// haltRegion closes the subtasks of a Halt. If they are closed already, it repeats the answer.
 func (m *Machine) haltRegion(h control.Halt) {
 	if h.As == m.halt.As && m.phase == halted {
 		m.send(control.Halted{To: m.to, As: h.As})
@@ -127,12 +142,14 @@ func (m *Machine) haltRegion(h control.Halt) {
 	if h.As <= m.halt.As {
 		return
 	}
-	m.start() // the others run, whether the word of that came or not
+	m.start() // the other regions must run, even if the attempt's Start was lost
 	m.halt, m.phase = h, halting
 	m.restarting = slices.DeleteFunc(slices.Clone(m.subtasks), func(s dataflow.SubtaskID) bool { return !slices.Contains(h.Subtasks, s) })
 	m.dropSupersededFailures(h)
+	// As-1 marks the failure as older than this restart, so the job manager that sent the Halt ignores it.
 	notRestarted := control.Failed{To: m.to, Reason: NotRestarted, Region: h.Subtasks, As: h.As - 1}
 	m.failures = append(m.failures, regionFailure{Failed: notRestarted, synthetic: true})
+	// Restarted subtasks read their input again, so their earlier ends no longer hold.
 	m.repeated = slices.DeleteFunc(m.repeated, func(msg control.Message) bool {
 		e, ok := msg.(control.Ended)
 		return ok && slices.Contains(m.restarting, e.Subtask)
@@ -140,16 +157,18 @@ func (m *Machine) haltRegion(h control.Halt) {
 	m.emit(Halt{h.As, m.restarting})
 }
 
-// takeOverSubtasks adds the subtasks that a Deploy has more, and halts what it says.
+// takeOverSubtasks adds the subtasks of a lost worker to this node, and halts the regions that restart with them.
 func (m *Machine) takeOverSubtasks(d control.Deploy) {
 	if d.Takes.As > m.halt.As {
+		// A subtask that is neither here nor part of the restart would never be opened. The job manager expects it to
+		// be running here, so the process that had it must have died.
 		if slices.ContainsFunc(d.Subtasks, func(s dataflow.SubtaskID) bool {
 			return !slices.Contains(m.subtasks, s) && !slices.Contains(d.Takes.Subtasks, s)
 		}) {
 			m.fail(control.Failed{Reason: "its worker process ended while subtasks moved to it"})
 			return
 		}
-		m.start() // those that were here
+		m.start() // the subtasks that were here before
 		m.subtasks = d.Subtasks
 		m.gatherer.Expect(len(d.Subtasks))
 		m.emit(Own{d.Subtasks})
@@ -157,7 +176,8 @@ func (m *Machine) takeOverSubtasks(d control.Deploy) {
 	m.haltRegion(*d.Takes)
 }
 
-// dropSupersededFailures takes the subtasks of a Halt out of the failures before it, and drops those that have none of this node left.
+// dropSupersededFailures removes the subtasks of a Halt from the recorded failures, and drops the failures that have no
+// local subtask left.
 func (m *Machine) dropSupersededFailures(h control.Halt) {
 	for i, f := range m.failures {
 		m.failures[i].Region = slices.DeleteFunc(slices.Clone(f.Region), func(s dataflow.SubtaskID) bool { return slices.Contains(h.Subtasks, s) })
@@ -174,7 +194,7 @@ func (m *Machine) handleRegionHalted(as dataflow.Attempt) {
 	}
 }
 
-// resumeRegion opens the subtasks again, or says again that they are.
+// resumeRegion restores the halted subtasks. If they are restored already, it repeats the answer.
 func (m *Machine) resumeRegion(r control.Resume) {
 	switch {
 	case r.As != m.halt.As:
@@ -203,7 +223,7 @@ func (m *Machine) handleRegionReady(s dataflow.SubtaskID) {
 	}
 }
 
-// startRegion starts the subtasks that were opened under a number, once.
+// startRegion starts the subtasks of a restart, once.
 func (m *Machine) startRegion(as dataflow.Attempt) {
 	i := slices.Index(m.notStarted, as)
 	if i >= 0 {
@@ -213,7 +233,7 @@ func (m *Machine) startRegion(as dataflow.Attempt) {
 	}
 }
 
-// reportCommit tells that a sink has committed.
+// reportCommit tells the job manager that a sink has committed, and remembers it for handleCommit.
 func (m *Machine) reportCommit(c control.Committed) {
 	c.To = m.to
 	if m.committed == nil {
@@ -225,8 +245,8 @@ func (m *Machine) reportCommit(c control.Committed) {
 	m.send(c)
 }
 
-// handleCommit passes a Commit on unless it is done. A committer that was opened again does not know that, and
-// would find the transactions fenced by the writers that were.
+// handleCommit passes a Commit on to the sink, or answers it directly if that epoch is committed already. A restarted
+// committer would not know that, and would find the transactions fenced by the restarted writers.
 func (m *Machine) handleCommit(c control.Commit) {
 	done := m.committed[c.Sink]
 	if c.Epoch <= done.Epoch {

@@ -7,30 +7,38 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// A Roster knows the attempts of one node and what becomes of a message for one. The zero
-// value is an empty one.
+// This file has the Roster, which decides what a task manager does with each incoming message: start an attempt,
+// deliver the message to one, answer it or drop it. Messages may arrive late or twice.
+//
+// Invariants:
+//   - Only a Deploy with a higher number than all earlier ones of its job starts an attempt, so a late duplicate cannot
+//     bring an ended attempt back.
+//   - A new attempt ends all older attempts of its job. A standby attempt, which runs beside its predecessor during a
+//     handover, spares that one until it is confirmed.
+
+// A Roster lists the attempts of one task manager. The zero value is an empty Roster.
 type Roster struct {
 	live   []control.To
-	newest map[dataflow.JobID]dataflow.Attempt
+	newest map[dataflow.JobID]dataflow.Attempt // the highest Deploy.Number of each job
 }
 
-// A Verdict says what becomes of a message.
+// A Verdict says what to do with a message.
 type Verdict int
 
 // The verdicts.
 const (
-	Drop     Verdict = iota // it came too late
-	Begin                   // an attempt begins, when those before it, of the same job, are over
-	Deliver                 // it is for an attempt that is here
-	Confirms                // it is for one that is here with a head start, when those before it are over
-	Missed                  // the head start that it confirms or adds to is not here: answer Failed
-	Gone                    // nothing of the attempt is here: answer Stopped
+	Drop     Verdict = iota // it is stale
+	Begin                   // start a new attempt, after the job's older ones have ended
+	Deliver                 // pass it to its attempt, which is here
+	Confirms                // promote the standby attempt, after the job's older ones have ended
+	Missed                  // answer Failed: the standby attempt that it confirms or advances is not here
+	Gone                    // answer Stopped: the attempt that it cancels is not here
 )
 
-// NotAhead is the reason to answer Missed with.
+// NotAhead is the reason of the failure that answers Missed. "Head start" is the messages' term for a standby attempt.
 const NotAhead = "its head start is gone"
 
-// Judge says what becomes of a message. With Begin and Confirms it names the attempts that are to end.
+// Judge decides what to do with a message. With Begin and Confirms it also returns the attempts that must end first.
 func (r *Roster) Judge(m control.Message) (v Verdict, before []control.To) {
 	to := m.Target()
 	d, deploys := m.(control.Deploy)
@@ -42,6 +50,7 @@ func (r *Roster) Judge(m control.Message) (v Verdict, before []control.To) {
 	switch here := slices.Contains(r.live, to); {
 	case d.Confirms && here:
 		return Confirms, before
+	// A Deploy with Kept omits files that the standby attempt already has, so it cannot start a new one.
 	case d.Confirms || d.Kept != nil && !here:
 		return Missed, nil
 	case here:
@@ -53,7 +62,7 @@ func (r *Roster) Judge(m control.Message) (v Verdict, before []control.To) {
 	switch m.(type) {
 	case control.Deploy:
 		if d.Number() <= r.newest[to.Job] {
-			return Drop, nil // that attempt is over
+			return Drop, nil // that attempt has ended or was superseded
 		}
 		if r.newest == nil {
 			r.newest = map[dataflow.JobID]dataflow.Attempt{}
@@ -66,7 +75,7 @@ func (r *Roster) Judge(m control.Message) (v Verdict, before []control.To) {
 	return Drop, nil
 }
 
-// Over says that nothing of an attempt is left.
+// Over removes an attempt that has ended.
 func (r *Roster) Over(to control.To) {
 	r.live = slices.DeleteFunc(r.live, func(o control.To) bool { return o == to })
 }

@@ -8,26 +8,38 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// An attempt with a head start is deployed beside the one that it takes over from. Each of its
-// subtasks runs as soon as the parts of the last barrier that it needs can be had here, whatever
-// others wait for. Until a second Deploy confirms it no sink is open, and it may be cancelled
-// without a trace.
+// This file decides for a standby attempt. In a handover (a rescale, an upgrade or a drain), the new attempt is
+// deployed beside the running one and keeps its state stores close to that one's checkpoints. The messages call this a
+// head start.
+//
+//	Deploy{Beside}    restore a recent checkpoint, then report Running{Poised}: ready for rows
+//	Deploy{Beside}    the same again for each later checkpoint
+//	Cut               the final snapshot of one old subtask; open the new subtasks that have all they need
+//	Deploy{Confirms}  the final checkpoint is committed; become a normal attempt
+//
+// Each subtask starts as soon as its own state is readable, without waiting for the others or for the checkpoint to
+// complete. That keeps the pause short.
+//
+// Invariants:
+//   - No sink is open before the confirmation, so the standby attempt can be cancelled without a visible effect.
+//   - All final snapshots that it uses belong to one epoch (checkpoint id). If the confirmation names another one, the
+//     attempt fails instead of continuing from the wrong state.
 
-// standby is what is known of the parts until the attempt is confirmed.
+// standby is the Machine's state until the attempt is confirmed.
 type standby struct {
 	plan, formerPlan *dataflow.Plan
-	waiting          []dataflow.SubtaskID // may run ahead, and do not yet
-	status           control.Running
-	baseParts        []dataflow.Part // of the checkpoint that its stores have, or are brought on to
-	finalEpoch       dataflow.Epoch  // the last one of the attempt before; 0: no part of it has come
+	waiting          []dataflow.SubtaskID // may run before the confirmation, and have not got their state yet
+	status           control.Running      // repeated to the job manager while the attempt is ready
+	baseParts        []dataflow.Part      // of the checkpoint that the stores have, or are being advanced to
+	finalEpoch       dataflow.Epoch       // the old attempt's last epoch; 0 until its first snapshot arrives
 	finalParts       []dataflow.Part
 
 	successors []control.Heir
-	passed     []control.Cut        // that say no more than that
-	awaiting   []dataflow.SubtaskID // were opened for these
+	passed     []control.Cut        // old subtasks that the final barrier has passed; see successor.go
+	awaiting   []dataflow.SubtaskID // opened before their state files arrived
 }
 
-// handleStandbyReady lets the job manager know that rows may come, and which subtasks run as soon as they can.
+// handleStandbyReady tells the job manager that the handover may proceed, and records which subtasks may run early.
 func (m *Machine) handleStandbyReady(ev Poised) {
 	sb := m.standby
 	if sb != nil {
@@ -36,13 +48,14 @@ func (m *Machine) handleStandbyReady(ev Poised) {
 	}
 }
 
-// advanceStandby brings a head start on to a later checkpoint. A Deploy that finds it busy comes again.
+// advanceStandby moves the stores on to a later checkpoint. It ignores the Deploy while the stores are busy, since the
+// job manager repeats it, and once the final snapshots have begun to arrive.
 func (m *Machine) advanceStandby(d control.Deploy) {
 	sb := m.standby
 	if sb == nil || !sb.status.Poised || sb.finalEpoch != 0 || d.Beside.Epoch <= sb.status.Holds {
 		return
 	}
-	d, ok := d.Whole(sb.baseParts)
+	d, ok := d.Whole(sb.baseParts) // adds the files that the message omits because the stores have them
 	if !ok {
 		m.fail(control.Failed{Reason: otherCheckpoint})
 		return
@@ -53,7 +66,9 @@ func (m *Machine) advanceStandby(d control.Deploy) {
 
 const otherCheckpoint = "its head start was from another checkpoint"
 
-// sendFinalSnapshot passes a part of the last epoch on towards the next attempt.
+// sendFinalSnapshot runs in the old attempt. It sends a subtask's final snapshot to the job manager, which forwards it
+// to the standby attempt. Rows wait for this message, so it omits the sinks' prepared commits and the files that the
+// standby attempt already has.
 func (m *Machine) sendFinalSnapshot(e dataflow.Epoch, p dataflow.Part) {
 	p.Commits = nil
 	cut := control.Cut{To: m.to, Epoch: e, Part: p}
@@ -63,7 +78,8 @@ func (m *Machine) sendFinalSnapshot(e dataflow.Epoch, p dataflow.Part) {
 	m.send(cut)
 }
 
-// handleFinalSnapshot files a part, and lets run whom it was the last one for.
+// handleFinalSnapshot records the final snapshot of an old subtask, and starts the subtasks that now have all their
+// state. A snapshot may come twice: before and after its files are uploaded.
 func (m *Machine) handleFinalSnapshot(msg control.Cut) {
 	sb := m.standby
 	if sb == nil || sb.finalEpoch != 0 && sb.finalEpoch != msg.Epoch {
@@ -71,7 +87,7 @@ func (m *Machine) handleFinalSnapshot(msg control.Cut) {
 	}
 	part, ok := msg.Whole(sb.baseParts)
 	if !ok {
-		return // the Deploy that confirms has it
+		return // the confirming Deploy brings this part too
 	}
 	sb.finalEpoch = msg.Epoch
 	i := slices.IndexFunc(sb.finalParts, func(p dataflow.Part) bool { return p.Subtask == part.Subtask })
@@ -79,7 +95,7 @@ func (m *Machine) handleFinalSnapshot(msg control.Cut) {
 		m.recordBarrierPassed(msg)
 	} else if i < 0 {
 		sb.finalParts = append(sb.finalParts, part)
-	} else if !allReadable(part.Files) { // what was said before is no worse
+	} else if !allReadable(part.Files) { // the earlier copy is at least as useful
 		return
 	} else {
 		sb.finalParts[i] = part
@@ -94,16 +110,17 @@ func (m *Machine) handleFinalSnapshot(msg control.Cut) {
 	})
 }
 
-// canRestore reports whether all is here that s would take from the whole checkpoint: what each former
-// subtask of its operators left, and the files of its key groups.
+// canRestore reports whether s has all that it would take from the complete checkpoint: the snapshot of every old
+// subtask of its operators, and readable files for its key groups.
 func (sb *standby) canRestore(s dataflow.SubtaskID) bool {
 	return sb.hasAllPartsFor(s, sb.finalParts) && allReadable(checkpoint.Files(sb.finalParts, sb.plan, s))
 }
 
-// hasAllPartsFor reports whether parts have one of each former subtask of the operators of s.
+// hasAllPartsFor reports whether parts has one of every old subtask that ran an operator of s.
 func (sb *standby) hasAllPartsFor(s dataflow.SubtaskID, parts []dataflow.Part) bool {
 	mine := sb.plan.Chain(s.Chain).Operators
-	mine = slices.Concat(mine, sb.plan.Graph.Operator(mine[0]).AlignWith) // it needs their positions too
+	// A source also needs the positions of the sources that it is aligned with.
+	mine = slices.Concat(mine, sb.plan.Graph.Operator(mine[0]).AlignWith)
 	for _, was := range sb.formerPlan.Subtasks() {
 		shares := slices.ContainsFunc(sb.formerPlan.Chain(was.Chain).Operators, func(op dataflow.OperatorID) bool { return slices.Contains(mine, op) })
 		if shares && !hasPart(parts, was) {
@@ -117,16 +134,16 @@ func hasPart(parts []dataflow.Part, s dataflow.SubtaskID) bool {
 	return slices.ContainsFunc(parts, func(p dataflow.Part) bool { return p.Subtask == s })
 }
 
-// allReadable reports whether files are within reach: on this disk, or in the checkpoint store.
+// allReadable reports whether each file is on this disk or in the checkpoint store.
 func allReadable(files []dataflow.FileRef) bool {
 	return !slices.ContainsFunc(files, func(f dataflow.FileRef) bool { return f.Local == "" && f.Object == "" })
 }
 
-// confirmStandby makes it an attempt like any other. Parts of another epoch than it ran ahead with would
-// be a fault of the job manager's, which is not made worse.
+// confirmStandby turns the standby attempt into a normal one. It fails the attempt if the confirmed checkpoint is not
+// the one that its subtasks ran from, which would be a bug of the job manager.
 func (m *Machine) confirmStandby(d control.Deploy) {
 	sb := m.standby
-	if sb == nil { // doubled
+	if sb == nil { // a duplicate
 		return
 	}
 	d, ok := d.Whole(sb.baseParts)

@@ -7,11 +7,19 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// Where a head start has heirs, its keyed subtasks are opened as soon as the last barrier has passed
-// those before them. Rows of key groups that stay flow from then on; the others wait in the subtask until
-// their files have come. The job manager hears when they have caught up.
+// This file shortens the pause of a handover in which the job's code does not change, such as a rescale. A successor
+// (control.Heir) is a keyed subtask of the new, standby attempt that takes over the in-memory state of an old subtask
+// in the same process.
+//
+// If the handover has successors, keyed subtasks are opened as soon as the final barrier has passed the old subtasks,
+// before their state files are written. Rows of key groups that stay with a successor flow at once. Other rows wait in
+// the subtask until the files arrive (standby.go).
+//
+// Invariants:
+//   - A subtask is opened at most once, and only after the barrier has passed every old subtask of its operators.
+//   - If Ready has reported that subtasks are behind, CaughtUp follows when the last of them has caught up.
 
-// recordBarrierPassed files that the barrier has passed a subtask.
+// recordBarrierPassed records, once, that the final barrier has passed a subtask of the old attempt.
 func (m *Machine) recordBarrierPassed(msg control.Cut) {
 	sb := m.standby
 	if !slices.ContainsFunc(sb.passed, func(c control.Cut) bool { return c.Part.Subtask == msg.Part.Subtask }) {
@@ -19,7 +27,7 @@ func (m *Machine) recordBarrierPassed(msg control.Cut) {
 	}
 }
 
-// openAwaitingSubtasks opens the subtasks that have all but their files.
+// openAwaitingSubtasks opens the keyed subtasks that lack nothing but their state files.
 func (m *Machine) openAwaitingSubtasks() {
 	sb := m.standby
 	if len(sb.passed) == 0 {
@@ -37,7 +45,7 @@ func (m *Machine) openAwaitingSubtasks() {
 		}
 	}
 	for _, s := range sb.waiting {
-		minSpeed, keyed := speed[s.Chain]
+		minSpeed, keyed := speed[s.Chain] // only keyed subtasks report that the barrier has passed
 		if !keyed || slices.Contains(sb.awaiting, s) || !sb.hasAllPartsFor(s, parts) {
 			continue
 		}
@@ -51,7 +59,8 @@ func (m *Machine) openAwaitingSubtasks() {
 	}
 }
 
-// handleCaughtUp tells the job manager of the last one, if it has heard that some are behind.
+// handleCaughtUp reports CaughtUp after the last subtask that was behind. If Ready has not been sent yet, there is no
+// need to, because Ready will then say that none is behind.
 func (m *Machine) handleCaughtUp(s dataflow.SubtaskID) {
 	m.catchingUp = slices.DeleteFunc(m.catchingUp, func(o dataflow.SubtaskID) bool { return o == s })
 	if len(m.catchingUp) == 0 && len(m.ready) == len(m.subtasks) {
