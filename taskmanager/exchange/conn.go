@@ -16,6 +16,20 @@ import (
 	"github.com/weirstream/weir/internal/queue"
 )
 
+// This file has the connections between task managers and their wire format. A connection carries data in one
+// direction, for all attempts, and is dialled when it is first needed. It starts with a line that has the greeting and
+// the sender's address. Messages follow:
+//
+//	| length of the rest (4, little-endian) | job's length (1) | job | attempt (4) | Key.As (4) | frames |
+//
+// A message of length 0 is a heartbeat (heartbeat.go). The frames are opaque here; see package actors/frame.
+//
+// Invariants:
+//   - Messages are delivered whole and in order.
+//   - A broken connection is never resumed. The attempts that used it fail, and the next attempt dials a new one.
+//   - A sender gives up its buffer of frames, which is freed after the write. A receiver must copy what it keeps,
+//     because the read buffer is reused.
+
 // A connection goes one way. It begins with a line, greeting and the sender's address,
 // and then has messages:
 //
@@ -23,31 +37,37 @@ import (
 //
 // One without a rest says only that the sender lives (alive.go).
 const (
-	greeting      = "weir-exchange 2 "
-	maxMessage    = 128 << 20 // frames of one turn, of which one may be a row at its limit
-	maxAddress    = 4 << 10
-	readAhead     = 16 << 10  // bytes beyond a message: with more, large ones would be moved, and leave the processor's cache
-	maxKeptBuffer = 2 << 20   // of a buffer that is kept
-	writeBytes    = 512 << 10 // may wait in a unix socket: its default of 208 KiB wakes the reader for each batch, more leaves the cache
+	greeting   = "weir-exchange 2 "
+	maxMessage = 128 << 20 // the frames of one subtask turn, which may include a row of the maximum size
+	maxAddress = 4 << 10
+	// readAhead is how far a read may go beyond the current message. With more, large parts of the next message would
+	// have to be moved to the front of the buffer, and would leave the CPU cache.
+	readAhead = 16 << 10
+	// maxKeptBuffer is the largest read buffer that is kept between messages.
+	maxKeptBuffer = 2 << 20
+	// writeBytes is the send buffer of a unix socket. The default of 208 KiB wakes the reader for each batch, and a
+	// larger buffer no longer fits the CPU cache.
+	writeBytes = 512 << 10
 )
 
-// peer is the way to another worker.
+// A peer is the sending end of a connection to another process.
 type peer struct {
-	to     string // its address, where a host carries the rows there
+	to     string // the destination, set only if the task manager relays the messages
 	out    *queue.Queue[message]
 	ctx    context.Context
 	cancel context.CancelFunc
 	connWriter
 }
 
-// A message is what an attempt has for another worker, or the begin of it. Its frames are the queue's own.
+// A message is an entry of a send queue, which owns its frames. The zero value is a heartbeat.
 type message struct {
 	to     string // peer.to
-	head   []byte // job and attempt, unless frames begins with them
+	head   []byte // the encoded Key, unless frames already begins with it
 	frames []byte
-	conn   net.Conn // to hand over (direct.go)
+	conn   net.Conn // a connection to pass to a worker process (direct.go)
 }
 
+// A link sends the frames of one attempt to one peer.
 type link struct {
 	p    *peer
 	head []byte
@@ -56,7 +76,8 @@ type link struct {
 // Send implements actors.Link.
 func (l link) Send(frames []byte) { l.p.send(message{to: l.p.to, head: l.head, frames: frames}) }
 
-// peer returns the way to the worker at address, made anew if the last one broke.
+// peer returns the shared connection to address, and dials it in the background if there is none. In a worker process
+// it returns a peer that relays through the task manager.
 func (h *Hub) peer(address string) (*peer, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -84,11 +105,11 @@ func (h *Hub) peer(address string) (*peer, error) {
 	return p, nil
 }
 
-// dial connects to the port of another worker.
+// dial connects to a service of another node's port, through a unix socket if that node is on this machine.
 func (h *Hub) dial(ctx context.Context, address, kind string) (net.Conn, error) {
 	c, err := h.port.DialNear(ctx, address, kind)
 	if unix, ok := c.(*net.UnixConn); ok {
-		_ = unix.SetWriteBuffer(writeBytes) // with less it works as well
+		_ = unix.SetWriteBuffer(writeBytes) // only an optimization
 	}
 	return c, err
 }
@@ -106,13 +127,13 @@ func (p *peer) run(address string, from *Hub) error {
 	return p.sendLoop(from.withTimeout(c))
 }
 
-// sendLoop sends until the connection breaks, and closes it.
+// sendLoop writes queued messages and heartbeats until the connection breaks, and closes it.
 func (p *peer) sendLoop(c timeoutConn) error {
 	gone := make(chan error, 1)
 	go func() {
-		_, err := io.Copy(io.Discard, c) // signs of life
+		_, err := io.Copy(io.Discard, c) // the receiver sends only heartbeats
 		gone <- cmp.Or(err, io.EOF)
-		c.Close() // which ends a Write that waits
+		c.Close() // unblocks a pending Write
 	}()
 	defer p.clearConn()
 	defer c.Close()
@@ -130,6 +151,7 @@ func (p *peer) sendLoop(c timeoutConn) error {
 			return err
 		}
 		if err != nil {
+			// If the reader closed the connection, its error is the cause and the write error only a consequence.
 			select {
 			case why := <-gone:
 				return why
@@ -140,7 +162,8 @@ func (p *peer) sendLoop(c timeoutConn) error {
 	}
 }
 
-// writeMessages writes what head appends and the frames of each message, whose memory is free then.
+// writeMessages writes messages with vectored I/O and frees their frames. head appends the bytes that precede the
+// frames of a message.
 func writeMessages(c net.Conn, all []message, head func([]byte, message) []byte) error {
 	bufs, heads := make(net.Buffers, 0, 2*len(all)), make([]byte, 0, 64*len(all))
 	for _, m := range all {
@@ -155,7 +178,7 @@ func writeMessages(c net.Conn, all []message, head func([]byte, message) []byte)
 	return err
 }
 
-// header is what the messages of an attempt begin with.
+// header encodes a Key, with which every message of its attempt begins.
 func header(key Key) []byte {
 	b := append([]byte{byte(len(key.Job))}, key.Job...)
 	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(b, uint32(key.Attempt)), uint32(key.As))
@@ -172,7 +195,8 @@ func (h *Hub) accept(l net.Listener, f func(timeoutConn)) {
 	}
 }
 
-// trackConn keeps a connection for Close, until leave. After Close it closes it.
+// trackConn registers a connection so that Close closes it. If the Hub is closed already, it closes the connection and
+// returns false.
 func (h *Hub) trackConn(c net.Conn) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -191,7 +215,7 @@ func (h *Hub) closeConn(c net.Conn) {
 	delete(h.inbound, c)
 }
 
-// serveConn is the life of a connection from another worker.
+// serveConn receives from another task manager until the connection ends, and then fails the attempts that used it.
 func (h *Hub) serveConn(c timeoutConn) {
 	if !h.trackConn(c.Conn) {
 		return
@@ -203,8 +227,8 @@ func (h *Hub) serveConn(c timeoutConn) {
 	}
 }
 
-// receive delivers what comes until the connection ends. from is the sender's address,
-// once it said so.
+// receive reads the greeting and delivers messages until the connection ends. from is the sender's address, or "" if
+// there was no valid greeting.
 func (h *Hub) receive(c timeoutConn) (from string, err error) {
 	r := bufio.NewReaderSize(c, maxAddress)
 	line, err := r.ReadSlice('\n')
@@ -219,13 +243,14 @@ func (h *Hub) receive(c timeoutConn) (from string, err error) {
 	done := make(chan struct{})
 	defer close(done)
 	go c.sendHeartbeats([]byte{0}, done)
+	// After the bytes that r has buffered, reads go straight to the connection, which saves a copy.
 	return from, readMessages(io.MultiReader(io.LimitReader(r, int64(r.Buffered())), c), h.deliver)
 }
 
-// readMessages calls f with each message until the end of r, or f's error. f does not keep it.
+// readMessages calls f with each length-prefixed message, until r ends or f fails. f must not keep the slice.
 func readMessages(r io.Reader, f func(b []byte) error) error {
 	var buf []byte
-	for from, to := 0, 0; ; {
+	for from, to := 0, 0; ; { // buf[from:to] is read but not yet consumed
 		need := 4
 		if to-from >= need {
 			n := binary.LittleEndian.Uint32(buf[from:])
@@ -235,7 +260,7 @@ func readMessages(r io.Reader, f func(b []byte) error) error {
 			need += int(n)
 		}
 		if to-from >= need {
-			if need > 4 {
+			if need > 4 { // otherwise it is a heartbeat
 				if err := f(buf[from+4 : from+need]); err != nil {
 					return err
 				}
@@ -245,7 +270,7 @@ func readMessages(r io.Reader, f func(b []byte) error) error {
 				from, to = 0, 0
 			}
 			if to == 0 && len(buf) > maxKeptBuffer {
-				buf = nil // one large row does not hold its memory for ever
+				buf = nil // one large row must not hold its memory forever
 			}
 			continue
 		}
@@ -253,7 +278,7 @@ func readMessages(r io.Reader, f func(b []byte) error) error {
 		if end > len(buf) {
 			buf = append(make([]byte, 0, end+end/4), buf[from:to]...)
 			from, to, buf = 0, len(buf), buf[:cap(buf)]
-		} else if from > 0 { // the begin of a message goes to the front
+		} else if from > 0 { // move the incomplete message to the front
 			from, to = 0, copy(buf, buf[from:to])
 		}
 		n, err := r.Read(buf[to:end])
@@ -264,9 +289,10 @@ func readMessages(r io.Reader, f func(b []byte) error) error {
 	}
 }
 
-// copyMessage copies what the next message overwrites.
+// copyMessage copies a message out of the read buffer, into a pooled buffer.
 func copyMessage(b []byte) []byte { return append(frame.Buffer(len(b)), b...) }
 
+// deliver passes a message to its attempt in this process, or relays it to the worker process that runs the attempt.
 func (h *Hub) deliver(b []byte) error {
 	key, frames, err := parseHeader(b)
 	if err != nil {
@@ -279,7 +305,7 @@ func (h *Hub) deliver(b []byte) error {
 		if process != nil {
 			process.out.Put(message{frames: copyMessage(b)})
 		}
-		return nil // else it is over here
+		return nil // without a worker process, the attempt has ended here
 	}
 	a := w.attempt()
 	if a != nil {

@@ -18,6 +18,23 @@ import (
 	"github.com/weirstream/weir/internal/queue"
 )
 
+// This file gives worker processes direct connections to each other, so that their rows need not be relayed through
+// their task managers, here called hosts. A worker has neither a listening port nor the cluster's secret. Its host
+// therefore dials and authenticates the connection, and both hosts pass their end on as a file descriptor over a unix
+// socket. There is one connection in each direction for each Key (attempt) and peer.
+//
+//	worker -> host         a request: the peer's address, and a message without frames
+//	host -> other host     | length of the rest (2) | message without frames | address of the dialling host |
+//	each host -> worker    granted, incoming or refused, followed by an address, and a message whose frames are
+//	                       the heartbeat timeout (8) and, with TLS, the seal; the descriptor comes with the first byte
+//
+// The seal is key material from the hosts' TLS session (cluster.Unseal), with which the workers start a session of
+// their own.
+//
+// Invariants:
+//   - Each route is decided once, before its first frame, so frames cannot overtake each other on two paths.
+//   - If no direct connection can be made, as with a host of an older version, the frames are relayed (relay.go).
+
 // Worker processes of two nodes have connections of their own, one each way for each Key.
 // The hosts make them, for whom a port is open and the cluster's secret is known, and
 // hand them over as files:
@@ -29,21 +46,23 @@ import (
 //
 // A host of an older version refuses, and the rows pass through the hosts.
 const (
-	workerRowsService = "worker-rows" // what such a connection wants of a port
+	// workerRowsService is the name under which a node's port accepts direct connections.
+	workerRowsService = "worker-rows"
 
+	// These prefix the address in a host's message about a connection.
 	granted, incoming, refused = "+", "<", "-"
 )
 
-// A route leads from an attempt to a worker.
+// A route identifies a direct connection by its attempt and the address of the other host.
 type route struct {
 	key     Key
 	address string
 }
 
-// Sealed reports whether the connections of worker processes are encrypted.
+// Sealed reports whether the direct connections of worker processes use TLS.
 func (h *Hub) Sealed() bool { return h.encrypted }
 
-// directPeer returns the connection of an attempt to the worker at address.
+// directPeer returns the attempt's own connection to the worker at address. Messages queue up until it is connected.
 func (w *Wire) directPeer(address string) *peer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,27 +75,31 @@ func (w *Wire) directPeer(address string) *peer {
 	return p
 }
 
-// Connect says that all processes of the attempt are there, so that the first rows need not wait for their connections.
+// Connect dials the direct connections now, so that the first rows need not wait for them. The caller must know that
+// all processes of the attempt exist.
 func (w *Wire) Connect() { w.once.Do(func() { close(w.peersReady) }) }
 
+// runDirect obtains a direct connection and sends on it until the attempt or the connection ends.
 func (w *Wire) runDirect(p *peer, address string) {
+	// Dialling must wait until the other worker process exists. A first message proves that, because subtasks send only
+	// after all of them have reported ready.
 	select {
-	case <-p.out.Ready(): // all subtasks said that they are ready, so their processes are there
+	case <-p.out.Ready():
 	case <-w.peersReady:
 	case <-w.ctx.Done():
 		return
 	}
 	c := w.h.requestConn(w.ctx, route{w.key, address})
-	if c.Conn == nil {
+	if c.Conn == nil { // refused, so relay
 		p.out.Each(w.ctx, func(m message) { w.h.host.out.Put(message{to: address, head: m.head, frames: m.frames}) })
 		return
 	}
 	defer context.AfterFunc(w.ctx, func() { c.Close() })()
-	p.enqueue(message{}) // Ready says it again
+	p.enqueue(message{}) // signals Ready again, which the select above may have consumed
 	w.h.handleDirectLoss(route{w.key, address}, c.timeout, p.sendLoop(c))
 }
 
-// requestConn returns a connection that the host made, none if it could not.
+// requestConn asks the host for a direct connection and waits for it. The result's Conn is nil if there is none.
 func (h *Hub) requestConn(ctx context.Context, to route) (c timeoutConn) {
 	answer := make(chan timeoutConn, 1)
 	h.mu.Lock()
@@ -93,7 +116,8 @@ func (h *Hub) requestConn(ctx context.Context, to route) (c timeoutConn) {
 	return c
 }
 
-// handleConnMessage takes what a host says of connections. It reports false if it says something else.
+// handleConnMessage runs in a worker process, and handles the host's granted, incoming and refused messages. It returns
+// false for any other message. file returns the connection that came with the message.
 func (h *Hub) handleConnMessage(address string, b []byte, file func() (net.Conn, error)) (bool, error) {
 	if address == "" || !strings.Contains(granted+incoming+refused, address[:1]) {
 		return false, nil
@@ -123,16 +147,16 @@ func (h *Hub) handleConnMessage(address string, b []byte, file func() (net.Conn,
 	if answer != nil {
 		answer <- c
 		delete(h.pendingDials, at)
-	} else if c.Conn != nil {
+	} else if c.Conn != nil { // the attempt has ended meanwhile
 		c.Close()
 	}
 	return true, nil
 }
 
-// dialForWorker connects a worker process to that of the same attempt at another host.
+// dialForWorker runs in a host. It dials a direct connection for its worker process p, and answers granted or refused.
 func (h *Hub) dialForWorker(p *hostConn, to string, head []byte) {
 	answer := message{to: refused + to, head: head, frames: binary.LittleEndian.AppendUint64(nil, uint64(h.timeout.Load()))}
-	_, err := h.peer(to) // tells when the other host is gone
+	_, err := h.peer(to) // the shared connection is what detects the loss of the other host
 	if err == nil && h.direct {
 		var seal []byte
 		if answer.conn, seal, err = h.dialDirect(to, head); err == nil {
@@ -145,7 +169,7 @@ func (h *Hub) dialForWorker(p *hostConn, to string, head []byte) {
 	p.out.Put(answer)
 }
 
-// dialDirect returns a socket to the host at an address, which knows whose it is.
+// dialDirect connects to another host and tells it which attempt the connection is for.
 func (h *Hub) dialDirect(to string, head []byte) (socket net.Conn, seal []byte, err error) {
 	c, err := h.dial(h.ctx, to, workerRowsService)
 	if err != nil {
@@ -163,7 +187,8 @@ func (h *Hub) dialDirect(to string, head []byte) (socket net.Conn, seal []byte, 
 	return socket, seal, nil
 }
 
-// acceptDirect hands a connection from another host to the worker process that it is for.
+// acceptDirect passes a connection from another host on to the worker process of its attempt. If the attempt has no
+// worker process here, this process receives on the connection itself.
 func (h *Hub) acceptDirect(c timeoutConn) {
 	var size [2]byte
 	_, err := io.ReadFull(c, size[:])
@@ -195,7 +220,7 @@ func (h *Hub) acceptDirect(c timeoutConn) {
 	h.receiveFrom(route{key, string(from)}, c)
 }
 
-// receiveFrom delivers what an attempt of another worker sends until the connection ends.
+// receiveFrom delivers the messages of a direct connection until it ends.
 func (h *Hub) receiveFrom(from route, c timeoutConn) {
 	if !h.trackConn(c.Conn) {
 		return
@@ -208,8 +233,9 @@ func (h *Hub) receiveFrom(from route, c timeoutConn) {
 	h.handleDirectLoss(from, c.timeout, err)
 }
 
-// handleDirectLoss fails an attempt that lost a connection of its own. If that was closed the other process is over, or its node.
-// Those who know say why, and end the attempt: it fails of the connection only if nobody does.
+// handleDirectLoss fails the attempt that lost a direct connection. If the connection was closed, the other process has
+// probably ended, and its task manager or the job manager will report the real cause. The failure is then delayed by
+// timeout, and takes effect only if the attempt is still open.
 func (h *Hub) handleDirectLoss(at route, timeout time.Duration, err error) {
 	fail := func() {
 		h.mu.Lock()
@@ -231,7 +257,7 @@ func (h *Hub) handleDirectLoss(at route, timeout time.Duration, err error) {
 	fail()
 }
 
-// parseHeader returns the attempt that a message is for, and the rest of it.
+// parseHeader returns the Key with which a message begins, and the rest of the message.
 func parseHeader(b []byte) (Key, []byte, error) {
 	if len(b) == 0 || len(b) < 1+int(b[0])+8 {
 		return Key{}, nil, errors.New("a message that ends too early")
@@ -241,10 +267,10 @@ func parseHeader(b []byte) (Key, []byte, error) {
 	return Key{dataflow.JobID(b[1:at]), dataflow.Attempt(attempt), dataflow.Attempt(as)}, b[at+8:], nil
 }
 
-// fdConn reads from a socket on which files come, too.
+// An fdConn is a unix socket that also carries file descriptors.
 type fdConn struct {
 	*net.UnixConn
-	fds []int
+	fds []int // received and not yet taken, the oldest first
 }
 
 // Read implements io.Reader.
@@ -263,7 +289,7 @@ func (f *fdConn) Read(b []byte) (int, error) {
 	return n, errors.Join(err, err1)
 }
 
-// nextConn returns the connection that came first.
+// nextConn takes the oldest received descriptor and returns it as a connection.
 func (f *fdConn) nextConn() (net.Conn, error) {
 	if len(f.fds) == 0 {
 		return nil, errors.New("a connection did not come")
@@ -274,7 +300,7 @@ func (f *fdConn) nextConn() (net.Conn, error) {
 	return c, errors.Join(err, file.Close())
 }
 
-// sendConn writes b with a connection, and closes that here.
+// sendConn writes b together with the descriptor of c, and closes this process's copy of c.
 func (f *fdConn) sendConn(b []byte, c net.Conn) error {
 	defer c.Close()
 	of, ok := c.(interface{ File() (*os.File, error) })

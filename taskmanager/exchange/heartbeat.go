@@ -10,17 +10,17 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// TCP notices only after minutes that a network drops packets. So both ends of a
-// connection say something every quarter of its silence: the sender an empty message, the
-// receiver a byte. Who hears nothing for that long takes the other for gone.
+// This file detects dead connections. TCP takes minutes to notice that a network drops packets, so both ends send a
+// heartbeat every quarter of the timeout: the sender an empty message, and the receiver one byte. An end that receives
+// nothing for the whole timeout considers the connection lost.
 //
-// Any byte counts as heard, and only the time spent waiting for one is measured: a row that
-// takes long to arrive is waited for, and so is a receiver that takes long with what it has.
+// Any byte counts as a sign of life, and only the time spent waiting in Read is measured. A large row that arrives
+// slowly, or a receiver that is slow to process its input, therefore never causes a timeout.
 
-// defaultTimeout holds until SetSilence.
+// defaultTimeout applies until SetSilence is called.
 const defaultTimeout = 4 * time.Second
 
-// An timeoutConn is a connection on which a Read fails that waits too long.
+// A timeoutConn is a connection whose Read fails when no byte arrives within the timeout.
 type timeoutConn struct {
 	net.Conn
 	timeout time.Duration
@@ -38,7 +38,7 @@ func (e timeoutConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// sendHeartbeats writes b every quarter of the silence until that fails or done is closed.
+// sendHeartbeats writes b every quarter of the timeout, until a write fails or done is closed.
 func (e timeoutConn) sendHeartbeats(b []byte, done <-chan struct{}) {
 	t := time.NewTicker(e.timeout / 4)
 	defer t.Stop()

@@ -1,11 +1,9 @@
-// Package exchange carries rows between the workers of a cluster: a Hub in each worker
-// sends the frames of all its attempts to another one over one connection.
+// Package exchange carries frames of rows between the processes of a cluster, like Flink's Netty shuffle. Each process
+// has one Hub, which serves all its attempts.
 //
-// Concurrency: the methods of Hub and Wire may be called from any goroutine; none
-// blocks but Close.
+// Concurrency: the methods of Hub and Wire may be called from any goroutine. Only Hub.Close blocks.
 //
-// Durability: none. What is lost with a connection fails the attempts that used it, and
-// their checkpoint brings it back.
+// Durability: none. A lost connection fails the attempts that used it, and they recover from a checkpoint.
 package exchange
 
 import (
@@ -24,10 +22,26 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+// This file has the Hub, a process's end of all data connections, and the Wire, one attempt's view of the Hub. An
+// attempt is one execution of a job. Frames take one of three paths:
+//
+//	between task managers      one shared connection in each direction (conn.go)
+//	between worker processes   connections of their own, which their task managers open for them (direct.go)
+//	as a fallback              relayed through those task managers (relay.go)
+//
+// Invariants:
+//   - The frames that a link sends arrive in order, or the attempt fails. Nothing is retransmitted.
+//   - Every message carries the Key of its attempt. Frames for an attempt that has no Wire here are dropped, so an old
+//     attempt cannot disturb a new one.
+//   - A lost connection fails every attempt that has subtasks at its other end.
+//   - Sending never blocks. The queues are bounded by the credit-based flow control of package actors.
+
 // Options configures a Hub. A zero field means its default.
 type Options struct {
-	Name      string        // of the task manager, for those who refuse it
-	Listen    string        // host:port, and a unix socket for this machine; tcp:host:port or unix:path for just one; a free port of the loopback interface
+	Name string // of the task manager, for error messages
+	// Listen is host:port, which also opens a unix socket for processes on this machine. With tcp:host:port or
+	// unix:path only that one is opened. The default is a free port of the loopback interface.
+	Listen    string
 	Advertise string        // as in cluster.PortOptions
 	Keys      *cluster.Keys // likewise
 	Log       *slog.Logger  // discards
@@ -35,16 +49,16 @@ type Options struct {
 
 // A Peer is a worker that runs subtasks of an attempt.
 type Peer struct {
-	Node    string // its name for people; "": the job manager's own
-	Address string // where it takes rows
+	Node    string // for messages; "" is the job manager's own node
+	Address string // where it listens for rows
 }
 
-// String names it in what users read.
+// String names the peer in error messages.
 func (p Peer) String() string {
 	return fmt.Sprintf("%s (%s)", cmp.Or(p.Node, "the job manager"), p.Address)
 }
 
-// A LostError is what attempts fail with that used a connection.
+// A LostError is the failure of an attempt whose connection to a peer broke.
 type LostError struct {
 	Here, There Peer
 	Err         error // what Unwrap returns
@@ -58,39 +72,39 @@ func (e *LostError) Error() string {
 // Unwrap returns the cause.
 func (e *LostError) Unwrap() error { return e.Err }
 
-// A Key names an attempt in the whole cluster, or the regions of it that were opened again together.
+// A Key identifies an attempt in the cluster, or the regions of it that restarted together in a region failover.
 type Key struct {
 	Job     dataflow.JobID
 	Attempt dataflow.Attempt
-	As      dataflow.Attempt // the number of those; 0: the attempt as it began
+	As      dataflow.Attempt // the number of that restart; 0 for the original deployment
 }
 
-// An Attempt is what a Hub delivers to: an *actors.Attempt.
+// An Attempt receives the frames and the connection failures of a Wire.
 type Attempt interface {
 	Deliver(frames []byte) error
 	Fail(s dataflow.SubtaskID, err error)
 }
 
-// A Hub is one worker's end of all connections.
+// A Hub is one process's end of all data connections.
 type Hub struct {
 	log    *slog.Logger
-	port   *cluster.Port // nil in a worker process, which has a host
-	host   *hostConn
+	port   *cluster.Port   // nil in a worker process
+	host   *hostConn       // to the task manager that started this worker process; otherwise nil
 	ctx    context.Context // until Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	direct    bool // worker processes have connections of their own
-	encrypted bool // which are encrypted
+	direct    bool // worker processes get connections of their own
+	encrypted bool // and those use TLS
 
-	timeout atomic.Int64 // time.Duration
+	timeout atomic.Int64 // a time.Duration; see SetSilence
 
 	mu           sync.Mutex
 	wires        map[Key]*Wire
-	peers        map[string]*peer
-	inbound      map[net.Conn]bool
-	workers      map[Key]*hostConn // worker processes, by the first attempt that each runs
-	pendingDials map[route]chan<- timeoutConn
+	peers        map[string]*peer             // shared outgoing connections, by address
+	inbound      map[net.Conn]bool            // for Close to close
+	workers      map[Key]*hostConn            // this task manager's worker processes, by the first attempt of each
+	pendingDials map[route]chan<- timeoutConn // requests of this worker process for direct connections
 	closed       bool
 }
 
@@ -119,25 +133,25 @@ func newHub(log *slog.Logger) *Hub {
 	return h
 }
 
-// rowsService is what workers say to a port that they want.
+// rowsService is the name under which the node's port accepts shared connections.
 const rowsService = "rows"
 
 // Address is what other workers dial.
 func (h *Hub) Address() string { return h.port.Address() }
 
-// Port is where other processes reach this one, for rows and whatever else they have to say.
+// Port returns the node's listening port, which other services share with the exchange.
 func (h *Hub) Port() *cluster.Port { return h.port }
 
-// SetSilence says how long others may say nothing on the connections to come; 0 means the
-// default, for a job manager that does not say.
+// SetSilence sets the heartbeat timeout of future connections: how long the other end may send nothing before it counts
+// as lost. 0 selects the default.
 func (h *Hub) SetSilence(d time.Duration) { h.timeout.Store(int64(cmp.Or(d, defaultTimeout))) }
 
 func (h *Hub) withTimeout(c net.Conn) timeoutConn {
 	return timeoutConn{c, time.Duration(h.timeout.Load()), clock.Wall()}
 }
 
-// Open returns the wire of an attempt whose subtasks run at these places. self is a
-// subtask that runs here: it fails with a connection.
+// Open registers an attempt and returns its Wire. where gives the location of its subtasks. self is a local subtask, to
+// which connection failures are attributed.
 func (h *Hub) Open(key Key, where map[dataflow.SubtaskID]Peer, self dataflow.SubtaskID) *Wire {
 	w := &Wire{h: h, key: key, where: where, self: self, directPeers: map[string]*peer{}, peersReady: make(chan struct{})}
 	w.ctx, w.cancel = context.WithCancel(h.ctx)
@@ -182,13 +196,13 @@ type Wire struct {
 	once       sync.Once
 
 	mu          sync.Mutex
-	directPeers map[string]*peer // connections of its own, by address
+	directPeers map[string]*peer // the attempt's own connections, by address
 	receiver    Attempt
-	earlyErr    error // came before Attach
+	earlyErr    error // a failure that came before Attach
 }
 
-// Attach names the attempt that frames are for. None comes before all its subtasks said
-// that they are ready.
+// Attach sets the receiver of frames and failures. No frame can be missed before it, because no peer sends until all
+// subtasks of the attempt have reported that they are ready.
 func (w *Wire) Attach(a Attempt) {
 	w.mu.Lock()
 	w.receiver = a
@@ -205,6 +219,7 @@ func (w *Wire) attempt() Attempt {
 	return w.receiver
 }
 
+// fail fails the attempt, or keeps the error for Attach.
 func (w *Wire) fail(err error) {
 	w.mu.Lock()
 	to := w.receiver
@@ -238,7 +253,7 @@ func (w *Wire) Ends(s dataflow.SubtaskID) string {
 	return fmt.Sprintf("%s and %s", w.where[w.self], w.where[s])
 }
 
-// peerAt returns who runs subtasks of the attempt at address.
+// peerAt returns the attempt's peer that has this address.
 func (w *Wire) peerAt(address string) (p Peer, ok bool) {
 	for _, p := range w.where {
 		if p.Address == address {
@@ -248,7 +263,7 @@ func (w *Wire) peerAt(address string) (p Peer, ok bool) {
 	return p, false
 }
 
-// Close forgets the attempt: frames for it go nowhere.
+// Close unregisters the attempt and closes its outgoing connections. Later frames for it are dropped.
 func (w *Wire) Close() {
 	w.cancel()
 	w.h.mu.Lock()
@@ -268,6 +283,7 @@ func (h *Hub) failPeer(address string, err error) {
 		}
 	}
 	closed := h.closed
+	// Worker processes have Hubs of their own, which decide which of their attempts are affected.
 	for _, p := range h.workers {
 		p.out.Put(message{to: address, frames: []byte(err.Error())})
 	}

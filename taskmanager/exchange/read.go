@@ -8,13 +8,19 @@ import (
 	"unsafe"
 )
 
-// read is c.Read. Of a plain socket the scheduler is not told, as in writeNow: a batch takes long enough to
-// copy that it would wake another thread for the processor, and this one would have to sleep for it afterwards.
+// This file reads from sockets with raw system calls, as an optimization. Copying a batch out of the kernel takes long
+// enough that, in a normal system call, Go's scheduler would hand the processor to another thread, and the reader would
+// then have to wait to get one back.
+//
+// This is safe because the socket is non-blocking: when it has no data, the goroutine waits in Go's network poller as
+// usual, and read deadlines still apply.
+
+// read behaves like c.Read, and calls that for connections that are not plain sockets, such as TLS.
 func read(c net.Conn, b []byte) (n int, err error) {
 	var socket syscall.RawConn
 	switch plain := c.(type) {
 	case *net.TCPConn:
-		socket, _ = plain.SyscallConn() // c.Read says what is wrong
+		socket, _ = plain.SyscallConn() // on an error, c.Read below reports it
 	case *net.UnixConn:
 		socket, _ = plain.SyscallConn()
 	}
@@ -27,7 +33,7 @@ func read(c net.Conn, b []byte) (n int, err error) {
 		for errno = syscall.EINTR; errno == syscall.EINTR; {
 			got, _, errno = syscall.RawSyscall(syscall.SYS_READ, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
 		}
-		return errno != syscall.EAGAIN
+		return errno != syscall.EAGAIN // false waits until the socket is readable
 	})
 	switch {
 	case err != nil:

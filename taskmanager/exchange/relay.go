@@ -17,15 +17,23 @@ import (
 	"github.com/weirstream/weir/internal/queue"
 )
 
-// A worker process has no port. Rows for which it has no connection of its own (direct.go) pass through the task
-// manager that started it, for which others take it. Between the two every message begins with an address:
+// This file has the link between a worker process and its host, the task manager that started it. A worker has no
+// listening port, and other nodes know it by its host's address. Frames for which it has no direct connection
+// (direct.go) are relayed by the host. The two share a unix socket, on which every message begins with an address:
 //
 //	| length of the rest (4, little-endian) | address' length (2) | address | ...
 //
-// To the host that is where the message goes. From the host it names a worker to which the
-// connection is lost, and the reason follows; what has come from others has none.
+//	direction        address                  rest
+//	worker -> host   the destination          a message as in conn.go; without frames, a request of direct.go
+//	host -> worker   empty                    a message from another node
+//	host -> worker   a node that was lost     the reason, as text
+//	host -> worker   begins with +, < or -    a message of direct.go
+//
+// Invariants:
+//   - The host forwards messages in order and does not decode their frames.
+//   - A message that an attempt rejects fails only that attempt. Losing the link fails all attempts of the worker.
 
-// hostConn is the connection between a worker process and its host, at either end.
+// A hostConn is either end of the link between a worker process and its host.
 type hostConn struct {
 	c   *fdConn
 	out *queue.Queue[message]
@@ -35,7 +43,7 @@ func newHostConn(c *net.UnixConn) *hostConn {
 	return &hostConn{&fdConn{UnixConn: c}, queue.New[message]()}
 }
 
-// run sends what is put to out, and gives what comes to got, until the connection ends.
+// run sends the messages of p.out and calls got with each received one, until the connection ends.
 func (p *hostConn) run(got func(address string, b []byte) error) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	sent := make(chan struct{})
@@ -65,6 +73,8 @@ func (p *hostConn) run(got func(address string, b []byte) error) error {
 	return err
 }
 
+// write sends messages in order. One that carries a connection needs a system call of its own, and those between are
+// batched.
 func (p *hostConn) write(all []message) error {
 	head := func(b []byte, m message) []byte {
 		b = binary.LittleEndian.AppendUint32(b, uint32(2+len(m.to)+len(m.head)+len(m.frames)))
@@ -90,8 +100,8 @@ func (p *hostConn) write(all []message) error {
 	return nil
 }
 
-// Lend carries the rows of an attempt, and of those after it, for the worker process at the
-// other end of c, whose Hub is one of Through, until c ends.
+// Lend makes this Hub the relay of the worker process at the other end of c, which calls Through. It serves the attempt
+// from and the later attempts of that job, until c ends.
 func (h *Hub) Lend(from Key, c *net.UnixConn) {
 	p := newHostConn(c)
 	h.mu.Lock()
@@ -118,13 +128,14 @@ func (h *Hub) Lend(from Key, c *net.UnixConn) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(h.inbound, c)
-		if h.workers[from] == p { // else the next one has begun
+		if h.workers[from] == p { // otherwise a new worker process has replaced it
 			delete(h.workers, from)
 		}
 	})
 }
 
-// workerFor returns the worker process of an attempt, nil if there is none. h.mu is held.
+// workerFor returns the worker process that runs an attempt, or nil. That is the job's newest process whose first
+// attempt is not later than this one. h.mu is held.
 func (h *Hub) workerFor(of Key) (p *hostConn) {
 	var newest dataflow.Attempt
 	for from, o := range h.workers {
@@ -135,7 +146,8 @@ func (h *Hub) workerFor(of Key) (p *hostConn) {
 	return p
 }
 
-// Through returns the Hub of a worker process whose host is at the other end of c. direct: the host hands over connections.
+// Through returns the Hub of a worker process whose host is at the other end of c. direct says that the host can
+// provide direct connections.
 func Through(c *net.UnixConn, direct bool, log *slog.Logger) *Hub {
 	h := newHub(log)
 	h.host, h.direct = newHostConn(c), direct
@@ -165,8 +177,8 @@ func Through(c *net.UnixConn, direct bool, log *slog.Logger) *Hub {
 	return h
 }
 
-// failReceiver fails the attempt that could not take a message which the host passed on. The way
-// through the host is sound, and other attempts go on using it.
+// failReceiver fails the attempt that rejected a relayed message. The link to the host is intact, and other attempts
+// keep using it.
 func (h *Hub) failReceiver(b []byte, why error) error {
 	key, _, err := parseHeader(b)
 	if err != nil {
@@ -175,14 +187,15 @@ func (h *Hub) failReceiver(b []byte, why error) error {
 	h.mu.Lock()
 	w := h.wires[key]
 	h.mu.Unlock()
-	if w != nil { // not with a LostError, which spares the regions that have no use for one sender
+	// This is not a LostError, which would fail only the regions that depend on one known sender.
+	if w != nil {
 		w.fail(fmt.Errorf("rows between %s and %s: %w", w.where[w.self], w.describeSender(why), why))
 	}
 	return nil
 }
 
-// describeSender names who sent what was refused. A host does not say where a message came from, so
-// among several that is who the frame claims, or else any of them.
+// describeSender names the sender of a rejected message. Relayed messages do not carry their origin, so with several
+// peers it uses the one that the frame's header claims, or else lists them all.
 func (w *Wire) describeSender(why error) string {
 	others := map[string]bool{}
 	for _, p := range w.where {

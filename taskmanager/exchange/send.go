@@ -13,31 +13,36 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// inlineWriteBytes is the size from which a message is written by who sends it. Its frames are still in that
-// processor's cache then, and no goroutine is woken for it. So is a smaller one that comes alone, as credit does, for
-// which a sender may be waiting. Those that follow one within burst share the system calls of the peer's goroutine.
+// This file is the send path of a connection. A subtask writes a message to the socket itself if it can do so without
+// blocking. That saves waking the connection's goroutine, and the frames are still in the CPU cache. Otherwise the
+// message is queued for that goroutine, which writes many with one system call.
+//
+// Invariants:
+//   - send never blocks, because it runs in a subtask's turn.
+//   - A message is written inline only while nothing is queued or partly written, so messages keep their order.
+//   - The rest of a partly written message is written before anything else.
+
+// Messages of at least inlineWriteBytes are written inline. A smaller one is too if it comes alone, as a credit does
+// for which a sender may be waiting. Small messages that follow it within burstWindow are queued, to share system
+// calls.
 const (
 	inlineWriteBytes = 8 << 10
 	burstWindow      = 100 * time.Microsecond
 )
 
-// An connWriter is a peer's connection, for all who write to it.
-//
-// Invariants:
-//   - a message is written at once only while none is queued or begun, so none overtakes;
-//   - what is left of a message that was begun is written before anything else.
+// A connWriter is the state that the inline writers and the connection's goroutine share.
 type connWriter struct {
-	queued atomic.Int64 // messages that were put to the peer's queue and are not written
+	queued atomic.Int64 // messages in the peer's queue, or taken from it and not yet written
 
-	mu        sync.Mutex      // held by who writes; senders only try it
-	socket    syscall.RawConn // nil: not connected, or encrypted
-	head      []byte          // of the last message that was written at once
-	unwritten net.Buffers     // what the socket had no room for
-	frames    []byte          // the memory of begun
-	lastSmall time.Duration   // when the last small one was, monotonic
+	mu        sync.Mutex      // held during a write; senders only try to lock it
+	socket    syscall.RawConn // nil while disconnected, and with TLS
+	head      []byte          // of the last message that was written inline
+	unwritten net.Buffers     // the rest of that message, for which the socket had no room
+	frames    []byte          // the buffer behind unwritten, to be freed
+	lastSmall time.Duration   // monotonic time of the last small inline write
 }
 
-// send sends m behind all that was sent before. It never blocks.
+// send sends m after all earlier messages.
 func (p *peer) send(m message) {
 	if len(m.frames) == 0 || !p.mu.TryLock() {
 		p.enqueue(m)
@@ -55,10 +60,12 @@ func (p *peer) send(m message) {
 		return
 	}
 	p.unwritten, p.frames = net.Buffers{p.head[min(n, len(p.head)):], m.frames[max(0, n-len(p.head)):]}, m.frames
-	p.enqueue(message{}) // wakes the goroutine, which also meets the error, if there was one
+	// The empty message makes later ones queue up, and wakes the goroutine to write the rest. If the write failed, the
+	// goroutine gets the same error.
+	p.enqueue(message{})
 }
 
-// admitSmall reports whether no small message was written at once just before. o.mu is held.
+// admitSmall reports whether a small message may be written inline now, and if so records the time. o.mu is held.
 func (o *connWriter) admitSmall() bool {
 	now := clock.Wall().Monotonic()
 	if now-o.lastSmall < burstWindow {
@@ -68,29 +75,30 @@ func (o *connWriter) admitSmall() bool {
 	return true
 }
 
-// enqueue leaves m to the peer's goroutine.
+// enqueue leaves m to the connection's goroutine.
 func (p *peer) enqueue(m message) {
 	p.queued.Add(1)
 	p.out.Put(m)
 }
 
-// setConn lets senders write to c, if that is a plain socket.
+// setConn enables inline writes if c is a plain socket.
 func (o *connWriter) setConn(c net.Conn) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if plain, ok := c.(syscall.Conn); ok {
-		o.socket, _ = plain.SyscallConn() // without it all is queued
+		o.socket, _ = plain.SyscallConn() // on an error, all messages are queued
 	}
 }
 
-// clearConn is called when the connection is closed.
+// clearConn disables inline writes when the connection is closed.
 func (o *connWriter) clearConn() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.socket = nil
 }
 
-// flush writes messages that were queued, and waits for room. After an error nothing is written at once any more.
+// flush writes queued messages, and may block. After an error queued stays above zero, which prevents further inline
+// writes.
 func (o *connWriter) flush(c net.Conn, all []message) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -108,18 +116,19 @@ func (o *connWriter) flush(c net.Conn, all []message) error {
 	return nil
 }
 
-// appendHead appends what comes before the frames of m.
+// appendHead appends the length prefix and the header of m.
 func appendHead(b []byte, m message) []byte {
 	return append(binary.LittleEndian.AppendUint32(b, uint32(len(m.head)+len(m.frames))), m.head...)
 }
 
-// writeNow writes as much of two slices, which are not empty, as the socket has room for. The call cannot block, so the
-// scheduler is not told of it: that would hand the processor to another thread meanwhile.
+// writeNow writes as much of two non-empty slices as the socket has room for, and returns the number of bytes. The
+// socket is non-blocking, so a raw system call is safe. A normal one would let Go's scheduler hand the processor to
+// another thread meanwhile.
 func writeNow(socket syscall.RawConn, head, rest []byte) (n int) {
 	parts := [2]syscall.Iovec{{Base: &head[0]}, {Base: &rest[0]}}
 	parts[0].SetLen(len(head))
 	parts[1].SetLen(len(rest))
-	_ = socket.Write(func(fd uintptr) bool { // an error is nothing written
+	_ = socket.Write(func(fd uintptr) bool { // an error counts as nothing written
 		written, _, errno := syscall.RawSyscall(syscall.SYS_WRITEV, fd, uintptr(unsafe.Pointer(&parts)), 2)
 		if errno == 0 {
 			n = int(written)
