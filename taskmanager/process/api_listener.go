@@ -8,11 +8,15 @@ import (
 	"github.com/weirstream/weir/internal/conns"
 )
 
-// A apiListener lets the processes of tasks ask the cluster, each with its own token. It opens on the
-// loopback interface when the first one begins.
+// This file lets the processes of scheduled tasks call the cluster's REST API through their own task manager. Each task
+// authenticates with a token of its own.
+//
+// The listener is bound to the loopback interface only, and is opened once, when the first task starts.
+
+// An apiListener is an HTTP server that starts on demand.
 type apiListener struct {
 	api  http.Handler
-	open func() (address string, err error)
+	open func() (address string, err error) // starts the server at the first call, and returns its URL
 	stop func()
 }
 

@@ -5,8 +5,13 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// budgetShares divides one state budget over the keyed subtasks that run, in whatever
-// process they do.
+// This file divides a node's memory for keyed state among its processes: the workers, and the task manager's own
+// process. Each gets a share in proportion to the keyed subtasks that it runs, and is told its new share whenever an
+// attempt starts or stops.
+//
+// Invariant: while any keyed subtask runs, the shares add up to at most the budget.
+
+// budgetShares counts the keyed subtasks of every attempt on the node.
 type budgetShares struct {
 	budget int64 // bytes
 	keyed  map[control.To]int64
@@ -32,7 +37,7 @@ func (s *budgetShares) removeJob(job dataflow.JobID) {
 	}
 }
 
-// has reports whether an attempt of a job is counted, which every one is that runs on this node.
+// has reports whether a job has an attempt on this node. Attempts without keyed subtasks are listed too.
 func (s *budgetShares) has(job dataflow.JobID) bool {
 	for to := range s.keyed {
 		if to.Job == job {
@@ -42,8 +47,7 @@ func (s *budgetShares) has(job dataflow.JobID) bool {
 	return false
 }
 
-// of returns the bytes for the attempts of the jobs that in says; all of the budget
-// as long as nothing keyed runs.
+// of returns the bytes for the jobs that in selects. While no keyed subtask runs, that is the whole budget.
 func (s *budgetShares) of(in func(dataflow.JobID) bool) int64 {
 	var here, all int64
 	for to, n := range s.keyed {
@@ -58,7 +62,7 @@ func (s *budgetShares) of(in func(dataflow.JobID) bool) int64 {
 	return s.budget / all * here
 }
 
-// distributeBudget tells every process its share. w.mu is held.
+// distributeBudget sends every process its share. w.mu is held.
 func (w *Workers) distributeBudget() {
 	for job, p := range w.byJob {
 		share := w.opts.Limits.stateBudget(w.shares.of(func(j dataflow.JobID) bool { return j == job }))
@@ -70,7 +74,7 @@ func (w *Workers) distributeBudget() {
 	w.local.SetStateBudget(w.shares.of(func(j dataflow.JobID) bool { return w.byJob[j] == nil }))
 }
 
-// handleLocalStopped hears from this process's task manager that an attempt is over.
+// handleLocalStopped redistributes the budget after an attempt in this process has stopped.
 func (w *Workers) handleLocalStopped(to control.To) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -78,8 +82,8 @@ func (w *Workers) handleLocalStopped(to control.To) {
 	w.distributeBudget()
 }
 
-// Up returns the way up for the task manager of this process: its messages pass, and w
-// hears which attempts are over.
+// Up returns the link to the job manager for the task manager of this process. It forwards all messages, and lets w see
+// which attempts have stopped.
 func (w *Workers) Up() control.Link { return localUplink{w} }
 
 type localUplink struct{ w *Workers }

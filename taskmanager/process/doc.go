@@ -1,9 +1,9 @@
-// Package process runs jobs in worker processes of their own, which a job needs
-// whose code the host cannot open beside that of others. Workers is the host's side,
-// Serve the worker's; protocol.go is what they say to each other.
+// Package process manages the child processes of a task manager, which is called their host. There are two kinds:
+//   - A worker process runs the subtasks of one Go job, isolated from other jobs. Workers is the host's side, Serve is
+//     the worker's side, and protocol.go has the protocol between them.
+//   - A task process runs one task of a scheduled DAG. See Tasks.
 //
-// Concurrency: the methods of Workers may be called from any goroutine, and none but
-// Close blocks.
+// Concurrency: the methods of Workers and Tasks may be called from any goroutine. Only Close blocks.
 //
-// Durability: none. A worker dies with its host, and its folder with it.
+// Durability: none. Child processes die with their host. A worker's state files stay for a while, as a cache.
 package process

@@ -14,13 +14,21 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// folderRetention is how long the files of a worker that is gone wait for another attempt of its
-// job. None may come: the job runs elsewhere now, or ended while this node was away.
+// This file manages the local state folders of worker processes, for what Flink calls local recovery. Each worker gets
+// a new folder, named JOB-ATTEMPT.N. The folder outlives the worker, and even a restart of the task manager, so that
+// the job's next worker can hard-link state files from it instead of downloading them.
+//
+// A folder becomes obsolete when a newer worker of its job has restored its state, when the job will not run here
+// again, or after folderRetention.
+//
+// Invariant: a folder is deleted only when it is obsolete and its worker has exited. The folders are only a cache, so
+// deleting one never loses data.
+
+// folderRetention is how long the files of an exited worker are kept for its job's next attempt. There may be none,
+// because the job now runs elsewhere or ended while this node was away.
 const folderRetention = time.Hour
 
-// folders are those of the workers of a node, with the files of their jobs' state. They
-// outlive a worker, and the process that started it: the next attempt of the job here links
-// what it can use of them, and reads only the rest from the checkpoint store.
+// folders is the list of a node's worker folders. It is safe for concurrent use.
 type folders struct {
 	dir string
 	log *slog.Logger
@@ -34,10 +42,10 @@ type folder struct {
 	job      dataflow.JobID
 	live     bool        // its worker runs
 	obsolete bool        // no attempt will link from it
-	timer    *time.Timer // makes it spent; nil while live
+	timer    *time.Timer // makes it obsolete; nil while live
 }
 
-// findFolders returns folders with those that are in dir.
+// findFolders adopts the folders that an earlier task manager left in dir.
 func findFolders(dir string, log *slog.Logger) (*folders, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -55,13 +63,13 @@ func findFolders(dir string, log *slog.Logger) (*folders, error) {
 	return f, nil
 }
 
-// allocate returns the folder for a worker of a job, and those that it may link from, the
-// newest first.
+// allocate returns the folder for a new worker, and the job's other folders, the newest first.
 func (f *folders) allocate(job dataflow.JobID, name string) (path string, former []string) {
 	path = filepath.Join(f.dir, name)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.all = slices.DeleteFunc(f.all, func(d *folder) bool { return d.path == path && d.stopTimer() }) // of a cluster that is gone
+	// An earlier process may have left a folder of the same name, whose timer must not delete the new one.
+	f.all = slices.DeleteFunc(f.all, func(d *folder) bool { return d.path == path && d.stopTimer() })
 	for _, d := range slices.Backward(f.all) {
 		if d.job == job {
 			former = append(former, d.path)
@@ -71,7 +79,7 @@ func (f *folders) allocate(job dataflow.JobID, name string) (path string, former
 	return path, former
 }
 
-// markLinked says that the worker in path has what it needs of the others of its job.
+// markLinked records that the worker in path has restored its state, which makes the job's other folders obsolete.
 func (f *folders) markLinked(job dataflow.JobID, path string) {
 	f.update(func(d *folder) {
 		if d.job == job && d.path != path {
@@ -80,12 +88,12 @@ func (f *folders) markLinked(job dataflow.JobID, path string) {
 	})
 }
 
-// discardJob says that no attempt of the job follows here.
+// discardJob records that no attempt of the job follows on this node.
 func (f *folders) discardJob(job dataflow.JobID) {
 	f.update(func(d *folder) { d.obsolete = d.obsolete || d.job == job })
 }
 
-// release says that the worker in path is gone. One that was unused leaves nothing.
+// release records that the worker in path has exited. If it was unused, its folder is deleted at once.
 func (f *folders) release(path string, unused bool) {
 	f.update(func(d *folder) {
 		if d.path == path {
@@ -95,12 +103,12 @@ func (f *folders) release(path string, unused bool) {
 	})
 }
 
-// expireLater keeps a folder for a while. f.mu is held.
+// expireLater makes a folder obsolete after folderRetention. f.mu is held.
 func (f *folders) expireLater(d *folder) {
 	d.timer = time.AfterFunc(folderRetention, func() { f.update(func(o *folder) { o.obsolete = o.obsolete || o == d }) })
 }
 
-// update changes folders, and removes those that are of no more use.
+// update applies a function to every folder, and then deletes those that are no longer needed.
 func (f *folders) update(one func(*folder)) {
 	var gone []*folder
 	f.mu.Lock()
@@ -120,6 +128,7 @@ func (f *folders) update(one func(*folder)) {
 	}
 }
 
+// stopTimer always returns true, for use in the predicates of slices.DeleteFunc.
 func (d *folder) stopTimer() bool {
 	if d.timer != nil {
 		d.timer.Stop()
@@ -127,7 +136,7 @@ func (d *folder) stopTimer() bool {
 	return true
 }
 
-// close leaves what is there to the next process. All workers are gone.
+// close stops the timers and leaves the folders to the next task manager. All workers have exited.
 func (f *folders) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -137,8 +146,9 @@ func (f *folders) close() {
 	f.all = nil
 }
 
-// SetAside makes room in dir, the folder of a task manager in this process, and returns where
-// the files are that one before it left there. They go after a while, unless stop is called.
+// SetAside renames dir, the state folder of the task manager inside this process, which would otherwise wipe it at its
+// start. It returns the new name, from which files can still be linked. That folder is deleted after folderRetention,
+// unless stop is called.
 func SetAside(dir string) (former string, stop func() bool, err error) {
 	former = dir + ".former"
 	if err := os.RemoveAll(former); err != nil {

@@ -13,8 +13,15 @@ import (
 	"github.com/weirstream/weir/internal/failpoint"
 )
 
-// A lease is the time until which the workers of a host may run, by the machine's monotonic clock. It lies in
-// memory that they share: a renewal wakes nobody and waits behind no message, and a host that stands still renews nothing.
+// This file fences worker processes with a lease. When a node loses contact with the job manager, its subtasks are
+// restarted elsewhere, and the old worker must not keep running as a zombie. The task manager (the host) renews the
+// lease while it has contact, and a worker exits as soon as the lease expires.
+//
+// The lease is an expiry time in memory that the host shares with all its workers. A renewal therefore wakes no process
+// and cannot be delayed behind other messages, and a host that is frozen renews nothing. The time is that of
+// CLOCK_BOOTTIME, so a lease also expires while the machine is suspended.
+
+// A lease is a mapping of the shared expiry time. The host writes it, and workers read it.
 type lease struct {
 	file   *os.File
 	memory []byte
@@ -22,7 +29,7 @@ type lease struct {
 
 const leaseBytes = 8
 
-// newLease returns one that is over.
+// newLease returns a lease that has already expired.
 func newLease() (*lease, error) {
 	fd, err := unix.MemfdCreate("weir-lease", unix.MFD_CLOEXEC)
 	if err != nil {
@@ -35,7 +42,7 @@ func newLease() (*lease, error) {
 	return openLease(f, unix.PROT_READ|unix.PROT_WRITE)
 }
 
-// openLease takes over the file of one.
+// openLease maps the file of a lease, and takes ownership of the file.
 func openLease(f *os.File, access int) (*lease, error) {
 	memory, err := unix.Mmap(int(f.Fd()), 0, leaseBytes, access, unix.MAP_SHARED)
 	if err != nil {
@@ -49,13 +56,13 @@ func (l *lease) expiry() *atomic.Int64 { return (*atomic.Int64)(unsafe.Pointer(&
 func (l *lease) renew(left time.Duration) { l.expiry().Store(int64(machineTime() + left)) }
 
 func (l *lease) remaining() time.Duration {
-	now := machineTime() // first, for this process may stand still in between
+	now := machineTime() // read first, so that a pause here cannot make a renewed lease look expired
 	return time.Duration(l.expiry().Load()) - now
 }
 
 func (l *lease) close() error { return errors.Join(unix.Munmap(l.memory), l.file.Close()) }
 
-// machineTime is the same in all processes. It goes on while the machine is suspended.
+// machineTime returns a monotonic time that is the same in all processes and advances during a suspend.
 func machineTime() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
@@ -64,8 +71,8 @@ func machineTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// enforceLease ends this process when the lease behind a file descriptor is over, as a crash would: others may have its
-// key groups from then on, and an orderly end would wait for the job's code.
+// enforceLease makes this process exit when the lease behind a file descriptor expires. It exits without cleanup, like
+// a crash: another node may own its key groups from then on, and an orderly shutdown would wait for the job's code.
 func enforceLease(fd int) error {
 	unix.CloseOnExec(fd)
 	l, err := openLease(os.NewFile(uintptr(fd), "lease"), unix.PROT_READ)
@@ -83,10 +90,11 @@ func enforceLease(fd int) error {
 	return nil
 }
 
-// exitMessageTimeout is how long they wait for a host that reads no more.
+// exitMessageTimeout bounds the write of the last message, which blocks if the host no longer reads the pipe.
 const exitMessageTimeout = 10 * time.Millisecond
 
-// Renew lets the workers run for so long from now, if Options.Lease is set. It must not be called during or after Close.
+// Renew lets the workers run for the given time from now, if Options.Lease is set. It must not be called during or
+// after Close.
 func (w *Workers) Renew(left time.Duration) {
 	if w.lease != nil {
 		w.lease.renew(left)

@@ -12,29 +12,36 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// Limits are what the process of each job may take of its machine. A zero field means no limit.
+// This file limits the resources of worker processes. CPU use is limited through GOMAXPROCS. A watchdog in the task
+// manager (the host) checks each worker four times a second, and kills it if it uses too much memory or stops sending
+// heartbeats. The job then fails with that reason, and other jobs on the node are not affected.
+//
+// The watchdog counts checks instead of measuring time. If the whole machine pauses, the host pauses too, and no worker
+// is blamed for the gap. A worker that has never sent a heartbeat is never killed for silence, because older versions
+// send none.
+
+// Limits are the resources that each job's process may use. A zero field means no limit.
 type Limits struct {
-	Memory int64 // bytes, resident and its own; one that has more is killed
-	CPUs   int   // that run its Go code at a time
+	Memory int64 // bytes of anonymous resident memory, above which the process is killed
+	CPUs   int   // its GOMAXPROCS
 }
 
 const (
 	checkEvery     = 250 * time.Millisecond
 	heartbeatEvery = time.Second
-	// maxSilentChecks is how many looks may find nothing new said. They are counted, not timed: where
-	// the whole machine stood still, so did this process.
+	// maxSilentChecks is how many checks in a row may find no new heartbeat, which is 30 s.
 	maxSilentChecks = 120
-	// minSilence is what a worker has though the lease is shorter.
+	// minSilence is the silence that is always tolerated, even if the lease is shorter.
 	minSilence = 5 * heartbeatEvery
 )
 
-// heartbeatLine is what a worker says when asked to, whatever its job does.
+// heartbeatLine is sent by a goroutine of its own, so it shows that the process runs, not that its job makes progress.
 const heartbeatLine = `{"alive":true}` + "\n"
 
 // environ returns the environment of a worker.
 func (l Limits) environ() []string {
 	cpus := min(cmp.Or(l.CPUs, runtime.NumCPU()), runtime.NumCPU()) // more would only take memory
-	// Of two of a name the later counts.
+	// The later of two entries wins, so the user's environment can override MALLOC_ARENA_MAX but not the CPU limit.
 	env := append([]string{"MALLOC_ARENA_MAX=" + strconv.Itoa(1+cpus/cpusPerArena)}, os.Environ()...)
 	if l.CPUs != 0 {
 		env = append(env, "GOMAXPROCS="+strconv.Itoa(cpus))
@@ -42,12 +49,13 @@ func (l Limits) environ() []string {
 	return env
 }
 
-// cpusPerArena share an arena of glibc's malloc, in which Pebble has its block cache. By itself glibc has eight for each. Goroutines go
-// from thread to thread, and so the cache from arena to arena: it takes three times its size, and rows wait for ever new pages.
+// cpusPerArena is how many CPUs share one arena of glibc's malloc, which holds Pebble's block cache. glibc's default is
+// eight arenas per CPU. Goroutines move between threads, so the cache would spread over the arenas, take three times
+// its size, and keep causing page faults.
 const cpusPerArena = 8
 
-// stateBudget returns what a worker may have of its share: the collector and the rows under way
-// need the rest.
+// stateBudget caps a worker's share of the state budget at half of its memory limit. The garbage collector and the rows
+// in flight need the rest.
 func (l Limits) stateBudget(share int64) int64 {
 	if l.Memory == 0 {
 		return share
@@ -55,16 +63,16 @@ func (l Limits) stateBudget(share int64) int64 {
 	return min(share, l.Memory/2)
 }
 
-// A watchdog decides, look by look, whether a worker is to be killed.
+// A watchdog decides whether a worker must be killed.
 type watchdog struct {
 	Limits
 	lease        time.Duration // 0: there is none
-	heartbeats   int64         // at the last look
-	silentChecks int           // looks since that changed
+	heartbeats   int64         // the count at the last check
+	silentChecks int           // checks since that count changed
 }
 
-// check returns why, "" if it is not. A worker of an older weir never beats. One that is urged holds up
-// its job's restart, and has no more time for that than a machine that stands still.
+// check returns the reason to kill the worker, or "". A worker with stopPending is delaying its job's restart, so it
+// gets only the lease time, as a frozen node would.
 func (w *watchdog) check(resident, heartbeats int64, stopPending bool) string {
 	w.silentChecks++
 	if heartbeats != w.heartbeats || heartbeats == 0 {
@@ -79,7 +87,7 @@ func (w *watchdog) check(resident, heartbeats int64, stopPending bool) string {
 	return ""
 }
 
-// watch kills the process of p when it takes too much or stands still.
+// watch runs the watchdog of a worker until its process exits.
 func (w *Workers) watch(p *worker, pid int) {
 	tick := time.NewTimer(clock.InStep(clock.Wall(), checkEvery))
 	defer tick.Stop()
@@ -103,13 +111,13 @@ func (w *Workers) watch(p *worker, pid int) {
 	}
 }
 
-// kill ends the process for a reason of the host's. Any goroutine.
+// kill kills the process and records the first reason. Any goroutine may call it.
 func (p *worker) kill(why string) {
 	p.killReason.CompareAndSwap(nil, &why)
 	_ = p.cmd.Process.Kill() // it may be dead already
 }
 
-// resident returns the bytes of memory that a process has besides its files; 0 if it is gone.
+// resident returns the bytes of a process's resident memory that no file backs, or 0 if the process is gone.
 func resident(pid int) int64 {
 	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	_, b, _ = bytes.Cut(b, []byte("\nRssAnon:"))
@@ -118,7 +126,7 @@ func resident(pid int) int64 {
 	return kib << 10
 }
 
-// sendHeartbeats tells the host that this process runs, until done is closed.
+// sendHeartbeats runs in the worker, and writes heartbeats until done is closed.
 func (w *lineWriter) sendHeartbeats(done <-chan struct{}) {
 	tick := time.NewTimer(clock.InStep(clock.Wall(), heartbeatEvery))
 	defer tick.Stop()

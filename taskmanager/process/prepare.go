@@ -7,27 +7,40 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// A worker that is prepared is a process of its own beside the one that runs the job: it may
-// be for other code, which no process can load beside the first. The Deploy that it waits for
-// makes it the job's; until then it is told nothing but what a head start takes.
+// This file prepares the process for a job's next attempt while the current one still runs, so that a handover (a
+// rescale, an upgrade or a drain) does not wait for a process to start. The next attempt gets one of three places:
+//   - a new worker process, the usual case, because the attempt may have other code;
+//   - the job's current worker process ("colocated"), if it takes over in-memory state there;
+//   - this process, if the job needs no worker.
 //
-// An attempt that goes on with the memory of the one before is a guest in that one's process instead. With
-// a head start the process outlives its own attempt until the guest is claimed or forgotten.
+// Its record in Workers.prepared goes through these steps:
+//
+//	Prepare          start the process, and forward the Prepare once it can be received
+//	Deploy{Beside}   optional: the attempt runs as a standby beside the current one
+//	other Deploy     claim: the process becomes the job's current worker
+//
+// Invariants:
+//   - A job has at most one preparation. It is discarded by a Cancel, by a Prepare for another attempt, or when it is
+//     not renewed for control.PreparedFor. A standby attempt does not expire, because the job manager ends it.
+//   - Until it is claimed, a prepared process gets only the messages of the preparation and of its standby attempt.
+//   - A process stays alive after its own attempt has stopped, as long as it runs a colocated standby attempt.
 
-// preparation is what a worker was asked to prepare for.
+// A preparation is the state of a worker that is not claimed yet.
 type preparation struct {
 	control.Prepare
-	reachable     bool        // it can be told: its process runs and knows how
-	inProcess     bool        // it needs no process
-	host          *worker     // whose process it runs in; nil: its own, or none
-	isStandby     bool        // it has a head start, which the job manager ends
-	hasSuccessors bool        // and other processes have rows that come before its own
-	expiry        *time.Timer // unless it is asked again
+	reachable     bool        // its own process runs, and is new enough to understand Prepare
+	inProcess     bool        // it runs in this process
+	host          *worker     // the worker in whose process it is colocated, or nil
+	isStandby     bool        // it is deployed as a standby attempt
+	hasSuccessors bool        // subtasks of that attempt take over in-memory state, on any node
+	expiry        *time.Timer // discards it unless the Prepare is repeated
 }
 
 // prepare passes a Prepare to the process that is to run the attempt. w.mu is held.
 func (w *Workers) prepare(m control.Prepare) {
 	p := w.prepared[m.Job]
+	// A repeated Prepare renews the preparation. If it now asks for colocation (Stays), the preparation starts over,
+	// unless a standby attempt already runs.
 	if p != nil && p.to == m.To && p.pack == m.Pack && (p.preparation.isStandby || p.preparation.Stays || !m.Stays) {
 		if !p.preparation.isStandby {
 			p.preparation.Prepare = m
@@ -51,7 +64,7 @@ func (w *Workers) prepare(m control.Prepare) {
 	host := w.byJob[m.Job]
 	if m.Stays && host != nil && host.canColocate && host.pack == m.Pack {
 		p.preparation.host = host
-		p.cancel()
+		p.cancel() // it has no process of its own
 		w.sendToPrepared(p, m)
 		return
 	}
@@ -77,7 +90,8 @@ func (w *Workers) prepare(m control.Prepare) {
 	})
 }
 
-// sendToPrepared passes a message on to whoever is prepared, and reports whether somebody is. w.mu is held.
+// sendToPrepared passes a message to the process of a preparation, and reports whether that can receive it yet. w.mu is
+// held.
 func (w *Workers) sendToPrepared(p *worker, m control.Message) bool {
 	switch {
 	case p.preparation.inProcess:
@@ -92,7 +106,7 @@ func (w *Workers) sendToPrepared(p *worker, m control.Message) bool {
 	return true
 }
 
-// colocatedIn returns what is prepared in the process of p, or in this one for nil. w.mu is held.
+// colocatedIn returns the job's preparation if it is in the process of p, where nil means this process. w.mu is held.
 func (w *Workers) colocatedIn(job dataflow.JobID, p *worker) *worker {
 	g := w.prepared[job]
 	if g != nil && g.preparation.host == p && (p != nil || g.preparation.inProcess) {
@@ -101,8 +115,8 @@ func (w *Workers) colocatedIn(job dataflow.JobID, p *worker) *worker {
 	return nil
 }
 
-// releaseShare is told that an attempt has stopped in the process of p, or in this one for nil. It reports whether a head start
-// goes on there, which keeps a share of the state budget. w.mu is held.
+// releaseShare releases the state budget of an attempt that has stopped in the process of p, where nil means this
+// process. If a newer standby attempt still runs there, it gives that a share and returns true. w.mu is held.
 func (w *Workers) releaseShare(to control.To, p *worker) bool {
 	w.shares.remove(to)
 	g := w.colocatedIn(to.Job, p)
@@ -113,7 +127,7 @@ func (w *Workers) releaseShare(to control.To, p *worker) bool {
 	return true
 }
 
-// routeToStandby takes the messages of a head start, and reports whether m needs no more. w.mu is held.
+// routeToStandby handles the messages for a standby attempt, and reports whether it has consumed m. w.mu is held.
 func (w *Workers) routeToStandby(m control.Message) bool {
 	p := w.prepared[m.Target().Job]
 	prepared := p != nil && p.to == m.Target()
@@ -131,6 +145,8 @@ func (w *Workers) routeToStandby(m control.Message) bool {
 		return true
 	case control.Cut:
 		if prepared {
+			// A final snapshot (Cut) means that rows are about to arrive. With successors, rows already flow in other
+			// processes, which this one must not displace.
 			if p.preparation.hasSuccessors {
 				w.setPriority(p, normalPriority)
 			} else {
@@ -147,15 +163,15 @@ func (w *Workers) routeToStandby(m control.Message) bool {
 	return false
 }
 
-// isUnclaimed reports whether p is not the job's yet.
+// isUnclaimed reports whether p was prepared and is not yet the job's current worker.
 func (w *Workers) isUnclaimed(p *worker) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return p.unclaimed
 }
 
-// handleVersion hears that the process of p runs. An older one cannot be told to prepare; that it
-// runs is half of it.
+// handleVersion handles the first line of a worker, which shows that its process runs. If the worker is being prepared,
+// it now gets the Prepare.
 func (w *Workers) handleVersion(p *worker, version versionLine) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -163,6 +179,7 @@ func (w *Workers) handleVersion(p *worker, version versionLine) {
 	switch {
 	case w.prepared[p.job] != p:
 	case version.Protocol < 2:
+		// An older worker does not know Prepare. Having started it is all that can be done.
 		w.opts.Up.Send(control.Prepared{To: p.to})
 	default:
 		p.preparation.reachable = true
@@ -170,12 +187,14 @@ func (w *Workers) handleVersion(p *worker, version versionLine) {
 	}
 }
 
-// claim makes the process that was prepared for an attempt the one of its job. w.mu is held.
+// claim makes the process that was prepared for a Deploy the job's current worker, or discards a preparation that does
+// not fit. w.mu is held.
 func (w *Workers) claim(d control.Deploy) {
 	p := w.prepared[d.Job]
 	if p == nil || d.Attempt < p.to.Attempt {
 		return
 	}
+	// The attempt is already in the process to which the job's messages go, so only the record is removed.
 	if (p.preparation.inProcess || p.preparation.host != nil) && p.to == d.To && p.pack == d.Pack && w.byJob[d.Job] == p.preparation.host {
 		p.preparation.expiry.Stop()
 		delete(w.prepared, d.Job)
@@ -184,7 +203,9 @@ func (w *Workers) claim(d control.Deploy) {
 		}
 		return
 	}
-	if p.cmd == nil || w.byJob[d.Job] != nil || p.to != d.To || p.pack != d.Pack { // what runs still ends the former attempt before it begins this one
+	// If the job still has a worker, the Deploy must go to that one, which ends the old attempt before it starts the
+	// new one.
+	if p.cmd == nil || w.byJob[d.Job] != nil || p.to != d.To || p.pack != d.Pack {
 		w.discardPrepared(p)
 		return
 	}
@@ -197,12 +218,13 @@ func (w *Workers) claim(d control.Deploy) {
 	w.byJob[d.Job] = p
 }
 
-// discardPrepared ends a prepared process that is not needed. w.mu is held.
+// discardPrepared ends a preparation that is not needed. p may be nil or no longer prepared. w.mu is held.
 func (w *Workers) discardPrepared(p *worker) {
 	if p != nil && w.prepared[p.job] == p {
 		p.preparation.expiry.Stop()
 		delete(w.prepared, p.job)
 		p.closeInput()
+		// A standby attempt in a shared process does not end with a process of its own, so it is cancelled.
 		if (p.preparation.inProcess || p.preparation.host != nil) && p.preparation.isStandby {
 			w.sendToPrepared(p, control.Cancel{To: p.to})
 			w.shares.remove(p.to)

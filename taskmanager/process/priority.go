@@ -7,32 +7,40 @@ import (
 	"time"
 )
 
-// A priority is a priority that a worker has for a while, as niceness beside that of its host.
+// This file sets the CPU priority (niceness) of worker processes during a handover, in which a job moves from an old
+// process to a new one. The process that has the job's rows comes first: the new one runs at a low priority while it
+// prepares, and at a high one just after it takes over. The old one drops to a low one when it is done.
+//
+// Invariants:
+//   - The priority of a process that still has work is lowered only if the host has the right to raise it again.
+//   - The priorities for preparing and for taking over expire by themselves, so no job stays starved or favoured.
+
+// A priority is a temporary niceness, relative to that of the host.
 type priority struct {
 	niceDelta int
 	lasts     time.Duration
 }
 
-// In a handover the process comes first that has the job's rows.
 var (
-	// preparingPriority is of one that starts, fetches and merges beside the job. It ends by itself, for a job that leaves no
-	// processor idle is the one that waits for it.
+	// preparingPriority is for a process that starts and downloads state beside the running job. It expires, because a
+	// job that uses all CPU time would otherwise delay its own handover forever.
 	preparingPriority = priority{10, 15 * time.Second}
-	// takeoverPriority is of one whose first rows find nothing in memory, while others complete the checkpoint and clear up.
+	// takeoverPriority is for a process that handles its first rows with cold caches, while others complete the
+	// checkpoint and clean up.
 	takeoverPriority = priority{-8, time.Second}
 	normalPriority   = priority{}
 )
 
-// retiredNiceness is the niceness of a worker that has nothing left to do but to give its memory back.
+// retiredNiceness is the niceness of a worker that only has to exit.
 const retiredNiceness = 15
 
-// niceness returns that of this process, and whether it may give one that has more the same again. That takes
-// CAP_SYS_NICE, or LimitNICE of systemd.
+// niceness returns the niceness of this process, and whether it may lower a raised niceness back to that value. That
+// needs CAP_SYS_NICE, or systemd's LimitNICE. It finds out by trying it on a throwaway thread.
 var niceness = sync.OnceValues(func() (own int, canRestore bool) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		runtime.LockOSThread() // it ends with the goroutine
+		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		thread := syscall.Gettid()
 		own, canRestore = nicenessOf(thread)
 		canRestore = canRestore && syscall.Setpriority(syscall.PRIO_PROCESS, thread, own+1) == nil && syscall.Setpriority(syscall.PRIO_PROCESS, thread, own) == nil
@@ -43,18 +51,20 @@ var niceness = sync.OnceValues(func() (own int, canRestore bool) {
 
 func nicenessOf(thread int) (nice int, ok bool) {
 	raw, err := syscall.Getpriority(syscall.PRIO_PROCESS, thread)
-	return 20 - raw, err == nil
+	return 20 - raw, err == nil // the system call returns 20 minus the niceness
 }
 
-// setPriority gives a process another rank, where that can be undone. w.mu is held.
+// setPriority changes the priority of a worker's process group, if the change can be undone. w.mu is held.
 func (w *Workers) setPriority(p *worker, r priority) {
 	own, canRestore := niceness()
 	if !canRestore || p.cmd == nil || p.ctx.Err() != nil || p.priority == r {
 		return
 	}
 	p.priority = r
-	for _, nice := range []int{own + max(r.niceDelta, 0), own + r.niceDelta} { // less than own may be refused, and a thread be born meanwhile
-		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, nice) // it works at any
+	// There are two calls, because a niceness below the host's may be refused, and because a thread that is created
+	// during the first call may miss it.
+	for _, nice := range []int{own + max(r.niceDelta, 0), own + r.niceDelta} {
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, nice) // only an optimization
 	}
 	if r.lasts > 0 {
 		time.AfterFunc(r.lasts, func() {

@@ -13,7 +13,13 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// maxProfile is the size of the largest profile, in bytes. Heartbeats wait behind it on the way to the job manager.
+// This file takes pprof profiles of a running job on request. The task manager forwards the request to the job's worker
+// process. If the job has none, it profiles its own process and marks the answer as shared with other jobs.
+//
+// A user is waiting and requests are not repeated, so each one is answered. The answer is an error if the job is not
+// running, if its worker is too old, or if the worker exits first.
+
+// maxProfile is the size limit of a profile, in bytes. Heartbeats wait behind it on the way to the job manager.
 const maxProfile = 8 << 20
 
 // takeProfiles profiles this process.
@@ -38,7 +44,7 @@ func takeProfile(ctx context.Context, kind string, duration time.Duration) ([]by
 	var err error
 	switch kind {
 	case "cpu":
-		if pprof.StartCPUProfile(&out) != nil { // which has no other reason to fail
+		if pprof.StartCPUProfile(&out) != nil { // it fails only if a profile is already running
 			return nil, errors.New("another CPU profile of the process is in progress: try again when it has ended")
 		}
 		if clock.Sleep(ctx, clock.Wall(), duration) != nil {
@@ -78,7 +84,7 @@ func (w *Workers) requestProfiles(m control.TakeProfiles) {
 	}
 }
 
-// handleProfileAnswer hears that a worker has answered.
+// handleProfileAnswer cancels the error that would be sent for this request when the worker exits.
 func (w *Workers) handleProfileAnswer(p *worker, id int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -12,27 +12,35 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// Arg is the first argument by which the process of a job is told to be a worker. It
-// then reads control messages, a JSON object a line, from file descriptor 3 and
-// writes its own to 4; the first line is a Config, and a budgetLine may stand between
-// messages. The end of its input ends it.
+// This file defines the protocol between a task manager (the host) and a worker process. Both write one JSON object per
+// line to a pipe, which leaves standard output and standard error to the job's code:
+//
+//	descriptor 3, host to worker   a Config, then control messages and budgetLines
+//	descriptor 4, worker to host   a versionLine, then control messages and heartbeats
+//
+// A worker exits when its input ends, so it also ends when its host dies.
+//
+// Host and worker may be different versions of Weir, because a job keeps running in the version that it was built for.
+// A host therefore speaks every older protocol version, and refuses a newer one. The JSON names here must never change,
+// and new fields must be optional.
+
+// Arg is the argument that tells a job's program to run as a worker.
 const Arg = "weir-worker"
 
-// Version is that of what host and worker say to each other. A worker may be an older
-// weir, which runs what was built for it, or a newer one's static pack. To an older one a
-// host speaks as that version did; a newer one it refuses. Version 0 did not say its
-// number, and is spoken to like 1. Since version 2 a worker can be prepared.
+// Version is the protocol version of this build. Workers of version 0 send no versionLine and are treated like version
+// 1. Version 2 added control.Prepare.
 const Version = 2
 
-// A versionLine is the first that a worker writes, where its host gave a version too.
+// A versionLine is the first line that a worker writes, if the host's Config has a version.
 type versionLine struct {
 	Protocol int `json:"protocol"`
-	// Profiles says that it knows control.TakeProfiles. That is not a new Version, which older hosts would refuse.
+	// Profiles says that the worker supports control.TakeProfiles. It is a flag and not a new Version, which older
+	// hosts would refuse.
 	Profiles bool `json:"profiles,omitempty"`
 }
 
-// versionOf returns the versionLine that a line is, a zero one if it is none, with an error if this
-// host does not speak that version.
+// versionOf parses a versionLine, and returns the zero value for any other line. The error is for a version that this
+// host does not support.
 func versionOf(line []byte) (v versionLine, err error) {
 	if control.Is(line) || json.Unmarshal(line, &v) != nil {
 		return versionLine{}, nil
@@ -45,27 +53,27 @@ func versionOf(line []byte) (v versionLine, err error) {
 
 // A Config is what a worker must know before its first message.
 type Config struct {
-	Dir         string            `json:"dir"`              // for local state, its own alone
-	Former      []string          `json:"former,omitempty"` // such folders of workers before it, whose files it may link
+	Dir         string            `json:"dir"`              // the worker's own folder for local state
+	Former      []string          `json:"former,omitempty"` // folders of the job's earlier workers, to link files from
 	Checkpoints string            `json:"checkpoints"`
 	Settings    map[string]string `json:"settings"`
-	StateBudget int64             `json:"state_budget"`     // of all workers: a budgetLine follows with its share
-	Memory      int64             `json:"memory,omitempty"` // bytes beyond which it is killed; 0: never
-	Beat        bool              `json:"beat,omitempty"`   // it is to say beatLine now and then
+	StateBudget int64             `json:"state_budget"`     // of all workers; a budgetLine follows with its share
+	Memory      int64             `json:"memory,omitempty"` // bytes above which it is killed; 0: no limit
+	Beat        bool              `json:"beat,omitempty"`   // it must send heartbeats
 	Protocol    int               `json:"protocol"`         // Version of the host
 	Node        string            `json:"node,omitempty"`
-	Rows        bool              `json:"rows,omitempty"`   // file descriptor 5 is a socket for those of other nodes
-	Direct      bool              `json:"direct,omitempty"` // and by it the host hands over connections to workers of other nodes
-	Sealed      bool              `json:"sealed,omitempty"` // in place of Direct where those are encrypted: an older worker would not
-	Lease       int               `json:"lease,omitempty"`  // file descriptor of its lease; 0: it has none
+	Rows        bool              `json:"rows,omitempty"`   // descriptor 5 is a socket for the rows of other nodes
+	Direct      bool              `json:"direct,omitempty"` // the host passes direct connections on that socket
+	Sealed      bool              `json:"sealed,omitempty"` // like Direct, with TLS; older workers then relay
+	Lease       int               `json:"lease,omitempty"`  // the descriptor of the lease; 0: none
 }
 
-// A budgetLine tells a worker its share from now on.
+// A budgetLine gives a worker its new share of the memory for keyed state, in bytes.
 type budgetLine struct {
 	StateBudget int64 `json:"state_budget"`
 }
 
-// budgetOf returns what a line says of the budget; ok is false if it is a message.
+// budgetOf parses a budgetLine. ok is false for any other line.
 func budgetOf(line []byte) (budget int64, ok bool) {
 	var b struct {
 		StateBudget *int64 `json:"state_budget"`
@@ -76,8 +84,7 @@ func budgetOf(line []byte) (budget int64, ok bool) {
 	return *b.StateBudget, true
 }
 
-// A lineWriter is a control.Link that writes a JSON object a line. What cannot be
-// written is lost: the other side is gone then.
+// A lineWriter is the worker's control.Link to its host. It drops what cannot be written, since the host is then gone.
 type lineWriter struct {
 	mu sync.Mutex
 	to io.Writer
@@ -86,13 +93,13 @@ type lineWriter struct {
 func (w *lineWriter) Send(m control.Message) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	_ = writeMessage(w.to, m) // a lost message is the protocol's to repeat
+	_ = writeMessage(w.to, m) // the control protocol tolerates lost messages
 }
 
 func writeMessage(to io.Writer, m control.Message) error {
 	b, err := control.Encode(m)
 	if err != nil {
-		panic(err) // a message of ours without an encoding
+		panic(err) // every control message can be encoded, so this is a bug
 	}
 	_, err = to.Write(append(b, '\n'))
 	return err
@@ -103,7 +110,7 @@ func readLines(r *bufio.Reader, f func(line []byte) error) error {
 	for {
 		line, err := r.ReadBytes('\n')
 		if err == io.EOF || errors.Is(err, os.ErrClosed) {
-			return nil // half a message is lost, as the rest is
+			return nil // an incomplete last line is dropped
 		}
 		if err != nil {
 			return err

@@ -9,6 +9,12 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
+// This file keeps secrets out of task results. The result of a scheduled task, like an XCom in Airflow, is stored in
+// the cluster, shown to users and passed to downstream tasks.
+//
+// Invariant: a known secret leaves the node only as a reference. hideAnswer replaces secrets when a task ends, and
+// input resolves the references for the downstream task that reads the result.
+
 // ResultSecrets keeps secrets out of the results that a cluster stores and shows, and puts them back for the
 // tasks that read those results. A *secret.Store implements it.
 type ResultSecrets interface {
@@ -16,7 +22,7 @@ type ResultSecrets interface {
 	RevealJSON(raw []byte) ([]byte, error)
 }
 
-// input returns the environment of a task and the results of earlier tasks, both with their secrets.
+// input returns the environment of a task and the results of earlier tasks, both with their secrets resolved.
 func (o *TaskOptions) input(m control.RunTask) (env map[string]string, results []byte, err error) {
 	env, err = o.Reveal(m.Env)
 	if err != nil || o.Results == nil {
@@ -26,6 +32,7 @@ func (o *TaskOptions) input(m control.RunTask) (env map[string]string, results [
 	if err != nil {
 		return nil, nil, fmt.Errorf("the result of an earlier task contains %w", err)
 	}
+	// The element of a mapped task may come from an earlier result, so it may have references too.
 	stored := env["WEIR_ITEM_JSON"]
 	item, err := o.Results.RevealJSON([]byte(stored))
 	if err != nil {
@@ -33,14 +40,14 @@ func (o *TaskOptions) input(m control.RunTask) (env map[string]string, results [
 	}
 	if string(item) != stored {
 		text := string(item)
-		_ = json.Unmarshal(item, &text) // an element that is no string stays JSON
+		_ = json.Unmarshal(item, &text) // an element that is not a string stays JSON
 		env["WEIR_ITEM_JSON"], env["WEIR_ITEM"] = string(item), text
 	}
 	return env, results, nil
 }
 
-// hideAnswer takes secrets and the task's own token out of an answer. The names of the tasks to follow stay,
-// even where one of them equals a secret.
+// hideAnswer removes secrets and the task's own token from an answer. Secrets are replaced only in its fields "result"
+// and "fail", so that the names of the tasks to run next stay intact even if one equals a secret.
 func (o *TaskOptions) hideAnswer(answer json.RawMessage, token string) json.RawMessage {
 	if token != "" {
 		answer = bytes.ReplaceAll(answer, []byte(token), []byte("WEIR_TOKEN"))

@@ -15,29 +15,41 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// A taskLog puts what a process prints into objects of the store, whole lines soon after they
-// came. Of a long output it keeps the beginning and the end. It is an io.Writer.
+// This file stores the output of a scheduled task while it runs, as a sequence of numbered objects that can be read in
+// key order. Of a very long output, only the head and the tail are kept:
+//
+//	000000 ... 000223   the head, the first headLimit bytes
+//	000224              the gap: a reserved key, which gets a notice once output is dropped
+//	000310 ... 000342   the tail, about the last tailLimit bytes; older chunks of it are deleted
+//
+// Invariants:
+//   - Secrets are masked before a chunk is stored. Chunks end at line ends, and an overlong line is split where no
+//     secret is, because half a secret would not be recognized.
+//   - The buffer is bounded. Within the head, a slow store blocks the task's writes. After it, output is dropped
+//     instead.
+
+// A taskLog is the io.Writer for one task's output.
 type taskLog struct {
 	store                objstore.Store
 	dir                  string
 	hide                 func(string) string
-	headLimit, tailLimit int // bytes that are kept of the beginning and of the end
+	headLimit, tailLimit int // in bytes
 	wake                 chan struct{}
 	done                 chan error
 
 	// Only run uses these.
-	next      int        // the number of the next piece
-	gapKey    string     // the key between the beginning and the end, once the beginning is full
-	gapNoted  bool       // the object at gap says that output is missing
-	tail      []logPiece // the pieces behind gap, the oldest first
+	next      int        // the number of the next chunk
+	gapKey    string     // reserved when the head is full
+	gapNoted  bool       // the notice is stored at gapKey
+	tail      []logPiece // the chunks after gapKey, the oldest first
 	tailBytes int
 
 	mu      sync.Mutex
-	room    sync.Cond
+	room    sync.Cond // signalled when buf shrinks
 	buf     []byte
-	line    string // the last that says something
+	line    string // the last meaningful line, for the failure reason
 	taken   int    // bytes that have left buf for the store
-	dropped bool   // output was dropped from buf, so the pieces of tail no longer lead up to it
+	dropped bool   // output was dropped from buf, so the stored tail no longer leads up to it
 	ended   bool
 }
 
@@ -48,12 +60,12 @@ type logPiece struct {
 }
 
 const (
-	minLogPause    = time.Second // after which a line is in the store at the latest, at first
-	maxLogPause    = 10 * time.Second
+	minLogPause    = time.Second      // run waits up to a quarter of its pause for more output
+	maxLogPause    = 10 * time.Second // the pause grows to this with each chunk
 	logChunk       = 256 << 10
 	logHead        = 56 << 20
 	logTail        = 8 << 20
-	maxSecretBytes = 8 << 10 // the longest secret that is masked where a very long line is cut
+	maxSecretBytes = 8 << 10 // the longest secret that is still masked where an overlong line is split
 )
 
 func newTaskLog(store objstore.Store, dir string, hide func(string) string, head, end int) *taskLog {
@@ -70,7 +82,8 @@ func (l *taskLog) Write(b []byte) (int, error) {
 		l.room.Wait()
 	}
 	l.buf = append(l.buf, b...)
-	if l.taken >= l.headLimit && len(l.buf) > 2*l.tailLimit { // past the beginning, the store does not slow the task down
+	// After the head, all but the newest tailLimit bytes are dropped when the store falls behind.
+	if l.taken >= l.headLimit && len(l.buf) > 2*l.tailLimit {
 		from := len(l.buf) - l.tailLimit
 		i := bytes.LastIndexByte(l.buf[:from], '\n')
 		if i >= from-l.tailLimit/2 {
@@ -91,10 +104,11 @@ func (l *taskLog) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// hasWord is a line that says something: not the place of a fault in a line of code.
+// hasWord matches lines with text, as opposed to markers such as the "^^^" under a line of a traceback.
 var hasWord = regexp.MustCompile(`[A-Za-z]{3}`)
 
-// lastLine returns the last line that says something, or the last that weir itself said.
+// lastLine returns the line near the end of b that best explains a failure: the last error message of weir itself, or
+// else the last line with a word.
 func lastLine(b []byte) (last string) {
 	lines := strings.Split(string(b[max(0, len(b)-4000):]), "\n")
 	for _, line := range slices.Backward(lines) {
@@ -115,7 +129,7 @@ func (l *taskLog) last() string {
 	return l.line
 }
 
-// Close returns when all is in the store.
+// Close stores the remaining output and returns the first error of the store.
 func (l *taskLog) Close() error {
 	l.mu.Lock()
 	l.ended = true
@@ -124,7 +138,8 @@ func (l *taskLog) Close() error {
 	return <-l.done
 }
 
-// run writes chunks until Close. A store that fails does not hold the process up for long.
+// run stores chunks until Close. A chunk that cannot be stored is skipped, so a failing store does not block the task
+// for long.
 func (l *taskLog) run() (err error) {
 	pause := minLogPause
 	for {
@@ -149,8 +164,8 @@ func (l *taskLog) run() (err error) {
 	}
 }
 
-// takeChunk returns whole lines, and at the end all. inTail says that they come after the beginning of the log,
-// and cut that output is missing before them.
+// takeChunk removes the next whole lines from the buffer. With all, it also takes an incomplete last line. inTail says
+// that the chunk comes after the head, and cut that output was dropped before it.
 func (l *taskLog) takeChunk(all bool) (chunk []byte, inTail, cut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,7 +173,7 @@ func (l *taskLog) takeChunk(all bool) (chunk []byte, inTail, cut bool) {
 	switch i := bytes.LastIndexByte(l.buf[:n], '\n'); {
 	case i >= 0:
 		n = i + 1
-	case all || len(l.buf) >= logChunk+maxSecretBytes: // a line that is longer is cut
+	case all || len(l.buf) >= logChunk+maxSecretBytes: // enough is buffered to see a secret that spans the split
 		n = l.safeSplit(n)
 	default:
 		return nil, false, false
@@ -169,7 +184,8 @@ func (l *taskLog) takeChunk(all bool) (chunk []byte, inTail, cut bool) {
 	return chunk, inTail, cut
 }
 
-// safeSplit returns a position in buf, at or shortly before another, that is not in the middle of a secret.
+// safeSplit returns a position in buf, at or shortly before at, that is not inside a secret. A position is safe if
+// masking both sides separately gives the same text as masking them together.
 func (l *taskLog) safeSplit(at int) int {
 	from := max(0, at-2*maxSecretBytes)
 	around := string(l.buf[from:min(len(l.buf), at+maxSecretBytes)])
@@ -182,7 +198,8 @@ func (l *taskLog) safeSplit(at int) int {
 	return at
 }
 
-// storeChunk stores the next piece. Behind the beginning of the log, it deletes those that are no longer its end.
+// storeChunk stores the next chunk. In the tail, it deletes the chunks that are too old, or all earlier ones if output
+// was dropped after them.
 func (l *taskLog) storeChunk(text string, inTail, cut bool) error {
 	if inTail && l.gapKey == "" {
 		l.gapKey = l.newKey()
@@ -210,7 +227,7 @@ func (l *taskLog) storeChunk(text string, inTail, cut bool) error {
 func (l *taskLog) newKey() string {
 	n := l.next
 	l.next++
-	if n >= 999_999 {
+	if n >= 999_999 { // a seventh digit would break the order
 		return fmt.Sprintf("%s/999999-%012d", l.dir, n)
 	}
 	return fmt.Sprintf("%s/%06d", l.dir, n)

@@ -10,10 +10,20 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 )
 
+// This file masks secrets in the output of a scheduled task, like Airflow's SecretsMasker. The node already masks whole
+// secrets. A task often prints only a part of one, so the Masker also collects passwords in URIs, sensitive fields of
+// JSON documents, and the single lines of multi-line secrets. For example, with the secret
+//
+//	postgres://app:hunter22@db/shop
+//
+// the output "login failed for hunter22" is stored as "login failed for ***".
+//
+// Parts shorter than minSecretLength are not masked, because they would match ordinary words and numbers.
+
 // sensitive matches the names of fields and variables whose values are credentials.
 var sensitive = regexp.MustCompile(`(?i)passw|pwd|passphrase|secret|token|credential|authorization|(api|access|private|account|service)[_-]?key|keyfile|service_account|connection_string|auth_header|bearer|dsn|prox(y|ies)|webhook_url`)
 
-// minSecretLength is the shortest text that is masked. Shorter ones would mask ordinary words and numbers.
+// minSecretLength is the length of the shortest value that is masked.
 const minSecretLength = 4
 
 // secretParts collects the parts of secrets that a task may print by themselves, with what replaces each.
@@ -50,9 +60,9 @@ func (m *Masker) Add(value any, isSecret bool) {
 // Sensitive reports whether the name of a variable or a field says that its value is a credential.
 func Sensitive(name string) bool { return sensitive.MatchString(name) }
 
-// NewMasker returns what masks the task's token and the parts of a task's secrets: the passwords and tokens inside URIs and JSON,
-// and single lines. It takes them from the variables that refer to secrets (revealed has the values of
-// given), and from Airflow's connections and variables, which the task may also inherit.
+// NewMasker returns the Masker of a task. node masks the secrets that the node knows. given is the task's environment
+// with references to secrets, and revealed is the same with their values. inherited is the node's environment, which
+// may hold Airflow connections and variables. The task's API token is masked too.
 func NewMasker(node func(string) string, given, revealed map[string]string, inherited []string) *Masker {
 	parts := secretParts{}
 	for _, entry := range inherited {
@@ -61,7 +71,8 @@ func NewMasker(node func(string) string, given, revealed map[string]string, inhe
 	}
 	for name, value := range revealed {
 		parts.addAirflow(name, value)
-		// The run's own variables, such as a mapped element, differ from given only by their escaping.
+		// A value that differs from the given one contains a secret. WEIR_ITEM variables, which hold the element of a
+		// mapped task, are the exception: they differ only by their escaping.
 		if value != given[name] && !strings.HasPrefix(name, "WEIR_ITEM") {
 			parts.addEmbedded(value)
 			parts.addLines(value)
@@ -76,6 +87,7 @@ func NewMasker(node func(string) string, given, revealed map[string]string, inhe
 	return &Masker{hideNodeSecrets: node, parts: parts}
 }
 
+// addAirflow adds the credentials in an environment variable that defines an Airflow variable or connection.
 func (p secretParts) addAirflow(name, value string) {
 	variable, isVariable := strings.CutPrefix(name, "AIRFLOW_VAR_")
 	if isVariable && sensitive.MatchString(variable) {
@@ -93,6 +105,7 @@ func (p secretParts) add(value string) {
 	}
 }
 
+// addLines adds the single lines of a value, unless it is JSON.
 func (p secretParts) addLines(value string) {
 	if json.Valid([]byte(value)) {
 		return
@@ -102,7 +115,8 @@ func (p secretParts) addLines(value string) {
 	}
 }
 
-// uri matches the password and the query of a URI. It takes what net/url refuses, such as an escaped host.
+// uri captures the password and the query of a URI. It also accepts URIs that net/url refuses, such as one with an
+// escaped host.
 var uri = regexp.MustCompile(`^[A-Za-z][\w+.-]*://(?:[^:/?]*:([^/?]*)@)?[^?]*(?:\?(.*))?`)
 
 // addEmbedded adds the credentials within a URI or a JSON document.

@@ -14,12 +14,21 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+// This file runs the command of a scheduled task, together with all processes that it starts, and copies their output.
+//
+// Invariants:
+//   - When run returns, no process of the task's group is left, so a retry never overlaps with the previous try.
+//   - A timeout sends SIGTERM and kills after a grace period. A cancellation kills at once, because the task may then
+//     start on another node.
+//   - All output of the group is copied, but a process that has left the group and still holds the pipe cannot delay
+//     the end of the task indefinitely.
+
 // taskGrace is how long the processes of a task have to end after SIGTERM.
 const taskGrace = 10 * time.Second
 
 var errTimeout = errors.New("it was stopped after its time-out")
 
-// A supervisedCommand is the command of a task with every process that it starts.
+// A supervisedCommand is the command of a task with its limits.
 type supervisedCommand struct {
 	cmd            *exec.Cmd
 	user           *syscall.Credential // nil: the user of this process
@@ -27,8 +36,7 @@ type supervisedCommand struct {
 	timeout, grace time.Duration       // no time-out if it is 0
 }
 
-// run returns when none of the processes is left. When ctx ends they are killed at once, because the task
-// may then start elsewhere. After the time-out they get SIGTERM first, and the error is errTimeout.
+// run returns the result of the command, errTimeout, or the cause of ctx.
 func (s supervisedCommand) run(ctx context.Context) error {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -62,7 +70,7 @@ func (s supervisedCommand) run(ctx context.Context) error {
 		case <-clock.After(clock.Wall(), pipeDrainTimeout):
 		}
 	}
-	process.Close() // what is left would run beside the next try
+	process.Close() // kills what is left of the group
 	output.finish()
 	if err != nil {
 		return err
@@ -77,7 +85,7 @@ type taskOutput struct {
 	done      chan struct{}
 }
 
-// maxPipeBytes is the most that a pipe can hold.
+// maxPipeBytes is the most that a pipe can hold. Output beyond that, after the group is dead, is not the group's.
 const maxPipeBytes = 1 << 20
 
 func (o *taskOutput) copyTo(out io.Writer) {
@@ -85,7 +93,9 @@ func (o *taskOutput) copyTo(out io.Writer) {
 	buf := make([]byte, 64<<10)
 	for left := maxPipeBytes; left > 0; {
 		over := o.groupDead.Load()
-		if over { // the time that out takes does not count, or a slow store would cost the last lines
+		// The deadline is renewed for each read, so that the time spent in out does not count. Otherwise a slow store
+		// would cost the last lines.
+		if over {
 			o.stopSoon()
 		}
 		n, err := o.pipe.Read(buf)
@@ -98,6 +108,7 @@ func (o *taskOutput) copyTo(out io.Writer) {
 	}
 }
 
+// stopSoon makes a read fail if the pipe stays empty for pipeDrainTimeout.
 func (o *taskOutput) stopSoon() {
 	_ = o.pipe.SetReadDeadline(clock.Wall().Now().Add(pipeDrainTimeout)) // pipes have deadlines
 }

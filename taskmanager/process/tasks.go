@@ -25,17 +25,29 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 )
 
+// This file runs the tasks of scheduled DAGs as child processes, like an Airflow worker. For each control.RunTask it
+// creates a temporary folder, downloads the task's files, runs the command with its secrets in the environment, and
+// stores the output as a log. It then reports the exit status, and the JSON result that the task wrote to $WEIR_ANSWER,
+// in a control.TaskEnded. The job manager confirms that with a control.EndTask, which also kills a task that still
+// runs.
+//
+// Invariants:
+//   - Each task id (the Job of the message) starts at most one process. A repeated RunTask only repeats the outcome,
+//     and one that arrives after its EndTask is ignored.
+//   - Secrets are masked in the log, the failure reason and the result before they leave the node.
+//   - No outcome is reported for a task that was killed because the node shuts down.
+
 // TaskOptions configures Tasks. All are required but Env, Hide, Results, Weir, User and API.
 type TaskOptions struct {
-	Dir    string         // for the folders of processes; emptied at the start
-	Store  objstore.Store // has their files, and takes what they print
-	Up     control.Link   // hears how they end
-	Reveal func(map[string]string) (map[string]string, error)
-	Hide   func(string) string // secrets, in what they print
-	Env    []string            // for all, besides this process's own
-	Weir   string              // executable that the command "weir" stands for; this one
-	User   string              // of this machine, as whom processes run; this process's own
-	API    http.Handler        // of the cluster, for processes that have a token; nil: they find it themselves
+	Dir    string                                             // for the tasks' temporary folders; emptied at the start
+	Store  objstore.Store                                     // has the tasks' files, and receives their logs
+	Up     control.Link                                       // receives their outcomes
+	Reveal func(map[string]string) (map[string]string, error) // resolves references to secrets in an environment
+	Hide   func(string) string                                // masks secrets in a text
+	Env    []string                                           // for all tasks, in addition to this process's own
+	Weir   string                                             // the executable for the command "weir"; this one
+	User   string                                             // the OS user that tasks run as; this process's
+	API    http.Handler                                       // the cluster's REST API; nil: tasks find it themselves
 	Log    *slog.Logger
 
 	Results ResultSecrets // nil: results are stored as they are
@@ -43,47 +55,45 @@ type TaskOptions struct {
 	Airflow Airflow       // for tasks of Airflow DAGs
 }
 
-// Tasks runs the processes of scheduled tasks, each once however often it is asked for. They
-// die with this process.
+// Tasks runs the task processes of one node. They die with this process.
 type Tasks struct {
 	opts     TaskOptions
-	user     *syscall.Credential // nil: as this process
+	user     *syscall.Credential // nil: the user of this process
 	listener *apiListener
 	wg       sync.WaitGroup
 	ctx      context.Context
 	cancel   context.CancelFunc
 
 	mu        sync.Mutex
-	all       map[dataflow.JobID]*task // also those that are forgotten, the last keptTasks
-	forgotten []dataflow.JobID
+	all       map[dataflow.JobID]*task // includes the last keptTasks forgotten ones
+	forgotten []dataflow.JobID         // the oldest first
 }
 
 // A task is one process.
 type task struct {
 	kill      context.CancelCauseFunc
-	ended     *control.TaskEnded // nil: it runs
-	forgotten bool               // the job manager has heard its end, or does not want to
+	ended     *control.TaskEnded // nil while it runs
+	forgotten bool               // an EndTask has come, so the outcome is no longer reported
 }
 
-// keptTasks is how many ends are remembered that the job manager has heard: a late RunTask
-// must not begin one again.
+// keptTasks is how many tasks are remembered after their EndTask, so that a late RunTask cannot start them again.
 const keptTasks = 10_000
 
-// TaskFiles is where the store has the files of tasks, by their hash.
+// TaskFiles is the prefix under which the store has the files of tasks, by their hash.
 const TaskFiles = "schedules/files/"
 
-// NewTasks returns Tasks without any.
+// NewTasks empties o.Dir and returns a Tasks that runs nothing yet.
 func NewTasks(o TaskOptions) (*Tasks, error) {
 	as, err := child.Credentials(o.User)
 	if err == nil {
-		o.Dir, err = filepath.Abs(o.Dir) // processes run elsewhere
+		o.Dir, err = filepath.Abs(o.Dir) // tasks have another working directory
 	}
 	if err != nil {
 		return nil, err
 	}
 	mode := os.FileMode(0o700)
 	if as != nil {
-		mode = 0o711 // which others may pass
+		mode = 0o711 // the tasks' user must be able to traverse it
 	}
 	if err := errors.Join(os.RemoveAll(o.Dir), os.MkdirAll(o.Dir, mode)); err != nil {
 		return nil, fmt.Errorf("folder of tasks: %w", err)
@@ -100,14 +110,14 @@ func NewTasks(o TaskOptions) (*Tasks, error) {
 	return t, nil
 }
 
-// Close kills what runs.
+// Close kills all running tasks and waits for them.
 func (t *Tasks) Close() {
 	t.cancel()
 	t.wg.Wait()
 	t.listener.stop()
 }
 
-// Run starts a process, or says again how it ended.
+// Run starts a task, or repeats its outcome if it has already ended.
 func (t *Tasks) Run(m control.RunTask) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -132,7 +142,7 @@ func (t *Tasks) Run(m control.RunTask) {
 		x.ended = &end
 		gone := x.forgotten
 		t.mu.Unlock()
-		if !gone && t.ctx.Err() == nil { // else nobody knows how it would have ended
+		if !gone && t.ctx.Err() == nil { // a kill by Close says nothing about the task
 			t.opts.Up.Send(end)
 		}
 	})
@@ -143,7 +153,7 @@ func (t *Tasks) End(m control.EndTask) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	x := t.all[m.Job]
-	if x == nil {
+	if x == nil { // remember it, in case its RunTask is still on the way
 		x = &task{kill: func(error) {}}
 		t.all[m.Job] = x
 	}
@@ -159,7 +169,7 @@ func (t *Tasks) End(m control.EndTask) {
 	}
 }
 
-// run runs a process until it has ended.
+// run runs a task to its end and returns the outcome. An Exit of -1 means that it did not exit by itself.
 func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnded) {
 	hide := t.opts.Hide
 	defer func() {
@@ -177,7 +187,7 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 	if err != nil {
 		return failed(err)
 	}
-	hide = l.Masker.Hide
+	hide = l.Masker.Hide // from here on, the task's own secrets are known too
 	if m.Bundle != "" {
 		folder, release, err := t.opts.Bundles.Open(ctx, m.Bundle)
 		if err != nil {
@@ -199,7 +209,7 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 	answer := filepath.Join(dir, answerFile)
 	var exit *exec.ExitError
 	switch {
-	case err == nil && m.Try != nil:
+	case err == nil && m.Try != nil: // Airflow.Run has returned the answer
 	case err == nil:
 		end.Answer, err = readAnswer(answer)
 		if err != nil {
@@ -211,12 +221,12 @@ func (t *Tasks) run(ctx context.Context, m control.RunTask) (end control.TaskEnd
 		end = failed(err)
 	case exit.ExitCode() > 0:
 		end.Exit, end.Reason = exit.ExitCode(), out.last()
-		end.Answer, _ = readAnswer(answer) // which may say that it failed for good; half of one says nothing
-	default:
+		end.Answer, _ = readAnswer(answer) // it may say that the failure is permanent; an invalid one is ignored
+	default: // killed by a signal
 		end = failed(errors.Join(err, errors.New(out.last())))
 	}
 	if end.Exit < 0 && t.opts.usesLookups(m) {
-		end.Answer, _ = readAnswer(answer) // the stand-in saves each XCom there when it is pushed
+		end.Answer, _ = readAnswer(answer) // Weir's Airflow stand-in saves each XCom there when it is pushed
 	}
 	return end
 }
@@ -280,9 +290,11 @@ func (t *Tasks) execute(ctx context.Context, l *Launch) error {
 	return supervisedCommand{cmd: cmd, user: t.user, out: l.Out, timeout: l.Task.Timeout, grace: taskGrace}.run(ctx)
 }
 
-// maxAnswerBytes is more than any answer may have, so that one that is too long is named.
+// maxAnswerBytes bounds how much of an answer is read. It is above the limit for results, so that an answer that
+// exceeds that limit gets the more specific error.
 const maxAnswerBytes = 1 << 20
 
+// readAnswer reads and validates the JSON that a task wrote to $WEIR_ANSWER. A task need not write any.
 func readAnswer(path string) (json.RawMessage, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -304,12 +316,12 @@ func readAnswer(path string) (json.RawMessage, error) {
 	return b, nil
 }
 
-// fetchFiles puts files into a new folder.
+// fetchFiles downloads a task's files into a new folder. files maps their names to their hashes.
 func (t *Tasks) fetchFiles(ctx context.Context, dir string, files map[string]string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	root, err := os.OpenRoot(dir)
+	root, err := os.OpenRoot(dir) // so that no name can escape the folder
 	if err != nil {
 		return err
 	}

@@ -12,18 +12,24 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 )
 
-// maxQuoted is the longest line that a reason repeats. None is cut: half a secret would not be recognized.
+// This file handles the standard output and standard error of a worker process. Every line goes to the job's log. The
+// last panic or fatal error, and the last ordinary line, are also kept, to explain to the user why the process died.
+//
+// A line is quoted whole or not at all, because secrets are masked later and a truncated secret would not be
+// recognized.
+
+// maxQuoted is the length of the longest ordinary line that a failure reason quotes.
 const maxQuoted = 500
 
-// workerOutput logs what a worker writes, and keeps the last line that may tell why it died.
+// A workerOutput is the io.Writer for one worker's output.
 type workerOutput struct {
 	*joblog.Output
 	log     *slog.Logger
-	attempt func() dataflow.Attempt // that the worker runs now
+	attempt func() dataflow.Attempt // returns the attempt that the worker runs now
 
 	mu        sync.Mutex
-	fatalLine string
-	lastLine  string // the last short line that is not of its log
+	fatalLine string // the last panic or fatal error
+	lastLine  string // the last short line that is not a log record
 }
 
 func newWorkerOutput(log *slog.Logger, attempt func() dataflow.Attempt) *workerOutput {
@@ -32,7 +38,7 @@ func newWorkerOutput(log *slog.Logger, attempt func() dataflow.Attempt) *workerO
 	return s
 }
 
-// handleLine takes a whole line.
+// handleLine logs and classifies one complete line.
 func (s *workerOutput) handleLine(text string) {
 	joblog.Print(s.log, "worker", text, slog.Uint64("attempt", uint64(s.attempt())))
 	s.mu.Lock()
@@ -47,8 +53,8 @@ func (s *workerOutput) handleLine(text string) {
 	}
 }
 
-// exitReason says why a worker ended, by what it said last and what Wait returned. One
-// that was killed did not say why, but what it said may help.
+// exitReason explains why a worker ended, given the result of Wait. For a process that a signal killed, the signal is
+// the reason and a fatal line is only added as a hint.
 func (s *workerOutput) exitReason(err error) string {
 	s.End()
 	s.mu.Lock()

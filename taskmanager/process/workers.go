@@ -24,85 +24,92 @@ import (
 	"github.com/weirstream/weir/internal/queue"
 )
 
+// This file has Workers, which starts, feeds and supervises the worker processes of a task manager (their host). Each
+// Go job gets a process of its own, because a process can never unload Go code, and so that a crash affects only that
+// job. Workers sits between the job manager and the processes, and routes each control message by its job. Jobs that
+// need no process, such as flows, go to the task manager inside this process.
+//
+// Invariants:
+//   - A job has at most one current worker, plus one that is prepared for its next attempt (prepare.go).
+//   - Send never waits for a process. A job's messages are queued in order while its process starts.
+//   - A worker lives from a job's first Deploy until the newest attempt that it was given has stopped.
+//   - A worker that dies earlier is reported as Failed, after all that it wrote has been forwarded. The job manager's
+//     Cancel is then answered with Stopped.
+
 // Options configures Workers. Dir, Up and Command are required.
 type Options struct {
-	Dir         string                              // parent of the workers' folders
-	Checkpoints string                              // folder or URL
-	Settings    map[string]string                   // named connections, lake root
-	StateBudget int64                               // bytes for the keyed subtasks of this process and of all workers
-	Limits      Limits                              // of each worker
-	Up          control.Link                        // to the job manager
-	Command     func(pack string) ([]string, error) // of the job's process, nil if it needs none
-	Log         *slog.Logger                        // discards
-	Node        string                              // of this process, in the cluster
-	// Rows carries those of an attempt, and of those after it, to and from other nodes for the
-	// process at the other end of the connection; nil where jobs run on one.
+	Dir         string            // parent of the workers' folders
+	Checkpoints string            // folder or URL
+	Settings    map[string]string // named connections, lake root
+	StateBudget int64             // bytes for the keyed subtasks of this process and of all workers
+	Limits      Limits            // of each worker
+	Up          control.Link      // to the job manager
+	// Command returns the command line of the process for a job's pack, or nil if the job runs in this process.
+	Command func(pack string) ([]string, error)
+	Log     *slog.Logger // discards
+	Node    string       // the name of this node in the cluster
+	// Rows is called with a socket to each new worker. It must relay the rows of that attempt, and of later ones,
+	// between the socket and other nodes. It is nil if jobs run on a single node.
 	Rows   func(control.To, *net.UnixConn)
-	Sealed bool // the connections to workers of other nodes that Rows hands over are to be encrypted
-	// Lease is that of the cluster: workers end by themselves unless Renew is called. 0: they have none.
+	Sealed bool // direct connections between workers must use TLS
+	// Lease is the cluster's lease time. Unless it is 0, workers exit when Renew is not called in time (lease.go).
 	Lease time.Duration
 }
 
-// Workers is the way down from the job manager: messages for jobs that need a process
-// of their own (Options.Command) go to a worker, one per job, all others to the
-// task manager of this process.
-//
-// A worker lives from the first Deploy of a job until the newest attempt that it
-// was given has stopped. One that ends before is reported as Failed and, once the
-// job manager cancels the attempt, as Stopped: nothing of it can run any more.
+// Workers is the control.Link from the job manager to the jobs of one node.
 type Workers struct {
 	opts    Options
 	local   Agent // this process's task manager
 	folders *folders
 	lease   *lease          // nil: Options.Lease is 0
-	ctx     context.Context // done when it is closed
+	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
 
 	mu       sync.Mutex
 	byJob    map[dataflow.JobID]*worker
-	prepared map[dataflow.JobID]*worker // prepared, for the attempt after
+	prepared map[dataflow.JobID]*worker // for each job's next attempt
 	shares   budgetShares
 	closed   bool
 	wg       sync.WaitGroup
 
-	started atomic.Int64 // processes, ever
+	started atomic.Int64 // counts processes, to give each a folder of its own
 }
 
-// A worker is a process that runs one job, or will be one when its command is
-// known; it may turn out that there is none.
+// A worker is the host's record of a job's process. It exists before the process does, and is dropped if the job turns
+// out to need none.
 type worker struct {
 	job     dataflow.JobID
 	out     *queue.Queue[control.Message] // to the process
 	budget  *queue.Queue[int64]           // its share of the state budget, to the process
 	ctx     context.Context               // ends with the process
 	cancel  context.CancelFunc
-	retired chan struct{}
+	retired chan struct{} // closed to end the process's input
 	once    sync.Once
 
-	pack string // that it was started for
+	pack string // the job's code, for which the process was started
 
-	hasWritten  bool                   // so it could start the job's code; listen writes it
-	heartbeats  atomic.Int64           // that it said
-	stopPending atomic.Bool            // since the last of them it was told to stop subtasks, which its job waits for
-	killReason  atomic.Pointer[string] // why the host did; nil: it has not
+	hasWritten  bool                   // it wrote a line, so the job's code could start here; set by readFromWorker
+	heartbeats  atomic.Int64           // how many it has sent
+	stopPending atomic.Bool            // it was told to stop subtasks since its last heartbeat
+	killReason  atomic.Pointer[string] // why the host killed it; nil if the host did not
 
-	to          control.To  // newest attempt deployed; Workers.mu guards it and what follows
-	share       int64       // of the state budget; -1: it was told none
-	cmd         *exec.Cmd   // nil until it started, then it stays
+	to          control.To  // the newest attempt deployed; Workers.mu guards this and the fields below
+	share       int64       // of the state budget; -1 until one is sent
+	cmd         *exec.Cmd   // nil until the process has started, then constant
 	dir         string      // likewise
-	preparation preparation // while it is in Workers.next
-	unclaimed   bool        // it was prepared, and got no Deploy yet
+	preparation preparation // valid while it is in Workers.prepared
+	unclaimed   bool        // it was prepared, and has not become the job's current worker
 	priority    priority
 
 	canProfile bool
 	profiling  map[int64]func() bool // by the id of each open request, what stops its refusal at the end of the process
 
-	canColocate    bool // it can have a guest
-	keptForStandby bool // for one, though its own attempts are over
+	canColocate    bool // it can run the job's next attempt beside the current one
+	keptForStandby bool // its own attempts have ended, but a colocated standby attempt still runs
 }
 
-// pipeDrainTimeout is how long what a worker wrote is read after its death. Children of its
-// own may hold its files open for ever.
+// pipeDrainTimeout is how long a process's pipes are read after it has exited. Its own children may hold them open
+// forever.
 const pipeDrainTimeout = time.Second
 
 // New returns Workers without a worker.
@@ -123,8 +130,8 @@ func New(opts Options) (*Workers, error) {
 	return &Workers{ctx: ctx, cancel: cancel, opts: opts, lease: shared, folders: found, byJob: map[dataflow.JobID]*worker{}, prepared: map[dataflow.JobID]*worker{}, shares: budgetShares{budget: opts.StateBudget}}, nil
 }
 
-// Attach names the task manager of this process, before the first Send. Messages that
-// are for no worker go to it, and it is told its share of the state budget.
+// Attach sets the task manager of this process, and must be called before the first Send. That task manager gets the
+// messages of jobs without a worker, and its share of the state budget.
 func (w *Workers) Attach(here Agent) { w.local = here }
 
 // Pid returns the id of the process of a job, 0 without one.
@@ -138,8 +145,8 @@ func (w *Workers) Pid(job dataflow.JobID) int {
 	return 0
 }
 
-// Send routes a message. It does not block: to find a job's command and to start
-// it happens in the background, and the job's messages wait for that alone.
+// Send routes a message to its job's worker, and starts one for a Deploy if needed. The start happens in the background
+// and delays only that job's messages.
 func (w *Workers) Send(m control.Message) {
 	to := m.(interface{ Target() control.To }).Target()
 	w.mu.Lock()
@@ -192,7 +199,8 @@ func newWorker(d control.Deploy) *worker {
 	return p
 }
 
-// launch makes a process of p, or hands its messages on where the job needs none.
+// launch starts the process of p. If the job needs none or the start fails, it removes p and passes the queued messages
+// to the task manager of this process.
 func (w *Workers) launch(p *worker, d control.Deploy) {
 	command, err := w.opts.Command(d.Pack)
 	w.mu.Lock()
@@ -212,6 +220,7 @@ func (w *Workers) launch(p *worker, d control.Deploy) {
 		w.shares.removeJob(p.job)
 	}
 	w.distributeBudget()
+	// w.mu is held, so that no newer message overtakes the queued ones. After a failure the Deploys are dropped.
 	for _, m := range p.out.Take() {
 		if _, ok := m.(control.Deploy); !ok || err == nil && !closed {
 			w.local.Send(m) // which answers Cancel with Stopped
@@ -223,7 +232,7 @@ func (w *Workers) launch(p *worker, d control.Deploy) {
 	}
 }
 
-// start starts the process for an attempt.
+// start starts a worker process and the goroutines that serve it. protocol.go describes its file descriptors.
 func (w *Workers) start(p *worker, command []string, to control.To) error {
 	dir, former := w.folders.allocate(to.Job, fmt.Sprintf("%s-%d.%d", to.Job, to.Attempt, w.started.Add(1)))
 	started := false
@@ -255,7 +264,8 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		cmd.ExtraFiles = append(cmd.ExtraFiles, there)
 	}
 	if w.lease != nil {
-		config.Lease, cmd.ExtraFiles = 3+len(cmd.ExtraFiles), append(cmd.ExtraFiles, w.lease.file)
+		config.Lease = 3 + len(cmd.ExtraFiles) // ExtraFiles begin at descriptor 3
+cmd.ExtraFiles = append(cmd.ExtraFiles, w.lease.file)
 	}
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.WaitDelay = pipeDrainTimeout
@@ -263,7 +273,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	err = errors.Join(err, in.Close(), out.Close())
 	if rows != nil {
 		if err == nil {
-			w.opts.Rows(to, rows) // before the process can say that it is ready
+			w.opts.Rows(to, rows) // must precede the worker's Ready, after which peers send rows
 		} else {
 			rows.Close()
 		}
@@ -288,7 +298,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		w.readFromWorker(p, fromChild)
 	})
 	w.wg.Go(func() {
-		err := process.Wait() // not the end of its messages: a child may have inherited the pipe
+		err := process.Wait() // the end of the pipe is no sign of the exit: a child may have inherited it
 		p.cancel()
 		toChild.Close()
 		late := time.AfterFunc(pipeDrainTimeout, func() { fromChild.Close() })
@@ -298,7 +308,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		w.mu.Lock()
 		unused := p.unclaimed
 		w.mu.Unlock()
-		w.folders.release(dir, unused) // first: who hears that it is over may start the next
+		w.folders.release(dir, unused) // before the report, which may start the next worker
 		why := output.exitReason(err)
 		w.opts.Log.Info("worker ended", "job", to.Job, "attempt", w.attemptOf(p), "pid", cmd.Process.Pid, "status", cmd.ProcessState.String())
 		w.handleExit(p, *cmp.Or(p.killReason.Load(), &why))
@@ -313,9 +323,9 @@ func (w *Workers) attemptOf(p *worker) dataflow.Attempt {
 	return p.to.Attempt
 }
 
-// writeToWorker writes the config, then messages and budgets, until the worker retires or ends.
+// writeToWorker writes the config, and then messages and budgets, until the worker is retired or exits.
 func (p *worker) writeToWorker(to io.WriteCloser, config Config) {
-	defer to.Close() // again when the process ended, which is no fault
+	defer to.Close() // the exit of the process closes it too, which is harmless
 	enc := json.NewEncoder(to)
 	if enc.Encode(config) != nil {
 		return
@@ -328,7 +338,7 @@ func (p *worker) writeToWorker(to io.WriteCloser, config Config) {
 		}
 		for _, m := range p.out.Take() {
 			if writeMessage(to, m) != nil {
-				return // it ended: over says so
+				return // the process has exited, which handleExit reports
 			}
 		}
 		select {
@@ -342,7 +352,7 @@ func (p *worker) writeToWorker(to io.WriteCloser, config Config) {
 	}
 }
 
-// readFromWorker passes on what the worker says until it ends.
+// readFromWorker handles the lines that a worker writes, until its pipe ends.
 func (w *Workers) readFromWorker(p *worker, from io.Reader) {
 	err := readLines(bufio.NewReader(from), func(line []byte) error {
 		p.hasWritten = true
@@ -365,11 +375,11 @@ func (w *Workers) readFromWorker(p *worker, from io.Reader) {
 	})
 	if err != nil {
 		w.opts.Log.Error("worker's messages", "job", p.job, "error", err)
-		p.kill(err.Error()) // nobody would hear the rest
+		p.kill(err.Error()) // its further messages would go unread
 	}
 }
 
-// handleWorkerMessage passes one message on.
+// handleWorkerMessage updates the host's records from a worker's message, and forwards it to the job manager.
 func (w *Workers) handleWorkerMessage(p *worker, m control.Message) {
 	switch m := m.(type) {
 	case control.Stopped:
@@ -377,7 +387,7 @@ func (w *Workers) handleWorkerMessage(p *worker, m control.Message) {
 		hasStandby := w.releaseShare(m.To, p)
 		if m.To == p.to {
 			p.keptForStandby = hasStandby
-			if !hasStandby { // its last attempt: the next one gets a process of its own
+			if !hasStandby { // that was its last attempt, and the next one gets a new process
 				w.discardPrepared(w.colocatedIn(m.Job, p))
 				w.retire(p)
 			}
@@ -394,7 +404,7 @@ func (w *Workers) handleWorkerMessage(p *worker, m control.Message) {
 	case control.Resumed:
 		w.wg.Go(func() { w.folders.markLinked(p.job, p.dir) })
 	case control.Failed:
-		if m.Unfit && !w.isUnclaimed(p) { // the job goes on elsewhere, and the disk may be full
+		if m.Unfit && !w.isUnclaimed(p) { // the job moves to another node, and this disk may be full
 			w.wg.Go(func() { w.folders.discardJob(p.job) })
 		}
 	}
@@ -407,15 +417,15 @@ func (w *Workers) retire(p *worker) {
 		delete(w.byJob, p.job)
 	}
 	if p.ctx.Err() == nil {
-		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, retiredNiceness) // it ends without that, too
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, p.cmd.Process.Pid, retiredNiceness) // only an optimization
 	}
 	p.closeInput()
 }
 
-// closeInput ends the worker's input, and soon the worker.
+// closeInput closes the worker's input, which tells it to exit.
 func (p *worker) closeInput() { p.once.Do(func() { close(p.retired) }) }
 
-// killIfStuck kills a worker that does not end by itself within 30 s of leave.
+// killIfStuck kills a worker that has not exited 30 s after closeInput.
 func (p *worker) killIfStuck() {
 	select {
 	case <-p.retired:
@@ -431,7 +441,8 @@ func (p *worker) killIfStuck() {
 	}
 }
 
-// handleExit reports a worker that died with an attempt of its own.
+// handleExit removes a worker whose process has exited. If it had a running or standby attempt, that is reported as
+// Failed. If it was only being prepared, the Prepare is refused.
 func (w *Workers) handleExit(p *worker, reason string) {
 	w.mu.Lock()
 	to, died := p.to, w.byJob[p.job] == p && !w.closed
@@ -443,7 +454,7 @@ func (w *Workers) handleExit(p *worker, reason string) {
 	g := w.colocatedIn(p.job, p)
 	if g != nil {
 		w.discardPrepared(g)
-		if g.preparation.isStandby && p.keptForStandby {
+		if g.preparation.isStandby && p.keptForStandby { // the standby attempt was all that ran there
 			to = g.to
 		}
 	}
@@ -451,6 +462,7 @@ func (w *Workers) handleExit(p *worker, reason string) {
 		delete(w.prepared, p.job)
 		died = p.preparation.isStandby
 		if !died {
+			// A process that never wrote a line could not start on this node, and another node may do better (Unfit).
 			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + reason, Unfit: !p.hasWritten})
 		}
 	}
@@ -475,6 +487,6 @@ func (w *Workers) Close() {
 	w.wg.Wait()
 	w.folders.close()
 	if w.lease != nil {
-		_ = w.lease.close() // nobody looks at it any more
+		_ = w.lease.close() // all workers have exited
 	}
 }
