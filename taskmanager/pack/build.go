@@ -12,26 +12,41 @@ import (
 	"strings"
 )
 
+// This file implements "weir build", which compiles a job's Go package into a pack, the file that is deployed to a
+// cluster. The steps are:
+//
+//	1. find the package and its function Build
+//	2. generate a main package around it, in a temporary workspace (workspace.go)
+//	3. compare the job's module versions with weir's, which a Go plugin must match exactly (clash.go)
+//	4. compile a plugin, or a static executable that contains the worker too
+//	5. load the result in a scratch process to get the job's graph (inspect.go), and write the pack
+//
+// With Fix, conflicting modules are pinned to weir's versions. If that does not build, the result is a static pack.
+//
+// Invariants:
+//   - The user's source files and go.mod are never modified.
+//   - A pack is written only after its code has been loaded successfully.
+
 // BuildOptions configures Build. A zero field means its default.
 type BuildOptions struct {
 	Dir        string            // folder of the job's package; required
 	Out        string            // pack to write; the package's name + ".wj" in the working folder
 	Name       string            // default pipeline; the package's name
-	Params     map[string]string // that Build is called with for the manifest; a job may demand some
-	WeirSource string            // weir's source tree; the one that the job's go.mod leads to, or the one around this executable
-	Fix        bool              // pin modules that clash to weir's versions; where that does not build, make a static pack
+	Params     map[string]string // the job's parameters when its graph is built for the manifest
+	WeirSource string            // weir's source tree; found through the job's go.mod or near this executable
+	Fix        bool              // pin conflicting modules to weir's versions, or else make a static pack
 	Static     bool              // make a static pack: job and worker as one executable
-	Sign       string            // file of the private key that signs the pack; none does
+	Sign       string            // file of the private key that signs the pack; unsigned
 	Host       *debug.BuildInfo  // of the weir that will load the plugin; this process's
-	Apart      []string          // as Loader.Apart: the scratch process; required
-	Step       func(step string) // told what is being done; may be nil
+	Apart      []string          // the command of the scratch process, as in Loader.Apart; required
+	Step       func(step string) // called with a description of each step; may be nil
 
 	// Compiling is called for each package that is not in the build cache, with their number
 	// so far and the number of packages that the job links. It may be nil.
 	Compiling func(compiled, linked int)
 }
 
-// A Built says what Build made.
+// A Built describes the result of Build.
 type Built struct {
 	Path     string  `json:"pack"`
 	Name     string  `json:"name"`
@@ -40,8 +55,8 @@ type Built struct {
 	Fallback string  `json:"fallback,omitempty"` // why the pack is static though a plugin was asked for
 }
 
-// Build makes a pack of the job in opts.Dir. Modules that the job and weir would
-// link in different versions are a *ClashError.
+// Build makes a pack of the job in opts.Dir. It returns a *ClashError if the job and weir would link different versions
+// of a module.
 func Build(ctx context.Context, opts BuildOptions) (built *Built, err error) {
 	if opts.Host == nil {
 		if opts.Host, err = hostInfo(); err != nil {
@@ -143,8 +158,7 @@ type builder struct {
 	built *Built
 }
 
-// compile makes the plugin or the executable and returns its file and what it
-// links.
+// compile builds the plugin or the executable, and returns its file and the packages that it links.
 func (b *builder) compile(ctx context.Context) (file string, deps []goPackage, err error) {
 	if b.opts.Static {
 		b.built.Kind = KindStatic
@@ -154,7 +168,7 @@ func (b *builder) compile(ctx context.Context) (file string, deps []goPackage, e
 	if err == nil || !b.opts.Fix || !errors.As(err, new(*ClashError)) && len(b.built.Pinned) == 0 || ctx.Err() != nil {
 		return file, deps, err
 	}
-	// What is pinned does not build, or not all can be pinned.
+	// Fix did not help: a conflict cannot be pinned, or the pinned versions do not compile.
 	b.built.Kind, b.built.Pinned = KindStatic, nil
 	b.built.Fallback = strings.ReplaceAll(err.Error(), "\n", "; ")
 	b.opts.Step("no plugin can be made, a static pack is: " + b.built.Fallback)
@@ -169,10 +183,11 @@ func (b *builder) workspace(ctx context.Context, name string) (*workspace, error
 	return newWorkspace(ctx, b.tools, dir, b.job, b.opts)
 }
 
-// maxPins bounds the rounds of pinning: each may uncover an older version that
-// something else asks for.
+// maxPins bounds the rounds of pinning. Excluding one version may select another conflicting one that some other module
+// requires.
 const maxPins = 32
 
+// buildPlugin compiles the job as a plugin once it has no version conflicts. With Fix, it pins them in rounds.
 func (b *builder) buildPlugin(ctx context.Context) (so string, deps []goPackage, err error) {
 	w, err := b.workspace(ctx, "plugin")
 	if err != nil {
@@ -209,6 +224,7 @@ func (b *builder) buildPlugin(ctx context.Context) (so string, deps []goPackage,
 	return "", nil, &ClashError{Clashes: findClashes(deps, b.opts.Host, w.tree)}
 }
 
+// buildStatic compiles the job and a worker into one executable, whose modules need not match weir's.
 func (b *builder) buildStatic(ctx context.Context) (exe string, deps []goPackage, err error) {
 	w, err := b.workspace(ctx, "static")
 	if err != nil {
@@ -228,8 +244,8 @@ func (b *builder) buildStatic(ctx context.Context) (exe string, deps []goPackage
 	return exe, deps, b.link(ctx, w, deps, hash, source, "-tags="+tags, "-o", exe)
 }
 
-// link leaves out debug information, which takes much of the link time. Stack traces and
-// profiles do not need it.
+// link runs go build. It leaves out debug information, which takes much of the link time. Stack traces and profiles do
+// not need it.
 func (b *builder) link(ctx context.Context, w *workspace, deps []goPackage, hash, source string, args ...string) error {
 	if err := w.generate(hash, source); err != nil {
 		return err

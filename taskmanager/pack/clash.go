@@ -8,16 +8,23 @@ import (
 	"strings"
 )
 
-// A Clash is a module that job and worker would link in different versions: Go
-// refuses such a plugin.
+// This file finds dependency conflicts, here called clashes, between a job and the weir executable that is to load it
+// (the host). Go refuses a plugin unless every module that both link has exactly the same version, and its own error
+// does not say what to do. The versions are therefore compared before compiling, and each conflict comes with a remedy:
+//
+//	example.com/lib: the job has v1.3.0, this weir v1.2.0: go get example.com/lib@v1.2.0 in the job's module, ...
+//
+// Modules that only one side links never conflict.
+
+// A Clash is a module that the job and weir would link in different versions.
 type Clash struct {
 	Module string `json:"module"`
 	Job    string `json:"job"`  // version after version selection, "=> other" where it is replaced
 	Weir   string `json:"weir"` // version that weir is linked with
-	Cure   string `json:"cure"`
+	Cure   string `json:"cure"` // what the user can do about it
 
-	selected string // version to exclude when pinning; "" where that is no cure
-	pin      string // version to pin to
+	selected string // the version that --fix excludes; "" if excluding does not help
+	pin      string // the version that --fix requires; "" if it cannot fix this conflict
 }
 
 func (c Clash) String() string {
@@ -35,14 +42,14 @@ func (e *ClashError) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// goModule is a module as `go list` tells it.
+// goModule is a module as `go list` prints it.
 type goModule struct {
 	Path, Version, Dir, GoMod, GoVersion string
 	Main                                 bool
 	Replace                              *goModule
 }
 
-// linked says what a module's code is: its version, or what stands in for it.
+// linked describes where a module's code comes from: a version, a replacement or a source tree.
 func (m *goModule) linked() string {
 	switch {
 	case m.Replace != nil:
@@ -60,9 +67,8 @@ func linkedInHost(m *debug.Module) string {
 	return m.Version
 }
 
-// findClashes compares the modules of a job's packages with those of the host. tree is
-// the folder of weir's source tree that the job is built with, "" if weir comes
-// by version.
+// findClashes compares the modules of a job's packages with those of the host. tree is the weir source tree that the
+// job is built with, or "" if weir is required by version.
 func findClashes(deps []goPackage, info *debug.BuildInfo, tree string) []Clash {
 	host := map[string]*debug.Module{}
 	for _, d := range info.Deps {
@@ -90,6 +96,7 @@ func findClashes(deps []goPackage, info *debug.BuildInfo, tree string) []Clash {
 	return out
 }
 
+// clashOf describes the conflict between the job's module m and the host's module h, and chooses the remedy.
 func clashOf(m *goModule, h *debug.Module, tree string) Clash {
 	c := Clash{Module: m.Path, Job: m.linked(), Weir: linkedInHost(h)}
 	switch {
@@ -100,6 +107,8 @@ func clashOf(m *goModule, h *debug.Module, tree string) Clash {
 	case m.Replace != nil:
 		c.pin = h.Version
 		c.Cure = "drop the replacement in the job's go.mod, or weir build --fix"
+	// Go selects at least the version that the tree requires. A lower one than the host's means that the tree has
+	// changed since the host was built.
 	case tree != "" && isOlderVersion(m.Version, h.Version):
 		c.Cure = "this weir is not built from " + tree + " as it is now: build it again there"
 	default:
@@ -109,12 +118,12 @@ func clashOf(m *goModule, h *debug.Module, tree string) Clash {
 	return c
 }
 
-// weirClash compares weir itself: a tree with a tree, a version with a version.
+// weirClash checks weir's own module. Job and host must both use a source tree, or both the same version.
 func weirClash(m *goModule, info *debug.BuildInfo, tree string) []Clash {
 	version := Release(info)
 	switch {
 	case version == "" && m.Version == "", version != "" && m.Version == version && m.Replace == nil:
-		return nil // the scratch process judges whether a tree is the same tree
+		return nil // whether two trees are equal shows only when the plugin is loaded
 	case version == "":
 		return []Clash{{Module: weirModule, Job: m.linked(), Weir: "a source tree", Cure: "name the tree with --weir-source, or weir build --static"}}
 	case m.Version == "" || m.Replace != nil:
@@ -125,9 +134,8 @@ func weirClash(m *goModule, info *debug.BuildInfo, tree string) []Clash {
 	return []Clash{c}
 }
 
-// Release returns the version of weir that a host was installed as with `go
-// install MODULE/cmd/weir@VERSION`, "" if it was built from a source tree: then its
-// packages bear no version, whatever the tree's tag says.
+// Release returns the version of a weir that was installed with `go install MODULE/cmd/weir@VERSION`. It returns "" for
+// one that was built from a source tree, whose packages have no version even if the tree is tagged.
 func Release(info *debug.BuildInfo) string {
 	if info.Main.Path != weirModule || info.Main.Version == "" || info.Main.Version == "(devel)" {
 		return ""
@@ -140,8 +148,7 @@ func Release(info *debug.BuildInfo) string {
 	return info.Main.Version
 }
 
-// isOlderVersion compares two versions by their numbers; pre-releases and builds come
-// before the release. Equal or unreadable ones are not older.
+// isOlderVersion reports whether version a precedes b. A pre-release precedes its release.
 func isOlderVersion(a, b string) bool {
 	na, pa := parseVersion(a)
 	nb, pb := parseVersion(b)

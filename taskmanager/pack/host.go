@@ -12,17 +12,24 @@ import (
 	"sync"
 )
 
-// A plugin loads only in the very executable that it was built for, its host. The cluster
-// keeps that under its checksum, so that a newer weir runs the plugin in a process of the
-// older one. In Loader.Dir, SUM.host names the host of the plugin SUM, and CHECKSUM.weir
-// is an executable.
+// This file keeps plugins running after Weir is upgraded. A Go plugin loads only in the exact executable that it was
+// built for, called its host. The cluster therefore keeps a copy of that executable, and a newer weir starts it as the
+// job's worker process. Loader.Dir has these files:
+//
+//	SUM.so         the plugin with the checksum SUM
+//	SUM.host       the checksum of that plugin's host
+//	CHECKSUM.weir  a host executable
+//
+// Invariants:
+//   - Files appear whole or not at all, and a fetched executable is kept only if its checksum is right.
+//   - An executable is needed as long as a plugin in use names it as its host, or has an unknown host.
+
 const (
 	hostSuffix = ".host"
 	weirSuffix = ".weir"
 )
 
-// ownExecutable is that of this process as it was started: the file of that name may have
-// been replaced since.
+// ownExecutable always refers to the running program, even after an upgrade has replaced the file it was started from.
 const ownExecutable = "/proc/self/exe"
 
 var ownSum = sync.OnceValues(func() (string, error) { return sumOf(ownExecutable) })
@@ -57,9 +64,9 @@ func (l *Loader) Host(path string) (string, error) {
 	return host, err
 }
 
-// hostOf returns the checksum of the host of a plugin, "" if none is known. Older packs do
-// not name theirs: then whoever loads the plugin is it. This process never tries, for Go
-// opens no plugin of a path again that it has refused once.
+// hostOf returns the checksum of a plugin's host, or "" if it is unknown. Older packs do not name their host, so each
+// kept executable is tried in a child process, and the result is recorded. This process never tries it itself, because
+// Go refuses a plugin's path forever after one failure.
 func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
 	note := filepath.Join(l.Dir, m.Sum+hostSuffix)
 	if sum, err := os.ReadFile(note); err == nil || m.Host != "" {
@@ -82,7 +89,8 @@ func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
 	}
 	for _, sum := range sums {
 		cmd := l.workerCommand(sum, m)
-		// Without its arguments the question is refused, but only behind the plugin.
+		// InspectArg lacks its arguments here on purpose. The child complains about that only after it has loaded the
+		// plugin, so the complaint proves that it is the host.
 		_, stderrText, _ := capture(exec.Command(cmd[0], append(cmd[1:], InspectArg)...))
 		if strings.Contains(stderrText, InspectArg) {
 			return sum, errors.Join(err, WriteWhole(note, strings.NewReader(sum), 0o644))
@@ -91,7 +99,8 @@ func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
 	return "", err
 }
 
-// workerCommand returns the command that runs a plugin in a process of a host.
+// workerCommand returns the command that runs a plugin in a process of the host with the checksum sum. Without a kept
+// copy of that host, it uses this program.
 func (l *Loader) workerCommand(sum string, m *Manifest) []string {
 	exe := filepath.Join(l.Dir, sum+weirSuffix)
 	if _, err := os.Stat(exe); err != nil {
@@ -103,7 +112,8 @@ func (l *Loader) workerCommand(sum string, m *Manifest) []string {
 // startedAs is the name that the executable of this process had at its start, "" if that is not known.
 var startedAs, _ = os.Executable()
 
-// runningExecutable returns exe, or what that was where it names this program and an upgrade has taken its place.
+// runningExecutable returns exe, unless that is this program's path and an upgrade has replaced the file. It then
+// returns a path to the program that is still running.
 func runningExecutable(exe string) string {
 	if exe != startedAs {
 		return exe
@@ -113,11 +123,11 @@ func runningExecutable(exe string) string {
 	if err2 != nil || err1 == nil && os.SameFile(now, own) {
 		return exe
 	}
-	return ownExecutable // which a child has in common with its parent until it runs another
+	return ownExecutable // in a forked child, this still names the parent's program until the exec
 }
 
-// otherHostCommand returns the command that runs the plugin in the pack at path in a process of its
-// host, nil if this process is that.
+// otherHostCommand returns the command that runs a plugin in the weir that it was built for, or nil if that is this
+// program.
 func (l *Loader) otherHostCommand(path string, m *Manifest) ([]string, error) {
 	host, err := l.hostOf(path, m)
 	self, serr := l.ownChecksum()
@@ -132,7 +142,7 @@ func (l *Loader) otherHostCommand(path string, m *Manifest) ([]string, error) {
 	return l.workerCommand(host, m), unpack(path, m, l.pluginPath(m))
 }
 
-// fetchHost reports whether the executable of a host is here, after it was looked for elsewhere.
+// fetchHost downloads the executable of a host if it is missing, and reports whether it is now on this disk.
 func (l *Loader) fetchHost(host string) (bool, error) {
 	exe := filepath.Join(l.Dir, host+weirSuffix)
 	if _, err := os.Stat(exe); err == nil || host == "" || l.Fetch == nil {
@@ -161,8 +171,7 @@ func (l *Loader) Loads(path string, m *Manifest) bool {
 	return err == nil && serr == nil && host == self
 }
 
-// KeepHost keeps the executable of this process for the plugin in the pack at path, if it
-// is its host.
+// KeepHost saves a copy of this program if it is the host of the plugin in the pack at path.
 func (l *Loader) KeepHost(path string) error {
 	m, err := Peek(path)
 	if err != nil || m.Kind == KindStatic || m.IsText() || len(l.Apart) == 0 || !l.Loads(path, m) {
@@ -216,8 +225,8 @@ func WriteWhole(path string, from io.Reader, mode os.FileMode) error {
 	return os.Rename(tmp.Name(), path)
 }
 
-// Needed reports whether the plugins of the packs that are named by their checksums need
-// the executable in a file of dir. One whose host is not known yet may need any.
+// Needed reports whether file, in dir, is a host executable that must be kept for one of the packs whose checksums are
+// in named. An unpacked plugin whose host is not recorded may need any executable.
 func Needed(dir string, named map[string]bool, file string) bool {
 	host, ok := strings.CutSuffix(file, weirSuffix)
 	if !ok {

@@ -18,6 +18,13 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file validates a job during "weir build". Before compiling, it checks that the package exports a function Build
+// of the right shape. After compiling, it loads the result in a scratch process, which builds the job's graph and
+// writes it to a file for the pack's manifest.
+//
+// The job's code never runs in the building process: it may panic or exit, and a plugin cannot be unloaded. The answer
+// goes through a file, because the job may print anything to standard output.
+
 func decodeOne(out []byte, v any) error {
 	if err := json.Unmarshal(out, v); err != nil {
 		return fmt.Errorf("pack: the go command answered nonsense: %w", err)
@@ -25,13 +32,13 @@ func decodeOne(out []byte, v any) error {
 	return nil
 }
 
-// findBuild refuses a job without func Build(*stream.Graph) error in words that do
-// not speak of generated code. What it cannot judge it leaves to the compiler.
+// findBuild returns an error if a job has no func Build(*stream.Graph) error. The compiler would notice that too, but
+// its message would point at generated code. Doubtful cases are left to the compiler.
 func findBuild(job goPackage) error {
 	for _, name := range slices.Concat(job.GoFiles, job.CgoFiles) {
 		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(job.Dir, name), nil, parser.SkipObjectResolution)
 		if err != nil {
-			return nil // the compiler says it better
+			return nil // the compiler reports syntax errors better
 		}
 		for _, d := range f.Decls {
 			switch d := d.(type) {
@@ -101,7 +108,7 @@ func (b *builder) inspect(ctx context.Context, file string) (*Manifest, error) {
 
 var otherPackage = regexp.MustCompile(`plugin was built with a different version of package (\S+)`)
 
-// explainLoadError words what the scratch process said.
+// explainLoadError turns the standard error of a failed scratch process into an error with advice.
 func (b *builder) explainLoadError(stderrText string) error {
 	m := otherPackage.FindStringSubmatch(stderrText)
 	if m != nil {
@@ -112,16 +119,15 @@ func (b *builder) explainLoadError(stderrText string) error {
 		return fmt.Errorf("pack: job and weir link different builds of %s though the versions are equal: build weir again (%s), or the job with --static", pkg, rebuildCommand(b.opts.Host))
 	}
 	i := strings.Index(stderrText, "\ngoroutine ")
-	if i >= 0 { // a panic in an init function
+	if i >= 0 { // drop the stack trace of a panic in an init function
 		stderrText = stderrText[:i]
 	}
 	stderrText = strings.TrimSpace(strings.TrimPrefix(stderrText, "weir: "))
 	return fmt.Errorf("pack: the job compiles but does not load: %s", stderrText)
 }
 
-// InspectJob is what the scratch process does: build its job with params (a JSON
-// object, "" for none) and write what is known of it to the file out. Standard output
-// is the job's own.
+// InspectJob runs in the scratch process. It builds the job with params, a JSON object or "", and writes an Answer to
+// the file out.
 func InspectJob(build func(map[string]string) (spi.Job, error), out, params string) error {
 	var p map[string]string
 	if params != "" {

@@ -25,6 +25,16 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file reads and writes packs, and loads the jobs in them. A pack is a zip file with a job's code and a manifest,
+// like a job's JAR in Flink. The file also derives the schemas of a job for the manifest (Describe), and checks that a
+// new version of a job can read the state of an old one (CheckStates).
+//
+// Invariants:
+//   - A pack is written to a temporary file and renamed, so it is never seen half written.
+//   - Code is loaded only after its SHA-256 has been compared with the manifest.
+//   - A process opens each plugin once, and never two plugins with different versions of one package. Go cannot unload
+//     a plugin, and could silently run the first version's code for the second.
+
 // A Manifest says what is in a pack.
 type Manifest struct {
 	Version int            `json:"version"`
@@ -65,7 +75,8 @@ func Open(path string) (*Manifest, error) { return readManifest(path, false) }
 // to decode.
 func Peek(path string) (*Manifest, error) { return readManifest(path, true) }
 
-// textHeader returns the members before the graph, if r is the manifest of a flow or an SQL job as writeWith formats it.
+// textHeader decodes only the fields before the graph, without consuming r. It returns nil unless r is the manifest of
+// a flow or an SQL job, formatted as writeWith does it.
 func textHeader(r *bufio.Reader) *Manifest {
 	start, _ := r.Peek(r.Size()) // it may be shorter
 	header, _, found := strings.Cut(string(start), ",\n  \"graph\": ")
@@ -102,13 +113,13 @@ func readManifest(path string, peek bool) (*Manifest, error) {
 	if m.Version != want {
 		return nil, fmt.Errorf("pack %s has version %d, this weir reads %d: build it again with this weir", path, m.Version, want)
 	}
-	if !checksumPattern.MatchString(m.Sum + m.Host) {
+	if !checksumPattern.MatchString(m.Sum + m.Host) { // checksums become file names, so they must not contain a path
 		return nil, fmt.Errorf("pack %s: its manifest is damaged: a checksum is none: build it again", path)
 	}
 	return m, nil
 }
 
-// codeEntry returns the name of the pack's code.
+// codeEntry returns the name of the zip entry that holds the pack's code.
 func (m *Manifest) codeEntry() string {
 	switch m.Kind {
 	case KindStatic:
@@ -170,7 +181,7 @@ func writeWith(path string, m *Manifest, key ed25519.PrivateKey, code func(io.Wr
 	return os.Rename(tmp.Name(), path)
 }
 
-// Wrap makes a static pack of a program that answers as local.Main does.
+// Wrap makes a static pack of an existing executable, which must handle the same arguments as local.Main.
 func Wrap(path, name, exe string) error {
 	sum, err := sumOf(exe)
 	if err != nil {
@@ -196,22 +207,25 @@ func sumOf(path string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// A Loader opens the jobs in packs. It keeps unpacked plugins in Dir by checksum:
-// a process can never unload one, and opens each only once.
+// A Loader opens the jobs in packs. It unpacks their code into Dir, under its checksum.
 type Loader struct {
-	Dir   string                                  // for unpacked plugins
-	Text  TextFunc                                // opens flows and SQL jobs; nil: none
-	Apart []string                                // command that runs a plugin's job in a process of its own, given the file (node.RunPlugin); may be nil
-	Alone bool                                    // every plugin is run by Apart, also where this process could open it
-	Fetch func(sum string) (io.ReadCloser, error) // returns the executable of another weir, nil if nobody has it; may be nil
+	Dir  string   // for unpacked plugins
+	Text TextFunc // opens flows and SQL jobs; may be nil
+	// Apart is the command that runs a plugin in a separate worker process (node.RunPlugin). The plugin's file is
+	// appended to it. It may be nil.
+	Apart []string
+	// Alone runs every plugin in a separate process, even if this process could open it.
+	Alone bool
+	// Fetch returns the weir executable with a checksum, or nil if no node has it. Fetch may be nil.
+	Fetch func(sum string) (io.ReadCloser, error)
 
 	mu     sync.Mutex
-	opened map[string]func(map[string]string) (spi.Job, error)
-	code   map[string]string // Manifest.Code of all that was opened
+	opened map[string]func(map[string]string) (spi.Job, error) // by checksum
+	code   map[string]string                                   // Manifest.Code of all that was opened
 
-	verified sync.Map // by path, how a pack was when Verify read it
+	verified sync.Map // by path: the checksum, size and time of the file when Verify last accepted it
 
-	once   sync.Once // sum: checksum of this process's executable
+	once   sync.Once // computes sum, the checksum of this process's executable
 	sum    string
 	sumErr error
 }
@@ -229,6 +243,7 @@ func (l *Loader) Load(path string, params map[string]string) (spi.Job, error) {
 	return build(params)
 }
 
+// open returns the function that builds the job in a pack, and loads its plugin into this process if necessary.
 func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Job, error), error) {
 	if m.IsText() {
 		return l.openText(path, m)
@@ -261,9 +276,9 @@ func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Jo
 	return f, nil
 }
 
-// conflictingPackage names a package that an opened plugin has in another version, "" without.
-// Go itself compares what packages export only: where the body of a function differs
-// it opens the plugin and runs the code that was there first.
+// conflictingPackage returns a package of m that an opened plugin has in another version, or "". Go itself compares
+// only what packages export. If just the body of a function differs, it opens the plugin and runs the code that was
+// loaded first.
 func (l *Loader) conflictingPackage(m *Manifest) string {
 	for _, path := range slices.Sorted(maps.Keys(m.Code)) {
 		was := l.code[path]
@@ -277,7 +292,7 @@ func (l *Loader) conflictingPackage(m *Manifest) string {
 // pluginPath returns where the plugin of a pack is unpacked.
 func (l *Loader) pluginPath(m *Manifest) string { return filepath.Join(l.Dir, m.Sum+".so") }
 
-// unpack puts the pack's code into file, unless it is there, and checks it.
+// unpack extracts the pack's code to file, unless that already has the right checksum, and verifies it.
 func unpack(path string, m *Manifest, file string) error {
 	if sum, err := sumOf(file); err == nil && sum == m.Sum {
 		return nil
@@ -305,9 +320,8 @@ func extract(path, name, file string) error {
 	return WriteWhole(file, r, 0o644)
 }
 
-// Describe returns the graph of a job with the schemas of its rows and states
-// filled in, as a pack's manifest holds it. It refuses types that do not survive
-// a checkpoint, by name.
+// Describe returns the graph of a job with the schemas of its rows and states filled in, as a pack's manifest holds it.
+// The error names every row or state type that cannot be serialized.
 func Describe(job spi.Job) (dataflow.Graph, error) {
 	g := job.Graph()
 	rows, states := schemasOf(codec.ForRows), schemasOf(codec.Of)
@@ -330,7 +344,7 @@ func Describe(job spi.Job) (dataflow.Graph, error) {
 			}
 			for j := range op.States {
 				if op.States[j].Name == st.Name {
-					info.Key = cmp.Or(info.Key, op.States[j].Key) // the form of the operator's own keys
+					info.Key = cmp.Or(info.Key, op.States[j].Key) // or the key schema that the operator declares
 					op.States[j] = info
 				}
 			}

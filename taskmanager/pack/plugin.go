@@ -10,6 +10,10 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file loads a job's Go plugin into the process, and turns the loader's errors into advice for the user. It does
+// not import Go's package plugin, which would make every program that uses packs larger and slower to link. Programs
+// that load plugins register an opener through package goplugin.
+
 // A PluginOpener loads a Go plugin into this process and returns one of its symbols.
 type PluginOpener func(file, symbol string) (any, error)
 

@@ -17,17 +17,23 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// The first arguments by which the process of a job is asked things; local.Main and
-// node.RunPlugin answer them.
+// This file deals with jobs whose code runs in a separate process. Loader.Command decides whether a job needs one, and
+// with which command. The other functions query such a job without loading its code: they run that command once, to get
+// the job's graph (DescribeApart) or to check that it can read existing state (CheckApart). "Apart" in exported names
+// means "in a separate process".
+//
+// The job may have been built with an older version of Weir. The arguments and the JSON of these queries must therefore
+// never change, and a capability that an Answer does not mention counts as missing.
+
+// These arguments select a query to a job's process. local.Main and node.RunPlugin handle them.
 const (
-	InspectArg = "weir-inspect" // FILE PARAMS: what InspectJob does
-	CheckArg   = "weir-check"   // PARAMS: what CheckJob does, the old states on standard input
+	InspectArg = "weir-inspect" // followed by FILE PARAMS; runs InspectJob
+	CheckArg   = "weir-check"   // followed by PARAMS, with the old states on standard input; runs CheckJob
 )
 
-// Command returns the command of the process that the job in the pack at path needs
-// for itself, nil if Load takes it. A static pack is such a process. A plugin needs one
-// when it was built for an older weir, which then runs it, or when it was changed and built
-// anew: Go refuses the second version of a package in a process that has opened the first.
+// Command returns the command of the worker process for the pack at path, or nil if Load can run the job in this
+// process. A static pack always needs a process. A plugin needs one if it was built for another weir, if Alone is set,
+// or if it conflicts with a plugin that this process has already opened.
 func (l *Loader) Command(path string) ([]string, error) {
 	m, err := Peek(path)
 	if err != nil {
@@ -48,8 +54,10 @@ func (l *Loader) Command(path string) ([]string, error) {
 				return l.workerCommand(l.sum, m), unpack(path, m, l.pluginPath(m))
 			}
 		}
+		// If opening fails although no other plugin is loaded, a new process would fail too. Load then reports the
+		// error.
 		if _, err := l.open(path, m); err == nil || len(l.Apart) == 0 || !l.hasOpened() {
-			return nil, nil // Load says what is wrong
+			return nil, nil
 		}
 		return l.workerCommand(l.sum, m), nil
 	}
@@ -68,14 +76,15 @@ func (l *Loader) hasOpened() bool {
 	return len(l.opened) > 0
 }
 
-// An Answer is what the process of a job says of it.
+// An Answer is the result of InspectJob: the job's graph and the capabilities of the Weir version that it was built
+// with.
 type Answer struct {
 	Manifest
-	Spreads bool `json:"spreads"` // it takes rows of other nodes, as older ones do not
-	Skips   bool `json:"skips"`   // its sources skip records on request, as older ones do not
+	Spreads bool `json:"spreads"` // it can run on several nodes
+	Skips   bool `json:"skips"`   // its sources can skip records on request
 }
 
-// DescribeApart asks the process that command starts for its job's graph with params.
+// DescribeApart runs a job's process with command, and returns the graph that the job builds with params.
 func DescribeApart(ctx context.Context, command []string, params map[string]string) (a Answer, err error) {
 	p, err := json.Marshal(params)
 	if err != nil {
@@ -105,7 +114,7 @@ func DescribeApart(ctx context.Context, command []string, params map[string]stri
 	return a, nil
 }
 
-// CheckApart is CheckStates for the job of the process that command starts.
+// CheckApart runs CheckStates in the job's process that command starts.
 func CheckApart(ctx context.Context, command []string, params map[string]string, old []dataflow.StateInfo) error {
 	p, err := json.Marshal(params)
 	if err != nil {
@@ -118,7 +127,7 @@ func CheckApart(ctx context.Context, command []string, params map[string]string,
 	return runJobProcess(ctx, command, b, CheckArg, string(p))
 }
 
-// CheckJob is what the process of a job does for CheckApart.
+// CheckJob is the side of CheckApart that runs in the job's process.
 func CheckJob(build func(map[string]string) (spi.Job, error), params string, in io.Reader) error {
 	var p map[string]string
 	var old []dataflow.StateInfo
@@ -132,6 +141,8 @@ func CheckJob(build func(map[string]string) (spi.Job, error), params string, in 
 	return CheckStates(job, old)
 }
 
+// runJobProcess runs a job's process to its end, with in as standard input. An error that weir itself printed there is
+// returned as it is.
 func runJobProcess(ctx context.Context, command []string, in []byte, args ...string) error {
 	cmd := exec.CommandContext(ctx, command[0], slices.Concat(command[1:], args)...)
 	cmd.Stdin = bytes.NewReader(in)

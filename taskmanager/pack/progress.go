@@ -5,6 +5,10 @@ import (
 	"strings"
 )
 
+// This file reports the progress of a job's compilation. "go build -v" prints the name of each package that it compiles
+// to standard error, mixed with its diagnostics. The names are counted as they arrive, and all other lines are kept for
+// the error message.
+
 // compileProgress returns a function that recognizes the package names which go build -v
 // prints, and counts them for report.
 func compileProgress(deps []goPackage, report func(compiled, linked int)) func(line string) bool {

@@ -12,8 +12,14 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A refusedBuild is the error of a job's process that could not build its graph. The text arrives on standard error.
-// The exported fields arrive in the answer file, and restore the error values that callers ask for.
+// This file carries typed errors across a process boundary. When a job's process cannot build its graph, the error's
+// text arrives on standard error. Callers also need to know which job parameters were unknown, so the process writes
+// those to its answer file, and the parent rebuilds an error that errors.Is recognizes.
+//
+// Jobs that were built with a released version write no such file. Only for them is the text parsed.
+
+// A refusedBuild is the error of a job's process that could not build its graph. Its exported field is the content of
+// the answer file.
 type refusedBuild struct {
 	text    error
 	Unknown []dataflow.UnknownParameterError `json:"unknown_parameters"`
@@ -29,7 +35,7 @@ func (r *refusedBuild) Unwrap() []error {
 	return all
 }
 
-// writeRefusal writes to the answer file which of the parameters err refuses.
+// writeRefusal runs in the job's process, and writes the parameters that err reports as unknown to the answer file.
 func writeRefusal(answer string, err error, params map[string]string) error {
 	var r refusedBuild
 	for _, name := range slices.Sorted(maps.Keys(params)) {

@@ -17,12 +17,17 @@ import (
 	"strings"
 )
 
-// A pack may be signed: the file signature.json in it has an Ed25519 signature of its manifest,
-// which has the checksum of the code, and the public key. A key is called by that, in text.
+// This file signs and verifies packs, the zip files with a job's code, so that a cluster can run only code from trusted
+// keys. The entry signature.json has an Ed25519 signature and the public key. A key's name is "ed25519:" followed by
+// the public key in base64.
+//
+// The signature covers the exact bytes of the manifest. The manifest has the checksum of the code, which is verified
+// when the code is unpacked, so the signature protects the code too. A valid signature only shows who signed;
+// CheckSigned also requires that key to be trusted.
 
 const (
 	signatureName = "signature.json"
-	signedPrefix  = "weir pack\x00" // of what is signed: a signature for something else is none here
+	signedPrefix  = "weir pack\x00" // precedes the signed bytes, so that a signature for another purpose is invalid
 	keyPrefix     = "ed25519:"
 )
 
@@ -44,7 +49,7 @@ func CheckKeyName(name string) error {
 	return nil
 }
 
-// NewKey writes a new private key to a file that is not there yet, and returns the key's name.
+// NewKey writes a new private key to a file, which must not exist, and returns the key's name.
 func NewKey(file string) (name string, err error) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -80,7 +85,7 @@ func readKey(file string) (ed25519.PrivateKey, error) {
 	return nil, fmt.Errorf("%s has no Ed25519 key to sign with: weir key new makes one", file)
 }
 
-// manifestOf returns the manifest of a pack as it is written there.
+// manifestOf returns the exact bytes of a pack's manifest.
 func manifestOf(z *zip.Reader) ([]byte, error) {
 	f, err := z.Open(manifestName)
 	if err != nil {
@@ -107,8 +112,8 @@ func sign(z *zip.Writer, manifest []byte, key ed25519.PrivateKey) error {
 	return json.NewEncoder(w).Encode(signature{keyName(key.Public().(ed25519.PublicKey)), ed25519.Sign(key, append([]byte(signedPrefix), manifest...))})
 }
 
-// SignedBy returns the name of the key that signed the pack at path, "" if none did. A
-// signature that does not hold is an error.
+// SignedBy returns the name of the key that signed the pack at path, or "" if it is unsigned. An invalid signature is
+// an error.
 func SignedBy(path string) (string, error) {
 	z, err := zip.OpenReader(path)
 	if err != nil {
@@ -132,6 +137,7 @@ func SignedBy(path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("pack %s: its signature is damaged: %w", path, err)
 	}
+	// CheckKeyName has validated the encoding and the length.
 	public, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(s.Key, keyPrefix))
 	if !ed25519.Verify(public, append([]byte(signedPrefix), manifest...), s.Signature) {
 		return "", fmt.Errorf("pack %s was changed after %s signed it: build and sign it again", path, s.Key)
@@ -139,8 +145,8 @@ func SignedBy(path string) (string, error) {
 	return s.Key, nil
 }
 
-// CheckSigned refuses the pack at path, called name, unless one of the keys signed it. Without
-// keys any pack will do.
+// CheckSigned returns an error unless one of keys signed the pack at path. name is the job's name, for the message. If
+// keys is empty, every pack is accepted.
 func CheckSigned(path, name string, keys []string) error {
 	if len(keys) == 0 {
 		return nil

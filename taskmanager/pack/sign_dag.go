@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// This file signs and verifies the definitions of scheduled DAGs, with the same Ed25519 keys as packs (sign.go). Any
+// change to a definition invalidates its signature. The caller decides whether the key is trusted.
+
 // dagPrefix keeps the signature of a DAG from being valid for a pack, and the reverse.
 const dagPrefix = "weir dag\x00"
 

@@ -14,6 +14,12 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file handles packs that hold text instead of compiled code: a flow, which is a job in YAML, or an SQL job with
+// its plan. They have the same zip layout, manifest and signature as the packs of Go jobs, so the cluster stores and
+// deploys all jobs alike. A task manager runs them in its own process, through Loader.Text.
+//
+// Invariant: the text is returned only if it has the checksum that the manifest names.
+
 // The entries that hold a flow (docs/internals/format/flow.md) and an SQL job (docs/internals/format/sql-job.md).
 const (
 	flowName = "flow.yaml"
@@ -32,7 +38,8 @@ func versionOf(kind string) int {
 // IsText reports whether the pack holds a flow or an SQL job, which a task manager runs in its own process.
 func (m *Manifest) IsText() bool { return m.Kind == KindFlow || m.Kind == KindSQL }
 
-// A TextFunc makes a job of the text in a pack, which file names in faults.
+// A TextFunc compiles the text of a pack into a function that builds its job. file is the name to use in error
+// messages.
 type TextFunc func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error)
 
 // A Text is a flow or an SQL job that is to be packed.
@@ -53,7 +60,7 @@ func WriteText(path string, t Text, sign string) error {
 	if len(t.Content) > maxTextBytes {
 		return fmt.Errorf("job %s is larger than %d MiB, which is the limit", t.Name, maxTextBytes>>20)
 	}
-	// As for other jobs, Package and Code tell a new version from another job.
+	// As for Go jobs, Package identifies the job and Code its version.
 	m := &Manifest{Version: versionOf(t.Kind), Kind: t.Kind, Name: t.Name, Package: t.Kind + "/" + t.Name, Go: runtime.Version(), Sum: Sum(t.Content), Graph: t.Graph}
 	m.Code = map[string]string{m.codeEntry(): Sum(t.Source)}
 	return writeWith(path, m, key, func(w io.Writer) error {
@@ -80,7 +87,7 @@ func (l *Loader) openText(path string, m *Manifest) (func(map[string]string) (sp
 	return l.Text(file, text)
 }
 
-// ReadText returns the flow or the SQL job in the pack at path, and what names it in faults.
+// ReadText returns the flow or the SQL job in the pack at path, and a file name for it to use in error messages.
 func ReadText(path string, m *Manifest) (file string, text []byte, err error) {
 	z, err := zip.OpenReader(path)
 	if err != nil {

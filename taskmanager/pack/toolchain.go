@@ -14,11 +14,15 @@ import (
 	"strings"
 )
 
+// This file runs the go command for building jobs. A plugin loads only if it was compiled like its host, the weir
+// executable that loads it. The toolchain therefore takes the Go version, the target platform and the relevant build
+// flags from the host's build information, and ignores the user's GOFLAGS. If that Go version is not available, the
+// build fails at once with advice.
+
 // weirModule is the module that a job is written against.
 const weirModule = "github.com/weirstream/weir"
 
-// A toolchain runs the go command as the host was built: same Go, same target,
-// no flags of the user's.
+// A toolchain runs the go command with the settings of a host.
 type toolchain struct {
 	info    *debug.BuildInfo  // of the host
 	version string            // of its Go
@@ -27,7 +31,7 @@ type toolchain struct {
 	flags   []string // build flags of the host that change the code of shared packages
 }
 
-// newToolchain returns the toolchain of a host and checks that it is there.
+// newToolchain returns the toolchain of a host, after checking that the go command can run as that version.
 func newToolchain(ctx context.Context, info *debug.BuildInfo) (*toolchain, error) {
 	if _, err := exec.LookPath("go"); err != nil {
 		return nil, errors.New("weir build needs the Go toolchain: install Go from go.dev and put it on the PATH")
@@ -66,8 +70,7 @@ func newToolchain(ctx context.Context, info *debug.BuildInfo) (*toolchain, error
 	return t, nil
 }
 
-// checkPluginSupport says in one sentence why the host cannot load plugins, or that no C
-// compiler is there to make one.
+// checkPluginSupport returns an error if the host cannot load plugins, or if there is no C compiler to build one.
 func (t *toolchain) checkPluginSupport(ctx context.Context) error {
 	if t.host["CGO_ENABLED"] == "0" {
 		return errors.New("this weir was built with CGO_ENABLED=0 and cannot load plugins: build it with a C compiler there (" + rebuildCommand(t.info) + "), or build the job with --static")
@@ -88,8 +91,7 @@ func (t *toolchain) hasCompiler(ctx context.Context) bool {
 	return err == nil
 }
 
-// run runs the go command in dir and returns its output; the error holds what it
-// said.
+// run runs the go command in dir and returns its standard output. The error holds its standard error.
 func (t *toolchain) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
 	return t.runIn(ctx, dir, nil, nil, args...)
 }
@@ -119,7 +121,7 @@ func (t *toolchain) runIn(ctx context.Context, dir string, env []string, progres
 
 var needsGo = regexp.MustCompile(`(?:go: )?(?:module )?(\S+) requires go >= (\S+)`)
 
-// capture runs a command; said is what it wrote to standard error.
+// capture runs a command and returns its standard output and standard error.
 func capture(cmd *exec.Cmd) (out []byte, stderrText string, err error) {
 	var o, e bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &o, &e
@@ -127,7 +129,7 @@ func capture(cmd *exec.Cmd) (out []byte, stderrText string, err error) {
 	return o.Bytes(), strings.TrimSpace(e.String()), err
 }
 
-// rebuildCommand says how a host is built anew.
+// rebuildCommand returns the command with which the user can rebuild the host, for error messages.
 func rebuildCommand(info *debug.BuildInfo) string {
 	v := Release(info)
 	if v != "" {

@@ -11,10 +11,14 @@ import (
 	"regexp"
 )
 
-// checksum is what one looks like, if there is one. Files are named after them.
+// This file checks the integrity of a pack, the zip file with a job's code. Packs are identified by the SHA-256 of
+// their code. A pack is accepted only if both its actual code and its manifest have the expected checksum, which
+// detects damaged or swapped files. sign.go checks who made a pack.
+
+// checksumPattern matches what is safe as a checksum, including none. Files are named after checksums.
 var checksumPattern = regexp.MustCompile(`^[0-9a-zA-Z]*$`)
 
-// Verify returns why the pack at path is not that of the code with a checksum, nil if it is.
+// Verify returns an error unless the pack at path holds the code with the checksum sum.
 func Verify(path, sum string) error {
 	m, err := Peek(path)
 	if err != nil {
@@ -41,7 +45,8 @@ func Verify(path, sum string) error {
 	return nil
 }
 
-// Verify is the function for a pack that is kept, and reads it again only when its file has changed.
+// Verify is like the function Verify, but skips a pack that it has accepted before if the file's size and modification
+// time are unchanged.
 func (l *Loader) Verify(path, sum string) error {
 	now, err := os.Stat(path)
 	if err != nil {

@@ -15,7 +15,19 @@ import (
 	"strings"
 )
 
-// goPackage is what `go list` tells.
+// This file sets up the temporary Go workspace in which a job is compiled. Its go.work joins a generated main module,
+// the job's module (or all modules of the user's own workspace), and weir's source tree.
+//
+// A plugin loads only if each package that it shares with weir is compiled identically. With -trimpath, a module's
+// version is part of every file name in the compiled code. A weir that was built from its source tree has no version
+// there, and neither has a module in a workspace. A job that reached weir through a replace directive would have one,
+// and its plugin would be refused.
+//
+// Invariants:
+//   - The user's files are never modified. Pinned versions go into copies of the go.mod files, passed with -overlay.
+//   - The main module's path contains a hash of all sources, so two versions of a job are different plugins to Go.
+
+// goPackage is a package as `go list` prints it.
 type goPackage struct {
 	Dir, ImportPath, Name string
 	Standard              bool
@@ -26,18 +38,13 @@ type goPackage struct {
 
 const listFields = "-json=Dir,ImportPath,Name,Standard,Module,GoFiles,CgoFiles,CFiles,CXXFiles,HFiles,SFiles,SysoFiles,EmbedFiles"
 
-// A workspace is a temporary folder with a go.work that joins the generated main
-// module, the job's module (or all of the user's own workspace) and weir's source
-// tree. In a workspace no module bears a version, as in the weir that was built
-// from its tree: with -trimpath the version is part of every file's name in the
-// compiled code, so that a job that reaches weir by a `replace` would get other
-// packages than the worker has.
+// A workspace is the temporary folder of one compilation.
 type workspace struct {
 	tools       *toolchain
 	dir         string   // temporary
 	uses        []string // folders of modules, absolute
-	jobModFiles []string // go.mod files of the job's side, which --fix rewrites by overlay
-	tree        string   // weir's source tree; "" where weir comes by version
+	jobModFiles []string // the user's go.mod files, which --fix replaces by overlay
+	tree        string   // weir's source tree; "" if weir is required by version
 	job         goPackage
 	excludes    []string // MODULE@VERSION that --fix excludes
 
@@ -69,7 +76,7 @@ func newWorkspace(ctx context.Context, tools *toolchain, tmp string, job goPacka
 	for _, dir := range w.uses {
 		w.jobModFiles = append(w.jobModFiles, filepath.Join(dir, "go.mod"))
 	}
-	if Release(o.Host) == "" {
+	if Release(o.Host) == "" { // weir was built from a source tree
 		if w.tree, err = findTree(ctx, tools, job, o.WeirSource); err != nil {
 			return nil, err
 		}
@@ -80,7 +87,7 @@ func newWorkspace(ctx context.Context, tools *toolchain, tmp string, job goPacka
 	return w, os.MkdirAll(w.mainDir(), 0o755)
 }
 
-// adoptUserWorkspace takes over the modules and replacements of the user's own go.work.
+// adoptUserWorkspace copies the modules, replacements and checksums of the user's own go.work.
 func (w *workspace) adoptUserWorkspace(ctx context.Context, file string) error {
 	out, err := w.tools.run(ctx, filepath.Dir(file), "work", "edit", "-json", file)
 	if err != nil {
@@ -106,7 +113,7 @@ func (w *workspace) adoptUserWorkspace(ctx context.Context, file string) error {
 		if r.Old.Path == weirModule {
 			continue // weir is in the workspace
 		}
-		if r.New.Version == "" {
+		if r.New.Version == "" { // a folder, relative to the user's go.work
 			r.New.Path = absolute(r.New.Path)
 		}
 		w.replaces = append(w.replaces, r)
@@ -120,8 +127,8 @@ func (w *workspace) adoptUserWorkspace(ctx context.Context, file string) error {
 	return nil
 }
 
-// findTree returns weir's source tree: the one named, the job's own module, the one
-// that the job's go.mod or go.work leads to, or the one beside or around this executable.
+// findTree returns weir's source tree. It tries the named one, the job's own module, the one that the job's go.mod or
+// go.work points to, and then the folders beside and above this executable.
 func findTree(ctx context.Context, tools *toolchain, job goPackage, named string) (string, error) {
 	if named != "" {
 		abs, err := filepath.Abs(named)
@@ -168,11 +175,11 @@ func samePath(a, b string) bool {
 
 func (w *workspace) mainDir() string { return filepath.Join(w.dir, "gen") }
 
-// generate writes the main module: its path ends in the hash of the content, for
-// one process refuses two plugins of one path and must not confuse two versions.
-// It lies below the job's path as deep as internal folders ask.
+// generate writes the main module and go.work. The module's path ends in hash, because a process refuses two plugins
+// with the same path.
 func (w *workspace) generate(hash, source string) error {
 	base := w.job.Module.Path
+	// If the job is an internal package, the main module's path must be below the parent of "internal" to import it.
 	i := strings.LastIndex("/"+w.job.ImportPath+"/", "/internal/")
 	if i > len(base) {
 		base = w.job.ImportPath[:i-1]
@@ -207,8 +214,8 @@ func (w *workspace) run(ctx context.Context, progress func(line string) bool, ar
 
 func (w *workspace) overlay() string { return filepath.Join(w.dir, "overlay.json") }
 
-// list returns every package that a main of the given source links, after version
-// selection, and the hash of what is not of the standard library.
+// list returns every package that a main package with this source links, after version selection, and a hash of the
+// sources outside the standard library.
 func (w *workspace) list(ctx context.Context, source string) (deps []goPackage, hash string, err error) {
 	if err := w.generate("unhashed", source); err != nil {
 		return nil, "", err
@@ -231,8 +238,8 @@ func (w *workspace) list(ctx context.Context, source string) (deps []goPackage, 
 	return deps, hash, err
 }
 
-// pin rewrites, by overlay, the go.mod files of the job's side so that the modules
-// of clashes have weir's versions. It reports whether there was one to pin.
+// pin makes the conflicting modules use weir's versions, in overlay copies of the user's go.mod files. It reports
+// whether any conflict could be pinned.
 func (w *workspace) pin(ctx context.Context, clashes []Clash) (bool, error) {
 	replace := map[string]string{}
 	edit := []string{"mod", "edit"}
@@ -243,6 +250,8 @@ func (w *workspace) pin(ctx context.Context, clashes []Clash) (bool, error) {
 		}
 		pinned = true
 		w.replaces = slices.DeleteFunc(w.replaces, func(r workReplace) bool { return r.Old.Path == c.Module })
+		// Go selects the highest required version, so requiring a lower one is not enough. The selected one is
+		// excluded.
 		if c.selected != "" {
 			e := c.Module + "@" + c.selected
 			if !slices.Contains(w.excludes, e) {
@@ -256,7 +265,7 @@ func (w *workspace) pin(ctx context.Context, clashes []Clash) (bool, error) {
 	}
 	for i, own := range w.jobModFiles {
 		copied := filepath.Join(w.dir, fmt.Sprintf("own%d.mod", i))
-		if _, err := os.Stat(copied); err != nil {
+		if _, err := os.Stat(copied); err != nil { // later rounds edit the same copy
 			b, err := os.ReadFile(own)
 			if err != nil {
 				return false, err
