@@ -92,14 +92,17 @@ type attempt struct {
 }
 
 func newAttempt(m *Manager, d control.Deploy) *attempt {
-	a := &attempt{m: m, deploy: d, ended: make(chan struct{}), closed: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), lastTimes: map[dataflow.SubtaskID]timeSample{},
-		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
+	a := &attempt{m: m, deploy: d, ended: make(chan struct{}), closed: make(chan struct{}),
+		inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node),
+		lastTimes: map[dataflow.SubtaskID]timeSample{},
+		log:       m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
 	a.topology = subtask.NewTopology(&d.Plan)
 	a.ctx, a.cancel = context.WithCancel(objstore.WithCounter(context.Background(), &a.requests))
 	a.tables = m.tables.NewClient()
 	a.tables.SetTargets(0, d.Targets)
 	a.openAccount()
-	a.uploader, a.regions.restartNumbers, a.regions.local = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
+	a.uploader = newUploader(a)
+	a.regions.restartNumbers, a.regions.local = map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
 	return a
 }
 

@@ -57,7 +57,7 @@ func (l heldLink) Send(m control.Message) {
 	}
 }
 
-// When a job ends during a head start, its folder stays until that attempt has closed its stores.
+// When a job ends while it has a standby attempt, its folder stays until that attempt has closed its stores.
 func TestJobEndsWithStandbyAttempt(t *testing.T) {
 	for _, canceledFirst := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

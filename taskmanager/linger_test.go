@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// Rows gather only around a handover, and only while threads wait for a processor and shortly after.
+// Sources linger only around a handover, and only while threads wait for a processor and shortly after.
 func TestLingerPolicy(t *testing.T) {
 	c, crowded, told := clock.NewFake(time.Unix(0, 0)), true, time.Duration(0)
 	o := &Options{Clock: c, Crowded: func() bool { return crowded }, Scarce: func(d time.Duration) { told = d }}

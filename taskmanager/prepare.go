@@ -65,7 +65,8 @@ func (m *Manager) ensurePrefetch(job dataflow.JobID) *prefetch {
 		return old
 	}
 	m.mu.prefetchCount++
-	pre := &prefetch{m: m, dir: filepath.Join(m.opts.Dir, string(job), fmt.Sprintf("ahead.%d", m.mu.prefetchCount), "all")}
+	dir := filepath.Join(m.opts.Dir, string(job), fmt.Sprintf("ahead.%d", m.mu.prefetchCount), "all")
+	pre := &prefetch{m: m, dir: dir}
 	pre.ctx, pre.cancel = context.WithCancel(context.Background())
 	pre.expiry = m.opts.Clock.AfterFunc(control.PreparedFor, func() {
 		m.mu.Lock()
@@ -100,7 +101,8 @@ func (pre *prefetch) fetch(d control.Deploy) error {
 	for _, s := range d.Subtasks {
 		own := checkpoint.Files(d.Parts, &d.Plan, s)
 		if len(own) > 0 {
-			files = append(files, state.FindLocal(pre.m.opts.FS, own, append(pre.m.storeDirs(d.Job, s.Chain), pre.dir)...)...)
+			dirs := append(pre.m.storeDirs(d.Job, s.Chain), pre.dir)
+			files = append(files, state.FindLocal(pre.m.opts.FS, own, dirs...)...)
 		}
 	}
 	files = slices.DeleteFunc(files, func(f dataflow.FileRef) bool { return f.Local != "" })
@@ -109,7 +111,10 @@ func (pre *prefetch) fetch(d control.Deploy) error {
 	}
 	ctx, cancel := context.WithTimeout(pre.ctx, prefetchTimeout)
 	defer cancel()
-	err := state.Fetch(ctx, state.Options{Dir: pre.dir, Shared: pre.m.shared, Objects: objectReader{pre.m.opts.Store, pre.m.opts.Clock, nil}, FS: pre.m.opts.FS, Clock: pre.m.opts.Clock}, files)
+	o := &pre.m.opts
+	err := state.Fetch(ctx, state.Options{
+		Dir: pre.dir, Shared: pre.m.shared, Objects: objectReader{o.Store, o.Clock, nil}, FS: o.FS, Clock: o.Clock,
+	}, files)
 	if errors.Is(err, syscall.ENOSPC) {
 		pre.remove()
 		return err

@@ -63,7 +63,9 @@ func (r *regions) regionOf(s dataflow.SubtaskID) []dataflow.SubtaskID {
 }
 
 // openSubtasks starts to open subtasks, grouped by region. as and peers are passed to openWire.
-func (a *attempt) openSubtasks(opts actors.Options, as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) error {
+func (a *attempt) openSubtasks(
+	opts actors.Options, as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer,
+) error {
 	w, err := a.openWire(as, subtasks, peers)
 	if err != nil {
 		return err
@@ -86,7 +88,8 @@ func (a *attempt) openSubtasks(opts actors.Options, as dataflow.Attempt, subtask
 		}
 		a.live.Put(live)
 		if w != nil {
-			w.regions = append(w.regions, wireRegion{live, opts.Subtasks[0], decide.Neighbours(a.topology.PlanIndex, opts.Subtasks)})
+			neighbours := decide.Neighbours(a.topology.PlanIndex, opts.Subtasks)
+			w.regions = append(w.regions, wireRegion{live, opts.Subtasks[0], neighbours})
 		}
 	}
 	if w != nil {

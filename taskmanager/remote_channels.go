@@ -71,8 +71,11 @@ func (w *wire) Deliver(frames []byte) error { return w.group.Deliver(frames) }
 // error fails all regions that have neighbours.
 func (w *wire) Fail(_ dataflow.SubtaskID, err error) {
 	lost, isConnectionLoss := errors.AsType[*exchange.LostError](err)
+	isAffected := func(s dataflow.SubtaskID) bool {
+		return !isConnectionLoss || w.peers[s].Address == lost.There.Address
+	}
 	for _, u := range w.regions {
-		if slices.ContainsFunc(u.neighbours, func(s dataflow.SubtaskID) bool { return !isConnectionLoss || w.peers[s].Address == lost.There.Address }) {
+		if slices.ContainsFunc(u.neighbours, isAffected) {
 			u.live.Fail(u.first, err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Rows that were added up before they are sent come to another task manager as they are.
+// Rows that were aggregated before they are sent come to another task manager as they are.
 func TestPreAggregatedRowsAreEncoded(t *testing.T) {
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
 		rows := stream.Read(g, "rows", gen.Sequence(0, func(i int64) int64 { return i }), stream.RecordTime[int64](0))

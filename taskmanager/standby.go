@@ -57,7 +57,8 @@ func (a *attempt) startStandby(sources map[string]spi.SourceDriver) {
 		head := d.Plan.Graph.Operator(s.Chain)
 		if head.Kind == dataflow.KindSource {
 			if r, ok := sources[head.Connector.Kind].(spi.Rereadable); !ok || !r.Rereadable(*head.Connector) {
-				a.addNote(head.Name, "two attempts cannot read it at a time, so its rows waited until the last checkpoint was committed")
+				a.addNote(head.Name,
+					"two attempts cannot read it at a time, so its rows waited until the last checkpoint was committed")
 				continue
 			}
 		}
@@ -113,7 +114,9 @@ func (a *attempt) advanceStore(s dataflow.SubtaskID, files []dataflow.FileRef) e
 
 // extendStore takes the standby store of a subtask and adds the files that it lacks. It returns nil if there is no such
 // store, or if files were compacted in the meantime, in which case it closes the store.
-func (a *attempt) extendStore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, isStandby bool) (*state.Store, error) {
+func (a *attempt) extendStore(
+	ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, isStandby bool,
+) (*state.Store, error) {
 	st := a.standby.take(s)
 	if st == nil {
 		return nil, nil
@@ -194,7 +197,8 @@ func (a *attempt) openAwaitingState(e decide.Await) {
 		handedOver = old.live.Of(*e.Of).Legacy(*e.Of, e.Epoch)
 	}
 	if handedOver != nil {
-		a.log.Info("a subtask goes on with the memory of the one before", "subtask", e.Subtask.String(), "of", e.Of.String(), "epoch", e.Epoch)
+		a.log.Info("a subtask goes on with the memory of the one before",
+			"subtask", e.Subtask.String(), "of", e.Of.String(), "epoch", e.Epoch)
 	}
 	a.live.Of(e.Subtask).Await(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts}, e.Speed, handedOver)
 }

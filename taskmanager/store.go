@@ -32,7 +32,8 @@ func blockCache(budget int64) int64 { return max(budget/8, 1<<20) }
 
 // storeDir returns the folder of a subtask's store.
 func (a *attempt) storeDir(s dataflow.SubtaskID) string {
-	return filepath.Join(a.m.localDir(a.deploy), fmt.Sprintf("%s-%d%s", url.PathEscape(string(s.Chain)), s.Index, a.regions.dirSuffix(s)))
+	name := fmt.Sprintf("%s-%d%s", url.PathEscape(string(s.Chain)), s.Index, a.regions.dirSuffix(s))
+	return filepath.Join(a.m.localDir(a.deploy), name)
 }
 
 // storeDirs returns the store folders of a job on this node, including those of running attempts. Unless chain is
@@ -102,11 +103,15 @@ func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []d
 
 // restoreStore opens a new store from checkpoint files. isStandby means that no rows are waiting for it, so it may take
 // the time to merge small files.
-func (a *attempt) restoreStore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, isStandby bool) (*state.Store, error) {
+func (a *attempt) restoreStore(
+	ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, isStandby bool,
+) (*state.Store, error) {
 	st, err := state.Open(state.Options{
 		Dir: a.storeDir(s), Shared: a.m.shared,
-		Groups: a.topology.Groups(s), Total: a.deploy.Plan.KeyGroups, Objects: objectReader{a.m.opts.Store, a.m.opts.Clock, &a.requests},
-		Infos: a.states.ofChain(s.Chain), FS: a.m.opts.FS, Clock: a.m.opts.Clock, Log: a.log.With("subtask", s.String()),
+		Groups: a.topology.Groups(s), Total: a.deploy.Plan.KeyGroups,
+		Objects: objectReader{a.m.opts.Store, a.m.opts.Clock, &a.requests},
+		Infos:   a.states.ofChain(s.Chain), FS: a.m.opts.FS, Clock: a.m.opts.Clock,
+		Log: a.log.With("subtask", s.String()),
 	})
 	if err != nil {
 		return nil, err
@@ -126,7 +131,9 @@ func (a *attempt) restoreStore(ctx context.Context, s dataflow.SubtaskID, files 
 // linkableDirs returns the folders from which the attempt may link the files of a chain. Any goroutine may call it.
 func (a *attempt) linkableDirs(chain dataflow.OperatorID) []string {
 	own := a.storeDirs(chain) // excluded, because opening a store empties its folder
-	dirs := slices.DeleteFunc(a.m.storeDirs(a.deploy.Job, chain), func(dir string) bool { return slices.Contains(own, dir) })
+	dirs := slices.DeleteFunc(a.m.storeDirs(a.deploy.Job, chain), func(dir string) bool {
+		return slices.Contains(own, dir)
+	})
 	if a.prefetch != nil {
 		a.prefetch.fetching.Lock() // waits for the download to stop; the Deploy has cancelled it
 		dirs = append(dirs, a.prefetch.dir)
