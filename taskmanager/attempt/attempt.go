@@ -196,14 +196,16 @@ type Machine struct {
 // New returns the Machine for a Deploy that has reached the named node. A Deploy with Takes joins a running attempt:
 // the Machine then starts without subtasks, and the caller must pass the Deploy as the first Message.
 func New(d control.Deploy, node string) *Machine {
-	m := &Machine{to: d.To, subtasks: d.Subtasks, ready: map[dataflow.SubtaskID]bool{}, gatherer: checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
+	m := &Machine{to: d.To, subtasks: d.Subtasks, ready: map[dataflow.SubtaskID]bool{}}
+	m.gatherer = checkpoint.NewGatherer(len(d.Subtasks), func(e dataflow.Epoch) string {
 		return checkpoint.DataKey(d.Pipeline, e, d.Attempt, node)
-	})}
+	})
 	if d.Takes != nil {
 		m.subtasks, m.started = nil, true
 	}
 	if d.Beside != nil {
-		m.standby = &standby{plan: &d.Plan, formerPlan: &d.Beside.Plan, baseParts: d.Parts, successors: d.Beside.Heirs, status: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch, Keeps: true}}
+		m.standby = &standby{plan: &d.Plan, formerPlan: &d.Beside.Plan, baseParts: d.Parts, successors: d.Beside.Heirs,
+			status: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch, Keeps: true}}
 	}
 	return m
 }
@@ -224,7 +226,8 @@ func (m *Machine) Step(ev Event) []Effect {
 		}
 		m.ready[ev.Subtask] = true
 		if len(m.ready) == len(m.subtasks) {
-			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes, Regions: m.Regions, Moves: true, Behind: len(m.catchingUp) > 0})
+			m.send(control.Ready{To: m.to, States: m.States, Notes: m.Notes, Regions: m.Regions, Moves: true,
+				Behind: len(m.catchingUp) > 0})
 		}
 	case Poised:
 		m.handleStandbyReady(ev)
@@ -371,7 +374,8 @@ func (m *Machine) handleUploaded(ev Uploaded) {
 	for _, part := range ev.Parts {
 		// In a handover, the final snapshot is sent again with its files' locations, so that other nodes can download
 		// them. The acknowledgement has the same information, but reaches the standby attempt later.
-		if current && ev.Err == nil && ev.Epoch == m.finalTrigger.Epoch && m.finalTrigger.Since != 0 && part.NewBytes > 0 {
+		if current && ev.Err == nil && ev.Epoch == m.finalTrigger.Epoch && m.finalTrigger.Since != 0 &&
+			part.NewBytes > 0 {
 			m.sendFinalSnapshot(ev.Epoch, part)
 		}
 	}

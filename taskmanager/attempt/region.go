@@ -144,7 +144,9 @@ func (m *Machine) haltRegion(h control.Halt) {
 	}
 	m.start() // the other regions must run, even if the attempt's Start was lost
 	m.halt, m.phase = h, halting
-	m.restarting = slices.DeleteFunc(slices.Clone(m.subtasks), func(s dataflow.SubtaskID) bool { return !slices.Contains(h.Subtasks, s) })
+	m.restarting = slices.DeleteFunc(slices.Clone(m.subtasks), func(s dataflow.SubtaskID) bool {
+		return !slices.Contains(h.Subtasks, s)
+	})
 	m.dropSupersededFailures(h)
 	// As-1 marks the failure as older than this restart, so the job manager that sent the Halt ignores it.
 	notRestarted := control.Failed{To: m.to, Reason: NotRestarted, Region: h.Subtasks, As: h.As - 1}
@@ -180,7 +182,9 @@ func (m *Machine) takeOverSubtasks(d control.Deploy) {
 // local subtask left.
 func (m *Machine) dropSupersededFailures(h control.Halt) {
 	for i, f := range m.failures {
-		m.failures[i].Region = slices.DeleteFunc(slices.Clone(f.Region), func(s dataflow.SubtaskID) bool { return slices.Contains(h.Subtasks, s) })
+		m.failures[i].Region = slices.DeleteFunc(slices.Clone(f.Region), func(s dataflow.SubtaskID) bool {
+			return slices.Contains(h.Subtasks, s)
+		})
 	}
 	m.failures = slices.DeleteFunc(m.failures, func(f regionFailure) bool {
 		return !slices.ContainsFunc(f.Region, func(s dataflow.SubtaskID) bool { return slices.Contains(m.subtasks, s) })

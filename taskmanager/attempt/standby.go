@@ -122,7 +122,9 @@ func (sb *standby) hasAllPartsFor(s dataflow.SubtaskID, parts []dataflow.Part) b
 	// A source also needs the positions of the sources that it is aligned with.
 	mine = slices.Concat(mine, sb.plan.Graph.Operator(mine[0]).AlignWith)
 	for _, was := range sb.formerPlan.Subtasks() {
-		shares := slices.ContainsFunc(sb.formerPlan.Chain(was.Chain).Operators, func(op dataflow.OperatorID) bool { return slices.Contains(mine, op) })
+		shares := slices.ContainsFunc(sb.formerPlan.Chain(was.Chain).Operators, func(op dataflow.OperatorID) bool {
+			return slices.Contains(mine, op)
+		})
 		if shares && !hasPart(parts, was) {
 			return false
 		}

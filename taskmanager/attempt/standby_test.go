@@ -21,7 +21,7 @@ func planOf(t *testing.T, parallelism int) dataflow.Plan {
 	return p
 }
 
-// Each subtask of a head start waits for what it goes on from, and for nothing else: of three that
+// Each subtask of a standby waits for what it goes on from, and for nothing else: of three that
 // follow two, the first has its state on this disk, the second half of it, and the last none.
 func TestStandby(t *testing.T) {
 	before, plan := planOf(t, 2), planOf(t, 3)
@@ -85,7 +85,7 @@ func TestStandbyOfAnotherEpoch(t *testing.T) {
 	}
 }
 
-// A head start follows later checkpoints, one at a time. Of the last one the attempt before tells only what
+// A standby follows later checkpoints, one at a time. Of the last one the attempt before tells only what
 // is new since, at once and when that is uploaded; a subtask runs with all of its files.
 func TestStandbyCatchesUp(t *testing.T) {
 	plan, count := planOf(t, 1), dataflow.SubtaskID{Chain: "count"}
@@ -133,7 +133,7 @@ func TestStandbyCatchesUp(t *testing.T) {
 	}
 }
 
-// A head start is told only the files that it lacks, and goes on from all of them or not at all.
+// A standby is told only the files that it lacks, and goes on from all of them or not at all.
 func TestStandbyKeepsFiles(t *testing.T) {
 	plan := planOf(t, 1)
 	parts := func(objects ...string) []dataflow.Part {
