@@ -30,12 +30,6 @@ import (
 //   - A sender gives up its buffer of frames, which is freed after the write. A receiver must copy what it keeps,
 //     because the read buffer is reused.
 
-// A connection goes one way. It begins with a line, greeting and the sender's address,
-// and then has messages:
-//
-//	| length of the rest (4, little-endian) | job's length (1) | job | attempt (4) | Key.As (4) | frames |
-//
-// One without a rest says only that the sender lives (alive.go).
 const (
 	greeting   = "weir-exchange 2 "
 	maxMessage = 128 << 20 // the frames of one subtask turn, which may include a row of the maximum size
@@ -61,7 +55,7 @@ type peer struct {
 
 // A message is an entry of a send queue, which owns its frames. The zero value is a heartbeat.
 type message struct {
-	to     string // peer.to
+	to     string // the address on the link between worker and host (relay.go)
 	head   []byte // the encoded Key, unless frames already begins with it
 	frames []byte
 	conn   net.Conn // a connection to pass to a worker process (direct.go)

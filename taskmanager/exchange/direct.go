@@ -35,16 +35,6 @@ import (
 //   - Each route is decided once, before its first frame, so frames cannot overtake each other on two paths.
 //   - If no direct connection can be made, as with a host of an older version, the frames are relayed (relay.go).
 
-// Worker processes of two nodes have connections of their own, one each way for each Key.
-// The hosts make them, for whom a port is open and the cluster's secret is known, and
-// hand them over as files:
-//
-//	worker → host            the worker's address, and a message without frames: a request
-//	host → the other's port  | length of the rest (2) | message without frames | address of the host |
-//	host → worker            granted, incoming or refused and an address, and the message with the silence (8) and,
-//	                         with TLS, the seal (cluster.Unseal) as its frames; the connection comes as a file with the first byte
-//
-// A host of an older version refuses, and the rows pass through the hosts.
 const (
 	// workerRowsService is the name under which a node's port accepts direct connections.
 	workerRowsService = "worker-rows"
@@ -155,7 +145,8 @@ func (h *Hub) handleConnMessage(address string, b []byte, file func() (net.Conn,
 
 // dialForWorker runs in a host. It dials a direct connection for its worker process p, and answers granted or refused.
 func (h *Hub) dialForWorker(p *hostConn, to string, head []byte) {
-	answer := message{to: refused + to, head: head, frames: binary.LittleEndian.AppendUint64(nil, uint64(h.timeout.Load()))}
+	timeout := binary.LittleEndian.AppendUint64(nil, uint64(h.timeout.Load()))
+	answer := message{to: refused + to, head: head, frames: timeout}
 	_, err := h.peer(to) // the shared connection is what detects the loss of the other host
 	if err == nil && h.direct {
 		var seal []byte
@@ -210,7 +201,8 @@ func (h *Hub) acceptDirect(c timeoutConn) {
 	here, process := h.wires[key], h.workerFor(key)
 	h.mu.Unlock()
 	if here == nil && process != nil {
-		process.out.Put(message{to: incoming + string(from), head: header(key), frames: append(binary.LittleEndian.AppendUint64(nil, uint64(c.timeout)), seal...), conn: socket})
+		frames := append(binary.LittleEndian.AppendUint64(nil, uint64(c.timeout)), seal...)
+		process.out.Put(message{to: incoming + string(from), head: header(key), frames: frames, conn: socket})
 		return
 	}
 	if c.Conn, err = cluster.Reseal(socket, seal, false); err != nil {

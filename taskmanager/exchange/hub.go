@@ -127,7 +127,8 @@ func newHub(log *slog.Logger) *Hub {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	h := &Hub{log: log, wires: map[Key]*Wire{}, peers: map[string]*peer{}, inbound: map[net.Conn]bool{}, workers: map[Key]*hostConn{}, pendingDials: map[route]chan<- timeoutConn{}}
+	h := &Hub{log: log, wires: map[Key]*Wire{}, peers: map[string]*peer{}, inbound: map[net.Conn]bool{},
+		workers: map[Key]*hostConn{}, pendingDials: map[route]chan<- timeoutConn{}}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.SetSilence(defaultTimeout)
 	return h
@@ -153,7 +154,8 @@ func (h *Hub) withTimeout(c net.Conn) timeoutConn {
 // Open registers an attempt and returns its Wire. where gives the location of its subtasks. self is a local subtask, to
 // which connection failures are attributed.
 func (h *Hub) Open(key Key, where map[dataflow.SubtaskID]Peer, self dataflow.SubtaskID) *Wire {
-	w := &Wire{h: h, key: key, where: where, self: self, directPeers: map[string]*peer{}, peersReady: make(chan struct{})}
+	w := &Wire{h: h, key: key, where: where, self: self, directPeers: map[string]*peer{},
+		peersReady: make(chan struct{})}
 	w.ctx, w.cancel = context.WithCancel(h.ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
