@@ -105,7 +105,9 @@ func (f *folders) release(path string, unused bool) {
 
 // expireLater makes a folder obsolete after folderRetention. f.mu is held.
 func (f *folders) expireLater(d *folder) {
-	d.timer = time.AfterFunc(folderRetention, func() { f.update(func(o *folder) { o.obsolete = o.obsolete || o == d }) })
+	d.timer = time.AfterFunc(folderRetention, func() {
+		f.update(func(o *folder) { o.obsolete = o.obsolete || o == d })
+	})
 }
 
 // update applies a function to every folder, and then deletes those that are no longer needed.

@@ -195,7 +195,8 @@ func (w *Workers) claim(d control.Deploy) {
 		return
 	}
 	// The attempt is already in the process to which the job's messages go, so only the record is removed.
-	if (p.preparation.inProcess || p.preparation.host != nil) && p.to == d.To && p.pack == d.Pack && w.byJob[d.Job] == p.preparation.host {
+	if (p.preparation.inProcess || p.preparation.host != nil) && p.to == d.To && p.pack == d.Pack &&
+		w.byJob[d.Job] == p.preparation.host {
 		p.preparation.expiry.Stop()
 		delete(w.prepared, d.Job)
 		if p.preparation.host != nil {

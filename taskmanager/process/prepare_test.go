@@ -64,7 +64,7 @@ func (h host) prepare(a dataflow.Attempt, stays bool) string {
 	return (<-h.up.got).(control.Prepared).Refused
 }
 
-// outlive gives an attempt a head start and ends the one before.
+// outlive deploys a standby attempt and ends the one before.
 func (h host) outlive(a dataflow.Attempt) {
 	d := attemptOf(a)
 	d.Beside = &control.Beside{Attempt: a - 1}
@@ -79,7 +79,7 @@ func (h host) cancel(a dataflow.Attempt) {
 	}
 }
 
-// An attempt with an heir runs in the process of the one before, which keeps a share of the memory between them.
+// An attempt with a successor runs in the process of the one before, which keeps a share of the memory between them.
 func TestColocatedAttempt(t *testing.T) {
 	h, pid := newHost(t, "true")
 	if got := h.prepare(2, true); got != pid {
@@ -97,7 +97,7 @@ func TestColocatedAttempt(t *testing.T) {
 	}
 }
 
-// A process does not outlive its attempt for a guest that has no head start, or loses it.
+// A process does not outlive its attempt for a colocated attempt that is no standby, or is cancelled.
 func TestColocatedAttemptIsDiscarded(t *testing.T) {
 	for name, end := range map[string]func(h host){
 		"no head start": func(h host) { h.cancel(1) },

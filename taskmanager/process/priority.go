@@ -43,7 +43,8 @@ var niceness = sync.OnceValues(func() (own int, canRestore bool) {
 		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		thread := syscall.Gettid()
 		own, canRestore = nicenessOf(thread)
-		canRestore = canRestore && syscall.Setpriority(syscall.PRIO_PROCESS, thread, own+1) == nil && syscall.Setpriority(syscall.PRIO_PROCESS, thread, own) == nil
+		canRestore = canRestore && syscall.Setpriority(syscall.PRIO_PROCESS, thread, own+1) == nil &&
+			syscall.Setpriority(syscall.PRIO_PROCESS, thread, own) == nil
 	}()
 	<-done
 	return own, canRestore

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
-// A prepared process stands back until its rows come, whether by a head start or not, and in the end is as any other.
+// A prepared process stands back until its rows come, whether as a standby or not, and in the end is as any other.
 func TestPriorities(t *testing.T) {
 	own, back := niceness()
 	if !back {

@@ -12,8 +12,8 @@ import (
 // This file keeps secrets out of task results. The result of a scheduled task, like an XCom in Airflow, is stored in
 // the cluster, shown to users and passed to downstream tasks.
 //
-// Invariant: a known secret leaves the node only as a reference. hideAnswer replaces secrets when a task ends, and
-// input resolves the references for the downstream task that reads the result.
+// Invariant: a known secret leaves the node only as a placeholder. hideAnswer replaces secrets when a task ends, and
+// input resolves the placeholders for the downstream task that reads the result.
 
 // ResultSecrets keeps secrets out of the results that a cluster stores and shows, and puts them back for the
 // tasks that read those results. A *secret.Store implements it.
@@ -32,7 +32,7 @@ func (o *TaskOptions) input(m control.RunTask) (env map[string]string, results [
 	if err != nil {
 		return nil, nil, fmt.Errorf("the result of an earlier task contains %w", err)
 	}
-	// The element of a mapped task may come from an earlier result, so it may have references too.
+	// The element of a mapped task may come from an earlier result, so it may have placeholders too.
 	stored := env["WEIR_ITEM_JSON"]
 	item, err := o.Results.RevealJSON([]byte(stored))
 	if err != nil {

@@ -69,7 +69,8 @@ const (
 )
 
 func newTaskLog(store objstore.Store, dir string, hide func(string) string, head, end int) *taskLog {
-	l := &taskLog{store: store, dir: dir, hide: hide, headLimit: head, tailLimit: end, wake: make(chan struct{}, 1), done: make(chan error, 1)}
+	l := &taskLog{store: store, dir: dir, hide: hide, headLimit: head, tailLimit: end, wake: make(chan struct{}, 1),
+		done: make(chan error, 1)}
 	l.room.L = &l.mu
 	go func() { l.done <- l.run() }()
 	return l
@@ -218,7 +219,9 @@ func (l *taskLog) storeChunk(text string, inTail, cut bool) error {
 	}
 	if missing && !l.gapNoted {
 		l.gapNoted = true
-		err = cmp.Or(err, l.put(l.gapKey, fmt.Sprintf("\n[output is missing here: a log keeps its first %d MiB and its last %d MiB]\n", l.headLimit>>20, l.tailLimit>>20)))
+		err = cmp.Or(err, l.put(l.gapKey,
+			fmt.Sprintf("\n[output is missing here: a log keeps its first %d MiB and its last %d MiB]\n",
+				l.headLimit>>20, l.tailLimit>>20)))
 	}
 	return err
 }

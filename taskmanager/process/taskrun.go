@@ -64,7 +64,7 @@ func (s supervisedCommand) run(ctx context.Context) error {
 		err = errTimeout
 		process.Terminate(ctx, clock.Wall(), s.grace)
 	case <-process.Exited():
-		select { // a filter in the background may still be writing
+		select { // a background process, such as a log filter, may still be writing
 		case <-output.done:
 		case <-ctx.Done():
 		case <-clock.After(clock.Wall(), pipeDrainTimeout):

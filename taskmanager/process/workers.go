@@ -102,7 +102,9 @@ type worker struct {
 	priority    priority
 
 	canProfile bool
-	profiling  map[int64]func() bool // by the id of each open request, what stops its refusal at the end of the process
+	// profiling has an entry for each unanswered profile request. Calling it cancels the error that would be sent when
+	// the process exits.
+	profiling map[int64]func() bool
 
 	canColocate    bool // it can run the job's next attempt beside the current one
 	keptForStandby bool // its own attempts have ended, but a colocated standby attempt still runs
@@ -127,7 +129,9 @@ func New(opts Options) (*Workers, error) {
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Workers{ctx: ctx, cancel: cancel, opts: opts, lease: shared, folders: found, byJob: map[dataflow.JobID]*worker{}, prepared: map[dataflow.JobID]*worker{}, shares: budgetShares{budget: opts.StateBudget}}, nil
+	return &Workers{ctx: ctx, cancel: cancel, opts: opts, lease: shared, folders: found,
+		byJob: map[dataflow.JobID]*worker{}, prepared: map[dataflow.JobID]*worker{},
+		shares: budgetShares{budget: opts.StateBudget}}, nil
 }
 
 // Attach sets the task manager of this process, and must be called before the first Send. That task manager gets the
@@ -180,7 +184,7 @@ func (w *Workers) Send(m control.Message) {
 		w.wg.Go(func() { w.folders.discardJob(to.Job) })
 	}
 	if p == nil {
-		w.local.Send(m) // which answers Cancel with Stopped
+		w.local.Send(m) // the job has no worker; if it is not there either, a Cancel is answered with Stopped
 		return
 	}
 	if deploys && d.Attempt > p.to.Attempt {
@@ -194,7 +198,8 @@ func (w *Workers) Send(m control.Message) {
 }
 
 func newWorker(d control.Deploy) *worker {
-	p := &worker{job: d.Job, pack: d.Pack, out: queue.New[control.Message](), budget: queue.New[int64](), to: d.To, retired: make(chan struct{}), share: -1, profiling: map[int64]func() bool{}}
+	p := &worker{job: d.Job, pack: d.Pack, out: queue.New[control.Message](), budget: queue.New[int64](), to: d.To,
+		retired: make(chan struct{}), share: -1, profiling: map[int64]func() bool{}}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	return p
 }
@@ -265,7 +270,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	}
 	if w.lease != nil {
 		config.Lease = 3 + len(cmd.ExtraFiles) // ExtraFiles begin at descriptor 3
-cmd.ExtraFiles = append(cmd.ExtraFiles, w.lease.file)
+		cmd.ExtraFiles = append(cmd.ExtraFiles, w.lease.file)
 	}
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.WaitDelay = pipeDrainTimeout
@@ -444,6 +449,7 @@ func (p *worker) killIfStuck() {
 // handleExit removes a worker whose process has exited. If it had a running or standby attempt, that is reported as
 // Failed. If it was only being prepared, the Prepare is refused.
 func (w *Workers) handleExit(p *worker, reason string) {
+	reason = "the worker process ended: " + reason
 	w.mu.Lock()
 	to, died := p.to, w.byJob[p.job] == p && !w.closed
 	if w.byJob[p.job] == p {
@@ -463,12 +469,12 @@ func (w *Workers) handleExit(p *worker, reason string) {
 		died = p.preparation.isStandby
 		if !died {
 			// A process that never wrote a line could not start on this node, and another node may do better (Unfit).
-			defer w.opts.Up.Send(control.Prepared{To: to, Refused: "the worker process ended: " + reason, Unfit: !p.hasWritten})
+			defer w.opts.Up.Send(control.Prepared{To: to, Refused: reason, Unfit: !p.hasWritten})
 		}
 	}
 	w.mu.Unlock()
 	if died {
-		w.opts.Up.Send(control.Failed{To: to, Reason: "the worker process ended: " + reason, Unfit: !p.hasWritten, Gone: true})
+		w.opts.Up.Send(control.Failed{To: to, Reason: reason, Unfit: !p.hasWritten, Gone: true})
 	}
 }
 

@@ -172,7 +172,7 @@ func TestWorkerOutput(t *testing.T) {
 	}
 }
 
-// A head start goes to whoever was prepared for it, is ended with what it was prepared for, and
+// A standby goes to whoever was prepared for it, is ended with what it was prepared for, and
 // fails where nobody was.
 func TestStandbyInThisProcess(t *testing.T) {
 	here, up := heard{make(chan control.Message, 9)}, heard{make(chan control.Message, 9)}
