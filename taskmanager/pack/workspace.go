@@ -80,7 +80,9 @@ func newWorkspace(ctx context.Context, tools *toolchain, tmp string, job goPacka
 		if w.tree, err = findTree(ctx, tools, job, o.WeirSource); err != nil {
 			return nil, err
 		}
-		w.jobModFiles = slices.DeleteFunc(w.jobModFiles, func(f string) bool { return samePath(filepath.Dir(f), w.tree) })
+		w.jobModFiles = slices.DeleteFunc(w.jobModFiles, func(f string) bool {
+			return samePath(filepath.Dir(f), w.tree)
+		})
 		w.uses = slices.DeleteFunc(w.uses, func(d string) bool { return samePath(d, w.tree) })
 		w.uses = append(w.uses, w.tree)
 	}
