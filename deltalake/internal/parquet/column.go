@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"slices"
+
+	"github.com/parquet-go/parquet-go/encoding/rle"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -24,20 +27,18 @@ type leafReader struct {
 
 	dict *column.Vector
 	page struct {
-		reps, defs []uint8 // empty when the column has none; defs may also be when the page is dense
+		reps, defs []uint8 // empty when the column has none
 		slots      int     // levels in the page
 		at         int     // next level
 		next       int     // next value
 		dense      bool    // no slot is null
 
-		// The values are in one of three forms. The last two are decoded only where they are taken.
-		vals    *column.Vector
-		plain   []byte              // numbers
-		codes   hybridReader[int32] // positions in dict
-		decoded int                 // how many values codes has passed
+		// The values are in one of three forms.
+		vals  *column.Vector
+		plain []byte  // numbers, which are decoded only where they are taken
+		codes []int32 // positions in dict
 	}
 	unpacked []byte
-	idx      []int32
 }
 
 func newLeafReader(c *Chunk, col *Column, typ *column.Type, data []byte) (*leafReader, error) {
@@ -109,20 +110,11 @@ func (l *leafReader) dataPage(h *pageHeader, body []byte) error {
 	p.slots, p.at, p.next, p.vals, p.plain = n, 0, 0, nil, nil
 	p.reps, p.defs = p.reps[:0], p.defs[:0]
 	levels := func(src []byte, top uint8, dst []uint8) ([]uint8, error) {
-		r := hybridReader[uint8]{src: src, width: levelWidth(top)}
-		if l.col.depth == 0 && r.repeats(top, n) {
-			return dst, nil
+		dst, err := decodeRuns((*rle.Encoding).DecodeLevels, dst, src, bits.Len8(top), n)
+		if err == nil && bytes.Count(dst, []byte{top}) < n && slices.Max(dst) > top { // Count is much faster than Max
+			err = errPage
 		}
-		dst, err := r.read(dst, n)
-		if err != nil {
-			return dst, err
-		}
-		for _, x := range dst {
-			if x > top {
-				return dst, errPage
-			}
-		}
-		return dst, nil
+		return dst, err
 	}
 	var err error
 	if h.kind == 0 {
@@ -202,7 +194,7 @@ func (l *leafReader) openValues(encoding int, body []byte, n int) (err error) {
 	case l.dict == nil || len(body) == 0:
 		return fmt.Errorf("%w: column %q lacks its dictionary", errPage, l.col.Name)
 	default:
-		p.codes, p.decoded = hybridReader[int32]{src: body[1:], width: int(body[0])}, 0
+		p.codes, err = decodeRuns((*rle.Encoding).DecodeInt32, p.codes, body[1:], int(body[0]), n)
 	}
 	return err
 }
@@ -232,16 +224,12 @@ func (l *leafReader) values(k int) (src *column.Vector, idx []int32, from int, e
 		src, err = decodeValues(l.col, l.typ, encPlain, p.plain[from*l.col.numberBytes():], k)
 		return src, nil, 0, err
 	}
-	err = p.codes.advance(from-p.decoded, func(int) {})
-	if err == nil {
-		l.idx, err = p.codes.read(slices.Grow(l.idx[:0], k), k)
-	}
-	p.decoded = p.next
+	idx = p.codes[from:p.next]
 	size := uint32(l.dict.Len)
-	if slices.ContainsFunc(l.idx, func(i int32) bool { return uint32(i) >= size }) {
+	if slices.ContainsFunc(idx, func(i int32) bool { return uint32(i) >= size }) {
 		err = fmt.Errorf("%w: column %q points outside its dictionary", errPage, l.col.Name)
 	}
-	return l.dict, l.idx, 0, err
+	return l.dict, idx, 0, err
 }
 
 func appendValues(dst, src *column.Vector, idx []int32, from, k int) {
@@ -412,8 +400,6 @@ func (l *leafReader) nested(rows int) (*leafLevels, error) {
 		if len(p.defs) > 0 {
 			out.defs = append(out.defs, p.defs[p.at:i]...)
 			count = bytes.Count(p.defs[p.at:i], []byte{l.col.def})
-		} else if l.col.def > 0 {
-			out.defs = append(out.defs, bytes.Repeat([]byte{l.col.def}, count)...)
 		}
 		out.n += i - p.at
 		if l.typ != nil {

@@ -1,113 +1,88 @@
 package parquet
 
 import (
-	"encoding/binary"
+	"cmp"
 	"fmt"
+
+	"github.com/parquet-go/parquet-go/encoding"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// intPage holds the 32- or 64-bit integers of a data page.
-type intPage struct {
-	col  *Column
-	size int     // bytes of one in src
-	src  []byte  // plain
-	wide []int64 // set by delta encoding instead
+// This file converts the 32- and 64-bit integers of a page to the type that the table gives their column.
+
+// decodeInts decodes n integers into v.
+func decodeInts(v *column.Vector, c *Column, enc int, src []byte, n int) error {
+	switch {
+	case enc == encDelta:
+		values, err := decodeDeltas(src, n)
+		if err != nil {
+			return damagedColumn(c)
+		}
+		return convertInts(v, c, values)
+	case c.typ == pqInt64:
+		values, err := decodeNumbers(c, enc, src, n, encoding.Encoding.DecodeInt64)
+		return cmp.Or(err, convertInts(v, c, values))
+	}
+	values, err := decodeNumbers(c, enc, src, n, encoding.Encoding.DecodeInt32)
+	return cmp.Or(err, convertInts(v, c, values))
 }
 
-func newIntPage(c *Column, enc int, src []byte, n int) (p intPage, err error) {
-	p = intPage{col: c, size: 4, src: src}
-	if c.typ == pqInt64 {
-		p.size = 8
-	}
-	switch enc {
-	case encPlain:
-		if len(src) < p.size*n {
-			return p, fmt.Errorf("%w: column %q", errPage, c.Name)
-		}
-	case encSplit:
-		p.src, err = unsplit(src, n, p.size)
-	case encDelta:
-		if p.wide, _, err = deltaInts(src, n); err != nil || len(p.wide) != n {
-			return p, fmt.Errorf("%w: column %q", errPage, c.Name)
-		}
-	default:
-		return p, encodingError(c.Name, enc)
-	}
-	return p, err
-}
-
-// at returns the integer at i; unsigned ones of 64 bits may be negative.
-func (p *intPage) at(i int) int64 {
-	var x int64
+// widen returns the number that a stored integer stands for. An unsigned one of 64 bits may come out negative.
+func (c *Column) widen(x int64) int64 {
 	switch {
-	case p.wide != nil:
-		x = p.wide[i]
-	case p.size == 4:
-		x = int64(binary.LittleEndian.Uint32(p.src[4*i:]))
-	default:
-		x = int64(binary.LittleEndian.Uint64(p.src[8*i:]))
-	}
-	switch {
-	case p.size == 4 && p.col.unsigned:
+	case c.typ == pqInt32 && c.unsigned:
 		x = int64(uint32(x))
-	case p.size == 4:
+	case c.typ == pqInt32:
 		x = int64(int32(x))
 	}
-	if p.col.as == asDate {
-		x = p.col.old.days(x)
+	if c.as == asDate {
+		x = c.old.days(x)
 	}
 	return x
 }
 
-func (p *intPage) misfit(x int64, t *column.Type) error {
-	if p.col.unsigned && x < 0 {
-		return fmt.Errorf("deltalake: column %q holds %d, which does not fit %s", p.col.Name, uint64(x), t)
+func (c *Column) misfit(x int64, t *column.Type) error {
+	if c.unsigned && x < 0 {
+		return fmt.Errorf("deltalake: column %q holds %d, which does not fit %s", c.Name, uint64(x), t)
 	}
-	return fmt.Errorf("deltalake: column %q holds %d, which does not fit %s", p.col.Name, x, t)
+	return fmt.Errorf("deltalake: column %q holds %d, which does not fit %s", c.Name, x, t)
 }
 
-// decodeInts reads 32- and 64-bit integers and converts them to v's type.
-func decodeInts(v *column.Vector, c *Column, enc int, src []byte, n int) error {
-	p, err := newIntPage(c, enc, src, n)
-	if err != nil {
-		return err
-	}
+// convertInts fills v with the values. It takes over their memory if they need no conversion.
+func convertInts[T int32 | int64](v *column.Vector, c *Column, values []T) (err error) {
 	switch v.Type.Kind {
 	case column.KindByte, column.KindShort, column.KindInteger, column.KindDate:
-		v.Ints = make([]int32, n)
-		return p.ints(v)
+		return narrowInts(v, c, values)
 	case column.KindLong:
-		v.Longs = make([]int64, n)
-		if p.wide == nil && p.size == 8 && !c.unsigned {
-			for i := range v.Longs {
-				v.Longs[i] = int64(binary.LittleEndian.Uint64(p.src[8*i:]))
-			}
+		if longs, ok := any(values).([]int64); ok && c.typ == pqInt64 && !c.unsigned {
+			v.Longs = longs
 			return nil
 		}
-		for i := range v.Longs {
-			if v.Longs[i] = p.at(i); c.unsigned && v.Longs[i] < 0 {
-				return p.misfit(v.Longs[i], v.Type)
+		v.Longs = make([]int64, len(values))
+		for i, x := range values {
+			v.Longs[i] = c.widen(int64(x))
+			if c.unsigned && v.Longs[i] < 0 {
+				return c.misfit(v.Longs[i], v.Type)
 			}
 		}
 	case column.KindTimestamp, column.KindTimestampNTZ:
-		v.Longs = make([]int64, n)
-		return p.times(v)
+		return convertTimes(v, c, values)
 	case column.KindDouble:
-		v.Doubles = make([]float64, n)
-		for i := range v.Doubles {
-			v.Doubles[i] = float64(p.at(i))
+		v.Doubles = make([]float64, len(values))
+		for i, x := range values {
+			v.Doubles[i] = float64(c.widen(int64(x)))
 		}
 	case column.KindDecimal:
-		v.Decimals = make([]column.Decimal, n)
-		if p.wide == nil && p.size == 8 && !c.unsigned && c.scale == v.Type.Scale && !c.widerThan(v.Type) {
-			for i := range v.Decimals {
-				v.Decimals[i] = column.DecimalFromInt64(int64(binary.LittleEndian.Uint64(p.src[8*i:])))
+		v.Decimals = make([]column.Decimal, len(values))
+		if c.typ == pqInt64 && !c.unsigned && c.scale == v.Type.Scale && !c.widerThan(v.Type) {
+			for i, x := range values {
+				v.Decimals[i] = column.DecimalFromInt64(int64(x))
 			}
 			return nil
 		}
-		for i := range v.Decimals {
-			d := column.DecimalFromInt64(p.at(i))
+		for i, x := range values {
+			d := column.DecimalFromInt64(c.widen(int64(x)))
 			if c.unsigned {
 				d.Hi = 0
 			}
@@ -116,48 +91,49 @@ func decodeInts(v *column.Vector, c *Column, enc int, src []byte, n int) error {
 			}
 		}
 	default:
-		return fmt.Errorf("%w: column %q", errPage, c.Name)
+		return damagedColumn(c)
 	}
 	return nil
 }
 
-// ints fills a vector of at most 32 bits.
-func (p *intPage) ints(v *column.Vector) error {
-	if p.wide == nil && p.size == 4 && !p.col.unsigned && p.col.old == nil {
-		for i := range v.Ints {
-			v.Ints[i] = int32(binary.LittleEndian.Uint32(p.src[4*i:]))
-		}
+// narrowInts fills a vector of at most 32 bits.
+func narrowInts[T int32 | int64](v *column.Vector, c *Column, values []T) error {
+	if ints, ok := any(values).([]int32); ok && !c.unsigned && c.old == nil {
+		v.Ints = ints
 	} else {
-		for i := range v.Ints {
-			x := p.at(i)
-			if v.Ints[i] = int32(x); x != int64(int32(x)) {
-				return p.misfit(x, v.Type)
+		v.Ints = make([]int32, len(values))
+		for i, stored := range values {
+			x := c.widen(int64(stored))
+			v.Ints[i] = int32(x)
+			if x != int64(int32(x)) {
+				return c.misfit(x, v.Type)
 			}
 		}
 	}
 	if shift := map[column.Kind]int{column.KindByte: 24, column.KindShort: 16}[v.Type.Kind]; shift > 0 {
 		for _, x := range v.Ints {
 			if x<<shift>>shift != x {
-				return p.misfit(int64(x), v.Type)
+				return c.misfit(int64(x), v.Type)
 			}
 		}
 	}
 	return nil
 }
 
-func (p *intPage) times(v *column.Vector) (err error) {
-	for i := range v.Longs {
-		x := p.at(i)
+func convertTimes[T int32 | int64](v *column.Vector, c *Column, values []T) (err error) {
+	v.Longs = make([]int64, len(values))
+	for i, stored := range values {
+		x := c.widen(int64(stored))
 		switch {
-		case p.size == 4: // a date that became a timestamp
+		case c.typ == pqInt32: // a date that became a timestamp
 			x *= microsPerDay
-		case p.col.unit == unitMillis:
+		case c.unit == unitMillis:
 			x *= 1000
-		case p.col.unit == unitNanos:
+		case c.unit == unitNanos:
 			x = column.FloorDiv(x, 1000)
 		}
-		if p.size == 8 && p.col.old != nil {
-			if x, err = p.col.old.Micros(x); err != nil {
+		if c.typ == pqInt64 && c.old != nil {
+			if x, err = c.old.Micros(x); err != nil {
 				return err
 			}
 		}

@@ -1,12 +1,22 @@
 package parquet
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"unsafe"
+
+	"github.com/parquet-go/parquet-go/encoding"
+	"github.com/parquet-go/parquet-go/encoding/bytestreamsplit"
+	"github.com/parquet-go/parquet-go/encoding/plain"
+	"github.com/parquet-go/parquet-go/encoding/rle"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
+
+// This file turns the values of a page into a column vector. parquet-go decodes them by their physical type, and the
+// code here converts that to the type in the table's schema. A vector never shares memory with the page.
 
 // decodeValues decodes n values that are not null into a vector of type t.
 func decodeValues(c *Column, t *column.Type, enc int, src []byte, n int) (*column.Vector, error) {
@@ -20,7 +30,7 @@ func decodeValues(c *Column, t *column.Type, enc int, src []byte, n int) (*colum
 		err = decodeInts(v, c, enc, src, n)
 	case pqInt96:
 		if enc != encPlain || len(src) < 12*n {
-			return nil, fmt.Errorf("%w: column %q", errPage, c.Name)
+			return nil, damagedColumn(c)
 		}
 		v.Longs = make([]int64, n)
 		for i := range n {
@@ -43,6 +53,8 @@ func decodeValues(c *Column, t *column.Type, enc int, src []byte, n int) (*colum
 	return v, nil
 }
 
+func damagedColumn(c *Column) error { return fmt.Errorf("%w: column %q", errPage, c.Name) }
+
 func encodingError(c string, enc int) error {
 	return &column.UnsupportedError{Op: "read", Feature: fmt.Sprintf("Parquet encoding %d of column %q", enc, c)}
 }
@@ -61,7 +73,7 @@ func decodeBools(v *column.Vector, enc int, src []byte, n int) error {
 		if len(src) < 4 {
 			return errPage
 		}
-		bits, err := hybrid[uint8](nil, src[4:], 1, n)
+		bits, err := decodeRuns((*rle.Encoding).DecodeLevels, nil, src[4:], 1, n)
 		if err != nil {
 			return err
 		}
@@ -91,80 +103,82 @@ func toDecimal(d column.Decimal, c *Column, t *column.Type) (column.Decimal, err
 	return d, nil
 }
 
-func decodeFloats(v *column.Vector, c *Column, enc int, src []byte, n int) error {
-	size := 4
-	if c.typ == pqDouble {
-		size = 8
-	}
-	switch enc {
-	case encPlain:
-	case encSplit:
-		var err error
-		if src, err = unsplit(src, n, size); err != nil {
-			return err
-		}
-	default:
-		return encodingError(c.Name, enc)
-	}
-	if len(src) < size*n {
-		return fmt.Errorf("%w: column %q", errPage, c.Name)
-	}
+// fixedSizeEncodings are those that take the same number of bytes for each value.
+var fixedSizeEncodings = map[int]encoding.Encoding{
+	encPlain: new(plain.Encoding),
+	encSplit: new(bytestreamsplit.Encoding),
+}
+
+// decodeNumbers decodes n numbers in one of the fixedSizeEncodings. Any bytes after them are padding.
+func decodeNumbers[T any](
+	c *Column, enc int, src []byte, n int, decode func(encoding.Encoding, []T, []byte) ([]T, error),
+) ([]T, error) {
+	e, size := fixedSizeEncodings[enc], n*c.numberBytes()
 	switch {
-	case v.Type.Kind == column.KindFloat:
-		v.Floats = make([]float32, n)
-		for i := range v.Floats {
-			v.Floats[i] = math.Float32frombits(binary.LittleEndian.Uint32(src[4*i:]))
+	case e == nil:
+		return nil, encodingError(c.Name, enc)
+	case len(src) < size:
+		return nil, damagedColumn(c)
+	}
+	return decode(e, nil, src[:size])
+}
+
+func decodeFloats(v *column.Vector, c *Column, enc int, src []byte, n int) (err error) {
+	if c.typ == pqDouble {
+		v.Doubles, err = decodeNumbers(c, enc, src, n, encoding.Encoding.DecodeDouble)
+		return err
+	}
+	floats, err := decodeNumbers(c, enc, src, n, encoding.Encoding.DecodeFloat)
+	if v.Type.Kind == column.KindFloat {
+		v.Floats = floats
+		return err
+	}
+	v.Doubles = make([]float64, len(floats))
+	for i, x := range floats {
+		v.Doubles[i] = float64(x)
+	}
+	return err
+}
+
+// decodeBytes returns n byte arrays, one after another, and the n+1 offsets of their starts and their end.
+func decodeBytes(c *Column, enc int, src []byte, n int) (data []byte, offsets []uint32, err error) {
+	switch e := fixedSizeEncodings[enc]; {
+	case enc == encPlain && c.typ == pqBytes:
+		data, offsets, err = e.DecodeByteArray(make([]byte, 0, len(src)), src, make([]uint32, 0, min(n, len(src)/4)+1))
+		if err != nil { // the values may be complete, and followed by padding that is not a value
+			offsets, err = append(offsets, uint32(len(data))), nil
 		}
-	case size == 4:
-		v.Doubles = make([]float64, n)
-		for i := range v.Doubles {
-			v.Doubles[i] = float64(math.Float32frombits(binary.LittleEndian.Uint32(src[4*i:])))
+	case enc == encDeltaLength && c.typ == pqBytes:
+		data, offsets, err = decodeDeltaLengths(src, n)
+	case enc == encDeltaBytes:
+		data, offsets, err = decodeDeltaStrings(src, n)
+	case e == nil || c.typ != pqFixed:
+		return nil, nil, encodingError(c.Name, enc)
+	case c.width > 0 && n <= len(src)/c.width:
+		if enc == encPlain { // parquet-go refuses values of more than 32 KiB
+			data = bytes.Clone(src[:n*c.width])
+		} else {
+			data, err = e.DecodeFixedLenByteArray(nil, src[:n*c.width], c.width)
 		}
-	default:
-		v.Doubles = make([]float64, n)
-		for i := range v.Doubles {
-			v.Doubles[i] = math.Float64frombits(binary.LittleEndian.Uint64(src[8*i:]))
+		offsets = make([]uint32, n+1)
+		for i := range offsets {
+			offsets[i] = uint32(i * c.width)
 		}
 	}
-	return nil
+	if err != nil || len(offsets) <= n {
+		return nil, nil, damagedColumn(c)
+	}
+	return data[:offsets[n]], offsets[:n+1], nil
 }
 
 func decodeByteArrays(v *column.Vector, c *Column, enc int, src []byte, n int) error {
-	var b byteValues
-	var err error
-	switch {
-	case enc == encPlain && c.typ == pqBytes:
-		b, err = plainBytes(src, n)
-	case enc == encDeltaLength && c.typ == pqBytes:
-		b, err = deltaLengthBytes(src, n)
-	case enc == encDeltaBytes:
-		b, err = deltaBytes(src, n)
-	case (enc == encPlain || enc == encSplit) && c.typ == pqFixed:
-		if c.width <= 0 || n > len(src)/c.width {
-			return fmt.Errorf("%w: column %q", errPage, c.Name)
-		}
-		b.data = src[:n*c.width]
-		if enc == encSplit {
-			if b.data, err = unsplit(src, n, c.width); err != nil {
-				return err
-			}
-		}
-		b.offsets = make([]int32, n+1)
-		for i := range b.offsets {
-			b.offsets[i] = int32(i * c.width)
-		}
-	default:
-		return encodingError(c.Name, enc)
-	}
+	data, offsets, err := decodeBytes(c, enc, src, n)
 	if err != nil {
 		return err
 	}
-	if len(b.offsets) != n+1 {
-		return fmt.Errorf("%w: column %q", errPage, c.Name)
-	}
 	if c.half() && (v.Type.Kind == column.KindFloat || v.Type.Kind == column.KindDouble) {
 		for i := range n {
-			x := float32OfHalf(binary.LittleEndian.Uint16(b.data[b.offsets[i]:b.offsets[i+1]]))
+			x := float32OfHalf(binary.LittleEndian.Uint16(data[offsets[i]:offsets[i+1]]))
 			if v.Type.Kind == column.KindFloat {
 				v.Floats = append(v.Floats, x)
 			} else {
@@ -174,15 +188,13 @@ func decodeByteArrays(v *column.Vector, c *Column, enc int, src []byte, n int) e
 		return nil
 	}
 	if v.Type.Kind != column.KindDecimal {
-		v.Data, v.Offsets = b.data, b.offsets
-		if c.typ == pqFixed {
-			v.Data = append([]byte(nil), b.data...) // src is reused
-		}
+		// The offsets are at most maxPageBytes, so they mean the same as signed numbers.
+		v.Data, v.Offsets = data, unsafe.Slice((*int32)(unsafe.Pointer(&offsets[0])), len(offsets))
 		return nil
 	}
 	v.Decimals = make([]column.Decimal, n)
 	for i := range v.Decimals {
-		d, ok := column.DecimalFromBytes(b.data[b.offsets[i]:b.offsets[i+1]])
+		d, ok := column.DecimalFromBytes(data[offsets[i]:offsets[i+1]])
 		if !ok {
 			return fmt.Errorf("deltalake: column %q holds a decimal of more than 128 bits", c.Name)
 		}
