@@ -2,210 +2,86 @@ package deltalake
 
 import (
 	"bytes"
-	"unicode/utf8"
+	"strconv"
+
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
-// lineReader reads log lines of the shape that nearly all have: an add of the
-// common fields, written without spaces. Whatever else it meets, it gives up, and
-// encoding/json reads the line; what it does read is what that would.
-type lineReader struct {
-	b   []byte
-	i   int
-	bad bool
-	buf []byte
-}
+// A lineReader reads the most common line of a log, an add action with only the usual fields, several times as fast as
+// encoding/json. It gives up on any other line, which encoding/json then reads. What it does read is what encoding/json
+// would.
+type lineReader struct{ json jsonscan.Scanner }
 
-var addHead = []byte(`{"add":{"`)
+const addHead = `{"add":`
 
-// add returns the file that a line adds; nil when the line is of another shape.
+// add returns the file that a line adds, or nil if the line has another shape.
 func (r *lineReader) add(line []byte) *AddFile {
-	if !bytes.HasPrefix(line, addHead) || !utf8.Valid(line) {
+	if !bytes.HasPrefix(line, []byte(addHead)) {
 		return nil
 	}
-	r.b, r.i, r.bad = line, len(addHead)-1, false
-	a := &AddFile{}
-	seen := 0
-	once := func(bit int) {
-		r.bad = r.bad || seen&bit != 0
-		seen |= bit
-	}
-	for !r.bad {
-		key := r.text()
-		r.expect(':')
-		switch string(key) {
+	r.json.Src = line
+	a, seen := &AddFile{}, 0
+	end := r.json.Members(len(addHead), func(name []byte, _, i int) (end int) {
+		field := 0
+		switch string(name) {
 		case "path":
-			once(1)
-			a.Path = string(r.text())
+			a.Path, end = r.text(i)
+			field = 1
 		case "partitionValues":
-			once(2)
-			a.PartitionValues = r.texts()
+			a.PartitionValues, end = r.texts(i)
+			field = 2
 		case "size":
-			once(4)
-			a.Size = r.number()
+			a.Size, end = scanInteger(&r.json, i)
+			field = 4
 		case "modificationTime":
-			once(8)
-			a.ModificationTime = r.number()
+			a.ModificationTime, end = scanInteger(&r.json, i)
+			field = 8
 		case "dataChange":
-			once(16)
-			a.DataChange = r.flag()
+			a.DataChange = bytes.HasPrefix(line[i:], []byte("true"))
+			end = r.json.Literal(i, strconv.FormatBool(a.DataChange))
+			field = 16
 		case "stats":
-			once(32)
-			a.Stats = string(r.text())
-		default:
-			return nil
+			a.Stats, end = r.text(i)
+			field = 32
 		}
-		if r.at() == ',' {
-			r.i++
-			continue
+		if field == 0 || seen&field != 0 { // encoding/json merges a map that occurs twice
+			return -1
 		}
-		r.expect('}')
-		r.expect('}')
-		if r.i != len(line) {
-			return nil
-		}
-		break
-	}
-	if r.bad {
+		seen |= field
+		return end
+	})
+	if end < 0 || string(line[end:]) != "}" {
 		return nil
 	}
 	return a
 }
 
-func (r *lineReader) at() byte {
-	if r.i < len(r.b) {
-		return r.b[r.i]
-	}
-	r.bad = true
-	return 0
+func (r *lineReader) text(i int) (text string, end int) {
+	s, end := r.json.String(i, "a string")
+	return string(s), end
 }
 
-func (r *lineReader) expect(c byte) {
-	if r.at() != c {
-		r.bad = true
-	}
-	r.i++
-}
-
-func (r *lineReader) word(w string) bool {
-	if bytes.HasPrefix(r.b[min(r.i, len(r.b)):], []byte(w)) {
-		r.i += len(w)
-		return true
-	}
-	return false
-}
-
-func (r *lineReader) flag() bool {
-	if r.word("true") {
-		return true
-	}
-	r.bad = r.bad || !r.word("false")
-	return false
-}
-
-// number reads an integer of at most 18 digits.
-func (r *lineReader) number() int64 {
-	sign := int64(1)
-	if r.at() == '-' {
-		sign = -1
-		r.i++
-	}
-	start, n := r.i, int64(0)
-	for r.i < len(r.b) && r.b[r.i] >= '0' && r.b[r.i] <= '9' && r.i-start < 19 {
-		n = n*10 + int64(r.b[r.i]-'0')
-		r.i++
-	}
-	if digits := r.i - start; digits == 0 || digits > 18 || digits > 1 && r.b[start] == '0' {
-		r.bad = true
-	}
-	return sign * n
-}
-
-// text reads a string; the bytes are the reader's until the next call.
-func (r *lineReader) text() []byte {
-	r.expect('"')
-	if r.bad {
-		return nil
-	}
-	start := r.i
-	for ; r.i < len(r.b); r.i++ {
-		switch c := r.b[r.i]; {
-		case c == '"':
-			r.i++
-			return r.b[start : r.i-1]
-		case c == '\\':
-			return r.escaped(start)
-		case c < 0x20:
-			r.bad = true
-			return nil
-		}
-	}
-	r.bad = true
-	return nil
-}
-
-// escaped reads the rest of a string that has escapes.
-func (r *lineReader) escaped(start int) []byte {
-	r.buf = append(r.buf[:0], r.b[start:r.i]...)
-	for r.i < len(r.b) {
-		c := r.b[r.i]
-		r.i++
-		switch {
-		case c == '"':
-			return r.buf
-		case c < 0x20:
-			r.bad = true
-			return nil
-		case c == '\\':
-			e := r.at()
-			r.i++
-			switch e {
-			case '"', '\\', '/':
-				r.buf = append(r.buf, e)
-			case 'n':
-				r.buf = append(r.buf, '\n')
-			case 't':
-				r.buf = append(r.buf, '\t')
-			case 'r':
-				r.buf = append(r.buf, '\r')
-			default:
-				r.bad = true
-				return nil
-			}
-		default:
-			// A run without escapes at once.
-			from := r.i - 1
-			for r.i < len(r.b) && r.b[r.i] != '"' && r.b[r.i] != '\\' && r.b[r.i] >= 0x20 {
-				r.i++
-			}
-			r.buf = append(r.buf, r.b[from:r.i]...)
-		}
-	}
-	r.bad = true
-	return nil
-}
-
-// texts reads a map of strings or nulls.
-func (r *lineReader) texts() map[string]*string {
-	m := map[string]*string{}
-	r.expect('{')
-	if r.at() == '}' {
-		r.i++
-		return m
-	}
-	for !r.bad {
-		key := string(r.text())
-		r.expect(':')
-		if r.word("null") {
+// texts reads an object of strings and nulls.
+func (r *lineReader) texts(i int) (m map[string]*string, end int) {
+	m = map[string]*string{}
+	return m, r.json.Members(i, func(name []byte, _, i int) int {
+		key := string(name)
+		if bytes.HasPrefix(r.json.Src[i:], []byte("null")) {
 			m[key] = nil
-		} else {
-			v := string(r.text())
-			m[key] = &v
+			return i + len("null")
 		}
-		if r.at() != ',' {
-			break
-		}
-		r.i++
+		value, end := r.text(i)
+		m[key] = &value
+		return end
+	})
+}
+
+// scanInteger reads the number at i. end is -1 unless that is an integer of 64 bits.
+func scanInteger(s *jsonscan.Scanner, i int) (n int64, end int) {
+	end = s.Number(i)
+	n, err := strconv.ParseInt(string(s.Src[i:max(i, end)]), 10, 64)
+	if err != nil {
+		return 0, -1
 	}
-	r.expect('}')
-	return m
+	return n, end
 }

@@ -30,6 +30,7 @@ var fastLines = []string{
 	`{"add":{"path":"a","partitionValues":{},"size":1,"modificationTime":2,"dataChange":true}}`,
 	`{"add":{"path":"p=%20x/é.parquet","partitionValues":{"p":" x","q":null,"r":"\"\\\/\n\t\r"},"size":-12,"modificationTime":0,"dataChange":false,"stats":"{\"numRecords\":3,\"minValues\":{\"s\":\"ä\"}}"}}`,
 	`{"add":{"path":"","stats":""}}`,
+	`{"add":{ "path" : "\u0041\ud800", "size":1234567890123456789}}`,
 }
 
 // Lines that the fast reader takes, also after a byte of them changed, are what
@@ -65,8 +66,8 @@ func TestFastLines(t *testing.T) {
 		t.Fatalf("only %d changed lines were read", read)
 	}
 	for _, s := range []string{
-		`{"add":{"path":"a","path":"b"}}`, `{"add":{"path":"a","tags":{}}}`, `{"add":{"PATH":"a"}}`, `{"add":{"path":"\u0041"}}`, `{"add":{"size":01}}`,
-		`{"add":{"size":1234567890123456789}}`, `{"add":{"size":1.0}}`, `{"add":{"path":"a"}} `, `{"add":{"path":"a"}}}`, `{"add":{"path":null}}`, "{\"add\":{\"path\":\"\xff\"}}",
+		`{"add":{"path":"a","path":"b"}}`, `{"add":{"path":"a","tags":{}}}`, `{"add":{"PATH":"a"}}`, `{"add":{"size":01}}`,
+		`{"add":{"size":12345678901234567890}}`, `{"add":{"size":1.0}}`, `{"add":{"path":"a"}} `, `{"add":{"path":"a"}}}`, `{"add":{"path":null}}`, "{\"add\":{\"path\":\"\xff\"}}",
 	} {
 		if (&lineReader{}).add([]byte(s)) != nil {
 			t.Errorf("%s is read fast", s)

@@ -173,5 +173,5 @@ type fileStatistics struct {
 	TightBounds *bool                      `json:"tightBounds"`
 
 	walked bool      // the maps are not filled; parts has their texts, TightBounds is not read
-	parts  [3]string // by statKeys
+	parts  [3][]byte // by statKeys
 }

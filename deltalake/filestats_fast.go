@@ -2,9 +2,10 @@ package deltalake
 
 import (
 	"encoding/json"
-	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // parseStatistics reads AddFile.Stats; what is not statistics tells nothing.
@@ -34,209 +35,55 @@ func (st *fileStatistics) lookup(part int, names []string) json.RawMessage {
 	if st.walked {
 		raw := st.parts[part]
 		for _, name := range names {
-			if raw = memberOf(raw, name); raw == "" {
-				return nil
-			}
+			raw = memberOf(raw, name)
 		}
-		return json.RawMessage(raw)
+		return raw
 	}
 	return dig([...]map[string]json.RawMessage{st.MinValues, st.MaxValues, st.NullCount}[part], names)
 }
 
-// walkStatistics reads statistics of the shape that writers give them, as JSON
-// without spaces. Whatever else it meets it gives up, and encoding/json reads the
-// text; where it does not, it tells what that would.
+// walkStatistics finds the parts of statistics without decoding their values, most of which no filter asks for. It
+// gives up where encoding/json might read something else: at a key that repeats, differs in letter case or has a value
+// of another type.
 func walkStatistics(text string) (*fileStatistics, bool) {
-	w := jsonWalk{text: text}
+	s := jsonscan.Scanner{Src: []byte(text)}
 	st := &fileStatistics{walked: true}
-	seen := 0
-	ok := w.object(func(key string) bool {
+	end := s.Members(0, func(name []byte, _, i int) (end int) {
+		key, value := string(name), text[i:]
 		for part, name := range statKeys {
-			if key == name && seen&(1<<part) == 0 && w.at() == '{' {
-				seen |= 1 << part
-				from := w.i
-				if !w.value(0) {
-					return false
-				}
-				st.parts[part] = text[from:w.i]
-				return true
+			if key == name && st.parts[part] == nil && strings.HasPrefix(value, "{") {
+				end = s.Skip(i)
+				st.parts[part] = s.Src[i:max(i, end)]
+				return end
 			}
 			if strings.EqualFold(key, name) {
-				return false
+				return -1
 			}
 		}
+		isBoolean := strings.HasPrefix(value, "t") || strings.HasPrefix(value, "f")
 		switch {
 		case key == "numRecords" && st.NumRecords == nil:
-			from := w.i
-			if !w.number() || w.i-from > 18 {
-				return false
-			}
-			n, err := strconv.ParseInt(text[from:w.i], 10, 64)
-			st.NumRecords = &n
-			return err == nil
-		case strings.EqualFold(key, "numRecords") || strings.EqualFold(key, "tightBounds") && !(w.at() == 't' || w.at() == 'f'):
-			return false
+			st.NumRecords = new(int64)
+			*st.NumRecords, end = scanInteger(&s, i)
+			return end
+		case strings.EqualFold(key, "numRecords"), strings.EqualFold(key, "tightBounds") && !isBoolean:
+			return -1
 		}
-		return w.value(0)
+		return s.Skip(i)
 	})
-	return st, ok && w.i == len(text)
+	return st, end == len(text) && utf8.ValidString(text) // memberOf cannot read names that are not UTF-8
 }
 
-// memberOf returns the last member of that name in the text of an object, which is
-// known to be sound; "" when it is none or has none.
-func memberOf(object, name string) (raw string) {
-	w := jsonWalk{text: object}
-	ok := w.object(func(key string) bool {
-		from := w.i
-		if !w.value(0) {
-			return false
+// memberOf returns the last member with a name in a valid JSON value. It returns nil if the value is not an object, or
+// has no such member.
+func memberOf(object []byte, name string) (member []byte) {
+	s := jsonscan.Scanner{Src: object}
+	s.Members(0, func(key []byte, _, i int) int {
+		end := s.Skip(i)
+		if string(key) == name {
+			member = object[i:end:end]
 		}
-		if key == name {
-			raw = object[from:w.i]
-		}
-		return true
+		return end
 	})
-	if !ok {
-		return ""
-	}
-	return raw
-}
-
-// jsonWalk passes over JSON that has no spaces. Each method tells whether what it
-// is to pass is there, and sound.
-type jsonWalk struct {
-	text string
-	i    int
-}
-
-// walkDepth bounds how deep values are nested.
-const walkDepth = 64
-
-func (w *jsonWalk) at() byte {
-	if w.i < len(w.text) {
-		return w.text[w.i]
-	}
-	return 0
-}
-
-func (w *jsonWalk) take(c byte) bool {
-	if w.at() != c {
-		return false
-	}
-	w.i++
-	return true
-}
-
-// object passes an object; member must pass the value of each key, which has no
-// escapes.
-func (w *jsonWalk) object(member func(key string) bool) bool {
-	if !w.take('{') {
-		return false
-	}
-	if w.take('}') {
-		return true
-	}
-	for {
-		from := w.i + 1
-		if !w.string() {
-			return false
-		}
-		key := w.text[from : w.i-1]
-		if strings.IndexByte(key, '\\') >= 0 || !utf8.ValidString(key) || !w.take(':') || !member(key) {
-			return false
-		}
-		if !w.take(',') {
-			return w.take('}')
-		}
-	}
-}
-
-func (w *jsonWalk) value(depth int) bool {
-	switch c := w.at(); {
-	case c == '"':
-		return w.string()
-	case c == '{' && depth < walkDepth:
-		return w.object(func(string) bool { return w.value(depth + 1) })
-	case c == '[' && depth < walkDepth:
-		w.i++
-		if w.take(']') {
-			return true
-		}
-		for w.value(depth + 1) {
-			if !w.take(',') {
-				return w.take(']')
-			}
-		}
-		return false
-	case c == '-' || c >= '0' && c <= '9':
-		return w.number()
-	}
-	for _, word := range [...]string{"true", "false", "null"} {
-		if strings.HasPrefix(w.text[w.i:], word) {
-			w.i += len(word)
-			return true
-		}
-	}
-	return false
-}
-
-func (w *jsonWalk) string() bool {
-	if !w.take('"') {
-		return false
-	}
-	for w.i < len(w.text) {
-		c := w.text[w.i]
-		w.i++
-		switch {
-		case c == '"':
-			return true
-		case c < 0x20:
-			return false
-		case c == '\\':
-			e := w.at()
-			if e == 0 {
-				return false
-			}
-			w.i++
-			if e == 'u' {
-				for range 4 {
-					if h := w.at() | 0x20; !(h >= '0' && h <= '9' && w.at() >= '0' || h >= 'a' && h <= 'f') {
-						return false
-					}
-					w.i++
-				}
-			} else if strings.IndexByte(`"\/bfnrt`, e) < 0 {
-				return false
-			}
-		}
-	}
-	return false
-}
-
-func (w *jsonWalk) digits() int {
-	from := w.i
-	for w.i < len(w.text) && w.text[w.i] >= '0' && w.text[w.i] <= '9' {
-		w.i++
-	}
-	return w.i - from
-}
-
-// number passes a number.
-func (w *jsonWalk) number() bool {
-	w.take('-')
-	from := w.i
-	if n := w.digits(); n == 0 || n > 1 && w.text[from] == '0' {
-		return false
-	}
-	if w.take('.') && w.digits() == 0 {
-		return false
-	}
-	if c := w.at(); c == 'e' || c == 'E' {
-		w.i++
-		if !w.take('-') {
-			w.take('+')
-		}
-		return w.digits() > 0
-	}
-	return true
+	return member
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/jsonscan"
 	"github.com/weirstream/weir/internal/regex"
 )
 
@@ -186,49 +187,34 @@ func isContainer(value []byte) bool { return value[0] == '{' || value[0] == '[' 
 // jsonMembers yields the quoted keys and the values of an object, or nil and the elements of an array.
 func jsonMembers(container []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		rest := container[1:]
-		next := func() (value []byte) {
-			for rest[0] <= ' ' || rest[0] == ',' || rest[0] == ':' {
-				rest = rest[1:]
+		closing := container[0] + 2 // '}' and ']' are 2 after '{' and '['
+		at := 0                     // of the bracket, colon or comma before the next value
+		next := func() []byte {
+			start := jsonscan.SkipSpace(container, at+1)
+			if container[at] == closing || container[start] == closing {
+				return nil
 			}
-			n := jsonLength(rest)
-			value, rest = rest[:n], rest[n:]
-			return value
+			end := valueEnd(container, start)
+			at = jsonscan.SkipSpace(container, end)
+			return container[start:end]
 		}
 		for {
 			var key []byte
 			if container[0] == '{' {
 				key = next()
 			}
-			if value := next(); len(value) == 0 || !yield(key, value) {
+			if value := next(); value == nil || !yield(key, value) {
 				return
 			}
 		}
 	}
 }
 
-// jsonLength returns the length of the value at the start of a text, or 0 before a closing bracket.
-func jsonLength(text []byte) int {
-	if text[0] != '"' && !isContainer(text) {
-		return slices.IndexFunc(text, func(b byte) bool { return b <= ' ' || b == ',' || b == ']' || b == '}' })
-	}
-	for i, depth := 0, 0; ; i++ {
-		switch text[i] {
-		case '{', '[':
-			depth++
-		case '}', ']':
-			depth--
-		case '"':
-			for i++; text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
-		}
-		if depth == 0 {
-			return i + 1
-		}
-	}
+// valueEnd returns the end of the valid value at i.
+func valueEnd(text []byte, i int) int {
+	const validDepth = 10_000 // encoding/json, which has checked the text, allows deeper nesting than the scanner
+	s := jsonscan.Scanner{Src: text, Depth: jsonscan.MaxDepth - validDepth}
+	return s.Skip(i)
 }
 
 func unquote(quoted []byte) []byte {
@@ -258,7 +244,7 @@ func appendCompact(out, value []byte, number func([]byte, string) []byte) []byte
 		n := 1
 		switch b := value[0]; {
 		case b == '"':
-			n = jsonLength(value)
+			n = valueEnd(value, 0)
 			out = appendJSONString(out, string(unquote(value[:n])))
 		case b == '-' || b >= '0' && b <= '9':
 			n = len(value) - len(bytes.TrimLeft(value, "+-.eE0123456789"))

@@ -1,12 +1,13 @@
 package dialect
 
 import (
-	"encoding/json"
 	"slices"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // A plainReader reads a JSON object into a struct in one pass. It leaves a text to fromJSON unless that is strict JSON,
@@ -16,8 +17,7 @@ type plainReader struct {
 	general jsonReader
 	zone    *spark.LocalTime // nil if timestamps have a pattern
 
-	text    []byte
-	checked bool // the whole text is known to be valid
+	text []byte
 
 	date     [len("2026-01-31")]byte // of the last timestamp
 	midnight column.Scalar           // of that date; null if there is no such date
@@ -46,7 +46,7 @@ func jsonRows(out *column.Vector, n int, o recordOptions) recordFunc {
 		r.zone = o.zone()
 	}
 	return func(out *column.Vector, c cell, o recordOptions) error {
-		r.text, r.checked, r.general.malformed = c.v.Bytes(c.i), false, false
+		r.text, r.general.malformed = c.v.Bytes(c.i), false
 		if end := r.object(out, r.skip(0)); end > 0 && r.skip(end) == len(r.text) {
 			out.AppendElements()
 			return nil
@@ -68,12 +68,27 @@ func (r *plainReader) at(i int) byte {
 	return 0
 }
 
-func (r *plainReader) skip(i int) int {
-	const blanks uint64 = 1<<' ' | 1<<'\t' | 1<<'\n' | 1<<'\r'
-	for blanks>>r.at(i)&1 != 0 {
-		i++
+func (r *plainReader) skip(i int) int { return jsonscan.SkipSpace(r.text, i) }
+
+// quoted reads a string without escapes.
+func (r *plainReader) quoted(i int) int {
+	if r.at(i) != '"' {
+		return 0
 	}
-	return i
+	end := jsonscan.Special(r.text, i+1)
+	for r.at(end) >= utf8.RuneSelf {
+		end = jsonscan.Special(r.text, end+1)
+	}
+	if r.at(end) != '"' {
+		return 0
+	}
+	return end + 1
+}
+
+// token passes over any value.
+func (r *plainReader) token(i int) int {
+	s := jsonscan.Scanner{Src: r.text}
+	return max(s.Skip(i), 0)
 }
 
 // object appends a value to each child of out.
@@ -111,59 +126,12 @@ func (r *plainReader) object(out *column.Vector, i int) int {
 	return i + 1
 }
 
-// quoted reads a string without escapes.
-func (r *plainReader) quoted(i int) int {
-	if r.at(i) != '"' {
-		return 0
-	}
-	for n, b := range r.text[i+1:] {
-		if b > '"' && b != '\\' {
-			continue
-		}
-		if b == '"' {
-			return i + n + 2
-		}
-		if b < ' ' || b == '\\' {
-			break
-		}
-	}
-	return 0
-}
-
 // digits returns the end of the digits at i, which may be none, and their value unless that overflows.
 func (r *plainReader) digits(i int) (end int, value int64) {
 	for ; r.at(i)-'0' <= 9; i++ {
 		value = 10*value + int64(r.at(i)-'0')
 	}
 	return i, value
-}
-
-// token passes over any value.
-func (r *plainReader) token(i int) int {
-	if end := r.quoted(i); end > 0 {
-		return end
-	}
-	first := i
-	if r.at(i) == '-' {
-		first++
-	}
-	if end, _ := r.digits(first); end == first+1 || end > first && r.at(first) != '0' {
-		if r.at(end) == '.' && r.at(end+1)-'0' <= 9 {
-			end, _ = r.digits(end + 1)
-		}
-		if r.at(end)|' ' != 'e' {
-			return end
-		}
-	}
-	for _, word := range [...]string{"null", "true", "false"} {
-		if end := i + len(word); end <= len(r.text) && string(r.text[i:end]) == word {
-			return end
-		}
-	}
-	if r.checked = r.checked || json.Valid(r.text); !r.checked {
-		return 0
-	}
-	return i + jsonLength(r.text[i:])
 }
 
 func (r *plainReader) value(out *column.Vector, i int) int {

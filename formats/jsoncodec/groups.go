@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // Groups makes JSON of the named groups of a record. One that does not match, or has a group that is not UTF-8,
@@ -25,7 +25,7 @@ func Groups(e *regexp.Regexp, record []byte) ([]byte, error) {
 		if m[2*i] >= 0 {
 			text := string(record[m[2*i]:m[2*i+1]])
 			if !utf8.ValidString(text) {
-				return record, fmt.Errorf("field %s: %s", name, cell.NotUTF8([]byte(text)))
+				return record, fmt.Errorf("field %s: %s", name, jsonscan.NotUTF8([]byte(text)))
 			}
 			out[name] = &text
 		}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"strconv"
 	"unsafe"
 
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/internal/shape"
+	"github.com/weirstream/weir/internal/jsonscan"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -142,23 +142,23 @@ func (c *jsonCodec) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 }
 
 func (c *jsonCodec) Decode(src []byte, p unsafe.Pointer, a *spi.Arena) error {
-	r := jsonReader{src: src, arena: a, record: c.record, only: c.only}
+	r := jsonReader{Scanner: jsonscan.Scanner{Src: src}, arena: a, record: c.record, only: c.only}
 	i := 0
 	if len(src) > 2 && string(src[:3]) == "\ufeff" {
 		i = 3 // a byte-order mark
 	}
-	if i = skipSpace(src, i); i < len(src) && src[i] == 'n' && !c.nullable {
-		i = r.fault(i, "null holds no record")
+	if i = jsonscan.SkipSpace(src, i); i < len(src) && src[i] == 'n' && !c.nullable {
+		i = r.Fail(i, "null holds no record")
 	} else {
 		i = r.value(c.root, i, p)
 	}
 	if i >= 0 {
-		if i = skipSpace(src, i); i == len(src) {
+		if i = jsonscan.SkipSpace(src, i); i == len(src) {
 			return nil
 		}
-		r.fault(i, "unexpected "+r.found(i)+" after the value")
+		r.Fail(i, "unexpected "+r.Describe(i)+" after the value")
 	}
-	return fmt.Errorf("codec: %s%s at byte %d: %s", shape.TypeName(c.typ.Elem()), r.path, r.off, r.msg)
+	return fmt.Errorf("codec: %s%s at byte %d: %s", shape.TypeName(c.typ.Elem()), r.Path, r.Offset, r.Message)
 }
 
 // A jsonCompiler makes one node per shape; fields with options get copies.
@@ -235,76 +235,13 @@ func jsonKey(n *jsonNode) bool {
 	return n.kind >= shape.Int8 && n.kind <= shape.Uint64
 }
 
-// A jsonReader is one decoding. Its methods take and return the index of the next
-// byte, -1 after a fault.
+// A jsonReader is one decoding. Like the scanner's, its methods return the index of the next byte, or -1 after an error.
 type jsonReader struct {
-	src     []byte
-	arena   *spi.Arena
-	depth   int
-	record  bool   // the next object is the record itself
-	only    bool   // unknown names are errors
-	scratch []byte // the last unquoted string
-	// the fault
-	off  int
-	msg  string
-	path string
+	jsonscan.Scanner
+	arena  *spi.Arena
+	record bool // the next object is the record itself
+	only   bool // unknown names are errors
 }
 
-func (r *jsonReader) fault(i int, msg string) int {
-	r.off, r.msg, r.path = i, msg, ""
-	return -1
-}
-
-// want is the fault of meeting another kind of value.
-func (r *jsonReader) want(i int, what string) int {
-	return r.fault(i, "want "+what+", found "+r.found(i))
-}
-
-// in adds a step to the path of the fault.
-func (r *jsonReader) in(step string) int {
-	if len(r.path) < 200 {
-		r.path = step + r.path
-	}
-	return -1
-}
-
-// found names what stands at i.
-func (r *jsonReader) found(i int) string {
-	if i >= len(r.src) {
-		return "the end"
-	}
-	switch c := r.src[i]; c {
-	case '"':
-		return "a string"
-	case '{':
-		return "an object"
-	case '[':
-		return "an array"
-	case 't', 'f':
-		return "a boolean"
-	case 'n':
-		return "null"
-	default:
-		if c == '-' || c-'0' <= 9 {
-			return "a number"
-		}
-		return strconv.QuoteRune(rune(c))
-	}
-}
-
-func (r *jsonReader) enter(i int) bool {
-	if r.depth++; r.depth > shape.MaxDepth {
-		r.fault(i, "nested more than "+strconv.Itoa(shape.MaxDepth)+" deep")
-		return false
-	}
-	return true
-}
-
-// skipSpace returns the index of the first byte from i on that is not white
-// space.
-func skipSpace(src []byte, i int) int {
-	for i < len(src) && (src[i] == ' ' || src[i] == '\n' || src[i] == '\t' || src[i] == '\r') {
-		i++
-	}
-	return i
-}
+// view is b as a string, for calls that do not keep it.
+func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -1,6 +1,10 @@
 package jsoncodec
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/weirstream/weir/internal/jsonscan"
+)
 
 // A valueClass says what match knows about a value. The classes are bits, so that one byte is a set of them.
 type valueClass uint8
@@ -36,7 +40,7 @@ func matchPortable(key *jsonField, records [][]byte, cursors []cursor) (found va
 		case src[c.start] != '"':
 			end, class = scalarEnd(src, c.start)
 		default:
-			end = special(src, c.start+1) + 1
+			end = jsonscan.Special(src, c.start+1) + 1
 			if end < len(src) && src[end-1] == '"' {
 				class = classText
 			}

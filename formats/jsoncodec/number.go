@@ -12,7 +12,7 @@ import (
 // digits reads an integer without sign; exact is false if it has over 19 digits or
 // does not fit.
 func (r *jsonReader) digits(i int) (u uint64, next int, exact bool) {
-	src, start := r.src, i
+	src, start := r.Src, i
 	for i < len(src) && src[i]-'0' <= 9 {
 		u = u*10 + uint64(src[i]-'0')
 		i++
@@ -23,7 +23,7 @@ func (r *jsonReader) digits(i int) (u uint64, next int, exact bool) {
 // oddInteger reports whether src[first:end], of which digits were read, is not
 // all of an integer.
 func (r *jsonReader) oddInteger(first, end int) bool {
-	src := r.src
+	src := r.Src
 	return end == first || src[first] == '0' && end > first+1 ||
 		end < len(src) && (src[end] == '.' || src[end]|0x20 == 'e')
 }
@@ -32,19 +32,19 @@ func (r *jsonReader) oddInteger(first, end int) bool {
 func (r *jsonReader) badInteger(start, first, end int) int {
 	switch {
 	case end == first:
-		return r.want(start, "an integer")
-	case r.src[first] == '0' && end > first+1:
-		return r.fault(start, "a number begins with 0")
+		return r.Want(start, "an integer")
+	case r.Src[first] == '0' && end > first+1:
+		return r.Fail(start, "a number begins with 0")
 	}
-	i := r.number(start)
+	i := r.Number(start)
 	if i < 0 {
 		return -1
 	}
-	return r.fault(start, clip(r.src[start:i])+" is no integer")
+	return r.Fail(start, clip(r.Src[start:i])+" is no integer")
 }
 
 func (r *jsonReader) tooBig(n *jsonNode, start, end int) int {
-	return r.fault(start, clip(r.src[start:end])+" does not fit "+n.shape.Type.String())
+	return r.Fail(start, clip(r.Src[start:end])+" does not fit "+n.shape.Type.String())
 }
 
 func clip(b []byte) string {
@@ -56,7 +56,7 @@ func clip(b []byte) string {
 
 func (r *jsonReader) int(n *jsonNode, i int, p unsafe.Pointer) int {
 	start := i
-	neg := r.src[i] == '-'
+	neg := r.Src[i] == '-'
 	if neg {
 		i++
 	}
@@ -91,8 +91,8 @@ func (r *jsonReader) int(n *jsonNode, i int, p unsafe.Pointer) int {
 
 func (r *jsonReader) uint(n *jsonNode, i int, p unsafe.Pointer) int {
 	start := i
-	if r.src[i] == '-' {
-		if i = r.number(i); i < 0 {
+	if r.Src[i] == '-' {
+		if i = r.Number(i); i < 0 {
 			return -1
 		}
 		return r.tooBig(n, start, i)
@@ -102,7 +102,7 @@ func (r *jsonReader) uint(n *jsonNode, i int, p unsafe.Pointer) int {
 		return r.badInteger(start, start, i)
 	}
 	if !exact { // 20 digits may still fit
-		v, err := strconv.ParseUint(view(r.src[start:i]), 10, 64)
+		v, err := strconv.ParseUint(view(r.Src[start:i]), 10, 64)
 		if err != nil {
 			return r.tooBig(n, start, i)
 		}
@@ -137,7 +137,7 @@ type numberParts struct {
 
 // parts reads the number that begins at i; end is -1 after a fault.
 func (r *jsonReader) parts(i int) (x numberParts) {
-	src, start := r.src, i
+	src, start := r.Src, i
 	if i < len(src) && src[i] == '-' {
 		x.neg = true
 		i++
@@ -161,7 +161,7 @@ func (r *jsonReader) parts(i int) (x numberParts) {
 		simple = simple && x.scale > 0
 	}
 	if !simple || digits > 18 || i < len(src) && src[i]|0x20 == 'e' {
-		x.end = r.number(start) // faults and rarities
+		x.end = r.Number(start) // faults and rarities
 		return x
 	}
 	x.end, x.simple = i, true
@@ -189,7 +189,7 @@ func (r *jsonReader) float(n *jsonNode, i int, p unsafe.Pointer) int {
 	if n.kind == shape.Float32 {
 		bits = 32
 	}
-	f, err := strconv.ParseFloat(view(r.src[i:x.end]), bits)
+	f, err := strconv.ParseFloat(view(r.Src[i:x.end]), bits)
 	if err != nil {
 		return r.tooBig(n, i, x.end)
 	}
@@ -202,8 +202,8 @@ func (r *jsonReader) float(n *jsonNode, i int, p unsafe.Pointer) int {
 }
 
 func (r *jsonReader) decimal(i int, p unsafe.Pointer) int {
-	if r.src[i] == '"' {
-		s, next := r.stringBytes(i, "a decimal number")
+	if r.Src[i] == '"' {
+		s, next := r.String(i, "a decimal number")
 		if next < 0 {
 			return -1
 		}
@@ -214,7 +214,7 @@ func (r *jsonReader) decimal(i int, p unsafe.Pointer) int {
 		return -1
 	}
 	if !x.simple {
-		return r.setDecimal(r.src[i:x.end], i, x.end, p)
+		return r.setDecimal(r.Src[i:x.end], i, x.end, p)
 	}
 	v := int64(x.mantissa)
 	if x.neg {
@@ -222,7 +222,7 @@ func (r *jsonReader) decimal(i int, p unsafe.Pointer) int {
 	}
 	d, err := dataflow.DecimalFromParts(v>>63, uint64(v), x.scale)
 	if err != nil {
-		return r.fault(i, err.Error())
+		return r.Fail(i, err.Error())
 	}
 	*(*dataflow.Decimal)(p) = d
 	return x.end
@@ -231,7 +231,7 @@ func (r *jsonReader) decimal(i int, p unsafe.Pointer) int {
 func (r *jsonReader) setDecimal(s []byte, i, next int, p unsafe.Pointer) int {
 	d, err := dataflow.ParseDecimal(view(s))
 	if err != nil {
-		return r.fault(i, err.Error())
+		return r.Fail(i, err.Error())
 	}
 	*(*dataflow.Decimal)(p) = d
 	return next

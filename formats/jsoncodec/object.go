@@ -5,20 +5,22 @@ import (
 	"reflect"
 	"strconv"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // object reads an object into the struct at p. Fields are expected in the order
 // of the struct, which costs one comparison each; others are looked up.
 func (r *jsonReader) object(n *jsonNode, i int, p unsafe.Pointer) int {
-	src, start, record := r.src, i, r.record
+	src, start, record := r.Src, i, r.record
 	if src[i] != '{' {
-		return r.want(i, "an object")
+		return r.Want(i, "an object")
 	}
-	if r.record = false; !r.enter(i) {
+	if r.record = false; !r.Enter(i) {
 		return -1
 	}
 	met := jsonMet{}
-	if i = skipSpace(src, i+1); i < len(src) && src[i] == '}' {
+	if i = jsonscan.SkipSpace(src, i+1); i < len(src) && src[i] == '}' {
 		return r.objectEnd(n, start, i, record, &met)
 	}
 	for next := 0; ; {
@@ -40,7 +42,7 @@ func (r *jsonReader) object(n *jsonNode, i int, p unsafe.Pointer) int {
 			}
 		}
 		if i < len(src) && src[i] <= ' ' {
-			i = skipSpace(src, i)
+			i = jsonscan.SkipSpace(src, i)
 		}
 		if f != nil {
 			next = f.i + 1
@@ -49,26 +51,26 @@ func (r *jsonReader) object(n *jsonNode, i int, p unsafe.Pointer) int {
 			}
 			met.set(f.i, true)
 			if i = r.value(f.node, i, unsafe.Add(p, f.off)); i < 0 {
-				return r.in("." + f.name)
+				return r.FailIn("." + f.name)
 			}
-		} else if i = r.skip(i); i < 0 {
+		} else if i = r.Skip(i); i < 0 {
 			return -1
 		}
 		if i < len(src) && src[i] <= ' ' {
-			i = skipSpace(src, i)
+			i = jsonscan.SkipSpace(src, i)
 		}
 		if i >= len(src) {
-			return r.fault(i, "the object does not end")
+			return r.Fail(i, "the object does not end")
 		}
 		switch src[i] {
 		case ',':
 			if i++; i < len(src) && src[i] <= ' ' {
-				i = skipSpace(src, i)
+				i = jsonscan.SkipSpace(src, i)
 			}
 		case '}':
 			return r.objectEnd(n, start, i, record, &met)
 		default:
-			return r.fault(i, "want a comma or the end of the object, found "+r.found(i))
+			return r.Fail(i, "want a comma or the end of the object, found "+r.Describe(i))
 		}
 	}
 }
@@ -93,34 +95,34 @@ func (m *jsonMet) spelt(f *jsonField, own bool, p unsafe.Pointer) {
 
 // objectEnd passes over the brace at i. A record must have named a field.
 func (r *jsonReader) objectEnd(n *jsonNode, start, i int, record bool, met *jsonMet) int {
-	r.depth--
+	r.Depth--
 	if !record || len(n.fields) == 0 || !met.empty() {
 		return i + 1
 	}
 	var found []string
-	in := jsonReader{src: r.src}
-	for at := skipSpace(r.src, start+1); r.src[at] == '"'; {
-		s, next := in.stringBytes(at, "")
+	in := jsonscan.Scanner{Src: r.Src}
+	for at := jsonscan.SkipSpace(r.Src, start+1); r.Src[at] == '"'; {
+		s, next := in.String(at, "")
 		if next < 0 {
 			break
 		}
 		found = append(found, clip(s))
-		at = skipSpace(r.src, in.skip(skipSpace(r.src, skipSpace(r.src, next)+1)))
-		if r.src[at] == ',' {
-			at = skipSpace(r.src, at+1)
+		at = jsonscan.SkipSpace(r.Src, in.Skip(jsonscan.SkipSpace(r.Src, jsonscan.SkipSpace(r.Src, next)+1)))
+		if r.Src[at] == ',' {
+			at = jsonscan.SkipSpace(r.Src, at+1)
 		}
 	}
 	if len(found) == 0 && n.bare {
 		return i + 1
 	}
-	return r.fault(start, n.names.None(n.shape.Type.String(), found).Error())
+	return r.Fail(start, n.names.None(n.shape.Type.String(), found).Error())
 }
 
 // name reads a name and its colon; f is nil for names that the struct lacks, and
 // for other spellings of one that was there.
 func (r *jsonReader) name(n *jsonNode, i int, met *jsonMet) (f *jsonField, own bool, next int) {
 	start := i
-	s, i := r.stringBytes(i, "a field name")
+	s, i := r.String(i, "a field name")
 	if i < 0 {
 		return nil, false, -1
 	}
@@ -129,12 +131,12 @@ func (r *jsonReader) name(n *jsonNode, i int, met *jsonMet) (f *jsonField, own b
 	case own, at >= 0 && !met.has(at):
 		f = &n.fields[at]
 	case at >= 0 && met.loose.has(at):
-		return nil, false, r.fault(start, strconv.Quote(clip(s))+" is a second name of the field "+n.fields[at].name)
+		return nil, false, r.Fail(start, strconv.Quote(clip(s))+" is a second name of the field "+n.fields[at].name)
 	case r.only:
-		return nil, false, r.fault(start, strconv.Quote(clip(s))+" is no field of "+n.shape.Type.String())
+		return nil, false, r.Fail(start, strconv.Quote(clip(s))+" is no field of "+n.shape.Type.String())
 	}
-	if i = skipSpace(r.src, i); i >= len(r.src) || r.src[i] != ':' {
-		return nil, false, r.fault(i, "want a colon, found "+r.found(i))
+	if i = jsonscan.SkipSpace(r.Src, i); i >= len(r.Src) || r.Src[i] != ':' {
+		return nil, false, r.Fail(i, "want a colon, found "+r.Describe(i))
 	}
 	return f, own, i + 1
 }

@@ -11,25 +11,26 @@ import (
 
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/internal/shape"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // value reads the value that begins at i into p.
 func (r *jsonReader) value(n *jsonNode, i int, p unsafe.Pointer) int {
-	if i >= len(r.src) {
-		return r.want(i, "a value")
+	if i >= len(r.Src) {
+		return r.Want(i, "a value")
 	}
-	if n.detour || r.src[i] == 'n' {
+	if n.detour || r.Src[i] == 'n' {
 		switch {
 		case n.mode != shape.JSONPlain:
 			return r.custom(n, i, p)
-		case r.src[i] == 'n':
+		case r.Src[i] == 'n':
 			return r.null(n, i, p)
 		}
 		return r.inString(n, i, p)
 	}
 	switch n.kind {
 	case shape.String:
-		s, i := r.stringBytes(i, "a string")
+		s, i := r.String(i, "a string")
 		if i >= 0 {
 			*(*string)(p) = r.arena.String(s)
 		}
@@ -47,24 +48,24 @@ func (r *jsonReader) value(n *jsonNode, i int, p unsafe.Pointer) int {
 	case shape.Struct:
 		return r.object(n, i, p)
 	case shape.Bool:
-		if r.src[i] != 't' && r.src[i] != 'f' {
-			return r.want(i, "true or false")
+		if r.Src[i] != 't' && r.Src[i] != 'f' {
+			return r.Want(i, "true or false")
 		}
-		if *(*bool)(p) = r.src[i] == 't'; *(*bool)(p) {
-			return r.literal(i, "true")
+		if *(*bool)(p) = r.Src[i] == 't'; *(*bool)(p) {
+			return r.Literal(i, "true")
 		}
-		return r.literal(i, "false")
+		return r.Literal(i, "false")
 	case shape.Ptr:
 		v := *(*unsafe.Pointer)(p)
 		if v == nil {
 			v = reflect.New(n.shape.Elem.Type).UnsafePointer()
 			*(*unsafe.Pointer)(p) = v
 		}
-		if !r.enter(i) {
+		if !r.Enter(i) {
 			return -1
 		}
 		i = r.value(n.elem, i, v)
-		r.depth--
+		r.Depth--
 		return i
 	case shape.Map:
 		return r.pairs(n, i, p)
@@ -78,7 +79,7 @@ func (r *jsonReader) value(n *jsonNode, i int, p unsafe.Pointer) int {
 
 // null empties what can be nil and leaves the rest alone.
 func (r *jsonReader) null(n *jsonNode, i int, p unsafe.Pointer) int {
-	if i = r.literal(i, "null"); i < 0 {
+	if i = r.Literal(i, "null"); i < 0 {
 		return -1
 	}
 	switch n.kind {
@@ -92,8 +93,8 @@ func (r *jsonReader) null(n *jsonNode, i int, p unsafe.Pointer) int {
 
 // inString reads a scalar with the option ",string".
 func (r *jsonReader) inString(n *jsonNode, i int, p unsafe.Pointer) int {
-	if r.src[i] != '"' {
-		return r.want(i, "a number or boolean within a string")
+	if r.Src[i] != '"' {
+		return r.Want(i, "a number or boolean within a string")
 	}
 	plain := *n
 	plain.quoted, plain.detour = false, false
@@ -101,8 +102,8 @@ func (r *jsonReader) inString(n *jsonNode, i int, p unsafe.Pointer) int {
 	if i = r.value(&plain, i+1, p); i < 0 {
 		return -1
 	}
-	if i >= len(r.src) || r.src[i] != '"' {
-		return r.fault(at, "the string holds more than a "+n.shape.Type.String())
+	if i >= len(r.Src) || r.Src[i] != '"' {
+		return r.Fail(at, "the string holds more than a "+n.shape.Type.String())
 	}
 	return i + 1
 }
@@ -110,21 +111,21 @@ func (r *jsonReader) inString(n *jsonNode, i int, p unsafe.Pointer) int {
 // custom reads types by their own methods.
 func (r *jsonReader) custom(n *jsonNode, i int, p unsafe.Pointer) int {
 	at := i
-	fail := func(err error) int { return r.fault(at, err.Error()) }
+	fail := func(err error) int { return r.Fail(at, err.Error()) }
 	switch n.mode {
 	case shape.JSONValue:
-		if i = r.skip(i); i < 0 {
+		if i = r.Skip(i); i < 0 {
 			return -1
 		}
-		if err := reflect.NewAt(n.shape.Type, p).Interface().(json.Unmarshaler).UnmarshalJSON(r.src[at:i]); err != nil {
+		if err := reflect.NewAt(n.shape.Type, p).Interface().(json.Unmarshaler).UnmarshalJSON(r.Src[at:i]); err != nil {
 			return fail(err)
 		}
 		return i
 	case shape.JSONText:
-		if r.src[i] == 'n' {
+		if r.Src[i] == 'n' {
 			return r.null(n, i, p)
 		}
-		s, i := r.stringBytes(i, "a string")
+		s, i := r.String(i, "a string")
 		if i < 0 {
 			return -1
 		}
@@ -134,50 +135,50 @@ func (r *jsonReader) custom(n *jsonNode, i int, p unsafe.Pointer) int {
 		return i
 	}
 	// json.Number, as a number or in a string
-	switch r.src[i] {
+	switch r.Src[i] {
 	case 'n':
 		return r.null(n, i, p)
 	case '"':
-		s, i := r.stringBytes(i, "a number")
+		s, i := r.String(i, "a number")
 		if i < 0 {
 			return -1
 		}
-		in := jsonReader{src: s}
-		if in.number(0) != len(s) {
-			return r.fault(at, "the string holds no number")
+		in := jsonscan.Scanner{Src: s}
+		if in.Number(0) != len(s) {
+			return r.Fail(at, "the string holds no number")
 		}
 		*(*string)(p) = r.arena.String(s)
 		return i
 	}
-	if i = r.number(i); i >= 0 {
-		*(*string)(p) = r.arena.String(r.src[at:i])
+	if i = r.Number(i); i >= 0 {
+		*(*string)(p) = r.arena.String(r.Src[at:i])
 	}
 	return i
 }
 
 func (r *jsonReader) time(n *jsonNode, i int, p unsafe.Pointer) int {
-	src := r.src
+	src := r.Src
 	if src[i] == '"' {
-		end := special(src, i+1)
+		end := jsonscan.Special(src, i+1)
 		if end < len(src) && src[end] == '"' {
 			if t, ok := cell.ParseTime(src[i+1 : end]); ok {
 				*(*time.Time)(p) = t
 				return end + 1
 			}
 		}
-		s, next := r.stringBytes(i, "a time")
+		s, next := r.String(i, "a time")
 		if next < 0 {
 			return -1
 		}
 		t, err := cell.Unordered.Time(s)
 		if err != nil {
-			return r.fault(i, err.Error())
+			return r.Fail(i, err.Error())
 		}
 		*(*time.Time)(p) = t.Time
 		return next
 	}
 	if n.epoch == shape.EpochNone {
-		return r.want(i, "a time such as \"2006-01-02T15:04:05Z\" (integers need the tag seconds, millis or micros)")
+		return r.Want(i, "a time such as \"2006-01-02T15:04:05Z\" (integers need the tag seconds, millis or micros)")
 	}
 	var v int64
 	at := i
@@ -186,7 +187,7 @@ func (r *jsonReader) time(n *jsonNode, i int, p unsafe.Pointer) int {
 	}
 	t, err := n.epoch.Time(v)
 	if err != nil {
-		return r.fault(at, err.Error())
+		return r.Fail(at, err.Error())
 	}
 	*(*time.Time)(p) = t
 	return i
@@ -194,10 +195,10 @@ func (r *jsonReader) time(n *jsonNode, i int, p unsafe.Pointer) int {
 
 // bytes reads base64, or an array of numbers.
 func (r *jsonReader) bytes(n *jsonNode, i int, p unsafe.Pointer) int {
-	if r.src[i] == '[' {
+	if r.Src[i] == '[' {
 		return r.byteArray(n, i, p)
 	}
-	s, next := r.stringBytes(i, "base64 in a string")
+	s, next := r.String(i, "base64 in a string")
 	if next < 0 {
 		return -1
 	}
@@ -205,7 +206,7 @@ func (r *jsonReader) bytes(n *jsonNode, i int, p unsafe.Pointer) int {
 	b := make([]byte, room)
 	used, err := base64.StdEncoding.Decode(b, s)
 	if err != nil {
-		return r.fault(i, "bad base64: "+err.Error())
+		return r.Fail(i, "bad base64: "+err.Error())
 	}
 	*(*[]byte)(p) = b[:used:used]
 	return next
@@ -213,7 +214,7 @@ func (r *jsonReader) bytes(n *jsonNode, i int, p unsafe.Pointer) int {
 
 func (r *jsonReader) byteArray(n *jsonNode, i int, p unsafe.Pointer) int {
 	b, elem := []byte{}, jsonNode{kind: shape.Uint8, shape: &shape.Shape{Type: reflect.TypeFor[uint8]()}}
-	next := r.elements(i, func(i int) int {
+	next := r.Elements(i, func(i int) int {
 		b = append(b, 0)
 		return r.value(&elem, i, unsafe.Pointer(&b[len(b)-1]))
 	})
@@ -223,41 +224,10 @@ func (r *jsonReader) byteArray(n *jsonNode, i int, p unsafe.Pointer) int {
 	return next
 }
 
-// elements calls each for the index of every element of the array at i.
-func (r *jsonReader) elements(i int, each func(i int) int) int {
-	src := r.src
-	if src[i] != '[' {
-		return r.want(i, "an array")
-	}
-	if !r.enter(i) {
-		return -1
-	}
-	if i = skipSpace(src, i+1); i < len(src) && src[i] == ']' {
-		r.depth--
-		return i + 1
-	}
-	for k := 0; ; k++ {
-		if i = each(i); i < 0 {
-			return r.in("[" + strconv.Itoa(k) + "]")
-		}
-		if i = skipSpace(src, i); i >= len(src) {
-			return r.fault(i, "the array does not end")
-		}
-		if src[i] == ']' {
-			r.depth--
-			return i + 1
-		}
-		if src[i] != ',' {
-			return r.fault(i, "want a comma or the end of the array, found "+r.found(i))
-		}
-		i = skipSpace(src, i+1)
-	}
-}
-
 func (r *jsonReader) slice(n *jsonNode, i int, p unsafe.Pointer) int {
 	size := n.shape.Elem.Size
 	var h shape.SliceHeader
-	next := r.elements(i, func(i int) int {
+	next := r.Elements(i, func(i int) int {
 		if h.Len == h.Cap {
 			h = growSlice(n.shape, h)
 		}
@@ -292,9 +262,9 @@ func (r *jsonReader) array(n *jsonNode, i int, p unsafe.Pointer) int {
 	} else {
 		size = n.shape.Elem.Size
 	}
-	next := r.elements(i, func(i int) int {
+	next := r.Elements(i, func(i int) int {
 		if k >= n.shape.N {
-			return r.skip(i)
+			return r.Skip(i)
 		}
 		k++
 		return r.value(elem, i, unsafe.Add(p, uintptr(k-1)*size))
@@ -309,19 +279,19 @@ func (r *jsonReader) array(n *jsonNode, i int, p unsafe.Pointer) int {
 }
 
 func (r *jsonReader) pairs(n *jsonNode, i int, p unsafe.Pointer) int {
-	src := r.src
+	src := r.Src
 	if src[i] != '{' {
-		return r.want(i, "an object")
+		return r.Want(i, "an object")
 	}
-	if !r.enter(i) {
+	if !r.Enter(i) {
 		return -1
 	}
 	m := reflect.NewAt(n.shape.Type, p).Elem()
 	if m.IsNil() {
 		m.Set(reflect.MakeMap(n.shape.Type))
 	}
-	if i = skipSpace(src, i+1); i < len(src) && src[i] == '}' {
-		r.depth--
+	if i = jsonscan.SkipSpace(src, i+1); i < len(src) && src[i] == '}' {
+		r.Depth--
 		return i + 1
 	}
 	k, v := reflect.New(n.shape.Type.Key()), reflect.New(n.shape.Type.Elem())
@@ -329,31 +299,31 @@ func (r *jsonReader) pairs(n *jsonNode, i int, p unsafe.Pointer) int {
 		k.Elem().SetZero()
 		v.Elem().SetZero()
 		at := i
-		s, next := r.stringBytes(i, "a key")
+		s, next := r.String(i, "a key")
 		if next < 0 {
 			return -1
 		}
 		if r.mapKey(n.key, s, at, k) < 0 {
 			return -1
 		}
-		if i = skipSpace(src, next); i >= len(src) || src[i] != ':' {
-			return r.fault(i, "want a colon, found "+r.found(i))
+		if i = jsonscan.SkipSpace(src, next); i >= len(src) || src[i] != ':' {
+			return r.Fail(i, "want a colon, found "+r.Describe(i))
 		}
-		if i = r.value(n.elem, skipSpace(src, i+1), v.UnsafePointer()); i < 0 {
-			return r.in("[" + clip(src[at:next]) + "]")
+		if i = r.value(n.elem, jsonscan.SkipSpace(src, i+1), v.UnsafePointer()); i < 0 {
+			return r.FailIn("[" + clip(src[at:next]) + "]")
 		}
 		m.SetMapIndex(k.Elem(), v.Elem())
-		if i = skipSpace(src, i); i >= len(src) {
-			return r.fault(i, "the object does not end")
+		if i = jsonscan.SkipSpace(src, i); i >= len(src) {
+			return r.Fail(i, "the object does not end")
 		}
 		if src[i] == '}' {
-			r.depth--
+			r.Depth--
 			return i + 1
 		}
 		if src[i] != ',' {
-			return r.fault(i, "want a comma or the end of the object, found "+r.found(i))
+			return r.Fail(i, "want a comma or the end of the object, found "+r.Describe(i))
 		}
-		i = skipSpace(src, i+1)
+		i = jsonscan.SkipSpace(src, i+1)
 	}
 }
 
@@ -364,20 +334,20 @@ func (r *jsonReader) mapKey(n *jsonNode, s []byte, i int, k reflect.Value) int {
 		k.Elem().SetString(r.arena.String(s))
 	case n.mode == shape.JSONText:
 		if err := k.Interface().(encoding.TextUnmarshaler).UnmarshalText(s); err != nil {
-			return r.fault(i, err.Error())
+			return r.Fail(i, err.Error())
 		}
 	case n.kind == shape.Decimal:
 		return r.setDecimal(s, i, i, k.UnsafePointer())
 	case n.kind <= shape.Int64:
 		v, err := strconv.ParseInt(string(s), 10, n.shape.Type.Bits())
 		if err != nil {
-			return r.fault(i, strconv.Quote(clip(s))+" is no key of type "+n.shape.Type.String())
+			return r.Fail(i, strconv.Quote(clip(s))+" is no key of type "+n.shape.Type.String())
 		}
 		k.Elem().SetInt(v)
 	default:
 		v, err := strconv.ParseUint(string(s), 10, n.shape.Type.Bits())
 		if err != nil {
-			return r.fault(i, strconv.Quote(clip(s))+" is no key of type "+n.shape.Type.String())
+			return r.Fail(i, strconv.Quote(clip(s))+" is no key of type "+n.shape.Type.String())
 		}
 		k.Elem().SetUint(v)
 	}

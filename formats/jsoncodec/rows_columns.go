@@ -209,9 +209,9 @@ func (x *ColumnReader) cast(from *column.Vector, i int, f column.Field, to *colu
 // within the value, such as ".a".
 func (x *RowReader) ReadField(value []byte, f *column.Field, to *column.Vector) (path string, err error) {
 	r := &x.json
-	r.src, r.depth, r.path = value, 0, ""
+	r.Src, r.Depth, r.Path = value, 0, ""
 	if x.value(0, f, to) < 0 {
-		return r.path, errors.New(r.msg)
+		return r.Path, errors.New(r.Message)
 	}
 	return "", nil
 }

@@ -76,12 +76,12 @@ func (x *RowReader) readMember(m *templateMember, records [][]byte, cursors []cu
 			return k
 		}
 		c := &cursors[k]
-		r.src, r.depth = records[k], 0
+		r.Src, r.Depth = records[k], 0
 		switch {
-		case c.class == classUnread && !m.before.precedesValue(r.src, c.end):
+		case c.class == classUnread && !m.before.precedesValue(r.Src, c.end):
 			return k
 		case m.column < 0:
-			c.end = r.skip(c.start)
+			c.end = r.Skip(c.start)
 		default:
 			c.end = x.value(c.start, &x.schema.Fields[m.column], b.Columns[m.column])
 		}

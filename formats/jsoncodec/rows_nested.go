@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // nested appends the array or object at i to a column of a list, struct or map type. It closes the row even after a
@@ -18,7 +19,7 @@ func (x *RowReader) nested(i int, v *column.Vector) int {
 	switch v.Type.Kind {
 	case column.KindList:
 		element := column.Field{Type: v.Type.Elem, Nullable: true}
-		return x.json.elements(i, func(i int) int { return x.value(i, &element, v.Children[0]) })
+		return x.json.Elements(i, func(i int) int { return x.value(i, &element, v.Children[0]) })
 	case column.KindMap:
 		return x.entries(i, v)
 	}
@@ -28,24 +29,24 @@ func (x *RowReader) nested(i int, v *column.Vector) int {
 // structure reads the members that a struct type declares. Those that the object lacks are null.
 func (x *RowReader) structure(i int, v *column.Vector) int {
 	fields := v.Type.Fields
-	end := x.json.members(i, func(name []byte, _, i int) int {
+	end := x.json.Members(i, func(name []byte, _, i int) int {
 		k := column.FieldIndex(fields, view(name))
 		if k < 0 && x.Unknown != nil {
 			folded := cell.Fold(string(name))
 			k = slices.IndexFunc(fields, func(f column.Field) bool { return cell.Fold(f.Name) == folded })
 			if k < 0 || v.Children[k].Len > v.Len {
 				if err := x.Unknown(string(name), fields); err != nil {
-					return x.json.fault(i, err.Error())
+					return x.json.Fail(i, err.Error())
 				}
 				k = -1
 			}
 		}
 		if k < 0 {
-			return x.json.skip(i)
+			return x.json.Skip(i)
 		}
 		v.Children[k].Truncate(v.Len) // the last of a name counts
 		if i = x.value(i, &fields[k], v.Children[k]); i < 0 {
-			return x.json.in("." + fields[k].Name)
+			return x.json.FailIn("." + fields[k].Name)
 		}
 		return i
 	})
@@ -55,7 +56,7 @@ func (x *RowReader) structure(i int, v *column.Vector) int {
 		}
 		c.AppendNull()
 		if end >= 0 && !fields[k].Nullable {
-			end = x.json.fault(i, fmt.Sprintf("it has no field %q, which is declared NOT NULL", fields[k].Name))
+			end = x.json.Fail(i, fmt.Sprintf("it has no field %q, which is declared NOT NULL", fields[k].Name))
 		}
 	}
 	return end
@@ -65,70 +66,39 @@ func (x *RowReader) structure(i int, v *column.Vector) int {
 func (x *RowReader) entries(i int, v *column.Vector) int {
 	keys, values := v.Children[0], v.Children[1]
 	seen := map[string]bool{}
-	return x.json.members(i, func(text []byte, at, i int) int {
+	return x.json.Members(i, func(text []byte, at, i int) int {
 		name := string(text)
 		if seen[name] {
-			return x.json.fault(at, fmt.Sprintf("the key %q comes twice, and a map holds each key once", cell.Clip(text)))
+			return x.json.Fail(at, fmt.Sprintf("the key %q comes twice, and a map holds each key once", cell.Clip(text)))
 		}
 		seen[name] = true
 		if err := x.appendText(keys, text, true); err != nil {
-			return x.json.fault(at, err.Error())
+			return x.json.Fail(at, err.Error())
 		}
 		if i = x.value(i, &column.Field{Type: v.Type.Elem, Nullable: true}, values); i < 0 {
-			return x.json.in("[" + strconv.Quote(name) + "]")
+			return x.json.FailIn("[" + strconv.Quote(name) + "]")
 		}
 		return i
 	})
 }
 
-// members calls each for every member of the object at i, with its name, where that begins, and where its value begins.
-// The name is valid until the next string is read.
-func (r *jsonReader) members(i int, each func(name []byte, at, value int) int) int {
-	src := r.src
-	if src[i] != '{' {
-		return r.want(i, "an object")
-	}
-	if i = skipSpace(src, i+1); i < len(src) && src[i] == '}' {
-		return i + 1
-	}
-	for {
-		name, end := r.stringBytes(i, "a field name")
-		if end < 0 {
-			return -1
-		}
-		if end = skipSpace(src, end); end >= len(src) || src[end] != ':' {
-			return r.want(end, "a colon")
-		}
-		if i = each(name, i, skipSpace(src, end+1)); i < 0 {
-			return -1
-		}
-		switch i = skipSpace(src, i); {
-		case i < len(src) && src[i] == '}':
-			return i + 1
-		case i >= len(src) || src[i] != ',':
-			return r.want(i, "a comma or the end of the object")
-		}
-		i = skipSpace(src, i+1)
-	}
-}
-
 // KeepMembers appends to dst the members of a JSON object for which keep returns true. Both members and the result are
 // an object without its braces, as the column record.Rest holds it.
 func KeepMembers(dst, members []byte, keep func(name string) bool) ([]byte, error) {
-	r := jsonReader{src: slices.Concat([]byte("{"), members, []byte("}"))}
+	r := jsonscan.Scanner{Src: slices.Concat([]byte("{"), members, []byte("}"))}
 	start := len(dst)
-	end := r.members(0, func(name []byte, at, value int) int {
-		kept, end := keep(string(name)), r.skip(value)
+	end := r.Members(0, func(name []byte, at, value int) int {
+		kept, end := keep(string(name)), r.Skip(value)
 		if kept && end >= 0 {
 			if len(dst) > start {
 				dst = append(dst, ',')
 			}
-			dst = append(dst, r.src[at:end]...)
+			dst = append(dst, r.Src[at:end]...)
 		}
 		return end
 	})
 	if end < 0 {
-		return nil, errors.New(r.msg)
+		return nil, errors.New(r.Message)
 	}
 	return dst, nil
 }

@@ -41,7 +41,7 @@ func WithoutUnreadable(object []byte, schema *column.Schema) ([]byte, error) {
 	out, x := []byte{'{'}, RowReader{ObjectsAsText: true}
 	err := EachMember(object, func(name string, value []byte) {
 		if i := schema.Index(name); i >= 0 {
-			x.json.src, x.json.depth = value, 0
+			x.json.Src, x.json.Depth = value, 0
 			if f := &schema.Fields[i]; x.value(0, f, column.NewVector(f.Type)) < 0 {
 				value = []byte("null")
 			}

@@ -48,7 +48,7 @@ func appendDigits[T int32 | int64](values *[]T, mostDigits int, records [][]byte
 		for ; i < end-8; i++ {
 			high = high*10 + uint64(src[i]-'0')*1e8
 		}
-		w := binary.LittleEndian.Uint64(src[end-8:end]) & (0x0f * ones << (8 * (i - end) & 63))
+		w := binary.LittleEndian.Uint64(src[end-8:end]) & (0x0f0f0f0f0f0f0f0f << (8 * (i - end) & 63))
 		w = w * (10<<8 + 1) >> 8 & 0x00ff00ff00ff00ff
 		w = w * (100<<16 + 1) >> 16 & 0x0000ffff0000ffff
 		to[n] = T(high + w*(10000<<32+1)>>32)

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/internal/shape"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // A RowReader reads JSON objects into the columns of a batch, by the names of its schema, which
@@ -102,7 +103,7 @@ func (x *RowReader) Filled(b *column.Batch) {
 // Read appends the object to b, or nothing where it returns an error.
 func (x *RowReader) Read(src []byte, b *column.Batch) error {
 	r := &x.json
-	r.src, r.depth, r.path = src, 0, ""
+	r.Src, r.Depth, r.Path = src, 0, ""
 	if x.template.members != nil {
 		if x.readByTemplate(src, b) {
 			b.Len++
@@ -110,13 +111,13 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 		}
 		x.template.miss()
 		x.undo(b)
-		r.depth, r.path = 0, ""
+		r.Depth, r.Path = 0, ""
 	}
 	i := 0
 	if len(src) > 2 && string(src[:3]) == "\ufeff" {
 		i = 3 // a byte-order mark
 	}
-	i = skipSpace(src, i)
+	i = jsonscan.SkipSpace(src, i)
 	start := i
 	if x.whole {
 		i = x.value(i, &x.schema.Fields[x.rest], b.Columns[x.rest])
@@ -125,7 +126,7 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 			i = x.spelt(i, b)
 		}
 		for k := 0; x.Unknown != nil && i >= 0 && k < len(x.odd); k++ {
-			name, _ := r.stringBytes(x.odd[k].name, "")
+			name, _ := r.String(x.odd[k].name, "")
 			if err := x.Unknown(string(name), x.schema.Fields); err != nil {
 				x.undo(b)
 				return err
@@ -133,7 +134,7 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 		}
 	}
 	if i >= 0 {
-		if i = skipSpace(src, i); i == len(src) {
+		if i = jsonscan.SkipSpace(src, i); i == len(src) {
 			if err := x.lacking(b); err != nil {
 				x.undo(b)
 				return err
@@ -143,13 +144,13 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 			}
 			return nil
 		}
-		r.fault(i, "unexpected "+r.found(i)+" after the value")
+		r.Fail(i, "unexpected "+r.Describe(i)+" after the value")
 	}
 	x.undo(b)
-	if r.path != "" {
-		return fmt.Errorf("field %s: %s", r.path, r.msg)
+	if r.Path != "" {
+		return fmt.Errorf("field %s: %s", r.Path, r.Message)
 	}
-	return fmt.Errorf("no JSON record, at byte %d: %s", r.off, r.msg)
+	return fmt.Errorf("no JSON record, at byte %d: %s", r.Offset, r.Message)
 }
 
 // Matched reports whether the last object that was read had a member for some column.
@@ -173,12 +174,12 @@ func (x *RowReader) spelt(end int, b *column.Batch) int {
 	}
 	r, taken, kept := &x.json, map[int]string(nil), x.odd[:0]
 	for _, m := range x.odd {
-		key, _ := r.stringBytes(m.name, "")
+		key, _ := r.String(m.name, "")
 		f := x.names.Like(key)
 		first, twice := taken[f]
 		switch {
 		case twice:
-			return r.fault(m.name, fmt.Sprintf("%q and %q are both the field %s: name it as one of them is written", first, clip(key), x.fields[f].name))
+			return r.Fail(m.name, fmt.Sprintf("%q and %q are both the field %s: name it as one of them is written", first, clip(key), x.fields[f].name))
 		case f < 0 || f == x.rest || x.seen[f]:
 			kept = append(kept, m)
 			continue
@@ -187,7 +188,7 @@ func (x *RowReader) spelt(end int, b *column.Batch) int {
 		}
 		taken[f], x.seen[f] = clip(key), true
 		if x.value(m.value, &x.schema.Fields[f], b.Columns[f]) < 0 {
-			return r.in(x.fields[f].name)
+			return r.FailIn(x.fields[f].name)
 		}
 	}
 	if x.odd = kept; taken != nil && x.rest >= 0 {
@@ -204,7 +205,7 @@ func (x *RowReader) other(m member) {
 	if len(x.others) > 0 {
 		x.others = append(x.others, ',')
 	}
-	x.others = append(x.others, x.json.src[m.name:m.end]...)
+	x.others = append(x.others, x.json.Src[m.name:m.end]...)
 }
 
 func (x *RowReader) undo(b *column.Batch) {
@@ -238,21 +239,21 @@ func (x *RowReader) lacking(b *column.Batch) error {
 func (x *RowReader) without(i int) error {
 	name := x.schema.Fields[i].Name
 	var have []string
-	r := jsonReader{src: x.json.src}
-	for i := skipSpace(r.src, 0) + 1; i > 0 && i < len(r.src); i++ {
-		i = skipSpace(r.src, i)
-		key, next := r.stringBytes(i, "")
+	r := jsonscan.Scanner{Src: x.json.Src}
+	for i := jsonscan.SkipSpace(r.Src, 0) + 1; i > 0 && i < len(r.Src); i++ {
+		i = jsonscan.SkipSpace(r.Src, i)
+		key, next := r.String(i, "")
 		if next < 0 {
 			break
 		}
 		have = append(have, string(key))
-		if i = skipSpace(r.src, next); i >= len(r.src) {
+		if i = jsonscan.SkipSpace(r.Src, next); i >= len(r.Src) {
 			break
 		}
-		if i = r.skip(skipSpace(r.src, i+1)); i < 0 {
+		if i = r.Skip(jsonscan.SkipSpace(r.Src, i+1)); i < 0 {
 			break
 		}
-		i = skipSpace(r.src, i)
+		i = jsonscan.SkipSpace(r.Src, i)
 	}
 	if near := dataflow.Nearest(name, have); near != "" {
 		return fmt.Errorf("the record has no field %q, but one named %q", name, near)
@@ -261,13 +262,13 @@ func (x *RowReader) without(i int) error {
 }
 
 func (x *RowReader) object(i int, b *column.Batch) int {
-	r, src := &x.json, x.json.src
+	r, src := &x.json, x.json.Src
 	if i >= len(src) || src[i] != '{' {
-		return r.fault(i, fmt.Sprintf("want an object, found %q", cell.Clip(src[i:])))
+		return r.Fail(i, fmt.Sprintf("want an object, found %q", cell.Clip(src[i:])))
 	}
 	clear(x.seen)
 	x.others, x.odd = x.others[:0], x.odd[:0]
-	if i = skipSpace(src, i+1); i < len(src) && src[i] == '}' {
+	if i = jsonscan.SkipSpace(src, i+1); i < len(src) && src[i] == '}' {
 		return i + 1
 	}
 	for next := 0; ; {
@@ -283,7 +284,7 @@ func (x *RowReader) object(i int, b *column.Batch) int {
 			}
 		}
 		if f < 0 {
-			key, end := r.stringBytes(i, "a field name")
+			key, end := r.String(i, "a field name")
 			if end < 0 {
 				return -1
 			}
@@ -292,14 +293,14 @@ func (x *RowReader) object(i int, b *column.Batch) int {
 					f = k
 				}
 			}
-			if i = skipSpace(src, end); i >= len(src) || src[i] != ':' {
-				return r.fault(i, "want a colon, found "+r.found(i))
+			if i = jsonscan.SkipSpace(src, end); i >= len(src) || src[i] != ':' {
+				return r.Fail(i, "want a colon, found "+r.Describe(i))
 			}
 			i++
 		}
-		if i = skipSpace(src, i); f < 0 {
+		if i = jsonscan.SkipSpace(src, i); f < 0 {
 			m := member{name: at, value: i}
-			if i = r.skip(i); i < 0 {
+			if i = r.Skip(i); i < 0 {
 				return -1
 			}
 			m.end = i
@@ -312,31 +313,31 @@ func (x *RowReader) object(i int, b *column.Batch) int {
 			}
 			x.seen[f] = true
 			if i = x.value(i, &x.schema.Fields[f], b.Columns[f]); i < 0 {
-				return r.in(x.fields[f].name)
+				return r.FailIn(x.fields[f].name)
 			}
 		}
-		if i = skipSpace(src, i); i >= len(src) {
-			return r.fault(i, "the object does not end")
+		if i = jsonscan.SkipSpace(src, i); i >= len(src) {
+			return r.Fail(i, "the object does not end")
 		}
 		if src[i] == '}' {
 			return i + 1
 		}
 		if src[i] != ',' {
-			return r.fault(i, "want a comma or the end of the object, found "+r.found(i))
+			return r.Fail(i, "want a comma or the end of the object, found "+r.Describe(i))
 		}
-		i = skipSpace(src, i+1)
+		i = jsonscan.SkipSpace(src, i+1)
 	}
 }
 
 // value appends the value at i to a column.
 func (x *RowReader) value(i int, f *column.Field, v *column.Vector) int {
-	r, src := &x.json, x.json.src
+	r, src := &x.json, x.json.Src
 	if i >= len(src) {
-		return r.want(i, "a value")
+		return r.Want(i, "a value")
 	}
 	if src[i] == 'n' {
-		if i = r.literal(i, "null"); i >= 0 && !f.Nullable {
-			return r.fault(i, fmt.Sprintf("it is null, which the type \"%s?\" would allow", f.Type))
+		if i = r.Literal(i, "null"); i >= 0 && !f.Nullable {
+			return r.Fail(i, fmt.Sprintf("it is null, which the type \"%s?\" would allow", f.Type))
 		}
 		if i >= 0 {
 			v.AppendNull()
@@ -345,13 +346,13 @@ func (x *RowReader) value(i int, f *column.Field, v *column.Vector) int {
 	}
 	switch k := f.Type.Kind; {
 	case k == column.KindString && src[i] == '"':
-		s, next := r.stringBytes(i, "a string")
+		s, next := r.String(i, "a string")
 		if next >= 0 {
 			v.AppendBytes(s)
 		}
 		return next
 	case src[i] == '"' && x.parsesUTC(f.Type):
-		s, next := r.stringBytes(i, "a string")
+		s, next := r.String(i, "a string")
 		if at, ok := cell.ParseTime(s); ok {
 			v.AppendLong(at.UnixMicro())
 			return next
@@ -405,15 +406,15 @@ var intPow10 = func() (p [19]uint64) {
 }()
 
 func (x *RowReader) variant(i int, v *column.Vector) int {
-	r, src := &x.json, x.json.src
+	r, src := &x.json, x.json.Src
 	if src[i] == '"' {
-		s, next := r.stringBytes(i, "a string")
+		s, next := r.String(i, "a string")
 		if next >= 0 {
 			v.AppendVariantText(s)
 		}
 		return next
 	}
-	next := r.skip(i)
+	next := r.Skip(i)
 	if next < 0 {
 		return -1
 	}
@@ -422,11 +423,11 @@ func (x *RowReader) variant(i int, v *column.Vector) int {
 		return next
 	}
 	if !utf8.Valid(src[i:next]) {
-		return r.fault(i, cell.NotUTF8(src[i:next]))
+		return r.Fail(i, jsonscan.NotUTF8(src[i:next]))
 	}
 	var value column.Variant
 	if err := value.UnmarshalJSON(src[i:next]); err != nil {
-		return r.fault(i, err.Error())
+		return r.Fail(i, err.Error())
 	}
 	v.AppendVariant(value)
 	return next
@@ -434,19 +435,19 @@ func (x *RowReader) variant(i int, v *column.Vector) int {
 
 // rare appends what has no way of its own: a value that is not of the column's type itself.
 func (x *RowReader) rare(i int, t *column.Type, v *column.Vector) int {
-	r, src := &x.json, x.json.src
+	r, src := &x.json, x.json.Src
 	var text []byte
 	next := i
 	switch src[i] {
 	case '"':
-		text, next = r.stringBytes(i, "a string")
+		text, next = r.String(i, "a string")
 	case '{', '[':
 		if !x.ObjectsAsText || t.Kind != column.KindString {
-			return r.want(i, "a "+t.String())
+			return r.Want(i, "a "+t.String())
 		}
 		fallthrough
 	default:
-		if next = r.skip(i); next >= 0 {
+		if next = r.Skip(i); next >= 0 {
 			text = src[i:next]
 		}
 	}
@@ -460,7 +461,7 @@ func (x *RowReader) rare(i int, t *column.Type, v *column.Vector) int {
 		}
 	}
 	if err := x.appendText(v, text, src[i] == '"'); err != nil {
-		return r.fault(i, err.Error())
+		return r.Fail(i, err.Error())
 	}
 	return next
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // A template is the text of a JSON object without its values. The records of one source mostly have the same one, and
@@ -69,7 +70,7 @@ func (x *RowReader) readByTemplate(src []byte, b *column.Batch) bool {
 func appendPlain(src []byte, i int, v *column.Vector) int {
 	switch c, kind := src[i], v.Type.Kind; {
 	case kind == column.KindString && c == '"':
-		if end := special(src, i+1); end < len(src) && src[end] == '"' {
+		if end := jsonscan.Special(src, i+1); end < len(src) && src[end] == '"' {
 			v.AppendBytes(src[i+1 : end])
 			return end + 1
 		}
@@ -108,8 +109,8 @@ func (x *RowReader) learn(start int) {
 	var members []templateMember
 	var spelled []string // the names, if they are no column's own
 	taken, last, repeats := make([]bool, len(x.fields)), 0, false
-	r.members(start, func(name []byte, _, value int) int {
-		m := templateMember{before: jsonField{key: string(r.src[last:value])}, column: -1}
+	r.Members(start, func(name []byte, _, value int) int {
+		m := templateMember{before: jsonField{key: string(r.Src[last:value])}, column: -1}
 		m.before.setWords()
 		for c := range x.fields {
 			if x.fields[c].name == string(name) {
@@ -120,7 +121,7 @@ func (x *RowReader) learn(start int) {
 			repeats = repeats || taken[m.column]
 			taken[m.column] = true
 		}
-		members, last = append(members, m), r.skip(value)
+		members, last = append(members, m), r.Skip(value)
 		return last
 	})
 	if repeats || members == nil {
@@ -132,7 +133,7 @@ func (x *RowReader) learn(start int) {
 			members[k].column, taken[c] = c, true
 		}
 	}
-	t.members, t.end, t.absent = members, string(r.src[last:]), t.absent[:0]
+	t.members, t.end, t.absent = members, string(r.Src[last:]), t.absent[:0]
 	for c, has := range taken {
 		if !has {
 			t.absent = append(t.absent, c)
@@ -142,10 +143,10 @@ func (x *RowReader) learn(start int) {
 
 // skipPlain is skip for an index within the text. It is quicker for strings without escapes, and for integers.
 func (r *jsonReader) skipPlain(i int) int {
-	src, end := r.src, i+1
+	src, end := r.Src, i+1
 	switch c := src[i]; {
 	case c == '"':
-		if end = special(src, end); end < len(src) && src[end] == '"' {
+		if end = jsonscan.Special(src, end); end < len(src) && src[end] == '"' {
 			return end + 1
 		}
 	case c-'1' <= 8:
@@ -156,5 +157,5 @@ func (r *jsonReader) skipPlain(i int) int {
 			return end
 		}
 	}
-	return r.skip(i)
+	return r.Skip(i)
 }

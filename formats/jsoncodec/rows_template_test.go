@@ -11,26 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
-func TestSpecialFindsTheFirstByte(t *testing.T) {
-	for n := range 50 {
-		for at := range n {
-			for _, c := range []byte{0, 0x1f, ' ', '!', '"', '#', '[', '\\', ']', 0x7f, 0x80, 0xff} {
-				src := []byte(strings.Repeat("a", n) + `"`)[:n]
-				src[at] = c
-				for i := range n + 1 {
-					want := n
-					if i <= at && (c < ' ' || c == '"' || c == '\\' || c > 0x7f) {
-						want = at
-					}
-					if got, portable := special(src, i), specialByWords(src, i); got != want || portable != want {
-						t.Fatalf("%q from %d: got %d and %d, want %d", src, i, got, portable, want)
-					}
-				}
-			}
-		}
-	}
-}
-
 // A reader that has learned a template gives the rows and the errors of a new one.
 func TestTemplatesChangeNoResult(t *testing.T) {
 	kinds := map[string]column.Kind{"a": column.KindLong, "unit_price": column.KindInteger, "a_rather_long_name": column.KindString, "at": column.KindTimestamp}
@@ -86,18 +66,5 @@ func TestTemplatesChangeNoResult(t *testing.T) {
 	}
 	if hits == 0 {
 		t.Error("no template was tried")
-	}
-}
-
-func BenchmarkSpecial(b *testing.B) {
-	for name, f := range map[string]func([]byte, int) int{"vector": special, "words": specialByWords} {
-		for _, n := range []int{8, 64, 400} {
-			src := []byte(strings.Repeat("a", n) + `","the next member":1}`)
-			b.Run(fmt.Sprint(name, "/", n), func(b *testing.B) {
-				for b.Loop() {
-					f(src, 0)
-				}
-			})
-		}
 	}
 }

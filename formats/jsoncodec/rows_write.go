@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jsonscan"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -127,7 +127,7 @@ func (w *jsonWriter) cell(v *column.Vector, i int) error {
 		w.b = append(w.b, v.Decimals[i].Text(t.Scale)...)
 	case column.KindString:
 		if !utf8.Valid(v.Bytes(i)) {
-			return errors.New(cell.NotUTF8(v.Bytes(i)))
+			return errors.New(jsonscan.NotUTF8(v.Bytes(i)))
 		}
 		w.b = AppendString(w.b, view(v.Bytes(i)))
 	case column.KindBinary:

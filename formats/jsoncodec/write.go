@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/internal/shape"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // A jsonWriter is one encoding.
@@ -274,9 +275,9 @@ func (w *jsonWriter) custom(n *jsonNode, p unsafe.Pointer) error {
 		if s == "" {
 			s = "0"
 		}
-		r := jsonReader{src: []byte(s)}
-		if r.number(0) != len(s) {
-			return jsonFail("%q is no number", clip(r.src))
+		r := jsonscan.Scanner{Src: []byte(s)}
+		if r.Number(0) != len(s) {
+			return jsonFail("%q is no number", clip(r.Src))
 		}
 		w.b = append(w.b, s...)
 	}
@@ -330,7 +331,7 @@ func AppendString(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	b := unsafe.Slice(unsafe.StringData(s), len(s))
 	for i := 0; ; {
-		j := special(b, i)
+		j := jsonscan.Special(b, i)
 		dst = append(dst, b[i:j]...)
 		if i = j; i >= len(b) {
 			return append(dst, '"')

@@ -72,7 +72,7 @@ var restrictions = []restriction{
 	{path: "deltalake/expr", only: within("deltalake/column", "deltalake/column/spark", "internal/syntax")},
 	{path: "deltalake/dialect", only: append(
 		within("deltalake/column", "deltalake/column/spark", "deltalake/expr",
-			"internal/clock", "internal/regex", "internal/syntax"),
+			"internal/clock", "internal/jsonscan", "internal/regex", "internal/syntax"),
 		"github.com/antchfx/xpath", "github.com/parquet-go/parquet-go/variant",
 		"github.com/cespare/xxhash/v2", "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},
 	{path: "deltalake/internal/parquet", never: within("dataflow", "internal")},
@@ -87,6 +87,7 @@ var restrictions = []restriction{
 	{path: "internal/control", only: within("dataflow", "internal/progress")},
 	{path: "internal/control/remote", only: within("dataflow", "internal/clock", "internal/control", "internal/failpoint", "internal/queue", "internal/retry")},
 	{path: "internal/duration", only: []string{}, never: io},
+	{path: "internal/jsonscan", only: []string{"golang.org/x/text/encoding/charmap"}, never: io},
 	{path: "internal/progress", only: []string{}, never: io},
 	{path: "internal/queue", only: []string{}, never: io},
 	{path: "internal/syntax", only: []string{}, never: io},

@@ -16,8 +16,8 @@
 	MOVQ       AX, to;    \
 	PUNPCKLQDQ to, to
 
-// func special(src []byte, i int) int
-TEXT ·special(SB), NOSPLIT, $0-40
+// func Special(src []byte, i int) int
+TEXT ·Special(SB), NOSPLIT, $0-40
 	MOVQ src_base+0(FP), SI
 	MOVQ src_len+8(FP), BX
 	MOVQ i+24(FP), CX
