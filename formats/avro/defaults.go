@@ -13,7 +13,7 @@ import (
 
 // defaultOf returns the conversion for a field of a reader's record that the writer's lacks.
 func defaultOf(r *Type, k int) conversion {
-	value, given := r.fieldAttributes(k)["default"]
+	value, given := r.parsed.FieldAttributes(k)["default"]
 	if !given {
 		return failure("the writer's schema lacks it: give it a default in the reader schema")
 	}
@@ -122,7 +122,7 @@ func (e *defaultEncoder) record(t *Type, members object) bool {
 	for i, name := range t.names {
 		value, given := members[name]
 		if !given {
-			value, given = t.fieldAttributes(i)["default"]
+			value, given = t.parsed.FieldAttributes(i)["default"]
 		}
 		if !given || e.records > logical.MaxTypes || !e.encode(t.children[i], value) {
 			return false

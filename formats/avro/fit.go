@@ -124,7 +124,7 @@ func (x fitting) record(w, r *Type) (_ conversion, err error) {
 	x.open[pair] = eachField(w, r, from, fields)
 	defer delete(x.open, pair)
 	for k, name := range r.names {
-		value, hasDefault := r.fieldAttributes(k)["default"]
+		value, hasDefault := r.parsed.FieldAttributes(k)["default"]
 		switch {
 		case from[k] >= 0:
 			fields[k], err = x.fit(w.children[from[k]], r.children[k])

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/internal/logical"
 	"github.com/weirstream/weir/formats/record"
 )
@@ -64,7 +65,7 @@ func (t *Type) matchFields(columns []column.Field, topLevel bool) (at []int, amb
 		}
 	}
 	for i := range t.names {
-		for _, alias := range aliasesOf(t.fieldAttributes(i)) {
+		for _, alias := range codec.AvroAliases(t.parsed.FieldAttributes(i)) {
 			if k := similar(alias); at[i] < 0 && k >= 0 && alias != record.Rest && !slices.Contains(at, k) {
 				at[i] = k
 			}
@@ -84,7 +85,7 @@ func (t *Type) sharesField(want *column.Type) bool {
 
 // memberIn returns the member for t in a struct that stands for a union, or -1.
 func (t *Type) memberIn(want *column.Type) int {
-	names := append([]string{t.shortName()}, aliasesOf(t.parsed.Attributes)...)
+	names := append([]string{t.shortName()}, codec.AvroAliases(t.parsed.Attributes)...)
 	for _, k := range promotions[t.kind] {
 		names = append(names, kindNames[k])
 	}

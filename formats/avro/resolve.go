@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/internal/logical"
 )
 
@@ -75,7 +76,7 @@ func matches(w, r *Type) bool {
 	if w.kind != r.kind {
 		return slices.Contains(promotions[w.kind], r.kind)
 	}
-	names := append(aliasesOf(r.parsed.Attributes), r.shortName())
+	names := append(codec.AvroAliases(r.parsed.Attributes), r.shortName())
 	return w.parsed.Size == r.parsed.Size &&
 		slices.ContainsFunc(names, func(name string) bool { return unqualified(name) == w.shortName() })
 }
@@ -146,7 +147,7 @@ func (x resolver) record(w, r *Type) conversion {
 	x[pair] = eachField(w, r, from, fields)
 	for k, name := range r.names {
 		from[k] = slices.Index(w.names, name)
-		for _, alias := range aliasesOf(r.fieldAttributes(k)) {
+		for _, alias := range codec.AvroAliases(r.parsed.FieldAttributes(k)) {
 			if from[k] < 0 && !slices.Contains(r.names, alias) {
 				from[k] = slices.Index(w.names, alias)
 			}

@@ -226,24 +226,6 @@ func (t *Type) findMeaning() {
 	}
 }
 
-// fieldAttributes returns the JSON object that declares a field of a record.
-func (t *Type) fieldAttributes(i int) (attributes object) {
-	if fields, _ := t.parsed.Attributes["fields"].([]any); i < len(fields) {
-		attributes, _ = fields[i].(object)
-	}
-	return attributes
-}
-
-func aliasesOf(attributes object) (names []string) {
-	all, _ := attributes["aliases"].([]any)
-	for _, alias := range all {
-		if name, ok := alias.(string); ok {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // Column returns the type of a column that holds all values of t.
 func (t *Type) Column() *column.Type { return new(columnTypes).of(t) }
 

@@ -14,6 +14,25 @@ type AvroType struct {
 // Int returns an attribute that is an integer, or 0.
 func (t *AvroType) Int(name string) int { return intAttr(t.Attributes, name, 0) }
 
+// FieldAttributes returns those of a record's field, such as its default.
+func (t *AvroType) FieldAttributes(i int) (attributes map[string]any) {
+	if fields, _ := t.Attributes["fields"].([]any); i < len(fields) {
+		attributes, _ = fields[i].(map[string]any)
+	}
+	return attributes
+}
+
+// AvroAliases returns the former names in the attributes of a type or a field.
+func AvroAliases(attributes map[string]any) (names []string) {
+	all, _ := attributes["aliases"].([]any)
+	for _, alias := range all {
+		if name, ok := alias.(string); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // ParseAvro reads an Avro schema, which may refer to types of the others.
 func ParseAvro(text string, others ...string) (*AvroType, error) {
 	t, err := parseSchema(text, others...)

@@ -1,13 +1,15 @@
 package statetable
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/codec"
 )
 
 type kind uint8
@@ -121,109 +123,83 @@ func (t *valueType) zero() any {
 }
 
 // parseSchema reads a schema that package codec wrote for a state.
-func parseSchema(text string) (*valueType, error) {
-	p := schemaParser{named: map[string]*valueType{}}
-	t, err := p.parse(json.RawMessage(text))
+func parseSchema(text string) (t *valueType, err error) {
+	parsed, err := codec.ParseAvro(text)
+	if err == nil {
+		t, err = (&typeConverter{records: map[*codec.AvroType]*valueType{}}).convert(parsed)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("its schema cannot be read: %w", err)
 	}
 	return t, nil
 }
 
-type schemaParser struct {
-	named map[string]*valueType
-	open  []*valueType // the records whose fields are being read, outermost first
+// leafKinds has Avro's primitive types, and the named types in which package codec stores one value.
+var leafKinds = map[string]kind{
+	"boolean": kindBool, "float": kindFloat32, "double": kindFloat64, "string": kindString, "bytes": kindBytes,
+	"weir_time": kindTime, "weir_decimal": kindDecimal, "weir_uint64": kindUint64,
 }
 
-// A schemaNode is a type of an Avro schema that is written as an object.
-type schemaNode struct {
-	Type, Name string
-	Size       int
-	Length     *int
-	Items      json.RawMessage
-	Fields     []struct {
-		Name    string
-		Type    json.RawMessage
-		Aliases []string
-	}
+// A typeConverter turns Avro types into value types.
+type typeConverter struct {
+	records map[*codec.AvroType]*valueType
+	open    []*valueType // the records whose fields are being converted, outermost first
 }
 
-func (p *schemaParser) parse(text json.RawMessage) (*valueType, error) {
-	var name string
-	var union []json.RawMessage
-	var node schemaNode
-	switch {
-	case json.Unmarshal(text, &name) == nil:
-		return p.reference(name)
-	case json.Unmarshal(text, &union) == nil && len(union) == 2 && string(union[0]) == `"null"`:
-		elem, err := p.parse(union[1])
-		return optional(elem), err
-	case json.Unmarshal(text, &node) != nil:
-		return nil, fmt.Errorf("%.80s is no type of a state", text)
-	case node.Type == "array":
-		return p.array(node)
-	case node.Type != "fixed" && node.Type != "record" || node.Size < 0:
-		return nil, fmt.Errorf("%.80s is no type of a state", text)
-	}
-	if t, err := p.reference(node.Name); err == nil { // one of codec's own types
-		return t, nil
-	}
-	if node.Type == "fixed" {
-		p.named[node.Name] = &valueType{kind: kindBytes, name: node.Name, length: node.Size}
-		return p.named[node.Name], nil
-	}
-	return p.record(node)
-}
-
-func (p *schemaParser) reference(name string) (*valueType, error) {
-	if t := p.named[name]; t != nil {
-		for i := len(p.open) - 1; i >= 0; i-- {
-			if p.open[i] == t {
-				for _, within := range p.open[i:] {
-					within.recursive = true
-				}
-			}
-		}
-		return t, nil
-	}
-	switch name {
-	case "int":
+func (c *typeConverter) convert(a *codec.AvroType) (*valueType, error) {
+	switch k, isLeaf := leafKinds[cmp.Or(a.Name, a.Kind)]; {
+	case isLeaf:
+		return simple(k), nil
+	case a.Kind == "int":
 		return integer(math.MinInt32, math.MaxInt32), nil
-	case "long":
+	case a.Kind == "long":
 		return integer(math.MinInt64, math.MaxInt64), nil
+	case a.Kind == "fixed":
+		return &valueType{kind: kindBytes, name: a.Name, length: a.Size}, nil
+	case a.Kind == "union" && len(a.Children) == 2 && a.Children[0].Kind == "null":
+		elem, err := c.convert(a.Children[1])
+		return optional(elem), err
+	case a.Kind == "array":
+		return c.array(a)
+	case a.Kind == "record":
+		return c.record(a)
 	}
-	k, known := map[string]kind{"boolean": kindBool, "float": kindFloat32, "double": kindFloat64, "string": kindString, "bytes": kindBytes,
-		"weir_time": kindTime, "weir_decimal": kindDecimal, "weir_uint64": kindUint64}[name]
-	if !known {
-		return nil, fmt.Errorf("the type %q is unknown", name)
-	}
-	return simple(k), nil
+	return nil, fmt.Errorf("%s is no type of a state", a.Kind)
 }
 
-func (p *schemaParser) array(node schemaNode) (*valueType, error) {
-	elem, err := p.parse(node.Items)
+// array also converts a Go map, which package codec stores as an array of entries.
+func (c *typeConverter) array(a *codec.AvroType) (*valueType, error) {
+	elem, err := c.convert(a.Children[0])
 	switch {
 	case err != nil:
 		return nil, err
-	case node.Length != nil:
-		return arrayOf(elem, *node.Length), nil
-	case strings.Contains(elem.name, "_entry") && len(elem.fields) == 2 && elem.fields[0].name == "key" && elem.fields[1].name == "value":
+	case a.Attributes["length"] != nil:
+		return arrayOf(elem, a.Int("length")), nil
+	case strings.Contains(elem.name, "_entry") && len(elem.fields) == 2 &&
+		elem.fields[0].name == "key" && elem.fields[1].name == "value":
 		return mapOf(elem.fields[0].typ, elem.fields[1].typ), nil
 	}
 	return arrayOf(elem, unbounded), nil
 }
 
-func (p *schemaParser) record(node schemaNode) (*valueType, error) {
-	t := &valueType{kind: kindRecord, name: node.Name}
-	p.named[node.Name], p.open = t, append(p.open, t)
-	defer func() { p.open = p.open[:len(p.open)-1] }()
+func (c *typeConverter) record(a *codec.AvroType) (*valueType, error) {
+	if t := c.records[a]; t != nil {
+		for i := slices.Index(c.open, t); i >= 0 && i < len(c.open); i++ {
+			c.open[i].recursive = true
+		}
+		return t, nil
+	}
+	t := &valueType{kind: kindRecord, name: a.Name}
+	c.records[a], c.open = t, append(c.open, t)
+	defer func() { c.open = c.open[:len(c.open)-1] }()
 	var fields []field
-	for _, f := range node.Fields {
-		typ, err := p.parse(f.Type)
+	for i, name := range a.Names {
+		typ, err := c.convert(a.Children[i])
 		if err != nil {
 			return nil, err
 		}
-		fields = append(fields, field{name: f.Name, was: strings.Join(f.Aliases, ""), typ: typ}) // there is at most one alias
+		was := strings.Join(codec.AvroAliases(a.FieldAttributes(i)), "") // there is at most one alias
+		fields = append(fields, field{name: name, was: was, typ: typ})
 	}
 	t.fields = fields
 	return t, nil
