@@ -1,6 +1,7 @@
 package scratchfs
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -83,3 +84,16 @@ func (fs splitFS) List(dir string) ([]string, error) {
 
 // Unwrap lets Pebble find the file system below.
 func (fs splitFS) Unwrap() vfs.FS { return fs.FS }
+
+// QuietLog is a Pebble logger for a store that can be built again. It drops messages, and turns a fatal error into a
+// panic, where Pebble's own logger would end the process.
+type QuietLog struct{}
+
+// Infof implements pebble.Logger.
+func (QuietLog) Infof(string, ...any) {}
+
+// Errorf implements pebble.Logger.
+func (QuietLog) Errorf(string, ...any) {}
+
+// Fatalf implements pebble.Logger.
+func (QuietLog) Fatalf(format string, args ...any) { panic(fmt.Sprintf("pebble: "+format, args...)) }

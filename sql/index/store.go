@@ -18,13 +18,14 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/scratchfs"
+	"github.com/weirstream/weir/sql/internal/tablediff"
 )
 
 const (
@@ -62,26 +63,11 @@ type state struct {
 	LastFile uint64                `json:"last_file"`
 }
 
-type fileName struct {
-	Path     string `json:"path"`
-	Size     int64  `json:"size"`
-	Modified int64  `json:"modified"`
-}
-
 type file struct {
-	fileName
+	tablediff.File
 	Chunks int `json:"chunks"` // there is no list of positions beyond them
 
-	id      uint64
-	vector  *deltalake.DeletionVector // that deleted was read from; nil after a restart
-	deleted deltalake.RowBitmap
-}
-
-func (f *file) deletedIn(chunk int) uint64 {
-	if chunk < len(f.deleted) {
-		return f.deleted[chunk]
-	}
-	return 0
+	id uint64
 }
 
 func (f *file) key(tag byte) []byte { return binary.BigEndian.AppendUint64([]byte{tag}, f.id) }
@@ -126,7 +112,7 @@ func (s *store) open() (err error) {
 
 func (s *store) options() *pebble.Options {
 	o := &pebble.Options{
-		FS: s.fs, Cache: s.cache, DisableWAL: true, MemTableSize: memtableBytes, Logger: quietLog{},
+		FS: s.fs, Cache: s.cache, DisableWAL: true, MemTableSize: memtableBytes, Logger: scratchfs.QuietLog{},
 		FormatMajorVersion: pebble.FormatNewest,
 		// By default, Pebble ends the process. The reader gets the error too.
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
@@ -158,8 +144,8 @@ func (s *store) load() error {
 			if len(chunk) != 4 || len(word) != 8 {
 				return errDamaged
 			}
-			gap := int(binary.BigEndian.Uint32(chunk)) - len(f.deleted)
-			f.deleted = append(append(f.deleted, make([]uint64, gap)...), binary.BigEndian.Uint64(word))
+			gap := int(binary.BigEndian.Uint32(chunk)) - len(f.Deleted)
+			f.Deleted = append(append(f.Deleted, make([]uint64, gap)...), binary.BigEndian.Uint64(word))
 			return nil
 		})
 	})
@@ -189,9 +175,3 @@ func get(r pebble.Reader, key, buffer []byte) ([]byte, error) {
 	buffer = append(buffer[:0], value...)
 	return buffer, closer.Close()
 }
-
-type quietLog struct{}
-
-func (quietLog) Infof(string, ...any)              {}
-func (quietLog) Errorf(string, ...any)             {}
-func (quietLog) Fatalf(format string, args ...any) { panic(fmt.Sprintf("pebble: "+format, args...)) }

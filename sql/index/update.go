@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"reflect"
 	"runtime/debug"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/internal/tablediff"
 )
 
 const largeUpdateBytes = 128 << 20
@@ -24,9 +24,9 @@ type fileChange struct {
 // leaving returns the rows of a chunk that leave, and maybe some that the file never had.
 func (c fileChange) leaving(chunk int) uint64 {
 	if c.after == nil {
-		return ^c.before.deletedIn(chunk)
+		return ^c.before.DeletedIn(chunk)
 	}
-	return c.after.deletedIn(chunk) &^ c.before.deletedIn(chunk)
+	return c.after.DeletedIn(chunk) &^ c.before.DeletedIn(chunk)
 }
 
 // An update brings a store to another version of its table, which need not be the next.
@@ -78,60 +78,24 @@ func (s *store) update(
 
 // readTable reads the new data files, and meanwhile the new deletion vectors. It sets files and changes.
 func (u *update) readTable(ctx context.Context, t *deltalake.Table) error {
-	stored := make(map[fileName]*file, len(u.store.files))
-	for _, f := range u.store.files {
-		stored[f.fileName] = f
-	}
-	kept := make(map[*file]*file, len(stored))
-	var vectors []*deltalake.AddFile
-	var waiting []*file // for vectors
-	for _, a := range u.adds {
-		f := &file{fileName: fileName{a.Path, a.Size, a.ModificationTime}, vector: a.DeletionVector}
-		u.files = append(u.files, f)
-		old := stored[f.fileName]
-		if old != nil && kept[old] == nil {
-			f.id, f.Chunks, kept[old] = old.id, old.Chunks, f
-		}
-		switch {
-		case f.vector == nil:
-		case old != nil && reflect.DeepEqual(old.vector, f.vector):
-			f.deleted = old.deleted
-		default:
-			vectors, waiting = append(vectors, a), append(waiting, f)
-		}
-	}
+	var successors map[*file]*file
+	u.files, successors = tablediff.Match(u.store.files, u.adds)
 	var background errgroup.Group
-	background.Go(func() error {
-		all, err := t.ReadVectors(ctx, vectors)
-		for i, deleted := range all {
-			waiting[i].deleted = deleted
-		}
-		return err
-	})
+	background.Go(func() error { return tablediff.ReadVectors(ctx, t, u.files) })
 	if err := cmp.Or(u.readAdded(ctx), background.Wait()); err != nil {
 		return err
 	}
 	for _, old := range u.store.files {
-		f := kept[old]
-		if f != nil && deletesMore(old, f) { // a RESTORE has brought rows back, so it counts as another file
+		f := successors[old]
+		if f != nil && old.DeletesMoreThan(&f.File) { // a RESTORE has brought rows back, so it counts as another file
 			f.id, f.Chunks = 0, 0
 			f = nil
 		}
-		if f == nil || deletesMore(f, old) {
+		if f == nil || f.DeletesMoreThan(&old.File) {
 			u.changes = append(u.changes, fileChange{old, f})
 		}
 	}
 	return cmp.Or(u.readAdded(ctx), u.endChunk())
-}
-
-// deletesMore reports whether a row is deleted in a and not in b.
-func deletesMore(a, b *file) bool {
-	for chunk, word := range a.deleted {
-		if word&^b.deletedIn(chunk) != 0 {
-			return true
-		}
-	}
-	return false
 }
 
 func (u *update) readLeaving() (err error) {
@@ -258,8 +222,8 @@ func (u *update) writeFile(f *file) error {
 }
 
 func (u *update) writeDeleted(before, after *file) (err error) {
-	for chunk, word := range after.deleted {
-		if word != before.deletedIn(chunk) && err == nil {
+	for chunk, word := range after.Deleted {
+		if word != before.DeletedIn(chunk) && err == nil {
 			err = u.out.put(after.chunkKey(deletedTag, chunk), binary.BigEndian.AppendUint64(nil, word))
 		}
 	}
@@ -272,7 +236,7 @@ func (u *update) forget(f *file) error {
 	for chunk := 0; chunk < f.Chunks && err == nil; chunk++ {
 		err = u.out.put(f.chunkKey(positionTag, chunk), nil)
 	}
-	for chunk, word := range f.deleted {
+	for chunk, word := range f.Deleted {
 		if word != 0 && err == nil {
 			err = u.out.put(f.chunkKey(deletedTag, chunk), nil)
 		}

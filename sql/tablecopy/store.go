@@ -119,7 +119,7 @@ func (s *store) spill(ctx context.Context) error {
 	}
 	db, err := pebble.Open(dir, &pebble.Options{
 		FS: scratchfs.New(vfs.Default), DisableWAL: true,
-		CacheSize: cacheBytes, MemTableSize: memTableBytes, Logger: quietLog{},
+		CacheSize: cacheBytes, MemTableSize: memTableBytes, Logger: scratchfs.QuietLog{},
 		// By default, Pebble ends the process. The reader gets the error too.
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
 	})
@@ -198,9 +198,3 @@ func (s *store) close() error {
 	}
 	return errors.Join(s.db.Close(), os.RemoveAll(s.dir))
 }
-
-type quietLog struct{}
-
-func (quietLog) Infof(string, ...any)              {}
-func (quietLog) Errorf(string, ...any)             {}
-func (quietLog) Fatalf(format string, args ...any) { panic(fmt.Sprintf("pebble: "+format, args...)) }

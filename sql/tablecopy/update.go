@@ -4,32 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
+	"maps"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/internal/tablediff"
 )
 
-const (
-	batchRows = 1024
-	maxReads  = 8 // of deletion vectors at a time
-)
+const batchRows = 1024
 
 // A fileID stands for one reading of a data file. It is never used again, so dead entries stay dead.
 type fileID uint64
 
-type fileName struct {
-	path           string
-	size, modified int64
-}
-
 type file struct {
-	name    fileName
-	vector  *deltalake.DeletionVector
-	deleted deltalake.RowBitmap
+	tablediff.File
+	id      fileID
 	entries int64 // that were stored for it
 }
 
@@ -42,7 +32,7 @@ type version struct {
 
 func (v *version) has(at position) bool {
 	f := v.files[at.file]
-	return f != nil && !f.deleted.Has(at.row)
+	return f != nil && !f.Deleted.Has(at.row)
 }
 
 // Update brings the copy to the newest version of the table. If it cannot, the copy keeps the version that it has.
@@ -126,54 +116,33 @@ func (c *Copy) advance(ctx context.Context, snap *deltalake.Snapshot) error {
 
 // compare finds the files whose entries can stay, and reads the deletion vectors that have changed.
 func (u *update) compare(ctx context.Context, adds []*deltalake.AddFile) error {
-	known := map[fileName]fileID{}
+	var stored []*file
 	if u.next.layout == u.version.layout && !u.opts.Volatile {
-		for id, f := range u.version.files {
-			known[f.name] = id
-			u.dying += f.entries
-		}
+		stored = slices.Collect(maps.Values(u.version.files))
 	}
-	files := make([]file, len(adds))
-	var reads errgroup.Group
-	reads.SetLimit(maxReads)
-	for i, a := range adds {
-		f := &files[i]
-		f.name, f.vector = fileName{a.Path, a.Size, a.ModificationTime}, a.DeletionVector
-		if old := u.version.files[known[f.name]]; old != nil && reflect.DeepEqual(old.vector, f.vector) {
-			f.deleted = old.deleted
-		} else if f.vector != nil {
-			reads.Go(func() (err error) {
-				f.deleted, err = u.table.ReadVector(ctx, a)
-				return err
-			})
-		}
-	}
-	if err := reads.Wait(); err != nil {
+	files, successors := tablediff.Match(stored, adds)
+	if err := tablediff.ReadVectors(ctx, u.table, files); err != nil {
 		return err
 	}
-	for i, a := range adds {
-		f := &files[i]
-		id := known[f.name]
-		delete(known, f.name)
-		if old := u.version.files[id]; old != nil && isSubset(old.deleted, f.deleted) {
-			f.entries = old.entries
-			u.dying += f.deleted.Count() - old.deleted.Count() - old.entries
-		} else { // also after a RESTORE has brought deleted rows back
-			u.lastID++
-			id, u.added = u.lastID, append(u.added, a)
+	for _, old := range stored {
+		switch f := successors[old]; {
+		case f == nil:
+			u.dying += old.entries
+		case old.DeletesMoreThan(&f.File): // a RESTORE has brought rows back, so it counts as another file
+			f.id, f.entries = 0, 0
+			u.dying += old.entries
+		default:
+			u.dying += f.Deleted.Count() - old.Deleted.Count()
 		}
-		u.ids, u.next.files[id] = append(u.ids, id), f
+	}
+	for i, f := range files {
+		if f.id == 0 {
+			u.lastID++
+			f.id, u.added = u.lastID, append(u.added, adds[i])
+		}
+		u.ids, u.next.files[f.id] = append(u.ids, f.id), f
 	}
 	return nil
-}
-
-func isSubset(a, b deltalake.RowBitmap) bool {
-	for i, word := range a {
-		if word != 0 && (i >= len(b) || word&^b[i] != 0) {
-			return false
-		}
-	}
-	return true
 }
 
 // add stores the entries of a batch.
