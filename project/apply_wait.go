@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
@@ -125,7 +126,7 @@ func (a *application) catchUp(ctx context.Context, name string) error {
 		if j.Phase.Terminal() || j.Restarts >= restarts+hopelessRestarts {
 			return fmt.Errorf("it is %s: %s", j.Phase, j.Reason)
 		}
-		rows, done := backlogOf(&j)
+		rows, done := backlogOf(&j, a.project.connectors)
 		if done && covers == 0 {
 			taken, _ := a.cluster.TakeCheckpoint(ctx, string(j.ID)) // if it fails, it is asked for again
 			covers = taken.Epoch
@@ -150,10 +151,10 @@ func (a *application) catchUp(ctx context.Context, name string) error {
 }
 
 // backlogOf returns the rows that a job has read, and whether those are all that its inputs had when it started.
-func backlogOf(j *api.Job) (rows int64, done bool) {
+func backlogOf(j *api.Job, connectors *spec.Registry) (rows int64, done bool) {
 	done = j.Phase == fsm.Running
 	for _, op := range j.Plan.Graph.Operators {
-		if op.Kind != dataflow.KindSource || !slices.Contains([]string{"kafka", "delta", "files"}, op.Connector.Kind) {
+		if !connectors.CatchesUp(op) {
 			continue // other sources have no backlog, or may never catch up
 		}
 		i := slices.IndexFunc(j.Operators, func(o model.OperatorInfo) bool { return o.Operator == op.Name })

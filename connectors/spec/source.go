@@ -23,6 +23,7 @@ type Source struct {
 
 	Bounded    bool // it can end with the data that exists when the job starts
 	Replayable bool // the other system keeps records that were read
+	CatchesUp  bool // it has a backlog of records from before its start, and reports when it has read that
 	Keyed      bool // records have a key
 	Deletes    bool // records can say that a row was deleted
 	Columnar   bool // an Input can have the encoding ColumnBatches

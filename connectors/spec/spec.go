@@ -215,6 +215,12 @@ func (r *Registry) endpoint(op dataflow.Operator) *Endpoint {
 	return new(Endpoint)
 }
 
+// CatchesUp reports whether an operator of a stored graph is a source with Source.CatchesUp.
+func (r *Registry) CatchesUp(op dataflow.Operator) bool {
+	return op.Kind == dataflow.KindSource &&
+		slices.ContainsFunc(r.sources, func(s *Source) bool { return s.CatchesUp && s.Kind == op.Connector.Kind })
+}
+
 // Datasets returns what an operator of a stored graph reads or writes.
 func (r *Registry) Datasets(op dataflow.Operator) []Dataset {
 	if op.Connector == nil {

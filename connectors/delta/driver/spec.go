@@ -26,7 +26,8 @@ func Spec(stores objstore.Openers) spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the version of the table and the row",
 			},
 			Driver: Source{Store: open}, Declare: declareSource, Metadata: metadata,
-			Bounded: true, Replayable: true, Deletes: true, Columnar: true, Versioned: true, RecordTime: true,
+			Bounded: true, Replayable: true, CatchesUp: true,
+			Deletes: true, Columnar: true, Versioned: true, RecordTime: true,
 			Preview: &spec.Preview{Doc: "rows of the table's newest version", Adapt: adaptForPreview},
 		},
 		Sink: &spec.Sink{

@@ -28,7 +28,8 @@ func Spec(stores objstore.Openers) spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the position in each file",
 			},
 			Driver: Source{Stores: stores}, Declare: declareSource,
-			Bounded: true, Replayable: true, Columnar: true, Decodes: true, Records: true,
+			Bounded: true, Replayable: true, CatchesUp: true,
+			Columnar: true, Decodes: true, Records: true,
 			Preview: &spec.Preview{Doc: "the first records of the files", Adapt: adaptForPreview},
 			Metadata: append([]spec.Metadata{
 				spec.SplitMetadata("file", "The path of the file."),

@@ -29,7 +29,8 @@ func Spec() spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the offsets",
 			},
 			Driver: Source{}, Declare: declareSource, Metadata: metadata,
-			Bounded: true, Replayable: true, Keyed: true, Deletes: true, RecordTime: true, Records: true,
+			Bounded: true, Replayable: true, CatchesUp: true,
+			Keyed: true, Deletes: true, RecordTime: true, Records: true,
 			Preview: &spec.Preview{Doc: "the newest records of the topic", Adapt: adaptForPreview, Newest: true},
 		},
 		Sink: &spec.Sink{
