@@ -2,6 +2,7 @@ package deltalake
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,8 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+
+	"github.com/weirstream/weir/internal/keywalk"
 )
 
 // tempPrefix starts the names of files that are being written; they are never
@@ -125,85 +128,28 @@ func (f *FolderStore) List(ctx context.Context, prefix, after string) iter.Seq2[
 			yield(ObjectInfo{}, err)
 			return
 		}
-		f.walk(ctx, dir, prefix, after, yield)
-	}
-}
-
-// walk yields the files of dir (ends in a slash or is empty) in path order; it
-// returns false when the iteration must stop.
-func (f *FolderStore) walk(ctx context.Context, dir, prefix, after string, yield func(ObjectInfo, error) bool) bool {
-	if err := ctx.Err(); err != nil {
-		yield(ObjectInfo{}, err)
-		return false
-	}
-	names, err := f.namesIn(dir, prefix, after)
-	if err != nil {
-		yield(ObjectInfo{}, err)
-		return false
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		if strings.HasSuffix(name, "/") {
-			if !f.walk(ctx, name, prefix, after, yield) {
-				return false
+		open := func(dir string) (*os.File, error) {
+			if err := ctx.Err(); err != nil {
+				return nil, err
 			}
-			continue
+			return os.Open(filepath.Join(f.root, filepath.FromSlash(dir)))
 		}
-		info, err := os.Stat(filepath.Join(f.root, filepath.FromSlash(name)))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // deleted while listing
-		}
-		if err != nil {
-			yield(ObjectInfo{}, fmt.Errorf("deltalake: %w", err))
-			return false
-		}
-		if !yield(ObjectInfo{Path: name, Size: info.Size(), Modified: info.ModTime()}, nil) {
-			return false
-		}
-	}
-	return true
-}
-
-// namesIn returns the paths in dir, in no order, that a listing may have to yield; a
-// folder's ends in a slash, so that it sorts as its objects do. Of a folder of very
-// many files only the names are read, and only those that count are kept.
-func (f *FolderStore) namesIn(dir, prefix, after string) ([]string, error) {
-	d, err := os.Open(filepath.Join(f.root, filepath.FromSlash(dir)))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("deltalake: %w", err)
-	}
-	defer d.Close()
-	here, inside := strings.CutPrefix(after, dir) // of after, the name in dir
-	var names []string
-	for {
-		entries, err := d.ReadDir(1024)
-		for _, e := range entries {
-			name := e.Name()
-			if inside && name < here && !e.IsDir() {
+		for e, err := range keywalk.Files(open, prefix, after) {
+			if err == nil && isTemp(e.Key) {
 				continue
 			}
-			name = dir + name
-			if e.IsDir() {
-				name += "/"
-				if !strings.HasPrefix(name, prefix) && !strings.HasPrefix(prefix, name) {
-					continue
-				}
-				if after != "" && name < after && !strings.HasPrefix(after, name) {
-					continue
-				}
-			} else if !strings.HasPrefix(name, prefix) || name <= after && after != "" || strings.HasPrefix(e.Name(), tempPrefix) {
-				continue
+			var info fs.FileInfo
+			if err == nil {
+				info, err = os.Stat(filepath.Join(f.root, filepath.FromSlash(e.Key)))
 			}
-			names = append(names, name)
-		}
-		if errors.Is(err, io.EOF) || errors.Is(err, fs.ErrNotExist) {
-			return names, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("deltalake: %w", err)
+			switch {
+			case errors.Is(err, fs.ErrNotExist): // deleted while listing
+			case err != nil:
+				yield(ObjectInfo{}, cmp.Or(ctx.Err(), fmt.Errorf("deltalake: %w", err)))
+				return
+			case !yield(ObjectInfo{Path: e.Key, Size: info.Size(), Modified: info.ModTime()}, nil):
+				return
+			}
 		}
 	}
 }

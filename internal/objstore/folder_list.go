@@ -1,15 +1,16 @@
 package objstore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
-	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/weirstream/weir/internal/keywalk"
 )
 
 // List implements Store. Symbolic links to folders are not followed.
@@ -20,105 +21,45 @@ func (f *Folder) List(ctx context.Context, prefix, startAfter string, limit int)
 	if limit <= 0 {
 		limit = localPage
 	}
-	dir := "" // the folder that holds all of prefix; with its '/'
-	if i := strings.LastIndexByte(prefix, '/'); i >= 0 {
-		dir = prefix[:i+1]
-		if CheckKey(prefix[:i]) != nil {
-			return nil, nil // no key begins so
+	if i := strings.LastIndexByte(prefix, '/'); i >= 0 && CheckKey(prefix[:i]) != nil {
+		return nil, nil // no key begins so
+	}
+	var page []Info
+	open := func(dir string) (*os.File, error) { return f.openToList(ctx, dir) }
+	for e, err := range keywalk.Files(open, prefix, startAfter) {
+		var fi fs.FileInfo
+		if err == nil {
+			fi, err = e.Info()
+		}
+		if err == nil && fi.Mode()&fs.ModeSymlink != 0 {
+			fi, err = f.root.Stat(e.Key)
+		}
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // deleted since
+		case err != nil:
+			return nil, fmt.Errorf("objstore: list %s: %w", path.Join(f.name, prefix), err)
+		case fi.Mode().IsRegular() && Listable(ctx, e.Key, fi.Size(), CheckKey):
+			page = append(page, fileInfo(e.Key, fi))
+		}
+		if len(page) == limit {
+			break
 		}
 	}
-	l := lister{ctx: ctx, folder: f, prefix: prefix, after: startAfter, limit: limit}
-	if err := l.walk(dir); err != nil {
-		return nil, fmt.Errorf("objstore: list %s: %w", path.Join(f.name, prefix), err)
-	}
-	return l.page, nil
+	return page, nil
 }
 
-// A lister collects one page, walking folders in the order of keys: a folder
-// sorts as its name with a '/', so that a-b comes before a/c.
-type lister struct {
-	ctx           context.Context
-	folder        *Folder
-	prefix, after string
-	limit         int
-	page          []Info
-}
-
-// walk adds the objects below dir, which is empty or ends in '/'.
-func (l *lister) walk(dir string) error {
-	if l.ctx.Err() != nil {
-		return context.Cause(l.ctx)
+// openToList opens a folder. It returns fs.ErrNotExist for the folder of unfinished objects, and for a path that is an
+// object or lies below one.
+func (f *Folder) openToList(ctx context.Context, dir string) (*os.File, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
 	}
-	d, err := l.folder.root.Open(path.Clean(dir)) // "." for the root
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return nil
+	if dir == tempDir+"/" {
+		return nil, fs.ErrNotExist
 	}
-	if err != nil {
-		return err
+	d, err := f.root.OpenFile(path.Clean(dir), os.O_RDONLY|syscall.O_DIRECTORY, 0) // "." for the root
+	if errors.Is(err, syscall.ENOTDIR) {
+		return nil, fs.ErrNotExist
 	}
-	defer d.Close()
-	if fi, err := d.Stat(); err != nil || !fi.IsDir() {
-		return err
-	}
-	entries, err := d.ReadDir(-1)
-	if err != nil {
-		return err
-	}
-	type child struct {
-		key   string // of a folder: with '/'
-		entry fs.DirEntry
-	}
-	children := make([]child, 0, len(entries))
-	for _, e := range entries {
-		key := dir + e.Name()
-		if e.IsDir() {
-			if key == tempDir {
-				continue
-			}
-			key += "/"
-		}
-		if l.wanted(key, e.IsDir()) {
-			children = append(children, child{key, e})
-		}
-	}
-	slices.SortFunc(children, func(a, b child) int { return cmp.Compare(a.key, b.key) })
-	for _, c := range children {
-		if len(l.page) >= l.limit {
-			return nil
-		}
-		if c.entry.IsDir() {
-			if err := l.walk(c.key); err != nil {
-				return err
-			}
-		} else if err := l.add(c.key, c.entry); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// wanted reports whether an object, or one below a folder, belongs to the page.
-func (l *lister) wanted(key string, folder bool) bool {
-	if !folder {
-		return strings.HasPrefix(key, l.prefix) && key > l.after
-	}
-	return (strings.HasPrefix(key, l.prefix) || strings.HasPrefix(l.prefix, key)) &&
-		(key > l.after || strings.HasPrefix(l.after, key))
-}
-
-func (l *lister) add(key string, entry fs.DirEntry) error {
-	fi, err := entry.Info()
-	if err == nil && fi.Mode()&fs.ModeSymlink != 0 {
-		fi, err = l.folder.root.Stat(key)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil // deleted since
-	}
-	if err != nil {
-		return err
-	}
-	if fi.Mode().IsRegular() && Listable(l.ctx, key, fi.Size(), CheckKey) {
-		l.page = append(l.page, fileInfo(key, fi))
-	}
-	return nil
+	return d, err
 }

@@ -88,6 +88,7 @@ var restrictions = []restriction{
 	{path: "internal/control/remote", only: within("dataflow", "internal/clock", "internal/control", "internal/failpoint", "internal/queue", "internal/retry")},
 	{path: "internal/duration", only: []string{}, never: io},
 	{path: "internal/jsonscan", only: []string{"golang.org/x/text/encoding/charmap"}, never: io},
+	{path: "internal/keywalk", only: []string{}},
 	{path: "internal/progress", only: []string{}, never: io},
 	{path: "internal/queue", only: []string{}, never: io},
 	{path: "internal/syntax", only: []string{}, never: io},
