@@ -319,7 +319,7 @@ func checkPages(col *Column, spots []pageSpot, of []int, data [][]byte) (dict []
 	return dict, pages
 }
 
-// newPrunedReader is newGroupReader for some rows of the group. It reads only the
+// newPrunedReader is NewGroupReader for some rows of the group. It reads only the
 // pages that hold them, where the page index tells which these are.
 func newPrunedReader(ctx context.Context, f *File, group int, p *Planner, plans []*Plan, ranges []RowRange) (*GroupReader, error) {
 	g := &f.Meta.Groups[group]
@@ -329,8 +329,10 @@ func newPrunedReader(ctx context.Context, f *File, group int, p *Planner, plans 
 		cp.leafTypes(types)
 	}
 	spans := make([]Span, len(p.Leaves))
-	for slot, col := range p.Leaves {
-		spans[slot] = g.Chunks[col.Leaf].OffsetIndex
+	if ranges[0] != (RowRange{0, g.Rows}) { // all rows need no index, and empty spans are not read
+		for slot, col := range p.Leaves {
+			spans[slot] = g.Chunks[col.Leaf].OffsetIndex
+		}
 	}
 	var wanted []Span
 	spots, of := make([][]pageSpot, len(p.Leaves)), make([][]int, len(p.Leaves))
@@ -380,11 +382,8 @@ func (f *File) Filtered(ctx context.Context, group int, p *Planner, plans []*Pla
 // Ranged returns a reader of some rows of a group, which are in order. It may read further ones.
 func (f *File) Ranged(ctx context.Context, group int, p *Planner, plans []*Plan, ranges []RowRange) (*GroupReader, error) {
 	g := &f.Meta.Groups[group]
-	switch {
-	case len(ranges) == 0:
+	if len(ranges) == 0 {
 		return &GroupReader{plans: plans, At: g.Rows}, nil
-	case ranges[0] == RowRange{0, g.Rows}:
-		return NewGroupReader(ctx, f, group, p, plans)
 	}
 	return newPrunedReader(ctx, f, group, p, plans, ranges)
 }

@@ -43,28 +43,7 @@ func PlanColumns(f *File, fields []column.Field, names FileNames) (*Planner, []*
 
 // NewGroupReader starts to read the planned columns of a row group.
 func NewGroupReader(ctx context.Context, f *File, group int, p *Planner, plans []*Plan) (*GroupReader, error) {
-	g := &f.Meta.Groups[group]
-	r := &GroupReader{plans: plans, Ranges: []RowRange{{0, g.Rows}}}
-	types := make([]*column.Type, len(p.Leaves))
-	for _, cp := range plans {
-		cp.leafTypes(types)
-	}
-	spans := make([]Span, len(p.Leaves))
-	for slot, col := range p.Leaves {
-		spans[slot] = g.Chunks[col.Leaf].span()
-	}
-	data, err := f.readSpans(ctx, spans)
-	if err != nil {
-		return nil, fmt.Errorf("deltalake: read %s: %w", f.path, err)
-	}
-	for slot, col := range p.Leaves {
-		l, err := newLeafReader(&g.Chunks[col.Leaf], col, types[slot], data[slot])
-		if err != nil {
-			return nil, fmt.Errorf("deltalake: read %s: %w", f.path, err)
-		}
-		r.leaves = append(r.leaves, l)
-	}
-	return r, nil
+	return newPrunedReader(ctx, f, group, p, plans, []RowRange{{0, f.Meta.Groups[group].Rows}})
 }
 
 // leafTypes notes the value type that each leaf is read as.
