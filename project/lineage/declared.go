@@ -27,8 +27,8 @@ func typeName(t *syntax.Type) string {
 // declare follows CREATE TABLE .. WITH ('connector' = ..), for the connectors that batch queries read.
 func (s *session) declare(n *syntax.DeclareTable) {
 	whole := *n
-	if n.Like != nil && s.temporary[temporaryName(n.Like)] != nil {
-		if like := s.temporary[temporaryName(n.Like)].declared; like != nil {
+	if n.Like != nil && s.temporary[TemporaryName(n.Like)] != nil {
+		if like := s.temporary[TemporaryName(n.Like)].declared; like != nil {
 			whole.Columns, whole.Options = slices.Concat(like.Columns, n.Columns), slices.Concat(like.Options, n.Options)
 		}
 	}
@@ -63,7 +63,7 @@ func (s *session) declare(n *syntax.DeclareTable) {
 			t.columns[i].from = s.valueOver(def.Computed, stored)
 		}
 	}
-	s.temporary[temporaryName(n.Table)] = t
+	s.temporary[TemporaryName(n.Table)] = t
 }
 
 // refresh follows the definition of a view with a schedule, which is a script that ends with that view.
@@ -97,7 +97,7 @@ func (s *session) refresh(n *syntax.RefreshView) {
 			s.declare(&syntax.DeclareTable{Table: d.Table, Like: d.Like})
 		case *syntax.CreateView:
 			columns := s.query(d.Query).renamed(syntax.Names(d.Columns))
-			s.temporary[temporaryName(d.View)] = &temporary{columns: columns, inputs: s.takeInputs()}
+			s.temporary[TemporaryName(d.View)] = &temporary{columns: columns, inputs: s.takeInputs()}
 		case *syntax.CreateMaterialized:
 			if i == len(statements)-1 && d.Query != nil { // the others are read from their tables
 				s.create(d.View, api.WriteReplace, s.query(d.Query).renamed(definedNames(d.Columns)))

@@ -163,13 +163,14 @@ func TableIn(database string, name syntax.Name) api.Dataset {
 	}
 }
 
-func temporaryName(name syntax.Name) string {
+// TemporaryName returns the key of a session's temporary table: its name in lower case, without DuckDB's qualifiers.
+func TemporaryName(name syntax.Name) string {
 	return strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(name.String()), "temp."), "main.")
 }
 
 // read returns the columns of a table, and makes it an input of the statement.
 func (s *session) read(name syntax.Name) relation {
-	t := s.temporary[temporaryName(name)]
+	t := s.temporary[TemporaryName(name)]
 	switch schema := strings.ToLower(name[max(len(name)-2, 0)].Name); {
 	case t != nil:
 		for _, in := range t.inputs {
@@ -208,7 +209,7 @@ func (s *session) takeInputs() []api.Input {
 
 // write notes that the statement gives values to some columns of a table.
 func (s *session) write(table syntax.Name, mode api.WriteMode, columns relation) {
-	if t := s.temporary[temporaryName(table)]; t != nil {
+	if t := s.temporary[TemporaryName(table)]; t != nil {
 		t.columns, t.inputs = t.columns.unionByName(columns), joinInputs(t.inputs, s.takeInputs())
 		return
 	}
@@ -290,7 +291,7 @@ func (s *session) insert(n *syntax.Insert) {
 
 // targetNames returns the columns of a table that is written, or nil if they are not known.
 func (s *session) targetNames(table syntax.Name) []string {
-	if t := s.temporary[temporaryName(table)]; t != nil {
+	if t := s.temporary[TemporaryName(table)]; t != nil {
 		return t.columns.names()
 	}
 	return s.columns(s.dataset(table))
@@ -383,9 +384,9 @@ func (s *session) alter(n *syntax.AlterTable) {
 
 // rename is a write, because that is how tasks swap a new table in.
 func (s *session) rename(from, to syntax.Name) {
-	if t := s.temporary[temporaryName(from)]; t != nil {
-		delete(s.temporary, temporaryName(from))
-		s.temporary[temporaryName(to)] = t
+	if t := s.temporary[TemporaryName(from)]; t != nil {
+		delete(s.temporary, TemporaryName(from))
+		s.temporary[TemporaryName(to)] = t
 		return
 	}
 	if len(to) == 1 {
@@ -395,7 +396,7 @@ func (s *session) rename(from, to syntax.Name) {
 }
 
 func (s *session) drop(n *syntax.Drop) {
-	switch name := temporaryName(n.Name); {
+	switch name := TemporaryName(n.Name); {
 	case n.Kind != "TABLE" && !strings.HasSuffix(n.Kind, "VIEW"):
 	case s.temporary[name] != nil:
 		delete(s.temporary, name)

@@ -92,7 +92,7 @@ func (s *session) createView(n *syntax.CreateView) {
 
 // keep makes a temporary view of what the statement has read.
 func (s *session) keep(name syntax.Name, columns relation) {
-	s.temporary[temporaryName(name)] = &temporary{columns: columns, inputs: s.takeInputs()}
+	s.temporary[TemporaryName(name)] = &temporary{columns: columns, inputs: s.takeInputs()}
 }
 
 // readChanges returns the columns of a table's change feed.

@@ -136,16 +136,12 @@ func (s *session) cannotCheck(pos int, format string, args ...any) {
 	s.noted = true
 }
 
-func temporaryName(name syntax.Name) string {
-	return strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(name.String()), "temp."), "main.")
-}
-
 // find returns the table of a name as it is before the current statement.
 func (s *session) find(name syntax.Name) *Table {
 	if s.lost {
 		return nil
 	}
-	if t, ok := s.temporary[temporaryName(name)]; ok {
+	if t, ok := s.temporary[lineage.TemporaryName(name)]; ok {
 		return t
 	}
 	d := lineage.TableIn(s.database, name)
@@ -164,8 +160,8 @@ func (s *session) find(name syntax.Name) *Table {
 
 // shape notes that the current statement gives a table other columns.
 func (s *session) shape(name syntax.Name, t *Table) {
-	if _, ok := s.temporary[temporaryName(name)]; ok { // the statement may mean either table
-		s.temporary[temporaryName(name)], t = nil, nil
+	if _, ok := s.temporary[lineage.TemporaryName(name)]; ok { // the statement may mean either table
+		s.temporary[lineage.TemporaryName(name)], t = nil, nil
 	}
 	d := lineage.TableIn(s.database, name)
 	if s.shapers[d] == nil {

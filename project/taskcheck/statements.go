@@ -133,13 +133,13 @@ func (s *session) definition(statement syntax.Statement) {
 }
 
 func (s *session) keep(name syntax.Name, ifNotExists bool, t *Table) {
-	if _, exists := s.temporary[temporaryName(name)]; !exists || !ifNotExists {
-		s.temporary[temporaryName(name)] = t
+	if _, exists := s.temporary[lineage.TemporaryName(name)]; !exists || !ifNotExists {
+		s.temporary[lineage.TemporaryName(name)] = t
 	}
 }
 
 func (s *session) forgetTemporary(name syntax.Name) {
-	if _, exists := s.temporary[temporaryName(name)]; exists {
+	if _, exists := s.temporary[lineage.TemporaryName(name)]; exists {
 		s.keep(name, false, nil)
 	}
 }
