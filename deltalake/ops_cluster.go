@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/bits"
 	"slices"
 	"sort"
 	"strings"
@@ -220,25 +219,7 @@ func (m *Metadata) withoutConstraints() *Metadata {
 
 // hilbertOrder returns the rows of b along a Hilbert curve over the ranks of
 // columns: neighbours on the curve are neighbours in every column.
-func hilbertOrder(b *Batch, columns []string) []int32 {
-	ranks := columnRanks(b, columns)
-	width := bits.Len(uint(max(b.Len-1, 1)))
-	point := make([]uint32, len(columns))
-	words := (width*len(columns) + 63) / 64
-	keys := make([]uint64, b.Len*words)
-	for r := range b.Len {
-		for k := range ranks {
-			point[k] = ranks[k][r]
-		}
-		hilbertIndex(point, width)
-		interleave(keys[r*words:(r+1)*words], point, width)
-	}
-	rows := column.AllRows(b.Len)
-	slices.SortStableFunc(rows, func(x, y int32) int {
-		return slices.Compare(keys[int(x)*words:(int(x)+1)*words], keys[int(y)*words:(int(y)+1)*words])
-	})
-	return rows
-}
+func hilbertOrder(b *Batch, columns []string) []int32 { return curveOrder(b, columns, hilbertIndex) }
 
 // hilbertIndex turns the coordinates of a point, of width bits each, into its place
 // on the Hilbert curve, whose bits are spread over the coordinates, highest first.

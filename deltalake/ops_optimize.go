@@ -203,6 +203,12 @@ func (t *Table) compact(ctx context.Context, s *Snapshot, bin []*AddFile, o Opti
 
 // zOrder returns the rows of b along a Z-order curve over the ranks of columns.
 func zOrder(b *Batch, columns []string) []int32 {
+	return curveOrder(b, columns, func([]uint32, int) {})
+}
+
+// curveOrder sorts the rows of b by the interleaved bits of their ranks in some columns. transform may first change the
+// ranks of each row, which have width bits.
+func curveOrder(b *Batch, columns []string, transform func(point []uint32, width int)) []int32 {
 	n := b.Len
 	ranks := columnRanks(b, columns)
 	width := bits.Len(uint(max(n-1, 1)))
@@ -213,6 +219,7 @@ func zOrder(b *Batch, columns []string) []int32 {
 		for k := range ranks {
 			point[k] = ranks[k][r]
 		}
+		transform(point, width)
 		interleave(keys[r*words:(r+1)*words], point, width)
 	}
 	rows := column.AllRows(n)

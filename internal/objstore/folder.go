@@ -234,12 +234,7 @@ func (f *Folder) Copy(ctx context.Context, dst, src string) error {
 	if err := Check(ctx, dst, src); err != nil {
 		return err
 	}
-	r, info, err := f.Get(ctx, src)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	return f.Put(ctx, dst, r, info.Size)
+	return CopyByReading(ctx, f, dst, src)
 }
 
 // write makes a finished temporary file and hands it to place, which is link or

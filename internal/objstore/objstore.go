@@ -166,6 +166,16 @@ func ReadRange(ctx context.Context, s Store, key string, offset, length int64) (
 	return p, nil
 }
 
+// CopyByReading is Store.Copy for a driver that cannot copy on the server: the bytes pass through this process.
+func CopyByReading(ctx context.Context, s Store, dst, src string) error {
+	r, info, err := s.Get(ctx, src)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return s.Put(ctx, dst, r, info.Size)
+}
+
 // PutBytes writes the object; see Store.Put.
 func PutBytes(ctx context.Context, s Store, key string, body []byte) error {
 	return s.Put(ctx, key, bytes.NewReader(body), int64(len(body)))

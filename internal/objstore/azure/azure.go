@@ -312,12 +312,7 @@ func (s *Store) Copy(ctx context.Context, dst, src string) error {
 	if err := check(ctx, dst, src); err != nil {
 		return err
 	}
-	r, info, err := s.Get(ctx, src)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	return s.Put(ctx, dst, r, info.Size)
+	return objstore.CopyByReading(ctx, s, dst, src)
 }
 
 // Delete implements objstore.Store.

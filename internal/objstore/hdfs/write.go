@@ -169,12 +169,7 @@ func (s *Store) Copy(ctx context.Context, dst, src string) error {
 	if err := check(ctx, dst); err != nil {
 		return err
 	}
-	r, info, err := s.Get(ctx, src)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	return s.Put(ctx, dst, r, info.Size)
+	return objstore.CopyByReading(ctx, s, dst, src)
 }
 
 // Rename moves an object atomically. It fails with ErrNotFound if there is no src, and with ErrExists if there is a dst.

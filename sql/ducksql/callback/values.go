@@ -58,9 +58,20 @@ func TypeInfo(t *column.Type) (duckdb.TypeInfo, error) {
 const secondsPerDay = column.MicrosPerDay / column.MicrosPerSecond
 
 // Value returns row i of a vector as DuckDB's driver takes it.
-func Value(v *column.Vector, i int) any {
+func Value(v *column.Vector, i int) any { return driverValue(v, i, false) }
+
+// ResultValue returns row i of a vector as DuckDB's driver returns it from a query, with integers of 8 and 16 bits.
+func ResultValue(v *column.Vector, i int) any { return driverValue(v, i, true) }
+
+func driverValue(v *column.Vector, i int, narrow bool) any {
 	if v.Null(i) {
 		return nil
+	}
+	if narrow && v.Type.Kind == column.KindByte {
+		return int8(v.Ints[i])
+	}
+	if narrow && v.Type.Kind == column.KindShort {
+		return int16(v.Ints[i])
 	}
 	switch t := v.Type; t.Kind {
 	case column.KindLong:
@@ -70,19 +81,19 @@ func Value(v *column.Vector, i int) any {
 	case column.KindList:
 		elements := make([]any, 0, v.Offsets[i+1]-v.Offsets[i])
 		for k := v.Offsets[i]; k < v.Offsets[i+1]; k++ {
-			elements = append(elements, Value(v.Children[0], int(k)))
+			elements = append(elements, driverValue(v.Children[0], int(k), narrow))
 		}
 		return elements
 	case column.KindMap:
 		var entries duckdb.OrderedMap
 		for k := v.Offsets[i]; k < v.Offsets[i+1]; k++ {
-			entries.Set(Value(v.Children[0], int(k)), Value(v.Children[1], int(k)))
+			entries.Set(driverValue(v.Children[0], int(k), narrow), driverValue(v.Children[1], int(k), narrow))
 		}
 		return entries
 	case column.KindStruct:
 		fields := make(map[string]any, len(t.Fields))
 		for k, f := range t.Fields {
-			fields[f.Name] = Value(v.Children[k], i)
+			fields[f.Name] = driverValue(v.Children[k], i, narrow)
 		}
 		return fields
 	default:

@@ -6,11 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/duckdb/duckdb-go/v2"
-
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/ducksql/callback"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -66,7 +65,7 @@ func (q *Query) Bind(schema *column.Schema, zone *time.Location) *Plan {
 	return p
 }
 
-// isPlain reports whether valueAt knows a type.
+// isPlain reports whether callback.ResultValue knows a type.
 func isPlain(t *column.Type) bool {
 	switch {
 	case t.IsVariant(), t.IsInterval(), t.IsVoid():
@@ -144,7 +143,7 @@ func (p *Plan) Send(b *column.Batch, rows []int, out result.Output) error {
 	}
 	for _, i := range rows {
 		for k, position := range p.selected {
-			p.values[k] = valueAt(b.Columns[position], i)
+			p.values[k] = callback.ResultValue(b.Columns[position], i)
 		}
 		if p.localize != nil {
 			p.localize(p.values)
@@ -154,38 +153,4 @@ func (p *Plan) Send(b *column.Batch, rows []int, out result.Output) error {
 		}
 	}
 	return out.End()
-}
-
-// valueAt returns a value as DuckDB's driver does.
-func valueAt(v *column.Vector, i int) any {
-	if v.Null(i) {
-		return nil
-	}
-	switch t := v.Type; t.Kind {
-	case column.KindByte:
-		return int8(v.Ints[i])
-	case column.KindShort:
-		return int16(v.Ints[i])
-	case column.KindDecimal:
-		return duckdb.Decimal{Width: uint8(t.Precision), Scale: uint8(t.Scale), Value: v.Decimals[i].Big()}
-	case column.KindStruct:
-		fields := make(map[string]any, len(t.Fields))
-		for k, f := range t.Fields {
-			fields[f.Name] = valueAt(v.Children[k], i)
-		}
-		return fields
-	case column.KindList:
-		list := make([]any, v.Offsets[i+1]-v.Offsets[i])
-		for k := range list {
-			list[k] = valueAt(v.Children[0], int(v.Offsets[i])+k)
-		}
-		return list
-	case column.KindMap:
-		var entries duckdb.OrderedMap
-		for k := int(v.Offsets[i]); k < int(v.Offsets[i+1]); k++ {
-			entries.Set(valueAt(v.Children[0], k), valueAt(v.Children[1], k))
-		}
-		return entries
-	}
-	return v.Value(i)
 }
