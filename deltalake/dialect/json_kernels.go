@@ -156,7 +156,7 @@ func parseWildcardPath(text string) (jsonPath, error) {
 }
 
 func (p jsonPath) find(value []byte) []byte {
-	if !json.Valid(value) {
+	if !isValidJSON(value) {
 		return nil
 	}
 	value = bytes.TrimSpace(value)
@@ -210,11 +210,17 @@ func jsonMembers(container []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// valueEnd returns the end of the valid value at i.
+// valueEnd returns the end of the value at i, or -1 if that is not valid.
 func valueEnd(text []byte, i int) int {
-	const validDepth = 10_000 // encoding/json, which has checked the text, allows deeper nesting than the scanner
-	s := jsonscan.Scanner{Src: text, Depth: jsonscan.MaxDepth - validDepth}
+	const maxDepth = 10_000 // as in encoding/json, which reads some of the same texts
+	s := jsonscan.Scanner{Src: text, Depth: jsonscan.MaxDepth - maxDepth}
 	return s.Skip(i)
+}
+
+// isValidJSON is a faster json.Valid.
+func isValidJSON(text []byte) bool {
+	end := valueEnd(text, jsonscan.SkipSpace(text, 0))
+	return end >= 0 && jsonscan.SkipSpace(text, end) == len(text)
 }
 
 func unquote(quoted []byte) []byte {

@@ -2,7 +2,6 @@ package dialect
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -27,7 +26,7 @@ func operatorKernels() kernels {
 		}))),
 		// json_start is the first character of a JSON text, and empty for any other text.
 		"json_start": perRow("s", text, func(c *expr.Call) error {
-			if !json.Valid(c.Text(0)) {
+			if !isValidJSON(c.Text(0)) {
 				return c.SetText(nil)
 			}
 			return c.SetText(bytes.TrimSpace(c.Text(0))[:1])

@@ -240,7 +240,7 @@ var (
 
 // first returns the first value of a text as valid JSON, or nil.
 func (j jsonSyntax) first(text []byte) []byte {
-	if json.Valid(text) {
+	if isValidJSON(text) {
 		return bytes.TrimSpace(text)
 	}
 	return firstJSON(looseToken().ReplaceAllFunc(text, func(token []byte) []byte {
@@ -281,7 +281,7 @@ func (j jsonSyntax) quote(content []byte) []byte {
 // firstJSON returns the first value of a text, or nil. A number must be followed by a blank, and a word by no letter.
 func firstJSON(text []byte) []byte {
 	text = bytes.TrimSpace(text)
-	if json.Valid(text) {
+	if isValidJSON(text) {
 		return text
 	}
 	var first json.RawMessage
