@@ -235,7 +235,7 @@ func jsonKey(n *jsonNode) bool {
 	return n.kind >= shape.Int8 && n.kind <= shape.Uint64
 }
 
-// A jsonReader is one decoding. Like the scanner's, its methods return the index of the next byte, or -1 after an error.
+// A jsonReader is one decoding. Its methods return the index of the next byte, or -1 after an error.
 type jsonReader struct {
 	jsonscan.Scanner
 	arena  *spi.Arena

@@ -91,4 +91,3 @@ func readExactly(r io.Reader, n int64, dst []byte) ([]byte, error) {
 	}
 	return buf.Bytes(), nil
 }
-
