@@ -208,7 +208,7 @@ func TestOldPosition(t *testing.T) {
 		x := d.open(position(at), "tables", "a", "unlogged_changes", "ignore")
 		d.want(x.Rows(2), "insert id=1", "insert h=3 id=2")
 		x.Close()
-		d.stops(d.open(position("3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"), "tables", "a"), "table a", "--fresh")
+		d.stops(d.open(position("3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"), "tables", "a"), "the rows of a", "--fresh")
 	})
 }
 
