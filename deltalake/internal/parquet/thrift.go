@@ -65,9 +65,12 @@ func (r *thriftReader) bytes() []byte {
 	return r.b[r.pos-int(n) : r.pos]
 }
 
+// maxThriftDepth bounds the recursion on a damaged file. Parquet's own structs nest less than 10 deep.
+const maxThriftDepth = 64
+
 // fields calls fn for every field of a struct; fn consumes the value.
 func (r *thriftReader) fields(fn func(id int16, typ byte)) {
-	if r.depth++; r.depth > 32 {
+	if r.depth++; r.depth > maxThriftDepth {
 		r.bad = true
 	}
 	id := int16(0)
@@ -103,6 +106,13 @@ func (r *thriftReader) list(fn func(typ byte)) {
 }
 
 func (r *thriftReader) skip(typ byte) {
+	// Lists and maps can nest without any struct, so they count towards the depth too.
+	r.depth++
+	defer func() { r.depth-- }()
+	if r.depth > maxThriftDepth {
+		r.bad = true
+		return
+	}
 	switch typ {
 	case tTrue, tFalse:
 	case tByte:
