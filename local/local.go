@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 )
 
@@ -20,6 +21,14 @@ type (
 
 // Start starts a cluster and resumes the jobs that had not ended.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
-	goplugin.Enable()
+	enableOptionalParts(&opts.UnpackAirflow)
 	return node.Start(ctx, opts)
+}
+
+// enableOptionalParts gives a node the parts that package node does not import: Go plugins and Airflow's SDK.
+func enableOptionalParts(unpackAirflow *func(dir string) error) {
+	goplugin.Enable()
+	if *unpackAirflow == nil {
+		*unpackAirflow = sdk.Unpack
+	}
 }

@@ -26,7 +26,7 @@ const UploadPattern = node.UploadPattern
 
 // StartJobManager is node.StartJobManager.
 func StartJobManager(ctx context.Context, o JobManagerOptions) (*JobManager, error) {
-	goplugin.Enable()
+	enableOptionalParts(&o.UnpackAirflow)
 	return node.StartJobManager(ctx, o)
 }
 
@@ -35,7 +35,7 @@ func RecoverJobManager(dir string) error { return node.RecoverJobManager(dir) }
 
 // RunTaskManager is node.RunTaskManager.
 func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
-	goplugin.Enable()
+	enableOptionalParts(&o.UnpackAirflow)
 	return node.RunTaskManager(ctx, o)
 }
 

@@ -99,7 +99,10 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	if err := absolute(&lake); err != nil { // processes run elsewhere
 		return nil, errors.Join(err, a.Close())
 	}
-	if a.airflow, err = supervisor.New(supervisor.Options{Dir: filepath.Join(opts.Dir, "airflow"), Store: store, Secrets: opts.Secrets, User: opts.taskUser}); err != nil {
+	if a.airflow, err = supervisor.New(supervisor.Options{
+		Dir: filepath.Join(opts.Dir, "airflow"), Store: store, Secrets: opts.Secrets, User: opts.taskUser,
+		Unpack: opts.UnpackAirflow,
+	}); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
 	if a.tasks, err = process.NewTasks(process.TaskOptions{Dir: filepath.Join(opts.Dir, "tasks"), Store: store, Up: upward{a}, Reveal: opts.Secrets.RevealAll, Hide: opts.Secrets.Hide, Results: opts.Secrets,

@@ -84,6 +84,10 @@ type Options struct {
 	ViewClock func() time.Time
 	Version   string // of this binary, for people
 
+	// UnpackAirflow is Unpack of the optional package schedule/airflow/sdk, without which tasks that need Airflow's SDK
+	// fail. The command weir and package local set it.
+	UnpackAirflow func(dir string) error
+
 	// Held reports whether the job of a pipeline, which the last cluster in Dir left live, waits for
 	// Jobs.Continue or for a newer pack; nil: all go on at once.
 	Held func(dataflow.Pipeline) bool

@@ -1,9 +1,11 @@
 package node
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 )
 
@@ -38,5 +40,19 @@ func TestPermitOnBuckets(t *testing.T) {
 		if err := o.checkAllowedFiles(); valid != (err == nil) {
 			t.Errorf("%s=%s: %v", allowedFiles, list, err)
 		}
+	}
+}
+
+// Overriding a Kafka connection needs a grant for exactly these connectors.
+func TestConnectorsThatReadTopics(t *testing.T) {
+	var got []string
+	for _, source := range builtin.Connectors().Sources() {
+		if readsTopics(source) {
+			got = append(got, source.Kind)
+		}
+	}
+	slices.Sort(got)
+	if want := []string{"flume_kafka", "kafka"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -112,18 +112,19 @@ func (c *Cluster) mayResolve(ctx context.Context, p *Permit, s *jobmanager.Submi
 	params := map[string]string{}
 	maps.Copy(params, s.Graph.Params)
 	maps.Copy(params, s.Params)
+	connectors := c.opts.connectors()
 	errs := []error{p.MayRefer(ctx, params, s.Settings)}
 	settings := control.MergeSettings(c.opts.Settings, s.Settings)
 	for _, op := range s.Graph.Operators {
 		if op.Connector != nil {
-			errs = append(errs, p.MayConnect(ctx, op.Connector.Kind, op.Connector.Options, settings))
+			errs = append(errs, p.MayConnect(ctx, connectors, op.Connector.Kind, op.Connector.Options, settings))
 		}
 	}
 	for _, out := range ends.Outputs {
-		errs = append(errs, p.MayConnect(ctx, out.Sink.Kind, out.Options, settings))
+		errs = append(errs, p.MayConnect(ctx, connectors, out.Sink.Kind, out.Options, settings))
 	}
 	for _, out := range ends.Queues() {
-		errs = append(errs, p.MayConnect(ctx, out.Sink.Kind, out.Options, settings))
+		errs = append(errs, p.MayConnect(ctx, connectors, out.Sink.Kind, out.Options, settings))
 	}
 	return cmp.Or(errs...)
 }

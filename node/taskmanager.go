@@ -62,6 +62,8 @@ type TaskManagerOptions struct {
 	// must serve the REST API.
 	Leave <-chan struct{}
 
+	UnpackAirflow func(dir string) error // as in Options
+
 	Health *health.Status // follows the readiness of this task manager; may be nil
 
 	command func(pack string) ([]string, error) // as in Options
@@ -174,7 +176,7 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
 	jobs.bring = func(kept string) (string, error) { return jobs.fetch(ctx, store, kept) }
 	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser,
-		allJobs: o.allJobs, limits: limits, leased: s.Lease}, node, store, jobs, rows, up)
+		allJobs: o.allJobs, limits: limits, leased: s.Lease, UnpackAirflow: o.UnpackAirflow}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}

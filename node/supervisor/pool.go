@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/schedule/airflow/sdk"
 )
 
 const (
@@ -26,19 +25,20 @@ type warmKey struct {
 
 // A pool has the warm processes of a node.
 type pool struct {
-	dir  string
-	as   *syscall.Credential
-	ctx  context.Context
-	stop context.CancelFunc
-	wg   sync.WaitGroup
+	dir    string
+	as     *syscall.Credential
+	unpack func(dir string) error // Options.Unpack
+	ctx    context.Context
+	stop   context.CancelFunc
+	wg     sync.WaitGroup
 
 	mu       sync.Mutex // guards the fields below, and users and retired of each warm
 	unpacked bool
 	all      []*warm // the most recently used one is last
 }
 
-func newPool(dir string, as *syscall.Credential) *pool {
-	p := &pool{dir: dir, as: as}
+func newPool(dir string, as *syscall.Credential, unpack func(dir string) error) *pool {
+	p := &pool{dir: dir, as: as, unpack: unpack}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	return p
 }
@@ -53,8 +53,11 @@ func (p *pool) acquire(key warmKey) (*warm, error) {
 		p.all = append(slices.Delete(p.all, i, i+1), w)
 		return w, nil
 	}
+	if p.unpack == nil {
+		return nil, errors.New("this program was built without the support for Airflow: run the task with weir")
+	}
 	if !p.unpacked {
-		if err := errors.Join(os.RemoveAll(p.dir), os.MkdirAll(p.dir, 0o755), sdk.Unpack(p.dir)); err != nil {
+		if err := errors.Join(os.RemoveAll(p.dir), os.MkdirAll(p.dir, 0o755), p.unpack(p.dir)); err != nil {
 			return nil, err
 		}
 		p.unpacked = true

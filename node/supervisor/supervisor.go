@@ -26,12 +26,15 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// Options configures a Supervisor. All fields are required but User.
+// Options configures a Supervisor. All fields are required but User and Unpack.
 type Options struct {
 	Dir     string // for warm processes; emptied before the first one starts
 	Store   objstore.Store
 	Secrets *secret.Store
 	User    string // of this machine, as whom tasks run; this process's own
+
+	// Unpack writes the Python package that warm processes import below a folder. Without it, every task fails.
+	Unpack func(dir string) error
 }
 
 // A Supervisor implements process.Airflow.
@@ -51,7 +54,8 @@ func New(o Options) (*Supervisor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Supervisor{opts: o, pool: newPool(dir, as), transport: &http.Transport{IdleConnTimeout: 10 * time.Second}}, nil
+	transport := &http.Transport{IdleConnTimeout: 10 * time.Second}
+	return &Supervisor{opts: o, pool: newPool(dir, as, o.Unpack), transport: transport}, nil
 }
 
 // Close ends the warm processes. No task may be running.

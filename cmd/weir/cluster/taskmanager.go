@@ -22,11 +22,12 @@ import (
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 func taskManagerCommand() *cobra.Command {
-	o := node.TaskManagerOptions{Health: new(health.Status)}
+	o := node.TaskManagerOptions{Health: new(health.Status), UnpackAirflow: sdk.Unpack}
 	var keys cluster.KeyFiles
 	var secrets, probes string
 	var members []string

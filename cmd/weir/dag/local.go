@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/schedule/book"
 	dags "github.com/weirstream/weir/schedule/runner"
 	"github.com/weirstream/weir/web"
@@ -208,7 +209,10 @@ func (t *Test) Run(ctx context.Context, path string, logs io.Writer) (name strin
 		return "", nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	c, err := node.Start(ctx, node.Options{Dir: dir, Lake: cmp.Or(t.Lake, filepath.Join(dir, "lake")), Secrets: secret.New(t.Secrets), CheckpointInterval: time.Second})
+	c, err := node.Start(ctx, node.Options{
+		Dir: dir, Lake: cmp.Or(t.Lake, filepath.Join(dir, "lake")), Secrets: secret.New(t.Secrets),
+		CheckpointInterval: time.Second, UnpackAirflow: sdk.Unpack,
+	})
 	if err != nil {
 		return "", nil, err
 	}

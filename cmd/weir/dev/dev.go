@@ -36,6 +36,7 @@ import (
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -277,7 +278,7 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 		}
 	}
 	d.cluster, err = node.Start(ctx, node.Options{
-		CheckpointInterval: d.opts.interval, Held: held,
+		CheckpointInterval: d.opts.interval, Held: held, UnpackAirflow: sdk.Unpack,
 		Apart: apart, Dir: d.opts.dir, Lake: d.opts.lake, Checkpoints: d.opts.checkpoints, Slots: d.opts.slots, KeepJobs: d.opts.keepJobs, KeepDropped: time.Duration(d.opts.keepDropped),
 		KeepRuns: time.Duration(d.opts.keepRuns.Age), KeepRunBytes: int64(d.opts.keepRuns.Bytes), Secret: keys.Secret(), ClusterSecrets: keys.Secrets,
 		StateBudget: int64(d.opts.stateBudget), Settings: d.settings, Secrets: secrets, Log: log, JobLogs: d.log.Jobs,
