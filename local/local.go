@@ -11,8 +11,6 @@ import (
 type (
 	// Options configures a Cluster. Only Dir is required.
 	Options = node.Options
-	// A Cluster is a running cluster in one process.
-	Cluster = node.Cluster
 	// Build is a job's build function.
 	Build = node.Build
 	// A RunRequest asks a Cluster for a job.
@@ -22,7 +20,11 @@ type (
 // Start starts a cluster and resumes the jobs that had not ended.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	enableOptionalParts(&opts.UnpackAirflow)
-	return node.Start(ctx, opts)
+	c, err := node.Start(ctx, opts)
+	if err != nil {
+		return nil, err
+	}
+	return newCluster(c), nil
 }
 
 // enableOptionalParts gives a node the parts that package node does not import: Go plugins and Airflow's SDK.

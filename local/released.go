@@ -2,7 +2,10 @@ package local
 
 import (
 	"context"
+	"net/http"
+	"sync"
 
+	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/taskmanager/pack/goplugin"
@@ -13,13 +16,45 @@ import (
 type (
 	// ByteSize is memtune.ByteSize.
 	ByteSize = memtune.ByteSize
-	// JobManager is node.JobManager.
-	JobManager = node.JobManager
-	// JobManagerOptions is node.JobManagerOptions.
-	JobManagerOptions = node.JobManagerOptions
 	// TaskManagerOptions is node.TaskManagerOptions.
 	TaskManagerOptions = node.TaskManagerOptions
 )
+
+// JobManagerOptions is node.JobManagerOptions with the Cluster of this package.
+type JobManagerOptions struct {
+	Options
+	Advertise       string
+	Join            []string
+	Keys            *cluster.Keys
+	SettingsVersion uint
+	API             func(*Cluster) http.Handler
+}
+
+// JobManager is node.JobManager with the Cluster of this package.
+type JobManager struct {
+	*jobManager
+
+	mu   sync.Mutex
+	last *Cluster // of the newest term that was asked for
+}
+
+type jobManager = node.JobManager
+
+// Leads returns the cluster while this job manager leads it, and otherwise nil.
+func (j *JobManager) Leads() *Cluster { return j.clusterOf(j.jobManager.Leads()) }
+
+// clusterOf returns the same Cluster throughout a term, so that callers can compare it.
+func (j *JobManager) clusterOf(c *node.Cluster) *Cluster {
+	if c == nil {
+		return nil
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.last == nil || j.last.leader != c {
+		j.last = newCluster(c)
+	}
+	return j.last
+}
 
 // UploadPattern is node.UploadPattern.
 const UploadPattern = node.UploadPattern
@@ -27,7 +62,16 @@ const UploadPattern = node.UploadPattern
 // StartJobManager is node.StartJobManager.
 func StartJobManager(ctx context.Context, o JobManagerOptions) (*JobManager, error) {
 	enableOptionalParts(&o.UnpackAirflow)
-	return node.StartJobManager(ctx, o)
+	j := new(JobManager)
+	started, err := node.StartJobManager(ctx, node.JobManagerOptions{
+		Options: o.Options, Advertise: o.Advertise, Join: o.Join, Keys: o.Keys, SettingsVersion: o.SettingsVersion,
+		API: func(c *node.Cluster) http.Handler { return o.API(j.clusterOf(c)) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	j.jobManager = started
+	return j, nil
 }
 
 // RecoverJobManager is node.RecoverJobManager.

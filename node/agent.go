@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/supervisor"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager"
@@ -52,9 +53,9 @@ type agent struct {
 
 // startAgent starts one in opts.Dir. node names it in the cluster, in the names of objects
 // that it writes too; rows carries the rows of other task managers, nil if there are none.
-func startAgent(opts Options, node string, store objstore.Store, jobs *loader, rows *exchange.Hub, up control.Link) (*agent, error) {
+func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loader, rows *exchange.Hub, up control.Link) (*agent, error) {
 	if opts.command == nil {
-		opts.command = jobs.command
+		opts.command = jobs.Command
 	}
 	a := &agent{up: up, hosted: newHosted(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
 	a.passes = newTaskPasses(opts.ClusterSecrets)

@@ -55,12 +55,12 @@ func (a anchors) put(ctx context.Context, key string, record anchor) error {
 
 // note stores the anchor of a pipeline if this node sees the folder. Otherwise its absence would prove nothing.
 func (a anchors) note(ctx context.Context, pipeline dataflow.Pipeline, folder string) error {
-	p, err := a.c.Permit(ctx)
+	allowed, err := a.c.Access.MayWriteFolder(ctx, folder)
 	if err != nil {
 		return err
 	}
 	key := anchorsFolder + string(pipeline)
-	if p.ownsStream(folder) || p.mayFiles(folder, catalog.Modify) == nil {
+	if allowed {
 		seen, _ := a.exists(ctx, folder)
 		if seen {
 			return a.put(ctx, key, anchor{Folder: folder})

@@ -7,9 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/objstore"
@@ -64,20 +62,5 @@ func TestCheckpointsFollowTheirAnchor(t *testing.T) {
 	expect(30, "unseen", false)
 	if left, _ := c.store.List(ctx, anchorsFolder, "", 0); len(left) > 0 {
 		t.Errorf("%v are left", left)
-	}
-}
-
-func TestStreamFolderIsOpenOnlyToItsOwner(t *testing.T) {
-	lake, anna := t.TempDir(), catalog.Person{Name: "anna", ID: "token:1"}
-	p, err := LakeAccess{Lake: lake, Person: anna}.Permit(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	own, namesake := catalog.StreamFolder(anna, "a"), catalog.StreamFolder(catalog.Person{Name: "anna", ID: "token:2"}, "a")
-	for path, want := range map[string]bool{own + "/t": true, namesake + "/t": false, own + "/../../t": false} {
-		err := p.May(t.Context(), "it writes", spec.Dataset{Kind: spec.LakeTable, Name: lake + "/" + path}, catalog.Modify)
-		if (err == nil) != want {
-			t.Errorf("%s: got %v, want it allowed: %v", path, err, want)
-		}
 	}
 }

@@ -69,10 +69,10 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 			if got := run("2"); !strings.HasPrefix(got, "failed, ask=failed anna submitted d") {
 				t.Error(got)
 			}
-			if _, warning, err := c.CreateToken(t.Context(), users, "ben", token.Admin, 0); err != nil || warning != "" {
+			if _, warning, err := c.Access.CreateToken(t.Context(), users, "ben", token.Admin, 0); err != nil || warning != "" {
 				t.Fatal(warning, err)
 			}
-			_, warning, err := c.CreateToken(t.Context(), users, "anna", token.Admin, 0)
+			_, warning, err := c.Access.CreateToken(t.Context(), users, "anna", token.Admin, 0)
 			if err != nil || !strings.Contains(warning, "weir token rotate anna") {
 				t.Fatal(warning, err)
 			}

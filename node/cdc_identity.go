@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/node/datasets"
 )
 
 // withIdentity tells the database sources of each deployment which cluster they belong to. Two clusters that run the
@@ -46,7 +47,7 @@ func readsDatabase(op dataflow.Operator) bool {
 // storeID returns a hash of where a store is. It does not depend on credentials.
 func storeID(location string) string {
 	options, _ := objstore.PublicOptions(location)
-	at, server := placeOf(withoutAccess(location)), options.Get("endpoint")+options.Get("account")
+	at, server := datasets.Normalize(withoutAccess(location)), options.Get("endpoint")+options.Get("account")
 	if !strings.Contains(at, "://") {
 		server, _ = os.Hostname() // without one, the path alone identifies the folder
 	}

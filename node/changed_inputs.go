@@ -11,20 +11,11 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
-
-// Protocol returns the newest protocol version that all nodes know.
-func (c *Cluster) Protocol() int {
-	version := c.level()
-	_, members := c.Members()
-	for _, m := range members {
-		version = min(version, m.Speaks.Most)
-	}
-	return version
-}
 
 // waitsForApply reports whether a project's record says that the job of a pipeline waits for its step.
 func (c *Cluster) waitsForApply(ctx context.Context, p dataflow.Pipeline) bool {
@@ -58,7 +49,7 @@ func (c *Cluster) WhileChanging(ctx context.Context, tables []string, change fun
 	for _, project := range all {
 		for _, w := range project.Waiting {
 			live := c.Jobs.Live(dataflow.Pipeline(w.Job))
-			changes := slices.ContainsFunc(tables, func(table string) bool { return c.sameTable(table, w.Table) })
+			changes := slices.ContainsFunc(tables, func(table string) bool { return c.datasets.SameTable(table, w.Table) })
 			if !changes || live == nil || live.Phase == fsm.Suspended {
 				continue
 			}
@@ -76,7 +67,7 @@ func (c *Cluster) WhileChanging(ctx context.Context, tables []string, change fun
 func (c *Cluster) changedAtOnce(s *jobmanager.Submission) (tables []string) {
 	staged := map[string]bool{}
 	for _, op := range s.Graph.Operators {
-		table := c.tableOf(&op)
+		table := datasets.TableOf(&op)
 		if table != "" {
 			tables, staged[table] = append(tables, table), staged[table] || sqljob.IsStaged(&op)
 		}
@@ -85,10 +76,10 @@ func (c *Cluster) changedAtOnce(s *jobmanager.Submission) (tables []string) {
 }
 
 // operatorsOf returns the sources and sinks of some datasets.
-func (c *Cluster) operatorsOf(g *dataflow.Graph, datasets []string) (all []dataflow.OperatorID) {
+func (c *Cluster) operatorsOf(g *dataflow.Graph, names []string) (all []dataflow.OperatorID) {
 	for _, op := range g.Operators {
 		for _, d := range lineage.OfOperator(op, c.opts.connectors()) {
-			if slices.Contains(datasets, d.String()) {
+			if slices.Contains(names, d.String()) {
 				all = append(all, op.Name)
 			}
 		}
@@ -115,8 +106,8 @@ func (j sqlJobs) stuckSources(
 		if op == nil || op.Connector == nil {
 			return false, nil
 		}
-		driver, ok := jobRuntime(j).Source(op.Connector.Kind).(follower)
-		env, err := j.c.connectorEnv(before, op.Name)
+		driver, ok := j.c.datasets.Source(op.Connector.Kind).(follower)
+		env, err := j.c.datasets.Env(before, op.Name)
 		if !ok || err != nil {
 			return false, err
 		}

@@ -16,7 +16,7 @@ import (
 // date get new idempotency keys. With dry, it changes nothing.
 func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
 	if request.Reset {
-		if err := c.checkLevel(ctx, control.Airflow, "reset runs"); err != nil {
+		if err := c.versions.RequireLevel(ctx, control.Airflow, "reset runs"); err != nil {
 			return nil, err
 		}
 	}
@@ -53,7 +53,7 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, 
 // MarkTasks sets the state of tasks of a run, and returns the names of all tasks that this changes. With dry, it
 // changes nothing.
 func (c *Cluster) MarkTasks(ctx context.Context, request book.Mark, dry bool) ([]string, error) {
-	if err := c.checkLevel(ctx, control.Marks, "mark tasks"); err != nil {
+	if err := c.versions.RequireLevel(ctx, control.Marks, "mark tasks"); err != nil {
 		return nil, err
 	}
 	return c.changeTasks(request.Run, book.Command{Mark: &request}, dry)

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,16 +30,19 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/monitor"
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/projects"
+	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/node/recovery"
+	"github.com/weirstream/weir/node/savepoints"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
 	"github.com/weirstream/weir/sql/index"
-	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager/exchange"
 	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
@@ -104,38 +106,44 @@ type Options struct {
 }
 
 // Build is a job's build function.
-type Build func(*stream.Graph) error
+type Build = packs.Build
+
+const (
+	// MaxPackBytes is the largest pack that can be uploaded.
+	MaxPackBytes = 1 << 30
+	// UploadPattern is the name, as for os.CreateTemp, of uploaded packs in Options.Dir/packs that have not run yet.
+	UploadPattern = packs.UploadPattern
+)
 
 // A Cluster is a running one-process cluster.
 type Cluster struct {
 	Jobs  *jobmanager.Manager
 	Audit *audit.Log // of the lake
 
-	grants  grantCache
-	files   FileRules
-	lookups lookupCache
+	Access     *access.Guard
+	Savepoints *savepoints.Service
 
-	opts    Options
-	log     *cluster.Log  // nil if it is not this one's to close
-	port    *cluster.Port // likewise
-	store   objstore.Store
-	agent   *agent          // nil if no subtasks run here
-	rows    *exchange.Hub   // nil if they do, but none elsewhere
-	members *remote.Members // nil if nobody may join
-	loader  *loader
-	tokens  *token.Book
-	decides *cluster.Log // log, whosever it is
-	level   func() int   // of the log
-	down    control.Link // to all task managers
-	book    *book.Book
-	history *archive.Archive              // of the runs that have left book
-	runner  atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
-	backups *recovery.Backups             // of tokens, DAGs and ended jobs
-	idle    idleness                      // of the jobs of tasks
-	gossip  *gossip.Gossip                // nil: there is none
-	api     atomic.Pointer[http.Handler]  // for tasks; nil: they cannot ask
-	sharing sync.RWMutex                  // read-locked from where a pack is shared until the log names it
-	tidying func()                        // ends what tidies; nil: nothing does
+	opts     Options
+	log      *cluster.Log  // nil if it is not this one's to close
+	port     *cluster.Port // likewise
+	store    objstore.Store
+	agent    *agent          // nil if no subtasks run here
+	rows     *exchange.Hub   // nil if they do, but none elsewhere
+	members  *remote.Members // nil if nobody may join
+	packs    *packs.Library
+	tokens   *token.Book
+	decides  *cluster.Log // log, whosever it is
+	versions protocol.Gate
+	datasets *datasets.Resolver
+	down     control.Link // to all task managers
+	book     *book.Book
+	history  *archive.Archive              // of the runs that have left book
+	runner   atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
+	backups  *recovery.Backups             // of tokens, DAGs and ended jobs
+	idle     idleness                      // of the jobs of tasks
+	gossip   *gossip.Gossip                // nil: there is none
+	api      atomic.Pointer[http.Handler]  // for tasks; nil: they cannot ask
+	tidying  func()                        // ends what tidies; nil: nothing does
 
 	settings    *projects.Settings
 	monitor     *monitor.Monitor
@@ -209,7 +217,7 @@ func (o Options) withDefaults() (_ Options, err error) {
 			return o, fmt.Errorf("signers: %w", err)
 		}
 	}
-	if err := cmp.Or(o.checkDAGSignatures(), o.checkAllowedFiles()); err != nil {
+	if err := cmp.Or(o.checkDAGSignatures(), access.CheckSettings(o.Settings)); err != nil {
 		return o, err
 	}
 	o.Checkpoints = cmp.Or(o.Checkpoints, filepath.Join(o.Dir, "checkpoints"))
@@ -241,8 +249,13 @@ func (o Options) connectors() *spec.Registry {
 }
 
 func newCluster(opts Options) *Cluster {
-	alone := opts.TaskManagers != "" // what a cluster's job manager wants to know of users' code it asks another process
-	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, files: opts.fileRules(), loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Text: jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings))}}}
+	distributed := opts.TaskManagers != ""
+	loader := &packs.Loader{Linked: opts.Jobs, Dir: opts.Dir, Code: pack.Loader{
+		Dir: opts.plugins(), Apart: opts.Apart,
+		Alone: distributed, // the job manager of a cluster leaves users' code to other processes
+		Text:  jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings)),
+	}}
+	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, packs: &packs.Library{Loader: loader, Distributed: distributed}}
 }
 
 func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
@@ -260,11 +273,16 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if _, err := c.settings.Channels(nil); err != nil {
 		return err
 	}
+	c.datasets = &datasets.Resolver{
+		Root: datasets.Lake(opts.Lake), Lake: c.Lake, Connectors: opts.connectors, Revealed: c.settings.Revealed,
+		Secrets: opts.Secrets, Log: opts.Log,
+	}
 	store, err := openStore(ctx, opts.Secrets, opts.Checkpoints)
 	if err != nil {
 		return err
 	}
 	c.store = ownStore{store}
+	c.packs.Store = c.store
 	c.settings.Store = projects.NewStore(projects.Options{
 		Objects: c.store, Leads: log.Verify, Clock: clock.Wall(), Log: opts.Log,
 	})
@@ -279,17 +297,18 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 			c.rows.SetSilence(opts.Lease / 2)
 		}
 		opts.asked = http.HandlerFunc(c.asked)
-		if c.agent, err = startAgent(opts, "", c.store, c.loader, c.rows, up); err != nil {
+		if c.agent, err = startAgent(opts, "", c.store, c.packs.Loader, c.rows, up); err != nil {
 			return err
 		}
 	}
 	c.history = archive.New(archive.Options{Store: c.store, Age: opts.KeepRuns, Bytes: opts.KeepRunBytes, Delete: c.unshare, Log: opts.Log})
-	c.level, c.down = decided.level.Now, down
+	c.down = down
+	c.versions = protocol.Gate{Level: decided.level.Now, Members: c.memberList, Patience: 3 * announceEvery}
 	if others == nil {
-		c.level = decided.level.Known
+		c.versions.Level = decided.level.Known
 	}
-	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.releaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level,
-		Views:     lakeViews{c},
+	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.datasets.ReleaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packs.Relocate, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Level: c.versions.Level,
+		Views:     lakeViews{c.datasets},
 		Waits:     c.erasures.waits,
 		Erases:    c.settings.Store.MayErase,
 		Alias:     c.settings.Store.AliasOf,
@@ -305,6 +324,12 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	jm := c.diagnostics.up(splitLink{c.Jobs, c.runner.Load})
 	up.to.Store(&jm)
 	c.backups = newBackups(c)
+	checkpoints, _ := opts.Secrets.Reveal(opts.Checkpoints) // that succeeded when the store was opened
+	c.Access = access.NewGuard(access.Options{
+		Lake: opts.Lake, Files: access.NewFileRules(opts.Settings, opts.Dir, opts.Secrets.Dir(), checkpoints),
+		Settings: opts.Settings, Connectors: opts.connectors, Secrets: opts.Secrets, Log: opts.Log,
+		Jobs: c.Jobs, Plans: packPlans{c.packs, opts.connectors}, DAGs: c.book, Submitter: c.submitterOf,
+	})
 	var tms control.Link = c.agent
 	if joined {
 		if err := c.openMembers(ctx, up, markOf(log), others); err != nil {
@@ -314,9 +339,13 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	}
 	tms = c.diagnostics.down(c.withIdentity(tms))
 	down.to.Store(&tms)
+	c.Savepoints = savepoints.New(savepoints.Options{
+		Checkpoints: c.opts.Checkpoints, Lake: opts.Lake, SortDir: opts.sortDir(), SignedOnly: c.RequiresSignatures(),
+		Stores: builtin.Openers(), Secrets: opts.Secrets, Jobs: c.Jobs, Access: c.Access,
+	})
 	named := c.Jobs.Packs()
 	maps.Copy(named, scheduledPacks(c.book))
-	if err := prunePacks(opts.Dir, named); err != nil {
+	if err := packs.PruneAtStart(opts.Dir, named); err != nil {
 		opts.Log.Warn("packs that no job names stay", "error", err)
 	}
 	if err := os.RemoveAll(opts.sortDir()); err != nil {
@@ -434,11 +463,10 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	if err != nil {
 		return "", err
 	}
-	c.dropLayouts(ctx, &s.Graph)
-	c.sharing.RLock()
-	defer c.sharing.RUnlock()
+	c.versions.DropLayouts(ctx, &s.Graph)
+	defer c.packs.BlockCleanup()()
 	if s.PackHash != "" {
-		if err := errors.Join(c.loader.packs.KeepHost(s.Pack), c.share(ctx, s.Pack)); err != nil {
+		if err := c.packs.Publish(ctx, s.Pack); err != nil {
 			return "", err
 		}
 	}
@@ -466,7 +494,7 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	} else if err != nil {
 		return nil, err
 	}
-	_, external := c.restoreKey(r.Restore)
+	_, external := c.Savepoints.RestoreKey(r.Restore)
 	if external || len(r.State) > 0 {
 		return nil, errors.New("a plan compares only with the cluster's own checkpoints: leave out the savepoint and the tables")
 	}
@@ -481,10 +509,9 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 			Job: old.ID, Refused: err.Error(), Changes: s.Changes, Nodes: s.Nodes, Readers: s.Readers,
 		}, nil
 	}
-	c.sharing.RLock()
-	defer c.sharing.RUnlock()
+	defer c.packs.BlockCleanup()()
 	if err == nil && s.PackHash != "" {
-		err = c.share(ctx, s.Pack)
+		err = c.packs.Share(ctx, s.Pack)
 	}
 	if err != nil {
 		return nil, err
@@ -541,53 +568,17 @@ func (c *Cluster) Wait(ctx context.Context, every time.Duration, seen func([]job
 	}
 }
 
-// loader opens linked jobs by name and packs by path.
-type loader struct {
-	jobs  map[string]Build
-	kept  string // folder of the packs that jobs name
-	packs pack.Loader
-	bring func(pack string) (string, error) // fetches a pack of another process; nil: it is here
+// Secrets returns the store that resolves references to secrets, and hides their values again.
+func (c *Cluster) Secrets() *secret.Store { return c.opts.Secrets }
 
-	pruner pruner
-}
+// Log returns the log of this process.
+func (c *Cluster) Log() *slog.Logger { return c.opts.Log }
 
-// find returns the path of a pack.
-func (l *loader) find(name string) (string, error) {
-	if l.bring == nil {
-		return l.at(name), nil
-	}
-	return l.bring(name)
-}
+// RequiresSignatures reports whether the cluster runs only signed packs.
+func (c *Cluster) RequiresSignatures() bool { return len(c.opts.Signers) > 0 }
 
-// at returns where a pack lies that may have been recorded before its folder was moved.
-func (l *loader) at(path string) string {
-	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-		return filepath.Join(l.kept, filepath.Base(path))
-	}
-	return path
-}
+// sortDir holds the rows of tables while they are sorted.
+func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
 
-// command returns the command of the process that a job needs for itself, nil for
-// what Load takes.
-func (l *loader) command(name string) ([]string, error) {
-	if l.jobs[name] != nil {
-		return nil, nil
-	}
-	path, err := l.find(name)
-	if err != nil {
-		return nil, err
-	}
-	return l.packs.Command(path)
-}
-
-func (l *loader) Load(name string, params map[string]string) (spi.Job, error) {
-	b := l.jobs[name]
-	if b != nil {
-		return stream.Build(params, b)
-	}
-	path, err := l.find(name)
-	if err != nil {
-		return nil, err
-	}
-	return l.packs.Load(path, params)
-}
+// State returns what reads the keyed state in the checkpoints of the cluster's jobs.
+func (c *Cluster) State() savepoints.StateTables { return c.Savepoints.Tables() }

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/bundle"
@@ -27,8 +28,8 @@ func (c *Cluster) DAGFolders() DAGFolders { return DAGFolders{c} }
 
 // supported answers as an older job manager does, for as long as the cluster has one.
 func (f DAGFolders) supported(ctx context.Context) error {
-	f.c.awaitLevel(ctx, control.Airflow)
-	if f.c.level() < control.Airflow {
+	f.c.versions.Await(ctx, control.Airflow)
+	if f.c.versions.Level() < control.Airflow {
 		return api.Errorf(api.NoRoute, "not all job managers know DAG folders yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
 	}
 	return nil
@@ -47,7 +48,7 @@ func (f DAGFolders) HasBundle(ctx context.Context, hash string) (has bool, err e
 	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n runner.Node) bool { return !n.NoBundles }) {
 		return false, api.Errorf(api.NoRoute, "no task manager knows DAG folders yet: upgrade the task managers")
 	}
-	return f.keptFor(ctx, hash, sharedFor/2)
+	return f.keptFor(ctx, hash, packs.KeptFor/2)
 }
 
 // keptFor reports whether a bundle is in use, or too young to be collected within some time.
@@ -63,7 +64,7 @@ func (f DAGFolders) keptFor(ctx context.Context, hash string, atLeast time.Durat
 	if err != nil {
 		return false, err
 	}
-	if clock.Wall().Now().Sub(info.ModTime) < sharedFor-atLeast {
+	if clock.Wall().Now().Sub(info.ModTime) < packs.KeptFor-atLeast {
 		return true, nil
 	}
 	f.c.book.Look(func(s *book.State) {
@@ -95,8 +96,7 @@ func (f DAGFolders) PutBundle(ctx context.Context, hash string, archive io.Reade
 	if err != nil {
 		return api.Wrap(api.InvalidRequest, err)
 	}
-	f.c.sharing.RLock() // garbage collection may be about to delete an old copy
-	defer f.c.sharing.RUnlock()
+	defer f.c.packs.BlockCleanup()() // garbage collection may be about to delete an old copy
 	return f.c.store.Put(ctx, key, io.NewSectionReader(spool, 0, size), size)
 }
 

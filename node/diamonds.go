@@ -11,14 +11,14 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/progress"
-	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/rounds"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // lakeViews implements jobmanager.Views.
-type lakeViews struct{ c *Cluster }
+type lakeViews struct{ *datasets.Resolver }
 
 func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 	followed := map[string]string{}
@@ -28,14 +28,14 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 		}
 		o := op.Connector.Options
 		if op.Connector.Kind == delta.Kind && readsWholeVersions(o) {
-			followed[string(op.Name)] = l.c.tablePlace(o[view.TableOption]) // which the Delta source calls the same
+			followed[string(op.Name)] = l.TablePlace(o[view.TableOption]) // which the Delta source calls the same
 		}
 		var d view.Declaration
 		if op.Connector.Kind != view.Kind || json.Unmarshal([]byte(o[view.DeclarationOption]), &d) != nil {
 			continue
 		}
 		v := rounds.View{
-			Sink: string(op.Name), Table: l.c.tablePlace(o[view.TableOption]), Sources: map[string]string{},
+			Sink: string(op.Name), Table: l.TablePlace(o[view.TableOption]), Sources: map[string]string{},
 			Staged: d.Staged, Eventual: stored.Eventual(d.Properties),
 		}
 		for name := range d.Sources {
@@ -58,15 +58,13 @@ func readsWholeVersions(o map[string]string) bool {
 func (l lakeViews) Stored(
 	ctx context.Context, j *fsm.Job, sink dataflow.OperatorID, of []dataflow.CommitHandle,
 ) (*progress.Report, error) {
-	reader, ok := l.c.opts.connectors().SinkDrivers()[view.Kind].(interface {
+	reader, ok := l.Connectors().SinkDrivers()[view.Kind].(interface {
 		StoredResult(context.Context, spi.Env, []dataflow.CommitHandle) (*progress.Report, error)
 	})
 	if !ok || j.Plan.Graph.Operator(sink) == nil {
 		return nil, errors.New("the job has no such view any more")
 	}
-	s := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Plan.Graph}
-	s.Settings = j.Settings
-	env, err := l.c.connectorEnv(s, sink)
+	env, err := l.EnvOf(j, &j.Plan.Graph, sink)
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func newErasureFacts(c *Cluster) erasureFacts {
 		}
 		_, _, named := tablename.Split(table)
 		if named && !strings.Contains(table, "/") {
-			if store, err := c.storeOfTable(ctx, table); store != nil || err != nil {
+			if store, err := c.datasets.StoreOfTable(ctx, table); store != nil || err != nil {
 				return store, err
 			}
 		}

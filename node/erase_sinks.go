@@ -206,7 +206,7 @@ func (e jobEraser) sendDeletes(ctx context.Context, of *fsm.Job, id int64, sink 
 		err = sqlJobs(e).keep(ctx, &s, job)
 	}
 	if err == nil {
-		err = e.c.describe(ctx, &s)
+		err = e.c.packs.Describe(ctx, &s)
 	}
 	if err == nil {
 		err = e.c.check(&s, checkpoint.DefaultInterval, true)

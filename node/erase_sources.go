@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sql/plan"
@@ -32,17 +31,15 @@ type cutter interface {
 // cutOf returns where a topic or a folder ends now. j reads it, or writes the topic.
 func (c *Cluster) cutOf(ctx context.Context, j *fsm.Job, dataset api.Dataset) (erasure.Cut, error) {
 	connectors := c.opts.connectors()
-	s := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Plan.Graph}
-	s.Settings = j.Settings
 	reaches := func(d api.Dataset) bool {
 		return d == dataset ||
 			d.Kind == lineage.PatternDataset && dataset.Kind == api.TopicDataset && d.Connection == dataset.Connection
 	}
-	for _, op := range s.Graph.Operators {
+	for _, op := range j.Plan.Graph.Operators {
 		if !slices.ContainsFunc(lineage.OfOperator(op, connectors), reaches) {
 			continue
 		}
-		env, err := c.connectorEnv(s, op.Name)
+		env, err := c.datasets.EnvOf(j, &j.Plan.Graph, op.Name)
 		if err != nil {
 			return erasure.Cut{}, err
 		}

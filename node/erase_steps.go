@@ -79,7 +79,7 @@ func (x erasureSteps) asTraced(p dataflow.Pipeline) *erasure.Record {
 func (x erasureSteps) checkUnwritten(s *api.ErasureStep) error {
 	isView := func(op *dataflow.Operator) bool { return op.Connector.Kind == view.Kind }
 	for _, j := range x.c.Jobs.Jobs() {
-		writes := slices.ContainsFunc(x.c.writersOf(&j.Plan.Graph, s.Dataset), isView)
+		writes := slices.ContainsFunc(x.c.datasets.WritersOf(&j.Plan.Graph, s.Dataset), isView)
 		if writes && !j.Phase.Terminal() && string(j.Pipeline) != s.Job {
 			return blockedBy("the job %s writes it now: run weir erase with the same values again", j.Pipeline)
 		}
@@ -288,7 +288,7 @@ func (x erasureSteps) announce(ctx context.Context, table string) {
 func (x erasureSteps) writersRested(ctx context.Context, table string) time.Time {
 	var rested []time.Time
 	for _, j := range x.c.Jobs.Jobs() {
-		if x.c.writersOf(&j.Plan.Graph, table) == nil {
+		if x.c.datasets.WritersOf(&j.Plan.Graph, table) == nil {
 			continue
 		}
 		proof, err := x.lake.Stat(ctx, erasedStatePath(x.record, j.Pipeline)) // it is written while the job is held

@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
-	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/erase"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/stream/spi"
@@ -68,13 +67,11 @@ func (x erasureSteps) purgeLetterFiles(ctx context.Context, s *api.ErasureStep) 
 	if j == nil {
 		return 0, blockedBy("the cluster has no job %s: run weir apply", s.Job)
 	}
-	job := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Plan.Graph}
-	job.Settings = j.Settings
-	for _, op := range job.Graph.Operators {
+	for _, op := range j.Plan.Graph.Operators {
 		if op.Kind != dataflow.KindSink || !slices.Contains(lineage.OfOperator(op, connectors), lineage.Parse(s.Dataset)) {
 			continue
 		}
-		env, err := x.c.connectorEnv(job, op.Name)
+		env, err := x.c.datasets.EnvOf(j, &j.Plan.Graph, op.Name)
 		if err != nil {
 			return 0, err
 		}

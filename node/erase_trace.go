@@ -75,7 +75,7 @@ func (e jobEraser) planOf(ctx context.Context, j *fsm.Job) (*plan.Plan, error) {
 	if j.PackHash == "" {
 		return nil, nil
 	}
-	path, err := e.c.loader.fetch(ctx, e.c.store, j.PackHash+pack.Suffix)
+	path, err := e.c.packs.Fetch(ctx, j.PackHash+pack.Suffix)
 	if err != nil {
 		return nil, err
 	}

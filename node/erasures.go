@@ -98,7 +98,7 @@ func (e *Erasures) erasable(ctx context.Context, project string, revision int64)
 		return nil, api.Errorf(api.Conflict, "an apply or a rebuild of project %s has not finished: "+
 			"weir status says how to finish it", project)
 	}
-	return p, e.c.checkSpeaks(ctx, control.Erasures, "erase people")
+	return p, e.c.versions.Require(ctx, control.Erasures, "erase people")
 }
 
 // Begin plans an erasure, and starts it unless that is a dry run.

@@ -6,14 +6,14 @@ import (
 
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/stream/spi"
-	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // hosted knows which attempts a node runs, and with which packs. It tells the recorder of job logs, and it is the
 // taskmanager.Loader of this process, so that it sees whose code runs here.
 type hosted struct {
-	loader *loader
+	loader *packs.Loader
 	logs   *joblog.Recorder
 
 	mu       sync.Mutex
@@ -21,7 +21,7 @@ type hosted struct {
 	goCode   map[string]bool       // of each pack that was loaded here, whether it is a Go job
 }
 
-func newHosted(l *loader, logs *joblog.Recorder) *hosted {
+func newHosted(l *packs.Loader, logs *joblog.Recorder) *hosted {
 	return &hosted{loader: l, logs: logs, attempts: map[control.To]string{}, goCode: map[string]bool{}}
 }
 
@@ -61,7 +61,7 @@ func (h *hosted) packs() map[string]bool {
 	defer h.mu.Unlock()
 	used := map[string]bool{}
 	for _, path := range h.attempts {
-		used[checksumOf(path)] = true
+		used[packs.ChecksumOf(path)] = true
 	}
 	return used
 }
@@ -72,7 +72,7 @@ func (h *hosted) Load(name string, params map[string]string) (spi.Job, error) {
 	isGo, known := h.goCode[name]
 	h.mu.Unlock()
 	if !known {
-		isGo = !h.loader.isFlow(name)
+		isGo = !h.loader.IsText(name)
 	}
 	h.mu.Lock()
 	h.goCode[name] = isGo
@@ -83,17 +83,4 @@ func (h *hosted) Load(name string, params map[string]string) (spi.Job, error) {
 	}
 	h.mu.Unlock()
 	return h.loader.Load(name, params)
-}
-
-// isFlow reports whether a name is that of the pack of a flow or an SQL job, or of a pack that cannot be opened.
-func (l *loader) isFlow(name string) bool {
-	if l.jobs[name] != nil {
-		return false
-	}
-	path, err := l.find(name)
-	if err != nil {
-		return true
-	}
-	m, err := pack.Peek(path)
-	return err != nil || m.IsText()
 }

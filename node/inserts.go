@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/optimize"
@@ -39,10 +40,10 @@ func versionsRead(from *checkpoint.Manifest) func(source string) *int64 {
 func (c *Cluster) mayReplace(ctx context.Context, s jobmanager.Submission, before *dataflow.Graph, sink string) bool {
 	s.Graph = *before
 	op := s.Graph.Operator(dataflow.OperatorID(sink))
-	if op == nil || len(c.writersOf(before, c.tableOf(op))) != 1 {
+	if op == nil || len(c.datasets.WritersOf(before, datasets.TableOf(op))) != 1 {
 		return false
 	}
-	r := rebuild{api.RebuildRequest{Tables: []string{c.tableOf(op)}}, c, &fsm.Job{Pipeline: s.Pipeline}}
+	r := rebuild{api.RebuildRequest{Tables: []string{datasets.TableOf(op)}}, c, &fsm.Job{Pipeline: s.Pipeline}}
 	return r.checkOutput(ctx, &s, op) == nil
 }
 
@@ -84,9 +85,9 @@ func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.Commi
 // scratch, because it also writes outside the lake. Otherwise it returns nil.
 func (r rebuild) outputsBeside(ctx context.Context, s *jobmanager.Submission) (names []string, err error) {
 	outside := slices.ContainsFunc(s.Graph.Operators, func(op dataflow.Operator) bool {
-		return op.Kind == dataflow.KindSink && op.Connector != nil && r.c.tableOf(&op) == "" && !model.IsQueue(&op)
+		return op.Kind == dataflow.KindSink && op.Connector != nil && datasets.TableOf(&op) == "" && !model.IsQueue(&op)
 	})
-	if !outside || r.mustRestart(s) || r.c.checkSpeaks(ctx, control.Changes, "") != nil {
+	if !outside || r.mustRestart(s) || !r.c.versions.Allows(ctx, control.Changes) {
 		return nil, nil
 	}
 	job, err := sqlJobs{r.c}.open(ctx, s.PackHash)
@@ -99,7 +100,7 @@ func (r rebuild) outputsBeside(ctx context.Context, s *jobmanager.Submission) (n
 		found := false
 		for _, op := range s.Graph.Operators {
 			name := optimize.BaseName(string(op.Name))
-			writes := r.c.tableOf(&op) != "" && r.c.sameTable(r.c.tableOf(&op), table) ||
+			writes := datasets.TableOf(&op) != "" && r.c.datasets.SameTable(datasets.TableOf(&op), table) ||
 				op.Kind == dataflow.KindSink && slices.Contains(ends[op.Name], lineage.Parse(table))
 			if writes && op.Connector.Kind == view.Kind {
 				name = op.Connector.Options[view.TableOption]
@@ -118,7 +119,7 @@ func (r rebuild) outputsBeside(ctx context.Context, s *jobmanager.Submission) (n
 
 // mustRestart reports whether the job cannot rebuild anything beside its old outputs.
 func (r rebuild) mustRestart(s *jobmanager.Submission) bool {
-	return r.c.inputsEnd(&s.Graph) || !r.live() && r.c.Jobs.Drained(s.Pipeline)
+	return r.c.datasets.InputsEnd(&s.Graph) || !r.live() && r.c.Jobs.Drained(s.Pipeline)
 }
 
 // facts returns those for a rebuild beside the old outputs. An earlier step may have replaced any table that they read.

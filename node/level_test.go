@@ -5,34 +5,17 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// A request to a new cluster waits for the first raise of its log's level, but not for an older job manager.
-func TestAwaitLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		raised := clock.Wall().Monotonic() + announceEvery
-		c := &Cluster{level: func() int {
-			if clock.Wall().Monotonic() < raised {
-				return 1
-			}
-			return control.Schedules
-		}}
-		c.awaitLevel(t.Context(), control.Schedules)
-		if c.level() != control.Schedules {
-			t.Error("it did not wait for the level")
-		}
-		c.awaitLevel(t.Context(), control.Schedules+1) // it returns although the level never comes
-	})
-}
-
 // An older job manager would stop following the log at a mark.
 func TestMarkNeedsAllJobManagers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &Cluster{level: func() int { return control.Marks - 1 }}
+		c := &Cluster{versions: protocol.Gate{Level: func() int { return control.Marks - 1 }}}
 		if _, err := c.MarkTasks(t.Context(), book.Mark{}, false); err == nil || !strings.Contains(err.Error(), "not all job managers can mark tasks") {
 			t.Error(err)
 		}
@@ -42,7 +25,8 @@ func TestMarkNeedsAllJobManagers(t *testing.T) {
 // An older job manager would ignore the new fields, and its state would differ from the leader's.
 func TestAirflowFeaturesNeedAllJobManagers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &Cluster{level: func() int { return control.Airflow - 1 }}
+		c := &Cluster{versions: protocol.Gate{Level: func() int { return control.Airflow - 1 }}}
+		c.Access = new(access.Guard)
 		_, start := c.StartRun(t.Context(), &book.Begin{Trigger: &book.Trigger{RunID: "x"}})
 		_, reset := c.ClearRun(t.Context(), "d", book.Clear{Reset: true}, false)
 		submit := c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "a", PoolSlots: 2}}}, "ann")

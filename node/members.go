@@ -25,11 +25,8 @@ type shared struct {
 	Lease       time.Duration     `json:"lease"`
 }
 
-// Where the store of a cluster of several processes has what is no checkpoint.
-const (
-	sharedPacks = "cluster/packs/"
-	sharedMark  = "cluster/mark"
-)
+// sharedMark is the object by which a node knows the store of a cluster of several processes.
+const sharedMark = "cluster/mark"
 
 // openMembers makes room for task managers of other processes.
 func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string, others func() []string) error {
@@ -40,8 +37,7 @@ func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string,
 	if err != nil {
 		return err
 	}
-	c.loader.bring = func(kept string) (string, error) { return c.loader.fetch(context.Background(), c.store, kept) }
-	c.loader.packs.Fetch = fetchWeir(c.store)
+	c.packs.FetchFrom(context.Background(), c.store)
 	o := remote.MembersOptions{Term: c.Jobs.Term(), Speaks: speaks(c.opts.speaks), Lease: c.opts.Lease, Up: up, Config: config, Mark: mark, Log: c.opts.Log, Others: others, Refused: c.Jobs.Refused, Changed: func(all []remote.Member) {
 		c.Jobs.SetNodes(c.nodesOf(all))
 	}}
@@ -105,3 +101,12 @@ func (c *Cluster) Members() (address string, all []remote.Member) {
 	}
 	return address, c.members.List()
 }
+
+// memberList returns the task managers that have joined.
+func (c *Cluster) memberList() []remote.Member {
+	_, all := c.Members()
+	return all
+}
+
+// Protocol returns the newest protocol version that all nodes know.
+func (c *Cluster) Protocol() int { return c.versions.Common() }

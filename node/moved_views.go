@@ -8,15 +8,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
@@ -27,7 +24,7 @@ import (
 // ChangeViews calls change, which may rename views and hand them to other jobs, while no other such call runs.
 // liveWriter returns the live job that writes a table, or "".
 func (c *Cluster) ChangeViews(ctx context.Context, change func(liveWriter func(string) string) error) error {
-	if err := c.checkSpeaks(ctx, control.Changes, "rename or move views and jobs"); err != nil {
+	if err := c.versions.Require(ctx, control.Changes, "rename or move views and jobs"); err != nil {
 		return err
 	}
 	lock := c.rebuilds.planning("") // no pipeline has that name
@@ -35,22 +32,12 @@ func (c *Cluster) ChangeViews(ctx context.Context, change func(liveWriter func(s
 	defer lock.Unlock()
 	return change(func(table string) string {
 		for _, j := range c.Jobs.Jobs() {
-			if !j.Phase.Terminal() && c.writersOf(&j.Plan.Graph, table) != nil {
+			if !j.Phase.Terminal() && c.datasets.WritersOf(&j.Plan.Graph, table) != nil {
 				return string(j.Pipeline)
 			}
 		}
 		return ""
 	})
-}
-
-// valueFor returns what a map has for a table under any spelling of its name, or "".
-func (c *Cluster) valueFor(byTable map[string]string, table string) string {
-	for name, value := range byTable {
-		if c.sameTable(name, table) {
-			return value
-		}
-	}
-	return ""
 }
 
 // alignNames returns two versions of a job with the same names for the same tables. A job that resumes forgets its
@@ -59,17 +46,17 @@ func (j sqlJobs) alignNames(
 	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job,
 ) (_, _ *sqljob.Job, err error) {
 	c := j.c
-	if s.Renamed == nil && s.Moved == nil && previous.Aliases == nil && c.checkSpeaks(ctx, control.Changes, "") != nil {
+	if s.Renamed == nil && s.Moved == nil && previous.Aliases == nil && !c.versions.Allows(ctx, control.Changes) {
 		return next, previous, nil
 	}
 	previous = previous.WithTables(func(table string) string {
-		now := c.valueFor(s.Renamed, table)
+		now := c.datasets.ValueFor(s.Renamed, table)
 		if now != "" {
 			return now
 		}
 		return table
 	}, func(view string) bool {
-		writer := dataflow.Pipeline(c.valueFor(s.Moved, view))
+		writer := dataflow.Pipeline(c.datasets.ValueFor(s.Moved, view))
 		stale := writer != "" && writer != s.Pipeline && c.Jobs.Live(s.Pipeline) == nil
 		s.DropsStale = s.DropsStale || stale
 		return stale
@@ -84,7 +71,7 @@ func (c *Cluster) checkMoved(ctx context.Context, s *jobmanager.Submission) erro
 	writers := map[string]string{}
 	maps.Copy(writers, s.Moved)
 	for _, change := range s.Changes {
-		if !change.View || change.Way != model.WayCreate || c.valueFor(s.Moved, change.Name) != "" {
+		if !change.View || change.Way != model.WayCreate || c.datasets.ValueFor(s.Moved, change.Name) != "" {
 			continue
 		}
 		if inputs, err := c.storedInputs(ctx, s, change.Name); inputs != nil || err != nil {
@@ -97,12 +84,12 @@ func (c *Cluster) checkMoved(ctx context.Context, s *jobmanager.Submission) erro
 	before, err := c.graphBefore(ctx, s, "")
 	errs := []error{err}
 	for _, name := range slices.Sorted(maps.Keys(writers)) {
-		sinks := c.writersOf(&s.Graph, name)
+		sinks := c.datasets.WritersOf(&s.Graph, name)
 		if len(sinks) != 1 || sinks[0].Connector.Kind != view.Kind ||
 			before != nil && before.Operator(sinks[0].Name) != nil {
 			continue
 		}
-		i := slices.IndexFunc(s.Changes, func(change model.OutputChange) bool { return c.sameTable(change.Name, name) })
+		i := slices.IndexFunc(s.Changes, func(change model.OutputChange) bool { return c.datasets.SameTable(change.Name, name) })
 		if i < 0 {
 			i, s.Readers = len(s.Changes), append(s.Readers, sqlJobs{c}.appendReaders([]string{name})...)
 			s.Changes = append(s.Changes, model.OutputChange{Name: name, View: true, After: new(model.OutputVersion)})
@@ -135,7 +122,7 @@ func (c *Cluster) checkReplacement(
 	if planned, ok := s.Ways[change.Name]; ok && change.Way.Worse(planned) {
 		return fmt.Errorf("%s would now lose history, because %s: run the command again", change.Name, gap)
 	}
-	if slices.ContainsFunc(s.LoseHistory, func(named string) bool { return c.sameTable(named, change.Name) }) {
+	if slices.ContainsFunc(s.LoseHistory, func(named string) bool { return c.datasets.SameTable(named, change.Name) }) {
 		return nil
 	}
 	return fmt.Errorf("%s must be rebuilt because %s, and would lose rows for good because %s: "+
@@ -181,19 +168,19 @@ func manifestOf(in stored.Input) *checkpoint.Manifest {
 
 // hasOwnHistory is sqljob.Facts.HasOwnHistory for a job with a graph. A view over that job's views has none.
 func (c *Cluster) hasOwnHistory(ctx context.Context, s *jobmanager.Submission, g *dataflow.Graph, table string) bool {
-	writer := c.valueFor(s.Moved, table)
+	writer := c.datasets.ValueFor(s.Moved, table)
 	if writer == "" || writer == string(s.Pipeline) {
 		return false
 	}
 	inputs, err := c.storedInputs(ctx, s, table)
 	return err != nil || slices.ContainsFunc(inputs, func(in stored.Input) bool {
-		return in.Connector != delta.Kind || len(in.Datasets) != 1 || c.writersOf(g, in.Datasets[0]) == nil
+		return in.Connector != delta.Kind || len(in.Datasets) != 1 || c.datasets.WritersOf(g, in.Datasets[0]) == nil
 	})
 }
 
 // storedInputs returns the positions that a view reflects, or nil if it has no rows of a job.
 func (c *Cluster) storedInputs(ctx context.Context, s *jobmanager.Submission, table string) ([]stored.Input, error) {
-	store, err := c.storeOfTable(ctx, cmp.Or(c.valueFor(s.Places, table), table))
+	store, err := c.datasets.StoreOfTable(ctx, cmp.Or(c.datasets.ValueFor(s.Places, table), table))
 	if store == nil {
 		return nil, err
 	}
@@ -206,45 +193,4 @@ func (c *Cluster) storedInputs(ctx context.Context, s *jobmanager.Submission, ta
 		return nil, err
 	}
 	return record.ReadInputs(ctx, store)
-}
-
-// placesOf returns jobmanager.Submission.Places. A preview comes before the tables have moved.
-func (c *Cluster) placesOf(ctx context.Context, renamed map[string]string) (map[string]string, error) {
-	places := map[string]string{}
-	for former, now := range renamed {
-		store, err := c.storeOfTable(ctx, former)
-		if err != nil {
-			return nil, err
-		}
-		if store != nil {
-			places[now] = former
-		}
-	}
-	for former, now := range renamed {
-		places[former] = cmp.Or(places[now], now)
-	}
-	return places, nil
-}
-
-// storeOfTable returns the folder of a table of the lake, or nil if there is no such table or it has moved on.
-func (c *Cluster) storeOfTable(ctx context.Context, table string) (deltalake.Store, error) {
-	database, name, ok := tablename.Split(table)
-	lake, err := c.Lake()
-	if !ok || err != nil {
-		return nil, err
-	}
-	names, err := catalog.Open(ctx, lake, clock.Wall())
-	if err != nil {
-		return nil, err
-	}
-	folder, found, moving, err := names.FindFolder(ctx, catalog.Folder{Database: database, Name: name})
-	if !found || err != nil {
-		return nil, err
-	}
-	if moving {
-		if holder, err := names.Holder(ctx, folder); holder != folder || err != nil {
-			return nil, err
-		}
-	}
-	return names.Store(folder), nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -22,7 +23,7 @@ type historyKeeper interface {
 }
 
 func (c *Cluster) mayLoseHistory(s *jobmanager.Submission, table string) bool {
-	return slices.ContainsFunc(s.LoseHistory, func(named string) bool { return c.sameTable(named, table) })
+	return slices.ContainsFunc(s.LoseHistory, func(named string) bool { return c.datasets.SameTable(named, table) })
 }
 
 // eachView calls f concurrently for some sinks of a submission, as far as they are those of views.
@@ -30,20 +31,20 @@ func (c *Cluster) eachView(
 	s *jobmanager.Submission, sinks []dataflow.Operator, f func(historyKeeper, spi.Env) error,
 ) error {
 	keeper, ok := c.opts.connectors().SinkDrivers()[view.Kind].(historyKeeper)
-	var views tableChecks
+	var views datasets.Checks
 	for _, op := range sinks {
 		if !ok || op.Connector == nil || op.Connector.Kind != view.Kind {
 			continue
 		}
-		views.add(func() error {
-			env, err := c.connectorEnv(s, op.Name)
+		views.Add(func() error {
+			env, err := c.datasets.Env(s, op.Name)
 			if err != nil {
 				return err
 			}
 			return f(keeper, env)
 		})
 	}
-	return c.opts.Secrets.HideError(views.run())
+	return c.opts.Secrets.HideError(views.Run())
 }
 
 // newBuilds returns the sinks of a submission that start to replace their tables, by whether it names these.
@@ -51,7 +52,7 @@ func (c *Cluster) newBuilds(s *jobmanager.Submission) (named, others []dataflow.
 	last := c.Jobs.Last(s.Pipeline)
 	resumes := last != nil && !s.Fresh && !c.Jobs.LostCheckpoints(s.Pipeline)
 	for _, op := range s.Graph.Operators {
-		switch table := c.tableOf(&op); {
+		switch table := datasets.TableOf(&op); {
 		case table == "", s.Restore != "", s.TakeOver && !s.Fresh:
 		case resumes && last.Graph.Operator(op.Name) != nil, !s.Fresh && sqljob.IsContinued(&op):
 		case c.mayLoseHistory(s, table):
@@ -73,7 +74,7 @@ func (c *Cluster) checkOnlyCopies(ctx context.Context, s *jobmanager.Submission)
 		}
 		return fmt.Errorf("%s is the only copy of its rows from before an earlier change, and they would be lost: "+
 			"write the new result under another name, or accept the loss with --lose-history %[1]s",
-			c.tableOf(s.Graph.Operator(env.Operator)))
+			datasets.TableOf(s.Graph.Operator(env.Operator)))
 	})
 }
 
@@ -88,7 +89,7 @@ func (c *Cluster) pinHistory(ctx context.Context, s *jobmanager.Submission) erro
 	}
 	var handles map[dataflow.OperatorID][]dataflow.CommitHandle
 	pin := func(keeper historyKeeper, env spi.Env) error { return keeper.Pin(ctx, env, handles[env.Operator]) }
-	if err := c.eachView(s, named, pin); err != nil || c.checkSpeaks(ctx, control.Changes, "") != nil {
+	if err := c.eachView(s, named, pin); err != nil || !c.versions.Allows(ctx, control.Changes) {
 		return err
 	}
 	at, err := c.Jobs.Pin(ctx, s.Pipeline, api.PinLasts)

@@ -24,7 +24,7 @@ func (c *Cluster) Projects() *projects.Store { return c.settings.Store }
 // SettingsWith returns the cluster's settings with the connections that a request brings, if its caller may use those.
 // Secrets remain references.
 func (c *Cluster) SettingsWith(ctx context.Context, given map[string]string) (map[string]string, error) {
-	if err := c.MayRefer(ctx, given); err != nil {
+	if err := c.Access.MayRefer(ctx, given); err != nil {
 		return nil, err
 	}
 	own, err := c.settings.Admit(ctx, given)
@@ -43,16 +43,16 @@ func (c *Cluster) settleConnections(ctx context.Context, s *jobmanager.Submissio
 	if s.Settings, err = c.settings.AdmitForJob(ctx, given); err != nil || s.Settings == nil {
 		return err
 	}
-	return c.checkSpeaks(ctx, control.Projects, "give a job connections of its own")
+	return c.versions.Require(ctx, control.Projects, "give a job connections of its own")
 }
 
 // PutProject stores the next record of a project, if the cluster can use its settings and its alert rules.
 func (c *Cluster) PutProject(ctx context.Context, p api.Project) (*api.Project, error) {
-	if err := c.MayRefer(ctx, p.Settings, map[string]string{"": p.OpenLineage}); err != nil {
+	if err := c.Access.MayRefer(ctx, p.Settings, map[string]string{"": p.OpenLineage}); err != nil {
 		return nil, err
 	}
 	if p.Erases || len(p.Identities) > 0 {
-		if err := c.checkSpeaks(ctx, control.Erasures, "erase people"); err != nil {
+		if err := c.versions.Require(ctx, control.Erasures, "erase people"); err != nil {
 			return nil, err
 		}
 	}
@@ -66,12 +66,12 @@ func (c *Cluster) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 
 // CheckDeclaresGrants refuses the grants of a project while an older node, which could not read them, is left.
 func (c *Cluster) CheckDeclaresGrants(ctx context.Context) error {
-	return c.checkSpeaks(ctx, control.ProjectGrants, "enforce the grants of a project")
+	return c.versions.Require(ctx, control.ProjectGrants, "enforce the grants of a project")
 }
 
 // PutProjectFiles stores the files of an apply, once all job managers accept a record that names them.
 func (c *Cluster) PutProjectFiles(ctx context.Context, project string, files api.ProjectFiles) (string, error) {
-	if err := c.checkLevel(ctx, control.Changes, "store the files of a project"); err != nil {
+	if err := c.versions.RequireLevel(ctx, control.Changes, "store the files of a project"); err != nil {
 		return "", err
 	}
 	return c.Projects().PutFiles(ctx, project, files)

@@ -3,47 +3,25 @@ package node
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/model"
-	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/optimize"
-	"github.com/weirstream/weir/stream/spi"
 )
-
-// tableOf returns the path of the table that a Delta sink or a view writes, or "" for another operator.
-func (c *Cluster) tableOf(op *dataflow.Operator) string {
-	if op.Kind != dataflow.KindSink || op.Connector == nil || op.Connector.Kind != delta.Kind && op.Connector.Kind != view.Kind {
-		return ""
-	}
-	return view.WithoutQuery(op.Connector.Options[view.TableOption]) // which the Delta sink calls the same
-}
-
-// writersOf returns the Delta sinks and the views of a graph that write a table.
-func (c *Cluster) writersOf(g *dataflow.Graph, table string) (all []*dataflow.Operator) {
-	for i := range g.Operators {
-		path := c.tableOf(&g.Operators[i])
-		if path != "" && c.sameTable(path, table) {
-			all = append(all, &g.Operators[i])
-		}
-	}
-	return all
-}
 
 // otherWriter returns another pipeline whose job writes a table, or "". With ended, jobs that are over count too.
 func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 	for _, j := range r.c.Jobs.Jobs() {
-		if j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal()) && r.c.writersOf(&j.Plan.Graph, table) != nil {
+		if j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal()) && r.c.datasets.WritersOf(&j.Plan.Graph, table) != nil {
 			return j.Pipeline
 		}
 	}
@@ -53,24 +31,24 @@ func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 // keepsLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is no Delta table or
 // has the letters of other jobs. It gets the job's letters again, as when a view is rebuilt.
 func (r rebuild) keepsLetters(op *dataflow.Operator) bool {
-	table := r.c.tableOf(op)
+	table := datasets.TableOf(op)
 	return model.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
 }
 
 // checkOutput returns why a sink stands in the way of starting its job from scratch, or nil.
 func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *dataflow.Operator) error {
-	c, table := r.c, r.c.tableOf(op)
+	c, table := r.c, datasets.TableOf(op)
 	switch {
 	case r.keepsLetters(op):
 		return nil
 	case table == "":
 		return fmt.Errorf("its %s sink %q is not a Delta table, and would get all rows twice: move that output to a job of its own", op.Connector.Kind, op.Name)
-	case !model.IsQueue(op) && !slices.ContainsFunc(r.Tables, func(named string) bool { return c.sameTable(named, table) }):
+	case !model.IsQueue(op) && !slices.ContainsFunc(r.Tables, func(named string) bool { return c.datasets.SameTable(named, table) }):
 		return fmt.Errorf("it also writes %s: rebuild that table too", table)
 	case op.Connector.Kind == view.Kind:
 		return nil
 	}
-	writers := c.writersOf(&s.Graph, table)
+	writers := c.datasets.WritersOf(&s.Graph, table)
 	if writers[0] != op {
 		return fmt.Errorf("its sinks %q and %q both write %s, and each would replace the rows of the other: write the table with one sink", writers[0].Name, op.Name, table)
 	}
@@ -78,7 +56,7 @@ func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *
 	if other != "" {
 		return fmt.Errorf("the job %s writes %s too, and its rows would be lost: give each job a table of its own", other, table)
 	}
-	env, err := c.connectorEnv(s, op.Name)
+	env, err := c.datasets.Env(s, op.Name)
 	if err != nil {
 		return err
 	}
@@ -97,10 +75,10 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 	}
 	again := &rereads{c: r.c, from: from}
 	results := slices.DeleteFunc(slices.Clone(r.Tables), func(table string) bool {
-		return slices.ContainsFunc(r.c.writersOf(&s.Graph, table), model.IsQueue)
+		return slices.ContainsFunc(r.c.datasets.WritersOf(&s.Graph, table), model.IsQueue)
 	})
 	job, _ := sqlJobs{r.c}.open(ctx, s.PackHash) // nil for another kind of job
-	var inputs tableChecks
+	var inputs datasets.Checks
 	for _, op := range s.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
 			continue
@@ -111,7 +89,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		if job != nil {
 			scan.ByKey = !job.NeedsHistory(scan.Scan)
 		}
-		inputs.add(func() error {
+		inputs.Add(func() error {
 			if err := again.checkReplay(ctx, s, scan, results...); err != nil {
 				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",
 					s.Pipeline, scan.Table, err)
@@ -119,7 +97,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 			return again.checkConsent(ctx, s, scan, results...)
 		})
 	}
-	return inputs.run()
+	return inputs.Run()
 }
 
 // appendsToTable reports whether an operator is a sink that may keep several records of one key.
@@ -161,7 +139,7 @@ func (r rebuild) twinOf(source dataflow.Operator, before *dataflow.Graph) string
 
 // checkWorkers refuses a Go job whose own process is too old to replace the rows of a table.
 func (r rebuild) checkWorkers(ctx context.Context, s jobmanager.Submission) error {
-	apart, err := r.c.loader.command(s.Pack)
+	apart, err := r.c.packs.Command(s.Pack)
 	if err != nil || apart == nil || r.Upgrade != nil || r.last.Phase != fsm.Running {
 		return err
 	}
@@ -171,25 +149,4 @@ func (r rebuild) checkWorkers(ctx context.Context, s jobmanager.Submission) erro
 		err = fmt.Errorf("the process of the job %s cannot rebuild its tables; if an older weir built it, build it again: %s", s.Pipeline, trial.Refused)
 	}
 	return err
-}
-
-// connectorEnv returns what the job manager gives the driver of a source or a sink that it asks about a submission.
-func (c *Cluster) connectorEnv(s *jobmanager.Submission, name dataflow.OperatorID) (env spi.Env, err error) {
-	env = spi.Env{Pipeline: s.Pipeline, Operator: name, Parallelism: 1, Log: c.opts.Log, Connector: *s.Graph.Operator(name).Connector}
-	if env.Settings, err = (jobRuntime{c}).Settings(s.Settings); err != nil {
-		return env, err
-	}
-	text := env.Connector.Options[view.DeclarationOption]
-	if env.Connector.Kind == view.Kind {
-		env.Connector.Options = maps.Clone(env.Connector.Options)
-		env.Connector.Options[view.DeclarationOption] = secret.Literal(text) // a view's definition keeps its references
-	}
-	env.Connector.Options, err = c.opts.Secrets.RevealAll(env.Connector.Options)
-	isTable := env.Connector.Kind == delta.Kind || env.Connector.Kind == view.Kind
-	now := c.valueFor(s.Places, env.Connector.Options[view.TableOption])
-	if now != "" && isTable {
-		env.Connector.Options = maps.Clone(env.Connector.Options)
-		env.Connector.Options[view.TableOption] = now
-	}
-	return env, err
 }

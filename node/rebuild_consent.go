@@ -28,7 +28,7 @@ func (r *rereads) checkReplay(
 	err, source := r.checkScan(ctx, s, scan), s.Graph.Operator(dataflow.OperatorID(scan.Scan))
 	switch {
 	case !errors.As(err, new(spec.HistoryGap)), len(tables) == 0:
-	case !rereadable(jobRuntime{r.c}.Source(source.Connector.Kind), *source.Connector):
+	case !rereadable(r.c.datasets.Source(source.Connector.Kind), *source.Connector):
 	case slices.ContainsFunc(tables, func(table string) bool { return !r.c.mayLoseHistory(s, table) }):
 		err = fmt.Errorf("%w; --lose-history %s gives up the rows of those records", err, strings.Join(tables, ","))
 	default:
@@ -57,8 +57,8 @@ func (r *rereads) checkConsent(
 
 // lostHistory describes the records that the replaced scan has read and the new one would not get, or returns "".
 func (r *rereads) lostHistory(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (string, error) {
-	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
-	source, ok := jobRuntime{r.c}.Source(env.Connector.Kind).(lossFinder)
+	env, err := r.c.datasets.Env(s, dataflow.OperatorID(scan.Scan))
+	source, ok := r.c.datasets.Source(env.Connector.Kind).(lossFinder)
 	if err != nil || !ok || scan.Replaces == "" {
 		return "", err
 	}
@@ -77,7 +77,7 @@ func (r *rereads) positions(ctx context.Context, env spi.Env, source string) (re
 		}
 		return read, nil
 	}
-	lister, ok := jobRuntime{r.c}.Source(env.Connector.Kind).(spi.Skipper)
+	lister, ok := r.c.datasets.Source(env.Connector.Kind).(spi.Skipper)
 	if !ok || r.c.Jobs.Live(env.Pipeline) != nil {
 		return nil, nil
 	}

@@ -54,7 +54,7 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	case job == nil:
 	case !blame.Staged:
 		job, err = job.WithoutOld(blame.Old)
-	case s.c.checkSpeaks(ctx, control.Changes, "") != nil:
+	case !s.c.versions.Allows(ctx, control.Changes):
 		return result, nil
 	default:
 		job, err = job.Abandon()
@@ -153,7 +153,7 @@ func (c *Cluster) mayUpgradeFailed(ctx context.Context, j *fsm.Job) bool {
 func (c *Cluster) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
 	last := c.Jobs.Last(s.Pipeline)
 	changed := last == nil || last.MergesSources || last.PackHash != s.PackHash
-	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && c.checkSpeaks(ctx, control.Changes, "") == nil
+	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && c.versions.Allows(ctx, control.Changes)
 	if s.Replaces != "" && last != nil && from != nil && from.Pack != last.PackHash {
 		s.SkipState = s.SkipState || last.SkipState // that state was given up by the upgrade before
 	}
@@ -166,7 +166,7 @@ func (c *Cluster) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, 
 		s.LoseOutput = true // a query that fails may never commit its last checkpoint
 	}
 	isStaged := func(op dataflow.Operator) bool { return sqljob.IsStaged(&op) }
-	if !slices.ContainsFunc(s.Graph.Operators, isStaged) || !c.inputsEnd(&s.Graph) {
+	if !slices.ContainsFunc(s.Graph.Operators, isStaged) || !c.datasets.InputsEnd(&s.Graph) {
 		return nil
 	}
 	// The job would end before the leader could publish its views, so they replace the old rows by themselves.

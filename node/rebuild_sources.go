@@ -112,7 +112,7 @@ func (s *rebuilder) toAlign() (groups [][]dataflow.OperatorID) {
 	cannotAlign := func(source dataflow.OperatorID) bool {
 		op := s.job.Graph.Operator(source)
 		return op == nil || op.Connector == nil || !offsets.Comparable(op.Connector.Kind) ||
-			spec.Ends(jobRuntime{s.c}.Source(op.Connector.Kind), *op.Connector)
+			spec.Ends(s.c.datasets.Source(op.Connector.Kind), *op.Connector)
 	}
 	isInsert := func(op *dataflow.Operator) bool { return sqljob.IsStaged(op) && op.Connector.Kind != view.Kind }
 	for _, group := range slices.Concat(s.next.Mergeable(), s.twins(isInsert)) {

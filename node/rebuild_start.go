@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 )
@@ -35,7 +36,7 @@ func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildR
 	if err != nil {
 		return started, err
 	}
-	if err := c.checkSpeaks(ctx, control.Projects, "rebuild tables"); err != nil {
+	if err := c.versions.Require(ctx, control.Projects, "rebuild tables"); err != nil {
 		return started, err
 	}
 	planning := c.rebuilds.planning(info.Pipeline)
@@ -54,7 +55,7 @@ func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildR
 		if err != nil {
 			return started, err
 		}
-		started.Readers, started.Ends = sqlJobs{c}.appendReaders(req.Tables), c.inputsEnd(&version.Graph)
+		started.Readers, started.Ends = sqlJobs{c}.appendReaders(req.Tables), c.datasets.InputsEnd(&version.Graph)
 		s, err := r.submission(ctx, version)
 		if err == nil && s != nil {
 			err = c.checkOnlyCopies(ctx, s)
@@ -138,7 +139,7 @@ func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err erro
 // sinks returns the operators of a graph that write the tables.
 func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) {
 	for _, table := range r.Tables {
-		writers := r.c.writersOf(g, table)
+		writers := r.c.datasets.WritersOf(g, table)
 		if len(writers) == 0 && lineage.Parse(table).Kind != api.TableDataset {
 			return nil, fmt.Errorf("%s is not a Delta table, so its rows cannot be replaced", table)
 		}
@@ -188,7 +189,7 @@ func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, outputs []
 	if err := r.c.withPlan(ctx, &s, u.Job); err != nil {
 		return nil, err
 	}
-	return &s, errors.Join(r.c.mayTouch(ctx, &s), (&rereads{r.c, u.Rereads, from}).check(ctx, &s))
+	return &s, errors.Join(r.c.Access.MayTouch(ctx, &s), (&rereads{r.c, u.Rereads, from}).check(ctx, &s))
 }
 
 // fromScratch checks that a submission without state replaces all that the job has written, and marks it as this rebuild.
@@ -212,21 +213,21 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 		if err := (sqlJobs{r.c}).start(ctx, &s, job); err != nil {
 			return nil, err
 		}
-		if err := r.c.describe(ctx, &s); err != nil { // without state, it may have got other operators
+		if err := r.c.packs.Describe(ctx, &s); err != nil { // without state, it may have got other operators
 			return nil, err
 		}
 	}
-	var outputs tableChecks
+	var outputs datasets.Checks
 	for i := range s.Graph.Operators {
 		op := &s.Graph.Operators[i]
 		if op.Kind == dataflow.KindSink && op.Connector != nil {
-			outputs.add(func() error { return r.checkOutput(ctx, &s, op) })
+			outputs.Add(func() error { return r.checkOutput(ctx, &s, op) })
 		}
 	}
-	if err := outputs.run(); err != nil {
+	if err := outputs.Run(); err != nil {
 		return nil, fmt.Errorf("the job %s must start from scratch to rebuild %s, but %w", s.Pipeline, strings.Join(r.Tables, " and "), err)
 	}
-	return &s, errors.Join(r.c.mayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))
+	return &s, errors.Join(r.c.Access.MayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))
 }
 
 // submit starts the job of a submission.
@@ -235,11 +236,10 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 	if err := c.pinHistory(ctx, &s); err != nil {
 		return "", err
 	}
-	c.dropLayouts(ctx, &s.Graph)
-	c.sharing.RLock()
-	defer c.sharing.RUnlock()
+	c.versions.DropLayouts(ctx, &s.Graph)
+	defer c.packs.BlockCleanup()()
 	if s.PackHash != "" {
-		if err := errors.Join(c.loader.packs.KeepHost(s.Pack), c.share(ctx, s.Pack)); err != nil {
+		if err := c.packs.Publish(ctx, s.Pack); err != nil {
 			return "", err
 		}
 	}
@@ -276,9 +276,9 @@ func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
 
 // noteWatermarks tells the sinks that replace rows which watermark these have, unless an older weir may run them.
 func (r rebuild) noteWatermarks(ctx context.Context, s *jobmanager.Submission) {
-	apart, _ := r.c.loader.command(s.Pack)
+	apart, _ := r.c.packs.Command(s.Pack)
 	from, err := r.lastCheckpoint(ctx)
-	if err != nil || from == nil || apart != nil || r.c.checkSpeaks(ctx, control.Changes, "") != nil {
+	if err != nil || from == nil || apart != nil || !r.c.versions.Allows(ctx, control.Changes) {
 		return
 	}
 	for _, op := range s.Graph.Operators {
@@ -286,7 +286,7 @@ func (r rebuild) noteWatermarks(ctx context.Context, s *jobmanager.Submission) {
 			continue
 		}
 		var reached []int64
-		before := r.c.writersOf(&from.Plan.Graph, r.c.tableOf(&op))
+		before := r.c.datasets.WritersOf(&from.Plan.Graph, datasets.TableOf(&op))
 		for _, part := range from.Parts {
 			for _, was := range before {
 				if st, ok := part.Operators[was.Name]; ok {

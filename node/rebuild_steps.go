@@ -234,8 +234,7 @@ func (s *rebuilder) publish(ctx context.Context, next *sqljob.Job, views []strin
 
 // upgrade submits the continuation of the job with a change.
 func (s *rebuilder) upgrade(ctx context.Context, change func(*jobmanager.Submission) error) error {
-	s.c.sharing.RLock()
-	defer s.c.sharing.RUnlock()
+	defer s.c.packs.BlockCleanup()()
 	sub, err := s.c.continuation(ctx, s.job)
 	if err == nil {
 		err = change(&sub)

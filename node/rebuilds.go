@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -111,7 +112,7 @@ func rebuilding(j *fsm.Job) (tables bool, views []string) {
 func (c *Cluster) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Submission, err error) {
 	s.Pipeline, s.Pack, s.PackHash, s.Settings, s.Together = j.Pipeline, j.Pack, j.PackHash, j.Settings, j.Together
 	if j.PackHash != "" {
-		if s.Pack, err = (jobRuntime{c}).packOf(ctx, j); err != nil {
+		if s.Pack, err = c.packs.PathOf(ctx, j); err != nil {
 			return s, err
 		}
 	}
@@ -144,13 +145,13 @@ func (c *Cluster) withPlan(ctx context.Context, s *jobmanager.Submission, job *s
 	if err := (sqlJobs{c}).keep(ctx, s, job); err != nil {
 		return err
 	}
-	if err := c.describe(ctx, s); err != nil {
+	if err := c.packs.Describe(ctx, s); err != nil {
 		return err
 	}
 	if err := c.check(s, s.Options.Checkpoint.Interval, false); err != nil {
 		return err
 	}
-	c.dropLayouts(ctx, &s.Graph)
+	c.versions.DropLayouts(ctx, &s.Graph)
 	return nil
 }
 
@@ -166,7 +167,7 @@ func (c *Cluster) keepReplacing(ctx context.Context, s *jobmanager.Submission, r
 	}
 	for i, op := range s.Graph.Operators {
 		was := before.Operator(op.Name)
-		if after, ok := driver.Replacing(was); ok && c.tableOf(&op) == c.tableOf(was) && op.Connector.Kind == was.Connector.Kind {
+		if after, ok := driver.Replacing(was); ok && datasets.TableOf(&op) == datasets.TableOf(was) && op.Connector.Kind == was.Connector.Kind {
 			s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
 			watermark, known := driver.OldWatermark(was.Connector)
 			if known {
@@ -192,7 +193,7 @@ func (c *Cluster) graphBefore(ctx context.Context, s *jobmanager.Submission, res
 			return &h.Job.Graph, nil
 		}
 	}
-	from, err := sqlJobs{c}.startOf(ctx, s, restore)
+	from, err := c.Savepoints.StartOf(ctx, s, restore)
 	if from == nil {
 		return nil, err
 	}

@@ -5,31 +5,25 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/node/packs"
+	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // jobRuntime implements jobmanager.Runtime.
-type jobRuntime struct{ c *Cluster }
-
-func (r jobRuntime) Source(kind string) spi.SourceDriver {
-	return r.c.opts.connectors().SourceDrivers()[kind]
+type jobRuntime struct {
+	*datasets.Resolver // for Source
+	packs              *packs.Library
+	versions           protocol.Gate
 }
 
 func (r jobRuntime) Settings(own map[string]string) (map[string]string, error) {
-	return r.c.settings.Revealed(own)
-}
-
-// packOf returns the path of a job's pack on this machine, or "" if the job is linked into this program.
-func (r jobRuntime) packOf(ctx context.Context, j *fsm.Job) (string, error) {
-	if j.PackHash == "" {
-		return "", nil
-	}
-	return r.c.loader.fetch(ctx, r.c.store, j.Pack) // another job manager may have taken the submission
+	return r.Revealed(own)
 }
 
 func (r jobRuntime) Flow(ctx context.Context, j *fsm.Job) ([]byte, error) {
-	path, err := r.packOf(ctx, j)
+	path, err := r.packs.PathOf(ctx, j)
 	if err != nil || path == "" {
 		return nil, err
 	}
@@ -42,17 +36,14 @@ func (r jobRuntime) Flow(ctx context.Context, j *fsm.Job) ([]byte, error) {
 }
 
 func (r jobRuntime) Current(ctx context.Context, j *fsm.Job, version int) error {
-	_, members := r.c.Members()
-	for _, m := range members {
-		if m.Speaks.Most < version {
-			return fmt.Errorf("task manager %s runs an older weir, which cannot skip or replay records: upgrade it first", m.Name)
-		}
+	if err := r.versions.RequireTaskManagers(version, "skip or replay records"); err != nil {
+		return err
 	}
-	path, err := r.packOf(ctx, j)
+	path, err := r.packs.PathOf(ctx, j)
 	if err != nil || path == "" {
 		return err
 	}
-	command, err := r.c.loader.command(path)
+	command, err := r.packs.Command(path)
 	if err != nil || command == nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // Upgrade lets a live job, named by its id or pipeline, go on with the pack of a request. What
@@ -59,7 +58,7 @@ func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, er
 func (c *Cluster) older(ctx context.Context, s *jobmanager.Submission) *fsm.Job {
 	old := c.Jobs.Live(s.Pipeline)
 	if old == nil || s.Restore != "" || len(s.State) > 0 || (sqlJobs{c}).sameCode(ctx, s.PackHash, old.PackHash) ||
-		!c.loader.replaces(old.Pack, s.Pack) {
+		!c.packs.Replaces(old.Pack, s.Pack) {
 		return nil
 	}
 	return old
@@ -116,19 +115,4 @@ func unsaid(now, old fsm.Options) fsm.Options {
 	now.Restart, now.Lease = cmp.Or(now.Restart, old.Restart), cmp.Or(now.Lease, old.Lease)
 	now.RetainOnCancel = now.RetainOnCancel || old.RetainOnCancel
 	return now
-}
-
-// replaces reports whether the second pack holds other code of the job in the first, or the
-// first is one that this weir cannot load.
-func (l *loader) replaces(first, second string) bool {
-	first, err := l.find(first)
-	if err != nil {
-		return false
-	}
-	old, err := pack.Open(first)
-	now, nerr := pack.Open(second)
-	if err != nil || nerr != nil || old.Package != now.Package {
-		return false
-	}
-	return old.Kind != now.Kind || !maps.Equal(old.Code, now.Code) || !l.packs.Loads(first, old)
 }

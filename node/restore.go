@@ -29,7 +29,7 @@ func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreReques
 	case req.Savepoint == "" && c.Jobs.LostCheckpoints(last.Pipeline):
 		return "", fmt.Errorf("the checkpoints of %s are deleted, as after weir cancel: name a savepoint to restore, or start it from scratch with weir run --fresh%s", last.Pipeline, spec.FreshLoses)
 	}
-	kept, err := jobRuntime{c}.packOf(ctx, last)
+	kept, err := c.packs.PathOf(ctx, last)
 	if err != nil {
 		return "", api.Wrap(api.Internal, err)
 	}
@@ -38,7 +38,7 @@ func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreReques
 	}
 	return c.Run(ctx, RunRequest{
 		Pack: cmp.Or(kept, last.Pack), Name: string(last.Pipeline), Params: last.Params, Options: last.Options,
-		Parallelism: cmp.Or(req.Parallelism, last.Parallelism()), Bounded: c.inputsEnd(&last.Graph),
+		Parallelism: cmp.Or(req.Parallelism, last.Parallelism()), Bounded: c.datasets.InputsEnd(&last.Graph),
 		Restore: req.Savepoint, SkipState: req.SkipState, LoseOutput: req.LoseOutput,
 	})
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
@@ -66,9 +67,9 @@ func (c *Cluster) schedule() {
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.taskNodes, Tasks: taskLink{c}, Jobs: scheduledJobs{c}, Look: lakeLook{c}, Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,
 		Tell: c.monitor.AlertOfDAG, May: mayRun(users), Pass: passes(users), Signers: c.opts.dagSigners(),
-		Archive: c.history, MayUpgrade: func() bool { return c.level() >= control.RunHistory },
+		Archive: c.history, MayUpgrade: func() bool { return c.versions.Level() >= control.RunHistory },
 		Append: func(entry []byte) (any, error) {
-			if c.level() < control.Schedules {
+			if c.versions.Level() < control.Schedules {
 				return nil, fmt.Errorf("not all job managers know schedules yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
 			}
 			if err := c.backups.Open(); err != nil {
@@ -156,7 +157,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	path := j.Pack
 	if s.c.opts.Jobs[path] == nil {
 		var err error
-		if path, err = s.c.loader.find(path); err != nil {
+		if path, err = s.c.packs.Find(path); err != nil {
 			return err
 		}
 	}
@@ -174,7 +175,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	s.c.dropLayouts(ctx, &sub.Graph)
+	s.c.versions.DropLayouts(ctx, &sub.Graph)
 	sub.Mark, sub.UntilIdle = mark, !j.Endless
 	if _, err = s.c.Jobs.Submit(ctx, sub); errors.As(err, new(*fsm.DrainedError)) {
 		return errors.New("the last run read its sources to their end for good: let them wait for more (watch: 10s for the files of a flow), so that each run reads what is new, or say fresh: true to read all of it in each run")
@@ -361,17 +362,17 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 			values = append(values, t.Process.Env)
 		}
 	}
-	if err := c.MayRefer(ctx, values...); err != nil {
+	if err := c.Access.MayRefer(ctx, values...); err != nil {
 		return err
 	}
-	c.awaitLevel(ctx, control.Schedules)
+	c.versions.Await(ctx, control.Schedules)
 	if d.NeedsAirflowProtocol() {
-		if err := c.checkLevel(ctx, control.Airflow, "run DAGs with folders or Airflow's newer features"); err != nil {
+		if err := c.versions.RequireLevel(ctx, control.Airflow, "run DAGs with folders or Airflow's newer features"); err != nil {
 			return err
 		}
 	}
 	if slices.ContainsFunc(d.Tasks, func(t schedule.Task) bool { return t.Job != nil && t.Job.Autoscale != nil }) {
-		if err := c.checkLevel(ctx, control.Fleets, "run jobs with parallelism: auto"); err != nil {
+		if err := c.versions.RequireLevel(ctx, control.Fleets, "run jobs with parallelism: auto"); err != nil {
 			return err
 		}
 	}
@@ -394,13 +395,12 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	for name, text := range d.Files {
 		sum := sha256.Sum256([]byte(text))
 		hash := hex.EncodeToString(sum[:])
-		if err := putByChecksum(ctx, c.store, process.TaskFiles+hash, strings.NewReader(text), int64(len(text))); err != nil {
+		if err := packs.PutByChecksum(ctx, c.store, process.TaskFiles+hash, strings.NewReader(text), int64(len(text))); err != nil {
 			return fmt.Errorf("file %s: %w", name, err)
 		}
 		d.Files[name] = hash
 	}
-	c.sharing.RLock()
-	defer c.sharing.RUnlock()
+	defer c.packs.BlockCleanup()()
 	for i := range d.Tasks {
 		j := d.Tasks[i].Job
 		if j != nil && c.opts.Jobs[j.Pack] == nil {
@@ -418,7 +418,7 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 // StartRun starts a manual run, and returns its id.
 func (c *Cluster) StartRun(ctx context.Context, begin *book.Begin) (string, error) {
 	if begin.Trigger != nil {
-		if err := c.checkLevel(ctx, control.Airflow, "start runs with a conf, a run id or a date"); err != nil {
+		if err := c.versions.RequireLevel(ctx, control.Airflow, "start runs with a conf, a run id or a date"); err != nil {
 			return "", err
 		}
 	}
@@ -436,11 +436,11 @@ func (c *Cluster) keepFor(ctx context.Context, j *schedule.Job) (string, error) 
 	if err := pack.CheckSigned(j.Pack, m.Name, c.opts.Signers); err != nil {
 		return "", err
 	}
-	kept, err := c.keepPack(j.Pack, m.Sum)
+	kept, err := c.packs.Keep(j.Pack, m.Sum)
 	if err != nil {
 		return "", err
 	}
-	return kept, errors.Join(c.loader.packs.KeepHost(kept), c.share(ctx, kept))
+	return kept, c.packs.Publish(ctx, kept)
 }
 
 // scheduledPacks returns the checksums of the packs that DAGs name.

@@ -132,7 +132,7 @@ func (s slots) release(ctx context.Context, version, live *fsm.Job) error {
 	}
 	sources, err := s.sources(version)
 	for _, env := range sources {
-		driver := jobRuntime{s.c}.Source(env.Connector.Kind).(slotReleaser)
+		driver := s.c.datasets.Source(env.Connector.Kind).(slotReleaser)
 		err = errors.Join(err, driver.ReleaseSlots(ctx, env, former, current))
 	}
 	return err
@@ -144,10 +144,10 @@ func (s slots) sources(j *fsm.Job) (all []spi.Env, err error) {
 		if !readsDatabase(op) {
 			continue
 		}
-		if _, ok := (jobRuntime{s.c}).Source(op.Connector.Kind).(slotReleaser); !ok {
+		if _, ok := s.c.datasets.Source(op.Connector.Kind).(slotReleaser); !ok {
 			continue
 		}
-		env, err := s.c.envOf(j, op.Name)
+		env, err := s.c.datasets.EnvOf(j, &j.Graph, op.Name)
 		if err != nil {
 			return nil, err
 		}

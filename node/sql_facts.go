@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -34,8 +35,8 @@ func (j sqlJobs) facts(
 		VersionRead: versionsRead(from),
 		MayReplace:  func(sink string) bool { return j.c.mayReplace(ctx, *s, before, sink) },
 		Planned:     s.Ways,
-		SameTable:   j.c.sameTable,
-		OlderNodes:  j.c.checkSpeaks(ctx, control.Changes, "") != nil,
+		SameTable:   j.c.datasets.SameTable,
+		OlderNodes:  !j.c.versions.Allows(ctx, control.Changes),
 		Shows:       func(sink string) (bool, error) { return j.shows(ctx, *s, from, dataflow.OperatorID(sink)) },
 		Lost: func(scan sqljob.Reread) string {
 			old := *s
@@ -51,7 +52,7 @@ func (j sqlJobs) facts(
 		},
 		Ends: func(scan string) bool {
 			op := before.Operator(dataflow.OperatorID(scan))
-			return op != nil && spec.Ends(jobRuntime(j).Source(op.Connector.Kind), *op.Connector)
+			return op != nil && spec.Ends(j.c.datasets.Source(op.Connector.Kind), *op.Connector)
 		},
 	}
 }
@@ -70,7 +71,7 @@ func (j sqlJobs) shows(
 	for _, part := range from.Parts {
 		state := part.Operators[sink].Writer
 		if state != nil && part.Subtask.Index == 0 {
-			env, err := j.c.connectorEnv(&s, sink)
+			env, err := j.c.datasets.Env(&s, sink)
 			if err == nil {
 				ok, err = views.Shows(ctx, env, state)
 			}
@@ -93,7 +94,7 @@ func (r *rereads) examiner(
 		if err != nil {
 			return err
 		}
-		return r.c.mayTouch(ctx, &s)
+		return r.c.Access.MayTouch(ctx, &s)
 	})
 	answers := map[sqljob.Reread]func() (sqljob.Input, error){}
 	return func(scans []sqljob.Reread) ([]sqljob.Input, error) {
@@ -101,20 +102,20 @@ func (r *rereads) examiner(
 			return nil, err
 		}
 		inputs := make([]sqljob.Input, len(scans))
-		var checks tableChecks
+		var checks datasets.Checks
 		for i, scan := range scans {
 			scan.Output = ""
 			if answers[scan] == nil {
 				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examineForOutput(ctx, &s, scan) })
 			}
-			checks.add(func() (err error) {
+			checks.Add(func() (err error) {
 				if inputs[i], err = answers[scan](); err != nil {
 					return fmt.Errorf("%s: %w; try again when it can be reached", scan.Table, err)
 				}
 				return nil
 			})
 		}
-		return inputs, r.c.opts.Secrets.HideError(checks.run())
+		return inputs, r.c.opts.Secrets.HideError(checks.Run())
 	}
 }
 
@@ -146,13 +147,13 @@ type inputSizer interface {
 // examine finds out what a new reader of a scan would get.
 func (r *rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (sqljob.Input, error) {
 	var in sqljob.Input
-	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
+	env, err := r.c.datasets.Env(s, dataflow.OperatorID(scan.Scan))
 	if err != nil {
 		return in, err
 	}
-	source := jobRuntime{r.c}.Source(env.Connector.Kind)
+	source := r.c.datasets.Source(env.Connector.Kind)
 	if database, ok := source.(spec.ChangeCapturer); ok && scan.Twin != "" &&
-		r.c.checkSpeaks(ctx, control.Changes, "") == nil {
+		r.c.versions.Allows(ctx, control.Changes) {
 		return examineSnapshot(ctx, s, database, env, scan)
 	}
 	err = r.checkScan(ctx, s, scan)

@@ -7,17 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -34,7 +32,7 @@ func (j sqlJobs) open(ctx context.Context, sum string) (*sqljob.Job, error) {
 	if sum == "" {
 		return nil, nil
 	}
-	path, err := j.c.loader.fetch(ctx, j.c.store, sum+pack.Suffix)
+	path, err := j.c.packs.Fetch(ctx, sum+pack.Suffix)
 	if err != nil {
 		return nil, err
 	}
@@ -58,10 +56,10 @@ func (j sqlJobs) keep(ctx context.Context, s *jobmanager.Submission, job *sqljob
 		return err
 	}
 	s.PackHash = pack.Sum(job.Text())
-	if s.Pack, err = j.c.keepPack(path, s.PackHash); err != nil {
+	if s.Pack, err = j.c.packs.Keep(path, s.PackHash); err != nil {
 		return err
 	}
-	return j.c.share(ctx, s.Pack)
+	return j.c.packs.Share(ctx, s.Pack)
 }
 
 // start is keep for a job without state. It writes the tables of its pipeline's last job, so it keeps that one's
@@ -73,7 +71,7 @@ func (j sqlJobs) start(ctx context.Context, s *jobmanager.Submission, job *sqljo
 		previous, _ = j.open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
 	}
 	job = job.InVersionOf(previous)
-	if (job.MarksStarts() || previous.MarksStarts()) && j.c.checkSpeaks(ctx, control.Changes, "") == nil {
+	if (job.MarksStarts() || previous.MarksStarts()) && j.c.versions.Allows(ctx, control.Changes) {
 		marked, err := job.StartingAfter(j.c.Jobs.Numbering(s.Pipeline).Epoch)
 		if err != nil {
 			return err
@@ -91,7 +89,7 @@ func (j sqlJobs) optimizeNew(ctx context.Context, s jobmanager.Submission, job, 
 	job = j.orderJoins(ctx, s, job, previous)
 	grouped, err := job.WithGroupIDs(previous)
 	if err == nil && grouped != job {
-		err = j.c.checkSpeaks(ctx, control.GroupIDs, "keep row ids in aggregates")
+		err = j.c.versions.Require(ctx, control.GroupIDs, "keep row ids in aggregates")
 	}
 	if err != nil {
 		j.c.opts.Log.Warn("new views keep their row ids apart from their groups", "pipeline", s.Pipeline, "error", err)
@@ -104,13 +102,13 @@ func (j sqlJobs) optimizeNew(ctx context.Context, s jobmanager.Submission, job, 
 // The written order has the same rows, so an error is only logged.
 func (j sqlJobs) orderJoins(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
 	root := sync.OnceValues(func() (string, error) {
-		if err := j.c.checkSpeaks(ctx, control.JoinOrders, "reorder joins"); err != nil {
+		if err := j.c.versions.Require(ctx, control.JoinOrders, "reorder joins"); err != nil {
 			return "", err
 		}
 		if err := j.c.withPlan(ctx, &s, job); err != nil {
 			return "", err
 		}
-		if err := j.c.mayTouch(ctx, &s); err != nil {
+		if err := j.c.Access.MayTouch(ctx, &s); err != nil {
 			return "", err
 		}
 		return j.c.Lake()
@@ -138,34 +136,18 @@ func (j sqlJobs) sameCode(ctx context.Context, submitted, running string) bool {
 	return next != nil && next.SameSubmission(last)
 }
 
-// startOf returns the checkpoint that a submission would restore, or nil.
-func (j sqlJobs) startOf(ctx context.Context, s *jobmanager.Submission, restore string) (m *checkpoint.Manifest, err error) {
-	_, external := j.c.restoreKey(restore)
-	if external {
-		err = j.c.withSavepoint(ctx, restore, func(from *checkpoint.Source) error {
-			m = from.Manifest
-			return nil
-		})
-		return m, err
-	}
-	if from, err := j.c.Jobs.StartOf(ctx, *s); err == nil && from != nil {
-		return from.Manifest, nil
-	}
-	return nil, nil // the job manager reports an error, with its cure, when it looks for the same checkpoint
-}
-
 // succeed gives a submission the plan that takes over the state of its pipeline. It returns the scans that must read
 // their inputs again. restore is the savepoint of the request, and interval its checkpoint interval.
 func (j sqlJobs) succeed(
 	ctx context.Context, s *jobmanager.Submission, restore string, interval time.Duration,
 ) (*rereads, error) {
-	if err := j.c.checkSpeaks(ctx, control.SQLJobs, "run SQL jobs"); err != nil {
+	if err := j.c.versions.Require(ctx, control.SQLJobs, "run SQL jobs"); err != nil {
 		return nil, err
 	}
 	next, err := j.open(ctx, s.PackHash)
 	lake := func(context.Context) (string, error) { return j.c.Lake() }
 	if err == nil && next.MicroBatches {
-		err = j.c.checkSpeaks(ctx, control.MicroBatches, "run PySpark streams or sql.output-mode")
+		err = j.c.versions.Require(ctx, control.MicroBatches, "run PySpark streams or sql.output-mode")
 	}
 	if err == nil {
 		next, err = next.With(ctx, s.Params, lake)
@@ -182,7 +164,7 @@ func (j sqlJobs) succeed(
 	if s.Fresh {
 		return nil, j.start(ctx, s, next)
 	}
-	from, err := j.startOf(ctx, s, restore)
+	from, err := j.c.Savepoints.StartOf(ctx, s, restore)
 	if err != nil {
 		return nil, err
 	}
@@ -227,19 +209,6 @@ func (j sqlJobs) succeed(
 	return &rereads{c: j.c, from: from}, j.keep(ctx, s, j.optimizeNew(ctx, *s, u.Job, previous))
 }
 
-// sameTable reports whether two names, paths or URLs mean the same table.
-func (c *Cluster) sameTable(a, b string) bool { return c.tablePlace(a) == c.tablePlace(b) }
-
-// tablePlace returns a text that is equal for all names and paths of a table.
-func (c *Cluster) tablePlace(table string) string {
-	at, _ := driver.Locate(view.WithoutQuery(table), c.opts.Lake) // its connector reports a path that is wrong
-	folders := c.lakeRoot().inLake(table)
-	if len(folders) > 0 {
-		at = strings.ToLower(filepath.Join(folders...))
-	}
-	return at
-}
-
 // appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.
 func (j sqlJobs) appendReaders(tables []string) (all []jobmanager.Reader) {
 	for _, job := range j.c.Jobs.Jobs() {
@@ -248,7 +217,7 @@ func (j sqlJobs) appendReaders(tables []string) (all []jobmanager.Reader) {
 				continue
 			}
 			for _, d := range j.c.opts.connectors().Datasets(op) {
-				i := slices.IndexFunc(tables, func(table string) bool { return j.c.sameTable(table, d.Name) })
+				i := slices.IndexFunc(tables, func(table string) bool { return j.c.datasets.SameTable(table, d.Name) })
 				if d.Kind == spec.LakeTable && i >= 0 && !lineage.TakesChanges(op.Connector.Options) {
 					all = append(all, jobmanager.Reader{Pipeline: job.Pipeline, Source: op.Name, Table: tables[i]})
 				}
@@ -277,9 +246,9 @@ func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 	if r == nil {
 		return nil
 	}
-	var scans tableChecks
+	var scans datasets.Checks
 	for _, scan := range r.scans {
-		scans.add(func() error {
+		scans.Add(func() error {
 			if err := r.checkReplay(ctx, s, scan, scan.Output); err != nil {
 				return fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; "+
 					"or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err)
@@ -287,18 +256,18 @@ func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 			return r.checkConsent(ctx, s, scan, scan.Output)
 		})
 	}
-	return r.c.opts.Secrets.HideError(errors.Join(scans.run(), r.c.prepareUpgrade(ctx, s, r.from)))
+	return r.c.opts.Secrets.HideError(errors.Join(scans.Run(), r.c.prepareUpgrade(ctx, s, r.from)))
 }
 
 func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) error {
 	if scan.Twin == "" {
 		return nil
 	}
-	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
+	env, err := r.c.datasets.Env(s, dataflow.OperatorID(scan.Scan))
 	if err != nil {
 		return err
 	}
-	source := jobRuntime{r.c}.Source(env.Connector.Kind)
+	source := r.c.datasets.Source(env.Connector.Kind)
 	if database, ok := source.(spec.ChangeCapturer); ok && scan.Output != "" && scan.ByKey {
 		return database.CheckSnapshot(ctx, env)
 	}
@@ -317,11 +286,4 @@ func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 		return err
 	}
 	return history.CheckHistory(ctx, env, read)
-}
-
-// inputsEnd reports whether all sources of a graph end by themselves.
-func (c *Cluster) inputsEnd(g *dataflow.Graph) bool {
-	return !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool {
-		return op.Kind == dataflow.KindSource && !spec.Ends(jobRuntime{c}.Source(op.Connector.Kind), *op.Connector)
-	})
 }

@@ -36,7 +36,7 @@ func newState(known int) *state {
 func (c *Cluster) Tokens(secret string) *token.Keeper {
 	k := keeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
 	k.Upgraded = func() error {
-		return c.checkLevel(context.Background(), control.Identities, "rotate tokens or use single sign-on")
+		return c.versions.RequireLevel(context.Background(), control.Identities, "rotate tokens or use single sign-on")
 	}
 	return k
 }
@@ -44,4 +44,9 @@ func (c *Cluster) Tokens(secret string) *token.Keeper {
 // Tokens is as that of Cluster, on a job manager that need not lead. It is only for reading.
 func (j *JobManager) Tokens(secret string) *token.Keeper {
 	return keeper(j.state.tokens, j.log, secret, j.opts.ClusterSecrets, j.state.schedules)
+}
+
+// submitterOf returns the current identity of whoever is recorded as the submitter of a DAG.
+func (c *Cluster) submitterOf(by string) (token.Caller, error) {
+	return c.Tokens(c.opts.Secret).Rights(by)
 }

@@ -233,7 +233,7 @@ func interruptTills(t *testing.T, seed uint64, edit func(tables map[dataflow.Ope
 		dir, in = t.TempDir(), t.TempDir()
 	case 1: // in another cluster, with a savepoint folder
 		dir, req.Restore = t.TempDir(), filepath.Join(kept, "savepoint")
-		_, err := first.CopySavepoint(t.Context(), "tills", epoch, req.Restore)
+		_, err := first.Savepoints.CopySavepoint(t.Context(), "tills", epoch, req.Restore)
 		first.must(err)
 	}
 	before := first.states()

@@ -15,7 +15,7 @@ import (
 func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
 	kind, restore, interval := "", r.Restore, r.Options.Checkpoint.Interval
 	s = jobmanager.Submission{Request: jobmanager.Request(r), Pipeline: dataflow.Pipeline(cmp.Or(r.Name, r.Pack))}
-	s.Restore, _ = c.restoreKey(r.Restore)
+	s.Restore, _ = c.Savepoints.RestoreKey(r.Restore)
 	if c.opts.Jobs[r.Pack] == nil {
 		m, err := pack.Open(r.Pack)
 		if err != nil {
@@ -27,7 +27,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		if err := c.checkPython(ctx, r.Pack); err != nil {
 			return s, err
 		}
-		if s.Pack, err = c.keepPack(r.Pack, m.Sum); err != nil {
+		if s.Pack, err = c.packs.Keep(r.Pack, m.Sum); err != nil {
 			return s, err
 		}
 		kind = m.Kind
@@ -36,7 +36,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 			old = c.older(ctx, &s)
 		}
 	}
-	s.Consumes = c.consumes
+	s.Consumes = c.datasets.Consumes
 	given, settings := r.Params, r.Settings
 	if old != nil {
 		if err := succeed(&s, old); err != nil {
@@ -51,7 +51,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if (kind == pack.KindFlow || kind == pack.KindSQL) && s.Options.Checkpoint.CommitTimeout == 0 {
 		s.Options.Checkpoint.CommitTimeout = -1 // nobody watches over it: it waits until its sinks are back
 	}
-	if s.Places, err = c.placesOf(ctx, s.Renamed); err != nil {
+	if s.Places, err = c.datasets.PlacesOf(ctx, s.Renamed); err != nil {
 		return s, err
 	}
 	var again *rereads
@@ -65,7 +65,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 			r.Options.Checkpoint.Interval = now
 		}
 	}
-	if err := c.describe(ctx, &s); err != nil {
+	if err := c.packs.Describe(ctx, &s); err != nil {
 		return s, inherited(err, old, given)
 	}
 	if err := c.check(&s, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
@@ -74,39 +74,48 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if err := c.prepareDatabases(ctx, &s); err != nil {
 		return s, err
 	}
-	if err := c.mayTouch(ctx, &s); err != nil {
+	if err := c.Access.MayTouch(ctx, &s); err != nil {
 		return s, err
 	}
 	if err := c.checkMoved(ctx, &s); err != nil {
 		return s, err
 	}
-	if err := c.mayResume(ctx, &s, restore); err != nil {
+	startOf := func() (*checkpoint.Manifest, error) { return c.Savepoints.StartOf(ctx, &s, restore) }
+	if err := c.Access.MayResume(ctx, &s, restore, startOf); err != nil {
 		return s, err
 	}
 	return s, again.check(ctx, &s)
 }
 
-// describe builds the job of a submission, and notes its graph.
-func (c *Cluster) describe(ctx context.Context, s *jobmanager.Submission) error {
-	apart, err := c.loader.command(s.Pack)
-	if err != nil {
+// submit records the job of a request, after it has copied in a savepoint from outside the cluster's store, or state
+// from tables.
+func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submission) (id dataflow.JobID, err error) {
+	_, external := c.Savepoints.RestoreKey(r.Restore)
+	if !external {
+		return c.submitFrom(ctx, s, nil)
+	}
+	err = c.Savepoints.WithSavepoint(ctx, r.Restore, func(from *checkpoint.Source) (err error) {
+		id, err = c.submitFrom(ctx, s, from)
 		return err
+	})
+	return id, err
+}
+
+// submitFrom is submit with the savepoint from outside the store, which may be nil.
+func (c *Cluster) submitFrom(ctx context.Context, s jobmanager.Submission, from *checkpoint.Source) (dataflow.JobID, error) {
+	erased, err := jobEraser{c}.restorable(ctx, s, from)
+	if err == nil && from == nil && len(s.State) > 0 {
+		from, err = c.Jobs.StartOf(ctx, s)
 	}
-	params := s.Params
-	if apart != nil {
-		a, err := pack.DescribeApart(ctx, apart, params)
-		if err != nil {
-			return err
-		}
-		s.Graph, s.Together = a.Graph, !a.Spreads
-		s.CheckStates = func(old []dataflow.StateInfo) error { return pack.CheckApart(context.Background(), apart, params, old) }
-		return nil
+	switch {
+	case err != nil:
+		return "", err
+	case erased != nil:
+		return c.Jobs.SubmitFrom(ctx, s, *erased)
+	case len(s.State) > 0:
+		return c.State().Submit(ctx, s, from)
+	case from == nil:
+		return c.submitUpgrade(ctx, s)
 	}
-	job, err := c.loader.Load(s.Pack, params)
-	if err != nil {
-		return err
-	}
-	s.Graph, err = pack.Describe(job)
-	s.CheckStates = func(old []dataflow.StateInfo) error { return pack.CheckStates(job, old) }
-	return err
+	return c.Jobs.SubmitFrom(ctx, s, jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: from.CopyFiles})
 }

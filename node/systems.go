@@ -18,8 +18,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
@@ -65,12 +63,8 @@ func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Syste
 
 // unwrapSinks gives the sinks with retries or dead letters their own connectors. One with a failover may be down.
 func (c *Cluster) unwrapSinks(s *jobmanager.Submission) (retries bool, err error) {
-	d, err := jobfile.OpenPackToRun(c.opts.connectors(), s.Pack)
-	if err != nil || d == nil {
-		return false, err
-	}
-	p, err := d.Plan(s.Params)
-	if err != nil {
+	p, err := planOfPack(c.opts.connectors(), s.Pack, s.Params)
+	if p == nil {
 		return false, err
 	}
 	ends, err := exec.EndpointsOf(p, c.opts.connectors())
@@ -92,11 +86,11 @@ func (c *Cluster) unwrapSinks(s *jobmanager.Submission) (retries bool, err error
 func (c *Cluster) checkSystem(
 	ctx context.Context, s *jobmanager.Submission, op dataflow.Operator, to *api.System,
 ) (asked bool, err error) {
-	var driver any = jobRuntime{c}.Source(op.Connector.Kind)
+	var driver any = c.datasets.Source(op.Connector.Kind)
 	if op.Kind == dataflow.KindSink {
 		driver = c.opts.connectors().SinkDrivers()[op.Connector.Kind]
 	}
-	env, err := c.connectorEnv(s, op.Name)
+	env, err := c.datasets.Env(s, op.Name)
 	if err != nil { // only the task managers may have its secrets
 		return false, nil
 	}
@@ -128,7 +122,7 @@ func failedAtTruncate(reason, source string) bool {
 // checkPositions returns a spec.HistoryGap if a source cannot continue where the pipeline's last job is.
 func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer, env spi.Env) error {
 	last := c.Jobs.Last(env.Pipeline)
-	if last == nil || c.checkSpeaks(ctx, control.Changes, "") != nil {
+	if last == nil || !c.versions.Allows(ctx, control.Changes) {
 		return nil
 	}
 	from, err := rebuild{c: c, last: last}.lastCheckpoint(ctx)
@@ -150,7 +144,7 @@ func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer
 				return spec.HistoryGap{Cause: scan.Truncated}
 			}
 		}
-		before, _ := c.envOf(last, op.Name) // its secrets may be gone
+		before, _ := c.datasets.EnvOf(last, &last.Graph, op.Name) // its secrets may be gone
 		env.Operator = op.Name
 		read, err := (&rereads{c: c, from: from}).positions(ctx, env, string(op.Name))
 		if err == nil {
@@ -161,13 +155,6 @@ func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer
 		}
 	}
 	return nil
-}
-
-// envOf is connectorEnv for a job.
-func (c *Cluster) envOf(j *fsm.Job, name dataflow.OperatorID) (spi.Env, error) {
-	s := jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Graph}
-	s.Settings = j.Settings
-	return c.connectorEnv(&s, name)
 }
 
 // prepareDatabases tells the sources that a submission names to take a new snapshot, and refuses two that would share
@@ -189,7 +176,7 @@ func (c *Cluster) prepareDatabases(ctx context.Context, s *jobmanager.Submission
 		if !slices.Contains(s.Resnapshot, optimize.BaseName(string(op.Name))) {
 			continue
 		}
-		if err := c.checkSpeaks(ctx, control.Changes, "take a new snapshot of a database"); err != nil {
+		if err := c.versions.Require(ctx, control.Changes, "take a new snapshot of a database"); err != nil {
 			return err
 		}
 		source := *op.Connector

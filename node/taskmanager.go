@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/peer"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/exchange"
@@ -173,15 +174,17 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 	own := flowSettings(o.Secrets, s.Settings)
 	own[flow.UserSetting] = o.TaskUser
 	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}
-	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
-	jobs.bring = func(kept string) (string, error) { return jobs.fetch(ctx, store, kept) }
+	jobs := &packs.Loader{Linked: o.Jobs, Dir: o.Dir, Code: pack.Loader{
+		Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own),
+	}}
+	jobs.FetchFrom(ctx, store)
 	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser,
 		allJobs: o.allJobs, limits: limits, leased: s.Lease, UnpackAirflow: o.UnpackAirflow}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	pruning := background.Every(pruneEvery, func(context.Context, int) { // the store has a copy of each pack
-		if err := jobs.pruner.pass(o.Dir, a.hosted.packs(), clock.Wall().Now()); err != nil {
+	pruning := background.Every(packs.PruneEvery, func(context.Context, int) { // the store has a copy of each pack
+		if err := jobs.Prune(a.hosted.packs(), clock.Wall().Now()); err != nil {
 			o.Log.Warn("unused packs were not removed", "err", err)
 		}
 	})

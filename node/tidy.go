@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/bundle"
@@ -24,7 +25,6 @@ import (
 // plugins were built for. What no job, savepoint or schedule names any more goes after a while.
 const (
 	tidyEvery = time.Hour
-	sharedFor = 24 * time.Hour // at least, since it was put there
 
 	// logsFor is how long the log of a job stays after its last line, if this cluster does not list the job. Another
 	// cluster on the same store may.
@@ -35,16 +35,16 @@ const (
 
 // keepTidy tidies now and then until end is called.
 func (c *Cluster) keepTidy() (end func()) {
-	const passes = int(tidyEvery / pruneEvery)
-	return background.Every(pruneEvery, func(ctx context.Context, n int) {
+	const passes = int(tidyEvery / packs.PruneEvery)
+	return background.Every(packs.PruneEvery, func(ctx context.Context, n int) {
 		now := clock.Wall().Now()
-		err := c.prune(ctx, now)
+		err := c.packs.TryCleanup(func() error { return c.prune(ctx, now) })
 		if n%passes == 1 { // also in a process that never runs for long
 			err = errors.Join(err, c.tidyLogs(ctx, now.Add(-logsFor)), anchors{c}.tidy(ctx, now))
 		}
-		before := now.Add(-sharedFor)
+		before := now.Add(-packs.KeptFor)
 		if n%passes == 0 {
-			err = errors.Join(err, c.tidy(ctx, before), c.tidySchedules(ctx, before), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
+			err = errors.Join(err, c.packs.TryCleanup(func() error { return c.tidy(ctx, before) }), c.packs.TryCleanup(func() error { return c.tidySchedules(ctx, before) }), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
 		}
 		if err != nil && ctx.Err() == nil {
 			c.opts.Log.Warn("shared files that nobody names stay for now", "err", err)
@@ -54,28 +54,24 @@ func (c *Cluster) keepTidy() (end func()) {
 
 // neededPacks returns the checksums of the packs that jobs, retained checkpoints, savepoints and DAGs need.
 func (c *Cluster) neededPacks(ctx context.Context) (map[string]bool, error) {
-	packs, err := c.Jobs.NamedPacks(ctx)
+	needed, err := c.Jobs.NamedPacks(ctx)
 	if err != nil {
 		return nil, err
 	}
-	maps.Copy(packs, scheduledPacks(c.book))
-	return packs, nil
+	maps.Copy(needed, scheduledPacks(c.book))
+	return needed, nil
 }
 
 // prune removes the packs that are no longer needed from the folder of this job manager.
 func (c *Cluster) prune(ctx context.Context, now time.Time) error {
-	if !c.sharing.TryLock() { // a pack is on its way into the log
-		return nil
-	}
-	defer c.sharing.Unlock()
-	packs, err := c.neededPacks(ctx)
+	needed, err := c.neededPacks(ctx)
 	if err != nil {
 		return err
 	}
 	if c.agent != nil {
-		maps.Copy(packs, c.agent.hosted.packs())
+		maps.Copy(needed, c.agent.hosted.packs())
 	}
-	return c.loader.pruner.pass(c.opts.Dir, packs, now)
+	return c.packs.Prune(needed, now)
 }
 
 // tidyLogs deletes the logs of forgotten jobs whose last line was written before a time.
@@ -90,11 +86,7 @@ func (c *Cluster) tidyLogs(ctx context.Context, before time.Time) error {
 // tidy deletes shared packs and executables that nobody names and that were put before a time.
 // What cannot be found out keeps everything.
 func (c *Cluster) tidy(ctx context.Context, before time.Time) error {
-	if !c.sharing.TryLock() { // a pack is on its way from there into the log
-		return nil
-	}
-	defer c.sharing.Unlock()
-	packs, err := c.neededPacks(ctx)
+	needed, err := c.neededPacks(ctx)
 	if err != nil {
 		return err
 	}
@@ -102,29 +94,29 @@ func (c *Cluster) tidy(ctx context.Context, before time.Time) error {
 	if err != nil {
 		return err
 	}
-	maps.Copy(packs, stored)
+	maps.Copy(needed, stored)
 	hosts := map[string]bool{}
-	for info, err := range objstore.All(ctx, c.store, sharedPacks, "") {
+	for info, err := range objstore.All(ctx, c.store, packs.Folder, "") {
 		if err != nil {
 			return err
 		}
-		if !packs[checksumOf(info.Key)] && info.ModTime.Before(before) {
+		if !needed[packs.ChecksumOf(info.Key)] && info.ModTime.Before(before) {
 			if err := c.unshare(ctx, info.Key); err != nil {
 				return err
 			}
 			continue
 		}
-		kept, err := c.loader.fetch(ctx, c.store, info.Key)
+		kept, err := c.packs.Fetch(ctx, info.Key)
 		if err != nil {
 			return err
 		}
-		host, err := c.loader.packs.Host(kept)
+		host, err := c.packs.Code.Host(kept)
 		if err != nil {
 			return err
 		}
 		hosts[host] = true
 	}
-	for info, err := range objstore.All(ctx, c.store, sharedWeirs, "") {
+	for info, err := range objstore.All(ctx, c.store, packs.WeirsFolder, "") {
 		if err == nil && !hosts[path.Base(info.Key)] && info.ModTime.Before(before) {
 			err = c.unshare(ctx, info.Key)
 		}
@@ -138,10 +130,6 @@ func (c *Cluster) tidy(ctx context.Context, before time.Time) error {
 // tidySchedules deletes what tasks of forgotten runs printed, and files and bundles that no DAG has any more,
 // if they were put there before a time.
 func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
-	if !c.sharing.TryLock() {
-		return nil
-	}
-	defer c.sharing.Unlock()
 	// A run is in the history before it leaves the state, and a cleared one stays there, so this order misses none.
 	files, bundles, logs := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	_, others, err := c.storedUses(ctx)

@@ -1,11 +1,14 @@
 package node
 
 import (
+	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -25,7 +28,7 @@ func TestTidy(t *testing.T) {
 	if err := c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Job: &schedule.Job{Pack: file}}}}, "anna"); err != nil {
 		t.Fatal(err)
 	}
-	for _, key := range []string{sharedPacks + gone + pack.Suffix, sharedWeirs + gone} {
+	for _, key := range []string{packs.Folder + gone + pack.Suffix, packs.WeirsFolder + gone} {
 		f, err := os.Open(other)
 		if err != nil {
 			t.Fatal(err)
@@ -37,7 +40,7 @@ func TestTidy(t *testing.T) {
 	}
 	left := func(before time.Time) (keys []string) {
 		t.Helper()
-		if err := c.tidy(t.Context(), before); err != nil {
+		if err := c.packs.TryCleanup(func() error { return c.tidy(t.Context(), before) }); err != nil {
 			t.Fatal(err)
 		}
 		all, err := c.store.List(t.Context(), "cluster/", "", 0)
@@ -53,12 +56,26 @@ func TestTidy(t *testing.T) {
 	if got := left(time.Now().Add(-time.Hour)); len(got) != 4 {
 		t.Errorf("young ones went: %v are left", got)
 	}
-	c.sharing.RLock()
+	release := c.packs.BlockCleanup()
 	if got := left(later); len(got) != 4 {
 		t.Errorf("beside a submission some went: %v are left", got)
 	}
-	c.sharing.RUnlock()
-	if got, want := left(later), []string{sharedMark, sharedPacks + sum + pack.Suffix}; !slices.Equal(got, want) {
+	release()
+	if got, want := left(later), []string{sharedMark, packs.Folder + sum + pack.Suffix}; !slices.Equal(got, want) {
 		t.Errorf("%v are left, want %v", got, want)
 	}
+}
+
+// packOf makes a static pack of a text.
+func packOf(t *testing.T, code string) (file, sum string) {
+	t.Helper()
+	exe := filepath.Join(t.TempDir(), "job")
+	if err := errors.Join(os.WriteFile(exe, []byte(code), 0o600), pack.Wrap(exe+pack.Suffix, "shop", exe)); err != nil {
+		t.Fatal(err)
+	}
+	m, err := pack.Open(exe + pack.Suffix)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return exe + pack.Suffix, m.Sum
 }

@@ -19,7 +19,7 @@ func (j sqlJobs) settleTimeFilters(ctx context.Context, job *sqljob.Job, lake sq
 	if !job.FollowsClock() {
 		return job, nil
 	}
-	tooOld := j.c.checkSpeaks(ctx, control.Rounds, "keep a condition on now() up to date")
+	tooOld := j.c.versions.Require(ctx, control.Rounds, "keep a condition on now() up to date")
 	job, err := job.KeepingFrozenFilters(ctx, lake, tooOld != nil)
 	if err == nil && job.FollowsClock() {
 		err = tooOld

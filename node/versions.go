@@ -3,10 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/clock"
@@ -14,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/taskmanager/pack"
+	"github.com/weirstream/weir/node/packs"
 )
 
 // Processes of one cluster may be neighbouring builds of weir: docs/rfc/20261223-rolling-upgrade.md.
@@ -59,16 +56,6 @@ func (j *JobManager) raise() {
 	}
 }
 
-// awaitLevel gives a cluster that has just started the time to raise its log to a level. If an older job manager
-// prevents that, it returns all the same, and the command that needs the level is refused.
-func (c *Cluster) awaitLevel(ctx context.Context, level int) {
-	for range 3 * announceEvery / lookEvery {
-		if c.level() >= level || clock.Sleep(ctx, clock.Wall(), lookEvery) != nil {
-			return
-		}
-	}
-}
-
 func (j *JobManager) raiseOnce() error {
 	j.standbys.mu.Lock() // nobody is let in meanwhile
 	defer j.standbys.mu.Unlock()
@@ -97,61 +84,10 @@ func (j *JobManager) raiseOnce() error {
 	return nil
 }
 
-// sharedWeirs is where the store has executables of weir, by checksum: each runs the plugins
-// that were built for it, also on task managers that are newer.
-const sharedWeirs = "cluster/weir/"
-
-// shareWeirs puts the executables that are kept in a folder where every node finds them.
-func shareWeirs(ctx context.Context, store objstore.Store, dir string) error {
-	kept, err := pack.KeptWeirs(dir)
-	for sum, exe := range kept {
-		f, oerr := os.Open(exe)
-		if oerr != nil {
-			return errors.Join(err, oerr)
-		}
-		err = errors.Join(err, putByChecksum(ctx, store, sharedWeirs+sum, f, -1), f.Close())
-	}
-	return err
-}
-
 // shareKept shares what this job manager kept for the jobs that it took when it was older.
 func (j *JobManager) shareKept() {
-	err := j.withStore(j.ctx, func(s objstore.Store) error { return shareWeirs(j.ctx, s, j.opts.plugins()) })
+	err := j.withStore(j.ctx, func(s objstore.Store) error { return packs.ShareWeirs(j.ctx, s, j.opts.plugins()) })
 	if err != nil && j.ctx.Err() == nil {
 		j.opts.Log.Warn("jobs that an older weir runs may find no task manager that has it", "err", err)
 	}
-}
-
-// fetchWeir returns what brings an executable of weir from the store, for pack.Loader.
-func fetchWeir(store objstore.Store) func(sum string) (io.ReadCloser, error) {
-	return func(sum string) (io.ReadCloser, error) {
-		r, _, err := store.Get(context.Background(), sharedWeirs+sum)
-		if errors.Is(err, objstore.ErrNotFound) {
-			return nil, nil
-		}
-		return r, err
-	}
-}
-
-// checkLevel refuses what needs a protocol version in a cluster with a job manager that does not speak it.
-func (c *Cluster) checkLevel(ctx context.Context, version int, do string) error {
-	c.awaitLevel(ctx, version)
-	if c.level() < version {
-		return fmt.Errorf("not all job managers can %s yet: upgrade the others, or remove those that are gone for good (weir nodes remove)", do)
-	}
-	return nil
-}
-
-// checkSpeaks is checkLevel for what task managers must know too.
-func (c *Cluster) checkSpeaks(ctx context.Context, version int, do string) error {
-	if err := c.checkLevel(ctx, version, do); err != nil {
-		return err
-	}
-	_, members := c.Members()
-	for _, m := range members {
-		if m.Speaks.Most < version {
-			return fmt.Errorf("task manager %s runs an older weir, which cannot %s: upgrade it first", m.Name, do)
-		}
-	}
-	return nil
 }

@@ -31,7 +31,7 @@ func (s *server) accessOperations() []operation {
 func (s *server) showsRows(h handler) handler {
 	serve := h.serve
 	h.serve = func(w http.ResponseWriter, r *http.Request, show view) error {
-		if err := s.cluster.MayInspect(r.Context(), r.PathValue("id")); err != nil {
+		if err := s.cluster.Access.MayInspect(r.Context(), r.PathValue("id")); err != nil {
 			return err
 		}
 		return serve(w, r, show)
@@ -64,7 +64,7 @@ func (s *server) listTokens(*http.Request) (api.Tokens, error) {
 func (s *server) createToken(r *http.Request, t api.NewToken) (_ api.NewToken, err error) {
 	note(r, "name", t.Name)
 	note(r, "role", string(t.Role))
-	t.Token, t.Warning, err = s.cluster.CreateToken(r.Context(), s.tokens, t.Name, token.Role(t.Role), t.For)
+	t.Token, t.Warning, err = s.cluster.Access.CreateToken(r.Context(), s.tokens, t.Name, token.Role(t.Role), t.For)
 	return t, err
 }
 

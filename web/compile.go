@@ -63,7 +63,7 @@ func (s *server) compileOptions(ctx context.Context, params map[string]string) j
 	if p := s.Workspace.Project(); p != nil {
 		o = p.CompileOptions(o.Tables)
 	}
-	access := s.cluster.LakeAccess(ctx)
+	access := s.cluster.Access.LakeAccess(ctx)
 	access.OnlyLake = s.cluster.RequiresSignatures()
 	o.Params, o.Tables, o.ReadFile = s.withProjectParams(params), access.Tables(ctx, o.Tables), jobfile.FilesWithin(s.workspaceDir())
 	return o

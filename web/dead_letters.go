@@ -191,7 +191,7 @@ func (c ownCluster) Flow(ctx context.Context, job dataflow.JobID) ([]byte, error
 }
 
 func (c ownCluster) Kafka(ctx context.Context, connection, topic string) (*kgo.Client, error) {
-	if err := c.s.cluster.MayUseTopic(ctx, topic, catalog.Select); err != nil {
+	if err := c.s.cluster.Access.MayUseTopic(ctx, topic, catalog.Select); err != nil {
 		return nil, err
 	}
 	return c.s.cluster.ConnectKafka(ctx, control.MergeSettings(c.s.cluster.Settings(), c.settings), connection)
@@ -203,7 +203,7 @@ func (c ownCluster) Table(ctx context.Context, path string) (*deltalake.Table, e
 		path, err = c.s.cluster.Secrets().Reveal(path)
 	}
 	if err == nil {
-		err = c.s.cluster.MayRead(ctx, path)
+		err = c.s.cluster.Access.MayRead(ctx, path)
 	}
 	if err == nil {
 		path, err = driver.Find(ctx, cloud.Open, path, root)

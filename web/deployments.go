@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/access"
 )
 
 // What a viewer gets of a deployment.
@@ -68,7 +68,7 @@ func (s *server) deployment(r *http.Request) (api.Deployment, error) {
 		if step.Error == "" && step.Kind != api.TableResource {
 			return nil
 		}
-		return may(node.AnyResource, "")
+		return may(access.AnyResource, "")
 	})
 }
 

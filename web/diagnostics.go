@@ -63,7 +63,7 @@ func (s *server) grantedLog(r *http.Request, p api.JobLogParams) (api.Log, error
 	if err != nil || log.Text == "" || !seesData(caller(r)) { // a viewer gets no messages anyway
 		return log, err
 	}
-	if denied := s.cluster.MayInspect(r.Context(), string(log.Job)); denied != nil {
+	if denied := s.cluster.Access.MayInspect(r.Context(), string(log.Job)); denied != nil {
 		log.Text = string(replaceMessages([]byte(log.Text), "[hidden: needs a grant on the job's inputs]"))
 		log.Warnings = append(log.Warnings, "the messages are hidden: "+denied.Error())
 	}

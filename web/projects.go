@@ -190,7 +190,7 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 			return err
 		}
 		connect := func(connection string) (*kgo.Client, error) { return s.cluster.ConnectKafka(ctx, settings, connection) }
-		mayModify := func(topic string) error { return s.cluster.MayUseTopic(ctx, topic, catalog.Modify) }
+		mayModify := func(topic string) error { return s.cluster.Access.MayUseTopic(ctx, topic, catalog.Modify) }
 		changes = append(append(changes, provision.Topics(ctx, connect, mayModify, req.Topics, req.DryRun)...), tables...)
 		if req.Indexes != nil {
 			if indexes, err = provision.Indexes(ctx, lake, s.person(r), *req.Indexes, req.DryRun); err != nil {

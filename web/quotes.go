@@ -23,7 +23,7 @@ func quotesFor(c *node.Cluster, r *http.Request) quotes {
 	if !seesData(caller(r)) { // the operation's view hides them all
 		return func(api.ResourceKind, string) error { return nil }
 	}
-	return c.MayQuote(r.Context())
+	return c.Access.MayQuote(r.Context())
 }
 
 // guardQuotes applies quotes to every operation with a job or a DAG in its path, so that a new one cannot forget it.

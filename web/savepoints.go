@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/savepoints"
 )
 
 func (s *server) savepointOperations() []operation {
@@ -146,7 +146,7 @@ func (s *server) save(r *http.Request, i *api.JobInfo, req *savepointRequest, ta
 	if err != nil || to == "" {
 		return done, err
 	}
-	if _, err := s.cluster.CopySavepoint(r.Context(), i.Pipeline, ref.Epoch, to); err != nil {
+	if _, err := s.cluster.Savepoints.CopySavepoint(r.Context(), i.Pipeline, ref.Epoch, to); err != nil {
 		// The cause's code is not passed on, because it could invite a client to take another savepoint.
 		return done, api.Errorf(api.Internal, "savepoint %d is in the checkpoint store, but it was not copied to the target directory: %v; repeat the copy with weir savepoint %s --copy %d --to URL", ref.Epoch, err, i.Pipeline, ref.Epoch)
 	}
@@ -167,15 +167,15 @@ func (s *server) target(ctx context.Context, job dataflow.JobID, req *savepointR
 		return "", nil
 	}
 	to := savepoint.Join(parent, fmt.Sprintf("savepoint-%s-%s", job, strings.ToLower(rand.Text()[:12])))
-	err := s.cluster.CheckSavepointTarget(ctx, to)
-	if errors.Is(err, api.Forbidden) || errors.Is(err, node.ErrRelativePath) {
+	err := s.cluster.Savepoints.CheckSavepointTarget(ctx, to)
+	if errors.Is(err, api.Forbidden) || errors.Is(err, savepoints.ErrRelativePath) {
 		req.ignored = err
 		return "", nil
 	}
 	if err != nil {
 		return "", err
 	}
-	return to, s.cluster.MayInspect(ctx, string(job)) // before the job is stopped for a copy that would be refused
+	return to, s.cluster.Access.MayInspect(ctx, string(job)) // before the job is stopped for a copy that would be refused
 }
 
 // poll answers with the target folder of a savepoint, if this leader wrote it. Another leader answers with the
@@ -221,7 +221,7 @@ func (c *recentCopies) location(job dataflow.JobID, request string) string {
 
 func (s *server) checkTarget(r *http.Request, req api.CopyRequest) (empty, error) {
 	note(r, "to", savepoint.Public(req.To))
-	return empty{}, s.cluster.CheckSavepointTarget(r.Context(), req.To)
+	return empty{}, s.cluster.Savepoints.CheckSavepointTarget(r.Context(), req.To)
 }
 
 func epochOf(r *http.Request) (dataflow.Epoch, error) {
@@ -242,7 +242,7 @@ func (s *server) copySavepoint(r *http.Request, req api.CopyRequest) (done api.C
 	if i, err := s.jobs.Job(string(pipeline)); err == nil { // a pipeline outlives its jobs
 		pipeline, done.Job = i.Pipeline, i.ID
 	}
-	done.Committed, err = s.cluster.CopySavepoint(r.Context(), pipeline, done.Epoch, req.To)
+	done.Committed, err = s.cluster.Savepoints.CopySavepoint(r.Context(), pipeline, done.Epoch, req.To)
 	return done, err
 }
 

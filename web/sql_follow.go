@@ -43,7 +43,7 @@ func (s *server) followSQL(w http.ResponseWriter, r *http.Request, _ view) error
 		return err
 	}
 	defer s.queries.leave()
-	query := isolate.Query{FollowRequest: in, Access: s.cluster.LakeAccess(r.Context())}
+	query := isolate.Query{FollowRequest: in, Access: s.cluster.Access.LakeAccess(r.Context())}
 	query.Project.Session = project.language().Settings
 	if query.Project.Functions, err = s.functionsFor(r, project, in.Statements, grammar); err != nil {
 		return err

@@ -8,22 +8,22 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/savepoints"
 )
 
 func (s *server) stateOperations() []operation {
 	return []operation{
-		{name: "ListState", route: "POST /jobs/{id}/state/list", role: token.Operator, handler: readState(s, node.StateTables.List),
+		{name: "ListState", route: "POST /jobs/{id}/state/list", role: token.Operator, handler: readState(s, savepoints.StateTables.List),
 			summary: "List the operators with keyed state in a checkpoint"},
 		{name: "GetState", route: "POST /jobs/{id}/state/get", role: token.Operator, verbatim: true,
-			handler: readState(s, node.StateTables.Get),
+			handler: readState(s, savepoints.StateTables.Get),
 			summary: "Get the state of one key in a checkpoint"},
-		{name: "ExportState", route: "POST /jobs/{id}/state/export", role: token.Submitter, handler: readState(s, node.StateTables.Export),
+		{name: "ExportState", route: "POST /jobs/{id}/state/export", role: token.Submitter, handler: readState(s, savepoints.StateTables.Export),
 			summary: "Write the state of an operator to a new Delta table"},
 	}
 }
 
-func readState[Out any](s *server, read func(node.StateTables, context.Context, string, api.StateRequest) (Out, error)) handler {
+func readState[Out any](s *server, read func(savepoints.StateTables, context.Context, string, api.StateRequest) (Out, error)) handler {
 	return withOptionalBody(func(r *http.Request, req api.StateRequest) (Out, error) {
 		note(r, "operator", fmt.Sprintf("%.200s", req.Operator))
 		note(r, "to", savepoint.Public(req.To))

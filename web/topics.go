@@ -48,7 +48,7 @@ func (s *server) withKafka(r *http.Request, f func(context.Context, *kgo.Client)
 
 func (s *server) listTopics(r *http.Request, p api.PageParams) (page api.Topics, err error) {
 	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
-		permit, err := s.cluster.Permit(ctx)
+		permit, err := s.cluster.Access.Permit(ctx)
 		if err != nil {
 			return err
 		}
@@ -63,7 +63,7 @@ func (s *server) listTopics(r *http.Request, p api.PageParams) (page api.Topics,
 }
 
 func (s *server) openTopic(ctx context.Context, cl *kgo.Client, name string, need catalog.Right) (*browse.Topic, error) {
-	if err := s.cluster.MayUseTopic(ctx, name, need); err != nil {
+	if err := s.cluster.Access.MayUseTopic(ctx, name, need); err != nil {
 		return nil, err
 	}
 	return browse.OpenTopic(ctx, cl, name)

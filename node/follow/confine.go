@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/plan"
@@ -33,15 +33,15 @@ type Project struct {
 
 // Compile returns the job of a query that a server runs for somebody who may not send code. It reads only the tables of
 // the lake that they may read, and topics of named connections. The error is an *api.Error.
-func Compile(ctx context.Context, req api.FollowRequest, p Project, access node.LakeAccess) (*sqljob.Job, error) {
+func Compile(ctx context.Context, req api.FollowRequest, p Project, reader access.LakeAccess) (*sqljob.Job, error) {
 	library, err := p.Functions.Open()
 	if err != nil {
 		return nil, api.Wrap(api.Refused, err)
 	}
-	access.OnlyLake = true
-	tables := &guardedLake{Lake: sqljob.TablesOf(ctx, builtin.Openers(), func(context.Context) (string, error) { return access.Lake, nil })}
-	tables.functions = access.Tables(ctx, tables.Lake)
-	tables.mayRead = func(name string) error { return access.MayRead(ctx, name) }
+	reader.OnlyLake = true
+	tables := &guardedLake{Lake: sqljob.TablesOf(ctx, builtin.Openers(), func(context.Context) (string, error) { return reader.Lake, nil })}
+	tables.functions = reader.Tables(ctx, tables.Lake)
+	tables.mayRead = func(name string) error { return reader.MayRead(ctx, name) }
 	job, err := sqljob.Compile(ctx, "query", []byte(req.Statements), sqljob.Options{
 		Connectors: builtin.Connectors(), Tables: tables,
 		Dialect: req.Dialect, Session: p.Session, Params: req.Params, Library: library,
@@ -65,12 +65,12 @@ func Compile(ctx context.Context, req api.FollowRequest, p Project, access node.
 	if err := confine(job, tables.mayRead); err != nil {
 		return nil, err
 	}
-	return job, MayRead(ctx, job, access)
+	return job, MayRead(ctx, job, reader)
 }
 
 // MayRead returns why the present grants do not allow reading the tables and topics of a query, or nil.
-func MayRead(ctx context.Context, job *sqljob.Job, access node.LakeAccess) error {
-	p, err := access.Permit(ctx)
+func MayRead(ctx context.Context, job *sqljob.Job, reader access.LakeAccess) error {
+	p, err := reader.Permit(ctx)
 	if err != nil {
 		return err
 	}

@@ -3,12 +3,12 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,6 +19,8 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
+	"github.com/weirstream/weir/node/packs"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // recoveriesAtOnce is how many pipelines are taken over at a time.
@@ -32,16 +34,21 @@ type Jobs interface {
 	Job(name string) (model.Info, error)
 }
 
-// A Recoverer takes over the work of other clusters. All fields are required.
+// Packs is what a recovery needs of a packs.Library.
+type Packs interface {
+	BlockCleanup() (release func())
+	Fetch(ctx context.Context, name string) (path string, _ error)
+}
+
+// A Recoverer takes over the work of other clusters. All fields but Linked and Signers are required.
 type Recoverer struct {
 	Jobs    Jobs
 	Backups *Backups
 	Store   string // the location of the checkpoint store, for messages
-	// Packs keeps the packs in the store from being deleted. Several goroutines may hold it at a time.
-	Packs sync.Locker
-	// Unfit returns why this cluster can never resume the live job of a record, or "".
-	Unfit func(context.Context, journal.Record) (string, error)
-	Log   *slog.Logger
+	Packs   Packs
+	Linked  map[string]packs.Build // the jobs that are linked into this program
+	Signers []string               // the keys, one of which must have signed a pack; with none, any pack runs
+	Log     *slog.Logger
 }
 
 // A storedCluster is another cluster as the checkpoint store has it.
@@ -201,13 +208,12 @@ func (r *Recoverer) takeOver(ctx context.Context, s *storedCluster) error {
 }
 
 func (r *Recoverer) takePipeline(ctx context.Context, from string, p *api.RecoveredPipeline) {
-	r.Packs.Lock()
-	defer r.Packs.Unlock()
+	defer r.Packs.BlockCleanup()()
 	err := r.Jobs.Recover(ctx, p.Name, func(h *journal.History) error {
 		if h.Cluster != from {
 			return h
 		}
-		unfit, err := r.Unfit(ctx, h.Record)
+		unfit, err := r.unfit(ctx, h.Record)
 		if unfit != "" {
 			h.End(fsm.Failed, unfit)
 		}
@@ -220,4 +226,26 @@ func (r *Recoverer) takePipeline(ctx context.Context, from string, p *api.Recove
 	} else if j, err := r.Jobs.Job(string(p.Name)); err == nil {
 		p.Job = j.ID
 	}
+}
+
+// unfit returns why this cluster can never resume the live job of a record, or "".
+func (r *Recoverer) unfit(ctx context.Context, record journal.Record) (string, error) {
+	const cure = ": submit the job again with weir run, and it resumes from its checkpoint"
+	if !record.Live() || record.Job.PackHash == "" && r.Linked[record.Job.Pack] != nil {
+		return "", nil
+	}
+	if record.Job.PackHash == "" {
+		return "its code was linked into another program" + cure, nil
+	}
+	kept, err := r.Packs.Fetch(ctx, record.Job.Pack)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return "the checkpoint store does not have its code" + cure, nil
+	}
+	if err != nil {
+		return "", err
+	}
+	if err := pack.CheckSigned(kept, string(record.Pipeline.Name), r.Signers); err != nil {
+		return err.Error() + cure, nil
+	}
+	return "", nil
 }

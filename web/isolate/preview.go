@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/preview"
 	"github.com/weirstream/weir/project/python"
@@ -17,7 +17,7 @@ import (
 // A Preview is a request for one, with what the job manager knows about its caller and the cluster.
 type Preview struct {
 	api.FlowPreviewRequest
-	Access  node.LakeAccess
+	Access  access.LakeAccess
 	Secrets string // their folder
 	Project string // the folder of the workspace, if there is one
 

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/follow"
 )
 
@@ -17,7 +18,7 @@ import (
 type Query struct {
 	api.FollowRequest
 	Project follow.Project
-	Access  node.LakeAccess
+	Access  access.LakeAccess
 	Kafka   map[string]string // the settings of the Kafka connections, with the values of their secrets
 
 	Dir string // for its state; Run sets it

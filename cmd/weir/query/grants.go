@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/exec"
 )
@@ -23,7 +23,7 @@ func (f *follower) checkGrants(ctx context.Context, cmd *cobra.Command, job *sql
 		return err
 	}
 	return f.target.WithLake(ctx, func(lake string) error {
-		err := mayRead(ctx, node.LakeAccess{Lake: lake}, tables)
+		err := mayRead(ctx, access.LakeAccess{Lake: lake}, tables)
 		if !errors.As(err, new(*catalog.DeniedError)) {
 			return err
 		}
@@ -34,7 +34,7 @@ func (f *follower) checkGrants(ctx context.Context, cmd *cobra.Command, job *sql
 		}
 		log := people.AuditLog(cmd, lake)
 		defer log.Close()
-		return mayRead(log.Watch(ctx, cluster.Actor(ctx)), node.LakeAccess{Lake: lake, Person: who}, tables)
+		return mayRead(log.Watch(ctx, cluster.Actor(ctx)), access.LakeAccess{Lake: lake, Person: who}, tables)
 	})
 }
 
@@ -56,8 +56,8 @@ func tablesOf(job *sqljob.Job) (tables []spec.Dataset, err error) {
 }
 
 // mayRead checks only grants. A permit's other refusals protect the files of a node, and this is the user's machine.
-func mayRead(ctx context.Context, access node.LakeAccess, tables []spec.Dataset) error {
-	permit, err := access.Permit(ctx)
+func mayRead(ctx context.Context, reader access.LakeAccess, tables []spec.Dataset) error {
+	permit, err := reader.Permit(ctx)
 	if err != nil {
 		return err
 	}

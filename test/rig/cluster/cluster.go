@@ -15,8 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/schedule/airflow/sdk"
+	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 	"github.com/weirstream/weir/test/rig"
 )
 
@@ -49,7 +50,9 @@ func Start(t testing.TB, o node.Options) *Cluster {
 
 func (c *Cluster) start() {
 	c.t.Helper()
-	started, err := local.Start(c.t.Context(), c.Options)
+	goplugin.Enable()
+	c.Options.UnpackAirflow = sdk.Unpack
+	started, err := node.Start(c.t.Context(), c.Options)
 	rig.Check(c.t, err)
 	c.Cluster, c.close = started, sync.OnceValue(started.Close)
 }

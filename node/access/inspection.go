@@ -1,4 +1,4 @@
-package node
+package access
 
 import (
 	"context"
@@ -16,45 +16,51 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/node/steps"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
+// This file guards the data inside a job: its state, its sample rows, and its errors, which can quote rows. A user may
+// see these only with the right to read every input of that job.
+
 // MayInspect returns why the caller of ctx may not see the rows and keys inside a job, or nil. That needs the select
 // privilege on every table and topic that the job reads. The job is named by its id or its pipeline.
-func (c *Cluster) MayInspect(ctx context.Context, job string) error {
-	return c.checkInputGrants(ctx, func(g inputGrants) error { return g.checkJob(ctx, job) })
+func (g *Guard) MayInspect(ctx context.Context, job string) error {
+	return g.checkInputGrants(ctx, func(in inputGrants) error { return in.checkJob(ctx, job) })
 }
 
-// mayReadState is MayInspect for a checkpoint, which an earlier job of the pipeline may have written.
-func (c *Cluster) mayReadState(ctx context.Context, m *checkpoint.Manifest) error {
-	return c.checkInputGrants(ctx, func(g inputGrants) error { return g.check(ctx, g.writerOf(m)) })
+// MayReadState is MayInspect for a checkpoint, which an earlier job of the pipeline may have written.
+func (g *Guard) MayReadState(ctx context.Context, m *checkpoint.Manifest) error {
+	return g.checkInputGrants(ctx, func(in inputGrants) error { return in.check(ctx, in.writerOf(m)) })
 }
 
-// mayResume refuses a submission that takes over state which the caller of ctx may not read. The new job could show it.
-func (c *Cluster) mayResume(ctx context.Context, s *jobmanager.Submission, restore string) error {
-	return c.checkInputGrants(ctx, func(g inputGrants) error {
-		g.packOptional = true // a savepoint from another cluster comes without it
-		j := c.Jobs.Live(s.Pipeline)
+// MayResume refuses a submission that takes over state which the caller of ctx may not read. The new job could show it.
+// startOf returns the checkpoint that the submission would restore, or nil.
+func (g *Guard) MayResume(
+	ctx context.Context, s *jobmanager.Submission, restore string, startOf func() (*checkpoint.Manifest, error),
+) error {
+	return g.checkInputGrants(ctx, func(in inputGrants) error {
+		in.packOptional = true // a savepoint from another cluster comes without it
+		j := g.opts.Jobs.Live(s.Pipeline)
 		if j != nil && !s.Fresh && restore == "" {
-			return g.check(ctx, jobVersion{j.Pipeline, &j.Graph, j.PackHash, j.Params})
+			return in.check(ctx, jobVersion{j.Pipeline, &j.Graph, j.PackHash, j.Params})
 		}
-		from, err := sqlJobs{c}.startOf(ctx, s, restore)
+		from, err := startOf()
 		if from == nil {
 			return err
 		}
-		return g.check(ctx, g.writerOf(from))
+		return in.check(ctx, in.writerOf(from))
 	})
 }
 
 // checkInputGrants calls check unless the caller of ctx may read everything.
-func (c *Cluster) checkInputGrants(ctx context.Context, check func(inputGrants) error) error {
-	p, err := c.Permit(ctx)
+func (g *Guard) checkInputGrants(ctx context.Context, check func(inputGrants) error) error {
+	p, err := g.Permit(ctx)
 	if err != nil || p.readsAll() {
 		return err
 	}
-	return c.opts.Secrets.HideError(check(inputGrants{c: c, permit: p}))
+	return g.opts.Secrets.HideError(check(inputGrants{guard: g, permit: p}))
 }
 
 func (p *Permit) readsAll() bool {
@@ -69,14 +75,14 @@ const AnyResource api.ResourceKind = "any"
 
 // MayQuote returns a function that says why the caller of ctx may not see the errors and the output of a job or a DAG,
 // which can quote rows. While the lake is down, errors matter most, so the last known grants apply then.
-func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name string) error {
+func (g *Guard) MayQuote(ctx context.Context) func(kind api.ResourceKind, name string) error {
 	permit := sync.OnceValues(func() (*Permit, error) {
 		ctx, cancel := context.WithTimeout(ctx, quotesTimeout)
 		defer cancel()
-		p, err := c.Permit(ctx)
-		last := c.grants.last.Load()
+		p, err := g.Permit(ctx)
+		last := g.grants.last.Load()
 		if err != nil && last != nil {
-			return &Permit{lake: c.lakeRoot(), who: c.LakeAccess(ctx).Person, files: c.files, rights: last}, nil
+			return &Permit{lake: datasets.Lake(g.opts.Lake), who: g.LakeAccess(ctx).Person, files: g.opts.Files, rights: last}, nil
 		}
 		return p, err
 	})
@@ -88,31 +94,31 @@ func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name
 		case kind == AnyResource:
 			return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true})
 		case kind == api.DAGResource: // nobody knows what a task reads, but it has only its submitter's grants
-			return p.rights.MayReadAllOf(p.who, c.submitterOf(ctx, name))
+			return p.rights.MayReadAllOf(p.who, g.submitterOf(ctx, name))
 		}
-		return c.opts.Secrets.HideError(inputGrants{c: c, permit: p}.checkJob(catalog.Unobserved(ctx), name))
+		return g.opts.Secrets.HideError(inputGrants{guard: g, permit: p}.checkJob(catalog.Unobserved(ctx), name))
 	}
 }
 
 // submitterOf returns whose grants the tasks of a DAG have. If that is no longer known, they may have had any.
-func (c *Cluster) submitterOf(ctx context.Context, dag string) catalog.Person {
+func (g *Guard) submitterOf(ctx context.Context, dag string) catalog.Person {
 	var by string
-	c.book.Look(func(s *book.State) {
+	g.opts.DAGs.Look(func(s *book.State) {
 		d := s.DAGs[dag]
 		if d != nil {
 			by = d.By
 		}
 	})
-	who, err := c.Tokens(c.opts.Secret).Rights(by)
+	who, err := g.opts.Submitter(by)
 	if err != nil {
 		return catalog.Person{Admin: true}
 	}
-	return c.LakeAccess(token.WithCaller(ctx, who)).Person
+	return g.LakeAccess(token.WithCaller(ctx, who)).Person
 }
 
 // inputGrants compares the inputs of jobs with the grants of one user.
 type inputGrants struct {
-	c            *Cluster
+	guard        *Guard
 	permit       *Permit
 	packOptional bool // if a job's pack is gone, only its sources are checked
 }
@@ -126,66 +132,65 @@ type jobVersion struct {
 }
 
 // writerOf returns the job that wrote a checkpoint. Its parameters are known only while the cluster remembers it.
-func (g inputGrants) writerOf(m *checkpoint.Manifest) jobVersion {
+func (in inputGrants) writerOf(m *checkpoint.Manifest) jobVersion {
 	v := jobVersion{pipeline: m.Pipeline, graph: &m.Plan.Graph, packHash: m.Pack}
-	if j, err := g.c.Jobs.Job(string(m.Job)); err == nil && j.Pack == m.Pack {
+	if j, err := in.guard.opts.Jobs.Job(string(m.Job)); err == nil && j.Pack == m.Pack {
 		v.params = j.Params
 	}
 	return v
 }
 
-func (g inputGrants) checkJob(ctx context.Context, job string) error {
-	j, err := g.c.Jobs.Job(job)
+func (in inputGrants) checkJob(ctx context.Context, job string) error {
+	j, err := in.guard.opts.Jobs.Job(job)
 	if err != nil {
 		return err
 	}
-	return g.check(ctx, jobVersion{j.Pipeline, &j.Plan.Graph, j.Pack, j.Params})
+	return in.check(ctx, jobVersion{j.Pipeline, &j.Plan.Graph, j.Pack, j.Params})
 }
 
-func (g inputGrants) check(ctx context.Context, v jobVersion) error {
-	inputs, err := g.lookedUp(ctx, v)
-	if err != nil && !g.packOptional {
+func (in inputGrants) check(ctx context.Context, v jobVersion) error {
+	inputs, err := in.lookedUp(ctx, v)
+	if err != nil && !in.packOptional {
 		return api.Errorf(api.Forbidden, "the lookup tables of job %s are unknown (%v), so its data is shown only to "+
 			"users who may read every database: ask an admin", v.pipeline, err)
 	}
 	for _, op := range v.graph.Operators {
 		if op.Kind != dataflow.KindSink {
-			inputs = append(inputs, g.c.opts.connectors().Datasets(op)...)
+			inputs = append(inputs, in.guard.opts.Connectors().Datasets(op)...)
 		}
 	}
-	permit := *g.permit
+	permit := *in.permit
 	permit.inspects = true
 	var errs []error
 	does := fmt.Sprintf("job %s has data from", v.pipeline)
 	for _, d := range inputs {
-		errs = append(errs, g.c.may(ctx, &permit, does, d, catalog.Select))
+		errs = append(errs, in.guard.may(ctx, &permit, does, d, catalog.Select))
 	}
 	return errors.Join(errs...)
 }
 
 // lookedUp returns what a flow or an SQL job reads without a source. Only its pack names that.
-func (g inputGrants) lookedUp(ctx context.Context, v jobVersion) ([]spec.Dataset, error) {
-	if v.packHash == "" || !steps.IsFile(v.graph) {
+func (in inputGrants) lookedUp(ctx context.Context, v jobVersion) ([]spec.Dataset, error) {
+	if v.packHash == "" || !in.guard.opts.Plans.IsPlanned(v.graph) {
 		return nil, nil
 	}
-	cache, key := &g.c.lookups, fmt.Sprintf("%s %q", v.packHash, v.params)
+	cache, key := &in.guard.lookups, fmt.Sprintf("%s %q", v.packHash, v.params)
 	if known, ok := cache.Load(key); ok {
 		return known.([]spec.Dataset), nil
 	}
-	path, err := g.c.loader.fetch(ctx, g.c.store, v.packHash+pack.Suffix)
+	path, err := in.guard.opts.Plans.Fetch(ctx, v.packHash+pack.Suffix)
 	if err != nil {
 		return nil, err
 	}
-	s := jobmanager.Submission{Request: jobmanager.Request{Pack: path, Params: v.params}, PackHash: v.packHash}
-	ends, err := endpointsOf(g.c.opts.connectors(), &s)
+	ends, err := in.guard.opts.Plans.Endpoints(path, v.params)
 	if err != nil {
 		return nil, err
 	}
 	if cache.added.Add(1)%maxLookupCache == 0 {
 		cache.Clear()
 	}
-	cache.Store(key, slices.Clip(ends.LookedUp()))
-	return ends.LookedUp(), nil
+	cache.Store(key, slices.Clip(ends.LookedUp))
+	return ends.LookedUp, nil
 }
 
 // A lookupCache has the results of lookedUp, so that a list of jobs does not plan each of them again.

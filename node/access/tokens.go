@@ -1,4 +1,4 @@
-package node
+package access
 
 import (
 	"context"
@@ -13,16 +13,19 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
+// This file warns when a new token reuses the name of a revoked one. Grants belong to a token's id and are not
+// inherited, while the DAGs that were submitted under the name pass to the new token.
+
 // grantsTimeout bounds the wait for the lake, without which a token can be created too.
 const grantsTimeout = 5 * time.Second
 
 // CreateToken is Keeper.Create with a warning if an earlier holder of the name has left grants or DAGs.
-func (c *Cluster) CreateToken(
+func (g *Guard) CreateToken(
 	ctx context.Context, k *token.Keeper, name string, role token.Role, lifetime time.Duration,
 ) (secret, warning string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, grantsTimeout)
 	defer cancel()
-	permit, unread := c.grants.permit(ctx, LakeAccess{Lake: c.LakeAccess(ctx).Lake}) // that of an admin has no grants
+	permit, unread := g.grants.permit(ctx, LakeAccess{Lake: g.LakeAccess(ctx).Lake}) // that of an admin has no grants
 	secret, err = k.Create(name, role, lifetime)
 	if err != nil {
 		return "", "", err
@@ -30,19 +33,19 @@ func (c *Cluster) CreateToken(
 	var facts []string
 	if unread != nil {
 		facts = append(facts, fmt.Sprintf("does not inherit the grants of any earlier %s, and the lake did not tell "+
-			"whether there are some (%v)", name, c.opts.Secrets.HideError(unread)))
+			"whether there are some (%v)", name, g.opts.Secrets.HideError(unread)))
 	} else if lost := grantsOfNamesakes(permit.rights, catalog.Person{Name: name, ID: k.IDs()[name]}); lost != nil {
 		facts = append(facts, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
 			name, strings.Join(lost, ", ")))
 	}
-	dags := c.dagsOf(token.Token{Name: name})
+	dags := g.dagsOf(token.Token{Name: name})
 	if dags != nil {
 		facts = append(facts, fmt.Sprintf("takes over the DAGs of the earlier %s (%s)", name, strings.Join(dags, ", ")))
 	}
 	if facts != nil {
 		warning = fmt.Sprintf("this token %s; to replace a token and keep its grants, use weir token rotate %s in place "+
 			"of revoke and create", strings.Join(facts, "; it "), name)
-		c.opts.Log.Warn("a token may have reused a name", "warning", warning) // older clients do not show it
+		g.opts.Log.Warn("a token may have reused a name", "warning", warning) // older clients do not show it
 	}
 	return secret, warning, nil
 }
@@ -65,8 +68,8 @@ func grantsOfNamesakes(r *catalog.Rights, p catalog.Person) (objects []string) {
 	return slices.Compact(objects)
 }
 
-func (c *Cluster) dagsOf(t token.Token) (dags []string) {
-	c.book.Look(func(s *book.State) {
+func (g *Guard) dagsOf(t token.Token) (dags []string) {
+	g.opts.DAGs.Look(func(s *book.State) {
 		for dag, d := range s.DAGs {
 			if t.Holds(d.By) {
 				dags = append(dags, dag)

@@ -1,4 +1,4 @@
-package node
+package access
 
 import (
 	"cmp"
@@ -18,7 +18,12 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/node/datasets"
 )
+
+// This file decides which files and URLs a user's job may name while the lake has grants. Without it, a job could read
+// a closed table, the checkpoints or a secret as plain files. Every location is first resolved to the place that it
+// really leads to, through links, escapes and wildcards. A location that cannot be resolved is refused.
 
 // allowedFiles is the setting with the folders and URLs that everybody's jobs may use while the lake is strict. It
 // lists what is open, because a job manager does not know where task managers and brokers keep their data.
@@ -31,8 +36,14 @@ type FileRules struct {
 	Secrets string   // their folder
 }
 
-func (o *Options) allowedFiles() (all []string) {
-	for place := range strings.SplitSeq(o.Settings[allowedFiles], ",") {
+// NewFileRules returns the rules of a cluster with some settings, its data folder, its folder of secrets and its
+// checkpoint store.
+func NewFileRules(settings map[string]string, dir, secrets, checkpoints string) FileRules {
+	return FileRules{allowedPlaces(settings), []string{dir, secrets, datasets.Normalize(checkpoints)}, secrets}
+}
+
+func allowedPlaces(settings map[string]string) (all []string) {
+	for place := range strings.SplitSeq(settings[allowedFiles], ",") {
 		place = strings.TrimSpace(place)
 		if place != "" {
 			all = append(all, place)
@@ -41,19 +52,15 @@ func (o *Options) allowedFiles() (all []string) {
 	return all
 }
 
-func (o *Options) checkAllowedFiles() error {
-	for _, place := range o.allowedFiles() {
+// CheckSettings returns an error if the setting with the allowed files is malformed.
+func CheckSettings(settings map[string]string) error {
+	for _, place := range allowedPlaces(settings) {
 		if !isURL(place) && !filepath.IsAbs(place) || strings.ContainsAny(place, wildcards) {
 			return fmt.Errorf("the setting %s has %q: want absolute folders or URLs, without wildcards, options or "+
 				"secrets, and with commas between them", allowedFiles, secret.WithoutLogin(place))
 		}
 	}
 	return nil
-}
-
-func (o *Options) fileRules() FileRules {
-	checkpoints, _ := o.Secrets.Reveal(o.Checkpoints) // opening the store reports that
-	return FileRules{o.allowedFiles(), []string{o.Dir, o.Secrets.Dir(), placeOf(checkpoints)}, o.Secrets.Dir()}
 }
 
 // wildcards begin the part of a path that a pattern or a template fills in.
@@ -193,9 +200,9 @@ func (p *Permit) isOwn(place string) bool {
 // mayAliased decides on what the location of a table in the lake leads to, by a link or by the escapes of a URL.
 func (p *Permit) mayAliased(ctx context.Context, table string, need catalog.Right) error {
 	if driver.IsName(table) {
-		table = path.Join(tableFolders(table)...)
+		table = path.Join(datasets.SplitTable(table)...)
 	}
-	location, err := driver.Locate(table, placeOf(string(p.lake)))
+	location, err := driver.Locate(table, datasets.Normalize(string(p.lake)))
 	if err != nil {
 		return err
 	}
@@ -210,7 +217,7 @@ func (p *Permit) mayAliased(ctx context.Context, table string, need catalog.Righ
 	if !inLake { // whoever keeps the lake has moved the table to another disk
 		return nil
 	}
-	return p.mayTable(catalog.Unobserved(ctx), tableFolders(strings.TrimSuffix(rest, "/")), need)
+	return p.mayTable(catalog.Unobserved(ctx), datasets.SplitTable(strings.TrimSuffix(rest, "/")), need)
 }
 
 // mayAnyFile decides on a part of a job that does not name the files that it opens.

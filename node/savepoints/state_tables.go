@@ -1,4 +1,4 @@
-package node
+package savepoints
 
 import (
 	"cmp"
@@ -14,34 +14,35 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/statetable"
 )
 
-// StateTables reads the keyed state of a cluster's jobs, and starts jobs with state from tables.
-type StateTables struct{ c *Cluster }
+// This file serves the command weir state, and starts jobs with state from tables. It finds the checkpoint, checks the
+// caller's grants and opens the tables. Package statetable converts the rows.
 
-// State returns what reads the keyed state in the checkpoints of the cluster's jobs.
-func (c *Cluster) State() StateTables { return StateTables{c} }
+// StateTables reads the keyed state of a cluster's jobs, and starts jobs with state from tables.
+type StateTables struct{ s *Service }
+
+// Tables returns the operations on state as tables.
+func (s *Service) Tables() StateTables { return StateTables{s} }
 
 // source returns a checkpoint of a job or a pipeline; epoch 0 is its newest.
 func (t StateTables) source(ctx context.Context, job string, epoch dataflow.Epoch) (*checkpoint.Source, error) {
-	i, err := t.c.Jobs.Job(job)
+	i, err := t.s.opts.Jobs.Job(job)
 	switch {
 	case err != nil || string(i.Pipeline) == job: // a pipeline outlives its jobs
-		return t.c.ownCheckpoint(ctx, dataflow.Pipeline(job), epoch)
+		return t.s.ownCheckpoint(ctx, dataflow.Pipeline(job), epoch)
 	case epoch == 0 && len(i.Epochs) == 0:
 		return nil, api.Errorf(api.NotFound, "no checkpoint of %s is kept", job)
 	case epoch == 0:
 		epoch = i.Epochs[len(i.Epochs)-1].Epoch
 	}
-	return t.c.ownCheckpoint(ctx, i.Pipeline, epoch)
+	return t.s.ownCheckpoint(ctx, i.Pipeline, epoch)
 }
 
 // List describes the operators with keyed state in a checkpoint of a job.
@@ -68,7 +69,7 @@ func (t StateTables) Export(ctx context.Context, job string, r api.StateRequest)
 	if err != nil {
 		return nil, err
 	}
-	err = t.c.Jobs.WhileLeading(ctx, func(ctx context.Context) error {
+	err = t.s.opts.Jobs.WhileLeading(ctx, func(ctx context.Context) error {
 		return t.withTable(ctx, r.To, "the export writes", catalog.Modify, func(to deltalake.Store) (err error) {
 			done, err = statetable.Export(ctx, from, r.Operator, to)
 			return err
@@ -81,10 +82,10 @@ func (t StateTables) Export(ctx context.Context, job string, r api.StateRequest)
 // needs the role that withLocation asks for, and one inside it needs the grant.
 func (t StateTables) withTable(ctx context.Context, table, does string, need catalog.Right, f func(deltalake.Store) error) error {
 	use := func(table string) error {
-		if err := t.mayUse(ctx, table, does, need); err != nil {
+		if err := t.s.opts.Access.MayUseTable(ctx, table, does, need); err != nil {
 			return err
 		}
-		at, err := driver.Find(ctx, cloud.Open, table, t.c.opts.Lake)
+		at, err := driver.Find(ctx, cloud.Open, table, t.s.opts.Lake)
 		if err != nil {
 			return err
 		}
@@ -98,28 +99,17 @@ func (t StateTables) withTable(ctx context.Context, table, does string, need cat
 	case table == "" || table == ".":
 		return fmt.Errorf("%s a table, but none is named", does)
 	case savepoint.IsURL(table) || filepath.IsAbs(table) || secret.Refers(table):
-		return t.c.withLocation(ctx, table, use)
+		return t.s.withLocation(ctx, table, use)
 	}
-	return t.c.opts.Secrets.HideError(savepoint.HideCredentials(t.c.opts.Lake, use(table)))
+	return t.s.opts.Secrets.HideError(savepoint.HideCredentials(t.s.opts.Lake, use(table)))
 }
 
-func (t StateTables) mayUse(ctx context.Context, table, does string, need catalog.Right) error {
-	p, err := t.c.Permit(ctx)
-	if err != nil {
-		return err
-	}
-	return p.May(ctx, does, spec.Dataset{Kind: spec.LakeTable, Name: table}, need)
-}
-
-// sortDir holds the rows of tables while they are sorted.
-func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
-
-// submit records a job that starts with state from tables. The rest of its state is that of base, which may be nil.
-func (t StateTables) submit(ctx context.Context, s jobmanager.Submission, base *checkpoint.Source) (id dataflow.JobID, err error) {
-	numbered := t.c.Jobs.Numbering(s.Pipeline)
+// Submit records a job that starts with state from tables. The rest of its state is that of base, which may be nil.
+func (t StateTables) Submit(ctx context.Context, s jobmanager.Submission, base *checkpoint.Source) (id dataflow.JobID, err error) {
+	numbered := t.s.opts.Jobs.Numbering(s.Pipeline)
 	opts := statetable.BootstrapOptions{
 		Pipeline: s.Pipeline, Graph: s.Graph, KeyGroups: cmp.Or(s.KeyGroups, numbered.KeyGroups), States: numbered.States, Epoch: numbered.Epoch,
-		Base: base, Tables: map[dataflow.OperatorID]*deltalake.Snapshot{}, Dir: t.c.opts.sortDir(),
+		Base: base, Tables: map[dataflow.OperatorID]*deltalake.Snapshot{}, Dir: t.s.opts.SortDir,
 	}
 	if err := os.MkdirAll(opts.Dir, 0o755); err != nil {
 		return "", api.Wrap(api.Internal, err)
@@ -133,7 +123,7 @@ func (t StateTables) submit(ctx context.Context, s jobmanager.Submission, base *
 		if base != nil {
 			from.Committed, from.Resumes = base.Committed, base.Manifest.Epoch
 		}
-		id, err = t.c.Jobs.SubmitFrom(ctx, s, from)
+		id, err = t.s.opts.Jobs.SubmitFrom(ctx, s, from)
 		return err
 	})
 	return id, err
@@ -153,24 +143,4 @@ func (t StateTables) withTables(ctx context.Context, tables map[dataflow.Operato
 		opened[op] = table.Latest()
 		return t.withTables(ctx, tables, opened, f)
 	})
-}
-
-// dropLayouts leaves the layouts of states out of a graph while older job managers could not record them.
-func (c *Cluster) dropLayouts(ctx context.Context, g *dataflow.Graph) {
-	if !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool { return op.Layout != nil }) {
-		return
-	}
-	c.awaitLevel(ctx, control.Recovery)
-	if c.level() >= control.SQLKeys {
-		return
-	}
-	for i := range g.Operators {
-		switch op := &g.Operators[i]; {
-		case c.level() < control.Recovery:
-			op.Layout = nil
-		case op.Layout != nil:
-			op.Layout = new(*op.Layout)
-			op.Layout.SQLKey = nil
-		}
-	}
 }

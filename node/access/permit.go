@@ -1,4 +1,4 @@
-package node
+package access
 
 import (
 	"cmp"
@@ -9,21 +9,22 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/node/datasets"
 )
+
+// This file maps the datasets and secrets that a job names to objects of the catalog, and checks one user's rights on
+// them. Where a name could stand for several objects, such as a topic pattern, the user needs the right on all of them.
 
 // A Permit translates what jobs and requests name into objects of the catalog, and asks catalog.Rights.Decide about
 // them for one person. It has the grants of the moment at which it was made, and is safe for concurrent use.
 type Permit struct {
-	lake   lakeRoot
+	lake   datasets.Lake
 	who    catalog.Person
 	names  *catalog.Catalog // nil for an admin
 	rights *catalog.Rights  // empty for an admin
@@ -32,65 +33,9 @@ type Permit struct {
 	inspects bool // it is asked about a job that was admitted earlier, so folders are not searched for links again
 }
 
-// A grantCache saves the requests that opening the catalog for each Permit would cost.
-type grantCache struct {
-	names atomic.Pointer[catalog.Catalog]
-	last  atomic.Pointer[catalog.Rights]
-}
-
-func (g *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err error) {
-	p := &Permit{lake: lakeRoot(a.Lake), who: a.Person, files: a.Files, rights: new(catalog.Rights)}
-	if a.Admin {
-		return p, nil
-	}
-	p.names = g.names.Load()
-	if p.names == nil {
-		if p.names, err = catalog.Open(context.WithoutCancel(ctx), a.Lake, clock.Wall()); err != nil {
-			return nil, api.Wrap(api.Internal, err)
-		}
-	}
-	if p.rights, err = p.names.Rights(ctx); err != nil {
-		g.names.Store(nil) // its keys may have been rotated
-		return nil, api.Wrap(api.Internal, err)
-	}
-	g.names.Store(p.names)
-	g.last.Store(p.rights)
-	return p, nil
-}
-
-// Permit returns that of the caller of ctx.
-func (c *Cluster) Permit(ctx context.Context) (*Permit, error) {
-	p, err := c.grants.permit(ctx, c.LakeAccess(ctx))
-	if err != nil {
-		return nil, c.opts.Secrets.HideError(err)
-	}
-	return p, nil
-}
-
 // Permit reads the grants.
 func (a LakeAccess) Permit(ctx context.Context) (*Permit, error) {
 	return new(grantCache).permit(ctx, a)
-}
-
-// MayRefer is Permit.MayRefer for the caller of ctx. It reads the grants only if a value has a reference.
-func (c *Cluster) MayRefer(ctx context.Context, values ...map[string]string) error {
-	if len(c.files.referencesIn(values)) == 0 {
-		return nil
-	}
-	p, err := c.Permit(ctx)
-	if err != nil {
-		return err
-	}
-	return p.MayRefer(ctx, values...)
-}
-
-// MayUseTopic returns why the caller of ctx lacks a right on a topic, or nil.
-func (c *Cluster) MayUseTopic(ctx context.Context, topic string, need catalog.Right) error {
-	p, err := c.Permit(ctx)
-	if err != nil {
-		return err
-	}
-	return p.decide(ctx, catalog.OnTopic(topic), need)
 }
 
 // decide also reports a read to the observer of ctx.
@@ -109,7 +54,7 @@ func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need cata
 		if p.ownsStream(d.Name) {
 			break
 		}
-		table := p.lake.inLake(d.Name)
+		table := p.lake.Folders(d.Name)
 		if len(table) == 0 {
 			err = p.mayFiles(d.Name, need)
 			break
@@ -134,7 +79,7 @@ func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need cata
 
 // ownsStream reports whether a location is in the temporary folder of one of the person's own streams.
 func (p *Permit) ownsStream(location string) bool {
-	if !catalog.InStreamFolder(p.who, strings.Join(p.lake.inLake(location), "/")) || strings.Contains(location, "{") {
+	if !catalog.InStreamFolder(p.who, strings.Join(p.lake.Folders(location), "/")) || strings.Contains(location, "{") {
 		return false
 	}
 	place, err := reachOf(location)

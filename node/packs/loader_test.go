@@ -1,4 +1,4 @@
-package node
+package packs
 
 import (
 	"bytes"
@@ -36,31 +36,49 @@ func TestPacksAreVerified(t *testing.T) {
 	other, _ := packOf(t, "some other code")
 	right, name := read(file), sum+pack.Suffix
 	for what, wrong := range map[string][]byte{"another pack": read(other), "a changed byte": bytes.Replace(right, []byte("the code"), []byte("the coda"), 1), "half of it": right[:len(right)/2]} {
-		for how, bring := range map[string]func(*loader, []byte) (string, error){
-			"uploaded": func(l *loader, b []byte) (string, error) {
+		for how, bring := range map[string]func(*Loader, []byte) (string, error){
+			"uploaded": func(l *Loader, b []byte) (string, error) {
 				if err := os.WriteFile(file, b, 0o600); err != nil {
 					t.Fatal(err)
 				}
-				return (&Cluster{loader: l}).keepPack(file, sum)
+				return l.Keep(file, sum)
 			},
-			"fetched": func(l *loader, b []byte) (string, error) {
+			"fetched": func(l *Loader, b []byte) (string, error) {
 				store := objstore.NewMem(nil)
-				if err := store.Put(t.Context(), sharedPacks+name, bytes.NewReader(b), -1); err != nil {
+				if err := store.Put(t.Context(), Folder+name, bytes.NewReader(b), -1); err != nil {
 					t.Fatal(err)
 				}
 				return l.fetch(t.Context(), store, name)
 			},
 		} {
-			l := &loader{kept: t.TempDir()}
+			l := &Loader{Dir: t.TempDir()}
 			if _, err := bring(l, wrong); err == nil || !strings.Contains(err.Error(), "is damaged") {
 				t.Errorf("%s is %s: %v", what, how, err)
 			}
-			if err := os.WriteFile(filepath.Join(l.kept, name), wrong, 0o600); err != nil {
+			if err := pack.WriteWhole(l.localPath(name), bytes.NewReader(wrong), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			if here, err := bring(l, right); err != nil || !bytes.Equal(read(here), right) {
 				t.Errorf("%s stays, though the right one is %s: %v", what, how, err)
 			}
+		}
+	}
+}
+
+// A pack is found again in a data folder that was moved; what lies elsewhere, or is linked,
+// keeps its name.
+func TestPackOfMovedFolder(t *testing.T) {
+	l := &Loader{Dir: t.TempDir()}
+	here := filepath.Join(l.Dir, "packs", "1.wj")
+	if err := os.MkdirAll(filepath.Dir(here), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(here, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for kept, want := range map[string]string{"/gone/packs/1.wj": here, "old/packs/1.wj": here, "/elsewhere/2.wj": "/elsewhere/2.wj", "retail": "retail"} {
+		if got := l.Relocate(kept); got != want {
+			t.Errorf("%s lies at %s, want %s", kept, got, want)
 		}
 	}
 }

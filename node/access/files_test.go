@@ -1,11 +1,9 @@
-package node
+package access
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 )
 
@@ -36,23 +34,23 @@ func TestPermitOnBuckets(t *testing.T) {
 		}
 	}
 	for list, valid := range map[string]bool{"": true, "/a, s3://b/c": true, "in": false, "/a/*": false} {
-		o := Options{Settings: map[string]string{allowedFiles: list}}
-		if err := o.checkAllowedFiles(); valid != (err == nil) {
+		if err := CheckSettings(map[string]string{allowedFiles: list}); valid != (err == nil) {
 			t.Errorf("%s=%s: %v", allowedFiles, list, err)
 		}
 	}
 }
 
-// Overriding a Kafka connection needs a grant for exactly these connectors.
-func TestConnectorsThatReadTopics(t *testing.T) {
-	var got []string
-	for _, source := range builtin.Connectors().Sources() {
-		if readsTopics(source) {
-			got = append(got, source.Kind)
-		}
+func TestStreamFolderIsOpenOnlyToItsOwner(t *testing.T) {
+	lake, anna := t.TempDir(), catalog.Person{Name: "anna", ID: "token:1"}
+	p, err := LakeAccess{Lake: lake, Person: anna}.Permit(t.Context())
+	if err != nil {
+		t.Fatal(err)
 	}
-	slices.Sort(got)
-	if want := []string{"flume_kafka", "kafka"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	own, namesake := catalog.StreamFolder(anna, "a"), catalog.StreamFolder(catalog.Person{Name: "anna", ID: "token:2"}, "a")
+	for path, want := range map[string]bool{own + "/t": true, namesake + "/t": false, own + "/../../t": false} {
+		err := p.May(t.Context(), "it writes", spec.Dataset{Kind: spec.LakeTable, Name: lake + "/" + path}, catalog.Modify)
+		if (err == nil) != want {
+			t.Errorf("%s: got %v, want it allowed: %v", path, err, want)
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package packs
 
 import (
 	"os"
@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -30,7 +29,7 @@ func TestPrunePacks(t *testing.T) {
 		}
 	}
 	for range 2 {
-		if err := prunePacks(dir, map[string]bool{named: true}); err != nil {
+		if err := PruneAtStart(dir, map[string]bool{named: true}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -46,26 +45,8 @@ func TestPrunePacks(t *testing.T) {
 	if !slices.Equal(left, stay) {
 		t.Errorf("left: %v\nwant %v", left, stay)
 	}
-	if err := prunePacks(t.TempDir(), nil); err != nil {
+	if err := PruneAtStart(t.TempDir(), nil); err != nil {
 		t.Errorf("without folders: %v", err)
-	}
-}
-
-// A pack is found again in a data folder that was moved; what lies elsewhere, or is linked,
-// keeps its name.
-func TestPackOfMovedFolder(t *testing.T) {
-	c := &Cluster{opts: Options{Dir: t.TempDir()}}
-	here := filepath.Join(c.opts.Dir, "packs", "1.wj")
-	if err := os.MkdirAll(filepath.Dir(here), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(here, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	for kept, want := range map[string]string{"/gone/packs/1.wj": here, "old/packs/1.wj": here, "/elsewhere/2.wj": "/elsewhere/2.wj", "retail": "retail"} {
-		if got := c.packPath(kept); got != want {
-			t.Errorf("%s lies at %s, want %s", kept, got, want)
-		}
 	}
 }
 
@@ -83,7 +64,7 @@ func TestPruner(t *testing.T) {
 		use   string
 		after time.Duration
 		want  string // the first letters of what is left
-	}{{"", 0, "abcu"}, {opened, 0, "abu"}, {"", 0, "abu"}, {"", sharedFor + time.Hour, "a"}} {
+	}{{"", 0, "abcu"}, {opened, 0, "abu"}, {"", 0, "abu"}, {"", KeptFor + time.Hour, "a"}} {
 		p.use(step.use)
 		if err := p.pass(dir, map[string]bool{running: true}, now.Add(step.after)); err != nil {
 			t.Fatal(err)
@@ -96,20 +77,5 @@ func TestPruner(t *testing.T) {
 		if err != nil || got != step.want {
 			t.Errorf("pass %d leaves %s, want %s: %v", i+1, got, step.want, err)
 		}
-	}
-}
-
-// A pack that is submitted again counts as new, so that another cluster on the store does not delete it.
-func TestOldPackIsRenewed(t *testing.T) {
-	now := time.Now().Add(-sharedFor)
-	store := objstore.NewMem(func() time.Time { return now })
-	for range 2 {
-		if err := putByChecksum(t.Context(), store, "sum", strings.NewReader("pack"), -1); err != nil {
-			t.Fatal(err)
-		}
-		if info, err := store.Stat(t.Context(), "sum"); err != nil || !info.ModTime.Equal(now) {
-			t.Errorf("the pack is of %v, want %v: %v", info.ModTime, now, err)
-		}
-		now = time.Now()
 	}
 }

@@ -7,10 +7,12 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -21,12 +23,14 @@ func TestRightsOfJobs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &Cluster{opts: Options{Lake: lake}}
+	guard := access.NewGuard(access.Options{
+		Lake: lake, Connectors: builtin.Connectors, Plans: packPlans{connectors: builtin.Connectors},
+	})
 	graph := func(kind dataflow.OpKind, path string) *jobmanager.Submission {
 		return &jobmanager.Submission{Graph: dataflow.Graph{Operators: []dataflow.Operator{{Name: "orders", Kind: kind, Connector: &dataflow.Connector{Kind: delta.Kind, Options: map[string]string{"path": path}}}}}}
 	}
 	anna := token.WithCaller(t.Context(), token.Caller{Name: "anna", Role: token.Submitter})
-	if err := c.mayTouch(anna, graph(dataflow.KindSink, "silver/orders")); err != nil {
+	if err := guard.MayTouch(anna, graph(dataflow.KindSink, "silver/orders")); err != nil {
 		t.Errorf("a lake without rights: %v", err)
 	}
 	root := catalog.Person{Name: "root", Admin: true}
@@ -63,15 +67,15 @@ func TestRightsOfJobs(t *testing.T) {
 		if strings.Contains(tt.path, "{") {
 			g.Graph.Operators[0].Connector.Kind = delta.MirrorKind
 		}
-		if err := c.mayTouch(anna, g); tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
+		if err := guard.MayTouch(anna, g); tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%s %s: %v, want %s", tt.kind, tt.path, err, tt.want)
 		}
 		for _, who := range []token.Caller{{Name: "bob", Role: token.Submitter}, {Name: "anyone", Role: token.Admin}} {
-			if err := c.mayTouch(token.WithCaller(t.Context(), who), g); err != nil && (who.Role == token.Admin || tt.path != "{table}.new") {
+			if err := guard.MayTouch(token.WithCaller(t.Context(), who), g); err != nil && (who.Role == token.Admin || tt.path != "{table}.new") {
 				t.Errorf("%s: %v", who.Name, err)
 			}
 		}
-		if err := c.mayTouch(t.Context(), g); err != nil {
+		if err := guard.MayTouch(t.Context(), g); err != nil {
 			t.Errorf("who starts the cluster: %v", err)
 		}
 	}
@@ -80,12 +84,12 @@ func TestRightsOfJobs(t *testing.T) {
 	if err := pack.WriteText(packed, pack.Text{Kind: pack.KindFlow, Name: "f", Content: text}, ""); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.mayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: packed}, PackHash: "f"}); err == nil || !strings.Contains(err.Error(), "the flow looks into silver.people: anna has no right to select") {
+	if err := guard.MayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: packed}, PackHash: "f"}); err == nil || !strings.Contains(err.Error(), "the flow looks into silver.people: anna has no right to select") {
 		t.Errorf("a flow that looks into a table: %v", err)
 	} else if !strings.Contains(err.Error(), "the flow writes silver.spare: anna has no right to modify") {
 		t.Errorf("a flow whose failover is a table: %v", err)
 	}
-	if err := c.mayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: sqlPack(t, generatedView)}, PackHash: "v"}); err == nil || !strings.Contains(err.Error(), "writes silver.v: anna has no right to modify") {
+	if err := guard.MayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: sqlPack(t, generatedView)}, PackHash: "v"}); err == nil || !strings.Contains(err.Error(), "writes silver.v: anna has no right to modify") {
 		t.Errorf("an SQL job with a view: %v", err)
 	}
 }

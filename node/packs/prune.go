@@ -1,4 +1,4 @@
-package node
+package packs
 
 import (
 	"errors"
@@ -14,28 +14,32 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// UploadPattern is how packs in Options.Dir/packs are called that were uploaded and
-// not run yet (as for os.CreateTemp). They are removed after a day, and by Start.
+// This file deletes the packs that no job needs from a node's local folders. It deletes only files whose names Weir has
+// chosen. On a running node, a pack is deleted only if two passes in a row did not need it and nobody asked for it in
+// between, so a pack that is about to be opened stays.
+
+// UploadPattern is how packs in the folder packs are called that were uploaded and
+// not run yet (as for os.CreateTemp). They are removed after a day, and at a start.
 const UploadPattern = "upload-*" + pack.Suffix
 
-// pruneEvery is how often a node looks for packs that it does not need. It removes one when it finds it twice in a row.
-const pruneEvery = 5 * time.Minute
+// PruneEvery is how often a node calls Prune.
+const PruneEvery = 5 * time.Minute
 
 // keptPack is the name of a kept pack or of its unpacked code: a checksum and what
 // kind of file it is.
 var keptPack = regexp.MustCompile(`^([0-9a-f]{64})(\.wj|\.so|\.exe|\.host|\.weir)$`)
 
-// checksumOf returns the checksum of the pack that is kept under a path or a key.
-func checksumOf(kept string) string { return strings.TrimSuffix(filepath.Base(kept), pack.Suffix) }
+// ChecksumOf returns the checksum of the pack that is kept under a path or a key.
+func ChecksumOf(kept string) string { return strings.TrimSuffix(filepath.Base(kept), pack.Suffix) }
 
-// prunePacks removes kept packs and unpacked code that no job names, and files that
+// PruneAtStart removes kept packs and unpacked code that no job names, and files that
 // a former process left half-done. It touches no name that is not weir's own, and
 // runs before a pack is opened; the lock on the Raft log keeps other processes out.
-func prunePacks(dir string, named map[string]bool) error {
+func PruneAtStart(dir string, named map[string]bool) error {
 	return removePacks(dir, named, func(fs.FileInfo) bool { return true })
 }
 
-// removePacks is prunePacks for those of the files that are due.
+// removePacks is PruneAtStart for those of the files that are due.
 func removePacks(dir string, named map[string]bool, due func(fs.FileInfo) bool) error {
 	hosts, unknown := map[string]bool{}, map[string]bool{}
 	for sum := range named {
@@ -66,6 +70,11 @@ func removePacks(dir string, named map[string]bool, due func(fs.FileInfo) bool) 
 	return errors.Join(errs...)
 }
 
+// Prune removes the local packs that are not named, by checksum, and were not needed at the last call either.
+func (l *Loader) Prune(named map[string]bool, now time.Time) error {
+	return l.pruner.pass(l.Dir, named, now)
+}
+
 // A pruner removes packs from the folder of a node that runs, and may be opening one. The zero value is ready.
 type pruner struct {
 	mu     sync.Mutex      // held during a pass
@@ -92,7 +101,7 @@ func (p *pruner) pass(dir string, named map[string]bool, now time.Time) error {
 	p.used, p.unused = nil, map[string]bool{}
 	return removePacks(dir, named, func(file fs.FileInfo) bool {
 		if !keptPack.MatchString(file.Name()) {
-			return now.Sub(file.ModTime()) > sharedFor
+			return now.Sub(file.ModTime()) > KeptFor
 		}
 		p.unused[file.Name()] = true
 		return before[file.Name()]

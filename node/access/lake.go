@@ -1,33 +1,19 @@
-package node
+package access
 
 import (
 	"context"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 )
 
-// Secrets returns the store that resolves references to secrets, and hides their values again.
-func (c *Cluster) Secrets() *secret.Store { return c.opts.Secrets }
-
-// Log returns the log of this process.
-func (c *Cluster) Log() *slog.Logger { return c.opts.Log }
-
-// RequiresSignatures reports whether the cluster runs only signed packs.
-func (c *Cluster) RequiresSignatures() bool { return len(c.opts.Signers) > 0 }
-
-// MayRead returns why the caller of ctx may not read the table that a job names by path, or nil.
-func (c *Cluster) MayRead(ctx context.Context, path string) error {
-	return c.LakeAccess(ctx).MayRead(ctx, path)
-}
+// This file has LakeAccess, a plain description of a reader that can be sent to a helper process. That process reads
+// the grants itself, for example when it previews a flow or runs a query.
 
 // A LakeAccess says which tables somebody may read. It can be passed to another process.
 type LakeAccess struct {
@@ -35,13 +21,6 @@ type LakeAccess struct {
 	catalog.Person        // the reader
 	OnlyLake       bool   // tables at other paths and URLs are refused
 	Files          FileRules
-}
-
-// LakeAccess returns that of the caller of ctx.
-func (c *Cluster) LakeAccess(ctx context.Context) LakeAccess {
-	who, known := token.CallerOf(ctx)
-	reader := catalog.Person{Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: !known || who.Role.Allows(token.Admin)}
-	return LakeAccess{Lake: secret.CurrentLocation(c.opts.Lake), Person: reader, Files: c.files}
 }
 
 // MayRead returns why the table that a job names by path may not be read, or nil.

@@ -1,0 +1,165 @@
+package access
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// This file has the Guard, which makes a Permit for the caller of a request. The other files add its checks of whole
+// jobs.
+
+// Jobs is what a Guard needs of the job manager.
+type Jobs interface {
+	Job(idOrPipeline string) (jobmanager.Info, error)
+	Live(dataflow.Pipeline) *fsm.Job
+}
+
+// Plans tells a Guard what the pack of a flow or an SQL job reads and writes. The job's graph is not enough: it names
+// neither lookup tables nor a sink that has a failover or retries.
+type Plans interface {
+	// Endpoints returns those of the pack at a path, or none if it has a Go job.
+	Endpoints(path string, params map[string]string) (Endpoints, error)
+	// Fetch returns the local path of a pack that the cluster has kept under a name.
+	Fetch(ctx context.Context, name string) (string, error)
+	// IsPlanned reports whether a graph is that of a flow or an SQL job.
+	IsPlanned(*dataflow.Graph) bool
+}
+
+// Endpoints are all that a flow or an SQL job touches outside itself.
+type Endpoints struct {
+	Inputs           []Input
+	Outputs          []dataflow.Connector // with the dead-letter queues
+	Writes, LookedUp []spec.Dataset
+	Programs         []string // the names of the steps and sources that start a program
+}
+
+// An Input is a source of a flow or an SQL job.
+type Input struct {
+	dataflow.Connector
+	WholeFiles bool // each of its records is a file
+}
+
+// Options configures a Guard.
+type Options struct {
+	Lake       string // with the values of secrets
+	Files      FileRules
+	Settings   map[string]string // of the cluster, with references to secrets
+	Connectors func() *spec.Registry
+	Secrets    *secret.Store
+	Log        *slog.Logger
+
+	Jobs  Jobs
+	Plans Plans
+	DAGs  *book.Book
+	// Submitter returns the current identity of whoever is recorded as the submitter of a DAG.
+	Submitter func(by string) (token.Caller, error)
+}
+
+// A Guard checks the grants of the caller of a context.
+type Guard struct {
+	opts    Options
+	grants  grantCache
+	lookups lookupCache
+}
+
+// NewGuard returns a Guard. It does not read the lake yet.
+func NewGuard(o Options) *Guard { return &Guard{opts: o} }
+
+// LakeAccess returns that of the caller of ctx.
+func (g *Guard) LakeAccess(ctx context.Context) LakeAccess {
+	who, known := token.CallerOf(ctx)
+	reader := catalog.Person{Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: !known || who.Role.Allows(token.Admin)}
+	return LakeAccess{Lake: secret.CurrentLocation(g.opts.Lake), Person: reader, Files: g.opts.Files}
+}
+
+// A grantCache saves the requests that opening the catalog for each Permit would cost.
+type grantCache struct {
+	names atomic.Pointer[catalog.Catalog]
+	last  atomic.Pointer[catalog.Rights]
+}
+
+func (cache *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err error) {
+	p := &Permit{lake: datasets.Lake(a.Lake), who: a.Person, files: a.Files, rights: new(catalog.Rights)}
+	if a.Admin {
+		return p, nil
+	}
+	p.names = cache.names.Load()
+	if p.names == nil {
+		if p.names, err = catalog.Open(context.WithoutCancel(ctx), a.Lake, clock.Wall()); err != nil {
+			return nil, api.Wrap(api.Internal, err)
+		}
+	}
+	if p.rights, err = p.names.Rights(ctx); err != nil {
+		cache.names.Store(nil) // its keys may have been rotated
+		return nil, api.Wrap(api.Internal, err)
+	}
+	cache.names.Store(p.names)
+	cache.last.Store(p.rights)
+	return p, nil
+}
+
+// Permit returns that of the caller of ctx.
+func (g *Guard) Permit(ctx context.Context) (*Permit, error) {
+	p, err := g.grants.permit(ctx, g.LakeAccess(ctx))
+	if err != nil {
+		return nil, g.opts.Secrets.HideError(err)
+	}
+	return p, nil
+}
+
+// MayRefer is Permit.MayRefer for the caller of ctx. It reads the grants only if a value has a reference.
+func (g *Guard) MayRefer(ctx context.Context, values ...map[string]string) error {
+	if len(g.opts.Files.referencesIn(values)) == 0 {
+		return nil
+	}
+	p, err := g.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	return p.MayRefer(ctx, values...)
+}
+
+// MayUseTopic returns why the caller of ctx lacks a right on a topic, or nil.
+func (g *Guard) MayUseTopic(ctx context.Context, topic string, need catalog.Right) error {
+	p, err := g.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	return p.decide(ctx, catalog.OnTopic(topic), need)
+}
+
+// MayRead returns why the caller of ctx may not read the table that a job names by path, or nil.
+func (g *Guard) MayRead(ctx context.Context, path string) error {
+	return g.LakeAccess(ctx).MayRead(ctx, path)
+}
+
+// MayWriteFolder reports whether the caller of ctx may write a folder, or owns it as the location of a stream.
+func (g *Guard) MayWriteFolder(ctx context.Context, folder string) (bool, error) {
+	p, err := g.Permit(ctx)
+	if err != nil {
+		return false, err
+	}
+	return p.ownsStream(folder) || p.mayFiles(folder, catalog.Modify) == nil, nil
+}
+
+// MayUseTable is Permit.May for a table and the caller of ctx.
+func (g *Guard) MayUseTable(ctx context.Context, table, does string, need catalog.Right) error {
+	p, err := g.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	return p.May(ctx, does, spec.Dataset{Kind: spec.LakeTable, Name: table}, need)
+}

@@ -1,0 +1,26 @@
+package datasets
+
+import (
+	"errors"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// Checks are checks of a job's inputs or outputs, each of which may take several round trips.
+type Checks []func() error
+
+// Add adds a check without running it.
+func (c *Checks) Add(check func() error) { *c = append(*c, check) }
+
+// Run runs the checks concurrently, and returns their errors in order.
+func (c Checks) Run() error {
+	const atOnce = 16
+	errs := make([]error, len(c))
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	for i, check := range c {
+		g.Go(func() error { errs[i] = check(); return nil })
+	}
+	_ = g.Wait() // errs has the errors
+	return errors.Join(errs...)
+}

@@ -1,0 +1,146 @@
+package datasets
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/clock"
+)
+
+// This file resolves the names of tables. One table has many spellings: gold.orders, Gold/Orders, a path below the
+// lake, or a URL with options. Code that compares tables must therefore use SameTable or TablePlace, and never compare
+// the texts.
+
+// A Lake is the folder or URL of a lake.
+type Lake string
+
+// Normalize returns a folder as an absolute path, and a URL without options, so that equal locations compare equal.
+func Normalize(at string) string {
+	at, _, _ = strings.Cut(at, "?") // options
+	at = strings.TrimPrefix(at, "file://")
+	if strings.Contains(at, "://") {
+		return strings.TrimSuffix(at, "/")
+	}
+	if abs, err := filepath.Abs(at); err == nil {
+		at = abs
+	}
+	return filepath.ToSlash(at)
+}
+
+// Folders returns the folders of a table below the lake that a job names by a path, a URL or as SQL does; none
+// for one elsewhere.
+func (l Lake) Folders(path string) []string {
+	at, err := driver.Locate(path, string(l))
+	if err != nil {
+		return nil // its connector says so
+	}
+	rest, below := strings.CutPrefix(Normalize(at), Normalize(string(l))+"/")
+	if !below {
+		return nil
+	}
+	return SplitTable(rest)
+}
+
+// SplitTable splits the path of a table below the lake.
+func SplitTable(rest string) []string {
+	parts := strings.FieldsFunc(rest, func(r rune) bool { return r == '/' })
+	if len(parts) == 1 {
+		parts = strings.Split(rest, ".")
+	}
+	if len(parts) == 2 && (strings.EqualFold(parts[0], catalog.Default) || strings.EqualFold(parts[0], "main")) {
+		parts = parts[1:]
+	}
+	return parts
+}
+
+// SameTable reports whether two names, paths or URLs mean the same table.
+func (r *Resolver) SameTable(a, b string) bool { return r.TablePlace(a) == r.TablePlace(b) }
+
+// TablePlace returns a text that is equal for all names and paths of a table.
+func (r *Resolver) TablePlace(table string) string {
+	at, _ := driver.Locate(view.WithoutQuery(table), string(r.Root)) // its connector reports a path that is wrong
+	folders := r.Root.Folders(table)
+	if len(folders) > 0 {
+		at = strings.ToLower(filepath.Join(folders...))
+	}
+	return at
+}
+
+// TableOf returns the path of the table that a Delta sink or a view writes, or "" for another operator.
+func TableOf(op *dataflow.Operator) string {
+	if op.Kind != dataflow.KindSink || op.Connector == nil || op.Connector.Kind != delta.Kind && op.Connector.Kind != view.Kind {
+		return ""
+	}
+	return view.WithoutQuery(op.Connector.Options[view.TableOption]) // which the Delta sink calls the same
+}
+
+// WritersOf returns the Delta sinks and the views of a graph that write a table.
+func (r *Resolver) WritersOf(g *dataflow.Graph, table string) (all []*dataflow.Operator) {
+	for i := range g.Operators {
+		path := TableOf(&g.Operators[i])
+		if path != "" && r.SameTable(path, table) {
+			all = append(all, &g.Operators[i])
+		}
+	}
+	return all
+}
+
+// ValueFor returns what a map has for a table under any spelling of its name, or "".
+func (r *Resolver) ValueFor(byTable map[string]string, table string) string {
+	for name, value := range byTable {
+		if r.SameTable(name, table) {
+			return value
+		}
+	}
+	return ""
+}
+
+// PlacesOf returns jobmanager.Submission.Places. A preview comes before the tables have moved.
+func (r *Resolver) PlacesOf(ctx context.Context, renamed map[string]string) (map[string]string, error) {
+	places := map[string]string{}
+	for former, now := range renamed {
+		store, err := r.StoreOfTable(ctx, former)
+		if err != nil {
+			return nil, err
+		}
+		if store != nil {
+			places[now] = former
+		}
+	}
+	for former, now := range renamed {
+		places[former] = cmp.Or(places[now], now)
+	}
+	return places, nil
+}
+
+// StoreOfTable returns the folder of a table of the lake, or nil if there is no such table or it has moved on.
+func (r *Resolver) StoreOfTable(ctx context.Context, table string) (deltalake.Store, error) {
+	database, name, ok := tablename.Split(table)
+	lake, err := r.Lake()
+	if !ok || err != nil {
+		return nil, err
+	}
+	names, err := catalog.Open(ctx, lake, clock.Wall())
+	if err != nil {
+		return nil, err
+	}
+	folder, found, moving, err := names.FindFolder(ctx, catalog.Folder{Database: database, Name: name})
+	if !found || err != nil {
+		return nil, err
+	}
+	if moving {
+		if holder, err := names.Holder(ctx, folder); holder != folder || err != nil {
+			return nil, err
+		}
+	}
+	return names.Store(folder), nil
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	execsource "github.com/weirstream/weir/connectors/exec"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/packs"
+	"github.com/weirstream/weir/node/steps"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// This file reads from the plan of a flow or an SQL job what the job touches, so that package access can check grants
+// without depending on the query engine.
+
+// packPlans implements access.Plans.
+type packPlans struct {
+	*packs.Library // for Fetch
+	connectors     func() *spec.Registry
+}
+
+func (packPlans) IsPlanned(g *dataflow.Graph) bool { return steps.IsFile(g) }
+
+func (pp packPlans) Endpoints(path string, params map[string]string) (all access.Endpoints, err error) {
+	connectors := pp.connectors()
+	p, err := planOfPack(connectors, path, params)
+	if p == nil {
+		return all, err
+	}
+	ends, err := exec.EndpointsOf(p, connectors)
+	if err != nil {
+		return all, err
+	}
+	for _, n := range p.Nodes {
+		script, _ := n.Op.(plan.Script)
+		scan, _ := n.Op.(plan.Scan)
+		if script.Command != nil || scan.Source.Name == execsource.Kind {
+			all.Programs = append(all.Programs, n.Name)
+		} else if script.Folder != "" { // which a module can read
+			ends.LookupFiles = append(ends.LookupFiles, script.Folder)
+		}
+	}
+	for _, in := range ends.Inputs {
+		source := dataflow.Connector{Kind: in.Source.Kind, Options: in.Options}
+		all.Inputs = append(all.Inputs, access.Input{Connector: source, WholeFiles: in.WholeFiles})
+	}
+	for _, out := range ends.Outputs {
+		all.Outputs = append(all.Outputs, dataflow.Connector{Kind: out.Sink.Kind, Options: out.Options})
+	}
+	for _, out := range ends.Queues() {
+		all.Outputs = append(all.Outputs, dataflow.Connector{Kind: out.Sink.Kind, Options: out.Options})
+	}
+	all.Writes, all.LookedUp = ends.Writes(), ends.LookedUp()
+	return all, nil
+}
+
+// planOfPack returns the logical plan of the pack at a path. It returns nil for a Go job, and after an error.
+func planOfPack(connectors *spec.Registry, path string, params map[string]string) (*plan.Plan, error) {
+	d, err := jobfile.OpenPackToRun(connectors, path)
+	if err != nil || d == nil {
+		return nil, err
+	}
+	p, err := d.Plan(params)
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}

@@ -1,0 +1,192 @@
+package packs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+// This file finds and opens the code of a job on one node. A job is either linked into the program and known by its
+// name, or it is a pack. The local file CHECKSUM.wj always has the code with that checksum: a copy that is damaged is
+// replaced or refused, and never run.
+
+// Build is a job's build function.
+type Build func(*stream.Graph) error
+
+// A Loader opens linked jobs by name and packs by path.
+type Loader struct {
+	Linked map[string]Build // the jobs that are linked into this program
+	Dir    string           // the node's data folder, which has the packs in its folder packs
+	Code   pack.Loader      // unpacks and opens the code in a pack
+
+	remote func(pack string) (string, error) // fetches a pack that another process has kept; nil if all are local
+	pruner pruner
+}
+
+// FetchFrom makes the loader download missing packs, and the executables of weir that they need, from a store. It must
+// be called before the loader is used concurrently.
+func (l *Loader) FetchFrom(ctx context.Context, store objstore.Store) {
+	l.remote = func(kept string) (string, error) { return l.fetch(ctx, store, kept) }
+	l.Code.Fetch = fetchWeir(store)
+}
+
+// localPath returns where this node has, or would have, the pack with the base name of a path.
+func (l *Loader) localPath(name string) string {
+	return filepath.Join(l.Dir, "packs", filepath.Base(name))
+}
+
+// Find returns the path of a pack.
+func (l *Loader) Find(name string) (string, error) {
+	if l.remote == nil {
+		return l.at(name), nil
+	}
+	return l.remote(name)
+}
+
+// at returns where a pack lies that may have been recorded before its folder was moved.
+func (l *Loader) at(path string) string {
+	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+		return l.localPath(path)
+	}
+	return path
+}
+
+// Command returns the command of the process that a job needs for itself, nil for
+// what Load takes.
+func (l *Loader) Command(name string) ([]string, error) {
+	if l.Linked[name] != nil {
+		return nil, nil
+	}
+	path, err := l.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	return l.Code.Command(path)
+}
+
+// Load builds a job in this process.
+func (l *Loader) Load(name string, params map[string]string) (spi.Job, error) {
+	b := l.Linked[name]
+	if b != nil {
+		return stream.Build(params, b)
+	}
+	path, err := l.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	return l.Code.Load(path, params)
+}
+
+// IsText reports whether a name is that of the pack of a flow or an SQL job, or of a pack that cannot be opened.
+func (l *Loader) IsText(name string) bool {
+	if l.Linked[name] != nil {
+		return false
+	}
+	path, err := l.Find(name)
+	if err != nil {
+		return true
+	}
+	m, err := pack.Peek(path)
+	return err != nil || m.IsText()
+}
+
+// Replaces reports whether the second pack holds other code of the job in the first, or the
+// first is one that this weir cannot load.
+func (l *Loader) Replaces(first, second string) bool {
+	first, err := l.Find(first)
+	if err != nil {
+		return false
+	}
+	old, err := pack.Open(first)
+	now, nerr := pack.Open(second)
+	if err != nil || nerr != nil || old.Package != now.Package {
+		return false
+	}
+	return old.Kind != now.Kind || !maps.Equal(old.Code, now.Code) || !l.Code.Loads(first, old)
+}
+
+// Describe builds the job of a submission, and notes its graph.
+func (l *Loader) Describe(ctx context.Context, s *jobmanager.Submission) error {
+	apart, err := l.Command(s.Pack)
+	if err != nil {
+		return err
+	}
+	params := s.Params
+	if apart != nil {
+		a, err := pack.DescribeApart(ctx, apart, params)
+		if err != nil {
+			return err
+		}
+		s.Graph, s.Together = a.Graph, !a.Spreads
+		s.CheckStates = func(old []dataflow.StateInfo) error { return pack.CheckApart(context.Background(), apart, params, old) }
+		return nil
+	}
+	job, err := l.Load(s.Pack, params)
+	if err != nil {
+		return err
+	}
+	s.Graph, err = pack.Describe(job)
+	s.CheckStates = func(old []dataflow.StateInfo) error { return pack.CheckStates(job, old) }
+	return err
+}
+
+// Keep copies a pack to where restarts find it. A copy there that is damaged is replaced.
+func (l *Loader) Keep(path, sum string) (string, error) {
+	l.pruner.use(sum)
+	kept := l.localPath(sum + pack.Suffix)
+	if l.Code.Verify(kept, sum) == nil {
+		return kept, nil
+	}
+	if err := pack.Verify(path, sum); err != nil {
+		return "", fmt.Errorf("the pack is damaged: %w: build it again", err)
+	}
+	src, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer src.Close()
+	return kept, api.Wrap(api.Internal, pack.WriteWhole(kept, src, 0o600))
+}
+
+// fetch returns the copy here of a pack that a job manager keeps. It has the code whose checksum is its name, which
+// the log has decided on: whoever can write to the store cannot make a node run other code.
+func (l *Loader) fetch(ctx context.Context, store objstore.Store, kept string) (string, error) {
+	name := filepath.Base(kept)
+	here, sum := l.localPath(name), ChecksumOf(name)
+	l.pruner.use(sum)
+	if l.Code.Verify(here, sum) == nil {
+		return here, nil
+	}
+	r, _, err := store.Get(ctx, Folder+name)
+	if err != nil {
+		return "", fmt.Errorf("pack %s: %w", name, err)
+	}
+	if err := errors.Join(pack.WriteWhole(here, r, 0o600), r.Close()); err != nil {
+		return "", err
+	}
+	if err := l.Code.Verify(here, sum); err != nil {
+		return "", fmt.Errorf("%s in the checkpoint store is damaged: %w: put the pack there that weir build made", Folder+name, errors.Join(err, os.Remove(here)))
+	}
+	return here, nil
+}
+
+// Relocate returns where a pack lies that Keep returned, though the data folder may have
+// another path now.
+func (l *Loader) Relocate(kept string) string {
+	here := l.localPath(kept)
+	if _, err := os.Stat(here); err != nil {
+		return kept
+	}
+	return here
+}

@@ -1,0 +1,97 @@
+package protocol
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/control/remote"
+)
+
+// pollEvery is how often Await reads the level.
+const pollEvery = 100 * time.Millisecond
+
+// A Gate refuses a feature while the cluster has a node that is too old for it. In its errors, the parameter do
+// completes "cannot ...".
+type Gate struct {
+	Level   func() int             // of the Raft log
+	Members func() []remote.Member // the task managers that have joined
+	// Patience is how long a new leader may take to raise the level.
+	Patience time.Duration
+}
+
+// Await gives a cluster that has just started the time to raise its log to a level. If an older job manager
+// prevents that, it returns all the same, and the command that needs the level is refused.
+func (g Gate) Await(ctx context.Context, level int) {
+	for range g.Patience / pollEvery {
+		if g.Level() >= level || clock.Sleep(ctx, clock.Wall(), pollEvery) != nil {
+			return
+		}
+	}
+}
+
+// RequireLevel returns an error unless all job managers know a protocol version.
+func (g Gate) RequireLevel(ctx context.Context, version int, do string) error {
+	g.Await(ctx, version)
+	if g.Level() < version {
+		return fmt.Errorf("not all job managers can %s yet: upgrade the others, "+
+			"or remove those that are gone for good (weir nodes remove)", do)
+	}
+	return nil
+}
+
+// Require returns an error unless all job managers and all task managers know a protocol version.
+func (g Gate) Require(ctx context.Context, version int, do string) error {
+	if err := g.RequireLevel(ctx, version, do); err != nil {
+		return err
+	}
+	return g.RequireTaskManagers(version, do)
+}
+
+// RequireTaskManagers returns an error unless all task managers know a protocol version.
+func (g Gate) RequireTaskManagers(version int, do string) error {
+	for _, m := range g.Members() {
+		if m.Speaks.Most < version {
+			return fmt.Errorf("task manager %s runs an older weir, which cannot %s: upgrade it first", m.Name, do)
+		}
+	}
+	return nil
+}
+
+// Allows is Require for a caller that can do without the feature.
+func (g Gate) Allows(ctx context.Context, version int) bool {
+	return g.Require(ctx, version, "") == nil
+}
+
+// Common returns the newest protocol version that all nodes know.
+func (g Gate) Common() int {
+	version := g.Level()
+	for _, m := range g.Members() {
+		version = min(version, m.Speaks.Most)
+	}
+	return version
+}
+
+// DropLayouts removes from a graph the parts of state layouts that older job managers could not record.
+func (g Gate) DropLayouts(ctx context.Context, graph *dataflow.Graph) {
+	if !slices.ContainsFunc(graph.Operators, func(op dataflow.Operator) bool { return op.Layout != nil }) {
+		return
+	}
+	g.Await(ctx, control.Recovery)
+	if g.Level() >= control.SQLKeys {
+		return
+	}
+	for i := range graph.Operators {
+		switch op := &graph.Operators[i]; {
+		case g.Level() < control.Recovery:
+			op.Layout = nil
+		case op.Layout != nil:
+			op.Layout = new(*op.Layout)
+			op.Layout.SQLKey = nil
+		}
+	}
+}
