@@ -4,6 +4,8 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/projects"
+	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/node/savepoints"
 )
 
@@ -18,6 +20,9 @@ type Cluster struct {
 	*leader
 	*guard
 	*savepointService
+	*projectService
+	*planner
+	*rebuilds
 }
 
 // These aliases keep the embedded fields unexported.
@@ -25,10 +30,14 @@ type (
 	leader           = node.Cluster
 	guard            = access.Guard
 	savepointService = savepoints.Service
+	projectService   = projects.Service
+	planner          = queries.Planner
+	rebuilds         = queries.Rebuilds
 )
 
 func newCluster(c *node.Cluster) *Cluster {
 	return &Cluster{
-		Jobs: c.Jobs, leader: c, guard: c.Access, savepointService: c.Savepoints,
+		Jobs: c.Jobs, leader: c, guard: c.Access, savepointService: c.Savepoints, projectService: c.ProjectService,
+		planner: c.Queries, rebuilds: c.Rebuilds,
 	}
 }

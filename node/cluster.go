@@ -32,10 +32,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/node/erasures"
 	"github.com/weirstream/weir/node/monitor"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/protocol"
+	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/node/recovery"
 	"github.com/weirstream/weir/node/savepoints"
 	"github.com/weirstream/weir/project/jobfile"
@@ -120,8 +122,11 @@ type Cluster struct {
 	Jobs  *jobmanager.Manager
 	Audit *audit.Log // of the lake
 
-	Access     *access.Guard
-	Savepoints *savepoints.Service
+	Access         *access.Guard
+	ProjectService *projects.Service
+	Queries        *queries.Planner
+	Rebuilds       *queries.Rebuilds
+	Savepoints     *savepoints.Service
 
 	opts     Options
 	log      *cluster.Log  // nil if it is not this one's to close
@@ -145,14 +150,14 @@ type Cluster struct {
 	api      atomic.Pointer[http.Handler]  // for tasks; nil: they cannot ask
 	tidying  func()                        // ends what tidies; nil: nothing does
 
-	settings    *projects.Settings
-	monitor     *monitor.Monitor
-	rebuilds    rebuilds
-	erasures    *Erasures
-	indexes     lazyIndexes
-	stopSlots   func() // it is set together with rebuilds.stop
-	diagnostics *diagnostics
-	recording   func() // ends the recording of job logs; nil: it has not begun
+	settings     *projects.Settings
+	monitor      *monitor.Monitor
+	stopRebuilds func()
+	erasures     *erasures.Coordinator
+	indexes      lazyIndexes
+	stopSlots    func() // it is set together with stopRebuilds
+	diagnostics  *diagnostics
+	recording    func() // ends the recording of job logs; nil: it has not begun
 }
 
 // link is a control.Link whose far end is known later than its near end.
@@ -286,7 +291,6 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	c.settings.Store = projects.NewStore(projects.Options{
 		Objects: c.store, Leads: log.Verify, Clock: clock.Wall(), Log: opts.Log,
 	})
-	c.erasures = &Erasures{c: c, wake: make(chan struct{}, 1)}
 	up, down := new(link), new(link)
 	joined := opts.TaskManagers != ""
 	if !joined || opts.Slots > 0 {
@@ -309,7 +313,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	}
 	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.datasets.ReleaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packs.Relocate, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Level: c.versions.Level,
 		Views:     lakeViews{c.datasets},
-		Waits:     c.erasures.waits,
+		Waits:     func(ctx context.Context, p dataflow.Pipeline) bool { return c.erasures.KeepsSuspended(ctx, p) },
 		Erases:    c.settings.Store.MayErase,
 		Alias:     c.settings.Store.AliasOf,
 		ViewClock: opts.ViewClock}, decided.jobs, log, down); err != nil {
@@ -343,6 +347,25 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		Checkpoints: c.opts.Checkpoints, Lake: opts.Lake, SortDir: opts.sortDir(), SignedOnly: c.RequiresSignatures(),
 		Stores: builtin.Openers(), Secrets: opts.Secrets, Jobs: c.Jobs, Access: c.Access,
 	})
+	c.ProjectService = projects.NewService(projects.ServiceOptions{
+		Settings: c.settings, Cluster: c.opts.Settings, Signers: opts.Signers, Versions: c.versions,
+		Jobs: c.Jobs, Access: c.Access, SameTable: c.datasets.SameTable,
+		WhileNoErasure: func(ctx context.Context, project string, f func() error) error {
+			return c.erasures.WhileIdle(ctx, project, f)
+		},
+	})
+	c.Queries = queries.NewPlanner(queries.Options{
+		Jobs: c.Jobs, Packs: c.packs, Datasets: c.datasets, Versions: c.versions, Secrets: opts.Secrets, Log: opts.Log,
+		CheckpointInterval: opts.CheckpointInterval, CheckConnectors: c.check, MayTouch: c.Access.MayTouch,
+		StartOf: c.Savepoints.StartOf, WhileChanging: c.ProjectService.WhileChanging,
+		NewSubmission: func(ctx context.Context, r jobmanager.Request, old *fsm.Job) (jobmanager.Submission, error) {
+			return c.submission(ctx, RunRequest(r), old)
+		},
+	})
+	c.Rebuilds = queries.NewRebuilds(c.Queries, func(ctx context.Context, p dataflow.Pipeline) error {
+		return c.erasures.CheckFree(ctx, p)
+	})
+	c.erasures = erasures.New(c.erasureOptions())
 	named := c.Jobs.Packs()
 	maps.Copy(named, scheduledPacks(c.book))
 	if err := packs.PruneAtStart(opts.Dir, named); err != nil {
@@ -352,7 +375,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
 	}
 	index.RemoveAbandoned(opts.Dir)
-	c.rebuilds.start(c)
+	c.stopRebuilds = c.Rebuilds.Start()
 	c.stopSlots = c.releaseSlots()
 	tidying, doors := c.keepTidy(), c.keepDoors(!joined)
 	c.tidying = func() { tidying(); doors() }
@@ -379,10 +402,10 @@ func (c *Cluster) Close() error {
 	if c.Jobs != nil {
 		c.Jobs.Close()
 	}
-	if c.rebuilds.stop != nil { // after the job manager, for whose handover it may be waiting
-		c.rebuilds.stop()
+	if c.stopRebuilds != nil { // after the job manager, for whose handover it may be waiting
+		c.stopRebuilds()
 		c.stopSlots()
-		c.erasures.driving.Wait()
+		c.erasures.Wait()
 	}
 	if c.members != nil {
 		c.members.Close()
@@ -430,13 +453,13 @@ func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error)
 
 // run submits a job, in place of old where that is given.
 func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
-	planning := c.rebuilds.planningOf(r)
+	planning := c.lockFor(r)
 	if planning != nil {
 		planning.Lock()
 		defer planning.Unlock()
 	}
 	if old != nil {
-		release, err := c.holdCarrying(ctx, old.Pipeline)
+		release, err := c.Queries.HoldCarrying(ctx, old.Pipeline)
 		defer release()
 		if err != nil {
 			return "", err
@@ -452,13 +475,13 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		err = c.erasures.CheckFree(context.WithoutCancel(ctx), s.Pipeline) // ctx limits only the wait for slots
 	}
 	if err == nil {
-		err = c.keepReplacing(ctx, &s, r.Restore)
+		err = c.Queries.KeepReplacing(ctx, &s, r.Restore)
 	}
 	if err == nil {
-		err = c.checkOnlyCopies(ctx, &s)
+		err = c.Queries.History.CheckOnlyCopies(ctx, &s)
 	}
 	if err == nil {
-		err = c.pinHistory(ctx, &s)
+		err = c.Queries.History.Pin(ctx, &s)
 	}
 	if err != nil {
 		return "", err
@@ -471,7 +494,7 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		}
 	}
 	var id dataflow.JobID
-	err = c.WhileChanging(ctx, c.changedAtOnce(&s), func() (err error) {
+	err = c.ProjectService.WhileChanging(ctx, queries.ChangedAtOnce(&s), func() (err error) {
 		id, err = c.submit(ctx, r, s)
 		return err
 	})
@@ -499,9 +522,9 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 		return nil, errors.New("a plan compares only with the cluster's own checkpoints: leave out the savepoint and the tables")
 	}
 	r.Name = string(old.Pipeline)
-	why := c.whyStateless(old.Pipeline)
+	why := c.Queries.WhyStateless(old.Pipeline)
 	if named && why != "" && !r.Fresh && r.Restore == "" {
-		return c.previewFreshStart(ctx, r, why)
+		return c.Queries.PreviewFreshStart(ctx, jobmanager.Request(r), why)
 	}
 	s, err := c.plannedSubmission(ctx, r)
 	if err != nil && (s.Nodes != nil || s.Changes != nil) {
@@ -516,8 +539,8 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	if err != nil {
 		return nil, err
 	}
-	s.Unprobed = c.operatorsOf(&s.Graph, r.Pending)
-	return c.previewUpgrade(ctx, s, old.ID)
+	s.Unprobed = c.Queries.OperatorsOf(&s.Graph, r.Pending)
+	return c.Queries.PreviewUpgrade(ctx, s, old.ID)
 }
 
 // check asks the drivers whether they take the connectors of a submission, in a job with a
@@ -582,3 +605,18 @@ func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
 
 // State returns what reads the keyed state in the checkpoints of the cluster's jobs.
 func (c *Cluster) State() savepoints.StateTables { return c.Savepoints.Tables() }
+
+func (c *Cluster) erasureOptions() erasures.Options {
+	o := erasures.Options{
+		Jobs: c.Jobs, Projects: c.Projects(), Rebuilds: c.Rebuilds, DAGs: c.book, Packs: c.packs, Datasets: c.datasets,
+		Versions: c.versions, Secrets: c.opts.Secrets, Log: c.opts.Log,
+		Store: c.store, Checkpoints: c.opts.Checkpoints, HasLake: c.opts.Settings["lake.root"] != "",
+		Distributed: c.members != nil, SortDir: c.opts.sortDir(),
+		SetPlan: c.Queries.SetPlan, JobLog: c.JobLog, Outside: c.Overview().Outside,
+		ForgetApplyErrors: c.Projects().Deployments.ForgetErrors,
+	}
+	if c.agent != nil {
+		o.FormerState = c.agent.former
+	}
+	return o
+}

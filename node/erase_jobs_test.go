@@ -16,11 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/node/erasures"
 	keyedstate "github.com/weirstream/weir/state"
 )
 
@@ -29,7 +31,8 @@ const erasedName = "zz-canary-customer"
 // An erasedShop runs a job from the topic orders to the keyed topic totals.
 type erasedShop struct {
 	*testing.T
-	jobEraser
+	erasures.JobEraser
+	c         *Cluster
 	dir, addr string
 	kafka     *kgo.Client
 	totals    map[string]int
@@ -53,6 +56,7 @@ func newErasedShop(t *testing.T) *erasedShop {
 	s.ok(nil, err)
 	t.Cleanup(s.kafka.Close)
 	s.c = start(t, s.dir, s.addr, testLog(t))
+	s.Options = new(s.c.erasureOptions())
 	t.Cleanup(func() { s.c.Close() })
 	return s
 }
@@ -108,18 +112,6 @@ func (s *erasedShop) names(p dataflow.Pipeline, e dataflow.Epoch) (found bool) {
 	return found
 }
 
-// A later version must continue an erasure from these objects.
-func TestErasedStateIsFrozen(t *testing.T) {
-	var r erasure.Record
-	r.ID, r.Steps = 7, []model.ErasureStep{{Action: model.EraseState, Job: "a b", Began: time.UnixMicro(9)}}
-	var s erasedState
-	err := json.Unmarshal([]byte(`{"epoch":3,"unreached":[{"kind":"state","name":"n","reason":"r","cure":"c"}]}`), &s)
-	const want = "_erasures/jobs/7/a%20b/9.json{3 [{state n r c}]}_erasures/work/7/values.json"
-	if got := fmt.Sprint(erasedStatePath(&r, "a b"), s, erasureScratch(7)+stagedValues); err != nil || got != want {
-		t.Errorf("got %s, %v; want %s", got, err, want)
-	}
-}
-
 // A person who returns after an erasure starts from nothing, also in a job that restores an earlier savepoint. Each
 // step runs twice, as after a crash.
 func TestEraseJob(t *testing.T) {
@@ -140,7 +132,7 @@ func TestEraseJob(t *testing.T) {
 	saved, err := s.c.Jobs.Checkpoint(ctx, id, true)
 	s.ok(nil, err)
 
-	lake, err := s.open(ctx, "")
+	lake, err := cloud.Open(ctx, s.c.opts.Lake)
 	s.ok(nil, err)
 	r, err := erasure.Begin(ctx, lake, model.Erasure{
 		Columns: []model.IdentityColumn{{Identity: "customer", Dataset: "topic:orders", Column: "who"}},
@@ -152,18 +144,18 @@ func TestEraseJob(t *testing.T) {
 	s.ok(nil, lake.PutIfAbsent(ctx, "_erasures/work/1/values.json", []byte(`{"customer":["`+erasedName+`"]}`))) // frozen
 	var held dataflow.Epoch
 	for range 2 {
-		held, err = s.hold(ctx, "shop")
+		held, err = s.Hold(ctx, "shop")
 		s.ok(nil, err)
-		s.ok(s.deleteFromSink(ctx, "shop", l, r, "topic:totals"))
+		s.ok(s.DeleteFromSink(ctx, "shop", l, r, "topic:totals"))
 	}
 	s.await(map[string]int{"anna": 2, "bert": 1})
 	for range 2 {
-		s.ok(s.resume(ctx, "shop", l, r))
+		s.ok(s.Resume(ctx, "shop", l, r))
 	}
 	r.Steps[0].Done, r.Finished = clock.Wall().Now(), clock.Wall().Now()
 	s.ok(nil, r.Save(ctx, lake))
 	for range 2 {
-		if left, err := s.purge(ctx, "shop", l, r); err != nil || len(left) != 2 || left[1].Name != saved.Key {
+		if left, err := s.Purge(ctx, "shop", r); err != nil || len(left) != 2 || left[1].Name != saved.Key {
 			t.Fatalf("the purge has left %v, %v; want only the task managers and the savepoint", left, err)
 		}
 	}
@@ -171,7 +163,7 @@ func TestEraseJob(t *testing.T) {
 		t.Error("a checkpoint still has the name")
 	}
 	s.ok(nil, filepath.WalkDir(filepath.Join(s.dir, "lake", erasure.Dir), func(path string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && strings.Contains(path, erasureScratch(r.ID)) {
+		if err == nil && !d.IsDir() && strings.Contains(path, "_erasures/work/1/") {
 			t.Errorf("%s is left", path)
 		}
 		return err

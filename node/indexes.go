@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/sql/index"
 )
@@ -47,17 +45,4 @@ func (x *lazyIndexes) close() error {
 		return nil
 	}
 	return x.set.Close()
-}
-
-// purgeServers tells all servers to drop their copies of the files that an erasure has deleted.
-func (c *Cluster) purgeServers(ctx context.Context) error {
-	lake, err := c.Lake()
-	if err != nil {
-		return err
-	}
-	names, err := catalog.Open(ctx, lake, clock.Wall())
-	if err != nil {
-		return err
-	}
-	return names.AnnounceErasure(ctx)
 }

@@ -63,7 +63,7 @@ func TestTheLeaderPostsTheRunsOfAProject(t *testing.T) {
 	c, err := Start(ctx, opts)
 	must(c, err)
 	defer func() { c.Close() }()
-	must(c.PutProject(ctx, api.Project{Name: "shop", Environment: "prod", State: api.Applied, OpenLineage: "env:LINEAGE_URL", Resources: []api.Resource{
+	must(c.ProjectService.PutProject(ctx, api.Project{Name: "shop", Environment: "prod", State: api.Applied, OpenLineage: "env:LINEAGE_URL", Resources: []api.Resource{
 		{Kind: api.JobResource, Name: "forever"}, {Kind: api.JobResource, Name: "numbers"}, {Kind: api.DAGResource, Name: "d"},
 	}}))
 

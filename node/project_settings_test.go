@@ -110,7 +110,7 @@ func TestLeaderEvaluatesAlertRules(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.PutProject(t.Context(), api.Project{Name: "shop", Environment: "prod", State: api.Applied, Resources: []api.Resource{{Kind: api.TableResource, Name: "gold.carts"}},
+	if _, err := c.ProjectService.PutProject(t.Context(), api.Project{Name: "shop", Environment: "prod", State: api.Applied, Resources: []api.Resource{{Kind: api.TableResource, Name: "gold.carts"}},
 		Alerts:   []api.AlertRule{{Datasets: []api.Dataset{{Kind: api.TableDataset, Name: "gold.carts"}}, StaleAfter: time.Millisecond, To: []string{"team"}}},
 		Settings: map[string]string{"alerts.team.webhook": hook}}); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func TestDAGHasTheSettingsOfItsProject(t *testing.T) {
 	if err := c.SubmitDAG(ctx, dag, ""); err == nil || !strings.Contains(err.Error(), "no such channel") {
 		t.Fatalf("without a project: %v", err)
 	}
-	if _, err := c.PutProject(ctx, api.Project{Name: "shop", Environment: "prod", State: api.Applying, Resources: []api.Resource{{Kind: api.DAGResource, Name: "nightly"}},
+	if _, err := c.ProjectService.PutProject(ctx, api.Project{Name: "shop", Environment: "prod", State: api.Applying, Resources: []api.Resource{{Kind: api.DAGResource, Name: "nightly"}},
 		Settings: map[string]string{kafkaSetting: broker(t, 100), "alerts.team.webhook": hook}}); err != nil {
 		t.Fatal(err)
 	}

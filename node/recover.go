@@ -20,7 +20,7 @@ func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.
 		Jobs: c.Jobs, Backups: c.backups, Store: c.opts.Checkpoints,
 		Packs: c.packs, Linked: c.opts.Jobs, Signers: c.opts.Signers, Log: c.opts.Log,
 	}
-	defer c.erasures.kick()
+	defer c.erasures.Wake()
 	return recoverer.Recover(ctx, r)
 }
 

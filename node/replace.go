@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +21,7 @@ func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (datafl
 	}
 	old := c.Jobs.Live(i.Pipeline)
 	last := c.Jobs.Last(i.Pipeline)
-	if c.mayUpgradeFailed(ctx, last) {
+	if c.Queries.MayUpgradeFailed(ctx, last) {
 		old = last
 	}
 	switch {
@@ -57,37 +56,11 @@ func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, er
 // same code, else nil.
 func (c *Cluster) older(ctx context.Context, s *jobmanager.Submission) *fsm.Job {
 	old := c.Jobs.Live(s.Pipeline)
-	if old == nil || s.Restore != "" || len(s.State) > 0 || (sqlJobs{c}).sameCode(ctx, s.PackHash, old.PackHash) ||
+	if old == nil || s.Restore != "" || len(s.State) > 0 || c.Queries.SameCode(ctx, s.PackHash, old.PackHash) ||
 		!c.packs.Replaces(old.Pack, s.Pack) {
 		return nil
 	}
 	return old
-}
-
-// succeed lets a submission take over from a job. What it does not say stays as it was.
-func succeed(s *jobmanager.Submission, old *fsm.Job) error {
-	if !old.Phase.Terminal() {
-		s.Replaces = old.ID
-	}
-	params := map[string]string{}
-	maps.Copy(params, old.Params)
-	for _, name := range s.Forget {
-		_, given := old.Params[name]
-		if !given {
-			return fmt.Errorf("%s was never given a parameter %q, so there is none to forget: weir info shows what it has", old.Pipeline, name)
-		}
-		delete(params, name)
-	}
-	maps.Copy(params, s.Params)
-	s.Params = params
-	if s.Settings == nil {
-		s.Settings = old.Settings
-	}
-	if s.Parallelism == 0 { // a number turns autoscaling off
-		s.Parallelism, s.Options.Autoscale = old.Parallelism(), cmp.Or(s.Options.Autoscale, old.Options.Autoscale)
-	}
-	s.Options = unsaid(s.Options, old.Options)
-	return nil
 }
 
 // inherited adds to the refusal of a parameter that it comes from the version before, if it does.
@@ -102,17 +75,4 @@ func inherited(refusal error, old *fsm.Job, given map[string]string) error {
 		}
 	}
 	return refusal
-}
-
-// unsaid takes from old what now leaves at its default.
-func unsaid(now, old fsm.Options) fsm.Options {
-	n, o := &now.Checkpoint, &old.Checkpoint
-	n.Interval, n.Timeout = cmp.Or(n.Interval, o.Interval), cmp.Or(n.Timeout, o.Timeout)
-	n.MinPause, n.Tolerable = cmp.Or(n.MinPause, o.MinPause), cmp.Or(n.Tolerable, o.Tolerable)
-	n.MaxUnfinished, n.RepeatCommit = cmp.Or(n.MaxUnfinished, o.MaxUnfinished), cmp.Or(n.RepeatCommit, o.RepeatCommit)
-	n.CommitTimeout = cmp.Or(n.CommitTimeout, o.CommitTimeout)
-	now.Retain, now.MaxRestarts = cmp.Or(now.Retain, old.Retain), cmp.Or(now.MaxRestarts, old.MaxRestarts)
-	now.Restart, now.Lease = cmp.Or(now.Restart, old.Restart), cmp.Or(now.Lease, old.Lease)
-	now.RetainOnCancel = now.RetainOnCancel || old.RetainOnCancel
-	return now
 }

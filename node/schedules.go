@@ -80,7 +80,7 @@ func (c *Cluster) schedule() {
 		Changed: c.backups.SchedulesChanged,
 	})
 	c.runner.Store(r)
-	c.erasures.start()
+	c.erasures.Start()
 }
 
 // here is what the task manager of this process is called in its one life: the log outlives it.

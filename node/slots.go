@@ -109,7 +109,7 @@ func (s slots) released(ctx context.Context, j *fsm.Job) (names []string, err er
 			names = append(names, string(op.Name))
 		}
 	}
-	job, err := sqlJobs{s.c}.open(ctx, j.PackHash)
+	job, err := s.c.Queries.Open(ctx, j.PackHash)
 	if job != nil {
 		names = append(names, job.Released...)
 	}

@@ -3,11 +3,13 @@ package node
 import (
 	"cmp"
 	"context"
+	"sync"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -39,12 +41,12 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	s.Consumes = c.datasets.Consumes
 	given, settings := r.Params, r.Settings
 	if old != nil {
-		if err := succeed(&s, old); err != nil {
+		if err := queries.Inherit(&s, old); err != nil {
 			return s, err
 		}
 		r = RunRequest(s.Request)
 	}
-	if err := c.settleConnections(ctx, &s, settings); err != nil {
+	if err := c.ProjectService.SettleConnections(ctx, &s, settings); err != nil {
 		return s, err
 	}
 	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)
@@ -54,10 +56,10 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if s.Places, err = c.datasets.PlacesOf(ctx, s.Renamed); err != nil {
 		return s, err
 	}
-	var again *rereads
+	var again *queries.Rereads
 	if kind == pack.KindSQL {
 		before := s.Options.Checkpoint.Interval
-		if again, err = (sqlJobs{c}).succeed(ctx, &s, restore, interval); err != nil {
+		if again, err = c.Queries.PlanUpgrade(ctx, &s, restore, interval); err != nil {
 			return s, err
 		}
 		now := s.Options.Checkpoint.Interval
@@ -77,14 +79,14 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if err := c.Access.MayTouch(ctx, &s); err != nil {
 		return s, err
 	}
-	if err := c.checkMoved(ctx, &s); err != nil {
+	if err := c.Queries.CheckMoved(ctx, &s); err != nil {
 		return s, err
 	}
 	startOf := func() (*checkpoint.Manifest, error) { return c.Savepoints.StartOf(ctx, &s, restore) }
 	if err := c.Access.MayResume(ctx, &s, restore, startOf); err != nil {
 		return s, err
 	}
-	return s, again.check(ctx, &s)
+	return s, again.Check(ctx, &s)
 }
 
 // submit records the job of a request, after it has copied in a savepoint from outside the cluster's store, or state
@@ -103,7 +105,7 @@ func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submiss
 
 // submitFrom is submit with the savepoint from outside the store, which may be nil.
 func (c *Cluster) submitFrom(ctx context.Context, s jobmanager.Submission, from *checkpoint.Source) (dataflow.JobID, error) {
-	erased, err := jobEraser{c}.restorable(ctx, s, from)
+	erased, err := c.erasures.Restorable(ctx, s, from)
 	if err == nil && from == nil && len(s.State) > 0 {
 		from, err = c.Jobs.StartOf(ctx, s)
 	}
@@ -115,7 +117,20 @@ func (c *Cluster) submitFrom(ctx context.Context, s jobmanager.Submission, from 
 	case len(s.State) > 0:
 		return c.State().Submit(ctx, s, from)
 	case from == nil:
-		return c.submitUpgrade(ctx, s)
+		return c.Queries.SubmitUpgrade(ctx, s)
 	}
 	return c.Jobs.SubmitFrom(ctx, s, jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: from.CopyFiles})
+}
+
+// lockFor returns the pipeline lock that a request must hold, or nil.
+func (c *Cluster) lockFor(req RunRequest) *sync.Mutex {
+	pipeline, isSQL := dataflow.Pipeline(cmp.Or(req.Name, req.Pack)), false
+	if m, err := pack.Peek(req.Pack); err == nil {
+		pipeline, isSQL = c.pipelineOf(cmp.Or(req.Name, m.Name)), m.Kind == pack.KindSQL
+	}
+	tables, _ := queries.Rebuilding(c.Jobs.Live(pipeline))
+	if !tables && !isSQL {
+		return nil
+	}
+	return c.Rebuilds.Lock(pipeline)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/stream/spi"
@@ -125,7 +125,7 @@ func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer
 	if last == nil || !c.versions.Allows(ctx, control.Changes) {
 		return nil
 	}
-	from, err := rebuild{c: c, last: last}.lastCheckpoint(ctx)
+	from, err := c.Queries.LastCheckpoint(ctx, last.ID)
 	if from == nil {
 		return err
 	}
@@ -139,18 +139,14 @@ func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer
 			continue
 		}
 		if failedAtTruncate(info.Reason, string(op.Name)) {
-			job, _ := (sqlJobs{c}).open(ctx, last.PackHash)
+			job, _ := c.Queries.Open(ctx, last.PackHash)
 			if job != nil { // a flow cannot replace its rows
 				return spec.HistoryGap{Cause: scan.Truncated}
 			}
 		}
 		before, _ := c.datasets.EnvOf(last, &last.Graph, op.Name) // its secrets may be gone
 		env.Operator = op.Name
-		read, err := (&rereads{c: c, from: from}).positions(ctx, env, string(op.Name))
-		if err == nil {
-			err = driver.CheckPosition(ctx, env, before, read)
-		}
-		if err != nil {
+		if err := driver.CheckPosition(ctx, env, before, queries.Positions(from, op.Name)); err != nil {
 			return err
 		}
 	}
@@ -186,20 +182,4 @@ func (c *Cluster) prepareDatabases(ctx context.Context, s *jobmanager.Submission
 		s.Graph.Operators[i].Connector = &source
 	}
 	return nil
-}
-
-// examineSnapshot says what a second reader of a database gets. A snapshot has all that a query needs of a table with a
-// key, unless the query depends on the table's earlier versions.
-func examineSnapshot(
-	ctx context.Context, s *jobmanager.Submission, source spec.ChangeCapturer, env spi.Env, scan sqljob.Reread,
-) (in sqljob.Input, err error) {
-	if !slices.Contains(s.Resnapshot, scan.Table) { // or else the first reader ends
-		err = source.CheckSnapshot(ctx, env)
-	}
-	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
-		in.Missing, in.Exclusive, err = gap.Cause, true, nil
-	} else if !scan.ByKey {
-		in.Missing = "a new snapshot has only the current version of each row"
-	}
-	return in, err
 }

@@ -135,7 +135,7 @@ func (s *server) previewFlow(r *http.Request, in api.FlowPreviewRequest) (result
 		Programs: s.JobManager == nil, Sealed: s.cluster.RequiresSignatures(),
 	}
 	err = s.within(r, previewTimeout, func(ctx context.Context) (err error) {
-		req.Kafka = s.cluster.KafkaSettings(ctx)
+		req.Kafka = s.cluster.ProjectService.KafkaSettings(ctx)
 		if req.Settings, err = s.previewSettings(ctx); err == nil {
 			result, err = req.Run(ctx, s.Isolated)
 		}
@@ -147,7 +147,7 @@ func (s *server) previewFlow(r *http.Request, in api.FlowPreviewRequest) (result
 
 // previewSettings returns the lake and the connections of the cluster and its projects, with their secrets.
 func (s *server) previewSettings(ctx context.Context) (map[string]string, error) {
-	settings := s.cluster.KafkaSettings(ctx)
+	settings := s.cluster.ProjectService.KafkaSettings(ctx)
 	if p := s.Workspace.Project(); p != nil {
 		settings = control.MergeSettings(p.Settings, settings)
 	}

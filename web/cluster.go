@@ -115,7 +115,7 @@ func (s *server) listKeys(r *http.Request) (api.Keys, error) {
 }
 
 func (s *server) connections(r *http.Request) (api.Connections, error) {
-	settings, list := s.cluster.KafkaSettings(r.Context()), []api.Connection{}
+	settings, list := s.cluster.ProjectService.KafkaSettings(r.Context()), []api.Connection{}
 	for _, k := range slices.Sorted(maps.Keys(settings)) {
 		name := strings.TrimPrefix(k, "connections.kafka.")
 		name = strings.TrimSuffix(strings.TrimSuffix(name, ".bootstrap.servers"), ".client.properties")

@@ -69,7 +69,7 @@ func (s *server) getJob(r *http.Request) (api.Job, error) {
 	if err != nil {
 		return api.Job{}, err
 	}
-	i.Notes = append(i.Notes, s.cluster.TimeFilterNotes(r.Context(), i.Pipeline, i.ID)...)
+	i.Notes = append(i.Notes, s.cluster.Queries.TimeFilterNotes(r.Context(), i.Pipeline, i.ID)...)
 	return jobOf(i), nil
 }
 
@@ -136,7 +136,7 @@ func (s *server) rebuildTables(r *http.Request, req api.RebuildRequest) (api.Reb
 	if !req.DryRun && req.Upgrade != nil {
 		defer uploads(s.Uploads).remove(req.Upgrade.Pack)
 	}
-	return s.cluster.Rebuild(r.Context(), r.PathValue("id"), req)
+	return s.cluster.Rebuilds.Rebuild(r.Context(), r.PathValue("id"), req)
 }
 
 func (s *server) cancelJob(r *http.Request, _ api.CancelParams) (api.JobRef, error) {

@@ -116,13 +116,13 @@ func (s *server) projectHistory(r *http.Request) (api.ProjectHistory, error) {
 }
 
 func (s *server) putProjectFiles(r *http.Request, files api.ProjectFiles) (api.ProjectFilesRef, error) {
-	hash, err := s.cluster.PutProjectFiles(r.Context(), r.PathValue("project"), files)
+	hash, err := s.cluster.ProjectService.PutProjectFiles(r.Context(), r.PathValue("project"), files)
 	note(r, "files", hash)
 	return api.ProjectFilesRef{Hash: hash}, err
 }
 
 func (s *server) projectFiles(r *http.Request, p api.ProjectFilesParams) (api.ProjectFiles, error) {
-	files, err := s.cluster.ProjectFiles(r.Context(), r.PathValue("project"), r.PathValue("hash"), p.Signed)
+	files, err := s.cluster.ProjectService.ProjectFiles(r.Context(), r.PathValue("project"), r.PathValue("hash"), p.Signed)
 	if err == nil && !getsCredentials(r) {
 		files = maskedFiles(files)
 	}
@@ -148,7 +148,7 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 	}
 	p.By = s.person(r).Name
 	err = s.within(r, time.Minute, func(ctx context.Context) (err error) {
-		stored, err = s.cluster.PutProject(ctx, p)
+		stored, err = s.cluster.ProjectService.PutProject(ctx, p)
 		return err
 	})
 	if err == nil {
@@ -172,7 +172,7 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		timeout = rewriteTimeout
 	}
 	err := s.within(r, timeout, func(ctx context.Context) error {
-		settings, err := s.cluster.SettingsWith(ctx, req.Settings)
+		settings, err := s.cluster.ProjectService.SettingsWith(ctx, req.Settings)
 		if err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 				return err
 			}
 		}
-		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun, s.cluster.WhileChanging)
+		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun, s.cluster.ProjectService.WhileChanging)
 		if err != nil {
 			return err
 		}
@@ -200,7 +200,7 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		if req.Views == nil {
 			return ctx.Err()
 		}
-		return s.cluster.ChangeViews(ctx, func(liveWriter func(string) string) (err error) {
+		return s.cluster.Rebuilds.ChangeViews(ctx, func(liveWriter func(string) string) (err error) {
 			views, err = provision.Views(ctx, lake, s.person(r), req, liveWriter)
 			return err
 		})
@@ -243,7 +243,7 @@ func (s *server) declareGrants(r *http.Request, lake string, req api.DatasetsReq
 		return nil, api.Errorf(api.Refused, "this cluster has no authentication, so grants would restrict nobody: "+
 			"start it with --secret-file, or remove closed and grants from the environment")
 	}
-	if err := s.cluster.CheckDeclaresGrants(r.Context()); err != nil {
+	if err := s.cluster.ProjectService.CheckDeclaresGrants(r.Context()); err != nil {
 		return nil, err
 	}
 	return provision.Grants(r.Context(), lake, s.person(r), s.tokens.IDs(), *req.Grants, req.DryRun)

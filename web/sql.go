@@ -87,7 +87,7 @@ func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Req
 		return req, api.Wrap(api.Internal, err)
 	}
 	if !req.Person.Viewer {
-		settings := s.cluster.KafkaSettings(r.Context())
+		settings := s.cluster.ProjectService.KafkaSettings(r.Context())
 		req.Kafka, _ = s.cluster.Secrets().RevealAll(settings) // without its secret, only a query of a topic fails
 	}
 	written, err := s.sinks(r)

@@ -48,7 +48,7 @@ func (s *server) followSQL(w http.ResponseWriter, r *http.Request, _ view) error
 	if query.Project.Functions, err = s.functionsFor(r, project, in.Statements, grammar); err != nil {
 		return err
 	}
-	query.Kafka, _ = s.cluster.Secrets().RevealAll(s.cluster.KafkaSettings(r.Context())) // without its secret, only a query of a topic fails
+	query.Kafka, _ = s.cluster.Secrets().RevealAll(s.cluster.ProjectService.KafkaSettings(r.Context())) // without its secret, only a query of a topic fails
 
 	ctx, cancel := context.WithTimeoutCause(r.Context(), queryTimeout, errQueryTimeout)
 	defer cancel()

@@ -37,7 +37,7 @@ func (s *server) topicOperations() []operation {
 // withKafka calls f with a client of the connection that a request names.
 func (s *server) withKafka(r *http.Request, f func(context.Context, *kgo.Client) error) error {
 	return s.reading(r, func(ctx context.Context) error {
-		cl, err := s.cluster.ConnectKafka(ctx, s.cluster.KafkaSettings(ctx), r.PathValue("connection"))
+		cl, err := s.cluster.ConnectKafka(ctx, s.cluster.ProjectService.KafkaSettings(ctx), r.PathValue("connection"))
 		if err != nil {
 			return err
 		}

@@ -63,7 +63,7 @@ func (r *rebuildRig) own(jobs ...string) {
 	if stored, err := r.Cluster.Projects().Get(r.Context(), "shop"); err == nil {
 		r.record.Revision = stored.Revision
 	}
-	must(r.Cluster.PutProject(r.Context(), r.record))
+	must(r.Cluster.ProjectService.PutProject(r.Context(), r.record))
 }
 
 func (r *rebuildRig) holds(table string, n int64) {
@@ -139,10 +139,10 @@ func TestRebuildOfATableOutlivesItsJob(t *testing.T) {
 	r.says("is upgraded", "upgrade", "newest", r.write("newest.yaml", copyFlow("newest", "cast(n * 1000 / (id - 10) as long)", sink)))
 	r.own("newest")
 	request := api.RebuildRequest{ID: "one", Tables: []string{"newest"}}
-	started := must(r.Cluster.Rebuild(r.Context(), "newest", request)) // it fails at the id 10
+	started := must(r.Cluster.Rebuilds.Rebuild(r.Context(), "newest", request)) // it fails at the id 10
 	r.eventually("a failure", func() bool { return must(r.Jobs.Job("newest")).Restarts > 0 })
 	r.start()
-	if again := must(r.Cluster.Rebuild(r.Context(), "newest", request)); again.Job != started.Job {
+	if again := must(r.Cluster.Rebuilds.Rebuild(r.Context(), "newest", request)); again.Job != started.Job {
 		t.Fatalf("the same request started %s after %s", again.Job, started.Job)
 	}
 	r.is("newest", 5, 5)

@@ -32,7 +32,7 @@ func TestStatusCommand(t *testing.T) {
 		{Name: "blog", Resources: []api.Resource{{Kind: api.TableResource, Name: "posts"}}},
 	} {
 		p.Environment, p.State = "prod", api.Applied
-		_, err := c.PutProject(t.Context(), p)
+		_, err := c.ProjectService.PutProject(t.Context(), p)
 		rig.Check(t, err)
 	}
 	const broken = "BROKEN: job clean is not on the cluster\n affects: gold.revenue, silver.orders\n try: weir apply --env prod\n"

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 )
@@ -352,4 +353,15 @@ func (s *Store) revision(ctx context.Context, name string, revision int64) (api.
 		Files: p.Files, Partial: p.Partial, Restores: p.Restores}
 	s.revisions.Store(keyOf(name, revision), r)
 	return r, nil
+}
+
+// WaitsForApply reports whether a project's record says that the job of a pipeline waits for its step.
+func (s *Store) WaitsForApply(ctx context.Context, p dataflow.Pipeline) bool {
+	all, _ := s.All(ctx) // if they cannot be read, the job runs
+	for _, project := range all {
+		if project.Waits(string(p)) {
+			return true
+		}
+	}
+	return false
 }

@@ -82,7 +82,7 @@ func (b *clockBench) hasNote(want string) {
 	p := &api.Project{Name: "p", Resources: []api.Resource{{Kind: api.JobResource, Name: "job", Outputs: outputs}}}
 	s, err := b.ProjectStatus(b.t.Context(), p)
 	rig.Check(b.t, err)
-	details := strings.Join(b.TimeFilterNotes(b.t.Context(), "job", b.id), "")
+	details := strings.Join(b.Queries.TimeFilterNotes(b.t.Context(), "job", b.id), "")
 	if s.Datasets[0].Note != want || details != want {
 		b.t.Fatalf("the status has the note %q and the job %q, want %q", s.Datasets[0].Note, details, want)
 	}

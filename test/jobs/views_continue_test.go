@@ -249,7 +249,7 @@ func TestLostHistoryNeedsItsNameAndComesBack(t *testing.T) {
 	c.change(good)
 	c.send(1)
 	c.become("1,31 2,30 3,40", "6")
-	_, err := c.c.Rebuild(t.Context(), "views", api.RebuildRequest{ID: "1", Tables: []string{"v0"}})
+	_, err := c.c.Rebuilds.Rebuild(t.Context(), "views", api.RebuildRequest{ID: "1", Tables: []string{"v0"}})
 	if err == nil || !strings.Contains(err.Error(), "--lose-history v0") {
 		t.Fatalf("a rebuild of the only copy gives %v", err)
 	}

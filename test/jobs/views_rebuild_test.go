@@ -282,7 +282,7 @@ func TestARebuildKeepsClosedWindows(t *testing.T) {
 				b.cluster.Submit(r)
 			default:
 				request := api.RebuildRequest{ID: "1", Tables: []string{"bronze"}, Upgrade: (*api.JobRequest)(&r)}
-				_, err := b.cluster.Rebuild(t.Context(), "views", request)
+				_, err := b.cluster.Rebuilds.Rebuild(t.Context(), "views", request)
 				rig.Check(t, err)
 			}
 			b.cluster.Eventually("the new rows", func() bool {

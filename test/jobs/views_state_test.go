@@ -61,7 +61,7 @@ func TestAJobWithGroupIDsIsStartedAgain(t *testing.T) {
 	rig.Check(t, err)
 	testenv.Eventually(t, "the job to drain", func() bool { return c.c.Jobs.Live("views") == nil })
 	c.send(1)
-	_, err = c.c.Rebuild(t.Context(), "views", api.RebuildRequest{ID: "1", Tables: []string{"v0"}})
+	_, err = c.c.Rebuilds.Rebuild(t.Context(), "views", api.RebuildRequest{ID: "1", Tables: []string{"v0"}})
 	rig.Check(t, err)
 	c.become("1,31 2,30 3,40")
 }

@@ -1,0 +1,331 @@
+package erasures
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/erase"
+)
+
+// This file has the Coordinator, which accepts erasures, runs them in the background, and tells the rest of the leader
+// which jobs and projects they hold. A project has at most one active erasure, and its record does not change while
+// that runs.
+
+// A Coordinator runs the erasures of a cluster, one at a time.
+type Coordinator struct {
+	opts    *Options
+	wake    chan struct{}
+	driving sync.WaitGroup
+	// admitting is held from the check that no erasure of a project is active until one is, or the project has changed.
+	admitting sync.Mutex
+	// waiting has the pipelines that were left suspended, and may have to be let go.
+	waiting sync.Map
+}
+
+// New returns a Coordinator. It runs no erasure before Start.
+func New(o Options) *Coordinator { return &Coordinator{opts: &o, wake: make(chan struct{}, 1)} }
+
+func (e *Coordinator) lake(ctx context.Context) (deltalake.Store, error) {
+	return JobEraser{e.opts}.open(ctx, "")
+}
+
+// Ledger reads the erasures of the lake. It makes no request unless a project has had identities.
+func (e *Coordinator) Ledger(ctx context.Context) (*erasure.Ledger, error) {
+	if !e.opts.Projects.MayErase(ctx) {
+		return new(erasure.Ledger), nil
+	}
+	lake, err := e.lake(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return erasure.Load(ctx, lake)
+}
+
+func (e *Coordinator) records(ctx context.Context, project string) ([]*erasure.Record, error) {
+	l, err := e.Ledger(ctx)
+	if err != nil {
+		return nil, e.opts.Secrets.HideError(err)
+	}
+	return slices.DeleteFunc(l.Records, func(r *erasure.Record) bool { return r.Project != project }), nil
+}
+
+// Of returns the erasures of a project, oldest first.
+func (e *Coordinator) Of(ctx context.Context, project string) ([]api.Erasure, error) {
+	records, err := e.records(ctx, project)
+	all := []api.Erasure{}
+	for _, r := range records {
+		all = append(all, r.Erasure)
+	}
+	return all, err
+}
+
+func runningError(r *erasure.Record) error {
+	return api.Errorf(api.Conflict, "erasure %d of project %s is running: wait for it with weir erase --resume %[1]d",
+		r.ID, r.Project)
+}
+
+// WhileIdle calls f, unless an erasure of a project is active. None becomes so meanwhile.
+func (e *Coordinator) WhileIdle(ctx context.Context, project string, f func() error) error {
+	e.admitting.Lock()
+	defer e.admitting.Unlock()
+	records, err := e.records(ctx, project)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(records, erase.Active)
+	if i >= 0 {
+		return runningError(records[i])
+	}
+	return f()
+}
+
+// erasable returns the record of a project that runs as it says. A revision of 0 stands for any.
+func (e *Coordinator) erasable(ctx context.Context, project string, revision int64) (*api.Project, error) {
+	p, err := e.opts.Projects.Get(ctx, project)
+	switch {
+	case err != nil:
+		return nil, err
+	case revision != 0 && revision != p.Revision:
+		return nil, api.Errorf(api.Conflict, "project %s has changed since the plan: run the command again", project)
+	case p.State != api.Applied || len(p.Rebuilds) > 0:
+		return nil, api.Errorf(api.Conflict, "an apply or a rebuild of project %s has not finished: "+
+			"weir status says how to finish it", project)
+	}
+	return p, e.opts.Versions.Require(ctx, control.Erasures, "erase people")
+}
+
+// Begin plans an erasure, and starts it unless that is a dry run.
+func (e *Coordinator) Begin(ctx context.Context, project, by string, req api.ErasureRequest) (api.Erasure, error) {
+	p, err := e.erasable(ctx, project, req.Revision)
+	if err != nil {
+		return api.Erasure{}, err
+	}
+	plan, err := newErasureFacts(e.opts).plan(ctx, p, req)
+	if err != nil || req.DryRun {
+		return plan, err
+	}
+	err = e.WhileIdle(ctx, project, func() error {
+		if _, err := e.erasable(ctx, project, p.Revision); err != nil {
+			return err
+		}
+		defer e.Wake()
+		plan.By, plan.Began = by, clock.Wall().Now().UTC()
+		plan.ID, err = e.store(context.WithoutCancel(ctx), plan, req.Values)
+		return err
+	})
+	return plan, err
+}
+
+// store records an erasure. It replaces a blocked one of the same people, whose plan may be out of date.
+func (e *Coordinator) store(ctx context.Context, plan api.Erasure, values map[string][]string) (int64, error) {
+	lake, err := e.lake(ctx)
+	if err != nil {
+		return 0, err
+	}
+	r, err := erasure.Begin(ctx, lake, plan, values)
+	if err != nil {
+		return 0, err
+	}
+	if r.Error != "" {
+		if err := deleteBelow(ctx, lake, erasureScratch(r.ID)); err != nil {
+			return 0, err
+		}
+		r.Finished, r.Error = plan.Began, "a later erasure of the same people replaces it"
+		if err := r.Save(ctx, lake); err != nil {
+			return 0, err
+		}
+		return e.store(ctx, plan, values)
+	}
+	if slices.ContainsFunc(r.Steps, func(s api.ErasureStep) bool { return s.Way == model.ByValues }) {
+		err = JobEraser{e.opts}.stageValues(ctx, r.ID, values)
+	}
+	return r.ID, err
+}
+
+// Resume tries the blocked steps of an erasure again.
+func (e *Coordinator) Resume(ctx context.Context, project string, id int64) (api.Erasure, error) {
+	records, err := e.records(ctx, project)
+	if err != nil {
+		return api.Erasure{}, err
+	}
+	i := slices.IndexFunc(records, func(r *erasure.Record) bool { return r.ID == id })
+	if i < 0 {
+		return api.Erasure{}, api.Errorf(api.NotFound, "project %s has no such erasure: weir erase --report shows all",
+			project)
+	}
+	defer e.Wake()
+	r := records[i]
+	if erase.Active(r) || !r.Finished.IsZero() {
+		return r.Erasure, nil
+	}
+	p, err := e.erasable(ctx, project, 0)
+	if err != nil {
+		return r.Erasure, err
+	}
+	outgrown := newErasureFacts(e.opts).outgrown(ctx, p, r)
+	err = e.WhileIdle(ctx, project, func() error {
+		if _, err := e.erasable(ctx, project, p.Revision); err != nil {
+			return err
+		}
+		if outgrown {
+			r.Report(api.Unreached{Kind: "project", Name: project, Reason: "it was applied after the plan was made",
+				Cure: "erase again if it has new outputs"})
+		}
+		lake, err := e.lake(ctx)
+		if err != nil {
+			return err
+		}
+		r.Error = ""
+		return r.Save(ctx, lake)
+	})
+	return r.Erasure, err
+}
+
+// holder returns the erasure that holds the job of a pipeline, or nil.
+func (e *Coordinator) holder(ctx context.Context, p dataflow.Pipeline) (*erasure.Record, error) {
+	l, err := e.Ledger(ctx)
+	if err != nil {
+		return nil, e.opts.Secrets.HideError(err)
+	}
+	for _, r := range l.Records {
+		if slices.ContainsFunc(r.Steps, func(s api.ErasureStep) bool { return s.Job == string(p) && erase.Holds(s) }) {
+			return r, nil
+		}
+	}
+	return nil, nil
+}
+
+// CheckFree returns an error if an erasure holds the job of a pipeline, or if that is not known.
+func (e *Coordinator) CheckFree(ctx context.Context, p dataflow.Pipeline) error {
+	r, err := e.holder(ctx, p)
+	if r != nil {
+		return runningError(r)
+	}
+	return err
+}
+
+// CheckCancel is like CheckFree, but lets a job be cancelled whose erasure fails or cannot be read.
+func (e *Coordinator) CheckCancel(ctx context.Context, p dataflow.Pipeline) error {
+	r, _ := e.holder(ctx, p)
+	if r != nil && r.Error == "" {
+		return runningError(r)
+	}
+	return nil
+}
+
+// KeepsSuspended reports whether the suspended job of a pipeline must stay so.
+func (e *Coordinator) KeepsSuspended(ctx context.Context, p dataflow.Pipeline) bool {
+	err := e.CheckFree(ctx, p)
+	if err != nil && !errors.Is(err, api.Conflict) {
+		e.waiting.Store(p, true)
+		e.Wake()
+	}
+	return err != nil || e.opts.Projects.WaitsForApply(ctx, p)
+}
+
+// Wake makes the coordinator read the erasures again.
+func (e *Coordinator) Wake() {
+	select {
+	case e.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Wait returns when the goroutine of Start has ended.
+func (e *Coordinator) Wait() { e.driving.Wait() }
+
+// Start drives the active erasures for as long as the job manager leads.
+func (e *Coordinator) Start() {
+	e.driving.Go(func() {
+		_ = e.opts.Jobs.WhileLeading(context.Background(), func(ctx context.Context) error { // it ends only with the term
+			for pause := time.Second; ctx.Err() == nil; {
+				if err := e.driveAll(ctx); err != nil && ctx.Err() == nil {
+					e.opts.Log.Warn("erasures are retried", "err", err)
+					_ = clock.Sleep(ctx, clock.Wall(), pause) // the loop checks the context
+					pause = min(2*pause, time.Minute)
+					continue
+				}
+				pause = time.Second
+				select {
+				case <-e.wake:
+				case <-ctx.Done():
+				}
+			}
+			return nil
+		})
+	})
+}
+
+func (e *Coordinator) driveAll(ctx context.Context) error {
+	e.admitting.Lock() // the values of a new erasure are staged first
+	l, err := e.Ledger(ctx)
+	e.admitting.Unlock()
+	if err != nil {
+		return err
+	}
+	for key := range e.waiting.Range {
+		e.waiting.Delete(key)
+		live := e.opts.Jobs.Live(key.(dataflow.Pipeline))
+		if live != nil && !e.KeepsSuspended(ctx, live.Pipeline) {
+			e.opts.Jobs.Continue(live.ID)
+		}
+	}
+	var errs []error
+	for _, r := range l.Records {
+		hasJobs := slices.ContainsFunc(r.Steps, func(s api.ErasureStep) bool { return s.Job != "" })
+		if !erase.Active(r) || hasJobs && len(e.opts.Jobs.Statuses()) == 0 { // this cluster has yet to recover them
+			continue
+		}
+		lake, err := e.lake(ctx)
+		if err == nil {
+			err = erase.Driver{
+				Cluster: erasureSteps{newErasureFacts(e.opts), lake, l, r}, Lake: lake, Record: r,
+				People: l.People(r), Hide: e.opts.Secrets.HideError, Now: func() time.Time { return clock.Wall().Now().UTC() },
+			}.Run(ctx)
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// Problems describes the erasures of a project that cannot go on.
+func (e *Coordinator) Problems(ctx context.Context, p *api.Project) (all []api.Problem) {
+	if !p.Erases {
+		return nil
+	}
+	records, err := e.records(ctx, p.Name)
+	if err != nil {
+		return []api.Problem{{ID: "erasures", Kind: api.ErasureUnfinished, Project: p.Name,
+			Summary: "the erasures cannot be read", Cause: err.Error(), Help: "weir erase --report"}}
+	}
+	for _, r := range records {
+		if r.Finished.IsZero() && r.Error != "" {
+			all = append(all, api.Problem{
+				ID: fmt.Sprint("erasure/", r.ID), Kind: api.ErasureUnfinished, Project: p.Name, Since: r.Began,
+				Summary: fmt.Sprintf("erasure %d has not finished", r.ID), Help: fmt.Sprint("weir erase --report ", r.ID),
+			})
+		}
+	}
+	return all
+}
+
+// Restorable returns a copy of a savepoint without the people who were erased after it, or nil if the savepoint can be
+// restored as it is. from is nil for a savepoint in the cluster's store.
+func (e *Coordinator) Restorable(
+	ctx context.Context, s jobmanager.Submission, from *checkpoint.Source,
+) (*jobmanager.Import, error) {
+	return JobEraser{e.opts}.restorable(ctx, s, from)
+}

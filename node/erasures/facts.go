@@ -1,0 +1,196 @@
+package erasures
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/erase"
+	"github.com/weirstream/weir/sql/identity"
+)
+
+// This file plans an erasure. It gives package erase the facts about the cluster's jobs and tables, and adds to the
+// plan what the erasure will not reach, such as savepoints and the old versions of objects in a bucket.
+
+// erasureFacts are the erase.Facts of a cluster.
+type erasureFacts struct {
+	erase.Tables
+	*Options
+}
+
+func newErasureFacts(o *Options) erasureFacts {
+	return erasureFacts{Options: o, Tables: func(ctx context.Context, table string) (deltalake.Store, error) {
+		root, err := o.Datasets.Lake()
+		if err != nil {
+			return nil, err
+		}
+		_, _, named := tablename.Split(table)
+		if named && !strings.Contains(table, "/") {
+			if store, err := o.Datasets.StoreOfTable(ctx, table); store != nil || err != nil {
+				return store, err
+			}
+		}
+		at, err := driver.Find(ctx, cloud.Open, table, root)
+		if err != nil {
+			return nil, err
+		}
+		return cloud.Open(ctx, catalog.Reach(root, at))
+	}}
+}
+
+func (f erasureFacts) Trace(
+	ctx context.Context, job string, known []api.IdentityColumn, changed []string,
+) (identity.Reach, error) {
+	reach, err := JobEraser{f.Options}.trace(ctx, dataflow.Pipeline(job), known, changed)
+	if err != nil || !f.finished(job) {
+		return reach, err
+	}
+	for i := range reach.Outputs { // it will never retract a row
+		switch o := &reach.Outputs[i]; {
+		case o.Way == identity.Anonymous || o.Way == identity.Stuck:
+		case len(o.Columns) > 0:
+			o.Way, o.Sink = identity.Direct, nil
+		default:
+			o.Way, o.Why = identity.Stuck, "its job has finished, so no deletes reach it"
+		}
+	}
+	reach.Unreached = append(reach.Unreached, api.Unreached{Kind: "job", Name: job,
+		Reason: "it has finished, so its checkpoints and savepoints stay", Cure: "delete them"})
+	return reach, nil
+}
+
+func (f erasureFacts) Dropped(ctx context.Context) (map[string][]string, error) {
+	root, err := f.Datasets.Lake()
+	if err != nil {
+		return nil, err
+	}
+	names, err := catalog.Open(ctx, root, clock.Wall())
+	if err != nil {
+		return nil, err
+	}
+	return names.Dropped(ctx)
+}
+
+// finished reports whether a job has read all its input, and so cannot resume.
+func (f erasureFacts) finished(job string) bool {
+	p := dataflow.Pipeline(job)
+	return f.Jobs.Live(p) == nil && f.Jobs.Drained(p)
+}
+
+func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views, later []string) error {
+	if f.Jobs.Live(dataflow.Pipeline(job)) == nil {
+		return fmt.Errorf("the job %s does not run", job)
+	}
+	return f.checkReplacement(ctx, job, views, later)
+}
+
+// checkReplacement is CheckRebuild for a job that need not run.
+func (f erasureFacts) checkReplacement(ctx context.Context, job string, views, later []string) error {
+	started, err := f.Rebuilds.Rebuild(ctx, job, api.RebuildRequest{ID: "erasure", Tables: views, DryRun: true})
+	for _, r := range started.Readers {
+		if err == nil && !slices.Contains(later, string(r.Pipeline)) {
+			return fmt.Errorf("that would stop the job %s, which reads only the appends of %s", r.Pipeline, r.Table)
+		}
+	}
+	return err
+}
+
+// plan returns the checked plan of a request. That of a dry run has the numbers of rows.
+func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureRequest) (plan api.Erasure, err error) {
+	if err := erase.CheckValues(p.Identities, req.Values); err != nil {
+		return plan, api.Wrap(api.InvalidRequest, err)
+	}
+	plan, err = erase.Plan(ctx, f, p, f.Outside(ctx, p), slices.Collect(maps.Keys(req.Values)))
+	if err != nil {
+		return plan, err
+	}
+	if err = f.Check(ctx, &plan, req.Values); err == nil && req.DryRun {
+		f.markStopped(&plan)
+		err = errors.Join(f.reportSavepoints(&plan), f.Count(ctx, &plan, req.Values))
+	}
+	if err != nil {
+		return plan, err
+	}
+	err = f.reportStores(&plan)
+	return plan, err
+}
+
+// outgrown reports whether an apply may have added places that an erasure does not know.
+func (f erasureFacts) outgrown(ctx context.Context, p *api.Project, r *erasure.Record) bool {
+	if !p.At.After(r.Began) {
+		return false
+	}
+	now, err := erase.Plan(ctx, f, p, nil, slices.Collect(maps.Keys(r.Keys)))
+	return err != nil || !erase.Covers(&r.Erasure, &now)
+}
+
+// reportSavepoints names those that a plan would leave. An erasure itself reports those that it finds at its end.
+func (f erasureFacts) reportSavepoints(plan *api.Erasure) error {
+	for _, s := range plan.Steps {
+		j := f.Jobs.Last(dataflow.Pipeline(s.Job))
+		if s.Action != model.EraseCheckpoints || j == nil {
+			continue
+		}
+		info, err := f.Jobs.Job(string(j.ID))
+		if err != nil {
+			return err
+		}
+		for _, e := range info.Epochs {
+			if e.Kind == checkpoint.Savepoint {
+				plan.Report(keptSavepoint(j.Pipeline, e.Ref))
+			}
+		}
+	}
+	return nil
+}
+
+// markStopped says which steps of a plan would be blocked by a stopped job.
+func (f erasureFacts) markStopped(plan *api.Erasure) {
+	for i, s := range plan.Steps {
+		p := dataflow.Pipeline(s.Job)
+		if s.Action == model.EraseState && f.Jobs.Live(p) == nil && !f.finished(s.Job) {
+			plan.Steps[i].Blocked = stoppedJob(p).Error()
+		}
+	}
+}
+
+// reportStores names the copies of a plan's tables that buckets and SQL servers may have.
+func (f erasureFacts) reportStores(plan *api.Erasure) error {
+	root, err := f.Datasets.Lake()
+	if err != nil {
+		return err
+	}
+	checkpoints, _ := f.Secrets.Reveal(f.Checkpoints) // that succeeded when the store was opened
+	places := map[string]string{"the lake": root, "the checkpoint store": checkpoints}
+	for _, s := range plan.Steps {
+		if s.Action == model.EraseHistory || s.Action == model.EraseTexts {
+			places[s.Dataset] = s.Dataset
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(places)) {
+		at := places[name]
+		if strings.Contains(at, "://") && !strings.HasPrefix(at, "file://") {
+			plan.Report(api.Unreached{Kind: "bucket", Name: name,
+				Reason: "it may keep old versions of objects, or empty folders",
+				Cure:   "let noncurrent versions and snapshots expire"})
+		}
+	}
+	plan.Report(api.Unreached{Kind: "cache", Name: "servers",
+		Cure:   "start those servers, and end those sessions",
+		Reason: "stopped servers keep their indexes, and open SQL sessions their temporary files"})
+	return nil
+}

@@ -1,0 +1,286 @@
+package erasures
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+// This file erases people from the state of one job. The job is suspended at a checkpoint whose output is all
+// delivered, that checkpoint is replaced by a copy without the people's keys, and the job continues from the copy. An
+// object in the lake then records the replacement, so a step that is repeated after a crash knows that it is done.
+
+// A JobEraser does the steps of an erasure that concern one job. Each can be repeated after a crash.
+type JobEraser struct{ *Options }
+
+// A blockedError says why a step cannot be done until a user acts. The erasure goes on with other steps.
+type blockedError struct{ why string }
+
+func (e blockedError) Error() string { return e.why }
+
+func blockedBy(format string, args ...any) error { return blockedError{fmt.Sprintf(format, args...)} }
+
+// How long an erasure waits for a job to run, and to do its part.
+const (
+	erasedJobStarts = time.Minute
+	erasedJobWorks  = 10 * time.Minute
+	erasedJobPoll   = 200 * time.Millisecond
+)
+
+// An erasedState is the stored proof that a job's checkpoint was replaced.
+type erasedState struct {
+	Epoch     dataflow.Epoch    `json:"epoch"`
+	Unreached []model.Unreached `json:"unreached,omitempty"`
+}
+
+// newestStateStep returns the state step of a pipeline that has begun last, or the zero step.
+func newestStateStep(r *erasure.Record, p dataflow.Pipeline) (step model.ErasureStep) {
+	for _, s := range r.Steps {
+		if s.Action == model.EraseState && s.Job == string(p) && s.Began.After(step.Began) {
+			step = s
+		}
+	}
+	return step
+}
+
+func erasedStatePath(r *erasure.Record, p dataflow.Pipeline) string {
+	began := newestStateStep(r, p).Began.UnixMicro()
+	return fmt.Sprintf("%sjobs/%d/%s/%d.json", erasure.Dir, r.ID, url.PathEscape(string(p)), began)
+}
+
+func outboxFolder(p dataflow.Pipeline) string { return "_outbox/" + url.PathEscape(string(p)) + "/" }
+
+// open returns the store of a folder of the lake, or with "" of its root.
+func (e JobEraser) open(ctx context.Context, folder string) (deltalake.Store, error) {
+	at, err := e.Datasets.Lake()
+	if err == nil && folder != "" {
+		at, err = driver.Locate(folder, at)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return cloud.Open(ctx, at)
+}
+
+func stoppedJob(p dataflow.Pipeline) error {
+	return blockedBy("the job %s is stopped: start it with weir restore %[1]s", p)
+}
+
+// running waits for a job that is about to run.
+func (e JobEraser) running(ctx context.Context, p dataflow.Pipeline) (*fsm.Job, error) {
+	for waited := time.Duration(0); ; waited += erasedJobPoll {
+		switch j := e.Jobs.Live(p); {
+		case j == nil:
+			return nil, stoppedJob(p)
+		case j.Phase == fsm.Running:
+			return j, nil
+		case waited > erasedJobStarts:
+			return nil, blockedBy("the job %s is %s: weir why %[1]s says what it needs to run", p, j.Phase)
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), erasedJobPoll); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// awaitRead asks for checkpoints until a committed one is past some versions, by dataset.
+func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions map[string]int64) error {
+	limited, cancel := context.WithTimeout(ctx, erasedJobWorks)
+	defer cancel()
+	for pause := time.Duration(0); clock.Sleep(limited, clock.Wall(), pause) == nil; pause += erasedJobPoll {
+		from, err := e.Jobs.Source(ctx, p, 0)
+		if err == nil && e.hasRead(from.Manifest, versions) {
+			held := e.Jobs.Live(p)
+			if from.Committed || held != nil && held.Phase == fsm.Suspended {
+				return nil
+			}
+		}
+		j, err := e.running(ctx, p)
+		if err != nil {
+			return err
+		}
+		if ref, err := e.Jobs.Checkpoint(limited, j.ID, false); err == nil { // the next round repeats a failed one
+			_ = e.Jobs.AwaitCommit(limited, p, ref.Epoch)
+		}
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return blockedBy("the job %s has not committed the erasure's deletes within %v: see weir why %[1]s", p, erasedJobWorks)
+}
+
+func (e JobEraser) hasRead(m *checkpoint.Manifest, versions map[string]int64) bool {
+	for _, op := range m.Plan.Graph.Operators {
+		for _, d := range lineage.OfOperator(op, e.Datasets.Connectors()) {
+			version, wanted := versions[d.String()]
+			behind := func(p dataflow.Part) bool { return !p.Finished && !driver.IsPast(p.Operators[op.Name].Splits, version) }
+			if wanted && op.Kind == dataflow.KindSource && slices.ContainsFunc(m.Parts, behind) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// Hold suspends a job at a checkpoint whose output is all delivered. After a blockedError the job is not held.
+func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoch, error) {
+	lake, err := e.open(ctx, "")
+	j := e.Jobs.Live(p)
+	if err == nil && (j == nil || j.Phase != fsm.Suspended) {
+		j, err = e.running(ctx, p)
+	}
+	if err == nil {
+		err = e.Jobs.Hold(ctx, j.ID)
+	}
+	if err != nil {
+		return 0, err
+	}
+	queued := false
+	for info, err := range lake.List(ctx, outboxFolder(p), "") {
+		if err != nil {
+			return 0, err
+		}
+		queued = queued || strings.HasSuffix(info.Path, ".note")
+	}
+	from, err := e.Jobs.Rewriter(p).AtRest(ctx)
+	if queued || errors.Is(err, jobmanager.ErrNotAtRest) {
+		e.Jobs.Continue(j.ID)
+		if _, err := e.running(ctx, p); err != nil {
+			return 0, err
+		}
+		const undelivered = "the job %s has output that is not delivered yet: weir why %[1]s names the sink"
+		if queued {
+			return 0, blockedBy(undelivered, p)
+		}
+		return 0, fmt.Errorf(undelivered, p) // a kill may have interrupted the commit, so it is worth another try
+	}
+	if err != nil {
+		return 0, err
+	}
+	return from.Manifest.Epoch, nil
+}
+
+// Resume continues a held job from a copy of its checkpoint that lacks the people.
+func (e JobEraser) Resume(
+	ctx context.Context, p dataflow.Pipeline, l *erasure.Ledger, r *erasure.Record,
+) (keys int64, err error) {
+	if done, err := e.resumed(ctx, p, r); done || err != nil {
+		return 0, err
+	}
+	lake, err := e.open(ctx, "")
+	if err != nil {
+		return 0, err
+	}
+	h, err := e.held(ctx, p, l, r)
+	if err == nil {
+		err = clearOutbox(ctx, lake, p)
+	}
+	if err != nil {
+		return 0, err
+	}
+	var done erasedState
+	edited := jobmanager.Import{Manifest: h.state.From.Manifest, Copy: h.state.Copy}
+	done.Epoch, err = e.Jobs.Rewriter(p).Replace(ctx, edited)
+	if err == nil {
+		done.Unreached, err = e.skipCorrected(ctx, h.job, l.Matcher(r, r.Columns))
+	}
+	if err != nil {
+		return 0, err
+	}
+	for _, operator := range slices.Sorted(maps.Keys(h.state.Left)) {
+		done.Unreached = append(done.Unreached, model.Unreached{
+			Kind: "state", Name: string(p) + "/" + operator, Reason: h.state.Left[operator],
+			Cure: "rebuild the job's outputs with weir rebuild",
+		})
+	}
+	text, err := json.Marshal(done)
+	if err == nil {
+		err = lake.PutIfAbsent(ctx, erasedStatePath(r, p), text)
+	}
+	if err != nil {
+		return 0, err
+	}
+	e.Jobs.Continue(h.job.ID)
+	return h.state.Dropped, nil
+}
+
+// clearOutbox deletes the abandoned rows of a job at rest, also those of sinks that it no longer has. Only a mirror's
+// rows may still be needed then.
+func clearOutbox(ctx context.Context, lake deltalake.Store, p dataflow.Pipeline) error {
+	for info, err := range lake.List(ctx, outboxFolder(p), "") {
+		mirrored := path.Ext(info.Path) == ".rows" && path.Ext(path.Dir(info.Path)) != ".standby"
+		if err == nil && hasOutboxRows(info.Path) && !mirrored {
+			err = lake.Delete(ctx, info.Path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func hasOutboxRows(object string) bool {
+	return slices.Contains([]string{".json", ".rows", ".refused"}, path.Ext(object))
+}
+
+// skipCorrected removes the people's corrected records from a job, and reports what the cluster's log has of them.
+func (e JobEraser) skipCorrected(ctx context.Context, j *fsm.Job, m erasure.Matcher) ([]model.Unreached, error) {
+	var letters []string
+	logged := slices.ContainsFunc(j.Failures, func(f fsm.Failure) bool { return m.Mentions([]byte(f.Reason)) })
+	for _, o := range j.Overrides {
+		erased, _ := m.JSON([]byte(o.Record))
+		if erased {
+			letters = append(letters, o.Letter)
+		}
+		logged = logged || m.Mentions([]byte(o.Record)) || o.Letter != "" && o.Record == "" // blanked before a crash
+	}
+	if j.Replay != nil {
+		mentions := func(l dataflow.Letter) bool { return m.Mentions([]byte(l.Record)) }
+		logged = logged || slices.ContainsFunc(j.Replay.Letters, mentions)
+	}
+	if letters != nil {
+		if err := e.Jobs.Rewriter(j.Pipeline).SkipCorrected(ctx, j.ID, letters); err != nil {
+			return nil, err
+		}
+	}
+	if !logged {
+		return nil, nil
+	}
+	const reason = "the Raft log and the job's journal have replayed records or failure messages that may name the people"
+	return []model.Unreached{{Kind: "job", Name: string(j.Pipeline), Reason: reason}}, nil
+}
+
+// resumed reports whether the newest state step has replaced the job's checkpoint. If so, it lets the job continue.
+func (e JobEraser) resumed(ctx context.Context, p dataflow.Pipeline, r *erasure.Record) (bool, error) {
+	lake, err := e.open(ctx, "")
+	if err == nil {
+		_, err = lake.Stat(ctx, erasedStatePath(r, p))
+	}
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return false, nil
+	}
+	j := e.Jobs.Live(p)
+	if err == nil && j != nil {
+		e.Jobs.Continue(j.ID)
+	}
+	return err == nil, err
+}

@@ -1,0 +1,127 @@
+package erasures
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/kafka"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// This file keeps erased people from coming back through a source. Weir cannot delete records from a topic or from
+// input files. So an erasure notes where each such input ends now, which is called its cut, and sources drop the
+// people's records before that position. A source that cannot do so is reported.
+
+var errNoCut = errors.New("only kafka and files sources can drop erased records")
+
+// A cutter is the driver of a source that drops the records of erased people.
+type cutter interface {
+	Cut(context.Context, spi.Env) (erasure.Cut, error)
+}
+
+// cutOf returns where a topic or a folder ends now. j reads it, or writes the topic.
+func (e JobEraser) cutOf(ctx context.Context, j *fsm.Job, dataset api.Dataset) (erasure.Cut, error) {
+	connectors := e.Datasets.Connectors()
+	reaches := func(d api.Dataset) bool {
+		return d == dataset ||
+			d.Kind == lineage.PatternDataset && dataset.Kind == api.TopicDataset && d.Connection == dataset.Connection
+	}
+	for _, op := range j.Plan.Graph.Operators {
+		if !slices.ContainsFunc(lineage.OfOperator(op, connectors), reaches) {
+			continue
+		}
+		env, err := e.Datasets.EnvOf(j, &j.Plan.Graph, op.Name)
+		if err != nil {
+			return erasure.Cut{}, err
+		}
+		if dataset.Kind == api.TopicDataset {
+			env.Connector = sourceOfTopic(env.Connector, dataset.Name)
+		} else if op.Kind != dataflow.KindSource {
+			continue
+		}
+		if driver, ok := connectors.SourceDrivers()[env.Connector.Kind].(cutter); ok {
+			return driver.Cut(ctx, env)
+		}
+	}
+	return erasure.Cut{}, fmt.Errorf("%s in the job %s: %w", dataset, j.Pipeline, errNoCut)
+}
+
+// sourceOfTopic returns a source that reaches a topic as another source or a sink reaches its own.
+func sourceOfTopic(other dataflow.Connector, topic string) dataflow.Connector {
+	options := maps.Clone(other.Options)
+	maps.DeleteFunc(options, func(name, _ string) bool {
+		group, _, _ := strings.Cut(name, ".")
+		return !slices.Contains([]string{spec.ConnectionOption, "bootstrap", "security", "sasl", "ssl", "https"}, group)
+	})
+	options["topics"] = topic
+	return dataflow.Connector{Kind: kafka.Kind, Format: "raw", Options: options}
+}
+
+// unfilteredSources reports the sources of a job that may read erased records of a topic or of files again.
+func (e JobEraser) unfilteredSources(
+	job dataflow.Pipeline, p *plan.Plan, ends map[dataflow.OperatorID][]api.Dataset, known []api.IdentityColumn,
+) (all []api.Unreached) {
+	for _, n := range p.Nodes {
+		scan, isScan := n.Op.(plan.Scan)
+		for _, k := range known {
+			d := lineage.Parse(k.Dataset)
+			hasCut := d.Kind == api.TopicDataset || d.Kind == lineage.FilesDataset
+			if !isScan || !hasCut || !slices.Contains(ends[dataflow.OperatorID(n.Name)], d) {
+				continue
+			}
+			u := api.Unreached{Kind: "source", Name: k.Dataset + " in the job " + string(job)}
+			switch why := e.whyUnfiltered(scan, k.Column); {
+			case why != "":
+				u.Reason = why + ", so its outputs may keep the people, or get them back"
+				u.Cure = "delete the records there, rebuild the outputs, and erase again"
+			case scan.Retracts:
+				u.Reason = "it has no key, so a later change of an erased row retracts a row that a rebuild has not read"
+				u.Cure = "delete the rows in the database, and erase again"
+			default:
+				continue
+			}
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+func (e JobEraser) whyUnfiltered(scan plan.Scan, identity string) string {
+	_, cuts := e.Datasets.Connectors().Source(scan.Source.Name).Driver.(cutter)
+	if !cuts {
+		return "the connector " + scan.Source.Name + " cannot drop erased records"
+	}
+	top, _, _ := strings.Cut(identity, ".")
+	name := scan.Source.Options[spec.MetadataOption+"."+top]
+	if name != nil {
+		if name[0] == "key" || name[0] == "value" {
+			return ""
+		}
+		return identity + " is metadata, and not a part of the records"
+	}
+	fields := slices.Concat(scan.Declared, scan.Columns.Fields)
+	for _, f := range []*plan.Format{scan.Format, scan.KeyFormat} {
+		if f != nil {
+			fields = append(fields, f.Fields...)
+		}
+	}
+	for _, name := range []string{identity, top, record.Rest} {
+		if column.FieldIndex(fields, name) >= 0 {
+			return ""
+		}
+	}
+	return "it does not declare " + identity + " as a field of the records"
+}

@@ -1,0 +1,383 @@
+package erasures
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/queries"
+	"github.com/weirstream/weir/project/erase"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// This file carries out the steps of one erasure, in the order in which erase.Driver calls for them. A step is retried
+// after an error that may pass. A blockedError ends it until a user acts. The history of a table is deleted only after
+// the live jobs that read the table have committed its deletes.
+
+const (
+	stepTries     = 12               // over 17 s
+	holdTries     = 4                // each restarts the job
+	tasksPatience = time.Hour        // for the tasks that write a table
+	notesPatience = 20 * time.Second // for readers to note what they have read
+)
+
+// erasureSteps is the erase.Cluster of one erasure.
+type erasureSteps struct {
+	erasureFacts
+	lake   deltalake.Store
+	ledger *erasure.Ledger
+	record *erasure.Record
+}
+
+// pollUntil calls check at growing intervals, until it is done or fails.
+func pollUntil(ctx context.Context, check func(waited time.Duration) (done bool, _ error)) error {
+	began := clock.Wall().Monotonic()
+	for pause := 100 * time.Millisecond; ; pause = min(pause*3/2, 10*time.Second) {
+		if done, err := check(clock.Wall().Monotonic() - began); done || err != nil {
+			return err
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), pause); err != nil {
+			return err
+		}
+	}
+}
+
+func (x erasureSteps) Do(ctx context.Context, s *api.ErasureStep) error {
+	return retryStep(ctx, stepTries, func() error { return x.try(ctx, s) })
+}
+
+// retryStep repeats a call after errors that may pass, such as a declined checkpoint.
+func retryStep(ctx context.Context, tries int, call func() error) error {
+	return pollUntil(ctx, func(time.Duration) (bool, error) {
+		err := call()
+		tries--
+		if err != nil && tries > 0 && !errors.As(err, new(blockedError)) {
+			return false, nil
+		}
+		return true, err
+	})
+}
+
+// asTraced returns the record with only the columns that the plan of a job was made with. On a cycle, more would drop
+// keys whose rows stay in its views.
+func (x erasureSteps) asTraced(p dataflow.Pipeline) *erasure.Record {
+	r := *x.record
+	r.Columns = newestStateStep(x.record, p).Known
+	return &r
+}
+
+// checkUnwritten refuses to edit a view behind the back of a job that has taken it up since the plan was made.
+func (x erasureSteps) checkUnwritten(s *api.ErasureStep) error {
+	isView := func(op *dataflow.Operator) bool { return op.Connector.Kind == view.Kind }
+	for _, j := range x.Jobs.Jobs() {
+		writes := slices.ContainsFunc(x.Datasets.WritersOf(&j.Plan.Graph, s.Dataset), isView)
+		if writes && !j.Phase.Terminal() && string(j.Pipeline) != s.Job {
+			return blockedBy("the job %s writes it now: run weir erase with the same values again", j.Pipeline)
+		}
+	}
+	return nil
+}
+
+func (x erasureSteps) try(ctx context.Context, s *api.ErasureStep) (err error) {
+	jobs, p := JobEraser{x.Options}, dataflow.Pipeline(s.Job)
+	switch s.Action {
+	case model.EraseFilter:
+		return x.filter(ctx, s)
+	case model.EraseRows:
+		if err := errors.Join(x.awaitTasks(ctx, s.Dataset), x.checkUnwritten(s)); err != nil {
+			return err
+		}
+		return x.Delete(ctx, x.ledger, x.record, s)
+	case model.EraseRebuild:
+		return x.rebuild(ctx, s)
+	case model.EraseSink:
+		s.Rows, err = jobs.DeleteFromSink(ctx, p, x.ledger, x.asTraced(p), s.Dataset)
+		return err
+	case model.EraseCheckpoints:
+		if x.finished(s.Job) && newestStateStep(x.record, p).Epoch == 0 {
+			return nil // the plan has reported them
+		}
+		left, err := jobs.Purge(ctx, p, x.record)
+		x.record.Report(left...)
+		return err
+	case model.EraseHistory:
+		if err := x.cutHistory(ctx, s); err != nil {
+			return err
+		}
+		return x.purgeServers(ctx)
+	case model.EraseTexts:
+		n, err := x.purgeTexts(ctx, s)
+		s.Rows += n
+		return err
+	default:
+		return fmt.Errorf("this weir does not know the step %q: use a newer one", s.Action)
+	}
+}
+
+func (x erasureSteps) filter(ctx context.Context, s *api.ErasureStep) error {
+	j := x.Jobs.Last(dataflow.Pipeline(s.Job))
+	if j == nil {
+		return blockedBy("the cluster has no job %s: run weir apply", s.Job)
+	}
+	cut, err := JobEraser{x.Options}.cutOf(ctx, j, lineage.Parse(s.Dataset))
+	if errors.Is(err, errNoCut) {
+		x.record.Report(api.Unreached{Kind: "source", Name: s.Dataset, Cure: "delete the records there",
+			Reason: "its connector cannot drop erased records, so a backlog or a rebuild brings the people back"})
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if x.record.Cuts == nil {
+		x.record.Cuts = map[string]erasure.Cut{}
+	}
+	x.record.Cuts[s.Dataset] = cut
+	return nil
+}
+
+// awaitTasks waits for the tries that are writing a table, because they may have read the people.
+func (x erasureSteps) awaitTasks(ctx context.Context, table string) error {
+	p, err := x.Projects.Get(ctx, x.record.Project)
+	if err != nil {
+		return err
+	}
+	writers, now := lineage.NewGraph(p.Resources).Writers(lineage.Parse(table)), clock.Wall().Now().UnixMicro()
+	runs := func(t *book.Task) bool { return t.Phase == book.Running && t.First <= now }
+	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
+		busy := ""
+		x.DAGs.Look(func(s *book.State) {
+			for _, run := range s.Live() {
+				for _, w := range writers {
+					t := run.Tasks[w.Output.Task]
+					if t != nil && run.DAG == w.Resource.Name && (runs(t) || slices.ContainsFunc(t.Items, runs)) {
+						busy = run.DAG + "." + w.Output.Task
+					}
+				}
+			}
+		})
+		if busy != "" && waited > tasksPatience {
+			return false, blockedBy("the task %s is still writing it: let it end, or cancel its run", busy)
+		}
+		return busy == "", nil
+	})
+}
+
+// rebuild computes all such views of a job again, so that they share nodes as before. It waits until the old nodes have
+// left the job's plan.
+func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
+	p := dataflow.Pipeline(s.Job)
+	at := 0
+	for &x.record.Steps[at] != s {
+		at++
+	}
+	views, later := erase.RebuildAt(x.record.Steps, at)
+	if views == nil {
+		return nil
+	}
+	check := x.CheckRebuild
+	j := x.Jobs.Last(p)
+	if j != nil && j.Phase == fsm.Failed { // as it may when its input is replaced
+		check = x.checkReplacement
+	}
+	_, staged := queries.Rebuilding(x.Jobs.Live(p))
+	if staged == nil {
+		if err := check(ctx, s.Job, views, later); err != nil {
+			return fmt.Errorf("it cannot be rebuilt: %w", err)
+		}
+	}
+	id := fmt.Sprintf("erasure-%d-%d", x.record.ID, at)
+	started, err := x.Rebuilds.Rebuild(ctx, s.Job, api.RebuildRequest{ID: id, Tables: views})
+	if err != nil {
+		return err
+	}
+	restarts := math.MaxInt // the fewest that the job has had meanwhile
+	return pollUntil(ctx, func(time.Duration) (bool, error) {
+		j := x.Jobs.Last(p)
+		if j != nil {
+			restarts = min(restarts, j.Restarts)
+		}
+		tables, staged := queries.Rebuilding(j)
+		switch {
+		case x.Jobs.Drained(p):
+			return true, nil
+		case j == nil || j.Abandoned != "" || j.Phase.Terminal() && !queries.HasStepsLeft(j):
+			return false, blockedBy("its rebuild has failed: weir log %s says why", s.Job)
+		case !tables && staged == nil:
+			return true, nil
+		case j.Restarts >= restarts+stepTries:
+			return false, blockedBy("its job keeps failing: weir why %s names the cause", s.Job)
+		case j.Phase == fsm.Running && !started.Ends:
+			_, _ = x.Jobs.Checkpoint(ctx, j.ID, false) // if it fails, another follows
+		}
+		return false, nil
+	})
+}
+
+func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error {
+	if s.Version == 0 {
+		if err := x.Seal(ctx, x.ledger, x.record, s); err != nil || s.Version == 0 {
+			return err
+		}
+	}
+	x.announce(ctx, s.Dataset)
+	for _, j := range x.Jobs.Jobs() {
+		reads := func(op dataflow.Operator) bool {
+			return op.Kind == dataflow.KindSource &&
+				slices.Contains(lineage.OfOperator(op, x.Datasets.Connectors()), lineage.Parse(s.Dataset))
+		}
+		if !j.Phase.Terminal() && slices.ContainsFunc(j.Plan.Graph.Operators, reads) {
+			if err := (JobEraser{x.Options}).awaitRead(ctx, j.Pipeline, map[string]int64{s.Dataset: s.Version}); err != nil {
+				return err
+			}
+		}
+	}
+	store, err := x.Tables(ctx, s.Dataset)
+	if err != nil {
+		return err
+	}
+	orphansBefore := x.writersRested(ctx, s.Dataset)
+	switch s.Way {
+	case model.SparingOrphans:
+		orphansBefore = time.Time{}
+	case model.InTrash:
+		if err := deleteBelow(ctx, store, driver.ReadersDir); err != nil {
+			return err
+		}
+	}
+	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
+		behind, err := driver.CutHistory(ctx, store, s.Version, orphansBefore)
+		if err == nil {
+			err = JobEraser{x.Options}.releaseRetired(ctx, store, s.Dataset, behind)
+		}
+		if err == nil && behind != nil && waited > notesPatience {
+			err = blockedBy("its earlier versions are needed by %s: let that run until it has caught up, or delete "+
+				"its folder in the table's %s if it will never run again", strings.Join(behind, " and "), driver.ReadersDir)
+		}
+		return behind == nil, err
+	})
+}
+
+// announce tells the readers of a table of the erasure's commits. Without that, or after an error, they find them by
+// a poll, which in an object store takes up to a minute.
+func (x erasureSteps) announce(ctx context.Context, table string) {
+	root, _ := x.Datasets.Lake() // the ledger was read from it
+	store, err := x.Tables(ctx, table)
+	if err != nil {
+		return
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{})
+	if err != nil {
+		return
+	}
+	for _, at := range driver.Candidates(table, root) {
+		x.Jobs.Announce(driver.TableKey(at, t), t.Latest().Version())
+	}
+}
+
+// writersRested returns a time before which the jobs that write a table have committed or abandoned all their files.
+// The later it is, the more of what killed attempts have left is deleted.
+func (x erasureSteps) writersRested(ctx context.Context, table string) time.Time {
+	var rested []time.Time
+	for _, j := range x.Jobs.Jobs() {
+		if x.Datasets.WritersOf(&j.Plan.Graph, table) == nil {
+			continue
+		}
+		proof, err := x.lake.Stat(ctx, erasedStatePath(x.record, j.Pipeline)) // it is written while the job is held
+		if err != nil {
+			return x.record.Began
+		}
+		rested = append(rested, proof.Modified)
+	}
+	if rested == nil {
+		return x.record.Began
+	}
+	return slices.MinFunc(rested, time.Time.Compare)
+}
+
+func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
+	if x.finished(s.Job) {
+		return nil
+	}
+	versions := map[string]int64{}
+	for _, input := range x.record.Steps {
+		if input.Action == model.EraseRows && input.Version > 0 && slices.Contains(s.Reads, input.Dataset) {
+			versions[input.Dataset] = input.Version
+			x.announce(ctx, input.Dataset)
+		}
+	}
+	return JobEraser{x.Options}.awaitRead(ctx, dataflow.Pipeline(s.Job), versions)
+}
+
+func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
+	p := dataflow.Pipeline(s.Job)
+	planning := x.Rebuilds.Lock(p) // an upgrade that has passed CheckFree ends first
+	planning.Lock()
+	defer planning.Unlock()
+	tables, views := queries.Rebuilding(x.Jobs.Live(p))
+	if tables || views != nil {
+		return errors.New("it is rebuilding tables: wait until that has finished")
+	}
+	_, sum, err := erase.Trace(ctx, x.erasureFacts, &x.record.Erasure, s)
+	if err == nil && sum != s.Trace {
+		err = errors.New("it has changed since the plan was made: run weir erase with the same values again")
+	}
+	if err != nil || x.finished(s.Job) {
+		return err
+	}
+	return retryStep(ctx, holdTries, func() error {
+		epoch, err := JobEraser{x.Options}.Hold(ctx, p)
+		if err == nil {
+			s.Epoch = uint64(epoch)
+		}
+		return err
+	})
+}
+
+func (x erasureSteps) Resume(ctx context.Context, s *api.ErasureStep) (err error) {
+	p := dataflow.Pipeline(s.Job)
+	if !x.finished(s.Job) {
+		s.Rows, err = JobEraser{x.Options}.Resume(ctx, p, x.ledger, x.asTraced(p))
+	}
+	return err
+}
+
+func (x erasureSteps) Resumed(ctx context.Context, s *api.ErasureStep) (bool, error) {
+	return JobEraser{x.Options}.resumed(ctx, dataflow.Pipeline(s.Job), x.record)
+}
+
+func (x erasureSteps) Release(job string) {
+	live := x.Jobs.Live(dataflow.Pipeline(job))
+	if live != nil {
+		x.Jobs.Continue(live.ID)
+	}
+}
+
+func (x erasureSteps) Live(job string) bool { return x.Jobs.Live(dataflow.Pipeline(job)) != nil }
+
+// purgeServers tells all servers to drop their copies of the files that an erasure has deleted.
+func (x erasureSteps) purgeServers(ctx context.Context) error {
+	lake, err := x.Datasets.Lake()
+	if err != nil {
+		return err
+	}
+	names, err := catalog.Open(ctx, lake, clock.Wall())
+	if err != nil {
+		return err
+	}
+	return names.AnnounceErasure(ctx)
+}

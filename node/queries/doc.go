@@ -1,0 +1,16 @@
+// Package queries changes the running jobs of a cluster without losing or duplicating the rows of their tables.
+//
+// Flink can upgrade an SQL job only if its plan stays the same. Weir compares the old and the new plan, and for each
+// view keeps the state, converts it, or builds the view again beside the old one. Package project/sqljob makes that
+// decision from facts. This package gathers the facts from checkpoints, tables and sources, and carries the decision
+// out:
+//
+//   - A Planner gives a submission the plan that takes over the state of its pipeline.
+//   - A HistoryGuard refuses to replace rows that cannot be computed again, and pins what a user gives up.
+//   - Rebuilds starts the rebuilds that users ask for, and takes every job that rebuilds through its remaining steps.
+//
+// Concurrency: all three may be used from any goroutine. Whoever derives the next plan of a job from its current one
+// holds the pipeline's lock, Rebuilds.Lock, until that plan is submitted.
+//
+// Durability: none of its own. Each step follows from the job's graph and checkpoints, so the next leader continues.
+package queries

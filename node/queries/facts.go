@@ -1,0 +1,201 @@
+package queries
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// This file answers the questions that sqljob asks while it plans an upgrade: which views fail, how far the sources
+// have read, and what a second reader of each input would get. Most answers need I/O, so they are functions that run
+// only when they are asked. No input is examined before the submitter's grants on it are checked.
+
+// facts returns what the planner needs to know to upgrade the pipeline of a submission to the job next. before is its
+// graph so far, and from the checkpoint that it would restore, or nil.
+func (q *Planner) facts(
+	ctx context.Context, s *jobmanager.Submission, next *sqljob.Job, before *dataflow.Graph, from *checkpoint.Manifest,
+) sqljob.Facts {
+	broken := q.brokenViews(s.Pipeline, from)
+	return sqljob.Facts{
+		Failing:     broken != nil,
+		Broken:      broken,
+		Inputs:      (&Rereads{q: q, from: from}).examiner(ctx, *s, next),
+		Force:       s.SkipState,
+		LoseHistory: s.LoseHistory,
+		Tables:      s.Inputs,
+		Stuck:       q.stuckSources(ctx, s, from),
+		Resnapshot:  s.Resnapshot,
+		VersionRead: versionsRead(from),
+		MayReplace:  func(sink string) bool { return q.mayReplace(ctx, *s, before, sink) },
+		Planned:     s.Ways,
+		SameTable:   q.Datasets.SameTable,
+		OlderNodes:  !q.Versions.Allows(ctx, control.Changes),
+		Shows:       func(sink string) (bool, error) { return q.shows(ctx, *s, from, dataflow.OperatorID(sink)) },
+		Lost: func(scan sqljob.Reread) string {
+			old := *s
+			old.Graph = *before
+			in, err := (&Rereads{q: q, from: from}).examineForOutput(ctx, &old, scan)
+			if err != nil { // an input that is no longer needed may well have been deleted
+				return "it cannot be read any more"
+			}
+			return in.Missing
+		},
+		HasOwnHistory: func(view string) bool {
+			return q.hasOwnHistory(ctx, s, before, view)
+		},
+		Ends: func(scan string) bool {
+			op := before.Operator(dataflow.OperatorID(scan))
+			return op != nil && spec.Ends(q.Datasets.Source(op.Connector.Kind), *op.Connector)
+		},
+	}
+}
+
+// shows is sqljob.Facts.Shows.
+func (q *Planner) shows(
+	ctx context.Context, s jobmanager.Submission, from *checkpoint.Manifest, sink dataflow.OperatorID,
+) (bool, error) {
+	views, ok := q.Datasets.Connectors().SinkDrivers()[view.Kind].(interface {
+		Shows(context.Context, spi.Env, []byte) (bool, error)
+	})
+	if !ok || from == nil {
+		return false, nil
+	}
+	s.Graph = from.Plan.Graph
+	for _, part := range from.Parts {
+		state := part.Operators[sink].Writer
+		if state != nil && part.Subtask.Index == 0 {
+			env, err := q.Datasets.Env(&s, sink)
+			if err == nil {
+				ok, err = views.Shows(ctx, env, state)
+			}
+			return ok && err == nil, q.Secrets.HideError(err)
+		}
+	}
+	return false, nil
+}
+
+// examiner returns sqljob.Facts.Inputs for the scans of a job. It examines a scan once, however many outputs read it,
+// and only if the submitter may run the job.
+func (r *Rereads) examiner(
+	ctx context.Context, s jobmanager.Submission, job *sqljob.Job,
+) func([]sqljob.Reread) ([]sqljob.Input, error) {
+	describe := sync.OnceValue(func() error {
+		alone, err := job.Alone()
+		if err != nil {
+			return err
+		}
+		return r.q.authorizePlan(ctx, &s, alone)
+	})
+	answers := map[sqljob.Reread]func() (sqljob.Input, error){}
+	return func(scans []sqljob.Reread) ([]sqljob.Input, error) {
+		if err := describe(); err != nil {
+			return nil, err
+		}
+		inputs := make([]sqljob.Input, len(scans))
+		var checks datasets.Checks
+		for i, scan := range scans {
+			scan.Output = ""
+			if answers[scan] == nil {
+				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examineForOutput(ctx, &s, scan) })
+			}
+			checks.Add(func() (err error) {
+				if inputs[i], err = answers[scan](); err != nil {
+					return fmt.Errorf("%s: %w; try again when it can be reached", scan.Table, err)
+				}
+				return nil
+			})
+		}
+		return inputs, r.q.Secrets.HideError(checks.Run())
+	}
+}
+
+// examineForOutput is examine, for which only the records count that the old version of the output has read.
+func (r *Rereads) examineForOutput(
+	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread,
+) (sqljob.Input, error) {
+	in, err := r.examine(ctx, s, scan)
+	if err != nil || in.Missing == "" || scan.Replaces == "" {
+		return in, err
+	}
+	scan.Twin = scan.Replaces
+	gap, _ := errors.AsType[spec.HistoryGap](r.checkScan(ctx, s, scan))
+	if !gap.Unread {
+		return in, nil
+	}
+	lost, err := r.lostHistory(ctx, s, scan)
+	if lost == "" {
+		in.Missing, in.Unread = "", in.Missing
+	}
+	return in, err
+}
+
+// An inputSizer is a source driver that can tell how much a new reader has to read.
+type inputSizer interface {
+	InputSize(ctx context.Context, env spi.Env) (spec.InputSize, error)
+}
+
+// examine finds out what a new reader of a scan would get.
+func (r *Rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (sqljob.Input, error) {
+	var in sqljob.Input
+	env, err := r.q.Datasets.Env(s, dataflow.OperatorID(scan.Scan))
+	if err != nil {
+		return in, err
+	}
+	source := r.q.Datasets.Source(env.Connector.Kind)
+	if database, ok := source.(spec.ChangeCapturer); ok && scan.Twin != "" &&
+		r.q.Versions.Allows(ctx, control.Changes) {
+		return examineSnapshot(ctx, s, database, env, scan)
+	}
+	err = r.checkScan(ctx, s, scan)
+	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
+		in.Missing, in.Exclusive, err = gap.Cause, !rereadable(source, env.Connector), nil
+	} else if err == nil {
+		if in.Missing, err = r.lostHistory(ctx, s, scan); in.Missing != "" {
+			in.Missing = "a new reader would not get " + in.Missing
+		}
+	}
+	if in.Missing != "" {
+		in.Missing = r.q.Secrets.HideError(errors.New(in.Missing)).Error()
+	}
+	if sizer, ok := source.(inputSizer); ok && err == nil {
+		size, _ := sizer.InputSize(ctx, env) // an input that is new to the job need not exist yet
+		in.Records, in.Bytes, in.Files, in.AtEnd = size.Records, size.Bytes, size.Files, size.AtEnd
+		if size.Expired {
+			in.Unread = "retention has deleted its oldest records"
+		}
+	}
+	return in, err
+}
+
+func rereadable(source any, c dataflow.Connector) bool {
+	again, ok := source.(spi.Rereadable)
+	return ok && again.Rereadable(c)
+}
+
+// examineSnapshot says what a second reader of a database gets. A snapshot has all that a query needs of a table with a
+// key, unless the query depends on the table's earlier versions.
+func examineSnapshot(
+	ctx context.Context, s *jobmanager.Submission, source spec.ChangeCapturer, env spi.Env, scan sqljob.Reread,
+) (in sqljob.Input, err error) {
+	if !slices.Contains(s.Resnapshot, scan.Table) { // or else the first reader ends
+		err = source.CheckSnapshot(ctx, env)
+	}
+	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
+		in.Missing, in.Exclusive, err = gap.Cause, true, nil
+	} else if !scan.ByKey {
+		in.Missing = "a new snapshot has only the current version of each row"
+	}
+	return in, err
+}

@@ -1,0 +1,65 @@
+package queries
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
+)
+
+// This file previews a job that cannot resume, such as one that was drained. The preview says what each source would
+// read after a start from scratch, and which records it would not get again.
+
+// WhyStateless returns why a pipeline that has run cannot resume, or "".
+func (q *Planner) WhyStateless(p dataflow.Pipeline) string {
+	switch {
+	case q.Jobs.Live(p) != nil:
+	case q.Jobs.Drained(p):
+		return "it was drained, or its input has ended"
+	case q.Jobs.LostCheckpoints(p), q.Jobs.Outdated(p):
+		return "it was cancelled, or its last checkpoint was deleted"
+	}
+	return ""
+}
+
+// PreviewFreshStart says what a job would read without state, and what it would not get again.
+func (q *Planner) PreviewFreshStart(
+	ctx context.Context, r jobmanager.Request, why string,
+) (*jobmanager.Preview, error) {
+	r.Fresh = true
+	s, err := q.NewSubmission(ctx, r, nil)
+	if err != nil {
+		return nil, err
+	}
+	p := &jobmanager.Preview{Refused: "the job can only start with --fresh, because " + why + spec.FreshLoses}
+	p.Restart = &model.FreshStart{Why: why}
+	last, again, before := q.Jobs.Last(s.Pipeline), &Rereads{q: q}, &s.Graph
+	if last != nil {
+		p.Job, before = last.ID, &last.Graph
+	}
+	if last != nil && q.Jobs.Drained(s.Pipeline) { // any other checkpoint lacks some of what was read
+		if again.from, err = q.LastCheckpoint(ctx, last.ID); err != nil {
+			return nil, err
+		}
+	}
+	pending := q.OperatorsOf(&s.Graph, r.Pending)
+	for _, op := range s.Graph.Operators {
+		if op.Kind != dataflow.KindSource {
+			continue
+		}
+		twin := q.twinOf(op, before)
+		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
+		in, err := again.examine(ctx, &s, scan)
+		if err != nil && (last != nil || !slices.Contains(pending, op.Name)) { // else it is probably new
+			return nil, q.Secrets.HideError(err)
+		}
+		in.Input = scan.Table
+		p.Restart.Reads = append(p.Restart.Reads, in.InputRead)
+	}
+	return p, nil
+}

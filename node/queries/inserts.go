@@ -1,0 +1,134 @@
+package queries
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
+)
+
+// This file lets the INSERT statements of an SQL job replace the rows of their tables when their queries change. It
+// also decides when a job must rebuild them beside its other outputs, because it writes outside the lake and cannot
+// start from scratch.
+
+// versionsRead returns sqljob.Facts.VersionRead for a checkpoint, which may be nil.
+func versionsRead(from *checkpoint.Manifest) func(source string) *int64 {
+	if from == nil {
+		return nil
+	}
+	return func(source string) *int64 {
+		return driver.VersionRead(Positions(from, dataflow.OperatorID(source)))
+	}
+}
+
+// mayReplace is sqljob.Facts.MayReplace for the job with the graph before.
+func (q *Planner) mayReplace(ctx context.Context, s jobmanager.Submission, before *dataflow.Graph, sink string) bool {
+	s.Graph = *before
+	op := s.Graph.Operator(dataflow.OperatorID(sink))
+	if op == nil || len(q.Datasets.WritersOf(before, datasets.TableOf(op))) != 1 {
+		return false
+	}
+	r := rebuild{api.RebuildRequest{Tables: []string{datasets.TableOf(op)}}, q, &fsm.Job{Pipeline: s.Pipeline}}
+	return r.checkOutput(ctx, &s, op) == nil
+}
+
+// replaceInserted lets the Delta sinks replace their tables' rows for which the planner has decided so.
+func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission) error {
+	for i, op := range s.Graph.Operators {
+		replaces := slices.ContainsFunc(s.Changes, func(change model.OutputChange) bool {
+			return change.ReplacesRows && !change.View && change.Name == optimize.BaseName(string(op.Name))
+		})
+		if !replaces || op.Kind != dataflow.KindSink {
+			continue
+		}
+		if op.Connector.Kind != delta.Kind {
+			return fmt.Errorf("the sink %q must replace its rows, which it cannot do with retries: add them afterwards", op.Name)
+		}
+		s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, q.Jobs.Numbering(s.Pipeline).Epoch)
+		last := q.Jobs.Last(s.Pipeline)
+		if last != nil {
+			rebuild{q: q, last: last}.noteWatermarks(ctx, s)
+		}
+	}
+	return nil
+}
+
+// lacksWindows reports whether the staged query of an INSERT has yet to reach the watermark that its sink had.
+func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.CommitHandle) bool {
+	sink, old := dataflow.OperatorID(op.Connector.Options[spec.WatermarkOfOption]), dataflow.MaxTime
+	if s.before != nil { // the old query may always be ahead at the same checkpoint
+		for _, part := range s.before.Parts {
+			if st, ok := part.Operators[sink]; ok {
+				old = min(old, st.Watermark)
+			}
+		}
+	}
+	return sink != "" && driver.AwaitsWatermark(handles, old)
+}
+
+// outputsBeside returns the views and INSERTs that write the tables, if the job is an SQL job that cannot start from
+// scratch, because it also writes outside the lake. Otherwise it returns nil.
+func (r rebuild) outputsBeside(ctx context.Context, s *jobmanager.Submission) (names []string, err error) {
+	outside := slices.ContainsFunc(s.Graph.Operators, func(op dataflow.Operator) bool {
+		return op.Kind == dataflow.KindSink && op.Connector != nil && datasets.TableOf(&op) == "" && !model.IsQueue(&op)
+	})
+	if !outside || r.mustRestart(s) || !r.q.Versions.Allows(ctx, control.Changes) {
+		return nil, nil
+	}
+	job, err := r.q.Open(ctx, s.PackHash)
+	if job == nil {
+		return nil, err
+	}
+	stored, _ := job.Plan(nil) // that of an SQL job cannot fail
+	ends, err := lineage.OfEndpoints(stored, job.Connectors())
+	for _, table := range r.Tables {
+		found := false
+		for _, op := range s.Graph.Operators {
+			name := optimize.BaseName(string(op.Name))
+			writes := datasets.TableOf(&op) != "" && r.q.Datasets.SameTable(datasets.TableOf(&op), table) ||
+				op.Kind == dataflow.KindSink && slices.Contains(ends[op.Name], lineage.Parse(table))
+			if writes && op.Connector.Kind == view.Kind {
+				name = op.Connector.Options[view.TableOption]
+			}
+			if writes && !model.IsQueue(&op) {
+				names = append(names, name)
+			}
+			found = found || writes
+		}
+		if !found {
+			return nil, err
+		}
+	}
+	return names, err
+}
+
+// mustRestart reports whether the job cannot rebuild anything beside its old outputs.
+func (r rebuild) mustRestart(s *jobmanager.Submission) bool {
+	return r.q.Datasets.InputsEnd(&s.Graph) || !r.live() && r.q.Jobs.Drained(s.Pipeline)
+}
+
+// facts returns those for a rebuild beside the old outputs. An earlier step may have replaced any table that they read.
+func (r rebuild) facts(
+	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job, from *checkpoint.Manifest,
+) sqljob.Facts {
+	facts := r.q.facts(ctx, s, next.InVersionOf(previous), &r.last.Graph, from)
+	for _, read := range previous.TableReads() {
+		facts.Tables = append(slices.Clip(facts.Tables), model.InputChange{Table: read.Table})
+	}
+	return facts
+}

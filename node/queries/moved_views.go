@@ -1,0 +1,180 @@
+package queries
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
+)
+
+// This file handles views that are renamed, or that move from one job to another. The new job has no state for such a
+// view and must rebuild it. The view's table records the positions that its rows reflect, and these show whether the
+// inputs can still be replayed.
+
+// alignNames returns two versions of a job with the same names for the same tables. A job that resumes forgets its
+// state of the views that another job has written since.
+func (q *Planner) alignNames(
+	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job,
+) (_, _ *sqljob.Job, err error) {
+	if s.Renamed == nil && s.Moved == nil && previous.Aliases == nil && !q.Versions.Allows(ctx, control.Changes) {
+		return next, previous, nil
+	}
+	previous = previous.WithTables(func(table string) string {
+		now := q.Datasets.ValueFor(s.Renamed, table)
+		if now != "" {
+			return now
+		}
+		return table
+	}, func(view string) bool {
+		writer := dataflow.Pipeline(q.Datasets.ValueFor(s.Moved, view))
+		stale := writer != "" && writer != s.Pipeline && q.Jobs.Live(s.Pipeline) == nil
+		s.DropsStale = s.DropsStale || stale
+		return stale
+	})
+	next, err = next.Following(previous)
+	return next, previous, err
+}
+
+// CheckMoved examines the views of a submission that replace the rows of another job, or those of a removed view. It
+// corrects their records, and refuses to lose history without consent.
+func (q *Planner) CheckMoved(ctx context.Context, s *jobmanager.Submission) error {
+	writers := map[string]string{}
+	maps.Copy(writers, s.Moved)
+	for _, change := range s.Changes {
+		if !change.View || change.Way != model.WayCreate || q.Datasets.ValueFor(s.Moved, change.Name) != "" {
+			continue
+		}
+		if inputs, err := q.storedInputs(ctx, s, change.Name); inputs != nil || err != nil {
+			writers[change.Name] = string(s.Pipeline)
+		}
+	}
+	if len(writers) == 0 {
+		return nil
+	}
+	before, err := q.graphBefore(ctx, s, "")
+	errs := []error{err}
+	for _, name := range slices.Sorted(maps.Keys(writers)) {
+		sinks := q.Datasets.WritersOf(&s.Graph, name)
+		if len(sinks) != 1 || sinks[0].Connector.Kind != view.Kind ||
+			before != nil && before.Operator(sinks[0].Name) != nil {
+			continue
+		}
+		i := slices.IndexFunc(s.Changes, func(change model.OutputChange) bool { return q.Datasets.SameTable(change.Name, name) })
+		if i < 0 {
+			i, s.Readers = len(s.Changes), append(s.Readers, q.appendReaders([]string{name})...)
+			s.Changes = append(s.Changes, model.OutputChange{Name: name, View: true, After: new(model.OutputVersion)})
+		}
+		change := &s.Changes[i]
+		if change.Before == nil {
+			errs = append(errs, q.checkReplacement(ctx, s, sinks[0].Name, writers[name], change))
+		}
+	}
+	return q.Secrets.HideError(errors.Join(errs...))
+}
+
+func (q *Planner) checkReplacement(
+	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, writer string, change *model.OutputChange,
+) error {
+	change.ReplacesRows = true
+	if change.Way == model.WayDerive {
+		return nil
+	}
+	change.Way, change.Why, change.Notes = model.WayRebuild, "it moves here from the job "+writer, nil
+	if writer == string(s.Pipeline) {
+		change.Why = "the job no longer has its state"
+	}
+	gap, err := q.gapOf(ctx, s, sink, change.Name, map[string]bool{})
+	if err != nil || gap == "" {
+		return err
+	}
+	change.Way = model.WayLoseHistory
+	change.Loses = append(change.Loses, "the rows of the records that are gone, because "+gap)
+	if planned, ok := s.Ways[change.Name]; ok && change.Way.Worse(planned) {
+		return fmt.Errorf("%s would now lose history, because %s: run the command again", change.Name, gap)
+	}
+	if q.History.mayLoseHistory(s, change.Name) {
+		return nil
+	}
+	return fmt.Errorf("%s must be rebuilt because %s, and would lose rows for good because %s: "+
+		"leave it as it is and give the new result another name, or accept the loss with --lose-history %[1]s",
+		change.Name, change.Why, gap)
+}
+
+// gapOf says which records that a stored view reflects the sources of a sink would not get, or returns "". It follows
+// the views that the stored one has read, because the new query may read their inputs instead.
+func (q *Planner) gapOf(
+	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, table string, seen map[string]bool,
+) (gap string, err error) {
+	seen[table] = true
+	inputs, err := q.storedInputs(ctx, s, table)
+	for _, in := range inputs {
+		sources := sqljob.SourcesReading(s.Graph.Operator(sink), in.Connector, in.Datasets)
+		if sources == nil && in.Connector == delta.Kind && len(in.Datasets) == 1 && !seen[in.Datasets[0]] {
+			if gap, err = q.gapOf(ctx, s, sink, in.Datasets[0], seen); gap != "" || err != nil {
+				return gap, err
+			}
+		}
+		for _, source := range sources {
+			scan := sqljob.Reread{Scan: source, Table: optimize.BaseName(source), Twin: in.Name, Replaces: in.Name}
+			found, err := (&Rereads{q: q, from: manifestOf(in)}).examine(ctx, s, scan)
+			if found.Missing != "" || err != nil {
+				return scan.Table + " cannot be replayed: " + found.Missing, err
+			}
+		}
+	}
+	return "", err
+}
+
+// manifestOf returns a checkpoint that has only the positions of an input.
+func manifestOf(in stored.Input) *checkpoint.Manifest {
+	var state dataflow.OpState
+	for _, split := range in.Splits {
+		position := append(split.Bytes, split.Position...)
+		state.Splits = append(state.Splits, dataflow.SplitState{Split: split.Name, Position: position})
+	}
+	operators := map[dataflow.OperatorID]dataflow.OpState{dataflow.OperatorID(in.Name): state}
+	return &checkpoint.Manifest{Parts: []dataflow.Part{{Operators: operators}}}
+}
+
+// hasOwnHistory is sqljob.Facts.HasOwnHistory for a job with a graph. A view over that job's views has none.
+func (q *Planner) hasOwnHistory(ctx context.Context, s *jobmanager.Submission, g *dataflow.Graph, table string) bool {
+	writer := q.Datasets.ValueFor(s.Moved, table)
+	if writer == "" || writer == string(s.Pipeline) {
+		return false
+	}
+	inputs, err := q.storedInputs(ctx, s, table)
+	return err != nil || slices.ContainsFunc(inputs, func(in stored.Input) bool {
+		return in.Connector != delta.Kind || len(in.Datasets) != 1 || q.Datasets.WritersOf(g, in.Datasets[0]) == nil
+	})
+}
+
+// storedInputs returns the positions that a view reflects, or nil if it has no rows of a job.
+func (q *Planner) storedInputs(ctx context.Context, s *jobmanager.Submission, table string) ([]stored.Input, error) {
+	store, err := q.Datasets.StoreOfTable(ctx, cmp.Or(q.Datasets.ValueFor(s.Places, table), table))
+	if store == nil {
+		return nil, err
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{ForgetRemoved: true})
+	if err != nil {
+		return nil, err
+	}
+	record, err := stored.RecordOf(t.Latest())
+	if record == nil {
+		return nil, err
+	}
+	return record.ReadInputs(ctx, store)
+}

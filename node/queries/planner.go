@@ -1,0 +1,252 @@
+package queries
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/jobmanager/journal"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/node/packs"
+	"github.com/weirstream/weir/node/protocol"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+// This file has the Planner, and its main task: to choose the plan that a submitted SQL job runs. That depends on the
+// plan whose state the job takes over, so the pack that runs may be made here from both versions. A job whose state is
+// restored always gets a plan that was derived from the plan of that state.
+
+// Jobs is what this package needs of the job manager.
+type Jobs interface {
+	checkpointPinner
+	Jobs() []jobmanager.Info
+	Job(idOrPipeline string) (jobmanager.Info, error)
+	Live(dataflow.Pipeline) *fsm.Job
+	Drained(dataflow.Pipeline) bool
+	Outdated(dataflow.Pipeline) bool
+	Numbering(dataflow.Pipeline) jobmanager.Numbering
+	Journals() *journal.Cluster
+	Source(context.Context, dataflow.Pipeline, dataflow.Epoch) (*checkpoint.Source, error)
+
+	Statuses() []jobmanager.Status
+	Revision() uint64
+	AwaitRevision(ctx context.Context, known uint64)
+
+	Submit(context.Context, jobmanager.Submission) (dataflow.JobID, error)
+	Preview(context.Context, jobmanager.Submission, dataflow.JobID) (*jobmanager.Preview, error)
+	Checkpoint(ctx context.Context, id dataflow.JobID, savepoint bool) (checkpoint.Ref, error)
+	Hold(context.Context, dataflow.JobID) error
+	Continue(dataflow.JobID)
+	Rest(context.Context, dataflow.JobID) error
+	Cancel(context.Context, dataflow.JobID) error
+}
+
+// Options configures a Planner. All fields are required.
+type Options struct {
+	Jobs     Jobs
+	Packs    *packs.Library
+	Datasets *datasets.Resolver
+	Versions protocol.Gate
+	Secrets  *secret.Store
+	Log      *slog.Logger
+	// CheckpointInterval is that of jobs that name none.
+	CheckpointInterval time.Duration
+
+	// NewSubmission opens and checks the pack of a request, which takes the place of old unless that is nil.
+	NewSubmission func(ctx context.Context, r jobmanager.Request, old *fsm.Job) (jobmanager.Submission, error)
+	// CheckConnectors asks the drivers whether they accept the connectors of a submission.
+	CheckConnectors func(s *jobmanager.Submission, interval time.Duration, bounded bool) error
+	// MayTouch returns an error unless the caller of ctx has the grants to run a job.
+	MayTouch func(context.Context, *jobmanager.Submission) error
+	// StartOf returns the checkpoint that a submission would restore, or nil.
+	StartOf func(ctx context.Context, s *jobmanager.Submission, restore string) (*checkpoint.Manifest, error)
+	// WhileChanging calls change after it has suspended the jobs that cannot follow a change of some tables.
+	WhileChanging func(ctx context.Context, tables []string, change func() error) error
+}
+
+// A Planner decides which plan each version of an SQL job runs.
+type Planner struct {
+	Options
+	History HistoryGuard
+	tuner   tuner
+}
+
+// NewPlanner returns a Planner.
+func NewPlanner(o Options) *Planner {
+	q := &Planner{Options: o, History: HistoryGuard{o.Jobs, o.Datasets, o.Versions}}
+	q.tuner = tuner{q, o.Jobs.Live, o.Versions, o.Datasets, o.CheckpointInterval}
+	return q
+}
+
+// Open returns the SQL job in a pack that is kept here or in the store, or nil if the pack holds another kind of job.
+func (q *Planner) Open(ctx context.Context, sum string) (*sqljob.Job, error) {
+	if sum == "" {
+		return nil, nil
+	}
+	path, err := q.Packs.Fetch(ctx, sum+pack.Suffix)
+	if err != nil {
+		return nil, err
+	}
+	d, err := jobfile.OpenPack(q.Datasets.Connectors(), path)
+	job, _ := d.(*sqljob.Job)
+	return job, err
+}
+
+// keep makes a job the pack of a submission.
+func (q *Planner) keep(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+	if s.PackHash == pack.Sum(job.Text()) {
+		return nil
+	}
+	dir, err := os.MkdirTemp("", "weir-*")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "job"+pack.Suffix)
+	if err := jobfile.Pack(job, path, ""); err != nil {
+		return err
+	}
+	s.PackHash = pack.Sum(job.Text())
+	if s.Pack, err = q.Packs.Keep(path, s.PackHash); err != nil {
+		return err
+	}
+	return q.Packs.Share(ctx, s.Pack)
+}
+
+// start is keep for a job without state. It writes the tables of its pipeline's last job, so it keeps that one's
+// version of the dialect.
+func (q *Planner) start(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+	var previous *sqljob.Job
+	last := q.Jobs.Last(s.Pipeline)
+	if last != nil {
+		previous, _ = q.Open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
+	}
+	job = job.InVersionOf(previous)
+	if (job.MarksStarts() || previous.MarksStarts()) && q.Versions.Allows(ctx, control.Changes) {
+		marked, err := job.StartingAfter(q.Jobs.Numbering(s.Pipeline).Epoch)
+		if err != nil {
+			return err
+		}
+		job = marked
+	}
+	return q.keep(ctx, s, q.tuner.optimizeNew(ctx, *s, job, nil))
+}
+
+// SameCode reports whether two packs are equal, but for what start has added to them.
+func (q *Planner) SameCode(ctx context.Context, submitted, running string) bool {
+	if submitted == running {
+		return true
+	}
+	last, _ := q.Open(ctx, running)
+	if last == nil {
+		return false
+	}
+	next, _ := q.Open(ctx, submitted)
+	return next != nil && next.SameSubmission(last)
+}
+
+// PlanUpgrade gives a submission the plan that takes over the state of its pipeline. restore is the savepoint of the
+// request, and interval its checkpoint interval. The caller must call Check on the result, which may be nil, once the
+// graph of the submission is known.
+func (q *Planner) PlanUpgrade(
+	ctx context.Context, s *jobmanager.Submission, restore string, interval time.Duration,
+) (*Rereads, error) {
+	if err := q.Versions.Require(ctx, control.SQLJobs, "run SQL jobs"); err != nil {
+		return nil, err
+	}
+	next, err := q.Open(ctx, s.PackHash)
+	lake := func(context.Context) (string, error) { return q.Datasets.Lake() }
+	if err == nil && next.MicroBatches {
+		err = q.Versions.Require(ctx, control.MicroBatches, "run PySpark streams or sql.output-mode")
+	}
+	if err == nil {
+		next, err = next.With(ctx, s.Params, lake)
+	}
+	if err == nil {
+		next, err = q.settleTimeFilters(ctx, next, lake)
+	}
+	if err == nil && interval == 0 {
+		err = q.tuner.followGoals(ctx, s, next)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.Fresh {
+		return nil, q.start(ctx, s, next)
+	}
+	from, err := q.StartOf(ctx, s, restore)
+	if err != nil {
+		return nil, err
+	}
+	var sum string
+	var graph dataflow.Graph
+	switch live := q.Jobs.Live(s.Pipeline); {
+	case live != nil && restore == "":
+		sum, graph = live.PackHash, live.Graph
+	case from != nil:
+		sum, graph = from.Pack, from.Plan.Graph
+	default:
+		return nil, q.start(ctx, s, next)
+	}
+	previous, err := q.Open(ctx, sum)
+	if err != nil && restore == "" && !s.TakeOver && !s.SkipState {
+		return nil, fmt.Errorf("the plan of the previous version of %s: %w", s.Pipeline, err)
+	}
+	if previous == nil { // a flow, a Go job, or a job of another cluster
+		if next, err = next.Restoring(&graph, s.SkipState); err != nil {
+			return nil, err
+		}
+		return nil, q.keep(ctx, s, next)
+	}
+	carrying := previous.Carrying()
+	if carrying {
+		if previous, graph, err = q.withStateOf(ctx, previous, graph, from); err != nil {
+			return nil, err
+		}
+	}
+	if next, previous, err = q.alignNames(ctx, s, next, previous); err != nil {
+		return nil, err
+	}
+	u, err := next.Upgrade(previous, q.facts(ctx, s, next.InVersionOf(previous), &graph, from))
+	for _, f := range u.Fates {
+		s.Nodes = append(s.Nodes, jobmanager.NodeFate(f))
+	}
+	s.Changes, s.Readers = u.Changes, q.appendReaders(u.Replaced)
+	if err != nil {
+		return nil, err
+	}
+	s.SkipState = s.SkipState || u.Drops || s.DropsStale || carrying
+	return &Rereads{q: q, from: from}, q.keep(ctx, s, q.tuner.optimizeNew(ctx, *s, u.Job, previous))
+}
+
+// appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.
+func (q *Planner) appendReaders(tables []string) (all []jobmanager.Reader) {
+	for _, job := range q.Jobs.Jobs() {
+		for _, op := range job.Plan.Graph.Operators {
+			if job.Phase.Terminal() || op.Kind != dataflow.KindSource || op.Connector.Options[spec.SeedOption] == "true" {
+				continue
+			}
+			for _, d := range q.Datasets.Connectors().Datasets(op) {
+				i := slices.IndexFunc(tables, func(table string) bool { return q.Datasets.SameTable(table, d.Name) })
+				if d.Kind == spec.LakeTable && i >= 0 && !lineage.TakesChanges(op.Connector.Options) {
+					all = append(all, jobmanager.Reader{Pipeline: job.Pipeline, Source: op.Name, Table: tables[i]})
+				}
+			}
+		}
+	}
+	return all
+}

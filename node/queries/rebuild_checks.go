@@ -1,0 +1,155 @@
+package queries
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
+)
+
+// This file refuses to start a job from scratch if that would harm its outputs. Each sink must be able to replace its
+// rows, and must be the only writer of its table. Each source must still have the records that the job has read.
+
+// otherWriter returns another pipeline whose job writes a table, or "". With ended, jobs that are over count too.
+func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
+	for _, j := range r.q.Jobs.Jobs() {
+		if j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal()) && r.q.Datasets.WritersOf(&j.Plan.Graph, table) != nil {
+			return j.Pipeline
+		}
+	}
+	return ""
+}
+
+// keepsLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is no Delta table or
+// has the letters of other jobs. It gets the job's letters again, as when a view is rebuilt.
+func (r rebuild) keepsLetters(op *dataflow.Operator) bool {
+	table := datasets.TableOf(op)
+	return model.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
+}
+
+// checkOutput returns why a sink stands in the way of starting its job from scratch, or nil.
+func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *dataflow.Operator) error {
+	q, table := r.q, datasets.TableOf(op)
+	switch {
+	case r.keepsLetters(op):
+		return nil
+	case table == "":
+		return fmt.Errorf("its %s sink %q is not a Delta table, and would get all rows twice: move that output to a job of its own", op.Connector.Kind, op.Name)
+	case !model.IsQueue(op) && !slices.ContainsFunc(r.Tables, func(named string) bool { return q.Datasets.SameTable(named, table) }):
+		return fmt.Errorf("it also writes %s: rebuild that table too", table)
+	case op.Connector.Kind == view.Kind:
+		return nil
+	}
+	writers := q.Datasets.WritersOf(&s.Graph, table)
+	if writers[0] != op {
+		return fmt.Errorf("its sinks %q and %q both write %s, and each would replace the rows of the other: write the table with one sink", writers[0].Name, op.Name, table)
+	}
+	other := r.otherWriter(table, false)
+	if other != "" {
+		return fmt.Errorf("the job %s writes %s too, and its rows would be lost: give each job a table of its own", other, table)
+	}
+	env, err := q.Datasets.Env(s, op.Name)
+	if err != nil {
+		return err
+	}
+	return driver.CheckReplacing(ctx, cloud.Open, env)
+}
+
+// checkInputs refuses a submission if one of its sources cannot give it all the rows that the pipeline has read.
+func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) error {
+	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
+	if err != nil {
+		return err
+	}
+	before := &r.last.Graph
+	if from != nil {
+		before = &from.Plan.Graph
+	}
+	again := &Rereads{q: r.q, from: from}
+	results := slices.DeleteFunc(slices.Clone(r.Tables), func(table string) bool {
+		return slices.ContainsFunc(r.q.Datasets.WritersOf(&s.Graph, table), model.IsQueue)
+	})
+	job, _ := r.q.Open(ctx, s.PackHash) // nil for another kind of job
+	var inputs datasets.Checks
+	for _, op := range s.Graph.Operators {
+		if op.Kind != dataflow.KindSource {
+			continue
+		}
+		twin := r.q.twinOf(op, before)
+		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
+		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)
+		if job != nil {
+			scan.ByKey = !job.NeedsHistory(scan.Scan)
+		}
+		inputs.Add(func() error {
+			if err := again.checkReplay(ctx, s, scan, results...); err != nil {
+				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",
+					s.Pipeline, scan.Table, err)
+			}
+			return again.checkConsent(ctx, s, scan, results...)
+		})
+	}
+	return inputs.Run()
+}
+
+// appendsToTable reports whether an operator is a sink that may keep several records of one key.
+func appendsToTable(op dataflow.Operator) bool {
+	isResult := op.Kind == dataflow.KindSink && op.Connector != nil && !model.IsQueue(&op)
+	return isResult && op.Connector.Options["upsert_key"] == ""
+}
+
+// LastCheckpoint returns a job's newest checkpoint, or nil if none is kept.
+func (q *Planner) LastCheckpoint(ctx context.Context, id dataflow.JobID) (*checkpoint.Manifest, error) {
+	info, err := q.Jobs.Job(string(id))
+	if err != nil || len(info.Epochs) == 0 {
+		return nil, err
+	}
+	at, err := q.Jobs.Source(ctx, info.Pipeline, info.Epochs[len(info.Epochs)-1].Epoch)
+	if err != nil {
+		return nil, err
+	}
+	return at.Manifest, nil
+}
+
+// twinOf returns the source of an earlier graph that has read the input of another one, or "" if that input is new.
+func (q *Planner) twinOf(source dataflow.Operator, before *dataflow.Graph) string {
+	connectors := q.Datasets.Connectors()
+	twin := ""
+	for _, was := range before.Operators {
+		if was.Kind != dataflow.KindSource || was.Connector.Kind != source.Connector.Kind || !slices.Equal(connectors.Datasets(was), connectors.Datasets(source)) {
+			continue
+		}
+		if twin == "" || was.Name == source.Name {
+			twin = string(was.Name)
+		}
+	}
+	if twin == "" && before.Operator(source.Name) != nil { // it reads more or fewer topics or paths
+		twin = string(source.Name)
+	}
+	return twin
+}
+
+// checkWorkers refuses a Go job whose own process is too old to replace the rows of a table.
+func (r rebuild) checkWorkers(ctx context.Context, s jobmanager.Submission) error {
+	apart, err := r.q.Packs.Command(s.Pack)
+	if err != nil || apart == nil || r.Upgrade != nil || r.last.Phase != fsm.Running {
+		return err
+	}
+	r.startReplacing(&s.Graph, 0)
+	trial, err := r.q.Jobs.Preview(ctx, s, r.last.ID)
+	if err == nil && trial.Refused != "" {
+		err = fmt.Errorf("the process of the job %s cannot rebuild its tables; if an older weir built it, build it again: %s", s.Pipeline, trial.Refused)
+	}
+	return err
+}

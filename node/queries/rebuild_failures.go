@@ -1,0 +1,179 @@
+package queries
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+// This file keeps a job running when a part of it fails during a rebuild. The old query of a view and its rebuild run
+// in one job, so either could keep the other, and the job's other outputs, from running. The failure names an operator,
+// and the side that depends on it is taken out of the plan.
+
+const (
+	// repairAfter is the number of restarts in a row after which a failure is not taken to be transient.
+	repairAfter = 3
+	// reviveWithin keeps a new leader from starting jobs that failed long ago.
+	reviveWithin = time.Hour
+)
+
+// mayRevive reports whether a job that has ended may be resumed without a user.
+func mayRevive(j *fsm.Job) bool {
+	return j.Phase == fsm.Failed && !j.UntilIdle && j.Options.Lease == 0 && !j.Drain &&
+		clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < reviveWithin
+}
+
+// repair takes the staged outputs out of a job that keeps failing, or else the old queries that fail.
+func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
+	if s.job.Phase.Terminal() {
+		result = stepsDone
+	}
+	defer func() {
+		if err == nil { // otherwise the retry would wait for further restarts, whose delays grow
+			s.failures = sqljob.FailureCount{}
+		}
+	}()
+	blame := sqljob.BlameFor(&s.job.Graph, s.job.Reason)
+	if !blame.Curable() || s.job.Phase.Terminal() && s.job.Elsewhere() && s.info.Own() == nil {
+		return result, nil
+	}
+	job, err := s.q.Open(ctx, s.job.PackHash)
+	abandoned := ""
+	switch {
+	case job == nil:
+	case !blame.Staged:
+		job, err = job.WithoutOld(blame.Old)
+	case !s.q.Versions.Allows(ctx, control.Changes):
+		return result, nil
+	default:
+		job, err = job.Abandon()
+		views := strings.Join(sqljob.Rebuilding(&s.job.Graph), ", ")
+		abandoned = fmt.Sprintf("the rebuild of %s keeps failing: %s", views, blame.Cause)
+	}
+	if err != nil || job == nil || pack.Sum(job.Text()) == s.job.PackHash {
+		return result, err
+	}
+	if blame.Staged {
+		s.q.Log.Error("the job goes back to its old views", "job", s.job.ID, "reason", abandoned)
+	} else {
+		s.q.Log.Warn("old queries fail, and stop until their views are replaced", "job", s.job.ID, "views", blame.Old)
+	}
+	return result, s.upgrade(ctx, func(sub *jobmanager.Submission) error {
+		sub.Abandoned = abandoned
+		if err := s.q.withPlan(ctx, sub, job); err != nil {
+			return err
+		}
+		// The rows of an abandoned rebuild are discarded anyway.
+		sub.LoseOutput = blame.Staged || sqljob.RecomputesRemoved(&s.job.Graph, &sub.Graph)
+		return s.q.KeepReplacing(ctx, sub, "")
+	})
+}
+
+// brokenViews returns the views on which the last job of a pipeline has failed since its last checkpoint, which may be
+// nil. A failure that a staged output shares is not held against the old ones.
+func (q *Planner) brokenViews(p dataflow.Pipeline, from *checkpoint.Manifest) []string {
+	j := q.Jobs.Last(p)
+	if j == nil || len(j.Failures) == 0 {
+		return nil
+	}
+	last := j.Failures[len(j.Failures)-1]
+	blame := sqljob.BlameFor(&j.Graph, last.Reason)
+	if j.Reason == "" || blame.Staged || from != nil && from.TimeMicros > last.Last {
+		return nil
+	}
+	return blame.Views
+}
+
+// leaveOutOld takes the old queries out of a submission that the nodes have refused because of them, as when a column
+// of their table is gone. It reports whether there were any.
+func (q *Planner) leaveOutOld(ctx context.Context, s *jobmanager.Submission, refusal string) bool {
+	old, before := sqljob.BlameFor(&s.Graph, refusal).Old, s.PackHash
+	if old == nil {
+		return false
+	}
+	job, err := q.Open(ctx, s.PackHash)
+	if job != nil {
+		job, err = job.WithoutOld(old)
+	}
+	s.SkipState = true
+	return job != nil && err == nil && q.withPlan(ctx, s, job) == nil && q.KeepReplacing(ctx, s, "") == nil &&
+		s.PackHash != before
+}
+
+// SubmitUpgrade is Jobs.Submit for a job that may stage views, in place of one that may be failing.
+func (q *Planner) SubmitUpgrade(ctx context.Context, s jobmanager.Submission) (dataflow.JobID, error) {
+	for {
+		id, err := q.Jobs.Submit(ctx, s)
+		if err == nil {
+			return id, nil
+		}
+		last := q.Jobs.Last(s.Pipeline)
+		if last != nil && last.ID == s.Replaces && q.MayUpgradeFailed(ctx, last) { // it has failed meanwhile
+			s.Replaces = ""
+		} else if !q.leaveOutOld(ctx, &s, err.Error()) {
+			return id, err
+		}
+	}
+}
+
+// PreviewUpgrade is Jobs.Preview for what submitUpgrade would do.
+func (q *Planner) PreviewUpgrade(
+	ctx context.Context, s jobmanager.Submission, id dataflow.JobID,
+) (*jobmanager.Preview, error) {
+	for {
+		p, err := q.Jobs.Preview(ctx, s, id)
+		if err != nil || !q.leaveOutOld(ctx, &s, p.Refused) {
+			return p, err
+		}
+	}
+}
+
+// MayUpgradeFailed reports whether a job is an SQL job that has failed, and that an upgrade resumes as a new job.
+func (q *Planner) MayUpgradeFailed(ctx context.Context, j *fsm.Job) bool {
+	if j == nil || j.Phase != fsm.Failed {
+		return false
+	}
+	info, err := q.Jobs.Job(string(j.ID))
+	job, _ := q.Open(ctx, j.PackHash)
+	return err == nil && job != nil && (!j.Elsewhere() || info.Own() != nil)
+}
+
+// prepareUpgrade completes the submission of an SQL job that takes over state, once its graph is known.
+func (q *Planner) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
+	last := q.Jobs.Last(s.Pipeline)
+	changed := last == nil || last.MergesSources || last.PackHash != s.PackHash
+	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && q.Versions.Allows(ctx, control.Changes)
+	if s.Replaces != "" && last != nil && from != nil && from.Pack != last.PackHash {
+		s.SkipState = s.SkipState || last.SkipState // that state was given up by the upgrade before
+	}
+	s.RecomputesRemoved = s.Replaces != "" && last != nil && sqljob.RecomputesRemoved(&last.Graph, &s.Graph)
+	recomputes := s.RecomputesRemoved // the job's first checkpoint may complete meanwhile
+	if from != nil {
+		recomputes = sqljob.RecomputesRemoved(&from.Plan.Graph, &s.Graph)
+	}
+	if recomputes && s.Restore == "" {
+		s.LoseOutput = true // a query that fails may never commit its last checkpoint
+	}
+	isStaged := func(op dataflow.Operator) bool { return sqljob.IsStaged(&op) }
+	if !slices.ContainsFunc(s.Graph.Operators, isStaged) || !q.Datasets.InputsEnd(&s.Graph) {
+		return nil
+	}
+	// The job would end before the leader could publish its views, so they replace the old rows by themselves.
+	if err := q.withoutOldViews(ctx, s); err != nil || !slices.ContainsFunc(s.Graph.Operators, isStaged) {
+		return err
+	}
+	return fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh%s",
+		sqljob.Rebuilding(&s.Graph)[0], spec.FreshLoses)
+}

@@ -1,0 +1,308 @@
+package queries
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
+)
+
+// This file starts a rebuild that a user or an erasure has asked for. Views are rebuilt beside the old ones, in the
+// same job. Any other table needs a job that starts from scratch and replaces its rows. Repeating a request with the
+// same id does not start a second rebuild.
+
+// Rebuild lets the job of a pipeline compute some of its tables again, and returns when that has started. A
+// rebuilder finishes it.
+//
+// Views get new nodes beside those of the job, whose other outputs keep their state. For any other table the job starts
+// from scratch, with Delta sinks that replace the rows of their tables.
+func (b *Rebuilds) Rebuild(
+	ctx context.Context, pipeline string, req api.RebuildRequest,
+) (started api.RebuildStarted, err error) {
+	q := b.q
+	if req.ID == "" || len(req.Tables) == 0 {
+		return started, api.Errorf(api.InvalidRequest, "a rebuild needs an id and at least one table")
+	}
+	info, err := q.Jobs.Job(pipeline)
+	if err != nil {
+		return started, err
+	}
+	if err := q.Versions.Require(ctx, control.Projects, "rebuild tables"); err != nil {
+		return started, err
+	}
+	planning := b.Lock(info.Pipeline)
+	planning.Lock()
+	defer planning.Unlock()
+	if err := b.checkFree(ctx, info.Pipeline); err != nil {
+		return started, err
+	}
+	ctx = context.WithoutCancel(ctx) // a client that leaves must not leave the job stopped
+	for try := 1; ; try++ {
+		r := rebuild{RebuildRequest: req, q: q, last: q.Jobs.Last(info.Pipeline)}
+		if r.last == nil {
+			return started, api.Errorf(api.NotFound, "the cluster no longer has a job of %s: run it first", info.Pipeline)
+		}
+		version, err := r.version(ctx)
+		if err != nil {
+			return started, err
+		}
+		started.Readers, started.Ends = q.appendReaders(req.Tables), q.Datasets.InputsEnd(&version.Graph)
+		s, err := r.submission(ctx, version)
+		if err == nil && s != nil {
+			err = q.History.CheckOnlyCopies(ctx, s)
+		}
+		if err != nil || req.DryRun {
+			return started, q.Secrets.HideError(err)
+		}
+		started.Job = r.last.ID
+		if s != nil {
+			err = q.WhileChanging(ctx, ChangedAtOnce(s), func() (err error) {
+				started.Job, err = r.submit(ctx, *s)
+				return err
+			})
+		} else {
+			q.Jobs.Continue(r.last.ID) // it may have waited for this step
+		}
+		if err == nil || !r.live() || try == rebuildTries || clock.Sleep(ctx, clock.Wall(), rebuildsEvery) != nil {
+			return started, q.Secrets.HideError(err)
+		}
+	}
+}
+
+// rebuildTries is how often a rebuild tries to take the place of a live job. One that reads the appends of a table which
+// was just replaced may fail at that very moment.
+const rebuildTries = 4
+
+// A rebuild is a request to rebuild, with the newest job of its pipeline.
+type rebuild struct {
+	api.RebuildRequest
+	q    *Planner
+	last *fsm.Job
+}
+
+func (r rebuild) live() bool { return !r.last.Phase.Terminal() }
+
+// submission returns the checked job that rebuilds the tables with a version, or nil if the last job does that already.
+func (r rebuild) submission(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+	outputs, err := r.outputsBeside(ctx, &s)
+	if err != nil {
+		return nil, err
+	}
+	if outputs != nil {
+		return r.beside(ctx, s, outputs)
+	}
+	sinks, err := r.sinks(&s.Graph)
+	if err != nil {
+		return nil, err
+	}
+	isTable := func(op *dataflow.Operator) bool { return op.Connector.Kind != view.Kind }
+	if slices.ContainsFunc(sinks, isTable) || r.mustRestart(&s) {
+		return r.fromScratch(ctx, s)
+	}
+	for _, op := range sinks {
+		outputs = append(outputs, op.Connector.Options[view.TableOption])
+	}
+	return r.beside(ctx, s, outputs)
+}
+
+// version returns the submission of the code that is to run, without state.
+func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err error) {
+	switch {
+	case r.Upgrade == nil:
+		s, err = r.q.continuation(ctx, r.last)
+	case r.Upgrade.Restore != "" || len(r.Upgrade.State) > 0:
+		err = api.Errorf(api.InvalidRequest, "a rebuild starts at the beginning of its inputs: leave out the savepoint and the state")
+	default:
+		req := jobmanager.Request(*r.Upgrade)
+		req.Name, req.Fresh = string(r.last.Pipeline), true
+		req.Forget = slices.DeleteFunc(slices.Clone(req.Forget), func(name string) bool { // this rebuild may have done it
+			_, given := r.last.Params[name]
+			return !given
+		})
+		s, err = r.q.NewSubmission(ctx, req, r.last)
+	}
+	s.Fresh, s.KeepSkips, s.Replaces = true, true, ""
+	s.Abandoned = ""
+	s.LoseHistory = slices.Concat(s.LoseHistory, r.LoseHistory)
+	return s, err
+}
+
+// sinks returns the operators of a graph that write the tables.
+func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) {
+	for _, table := range r.Tables {
+		writers := r.q.Datasets.WritersOf(g, table)
+		if len(writers) == 0 && lineage.Parse(table).Kind != api.TableDataset {
+			return nil, fmt.Errorf("%s is not a Delta table, so its rows cannot be replaced", table)
+		}
+		if len(writers) == 0 {
+			return nil, fmt.Errorf("the job %s has no Delta sink and no materialized view for %s; a sink with a failover, a buffer or retries cannot be rebuilt", r.last.Pipeline, table)
+		}
+		all = append(all, writers...)
+	}
+	return all, nil
+}
+
+// beside turns a submission without state into one that rebuilds some views and INSERTs and keeps all other state.
+func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, outputs []string) (*jobmanager.Submission, error) {
+	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
+	if err != nil {
+		return nil, err
+	}
+	s.Fresh = false
+	sum := r.last.PackHash
+	if r.live() {
+		s.Replaces = r.last.ID
+	} else if from != nil {
+		sum = from.Pack
+	}
+	next, err := r.q.Open(ctx, s.PackHash)
+	if err != nil {
+		return nil, err
+	}
+	previous, err := r.q.Open(ctx, sum)
+	if err != nil {
+		return nil, err
+	}
+	if next == nil || previous == nil {
+		return nil, fmt.Errorf("%s was not an SQL job, so its views cannot be rebuilt beside it: run it with --fresh%s",
+			s.Pipeline, spec.FreshLoses)
+	}
+	if next, previous, err = r.q.alignNames(ctx, &s, next, previous); err != nil {
+		return nil, err
+	}
+	u, err := next.Rebuild(previous, r.ID, outputs, r.facts(ctx, &s, next, previous, from))
+	if err != nil || r.live() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
+		return nil, err
+	}
+	s.Changes = u.Changes
+	s.SkipState = s.SkipState || u.Drops || s.DropsStale
+	u.Job = r.q.tuner.optimizeNew(ctx, s, u.Job, previous)
+	if err := r.q.withPlan(ctx, &s, u.Job); err != nil {
+		return nil, err
+	}
+	return &s, errors.Join(r.q.MayTouch(ctx, &s), (&Rereads{r.q, u.Rereads, from}).Check(ctx, &s))
+}
+
+// fromScratch checks that a submission without state replaces all that the job has written, and marks it as this rebuild.
+func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+	s.Mark = "rebuild " + r.ID
+	same := r.Upgrade == nil || r.q.SameCode(ctx, s.PackHash, r.last.PackHash) &&
+		maps.Equal(s.Params, r.last.Params) && maps.Equal(s.Settings, r.last.Settings)
+	if r.last.Request == s.Mark && same && (r.live() || r.q.Jobs.Drained(s.Pipeline)) {
+		return nil, nil
+	}
+	if sqljob.Rebuilding(&s.Graph) != nil { // without state, the old views have nothing to run on with
+		if err := r.q.withoutOldViews(ctx, &s); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.q.withoutContinuations(ctx, &s); err != nil {
+		return nil, err
+	}
+	job, _ := r.q.Open(ctx, s.PackHash)
+	if job != nil {
+		if err := r.q.start(ctx, &s, job); err != nil {
+			return nil, err
+		}
+		if err := r.q.Packs.Describe(ctx, &s); err != nil { // without state, it may have got other operators
+			return nil, err
+		}
+	}
+	var outputs datasets.Checks
+	for i := range s.Graph.Operators {
+		op := &s.Graph.Operators[i]
+		if op.Kind == dataflow.KindSink && op.Connector != nil {
+			outputs.Add(func() error { return r.checkOutput(ctx, &s, op) })
+		}
+	}
+	if err := outputs.Run(); err != nil {
+		return nil, fmt.Errorf("the job %s must start from scratch to rebuild %s, but %w", s.Pipeline, strings.Join(r.Tables, " and "), err)
+	}
+	return &s, errors.Join(r.q.MayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))
+}
+
+// submit starts the job of a submission.
+func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.JobID, error) {
+	q := r.q
+	if err := q.History.Pin(ctx, &s); err != nil {
+		return "", err
+	}
+	q.Versions.DropLayouts(ctx, &s.Graph)
+	defer q.Packs.BlockCleanup()()
+	if s.PackHash != "" {
+		if err := q.Packs.Publish(ctx, s.Pack); err != nil {
+			return "", err
+		}
+	}
+	if !s.Fresh {
+		if err := q.KeepReplacing(ctx, &s, ""); err != nil {
+			return "", err
+		}
+		return q.SubmitUpgrade(ctx, s)
+	}
+	// The last checkpoint stays until the new job has its own. A job that cannot take one is cancelled.
+	if r.live() && q.Jobs.Rest(ctx, r.last.ID) != nil && q.Jobs.Live(s.Pipeline) != nil {
+		if err := q.Jobs.Cancel(ctx, r.last.ID); err != nil {
+			return "", err
+		}
+	}
+	r.startReplacing(&s.Graph, q.Jobs.Numbering(s.Pipeline).Epoch)
+	r.noteWatermarks(ctx, &s)
+	id, err := q.Jobs.Submit(ctx, s)
+	if err != nil {
+		return "", fmt.Errorf("%s is stopped, and its rebuild did not start: %w", s.Pipeline, err)
+	}
+	return id, nil
+}
+
+// startReplacing lets the Delta sinks of a graph replace the rows that the epochs up to one have written.
+func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
+	g.Operators = slices.Clone(g.Operators)
+	for i, op := range g.Operators {
+		if op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == delta.Kind && !r.keepsLetters(&op) {
+			g.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
+		}
+	}
+}
+
+// noteWatermarks tells the sinks that replace rows which watermark these have, unless an older weir may run them.
+func (r rebuild) noteWatermarks(ctx context.Context, s *jobmanager.Submission) {
+	apart, _ := r.q.Packs.Command(s.Pack)
+	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
+	if err != nil || from == nil || apart != nil || !r.q.Versions.Allows(ctx, control.Changes) {
+		return
+	}
+	for _, op := range s.Graph.Operators {
+		if !isReplacing(&op) {
+			continue
+		}
+		var reached []int64
+		before := r.q.Datasets.WritersOf(&from.Plan.Graph, datasets.TableOf(&op))
+		for _, part := range from.Parts {
+			for _, was := range before {
+				if st, ok := part.Operators[was.Name]; ok {
+					reached = append(reached, st.Watermark)
+				}
+			}
+		}
+		if reached != nil {
+			driver.SetOldWatermark(op.Connector, slices.Min(reached))
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package queries
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// This file checks that a source can be replayed, which means that a new reader gets all records that the old one had.
+// If some are gone, a table that is computed again loses their rows for good. That is refused unless the user names the
+// table with --lose-history.
+
+// A lossFinder is a source driver whose input can be read again with fewer records than it had.
+type lossFinder interface {
+	// LostHistory describes records that an earlier reader, with the positions read, has had and a new one would not
+	// get, or returns "". byKey says that only the newest record of each key matters.
+	LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error)
+}
+
+// checkReplay is checkScan that accepts a gap in the history if the submission names all tables that would lose rows.
+func (r *Rereads) checkReplay(
+	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
+) error {
+	err, source := r.checkScan(ctx, s, scan), s.Graph.Operator(dataflow.OperatorID(scan.Scan))
+	switch {
+	case !errors.As(err, new(spec.HistoryGap)), len(tables) == 0:
+	case !rereadable(r.q.Datasets.Source(source.Connector.Kind), *source.Connector):
+	case slices.ContainsFunc(tables, func(table string) bool { return !r.q.History.mayLoseHistory(s, table) }):
+		err = fmt.Errorf("%w; --lose-history %s gives up the rows of those records", err, strings.Join(tables, ","))
+	default:
+		err = nil
+	}
+	return err
+}
+
+// checkConsent refuses to rebuild tables from a scan that would not get all their records again, unless the submission
+// names each of them. They may be the only copy.
+func (r *Rereads) checkConsent(
+	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
+) error {
+	tables = slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return r.q.History.mayLoseHistory(s, table) })
+	if len(tables) == 0 {
+		return nil
+	}
+	lost, err := r.lostHistory(ctx, s, scan)
+	if err != nil || lost == "" {
+		return err
+	}
+	return fmt.Errorf("rebuilding %s would lose rows for good, because the source %q would not read %s: "+
+		"keep the table and write the new result under another name, or accept the loss with --lose-history %s",
+		strings.Join(tables, " and "), scan.Table, lost, strings.Join(tables, ","))
+}
+
+// lostHistory describes the records that the replaced scan has read and the new one would not get, or returns "".
+func (r *Rereads) lostHistory(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (string, error) {
+	env, err := r.q.Datasets.Env(s, dataflow.OperatorID(scan.Scan))
+	source, ok := r.q.Datasets.Source(env.Connector.Kind).(lossFinder)
+	if err != nil || !ok || scan.Replaces == "" {
+		return "", err
+	}
+	read, err := r.positions(ctx, env, scan.Replaces)
+	if err != nil {
+		return "", err
+	}
+	return source.LostHistory(ctx, env, read, scan.ByKey)
+}
+
+// positions returns how far a source of the previous version has read. env is that of its successor.
+func (r *Rereads) positions(ctx context.Context, env spi.Env, source string) (read []dataflow.SplitState, err error) {
+	if r.from != nil {
+		return Positions(r.from, dataflow.OperatorID(source)), nil
+	}
+	lister, ok := r.q.Datasets.Source(env.Connector.Kind).(spi.Skipper)
+	if !ok || r.q.Jobs.Live(env.Pipeline) != nil {
+		return nil, nil
+	}
+	// The positions are gone with the checkpoints, so any split may have been read.
+	splits, err := lister.ListSplits(ctx, env)
+	for _, id := range splits {
+		read = append(read, dataflow.SplitState{Split: id, Position: []byte("{}")})
+	}
+	return read, err
+}
+
+// A historyChecker is a source driver that can tell whether its input still has all that was read.
+type historyChecker interface {
+	// CheckHistory returns why a new reader would miss records that an earlier one, with the positions read, has had.
+	CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error
+}
+
+// Rereads are the scans of an upgraded job that start at the beginning.
+type Rereads struct {
+	q     *Planner
+	scans []sqljob.Reread
+	from  *checkpoint.Manifest // nil if the job has no checkpoint
+}
+
+// Check refuses a submission, whose graph is known by now, if one of the scans would miss rows. Otherwise it
+// completes it.
+func (r *Rereads) Check(ctx context.Context, s *jobmanager.Submission) error {
+	if r == nil {
+		return nil
+	}
+	var scans datasets.Checks
+	for _, scan := range r.scans {
+		scans.Add(func() error {
+			if err := r.checkReplay(ctx, s, scan, scan.Output); err != nil {
+				return fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; "+
+					"or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err)
+			}
+			return r.checkConsent(ctx, s, scan, scan.Output)
+		})
+	}
+	return r.q.Secrets.HideError(errors.Join(scans.Run(), r.q.prepareUpgrade(ctx, s, r.from)))
+}
+
+func (r *Rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) error {
+	if scan.Twin == "" {
+		return nil
+	}
+	env, err := r.q.Datasets.Env(s, dataflow.OperatorID(scan.Scan))
+	if err != nil {
+		return err
+	}
+	source := r.q.Datasets.Source(env.Connector.Kind)
+	if database, ok := source.(spec.ChangeCapturer); ok && scan.Output != "" && scan.ByKey {
+		return database.CheckSnapshot(ctx, env)
+	}
+	if !rereadable(source, env.Connector) {
+		return spec.HistoryGap{
+			Cause: fmt.Sprintf("its %s source does not keep its records for a second reader", env.Connector.Kind),
+			Cure:  "store them in a table first, and read that",
+		}
+	}
+	history, ok := source.(historyChecker)
+	if !ok {
+		return nil
+	}
+	read, err := r.positions(ctx, env, scan.Twin)
+	if err != nil {
+		return err
+	}
+	return history.CheckHistory(ctx, env, read)
+}
+
+// Positions returns how far a source had read at a checkpoint.
+func Positions(at *checkpoint.Manifest, source dataflow.OperatorID) (read []dataflow.SplitState) {
+	for _, part := range at.Parts {
+		read = append(read, part.Operators[source].Splits...)
+	}
+	return read
+}

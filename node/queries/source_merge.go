@@ -1,0 +1,223 @@
+package queries
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/offsets"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
+)
+
+// This file merges the sources that read the same input after a rebuild, so that the job reads each input once.
+//
+// Sources of the same input are merged in two upgrades. The first sets dataflow.Operator.AlignWith, so that each reads
+// up to the latest of their restored positions and stops. That limit is the same after every restart, because none of
+// them passes it. So once a checkpoint has them at equal positions, all later ones do, and the second upgrade can give
+// the consumers of all to one of them. Any other upgrade releases them.
+
+const (
+	// Held sources are released after alignFor, or when they have not moved for alignStuck.
+	alignFor, alignStuck = 30 * time.Second, 5 * time.Second
+	// The pause before the next try doubles from alignAgain to alignAgainMost.
+	alignAgain, alignAgainMost = 10 * time.Second, time.Hour
+	// alignCheckpoints is how many checkpoints staged outputs wait for their sources to come near the others.
+	alignCheckpoints = 3
+)
+
+// An alignment has the times of a rebuilder's tries to merge sources.
+type alignment struct {
+	began, moved   time.Duration // of the current try; 0 before its first checkpoint
+	tried          bool          // to merge, in the current try
+	retryAt, pause time.Duration
+
+	recent   *checkpoint.Manifest // one that was the newest at recentAt, or nil
+	recentAt time.Duration
+	first    dataflow.Epoch // at which near was first asked
+}
+
+// readsTwice reports whether a graph has sources of one table in several generations.
+func readsTwice(g *dataflow.Graph) bool {
+	seen := map[string]bool{}
+	for _, op := range g.Operators {
+		if op.Kind == dataflow.KindSource && offsets.Comparable(op.Connector.Kind) {
+			table := optimize.BaseName(string(op.Name))
+			if seen[table] {
+				return true
+			}
+			seen[table] = true
+		}
+	}
+	return false
+}
+
+// offsetsAt returns those of a source at a checkpoint, which may be nil.
+func offsetsAt(m *checkpoint.Manifest, source dataflow.OperatorID) offsets.Offsets {
+	if m == nil {
+		return nil
+	}
+	return offsets.In(m.Parts, m.Plan.Graph.Operator(source))
+}
+
+// twins returns each source of some staged sinks together with each other source of its input, which comes second.
+func (s *rebuilder) twins(counts func(sink *dataflow.Operator) bool) (pairs [][]dataflow.OperatorID) {
+	var sinks, sources []dataflow.OperatorID
+	for _, op := range s.job.Graph.Operators {
+		if op.Kind == dataflow.KindSource {
+			sources = append(sources, op.Name)
+		} else if counts(&op) {
+			sinks = append(sinks, op.Name)
+		}
+	}
+	upstream := s.job.Graph.Upstream(sinks...)
+	for _, source := range sources {
+		for _, old := range sources {
+			if upstream[source] && !upstream[old] && s.sameInput(source, old) {
+				pairs = append(pairs, []dataflow.OperatorID{source, old})
+			}
+		}
+	}
+	return pairs
+}
+
+// gaining reports whether a source of a staged output is far behind an older one of its table, and is closing the gap.
+// The old view is updated meanwhile, so that it stands still only briefly before it is replaced.
+func (s *rebuilder) gaining() bool {
+	return slices.ContainsFunc(s.twins(sqljob.IsStaged), func(pair []dataflow.OperatorID) bool {
+		now, oldBefore := offsetsAt(s.at, pair[0]), offsetsAt(s.before, pair[1])
+		gap, gapBefore := now.Behind(offsetsAt(s.at, pair[1])), offsetsAt(s.before, pair[0]).Behind(oldBefore)
+		return gap > 0 && (s.before == nil || !now.Reached(oldBefore) && gap < gapBefore)
+	})
+}
+
+func (s *rebuilder) sameInput(a, b dataflow.OperatorID) bool {
+	g, connectors := &s.job.Graph, s.q.Datasets.Connectors()
+	return optimize.BaseName(string(a)) == optimize.BaseName(string(b)) &&
+		slices.Equal(connectors.Datasets(*g.Operator(a)), connectors.Datasets(*g.Operator(b)))
+}
+
+// toAlign returns the groups of sources that are left to merge when the old outputs are gone. It adds those of a staged
+// INSERT and of its old query, because its sink cannot wait for the old positions as that of a view does.
+func (s *rebuilder) toAlign() (groups [][]dataflow.OperatorID) {
+	if !s.job.MergesSources {
+		return nil
+	}
+	cannotAlign := func(source dataflow.OperatorID) bool {
+		op := s.job.Graph.Operator(source)
+		return op == nil || op.Connector == nil || !offsets.Comparable(op.Connector.Kind) ||
+			spec.Ends(s.q.Datasets.Source(op.Connector.Kind), *op.Connector)
+	}
+	isInsert := func(op *dataflow.Operator) bool { return sqljob.IsStaged(op) && op.Connector.Kind != view.Kind }
+	for _, group := range slices.Concat(s.next.Mergeable(), s.twins(isInsert)) {
+		if slices.ContainsFunc(group, cannotAlign) {
+			continue
+		}
+		i := slices.IndexFunc(groups, func(g []dataflow.OperatorID) bool { return s.sameInput(g[0], group[0]) })
+		if i >= 0 {
+			groups[i] = slices.Compact(slices.Sorted(slices.Values(append(groups[i], group...))))
+		} else {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
+
+// reached reports whether each source of a group has read all that the others had read at a checkpoint.
+func (s *rebuilder) reached(group []dataflow.OperatorID, m *checkpoint.Manifest) bool {
+	for _, source := range group {
+		now := offsetsAt(s.at, source)
+		if slices.ContainsFunc(group, func(other dataflow.OperatorID) bool { return !now.Reached(offsetsAt(m, other)) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// near returns the groups that would be held only briefly, because each source has read all that the others had read
+// recently. The last checkpoint would not do for that: one reader may always be a little later than another.
+func (s *rebuilder) near(groups [][]dataflow.OperatorID) (near [][]dataflow.OperatorID) {
+	a, now := &s.alignment, clock.Wall().Monotonic()
+	a.first = cmp.Or(a.first, s.examined)
+	for _, group := range groups {
+		if now >= a.retryAt && (s.reached(group, s.at) || s.reached(group, s.before) || s.reached(group, a.recent)) {
+			near = append(near, group)
+		}
+	}
+	if a.recent == nil || now-a.recentAt > alignFor {
+		a.recent, a.recentAt = s.at, now
+	}
+	return near
+}
+
+// align holds some groups of sources. All other sources of tables are held too, or they would leave a diamond's round.
+func (s *rebuilder) align(ctx context.Context, groups [][]dataflow.OperatorID) error {
+	a := &s.alignment
+	a.pause = min(max(alignAgain, 2*a.pause), alignAgainMost)
+	a.began, a.tried, a.retryAt = 0, false, clock.Wall().Monotonic()+a.pause
+	return s.upgrade(ctx, func(sub *jobmanager.Submission) error {
+		for i, op := range sub.Graph.Operators {
+			if op.Kind == dataflow.KindSource && op.Connector.Options[spec.FollowOption] != "" {
+				sub.Graph.Operators[i].AlignWith = []dataflow.OperatorID{op.Name}
+			}
+		}
+		for _, group := range groups {
+			for _, source := range group {
+				sub.Graph.Operator(source).AlignWith = group
+			}
+		}
+		return nil
+	})
+}
+
+// merge ends an alignment when all groups have equal positions, or else when the time is up.
+func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, error) {
+	if s.at == nil {
+		return needsCheckpoint, nil
+	}
+	a, unequal := &s.alignment, false
+	if a.began == 0 {
+		a.began, a.moved = s.examinedAt, s.examinedAt
+	}
+	aligned := map[dataflow.OperatorID]bool{}
+	for _, op := range s.job.Graph.Operators {
+		switch {
+		case len(op.AlignWith) < 2:
+		case s.reached(op.AlignWith, s.at):
+			aligned[op.Name] = true
+		default:
+			unequal = true
+			if !maps.Equal(offsetsAt(s.at, op.Name), offsetsAt(s.before, op.Name)) {
+				a.moved = s.examinedAt
+			}
+		}
+	}
+	if unequal && s.examinedAt-a.began < alignFor && s.examinedAt-a.moved < alignStuck {
+		return needsCheckpoint, nil
+	}
+	if unequal {
+		s.q.Log.Warn("sources of the same input did not reach one position, and are released", "job", s.job.ID)
+	}
+	equal := slices.DeleteFunc(s.next.Mergeable(), func(group []dataflow.OperatorID) bool {
+		return slices.ContainsFunc(group, func(name dataflow.OperatorID) bool { return !aligned[name] }) ||
+			!s.reached(group, s.at)
+	})
+	if len(equal) == 0 || a.tried { // whatever stands in the way, the sources must not stay held
+		return needsCheckpoint, s.publish(ctx, s.next, views)
+	}
+	a.tried = true
+	next, err := s.next.Merged(equal)
+	if err != nil {
+		return keepsWaiting, err
+	}
+	s.q.Log.Info("sources of the same input are merged", "job", s.job.ID, "sources", equal)
+	return needsCheckpoint, s.publish(ctx, next, views)
+}

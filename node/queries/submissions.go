@@ -1,0 +1,167 @@
+package queries
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/sqljob"
+)
+
+// This file derives the submission of a job's next version from the job that runs. Each step of a rebuild is such an
+// upgrade. Whatever a step does not change stays as it was.
+
+// Inherit lets a submission take over from a job. What it does not say stays as it was.
+func Inherit(s *jobmanager.Submission, old *fsm.Job) error {
+	if !old.Phase.Terminal() {
+		s.Replaces = old.ID
+	}
+	params := map[string]string{}
+	maps.Copy(params, old.Params)
+	for _, name := range s.Forget {
+		_, given := old.Params[name]
+		if !given {
+			return fmt.Errorf("%s was never given a parameter %q, so there is none to forget: weir info shows what it has", old.Pipeline, name)
+		}
+		delete(params, name)
+	}
+	maps.Copy(params, s.Params)
+	s.Params = params
+	if s.Settings == nil {
+		s.Settings = old.Settings
+	}
+	if s.Parallelism == 0 { // a number turns autoscaling off
+		s.Parallelism, s.Options.Autoscale = old.Parallelism(), cmp.Or(s.Options.Autoscale, old.Options.Autoscale)
+	}
+	s.Options = unsaid(s.Options, old.Options)
+	return nil
+}
+
+// unsaid takes from old what now leaves at its default.
+func unsaid(now, old fsm.Options) fsm.Options {
+	n, o := &now.Checkpoint, &old.Checkpoint
+	n.Interval, n.Timeout = cmp.Or(n.Interval, o.Interval), cmp.Or(n.Timeout, o.Timeout)
+	n.MinPause, n.Tolerable = cmp.Or(n.MinPause, o.MinPause), cmp.Or(n.Tolerable, o.Tolerable)
+	n.MaxUnfinished, n.RepeatCommit = cmp.Or(n.MaxUnfinished, o.MaxUnfinished), cmp.Or(n.RepeatCommit, o.RepeatCommit)
+	n.CommitTimeout = cmp.Or(n.CommitTimeout, o.CommitTimeout)
+	now.Retain, now.MaxRestarts = cmp.Or(now.Retain, old.Retain), cmp.Or(now.MaxRestarts, old.MaxRestarts)
+	now.Restart, now.Lease = cmp.Or(now.Restart, old.Restart), cmp.Or(now.Lease, old.Lease)
+	now.RetainOnCancel = now.RetainOnCancel || old.RetainOnCancel
+	return now
+}
+
+// continuation returns the submission that replaces a job by the same one, whose Delta sinks only add to their tables,
+// and whose sources are not held.
+func (q *Planner) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Submission, err error) {
+	s.Pipeline, s.Pack, s.PackHash, s.Settings, s.Together = j.Pipeline, j.Pack, j.PackHash, j.Settings, j.Together
+	if j.PackHash != "" {
+		if s.Pack, err = q.Packs.PathOf(ctx, j); err != nil {
+			return s, err
+		}
+	}
+	s.Graph, s.Abandoned, s.MergesSources = j.Graph, j.Abandoned, j.MergesSources
+	s.Graph.Operators = slices.Clone(j.Graph.Operators)
+	for i, op := range s.Graph.Operators {
+		s.Graph.Operators[i].AlignWith = nil
+		if _, ok := driver.Replacing(&op); ok {
+			s.Graph.Operators[i].Connector = driver.EndReplacing(*op.Connector)
+		}
+	}
+	return s, Inherit(&s, j)
+}
+
+// withoutOldViews gives the submission of an SQL job the plan in which its rebuilt views have replaced the old ones.
+func (q *Planner) withoutOldViews(ctx context.Context, s *jobmanager.Submission) error {
+	job, err := q.Open(ctx, s.PackHash)
+	if err == nil {
+		job, err = job.Published()
+	}
+	if err != nil {
+		return err
+	}
+	s.SkipState = true
+	return q.withPlan(ctx, s, job)
+}
+
+// SetPlan makes an SQL job the code of a submission, and checks its connectors for a checkpoint interval.
+func (q *Planner) SetPlan(
+	ctx context.Context, s *jobmanager.Submission, job *sqljob.Job, interval time.Duration, bounded bool,
+) error {
+	if err := q.keep(ctx, s, job); err != nil {
+		return err
+	}
+	if err := q.Packs.Describe(ctx, s); err != nil {
+		return err
+	}
+	return q.CheckConnectors(s, interval, bounded)
+}
+
+// withPlan gives the submission of an SQL job another plan.
+func (q *Planner) withPlan(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+	if err := q.SetPlan(ctx, s, job, s.Options.Checkpoint.Interval, false); err != nil {
+		return err
+	}
+	q.Versions.DropLayouts(ctx, &s.Graph)
+	return nil
+}
+
+// KeepReplacing lets the Delta sinks of a submission continue the rebuild that the state which it takes over is in.
+// Otherwise they would add the rest of their input to the old rows.
+func (q *Planner) KeepReplacing(ctx context.Context, s *jobmanager.Submission, restore string) error {
+	if err := q.replaceInserted(ctx, s); err != nil {
+		return err
+	}
+	before, err := q.graphBefore(ctx, s, restore)
+	if before == nil {
+		return err
+	}
+	for i, op := range s.Graph.Operators {
+		was := before.Operator(op.Name)
+		if after, ok := driver.Replacing(was); ok && datasets.TableOf(&op) == datasets.TableOf(was) && op.Connector.Kind == was.Connector.Kind {
+			s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
+			watermark, known := driver.OldWatermark(was.Connector)
+			if known {
+				driver.SetOldWatermark(s.Graph.Operators[i].Connector, watermark)
+			}
+		}
+	}
+	return nil
+}
+
+// graphBefore returns the graph of the job whose state a submission takes over, or nil.
+func (q *Planner) graphBefore(ctx context.Context, s *jobmanager.Submission, restore string) (*dataflow.Graph, error) {
+	if s.Fresh {
+		return nil, nil
+	}
+	live := q.Jobs.Live(s.Pipeline)
+	if live != nil {
+		return &live.Graph, nil
+	}
+	if s.TakeOver && restore == "" { // the submission fails too if the journal cannot be read
+		h, _ := q.Jobs.Journals().Pipeline(s.Pipeline).History(ctx)
+		if h != nil && !h.Own && h.Job != nil {
+			return &h.Job.Graph, nil
+		}
+	}
+	from, err := q.StartOf(ctx, s, restore)
+	if from == nil {
+		return nil, err
+	}
+	return &from.Plan.Graph, nil
+}
+
+// authorizePlan gives a submission another plan, and returns an error unless the caller of ctx may run that.
+func (q *Planner) authorizePlan(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+	if err := q.withPlan(ctx, s, job); err != nil {
+		return err
+	}
+	return q.MayTouch(ctx, s)
+}

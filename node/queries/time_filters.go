@@ -1,0 +1,83 @@
+package queries
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/streaming"
+)
+
+// This file handles views with a condition on now(). Rows normally leave such a view as time passes. A view that an
+// older release has built keeps its frozen condition, and the status of its job and its project says so.
+
+// settleTimeFilters returns a submitted job with the time filters that its existing views and this cluster allow.
+func (q *Planner) settleTimeFilters(ctx context.Context, job *sqljob.Job, lake sqljob.Lake) (*sqljob.Job, error) {
+	if !job.FollowsClock() {
+		return job, nil
+	}
+	tooOld := q.Versions.Require(ctx, control.Rounds, "keep a condition on now() up to date")
+	job, err := job.KeepingFrozenFilters(ctx, lake, tooOld != nil)
+	if err == nil && job.FollowsClock() {
+		err = tooOld
+	}
+	return job, err
+}
+
+// timeFilterNotes returns a note for each view of a job whose rows do not leave as time passes. The job may be nil.
+func (q *Planner) timeFilterNotes(ctx context.Context, of *fsm.Job) map[api.Dataset]string {
+	if of == nil || !of.Phase.Terminal() && !sqljob.MayHaveFrozenViews(&of.Graph) ||
+		of.Phase.Terminal() && !of.Graph.HasClock() {
+		return nil
+	}
+	job, _ := q.Open(ctx, of.PackHash) // a status must also be shown while the store is down
+	if job == nil {
+		return nil
+	}
+	views, note := job.FrozenViews(), streaming.FrozenFilterNote
+	if of.Phase.Terminal() {
+		views, note = job.ClockedViews(), sqljob.StoppedClockNote
+	}
+	notes := map[api.Dataset]string{}
+	for _, view := range views {
+		notes[lineage.Table(view)] = note(view)
+	}
+	return notes
+}
+
+// liveOrDrained returns the job of a pipeline that runs or has read all its input, or nil.
+func (q *Planner) liveOrDrained(p dataflow.Pipeline) *fsm.Job {
+	live := q.Jobs.Live(p)
+	if live != nil || !q.Jobs.Drained(p) {
+		return live
+	}
+	return q.Jobs.Last(p)
+}
+
+// TimeFilterNotes returns a note for each view of a job whose time filter is frozen, or has stopped with its inputs.
+func (q *Planner) TimeFilterNotes(ctx context.Context, p dataflow.Pipeline, id dataflow.JobID) []string {
+	job := q.liveOrDrained(p)
+	if job == nil || job.ID != id {
+		return nil
+	}
+	return slices.Sorted(maps.Values(q.timeFilterNotes(ctx, job)))
+}
+
+// NoteTimeFilters adds those notes to the datasets of a project's status.
+func (q *Planner) NoteTimeFilters(ctx context.Context, p *api.Project, datasets []api.DatasetStatus) {
+	notes := map[api.Dataset]string{}
+	for _, r := range p.Resources {
+		if r.Kind == api.JobResource {
+			maps.Copy(notes, q.timeFilterNotes(ctx, q.liveOrDrained(dataflow.Pipeline(r.Name))))
+		}
+	}
+	for i := range datasets {
+		datasets[i].Note = notes[datasets[i].Dataset]
+	}
+}
