@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/node/diagnostics"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/supervisor"
 	"github.com/weirstream/weir/schedule/bundle"
@@ -151,7 +152,7 @@ func (a *agent) Send(m control.Message) {
 
 // flushLog answers when the lines of a job are in the store.
 func (a *agent) flushLog(m control.FlushLog) {
-	ctx, cancel := context.WithTimeout(context.Background(), flushWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), diagnostics.FlushWithin)
 	defer cancel()
 	answer := control.Diagnosis{To: m.To, ID: m.ID}
 	if err := a.logs.Flush(ctx, m.Job, m.Folder); err != nil {

@@ -34,7 +34,7 @@ func TestAlerts(t *testing.T) {
 	defer c.Close()
 	good := filepath.Join(dir, "good")
 	d := schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "look", Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "test -e " + good}}}}, Alerts: schedule.Alerts{Failure: []string{"ops"}}}
-	if err := c.SubmitDAG(t.Context(), d, "me"); err != nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), d, "me"); err != nil {
 		t.Fatal(err)
 	}
 	for _, run := range []string{"one", "two", "three"} {
@@ -78,7 +78,7 @@ func TestUnknownChannel(t *testing.T) {
 	}
 	defer c.Close()
 	d := schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "a"}}, Alerts: schedule.Alerts{Failure: []string{"ops"}}}
-	if err := c.SubmitDAG(t.Context(), d, ""); err == nil || !strings.Contains(err.Error(), "d wants to alert ops") {
+	if err := c.Scheduler.SubmitDAG(t.Context(), d, ""); err == nil || !strings.Contains(err.Error(), "d wants to alert ops") {
 		t.Errorf("got %v", err)
 	}
 }

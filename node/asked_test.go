@@ -48,7 +48,7 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 			done`
 			d := schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "ask", Process: &schedule.Process{Command: []string{"/bin/bash", "-c", script}}}}}
 			anna := token.Caller{Name: "anna", ID: users.IDs()["anna"]}
-			if err := c.SubmitDAG(t.Context(), d, anna.Reference()); err != nil {
+			if err := c.Scheduler.SubmitDAG(t.Context(), d, anna.Reference()); err != nil {
 				t.Fatal(err)
 			}
 			run := func(id string) string {

@@ -14,20 +14,20 @@ import (
 
 // ClearRun lets tasks of a DAG's run start again, and returns their names. Those whose committed writes are out of
 // date get new idempotency keys. With dry, it changes nothing.
-func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
+func (s *Scheduler) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
 	if request.Reset {
-		if err := c.versions.RequireLevel(ctx, control.Airflow, "reset runs"); err != nil {
+		if err := s.versions.RequireLevel(ctx, control.Airflow, "reset runs"); err != nil {
 			return nil, err
 		}
 	}
 	scripts := map[string]string{} // the checksum of each SQL task's file
 	dialects := map[string]syntax.Dialect{}
-	c.book.Look(func(s *book.State) {
-		d := s.DAGs[dag]
+	s.book.Look(func(state *book.State) {
+		d := state.DAGs[dag]
 		if d == nil {
 			return // the command is refused
 		}
-		def := s.Definitions[d.Definition]
+		def := state.Definitions[d.Definition]
 		for _, t := range def.Tasks {
 			if file, ok := t.SQLFile(); ok {
 				scripts[t.Name], dialects[t.Name] = def.Files[file], t.SQLDialect()
@@ -39,7 +39,7 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, 
 		if scripts[task] == "" {
 			continue
 		}
-		script, err := objstore.ReadAll(ctx, c.store, process.TaskFiles+scripts[task])
+		script, err := objstore.ReadAll(ctx, s.store, process.TaskFiles+scripts[task])
 		if err != nil {
 			return nil, fmt.Errorf("read the SQL of task %s: %w", task, err)
 		}
@@ -47,24 +47,24 @@ func (c *Cluster) ClearRun(ctx context.Context, dag string, request book.Clear, 
 			request.Repeatable = append(request.Repeatable, task)
 		}
 	}
-	return c.changeTasks(request.Run, book.Command{Clear: &request}, dry)
+	return s.changeTasks(request.Run, book.Command{Clear: &request}, dry)
 }
 
 // MarkTasks sets the state of tasks of a run, and returns the names of all tasks that this changes. With dry, it
 // changes nothing.
-func (c *Cluster) MarkTasks(ctx context.Context, request book.Mark, dry bool) ([]string, error) {
-	if err := c.versions.RequireLevel(ctx, control.Marks, "mark tasks"); err != nil {
+func (s *Scheduler) MarkTasks(ctx context.Context, request book.Mark, dry bool) ([]string, error) {
+	if err := s.versions.RequireLevel(ctx, control.Marks, "mark tasks"); err != nil {
 		return nil, err
 	}
-	return c.changeTasks(request.Run, book.Command{Mark: &request}, dry)
+	return s.changeTasks(request.Run, book.Command{Mark: &request}, dry)
 }
 
-func (c *Cluster) changeTasks(run string, command book.Command, dry bool) (_ []string, err error) {
+func (s *Scheduler) changeTasks(run string, command book.Command, dry bool) (_ []string, err error) {
 	var answer any
 	if dry {
-		answer, err = c.book.Preview(run, command)
+		answer, err = s.book.Preview(run, command)
 	} else {
-		answer, err = c.Schedules().Do(command)
+		answer, err = s.runner.Load().Do(command)
 	}
 	tasks, _ := answer.([]string)
 	return append([]string{}, tasks...), err

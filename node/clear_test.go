@@ -27,7 +27,7 @@ func TestClearRunAfterChange(t *testing.T) {
 			load := schedule.Task{Name: "load", After: []string{"hold"}, Process: &schedule.Process{Command: []string{"weir", "task", "sql", "a.sql"}}}
 			hold := schedule.Task{Name: "hold", Wait: &schedule.Wait{DAG: "never"}}
 			d := schedule.DAG{Name: tt.dag, Tasks: []schedule.Task{hold, load}, Files: map[string]string{"a.sql": script}}
-			if err := c.SubmitDAG(t.Context(), d, ""); err != nil {
+			if err := c.Scheduler.SubmitDAG(t.Context(), d, ""); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -37,7 +37,7 @@ func TestClearRunAfterChange(t *testing.T) {
 			t.Fatal(err)
 		}
 		submit(tt.script + "select 2")
-		if _, err := c.ClearRun(t.Context(), tt.dag, book.Clear{Run: run, Tasks: []string{"load"}}, false); err != nil {
+		if _, err := c.Scheduler.ClearRun(t.Context(), tt.dag, book.Clear{Run: run, Tasks: []string{"load"}}, false); err != nil {
 			t.Fatal(err)
 		}
 		c.Book().Look(func(s *book.State) {

@@ -29,9 +29,10 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/cleanup"
 	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/node/diagnostics"
 	"github.com/weirstream/weir/node/erasures"
 	"github.com/weirstream/weir/node/monitor"
 	"github.com/weirstream/weir/node/packs"
@@ -44,11 +45,13 @@ import (
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
-	"github.com/weirstream/weir/sql/index"
 	"github.com/weirstream/weir/taskmanager/exchange"
 	"github.com/weirstream/weir/taskmanager/pack"
 	"github.com/weirstream/weir/taskmanager/process"
 )
+
+// This file has the options of a node, and Cluster, which holds the parts of a leader. Start runs a whole cluster in
+// one process. leader.go builds the parts, and submission.go has the requests for jobs.
 
 // Options configures a Cluster. A zero field means its default.
 type Options struct {
@@ -117,57 +120,47 @@ const (
 	UploadPattern = packs.UploadPattern
 )
 
-// A Cluster is a running one-process cluster.
+// A Cluster is the leader of a cluster for one term. With Start, that is a whole cluster in one process.
 type Cluster struct {
 	Jobs  *jobmanager.Manager
 	Audit *audit.Log // of the lake
 
 	Access         *access.Guard
+	Diagnostics    *diagnostics.Service
 	ProjectService *projects.Service
 	Queries        *queries.Planner
 	Rebuilds       *queries.Rebuilds
 	Savepoints     *savepoints.Service
+	Scheduler      *Scheduler
 
-	opts     Options
-	log      *cluster.Log  // nil if it is not this one's to close
-	port     *cluster.Port // likewise
-	store    objstore.Store
-	agent    *agent          // nil if no subtasks run here
-	rows     *exchange.Hub   // nil if they do, but none elsewhere
-	members  *remote.Members // nil if nobody may join
-	packs    *packs.Library
-	tokens   *token.Book
-	decides  *cluster.Log // log, whosever it is
+	opts    Options
+	log     *cluster.Log    // nil if it is not this one's to close
+	port    *cluster.Port   // likewise
+	decides *cluster.Log    // the Raft log, whoever closes it
+	gossip  *gossip.Gossip  // nil if there is none
+	agent   *agent          // nil if no subtasks run here
+	rows    *exchange.Hub   // nil if they do, but none elsewhere
+	members *remote.Members // nil if nobody may join
+	store   objstore.Store
+	tokens  *token.Book
+	book    *book.Book
+	api     atomic.Pointer[http.Handler] // for tasks; nil: they cannot ask
+
 	versions protocol.Gate
+	packs    *packs.Library
 	datasets *datasets.Resolver
-	down     control.Link // to all task managers
-	book     *book.Book
-	history  *archive.Archive              // of the runs that have left book
-	runner   atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
-	backups  *recovery.Backups             // of tokens, DAGs and ended jobs
-	idle     idleness                      // of the jobs of tasks
-	gossip   *gossip.Gossip                // nil: there is none
-	api      atomic.Pointer[http.Handler]  // for tasks; nil: they cannot ask
-	tidying  func()                        // ends what tidies; nil: nothing does
+	settings *projects.Settings
+	history  *archive.Archive  // of the runs that have left book
+	backups  *recovery.Backups // of tokens, DAGs and ended jobs
+	monitor  *monitor.Monitor
+	erasures *erasures.Coordinator
+	cleanup  *cleanup.Collector
+	systems  systemChecker
+	indexes  lazyIndexes
 
-	settings     *projects.Settings
-	monitor      *monitor.Monitor
-	stopRebuilds func()
-	erasures     *erasures.Coordinator
-	indexes      lazyIndexes
-	stopSlots    func() // it is set together with stopRebuilds
-	diagnostics  *diagnostics
-	recording    func() // ends the recording of job logs; nil: it has not begun
-}
-
-// link is a control.Link whose far end is known later than its near end.
-type link struct{ to atomic.Pointer[control.Link] }
-
-func (l *link) Send(m control.Message) {
-	p := l.to.Load()
-	if p != nil {
-		(*p).Send(m)
-	}
+	// These end the background work. A rebuild may be waiting for a handover, so it ends after the job manager.
+	stopBeforeJobs, stopAfterJobs []func()
+	stopRecording                 func() // of job logs; nil if that has not begun
 }
 
 // Start brings a cluster up and resumes the jobs that were not over.
@@ -260,127 +253,10 @@ func newCluster(opts Options) *Cluster {
 		Alone: distributed, // the job manager of a cluster leaves users' code to other processes
 		Text:  jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings)),
 	}}
-	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, packs: &packs.Library{Loader: loader, Distributed: distributed}}
+	return &Cluster{opts: opts, packs: &packs.Library{Loader: loader, Distributed: distributed}}
 }
 
 func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
-
-// lead makes the job manager of the term in which this node was elected. It decides
-// nothing before Jobs.Resume. others returns where all job managers are, nil if there is one.
-func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, others func() []string) (err error) {
-	opts := c.opts
-	c.tokens, c.book, c.decides = decided.tokens, decided.schedules, log
-	lake, _ := c.Lake() // a secret that has gone since the start must not keep this node from leading
-	c.Audit = audit.New(cmp.Or(lake, opts.Lake), clock.Wall(), opts.Log)
-	c.settings = &projects.Settings{
-		Cluster: opts.Settings, Secrets: opts.Secrets, SignedOnly: len(opts.Signers) > 0, Log: opts.Log,
-	}
-	if _, err := c.settings.Channels(nil); err != nil {
-		return err
-	}
-	c.datasets = &datasets.Resolver{
-		Root: datasets.Lake(opts.Lake), Lake: c.Lake, Connectors: opts.connectors, Revealed: c.settings.Revealed,
-		Secrets: opts.Secrets, Log: opts.Log,
-	}
-	store, err := openStore(ctx, opts.Secrets, opts.Checkpoints)
-	if err != nil {
-		return err
-	}
-	c.store = ownStore{store}
-	c.packs.Store = c.store
-	c.settings.Store = projects.NewStore(projects.Options{
-		Objects: c.store, Leads: log.Verify, Clock: clock.Wall(), Log: opts.Log,
-	})
-	up, down := new(link), new(link)
-	joined := opts.TaskManagers != ""
-	if !joined || opts.Slots > 0 {
-		if joined {
-			if c.rows, err = exchange.Listen(exchange.Options{Log: opts.Log}); err != nil {
-				return err
-			}
-			c.rows.SetSilence(opts.Lease / 2)
-		}
-		opts.asked = http.HandlerFunc(c.asked)
-		if c.agent, err = startAgent(opts, "", c.store, c.packs.Loader, c.rows, up); err != nil {
-			return err
-		}
-	}
-	c.history = archive.New(archive.Options{Store: c.store, Age: opts.KeepRuns, Bytes: opts.KeepRunBytes, Delete: c.unshare, Log: opts.Log})
-	c.down = down
-	c.versions = protocol.Gate{Level: decided.level.Now, Members: c.memberList, Patience: 3 * announceEvery}
-	if others == nil {
-		c.versions.Level = decided.level.Known
-	}
-	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.datasets.ReleaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packs.Relocate, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Level: c.versions.Level,
-		Views:     lakeViews{c.datasets},
-		Waits:     func(ctx context.Context, p dataflow.Pipeline) bool { return c.erasures.KeepsSuspended(ctx, p) },
-		Erases:    c.settings.Store.MayErase,
-		Alias:     c.settings.Store.AliasOf,
-		ViewClock: opts.ViewClock}, decided.jobs, log, down); err != nil {
-		return err
-	}
-	c.monitor = monitor.New(monitor.Options{
-		Jobs: c.Jobs, Book: c.book, Settings: c.settings, Store: c.store,
-		Lake: opts.Lake, Connectors: opts.connectors(), Leads: log.Verify, Log: opts.Log,
-	})
-	c.diagnostics = newDiagnostics(c, log.Self().Node)
-	c.recording = c.diagnostics.record()
-	jm := c.diagnostics.up(splitLink{c.Jobs, c.runner.Load})
-	up.to.Store(&jm)
-	c.backups = newBackups(c)
-	checkpoints, _ := opts.Secrets.Reveal(opts.Checkpoints) // that succeeded when the store was opened
-	c.Access = access.NewGuard(access.Options{
-		Lake: opts.Lake, Files: access.NewFileRules(opts.Settings, opts.Dir, opts.Secrets.Dir(), checkpoints),
-		Settings: opts.Settings, Connectors: opts.connectors, Secrets: opts.Secrets, Log: opts.Log,
-		Jobs: c.Jobs, Plans: packPlans{c.packs, opts.connectors}, DAGs: c.book, Submitter: c.submitterOf,
-	})
-	var tms control.Link = c.agent
-	if joined {
-		if err := c.openMembers(ctx, up, markOf(log), others); err != nil {
-			return err
-		}
-		tms = c.members
-	}
-	tms = c.diagnostics.down(c.withIdentity(tms))
-	down.to.Store(&tms)
-	c.Savepoints = savepoints.New(savepoints.Options{
-		Checkpoints: c.opts.Checkpoints, Lake: opts.Lake, SortDir: opts.sortDir(), SignedOnly: c.RequiresSignatures(),
-		Stores: builtin.Openers(), Secrets: opts.Secrets, Jobs: c.Jobs, Access: c.Access,
-	})
-	c.ProjectService = projects.NewService(projects.ServiceOptions{
-		Settings: c.settings, Cluster: c.opts.Settings, Signers: opts.Signers, Versions: c.versions,
-		Jobs: c.Jobs, Access: c.Access, SameTable: c.datasets.SameTable,
-		WhileNoErasure: func(ctx context.Context, project string, f func() error) error {
-			return c.erasures.WhileIdle(ctx, project, f)
-		},
-	})
-	c.Queries = queries.NewPlanner(queries.Options{
-		Jobs: c.Jobs, Packs: c.packs, Datasets: c.datasets, Versions: c.versions, Secrets: opts.Secrets, Log: opts.Log,
-		CheckpointInterval: opts.CheckpointInterval, CheckConnectors: c.check, MayTouch: c.Access.MayTouch,
-		StartOf: c.Savepoints.StartOf, WhileChanging: c.ProjectService.WhileChanging,
-		NewSubmission: func(ctx context.Context, r jobmanager.Request, old *fsm.Job) (jobmanager.Submission, error) {
-			return c.submission(ctx, RunRequest(r), old)
-		},
-	})
-	c.Rebuilds = queries.NewRebuilds(c.Queries, func(ctx context.Context, p dataflow.Pipeline) error {
-		return c.erasures.CheckFree(ctx, p)
-	})
-	c.erasures = erasures.New(c.erasureOptions())
-	named := c.Jobs.Packs()
-	maps.Copy(named, scheduledPacks(c.book))
-	if err := packs.PruneAtStart(opts.Dir, named); err != nil {
-		opts.Log.Warn("packs that no job names stay", "error", err)
-	}
-	if err := os.RemoveAll(opts.sortDir()); err != nil {
-		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
-	}
-	index.RemoveAbandoned(opts.Dir)
-	c.stopRebuilds = c.Rebuilds.Start()
-	c.stopSlots = c.releaseSlots()
-	tidying, doors := c.keepTidy(), c.keepDoors(!joined)
-	c.tidying = func() { tidying(); doors() }
-	return nil
-}
 
 // Close stops everything without ending jobs: as after a kill, the next Start
 // resumes them from their last complete epoch.
@@ -389,23 +265,20 @@ func (c *Cluster) Close() error {
 	if c.backups != nil {
 		c.backups.Close()
 	}
-	r := c.runner.Load()
-	if r != nil {
-		r.Close()
+	if c.Scheduler != nil && c.Schedules() != nil {
+		c.Schedules().Close()
 	}
 	if c.monitor != nil {
 		c.monitor.Close()
 	}
-	if c.tidying != nil {
-		c.tidying()
+	for _, stop := range c.stopBeforeJobs {
+		stop()
 	}
 	if c.Jobs != nil {
 		c.Jobs.Close()
 	}
-	if c.stopRebuilds != nil { // after the job manager, for whose handover it may be waiting
-		c.stopRebuilds()
-		c.stopSlots()
-		c.erasures.Wait()
+	for _, stop := range c.stopAfterJobs {
+		stop()
 	}
 	if c.members != nil {
 		c.members.Close()
@@ -416,8 +289,8 @@ func (c *Cluster) Close() error {
 	if c.agent != nil {
 		errs = append(errs, c.agent.Close())
 	}
-	if c.recording != nil {
-		c.recording()
+	if c.stopRecording != nil {
+		c.stopRecording()
 	}
 	if c.rows != nil {
 		errs = append(errs, c.rows.Close())
@@ -438,134 +311,15 @@ func (c *Cluster) Settings() map[string]string { return c.opts.Settings }
 // Lake returns where the tables are, with the values of secrets: it is to be opened, not shown.
 func (c *Cluster) Lake() (string, error) { return c.opts.Secrets.Reveal(c.opts.Settings["lake.root"]) }
 
+// Schedules returns what runs DAGs while this job manager leads; nil before Resume.
+func (c *Cluster) Schedules() *runner.Runner { return c.Scheduler.runner.Load() }
+
+// Book returns what is known of DAGs.
+func (c *Cluster) Book() *book.Book { return c.book }
+
 // Suspend stops every job with a checkpoint, from which the next Start resumes it;
 // retention gives it up when the job has newer ones.
 func (c *Cluster) Suspend(ctx context.Context) error { return c.Jobs.Suspend(ctx) }
-
-// A RunRequest asks for a job.
-type RunRequest jobmanager.Request
-
-// Run submits a job. The pack is copied, so its file may go. Unless the request is Fresh, the job keeps
-// the parameters that the last job of its pipeline was given.
-func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error) {
-	return c.run(ctx, r, nil)
-}
-
-// run submits a job, in place of old where that is given.
-func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
-	planning := c.lockFor(r)
-	if planning != nil {
-		planning.Lock()
-		defer planning.Unlock()
-	}
-	if old != nil {
-		release, err := c.Queries.HoldCarrying(ctx, old.Pipeline)
-		defer release()
-		if err != nil {
-			return "", err
-		}
-	}
-	var s jobmanager.Submission
-	if old == nil {
-		s, err = c.firstSubmission(ctx, r)
-	} else {
-		s, err = c.submission(ctx, r, old)
-	}
-	if err == nil {
-		err = c.erasures.CheckFree(context.WithoutCancel(ctx), s.Pipeline) // ctx limits only the wait for slots
-	}
-	if err == nil {
-		err = c.Queries.KeepReplacing(ctx, &s, r.Restore)
-	}
-	if err == nil {
-		err = c.Queries.History.CheckOnlyCopies(ctx, &s)
-	}
-	if err == nil {
-		err = c.Queries.History.Pin(ctx, &s)
-	}
-	if err != nil {
-		return "", err
-	}
-	c.versions.DropLayouts(ctx, &s.Graph)
-	defer c.packs.BlockCleanup()()
-	if s.PackHash != "" {
-		if err := c.packs.Publish(ctx, s.Pack); err != nil {
-			return "", err
-		}
-	}
-	var id dataflow.JobID
-	err = c.ProjectService.WhileChanging(ctx, queries.ChangedAtOnce(&s), func() (err error) {
-		id, err = c.submit(ctx, r, s)
-		return err
-	})
-	if err == nil && r.Anchor != "" {
-		if err := (anchors{c}).note(ctx, s.Pipeline, r.Anchor); err != nil {
-			c.opts.Log.Warn("the job's checkpoints may outlive its anchor", "job", id, "err", err)
-		}
-	}
-	return id, err
-}
-
-// Preview says what would become of the state of a job, named by its id or pipeline, if it
-// went on with the pack of a request. It starts nothing. If the request has the same name, the pipeline needs neither
-// a job nor a checkpoint.
-func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*jobmanager.Preview, error) {
-	old, err := c.Jobs.Job(against)
-	named := r.Name == against
-	if err != nil && named {
-		old.Pipeline = dataflow.Pipeline(against)
-	} else if err != nil {
-		return nil, err
-	}
-	_, external := c.Savepoints.RestoreKey(r.Restore)
-	if external || len(r.State) > 0 {
-		return nil, errors.New("a plan compares only with the cluster's own checkpoints: leave out the savepoint and the tables")
-	}
-	r.Name = string(old.Pipeline)
-	why := c.Queries.WhyStateless(old.Pipeline)
-	if named && why != "" && !r.Fresh && r.Restore == "" {
-		return c.Queries.PreviewFreshStart(ctx, jobmanager.Request(r), why)
-	}
-	s, err := c.plannedSubmission(ctx, r)
-	if err != nil && (s.Nodes != nil || s.Changes != nil) {
-		return &jobmanager.Preview{
-			Job: old.ID, Refused: err.Error(), Changes: s.Changes, Nodes: s.Nodes, Readers: s.Readers,
-		}, nil
-	}
-	defer c.packs.BlockCleanup()()
-	if err == nil && s.PackHash != "" {
-		err = c.packs.Share(ctx, s.Pack)
-	}
-	if err != nil {
-		return nil, err
-	}
-	s.Unprobed = c.Queries.OperatorsOf(&s.Graph, r.Pending)
-	return c.Queries.PreviewUpgrade(ctx, s, old.ID)
-}
-
-// check asks the drivers whether they take the connectors of a submission, in a job with a
-// checkpoint every so often.
-func (c *Cluster) check(s *jobmanager.Submission, every time.Duration, bounded bool) error {
-	drivers := jobfile.DriversOf(c.opts.connectors())
-	settings, err := c.settings.Revealed(s.Settings)
-	if err != nil {
-		return err
-	}
-	var errs []error
-	for _, op := range s.Graph.Operators {
-		if op.Connector == nil {
-			continue
-		}
-		if !op.Connector.Own { // a connector of the job is asked by the worker that loads the job
-			d := jobfile.Deployment{Settings: settings, CheckpointInterval: every, Bounded: bounded}
-			if err := drivers.Admit(op, d); err != nil {
-				errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))
-			}
-		}
-		op.Connector.AwaitedBy = "" // the log does not need it, and an older job manager would not know it
-	}
-	return c.opts.Secrets.HideError(errors.Join(errs...))
-}
 
 // Wait waits until no job is live, and returns their last infos.
 func (c *Cluster) Wait(ctx context.Context, every time.Duration, seen func([]jobmanager.Info)) error {
@@ -606,17 +360,11 @@ func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
 // State returns what reads the keyed state in the checkpoints of the cluster's jobs.
 func (c *Cluster) State() savepoints.StateTables { return c.Savepoints.Tables() }
 
-func (c *Cluster) erasureOptions() erasures.Options {
-	o := erasures.Options{
-		Jobs: c.Jobs, Projects: c.Projects(), Rebuilds: c.Rebuilds, DAGs: c.book, Packs: c.packs, Datasets: c.datasets,
-		Versions: c.versions, Secrets: c.opts.Secrets, Log: c.opts.Log,
-		Store: c.store, Checkpoints: c.opts.Checkpoints, HasLake: c.opts.Settings["lake.root"] != "",
-		Distributed: c.members != nil, SortDir: c.opts.sortDir(),
-		SetPlan: c.Queries.SetPlan, JobLog: c.JobLog, Outside: c.Overview().Outside,
-		ForgetApplyErrors: c.Projects().Deployments.ForgetErrors,
+// recorded returns the recorder of job logs and a logger that writes to it. It makes one if none is given.
+func recorded(given *joblog.Recorder, log *slog.Logger, secrets *secret.Store) (*joblog.Recorder, *slog.Logger) {
+	if given != nil {
+		return given, log
 	}
-	if c.agent != nil {
-		o.FormerState = c.agent.former
-	}
-	return o
+	r := joblog.NewRecorder(clock.Wall(), secrets.HideLine)
+	return r, r.Logger(log)
 }

@@ -47,7 +47,7 @@ func TestOnlyTheDAGNamesSecrets(t *testing.T) {
 		{Name: "last", After: []string{"each"}, Process: shellProcess(`{ env; cat "$WEIR_RESULTS"; } >>`+out, map[string]string{
 			"JOINED": "${a}${b}", "NAMED": "secret:${b}", "MIXED": "${secret:db} ${c}", "OWN": "${own}"})},
 	}}
-	if err := c.SubmitDAG(t.Context(), d, "me"); err != nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), d, "me"); err != nil {
 		t.Fatal(err)
 	}
 	ended := runDAGOnce(t, c, "d", "r", map[string]string{"a": "secret:", "b": "db", "c": "${secret:db}"})
@@ -100,10 +100,10 @@ func TestSignedDAGs(t *testing.T) {
 	}
 	claimed := dag("claimed", "")
 	claimed.SignedBy = trusted
-	if err := c.SubmitDAG(t.Context(), claimed, "me"); err == nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), claimed, "me"); err == nil {
 		t.Error("a DAG names a key without a signature")
 	}
-	if err := c.SubmitDAG(t.Context(), dag("earlier", ""), "me"); err != nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), dag("earlier", ""), "me"); err != nil {
 		t.Error(err)
 	}
 	if err := c.Close(); err != nil {
@@ -114,7 +114,7 @@ func TestSignedDAGs(t *testing.T) {
 	if c, err = Start(t.Context(), opts); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.SubmitDAG(t.Context(), dag("foreign", "other"), "me"); err == nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), dag("foreign", "other"), "me"); err == nil {
 		t.Error("a DAG with an untrusted key is accepted")
 	}
 	ended := runDAGOnce(t, c, "earlier", "first", nil)
@@ -130,11 +130,11 @@ func TestSignedDAGs(t *testing.T) {
 	changed := dag("changed", "trusted")
 	changed.Files["a.sh"] += "; echo more"
 	for want, d := range map[string]schedule.DAG{"is not signed": dag("unsigned", ""), "does not trust": dag("foreign", "other"), "changed after it was signed": changed} {
-		if err := c.SubmitDAG(t.Context(), d, "me"); err == nil || !strings.Contains(err.Error(), want) {
+		if err := c.Scheduler.SubmitDAG(t.Context(), d, "me"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", d.Name, err, want)
 		}
 	}
-	if err := c.SubmitDAG(t.Context(), dag("signed", "trusted"), "me"); err != nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), dag("signed", "trusted"), "me"); err != nil {
 		t.Fatal(err)
 	}
 	for name, runs := range map[string]bool{"signed": true, "earlier": false} {

@@ -28,12 +28,12 @@ import (
 func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def schedule.DAG) (api.DAGCode, error) {
 	var submitted int64 // if it is the newest definition
 	inUse, seesAll := false, who.Role.Allows(token.Admin)
-	f.c.book.Look(func(s *book.State) {
-		kept := s.Definitions[hash]
+	f.s.book.Look(func(state *book.State) {
+		kept := state.Definitions[hash]
 		if kept != nil {
 			def, inUse = *kept, true // the copy of an archived run has no files
 		}
-		d := s.DAGs[def.Name]
+		d := state.DAGs[def.Name]
 		if d != nil && d.Definition == hash {
 			submitted, seesAll = d.Submitted, seesAll || d.By == who.Reference()
 		}
@@ -52,7 +52,7 @@ func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def
 		main, err2 = f.bundleFile(ctx, &def)
 	}
 	if err := errors.Join(err1, err2); err != nil {
-		return code, api.Wrap(api.Internal, f.c.opts.Secrets.HideError(err))
+		return code, api.Wrap(api.Internal, f.s.opts.Secrets.HideError(err))
 	}
 	var withheld []string
 	add := func(file api.DAGFile, allowed bool) {
@@ -127,7 +127,7 @@ func (f DAGFolders) scripts(ctx context.Context, def *schedule.DAG) (all []api.D
 				all[i].Tasks = slices.Compact(append(all[i].Tasks, t.Name))
 				continue
 			}
-			text, err := objstore.ReadAll(ctx, f.c.store, process.TaskFiles+def.Files[name])
+			text, err := objstore.ReadAll(ctx, f.s.store, process.TaskFiles+def.Files[name])
 			if err != nil {
 				return nil, err
 			}
@@ -146,7 +146,7 @@ func (f DAGFolders) bundleFile(ctx context.Context, def *schedule.DAG) (api.DAGF
 	if def.Bundle == "" || name == "" {
 		return api.DAGFile{}, nil
 	}
-	archive, _, err := f.c.store.Get(ctx, bundle.Prefix+def.Bundle)
+	archive, _, err := f.s.store.Get(ctx, bundle.Prefix+def.Bundle)
 	if err != nil {
 		return api.DAGFile{}, err
 	}
@@ -157,13 +157,13 @@ func (f DAGFolders) bundleFile(ctx context.Context, def *schedule.DAG) (api.DAGF
 
 // projectFile returns the file of a DAG from the apply that submitted it at a time. Without one, the file has no text.
 func (f DAGFolders) projectFile(ctx context.Context, dag string, submitted int64) (api.DAGFile, error) {
-	projects, err := f.c.Projects().All(ctx)
+	projects, err := f.s.settings.Store.All(ctx)
 	for _, p := range projects {
 		i := slices.IndexFunc(p.Resources, func(r api.Resource) bool {
 			return r.Kind == api.DAGResource && r.Name == dag && r.Submitted.UnixMicro() == submitted
 		})
 		if i >= 0 && p.Files != "" && p.State == api.Applied && !p.Partial { // or the file may not be the one that runs
-			stored, err := f.c.Projects().Files(ctx, p.Name, p.Files)
+			stored, err := f.s.settings.Store.Files(ctx, p.Name, p.Files)
 			name := p.Resources[i].File
 			return api.DAGFile{Name: name, Text: string(stored.Files[name].Content)}, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/node/cleanup"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
@@ -21,15 +22,15 @@ import (
 )
 
 // DAGFolders stores the bundles of DAGs, and retires the DAGs whose files are gone.
-type DAGFolders struct{ c *Cluster }
+type DAGFolders struct{ s *Scheduler }
 
-// DAGFolders returns the cluster's operations for folders of DAGs.
-func (c *Cluster) DAGFolders() DAGFolders { return DAGFolders{c} }
+// DAGFolders returns the operations for folders of DAGs.
+func (s *Scheduler) DAGFolders() DAGFolders { return DAGFolders{s} }
 
 // supported answers as an older job manager does, for as long as the cluster has one.
 func (f DAGFolders) supported(ctx context.Context) error {
-	f.c.versions.Await(ctx, control.Airflow)
-	if f.c.versions.Level() < control.Airflow {
+	f.s.versions.Await(ctx, control.Airflow)
+	if f.s.versions.Level() < control.Airflow {
 		return api.Errorf(api.NoRoute, "not all job managers know DAG folders yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
 	}
 	return nil
@@ -44,7 +45,7 @@ func (f DAGFolders) key(ctx context.Context, hash string) (string, error) {
 
 // HasBundle reports whether a bundle is stored, and will stay long enough for a DAG to be submitted with it.
 func (f DAGFolders) HasBundle(ctx context.Context, hash string) (has bool, err error) {
-	nodes := slices.DeleteFunc(f.c.taskNodes(), func(n runner.Node) bool { return n.Places == 0 })
+	nodes := slices.DeleteFunc(f.s.taskNodes(), func(n runner.Node) bool { return n.Places == 0 })
 	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n runner.Node) bool { return !n.NoBundles }) {
 		return false, api.Errorf(api.NoRoute, "no task manager knows DAG folders yet: upgrade the task managers")
 	}
@@ -57,7 +58,7 @@ func (f DAGFolders) keptFor(ctx context.Context, hash string, atLeast time.Durat
 	if err != nil {
 		return false, err
 	}
-	info, err := f.c.store.Stat(ctx, key)
+	info, err := f.s.store.Stat(ctx, key)
 	if errors.Is(err, objstore.ErrNotFound) {
 		return false, nil
 	}
@@ -67,9 +68,9 @@ func (f DAGFolders) keptFor(ctx context.Context, hash string, atLeast time.Durat
 	if clock.Wall().Now().Sub(info.ModTime) < packs.KeptFor-atLeast {
 		return true, nil
 	}
-	f.c.book.Look(func(s *book.State) {
-		for _, d := range s.DAGs {
-			kept = kept || s.Definitions[d.Definition].Bundle == hash
+	f.s.book.Look(func(state *book.State) {
+		for _, d := range state.DAGs {
+			kept = kept || state.Definitions[d.Definition].Bundle == hash
 		}
 	})
 	return kept, nil
@@ -81,7 +82,7 @@ func (f DAGFolders) PutBundle(ctx context.Context, hash string, archive io.Reade
 	if err != nil {
 		return err
 	}
-	spool, err := os.CreateTemp(f.c.opts.Dir, "bundle-*")
+	spool, err := os.CreateTemp(f.s.opts.Dir, "bundle-*")
 	if err != nil {
 		return api.Wrap(api.Internal, err)
 	}
@@ -96,21 +97,21 @@ func (f DAGFolders) PutBundle(ctx context.Context, hash string, archive io.Reade
 	if err != nil {
 		return api.Wrap(api.InvalidRequest, err)
 	}
-	defer f.c.packs.BlockCleanup()() // garbage collection may be about to delete an old copy
-	return f.c.store.Put(ctx, key, io.NewSectionReader(spool, 0, size), size)
+	defer f.s.packs.BlockCleanup()() // garbage collection may be about to delete an old copy
+	return f.s.store.Put(ctx, key, io.NewSectionReader(spool, 0, size), size)
 }
 
 // checkBundle refuses a DAG whose bundle the cluster does not have.
-func (c *Cluster) checkBundle(ctx context.Context, d *schedule.DAG) error {
+func (s *Scheduler) checkBundle(ctx context.Context, d *schedule.DAG) error {
 	switch {
 	case d.Retired:
 		return fmt.Errorf("DAG %s cannot be submitted as retired: leave that field out", d.Name)
 	case d.Bundle == "" && d.Source+d.SourceFile+d.SourceDigest == "":
 		return nil
 	case d.Bundle == "":
-		return c.DAGFolders().supported(ctx)
+		return s.DAGFolders().supported(ctx)
 	}
-	kept, err := c.DAGFolders().keptFor(ctx, d.Bundle, tidyEvery)
+	kept, err := s.DAGFolders().keptFor(ctx, d.Bundle, cleanup.Every)
 	if err == nil && !kept {
 		err = fmt.Errorf("the cluster does not have the bundle %.12s of DAG %s: upload it first, as weir dag submit does", d.Bundle, d.Name)
 	}
@@ -123,19 +124,19 @@ func (f DAGFolders) Retire(ctx context.Context, name string) error {
 		return err
 	}
 	var submit *book.Submit
-	f.c.book.Look(func(s *book.State) {
-		d := s.DAGs[name]
+	f.s.book.Look(func(state *book.State) {
+		d := state.DAGs[name]
 		if d != nil {
-			submit = &book.Submit{DAG: *s.Definitions[d.Definition], By: d.By}
+			submit = &book.Submit{DAG: *state.Definitions[d.Definition], By: d.By}
 		}
 	})
 	if submit == nil {
 		return api.Errorf(api.NotFound, "there is no DAG %q: weir dag list shows all DAGs", name)
 	}
 	submit.DAG.Schedule, submit.DAG.Retired = submit.DAG.Schedule.Manual(), true
-	if _, err := f.c.Schedules().Do(book.Command{Backfill: &book.Fill{DAG: name}}); err != nil {
+	if _, err := f.s.runner.Load().Do(book.Command{Backfill: &book.Fill{DAG: name}}); err != nil {
 		return err
 	}
-	_, err := f.c.Schedules().Do(book.Command{Submit: submit})
+	_, err := f.s.runner.Load().Do(book.Command{Submit: submit})
 	return err
 }

@@ -23,10 +23,10 @@ func (s *site) bundledDAG(c *Cluster, file string) schedule.DAG {
 	s.must(err)
 	b, err := listing.Pack()
 	s.must(err)
-	if c.DAGFolders().PutBundle(s.t.Context(), strings.Repeat("0", 64), bytes.NewReader(b.Archive)) == nil {
+	if c.Scheduler.DAGFolders().PutBundle(s.t.Context(), strings.Repeat("0", 64), bytes.NewReader(b.Archive)) == nil {
 		s.t.Error("a bundle is stored under another hash")
 	}
-	s.must(c.DAGFolders().PutBundle(s.t.Context(), b.Hash, bytes.NewReader(b.Archive)))
+	s.must(c.Scheduler.DAGFolders().PutBundle(s.t.Context(), b.Hash, bytes.NewReader(b.Archive)))
 	process := &schedule.Process{Command: []string{"/bin/sh", "-c", `test -f "$WEIR_DAG_FOLDER/$0"`, file}}
 	return schedule.DAG{Name: "d", Bundle: b.Hash, Tasks: []schedule.Task{{Name: "t", Process: process}}}
 }
@@ -38,26 +38,26 @@ func TestBundlesAreCollectedAndRecovered(t *testing.T) {
 	s.lease = time.Minute // each deletion has half of it
 	old := s.start("old")
 	ran, replaced, current := s.bundledDAG(old, "ran"), s.bundledDAG(old, "replaced"), s.bundledDAG(old, "current")
-	s.must(old.tidySchedules(ctx, time.Now().Add(-time.Hour))) // new uploads stay
-	s.must(old.SubmitDAG(ctx, ran, ""))
+	s.must(old.cleanup.CollectDAGFiles(ctx, time.Now().Add(-time.Hour))) // new uploads stay
+	s.must(old.Scheduler.SubmitDAG(ctx, ran, ""))
 	s.trigger(old, "first")
-	s.must(old.SubmitDAG(ctx, replaced, ""))
-	s.must(old.SubmitDAG(ctx, current, ""))
+	s.must(old.Scheduler.SubmitDAG(ctx, replaced, ""))
+	s.must(old.Scheduler.SubmitDAG(ctx, current, ""))
 	s.must(old.backups.Save(ctx))
 	s.must(old.Close())
 
 	c := s.start("new")
 	defer c.Close()
-	s.must(c.tidySchedules(ctx, time.Now().Add(time.Hour)))
+	s.must(c.cleanup.CollectDAGFiles(ctx, time.Now().Add(time.Hour)))
 	for hash, want := range map[string]bool{ran.Bundle: true, replaced.Bundle: false, current.Bundle: true} {
-		if got, err := c.DAGFolders().HasBundle(ctx, hash); err != nil || got != want {
+		if got, err := c.Scheduler.DAGFolders().HasBundle(ctx, hash); err != nil || got != want {
 			t.Errorf("bundle %s is stored: %v, %v", hash, got, err)
 		}
 	}
 	_, err := c.Recover(ctx, api.RecoveryRequest{})
 	s.must(err)
 	s.trigger(c, "second")
-	if err := c.SubmitDAG(ctx, replaced, ""); err == nil || !strings.Contains(err.Error(), "upload it first") {
+	if err := c.Scheduler.SubmitDAG(ctx, replaced, ""); err == nil || !strings.Contains(err.Error(), "upload it first") {
 		t.Errorf("a DAG without its bundle: %v", err)
 	}
 }
@@ -74,9 +74,9 @@ func TestSignatureCoversBundle(t *testing.T) {
 	s.must(err)
 	d.SignedBy, d.Signature, err = pack.SignDAG(key, definition)
 	s.must(err)
-	s.must(c.SubmitDAG(t.Context(), d, ""))
+	s.must(c.Scheduler.SubmitDAG(t.Context(), d, ""))
 	d.Bundle = s.bundledDAG(c, "other").Bundle
-	if err := c.SubmitDAG(t.Context(), d, ""); err == nil || !strings.Contains(err.Error(), "changed after it was signed") {
+	if err := c.Scheduler.SubmitDAG(t.Context(), d, ""); err == nil || !strings.Contains(err.Error(), "changed after it was signed") {
 		t.Errorf("a signed DAG with another bundle: %v", err)
 	}
 }

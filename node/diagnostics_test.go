@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -37,7 +36,7 @@ func talkingJob(g *stream.Graph) error {
 // logOf returns the whole log of the only job of a cluster.
 func logOf(ctx context.Context, t *testing.T, c *Cluster, node string) (text string, warnings []string) {
 	t.Helper()
-	page, warnings, err := c.JobLog(ctx, c.Jobs.Jobs()[0], joblog.Query{Tail: -1, Node: node})
+	page, warnings, err := c.Diagnostics.JobLog(ctx, c.Jobs.Jobs()[0], joblog.Query{Tail: -1, Node: node})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +79,7 @@ func TestLogsAndProfilesOfWorkers(t *testing.T) {
 	await(`node=a attempt=1 source=worker msg=".* by log"`)
 	await(`node=b attempt=1 source=worker msg=".* WARN by slog"`)
 	testenv.Eventually(t, "the job to run", func() bool { i := c.Jobs.Jobs()[0]; return i.Phase == fsm.Running && len(i.Shares) == 2 })
-	got, err := c.Profile(t.Context(), c.Jobs.Jobs()[0], api.ProfileRequest{Kinds: control.ProfileKinds(), Duration: 50 * time.Millisecond})
+	got, err := c.Diagnostics.Profile(t.Context(), c.Jobs.Jobs()[0], api.ProfileRequest{Kinds: control.ProfileKinds(), Duration: 50 * time.Millisecond})
 	nodes := got.Nodes
 	if err != nil || len(nodes) != 2 {
 		t.Fatalf("%d nodes were profiled: %v", len(nodes), err)
@@ -120,40 +119,24 @@ func TestLogsAndProfilesOfWorkers(t *testing.T) {
 	}
 }
 
-// A node that is too old, or does not answer, is named. One that does not exist is refused.
-func TestNodesThatCannotBeAsked(t *testing.T) {
+// A task manager answers for the jobs that run in its own process. Package diagnostics tests those that do not answer.
+func TestTaskManagerIsAsked(t *testing.T) {
 	t.Parallel()
-	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"count": steadyJob(1 << 40)}})
+	jobs := map[string]Build{"count": steadyJob(1 << 40)}
+	opts := Options{Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: jobs}
+	c, err := Start(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	taskManagerWith(t, c, TaskManagerOptions{Name: "new", Slots: 1, Jobs: c.opts.Jobs})
-	taskManagerWith(t, c, TaskManagerOptions{Name: "old", Slots: 1, Jobs: c.opts.Jobs, speaks: control.Versions{Least: 1, Most: control.RunHistory}})
-	if _, err := c.Run(t.Context(), RunRequest{Pack: "count", Parallelism: 2}); err != nil {
+	taskManagerWith(t, c, TaskManagerOptions{Name: "a", Slots: 1, Jobs: jobs})
+	if _, err := c.Run(t.Context(), RunRequest{Pack: "count"}); err != nil {
 		t.Fatal(err)
 	}
 	var info jobmanager.Info
-	testenv.Eventually(t, "the job to run", func() bool { info = c.Jobs.Jobs()[0]; return len(info.Shares) == 2 })
-	got, err := c.Profile(t.Context(), info, api.ProfileRequest{Kinds: []string{"goroutine"}})
-	nodes := got.Nodes
-	if err != nil || len(nodes) != 2 || !nodes[0].Shared || len(nodes[0].Profiles) != 1 || !strings.Contains(nodes[1].Error, "older weir") {
+	testenv.Eventually(t, "the job to run", func() bool { info = c.Jobs.Jobs()[0]; return len(info.Shares) == 1 })
+	got, err := c.Diagnostics.Profile(t.Context(), info, api.ProfileRequest{Kinds: []string{"goroutine"}})
+	if nodes := got.Nodes; err != nil || len(nodes) != 1 || !nodes[0].Shared || len(nodes[0].Profiles) != 1 {
 		t.Errorf("got %d nodes with the errors %v, and %v", len(nodes), got.Err(), err)
-	}
-	if _, warnings := logOf(t.Context(), t, c, c.diagnostics.members()[1].Node); len(warnings) != 1 || !strings.Contains(warnings[0], `"old" runs an older weir`) {
-		t.Errorf("the warnings are %q", warnings)
-	}
-	over, cancel := context.WithCancel(t.Context())
-	cancel()
-	silent := c.diagnostics.members()[0]
-	if got := c.diagnostics.flush(over, control.To{Node: "nowhere"}, silent, ""); !strings.Contains(got, `"new" did not answer`) {
-		t.Errorf("the warning is %q", got)
-	}
-	_, _, logErr := c.JobLog(t.Context(), info, joblog.Query{Node: "typo"})
-	_, profileErr := c.Profile(t.Context(), info, api.ProfileRequest{Node: "typo"})
-	for _, err := range []error{logErr, profileErr} {
-		if !errors.Is(err, api.InvalidRequest) || !strings.Contains(err.Error(), "new, old") {
-			t.Errorf("an unknown node: got %v", err)
-		}
 	}
 }

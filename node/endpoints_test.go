@@ -2,6 +2,7 @@ package node
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -91,5 +92,13 @@ func TestRightsOfJobs(t *testing.T) {
 	}
 	if err := guard.MayTouch(anna, &jobmanager.Submission{Request: jobmanager.Request{Pack: sqlPack(t, generatedView)}, PackHash: "v"}); err == nil || !strings.Contains(err.Error(), "writes silver.v: anna has no right to modify") {
 		t.Errorf("an SQL job with a view: %v", err)
+	}
+}
+
+// Overriding a Kafka connection needs a grant on its secrets with exactly these connectors.
+func TestConnectorsThatUseKafka(t *testing.T) {
+	got := access.NewGuard(access.Options{Connectors: builtin.Connectors}).LakeAccess(t.Context()).KafkaKinds
+	if want := []string{"flume_kafka", "kafka"}; !slices.Equal(slices.Sorted(slices.Values(got)), want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -56,7 +56,7 @@ func newErasedShop(t *testing.T) *erasedShop {
 	s.ok(nil, err)
 	t.Cleanup(s.kafka.Close)
 	s.c = start(t, s.dir, s.addr, testLog(t))
-	s.Options = new(s.c.erasureOptions())
+	s.Options = new(erasureOptions(s.c))
 	t.Cleanup(func() { s.c.Close() })
 	return s
 }

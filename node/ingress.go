@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -82,10 +83,23 @@ const (
 	doorsAnew  = 60 // times, after which all are looked at: another job manager may have led meanwhile
 )
 
-// keepDoors lets nodes know what jobs want them to listen for, until end is called. A job that is
+// jobLister is what a webhookPublisher needs of the job manager.
+type jobLister interface {
+	Jobs() []jobmanager.Info
+	Revision() uint64
+	Leads() bool
+}
+
+// A webhookPublisher is the leader's side of the ingress role. It writes to the lake which webhooks jobs want.
+type webhookPublisher struct {
+	jobs jobLister
+	opts Options
+}
+
+// start lets nodes know what jobs want them to listen for, until end is called. A job that is
 // over keeps its doors unless it was cancelled: the next one of its pipeline goes on. here tells that
 // this process is the node.
-func (c *Cluster) keepDoors(here bool) (end func()) {
+func (w webhookPublisher) start(here bool) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	over := make(chan struct{})
 	go func() {
@@ -96,24 +110,24 @@ func (c *Cluster) keepDoors(here bool) (end func()) {
 		said, leave := "", func() {}
 		defer func() { leave() }()
 		for n := 1; clock.Rest(ctx, doorsEvery) == nil; n++ {
-			now := c.Jobs.Revision()
+			now := w.jobs.Revision()
 			if now != revision {
 				revision = now
-				doors, any = c.doors()
+				doors, any = w.doors()
 			}
-			if !any || !c.Jobs.Leads() {
+			if !any || !w.jobs.Leads() {
 				continue // most lakes need not be asked
 			}
 			if n%doorsAnew == 0 {
 				had = nil
 			}
 			var err error
-			if had, err = c.publishDoors(ctx, doors, had); err != nil && ctx.Err() == nil && err.Error() != said {
+			if had, err = w.publishDoors(ctx, doors, had); err != nil && ctx.Err() == nil && err.Error() != said {
 				said = err.Error()
-				c.opts.Log.Warn("nodes do not know yet which webhooks jobs want, it is tried again", "error", err)
+				w.opts.Log.Warn("nodes do not know yet which webhooks jobs want, it is tried again", "error", err)
 			}
 			if here {
-				here, leave = false, takeWebhooks(&http.Ingress{Dir: c.opts.Dir, Log: c.opts.Log}, c.opts.Settings, c.opts.Secrets)
+				here, leave = false, takeWebhooks(&http.Ingress{Dir: w.opts.Dir, Log: w.opts.Log}, w.opts.Settings, w.opts.Secrets)
 			}
 		}
 	}()
@@ -123,8 +137,10 @@ func (c *Cluster) keepDoors(here bool) (end func()) {
 	}
 }
 
-func (c *Cluster) publishDoors(ctx context.Context, doors []http.Door, had map[string]string) (map[string]string, error) {
-	lake, err := c.Lake()
+func (w webhookPublisher) publishDoors(
+	ctx context.Context, doors []http.Door, had map[string]string,
+) (map[string]string, error) {
+	lake, err := w.opts.Secrets.Reveal(w.opts.Settings["lake.root"])
 	if err != nil {
 		return had, err
 	}
@@ -132,9 +148,9 @@ func (c *Cluster) publishDoors(ctx context.Context, doors []http.Door, had map[s
 }
 
 // doors returns those that are to be open, and whether any job has or had one.
-func (c *Cluster) doors() (all []http.Door, any bool) {
+func (w webhookPublisher) doors() (all []http.Door, any bool) {
 	newest := map[dataflow.Pipeline][]http.Door{}
-	for _, j := range c.Jobs.Jobs() {
+	for _, j := range w.jobs.Jobs() {
 		doors := http.DoorsOf(j.Pipeline, &j.Plan.Graph)
 		any = any || len(doors) > 0
 		if j.Phase == fsm.Canceled || j.Phase == fsm.Cancelling {

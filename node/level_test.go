@@ -1,12 +1,12 @@
 package node
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
@@ -15,7 +15,7 @@ import (
 // An older job manager would stop following the log at a mark.
 func TestMarkNeedsAllJobManagers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &Cluster{versions: protocol.Gate{Level: func() int { return control.Marks - 1 }}}
+		c := &Scheduler{versions: protocol.Gate{Level: func() int { return control.Marks - 1 }}}
 		if _, err := c.MarkTasks(t.Context(), book.Mark{}, false); err == nil || !strings.Contains(err.Error(), "not all job managers can mark tasks") {
 			t.Error(err)
 		}
@@ -25,8 +25,7 @@ func TestMarkNeedsAllJobManagers(t *testing.T) {
 // An older job manager would ignore the new fields, and its state would differ from the leader's.
 func TestAirflowFeaturesNeedAllJobManagers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &Cluster{versions: protocol.Gate{Level: func() int { return control.Airflow - 1 }}}
-		c.Access = new(access.Guard)
+		c := &Scheduler{versions: protocol.Gate{Level: func() int { return control.Airflow - 1 }}, access: noGrants{}}
 		_, start := c.StartRun(t.Context(), &book.Begin{Trigger: &book.Trigger{RunID: "x"}})
 		_, reset := c.ClearRun(t.Context(), "d", book.Clear{Reset: true}, false)
 		submit := c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "a", PoolSlots: 2}}}, "ann")
@@ -37,3 +36,8 @@ func TestAirflowFeaturesNeedAllJobManagers(t *testing.T) {
 		}
 	})
 }
+
+// noGrants lets everybody refer to every secret.
+type noGrants struct{}
+
+func (noGrants) MayRefer(context.Context, ...map[string]string) error { return nil }

@@ -84,7 +84,7 @@ func TestTheLeaderPostsTheRunsOfAProject(t *testing.T) {
 	expect("START numbers", "COMPLETE numbers")
 
 	fails := &schedule.Process{Command: []string{"/bin/sh", "-c", `test "$WEIR_TRY" = 2`}}
-	err = c.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: fails, Retries: 1, Delay: time.Millisecond}}}, "me")
+	err = c.Scheduler.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: fails, Retries: 1, Delay: time.Millisecond}}}, "me")
 	_, beginErr := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}})
 	must(nil, errors.Join(err, beginErr))
 	if ids := expect("START d.t", "FAIL d.t", "START d.t", "COMPLETE d.t"); ids[0] != ids[1] || ids[1] == ids[2] || ids[2] != ids[3] {

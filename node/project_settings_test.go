@@ -131,14 +131,14 @@ func TestDAGHasTheSettingsOfItsProject(t *testing.T) {
 	defer c.Close()
 	dag := schedule.DAG{Name: "nightly", Alerts: schedule.Alerts{Failure: []string{"team"}}, Tasks: []schedule.Task{
 		{Name: "load", Job: &schedule.Job{Pack: "count"}}, {Name: "fail", After: []string{"load"}, Process: shellProcess("exit 1", nil)}}}
-	if err := c.SubmitDAG(ctx, dag, ""); err == nil || !strings.Contains(err.Error(), "no such channel") {
+	if err := c.Scheduler.SubmitDAG(ctx, dag, ""); err == nil || !strings.Contains(err.Error(), "no such channel") {
 		t.Fatalf("without a project: %v", err)
 	}
 	if _, err := c.ProjectService.PutProject(ctx, api.Project{Name: "shop", Environment: "prod", State: api.Applying, Resources: []api.Resource{{Kind: api.DAGResource, Name: "nightly"}},
 		Settings: map[string]string{kafkaSetting: broker(t, 100), "alerts.team.webhook": hook}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.SubmitDAG(ctx, dag, ""); err != nil {
+	if err := c.Scheduler.SubmitDAG(ctx, dag, ""); err != nil {
 		t.Fatal(err)
 	}
 	ended := runDAGOnce(t, c, "nightly", "first", nil)

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/node/erasures"
 	"github.com/weirstream/weir/node/monitor"
@@ -46,14 +45,6 @@ func (c *Cluster) Overview() *monitor.Overview { return c.monitor.Overview() }
 
 // Trends returns the figures of the cluster's pipelines over time. Close saves what is added to them.
 func (c *Cluster) Trends() *trends.Recorder { return c.monitor.Trends() }
-
-// pipelineOf returns the pipeline of a job that a project has renamed, and any other name as it is.
-func (c *Cluster) pipelineOf(name string) dataflow.Pipeline {
-	if j, err := c.Jobs.Job(name); err == nil && j.Alias == name {
-		return j.Pipeline
-	}
-	return dataflow.Pipeline(name)
-}
 
 // Erasures returns the coordinator of the cluster's erasures.
 func (c *Cluster) Erasures() *erasures.Coordinator { return c.erasures }

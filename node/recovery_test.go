@@ -80,7 +80,7 @@ func (s *site) work(c *Cluster) string {
 	s.feed()
 	secret, err := c.Tokens("secret").Create("anna", token.Viewer, 0)
 	s.must(err)
-	s.must(c.SubmitDAG(s.t.Context(), dagWithFile("d"), ""))
+	s.must(c.Scheduler.SubmitDAG(s.t.Context(), dagWithFile("d"), ""))
 	s.trigger(c, "first")
 	s.must(c.backups.Save(s.t.Context())) // which follows within a second anyway
 	return secret
@@ -122,11 +122,11 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 
 	c := s.start("new")
 	defer c.Close()
-	s.must(c.tidySchedules(t.Context(), clock.Wall().Now().Add(time.Hour))) // must leave the other cluster's files
+	s.must(c.cleanup.CollectDAGFiles(t.Context(), clock.Wall().Now().Add(time.Hour))) // must leave the other cluster's files
 	if _, err := c.Run(t.Context(), RunRequest{Pack: "f"}); !errors.Is(err, fsm.ErrNotOwner) {
 		t.Fatalf("a job of the other cluster's pipeline: %v", err)
 	}
-	s.must(c.SubmitDAG(t.Context(), dagWithFile("mine"), ""))
+	s.must(c.Scheduler.SubmitDAG(t.Context(), dagWithFile("mine"), ""))
 	if _, err := c.Recover(t.Context(), api.RecoveryRequest{}); err == nil || !strings.Contains(err.Error(), "mine") {
 		t.Fatalf("recovery over a DAG of the new cluster: %v", err)
 	}
@@ -188,7 +188,7 @@ func TestSupersededClusterKeepsItsSchedule(t *testing.T) {
 	defer c.Close()
 	d := dagWithFile("d")
 	d.Schedule.When = "0 0 1 1 *"
-	s.must(old.SubmitDAG(t.Context(), d, ""))
+	s.must(old.Scheduler.SubmitDAG(t.Context(), d, ""))
 	_, err := c.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(err)
 	testenv.Eventually(t, "the old cluster to pause its DAG", func() bool { return dagOf(old, "d").Paused })
@@ -203,7 +203,7 @@ func TestRecoveryDoesNotRepeatTaskWithoutRetries(t *testing.T) {
 	s := newSite(t)
 	c, paid := s.start("old"), filepath.Join(s.root, "paid")
 	pay := &schedule.Process{Command: []string{"/bin/sh", "-c", "test ! -e " + paid + " || exit 0; touch " + paid + "; exec sleep 600"}}
-	s.must(c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: pay}}}, ""))
+	s.must(c.Scheduler.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: pay}}}, ""))
 	_, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}})
 	s.must(err)
 	testenv.Eventually(t, "the task", func() bool { _, err := os.Stat(paid); return err == nil })

@@ -14,9 +14,11 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/stream"
@@ -61,7 +63,7 @@ func TestSchedules(t *testing.T) {
 		{Name: "gate", After: []string{"count"}, Wait: &schedule.Wait{File: gate}},
 		{Name: "last", After: []string{"gate"}, Process: &schedule.Process{Command: []string{"/bin/sh", "-c", `test "$(cat f)" = text`}}},
 	}, Files: map[string]string{"f": "text"}}
-	if err := c.SubmitDAG(t.Context(), d, "me"); err != nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), d, "me"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}}); err != nil {
@@ -80,11 +82,11 @@ func TestSchedules(t *testing.T) {
 	defer c.Close()
 	got := awaitRun(t, c, "d/r")
 	b, err := os.ReadFile(count)
-	if err := c.tidySchedules(t.Context(), clock.Wall().Now().Add(time.Hour)); err != nil {
+	if err := c.cleanup.CollectDAGFiles(t.Context(), clock.Wall().Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	kept := 0
-	for _, err := range objstore.All(t.Context(), c.store, schedulesFolder, "") {
+	for _, err := range objstore.All(t.Context(), c.store, "schedules/", "") {
 		if kept++; err != nil {
 			t.Fatal(err)
 		}
@@ -92,10 +94,10 @@ func TestSchedules(t *testing.T) {
 	if _, err := c.Schedules().Do(book.Command{Remove: &book.Remove{DAG: "d"}}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.tidySchedules(t.Context(), clock.Wall().Now().Add(time.Hour)); err != nil {
+	if err := c.cleanup.CollectDAGFiles(t.Context(), clock.Wall().Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	for info, err := range objstore.All(t.Context(), c.store, schedulesFolder, "") {
+	for info, err := range objstore.All(t.Context(), c.store, "schedules/", "") {
 		t.Errorf("%s stays, %v", info.Key, err)
 	}
 	if kept == 0 {
@@ -130,7 +132,7 @@ sink: {delta: {table: silver/numbers}}
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if err := c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "load", Job: &schedule.Job{Pack: "f"}}}}, ""); err != nil {
+	if err := c.Scheduler.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "load", Job: &schedule.Job{Pack: "f"}}}}, ""); err != nil {
 		t.Fatal(err)
 	}
 	for i, want := range []int64{2, 3, 3} {
@@ -156,15 +158,14 @@ sink: {delta: {table: silver/numbers}}
 // A topic ends behind its records; one that is not there is named.
 func TestTopicEnds(t *testing.T) {
 	t.Parallel()
-	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Settings: map[string]string{"connections.kafka.default.bootstrap.servers": broker(t, 5)}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if end, err := (lakeLook{c}).Topic(t.Context(), "d", "events"); err != nil || end != 5 {
+	look := sensors{settings: &projects.Settings{
+		Cluster: map[string]string{"connections.kafka.default.bootstrap.servers": broker(t, 5)}, Secrets: secret.New(""),
+		Store: projects.NewStore(projects.Options{Objects: objstore.NewMem(nil), Clock: clock.Wall(), Log: testLog(t)}),
+	}}
+	if end, err := look.Topic(t.Context(), "d", "events"); err != nil || end != 5 {
 		t.Errorf("it ends at %d, %v", end, err)
 	}
-	if _, err := (lakeLook{c}).Topic(t.Context(), "d", "evnts"); err == nil || !strings.Contains(err.Error(), "evnts") {
+	if _, err := look.Topic(t.Context(), "d", "evnts"); err == nil || !strings.Contains(err.Error(), "evnts") {
 		t.Errorf("another topic: %v", err)
 	}
 }
@@ -186,7 +187,7 @@ func TestIdleness(t *testing.T) {
 		"windows":               {"tumbling 10s", 5, 4 * time.Second},
 		"windows that are held": {"tumbling 10s", dataflow.MinTime, 2*time.Second + windowsWait},
 	} {
-		i := idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}
+		i := newIdleness()
 		at := time.Duration(0)
 		for rows := int64(7); !i.is(info(rows, tt.watermark, tt.window), at); at += 2 * time.Second {
 			rows = 8
@@ -205,7 +206,7 @@ func TestFileWaitMatchesWildcardFolders(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x", "a.csv"), []byte("1"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	look := lakeLook{&Cluster{opts: Options{Lake: dir}}}
+	look := sensors{lake: dir}
 	for _, base := range []string{"", dir + "/", "file://" + dir + "/"} {
 		for pattern, want := range map[string]bool{"x/a.csv": true, "*/a.csv": true, "x*/*.csv": true, "*/b.csv": false, "*.csv": false} {
 			if at, err := look.File(t.Context(), base+pattern); err != nil || at.IsZero() == want {

@@ -3,11 +3,11 @@ package node
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/node/datasets"
 )
 
 // Any job manager may become the leader, and jobs then run with its settings. So all must have the same, except while
@@ -32,7 +32,7 @@ func (ours agreement) differences(theirs agreement) (all []difference) {
 		if objstore.Redact(here) == objstore.Redact(there) {
 			text = fmt.Sprintf("%s has other options or credentials for %s", flag, objstore.Redact(here))
 		}
-		all = append(all, difference{flag, text, withoutAccess(here) != withoutAccess(there)})
+		all = append(all, difference{flag, text, datasets.WithoutAccess(here) != datasets.WithoutAccess(there)})
 	}
 	location("--checkpoints", ours.Checkpoints, theirs.Checkpoints)
 	location("--lake", ours.Settings["lake.root"], theirs.Settings["lake.root"])
@@ -54,15 +54,6 @@ func (ours agreement) differences(theirs agreement) (all []difference) {
 		}
 	}
 	return all
-}
-
-// urlLogin matches a user and password. A name without a password stays, because in Azure's URLs it is the container.
-var urlLogin = regexp.MustCompile(`://[^@/:]*:[^@]*@`)
-
-// withoutAccess returns a location without the credentials and options by which it is reached.
-func withoutAccess(location string) string {
-	location, _, _ = strings.Cut(location, "?")
-	return urlLogin.ReplaceAllString(location, "://")
 }
 
 // conflict returns why this job manager may not join the one at an address because of its settings, or nil.

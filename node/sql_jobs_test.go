@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/jobfile"
@@ -29,23 +28,6 @@ func sqlPack(t *testing.T, text string) string {
 }
 
 const generatedView = "CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen'); CREATE MATERIALIZED VIEW silver.v AS SELECT n FROM t"
-
-func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
-	testenv.Part(t, "faults")
-	c, err := Start(t.Context(), Options{Dir: t.TempDir(), TaskManagers: "127.0.0.1:0", Log: testLog(t)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	taskManagerWith(t, c, TaskManagerOptions{Name: "old", Slots: 1, speaks: control.Versions{Least: 1, Most: control.Recovery}})
-	testenv.Eventually(t, "the task manager", func() bool {
-		_, members := c.Members()
-		return len(members) == 2 // the job manager has slots too, and is not old
-	})
-	if _, err := c.Run(t.Context(), RunRequest{Pack: sqlPack(t, generatedView)}); err == nil || !strings.Contains(err.Error(), "task manager old runs an older weir, which cannot run SQL jobs") {
-		t.Errorf("got %v", err)
-	}
-}
 
 func TestAGoalSetsTheIntervalOfItsJob(t *testing.T) {
 	testenv.Part(t, "faults")

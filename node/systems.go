@@ -13,16 +13,25 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/node/queries"
+	"github.com/weirstream/weir/node/replication"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/stream/spi"
 )
+
+// This file asks the databases and servers of a job before it runs: whether they can be reached, which columns their
+// tables have, and whether a change data capture source can continue from the job's last checkpoint.
 
 // systemTimeout is how long the outside systems of a job have to answer.
 const systemTimeout = 20 * time.Second
@@ -32,10 +41,36 @@ const systemTimeout = 20 * time.Second
 func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Systems, err error) {
 	s, err := c.submission(ctx, RunRequest{Pack: r.Pack, Name: r.Name, Params: r.Params, Settings: r.Settings,
 		Options: r.Options, Fresh: true}, nil)
-	var retries bool
-	if err == nil {
-		retries, err = c.unwrapSinks(&s)
+	if err != nil {
+		return out, err
 	}
+	return c.systems.check(ctx, s)
+}
+
+// lastJobs is what a systemChecker needs of the job manager.
+type lastJobs interface {
+	Job(idOrPipeline string) (jobmanager.Info, error)
+	Last(dataflow.Pipeline) *fsm.Job
+}
+
+// storedPlans is what a systemChecker needs of a queries.Planner.
+type storedPlans interface {
+	Open(ctx context.Context, packHash string) (*sqljob.Job, error)
+	LastCheckpoint(context.Context, dataflow.JobID) (*checkpoint.Manifest, error)
+}
+
+// A systemChecker examines the outside systems of submissions.
+type systemChecker struct {
+	jobs     lastJobs
+	plans    storedPlans
+	datasets *datasets.Resolver
+	versions protocol.Gate
+	remote   bool // no subtasks run in this process
+}
+
+// check asks the system of each connector of a submission.
+func (c systemChecker) check(ctx context.Context, s jobmanager.Submission) (out api.Systems, err error) {
+	retries, err := c.unwrapSinks(&s)
 	if err != nil {
 		return out, err
 	}
@@ -48,11 +83,11 @@ func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Syste
 		system := api.System{Name: string(op.Name), Connector: op.Connector.Kind}
 		asked, err := c.checkSystem(ctx, &s, op, &system)
 		if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
-			system.NeedsSnapshot = c.opts.Secrets.HideError(gap).Error()
+			system.NeedsSnapshot = c.datasets.Secrets.HideError(gap).Error()
 		} else if err != nil {
-			system.Error = strings.TrimSuffix(c.opts.Secrets.HideError(err).Error(), ": "+spi.ErrStop.Error())
+			system.Error = strings.TrimSuffix(c.datasets.Secrets.HideError(err).Error(), ": "+spi.ErrStop.Error())
 			_, unreached := errors.AsType[net.Error](err) // the task managers may be in another network
-			system.Tolerated = retries && op.Kind == dataflow.KindSink || unreached && c.agent == nil
+			system.Tolerated = retries && op.Kind == dataflow.KindSink || unreached && c.remote
 		}
 		if asked {
 			out.Systems = append(out.Systems, system)
@@ -62,12 +97,12 @@ func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Syste
 }
 
 // unwrapSinks gives the sinks with retries or dead letters their own connectors. One with a failover may be down.
-func (c *Cluster) unwrapSinks(s *jobmanager.Submission) (retries bool, err error) {
-	p, err := planOfPack(c.opts.connectors(), s.Pack, s.Params)
+func (c systemChecker) unwrapSinks(s *jobmanager.Submission) (retries bool, err error) {
+	p, err := planOfPack(c.datasets.Connectors(), s.Pack, s.Params)
 	if p == nil {
 		return false, err
 	}
-	ends, err := exec.EndpointsOf(p, c.opts.connectors())
+	ends, err := exec.EndpointsOf(p, c.datasets.Connectors())
 	targets := map[string]int{}
 	for _, out := range ends.Outputs {
 		targets[out.Name]++
@@ -83,12 +118,12 @@ func (c *Cluster) unwrapSinks(s *jobmanager.Submission) (retries bool, err error
 }
 
 // checkSystem asks the system of one connector, if its driver can.
-func (c *Cluster) checkSystem(
+func (c systemChecker) checkSystem(
 	ctx context.Context, s *jobmanager.Submission, op dataflow.Operator, to *api.System,
 ) (asked bool, err error) {
 	var driver any = c.datasets.Source(op.Connector.Kind)
 	if op.Kind == dataflow.KindSink {
-		driver = c.opts.connectors().SinkDrivers()[op.Connector.Kind]
+		driver = c.datasets.Connectors().SinkDrivers()[op.Connector.Kind]
 	}
 	env, err := c.datasets.Env(s, op.Name)
 	if err != nil { // only the task managers may have its secrets
@@ -120,26 +155,27 @@ func failedAtTruncate(reason, source string) bool {
 }
 
 // checkPositions returns a spec.HistoryGap if a source cannot continue where the pipeline's last job is.
-func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer, env spi.Env) error {
-	last := c.Jobs.Last(env.Pipeline)
+func (c systemChecker) checkPositions(ctx context.Context, driver spec.ChangeCapturer, env spi.Env) error {
+	last := c.jobs.Last(env.Pipeline)
 	if last == nil || !c.versions.Allows(ctx, control.Changes) {
 		return nil
 	}
-	from, err := c.Queries.LastCheckpoint(ctx, last.ID)
+	from, err := c.plans.LastCheckpoint(ctx, last.ID)
 	if from == nil {
 		return err
 	}
-	info, err := c.Jobs.Job(string(last.ID))
+	info, err := c.jobs.Job(string(last.ID))
 	if err != nil {
 		return err
 	}
 	source := string(env.Operator)
 	for _, op := range last.Graph.Operators {
-		if !readsDatabase(op) || optimize.BaseName(string(op.Name)) != source || op.Connector.Kind != env.Connector.Kind {
+		isSource := replication.ReadsDatabase(op) && optimize.BaseName(string(op.Name)) == source
+		if !isSource || op.Connector.Kind != env.Connector.Kind {
 			continue
 		}
 		if failedAtTruncate(info.Reason, string(op.Name)) {
-			job, _ := c.Queries.Open(ctx, last.PackHash)
+			job, _ := c.plans.Open(ctx, last.PackHash)
 			if job != nil { // a flow cannot replace its rows
 				return spec.HistoryGap{Cause: scan.Truncated}
 			}
@@ -155,10 +191,10 @@ func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer
 
 // prepareDatabases tells the sources that a submission names to take a new snapshot, and refuses two that would share
 // a replication slot.
-func (c *Cluster) prepareDatabases(ctx context.Context, s *jobmanager.Submission) error {
+func (c systemChecker) prepareDatabases(ctx context.Context, s *jobmanager.Submission) error {
 	slots := map[[3]string]dataflow.OperatorID{}
 	for i, op := range s.Graph.Operators {
-		if !readsDatabase(op) {
+		if !replication.ReadsDatabase(op) {
 			continue
 		}
 		o := op.Connector.Options

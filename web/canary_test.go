@@ -143,7 +143,7 @@ func newCanaryCluster(t *testing.T) *canaryCluster {
 	shell := func(script string) *schedule.Process {
 		return &schedule.Process{Command: []string{"/bin/sh", "-c", strings.ReplaceAll(script, "@", `CAN""ARY`)}}
 	}
-	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "d", Parameters: map[string]string{"p": "CANARY"}, Tasks: []schedule.Task{
+	noError(t, c.Scheduler.SubmitDAG(ctx, schedule.DAG{Name: "d", Parameters: map[string]string{"p": "CANARY"}, Tasks: []schedule.Task{
 		{Name: "result", Process: shell(`echo "{\"result\": \"@\"}" >$WEIR_ANSWER`)},
 		{Name: "fails", Process: shell(`echo @; exit 3`)},
 	}}, ""))

@@ -159,7 +159,7 @@ func TestChangesOfACluster(t *testing.T) {
 	noError(t, err)
 	await(t, s, "reload")
 	noError(t, errorOf(c.Run(ctx, node.RunRequest{Pack: "live"})))
-	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "true"}}}}}, "admin"))
+	noError(t, c.Scheduler.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "true"}}}}}, "admin"))
 	noError(t, errorOf(c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}})))
 	last := await(t, s, "job running", "checkpoint", "task success", "run success")
 	s.Close()
@@ -212,7 +212,7 @@ func TestChangesThroughAFollower(t *testing.T) {
 	noError(t, err)
 	defer s.Close()
 	await(t, s, "reload")
-	noError(t, all[0].Leads().SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"true"}}}}}, ""))
+	noError(t, all[0].Leads().Scheduler.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"true"}}}}}, ""))
 	noError(t, errorOf(all[0].Leads().Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}})))
 	await(t, s, "run running")
 

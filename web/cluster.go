@@ -47,7 +47,7 @@ func (s *server) clusterOperations() []operation {
 
 func (s *server) taskManagers() []api.TaskManager {
 	all := []api.TaskManager{}
-	run, tasks, quiet := s.jobs.Subtasks(), s.cluster.Processes(), s.jobs.Quiet()
+	run, tasks, quiet := s.jobs.Subtasks(), s.cluster.Scheduler.Processes(), s.jobs.Quiet()
 	for _, n := range s.jobs.Nodes() {
 		t := api.TaskManager{ID: cmp.Or(n.Name, "job manager's own"), Slots: n.Slots, Subtasks: run[n.Name], Tasks: tasks[n.Name],
 			Drained: n.Drained, Version: n.Version, Silent: slices.Contains(quiet, n.Name), Address: n.Address}

@@ -39,7 +39,7 @@ func (a dagAPI) clear(r *http.Request, q api.ClearRequest) (changes api.TaskChan
 		return changes, err
 	}
 	for _, run := range runs { // upstream runs first, so that a sensor does not see the old success
-		tasks, err := a.c.ClearRun(r.Context(), run.dag, run.command, q.DryRun)
+		tasks, err := a.c.Scheduler.ClearRun(r.Context(), run.dag, run.command, q.DryRun)
 		if err != nil {
 			return changes, err
 		}
@@ -118,7 +118,7 @@ func (a dagAPI) followMarkers(ctx context.Context, first *clearedRun) ([]*cleare
 
 // markerTargets follows the markers among the tasks that would be cleared in one run, each only once.
 func (a dagAPI) markerTargets(ctx context.Context, from *clearedRun) (targets []*clearedRun, err error) {
-	tasks, err := a.c.ClearRun(ctx, from.dag, from.command, true)
+	tasks, err := a.c.Scheduler.ClearRun(ctx, from.dag, from.command, true)
 	if err != nil {
 		return nil, err
 	}

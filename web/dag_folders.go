@@ -25,12 +25,12 @@ func (a dagAPI) folderOperations() []operation {
 }
 
 func (a dagAPI) bundle(r *http.Request) (api.DAGBundle, error) {
-	stored, err := a.c.DAGFolders().HasBundle(r.Context(), r.PathValue("hash"))
+	stored, err := a.c.Scheduler.DAGFolders().HasBundle(r.Context(), r.PathValue("hash"))
 	return api.DAGBundle{Stored: stored}, err
 }
 
 func (a dagAPI) uploadBundle(r *http.Request, archive io.Reader) (empty, error) {
-	return empty{}, a.c.DAGFolders().PutBundle(r.Context(), r.PathValue("hash"), archive)
+	return empty{}, a.c.Scheduler.DAGFolders().PutBundle(r.Context(), r.PathValue("hash"), archive)
 }
 
 func (a dagAPI) sources(*http.Request) (api.DAGSources, error) {
@@ -45,5 +45,5 @@ func (a dagAPI) sources(*http.Request) (api.DAGSources, error) {
 }
 
 func (a dagAPI) retire(r *http.Request) (empty, error) {
-	return empty{}, a.c.DAGFolders().Retire(r.Context(), r.PathValue("dag"))
+	return empty{}, a.c.Scheduler.DAGFolders().Retire(r.Context(), r.PathValue("dag"))
 }

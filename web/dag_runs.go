@@ -126,7 +126,7 @@ func (a dagAPI) mark(r *http.Request, q api.MarkRequest) (changes api.TaskChange
 		return nil
 	})
 	if err == nil {
-		changes.Tasks, err = a.c.MarkTasks(r.Context(), m, q.DryRun)
+		changes.Tasks, err = a.c.Scheduler.MarkTasks(r.Context(), m, q.DryRun)
 	}
 	return changes, err
 }
@@ -190,7 +190,7 @@ func (a dagAPI) readLog(r *http.Request, p api.TaskLogParams) (log api.Log, err 
 		return log, err
 	}
 	var printed strings.Builder
-	log.After, err = a.c.TaskLog(r.Context(), runner.LogFolder(of), p.After, &printed)
+	log.After, err = a.c.Scheduler.TaskLog(r.Context(), runner.LogFolder(of), p.After, &printed)
 	log.Text = printed.String()
 	return log, err
 }

@@ -48,7 +48,7 @@ func (a dagAPI) startRun(r *http.Request, q api.RunRequest) (api.RunRef, error) 
 	if reservedRunID.MatchString(q.RunID) {
 		return api.RunRef{}, api.Errorf(api.InvalidRequest, "the run id %s is reserved for the scheduler: choose another", q.RunID)
 	}
-	id, err := a.c.StartRun(ctx, begin)
+	id, err := a.c.Scheduler.StartRun(ctx, begin)
 	if errors.As(err, new(book.Refusal)) { // another request may have been faster
 		if ref, err := a.reuseRun(ctx, dag, q); ref.Run != "" || err != nil {
 			return ref, err
@@ -155,7 +155,7 @@ func (a dagAPI) reuseRun(ctx context.Context, dag string, q api.RunRequest) (_ a
 		return nil
 	})
 	if err == nil {
-		_, err = a.c.ClearRun(ctx, dag, c, false)
+		_, err = a.c.Scheduler.ClearRun(ctx, dag, c, false)
 	}
 	return api.RunRef{Run: id}, err
 }

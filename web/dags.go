@@ -203,12 +203,12 @@ func (a dagAPI) code(r *http.Request, q api.DAGCodeRequest) (_ api.DAGCode, err 
 	if err != nil {
 		return api.DAGCode{}, err
 	}
-	return a.c.DAGFolders().Code(r.Context(), caller(r), hash, def)
+	return a.c.Scheduler.DAGFolders().Code(r.Context(), caller(r), hash, def)
 }
 
 func (a dagAPI) submit(r *http.Request, d api.DAGDefinition) (empty, error) {
 	note(r, "name", d.Name)
-	return empty{}, a.c.SubmitDAG(r.Context(), d, caller(r).Reference())
+	return empty{}, a.c.Scheduler.SubmitDAG(r.Context(), d, caller(r).Reference())
 }
 
 func (a dagAPI) pause(r *http.Request, q api.PauseRequest) (empty, error) {

@@ -93,7 +93,7 @@ func (s *server) jobLog(r *http.Request, p api.JobLogParams) (api.Log, error) {
 		if job, err = s.jobs.Job(string(job.ID)); err != nil || job.Phase.Terminal() {
 			return true, err
 		}
-		return s.cluster.JobLogHas(ctx, job, joblog.Query{Node: q.Node, After: q.After, Tail: 1})
+		return s.cluster.Diagnostics.JobLogHas(ctx, job, joblog.Query{Node: q.Node, After: q.After, Tail: 1})
 	})
 	if err != nil {
 		return api.Log{}, err
@@ -102,7 +102,7 @@ func (s *server) jobLog(r *http.Request, p api.JobLogParams) (api.Log, error) {
 }
 
 func (s *server) readJobLog(r *http.Request, job api.JobInfo, q joblog.Query) (api.Log, error) {
-	page, warnings, err := s.cluster.JobLog(r.Context(), job, q)
+	page, warnings, err := s.cluster.Diagnostics.JobLog(r.Context(), job, q)
 	if err != nil {
 		return api.Log{}, err
 	}
@@ -122,7 +122,7 @@ func (s *server) profile(r *http.Request, req api.ProfileRequest) (api.Profiles,
 	if job.Phase != fsm.Running {
 		return api.Profiles{}, api.Errorf(api.Conflict, "job %s is %s: only a running job can be profiled", job.ID, job.Phase)
 	}
-	all, err := s.cluster.Profile(r.Context(), job, req)
+	all, err := s.cluster.Diagnostics.Profile(r.Context(), job, req)
 	if err == nil && !slices.ContainsFunc(all.Nodes, func(n api.NodeProfiles) bool { return len(n.Profiles) > 0 }) {
 		err = api.Wrap(api.Conflict, all.Err())
 	}

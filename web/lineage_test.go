@@ -73,7 +73,7 @@ func TestLineageOfProjectsAndOfWhatBelongsToNone(t *testing.T) {
 	noError(t, errorOf(c.submitter.PutProject(ctx, p)))
 	startFile(t, c.Cluster, "copy.yaml", "flow: copy\nsource: {delta: silver.prices}\nsink: {files: {path: "+t.TempDir()+"}}\n")
 	noError(t, errorOf(c.operator.CancelJob(ctx, "copy")))
-	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "report", Files: map[string]string{"a.sql": "INSERT INTO gold.report SELECT * FROM gold.prices"},
+	noError(t, c.Scheduler.SubmitDAG(ctx, schedule.DAG{Name: "report", Files: map[string]string{"a.sql": "INSERT INTO gold.report SELECT * FROM gold.prices"},
 		Tasks: []schedule.Task{{Name: "a", Process: &schedule.Process{Command: []string{"weir", "task", "sql", "a.sql"}}}}}, "admin"))
 
 	l := poll(t, c.operator.Lineage, func(l api.Lineage) bool {

@@ -70,7 +70,7 @@ func markedCluster(t *testing.T) (*token.Keeper, http.Handler) {
 	shell := func(script string) *schedule.Process {
 		return &schedule.Process{Command: []string{"/bin/sh", "-c", strings.ReplaceAll(script, "@", `MARK""-`) + " # MARK-command"}}
 	}
-	must(nil, c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Parameters: map[string]string{"p": "MARK-dagparameter"}, Tasks: []schedule.Task{
+	must(nil, c.Scheduler.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Parameters: map[string]string{"p": "MARK-dagparameter"}, Tasks: []schedule.Task{
 		{Name: "object", Process: shell(`echo "{\"result\": {\"@key\": \"@result\"}}" >$WEIR_ANSWER`)},
 		{Name: "number", Process: shell(`echo "{\"result\": 77005""54411}" >$WEIR_ANSWER`)},
 		{Name: "fails", Process: shell(`echo @tasklog; echo @lastwords; exit 3`)},

@@ -121,7 +121,7 @@ func TestALogRequestWaitsForText(t *testing.T) {
 	testenv.Part(t, "faults")
 	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
-	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "sleep 0.2; echo late"}}}}}, "admin"))
+	noError(t, c.Scheduler.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "sleep 0.2; echo late"}}}}}, "admin"))
 	noError(t, errorOf(c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}})))
 	if w := ask(c.handler, "GET", "/dags/d/runs/r/tasks/t/log?wait=30", c.token("otto", token.Operator)); !strings.Contains(w.Body.String(), "late") {
 		t.Errorf("the task's log is %d %q", w.Code, w.Body)

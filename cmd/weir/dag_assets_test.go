@@ -12,7 +12,7 @@ import (
 func TestAssetsAndConfOnTheCommandLine(t *testing.T) {
 	t.Parallel()
 	c := startGuarded(t, node.Options{})
-	rig.Check(t, c.SubmitDAG(t.Context(), schedule.DAG{
+	rig.Check(t, c.Scheduler.SubmitDAG(t.Context(), schedule.DAG{
 		Name: "d", SDK: &schedule.SDK{Python: "python3", File: "d.py"}, Tasks: []schedule.Task{{Name: "a"}},
 		Schedule: schedule.Schedule{Assets: &schedule.AssetCondition{Asset: &schedule.Asset{Name: "orders", URI: "file:///orders"}}},
 	}, "ann"))

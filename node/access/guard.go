@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/api"
@@ -70,19 +71,21 @@ type Options struct {
 
 // A Guard checks the grants of the caller of a context.
 type Guard struct {
-	opts    Options
-	grants  grantCache
-	lookups lookupCache
+	opts       Options
+	grants     grantCache
+	lookups    lookupCache
+	kafkaKinds []string
 }
 
 // NewGuard returns a Guard. It does not read the lake yet.
-func NewGuard(o Options) *Guard { return &Guard{opts: o} }
+func NewGuard(o Options) *Guard { return &Guard{opts: o, kafkaKinds: kafkaKinds(o.Connectors())} }
 
 // LakeAccess returns that of the caller of ctx.
 func (g *Guard) LakeAccess(ctx context.Context) LakeAccess {
 	who, known := token.CallerOf(ctx)
 	reader := catalog.Person{Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: !known || who.Role.Allows(token.Admin)}
-	return LakeAccess{Lake: secret.CurrentLocation(g.opts.Lake), Person: reader, Files: g.opts.Files}
+	lake := secret.CurrentLocation(g.opts.Lake)
+	return LakeAccess{Lake: lake, Person: reader, Files: g.opts.Files, KafkaKinds: g.kafkaKinds}
 }
 
 // A grantCache saves the requests that opening the catalog for each Permit would cost.
@@ -93,6 +96,7 @@ type grantCache struct {
 
 func (cache *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err error) {
 	p := &Permit{lake: datasets.Lake(a.Lake), who: a.Person, files: a.Files, rights: new(catalog.Rights)}
+	p.kafkaKinds = a.KafkaKinds
 	if a.Admin {
 		return p, nil
 	}
@@ -162,4 +166,14 @@ func (g *Guard) MayUseTable(ctx context.Context, table, does string, need catalo
 		return err
 	}
 	return p.May(ctx, does, spec.Dataset{Kind: spec.LakeTable, Name: table}, need)
+}
+
+// kafkaKinds returns the connectors whose sources read Kafka topics. Their sinks have the same kinds.
+func kafkaKinds(connectors *spec.Registry) (kinds []string) {
+	for _, source := range connectors.Sources() {
+		if slices.ContainsFunc(source.Options, func(o spec.Option) bool { return o.Dataset == spec.Topic }) {
+			kinds = append(kinds, source.Kind)
+		}
+	}
+	return kinds
 }

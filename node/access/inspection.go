@@ -82,7 +82,8 @@ func (g *Guard) MayQuote(ctx context.Context) func(kind api.ResourceKind, name s
 		p, err := g.Permit(ctx)
 		last := g.grants.last.Load()
 		if err != nil && last != nil {
-			return &Permit{lake: datasets.Lake(g.opts.Lake), who: g.LakeAccess(ctx).Person, files: g.opts.Files, rights: last}, nil
+			who := g.LakeAccess(ctx).Person
+			return &Permit{lake: datasets.Lake(g.opts.Lake), who: who, files: g.opts.Files, rights: last}, nil
 		}
 		return p, err
 	})

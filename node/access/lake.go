@@ -21,6 +21,7 @@ type LakeAccess struct {
 	catalog.Person        // the reader
 	OnlyLake       bool   // tables at other paths and URLs are refused
 	Files          FileRules
+	KafkaKinds     []string // the connectors that use Kafka connections, such as the one for Flume's channels
 }
 
 // MayRead returns why the table that a job names by path may not be read, or nil.

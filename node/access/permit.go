@@ -30,6 +30,8 @@ type Permit struct {
 	rights *catalog.Rights  // empty for an admin
 	files  FileRules
 
+	kafkaKinds []string // as in LakeAccess
+
 	inspects bool // it is asked about a job that was admitted earlier, so folders are not searched for links again
 }
 
@@ -139,15 +141,13 @@ func (r FileRules) referencesIn(values []map[string]string) (refs []string) {
 
 // MayConnect is MayRefer for the stored options of a connector. Naming a connection needs no grant on its secrets.
 // Overriding its Kafka properties does, because those can send the login to another server.
-func (p *Permit) MayConnect(
-	ctx context.Context, connectors *spec.Registry, kind string, options, settings map[string]string,
-) error {
+func (p *Permit) MayConnect(ctx context.Context, kind string, options, settings map[string]string) error {
 	prefix := "connections.kafka."
 	name := options[spec.ConnectionOption]
 	if !secret.Refers(name) {
 		prefix += cmp.Or(name, "default") + "."
 	}
-	usesKafka := kind == kafka.Kind || readsTopics(connectors.Source(kind))
+	usesKafka := kind == kafka.Kind || slices.Contains(p.kafkaKinds, kind)
 	for _, option := range slices.Sorted(maps.Keys(options)) {
 		if usesKafka && strings.Contains(option, ".") && option != "group.id" { // only properties have dots
 			if err := p.MayRefer(ctx, control.SettingsUnder(settings, prefix)); err != nil {
@@ -156,9 +156,4 @@ func (p *Permit) MayConnect(
 		}
 	}
 	return p.MayRefer(ctx, options)
-}
-
-// readsTopics reports whether a source, which may be nil, is a Kafka client. The sink of the same name is one too.
-func readsTopics(source *spec.Source) bool {
-	return source != nil && slices.ContainsFunc(source.Options, func(o spec.Option) bool { return o.Dataset == spec.Topic })
 }

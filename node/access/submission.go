@@ -77,16 +77,15 @@ func (g *Guard) mayResolve(ctx context.Context, p *Permit, s *jobmanager.Submiss
 	params := map[string]string{}
 	maps.Copy(params, s.Graph.Params)
 	maps.Copy(params, s.Params)
-	connectors := g.opts.Connectors()
 	errs := []error{p.MayRefer(ctx, params, s.Settings)}
 	settings := control.MergeSettings(g.opts.Settings, s.Settings)
 	for _, op := range s.Graph.Operators {
 		if op.Connector != nil {
-			errs = append(errs, p.MayConnect(ctx, connectors, op.Connector.Kind, op.Connector.Options, settings))
+			errs = append(errs, p.MayConnect(ctx, op.Connector.Kind, op.Connector.Options, settings))
 		}
 	}
 	for _, out := range ends.Outputs {
-		errs = append(errs, p.MayConnect(ctx, connectors, out.Kind, out.Options, settings))
+		errs = append(errs, p.MayConnect(ctx, out.Kind, out.Options, settings))
 	}
 	return cmp.Or(errs...)
 }

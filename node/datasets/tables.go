@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
@@ -143,4 +144,22 @@ func (r *Resolver) StoreOfTable(ctx context.Context, table string) (deltalake.St
 		}
 	}
 	return names.Store(folder), nil
+}
+
+// WithoutAccess returns a location without the credentials and options by which it is reached.
+func WithoutAccess(location string) string {
+	location, _, _ = strings.Cut(location, "?")
+	return urlLogin.ReplaceAllString(location, "://")
+}
+
+// urlLogin matches a user and password. A name without a password stays, because in Azure's URLs it is the container.
+var urlLogin = regexp.MustCompile(`://[^@/:]*:[^@]*@`)
+
+// Catalog opens the catalog of the lake.
+func (r *Resolver) Catalog(ctx context.Context) (*catalog.Catalog, error) {
+	lake, err := r.Lake()
+	if err != nil {
+		return nil, err
+	}
+	return catalog.Open(ctx, lake, clock.Wall())
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/formats/erasure"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/erase"
 	"github.com/weirstream/weir/sql/identity"
@@ -74,11 +73,7 @@ func (f erasureFacts) Trace(
 }
 
 func (f erasureFacts) Dropped(ctx context.Context) (map[string][]string, error) {
-	root, err := f.Datasets.Lake()
-	if err != nil {
-		return nil, err
-	}
-	names, err := catalog.Open(ctx, root, clock.Wall())
+	names, err := f.Datasets.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}

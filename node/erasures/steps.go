@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
@@ -371,11 +370,7 @@ func (x erasureSteps) Live(job string) bool { return x.Jobs.Live(dataflow.Pipeli
 
 // purgeServers tells all servers to drop their copies of the files that an erasure has deleted.
 func (x erasureSteps) purgeServers(ctx context.Context) error {
-	lake, err := x.Datasets.Lake()
-	if err != nil {
-		return err
-	}
-	names, err := catalog.Open(ctx, lake, clock.Wall())
+	names, err := x.Datasets.Catalog(ctx)
 	if err != nil {
 		return err
 	}

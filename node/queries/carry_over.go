@@ -64,14 +64,7 @@ func (s *rebuilder) finishCarry(ctx context.Context) (stepResult, error) {
 		return s.wait(), nil
 	}
 	return needsCheckpoint, s.upgrade(ctx, func(sub *jobmanager.Submission) error {
-		job, err := s.q.Open(ctx, sub.PackHash)
-		if err == nil {
-			job, err = job.Carried()
-		}
-		if err != nil {
-			return err
-		}
-		return s.q.withPlan(ctx, sub, job)
+		return s.q.replan(ctx, sub, (*sqljob.Job).Carried)
 	})
 }
 
@@ -80,12 +73,5 @@ func (q *Planner) withoutContinuations(ctx context.Context, s *jobmanager.Submis
 	if !slices.ContainsFunc(s.Graph.Operators, func(op dataflow.Operator) bool { return sqljob.IsContinued(&op) }) {
 		return nil
 	}
-	job, err := q.Open(ctx, s.PackHash)
-	if err == nil {
-		job, err = job.Alone()
-	}
-	if err != nil {
-		return err
-	}
-	return q.withPlan(ctx, s, job)
+	return q.replan(ctx, s, (*sqljob.Job).Alone)
 }

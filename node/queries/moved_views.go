@@ -73,7 +73,7 @@ func (q *Planner) CheckMoved(ctx context.Context, s *jobmanager.Submission) erro
 			before != nil && before.Operator(sinks[0].Name) != nil {
 			continue
 		}
-		i := slices.IndexFunc(s.Changes, func(change model.OutputChange) bool { return q.Datasets.SameTable(change.Name, name) })
+		i := slices.IndexFunc(s.Changes, func(c model.OutputChange) bool { return q.Datasets.SameTable(c.Name, name) })
 		if i < 0 {
 			i, s.Readers = len(s.Changes), append(s.Readers, q.appendReaders([]string{name})...)
 			s.Changes = append(s.Changes, model.OutputChange{Name: name, View: true, After: new(model.OutputVersion)})

@@ -250,3 +250,12 @@ func (q *Planner) appendReaders(tables []string) (all []jobmanager.Reader) {
 	}
 	return all
 }
+
+// Released returns the sources whose replication slots the SQL job in a pack has given up. Other jobs have none.
+func (q *Planner) Released(ctx context.Context, sum string) ([]string, error) {
+	job, err := q.Open(ctx, sum)
+	if job == nil {
+		return nil, err
+	}
+	return job.Released, err
+}

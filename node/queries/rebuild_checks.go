@@ -24,7 +24,8 @@ import (
 // otherWriter returns another pipeline whose job writes a table, or "". With ended, jobs that are over count too.
 func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 	for _, j := range r.q.Jobs.Jobs() {
-		if j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal()) && r.q.Datasets.WritersOf(&j.Plan.Graph, table) != nil {
+		counts := j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal())
+		if counts && r.q.Datasets.WritersOf(&j.Plan.Graph, table) != nil {
 			return j.Pipeline
 		}
 	}
@@ -41,12 +42,13 @@ func (r rebuild) keepsLetters(op *dataflow.Operator) bool {
 // checkOutput returns why a sink stands in the way of starting its job from scratch, or nil.
 func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *dataflow.Operator) error {
 	q, table := r.q, datasets.TableOf(op)
+	isNamed := func(named string) bool { return q.Datasets.SameTable(named, table) }
 	switch {
 	case r.keepsLetters(op):
 		return nil
 	case table == "":
 		return fmt.Errorf("its %s sink %q is not a Delta table, and would get all rows twice: move that output to a job of its own", op.Connector.Kind, op.Name)
-	case !model.IsQueue(op) && !slices.ContainsFunc(r.Tables, func(named string) bool { return q.Datasets.SameTable(named, table) }):
+	case !model.IsQueue(op) && !slices.ContainsFunc(r.Tables, isNamed):
 		return fmt.Errorf("it also writes %s: rebuild that table too", table)
 	case op.Connector.Kind == view.Kind:
 		return nil

@@ -159,7 +159,9 @@ func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) 
 }
 
 // beside turns a submission without state into one that rebuilds some views and INSERTs and keeps all other state.
-func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, outputs []string) (*jobmanager.Submission, error) {
+func (r rebuild) beside(
+	ctx context.Context, s jobmanager.Submission, outputs []string,
+) (*jobmanager.Submission, error) {
 	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
 	if err != nil {
 		return nil, err

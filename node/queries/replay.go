@@ -48,7 +48,8 @@ func (r *Rereads) checkReplay(
 func (r *Rereads) checkConsent(
 	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
 ) error {
-	tables = slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return r.q.History.mayLoseHistory(s, table) })
+	consented := func(table string) bool { return r.q.History.mayLoseHistory(s, table) }
+	tables = slices.DeleteFunc(slices.Clone(tables), consented)
 	if len(tables) == 0 {
 		return nil
 	}

@@ -80,14 +80,21 @@ func (q *Planner) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Su
 
 // withoutOldViews gives the submission of an SQL job the plan in which its rebuilt views have replaced the old ones.
 func (q *Planner) withoutOldViews(ctx context.Context, s *jobmanager.Submission) error {
+	s.SkipState = true
+	return q.replan(ctx, s, (*sqljob.Job).Published)
+}
+
+// replan gives the submission of an SQL job a plan that is derived from the one that it has.
+func (q *Planner) replan(
+	ctx context.Context, s *jobmanager.Submission, derive func(*sqljob.Job) (*sqljob.Job, error),
+) error {
 	job, err := q.Open(ctx, s.PackHash)
 	if err == nil {
-		job, err = job.Published()
+		job, err = derive(job)
 	}
 	if err != nil {
 		return err
 	}
-	s.SkipState = true
 	return q.withPlan(ctx, s, job)
 }
 
@@ -125,7 +132,8 @@ func (q *Planner) KeepReplacing(ctx context.Context, s *jobmanager.Submission, r
 	}
 	for i, op := range s.Graph.Operators {
 		was := before.Operator(op.Name)
-		if after, ok := driver.Replacing(was); ok && datasets.TableOf(&op) == datasets.TableOf(was) && op.Connector.Kind == was.Connector.Kind {
+		after, replacing := driver.Replacing(was)
+		if replacing && datasets.TableOf(&op) == datasets.TableOf(was) && op.Connector.Kind == was.Connector.Kind {
 			s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
 			watermark, known := driver.OldWatermark(was.Connector)
 			if known {

@@ -1,5 +1,5 @@
 // Package recovery backs up a cluster's tokens and DAGs to the checkpoint store, and takes over the work of a lost
-// cluster from there. Package jobmanager/journal defines the objects. The tests need clusters, and are in package node.
+// cluster from there. Package jobmanager/journal defines the objects. Package node has the tests that need clusters.
 //
 // Concurrency: Backups and Recoverer may be used from any goroutine. They belong to one term of a leader.
 //

@@ -136,7 +136,9 @@ func (s *Service) CheckSavepointTarget(ctx context.Context, to string) error {
 
 // CopySavepoint writes a savepoint or a retained checkpoint of a pipeline as a self-contained folder at an absolute
 // path or a URL. It reports whether the sinks had committed the savepoint's output.
-func (s *Service) CopySavepoint(ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch, to string) (committed bool, err error) {
+func (s *Service) CopySavepoint(
+	ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch, to string,
+) (committed bool, err error) {
 	err = s.opts.Jobs.WhileLeading(ctx, func(ctx context.Context) error {
 		return s.withTarget(ctx, to, func(to string) error {
 			if err := s.opts.Jobs.AwaitCommit(ctx, pipeline, epoch); err != nil {
@@ -155,7 +157,9 @@ func (s *Service) CopySavepoint(ctx context.Context, pipeline dataflow.Pipeline,
 
 // ownCheckpoint is Manager.Source for a caller who may read the checkpoint's state. If the cluster has the checkpoint
 // and cannot read it, that is its own fault.
-func (s *Service) ownCheckpoint(ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch) (*checkpoint.Source, error) {
+func (s *Service) ownCheckpoint(
+	ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch,
+) (*checkpoint.Source, error) {
 	from, err := s.opts.Jobs.Source(ctx, pipeline, epoch)
 	if err != nil && !errors.Is(err, jobmanager.ErrNotFound) {
 		return nil, api.Wrap(api.Internal, err)

@@ -80,7 +80,9 @@ func (t StateTables) Export(ctx context.Context, job string, r api.StateRequest)
 
 // withTable calls f with the store of a table, which is named as for the Delta connector. A table outside the lake
 // needs the role that withLocation asks for, and one inside it needs the grant.
-func (t StateTables) withTable(ctx context.Context, table, does string, need catalog.Right, f func(deltalake.Store) error) error {
+func (t StateTables) withTable(
+	ctx context.Context, table, does string, need catalog.Right, f func(deltalake.Store) error,
+) error {
 	use := func(table string) error {
 		if err := t.s.opts.Access.MayUseTable(ctx, table, does, need); err != nil {
 			return err
@@ -105,7 +107,9 @@ func (t StateTables) withTable(ctx context.Context, table, does string, need cat
 }
 
 // Submit records a job that starts with state from tables. The rest of its state is that of base, which may be nil.
-func (t StateTables) Submit(ctx context.Context, s jobmanager.Submission, base *checkpoint.Source) (id dataflow.JobID, err error) {
+func (t StateTables) Submit(
+	ctx context.Context, s jobmanager.Submission, base *checkpoint.Source,
+) (id dataflow.JobID, err error) {
 	numbered := t.s.opts.Jobs.Numbering(s.Pipeline)
 	opts := statetable.BootstrapOptions{
 		Pipeline: s.Pipeline, Graph: s.Graph, KeyGroups: cmp.Or(s.KeyGroups, numbered.KeyGroups), States: numbered.States, Epoch: numbered.Epoch,
@@ -130,7 +134,9 @@ func (t StateTables) Submit(ctx context.Context, s jobmanager.Submission, base *
 }
 
 // withTables opens the tables that are not in opened yet, each within the withTable of the one before, and calls f.
-func (t StateTables) withTables(ctx context.Context, tables map[dataflow.OperatorID]string, opened map[dataflow.OperatorID]*deltalake.Snapshot, f func() error) error {
+func (t StateTables) withTables(
+	ctx context.Context, tables map[dataflow.OperatorID]string, opened map[dataflow.OperatorID]*deltalake.Snapshot, f func() error,
+) error {
 	if len(opened) == len(tables) {
 		return f()
 	}

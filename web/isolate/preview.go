@@ -59,7 +59,7 @@ func (p *Preview) serve(ctx context.Context) *api.FlowPreview {
 			if err != nil {
 				return err
 			}
-			return permit.MayConnect(ctx, builtin.Connectors(), kind, values, p.Kafka)
+			return permit.MayConnect(ctx, kind, values, p.Kafka)
 		},
 		Programs: p.Programs, Sealed: p.Sealed,
 	})

@@ -269,7 +269,7 @@ func (l *localRuns) submit(ctx context.Context, d schedule.DAG, dir string) erro
 		}
 	}
 	d.Alerts, d.Schedule, d.StartPaused = schedule.Alerts{}, d.Schedule.Manual(), false
-	return l.cluster.SubmitDAG(ctx, d, "test")
+	return l.cluster.Scheduler.SubmitDAG(ctx, d, "test")
 }
 
 // run runs a DAG once. It also waits for the runs that were triggered before that run ended.
@@ -341,7 +341,7 @@ func (l *localRuns) show(ctx context.Context, of book.Of, t api.TaskRun) error {
 		}
 		l.shown[of] = true
 		fmt.Fprintf(l.out, "--- %s, try %d: %s\n", label, try.Try, cmp.Or(try.Reason, "done"))
-		if _, err := l.cluster.TaskLog(ctx, dags.LogFolder(of), "", l.out); err != nil {
+		if _, err := l.cluster.Scheduler.TaskLog(ctx, dags.LogFolder(of), "", l.out); err != nil {
 			return err
 		}
 	}

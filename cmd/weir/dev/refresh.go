@@ -32,7 +32,7 @@ func (d *dev) takeRefreshes(ctx context.Context, files []string) (jobs []string,
 // schedule submits the DAGs of the scheduled views. They are refreshed at once too, if their inputs exist already.
 func (d *dev) schedule(ctx context.Context) error {
 	for _, r := range d.refreshes {
-		if err := d.cluster.SubmitDAG(ctx, r.DAG, "weir dev"); err != nil {
+		if err := d.cluster.Scheduler.SubmitDAG(ctx, r.DAG, "weir dev"); err != nil {
 			return fmt.Errorf("view %s: %w", r.View, err)
 		}
 		d.out.Linef("%s is refreshed %s, by the DAG %s", r.View, r.DAG.Schedule.When, r.DAG.Name)

@@ -1,9 +1,8 @@
-package node
+package diagnostics
 
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -11,109 +10,108 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
+// This file asks task managers questions over the control link, which only carries one-way messages. Each question has
+// a new id, and its answer has the same one. Ids begin with the leader's term, so a late answer to an earlier leader
+// matches nothing. A node that does not answer in time is named in a warning, and does not fail the request.
+
 const (
-	flushWithin   = 3 * time.Second  // a node stores its buffered lines, or is named
+	// FlushWithin is the time that a node has to store its buffered lines.
+	FlushWithin   = 3 * time.Second
 	profileWithin = 30 * time.Second // on top of the duration of a CPU profile
 )
 
-// diagnostics asks task managers for the logs and profiles of jobs, on behalf of a leading job manager.
-type diagnostics struct {
-	c    *Cluster
-	node string // the name of this process in logs and profiles
+// Jobs is what a Service needs of the job manager.
+type Jobs interface {
+	Job(idOrPipeline string) (jobmanager.Info, error)
+	Live(dataflow.Pipeline) *fsm.Job
+	Term() dataflow.Term
+}
+
+// Options configures a Service.
+type Options struct {
+	Node         string // the name of this process in logs and profiles
+	Jobs         Jobs
+	TaskManagers control.Link
+	Members      func() []remote.Member // nil if this process is the only task manager
+	Store        objstore.Store
+	Logs         *joblog.Recorder
+	Secrets      *secret.Store
+}
+
+// A Service asks task managers for the logs and profiles of jobs, on behalf of a leading job manager.
+type Service struct {
+	opts Options
 
 	mu      sync.Mutex
 	lastID  int64
 	waiting map[int64]chan control.Diagnosis
 }
 
-// newDiagnostics takes the name that the job manager has in the Raft log.
-func newDiagnostics(c *Cluster, raftNode string) *diagnostics {
-	d := &diagnostics{c: c, node: "local", waiting: map[int64]chan control.Diagnosis{}}
-	if c.opts.TaskManagers != "" {
-		d.node = "jobmanager/" + raftNode
-	}
-	d.lastID = int64(c.Jobs.Term()) << 32 // the answer to an earlier leader may still come
-	return d
+// New returns a Service.
+func New(o Options) *Service {
+	return &Service{opts: o, lastID: int64(o.Jobs.Term()) << 32, waiting: map[int64]chan control.Diagnosis{}}
 }
 
-// recorded returns the recorder of job logs and a logger that writes to it. It makes one if none is given.
-func recorded(given *joblog.Recorder, log *slog.Logger, secrets *secret.Store) (*joblog.Recorder, *slog.Logger) {
-	if given != nil {
-		return given, log
-	}
-	r := joblog.NewRecorder(clock.Wall(), secrets.HideLine)
-	return r, r.Logger(log)
-}
-
-// record begins to store what this process logs about jobs.
-func (d *diagnostics) record() (stop func()) {
-	return d.c.opts.JobLogs.Start(joblog.Destination{Store: d.c.store, Node: d.node, Locate: func(id dataflow.JobID) joblog.Job {
-		i, err := d.c.Jobs.Job(string(id))
+// Record begins to store what this process logs about jobs.
+func (d *Service) Record() (stop func()) {
+	locate := func(id dataflow.JobID) joblog.Job {
+		i, err := d.opts.Jobs.Job(string(id))
 		if err != nil || i.ID != id {
 			return joblog.Job{}
 		}
 		return joblog.Job{Folder: joblog.Folder(id, i.Submitted), Attempt: i.Attempt}
-	}})
+	}
+	return d.opts.Logs.Start(joblog.Destination{Store: d.opts.Store, Node: d.opts.Node, Locate: locate})
 }
 
-// linkFunc is a function as a control.Link.
-type linkFunc func(control.Message)
-
-func (f linkFunc) Send(m control.Message) { f(m) }
-
-// up takes the answers of task managers out of what goes to next.
-func (d *diagnostics) up(next control.Link) control.Link {
-	return linkFunc(func(m control.Message) {
-		answer, ok := m.(control.Diagnosis)
-		if !ok {
-			next.Send(m)
-			return
-		}
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		select {
-		case d.waiting[answer.ID] <- answer:
-		default: // nobody waits any more
-		}
-	})
+// Deliver hands the answer of a task manager to whoever waits for it.
+func (d *Service) Deliver(answer control.Diagnosis) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	select {
+	case d.waiting[answer.ID] <- answer:
+	default: // nobody waits any more
+	}
 }
 
-// down tells task managers with each deployment where the log of the job is.
-func (d *diagnostics) down(next control.Link) control.Link {
+// AddLogFolder tells task managers with each deployment where the log of the job is. It returns any other message as
+// it is.
+func (d *Service) AddLogFolder(m control.Message) control.Message {
 	folder := func(m control.Deploy) string {
-		j := d.c.Jobs.Live(m.Pipeline)
+		j := d.opts.Jobs.Live(m.Pipeline)
 		if j != nil && j.ID == m.Job {
 			return joblog.Folder(j.ID, time.UnixMicro(j.Submitted))
 		}
 		return ""
 	}
-	return linkFunc(func(m control.Message) {
-		switch with := m.(type) {
-		case control.Deploy:
-			if with.Beside == nil {
-				d.c.opts.JobLogs.Describe(with.Job, joblog.Job{Attempt: with.Attempt})
-			}
-			with.Log = folder(with)
-			m = with
-		case control.Prepare:
-			with.Log = folder(with.Deploy)
-			m = with
+	switch m := m.(type) {
+	case control.Deploy:
+		if m.Beside == nil {
+			d.opts.Logs.Describe(m.Job, joblog.Job{Attempt: m.Attempt})
 		}
-		next.Send(m)
-	})
+		m.Log = folder(m)
+		return m
+	case control.Prepare:
+		m.Log = folder(m.Deploy)
+		return m
+	}
+	return m
 }
 
 // ask sends a question with a new ID, and waits for the answer until ctx is done.
-func (d *diagnostics) ask(ctx context.Context, question func(id int64) control.Message) (_ control.Diagnosis, answered bool) {
+func (d *Service) ask(
+	ctx context.Context, question func(id int64) control.Message,
+) (_ control.Diagnosis, answered bool) {
 	came := make(chan control.Diagnosis, 1)
 	d.mu.Lock()
 	d.lastID++
@@ -125,7 +123,7 @@ func (d *diagnostics) ask(ctx context.Context, question func(id int64) control.M
 		defer d.mu.Unlock()
 		delete(d.waiting, id)
 	}()
-	d.c.down.Send(question(id))
+	d.opts.TaskManagers.Send(question(id))
 	select {
 	case answer := <-came:
 		return answer, true
@@ -135,14 +133,14 @@ func (d *diagnostics) ask(ctx context.Context, question func(id int64) control.M
 }
 
 // members returns the task managers. That of this process has no Node.
-func (d *diagnostics) members() []remote.Member {
+func (d *Service) members() []remote.Member {
 	all := []remote.Member{{}}
-	if d.c.members != nil {
-		all = d.c.members.List()
+	if d.opts.Members != nil {
+		all = d.opts.Members()
 	}
 	for i := range all {
 		if all[i].Node == "" {
-			all[i].Name, all[i].Speaks = d.node, control.Speaks()
+			all[i].Name, all[i].Speaks = d.opts.Node, control.Speaks()
 		}
 	}
 	return all
@@ -158,17 +156,16 @@ func nameOf(members []remote.Member, node string) string {
 	return node
 }
 
-func (d *diagnostics) to(i jobmanager.Info, m remote.Member) control.To {
-	return control.To{Job: i.ID, Attempt: i.Attempt, Node: m.Node, Term: d.c.Jobs.Term()}
+func (d *Service) to(i jobmanager.Info, m remote.Member) control.To {
+	return control.To{Job: i.ID, Attempt: i.Attempt, Node: m.Node, Term: d.opts.Jobs.Term()}
 }
 
 // JobLog returns lines of a job's log. Each warning names a node whose lines may be missing, and is shown to viewers.
 // It asks every task manager, because one that the job has just left has lines too.
-func (c *Cluster) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query) (joblog.Page, []string, error) {
-	d := c.diagnostics
+func (d *Service) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query) (joblog.Page, []string, error) {
 	folder, members := joblog.Folder(i.ID, i.Submitted), d.members()
 	if !slices.ContainsFunc(members, func(m remote.Member) bool { return m.Node == "" }) {
-		members = append(members, remote.Member{Name: d.node})
+		members = append(members, remote.Member{Name: d.opts.Node})
 	}
 	q.Node = nameOf(members, q.Node)
 	var known []string
@@ -181,9 +178,9 @@ func (c *Cluster) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query)
 		}
 	}
 	asking.Wait()
-	page, err := joblog.Read(ctx, d.c.store, folder, q)
+	page, err := joblog.Read(ctx, d.opts.Store, folder, q)
 	if err != nil {
-		return page, nil, d.c.opts.Secrets.HideError(fmt.Errorf("read the log of %s from the checkpoint store: %w", i.ID, err))
+		return page, nil, d.opts.Secrets.HideError(fmt.Errorf("read the log of %s from the checkpoint store: %w", i.ID, err))
 	}
 	known = append(known, page.Nodes...)
 	if !slices.ContainsFunc(known, q.Matches) {
@@ -194,19 +191,19 @@ func (c *Cluster) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query)
 }
 
 // JobLogHas reports whether the checkpoint store has lines of a job's log that a query selects. It asks no node.
-func (c *Cluster) JobLogHas(ctx context.Context, i jobmanager.Info, q joblog.Query) (bool, error) {
-	q.Node = nameOf(c.diagnostics.members(), q.Node)
-	page, err := joblog.Read(ctx, c.store, joblog.Folder(i.ID, i.Submitted), q)
-	return len(page.Lines) > 0, c.opts.Secrets.HideError(err)
+func (d *Service) JobLogHas(ctx context.Context, i jobmanager.Info, q joblog.Query) (bool, error) {
+	q.Node = nameOf(d.members(), q.Node)
+	page, err := joblog.Read(ctx, d.opts.Store, joblog.Folder(i.ID, i.Submitted), q)
+	return len(page.Lines) > 0, d.opts.Secrets.HideError(err)
 }
 
 // flush lets a node store its buffered lines. It returns a warning if that was not done.
-func (d *diagnostics) flush(ctx context.Context, to control.To, m remote.Member, folder string) (warning string) {
-	ctx, cancel := context.WithTimeout(ctx, flushWithin)
+func (d *Service) flush(ctx context.Context, to control.To, m remote.Member, folder string) (warning string) {
+	ctx, cancel := context.WithTimeout(ctx, FlushWithin)
 	defer cancel()
 	const unstored = "node %q could not write to the checkpoint store, so its newest lines are missing"
 	if m.Node == "" {
-		if d.c.opts.JobLogs.Flush(ctx, to.Job, folder) != nil {
+		if d.opts.Logs.Flush(ctx, to.Job, folder) != nil {
 			return fmt.Sprintf(unstored, m.Name)
 		}
 		return ""
@@ -217,7 +214,7 @@ func (d *diagnostics) flush(ctx context.Context, to control.To, m remote.Member,
 	answer, answered := d.ask(ctx, func(id int64) control.Message { return control.FlushLog{To: to, ID: id, Folder: folder} })
 	switch {
 	case !answered:
-		return fmt.Sprintf("node %q did not answer within %v, so its newest lines may be missing", m.Name, flushWithin)
+		return fmt.Sprintf("node %q did not answer within %v, so its newest lines may be missing", m.Name, FlushWithin)
 	case answer.Error != "":
 		return fmt.Sprintf(unstored, m.Name)
 	}
@@ -225,8 +222,7 @@ func (d *diagnostics) flush(ctx context.Context, to control.To, m remote.Member,
 }
 
 // Profile returns the profiles of each node that runs a job.
-func (c *Cluster) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileRequest) (api.Profiles, error) {
-	d := c.diagnostics
+func (d *Service) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileRequest) (api.Profiles, error) {
 	hosts := d.members()
 	r.Node = nameOf(hosts, r.Node)
 	if len(hosts) != 1 || hosts[0].Node != "" { // else the job has no Shares
@@ -254,7 +250,7 @@ func (c *Cluster) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileR
 	return api.Profiles{Job: i.ID, Pipeline: i.Pipeline, Nodes: all}, nil
 }
 
-func (d *diagnostics) profile(ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest) api.NodeProfiles {
+func (d *Service) profile(ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest) api.NodeProfiles {
 	if m.Speaks.Most < control.Recovery {
 		return api.NodeProfiles{Node: m.Name, Error: "it runs an older weir, which cannot take profiles: upgrade the task manager"}
 	}

@@ -1,4 +1,4 @@
-package node
+package replication
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
@@ -14,12 +15,18 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file drops the replication slots that running jobs have given up with the user's consent. A slot is dropped only
+// after the job has committed a checkpoint of its current version, and while it has no pinned checkpoint. Before that,
+// a restore could still need the slot.
+
 const (
-	slotsEvery = time.Second
-	slotsAgain = 30 // looks until a release that has failed is repeated
+	releaseTimeout = 20 * time.Second // for the databases of one version of a job
+	slotsEvery     = time.Second
+	slotsAgain     = 30 // looks until a release that has failed is repeated
 )
 
 // A slotReleaser is a source driver whose server retains its log for each source.
@@ -29,10 +36,27 @@ type slotReleaser interface {
 
 var errUnsettled = errors.New("the job has no checkpoint of its current version")
 
-// slots drops the replication slots that running jobs have given up with consent. A new leader finds those that are
-// left in any database that the job still reads. One goroutine uses it.
+// Jobs is what the release of slots needs of the job manager.
+type Jobs interface {
+	Job(idOrPipeline string) (jobmanager.Info, error)
+	Live(dataflow.Pipeline) *fsm.Job
+	Source(context.Context, dataflow.Pipeline, dataflow.Epoch) (*checkpoint.Source, error)
+	Statuses() []jobmanager.Status
+	Revision() uint64
+}
+
+// Options configures ReleaseSlots. All fields are required.
+type Options struct {
+	Jobs     Jobs
+	Datasets *datasets.Resolver
+	Identity Identity
+	// Released returns the sources that earlier versions of the SQL job in a pack had, and whose slots it has given up.
+	Released func(ctx context.Context, packHash string) ([]string, error)
+}
+
+// slots is the state of the goroutine that drops slots.
 type slots struct {
-	c     *Cluster
+	Options
 	users map[dataflow.Pipeline]*slotUser
 }
 
@@ -43,16 +67,16 @@ type slotUser struct {
 	examined dataflow.Epoch // the checkpoint at which they were last tried
 }
 
-// releaseSlots runs slots until stop is called.
-func (c *Cluster) releaseSlots() (stop func()) {
-	s := slots{c, map[dataflow.Pipeline]*slotUser{}}
+// ReleaseSlots drops unused slots in the background until stop is called.
+func ReleaseSlots(o Options) (stop func()) {
+	s := slots{o, map[dataflow.Pipeline]*slotUser{}}
 	var revision uint64
 	return background.Every(slotsEvery, func(ctx context.Context, n int) {
 		retry := n%slotsAgain == 0 && len(s.users) > 0
-		now := c.Jobs.Revision()
+		now := s.Jobs.Revision()
 		if now != revision || retry {
 			revision = now
-			for _, status := range c.Jobs.Statuses() {
+			for _, status := range s.Jobs.Statuses() {
 				s.look(ctx, status, retry)
 			}
 		}
@@ -65,8 +89,8 @@ func sameVersion(a, b *fsm.Job) bool {
 }
 
 func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
-	j, u := s.c.Jobs.Live(status.Pipeline), s.users[status.Pipeline]
-	if j == nil || j.ID != status.ID || u == nil && !slices.ContainsFunc(j.Graph.Operators, readsDatabase) {
+	j, u := s.Jobs.Live(status.Pipeline), s.users[status.Pipeline]
+	if j == nil || j.ID != status.ID || u == nil && !slices.ContainsFunc(j.Graph.Operators, ReadsDatabase) {
 		return
 	}
 	if u == nil {
@@ -80,7 +104,7 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 		return
 	}
 	u.examined = status.Committed
-	at, err := s.c.Jobs.Source(ctx, j.Pipeline, status.Committed)
+	at, err := s.Jobs.Source(ctx, j.Pipeline, status.Committed)
 	if err != nil || at.Manifest.Pack != j.PackHash || s.isPinned(j) { // a restore may still need the old slots
 		return
 	}
@@ -88,8 +112,8 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 		err := s.release(ctx, version, j)
 		if err != nil && !errors.Is(err, errUnsettled) && ctx.Err() == nil {
 			u.examined = ^dataflow.Epoch(0)
-			s.c.opts.Log.Warn("unused replication slots were not dropped; this is retried",
-				"job", j.ID, "err", s.c.opts.Secrets.HideError(err))
+			s.Datasets.Log.Warn("unused replication slots were not dropped; this is retried",
+				"job", j.ID, "err", s.Datasets.Secrets.HideError(err))
 		}
 		return err == nil
 	})
@@ -97,7 +121,7 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 
 // isPinned reports whether a job may have a pinned checkpoint.
 func (s slots) isPinned(j *fsm.Job) bool {
-	info, err := s.c.Jobs.Job(string(j.ID))
+	info, err := s.Jobs.Job(string(j.ID))
 	now := clock.Wall().Now().UnixMicro()
 	return err != nil || slices.ContainsFunc(info.Epochs, func(e fsm.EpochRecord) bool { return e.PinnedUntil > now })
 }
@@ -105,34 +129,31 @@ func (s slots) isPinned(j *fsm.Job) bool {
 // released returns the sources whose earlier slots a job has given up.
 func (s slots) released(ctx context.Context, j *fsm.Job) (names []string, err error) {
 	for _, op := range j.Graph.Operators {
-		if readsDatabase(op) && op.Connector.Options[spec.SnapshotOption] != "" {
+		if ReadsDatabase(op) && op.Connector.Options[spec.SnapshotOption] != "" {
 			names = append(names, string(op.Name))
 		}
 	}
-	job, err := s.c.Queries.Open(ctx, j.PackHash)
-	if job != nil {
-		names = append(names, job.Released...)
-	}
-	return names, err
+	former, err := s.Released(ctx, j.PackHash)
+	return append(names, former...), err
 }
 
 // release drops the released slots in the databases of a version that the live job does not read.
 func (s slots) release(ctx context.Context, version, live *fsm.Job) error {
-	ctx, cancel := context.WithTimeout(ctx, systemTimeout)
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	former, err := s.released(ctx, live)
 	if err != nil || former == nil {
 		return err
 	}
 	current := func() ([]spi.Env, error) {
-		if !sameVersion(live, s.c.Jobs.Live(live.Pipeline)) {
+		if !sameVersion(live, s.Jobs.Live(live.Pipeline)) {
 			return nil, errUnsettled
 		}
 		return s.sources(live)
 	}
 	sources, err := s.sources(version)
 	for _, env := range sources {
-		driver := s.c.datasets.Source(env.Connector.Kind).(slotReleaser)
+		driver := s.Datasets.Source(env.Connector.Kind).(slotReleaser)
 		err = errors.Join(err, driver.ReleaseSlots(ctx, env, former, current))
 	}
 	return err
@@ -141,17 +162,17 @@ func (s slots) release(ctx context.Context, version, live *fsm.Job) error {
 // sources returns the sources of a job that may have a slot.
 func (s slots) sources(j *fsm.Job) (all []spi.Env, err error) {
 	for _, op := range j.Graph.Operators {
-		if !readsDatabase(op) {
+		if !ReadsDatabase(op) {
 			continue
 		}
-		if _, ok := s.c.datasets.Source(op.Connector.Kind).(slotReleaser); !ok {
+		if _, ok := s.Datasets.Source(op.Connector.Kind).(slotReleaser); !ok {
 			continue
 		}
-		env, err := s.c.datasets.EnvOf(j, &j.Graph, op.Name)
+		env, err := s.Datasets.EnvOf(j, &j.Graph, op.Name)
 		if err != nil {
 			return nil, err
 		}
-		env.Settings = control.MergeSettings(env.Settings, s.c.identity())
+		env.Settings = control.MergeSettings(env.Settings, s.Identity)
 		all = append(all, env)
 	}
 	return all, nil

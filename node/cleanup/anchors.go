@@ -1,0 +1,138 @@
+package cleanup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"path"
+	"time"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// This file deletes the checkpoints of PySpark streams that their users have abandoned. Only the checkpoint location of
+// such a stream, a folder that is called its anchor, knows the name of its pipeline. Once a user has deleted the
+// anchor, nothing can resume the pipeline. Its checkpoints are deleted only if this cluster has seen the anchor before,
+// and has then missed it for anchorGrace. See model.Request.Anchor.
+
+const (
+	anchorsFolder = "cluster/anchors/"
+	// anchorGrace is for a folder that was moved aside, or whose disk is not mounted.
+	anchorGrace = 7 * 24 * time.Hour
+	// anchorPatience bounds a look at a folder, whose store this node may not reach.
+	anchorPatience = 5 * time.Second
+)
+
+// An anchor is stored under the name of its pipeline.
+type anchor struct {
+	Folder       string    `json:"folder"`
+	MissingSince time.Time `json:"missing_since,omitzero"`
+}
+
+// Pipelines is what Anchors needs of the job manager.
+type Pipelines interface {
+	Live(dataflow.Pipeline) *fsm.Job
+	Last(dataflow.Pipeline) *fsm.Job
+}
+
+// Anchors keeps the anchors of a cluster's pipelines. All fields are required.
+type Anchors struct {
+	Jobs  Pipelines
+	Store Store
+	Lake  string
+	Log   *slog.Logger
+	// MayWrite reports whether the caller of ctx may write a folder.
+	MayWrite func(ctx context.Context, folder string) (bool, error)
+	// DeleteCheckpoints deletes all checkpoints of a pipeline.
+	DeleteCheckpoints func(context.Context, dataflow.Pipeline) error
+}
+
+func (a Anchors) exists(ctx context.Context, folder string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, anchorPatience)
+	defer cancel()
+	store, err := cloud.Open(ctx, catalog.Reach(secret.CurrentLocation(a.Lake), folder))
+	if err != nil {
+		return false, err
+	}
+	return tablestore.HasObjects(ctx, store, "")
+}
+
+func (a Anchors) put(ctx context.Context, key string, record anchor) error {
+	text, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	return objstore.PutBytes(ctx, a.Store, key, text)
+}
+
+// Note stores the anchor of a pipeline if this node sees the folder. Otherwise its absence would prove nothing.
+func (a Anchors) Note(ctx context.Context, pipeline dataflow.Pipeline, folder string) error {
+	allowed, err := a.MayWrite(ctx, folder)
+	if err != nil {
+		return err
+	}
+	key := anchorsFolder + string(pipeline)
+	if allowed {
+		seen, _ := a.exists(ctx, folder)
+		if seen {
+			return a.put(ctx, key, anchor{Folder: folder})
+		}
+	}
+	return a.Store.Delete(ctx, key)
+}
+
+// Expire deletes the checkpoints of the pipelines whose anchors have been missing for anchorGrace.
+func (a Anchors) Expire(ctx context.Context, now time.Time) (failed error) {
+	if a.Store.Leads() != nil {
+		return nil
+	}
+	for info, err := range objstore.All(ctx, a.Store, anchorsFolder, "") {
+		if err == nil {
+			err = a.check(ctx, info.Key, now)
+		}
+		if !errors.Is(err, fsm.ErrNotOwner) { // another cluster shares the store
+			failed = errors.Join(failed, err)
+		}
+	}
+	return failed
+}
+
+func (a Anchors) check(ctx context.Context, key string, now time.Time) error {
+	pipeline := dataflow.Pipeline(path.Base(key))
+	if a.Jobs.Live(pipeline) != nil {
+		return nil
+	}
+	text, err := objstore.ReadAll(ctx, a.Store, key)
+	if err != nil {
+		return err
+	}
+	var record anchor
+	if err := json.Unmarshal(text, &record); err != nil {
+		return err
+	}
+	switch exists, err := a.exists(ctx, record.Folder); {
+	case err != nil, exists && record.MissingSince.IsZero():
+		return err
+	case exists:
+		return a.put(ctx, key, anchor{Folder: record.Folder})
+	case record.MissingSince.IsZero():
+		return a.put(ctx, key, anchor{record.Folder, now})
+	case now.Sub(record.MissingSince) < anchorGrace:
+		return nil
+	}
+	last := a.Jobs.Last(pipeline)
+	if last == nil || last.Options.Lease != 0 { // or else a user has taken it over
+		if err := a.DeleteCheckpoints(ctx, pipeline); err != nil {
+			return err
+		}
+		a.Log.Info("deleted the checkpoints of a stream whose location is gone", "pipeline", pipeline)
+	}
+	return a.Store.DeleteAsLeader(ctx, key)
+}

@@ -1,0 +1,299 @@
+package cleanup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/background"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/packs"
+	"github.com/weirstream/weir/schedule/archive"
+	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/taskmanager/process"
+)
+
+// This file is the garbage collector of the files that the nodes of a cluster share. It first marks what the log, the
+// journals and the backups of other clusters name, and then deletes the rest. Three rules keep it from deleting a file
+// that is needed. It deletes nothing if a mark fails. It deletes no file that is younger than packs.KeptFor, and none
+// while a submission is in progress. And it verifies its leadership before each delete.
+
+const (
+	// Every is the time between two cleanups of the checkpoint store.
+	Every = time.Hour
+
+	// logsFor is how long the log of a job stays after its last line, if this cluster does not list the job. Another
+	// cluster on the same store may.
+	logsFor = 7 * 24 * time.Hour
+
+	keepDropped = 30 * 24 * time.Hour
+)
+
+// Jobs is what a Collector needs of the job manager.
+type Jobs interface {
+	Jobs() []jobmanager.Info
+	Packs() map[string]bool
+	NamedPacks(context.Context) (map[string]bool, error)
+	StoredPacks(context.Context) (map[string]bool, error)
+	TidyImports(ctx context.Context, before time.Time) error
+}
+
+// History is what a Collector needs of the archive of DAG runs.
+type History interface {
+	Reload(context.Context) error
+	LogFolders(context.Context) (map[string]bool, error)
+}
+
+// A Store is the checkpoint store of a leader.
+type Store struct {
+	objstore.Store
+	Leads func() error  // verifies that this job manager still leads
+	Lease time.Duration // of the cluster
+}
+
+// DeleteAsLeader deletes an object, as long as no other job manager can have found a use for it.
+func (s Store) DeleteAsLeader(ctx context.Context, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, s.Lease/2)
+	defer cancel()
+	if err := errors.Join(s.Leads(), ctx.Err()); err != nil {
+		return err
+	}
+	return s.Delete(ctx, key)
+}
+
+// A Collector deletes the files that nobody needs.
+type Collector struct {
+	Jobs    Jobs
+	DAGs    *book.Book
+	History History
+	Packs   *packs.Library
+	Store   Store
+	Anchors Anchors
+	Log     *slog.Logger
+
+	Lake        string        // with the values of secrets
+	KeepDropped time.Duration // for which the files of dropped tables stay; 30 days
+
+	// OtherSchedules returns the DAGs in the backups of other clusters that use the same store.
+	OtherSchedules func(context.Context) ([]*book.Book, error)
+	// Running returns the checksums of the packs that subtasks of this process use. It is nil if none run here.
+	Running func() map[string]bool
+}
+
+// PruneAtStart removes the local packs that no job and no DAG names. No pack may have been opened yet.
+func (c *Collector) PruneAtStart() error {
+	named := c.Jobs.Packs()
+	maps.Copy(named, scheduledPacks(c.DAGs))
+	return packs.PruneAtStart(c.Packs.Dir, named)
+}
+
+// Start cleans up in the background until stop is called.
+func (c *Collector) Start() (stop func()) {
+	const passes = int(Every / packs.PruneEvery)
+	return background.Every(packs.PruneEvery, func(ctx context.Context, n int) {
+		now := clock.Wall().Now()
+		err := c.Packs.TryCleanup(func() error { return c.prune(ctx, now) })
+		if n%passes == 1 { // also in a process that never runs for long
+			err = errors.Join(err, c.expireLogs(ctx, now.Add(-logsFor)), c.Anchors.Expire(ctx, now))
+		}
+		before := now.Add(-packs.KeptFor)
+		if n%passes == 0 {
+			err = errors.Join(err, c.collectShared(ctx, before), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
+		}
+		if err != nil && ctx.Err() == nil {
+			c.Log.Warn("shared files that nobody names stay for now", "err", err)
+		}
+	})
+}
+
+// collectShared deletes the unused shared files that were written before a time, unless a submission is in progress.
+func (c *Collector) collectShared(ctx context.Context, before time.Time) error {
+	return errors.Join(
+		c.Packs.TryCleanup(func() error { return c.collectPacks(ctx, before) }),
+		c.Packs.TryCleanup(func() error { return c.CollectDAGFiles(ctx, before) }),
+	)
+}
+
+// neededPacks returns the checksums of the packs that jobs, retained checkpoints, savepoints and DAGs need.
+func (c *Collector) neededPacks(ctx context.Context) (map[string]bool, error) {
+	needed, err := c.Jobs.NamedPacks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(needed, scheduledPacks(c.DAGs))
+	return needed, nil
+}
+
+// prune removes the packs that are no longer needed from the folder of this job manager.
+func (c *Collector) prune(ctx context.Context, now time.Time) error {
+	needed, err := c.neededPacks(ctx)
+	if err != nil {
+		return err
+	}
+	if c.Running != nil {
+		maps.Copy(needed, c.Running())
+	}
+	return c.Packs.Prune(needed, now)
+}
+
+// expireLogs deletes the logs of forgotten jobs whose last line was written before a time.
+func (c *Collector) expireLogs(ctx context.Context, before time.Time) error {
+	listed := map[string]bool{}
+	for _, j := range c.Jobs.Jobs() {
+		listed[joblog.Folder(j.ID, j.Submitted)] = true
+	}
+	return joblog.Expire(ctx, c.Store, listed, before)
+}
+
+// collectPacks deletes shared packs and executables that nobody names and that were put before a time.
+// What cannot be found out keeps everything.
+func (c *Collector) collectPacks(ctx context.Context, before time.Time) error {
+	needed, err := c.neededPacks(ctx)
+	if err != nil {
+		return err
+	}
+	stored, _, err := c.storedUses(ctx)
+	if err != nil {
+		return err
+	}
+	maps.Copy(needed, stored)
+	hosts := map[string]bool{}
+	for info, err := range objstore.All(ctx, c.Store, packs.Folder, "") {
+		if err != nil {
+			return err
+		}
+		if !needed[packs.ChecksumOf(info.Key)] && info.ModTime.Before(before) {
+			if err := c.Store.DeleteAsLeader(ctx, info.Key); err != nil {
+				return err
+			}
+			continue
+		}
+		kept, err := c.Packs.Fetch(ctx, info.Key)
+		if err != nil {
+			return err
+		}
+		host, err := c.Packs.Code.Host(kept)
+		if err != nil {
+			return err
+		}
+		hosts[host] = true
+	}
+	for info, err := range objstore.All(ctx, c.Store, packs.WeirsFolder, "") {
+		if err == nil && !hosts[path.Base(info.Key)] && info.ModTime.Before(before) {
+			err = c.Store.DeleteAsLeader(ctx, info.Key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CollectDAGFiles deletes what tasks of forgotten runs printed, and files and bundles that no DAG has any more,
+// if they were put there before a time. No DAG may be submitted meanwhile.
+func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error {
+	// A run is in the history before it leaves the state, and a cleared one stays there, so this order misses none.
+	files, bundles, logs := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	_, others, err := c.storedUses(ctx)
+	if err != nil {
+		return err
+	}
+	for _, of := range append(others, c.DAGs) {
+		of.Look(func(s *book.State) {
+			for _, r := range s.Runs {
+				logs[archive.RefOf(s, r, "").Logs()] = true
+			}
+			for _, d := range s.Definitions {
+				bundles[d.Bundle] = true // an archived run needs none: clearing it gives it the newest definition
+				for _, hash := range d.Files {
+					files[hash] = true
+				}
+			}
+		})
+	}
+	if len(others) > 0 { // they may have archived runs since the index was built
+		if err := c.History.Reload(ctx); err != nil {
+			return err
+		}
+	}
+	archived, err := c.History.LogFolders(ctx)
+	if err != nil {
+		return err
+	}
+	maps.Copy(logs, archived)
+	for info, err := range objstore.All(ctx, c.Store, schedulesFolder, "") {
+		if err != nil {
+			return err
+		}
+		named := true // the history expires its own objects
+		hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles)
+		if isFile {
+			named = files[hash]
+		} else if hash, isBundle := strings.CutPrefix(info.Key, bundle.Prefix); isBundle {
+			named = bundles[hash]
+		} else if log, isLog := strings.CutPrefix(info.Key, archive.LogFolders); isLog {
+			parts := strings.SplitAfter(log, "/")
+			named = len(parts) > 2 && logs[archive.LogFolders+parts[0]+parts[1]]
+		}
+		if !named && info.ModTime.Before(before) {
+			if err := c.Store.DeleteAsLeader(ctx, info.Key); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// emptyTrash deletes the files of tables that were dropped long ago and of killed streams, if this job manager leads.
+func (c *Collector) emptyTrash(ctx context.Context) error {
+	if c.Store.Leads() != nil {
+		return nil
+	}
+	names, err := catalog.Open(ctx, c.Lake, clock.Wall())
+	if err != nil {
+		return err
+	}
+	return errors.Join(names.EmptyTrash(ctx, cmp.Or(c.KeepDropped, keepDropped)), names.ExpireStreams(ctx))
+}
+
+// schedulesFolder has all that is kept for schedules beside the log.
+const schedulesFolder = "schedules/"
+
+// storedUses returns the packs that journals name, and the schedules in the backups of other clusters.
+// A recovery needs what they refer to, even if this cluster's log knows nothing of it.
+func (c *Collector) storedUses(ctx context.Context) (needed map[string]bool, others []*book.Book, err error) {
+	needed, err = c.Jobs.StoredPacks(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	others, err = c.OtherSchedules(ctx)
+	for _, schedules := range others {
+		maps.Copy(needed, scheduledPacks(schedules))
+	}
+	return needed, others, err
+}
+
+// scheduledPacks returns the checksums of the packs that DAGs name.
+func scheduledPacks(b *book.Book) map[string]bool {
+	out := map[string]bool{}
+	b.Look(func(s *book.State) {
+		for _, d := range s.Definitions {
+			for _, t := range d.Tasks {
+				if t.Job != nil {
+					out[packs.ChecksumOf(t.Job.Pack)] = true
+				}
+			}
+		}
+	})
+	return out
+}

@@ -1,0 +1,62 @@
+package queries
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// fakeTopic is the driver of a source that may have lost records.
+type fakeTopic struct {
+	spi.SourceDriver
+	exclusive bool  // no second reader gets its records
+	gap       error // of CheckHistory
+	lost      string
+}
+
+func (f fakeTopic) Rereadable(dataflow.Connector) bool { return !f.exclusive }
+
+func (f fakeTopic) CheckHistory(context.Context, spi.Env, []dataflow.SplitState) error { return f.gap }
+
+func (f fakeTopic) LostHistory(context.Context, spi.Env, []dataflow.SplitState, bool) (string, error) {
+	return f.lost, nil
+}
+
+// A table is computed again only from a source that has all its records, or with the user's consent to the loss.
+func TestReplayNeedsAllRecordsOrConsent(t *testing.T) {
+	gap, down := spec.HistoryGap{Cause: "retention has deleted records"}, errors.New("the broker is down")
+	for _, tt := range []struct {
+		topic         fakeTopic
+		without, with string // the errors without and with consent
+	}{
+		{fakeTopic{}, "<nil>", "<nil>"},
+		{fakeTopic{gap: gap}, "--lose-history totals gives up", "<nil>"},
+		{fakeTopic{lost: "compacted records"}, "would not read compacted records", "<nil>"},
+		{fakeTopic{gap: down}, "the broker is down", "the broker is down"},
+		{fakeTopic{exclusive: true}, "does not keep its records", "does not keep its records"},
+	} {
+		q := plannerOf(fakeJobs{}, 1, spec.Spec{Name: "topic", Source: &spec.Source{Driver: tt.topic}})
+		r := Rereads{q: q, from: new(checkpoint.Manifest)}
+		scan := sqljob.Reread{Scan: "in@2", Table: "in", Twin: "in", Replaces: "in"}
+		var s jobmanager.Submission
+		s.Graph.Operators = []dataflow.Operator{
+			{Name: "in@2", Kind: dataflow.KindSource, Connector: &dataflow.Connector{Kind: "topic"}},
+		}
+		for _, want := range []string{tt.without, tt.with} {
+			err := errors.Join(r.checkReplay(t.Context(), &s, scan, "totals"), r.checkConsent(t.Context(), &s, scan, "totals"))
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%+v, consent for %v: got %v, want %s", tt.topic, s.LoseHistory, err, want)
+			}
+			s.LoseHistory = []string{"totals"}
+		}
+	}
+}

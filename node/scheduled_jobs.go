@@ -1,0 +1,176 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/packs"
+	"github.com/weirstream/weir/node/projects"
+	"github.com/weirstream/weir/node/protocol"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/runner"
+)
+
+// This file runs the tasks of DAGs that are jobs. Each try marks its job, so that a new leader finds the job again and
+// does not submit it twice. The job of a task is suspended when it has read all that its sources have, and the task's
+// next run resumes it from there.
+
+// taskJobManager is what the tasks of DAGs need of the job manager.
+type taskJobManager interface {
+	Jobs() []jobmanager.Info
+	Submit(context.Context, jobmanager.Submission) (dataflow.JobID, error)
+	Rest(context.Context, dataflow.JobID) error
+	Cancel(context.Context, dataflow.JobID) error
+}
+
+// scheduledJobs implements runner.Jobs.
+type scheduledJobs struct {
+	jobs     taskJobManager
+	packs    *packs.Library
+	settings *projects.Settings
+	versions protocol.Gate
+	log      *slog.Logger
+	idle     *idleness
+
+	submitter  func(by string) (token.Caller, error)
+	submission func(ctx context.Context, r RunRequest, old *fsm.Job) (jobmanager.Submission, error)
+}
+
+func (s scheduledJobs) find(mark string) *jobmanager.Info {
+	for _, j := range s.jobs.Jobs() {
+		if j.Mark == mark {
+			return &j
+		}
+	}
+	return nil
+}
+
+// Submit implements runner.Jobs.
+func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j schedule.Job) error {
+	if s.find(mark) != nil {
+		return nil
+	}
+	path := j.Pack
+	if s.packs.Linked[path] == nil {
+		var err error
+		if path, err = s.packs.Find(path); err != nil {
+			return err
+		}
+	}
+	who, err := s.submitter(by)
+	if err != nil {
+		return err
+	}
+	settings, err := s.settings.ConnectionsOfDAG(ctx, runner.DAGOf(mark))
+	if err != nil {
+		return err
+	}
+	req := RunRequest{Pack: path, Name: name, Params: j.Parameters, Settings: settings, Fresh: j.Fresh}
+	req.Parallelism, req.Options.Autoscale = j.Parallelism, j.Autoscale
+	sub, err := s.submission(token.WithCaller(ctx, who), req, nil)
+	if err != nil {
+		return err
+	}
+	s.versions.DropLayouts(ctx, &sub.Graph)
+	sub.Mark, sub.UntilIdle = mark, !j.Endless
+	if _, err = s.jobs.Submit(ctx, sub); errors.As(err, new(*fsm.DrainedError)) {
+		return errors.New("the last run read its sources to their end for good: let them wait for more (watch: 10s for the files of a flow), so that each run reads what is new, or say fresh: true to read all of it in each run")
+	}
+	return err
+}
+
+// State implements runner.Jobs. A job that has read what there is ends for now: the next run of
+// its task goes on there.
+func (s scheduledJobs) State(ctx context.Context, mark string, endless bool) (over bool, err error) {
+	j := s.find(mark)
+	if j != nil && !endless && sqljob.Rebuilding(&j.Plan.Graph) == nil && !j.Unsettled() &&
+		s.idle.is(j, clock.Wall().Monotonic()) {
+		if err := s.jobs.Rest(ctx, j.ID); err != nil && ctx.Err() == nil {
+			s.log.Warn("the job of a task goes on", "job", j.ID, "err", err)
+		}
+		j = s.find(mark)
+	}
+	switch {
+	case j == nil:
+		return true, errors.New("the job is not remembered any more: raise --keep-jobs")
+	case j.Phase == fsm.Finished:
+		return true, nil
+	case j.Phase.Terminal():
+		return true, fmt.Errorf("%s is %s: %s", j.ID, j.Phase, j.Reason)
+	}
+	return false, nil
+}
+
+// Cancel implements runner.Jobs.
+func (s scheduledJobs) Cancel(ctx context.Context, mark string) {
+	j := s.find(mark)
+	if j != nil && !j.Phase.Terminal() {
+		if err := s.jobs.Cancel(ctx, j.ID); err != nil {
+			s.log.Warn("the job of a task goes on", "job", j.ID, "err", err)
+		}
+	}
+}
+
+// An idleness knows how many rows the sources of jobs had read when nothing waited.
+type idleness struct {
+	mu    sync.Mutex
+	rows  map[dataflow.JobID]int64
+	since map[dataflow.JobID]time.Duration // when it was the same first
+}
+
+func newIdleness() *idleness {
+	return &idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}
+}
+
+// windowsWait is how long windows of a job that has read all there is may wait for a split that has
+// nothing, such as an empty partition: flows go on without it after a minute.
+const windowsWait = 90 * time.Second
+
+// is tells whether a job has read all there is, as it had when it was asked before, and its windows
+// wait for nobody.
+func (i *idleness) is(j *jobmanager.Info, now time.Duration) bool {
+	rows, idle, held := int64(0), j.Phase == fsm.Running, false
+	for _, op := range j.Plan.Graph.Operators {
+		if op.Kind != dataflow.KindSource {
+			continue
+		}
+		at := slices.IndexFunc(j.Operators, func(o jobmanager.OperatorInfo) bool { return o.Operator == op.Name })
+		if at >= 0 && sqljob.EmittedConstants(&op, j.Operators[at].Watermark) {
+			continue
+		}
+		if at < 0 || !j.Operators[at].LagKnown || j.Operators[at].Lag > j.Hints.NextRound[op.Name] {
+			idle = false
+			break
+		}
+		rows += j.Operators[at].Out
+		held = held || j.Operators[at].Out > 0 && j.Operators[at].Watermark == dataflow.MinTime
+	}
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	before, was := i.rows[j.ID]
+	delete(i.rows, j.ID)
+	if idle {
+		i.rows[j.ID] = rows
+	}
+	if !idle || !was || before != rows {
+		i.since[j.ID] = now
+		return false
+	}
+	windows := slices.ContainsFunc(j.Plan.Graph.Operators, func(o dataflow.Operator) bool { return o.Window != "" })
+	if held && windows && now-i.since[j.ID] < windowsWait {
+		return false
+	}
+	delete(i.since, j.ID)
+	return true
+}
