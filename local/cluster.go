@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/joblog"
@@ -23,7 +24,8 @@ import (
 
 // A Cluster is a running cluster in one process, or the leader of a larger one.
 type Cluster struct {
-	Jobs *jobmanager.Manager
+	Jobs  *jobmanager.Manager
+	Audit *audit.Log
 
 	*leader
 	accessGuard
@@ -37,7 +39,8 @@ type Cluster struct {
 
 func newCluster(c *node.Cluster) *Cluster {
 	return &Cluster{
-		c.Jobs, c, c.Access, c.Savepoints, c.ProjectService, c.Queries, c.Rebuilds, c.Scheduler, c.Diagnostics,
+		c.Jobs, c.Audit,
+		c, c.Access, c.Savepoints, c.ProjectService, c.Queries, c.Rebuilds, c.Scheduler, c.Diagnostics,
 	}
 }
 

@@ -131,7 +131,8 @@ func (s *server) previewFlow(r *http.Request, in api.FlowPreviewRequest) (result
 	defer s.authoring.previews.leave()
 	in.Params = s.withProjectParams(in.Params)
 	req := isolate.Preview{
-		FlowPreviewRequest: in, Access: s.cluster.Access.LakeAccess(r.Context()), Secrets: s.cluster.Secrets().Dir(), Project: s.workspaceDir(),
+		FlowPreviewRequest: in, Access: s.cluster.Access.LakeAccess(r.Context()),
+		Secrets: s.cluster.Secrets().Dir(), Project: s.workspaceDir(),
 		Programs: s.JobManager == nil, Sealed: s.cluster.RequiresSignatures(),
 	}
 	err = s.within(r, previewTimeout, func(ctx context.Context) (err error) {

@@ -185,7 +185,8 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 				return err
 			}
 		}
-		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun, s.cluster.ProjectService.WhileChanging)
+		whileChanging := s.cluster.ProjectService.WhileChanging
+		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun, whileChanging)
 		if err != nil {
 			return err
 		}
