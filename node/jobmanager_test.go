@@ -123,6 +123,7 @@ func (c *council) leader() (int, *Cluster) {
 // A job goes on while task managers are drained, it is rescaled and the job manager that
 // leads leaves; every job manager answers users, and every row counts once.
 func TestJobManagers(t *testing.T) {
+	t.Parallel()
 	var made sync.Map // the numbers of the rows
 	row := func(i int64) event {
 		made.Store(i, nil)
