@@ -156,7 +156,7 @@ func (c *call) failed(err error) error {
 }
 
 // values adds the operator that computes the rows of values. If schema has more columns, those of the input follow.
-func (b *builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows {
+func (b *aggBuilder) values(a *aggregation, rows Rows, schema *column.Schema) Rows {
 	return b.compute(rows, a.name+" values", a.valuesOf(schema))
 }
 
@@ -191,7 +191,7 @@ func (a *aggregation) valuesOf(schema *column.Schema) func(record.Run) (*column.
 	}
 }
 
-func (b *builder) aggregate(n *plan.Node, op plan.Aggregate, rows Rows) (Rows, error) {
+func (b *aggBuilder) aggregate(n *plan.Node, op plan.Aggregate, rows Rows) (Rows, error) {
 	a, err := newAggregation(n, op)
 	if err != nil {
 		return rows, err

@@ -50,16 +50,16 @@ func (t *batchTimes) reset() {
 }
 
 // readsBatchTime reports whether a filter or a projection needs atBatchTime. Rows that can be retracted keep the clock.
-func (b *builder) readsBatchTime(n *plan.Node) bool {
-	return b.MicroBatches && !b.Test && n.Inputs[0].Mode == plan.Append &&
+func (b *calcBuilder) readsBatchTime(n *plan.Node) bool {
+	return b.batchTimes != nil && !b.Test && n.Inputs[0].Mode == plan.Append &&
 		slices.ContainsFunc(plan.Exprs(n.Op), timefilter.CallsClock)
 }
 
 // atBatchTime adds the operator of such a node.
-func (b *builder) atBatchTime(n *plan.Node, rows Rows) (Rows, error) {
+func (b *calcBuilder) atBatchTime(n *plan.Node, rows Rows) (Rows, error) {
 	// A trial only asks whether a row would be rejected, so any time will do.
 	trial, err := b.computeAt(n, clock.Wall().Now().UnixMicro())
-	b.trial.add(func(r Row) ([]Row, error) {
+	b.addTrialStep(func(r Row) ([]Row, error) {
 		made, kept, err := trial(alone(r))
 		if made != nil {
 			return rowsOf(r, made, err)
@@ -118,7 +118,7 @@ func followsWatermark(n *plan.Node) bool {
 type timedFunc func(record.Run) (made *column.Batch, kept []int32, err error)
 
 // computeAt compiles a filter or a projection with a constant in place of the clock.
-func (b *builder) computeAt(n *plan.Node, micros int64) (timedFunc, error) {
+func (b *calcBuilder) computeAt(n *plan.Node, micros int64) (timedFunc, error) {
 	fix := func(e *expr.Expr) *expr.Expr { return timefilter.FixClock(e, micros) }
 	if op, ok := n.Op.(plan.Filter); ok {
 		op.Condition = fix(op.Condition)

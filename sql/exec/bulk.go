@@ -55,7 +55,7 @@ var commutative = []string{
 }
 
 // sorterFor returns stream.KeyedSpec.NewSorter for a node with some key columns and at most two inputs.
-func sorterFor[T any](b *builder, n *plan.Node, keys []int, codec func() bulkCodec[T]) func(string) stream.RowSorter[T] {
+func sorterFor[T any](b *opBuilder, n *plan.Node, keys []int, codec func() bulkCodec[T]) func(string) stream.RowSorter[T] {
 	if !b.bulk[n] || len(keys) == 0 {
 		return nil
 	}

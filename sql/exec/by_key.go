@@ -37,7 +37,7 @@ func unpackChanges(changes stream.Stream[packedChange], n *plan.Node, layout *co
 }
 
 // withKey rejects the rows that have a null in their key.
-func (b *builder) withKey(n *plan.Node, key []int, rows Rows) Rows {
+func withKey(b *opBuilder, n *plan.Node, key []int, rows Rows) Rows {
 	return b.keep(rows, n.Name+" key", nil, func(run record.Run) ([]int32, error) {
 		for _, c := range key {
 			v := run.Batch.Columns[c]
@@ -49,13 +49,13 @@ func (b *builder) withKey(n *plan.Node, key []int, rows Rows) Rows {
 	})
 }
 
-func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, error) {
+func addNormalize(b *opBuilder, n *plan.Node, op plan.Normalize, rows Rows) (Rows, error) {
 	key, err := n.Indexes(op.Key)
 	if err != nil {
 		return rows, err
 	}
 	layout := column.NewLayout(n.Schema)
-	packed := pack(b.withKey(n, key, rows), n.Name+" packed", func(p *rowPacker, r Row) (keyChange, bool) {
+	packed := pack(withKey(b, n, key, rows), n.Name+" packed", func(p *rowPacker, r Row) (keyChange, bool) {
 		c := keyChange{Key: p.key(r, key), Gone: r.Gone()}
 		if !c.Gone {
 			c.Row = p.row(r, layout)
@@ -82,7 +82,7 @@ func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, e
 
 // sourceTTL is for the state by which a source retracts its rows. If that expired, an update would double its key
 // and a delete would be lost. Released versions gave it the plan's TTL, so it keeps the layout of state that has one.
-func (b *builder) sourceTTL() stream.StateOption { return neverExpires((b.ttl > 0) != b.TTLToggled) }
+func (b *opBuilder) sourceTTL() stream.StateOption { return neverExpires((b.ttl > 0) != b.TTLToggled) }
 
 // neverExpires returns the option of state that is kept for ever. timed says that its rows have an expiry time anyway.
 func neverExpires(timed bool) stream.StateOption {
@@ -94,7 +94,7 @@ func neverExpires(timed bool) stream.StateOption {
 
 // ttlWarner returns a function whose first call logs that a node is exempt from the TTL, if it is. Nobody checks a job
 // that runs on from a release in which that state expired.
-func (b *builder) ttlWarner(n *plan.Node) func() {
+func (b *opBuilder) ttlWarner(n *plan.Node) func() {
 	return sync.OnceFunc(func() {
 		why := b.plan.TTLWarning(n)
 		if why != "" && !b.Test {

@@ -15,7 +15,7 @@ import (
 // byTime gives each row the value of a time attribute, plus the returned lag, as its event time. Moving the rows
 // forward has the effect of holding the watermark back, so no row becomes late, and it needs no operator of its own
 // chain. For processing time, the rows and the watermark follow the clock from here on.
-func (b *builder) byTime(rows Rows, name string, in *plan.Node, column string) (Rows, time.Duration) {
+func (b *opBuilder) byTime(rows Rows, name string, in *plan.Node, column string) (Rows, time.Duration) {
 	t := in.TimeAttribute(column)
 	if t.Kind == plan.ProcessingTime {
 		return byClock(rows, name), 0
@@ -33,9 +33,14 @@ type timeShift struct {
 	shift  time.Duration
 }
 
+// noteShift records that the event times of a node's rows are a column plus shift, for the messages about late rows.
+func (b *opBuilder) noteShift(node, column string, shift time.Duration) {
+	b.shifts[node] = timeShift{column, shift}
+}
+
 // stamp sets the event time of each row to a column plus shift. It rejects the rows in which the column is null.
-func (b *builder) stamp(rows Rows, name string, in *plan.Node, column string, shift time.Duration) Rows {
-	b.shifts[name] = timeShift{column, shift}
+func (b *opBuilder) stamp(rows Rows, name string, in *plan.Node, column string, shift time.Duration) Rows {
+	b.noteShift(name, column, shift)
 	step, at, by := b.step, in.Schema.Index(column), shift.Microseconds()
 	return b.rejecting(stream.ProcessMany(rows, name+" time", func(out stream.Emitter[Row], rows []Row) error {
 		for i, r := range rows {
@@ -57,7 +62,7 @@ func nullTimeError(column string) error {
 }
 
 // watermark adds the operators of a plan.Watermark, if it needs any.
-func (b *builder) watermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
+func (b *sourceBuilder) watermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	if !op.Assigns(n.Inputs[0]) {
 		return rows
 	}
@@ -66,13 +71,13 @@ func (b *builder) watermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	}
 	rule := stream.RecordTime[Row](op.Delay).Idle(op.Idle).KeepLag()
 	rows = stream.AssignTime(b.stamp(rows, n.Name, n.Inputs[0], op.Column, 0), n.Name, rule)
-	if b.readsTable(n) { // one subtask reads its commits, and the others would hold the watermark back for ever
+	if b.endpoints.readsTable(n) { // one subtask reads its commits, and the others would hold the watermark back for ever
 		return rows.Parallelism(1)
 	}
 	return rows
 }
 
-func (b *builder) batchedWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
+func (b *sourceBuilder) batchedWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	times := timeColumn{at: n.Schema.Index(op.Column)}
 	timeOf := func(r Row) time.Time {
 		if at, ok := times.of(r); ok {

@@ -71,7 +71,7 @@ func retried(ctx context.Context, r plan.Retry, timeout time.Duration, ask func(
 	}
 }
 
-func (b *builder) throttle(n *plan.Node, op plan.Throttle, rows Rows) Rows {
+func (b *extBuilder) throttle(n *plan.Node, op plan.Throttle, rows Rows) Rows {
 	if b.Test {
 		return rows
 	}

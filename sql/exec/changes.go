@@ -1,9 +1,6 @@
 package exec
 
 import (
-	"slices"
-
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -139,8 +136,8 @@ func (r routed) of(rows []Row) Row {
 }
 
 // inOrder keeps the rows of a node with one subtask in their order, if they are changes. A replay has no order.
-func (b *builder) inOrder(n *plan.Node, rows Rows) Rows {
-	if n.Mode != plan.Upsert || b.Replay != nil {
+func (b *opBuilder) inOrder(n *plan.Node, rows Rows) Rows {
+	if n.Mode != plan.Upsert || b.replays {
 		return rows
 	}
 	return stream.Partition(rows, func(Row, int) int { return 0 })
@@ -148,7 +145,7 @@ func (b *builder) inOrder(n *plan.Node, rows Rows) Rows {
 
 // firstOfKey is stream.First for the rows of a node. The change log of a table is one sequence, which only one subtask
 // can keep. Partitioned sources stay parallel.
-func firstOfKey[K comparable](b *builder, n *plan.Node, op plan.Deduplicate, rows stream.Keyed[K, Row]) Rows {
+func firstOfKey[K comparable](b *opBuilder, n *plan.Node, op plan.Deduplicate, rows stream.Keyed[K, Row], changeLog bool) Rows {
 	if n.Mode != plan.Upsert {
 		return stream.First(rows, n.Name, op.Within)
 	}
@@ -158,7 +155,7 @@ func firstOfKey[K comparable](b *builder, n *plan.Node, op plan.Deduplicate, row
 		}
 		return r.Change
 	})
-	if slices.ContainsFunc(b.sources, func(in spec.NamedInput) bool { return in.ChangeFields != nil }) {
+	if changeLog {
 		return b.inOrder(n, first.Parallelism(1))
 	}
 	return first

@@ -63,7 +63,7 @@ func (a *changeAdapter) sameKey(x, y Row) bool {
 
 // adaptChanges puts a changeAdapter before a sink. It wraps the sink's writer, because the graphs that older versions
 // stored have no operator for it. A test has no writers, so there it is an operator.
-func (b *builder) adaptChanges(n *plan.Node, op plan.Write, sink *spec.Sink, rows Rows, to *stream.Sink) (Rows, error) {
+func (b *sinkBuilder) adaptChanges(n *plan.Node, op plan.Write, sink *spec.Sink, rows Rows, to *stream.Sink) (Rows, error) {
 	if n.Mode != plan.Upsert {
 		return rows, nil
 	}

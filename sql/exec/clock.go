@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func (b *builder) periods(n *plan.Node, rows Rows) (Rows, error) {
+func addPeriods(b *opBuilder, n *plan.Node, rows Rows) (Rows, error) {
 	splitter, err := timefilter.NewSplitter(n)
 	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		periods, origins, err := splitter.Split(run.Pick(nil))
@@ -37,7 +37,7 @@ type period struct {
 	Row               column.Packed
 }
 
-func (b *builder) during(n *plan.Node, op plan.During, rows Rows) (Rows, error) {
+func addDuring(b *opBuilder, n *plan.Node, op plan.During, rows Rows) (Rows, error) {
 	key, err := n.Indexes(n.Key)
 	if err != nil {
 		return rows, err
@@ -52,7 +52,7 @@ func (b *builder) during(n *plan.Node, op plan.During, rows Rows) (Rows, error) 
 		bucket := int64(crc32.ChecksumIEEE(p.buf) % scheduleBuckets)
 		return period{bucket, r.Batch.Columns[from].Longs[r.At], r.Batch.Columns[until].Longs[r.At], signOf(r), row}, true
 	})
-	fixed := b.testTime()
+	fixed := testTime(b)
 	spec := stream.KeyedSpec[schedule, period, packedChange]{Clocked: fixed == 0, Uses: []stream.Use{treePages}}
 	spec.New = func() stream.KeyedProcessor[schedule, period, packedChange] {
 		return &scheduler{fixed: fixed, timeCounts: newTimeCounts()}
@@ -62,7 +62,7 @@ func (b *builder) during(n *plan.Node, op plan.During, rows Rows) (Rows, error) 
 }
 
 // testTime returns the value of now() in a job's tests, whose processing time is made up. Otherwise it returns 0.
-func (b *builder) testTime() int64 {
+func testTime(b *opBuilder) int64 {
 	if !b.Test {
 		return 0
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// stampArrivals adds the operators of a plan.Stamp. Their key is the packed row.
-func (b *builder) stampArrivals(n *plan.Node, rows Rows) Rows {
+// addStamp adds the operators of a plan.Stamp. Their key is the packed row.
+func addStamp(b *opBuilder, n *plan.Node, rows Rows) Rows {
 	in := n.Inputs[0].Schema
-	layout, fixed := column.NewLayout(in), b.testTime()
+	layout, fixed := column.NewLayout(in), testTime(b)
 	packed := pack(rows, n.Name+" packed", func(p *rowPacker, r Row) (keyChange, bool) {
 		return keyChange{Key: string(p.row(r, layout)), Gone: r.Gone()}, true
 	})

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// contenders compares the rows of each run among themselves.
-func (b *builder) contenders(n *plan.Node, op plan.Contenders, rows Rows) (Rows, error) {
+// addContenders compares the rows of each run among themselves.
+func addContenders(b *opBuilder, n *plan.Node, op plan.Contenders, rows Rows) (Rows, error) {
 	keys, err := n.Indexes(op.Keys)
 	values, order := n.Schema.Index(op.Column), column.Order{Descending: !op.Least, NullsLast: true}
 	times := -1

@@ -16,7 +16,7 @@ import (
 type credential func(ctx context.Context) secret.Value
 
 // credential declares a setting as a parameter of the job, whose references the node resolves.
-func (b *builder) credential(step, text string) credential {
+func (b *extBuilder) credential(step, text string) credential {
 	if text == "" {
 		return plainCredential("")
 	}
@@ -28,7 +28,7 @@ func (b *builder) credential(step, text string) credential {
 }
 
 // addCredentials gives a requester its logins. Each request reads their secrets again.
-func (b *builder) addCredentials(q *requester, step, bearer string) {
+func (b *extBuilder) addCredentials(q *requester, step, bearer string) {
 	declare := func(text string) credential {
 		if !strings.Contains(text, "secret:") && !strings.Contains(text, "env:") {
 			return plainCredential(text)

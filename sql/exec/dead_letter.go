@@ -86,7 +86,7 @@ func newID() string { return strings.ToLower(rand.Text()[:12]) }
 var rejectedRows = stream.NewTag[Row]("refused")
 
 // uses returns the tags of an operator that may reject rows.
-func (b *builder) uses() []stream.Use {
+func (b *opBuilder) uses() []stream.Use {
 	if b.action == plan.Fail {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (b *builder) uses() []stream.Use {
 }
 
 // rejecting collects the dead letters of an operator that may reject rows, and returns its other rows.
-func (b *builder) rejecting(rows Rows) Rows {
+func (b *opBuilder) rejecting(rows Rows) Rows {
 	if b.action != plan.Fail {
 		b.rejected = append(b.rejected, stream.Side(rows, rejectedRows))
 	}
@@ -127,7 +127,7 @@ func (e *recordError) Error() string {
 func (e *recordError) Cure() string { return e.cure }
 
 // reject applies the error policy to a record that a step cannot process. An error fails the job.
-func (b *builder) reject(out rejecter, step, text string, from *record.Origin, err error) error {
+func (b *opBuilder) reject(out rejecter, step, text string, from *record.Origin, err error) error {
 	if udf.IsFailure(err) {
 		return err
 	}

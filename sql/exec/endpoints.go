@@ -27,32 +27,32 @@ type NamedOutput struct {
 
 // EndpointsOf opens the connectors of a plan, which does no I/O.
 func EndpointsOf(p *plan.Plan, connectors *spec.Registry) (e Endpoints, err error) {
-	b := newBuilder(nil, p, Options{Connectors: connectors})
-	if err := b.openQueue(p.Errors); err != nil {
+	o := newOpener(p, connectors)
+	if err := o.openQueue(p.Errors); err != nil {
 		return e, err
 	}
 	for _, n := range p.Nodes {
-		if err := e.add(b, n); err != nil {
+		if err := e.add(o, n); err != nil {
 			return Endpoints{}, fmt.Errorf("%s: %w", n.Name, err)
 		}
 	}
-	e.Inputs, e.Queue, e.QueueFailover = b.sources, b.queue, b.standbys
+	e.Inputs, e.Queue, e.QueueFailover = o.sources, o.queue, o.standbys
 	return e, nil
 }
 
-func (e *Endpoints) add(b *builder, n *plan.Node) (err error) {
+func (e *Endpoints) add(o *opener, n *plan.Node) (err error) {
 	switch op := n.Op.(type) {
 	case plan.Scan:
-		_, err = b.openSource(n.Name, op.Source, op.Declared)
+		_, err = o.openSource(n.Name, op.Source, op.Declared)
 	case plan.Write:
 		var chain []*spec.Output
-		chain, err = b.openChain(n, op)
+		chain, err = o.openChain(n, op)
 		for _, out := range chain {
 			e.Outputs = append(e.Outputs, NamedOutput{n.Name, out})
 		}
 	case plan.Mirror:
 		var out *spec.Output
-		_, out, err = b.openMirror(n, op)
+		_, out, err = o.openMirror(n, op)
 		e.Outputs = append(e.Outputs, NamedOutput{op.SinkName, out})
 	case plan.Materialize:
 		e.Views = append(e.Views, op.Table)

@@ -13,7 +13,7 @@ var noTime = scan.NoTime
 var errNoTime = errors.New("the record belongs to no window, because its time field is missing or null: drop such records with a where step, or give them a time")
 
 // withTime refuses the rows that have no event time, where the flow can have any.
-func (b *builder) withTime(rows Rows) Rows {
+func (b *opBuilder) withTime(rows Rows) Rows {
 	if !b.timeless {
 		return rows
 	}

@@ -16,7 +16,7 @@ const ViolationsMetric = "expectation_violations_total"
 // A fatal error fails the job, whatever the error policy is.
 type fatal struct{ error }
 
-func (b *builder) expect(n *plan.Node, op plan.Expect, rows Rows) (Rows, error) {
+func (b *calcBuilder) expect(n *plan.Node, op plan.Expect, rows Rows, nets bool) (Rows, error) {
 	t, err := compile(op.Condition, n.Schema)
 	if err != nil {
 		return rows, err
@@ -49,7 +49,7 @@ func (b *builder) expect(n *plan.Node, op plan.Expect, rows Rows) (Rows, error) 
 		}
 		return nil
 	}
-	if !b.nets(n) {
+	if !nets {
 		return b.byRuns(rows, n.Name, check), nil
 	}
 	process := b.eachRun(check)

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func (b *builder) explode(n *plan.Node, op plan.Explode, rows Rows) (Rows, error) {
+func (b *calcBuilder) explode(n *plan.Node, op plan.Explode, rows Rows) (Rows, error) {
 	at, err := n.Indexes([]string{op.Column, op.Position})
 	if err != nil {
 		return rows, err
@@ -45,7 +45,7 @@ func (b *builder) explode(n *plan.Node, op plan.Explode, rows Rows) (Rows, error
 		made.Len = len(parents)
 		return made, parents
 	}
-	b.trial.add(func(r Row) ([]Row, error) {
+	b.addTrialStep(func(r Row) ([]Row, error) {
 		made, _ := expand(alone(r))
 		return rowsOf(r, made, nil)
 	})

@@ -19,7 +19,7 @@ type deduplication struct {
 	lateAt timeColumn // with op.Time: the watermark from which a row is late
 }
 
-func (b *builder) firstRow(n *plan.Node, op plan.FirstRow, rows Rows) (Rows, error) {
+func addFirstRow(b *opBuilder, n *plan.Node, op plan.FirstRow, rows Rows) (Rows, error) {
 	in, first := n.Inputs[0], op.Order[0].Column
 	k, err := newRanking(plan.TopN{Order: op.Order, N: 1, Ties: op.Ties}, in)
 	if err != nil {
@@ -29,7 +29,7 @@ func (b *builder) firstRow(n *plan.Node, op plan.FirstRow, rows Rows) (Rows, err
 	if err != nil {
 		return rows, err
 	}
-	d := &deduplication{ranking: k, op: op, late: lateRows{b, n.Name, in.Schema}, ttl: b.ttl}
+	d := &deduplication{ranking: k, op: op, late: b.lateRows(n.Name, in.Schema), ttl: b.ttl}
 	d.byArrival = in.TimeOf(first) == plan.ProcessingTime
 	if op.Time != "" { // SQL's watermark is a microsecond after the engine's
 		d.lateAt = timeColumn{in.Schema.Index(op.Time), in.TimeAttribute(op.Time).Lag.Microseconds() - 1}

@@ -26,9 +26,9 @@ func inherit(n *plan.Node, in []Rows) Rows {
 }
 
 // inherited returns the state that such a node takes, if there is any.
-func (b *builder) inherited(n *plan.Node) (state Rows, ok bool) {
+func (b *opBuilder) inherited(n *plan.Node) (state Rows, ok bool) {
 	in := n.Inputs[0]
-	if in.Predecessor() != nil && b.Replay == nil {
+	if in.Predecessor() != nil && !b.replays {
 		return b.rows[in.Inputs[1]], true
 	}
 	return state, false

@@ -20,8 +20,8 @@ type intervalJoining struct {
 	dropped *reporter // of late rows; nil if they are joined
 }
 
-func (b *builder) intervalJoin(n *plan.Node, op plan.IntervalJoin, in []Rows) (Rows, error) {
-	m, err := b.newTimedJoin(n, op.Join)
+func addIntervalJoin(b *opBuilder, n *plan.Node, op plan.IntervalJoin, in []Rows) (Rows, error) {
+	m, err := newTimedJoin(b, n, op.Join)
 	if err != nil {
 		return Rows{}, err
 	}

@@ -82,7 +82,7 @@ func (s *joinSide) pack(p *rowPacker, r Row, unmatched bool) (keyedRow, bool) {
 // A pair is a result of a join.
 type pair struct{ Left, Right column.Packed }
 
-func (b *builder) join(n *plan.Node, op plan.Join, in []Rows) (Rows, error) {
+func addRegularJoin(b *opBuilder, n *plan.Node, op plan.Join, in []Rows) (Rows, error) {
 	left, right, err := joinSides(n, op)
 	if err != nil {
 		return Rows{}, err
@@ -95,7 +95,7 @@ func (b *builder) join(n *plan.Node, op plan.Join, in []Rows) (Rows, error) {
 	if err != nil {
 		return Rows{}, err
 	}
-	join := func(on *term) Rows { return b.unboundedJoin(n, op, [2]*joinSide{left, right}, bounds, in, on, pairs) }
+	join := func(on *term) Rows { return addUnbounded(b, n, op, [2]*joinSide{left, right}, bounds, in, on, pairs) }
 	if op.Residual == nil {
 		return join(nil), nil
 	}

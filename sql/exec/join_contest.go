@@ -34,11 +34,11 @@ type criterion struct {
 }
 
 // contestOf returns that of a join whose pairs all pass its condition, or nil.
-func (b *builder) contestOf(join *plan.Node, op plan.Join, sides [2]*joinSide) *contest {
-	if op.Kind != plan.InnerJoin || join.Mode != plan.Append || b.ttl > 0 || b.sampler != nil {
+func contestOf(b *opBuilder, join *plan.Node, op plan.Join, sides [2]*joinSide) *contest {
+	if op.Kind != plan.InnerJoin || join.Mode != plan.Append || b.ttl > 0 || b.Samples {
 		return nil // with a TTL, a pair that loses still keeps its group alive
 	}
-	reader, origins := b.readerBehindPicks(join)
+	reader, origins := readerBehindPicks(b, join)
 	if reader == nil {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (b *builder) contestOf(join *plan.Node, op plan.Join, sides [2]*joinSide) *
 
 // readerBehindPicks returns the only reader of a node, behind projections that compute nothing, or nil. origins has the
 // position in n of each column that reaches it.
-func (b *builder) readerBehindPicks(n *plan.Node) (reader *plan.Node, origins []int) {
+func readerBehindPicks(b *opBuilder, n *plan.Node) (reader *plan.Node, origins []int) {
 	for origins = firstColumns(len(n.Schema.Fields)); ; n = reader {
 		reads := func(other *plan.Node) bool { return slices.Contains(other.Inputs, n) }
 		i := slices.IndexFunc(b.plan.Nodes, reads)

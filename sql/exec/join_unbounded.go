@@ -76,9 +76,9 @@ func (s *storedSide) row(entry []byte) column.Packed {
 	return column.Packed(view(entry[s.width+s.prefix:]))
 }
 
-// unboundedJoin adds the operators of a join without an interval. residual may be nil.
-func (b *builder) unboundedJoin(
-	n *plan.Node, op plan.Join, sides [2]*joinSide, bounds [2]*joinBounds, in []Rows, residual *term, both *column.Schema,
+// addUnbounded adds the operators of a join without an interval. residual may be nil.
+func addUnbounded(
+	b *opBuilder, n *plan.Node, op plan.Join, sides [2]*joinSide, bounds [2]*joinBounds, in []Rows, residual *term, both *column.Schema,
 ) Rows {
 	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < plan.SemiJoin, residual: residual, both: both, ttl: b.ttl}
 	j.perRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
@@ -88,7 +88,7 @@ func (b *builder) unboundedJoin(
 		keeps += fmt.Sprint(", ", op.Residual.Format())
 	}
 	if op.Residual == nil {
-		j.contest = b.contestOf(n, op, sides)
+		j.contest = contestOf(b, n, op, sides)
 	}
 	var keyed [2]stream.Keyed[string, Row]
 	for i, side := range sides {

@@ -134,14 +134,14 @@ func firstColumns(n int) []int {
 	return columns
 }
 
-func (b *builder) deduplicate(n *plan.Node, op plan.Deduplicate, rows Rows) (Rows, error) {
+func addDeduplicate(b *opBuilder, n *plan.Node, op plan.Deduplicate, rows Rows, changeLog bool) (Rows, error) {
 	keys, err := n.Indexes(op.Keys)
 	if err != nil {
 		return rows, err
 	}
-	rows, keeps := b.trial.before(b, rows, false), fmt.Sprint(op.Within, " by ", op.Keys)
+	rows, keeps := b.excludeRejected(rows, false), fmt.Sprint(op.Within, " by ", op.Keys)
 	if op.TextKeys {
-		return firstOfKey(b, n, op, stream.KeyBy(rows, textKeyOf(keys))).Keeps(keeps).KeyColumns(textKeyColumns(n.Schema, keys)...), nil
+		return firstOfKey(b, n, op, stream.KeyBy(rows, textKeyOf(keys)), changeLog).Keeps(keeps).KeyColumns(textKeyColumns(n.Schema, keys)...), nil
 	}
-	return firstOfKey(b, n, op, stream.KeyBy(rows, binaryKeyOf(keys))).Keeps(keeps + " " + typesOf(n.Schema, keys)), nil
+	return firstOfKey(b, n, op, stream.KeyBy(rows, binaryKeyOf(keys)), changeLog).Keeps(keeps + " " + typesOf(n.Schema, keys)), nil
 }

@@ -80,7 +80,7 @@ func keyFields(n *plan.Node, names []string) (fields []column.Field) {
 	return fields
 }
 
-func (b *builder) describeKey(operator string, fields []column.Field) {
+func (b *opBuilder) describeKey(operator string, fields []column.Field) {
 	t := column.StructOf(fields...)
 	if t.Ordered() {
 		b.g.DescribeSQLKey(operator, keyTypeOf("", t), func(key any) string { return keyText(fields, key) })

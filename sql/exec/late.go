@@ -28,10 +28,13 @@ const (
 //
 // A window gets only the columns that it needs. For a dead letter, those of the step's input follow them.
 type lateRows struct {
-	b    *builder
+	b    *opBuilder
 	step string
 	in   *column.Schema // of the step's input; nil: the rows have only its columns
 }
+
+// lateRows returns the handling of the late rows of a step whose input has the columns in, which may be nil.
+func (b *opBuilder) lateRows(step string, in *column.Schema) lateRows { return lateRows{b, step, in} }
 
 func (l lateRows) kept() bool { return l.b.action == plan.DeadLetter }
 

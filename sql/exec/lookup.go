@@ -21,17 +21,23 @@ func isBadRow(err error) bool { return errors.As(err, new(badRowError)) }
 // copyTimeout is how long a lookup may wait for the copy of its table.
 const copyTimeout = time.Hour
 
-func (b *builder) lookup(n *plan.Node, op plan.Lookup, rows Rows) Rows {
+func (b *extBuilder) lookup(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
+	if op.Query != nil {
+		return b.rowQuery(n, op, rows)
+	}
+	if op.Request != nil {
+		return b.request(n, op, rows)
+	}
 	timeout := askTimeout
 	if op.Table != "" {
 		timeout = copyTimeout
 	}
-	return b.lookupWith(n, n.Schema.Index(op.By), b.finder(n.Name, op), false, timeout, rows)
+	return b.lookupWith(n, n.Schema.Index(op.By), b.finder(n.Name, op), false, timeout, rows), nil
 }
 
 // lookupWith adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
-func (b *builder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows) Rows {
-	b.trial.stop(b.rejected)
+func (b *extBuilder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows) Rows {
+	b.stopTrial()
 	if b.retry.Times > 0 {
 		find = b.withRetries(find, timeout)
 	}
@@ -45,7 +51,7 @@ func (b *builder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, 
 }
 
 // lookupTries returns how a call is repeated. With a retry policy, withRetries does that.
-func (b *builder) lookupTries(timeout time.Duration) []stream.CallOption {
+func (b *extBuilder) lookupTries(timeout time.Duration) []stream.CallOption {
 	if b.retry.Times > 0 {
 		return []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*timeout)}
 	}
@@ -53,7 +59,7 @@ func (b *builder) lookupTries(timeout time.Duration) []stream.CallOption {
 }
 
 // addFound adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.
-func (b *builder) addFound(n *plan.Node, rows Rows, find func(ctx context.Context, r Row, deleted bool) (*Row, error), tries ...stream.CallOption) Rows {
+func (b *extBuilder) addFound(n *plan.Node, rows Rows, find func(ctx context.Context, r Row, deleted bool) (*Row, error), tries ...stream.CallOption) Rows {
 	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
 		deleted := n.Mode == plan.Upsert && r.Gone()
 		found, err := find(ctx, r, deleted)
@@ -83,7 +89,7 @@ func (b *builder) addFound(n *plan.Node, rows Rows, find func(ctx context.Contex
 }
 
 // withRetries repeats a lookup as the error policy says. When no try is left the row is bad, unless that fails the job.
-func (b *builder) withRetries(find finder, timeout time.Duration) finder {
+func (b *extBuilder) withRetries(find finder, timeout time.Duration) finder {
 	return func(ctx context.Context, value string) (found *Row, err error) {
 		var bad error
 		err = retried(ctx, b.retry, timeout, func(ctx context.Context) (err error) {

@@ -28,7 +28,7 @@ type sharedCopy struct {
 }
 
 // copyOf completes the options for some columns of a table in the lake.
-func (b *builder) copyOf(name string, columns []column.Field, fresh time.Duration, o tablecopy.Options) *sharedCopy {
+func (b *extBuilder) copyOf(name string, columns []column.Field, fresh time.Duration, o tablecopy.Options) *sharedCopy {
 	root, open := b.Lake, tablestore.NewOpener(b.Connectors.LakeStores())
 	for _, f := range columns {
 		o.Columns = append(o.Columns, f.Name)

@@ -47,8 +47,8 @@ func splitParts(list []byte) (parts [][]byte) {
 
 // databaseLookup adds the operators of a lookup join with a table of a database. The first ones add the column of
 // matchesSchema to each left row, and the last one makes pairs of that.
-func (b *builder) databaseLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
-	b.trial.stop(b.rejected)
+func (b *extBuilder) databaseLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+	b.stopTrial()
 	j, encode, err := newTableJoin(n, op, table)
 	if err != nil {
 		return rows, err
@@ -130,7 +130,7 @@ func matchFinder(query lookupFunc, encode tablecopy.EncodeFunc) finder {
 }
 
 // openLookup returns the query of a table by some of its columns. It follows a rotation of the password.
-func (b *builder) openLookup(step string, table plan.LookupTable, keys []string) (lookupFunc, error) {
+func (b *extBuilder) openLookup(step string, table plan.LookupTable, keys []string) (lookupFunc, error) {
 	driver, ok := b.Connectors.SourceDrivers()[table.Database.Name].(lookupDriver)
 	if !ok {
 		return nil, fmt.Errorf("this program has no connector %s that looks rows up", table.Database.Name)

@@ -13,16 +13,8 @@ import (
 // tableLoaded is the first watermark of a lookup join. The table holds the watermark back until it has ended.
 const tableLoaded = dataflow.MinTime + 1
 
-func (b *builder) lookupJoin(n *plan.Node, op plan.LookupJoin, in []Rows) (Rows, error) {
-	switch table, asks := plan.AskedTable(n.Inputs[1]); {
-	case asks && table.URL != "":
-		return b.serviceLookup(n, op.Join, table, in[0])
-	case asks && table.Database.Name != "":
-		return b.databaseLookup(n, op.Join, table, in[0])
-	case asks:
-		return b.tableLookup(n, op.Join, table, in[0])
-	}
-	m, err := b.newTimedJoin(n, op.Join)
+func addLookupJoin(b *opBuilder, n *plan.Node, op plan.LookupJoin, in []Rows) (Rows, error) {
+	m, err := newTimedJoin(b, n, op.Join)
 	if err != nil {
 		return Rows{}, err
 	}

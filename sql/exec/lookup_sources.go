@@ -35,7 +35,7 @@ const (
 type finder func(ctx context.Context, value string) (*Row, error)
 
 // finder makes that of a step. What it finds has the columns that the step adds.
-func (b *builder) finder(step string, op plan.Lookup) finder {
+func (b *extBuilder) finder(step string, op plan.Lookup) finder {
 	wanted := &column.Schema{}
 	spare := make([]bool, len(op.Add))
 	for i, f := range op.Add {
@@ -126,7 +126,7 @@ func (e *enrichment) decode(packed string, found bool) (*Row, error) {
 // A loader reads the current rows of a file or a table. Its calls do not overlap.
 type loader func(ctx context.Context) (finder, error)
 
-func (b *builder) tableLoader(name string, e *enrichment) loader {
+func (b *extBuilder) tableLoader(name string, e *enrichment) loader {
 	shared := b.copyOf(name, e.columns(), 0, tablecopy.Options{Encode: e.encode, Duplicate: e.duplicate})
 	return func(ctx context.Context) (finder, error) {
 		table, err := shared.update(ctx)

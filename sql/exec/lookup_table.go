@@ -125,7 +125,7 @@ func newTableJoin(n *plan.Node, op plan.Join, table plan.LookupTable) (*tableJoi
 }
 
 // tableLookup adds the operator of a lookup join with a Delta table.
-func (b *builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+func (b *extBuilder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
 	j, encode, err := newTableJoin(n, op, table)
 	if err != nil {
 		return rows, err
@@ -269,7 +269,7 @@ func (j *tableJoin) pairs(run record.Run, m matches) (*column.Batch, error) {
 
 // serviceLookup adds the operators of a lookup join with an HTTP service, which has one key and no other condition. The
 // key of an answer is the one that was asked for.
-func (b *builder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupTable, rows Rows) (Rows, error) {
+func (b *extBuilder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupTable, rows Rows) (Rows, error) {
 	above, table, err := compileAbove(n.Inputs[1])
 	key := table.Schema.Index(n.Inputs[1].Origin(op.RightKeys[0]))
 	ask := b.finder(n.Name, plan.Lookup{Key: service.Parameter, Add: table.Schema.Fields, URL: service.URL, Bearer: service.Bearer, Keep: service.Keep})
@@ -294,4 +294,15 @@ func (b *builder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupT
 		return &Row{Batch: made}, nil
 	}
 	return b.lookupWith(n, n.Schema.Index(op.LeftKeys[0]), find, true, askTimeout, rows), err
+}
+
+// lookupJoin adds the operators of a lookup join that asks a service, a database or a Delta table for its right rows.
+func (b *extBuilder) lookupJoin(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+	switch {
+	case table.URL != "":
+		return b.serviceLookup(n, op, table, rows)
+	case table.Database.Name != "":
+		return b.databaseLookup(n, op, table, rows)
+	}
+	return b.tableLookup(n, op, table, rows)
 }

@@ -60,7 +60,7 @@ func TestLookupJoinsAgainstNestedLoops(t *testing.T) {
 // An enrich step follows its table, and keeps the old rows while the table has a key twice.
 func TestEnrichFollowsTable(t *testing.T) {
 	lake, table := factTable(t, fact{K: 1, V: 10})
-	b := &builder{Options: Options{Lake: lake}}
+	b := &extBuilder{Lake: lake}
 	op := plan.Lookup{Table: "dim", Key: "BK", Add: []column.Field{column.Col("bv", longType)}, Keep: -1}
 	find := b.finder("step", op)
 	if row, err := find(t.Context(), "11"); row != nil || err != nil {
@@ -91,7 +91,7 @@ func TestLookupFileIsCounted(t *testing.T) {
 	for limit, fits := range map[int64]bool{64 << 10: false, 256 << 10: true} {
 		var failure error
 		account := jobmem.NewPool(jobmem.Limits{Process: limit}, "").Open(func(err error) { failure = err })
-		find := new(builder).finder("step", op)
+		find := new(extBuilder).finder("step", op)
 		for range 3 {
 			row, err := find(jobmem.NewContext(t.Context(), account.Operator("step", 0)), "a")
 			if (row != nil) != fits || !errors.Is(err, failure) {

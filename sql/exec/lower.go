@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
@@ -71,14 +69,14 @@ func Build(g *stream.Graph, p *plan.Plan, o Options) (map[*plan.Node]Rows, error
 }
 
 func (b *builder) build(p *plan.Plan) error {
-	if err := b.openQueue(p.Errors); err != nil {
+	if err := b.endpoints.openQueue(p.Errors); err != nil {
 		return err
 	}
-	if err := b.findGroupViews(); err != nil {
+	if err := b.aggregates.findGroupViews(b.calc); err != nil {
 		return err
 	}
-	if b.Replay != nil {
-		b.startReplay()
+	if b.replays {
+		b.sources.startReplay()
 		b.claim(purpose{})
 	}
 	for _, n := range loweringOrder(p) {
@@ -93,92 +91,42 @@ func (b *builder) build(p *plan.Plan) error {
 		}
 		b.claim(purpose{node: n})
 	}
-	b.writeSample()
+	b.sources.writeSample(b.options.SampleTable, b.options.Secrets)
 	b.claim(purpose{})
-	b.writeDeadLetters()
+	b.sinks.writeDeadLetters()
 	b.claim(purpose{deadLetters: true})
 	return nil
 }
 
-// A builder makes the graph of a plan.
+// A builder lowers a plan. It only chooses the package that adds the operators of each node.
 type builder struct {
-	Options
-	g       *stream.Graph
-	plan    *plan.Plan
-	rows    map[*plan.Node]Rows
-	outputs map[*plan.Node]map[string]Rows // of a Route or a Spread
-	sources []spec.NamedInput
-	made    []purpose  // of each operator so far
-	current *plan.Node // that is being lowered
-	step    string     // of the node that is being lowered
-	ttl     time.Duration
-
-	action   plan.Action
-	retry    plan.Retry
-	sql      bool           // as plan.Errors.SQL
-	queue    *spec.Output   // the sink of dead letters, or nil
-	standbys []*spec.Output // its failover sinks
-	rejected []Rows         // the dead letters of each operator
-	dropped  *reporter      // of rejected rows, if the action is Drop
-	late     *reporter      // of late rows, unless the action is DeadLetter
-
-	shifts       map[string]timeShift             // by the name of a node
-	upserters    map[string]stream.Stream[upsert] // likewise
-	totalColumns map[*plan.Node]totalColumns
-	bulk         map[*plan.Node]bool // see bulkNodes
-	lazy         map[*plan.Node]bool // see lazyNodes
-
-	groupViews map[*plan.Node]*groupView // see findGroupViews
-	bypassed   map[*plan.Node]bool
-
-	// seeds adds a plan.Seed to each node whose rows are not those of its keyed operator.
-	seeds map[*plan.Node]func(seed *plan.Node) Rows
-
-	replayed map[string]stream.Stream[DeadLetter]  // by the step that they enter
-	wanted   func(split string, offset int64) bool // of Read; nil in a job
-
-	envelopes  bool     // rows have the key and the headers of their records
-	provenance bool     // rows know where they were read
-	sampler    *sampler // nil without a SampleTable
-	samples    []Rows   // what each step made of the sample
-
-	batchTimes *batchTimes
-
-	trial    *trial // nil if rejected rows have no bearing on event time
-	timeless bool   // some rows may have no event time
+	*opBuilder
+	options    Options
+	endpoints  *opener
+	sources    *sourceBuilder
+	sinks      *sinkBuilder
+	calc       *calcBuilder
+	aggregates *aggBuilder
+	external   *extBuilder
 }
 
 func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
-	b := &builder{
-		Options: o, g: g, rows: map[*plan.Node]Rows{}, outputs: map[*plan.Node]map[string]Rows{},
-		shifts: map[string]timeShift{}, totalColumns: totalColumnsOf(p), bulk: bulkNodes(p), lazy: lazyNodes(p),
-		action: p.Errors.Action, retry: p.Errors.Retry, sql: p.Errors.SQL, timeless: o.Replay != nil,
-		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
-		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},
+	shared := newOpBuilder(g, p, opConfig{
+		Pipeline: o.Pipeline, Test: o.Test, TTLToggled: o.TTLToggled, LetterTags: o.LetterTags, Taps: o.Taps,
+		replays: o.Replay != nil, Samples: o.SampleTable != "" && !o.Test && o.Replay == nil,
+	})
+	b := &builder{opBuilder: shared, options: o, endpoints: newOpener(p, o.Connectors)}
+	b.sources = &sourceBuilder{
+		opBuilder: shared, endpoints: b.endpoints,
+		Replay: o.Replay, Entries: o.Entries, Live: o.Live, MicroBatches: o.MicroBatches,
 	}
-	b.batchTimes = &batchTimes{byEpoch: map[uint64]int64{}}
-	b.upserters = map[string]stream.Stream[upsert]{}
-	b.plan, b.ttl, b.seeds = p, p.TTL, map[*plan.Node]func(*plan.Node) Rows{}
-	if o.Test {
-		b.action, b.retry.Within = plan.DeadLetter, 0
+	b.sources.startSample()
+	b.sinks = &sinkBuilder{opBuilder: shared, endpoints: b.endpoints, Buffer: o.Buffer, JoinOrders: o.JoinOrders}
+	b.calc, b.aggregates = newCalcBuilder(shared, o.MicroBatches), &aggBuilder{opBuilder: shared}
+	b.external = &extBuilder{
+		opBuilder: shared, Connectors: o.Connectors,
+		Lake: o.Lake, User: o.User, Functions: o.Functions, Python: o.Python,
 	}
-	if o.SampleTable != "" && !o.Test && o.Replay == nil {
-		b.provenance, b.sampler = true, &sampler{clock: clock.Wall()}
-	}
-	for _, n := range p.Nodes {
-		switch op := n.Op.(type) {
-		case plan.Provenance:
-			b.provenance = true
-		case plan.Aggregate:
-			if op.TextKeys { // the window step of a flow
-				b.late.message = lateMessage
-			}
-		case plan.Scan:
-			b.timeless = b.timeless || op.MayLackTime()
-			b.envelopes = b.envelopes || op.Envelopes
-		}
-	}
-	b.trial = newTrial(p, b.action)
 	return b
 }
 
@@ -189,33 +137,33 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 	if err != nil || len(in) == 0 && len(n.Inputs) > 0 {
 		return err
 	}
-	if b.bypassed[n] {
+	if b.aggregates.bypassed[n] {
 		b.rows[n] = in[0] // its view only needs to know that rows reach it
 		return nil
 	}
-	if err := b.awaitPython(p, n, in); err != nil {
+	if err := b.external.awaitPython(n, in); err != nil {
 		return err
 	}
 	switch op := n.Op.(type) {
 	case plan.Scan:
-		return b.scan(n, op)
+		return b.sources.scan(n, op)
 	case plan.Filter, plan.Project:
-		b.addEntry(b.rowReader(n.Inputs[0]), false)
+		b.sources.addRowEntry(n)
 	case plan.LookupTable: // its join reads it
 		return nil
 	case plan.Write:
-		return b.insert(n, op, in[0])
+		return b.sinks.insert(n, op, in[0])
 	case plan.Materialize:
-		return b.materialize(n, op, in[0])
+		return b.sinks.materialize(n, op, in[0])
 	case plan.Mirror:
-		return b.mirror(n, op)
+		return b.sinks.mirror(n, op)
 	case plan.Route:
-		return b.route(n, op, in[0])
+		return b.calc.route(n, op, in[0])
 	case plan.Spread:
-		return b.spread(n, op, in[0])
+		return b.calc.spread(n, op, in[0])
 	}
 	_, constant := n.Op.(plan.Values)
-	if constant && b.Replay != nil {
+	if constant && b.replays {
 		return nil
 	}
 	rows, err := b.node(n, in)
@@ -223,7 +171,7 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 		rows, err = whenDue(n, rows)
 	}
 	if err == nil && endsStep(p, n) {
-		rows = b.sampled(rows)
+		rows = b.sources.sampled(rows)
 	}
 	b.rows[n] = rows
 	return err
@@ -232,7 +180,7 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 // inputs returns the streams that reach a node, with the dead letters that are replayed into it.
 func (b *builder) inputs(n *plan.Node) (in []Rows, err error) {
 	if branch, ok := n.Op.(plan.Branch); ok {
-		rows, reached := b.outputs[n.Inputs[0]][branch.Output]
+		rows, reached := b.calc.outputs[n.Inputs[0]][branch.Output]
 		if reached {
 			in = append(in, rows)
 		}
@@ -244,16 +192,8 @@ func (b *builder) inputs(n *plan.Node) (in []Rows, err error) {
 			in = append(in, rows)
 		}
 	}
-	_, merges := n.Op.(plan.Union)
-	if b.Replay == nil || merges || len(n.Inputs) == 0 {
-		return in, nil
-	}
-	_, rejected := b.replayed[n.Step]
-	if len(n.Inputs) > 1 && (rejected || in != nil) {
-		return nil, errors.New("dead letters cannot be replayed through a join")
-	}
-	if letters, ok := b.replayed[n.Step]; ok && n.Inputs[0].Step != n.Step {
-		in = []Rows{union(append(in, b.replayRows(letters, n.Inputs[0])))}
+	if b.replays {
+		return b.sources.withReplayed(n, in)
 	}
 	return in, nil
 }
@@ -267,23 +207,23 @@ func endsStep(p *plan.Plan, n *plan.Node) bool {
 func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 	switch op := n.Op.(type) {
 	case plan.Input:
-		rows, ok := b.Inputs[n.Name]
+		rows, ok := b.options.Inputs[n.Name]
 		if !ok {
 			return rows, errors.New("no stream was given for this input")
 		}
 		return rows, nil
 	case plan.Values:
-		return b.constantRows(n, op)
+		return b.sources.constantRows(n, op)
 	case plan.Periods:
-		return b.periods(n, in[0])
+		return addPeriods(b.opBuilder, n, in[0])
 	case plan.During:
-		return b.during(n, op, in[0])
+		return addDuring(b.opBuilder, n, op, in[0])
 	case plan.Stamp:
-		return b.stampArrivals(n, in[0]), nil
+		return addStamp(b.opBuilder, n, in[0]), nil
 	case plan.Seed:
 		return b.seed(n, in[0]), nil
 	case plan.ViewSeed:
-		return b.viewSeed(n, op, in[0])
+		return b.sources.viewSeed(n, op, in[0])
 	case plan.Inherit:
 		return inherit(n, in), nil
 	case plan.Idle:
@@ -291,75 +231,72 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 	case plan.Repeat:
 		return repeat(n, op, in[0]), nil
 	case plan.Explode:
-		return b.explode(n, op, in[0])
+		return b.calc.explode(n, op, in[0])
 	case plan.Union, plan.Branch:
 		return union(in), nil
 	case plan.Filter:
-		return b.filter(n, op, in[0])
+		return b.calc.filter(n, op, in[0])
 	case plan.Project:
-		return b.project(n, op, in[0])
+		return b.calc.project(n, op, in[0])
 	case plan.Unnest:
-		return b.unnest(n, op, in[0])
+		return b.calc.unnest(n, op, in[0])
 	case plan.Normalize:
-		return b.normalize(n, op, in[0])
+		return addNormalize(b.opBuilder, n, op, in[0])
 	case plan.Upserts:
-		return b.upserts(n, op, in[0])
+		return b.sinks.upserts(n, op, in[0])
 	case plan.Updates:
 		return updates(n, in[0]), nil
 	case plan.Expect:
-		return b.expect(n, op, in[0])
+		return b.calc.expect(n, op, in[0], b.endpoints.nets(n))
 	case plan.Sample:
-		return b.sample(n, op, in[0])
+		return b.calc.sample(n, op, in[0])
 	case plan.Provenance:
-		return b.addProvenance(n, in[0]), nil
+		return b.sources.addProvenance(n, in[0]), nil
 	case plan.OnlyDeclared:
-		return b.onlyDeclared(n, op, in[0]), nil
+		return b.calc.onlyDeclared(n, op, in[0]), nil
 	case plan.Lookup:
-		if op.Query != nil {
-			return b.rowQuery(n, op, in[0])
-		}
-		if op.Request != nil {
-			return b.request(n, op, in[0])
-		}
-		return b.lookup(n, op, in[0]), nil
+		return b.external.lookup(n, op, in[0])
 	case plan.Script:
-		return b.script(n, op, in[0]), nil
+		return b.external.script(n, op, in[0]), nil
 	case plan.Throttle:
-		return b.throttle(n, op, in[0]), nil
+		return b.external.throttle(n, op, in[0]), nil
 	case plan.Aggregate:
-		return b.aggregate(n, op, in[0])
+		return b.aggregates.aggregate(n, op, in[0])
 	case plan.Deduplicate:
-		return b.deduplicate(n, op, in[0])
+		return addDeduplicate(b.opBuilder, n, op, in[0], b.endpoints.readsChangeLog())
 	case plan.Join:
-		return b.join(n, op, in)
+		return addRegularJoin(b.opBuilder, n, op, in)
 	case plan.Windows:
-		return b.windowColumns(n, op, in[0])
+		return addWindowColumns(b.opBuilder, n, op, in[0])
 	case plan.WindowJoin:
-		return b.windowJoin(n, op, in)
+		return addWindowJoin(b.opBuilder, n, op, in)
 	case plan.IntervalJoin:
-		return b.intervalJoin(n, op, in)
+		return addIntervalJoin(b.opBuilder, n, op, in)
 	case plan.TemporalJoin:
-		return b.temporalJoin(n, op, in)
+		return addTemporalJoin(b.opBuilder, n, op, in)
 	case plan.LookupJoin:
-		return b.lookupJoin(n, op, in)
+		if table, ok := plan.AskedTable(n.Inputs[1]); ok {
+			return b.external.lookupJoin(n, op.Join, table, in[0])
+		}
+		return addLookupJoin(b.opBuilder, n, op, in)
 	case plan.Contenders:
-		return b.contenders(n, op, in[0])
+		return addContenders(b.opBuilder, n, op, in[0])
 	case plan.CurrentWatermark:
 		return currentWatermark(n, op, in[0]), nil
 	case plan.Watermark:
-		return b.watermark(n, op, in[0]), nil
+		return b.sources.watermark(n, op, in[0]), nil
 	case plan.Sort:
-		return b.sort(n, op, in[0])
+		return addSort(b.opBuilder, n, op, in[0])
 	case plan.Versions:
 		return versions(n, in[0]), nil
 	case plan.FirstRow:
-		return b.firstRow(n, op, in[0])
+		return addFirstRow(b.opBuilder, n, op, in[0])
 	case plan.TopN:
-		return b.topN(n, op, in[0])
+		return addTopN(b.opBuilder, n, op, in[0])
 	case plan.Over:
-		return b.over(n, op, in[0])
+		return addOver(b.opBuilder, n, op, in[0])
 	case plan.Match:
-		return b.match(n, op, in[0])
+		return addMatch(b.opBuilder, n, op, in[0])
 	default:
 		return Rows{}, fmt.Errorf("the operator %T cannot run", op)
 	}

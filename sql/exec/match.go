@@ -71,11 +71,11 @@ type matchResult struct {
 	Row column.Packed
 }
 
-func (b *builder) match(n *plan.Node, op plan.Match, rows Rows) (Rows, error) {
+func addMatch(b *opBuilder, n *plan.Node, op plan.Match, rows Rows) (Rows, error) {
 	if err := op.CheckInput(n.Inputs[0]); err != nil {
 		return rows, err
 	}
-	o, err := b.newOrdering(n, op.Partition, op.Order, n.Inputs[0].TimeOf(op.Order[0].Column))
+	o, err := newOrdering(b, n, op.Partition, op.Order, n.Inputs[0].TimeOf(op.Order[0].Column))
 	if err != nil {
 		return rows, err
 	}
@@ -84,7 +84,7 @@ func (b *builder) match(n *plan.Node, op plan.Match, rows Rows) (Rows, error) {
 	if err != nil {
 		return rows, err
 	}
-	in := o.arrivals(rows, false, r.matters())
+	in := o.arrivals(b, rows, false, r.matters())
 	results := followTime(o, in, func() func(*matchPartition) timedPartition[matchResult] {
 		own := r.forSubtask(measures)
 		return func(m *matchPartition) timedPartition[matchResult] {

@@ -5,15 +5,14 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weirstream/weir/connectors/spec"
 	views "github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
 
-func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) error {
-	if b.Replay != nil {
+func (b *sinkBuilder) materialize(n *plan.Node, op plan.Materialize, rows Rows) error {
+	if b.replays {
 		return errors.New("dead letters cannot be replayed into a materialized view, which only its own job writes: send the corrected records to the job's input")
 	}
 	ids, inherits := b.inherited(n)
@@ -39,11 +38,11 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
 	d.GroupIDs, d.JoinOrders = op.GroupIDs, b.JoinOrders[n.Name]
-	b.describeSources(n, map[*plan.Node]bool{}, d.Sources)
+	b.endpoints.describeSources(n, map[*plan.Node]bool{}, d.Sources)
 	d.EventTime = waitsForWatermark(n, map[*plan.Node]bool{})
 	switch hooks := timeHooks(n); {
 	case op.GroupIDs:
-		views.WriteEdits(b.groupEdits(n), n.Name, op.Table, d, hooks...)
+		views.WriteEdits(groupEdits(b.opBuilder, n), n.Name, op.Table, d, hooks...)
 	case inherits:
 		views.WriteOver(rows, stream.Map(ids, n.Name+" inherited", storedRowOf), n.Name, op.Table, d, hooks...)
 	default:
@@ -95,28 +94,6 @@ func DeclareCarry(c *plan.Carry) *views.Carry {
 		declared.Columns = append(declared.Columns, views.CarriedColumn{From: carried.From, Value: string(value)})
 	}
 	return declared
-}
-
-// describeSources adds the scans upstream of a node.
-func (b *builder) describeSources(n *plan.Node, seen map[*plan.Node]bool, to map[string]views.Source) {
-	if seen[n] {
-		return
-	}
-	seen[n] = true
-	for _, in := range n.Inputs {
-		b.describeSources(in, seen, to)
-	}
-	i := slices.IndexFunc(b.sources, func(in spec.NamedInput) bool { return in.Name == n.Name })
-	if i < 0 {
-		return
-	}
-	s := views.Source{Connector: b.sources[i].Source.Name}
-	for _, d := range b.sources[i].Datasets() {
-		if d.Kind != spec.Address { // it may hold credentials, and so may the query of a URL
-			s.Datasets = append(s.Datasets, views.WithoutQuery(d.Name))
-		}
-	}
-	to[n.Name] = s
 }
 
 // waitsForWatermark reports whether a node, or one upstream of it, may hold rows back until the watermark passes them.

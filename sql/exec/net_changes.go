@@ -1,12 +1,9 @@
 package exec
 
 import (
-	"slices"
 	"time"
 
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/internal/netchange"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
@@ -18,84 +15,6 @@ import (
 //
 // The graphs that released versions have stored have no exchange and no state for that, and none is needed. The subtask
 // that emits such a row also retracts it, and nothing is left in a buffer when a checkpoint is taken.
-
-// changesAsRead reports whether each change of a node is that of a record in a source, and no intermediate result.
-func changesAsRead(n *plan.Node) bool {
-	switch n.Op.(type) {
-	case plan.Scan, plan.Normalize, plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Explode:
-		return !slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return !changesAsRead(in) })
-	}
-	return false
-}
-
-// nets reports whether a node acts on the net changes of each checkpoint.
-func (b *builder) nets(n *plan.Node) bool {
-	if len(n.Inputs) != 1 || n.Inputs[0].Mode != plan.Retract {
-		return false
-	}
-	switch op := n.Op.(type) {
-	case plan.Expect: // a bad record is rejected at once, while its position in the source is known
-		return op.OnViolation != plan.RejectRow || !changesAsRead(n)
-	case plan.Upserts:
-		return slices.ContainsFunc(b.plan.Nodes, func(reader *plan.Node) bool {
-			return slices.Contains(reader.Inputs, n) && b.writesExactlyOnce(reader)
-		})
-	case plan.Write:
-		logsChanges := op.Format != nil && op.Format.Name == record.Debezium
-		return logsChanges && !changesAsRead(n.Inputs[0]) && b.writesExactlyOnce(n)
-	}
-	return false
-}
-
-func (b *builder) writesExactlyOnce(n *plan.Node) bool {
-	op, writes := n.Op.(plan.Write)
-	if !writes {
-		return false
-	}
-	rows := spec.Rows{Schema: op.Encoded(n.Schema), Changes: op.Changes, Ordered: op.Changes}
-	out, _ := b.openSink(op.Sink, rows) // lowering the node reports the error
-	return out != nil && out.ExactlyOnce
-}
-
-// The ways in which the rows of a scan reach a node.
-const (
-	inAnyWay  = 1 << iota
-	asPartner // an outer join pads other rows while they are missing
-	asPadded  // an outer join pads them
-)
-
-// delaysCheckpoints reports whether checkpoints must wait for the first snapshot or the backlog of a scan, because a
-// part of it could violate a FAIL UPDATE. A snapshot must also not leave rows padded for another constraint or a sink.
-//
-// A stream whose own rows are padded does not wait, because it would read on to rows that are newer than the partners.
-func (b *builder) delaysCheckpoints(scan *plan.Node, snapshot bool) bool {
-	ways := map[*plan.Node]int{scan: inAnyWay}
-	for _, n := range b.plan.Nodes {
-		join, _ := n.Op.(plan.Join)
-		padsLeft, padsRight := join.Kind.Pads()
-		for side, in := range n.Inputs {
-			ways[n] |= ways[in]
-			switch {
-			case ways[in] == 0:
-			case side == 1 && padsLeft, side == 0 && padsRight:
-				ways[n] |= asPartner
-			case padsLeft || padsRight:
-				ways[n] |= asPadded
-			}
-		}
-		constraint, _ := n.Op.(plan.Expect)
-		fails := ways[n] != 0 && constraint.OnViolation == plan.FailJob
-		partner := ways[n]&asPartner != 0
-		waits := fails && (partner || ways[n]&asPadded == 0)
-		if snapshot {
-			waits = partner || fails && !changesAsRead(n)
-		}
-		if waits && b.nets(n) {
-			return true
-		}
-	}
-	return false
-}
 
 // A netBuffer has the net changes of the rows of a node, in one subtask.
 type netBuffer struct {

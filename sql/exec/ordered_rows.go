@@ -107,9 +107,9 @@ type ordering struct {
 	rows, args *column.Layout
 }
 
-func (b *builder) newOrdering(n *plan.Node, partition []string, order []plan.SortKey, kind plan.TimeKind) (o *ordering, err error) {
+func newOrdering(b *opBuilder, n *plan.Node, partition []string, order []plan.SortKey, kind plan.TimeKind) (o *ordering, err error) {
 	in := n.Inputs[0]
-	o = &ordering{name: n.Name, in: in, time: kind, order: order, late: lateRows{b, n.Name, in.Schema}, rows: column.NewLayout(in.Schema)}
+	o = &ordering{name: n.Name, in: in, time: kind, order: order, late: b.lateRows(n.Name, in.Schema), rows: column.NewLayout(in.Schema)}
 	for _, k := range order {
 		o.sorted = append(o.sorted, in.Schema.Index(k.Column))
 	}
@@ -156,8 +156,8 @@ func (o *ordering) keeps(op plan.Signed) string {
 
 // arrivals adds the operators before the exchange. whole says whether each row needs all its columns. Rows for whose
 // arguments matters returns false are left out; it may be nil.
-func (o *ordering) arrivals(rows Rows, whole bool, matters func(args []*column.Vector, i int) bool) stream.Keyed[string, arrival] {
-	b, width := o.late.b, len(o.in.Schema.Fields)
+func (o *ordering) arrivals(b *opBuilder, rows Rows, whole bool, matters func(args []*column.Vector, i int) bool) stream.Keyed[string, arrival] {
+	width := len(o.in.Schema.Fields)
 	o.args = column.NewLayout(&o.arguments)
 	schema := &column.Schema{Fields: slices.Clone(o.in.Schema.Fields)}
 	for i, f := range o.arguments.Fields {

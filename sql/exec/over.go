@@ -57,8 +57,8 @@ type overResult struct {
 
 func (r overResult) kind() stream.ChangeKind { return r.Kind }
 
-func (b *builder) over(n *plan.Node, op plan.Over, rows Rows) (Rows, error) {
-	o, err := b.newOrdering(n, op.Partition, op.Order, op.Time(n.Inputs[0]))
+func addOver(b *opBuilder, n *plan.Node, op plan.Over, rows Rows) (Rows, error) {
+	o, err := newOrdering(b, n, op.Partition, op.Order, op.Time(n.Inputs[0]))
 	if err != nil {
 		return rows, err
 	}
@@ -71,7 +71,7 @@ func (b *builder) over(n *plan.Node, op plan.Over, rows Rows) (Rows, error) {
 			return rows, fmt.Errorf("%s: %w", c.Name, err)
 		}
 	}
-	in := o.arrivals(rows, true, nil)
+	in := o.arrivals(b, rows, true, nil)
 	var results stream.Stream[overResult]
 	if o.time == plan.NotTime {
 		results = a.followChanges(in)

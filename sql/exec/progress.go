@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/spec"
-	views "github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
@@ -49,31 +48,19 @@ func idleTimeouts(n *plan.Node, seen map[*plan.Node]bool) (all []time.Duration) 
 
 // recordProgress makes the Delta sink of an SQL job record its progress, if it has a watermark or reads a table. A sink
 // that keeps rows across checkpoints records none, because its table is behind its watermark.
-func (b *builder) recordProgress(n *plan.Node, out *spec.Output, to *stream.Sink) {
-	if !b.sql || b.Test || b.Replay != nil || to.Kind != delta.Kind || to.Driver != nil || out.HeldBy != "" {
+func (b *sinkBuilder) recordProgress(n *plan.Node, out *spec.Output, to *stream.Sink) {
+	if !b.sql || b.Test || b.replays || to.Kind != delta.Kind || to.Driver != nil || out.HeldBy != "" {
 		return
 	}
 	hooks := timeHooks(n)
-	if hooks == nil && b.readsTable(n) {
+	if hooks == nil && b.endpoints.readsTable(n) {
 		hooks = []stream.Hook{spec.ProgressHook(progress.Times{})}
 	}
 	to.Hooks = slices.Concat(to.Hooks, hooks)
 }
 
-// readsTable reports whether a source upstream of a node reads a Delta table.
-func (b *builder) readsTable(n *plan.Node) bool {
-	sources := map[string]views.Source{}
-	b.describeSources(n, map[*plan.Node]bool{}, sources)
-	for _, s := range sources {
-		if s.Connector == delta.Kind {
-			return true
-		}
-	}
-	return false
-}
-
 // timeColumn returns the column of a table that is the event time of an SQL job's source, or nil.
-func (b *builder) timeColumn(s source) *progress.Column {
+func (b *sourceBuilder) timeColumn(s source) *progress.Column {
 	if !b.sql || s.Time == nil || !s.input.Source.Versioned || s.node.Mode != plan.Append {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func (b *builder) filter(n *plan.Node, op plan.Filter, rows Rows) (Rows, error) {
+func (b *calcBuilder) filter(n *plan.Node, op plan.Filter, rows Rows) (Rows, error) {
 	if b.readsBatchTime(n) {
 		return b.atBatchTime(n, rows)
 	}
@@ -25,7 +25,7 @@ func (b *builder) filter(n *plan.Node, op plan.Filter, rows Rows) (Rows, error) 
 }
 
 // filterFunc returns the function that finds the positions in a run of the rows that a filter keeps.
-func (b *builder) filterFunc(n *plan.Node, op plan.Filter) (func(record.Run) ([]int32, error), error) {
+func (b *calcBuilder) filterFunc(n *plan.Node, op plan.Filter) (func(record.Run) ([]int32, error), error) {
 	t, err := compile(op.Condition, n.Schema)
 	totals := b.totalColumns[n.Inputs[0]]
 	return func(run record.Run) ([]int32, error) {
@@ -37,7 +37,7 @@ func (b *builder) filterFunc(n *plan.Node, op plan.Filter) (func(record.Run) ([]
 	}, err
 }
 
-func (b *builder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, error) {
+func (b *calcBuilder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, error) {
 	if b.readsBatchTime(n) {
 		return b.atBatchTime(n, rows)
 	}
@@ -65,7 +65,7 @@ func projectedTerms(n *plan.Node, op plan.Project) ([]*term, error) {
 // A projectFunc makes a row of each row of a run. See computeChanges for deleted.
 type projectFunc = func(run record.Run, deleted bool) (*column.Batch, error)
 
-func (b *builder) projectFunc(n *plan.Node, op plan.Project, terms []*term) projectFunc {
+func (b *calcBuilder) projectFunc(n *plan.Node, op plan.Project, terms []*term) projectFunc {
 	totals := b.totalColumns[n.Inputs[0]]
 	need, rest := needs(n.Inputs[0].Schema, terms...), n.Schema.Index(plan.Rest)
 	return func(run record.Run, deleted bool) (*column.Batch, error) {
@@ -91,7 +91,7 @@ func (b *builder) projectFunc(n *plan.Node, op plan.Project, terms []*term) proj
 }
 
 // pickColumns is project for terms that are whole columns. Its rows share them with the input, so nothing is copied.
-func (b *builder) pickColumns(n *plan.Node, terms []*term, rows Rows) Rows {
+func (b *calcBuilder) pickColumns(n *plan.Node, terms []*term, rows Rows) Rows {
 	pick := func(in *column.Batch) *column.Batch {
 		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
 		for i, t := range terms {
@@ -99,7 +99,7 @@ func (b *builder) pickColumns(n *plan.Node, terms []*term, rows Rows) Rows {
 		}
 		return out
 	}
-	b.trial.add(func(r Row) ([]Row, error) { return []Row{derived(r, pick(r.Batch), int(r.At))}, nil })
+	b.addTrialStep(func(r Row) ([]Row, error) { return []Row{derived(r, pick(r.Batch), int(r.At))}, nil })
 	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		picked, made := pick(run.Batch), out.Extend(from, len(run.At))
 		copy(made, rows[from:])
@@ -130,7 +130,7 @@ func hideFields(rest *column.Vector, names []string) (*column.Vector, error) {
 	return out, nil
 }
 
-func (b *builder) sample(n *plan.Node, op plan.Sample, rows Rows) (Rows, error) {
+func (b *calcBuilder) sample(n *plan.Node, op plan.Sample, rows Rows) (Rows, error) {
 	changes, err := newChooser(n, 1, false)
 	return b.keep(rows, n.Name, changes, func(run record.Run) (kept []int32, err error) {
 		for i, at := range run.At {

@@ -20,8 +20,8 @@ func OriginText(o *record.Origin) string {
 	return fmt.Sprintf("%s %s:%d", o.Source, o.Split, o.Offset)
 }
 
-func (b *builder) addProvenance(n *plan.Node, rows Rows) Rows {
-	b.trial.add(func(r Row) ([]Row, error) { return rowsOf(r, withProvenance(n.Schema, alone(r), []Row{r}), nil) })
+func (b *sourceBuilder) addProvenance(n *plan.Node, rows Rows) Rows {
+	b.addTrialStep(func(r Row) ([]Row, error) { return rowsOf(r, withProvenance(n.Schema, alone(r), []Row{r}), nil) })
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			emitAll(out, rows, from, withProvenance(n.Schema, run, rows[from:from+len(run.At)]))

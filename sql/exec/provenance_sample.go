@@ -56,8 +56,15 @@ var sampleSchema = &column.Schema{Fields: []column.Field{
 
 var shownRows = stream.NewTag[Row]("sample")
 
+// startSample makes the sources choose records for the sample, if the job writes one.
+func (b *sourceBuilder) startSample() {
+	if b.Samples {
+		b.sampler = &sampler{clock: clock.Wall()}
+	}
+}
+
 // sampled shows the rows of the sample that leave a step.
-func (b *builder) sampled(rows Rows) Rows {
+func (b *sourceBuilder) sampled(rows Rows) Rows {
 	if b.sampler == nil {
 		return rows
 	}
@@ -90,9 +97,9 @@ func (b *builder) sampled(rows Rows) Rows {
 }
 
 // writeSample adds the sink of the sample, if there is one.
-func (b *builder) writeSample() {
+func (b *sourceBuilder) writeSample(table string, secrets []string) {
 	if b.sampler != nil {
-		stream.Write(union(b.samples), "sampled rows", sampleSink(b.Connectors, b.SampleTable, b.Secrets))
+		stream.Write(union(b.samples), "sampled rows", sampleSink(b.endpoints.Connectors, table, secrets))
 	}
 }
 

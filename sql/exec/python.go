@@ -11,7 +11,7 @@ import (
 
 // awaitPython holds the inputs of a node that calls Python functions back until those are loaded. The calls themselves
 // are part of the node's expressions (docs/rfc/20261230-python-functions.md).
-func (b *builder) awaitPython(p *plan.Plan, n *plan.Node, in []Rows) error {
+func (b *extBuilder) awaitPython(n *plan.Node, in []Rows) error {
 	if len(b.Functions) == 0 {
 		return nil
 	}
@@ -23,10 +23,10 @@ func (b *builder) awaitPython(p *plan.Plan, n *plan.Node, in []Rows) error {
 		return fmt.Errorf("the Python function %s cannot be called in an event time, a watermark or VALUES: call it in a query or a step", called[0].Name)
 	}
 	var all udf.Bundle // of the plan, because functions with the same files share their processes
-	for _, other := range p.Nodes {
+	for _, other := range b.plan.Nodes {
 		all = all.With(b.Functions.CalledBy(plan.Exprs(other.Op))...)
 	}
-	b.trial.stop(b.rejected)
+	b.stopTrial()
 	for i := range in {
 		name := fmt.Sprint(n.Name, " python ", i+1)
 		in[i] = stream.Await(in[i], name, func(ctx context.Context) error { return b.Python.Prepare(ctx, name, all) })

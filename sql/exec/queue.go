@@ -23,38 +23,23 @@ const (
 	LinesSuffix = " lines"    // a line that means nothing without the header of its file
 )
 
-// openQueue opens the sink of dead letters, if there is one.
-func (b *builder) openQueue(e plan.Errors) (err error) {
-	if e.Action == plan.DeadLetter && e.Queue.Name != "" {
-		b.queue, err = b.openSink(e.Queue, spec.Rows{Schema: DeadLetterSchema})
-	}
-	for _, c := range e.Failover {
-		out, err := b.openSink(c, spec.Rows{Schema: DeadLetterSchema})
-		if err != nil {
-			return err
-		}
-		b.standbys = append(b.standbys, out)
-	}
-	return err
-}
-
 // writeDeadLetters adds the sink of all rejected rows.
-func (b *builder) writeDeadLetters() {
+func (b *sinkBuilder) writeDeadLetters() {
 	switch {
 	case len(b.rejected) == 0:
 	case b.Test:
 		stream.Discard(stream.Map(union(b.rejected), Rejected, func(r Row) Row { return r }), "no more")
-	case b.queue == nil:
+	case b.endpoints.queue == nil:
 		stream.Discard(union(b.rejected), Rejected)
 	default:
-		chain := targets(append([]*spec.Output{b.queue}, b.standbys...))
-		to := failover.Declare(QueueSink, failover.Config{Targets: chain, Connectors: b.Connectors, Continues: true})
+		chain := targets(append([]*spec.Output{b.endpoints.queue}, b.endpoints.standbys...))
+		to := failover.Declare(QueueSink, failover.Config{Targets: chain, Connectors: b.endpoints.Connectors, Continues: true})
 		stream.Write(union(b.rejected), QueueSink, to)
 	}
 }
 
 // collectRejects makes dead letters of the records that a connector rejected. source is "" for a sink.
-func (b *builder) collectRejects(all stream.Stream[stream.Rejected], step, source, suffix string) {
+func (b *opBuilder) collectRejects(all stream.Stream[stream.Rejected], step, source, suffix string) {
 	b.claim(purpose{node: b.current})
 	defer b.claim(purpose{deadLetters: true})
 	b.rejected = append(b.rejected, stream.Process(all, step+suffix+" refused", func(out stream.Emitter[Row], x stream.Rejected) {

@@ -12,7 +12,7 @@ func Read(
 ) (rows Rows, bad []Rows, err error) {
 	p := &plan.Plan{Nodes: []*plan.Node{scan}, Errors: plan.Errors{Action: plan.DeadLetter}}
 	b := newBuilder(g, p, o)
-	b.wanted = wanted
+	b.sources.wanted = wanted
 	err = b.add(p, scan)
 	return b.rows[scan], b.rejected, err
 }

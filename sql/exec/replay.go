@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +22,7 @@ import (
 const replayLag = 200 * 365 * 24 * time.Hour
 
 // startReplay adds the source of a replay. It marks each dead letter in the queue, and passes it to its step.
-func (b *builder) startReplay() {
+func (b *sourceBuilder) startReplay() {
 	all, tags := b.Replay, map[string]*stream.Tag[DeadLetter]{}
 	for _, r := range all {
 		if tags[r.Step] == nil && r.Reason != dataflow.LetterDone && !strings.HasSuffix(r.Step, PollSuffix) {
@@ -57,7 +58,7 @@ func letterRecord(r *DeadLetter) (string, record.Origin) {
 }
 
 // replaySource returns the records that a source had rejected, and the answers to the polls that had failed.
-func (b *builder) replaySource(s source) (rows []Rows) {
+func (b *sourceBuilder) replaySource(s source) (rows []Rows) {
 	name := s.node.Name
 	if letters, ok := b.replayed[name]; ok {
 		reader := b.sourceReader(s, s.input)
@@ -65,7 +66,7 @@ func (b *builder) replaySource(s source) (rows []Rows) {
 		if s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
 			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
 		}
-		rows = append(rows, b.ordered(s, b.finishRows(s, b.rejecting(scan.Replay(reader, letters, name+" fields", letterRecord)), name), nil))
+		rows = append(rows, s.ordered(b.finishRows(s, b.rejecting(scan.Replay(reader, letters, name+" fields", letterRecord)), name), b.infallible()))
 	}
 	polled := map[string]bool{}
 	for _, r := range b.Replay {
@@ -77,13 +78,8 @@ func (b *builder) replaySource(s source) (rows []Rows) {
 	return rows
 }
 
-// replayRows returns the rows that the current step had rejected.
-func (b *builder) replayRows(letters stream.Stream[DeadLetter], in *plan.Node) Rows {
-	return b.rejecting(scan.Replay(b.rowReader(in), letters, b.step+" again", letterRecord))
-}
-
 // rowReader returns what reads the rows of a node from dead letters.
-func (b *builder) rowReader(in *plan.Node) *scan.Scan {
+func (b *sourceBuilder) rowReader(in *plan.Node) *scan.Scan {
 	schema := &column.Schema{Fields: slices.Clone(in.Schema.Fields)}
 	for i := range schema.Fields {
 		schema.Fields[i].Nullable = true // the source has checked that
@@ -91,4 +87,21 @@ func (b *builder) rowReader(in *plan.Node) *scan.Scan {
 	reader := b.reader(new(spec.Input), schema, nil)
 	reader.Changes = in.Mode != plan.Append
 	return reader
+}
+
+// withReplayed returns the input of a node in a replay: the streams that reach it, and the dead letters of its step.
+func (b *sourceBuilder) withReplayed(n *plan.Node, in []Rows) ([]Rows, error) {
+	_, merges := n.Op.(plan.Union)
+	if merges || len(n.Inputs) == 0 {
+		return in, nil
+	}
+	letters, rejected := b.replayed[n.Step]
+	if len(n.Inputs) > 1 && (rejected || in != nil) {
+		return nil, errors.New("dead letters cannot be replayed through a join")
+	}
+	if rejected && n.Inputs[0].Step != n.Step {
+		rows := b.rejecting(scan.Replay(b.rowReader(n.Inputs[0]), letters, b.step+" again", letterRecord))
+		in = []Rows{union(append(in, rows))}
+	}
+	return in, nil
 }

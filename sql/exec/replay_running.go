@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -22,11 +23,14 @@ type entry struct {
 }
 
 // addEntry lets dead letters re-enter at the current node.
-func (b *builder) addEntry(reader *scan.Scan, isScan bool) {
+func (b *sourceBuilder) addEntry(reader *scan.Scan, isScan bool) {
 	if b.Entries != nil {
 		b.Entries[b.current.Name] = entry{reader, isScan, b.LetterTags[b.step]}
 	}
 }
+
+// addRowEntry lets the rows that a filter or a projection has rejected re-enter at its node.
+func (b *sourceBuilder) addRowEntry(n *plan.Node) { b.addEntry(b.rowReader(n.Inputs[0]), false) }
 
 // Attach returns the job that was built with the entries as an spi.Replayer.
 func (e Entries) Attach(job spi.Job) spi.Job { return replayer{job, job.(spi.OwnConnectors), e} }

@@ -49,3 +49,8 @@ func (t *reporter) tell() {
 	t.n = 0
 	t.clock.AfterFunc(reporterRests, t.tell)
 }
+
+// newReporter returns a reporter that logs a message for a pipeline.
+func newReporter(pipeline, message string) *reporter {
+	return &reporter{pipeline: pipeline, message: message, clock: clock.Wall()}
+}

@@ -58,8 +58,8 @@ func (r *response) refusal() error {
 	return fmt.Errorf("the server answers %d %s (%.200q)", r.status, http.StatusText(r.status), secret.Redact(string(r.body)))
 }
 
-func (b *builder) request(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
-	b.trial.stop(b.rejected)
+func (b *extBuilder) request(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
+	b.stopTrial()
 	q, err := b.newRequester(n.Name, op)
 	if err != nil {
 		return rows, err
@@ -74,7 +74,7 @@ func (b *builder) request(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error)
 	}, stream.Tries(1), stream.Timeout(limit), stream.Capacity(q.Concurrency)), nil
 }
 
-func (b *builder) newRequester(step string, op plan.Lookup) (*requester, error) {
+func (b *extBuilder) newRequester(step string, op plan.Lookup) (*requester, error) {
 	template, err := webrequest.ParseTemplate(op.URL)
 	if err != nil {
 		return nil, err

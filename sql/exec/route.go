@@ -19,7 +19,7 @@ type routed struct {
 }
 
 // split adds an operator with several outputs, of which the last is its main one.
-func (b *builder) split(n *plan.Node, rows Rows, outputs []string, changes *chooser, choose func(run record.Run) ([]routed, error)) {
+func (b *calcBuilder) split(n *plan.Node, rows Rows, outputs []string, changes *chooser, choose func(run record.Run) ([]routed, error)) {
 	var tags []*stream.Tag[Row]
 	var uses []stream.Use
 	for i, name := range outputs[:len(outputs)-1] {
@@ -46,7 +46,7 @@ func (b *builder) split(n *plan.Node, rows Rows, outputs []string, changes *choo
 	}
 }
 
-func (b *builder) route(n *plan.Node, op plan.Route, rows Rows) error {
+func (b *calcBuilder) route(n *plan.Node, op plan.Route, rows Rows) error {
 	conditions := make([]*term, len(op.Cases))
 	var trees []*expr.Expr
 	for i, c := range op.Cases {
@@ -92,7 +92,7 @@ func routeRun(run record.Run, op plan.Route, conditions []*term) ([]routed, erro
 	return out, nil
 }
 
-func (b *builder) spread(n *plan.Node, op plan.Spread, rows Rows) error {
+func (b *calcBuilder) spread(n *plan.Node, op plan.Spread, rows Rows) error {
 	by, err := n.Indexes(op.By)
 	if err != nil {
 		return err

@@ -32,8 +32,8 @@ type parameterError interface {
 	BadParameter()
 }
 
-func (b *builder) rowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
-	b.trial.stop(b.rejected)
+func (b *extBuilder) rowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
+	b.stopTrial()
 	driver, ok := b.Connectors.SourceDrivers()[op.Query.Database].(querier)
 	if !ok {
 		return rows, fmt.Errorf("this program has no connector %s that runs queries", op.Query.Database)

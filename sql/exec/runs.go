@@ -16,15 +16,15 @@ type runFunc func(out stream.Emitter[Row], rows []Row, from int, run record.Run)
 type rowsFunc = func(out stream.Emitter[Row], rows []Row) error
 
 // byRuns adds an operator that calls f for each run of its input. Where f fails, the rows at fault are rejected.
-func (b *builder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) Rows {
+func (b *opBuilder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) Rows {
 	return b.rejecting(stream.ProcessMany(rows, name, b.eachRun(f), append(b.uses(), uses...)...))
 }
 
 // eachRun returns the function of that operator.
-func (b *builder) eachRun(f runFunc) rowsFunc { return b.eachRunOf(b.step, f) }
+func (b *opBuilder) eachRun(f runFunc) rowsFunc { return b.eachRunOf(b.step, f) }
 
 // eachRunOf is eachRun for a caller that comes after the graph was built.
-func (b *builder) eachRunOf(step string, f runFunc) rowsFunc {
+func (b *opBuilder) eachRunOf(step string, f runFunc) rowsFunc {
 	var process runFunc
 	process = func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		err := f(out, rows, from, run)
@@ -52,8 +52,8 @@ func (b *builder) eachRunOf(step string, f runFunc) rowsFunc {
 }
 
 // keep adds an operator that emits the rows whose positions in a run are returned by which. changes may be nil.
-func (b *builder) keep(rows Rows, name string, changes *chooser, which func(run record.Run) ([]int32, error)) Rows {
-	b.trial.add(func(r Row) ([]Row, error) {
+func (b *opBuilder) keep(rows Rows, name string, changes *chooser, which func(run record.Run) ([]int32, error)) Rows {
+	b.addTrialStep(func(r Row) ([]Row, error) {
 		kept, err := which(alone(r))
 		return []Row{r}[:len(kept)], err
 	})
@@ -106,14 +106,14 @@ func consecutive(at []int32) int {
 }
 
 // compute adds an operator that makes one row of each row.
-func (b *builder) compute(rows Rows, name string, made func(run record.Run) (*column.Batch, error)) Rows {
+func (b *opBuilder) compute(rows Rows, name string, made func(run record.Run) (*column.Batch, error)) Rows {
 	return b.computeChanges(&plan.Node{Name: name}, rows, func(run record.Run, _ bool) (*column.Batch, error) { return made(run) })
 }
 
 // computeChanges is compute for a node that may have the mode plan.Upsert. There, deleted is true for a run of one row
 // that is gone, which must not fail.
-func (b *builder) computeChanges(n *plan.Node, rows Rows, made func(run record.Run, deleted bool) (*column.Batch, error)) Rows {
-	b.trial.add(func(r Row) ([]Row, error) {
+func (b *opBuilder) computeChanges(n *plan.Node, rows Rows, made func(run record.Run, deleted bool) (*column.Batch, error)) Rows {
+	b.addTrialStep(func(r Row) ([]Row, error) {
 		batch, err := made(alone(r), false)
 		return rowsOf(r, batch, err)
 	})

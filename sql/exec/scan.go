@@ -25,18 +25,8 @@ type source struct {
 	rule  *scan.EventTime // nil if the rows have no event time
 }
 
-func (b *builder) openSource(name string, c plan.Connector, declared []column.Field) (*spec.Input, error) {
-	s := b.Connectors.Source(c.Name)
-	if s == nil {
-		return nil, fmt.Errorf("this weir has no source %q", c.Name)
-	}
-	in, err := s.Open(c.Options, declared)
-	b.sources = append(b.sources, spec.NamedInput{Name: name, Input: in})
-	return in, err
-}
-
-func (b *builder) scan(n *plan.Node, op plan.Scan) error {
-	in, err := b.openSource(n.Name, op.Source, op.Declared)
+func (b *sourceBuilder) scan(n *plan.Node, op plan.Scan) error {
+	in, err := b.endpoints.openSource(n.Name, op.Source, op.Declared)
 	if err != nil {
 		return err
 	}
@@ -52,7 +42,7 @@ func (b *builder) scan(n *plan.Node, op plan.Scan) error {
 	if s.rule, err = s.timeRule(); err != nil {
 		return err
 	}
-	if b.Replay == nil {
+	if !b.replays {
 		b.rows[n] = b.sampled(b.read(s, in.WithRetries(b.retry.Times, b.retry.Within), ""))
 	} else if all := b.replaySource(s); all != nil {
 		b.rows[n] = union(all)
@@ -61,15 +51,15 @@ func (b *builder) scan(n *plan.Node, op plan.Scan) error {
 }
 
 // read adds the operators that read an input for a source. Their names contain suffix, for a replay may read several.
-func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
+func (b *sourceBuilder) read(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
-	reader, own := b.sourceReader(s, in), newSourceTrial()
+	reader, own := b.sourceReader(s, in), b.infallible()
 	reader.Envelopes, reader.Prefilter = s.Envelopes, b.prefilter(s)
 	reader.MicroBatches = b.MicroBatches
-	reader.CatchUp = b.delaysCheckpoints(s.node, s.input.Source.Versioned)
+	reader.CatchUp = b.endpoints.delaysCheckpoints(s.node, s.input.Source.Versioned)
 	if s.rule != nil {
 		rule := *s.rule
-		rule.Accept, reader.Time = b.trial.accepts(own), &rule
+		rule.Accept, reader.Time = b.acceptsRow(own), &rule
 		reader.TimeColumn = b.timeColumn(s)
 	}
 	b.addEntry(reader, true)
@@ -80,11 +70,11 @@ func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 		}
 		reader.Undecodable = func(all stream.Stream[stream.Rejected]) { b.collectRejects(all, step, name, suffix) }
 	}
-	return b.ordered(s, b.finishRows(s, b.rejecting(reader.Read(b.g, name+suffix)), name+suffix), own)
+	return s.ordered(b.finishRows(s, b.rejecting(reader.Read(b.g, name+suffix)), name+suffix), own)
 }
 
 // reader says what the current step wants of records.
-func (b *builder) reader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
+func (b *sourceBuilder) reader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
 	step, warned := b.step, new(sync.Map)
 	return &scan.Scan{
 		Source: step, Input: in, Schema: schema, Optional: optional,
@@ -107,38 +97,24 @@ func (b *builder) reader(in *spec.Input, schema *column.Schema, optional []bool)
 }
 
 // ordered puts the columns of a source into the order of its node, which no row can fail.
-func (b *builder) ordered(s source, rows Rows, own *trial) Rows {
+func (s source) ordered(rows Rows, own *opBuilder) Rows {
 	if s.Order == nil {
 		return rows
 	}
 	to := s.node.Schema
-	infallible := &builder{g: b.g, action: plan.Fail, trial: own}
-	return infallible.compute(rows, "columns", func(run record.Run) (*column.Batch, error) { return run.Pick(nil).Project(to), nil })
+	return own.compute(rows, "columns", func(run record.Run) (*column.Batch, error) { return run.Pick(nil).Project(to), nil })
 }
 
 // mirror adds a source and a sink that exchange the changes of tables in a form of their own.
-func (b *builder) mirror(n *plan.Node, op plan.Mirror) error {
+func (b *sinkBuilder) mirror(n *plan.Node, op plan.Mirror) error {
 	if b.Buffer > 0 { // it could not hold them back
 		return errors.New("an agent does not keep tables of a database: run the flow on a cluster, or give it steps")
 	}
-	in, out, err := b.openMirror(n, op)
+	in, out, err := b.endpoints.openMirror(n, op)
 	if err != nil {
 		return err
 	}
 	rows := stream.Read(b.g, n.Name, stream.Source[Row]{Kind: in.Source.Kind, Options: in.Options})
 	stream.Write(rows.Parallelism(1), op.SinkName, out.Stream()).Parallelism(1)
 	return nil
-}
-
-func (b *builder) openMirror(n *plan.Node, op plan.Mirror) (*spec.Input, *spec.Output, error) {
-	in, err := b.openSource(n.Name, op.Source, nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	sink := b.Connectors.Sink(op.Sink.Name)
-	if sink == nil || sink.Mirror == nil {
-		return nil, nil, fmt.Errorf("this weir has no sink %q that mirrors tables", op.Sink.Name)
-	}
-	out, err := sink.Mirror.Open(op.Sink.Options, spec.Rows{Schema: n.Schema, Sources: b.sources})
-	return in, out, err
 }

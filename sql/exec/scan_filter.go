@@ -12,10 +12,10 @@ import (
 // decides, so the graph is the same with and without it.
 //
 // The steps of a flow count, sample and show every record, so only SQL jobs have one.
-func (b *builder) prefilter(s source) *scan.Prefilter {
+func (b *sourceBuilder) prefilter(s source) *scan.Prefilter {
 	_, tapped := b.Taps[s.node]
 	_, scans := s.node.Op.(plan.Scan)
-	if !scans || !b.sql || b.Test || tapped || b.sampler != nil {
+	if !scans || !b.sql || b.Test || tapped || b.Samples {
 		return nil
 	}
 	var consumers []*plan.Node

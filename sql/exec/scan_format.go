@@ -15,7 +15,7 @@ import (
 )
 
 // sourceReader returns what reads the records of a source from an input.
-func (b *builder) sourceReader(s source, in *spec.Input) *scan.Scan {
+func (b *sourceBuilder) sourceReader(s source, in *spec.Input) *scan.Scan {
 	reader := b.reader(in, s.Columns, s.Optional)
 	reader.Changes, reader.Format, reader.KeyFormat = s.Changes || s.Retracts || s.Follow == plan.FollowChanges, s.Format, s.KeyFormat
 	if s.Events {
@@ -107,7 +107,7 @@ func fieldsOn(paths [][]string, fields []column.Field) (kept []column.Field) {
 }
 
 // finishRows turns what the reader of a source emits into the rows of its node.
-func (b *builder) finishRows(s source, rows Rows, name string) Rows {
+func (b *sourceBuilder) finishRows(s source, rows Rows, name string) Rows {
 	if s.readsEvents() { // stored graphs have this operator
 		rows = b.rejecting(stream.ProcessMany(rows, name+" changes", func(out stream.Emitter[Row], rows []Row) error {
 			copy(out.Extend(0, len(rows)), rows)

@@ -63,10 +63,10 @@ type truncater struct {
 	truncated bucketMap[int64, debezium.Position] // the newest truncation of each table
 }
 
-func (b *builder) appliesTruncates(s source) bool { return s.TruncateKey != nil && b.Replay == nil }
+func (b *sourceBuilder) appliesTruncates(s source) bool { return s.TruncateKey != nil && !b.replays }
 
 // applyTruncates adds the operators that replace truncations by deletes.
-func (b *builder) applyTruncates(s source, rows Rows, name string) Rows {
+func (b *sourceBuilder) applyTruncates(s source, rows Rows, name string) Rows {
 	t, kept := &truncater{position: len(s.Columns.Fields)}, new(column.Schema)
 	for _, col := range slices.Concat(s.TruncateKey, s.Identity) {
 		i := s.Columns.Index(col)

@@ -17,8 +17,8 @@ import (
 // answerSchema is that of a script's answer together with the row that it was given.
 var answerSchema = column.NewSchema(column.Col("answer", column.Of(column.KindString)), column.Col("row", column.Of(column.KindString)))
 
-func (b *builder) script(n *plan.Node, op plan.Script, rows Rows) Rows {
-	b.trial.stop(b.rejected)
+func (b *extBuilder) script(n *plan.Node, op plan.Script, rows Rows) Rows {
+	b.stopTrial()
 	program := b.talkTo(n.Name, op)
 	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
 		if n.Mode == plan.Upsert && r.Gone() { // nobody knows what the program made of the row, so only its envelope is left
@@ -60,7 +60,7 @@ func (b *builder) script(n *plan.Node, op plan.Script, rows Rows) Rows {
 }
 
 // talkTo returns the conversation with a script's command or module.
-func (b *builder) talkTo(name string, op plan.Script) *talk {
+func (b *extBuilder) talkTo(name string, op plan.Script) *talk {
 	if op.Command != nil {
 		return &talk{with: &command{args: op.Command, user: b.User, dir: cmp.Or(op.Folder, "/")}}
 	}

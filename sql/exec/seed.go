@@ -10,7 +10,7 @@ import (
 
 // seed adds a plan.Seed. rows are those of its input.
 func (b *builder) seed(n *plan.Node, rows Rows) Rows {
-	if b.Replay != nil {
+	if b.replays {
 		return rows
 	}
 	if !slices.ContainsFunc(b.plan.Nodes, func(reader *plan.Node) bool {

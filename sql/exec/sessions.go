@@ -29,7 +29,7 @@ type sessionRow struct {
 	Start, End int64
 }
 
-func (b *builder) sessionRows(n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {
+func addSessions(b *opBuilder, n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {
 	in, w := n.Inputs[0], op.Window
 	partition, err := in.Indexes(op.Partition)
 	if err != nil {
@@ -38,7 +38,7 @@ func (b *builder) sessionRows(n *plan.Node, op plan.Windows, rows Rows) (Rows, e
 	s := &sessioning{
 		layout: column.NewLayout(in.Schema), time: in.Schema.Index(w.Time),
 		gap: w.Gap.Microseconds(), lag: w.Lag(in).Microseconds(),
-		closes: op.Closes(in), changes: n.Mode == plan.Retract, late: lateRows{b, n.Name, in.Schema}, ttl: b.ttl,
+		closes: op.Closes(in), changes: n.Mode == plan.Retract, late: b.lateRows(n.Name, in.Schema), ttl: b.ttl,
 	}
 	if in.TimeOf(w.Time) == plan.ProcessingTime {
 		rows = clockColumn(rows, n.Name, in, w.Time)

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func (b *builder) sort(n *plan.Node, op plan.Sort, rows Rows) (Rows, error) {
+func addSort(b *opBuilder, n *plan.Node, op plan.Sort, rows Rows) (Rows, error) {
 	in := n.Inputs[0]
 	if !op.Fits(in) {
 		return rows, errors.New("only rows that are added can be sorted, and only by their event time")
@@ -18,7 +18,7 @@ func (b *builder) sort(n *plan.Node, op plan.Sort, rows Rows) (Rows, error) {
 	if err != nil {
 		return rows, err
 	}
-	late := lateRows{b, n.Name, in.Schema}
+	late := b.lateRows(n.Name, in.Schema)
 	rows, _ = b.byTime(rows, n.Name, in, op.Order[0].Column)
 	spec := stream.KeyedSpec[timedState, Row, Row]{Timers: true, Uses: append(late.tags(), waitingChunks)}
 	spec.New = func() stream.KeyedProcessor[timedState, Row, Row] {

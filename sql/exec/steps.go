@@ -31,8 +31,8 @@ func StepsOf(p *plan.Plan, o Options, ofNode map[*plan.Node]*Step) (map[dataflow
 		return nil, err
 	}
 	letters := &Step{Name: dataflow.DeadLetters, Kind: "drop", Label: "dropped records", DeadLetters: true}
-	if b.queue != nil {
-		letters.Kind, letters.Label = b.queue.Sink.Name, dataflow.DeadLetters
+	if b.endpoints.queue != nil {
+		letters.Kind, letters.Label = b.endpoints.queue.Sink.Name, dataflow.DeadLetters
 	}
 	all := map[dataflow.OperatorID]*Step{}
 	for i, op := range job.Graph().Operators {
@@ -47,19 +47,6 @@ func StepsOf(p *plan.Plan, o Options, ofNode map[*plan.Node]*Step) (map[dataflow
 		}
 	}
 	return all, nil
-}
-
-// A purpose says why an operator is in the graph. It may be zero.
-type purpose struct {
-	node        *plan.Node
-	deadLetters bool
-}
-
-// claim gives a purpose to the operators that have none yet.
-func (b *builder) claim(p purpose) {
-	for len(b.made) < b.g.Len() {
-		b.made = append(b.made, p)
-	}
 }
 
 // Windowed reports whether a node emits its results when windows close.

@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -85,15 +84,15 @@ func changesFor(changes stream.Stream[upsert], name, sink string) stream.Stream[
 	})
 }
 
-func (b *builder) switchOf(n *plan.Node) plan.Switch {
-	if b.Replay != nil {
+func (b *sinkBuilder) switchOf(n *plan.Node) plan.Switch {
+	if b.replays {
 		return plan.Switch{}
 	}
 	return plan.SwitchOf(n)
 }
 
 // roleOf reports whether a plan.Upserts takes part in a switch, and whether its sink has rows that it has not emitted.
-func (b *builder) roleOf(n *plan.Node) (switches, keepsRows bool) {
+func (b *sinkBuilder) roleOf(n *plan.Node) (switches, keepsRows bool) {
 	for _, w := range b.plan.Nodes {
 		s, reads := b.switchOf(w), slices.Contains(w.Inputs, n)
 		isFormer := slices.ContainsFunc(s.Former, func(f plan.FormerKeys) bool { return f.Name == n.Name })
@@ -103,7 +102,7 @@ func (b *builder) roleOf(n *plan.Node) (switches, keepsRows bool) {
 }
 
 // ttlInSwitch keeps the state of a plan.Upserts from expiring, in the layout that it has.
-func (b *builder) ttlInSwitch(n *plan.Node) stream.StateOption {
+func (b *sinkBuilder) ttlInSwitch(n *plan.Node) stream.StateOption {
 	for _, w := range b.plan.Nodes {
 		for _, f := range b.switchOf(w).Former {
 			if f.Name == n.Name {
@@ -166,7 +165,7 @@ func noRows(rows Rows, name string) Rows {
 
 // formerKeys keeps the state of the earlier queries of the sinks of a plan.Upserts, and returns the keys that they send
 // to it. rows are its input.
-func (b *builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.Stream[formerKey], err error) {
+func (b *sinkBuilder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.Stream[formerKey], err error) {
 	layout := column.NewLayout(n.Schema)
 	for _, w := range b.plan.Nodes {
 		s := b.switchOf(w)
@@ -198,7 +197,7 @@ func (b *builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.S
 }
 
 // keepFormer adds the operator of former keys whose node is gone. It runs as long as some rows do.
-func (b *builder) keepFormer(f plan.FormerKeys, rows Rows) error {
+func (b *sinkBuilder) keepFormer(f plan.FormerKeys, rows Rows) error {
 	_, lowered := b.upserters[f.Name]
 	if lowered || named(b.plan, f.Name) != nil {
 		return nil
@@ -213,7 +212,7 @@ func (b *builder) keepFormer(f plan.FormerKeys, rows Rows) error {
 
 // keysOf returns a delete for each former key, and the name of the seed. The columns key have the values of the old
 // columns from, and all others are null.
-func (b *builder) keysOf(
+func (b *sinkBuilder) keysOf(
 	s plan.Switch, f plan.FormerKeys, to *column.Schema, key, from []string,
 ) (Rows, string, error) {
 	var op plan.Project
@@ -229,13 +228,13 @@ func (b *builder) keysOf(
 	rows := unpackUpserts(stream.Seed(b.upserters[f.Name], name, seedKeys), name, f.Columns)
 	n, err := detached(name, f.Columns, op)
 	if err == nil {
-		rows, err = (&builder{g: b.g, action: plan.Fail}).project(n, op, rows)
+		rows, err = (&calcBuilder{opBuilder: b.infallible()}).project(n, op, rows)
 	}
 	return rows, name, err
 }
 
 // insert adds the operators of a plan.Write in any phase.
-func (b *builder) insert(n *plan.Node, op plan.Write, rows Rows) error {
+func (b *sinkBuilder) insert(n *plan.Node, op plan.Write, rows Rows) error {
 	s, in := b.switchOf(n), n.Inputs[0]
 	if s.Phase == plan.Switched {
 		return b.write(n, op, rows)
@@ -264,11 +263,11 @@ func (b *builder) insert(n *plan.Node, op plan.Write, rows Rows) error {
 }
 
 // clearFormer adds the sink that deletes former keys as their query wrote them.
-func (b *builder) clearFormer(n *plan.Node, s plan.Switch) error {
+func (b *sinkBuilder) clearFormer(n *plan.Node, s plan.Switch) error {
 	f := s.Former[s.ToClear()]
 	op, key := plan.Write{Sink: f.Sink, Changes: true, Format: f.Format, KeyFormat: f.KeyFormat}, f.Upserts.Key
 	schema := column.NewSchema(slices.Clone(f.Columns.Fields)...)
-	sink := b.Connectors.Sink(f.Sink.Name)
+	sink := b.endpoints.Connectors.Sink(f.Sink.Name)
 	if sink != nil && sink.WritesTable() { // which has the new columns by now
 		schema = column.NewSchema(slices.Clone(n.Schema.Fields)...)
 		for _, name := range key {
@@ -291,8 +290,8 @@ func (b *builder) clearFormer(n *plan.Node, s plan.Switch) error {
 }
 
 // watchSwitch adds the sink by which the job manager follows a switch.
-func (b *builder) watchSwitch(n *plan.Node, s plan.Switch, rows Rows) error {
-	out, err := b.openSink(plan.Connector{Name: "blackhole"}, spec.Rows{Schema: n.Schema})
+func (b *sinkBuilder) watchSwitch(n *plan.Node, s plan.Switch, rows Rows) error {
+	out, err := b.endpoints.openSink(plan.Connector{Name: "blackhole"}, spec.Rows{Schema: n.Schema})
 	if err != nil {
 		return err
 	}
@@ -310,12 +309,4 @@ func (b *builder) watchSwitch(n *plan.Node, s plan.Switch, rows Rows) error {
 	}
 	stream.Write(rows, n.Name+" switch", to)
 	return nil
-}
-
-// dropColumns tells a sink that would keep them which columns its earlier queries wrote.
-func dropColumns(out *spec.Output, s *plan.Switch) {
-	if s != nil && len(s.Dropped) > 0 && out.Sink.Stores(spec.DroppedOption) {
-		names, _ := json.Marshal(s.Dropped) // strings cannot fail
-		out.Options[spec.DroppedOption] = string(names)
-	}
 }

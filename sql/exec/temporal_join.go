@@ -35,8 +35,8 @@ type keyedVersion struct {
 	timedVersion
 }
 
-func (b *builder) temporalJoin(n *plan.Node, op plan.TemporalJoin, in []Rows) (Rows, error) {
-	m, err := b.newTimedJoin(n, op.Join)
+func addTemporalJoin(b *opBuilder, n *plan.Node, op plan.TemporalJoin, in []Rows) (Rows, error) {
+	m, err := newTimedJoin(b, n, op.Join)
 	if err != nil {
 		return Rows{}, err
 	}

@@ -21,14 +21,14 @@ type timedJoin struct {
 	contest *contest // may be nil
 }
 
-func (b *builder) newTimedJoin(n *plan.Node, op plan.Join) (*timedJoin, error) {
+func newTimedJoin(b *opBuilder, n *plan.Node, op plan.Join) (*timedJoin, error) {
 	m, err := newMatcher(n, op)
 	if err != nil {
 		return nil, err
 	}
 	m.left.copied, m.right.copied = true, true
-	late := &reporter{pipeline: b.Pipeline, message: lateJoinedMessage, clock: b.late.clock}
-	contest := b.contestOf(n, op, [2]*joinSide{m.left, m.right})
+	late := newReporter(b.Pipeline, lateJoinedMessage)
+	contest := contestOf(b, n, op, [2]*joinSide{m.left, m.right})
 	return &timedJoin{matcher: m, out: n.Schema, late: late, name: n.Name, contest: contest}, nil
 }
 

@@ -150,7 +150,7 @@ func (k *ranking) fill(to []*column.Vector, places []place) error {
 	return unpackEach(to, k.layout, places, func(p *place) column.Packed { return p.Row })
 }
 
-func (b *builder) topN(n *plan.Node, op plan.TopN, rows Rows) (Rows, error) {
+func addTopN(b *opBuilder, n *plan.Node, op plan.TopN, rows Rows) (Rows, error) {
 	in := n.Inputs[0]
 	k, err := newRanking(op, in)
 	if err != nil {
@@ -161,11 +161,11 @@ func (b *builder) topN(n *plan.Node, op plan.TopN, rows Rows) (Rows, error) {
 		return rows, err
 	}
 	if op.Window == nil {
-		return b.changingTop(n, k, rows, partition), nil
+		return addChangingTopN(b, n, k, rows, partition), nil
 	}
-	late := lateRows{b, n.Name, in.Schema}
+	late := b.lateRows(n.Name, in.Schema)
 	w := windowsOf(in, op.Window)
-	partitions := stream.KeyBy(b.tried(w, b.inWindows(n, w, rows)), binaryKeyOf(partition))
+	partitions := stream.KeyBy(tried(b, w, inWindows(b, n, w, rows)), binaryKeyOf(partition))
 	if op.Window.Changes() {
 		return k.openWindows(n, partitions, late), nil
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// changingTop adds the operators of a top-n without windows.
-func (b *builder) changingTop(n *plan.Node, k *ranking, rows Rows, partition []int) Rows {
+// addChangingTopN adds the operators of a top-n without windows.
+func addChangingTopN(b *opBuilder, n *plan.Node, k *ranking, rows Rows, partition []int) Rows {
 	in, ttl := n.Inputs[0], b.ttl
 	retracts := in.Mode == plan.Retract
 	spec := stream.KeyedSpec[partitionState, Row, Row]{Expires: ttl > 0, Lazy: b.lazy[n], Uses: []stream.Use{treePages}}

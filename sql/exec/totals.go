@@ -87,11 +87,11 @@ func (t *totals) row(a *aggregation, p stream.Pane[textKey]) Row {
 }
 
 // flowWindows adds the keyed operator of a flow's window step.
-func (a *aggregation) flowWindows(values Rows, w stream.Window, late lateRows) Rows {
+func (a *aggregation) flowWindows(values Rows, w stream.Window, late lateRows, provenance bool) Rows {
 	results := stream.Windowed(stream.KeyBy(values, textKeyOf(firstColumns(len(a.keys)))), a.name, w,
 		func(t *totals, r Row) {
 			t.add(a, r)
-			if late.b.provenance && r.From != nil {
+			if provenance && r.From != nil {
 				t.note(r.From)
 			}
 		},

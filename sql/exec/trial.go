@@ -18,11 +18,11 @@ import (
 // That is about one record per batch. A step that asks another system cannot be tried. From there on, the rows
 // that are rejected are excluded from the watermark just before the step that needs it.
 //
-// A trial is filled while the graph is built, and only read when the job runs. Its methods do nothing on nil.
+// A trial is filled while the graph is built, and only read when the job runs.
 type trial struct {
 	steps   []trialStep
 	needed  int           // how many of the steps come before one that needs the watermark
-	untried int           // index in builder.rejected of the first output that is not accounted for; -1: all are
+	untried int           // index in Builder.Rejected of the first output that is not accounted for; -1: all are
 	lag     time.Duration // the largest of the sources
 	over    bool          // a window has passed: its results have times of their own
 }
@@ -53,34 +53,37 @@ func newTrial(p *plan.Plan, action plan.Action) *trial {
 	return t
 }
 
-// newSourceTrial returns the trial of the operators that one source has for itself.
-func newSourceTrial() *trial { return &trial{untried: -1} }
-
-// accepts returns the function that tries a row on the operators of its source, own, and then on those of t.
-func (t *trial) accepts(own *trial) func(Row) bool {
+// acceptsRow returns the function that tries a row on the operators that own has added for its source, and then on
+// those of b. It is nil without a trial.
+func (b *opBuilder) acceptsRow(own *opBuilder) func(Row) bool {
+	t := b.trial
 	if t == nil {
 		return nil
 	}
-	steps := sync.OnceValue(func() []trialStep { return slices.Concat(own.steps, t.steps[:t.needed]) })
+	steps := sync.OnceValue(func() []trialStep { return slices.Concat(own.trial.steps, t.steps[:t.needed]) })
 	return func(row Row) bool { return passes(row, steps()) }
 }
 
-// add notes the next operator.
-func (t *trial) add(step trialStep) {
+// addTrialStep notes what the next operator does to a row.
+func (b *opBuilder) addTrialStep(step trialStep) {
+	t := b.trial
 	if t != nil && t.untried < 0 && !t.over {
 		t.steps = append(t.steps, step)
 	}
 }
 
-// stop notes that the next step cannot be tried. refused are the outputs of rejected rows so far.
-func (t *trial) stop(refused []Rows) {
+// stopTrial notes that the next step cannot be tried.
+func (b *opBuilder) stopTrial() {
+	t := b.trial
 	if t != nil && t.untried < 0 {
-		t.untried = len(refused)
+		t.untried = len(b.rejected)
 	}
 }
 
-// before returns the input of a step that needs the watermark, with a watermark that no rejected row has advanced.
-func (t *trial) before(b *builder, rows Rows, window bool) Rows {
+// excludeRejected returns the input of a step that needs the watermark, with a watermark that no rejected row has
+// advanced.
+func (b *opBuilder) excludeRejected(rows Rows, window bool) Rows {
+	t := b.trial
 	if t == nil || t.over {
 		return rows
 	}

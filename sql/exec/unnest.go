@@ -20,7 +20,7 @@ type level struct {
 	elements *column.Schema // with the column plan.Element
 }
 
-func (b *builder) unnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, error) {
+func (b *calcBuilder) unnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, error) {
 	var levels []level
 	schema := n.Inputs[0].Schema
 	for _, array := range op.Arrays {
@@ -47,7 +47,7 @@ func (b *builder) unnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, error) 
 		}
 		return elementRows(n.Schema, op.As != "", run, elements, parents), parents, nil
 	}
-	b.trial.add(func(r Row) ([]Row, error) {
+	b.addTrialStep(func(r Row) ([]Row, error) {
 		made, _, err := expand(alone(r), nil)
 		return rowsOf(r, made, err)
 	})

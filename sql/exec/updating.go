@@ -55,7 +55,7 @@ func (g *groupState) tail(k int) *expr.Tail {
 }
 
 // updating adds the operators of an aggregation without windows.
-func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
+func (b *aggBuilder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
 	retracts := n.Inputs[0].Mode == plan.Retract
 	u := &updating{aggregation: a, retracts: retracts, ttl: b.ttl, lazy: b.lazy[n], view: b.groupViews[n]}
 	for k := range a.calls {
@@ -69,12 +69,12 @@ func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, err
 	if u.combines() && !inherits {
 		spec := groupSpec[partial](u)
 		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] { return partialGrouper{u.newGrouper()} }
-		spec.NewSorter = sorterFor(b, n, a.keys, u.newPartialCodec)
+		spec.NewSorter = sorterFor(b.opBuilder, n, a.keys, u.newPartialCodec)
 		return stream.ProcessKeyed(a.name, spec, u.combine(values)).Keeps(keeps), nil
 	}
 	spec := groupSpec[Row](u)
 	spec.New = func() stream.KeyedProcessor[groupState, Row, Row] { return &rowGrouper{grouper: u.newGrouper()} }
-	spec.NewSorter = sorterFor(b, n, a.keys, newRowCodec)
+	spec.NewSorter = sorterFor(b.opBuilder, n, a.keys, newRowCodec)
 	keyed := keying{in: a.values, columns: firstColumns(len(a.keys)), skip: len(a.keys)}.apply(values, a.name+" keys")
 	if inherits {
 		return u.inheriting(n.Inputs[0], keeps, keyed, state)

@@ -46,7 +46,7 @@ type viewStep struct {
 }
 
 // findGroupViews notes the view of each such aggregate, and the steps that only this view would read.
-func (b *builder) findGroupViews() error {
+func (b *aggBuilder) findGroupViews(compiler *calcBuilder) error {
 	if b.Test { // it gets the rows themselves
 		return nil
 	}
@@ -68,7 +68,7 @@ func (b *builder) findGroupViews() error {
 		v, shared := &groupView{make([]viewStep, len(steps)), column.NewLayout(n.Schema)}, false
 		for i, step := range slices.Backward(steps) {
 			shared = shared || readers[step] > 1
-			compiled, err := b.newViewStep(step, shared)
+			compiled, err := newViewStep(compiler, step, shared)
 			if err != nil {
 				return fmt.Errorf("%s: %w", step.Name, err)
 			}
@@ -79,7 +79,7 @@ func (b *builder) findGroupViews() error {
 	return nil
 }
 
-func (b *builder) newViewStep(n *plan.Node, shared bool) (s viewStep, err error) {
+func newViewStep(b *calcBuilder, n *plan.Node, shared bool) (s viewStep, err error) {
 	s.name, s.shared = n.Step, shared
 	switch op := n.Op.(type) {
 	case plan.Filter:
@@ -93,7 +93,7 @@ func (b *builder) newViewStep(n *plan.Node, shared bool) (s viewStep, err error)
 }
 
 // groupEdits returns the edits for the sink of such a view.
-func (b *builder) groupEdits(n *plan.Node) stream.Stream[views.Edit] {
+func groupEdits(b *opBuilder, n *plan.Node) stream.Stream[views.Edit] {
 	aggregate, _ := n.Groups()
 	pass := func(out stream.Emitter[views.Edit], edits []views.Edit) error {
 		for from, i := 0, 0; from < len(edits); from = i + 1 {

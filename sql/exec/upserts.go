@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error) {
+func (b *sinkBuilder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error) {
 	key, err := n.Indexes(op.Key)
 	if err != nil {
 		return rows, err
@@ -61,6 +61,9 @@ func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error
 		changes = stream.Connect(packed, keys, n.Name, actor, versions)
 	}
 	changes = changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key, " comparing ", compared))
+	if b.upserters == nil {
+		b.upserters = map[string]stream.Stream[upsert]{}
+	}
 	b.upserters[n.Name] = changes
 	if former != nil {
 		changes = changesFor(changes, n.Name+" own", "")
@@ -69,8 +72,8 @@ func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error
 }
 
 // upsertRows unpacks the changes of a plan.Upserts. incomplete says that the sink may have a key that seems to be new.
-func (b *builder) upsertRows(n *plan.Node, name string, changes stream.Stream[upsert], incomplete bool) Rows {
-	if !b.nets(n) {
+func (b *sinkBuilder) upsertRows(n *plan.Node, name string, changes stream.Stream[upsert], incomplete bool) Rows {
+	if !b.endpoints.nets(n) {
 		return unpackUpserts(changes, name, n.Schema)
 	}
 	return stream.ProcessBuffered(changes, name+" rows", func(dir string) stream.BufferedProcessor[upsert, Row] {

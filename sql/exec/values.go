@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-func (b *builder) constantRows(n *plan.Node, op plan.Values) (Rows, error) {
+func (b *sourceBuilder) constantRows(n *plan.Node, op plan.Values) (Rows, error) {
 	batch, err := op.Batch()
 	if err != nil {
 		return Rows{}, err

@@ -9,8 +9,8 @@ import (
 )
 
 // viewSeed adds the source of a plan.ViewSeed. rows are those of its input.
-func (b *builder) viewSeed(n *plan.Node, op plan.ViewSeed, rows Rows) (Rows, error) {
-	if b.Replay != nil {
+func (b *sourceBuilder) viewSeed(n *plan.Node, op plan.ViewSeed, rows Rows) (Rows, error) {
+	if b.replays {
 		return rows, nil
 	}
 	scan := plan.Scan{Columns: new(column.Schema), Follow: plan.FollowAppends}
@@ -19,7 +19,7 @@ func (b *builder) viewSeed(n *plan.Node, op plan.ViewSeed, rows Rows) (Rows, err
 		scan.Optional = append(scan.Optional, true)
 	}
 	table := plan.Connector{Name: delta.Kind, Options: map[string][]string{"table": {op.Table}, "until_end": {"true"}}}
-	in, err := b.openSource(n.Name, table, scan.Columns.Fields)
+	in, err := b.endpoints.openSource(n.Name, table, scan.Columns.Fields)
 	if err == nil {
 		in, err = in.Follow(scan.Columns, false)
 	}

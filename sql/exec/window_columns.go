@@ -11,11 +11,11 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// windowColumns adds the operators of a plan.Windows.
-func (b *builder) windowColumns(n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {
+// addWindowColumns adds the operators of a plan.Windows.
+func addWindowColumns(b *opBuilder, n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {
 	in, w := n.Inputs[0], op.Window.Cutter()
 	if w.Gap != 0 {
-		return b.sessionRows(n, op, rows)
+		return addSessions(b, n, op, rows)
 	}
 	at := in.Schema.Index(w.Time)
 	if in.TimeOf(w.Time) == plan.ProcessingTime {

@@ -31,18 +31,19 @@ func (w *windowRows) merge(other windowRows) {
 	w.Left, w.Right = append(w.Left, other.Left...), append(w.Right, other.Right...)
 }
 
-func (b *builder) windowJoin(n *plan.Node, op plan.WindowJoin, in []Rows) (Rows, error) {
+func addWindowJoin(b *opBuilder, n *plan.Node, op plan.WindowJoin, in []Rows) (Rows, error) {
 	m, err := newMatcher(n, op.Join)
 	if err != nil {
 		return Rows{}, err
 	}
-	b.shifts[n.Name] = timeShift{op.Join.LeftKeys[op.End], op.Lag(n.Inputs[0], n.Inputs[1]) - time.Microsecond}
-	shift := b.shifts[n.Name].shift.Microseconds()
+	lag := op.Lag(n.Inputs[0], n.Inputs[1]) - time.Microsecond
+	b.noteShift(n.Name, op.Join.LeftKeys[op.End], lag)
+	shift := lag.Microseconds()
 	padsLeft, padsRight := m.kind.Pads()
 	left := m.left.sidedRows(in[0], n.Name, timeColumn{m.left.keys[op.End], shift}, false, padsLeft)
 	right := m.right.sidedRows(in[1], n.Name, timeColumn{m.right.keys[op.End], shift}, true, padsRight)
 	both := stream.KeyBy(stream.Union(left, right), func(r sidedRow) string { return r.Key })
-	late := lateRows{b: b, step: n.Name}
+	late := b.lateRows(n.Name, nil)
 	if n.Mode == plan.Retract {
 		return m.openWindowJoin(n, both, late), nil
 	}

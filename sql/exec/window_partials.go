@@ -48,7 +48,7 @@ func (p *packedRecord) row(in *column.Schema) Row {
 }
 
 // timedValues is values with the time column of some windows as a further one.
-func (b *builder) timedValues(a *aggregation, w windows, rows Rows, columns *column.Schema) Rows {
+func (b *aggBuilder) timedValues(a *aggregation, w windows, rows Rows, columns *column.Schema) Rows {
 	at, values := a.in.Index(w.of.Time), a.valuesOf(columns)
 	schema, need := column.NewSchema(append(slices.Clone(columns.Fields), column.Col("*time", a.in.Fields[at].Type))...), make([]bool, len(a.in.Fields))
 	need[at] = true

@@ -45,7 +45,7 @@ func windowsOf(in *plan.Node, w *plan.Window) windows {
 func (w windows) readsColumn() bool { return w.of.Time != "" && !w.byClock }
 
 // inWindows gives rows the event times by which the operator of a node cuts them into windows.
-func (b *builder) inWindows(n *plan.Node, w windows, rows Rows) Rows {
+func inWindows(b *opBuilder, n *plan.Node, w windows, rows Rows) Rows {
 	switch {
 	case w.of.Time == "":
 		return b.withTime(rows)
@@ -57,11 +57,11 @@ func (b *builder) inWindows(n *plan.Node, w windows, rows Rows) Rows {
 }
 
 // tried returns the input of a window operator. In a flow, rejected rows do not advance its watermark.
-func (b *builder) tried(w windows, rows Rows) Rows {
+func tried(b *opBuilder, w windows, rows Rows) Rows {
 	if w.of.Time != "" {
 		return rows
 	}
-	return b.trial.before(b, rows, true)
+	return b.excludeRejected(rows, true)
 }
 
 // appendBounds adds a window to the first two of some columns, if the operator has such, and returns the others.
@@ -76,20 +76,20 @@ func (w windows) appendBounds(to []*column.Vector, start, end int64) []*column.V
 
 // windowedAggregate adds the operators of an aggregation in windows. Each combination of a key and an accumulator type
 // costs seconds of compile time and a megabyte of code, so there are only three.
-func (b *builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregation, rows Rows) Rows {
-	late, w := lateRows{b, n.Name, a.in}, windowsOf(n.Inputs[0], op.Window)
+func (b *aggBuilder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregation, rows Rows) Rows {
+	late, w := b.lateRows(n.Name, a.in), windowsOf(n.Inputs[0], op.Window)
 	// In an SQL job, the state is the same with and without a dead-letter queue, so that an upgrade can add one.
 	twoPhases := a.fixed() && !op.TextKeys && !w.of.Changes() && (!late.kept() || w.of.Time != "")
 	if twoPhases && w.readsColumn() {
-		b.shifts[n.Name] = timeShift{w.of.Time, time.Duration(w.shift) * time.Microsecond}
+		b.noteShift(n.Name, w.of.Time, time.Duration(w.shift)*time.Microsecond)
 		rows = b.timedValues(a, w, rows, late.schema(a.values))
 	} else {
-		rows = b.tried(w, b.values(a, b.inWindows(n, w, rows), late.schema(a.values)))
+		rows = tried(b.opBuilder, w, b.values(a, inWindows(b.opBuilder, n, w, rows), late.schema(a.values)))
 	}
 	byBytes := windowing[string]{a, rows, w, late, binaryKeyOf(firstColumns(len(a.keys))), unpackKey}
 	switch {
 	case op.TextKeys:
-		return a.flowWindows(rows, w.Window, late)
+		return a.flowWindows(rows, w.Window, late, b.provenance)
 	case w.of.Changes():
 		return a.openWindows(n, rows, w, late)
 	case !twoPhases:

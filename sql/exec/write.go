@@ -16,36 +16,13 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-func (b *builder) openSink(c plan.Connector, rows spec.Rows) (*spec.Output, error) {
-	s := b.Connectors.Sink(c.Name)
-	if s == nil {
-		return nil, fmt.Errorf("this weir has no sink %q", c.Name)
-	}
-	rows.Sources, rows.Envelopes = b.sources, b.envelopes
-	return s.Open(c.Options, rows)
-}
-
 // CanFailOver reports whether a sink can be one of several, of which exactly one gets each row.
 func CanFailOver(out *spec.Output) bool {
 	return out.Sink.BadRecords && !out.WholeFiles && out.HeldBy == ""
 }
 
-// openChain opens a sink and then its failovers.
-func (b *builder) openChain(n *plan.Node, op plan.Write) (chain []*spec.Output, err error) {
-	_, ordered := n.Inputs[0].Op.(plan.Upserts)
-	for _, c := range append([]plan.Connector{op.Sink}, op.Failover...) {
-		out, err := b.openSink(c, spec.Rows{Schema: op.Encoded(n.Schema), Changes: op.Changes, Ordered: ordered})
-		if err != nil {
-			return nil, err
-		}
-		dropColumns(out, op.Switch)
-		chain = append(chain, out)
-	}
-	return chain, nil
-}
-
-func (b *builder) write(n *plan.Node, op plan.Write, rows Rows) error {
-	chain, err := b.openChain(n, op)
+func (b *sinkBuilder) write(n *plan.Node, op plan.Write, rows Rows) error {
+	chain, err := b.endpoints.openChain(n, op)
 	if err != nil {
 		return err
 	}
@@ -79,27 +56,27 @@ func (b *builder) write(n *plan.Node, op plan.Write, rows Rows) error {
 
 // keepsRejectsOperator reports whether a sink has an operator for the rows that its writer rejects, although it needs
 // none. Released versions planned an http sink without retries, failover or buffer that way.
-func (b *builder) keepsRejectsOperator(chain []*spec.Output) bool {
+func (b *sinkBuilder) keepsRejectsOperator(chain []*spec.Output) bool {
 	return chain[0].Sink.Stores(spec.DropRejectedOption) && len(chain) == 1 && b.Buffer == 0 && (b.retry.Times == 0 || b.action != plan.DeadLetter)
 }
 
-func (b *builder) countDropped(step string) func(n int, why error) {
+func (b *opBuilder) countDropped(step string) func(n int, why error) {
 	return func(n int, why error) { b.dropped.add(n, step, reason(why)) }
 }
 
 // declare returns a sink together with its failover, retries, dead-letter output and disk buffer.
-func (b *builder) declare(name string, chain []*spec.Output) stream.Sink {
+func (b *sinkBuilder) declare(name string, chain []*spec.Output) stream.Sink {
 	if b.Test || !CanFailOver(chain[0]) {
 		return chain[0].Stream()
 	}
-	c := failover.Config{Retry: failover.Retry(b.retry), Buffer: b.Buffer, Connectors: b.Connectors}
+	c := failover.Config{Retry: failover.Retry(b.retry), Buffer: b.Buffer, Connectors: b.endpoints.Connectors}
 	c.Targets = targets(chain)
 	switch {
 	case b.action == plan.Drop:
 		c.Dropped = b.countDropped(name)
-	case b.action == plan.DeadLetter && CanFailOver(b.queue):
-		c.DeadLetters = &failover.DeadLetters{Sink: b.queue.Stream(), Convert: rejectedBy(name)}
-		c.DeadLetters.Failover = targets(b.standbys)
+	case b.action == plan.DeadLetter && CanFailOver(b.endpoints.queue):
+		c.DeadLetters = &failover.DeadLetters{Sink: b.endpoints.queue.Stream(), Convert: rejectedBy(name)}
+		c.DeadLetters.Failover = targets(b.endpoints.standbys)
 	}
 	return failover.Declare(name, c)
 }
@@ -123,7 +100,7 @@ func rejectedBy(sink string) func(rows []Row, whys []error) []Row {
 	}
 }
 
-func (b *builder) onlyDeclared(n *plan.Node, op plan.OnlyDeclared, rows Rows) Rows {
+func (b *calcBuilder) onlyDeclared(n *plan.Node, op plan.OnlyDeclared, rows Rows) Rows {
 	rest := n.Inputs[0].Schema.Index(plan.Rest)
 	return b.computeChanges(n, rows, func(run record.Run, deleted bool) (*column.Batch, error) {
 		in := run.Pick(nil)

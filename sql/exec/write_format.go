@@ -31,7 +31,7 @@ func retyped(v *column.Vector, t *column.Type) *column.Vector {
 }
 
 // encode adds the operator that gives rows the columns of plan.Write.Encoded.
-func (b *builder) encode(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
+func (b *sinkBuilder) encode(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
 	schema, formats := op.Encoded(n.Schema), []*plan.Format{op.Format, op.KeyFormat}
 	formats = slices.DeleteFunc(formats, func(f *plan.Format) bool { return f == nil })
 	columns := make([][]int, len(formats))
@@ -72,7 +72,7 @@ func (b *builder) encode(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
 		}
 		return nil
 	}
-	if !b.nets(n) {
+	if !b.endpoints.nets(n) {
 		return b.byRuns(rows, n.Name+" encoded", encode), nil
 	}
 	process := b.eachRun(encode)
