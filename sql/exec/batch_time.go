@@ -133,7 +133,7 @@ func (b *calcBuilder) computeAt(n *plan.Node, micros int64) (timedFunc, error) {
 	for i, c := range op.Columns {
 		op.Columns[i].Value = fix(c.Value)
 	}
-	terms, err := projectedTerms(n, op)
+	terms, err := compileAll(plan.Exprs(op), n.Inputs[0].Schema)
 	project := b.projectFunc(n, op, terms)
 	return func(run record.Run) (*column.Batch, []int32, error) {
 		made, err := project(run, false)

@@ -15,19 +15,10 @@ import (
 
 // bulkNodes returns the nodes for which that holds.
 func bulkNodes(p *plan.Plan) map[*plan.Node]bool {
-	if p.TTL > 0 {
-		return nil
-	}
-	bulk := map[*plan.Node]bool{}
-	for _, n := range slices.Backward(p.Nodes) {
+	return allowedByReaders(p, func(n *plan.Node, bulk bool) bool {
 		_, isView := n.Op.(plan.Materialize)
-		allows := (isView || bulk[n]) && ignoresOrder(n)
-		for _, in := range n.Inputs {
-			othersAllow, hasOthers := bulk[in]
-			bulk[in] = allows && (othersAllow || !hasOthers)
-		}
-	}
-	return bulk
+		return (isView || bulk) && ignoresOrder(n)
+	})
 }
 
 // ignoresOrder reports whether a node has the same result at a barrier for any order of the rows before it.

@@ -17,7 +17,7 @@ func addStamp(b *opBuilder, n *plan.Node, rows Rows) Rows {
 	})
 	spec := stream.KeyedSpec[arrivalTimes, keyChange, Row]{Uses: []stream.Use{treePages}}
 	spec.New = func() stream.KeyedProcessor[arrivalTimes, keyChange, Row] {
-		return &stamper{newTimeCounts(), layout, n.Schema, fixed}
+		return &stamper{timeCounts: newTimeCounts(), layout: layout, out: n.Schema, fixed: fixed}
 	}
 	return stream.ProcessKeyed(n.Name, spec, stream.KeyBy(packed, keyOfKeyChange)).Keeps(layoutOf(in))
 }
@@ -34,6 +34,7 @@ type arrivalKeys = stream.Keys[arrivalTimes, Row]
 
 // A stamper is one subtask of a plan.Stamp.
 type stamper struct {
+	holdsNothing[arrivalTimes, Row]
 	timeCounts
 	layout *column.Layout
 	out    *column.Schema
@@ -66,12 +67,3 @@ func (s *stamper) Process(keys arrivalKeys, _ int, changes []keyChange) error {
 	}
 	return err
 }
-
-// Full implements stream.KeyedProcessor: it holds no keys.
-func (*stamper) Full() bool { return false }
-
-// Release implements stream.KeyedProcessor.
-func (*stamper) Release(arrivalKeys) error { return nil }
-
-// Expire implements stream.KeyedProcessor.
-func (*stamper) Expire(arrivalKeys) {}

@@ -94,11 +94,14 @@ func (b *opBuilder) uses() []stream.Use {
 }
 
 // rejecting collects the dead letters of an operator that may reject rows, and returns its other rows.
-func (b *opBuilder) rejecting(rows Rows) Rows {
+func (b *opBuilder) rejecting(rows Rows) Rows { return collectRejected(b, rows) }
+
+// collectRejected is the method rejecting for an operator with results of any type.
+func collectRejected[T any](b *opBuilder, results stream.Stream[T]) stream.Stream[T] {
 	if b.action != plan.Fail {
-		b.rejected = append(b.rejected, stream.Side(rows, rejectedRows))
+		b.rejected = append(b.rejected, stream.Side(results, rejectedRows))
 	}
-	return rows
+	return results
 }
 
 // A rejecter is a stream.Emitter of any type.

@@ -34,10 +34,6 @@ func (b *opBuilder) inherited(n *plan.Node) (state Rows, ok bool) {
 	return state, false
 }
 
-func idle(n *plan.Node, rows Rows) Rows {
-	return stream.ProcessMany(rows, n.Name, func(stream.Emitter[Row], []Row) error { return nil })
-}
-
 // Seed emits the stored rows of each partition, without their results.
 func (*overUpdater) Seed(keys overKeys, _ string) error {
 	for k := range keys.Len() {

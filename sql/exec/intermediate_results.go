@@ -31,9 +31,7 @@ func (o *opener) nets(n *plan.Node) bool {
 	case plan.Expect: // a bad record is rejected at once, while its position in the source is known
 		return op.OnViolation != plan.RejectRow || !changesAsRead(n)
 	case plan.Upserts:
-		return slices.ContainsFunc(o.plan.Nodes, func(reader *plan.Node) bool {
-			return slices.Contains(reader.Inputs, n) && o.writesExactlyOnce(reader)
-		})
+		return slices.ContainsFunc(readersOf(o.plan, n), o.writesExactlyOnce)
 	case plan.Write:
 		logsChanges := op.Format != nil && op.Format.Name == record.Debezium
 		return logsChanges && !changesAsRead(n.Inputs[0]) && o.writesExactlyOnce(n)

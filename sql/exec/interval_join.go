@@ -51,7 +51,7 @@ func addIntervalJoin(b *opBuilder, n *plan.Node, op plan.IntervalJoin, in []Rows
 	spec.New = func() timedJoinProcessor {
 		return &intervalJoiner{of: j, timedJoiner: m.newJoiner(leftChunks, rightChunks)}
 	}
-	return passOn(stream.ProcessKeyed(n.Name, spec, sides[0], sides[1]).Keeps(m.keeps(op)), n), nil
+	return passOn(stream.ProcessKeyed(n.Name, spec, sides[0], sides[1]).Keeps(m.keeps(op)), n.Name+" rows"), nil
 }
 
 // An intervalJoiner is one subtask of such a join.

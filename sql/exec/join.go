@@ -83,11 +83,7 @@ func (s *joinSide) pack(p *rowPacker, r Row, unmatched bool) (keyedRow, bool) {
 type pair struct{ Left, Right column.Packed }
 
 func addRegularJoin(b *opBuilder, n *plan.Node, op plan.Join, in []Rows) (Rows, error) {
-	left, right, err := joinSides(n, op)
-	if err != nil {
-		return Rows{}, err
-	}
-	pairs, err := plan.Pairs(n.Inputs[0], n.Inputs[1])
+	m, err := newMatcher(n, op)
 	if err != nil {
 		return Rows{}, err
 	}
@@ -95,19 +91,12 @@ func addRegularJoin(b *opBuilder, n *plan.Node, op plan.Join, in []Rows) (Rows, 
 	if err != nil {
 		return Rows{}, err
 	}
-	join := func(on *term) Rows { return addUnbounded(b, n, op, [2]*joinSide{left, right}, bounds, in, on, pairs) }
-	if op.Residual == nil {
-		return join(nil), nil
-	}
-	residual, err := compile(op.Residual, pairs)
-	if err != nil {
-		return Rows{}, err
-	}
-	if op.Kind != plan.InnerJoin {
-		return join(residual), nil
+	residual := m.residual
+	if residual == nil || op.Kind != plan.InnerJoin {
+		return addUnbounded(b, n, op, m, bounds, in, residual), nil
 	}
 	// A filter over columns costs less than a test of each pair, and follows the error policy.
-	all := join(nil)
+	all := addUnbounded(b, n, op, m, bounds, in, nil)
 	holds := func(run record.Run) ([]int32, error) { return residual.program.Rows(run.Pick(residual.need)) }
 	b.seeds[n] = func(seed *plan.Node) Rows {
 		part := partOf(seed)

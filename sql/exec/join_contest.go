@@ -76,12 +76,11 @@ func contestOf(b *opBuilder, join *plan.Node, op plan.Join, sides [2]*joinSide) 
 // position in n of each column that reaches it.
 func readerBehindPicks(b *opBuilder, n *plan.Node) (reader *plan.Node, origins []int) {
 	for origins = firstColumns(len(n.Schema.Fields)); ; n = reader {
-		reads := func(other *plan.Node) bool { return slices.Contains(other.Inputs, n) }
-		i := slices.IndexFunc(b.plan.Nodes, reads)
-		if i < 0 || slices.ContainsFunc(b.plan.Nodes[i+1:], reads) || b.Taps[n] != "" {
+		readers := readersOf(b.plan, n)
+		if len(readers) != 1 || b.Taps[n] != "" {
 			return nil, nil
 		}
-		reader = b.plan.Nodes[i]
+		reader = readers[0]
 		op, projects := reader.Op.(plan.Project)
 		if !projects {
 			return reader, origins

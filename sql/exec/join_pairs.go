@@ -169,12 +169,8 @@ func (j *joiner) testCollected(side int) error {
 		return nil
 	}
 	t.at = at[:0]
-	pairs := &column.Batch{Schema: j.both, Len: len(at), Columns: make([]*column.Vector, len(j.residual.need))}
-	for c, needed := range j.residual.need {
-		if needed {
-			pairs.Columns[c] = column.NewVector(pairs.Schema.Fields[c].Type)
-		}
-	}
+	pairs := j.residual.newInput(j.both)
+	pairs.Len = len(at)
 	if err := t.take(pairs.Columns, j.unboundedJoin, side); err != nil {
 		return err
 	}

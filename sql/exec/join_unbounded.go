@@ -78,9 +78,10 @@ func (s *storedSide) row(entry []byte) column.Packed {
 
 // addUnbounded adds the operators of a join without an interval. residual may be nil.
 func addUnbounded(
-	b *opBuilder, n *plan.Node, op plan.Join, sides [2]*joinSide, bounds [2]*joinBounds, in []Rows, residual *term, both *column.Schema,
+	b *opBuilder, n *plan.Node, op plan.Join, m *matcher, bounds [2]*joinBounds, in []Rows, residual *term,
 ) Rows {
-	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < plan.SemiJoin, residual: residual, both: both, ttl: b.ttl}
+	sides := [2]*joinSide{m.left, m.right}
+	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < plan.SemiJoin, residual: residual, both: m.both, ttl: b.ttl}
 	j.perRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
 	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
 	keeps += op.UniqueSignature()

@@ -20,7 +20,6 @@ const lateRowsMessage = "late rows were dropped: give their watermark a longer d
 const (
 	lateDroppedMetric = "late_records_dropped_total"
 	lateJoinedMetric  = "late_records_joined_total"
-	unmatchedMetric   = "unmatched_retractions_total"
 )
 
 // lateRows deals with the rows that come after their windows have closed. They are counted, and go to the

@@ -38,9 +38,7 @@ func (b *extBuilder) lookup(n *plan.Node, op plan.Lookup, rows Rows) (Rows, erro
 // lookupWith adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
 func (b *extBuilder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows) Rows {
 	b.stopTrial()
-	if b.retry.Times > 0 {
-		find = b.withRetries(find, timeout)
-	}
+	find = b.withRetries(find, timeout)
 	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		value := r.Value(by)
 		if (deleted || skipNulls) && value.Kind == column.NullScalar {
@@ -90,6 +88,9 @@ func (b *extBuilder) addFound(n *plan.Node, rows Rows, find func(ctx context.Con
 
 // withRetries repeats a lookup as the error policy says. When no try is left the row is bad, unless that fails the job.
 func (b *extBuilder) withRetries(find finder, timeout time.Duration) finder {
+	if b.retry.Times <= 0 {
+		return find
+	}
 	return func(ctx context.Context, value string) (found *Row, err error) {
 		var bad error
 		err = retried(ctx, b.retry, timeout, func(ctx context.Context) (err error) {

@@ -63,9 +63,7 @@ func (b *extBuilder) databaseLookup(n *plan.Node, op plan.Join, table plan.Looku
 	if table.Keep > 0 {
 		find = cached(table.Keep, find)
 	}
-	if b.retry.Times > 0 {
-		find = b.withRetries(find, askTimeout)
-	}
+	find = b.withRetries(find, askTimeout)
 	widened := *n
 	widened.Schema = column.NewSchema(slices.Concat(left.Fields, matchesSchema.Fields)...)
 	rows = b.addFound(&widened, rows, func(ctx context.Context, r Row, _ bool) (*Row, error) {

@@ -31,7 +31,7 @@ func addLookupJoin(b *opBuilder, n *plan.Node, op plan.LookupJoin, in []Rows) (R
 	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{waitingChunks}}
 	spec.New = func() timedJoinProcessor { return &lookupJoiner{m.newJoiner(waitingChunks, waitingChunks)} }
 	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(table, func(r sidedRow) string { return r.Key }))
-	return passOn(joined.Keeps(m.keeps(op)), n), nil
+	return passOn(joined.Keeps(m.keeps(op)), n.Name+" rows"), nil
 }
 
 // A lookupJoiner is one subtask of a lookup join with a stream that ends. A key has the left rows that wait for that,
@@ -66,7 +66,7 @@ func (j *lookupJoiner) ProcessRight(keys timedKeys, rows []sidedRow) error {
 		} else if e := j.find(s, r.Row); e != nil {
 			j.forests[1].discard(&s.Sides[1], e)
 		} else {
-			keys.Count(unmatchedMetric, 1)
+			keys.Count(unmatchedRetractions, 1)
 		}
 		s.dropIfEmpty(keys)
 	}

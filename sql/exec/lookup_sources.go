@@ -118,9 +118,8 @@ func (e *enrichment) decode(packed string, found bool) (*Row, error) {
 	if !found {
 		return nil, nil
 	}
-	made := column.NewBatch(e.wanted)
-	made.Len = 1
-	return &Row{Batch: made}, e.layout.Unpack(made.Columns, column.Packed(packed))
+	made, err := unpackBatch(e.wanted, e.layout, column.Packed(packed))
+	return &Row{Batch: made}, err
 }
 
 // A loader reads the current rows of a file or a table. Its calls do not overlap.

@@ -200,7 +200,7 @@ func (b *builder) inputs(n *plan.Node) (in []Rows, err error) {
 
 // endsStep reports whether the rows of a node are the result of a step.
 func endsStep(p *plan.Plan, n *plan.Node) bool {
-	return n.Step != "" && !slices.ContainsFunc(p.Nodes, func(next *plan.Node) bool { return next.Step == n.Step && slices.Contains(next.Inputs, n) })
+	return n.Step != "" && !slices.ContainsFunc(readersOf(p, n), func(next *plan.Node) bool { return next.Step == n.Step })
 }
 
 // node adds the operators of a node that makes one stream of its inputs.
@@ -227,7 +227,7 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 	case plan.Inherit:
 		return inherit(n, in), nil
 	case plan.Idle:
-		return idle(n, in[0]), nil
+		return noRows(in[0], n.Name), nil
 	case plan.Repeat:
 		return repeat(n, op, in[0]), nil
 	case plan.Explode:

@@ -145,7 +145,7 @@ func (r *recognition) guard(v *matchValue) *expr.Expr {
 func (all matchTotals) add(w *matchBench, totals []runningTotal, variable int, r *orderedRow) {
 	for k, v := range all {
 		if v.counts[variable] {
-			v.check(v.aggregate.Add(&totals[k].Slot, &totals[k].Tail, w.column(r.Args, v.argument), 0))
+			mustCompute(v.Name, v.aggregate.Add(&totals[k].Slot, &totals[k].Tail, w.column(r.Args, v.argument), 0))
 		}
 	}
 }
@@ -157,22 +157,16 @@ func (all matchTotals) clone(totals []runningTotal) []runningTotal {
 	}
 	copied := make([]runningTotal, len(all))
 	for k := range totals {
-		all[k].check(all[k].aggregate.Merge(&copied[k].Slot, &copied[k].Tail, &totals[k].Slot, &totals[k].Tail))
+		mustCompute(all[k].Name, all[k].aggregate.Merge(&copied[k].Slot, &copied[k].Tail, &totals[k].Slot, &totals[k].Tail))
 	}
 	return copied
-}
-
-func (v *matchValue) check(err error) {
-	if err != nil {
-		must(fmt.Errorf("%s: %w", v.Name, err))
-	}
 }
 
 // value adds a value for the rows of a trail to a column.
 func (m *matchPartition) value(w *matchBench, v *matchValue, t *trail, totals []runningTotal, to *column.Vector) {
 	switch {
 	case v.aggregate != nil:
-		v.check(v.aggregate.Result(to, &totals[v.total].Slot, &totals[v.total].Tail))
+		mustCompute(v.Name, v.aggregate.Result(to, &totals[v.total].Slot, &totals[v.total].Tail))
 	case v.Function == plan.MatchClassifier:
 		to.AppendString(m.of.variables[t.Last.Variable])
 	case v.Function == plan.MatchTime:

@@ -54,32 +54,6 @@ func (b *sinkBuilder) materialize(n *plan.Node, op plan.Materialize, rows Rows) 
 	return nil
 }
 
-// lazyNodes returns the nodes whose changes nobody sees before the next checkpoint, because they lead only to views.
-// An aggregate or a top-n among them emits each key once for each checkpoint.
-//
-// That work delays the barrier, so no node on the way may multiply rows. A key that is held does not expire, so no node
-// is lazy under a TTL.
-func lazyNodes(p *plan.Plan) map[*plan.Node]bool {
-	if p.TTL > 0 {
-		return nil
-	}
-	lazy := map[*plan.Node]bool{}
-	for _, n := range slices.Backward(p.Nodes) {
-		waits := false
-		switch n.Op.(type) {
-		case plan.Materialize, plan.Updates:
-			waits = true
-		case plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Seed, plan.Aggregate, plan.TopN:
-			waits = lazy[n] && !Windowed(n)
-		}
-		for _, in := range n.Inputs {
-			others, shared := lazy[in]
-			lazy[in] = waits && (others || !shared)
-		}
-	}
-	return lazy
-}
-
 // DeclareCarry returns what the sink of a view is told of a carry, which may be nil.
 func DeclareCarry(c *plan.Carry) *views.Carry {
 	if c == nil {
@@ -97,17 +71,13 @@ func DeclareCarry(c *plan.Carry) *views.Carry {
 }
 
 // waitsForWatermark reports whether a node, or one upstream of it, may hold rows back until the watermark passes them.
-func waitsForWatermark(n *plan.Node, seen map[*plan.Node]bool) (waits bool) {
+func waitsForWatermark(n *plan.Node, seen map[*plan.Node]bool) bool {
 	seen[n] = true
-	switch op := n.Op.(type) {
-	case plan.Windows, plan.WindowJoin, plan.IntervalJoin, plan.TemporalJoin, plan.Sort, plan.FirstRow, plan.Over,
+	switch n.Op.(type) {
+	case plan.Windows, plan.IntervalJoin, plan.TemporalJoin, plan.Sort, plan.FirstRow, plan.Over,
 		plan.Match:
 		return true
-	case plan.Aggregate:
-		waits = op.Window != nil
-	case plan.TopN:
-		waits = op.Window != nil
 	}
 	upstream := func(in *plan.Node) bool { return !seen[in] && waitsForWatermark(in, seen) }
-	return waits || slices.ContainsFunc(n.Inputs, upstream)
+	return Windowed(n) || slices.ContainsFunc(n.Inputs, upstream)
 }

@@ -233,3 +233,10 @@ func (c *argumentCache) column(args column.Packed, i int) *column.Vector {
 	}
 	return b.Columns[i]
 }
+
+// mustCompute fails the job if the function of a result column has failed.
+func mustCompute(column string, err error) {
+	if err != nil {
+		must(fmt.Errorf("%s: %w", column, err))
+	}
+}

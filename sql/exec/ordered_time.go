@@ -61,9 +61,8 @@ func admit[T any](ctx orderedKey[T], o *ordering, t *timeline, rows *orderedRows
 	}
 	ctx.Count(lateDroppedMetric, 1)
 	o.late.report(ctx, func() Row {
-		row := column.NewBatch(o.in.Schema)
-		row.Len = 1
-		must(o.rows.Unpack(row.Columns, a.Row.Row))
+		row, err := unpackBatch(o.in.Schema, o.rows, a.Row.Row)
+		must(err)
 		return Row{Batch: row, From: &record.Origin{Source: a.Source, Split: a.Split, Offset: a.Offset}}
 	})
 	return false

@@ -200,15 +200,9 @@ func (p *overPartition) fold(w *overBench, k, i, sign int) {
 	c, s := &p.of.calls[k], &p.Frames[k]
 	v := w.column(p.at(i).Args, c.argument)
 	if sign > 0 {
-		c.check(c.aggregate.Add(&s.Slot, &s.Tail, v, 0))
+		mustCompute(c.Name, c.aggregate.Add(&s.Slot, &s.Tail, v, 0))
 	} else {
-		c.check(c.aggregate.Retract(&s.Slot, &s.Tail, v, 0))
-	}
-}
-
-func (c *overCall) check(err error) {
-	if err != nil {
-		must(fmt.Errorf("%s: %w", c.Name, err))
+		mustCompute(c.Name, c.aggregate.Retract(&s.Slot, &s.Tail, v, 0))
 	}
 }
 
@@ -236,7 +230,7 @@ func (p *overPartition) move(w *overBench, k, from, to int) {
 func (p *overPartition) aggregate(w *overBench, k, from, to int) {
 	p.move(w, k, from, max(from, to))
 	c, s := &p.of.calls[k], &p.Frames[k]
-	c.check(c.aggregate.Result(w.out.Columns[k], &s.Slot, &s.Tail))
+	mustCompute(c.Name, c.aggregate.Result(w.out.Columns[k], &s.Slot, &s.Tail))
 }
 
 // offered returns how many rows before position i call k may pick, without those that were dropped.
@@ -321,7 +315,7 @@ func (p *overPartition) evaluateExcluding(w *overBench, k, i int) {
 		}
 		p.move(w, k, from, max(from, to))
 		foldHole(-1)
-		c.check(c.aggregate.Result(out, &p.Frames[k].Slot, &p.Frames[k].Tail))
+		mustCompute(c.Name, c.aggregate.Result(out, &p.Frames[k].Slot, &p.Frames[k].Tail))
 		foldHole(1)
 		return
 	}

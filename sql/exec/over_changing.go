@@ -135,7 +135,7 @@ func (p *changingOver) receive(keys overKeys, a arrival) (gone *orderedRow) {
 // owe notes a retraction that has found no row. With a time to live, its row has more likely expired than is still to come.
 func (p *changingOver) owe(keys overKeys, row column.Packed) {
 	if p.of.ttl > 0 {
-		keys.Count(unmatchedMetric, 1)
+		keys.Count(unmatchedRetractions, 1)
 		return
 	}
 	if p.Owed == nil {

@@ -83,6 +83,13 @@ func unpackEach[T any](to []*column.Vector, layout *column.Layout, results []T, 
 	return layout.Unpack(to, rows...)
 }
 
+// unpackBatch returns packed rows as a batch.
+func unpackBatch(schema *column.Schema, layout *column.Layout, rows ...column.Packed) (*column.Batch, error) {
+	batch := column.NewBatch(schema)
+	batch.Len = len(rows)
+	return batch, layout.Unpack(batch.Columns, rows...)
+}
+
 // fewRows are emitted at once, because InPortions is not worth its cost for them.
 const fewRows = 256
 

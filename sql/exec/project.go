@@ -41,7 +41,7 @@ func (b *calcBuilder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, e
 	if b.readsBatchTime(n) {
 		return b.atBatchTime(n, rows)
 	}
-	terms, err := projectedTerms(n, op)
+	terms, err := compileAll(plan.Exprs(op), n.Inputs[0].Schema)
 	if err != nil {
 		return rows, err
 	}
@@ -49,17 +49,6 @@ func (b *calcBuilder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, e
 		return b.pickColumns(n, terms, rows), nil
 	}
 	return b.computeChanges(n, rows, b.projectFunc(n, op, terms)), nil
-}
-
-func projectedTerms(n *plan.Node, op plan.Project) ([]*term, error) {
-	terms := make([]*term, len(op.Columns))
-	for i, c := range op.Columns {
-		var err error
-		if terms[i], err = compile(c.Value, n.Inputs[0].Schema); err != nil {
-			return nil, err
-		}
-	}
-	return terms, nil
 }
 
 // A projectFunc makes a row of each row of a run. See computeChanges for deleted.

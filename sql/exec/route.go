@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
@@ -47,14 +46,10 @@ func (b *calcBuilder) split(n *plan.Node, rows Rows, outputs []string, changes *
 }
 
 func (b *calcBuilder) route(n *plan.Node, op plan.Route, rows Rows) error {
-	conditions := make([]*term, len(op.Cases))
-	var trees []*expr.Expr
-	for i, c := range op.Cases {
-		trees = append(trees, c.Condition)
-		var err error
-		if conditions[i], err = compile(c.Condition, n.Schema); err != nil {
-			return err
-		}
+	trees := plan.Exprs(op)
+	conditions, err := compileAll(trees, n.Schema)
+	if err != nil {
+		return err
 	}
 	changes, err := newChooser(n, len(op.Outputs()), !op.All, trees...)
 	b.split(n, rows, op.Outputs(), changes, func(run record.Run) ([]routed, error) { return routeRun(run, op, conditions) })

@@ -58,9 +58,7 @@ func (b *extBuilder) rowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, er
 			return nil, nil
 		}
 		find := func(ctx context.Context, _ string) (*Row, error) { return queryRow(ctx, run, op, r) }
-		if b.retry.Times > 0 {
-			find = b.withRetries(find, askTimeout)
-		}
+		find = b.withRetries(find, askTimeout)
 		return find(ctx, "")
 	}, append(b.lookupTries(askTimeout), stream.Capacity(queriesAtOnce))...), nil
 }

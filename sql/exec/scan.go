@@ -14,9 +14,6 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// SkippedMetric counts the records that a source skips because its format says so.
-const SkippedMetric = spec.SkippedMetric
-
 // A source is a plan.Scan whose connector is opened.
 type source struct {
 	plan.Scan
@@ -88,7 +85,7 @@ func (b *sourceBuilder) reader(in *spec.Input, schema *column.Schema, optional [
 		},
 		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
 			if errors.Is(why, scan.ErrSkipped) {
-				out.Count(SkippedMetric, 1)
+				out.Count(spec.SkippedMetric, 1)
 				return nil
 			}
 			return b.reject(out, step, text, from, why)

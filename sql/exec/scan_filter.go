@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"slices"
-
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/plan"
@@ -18,12 +16,7 @@ func (b *sourceBuilder) prefilter(s source) *scan.Prefilter {
 	if !scans || !b.sql || b.Test || tapped || b.Samples {
 		return nil
 	}
-	var consumers []*plan.Node
-	for _, n := range b.plan.Nodes {
-		if slices.Contains(n.Inputs, s.node) {
-			consumers = append(consumers, n)
-		}
-	}
+	consumers := readersOf(b.plan, s.node)
 	if len(consumers) != 1 || s.node.Mode != plan.Append || s.Time != nil && s.Time.Value != nil {
 		return nil
 	}

@@ -109,10 +109,7 @@ func fieldsOn(paths [][]string, fields []column.Field) (kept []column.Field) {
 // finishRows turns what the reader of a source emits into the rows of its node.
 func (b *sourceBuilder) finishRows(s source, rows Rows, name string) Rows {
 	if s.readsEvents() { // stored graphs have this operator
-		rows = b.rejecting(stream.ProcessMany(rows, name+" changes", func(out stream.Emitter[Row], rows []Row) error {
-			copy(out.Extend(0, len(rows)), rows)
-			return nil
-		}, b.uses()...))
+		rows = b.rejecting(passOn(rows, name+" changes", b.uses()...))
 	}
 	if b.appliesTruncates(s) {
 		rows = b.applyTruncates(s, rows, name)

@@ -13,9 +13,9 @@ func (b *builder) seed(n *plan.Node, rows Rows) Rows {
 	if b.replays {
 		return rows
 	}
-	if !slices.ContainsFunc(b.plan.Nodes, func(reader *plan.Node) bool {
+	if !slices.ContainsFunc(readersOf(b.plan, n.Inputs[0]), func(reader *plan.Node) bool {
 		_, seeds := reader.Op.(plan.Seed)
-		return !seeds && slices.Contains(reader.Inputs, n.Inputs[0])
+		return !seeds
 	}) {
 		stream.Discard(rows, n.Name+" end")
 	}

@@ -100,7 +100,7 @@ func (s *sessions) Receive(ctx stream.Context[sessionRow], r Row) {
 	}
 	switch {
 	case r.Gone() && !found:
-		ctx.Count(unmatchedMetric, 1)
+		ctx.Count(unmatchedRetractions, 1)
 	case s.isLate(i, ctx.Watermark().UnixMicro()):
 		s.Rows = slices.Delete(s.Rows, i, i+1)
 		s.of.late.drop(ctx, r)

@@ -26,7 +26,7 @@ func addSort(b *opBuilder, n *plan.Node, op plan.Sort, rows Rows) (Rows, error) 
 	}
 	sorted := stream.ProcessKeyed(n.Name, spec, stream.KeyBy(rows, func(Row) bool { return true }))
 	collectLate(late, sorted.Keeps(k.keeps))
-	return passOn(sorted, n), nil
+	return passOn(sorted, n.Name+" rows"), nil
 }
 
 // A sorter is a subtask of a plan.Sort. All rows have one key.
@@ -77,9 +77,8 @@ func (o *sorter) OnTimers(key timedKeys) error {
 }
 
 func (o *sorter) emit(key timedKeys, rows []column.Packed) {
-	batch := column.NewBatch(o.out)
-	batch.Len = len(rows)
-	must(o.layout.Unpack(batch.Columns, rows...))
+	batch, err := unpackBatch(o.out, o.layout, rows...)
+	must(err)
 	var keys column.Packer
 	ranked, order := make([]rankedRow, len(rows)), make([]int32, len(rows))
 	for i, row := range rows {

@@ -160,7 +160,7 @@ func detached(name string, rows *column.Schema, ops ...plan.Op) (*plan.Node, err
 
 // noRows returns an empty stream that ends when another does.
 func noRows(rows Rows, name string) Rows {
-	return stream.ProcessMany(rows, name+" idle", func(stream.Emitter[Row], []Row) error { return nil })
+	return stream.ProcessMany(rows, name, func(stream.Emitter[Row], []Row) error { return nil })
 }
 
 // formerKeys keeps the state of the earlier queries of the sinks of a plan.Upserts, and returns the keys that they send
@@ -204,7 +204,7 @@ func (b *sinkBuilder) keepFormer(f plan.FormerKeys, rows Rows) error {
 	}
 	n, err := detached(f.Name, f.Columns, f.Upserts)
 	if err == nil {
-		rows, err = b.upserts(n, f.Upserts, noRows(rows, f.Name))
+		rows, err = b.upserts(n, f.Upserts, noRows(rows, f.Name+" idle"))
 	}
 	stream.Discard(rows, f.Name+" end")
 	return err
@@ -259,7 +259,7 @@ func (b *sinkBuilder) insert(n *plan.Node, op plan.Write, rows Rows) error {
 	if err != nil {
 		return err
 	}
-	return b.write(idle, op, noRows(rows, s.Sink))
+	return b.write(idle, op, noRows(rows, s.Sink+" idle"))
 }
 
 // clearFormer adds the sink that deletes former keys as their query wrote them.

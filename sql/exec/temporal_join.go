@@ -54,7 +54,7 @@ func addTemporalJoin(b *opBuilder, n *plan.Node, op plan.TemporalJoin, in []Rows
 	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{waitingChunks}}
 	spec.New = func() timedJoinProcessor { return &temporalJoiner{m.newJoiner(waitingChunks, waitingChunks)} }
 	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(right, func(v keyedVersion) string { return v.Key }))
-	return passOn(joined.Keeps(m.keeps(op)), n), nil
+	return passOn(joined.Keeps(m.keeps(op)), n.Name+" rows"), nil
 }
 
 // A temporalJoiner is one subtask of a plan.TemporalJoin. A key has the left rows that wait for the watermark, and the

@@ -42,6 +42,15 @@ func compile(e *expr.Expr, in *column.Schema) (*term, error) {
 	return t, nil
 }
 
+// compileAll compiles several expressions over the same rows.
+func compileAll(all []*expr.Expr, in *column.Schema) (terms []*term, err error) {
+	terms = make([]*term, len(all))
+	for i := 0; i < len(all) && err == nil; i++ {
+		terms[i], err = compile(all[i], in)
+	}
+	return terms, err
+}
+
 // variantPath returns the steps that names take within a variant. The name [2] is the third element of an array.
 func variantPath(names []string) (steps []column.Step) {
 	for _, name := range names {
@@ -63,6 +72,17 @@ func needs(in *column.Schema, terms ...*term) []bool {
 		}
 	}
 	return need
+}
+
+// newInput returns a batch without rows that has only the columns that the term reads. The others are nil.
+func (t *term) newInput(schema *column.Schema) *column.Batch {
+	in := &column.Batch{Schema: schema, Columns: make([]*column.Vector, len(t.need))}
+	for c, needed := range t.need {
+		if needed {
+			in.Columns[c] = column.NewVector(schema.Fields[c].Type)
+		}
+	}
+	return in
 }
 
 // column computes the term for all rows of a batch, as values of a field.

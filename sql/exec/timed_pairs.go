@@ -125,12 +125,7 @@ func (o *pairOutput) test() (hits []int32, err error) {
 	if residual == nil || !slices.ContainsFunc(o.candidates, func(c candidate) bool { return c.kind == ifMatching }) {
 		return nil, nil
 	}
-	pairs := &column.Batch{Schema: o.join.both, Columns: make([]*column.Vector, len(residual.need))}
-	for c, needed := range residual.need {
-		if needed {
-			pairs.Columns[c] = column.NewVector(pairs.Schema.Fields[c].Type)
-		}
-	}
+	pairs := residual.newInput(o.join.both)
 	for side, rows := range o.rows {
 		o.tested = o.tested[:0]
 		for i, row := range rows {

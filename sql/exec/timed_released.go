@@ -1,9 +1,6 @@
 package exec
 
-import (
-	"github.com/weirstream/weir/sql/plan"
-	"github.com/weirstream/weir/stream"
-)
+import "github.com/weirstream/weir/stream"
 
 // Up to c49e4537, the operators with a timedState were actors. A job that runs on keeps its stored graph, and so the
 // operators and the states that those had. Their timers need no conversion, and a key is converted when it is next used.
@@ -97,10 +94,11 @@ func (c chunkStore) add(s stream.Scope, id int64, entries page) {
 }
 func (c chunkStore) delete(s stream.Scope, id int64) { c.Delete(s, -id) }
 
-// passOn adds the operator that unpacked the results of those actors.
-func passOn(rows Rows, n *plan.Node) Rows {
-	return stream.ProcessMany(rows, n.Name+" rows", func(out stream.Emitter[Row], rows []Row) error {
+// passOn adds an operator that emits its rows unchanged. It stands where the stored graphs of released versions have
+// an operator whose work is now done by another.
+func passOn(rows Rows, name string, uses ...stream.Use) Rows {
+	return stream.ProcessMany(rows, name, func(out stream.Emitter[Row], rows []Row) error {
 		copy(out.Extend(0, len(rows)), rows)
 		return nil
-	})
+	}, uses...)
 }

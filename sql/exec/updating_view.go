@@ -86,7 +86,7 @@ func newViewStep(b *calcBuilder, n *plan.Node, shared bool) (s viewStep, err err
 		s.filter, err = b.filterFunc(n, op)
 	case plan.Project:
 		var terms []*term
-		terms, err = projectedTerms(n, op)
+		terms, err = compileAll(plan.Exprs(op), n.Inputs[0].Schema)
 		s.project = b.projectFunc(n, op, terms)
 	}
 	return s, err
@@ -117,10 +117,7 @@ func groupEdits(b *opBuilder, n *plan.Node) stream.Stream[views.Edit] {
 		return nil
 	}
 	edits := stream.ProcessMany(stream.Side(b.rows[aggregate], viewEdits), n.Name+" rejects", pass, b.uses()...)
-	if b.action != plan.Fail {
-		b.rejected = append(b.rejected, stream.Side(edits, rejectedRows))
-	}
-	return edits
+	return collectRejected(b, edits)
 }
 
 // rowID returns the id of a group's row, or zero.

@@ -76,10 +76,9 @@ func (m *matcher) unpacked(r sidedRow) Row {
 	if r.Right {
 		side = m.right
 	}
-	row := Row{Batch: column.NewBatch(side.schema)}
-	row.Batch.Len = 1
-	must(side.layout.Unpack(row.Batch.Columns, r.Row))
-	return row
+	batch, err := unpackBatch(side.schema, side.layout, r.Row)
+	must(err)
+	return Row{Batch: batch}
 }
 
 // pairs yields the results of the rows of one key.

@@ -41,9 +41,8 @@ func packRecord(r Row, first int, in *column.Schema, layout *column.Layout) *pac
 }
 
 func (p *packedRecord) row(in *column.Schema) Row {
-	batch := column.NewBatch(in)
-	batch.Len = 1
-	must(column.NewLayout(in).Unpack(batch.Columns, p.Row))
+	batch, err := unpackBatch(in, column.NewLayout(in), p.Row)
+	must(err)
 	return Row{Batch: batch, From: &record.Origin{Source: p.Source, Split: p.Split, Offset: p.Offset}}
 }
 

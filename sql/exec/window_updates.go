@@ -224,7 +224,7 @@ func (l *openLeaders) Receive(ctx stream.Context[placeChange], r Row) {
 	case found:
 		l.Rows = slices.Delete(l.Rows, i, i+1)
 	default:
-		ctx.Count(unmatchedMetric, 1)
+		ctx.Count(unmatchedRetractions, 1)
 	}
 }
 
@@ -311,7 +311,7 @@ func (j *openJoiner) apply(ctx stream.Context[pairChange], r sidedRow) {
 	if r.Gone {
 		i := slices.IndexFunc(*own, func(c countedRow) bool { return c.Row == r.Row })
 		if i < 0 {
-			ctx.Count(unmatchedMetric, 1)
+			ctx.Count(unmatchedRetractions, 1)
 			return
 		}
 		*own, kind, sign = slices.Delete(*own, i, i+1), stream.Delete, -1
