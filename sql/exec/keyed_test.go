@@ -1,216 +1,157 @@
 package exec
 
 import (
-	"fmt"
-	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
-	weirpack "github.com/weirstream/weir/taskmanager/pack"
+	"github.com/weirstream/weir/test/rig/plantest"
 )
 
-// A fact is a row of the tests' inputs. K and V are null if they are negative. At is the event time in seconds.
-type fact struct {
-	K, V, At int64
-	Change   stream.ChangeKind
-}
+type fact = plantest.Fact
 
-var longType = column.Of(column.KindLong)
-
-// factSchema returns the columns k, v and at, with a prefix.
-func factSchema(prefix string) *column.Schema {
-	return column.NewSchema(column.Col(prefix+"k", longType), column.Col(prefix+"v", longType), column.Col(prefix+"at", column.Of(column.KindTimestamp)))
-}
-
-func (f fact) row(s *column.Schema) Row {
-	b := column.NewBatch(s)
-	b.Len = 1
-	for i, x := range []int64{f.K, f.V, f.At * 1e6} {
-		if x < 0 {
-			b.Columns[i].AppendNull()
-		} else {
-			b.Columns[i].AppendLong(x)
-		}
+func newPlan(t *testing.T) *plantest.Plan {
+	build := func(g *stream.Graph, p *plan.Plan, inputs map[string]Rows) (map[*plan.Node]Rows, error) {
+		return Build(g, p, Options{Inputs: inputs})
 	}
-	if len(b.Columns) > 3 { // a struct of v and k
-		pair := b.Columns[3]
-		pair.Children[0].AppendLong(f.V)
-		pair.Children[1].AppendLong(f.K)
-		pair.AppendElements()
-	}
-	return Row{Batch: b, Change: f.Change}
+	return &plantest.Plan{T: t, Build: build}
 }
 
-// line returns values as a result of the tests has them. Negative numbers are null, and times are seconds.
-func line(values ...int64) string {
-	var texts []string
-	for _, v := range values {
-		texts = append(texts, fmt.Sprint(max(v, -1)))
+func TestDeferredRowsGiveTheSameResult(t *testing.T) {
+	key, v := []string{"ak"}, newPlan(t).Expr("av")
+	ops := []plan.Op{
+		plan.Aggregate{Keys: key},
+		plan.Aggregate{Keys: key, Calls: []plan.Call{{Name: "x", Function: "sum", Argument: v}}},
+		plan.Aggregate{Keys: key, Calls: []plan.Call{{Name: "x", Function: "max", Argument: v}}},
+		plan.TopN{Partition: key, Order: []plan.SortKey{{Column: "av"}}, N: 2},
 	}
-	return strings.Join(texts, " ")
-}
-
-func lineOf(r Row) string {
-	var values []int64
-	for i := range r.Batch.Columns {
-		switch s := r.Value(i); s.Kind {
-		case column.NullScalar:
-			values = append(values, -1)
-		case column.TimeScalar:
-			values = append(values, s.Int/1e6)
-		default:
-			values = append(values, s.Int)
-		}
+	for kind := plan.InnerJoin; kind <= plan.AntiJoin; kind++ {
+		ops = append(ops, plan.Join{Kind: kind, LeftKeys: key, RightKeys: []string{"bk"}})
 	}
-	return line(values...)
-}
-
-// history returns random changes, and the rows that remain. Times rise, but for two seconds of disorder.
-func history(rng *rand.Rand, n int, retracts bool) (changes, remain []fact) {
-	for i := range n {
-		if retracts && len(remain) > 0 && rng.IntN(3) == 0 {
-			k := rng.IntN(len(remain))
-			f := remain[k]
-			f.Change = stream.Delete
-			changes, remain = append(changes, f), slices.Delete(remain, k, k+1)
-			continue
-		}
-		f := fact{K: rng.Int64N(4) - 1, V: rng.Int64N(6) - 1, At: 100 + int64(i/3) + rng.Int64N(3)}
-		changes, remain = append(changes, f), append(remain, f)
-	}
-	return changes, remain
-}
-
-// overtake lets some retractions come before their insertions, as those from different splits may. It leaves null keys
-// alone, whose rows pass an outer join in the order in which they come.
-func overtake(rng *rand.Rand, changes []fact) {
-	for i, f := range changes {
-		if to := rng.IntN(i + 1); f.Change == stream.Delete && f.K >= 0 && rng.IntN(2) == 0 {
-			copy(changes[to+1:i+1], changes[to:i])
-			changes[to] = f
-		}
-	}
-}
-
-// A testPlan adds nodes, and fails its test if one is refused.
-type testPlan struct {
-	plan.Plan
-	t    *testing.T
-	lake string
-
-	batched bool // the input rows of one step share a batch
-}
-
-func (p *testPlan) add(name string, op plan.Op, inputs ...*plan.Node) *plan.Node {
-	p.t.Helper()
-	n, err := p.Add(name, op, inputs...)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	return n
-}
-
-// input adds a source of facts, whose name is the prefix of its columns.
-func (p *testPlan) input(name string, retracts bool) *plan.Node {
-	n := p.add(name, plan.Input{Schema: factSchema(name)})
-	if retracts {
-		n.Mode = plan.Retract
-	}
-	return n
-}
-
-func (p *testPlan) expr(text string) *expr.Expr {
-	p.t.Helper()
-	e, err := expr.Parse(text)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	return e
-}
-
-// start runs the plan. The rows of its last node, or of the input of a view, leave the operator "result".
-func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
-	last := p.Nodes[len(p.Nodes)-1]
-	if _, isView := last.Op.(plan.Materialize); isView {
-		last = last.Inputs[0]
-	}
-	h := streamtest.New(p.t, func(g *stream.Graph) error {
-		inputs := map[string]Rows{}
-		for _, n := range p.Nodes {
-			if _, ok := n.Op.(plan.Input); ok {
-				facts := stream.Read(g, n.Name, gen.Sequence(0, func(int64) fact { return fact{} }), stream.EventTime(func(f fact) time.Time { return time.Unix(f.At, 0) }, 3*time.Second))
-				inputs[n.Name] = stream.Map(facts, n.Name+" columns", func(f fact) Row { return f.row(n.Schema) })
-				if p.batched {
-					inputs[n.Name] = inBatches(inputs[n.Name], n.Name)
-				}
+	for i, op := range ops {
+		for seed := range testenv.Seeds(4) {
+			rng, p := rand.New(rand.NewPCG(seed, uint64(i))), newPlan(t)
+			inputs, facts := []*plan.Node{p.Input("a", true)}, map[string][]fact{}
+			if _, joins := op.(plan.Join); joins {
+				inputs = append(inputs, p.Input("b", true))
+			}
+			for _, in := range inputs {
+				facts[in.Name], _ = plantest.History(rng, 30, true)
+			}
+			n := p.Node("keyed", op, inputs...)
+			want, _ := p.Run(2, facts)
+			p.Node("view", plan.Materialize{Table: "v"}, n)
+			if h := p.Check(3*seed, facts, want); h.Counter("keyed", spi.DeferredRows) == 0 { // these seeds evict
+				t.Errorf("%v has deferred no row", op)
 			}
 		}
-		rows, err := Build(g, &p.Plan, Options{Inputs: inputs, Lake: p.lake})
+	}
+}
+
+func TestKeysWithManyRows(t *testing.T) {
+	for seed := range testenv.Seeds(8) {
+		rng, retracts := rand.New(rand.NewPCG(seed, 11)), seed%2 == 0
+		changes, remain := plantest.ManyValues(rng, 1200, retracts)
+		p := newPlan(t)
+		p.Node("totals", plan.Aggregate{Calls: plantest.Calls(p, 6)}, p.Input("a", retracts))
+		if h := p.Check(seed, map[string][]fact{"a": changes},
+			[]string{plantest.Line(plantest.CallResults(remain, 6)...)}); h.State("totals") < 3 {
+			t.Errorf("seed %d: the values are in %d rows of state", seed, h.State("totals"))
+		}
+
+		p = newPlan(t)
+		op, order := plantest.RandomTopN(rng)
+		op.N *= 40
+		p.Node("best", op, p.Input("a", retracts))
+		p.Check(seed, map[string][]fact{"a": changes}, plantest.TopOf(op, order, remain))
+
+		p = newPlan(t)
+		kind := []plan.JoinKind{plan.FullJoin, plan.AntiJoin, plan.InnerJoin}[seed%3]
+		p.Node("joined", plan.Join{Kind: kind, Residual: p.Expr("av < bv")}, p.Input("a", retracts), p.Input("b", true))
+		b := []fact{{K: 1, V: 300}, {K: 1, V: 900}, plantest.Gone(fact{K: 1, V: 900}), {K: 1, V: 500},
+			plantest.Gone(fact{K: 1, V: 300}), {K: 1, V: 0}}
+		p.Check(seed, map[string][]fact{"a": changes, "b": b},
+			plantest.NestedLoops(kind, remain, []fact{b[3], b[5]}, func(l, r fact) bool { return l.V < r.V }))
+	}
+}
+
+func TestGroupsAndPartitionsExpire(t *testing.T) {
+	for _, c := range []struct {
+		op     plan.Op
+		suffix string
+	}{
+		{plan.Aggregate{Keys: []string{"ak"}, Calls: []plan.Call{plantest.SumOfV}}, ""},
+		{plan.Aggregate{Keys: []string{"ak"}, Calls: []plan.Call{plantest.MaxOfV}}, ""},
+		{plan.TopN{Partition: []string{"ak"}, Order: []plan.SortKey{{Column: "av"}}, N: 1}, " 0"},
+	} {
+		p := newPlan(t)
+		p.TTL = time.Hour
+		p.Node("kept", c.op, p.Input("a", true))
+		f := p.Feeder(streamtest.EvictAlways())
+		f.Step("a", []fact{{K: 1, V: 5}, {K: 2, V: 6}}, "+1 5"+c.suffix, "+2 6"+c.suffix)
+		f.Wait(40 * time.Minute)
+		f.Step("a", []fact{plantest.Gone(fact{K: 2, V: 6}), {K: 2, V: 6}})
+		f.Rescale(1)
+		f.Wait(40 * time.Minute)
+		f.Step("a", []fact{plantest.Gone(fact{K: 1, V: 5}), plantest.Gone(fact{K: 2, V: 6})}, "-2 6"+c.suffix)
+		f.Step("a", []fact{{K: 1, V: 5}}, "+1 5"+c.suffix)
+		if n := f.Counter("kept", operator.UnmatchedRetractionsMetric); n != 1 {
+			t.Errorf("%s counted %d unmatched retractions, want 1", c.op, n)
+		}
+		many, _ := plantest.ManyValues(rand.New(rand.NewPCG(1, 1)), 600, false)
+		streamtest.PushAll(f.Harness, "a", many)
+		f.Wait(2 * time.Hour)
+		f.WantState("kept", 0)
+	}
+}
+
+// Subtasks of the real engine run a join, an aggregate and a top-n, with checkpoints, kills and rescaling at any moment.
+// A result that is held when a barrier passes would be lost.
+func TestHeldResultsSurviveFaults(t *testing.T) {
+	p := newPlan(t)
+	a, b := p.Input("a", true), p.Input("b", true)
+	joined := p.Node("joined", plan.Join{Kind: plan.LeftJoin, LeftKeys: []string{"av"}, RightKeys: []string{"bv"}}, a,
+		b)
+	sums := p.Node("sums", plan.Aggregate{Keys: []string{"ak", "aat"}, Calls: []plan.Call{plantest.SumOfV}}, joined)
+	spread := p.Node("spread", plan.Aggregate{Keys: []string{"aat"},
+		Calls: []plan.Call{{Name: "n", Function: "sum", Argument: plan.Col("sum"), Distinct: true}}}, sums)
+	best := p.Node("best", plan.TopN{Order: []plan.SortKey{{Column: "n"}}, N: math.MaxInt32, Number: "number"}, spread)
+	rng := rand.New(rand.NewPCG(1, 12))
+	left, _ := plantest.History(rng, 90, true)
+	right, _ := plantest.History(rng, 30, true)
+	folder := t.TempDir()
+	runs := len(slices.Collect(testenv.Seeds(16)))
+	streamtest.Stress(t, runs, func(g *stream.Graph) error {
+		inputs := map[string]Rows{}
+		for _, n := range []*plan.Node{a, b} {
+			facts := stream.Read(g, n.Name, gen.Sequence(0, func(int64) fact { return fact{} }))
+			inputs[n.Name] = stream.Map(facts, n.Name+" columns", func(f fact) Row { return f.Row(n.Schema) })
+		}
+		rows, err := Build(g, &p.Plan, Options{Inputs: inputs})
 		if err == nil {
-			stream.Discard(stream.Map(rows[last], "result", func(r Row) stream.Change[string] {
-				return stream.Change[string]{Kind: r.Change, Row: lineOf(r)}
-			}), "end")
+			lines := stream.Map(rows[best], "result", func(r Row) stream.Change[resultLine] {
+				return stream.Change[resultLine]{Kind: r.Change, Row: resultLine{plantest.LineOf(r)}}
+			})
+			stream.Write(lines, "out", delta.Table(folder, delta.Key("Text")))
 		}
 		return err
-	}, nil, options...)
-	if _, err := weirpack.Describe(h.Job()); err != nil { // as a submission does
-		p.t.Fatal(err)
-	}
-	return h
+	}, nil, func(h *streamtest.Harness) {
+		for i := range 10 {
+			streamtest.PushAll(h, "a", left[9*i:9*i+9])
+			streamtest.PushAll(h, "b", right[3*i:3*i+3])
+		}
+		h.Drain()
+	})
 }
 
-// run feeds the inputs in turns, with a restore at another parallelism on the way, and returns what remains of the
-// result, sorted.
-func (p *testPlan) run(seed uint64, inputs map[string][]fact) (remain []string, h *streamtest.Harness) {
-	p.t.Helper()
-	options := []streamtest.Option{streamtest.Parallelism(2)}
-	if seed%3 == 0 {
-		options = append(options, streamtest.EvictAlways())
-	}
-	if seed%5 < 2 {
-		options = append(options, streamtest.Room(3))
-	}
-	h = p.start(options...)
-	const turns = 6
-	for turn := range turns {
-		for _, name := range slices.Sorted(maps.Keys(inputs)) {
-			n := len(inputs[name])
-			streamtest.PushAll(h, name, inputs[name][n*turn/turns:n*(turn+1)/turns])
-		}
-		if turn == turns/2 {
-			h.Rescale(3)
-		}
-	}
-	h.Drain()
-	for _, c := range streamtest.Rows[stream.Change[string]](h, "result") {
-		i, found := slices.BinarySearch(remain, c.Row)
-		switch {
-		case !c.Gone():
-			remain = slices.Insert(remain, i, c.Row)
-		case found && p.Nodes[len(p.Nodes)-1].Mode != plan.Append:
-			remain = slices.Delete(remain, i, i+1)
-		default:
-			p.t.Fatalf("seed %d: %s cannot be retracted\n%s", seed, c.Row, p.Explain())
-		}
-	}
-	return remain, h
-}
-
-// check runs the plan and compares its result with want.
-func (p *testPlan) check(seed uint64, inputs map[string][]fact, want []string) *streamtest.Harness {
-	p.t.Helper()
-	got, h := p.run(seed, inputs)
-	if slices.Sort(want); !slices.Equal(got, want) {
-		p.t.Fatalf("seed %d:\n got %q\nwant %q\n%s", seed, got, want, p.Explain())
-	}
-	return h
-}
+type resultLine struct{ Text string }

@@ -8,6 +8,19 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/exec/aggregate"
+	"github.com/weirstream/weir/sql/exec/calc"
+	"github.com/weirstream/weir/sql/exec/changelog"
+	"github.com/weirstream/weir/sql/exec/clockfilter"
+	"github.com/weirstream/weir/sql/exec/endpoint"
+	"github.com/weirstream/weir/sql/exec/external"
+	"github.com/weirstream/weir/sql/exec/join"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/order"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/exec/sink"
+	"github.com/weirstream/weir/sql/exec/source"
+	"github.com/weirstream/weir/sql/exec/window"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
@@ -39,9 +52,9 @@ type Options struct {
 	Secrets     []string
 
 	// Replay, unless it is nil, has dead letters that are read in place of all sources.
-	Replay []DeadLetter
+	Replay []operator.DeadLetter
 	// Entries, unless it is nil, gets the nodes at which dead letters can re-enter the running job.
-	Entries Entries
+	Entries source.Entries
 	// LetterTags has a suffix for the ids of the dead letters of some steps.
 	LetterTags map[string]string
 	// TTLToggled says that the state of keyed sources began with a TTL and the plan has none, or the reverse.
@@ -65,66 +78,66 @@ func Build(g *stream.Graph, p *plan.Plan, o Options) (map[*plan.Node]Rows, error
 	if err := b.build(p); err != nil {
 		return nil, err
 	}
-	return b.rows, nil
+	return b.Rows, nil
 }
 
 func (b *builder) build(p *plan.Plan) error {
-	if err := b.endpoints.openQueue(p.Errors); err != nil {
+	if err := b.endpoints.OpenQueue(p.Errors); err != nil {
 		return err
 	}
-	if err := b.aggregates.findGroupViews(b.calc); err != nil {
+	if err := b.aggregates.FindGroupViews(b.calc); err != nil {
 		return err
 	}
-	if b.replays {
-		b.sources.startReplay()
-		b.claim(purpose{})
+	if b.Replays {
+		b.sources.StartReplay()
+		b.Claim(operator.Purpose{})
 	}
-	for _, n := range loweringOrder(p) {
-		b.current = n
+	for _, n := range sink.LoweringOrder(p) {
+		b.Current = n
 		if err := b.add(p, n); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
 		}
-		b.describeKeys(n)
+		rowkey.DescribeNode(b.Graph, n)
 		if name, ok := b.Taps[n]; ok {
-			b.rows[n] = stream.Map(b.rows[n], name, func(r Row) Row { return r })
-			stream.Discard(b.rows[n], name+" end") // nothing else may read them
+			b.Rows[n] = stream.Map(b.Rows[n], name, func(r Row) Row { return r })
+			stream.Discard(b.Rows[n], name+" end") // nothing else may read them
 		}
-		b.claim(purpose{node: n})
+		b.Claim(operator.Purpose{Node: n})
 	}
-	b.sources.writeSample(b.options.SampleTable, b.options.Secrets)
-	b.claim(purpose{})
-	b.sinks.writeDeadLetters()
-	b.claim(purpose{deadLetters: true})
+	b.sources.WriteSample(b.options.SampleTable, b.options.Secrets)
+	b.Claim(operator.Purpose{})
+	b.sinks.AddDeadLetterQueue()
+	b.Claim(operator.Purpose{DeadLetters: true})
 	return nil
 }
 
 // A builder lowers a plan. It only chooses the package that adds the operators of each node.
 type builder struct {
-	*opBuilder
+	*operator.Builder
 	options    Options
-	endpoints  *opener
-	sources    *sourceBuilder
-	sinks      *sinkBuilder
-	calc       *calcBuilder
-	aggregates *aggBuilder
-	external   *extBuilder
+	endpoints  *endpoint.Opener
+	sources    *source.Builder
+	sinks      *sink.Builder
+	calc       *calc.Builder
+	aggregates *aggregate.Builder
+	external   *external.Builder
 }
 
 func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
-	shared := newOpBuilder(g, p, opConfig{
+	shared := operator.NewBuilder(g, p, operator.Config{
 		Pipeline: o.Pipeline, Test: o.Test, TTLToggled: o.TTLToggled, LetterTags: o.LetterTags, Taps: o.Taps,
-		replays: o.Replay != nil, Samples: o.SampleTable != "" && !o.Test && o.Replay == nil,
+		Replays: o.Replay != nil, Samples: o.SampleTable != "" && !o.Test && o.Replay == nil,
 	})
-	b := &builder{opBuilder: shared, options: o, endpoints: newOpener(p, o.Connectors)}
-	b.sources = &sourceBuilder{
-		opBuilder: shared, endpoints: b.endpoints,
+	b := &builder{Builder: shared, options: o, endpoints: endpoint.NewOpener(p, o.Connectors)}
+	b.sources = &source.Builder{
+		Builder: shared, Endpoints: b.endpoints,
 		Replay: o.Replay, Entries: o.Entries, Live: o.Live, MicroBatches: o.MicroBatches,
 	}
-	b.sources.startSample()
-	b.sinks = &sinkBuilder{opBuilder: shared, endpoints: b.endpoints, Buffer: o.Buffer, JoinOrders: o.JoinOrders}
-	b.calc, b.aggregates = newCalcBuilder(shared, o.MicroBatches), &aggBuilder{opBuilder: shared}
-	b.external = &extBuilder{
-		opBuilder: shared, Connectors: o.Connectors,
+	b.sources.StartSample()
+	b.sinks = &sink.Builder{Builder: shared, Endpoints: b.endpoints, Buffer: o.Buffer, JoinOrders: o.JoinOrders}
+	b.calc, b.aggregates = calc.NewBuilder(shared, o.MicroBatches), &aggregate.Builder{Builder: shared}
+	b.external = &external.Builder{
+		Builder: shared, Connectors: o.Connectors,
 		Lake: o.Lake, User: o.User, Functions: o.Functions, Python: o.Python,
 	}
 	return b
@@ -132,75 +145,76 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 
 // add lowers a node. In a replay it adds nothing for a node that no dead letter reaches.
 func (b *builder) add(p *plan.Plan, n *plan.Node) error {
-	b.step = n.Step
+	b.Step = n.Step
 	in, err := b.inputs(n)
 	if err != nil || len(in) == 0 && len(n.Inputs) > 0 {
 		return err
 	}
-	if b.aggregates.bypassed[n] {
-		b.rows[n] = in[0] // its view only needs to know that rows reach it
+	if b.aggregates.Bypassed[n] {
+		b.Rows[n] = in[0] // its view only needs to know that rows reach it
 		return nil
 	}
-	if err := b.external.awaitPython(n, in); err != nil {
+	if err := b.external.AwaitPython(n, in); err != nil {
 		return err
 	}
 	switch op := n.Op.(type) {
 	case plan.Scan:
-		return b.sources.scan(n, op)
+		return b.sources.AddScan(n, op)
 	case plan.Filter, plan.Project:
-		b.sources.addRowEntry(n)
+		b.sources.AddRowEntry(n)
 	case plan.LookupTable: // its join reads it
 		return nil
 	case plan.Write:
-		return b.sinks.insert(n, op, in[0])
+		return b.sinks.AddWrite(n, op, in[0])
 	case plan.Materialize:
-		return b.sinks.materialize(n, op, in[0])
+		return b.sinks.AddView(n, op, in[0])
 	case plan.Mirror:
-		return b.sinks.mirror(n, op)
+		return b.sinks.AddMirror(n, op)
 	case plan.Route:
-		return b.calc.route(n, op, in[0])
+		return b.calc.AddRoute(n, op, in[0])
 	case plan.Spread:
-		return b.calc.spread(n, op, in[0])
+		return b.calc.AddSpread(n, op, in[0])
 	}
 	_, constant := n.Op.(plan.Values)
-	if constant && b.replays {
+	if constant && b.Replays {
 		return nil
 	}
 	rows, err := b.node(n, in)
 	if err == nil {
-		rows, err = whenDue(n, rows)
+		rows, err = window.HoldUntilDue(n, rows)
 	}
 	if err == nil && endsStep(p, n) {
-		rows = b.sources.sampled(rows)
+		rows = b.sources.SampleStep(rows)
 	}
-	b.rows[n] = rows
+	b.Rows[n] = rows
 	return err
 }
 
 // inputs returns the streams that reach a node, with the dead letters that are replayed into it.
 func (b *builder) inputs(n *plan.Node) (in []Rows, err error) {
 	if branch, ok := n.Op.(plan.Branch); ok {
-		rows, reached := b.calc.outputs[n.Inputs[0]][branch.Output]
+		rows, reached := b.calc.Outputs[n.Inputs[0]][branch.Output]
 		if reached {
 			in = append(in, rows)
 		}
 		return in, nil
 	}
 	for _, from := range n.Inputs {
-		rows, reached := b.rows[from]
+		rows, reached := b.Rows[from]
 		if reached {
 			in = append(in, rows)
 		}
 	}
-	if b.replays {
-		return b.sources.withReplayed(n, in)
+	if b.Replays {
+		return b.sources.WithReplayed(n, in)
 	}
 	return in, nil
 }
 
 // endsStep reports whether the rows of a node are the result of a step.
 func endsStep(p *plan.Plan, n *plan.Node) bool {
-	return n.Step != "" && !slices.ContainsFunc(readersOf(p, n), func(next *plan.Node) bool { return next.Step == n.Step })
+	continues := func(next *plan.Node) bool { return next.Step == n.Step }
+	return n.Step != "" && !slices.ContainsFunc(operator.ReadersOf(p, n), continues)
 }
 
 // node adds the operators of a node that makes one stream of its inputs.
@@ -213,93 +227,103 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 		}
 		return rows, nil
 	case plan.Values:
-		return b.sources.constantRows(n, op)
+		return b.sources.AddValues(n, op)
 	case plan.Periods:
-		return addPeriods(b.opBuilder, n, in[0])
+		return clockfilter.AddPeriods(b.Builder, n, in[0])
 	case plan.During:
-		return addDuring(b.opBuilder, n, op, in[0])
+		return clockfilter.AddDuring(b.Builder, n, op, in[0])
 	case plan.Stamp:
-		return addStamp(b.opBuilder, n, in[0]), nil
+		return clockfilter.AddStamp(b.Builder, n, in[0]), nil
 	case plan.Seed:
-		return b.seed(n, in[0]), nil
+		return b.AddSeed(n, in[0]), nil
 	case plan.ViewSeed:
-		return b.sources.viewSeed(n, op, in[0])
+		return b.sources.AddViewSeed(n, op, in[0])
 	case plan.Inherit:
 		return inherit(n, in), nil
 	case plan.Idle:
-		return noRows(in[0], n.Name), nil
+		return operator.DropAll(in[0], n.Name), nil
 	case plan.Repeat:
-		return repeat(n, op, in[0]), nil
+		return calc.AddRepeat(n, op, in[0]), nil
 	case plan.Explode:
-		return b.calc.explode(n, op, in[0])
+		return b.calc.AddExplode(n, op, in[0])
 	case plan.Union, plan.Branch:
-		return union(in), nil
+		return operator.Union(in), nil
 	case plan.Filter:
-		return b.calc.filter(n, op, in[0])
+		return b.calc.AddFilter(n, op, in[0])
 	case plan.Project:
-		return b.calc.project(n, op, in[0])
+		return b.calc.AddProject(n, op, in[0])
 	case plan.Unnest:
-		return b.calc.unnest(n, op, in[0])
+		return b.calc.AddUnnest(n, op, in[0])
 	case plan.Normalize:
-		return addNormalize(b.opBuilder, n, op, in[0])
+		return changelog.AddNormalize(b.Builder, n, op, in[0])
 	case plan.Upserts:
-		return b.sinks.upserts(n, op, in[0])
+		return b.sinks.AddUpserts(n, op, in[0])
 	case plan.Updates:
-		return updates(n, in[0]), nil
+		return changelog.AddUpdates(n, in[0]), nil
 	case plan.Expect:
-		return b.calc.expect(n, op, in[0], b.endpoints.nets(n))
+		return b.calc.AddExpect(n, op, in[0], b.endpoints.NeedsNetChanges(n))
 	case plan.Sample:
-		return b.calc.sample(n, op, in[0])
+		return b.calc.AddSample(n, op, in[0])
 	case plan.Provenance:
-		return b.sources.addProvenance(n, in[0]), nil
+		return b.sources.AddProvenance(n, in[0]), nil
 	case plan.OnlyDeclared:
-		return b.calc.onlyDeclared(n, op, in[0]), nil
+		return b.calc.AddOnlyDeclared(n, op, in[0]), nil
 	case plan.Lookup:
-		return b.external.lookup(n, op, in[0])
+		return b.external.AddLookup(n, op, in[0])
 	case plan.Script:
-		return b.external.script(n, op, in[0]), nil
+		return b.external.AddScript(n, op, in[0]), nil
 	case plan.Throttle:
-		return b.external.throttle(n, op, in[0]), nil
+		return b.external.AddThrottle(n, op, in[0]), nil
 	case plan.Aggregate:
-		return b.aggregates.aggregate(n, op, in[0])
+		return b.aggregates.Add(n, op, in[0])
 	case plan.Deduplicate:
-		return addDeduplicate(b.opBuilder, n, op, in[0], b.endpoints.readsChangeLog())
+		return changelog.AddDeduplicate(b.Builder, n, op, in[0], b.endpoints.ReadsChangeLog())
 	case plan.Join:
-		return addRegularJoin(b.opBuilder, n, op, in)
+		return join.AddRegular(b.Builder, n, op, in)
 	case plan.Windows:
-		return addWindowColumns(b.opBuilder, n, op, in[0])
+		return window.AddColumns(b.Builder, n, op, in[0])
 	case plan.WindowJoin:
-		return addWindowJoin(b.opBuilder, n, op, in)
+		return join.AddWindow(b.Builder, n, op, in)
 	case plan.IntervalJoin:
-		return addIntervalJoin(b.opBuilder, n, op, in)
+		return join.AddInterval(b.Builder, n, op, in)
 	case plan.TemporalJoin:
-		return addTemporalJoin(b.opBuilder, n, op, in)
+		return join.AddTemporal(b.Builder, n, op, in)
 	case plan.LookupJoin:
 		if table, ok := plan.AskedTable(n.Inputs[1]); ok {
-			return b.external.lookupJoin(n, op.Join, table, in[0])
+			return b.external.AddLookupJoin(n, op.Join, table, in[0])
 		}
-		return addLookupJoin(b.opBuilder, n, op, in)
+		return join.AddLookup(b.Builder, n, op, in)
 	case plan.Contenders:
-		return addContenders(b.opBuilder, n, op, in[0])
+		return order.AddContenders(b.Builder, n, op, in[0])
 	case plan.CurrentWatermark:
-		return currentWatermark(n, op, in[0]), nil
+		return source.AddCurrentWatermark(n, op, in[0]), nil
 	case plan.Watermark:
-		return b.sources.watermark(n, op, in[0]), nil
+		return b.sources.AddWatermark(n, op, in[0]), nil
 	case plan.Sort:
-		return addSort(b.opBuilder, n, op, in[0])
+		return order.AddSort(b.Builder, n, op, in[0])
 	case plan.Versions:
-		return versions(n, in[0]), nil
+		return join.AddVersions(n, in[0]), nil
 	case plan.FirstRow:
-		return addFirstRow(b.opBuilder, n, op, in[0])
+		return order.AddFirstRow(b.Builder, n, op, in[0])
 	case plan.TopN:
-		return addTopN(b.opBuilder, n, op, in[0])
+		return order.AddTopN(b.Builder, n, op, in[0])
 	case plan.Over:
-		return addOver(b.opBuilder, n, op, in[0])
+		return order.AddOver(b.Builder, n, op, in[0])
 	case plan.Match:
-		return addMatch(b.opBuilder, n, op, in[0])
+		return order.AddMatch(b.Builder, n, op, in[0])
 	default:
 		return Rows{}, fmt.Errorf("the operator %T cannot run", op)
 	}
 }
 
-func union(all []Rows) Rows { return stream.Union(all[0], all[1:]...) }
+// Read adds only the operators of a scan to a graph. It returns the rows, which know their origin, and the bad records
+// as rows of plan.DeadLetterSchema. wanted says which records the caller uses: the others have no effect on those.
+func Read(
+	g *stream.Graph, scan *plan.Node, o Options, wanted func(split string, offset int64) bool,
+) (rows Rows, bad []Rows, err error) {
+	p := &plan.Plan{Nodes: []*plan.Node{scan}, Errors: plan.Errors{Action: plan.DeadLetter}}
+	b := newBuilder(g, p, o)
+	b.sources.Wanted = wanted
+	err = b.add(p, scan)
+	return b.Rows[scan], b.Rejected, err
+}

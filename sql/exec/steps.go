@@ -31,35 +31,20 @@ func StepsOf(p *plan.Plan, o Options, ofNode map[*plan.Node]*Step) (map[dataflow
 		return nil, err
 	}
 	letters := &Step{Name: dataflow.DeadLetters, Kind: "drop", Label: "dropped records", DeadLetters: true}
-	if b.endpoints.queue != nil {
-		letters.Kind, letters.Label = b.endpoints.queue.Sink.Name, dataflow.DeadLetters
+	if b.endpoints.Queue != nil {
+		letters.Kind, letters.Label = b.endpoints.Queue.Sink.Name, dataflow.DeadLetters
 	}
 	all := map[dataflow.OperatorID]*Step{}
 	for i, op := range job.Graph().Operators {
-		switch m := b.made[i]; {
-		case m.deadLetters:
+		switch m := b.Purposes[i]; {
+		case m.DeadLetters:
 			all[op.Name] = letters
-		case m.node != nil:
-			all[op.Name] = ofNode[m.node]
-			if mirror, ok := m.node.Op.(plan.Mirror); ok && op.Kind == dataflow.KindSink {
+		case m.Node != nil:
+			all[op.Name] = ofNode[m.Node]
+			if mirror, ok := m.Node.Op.(plan.Mirror); ok && op.Kind == dataflow.KindSink {
 				all[op.Name] = &Step{Name: mirror.SinkName, Kind: mirror.Sink.Name, Label: mirror.SinkName}
 			}
 		}
 	}
 	return all, nil
-}
-
-// Windowed reports whether a node emits its results when windows close.
-func Windowed(n *plan.Node) bool {
-	switch op := n.Op.(type) {
-	case plan.Aggregate:
-		return op.Window != nil
-	case plan.TopN:
-		return op.Window != nil
-	case plan.Windows:
-		return op.Window.Gap != 0
-	case plan.WindowJoin:
-		return true
-	}
-	return false
 }

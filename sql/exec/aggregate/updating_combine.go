@@ -1,0 +1,114 @@
+package aggregate
+
+import (
+	"encoding/binary"
+	"slices"
+	"sync"
+	"unsafe"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/stream"
+)
+
+// A partial is the sum of the rows that one batch has of a group. It travels in their place, so that a hot group does
+// not have all its work at one subtask.
+//
+// Stored: schemas have the name partial and its exported fields. Never rename them.
+type partial struct {
+	Key   string
+	Rows  int64
+	Slots []expr.Slot
+}
+
+// combines reports whether rows are added up before the exchange.
+func (u *updating) combines() bool {
+	return !u.dropsUnmatched() && !slices.ContainsFunc(u.folds, func(f fold) bool { return f.set != noSet || !f.Fixed() || u.retracts && !f.linear })
+}
+
+// foldBatches lends the memory that adding up a batch needs.
+var foldBatches = sync.Pool{New: func() any { return new(foldBatch) }}
+
+// combine adds the operator that turns rows of values into partials.
+func (u *updating) combine(values Rows) stream.Keyed[string, partial] {
+	keys, calls := rowkey.FirstColumns(len(u.keys)), len(u.calls)
+	return stream.KeyBy(stream.ProcessMany(values, u.name+" partials", func(out stream.Emitter[partial], rows []Row) error {
+		in := record.Gather(rows)
+		g, b := rowkey.GroupRows(in, keys), foldBatches.Get().(*foldBatch)
+		defer g.Release()
+		defer foldBatches.Put(b)
+		b.setGroups(in, g, calls)
+		counts := g.BlankWords()
+		for i, group := range g.GroupOf {
+			if rows[i].Gone() {
+				b.rows[i].sign = -1
+			}
+			counts[group] += int64(b.rows[i].sign)
+		}
+		if err := u.foldAll(b, len(keys)); err != nil {
+			return err
+		}
+		slots := slices.Clone(b.slots)
+		var p operator.RowPacker
+		for i, first := range g.FirstRows {
+			out.For(int(first))
+			out.Emit(partial{p.Key(rows[first], keys), counts[i], slots[i*calls : (i+1)*calls]})
+		}
+		return nil
+	}), func(p partial) string { return p.Key })
+}
+
+// A partialGrouper is a grouper whose input is partials.
+type partialGrouper struct{ *grouper }
+
+// Process implements stream.KeyedProcessor.
+func (g partialGrouper) Process(keys groupKeys, _ int, partials []partial) error {
+	seenOnce := len(g.calls) == 0 && !g.retracts && g.ttl == 0 // a DISTINCT, whose groups never change
+	for i, p := range partials {
+		if seenOnce && keys.Read(i) != nil && keys.Read(i).Rows > 0 {
+			continue
+		}
+		s, err := g.open(keys, i)
+		if err != nil {
+			return err
+		}
+		s.Rows += p.Rows
+		for k := range p.Slots {
+			if err := g.folds[k].merge(&s.Slots[k], &p.Slots[k]); err != nil {
+				return g.calls[k].failed(err)
+			}
+		}
+	}
+	return nil
+}
+
+// A partialCodec's record is the number of rows, the memory of the slots, and the key.
+type partialCodec struct{ calls int }
+
+func (u *updating) newPartialCodec() operator.BulkCodec[partial] { return partialCodec{len(u.calls)} }
+
+// slotBytes returns the memory of slots, which have no pointers.
+func slotBytes(slots []expr.Slot) []byte {
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(slots))), len(slots)*int(unsafe.Sizeof(expr.Slot{})))
+}
+
+func (partialCodec) Encode(dst []byte, p *partial) []byte {
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(p.Rows))
+	return append(append(dst, slotBytes(p.Slots)...), p.Key...)
+}
+
+func (c partialCodec) Decode(dst []partial, records [][]byte) ([]partial, error) {
+	var keys column.Packer
+	slots := make([]expr.Slot, c.calls*len(records))
+	for i, r := range records {
+		p := partial{Rows: btree.Counter(r, 0), Slots: slots[i*c.calls : (i+1)*c.calls]}
+		n := copy(slotBytes(p.Slots), r[btree.CounterBytes:])
+		p.Key = keys.Keep(r[btree.CounterBytes+n:])
+		dst = append(dst, p)
+	}
+	return dst, nil
+}

@@ -1,0 +1,126 @@
+package aggregate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/exec/window"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// windowedAggregate adds the operators of an aggregation in windows. Each combination of a key and an accumulator type
+// costs seconds of compile time and a megabyte of code, so there are only three.
+func (b *Builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregation, rows Rows) Rows {
+	late, w := b.LateRows(n.Name, a.in), window.NewAssigner(n.Inputs[0], op.Window)
+	// In an SQL job, the state is the same with and without a dead-letter queue, so that an upgrade can add one.
+	twoPhases := a.fixed() && !op.TextKeys && !w.Cutter.Changes() && (!late.AreDeadLetters() || w.Cutter.Time != "")
+	if twoPhases && w.ReadsColumn() {
+		b.NoteShift(n.Name, w.Cutter.Time, time.Duration(w.Shift)*time.Microsecond)
+		rows = b.timedValues(a, w, rows, late.Schema(a.values))
+	} else {
+		rows = window.ExcludeRejected(b.Builder, w,
+			b.values(a, window.AssignTimes(b.Builder, n, w, rows), late.Schema(a.values)))
+	}
+	byBytes := windowing[string]{a, rows, w, late, rowkey.BinaryOf(rowkey.FirstColumns(len(a.keys))), rowkey.Unpack}
+	switch {
+	case op.TextKeys:
+		return a.flowWindows(rows, w.Window, late, b.Provenance)
+	case w.Cutter.Changes():
+		return a.openWindows(n, rows, w, late)
+	case !twoPhases:
+		return slotWindows(byBytes)
+	case a.single():
+		return fixedWindows[[1]expr.Slot](windowing[rowkey.Long]{a, rows, w, late, rowkey.LongOf(0), rowkey.UnpackLong})
+	default:
+		return fixedWindows[[4]expr.Slot](byBytes)
+	}
+}
+
+// A windowing is an aggregation in windows whose keys are of type K.
+type windowing[K comparable] struct {
+	*aggregation
+	values Rows
+	window window.Assigner
+	late   operator.LateRows
+
+	key       func(Row) K
+	unpackKey func([]*column.Vector, K) error
+}
+
+// fixed reports whether the accumulator is a few slots without tails.
+func (a *aggregation) fixed() bool {
+	return len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
+}
+
+// single reports whether such an accumulator is one slot under a long key.
+func (a *aggregation) single() bool { return rowkey.IsLong(a.in, a.keys) && len(a.calls) <= 1 }
+
+// slotWindows is for any calls.
+func slotWindows(w windowing[string]) Rows {
+	a, first := w.aggregation, len(w.keys)
+	merge := func(s *slots, other slots) { operator.Must(s.merge(a, &other)) }
+	panes := stream.Windowed(stream.KeyBy(w.values, w.key), w.name, w.window.Window,
+		func(s *slots, r Row) { operator.Must(s.update(a, r.Batch.Columns[first:], int(r.At), false)) }, merge,
+		func(p stream.Pane[string], acc slots) window.Pane[string, slots] {
+			if w.window.Cutter.Step == 0 {
+				return window.PaneOf(p, acc)
+			}
+			var own slots // a cumulative accumulator grows on after its result is emitted
+			merge(&own, acc)
+			return window.PaneOf(p, own)
+		}, w.late.OnLate())
+	operator.CollectLate(w.late, panes.Keeps(a.keeps))
+	return paneRows(w, panes, func(s *slots, to []*column.Vector) error { return s.results(a, to) })
+}
+
+// fixedWindows is for a few calls that need no tail. Their accumulator has no pointers, so it lies in the operator's
+// table, and sliding windows add a row to one slice of time instead of to each window.
+func fixedWindows[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) Rows {
+	calls := w.calls
+	merge := func(s *A, other A) {
+		for i := range calls {
+			operator.Must(calls[i].failed(calls[i].MergeFixed(&(*s)[i], &other[i])))
+		}
+	}
+	sums := partials[A](w)
+	panes := stream.Windowed(stream.KeyBy(sums, func(p slicePartial[K, A]) K { return p.Key }), w.name, w.window.Window,
+		func(s *A, p slicePartial[K, A]) { merge(s, p.Acc) }, merge, window.PaneOf[K, A],
+		stream.OnLate(func(late stream.Late, p slicePartial[K, A]) {
+			w.late.Report(late, func() Row { return p.Record.row(w.late.Input) })
+		}, w.late.Tags()...))
+	operator.CollectLate(w.late, panes)
+	return paneRows(w, panes.Keeps(w.keepsCalls()), func(s *A, to []*column.Vector) (err error) {
+		for i := 0; err == nil && i < len(calls); i++ {
+			err = calls[i].failed(calls[i].Result(to[i], &(*s)[i], nil))
+		}
+		return err
+	})
+}
+
+// paneRows adds the operator that turns the accumulators of closed windows into rows.
+func paneRows[K comparable, A any](
+	w windowing[K], panes stream.Stream[window.Pane[K, A]], results func(*A, []*column.Vector) error,
+) Rows {
+	keys := len(w.keys)
+	return operator.Unpack(panes, w.name, w.out, nil, func(to []*column.Vector, panes []window.Pane[K, A]) error {
+		for _, v := range to {
+			if v.Type.Primitive() {
+				v.Reserve(len(panes))
+			}
+		}
+		for i := range panes {
+			p := &panes[i]
+			if err := cmp.Or(w.unpackKey(to[:keys], p.Key),
+				results(&p.Acc, w.window.AppendBounds(to[keys:], p.Start, p.End))); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

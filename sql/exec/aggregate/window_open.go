@@ -1,0 +1,176 @@
+package aggregate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/exec/window"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// This file has the aggregate in windows whose results are visible while they are open. It emits changes, and
+// forgets a window without a retraction when it closes.
+
+// openAggregation is a plan.Aggregate in open windows that is compiled. Its rows have the times of window.AssignTimes.
+type openAggregation struct {
+	*aggregation
+	windows window.Assigner
+	layout  *column.Layout
+	outputs *operator.Scratches
+	late    operator.LateRows
+}
+
+func (a *aggregation) openWindows(n *plan.Node, values Rows, w window.Assigner, late operator.LateRows) Rows {
+	o := &openAggregation{a, w, column.NewLayout(a.out), operator.NewScratches(a.out), late}
+	groups := stream.KeyBy(values, rowkey.BinaryOf(rowkey.FirstColumns(len(a.keys))))
+	changes := stream.Actors(groups, a.name, func() *openGroup { return &openGroup{of: o} }, late.Tags()...)
+	operator.CollectLate(late, changes.Keeps(a.keepsCalls()+" "+w.Cutter.Signature()))
+	return operator.UnpackChanges(changes, n, o.layout)
+}
+
+// openGroup is the actor of a group.
+//
+// Stored: schemas have the name openGroup and its exported fields. Never rename them.
+type openGroup struct {
+	Windows []openWindow // by end
+	Alarm   operator.Alarm
+
+	of *openAggregation `state:"-"`
+}
+
+// Stored: schemas have the name openWindow and its exported fields. Never rename them.
+type openWindow struct {
+	Start, End int64 // on the scale of the watermark
+	Rows       int64
+	Acc        slots
+	Emitted    []column.Packed // the results that the next replaces; those of several sessions after they have merged
+	Changed    bool
+}
+
+// Receive implements stream.Actor.
+func (g *openGroup) Receive(ctx stream.Context[operator.PackedChange], r Row) {
+	w, at, watermark := g.of.windows, ctx.Time().UnixMicro(), ctx.Watermark().UnixMicro()
+	late := true
+	add := func(to *openWindow) {
+		operator.Must(to.Acc.update(g.of.aggregation, r.Batch.Columns[len(g.of.keys):], int(r.At), r.Gone()))
+		to.Rows += stream.Change[Row]{Kind: r.Change}.Sign()
+		to.Changed, late = true, false
+		g.Alarm.FireBy(ctx, to.End)
+	}
+	switch {
+	case w.Cutter.Gap != 0:
+		session := g.session(at, watermark)
+		if session != nil {
+			add(session)
+		}
+	case w.Cutter.Assigned:
+		if at >= watermark {
+			add(g.window(at, at+1))
+		}
+	default:
+		for start, end := range w.Cutter.Covering(at - w.Shift) {
+			if end+w.Shift > watermark {
+				add(g.window(start+w.Shift, end+w.Shift))
+			}
+		}
+	}
+	if late {
+		g.of.late.Drop(ctx, r)
+	}
+}
+
+func (g *openGroup) endingAt(end int64) (int, bool) {
+	return slices.BinarySearchFunc(g.Windows, end, func(w openWindow, end int64) int { return cmp.Compare(w.End, end) })
+}
+
+func (g *openGroup) window(start, end int64) *openWindow {
+	i, found := slices.BinarySearchFunc(g.Windows, end, func(w openWindow, end int64) int {
+		return cmp.Or(cmp.Compare(w.End, end), cmp.Compare(w.Start, start)) // in local time, two may share an end
+	})
+	if !found {
+		g.Windows = slices.Insert(g.Windows, i, openWindow{Start: start, End: end})
+	}
+	return &g.Windows[i]
+}
+
+// session returns the session of a row, merged from all that it touches, or nil if that has closed.
+func (g *openGroup) session(at, watermark int64) *openWindow {
+	start, end := at, at+g.of.windows.Cutter.Gap.Microseconds()
+	from, _ := g.endingAt(at)
+	if from == len(g.Windows) || g.Windows[from].Start > end {
+		if end <= watermark {
+			return nil
+		}
+		return g.window(start, end)
+	}
+	w := &g.Windows[from]
+	next := from + 1
+	if next < len(g.Windows) && g.Windows[next].Start <= end { // a row touches at most two
+		other := &g.Windows[next]
+		operator.Must(w.Acc.merge(g.of.aggregation, &other.Acc))
+		w.End, w.Rows, w.Emitted = other.End, w.Rows+other.Rows, append(w.Emitted, other.Emitted...)
+		g.Windows = slices.Delete(g.Windows, next, next+1)
+	}
+	w.Start, w.End = min(w.Start, start), max(w.End, end)
+	return w
+}
+
+// OnBundle implements stream.Bundled.
+func (g *openGroup) OnBundle(ctx stream.Context[operator.PackedChange]) {
+	operator.InPortionsIf(ctx, len(g.Windows) > operator.FewRows/2, func() {
+		g.emit(ctx)
+		if len(g.Windows) == 0 {
+			ctx.Clear()
+		}
+	})
+}
+
+// emit emits the results of the windows that have changed.
+func (g *openGroup) emit(ctx stream.Context[operator.PackedChange]) {
+	for i := range g.Windows {
+		w := &g.Windows[i]
+		if !w.Changed {
+			continue
+		}
+		var now []column.Packed
+		w.Changed = false
+		if w.Rows > 0 {
+			now = append(now, g.of.result(stream.KeyOf[string](ctx), w))
+		}
+		if slices.Equal(now, w.Emitted) {
+			continue
+		}
+		for _, row := range w.Emitted {
+			ctx.Emit(operator.PackedChange{Kind: stream.Delete, Row: row})
+		}
+		for _, row := range now {
+			ctx.Emit(operator.PackedChange{Row: row})
+		}
+		w.Emitted = now
+	}
+}
+
+func (o *openAggregation) result(key string, w *openWindow) column.Packed {
+	row := o.outputs.Get()
+	defer o.outputs.Put(row)
+	keys := len(o.keys)
+	operator.Must(cmp.Or(rowkey.Unpack(row.Columns[:keys], key),
+		w.Acc.results(o.aggregation, o.windows.AppendBounds(row.Columns[keys:], w.Start, w.End))))
+	row.Buf = o.layout.Append(row.Buf[:0], row.Columns, 0)
+	return column.Packed(row.Buf)
+}
+
+// OnTimer implements stream.Timed.
+func (g *openGroup) OnTimer(ctx stream.Context[operator.PackedChange], _ string, _ time.Time) {
+	now, next := operator.TimerWatermark(ctx), operator.Never
+	g.Windows = slices.DeleteFunc(g.Windows, func(w openWindow) bool { return w.End <= now })
+	if len(g.Windows) > 0 {
+		next = g.Windows[0].End
+	}
+	g.Alarm.Reset(ctx, next, len(g.Windows) > 0)
+}

@@ -1,0 +1,67 @@
+package btree
+
+import (
+	"bytes"
+	"errors"
+)
+
+// The key of an inner page's entry is the beginning of a row, which may have been retracted since. An erasure therefore
+// computes these keys again from the rows that are left.
+
+// StoredTrees are the trees of one key in a checkpoint.
+type StoredTrees struct {
+	Widths []int // of LeafWidths
+	Read   func(id int64) ([]byte, error)
+	Write  func(id int64, entries []byte)
+}
+
+var errTreeOrder = errors.New("a stored tree does not have the layout of its operator")
+
+// ResetBounds rewrites the inner pages of a tree, and returns its new root. The tree stays valid after an error.
+func (s StoredTrees) ResetBounds(root []byte, height int) ([]byte, error) {
+	if height == 0 || len(root) == 0 {
+		return root, nil
+	}
+	width := s.Widths[childAt(root, 0)%int64(len(s.Widths))]
+	if width == 0 {
+		return root, nil
+	}
+	reset, _, _, err := s.reset(root, height, width)
+	return reset, err
+}
+
+// reset also returns the first and the last key in the leaves below a page.
+func (s StoredTrees) reset(p Page, height, width int) (made Page, first, last []byte, _ error) {
+	if p.Len() == 0 || height == 0 && min(len(p.Entry(0)), len(p.Entry(p.Len()-1))) < width {
+		return nil, nil, nil, errTreeOrder
+	}
+	if height == 0 {
+		return p, p.Entry(0)[width:], p.Entry(p.Len() - 1)[width:], nil
+	}
+	for i := range p.Len() {
+		id := childAt(p, i)
+		stored, err := s.Read(id)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		child, low, high, err := s.reset(stored, height-1, width)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		if height > 1 {
+			s.Write(id, child)
+		}
+		var bound []byte
+		switch old := p.Entry(i)[CounterBytes:]; {
+		case i == 0:
+			first = low
+		case bytes.Compare(last, old) >= 0 || bytes.Compare(old, low) > 0:
+			return nil, nil, nil, errTreeOrder
+		default:
+			bound = between(last, low)
+		}
+		made, last = made.insert(i, CounterBytes, bound), high
+		SetCounter(made.Entry(i), 0, id)
+	}
+	return made, first, last, nil
+}

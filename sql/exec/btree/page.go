@@ -1,0 +1,145 @@
+package btree
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/bits"
+)
+
+// A Page is a list of entries in one block of memory, which the garbage collector need not look into:
+//
+//	| entries | where each entry ends, 4 bytes | their number, 4 bytes |
+//
+// An entry is a payload, whose width is the same in the whole page, and a key. A page without entries has no bytes.
+// The methods that return a page change it in place if they can, as append does.
+type Page []byte
+
+// PageBytes is the size of the largest pages, unless their entries are larger.
+const (
+	pageBits  = 12
+	PageBytes = 1 << pageBits
+)
+
+// Uint32 returns the little-endian number of 4 bytes at an offset.
+func (p Page) Uint32(at int) int { return int(binary.LittleEndian.Uint32(p[at:])) }
+
+// SetUint32 writes the number that Uint32 reads.
+func (p Page) SetUint32(at, n int) { binary.LittleEndian.PutUint32(p[at:], uint32(n)) }
+
+func (p Page) Len() int {
+	if len(p) == 0 {
+		return 0
+	}
+	return p.Uint32(len(p) - 4)
+}
+
+// ends returns where the entries end and their table begins. The page must not be empty.
+func (p Page) ends() int { return len(p) - 4 - 4*p.Len() }
+
+// start returns where entry i begins, given the result of ends.
+func (p Page) start(ends, i int) int {
+	if i == 0 {
+		return 0
+	}
+	return p.Uint32(ends + 4*i - 4)
+}
+
+// Entry returns entry i, which shares the memory of the page.
+func (p Page) Entry(i int) []byte {
+	ends := p.ends()
+	return p[p.start(ends, i):p.Uint32(ends+4*i)]
+}
+
+// search returns the position of the first entry from low on whose key is not less than key.
+func (p Page) search(low, width int, key []byte) (i int, found bool) {
+	high := p.Len()
+	if low >= high {
+		return low, false
+	}
+	ends := p.ends()
+	for i = high - 1; low < high; i = (low + high) / 2 { // the last first, because keys often rise
+		other := p[p.start(ends, i)+width : p.Uint32(ends+4*i)]
+		if len(key) >= 8 && len(other) >= 8 { // these mostly decide, without a call
+			a, b := binary.BigEndian.Uint64(other), binary.BigEndian.Uint64(key)
+			if a < b {
+				low = i + 1
+				continue
+			} else if a > b {
+				high = i
+				continue
+			}
+		}
+		switch c := bytes.Compare(other, key); {
+		case c == 0:
+			return i, true
+		case c < 0:
+			low = i + 1
+		default:
+			high = i
+		}
+	}
+	return low, false
+}
+
+// moved returns the page with another length in new memory.
+func (p Page) moved(size int) Page {
+	room := size
+	if len(p) > 0 && size <= PageBytes { // most pages never get a second entry
+		room = 1 << bits.Len(uint(size-1))
+	}
+	moved := make(Page, size, room)
+	copy(moved, p)
+	return moved
+}
+
+// insert adds an entry with a zero payload at position i.
+func (p Page) insert(i, width int, key []byte) Page {
+	n, size := p.Len(), width+len(key)
+	ends := max(len(p)-4-4*n, 0)
+	at := p.start(ends, i)
+	total := ends + size + 4*n + 8
+	if total <= cap(p) {
+		p = p[:total]
+	} else {
+		p = p.moved(total)
+	}
+	for k := n; k > i; k-- {
+		p.SetUint32(ends+size+4*k, p.Uint32(ends+4*k-4)+size)
+	}
+	copy(p[at+size:], p[at:ends+4*i])
+	clear(p[at : at+width])
+	copy(p[at+width:], key)
+	p.SetUint32(ends+size+4*i, at+size)
+	p.SetUint32(len(p)-4, n+1)
+	return p
+}
+
+// remove deletes the entries [from, to).
+func (p Page) remove(from, to int) Page {
+	n, ends := p.Len(), p.ends()
+	if to-from == n {
+		return p[:0]
+	}
+	at := p.start(ends, from)
+	size := p.start(ends, to) - at
+	copy(p[at:], p[at+size:ends+4*from])
+	next := ends - size + 4*from
+	for k := to; k < n; k++ {
+		p.SetUint32(next, p.Uint32(ends+4*k)-size)
+		next += 4
+	}
+	p.SetUint32(next, n-(to-from))
+	if next < cap(p)/4 {
+		return p.moved(next + 4)
+	}
+	return p[:next+4]
+}
+
+// Counter returns the signed number of 8 bytes at a place in an entry.
+func Counter(entry []byte, at int) int64 { return int64(binary.LittleEndian.Uint64(entry[at:])) }
+
+// SetCounter writes the number that Counter reads.
+func SetCounter(entry []byte, at int, n int64) { binary.LittleEndian.PutUint64(entry[at:], uint64(n)) }
+
+// CounterBytes is the width of a counter.
+const CounterBytes = 8

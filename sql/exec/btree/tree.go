@@ -1,0 +1,294 @@
+package btree
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+)
+
+// A Tree is a B+ tree of entries in the state of a key. A small one is a single page within that state. The other
+// pages of a large one are entries of a map state, so they are loaded, evicted and checkpointed one by one.
+//
+// An entry of an inner page is the number of a child, and a key that is above all keys of the children before it and
+// not above any of its own. The key of the first entry is ignored. Pages are not merged, but none is empty.
+type Tree = tree
+
+// Stored: schemas have the name tree and its exported fields. Never rename them.
+type tree struct {
+	Root   Page
+	Height int32 // levels below the root
+	Pages  int64 // that were ever made
+}
+
+// Empty reports whether the tree has no entry.
+func (t *Tree) Empty() bool { return len(t.Root) == 0 }
+
+// A Forest works on one of the trees of each key of a subtask. Its methods are for the current key, and those that
+// change a tree need a state that was opened for writing. An entry that they return is valid until the tree changes.
+type Forest struct {
+	Index, Trees int64 // of this tree among those of a key
+	Width        int   // of a payload
+	LeafBytes    int   // the size beyond which a leaf is split
+	Unordered    bool  // entries stay in the order in which they were added, and cannot be found by key
+	pager
+}
+
+// LeafBytes returns the size of leaves for an input. Retractions hit the leaves of a large tree at random, and a
+// checkpoint writes a whole leaf for each, so those are small.
+func LeafBytes(retracts bool) int {
+	if retracts {
+		return PageBytes / 4
+	}
+	return PageBytes
+}
+
+// adopt stores a new page, and makes it child i of a parent.
+func (f *Forest) adopt(t *Tree, parent *Page, i int, key []byte, child Page) {
+	t.Pages++
+	id := t.Pages*f.Trees + f.Index
+	*parent = parent.insert(i, CounterBytes, key)
+	SetCounter(parent.Entry(i), 0, id)
+	f.add(id, child)
+}
+
+func childAt(p Page, i int) int64 { return Counter(p.Entry(i), 0) }
+
+// route returns the position of the child that a key belongs to.
+func (f *Forest) route(p Page, key []byte) int {
+	if f.Unordered {
+		return p.Len() - 1
+	}
+	i, found := p.search(1, CounterBytes, key)
+	if found {
+		return i
+	}
+	return i - 1
+}
+
+// Find returns the entry of a key for reading, or nil.
+func (f *Forest) Find(t *Tree, key []byte) []byte {
+	p := t.Root
+	for range t.Height {
+		p = f.read(t, childAt(p, f.route(p, key)))
+	}
+	i, found := p.search(0, f.Width, key)
+	if found {
+		return p.Entry(i)
+	}
+	return nil
+}
+
+// First returns the first entry of a tree that is not empty, for reading.
+func (f *Forest) First(t *Tree) []byte {
+	p := t.Root
+	for range t.Height {
+		p = f.read(t, childAt(p, 0))
+	}
+	return p.Entry(0)
+}
+
+// Last returns the last entry of a tree that is not empty, for reading.
+func (f *Forest) Last(t *Tree) []byte {
+	p := t.Root
+	for range t.Height {
+		p = f.read(t, childAt(p, p.Len()-1))
+	}
+	return p.Entry(p.Len() - 1)
+}
+
+// Put returns the entry of a key for writing its payload, which is zero if the entry is new.
+func (f *Forest) Put(t *Tree, key []byte) []byte {
+	if f.full(t.Root, t.Height, key) {
+		old := t.Root
+		t.Root = nil
+		f.adopt(t, &t.Root, 0, nil, old)
+		t.Height++
+	}
+	leaf := &t.Root
+	if t.Height > 0 {
+		leaf = f.descend(t, key)
+	}
+	i, found := leaf.Len(), false
+	if !f.Unordered {
+		i, found = leaf.search(0, f.Width, key)
+	}
+	if !found {
+		*leaf = f.roomy(*leaf, f.Width+len(key)+4).insert(i, f.Width, key)
+	}
+	return leaf.Entry(i)
+}
+
+// full reports whether a page must be split before it can take the key.
+func (f *Forest) full(p Page, height int32, key []byte) bool {
+	if height > 0 {
+		return len(p) > PageBytes-256 && p.Len() >= 4
+	}
+	return len(p)+f.Width+len(key)+4 > f.LeafBytes && p.Len() >= 2
+}
+
+// descend returns the leaf for a key, for writing. It splits the full pages on its way.
+func (f *Forest) descend(t *Tree, key []byte) *Page {
+	parent, p, rightmost := int64(RootPage), t.Root, true
+	for height := t.Height - 1; ; height-- {
+		i := f.route(p, key)
+		id := childAt(p, i)
+		rightmost = rightmost && i == p.Len()-1
+		if height == 0 {
+			leaf := f.Edit(t, id)
+			if !f.full(*leaf, 0, key) {
+				return leaf
+			}
+		} else if child := f.read(t, id); !f.full(child, height, key) {
+			parent, p = id, child
+			continue
+		}
+		above := f.Edit(t, parent)
+		separator, right := f.split(f.Edit(t, id), height, key, rightmost)
+		f.adopt(t, above, i+1, separator, right)
+		if f.Unordered || bytes.Compare(key, separator) >= 0 {
+			id = childAt(*above, i+1)
+		} else {
+			rightmost = false
+		}
+		if height == 0 {
+			return f.Edit(t, id)
+		}
+		parent, p = id, f.read(t, id)
+	}
+}
+
+// split cuts the second half off a page. If the key comes after all others, a leaf stays full and the new one is empty.
+func (f *Forest) split(p *Page, height int32, key []byte, rightmost bool) (separator []byte, right Page) {
+	n := p.Len()
+	if height == 0 && rightmost {
+		if f.Unordered {
+			return nil, make(Page, 0, f.LeafBytes)
+		}
+		last := p.Entry(n - 1)[f.Width:]
+		if bytes.Compare(key, last) > 0 {
+			return between(last, key), nil
+		}
+	}
+	right = slices.Clone(*p).remove(0, n/2)
+	if height > 0 {
+		separator = right.Entry(0)[CounterBytes:]
+	} else {
+		separator = between(p.Entry(n/2 - 1)[f.Width:], right.Entry(0)[f.Width:])
+	}
+	*p = p.remove(n/2, n)
+	return separator, right
+}
+
+// between returns the shortest beginning of high that is above low.
+func between(low, high []byte) []byte {
+	n := 0
+	for n < len(low) && low[n] == high[n] {
+		n++
+	}
+	return high[:n+1]
+}
+
+// Remove deletes the entry of a key, which must be there. The key may lie in the entry.
+func (f *Forest) Remove(t *Tree, key []byte) {
+	f.removeFrom(t, RootPage, t.Height, key)
+	f.lower(t)
+}
+
+// removeFrom reports whether the page has become empty.
+func (f *Forest) removeFrom(t *Tree, id int64, height int32, key []byte) bool {
+	var i int
+	if p := f.read(t, id); height == 0 {
+		i, _ = p.search(0, f.Width, key)
+	} else {
+		i = f.route(p, key)
+		if !f.removeFrom(t, childAt(p, i), height-1, key) {
+			return false
+		}
+		f.delete(t, childAt(p, i))
+	}
+	p := f.Edit(t, id)
+	*p = p.remove(i, i+1)
+	return len(*p) == 0
+}
+
+// lower replaces a root that has at most one child.
+func (f *Forest) lower(t *Tree) {
+	for t.Height > 0 && t.Root.Len() == 1 {
+		id := childAt(t.Root, 0)
+		t.Root = *f.Edit(t, id)
+		t.Height--
+		f.delete(t, id)
+	}
+	if t.Empty() {
+		t.Height = 0
+	}
+}
+
+// RemoveIf deletes the entries for which gone is true. It asks once for each. If gone is nil, it deletes all.
+func (f *Forest) RemoveIf(t *Tree, gone func(entry []byte) bool) {
+	f.removeBelow(t, RootPage, t.Height, gone)
+	f.lower(t)
+}
+
+// removeBelow reports whether the page has become empty.
+func (f *Forest) removeBelow(t *Tree, id int64, height int32, gone func(entry []byte) bool) bool {
+	if gone == nil && height == 0 && id != RootPage {
+		return true
+	}
+	p := f.read(t, id)
+	for i := p.Len() - 1; i >= 0; i-- {
+		switch {
+		case height == 0 && gone != nil && !gone(p.Entry(i)):
+			continue
+		case height > 0 && !f.removeBelow(t, childAt(p, i), height-1, gone):
+			continue
+		case height > 0:
+			f.delete(t, childAt(p, i))
+		}
+		edited := f.Edit(t, id)
+		p = edited.remove(i, i+1)
+		*edited = p
+	}
+	return len(p) == 0
+}
+
+// Leaves yields the leaves in order, or in reverse order, with their numbers. Only payloads may change meanwhile.
+func (f *Forest) Leaves(t *Tree, reverse bool) iter.Seq2[int64, Page] {
+	return func(yield func(int64, Page) bool) { f.leavesBelow(t, RootPage, t.Height, reverse, yield) }
+}
+
+func (f *Forest) leavesBelow(t *Tree, id int64, height int32, reverse bool, yield func(int64, Page) bool) bool {
+	p := f.read(t, id)
+	if height == 0 {
+		return yield(id, p)
+	}
+	for i := range p.Len() {
+		if reverse {
+			i = p.Len() - 1 - i
+		}
+		if !f.leavesBelow(t, childAt(p, i), height-1, reverse, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// EntriesFrom calls yield for the entries below a page from a key on, or for all if that is nil, until it returns
+// false. Only payloads may change meanwhile.
+func (f *Forest) EntriesFrom(
+	t *Tree, id int64, height int32, from []byte, yield func(leaf int64, i int, entry []byte) bool,
+) bool {
+	p, i := f.read(t, id), 0
+	if from != nil && height > 0 {
+		i = f.route(p, from)
+	} else if from != nil {
+		i, _ = p.search(0, f.Width, from)
+	}
+	for n := p.Len(); i < n; i, from = i+1, nil {
+		if height == 0 && !yield(id, i, p.Entry(i)) ||
+			height > 0 && !f.EntriesFrom(t, childAt(p, i), height-1, from, yield) {
+			return false
+		}
+	}
+	return true
+}

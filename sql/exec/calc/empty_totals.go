@@ -1,0 +1,106 @@
+package calc
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/udf"
+)
+
+// An aggregate without GROUP BY has a row before it has any input, so every job passes through a state in which
+//
+//	SELECT count_if(paid) / count(*) FROM orders
+//
+// divides by zero. No record is at fault, and a restart would meet the same row. An expression that fails on the
+// results of such an aggregate is therefore null for as long as the aggregate has counted nothing.
+
+// A totalColumn holds a result of an aggregate without GROUP BY.
+type totalColumn struct {
+	of       *plan.Node // the aggregate; nil for any other column
+	counts   bool       // it is 0 over no rows, and not null
+	computed bool       // by a projection of such results
+}
+
+// totalColumns has an element for each column of a node.
+type totalColumns []totalColumn
+
+// totalColumnsOf finds the results of aggregates without GROUP BY in the columns of all nodes.
+func totalColumnsOf(p *plan.Plan) map[*plan.Node]totalColumns {
+	all := map[*plan.Node]totalColumns{}
+	for _, n := range p.Nodes {
+		if n.Schema == nil {
+			continue
+		}
+		own := make(totalColumns, len(n.Schema.Fields))
+		all[n] = own
+		for _, in := range n.Inputs {
+			for i, total := range all[in] {
+				if total.of != nil {
+					own.inherit(n, in.Schema.Fields[i].Name, total)
+				}
+			}
+		}
+		if op, ok := n.Op.(plan.Aggregate); ok && op.Window == nil && hasSeedRow(n.Inputs[0]) {
+			for _, c := range op.Calls {
+				if c.Filter != nil { // which excludes the seed row
+					own[n.Schema.Index(c.Name)] = totalColumn{of: n, counts: c.Function == "count"}
+				}
+			}
+		}
+	}
+	return all
+}
+
+// inherit marks the columns of a node that come from a column of its input.
+func (all totalColumns) inherit(n *plan.Node, name string, total totalColumn) {
+	op, projects := n.Op.(plan.Project)
+	i := n.Schema.Index(name)
+	if i >= 0 && !projects {
+		all[i] = total
+	}
+	for i, c := range op.Columns {
+		switch {
+		case !plan.Reads(c.Value)[strings.ToLower(name)]:
+		case c.Value.Op == "col":
+			all[i] = total
+		default:
+			all[i] = totalColumn{of: total.of, counts: true, computed: true}
+		}
+	}
+}
+
+// hasSeedRow reports whether the input of an aggregate has the constant row that makes its group exist.
+func hasSeedRow(n *plan.Node) bool {
+	switch op := n.Op.(type) {
+	case plan.Values:
+		return len(op.Rows) == 1
+	case plan.Project, plan.Filter, plan.Union, plan.Periods, plan.During, plan.Stamp, plan.Inherit:
+		return slices.ContainsFunc(n.Inputs, hasSeedRow)
+	}
+	return false
+}
+
+// excuse reports whether a term has failed on a single row in which it reads an aggregate that has counted nothing.
+func (all totalColumns) excuse(t *operator.Term, run record.Run, err error) bool {
+	if err == nil || len(run.At) != 1 || udf.IsFailure(err) {
+		return false
+	}
+	counted := map[*plan.Node]bool{}
+	for i, total := range all {
+		if total.of == nil || total.computed && !t.Reads[i] || run.Batch.Columns[i].Null(int(run.At[0])) {
+			continue
+		}
+		order, ok := column.ScalarAt(run.Batch.Columns[i], int(run.At[0])).Compare(column.Scalar{Kind: column.IntScalar})
+		counted[total.of] = counted[total.of] || !total.counts || !ok || order != 0
+	}
+	for i, total := range all {
+		if total.of != nil && t.Reads[i] && !counted[total.of] {
+			return true
+		}
+	}
+	return false
+}

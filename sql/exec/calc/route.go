@@ -1,0 +1,124 @@
+package calc
+
+import (
+	"hash/fnv"
+	"slices"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// split adds an operator with several outputs, of which the last is its main one.
+func (b *Builder) split(
+	n *plan.Node, rows Rows, outputs []string, changes *operator.ChangeRouter,
+	choose func(run record.Run) ([]operator.RoutedRow, error),
+) {
+	var tags []*stream.Tag[Row]
+	var uses []stream.Use
+	for i, name := range outputs[:len(outputs)-1] {
+		tags = append(tags, stream.NewTag[Row](name))
+		uses = append(uses, tags[i])
+	}
+	main := b.ProcessRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		own := rows[from : from+len(run.At)]
+		all, err := choose(run)
+		all, err = changes.Complete(own, all, err)
+		for _, r := range all {
+			out.For(from + r.Index)
+			if r.Output < len(tags) {
+				tags[r.Output].Emit(out, r.Of(own))
+			} else {
+				out.Emit(r.Of(own))
+			}
+		}
+		return err
+	}, uses...)
+	b.Outputs[n] = map[string]Rows{outputs[len(tags)]: main}
+	for i, tag := range tags {
+		b.Outputs[n][outputs[i]] = stream.Side(main, tag)
+	}
+}
+
+// AddRoute adds the operator that sends rows to outputs by conditions, and notes those in Outputs.
+func (b *Builder) AddRoute(n *plan.Node, op plan.Route, rows Rows) error {
+	trees := plan.Exprs(op)
+	conditions, err := operator.CompileAll(trees, n.Schema)
+	if err != nil {
+		return err
+	}
+	changes, err := operator.NewChangeRouter(n, len(op.Outputs()), !op.All, trees...)
+	b.split(n, rows, op.Outputs(), changes, func(run record.Run) ([]operator.RoutedRow, error) {
+		return routeRun(run, op, conditions)
+	})
+	return err
+}
+
+// routeRun chooses the outputs of a run. A condition is evaluated only for the rows that may still go to its output.
+func routeRun(run record.Run, op plan.Route, conditions []*operator.Term) ([]operator.RoutedRow, error) {
+	out := make([]operator.RoutedRow, 0, len(run.At))
+	taken, open := make([]bool, len(run.At)), column.AllRows(len(run.At))
+	for k, t := range conditions {
+		if len(open) == 0 {
+			break
+		}
+		some := record.Run{Batch: run.Batch}
+		for _, i := range open {
+			some.At = append(some.At, run.At[i])
+		}
+		hits, err := t.Program.Rows(some.Pick(t.Reads))
+		if err != nil {
+			return nil, err
+		}
+		for _, i := range hits {
+			out, taken[open[i]] = append(out, operator.RoutedRow{Index: int(open[i]), Output: k}), true
+		}
+		if !op.All {
+			open = slices.DeleteFunc(open, func(i int32) bool { return taken[i] })
+		}
+	}
+	for i := range taken {
+		if !taken[i] && op.Otherwise != "" {
+			out = append(out, operator.RoutedRow{Index: i, Output: len(conditions)})
+		}
+	}
+	return out, nil
+}
+
+// AddSpread adds the operator that deals rows out in turn or by a hash, and notes its Outputs.
+func (b *Builder) AddSpread(n *plan.Node, op plan.Spread, rows Rows) error {
+	by, err := n.Indexes(op.By)
+	if err != nil {
+		return err
+	}
+	changes, err := operator.NewChangeRouter(n, len(op.To), false)
+	if err != nil {
+		return err
+	}
+	var turn atomic.Uint64
+	b.split(n, rows, op.To, changes, func(run record.Run) ([]operator.RoutedRow, error) {
+		to := make([]operator.RoutedRow, len(run.At))
+		for i, at := range run.At {
+			choice := turn.Add(1) - 1
+			if len(by) > 0 {
+				choice = hashColumns(Row{Batch: run.Batch, At: at}, by)
+			}
+			to[i] = operator.RoutedRow{Index: i, Output: int(choice % uint64(len(op.To)))}
+		}
+		return to, nil
+	})
+	return nil
+}
+
+// hashColumns returns a hash of some columns of a row, which is the same in every process and version.
+func hashColumns(r Row, by []int) uint64 {
+	h := fnv.New64a()
+	for _, i := range by {
+		h.Write(append([]byte(r.Value(i).Text()), 0)) //nolint:errcheck // a hash takes all
+	}
+	x := h.Sum64()
+	return x ^ x>>32
+}

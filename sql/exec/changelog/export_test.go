@@ -1,0 +1,3 @@
+package changelog
+
+type Normalizer = normalizer

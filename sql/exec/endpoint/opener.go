@@ -1,0 +1,145 @@
+package endpoint
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/spec"
+	views "github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// An Opener opens the connectors of one plan, which checks their options and does no I/O. The order of the calls
+// matters: a sink is told of the sources that were opened before it.
+type Opener struct {
+	Connectors    *spec.Registry
+	Queue         *spec.Output   // the sink of dead letters, or nil
+	QueueFailover []*spec.Output // its failover sinks
+
+	plan      *plan.Plan
+	sources   []spec.NamedInput // that were opened so far
+	envelopes bool              // rows have the key and the headers of their records
+}
+
+// NewOpener returns an opener that has opened nothing yet.
+func NewOpener(p *plan.Plan, connectors *spec.Registry) *Opener {
+	return &Opener{Connectors: connectors, plan: p, envelopes: slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool {
+		scan, _ := n.Op.(plan.Scan)
+		return scan.Envelopes
+	})}
+}
+
+// ReadsChangeLog reports whether a source that was opened reads the change log of a database table.
+func (o *Opener) ReadsChangeLog() bool {
+	return slices.ContainsFunc(o.sources, func(in spec.NamedInput) bool { return in.ChangeFields != nil })
+}
+
+// OpenSource opens the source of the node with a name, and notes it for the sinks.
+func (o *Opener) OpenSource(name string, c plan.Connector, declared []column.Field) (*spec.Input, error) {
+	s := o.Connectors.Source(c.Name)
+	if s == nil {
+		return nil, fmt.Errorf("this weir has no source %q", c.Name)
+	}
+	in, err := s.Open(c.Options, declared)
+	o.sources = append(o.sources, spec.NamedInput{Name: name, Input: in})
+	return in, err
+}
+
+// OpenMirror opens the source and the sink of a plan.Mirror.
+func (o *Opener) OpenMirror(n *plan.Node, op plan.Mirror) (*spec.Input, *spec.Output, error) {
+	in, err := o.OpenSource(n.Name, op.Source, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	sink := o.Connectors.Sink(op.Sink.Name)
+	if sink == nil || sink.Mirror == nil {
+		return nil, nil, fmt.Errorf("this weir has no sink %q that mirrors tables", op.Sink.Name)
+	}
+	out, err := sink.Mirror.Open(op.Sink.Options, spec.Rows{Schema: n.Schema, Sources: o.sources})
+	return in, out, err
+}
+
+// OpenSink opens a sink for some rows.
+func (o *Opener) OpenSink(c plan.Connector, rows spec.Rows) (*spec.Output, error) {
+	s := o.Connectors.Sink(c.Name)
+	if s == nil {
+		return nil, fmt.Errorf("this weir has no sink %q", c.Name)
+	}
+	rows.Sources, rows.Envelopes = o.sources, o.envelopes
+	return s.Open(c.Options, rows)
+}
+
+// OpenChain opens a sink and then its failovers.
+func (o *Opener) OpenChain(n *plan.Node, op plan.Write) (chain []*spec.Output, err error) {
+	_, ordered := n.Inputs[0].Op.(plan.Upserts)
+	for _, c := range append([]plan.Connector{op.Sink}, op.Failover...) {
+		out, err := o.OpenSink(c, spec.Rows{Schema: op.Encoded(n.Schema), Changes: op.Changes, Ordered: ordered})
+		if err != nil {
+			return nil, err
+		}
+		dropColumns(out, op.Switch)
+		chain = append(chain, out)
+	}
+	return chain, nil
+}
+
+// dropColumns tells a sink that would keep them which columns its earlier queries wrote.
+func dropColumns(out *spec.Output, s *plan.Switch) {
+	if s != nil && len(s.Dropped) > 0 && out.Sink.Stores(spec.DroppedOption) {
+		names, _ := json.Marshal(s.Dropped) // strings cannot fail
+		out.Options[spec.DroppedOption] = string(names)
+	}
+}
+
+// OpenQueue opens the sink of dead letters, if there is one.
+func (o *Opener) OpenQueue(e plan.Errors) (err error) {
+	if e.Action == plan.DeadLetter && e.Queue.Name != "" {
+		o.Queue, err = o.OpenSink(e.Queue, spec.Rows{Schema: operator.DeadLetterSchema})
+	}
+	for _, c := range e.Failover {
+		out, err := o.OpenSink(c, spec.Rows{Schema: operator.DeadLetterSchema})
+		if err != nil {
+			return err
+		}
+		o.QueueFailover = append(o.QueueFailover, out)
+	}
+	return err
+}
+
+// DescribeSources adds the scans upstream of a node.
+func (o *Opener) DescribeSources(n *plan.Node, seen map[*plan.Node]bool, to map[string]views.Source) {
+	if seen[n] {
+		return
+	}
+	seen[n] = true
+	for _, in := range n.Inputs {
+		o.DescribeSources(in, seen, to)
+	}
+	i := slices.IndexFunc(o.sources, func(in spec.NamedInput) bool { return in.Name == n.Name })
+	if i < 0 {
+		return
+	}
+	s := views.Source{Connector: o.sources[i].Source.Name}
+	for _, d := range o.sources[i].Datasets() {
+		if d.Kind != spec.Address { // it may hold credentials, and so may the query of a URL
+			s.Datasets = append(s.Datasets, views.WithoutQuery(d.Name))
+		}
+	}
+	to[n.Name] = s
+}
+
+// ReadsTable reports whether a source upstream of a node reads a Delta table.
+func (o *Opener) ReadsTable(n *plan.Node) bool {
+	sources := map[string]views.Source{}
+	o.DescribeSources(n, map[*plan.Node]bool{}, sources)
+	for _, s := range sources {
+		if s.Connector == delta.Kind {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,168 @@
+package external
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/sql/exec/join"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/tablecopy"
+	"github.com/weirstream/weir/stream"
+)
+
+// A lookupFunc passes on the rows of a table whose key columns have some values. Otherwise it is like a queryFunc.
+type lookupFunc = func(ctx context.Context, values [][]byte, rows func(*column.Batch) error) error
+
+// A lookupDriver is the source driver of a database that can be asked for the rows of a key.
+type lookupDriver interface {
+	Lookup(c dataflow.Connector, columns, keys []string) (lookupFunc, error)
+}
+
+// maxMatchBytes limits the rows of one key.
+const maxMatchBytes = 16 << 20
+
+// matchesSchema is that of the column with the packed right rows of a left row, as a list of appendPart.
+var matchesSchema = column.NewSchema(column.Col("*matches", column.Of(column.KindBinary)))
+
+func appendPart(list, part []byte) []byte {
+	return append(binary.BigEndian.AppendUint32(list, uint32(len(part))), part...)
+}
+
+func splitParts(list []byte) (parts [][]byte) {
+	for len(list) > 0 {
+		end := 4 + binary.BigEndian.Uint32(list)
+		parts, list = append(parts, list[4:end]), list[end:]
+	}
+	return parts
+}
+
+// databaseLookup adds the operators of a lookup join with a table of a database. The first ones add the column of
+// matchesSchema to each left row, and the last one makes pairs of that.
+func (b *Builder) databaseLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+	b.StopTrial()
+	j, encode, err := join.NewTable(n, op, table)
+	if err != nil {
+		return rows, err
+	}
+	left := n.Inputs[0].Schema
+	leftKeys, tableKeys := plan.QueriedKeys(op, n.Inputs[1])
+	query, err := b.openLookup(n.Name, table, tableKeys)
+	if err != nil {
+		return rows, err
+	}
+	find := matchFinder(query, encode)
+	if table.Keep > 0 {
+		find = cached(table.Keep, find)
+	}
+	find = b.withRetries(find, askTimeout)
+	widened := *n
+	widened.Schema = column.NewSchema(slices.Concat(left.Fields, matchesSchema.Fields)...)
+	rows = b.addFound(&widened, rows, func(ctx context.Context, r Row, _ bool) (*Row, error) {
+		key, ok := j.KeyOf(r)
+		if !ok {
+			return nil, nil
+		}
+		request := appendPart(nil, key)
+		for i, name := range leftKeys {
+			value, fits := r.Value(left.Index(name)).Cast(table.Columns.Fields[table.Columns.Index(tableKeys[i])].Type)
+			if !fits { // no row has it, and PostgreSQL would refuse the query
+				return nil, nil
+			}
+			request = appendPart(request, []byte(value.Text()))
+		}
+		return find(ctx, string(request))
+	}, append(b.lookupTries(askTimeout), stream.Capacity(queriesAtOnce))...)
+	return stream.ProcessMany(rows, n.Name+" pairs", func(out stream.Emitter[Row], rows []Row) error {
+		for from, run := range record.Runs(rows) {
+			m, found := join.NewMatches(len(run.At)), run.Batch.Columns[len(left.Fields)]
+			for i, at := range run.At {
+				for _, right := range splitParts(found.Bytes(int(at))) {
+					m.Add(int32(i), column.Packed(right))
+				}
+			}
+			run.Batch = run.Batch.Project(left)
+			if err := j.Emit(out, rows, from, run, m); err != nil {
+				return err
+			}
+		}
+		return nil
+	}), nil
+}
+
+// matchFinder returns a finder of rows with matchesSchema. Its value lists the join's key, and then the parameters of
+// the query. Keys are compared again, because the query may have only some, and its collation may ignore letter case.
+func matchFinder(query lookupFunc, encode tablecopy.EncodeFunc) finder {
+	return func(ctx context.Context, request string) (*Row, error) {
+		parts := splitParts([]byte(request))
+		var found []byte
+		err := query(ctx, parts[1:], func(batch *column.Batch) error {
+			err := encode(batch, func(_ int, key, row []byte) {
+				if bytes.Equal(key, parts[0]) {
+					found = appendPart(found, row)
+				}
+			})
+			if len(found) > maxMatchBytes {
+				err = fmt.Errorf("one key has more than %d MiB of rows: join by more columns", maxMatchBytes>>20)
+			}
+			if err != nil {
+				return badRowError{fmt.Errorf("the lookup table: %w", err)}
+			}
+			return nil
+		})
+		if errors.As(err, new(parameterError)) {
+			err = badRowError{err}
+		}
+		if err != nil || found == nil {
+			return nil, err
+		}
+		return &Row{Batch: textRow(matchesSchema, string(found))}, nil
+	}
+}
+
+// openLookup returns the query of a table by some of its columns. It follows a rotation of the password.
+func (b *Builder) openLookup(step string, table plan.LookupTable, keys []string) (lookupFunc, error) {
+	driver, ok := b.Connectors.SourceDrivers()[table.Database.Name].(lookupDriver)
+	if !ok {
+		return nil, fmt.Errorf("this program has no connector %s that looks rows up", table.Database.Name)
+	}
+	in, err := b.Connectors.Source(table.Database.Name).Open(table.Database.Options, nil)
+	if err != nil {
+		return nil, err
+	}
+	password := plainCredential(in.Options["password"])
+	if secret.Refers(in.Options["password"]) {
+		password = b.credential(step, in.Options["password"])
+	}
+	var columns []string
+	for _, f := range table.Columns.Fields {
+		columns = append(columns, f.Name)
+	}
+	var mu sync.Mutex // guards options, query and invalid
+	options := in.Options
+	query, invalid := driver.Lookup(dataflow.Connector{Options: options}, columns, keys)
+	return func(ctx context.Context, values [][]byte, rows func(*column.Batch) error) error {
+		mu.Lock()
+		now := password(ctx).Reveal()
+		if now != options["password"] {
+			options = maps.Clone(options)
+			options["password"] = now
+			query, invalid = driver.Lookup(dataflow.Connector{Options: options}, columns, keys)
+		}
+		current, err := query, invalid
+		mu.Unlock()
+		if err != nil {
+			return err
+		}
+		return current(ctx, values, rows)
+	}, invalid
+}

@@ -1,0 +1,139 @@
+package external
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
+	"github.com/weirstream/weir/sql/exec/join"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/tablecopy"
+	"github.com/weirstream/weir/stream"
+)
+
+// AddLookupJoin adds the operators of a lookup join that asks a service, a database or a Delta table for its right
+// rows.
+func (b *Builder) AddLookupJoin(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+	switch {
+	case table.URL != "":
+		return b.serviceLookup(n, op, table, rows)
+	case table.Database.Name != "":
+		return b.databaseLookup(n, op, table, rows)
+	}
+	return b.tableLookup(n, op, table, rows)
+}
+
+// tableLookup adds the operator of a lookup join with a Delta table.
+func (b *Builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+	j, encode, err := join.NewTable(n, op, table)
+	if err != nil {
+		return rows, err
+	}
+	// A subtask takes over an update that is at most a quarter of the TTL old, and keeps it for the rest.
+	shared := b.copyOf(table.Table, table.Columns.Fields, table.Keep/4, tablecopy.Options{
+		Encode: encode, Volatile: join.IsRightVolatile(n.Inputs[1]),
+	})
+	if table.Keep == 0 {
+		shared.fresh = plan.MaxDuration
+	}
+	load := func(ctx context.Context) (*tablecopy.Copy, error) {
+		c, err := shared.update(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("the lookup table %s: %w", table.Table, err)
+		}
+		return c, nil
+	}
+	return stream.ProcessFresh(rows, n.Name, load, table.Keep-table.Keep/4, j.Process), nil
+}
+
+// serviceLookup adds the operators of a lookup join with an HTTP service, which has one key and no other condition. The
+// key of an answer is the one that was asked for.
+func (b *Builder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupTable, rows Rows) (Rows, error) {
+	above, table, err := join.CompileRight(n.Inputs[1])
+	key := table.Schema.Index(n.Inputs[1].Origin(op.RightKeys[0]))
+	ask := b.finder(n.Name, plan.Lookup{Key: service.Parameter, Add: table.Schema.Fields, URL: service.URL, Bearer: service.Bearer, Keep: service.Keep})
+	find := func(ctx context.Context, value string) (*Row, error) {
+		keys := column.NewVector(table.Schema.Fields[key].Type)
+		if x, ok := column.TextOf(value).Cast(keys.Type); !ok || !keys.AppendScalar(x) {
+			return nil, nil // no key of that type equals it
+		}
+		found, err := ask(ctx, value)
+		if found == nil {
+			return nil, err
+		}
+		answer := &column.Batch{Schema: table.Schema, Len: 1, Columns: slices.Clone(found.Batch.Columns)}
+		answer.Columns[key] = keys
+		made, _, err := above(answer)
+		if err != nil {
+			return nil, badRowError{err}
+		}
+		if made.Len == 0 {
+			return nil, nil
+		}
+		return &Row{Batch: made}, nil
+	}
+	return b.lookupWith(n, n.Schema.Index(op.LeftKeys[0]), find, true, askTimeout, rows), err
+}
+
+// A sharedCopy is the copy of a lookup table for all subtasks of an operator in a process. It is updated only when rows
+// need it, so an idle job makes no requests, and it is removed when the attempt ends.
+type sharedCopy struct {
+	opts  tablecopy.Options
+	fresh time.Duration // for which an update also serves the other subtasks
+	clock clock.Clock
+
+	mu        sync.Mutex // guards the rest, and is held during an update
+	copy      *tablecopy.Copy
+	loaded    bool
+	updatedAt time.Duration
+}
+
+// copyOf completes the options for some columns of a table in the lake.
+func (b *Builder) copyOf(name string, columns []column.Field, fresh time.Duration, o tablecopy.Options) *sharedCopy {
+	root, open := b.Lake, tablestore.NewOpener(b.Connectors.LakeStores())
+	for _, f := range columns {
+		o.Columns = append(o.Columns, f.Name)
+	}
+	o.Open = func(ctx context.Context) (*deltalake.Table, error) {
+		uri, err := driver.Find(ctx, open, name, root)
+		if err != nil {
+			return nil, err
+		}
+		store, err := open(context.WithoutCancel(ctx), uri) // it outlives the call
+		if err != nil {
+			return nil, err
+		}
+		return deltalake.Open(ctx, store, deltalake.TableOptions{ForgetRemoved: true})
+	}
+	return &sharedCopy{opts: o, fresh: fresh, clock: clock.Wall()}
+}
+
+func (s *sharedCopy) update(ctx context.Context) (*tablecopy.Copy, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.loaded && s.clock.Monotonic()-s.updatedAt < s.fresh {
+		return s.copy, nil
+	}
+	if s.copy == nil {
+		memory := jobmem.FromContext(ctx)
+		s.opts.Memory, s.opts.Dir = memory, memory.SpillDir()
+		c := tablecopy.New(s.opts)
+		if err := memory.OnClose(c.Close); err != nil {
+			return nil, err
+		}
+		s.copy = c
+	}
+	if err := s.copy.Update(ctx); err != nil {
+		return nil, err
+	}
+	s.loaded, s.updatedAt = true, s.clock.Monotonic()
+	return s.copy, nil
+}

@@ -1,0 +1,7 @@
+// Package join has the operators of regular, range, interval, temporal, lookup and window joins, which are those of
+// Flink SQL. A lookup join that asks another system is in package external, and makes its pairs with a Table.
+//
+// Concurrency: a compiled join is shared by its subtasks and never changes. Each subtask has a joiner of its own.
+//
+// Durability: the rows that wait for partners are keyed state. Layout: docs/internals/format/packed.md.
+package join

@@ -1,0 +1,115 @@
+package join
+
+import (
+	"math"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// tableLoaded is the first watermark of a lookup join. The table holds the watermark back until it has ended.
+const tableLoaded = dataflow.MinTime + 1
+
+// AddLookup adds the operators of a lookup join whose table is a stream that ends.
+func AddLookup(b *operator.Builder, n *plan.Node, op plan.LookupJoin, in []Rows) (Rows, error) {
+	m, err := newTimedJoin(b, n, op.Join)
+	if err != nil {
+		return Rows{}, err
+	}
+	rows := in[0]
+	if n.Inputs[0].EventTime() == "" { // without a watermark the join would not learn that the table has ended
+		rows = operator.AssignProcessingTime(rows, n.Name)
+	}
+	hold := stream.Punctuated(func(Row) time.Time { return operator.NoTime },
+		func(Row) (time.Time, bool) { return operator.NoTime, false }).Idle(plan.MaxDuration)
+	left := m.left.timedRows(rows, n.Name, constantTime(math.MinInt64), constantTime(tableLoaded),
+		m.kind == plan.LeftJoin)
+	loading := stream.AssignTime(in[1], n.Name+" loading", hold)
+	table := operator.Pack(loading, n.Name+" table", func(p *operator.RowPacker, r Row) (sidedRow, bool) {
+		packed, ok := m.right.pack(p, r, false)
+		return sidedRow{packed.Key, packed.Row, true, r.Gone()}, ok
+	})
+	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{btree.WaitingChunks}}
+	spec.New = func() timedJoinProcessor { return &lookupJoiner{m.newJoiner(btree.WaitingChunks, btree.WaitingChunks)} }
+	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(table, func(r sidedRow) string { return r.Key }))
+	return operator.PassThrough(joined.Keeps(m.keeps(op)), n.Name+" rows"), nil
+}
+
+// A lookupJoiner is one subtask of a lookup join with a stream that ends. A key has the left rows that wait for that,
+// and the rows of the table, each in the order of arrival.
+type lookupJoiner struct{ timedJoiner }
+
+// Process implements stream.KeyedProcessor. A lookup changes no state, so checkpoints do not write the table again.
+func (j *lookupJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput) error {
+	j.begin(keys)
+	loading := keys.Watermark().UnixMicro() < tableLoaded
+	for i := range rows {
+		if loading {
+			j.Forests[0].Insert(&j.Change(keys, i).Sides[0], rows[i].TimedRow)
+			btree.SetTimerBy(keys, tableLoaded)
+			continue
+		}
+		s := j.Read(keys, i)
+		j.output.key = i
+		j.join(s, rows[i].Row)
+		s.DropIfEmpty(keys)
+	}
+	return j.output.flush()
+}
+
+// ProcessRight changes the table.
+func (j *lookupJoiner) ProcessRight(keys btree.TimedKeys, rows []sidedRow) error {
+	j.begin(keys)
+	for i, r := range rows {
+		s := j.Change(keys, i)
+		if !r.Gone {
+			j.Forests[1].Insert(&s.Sides[1], btree.TimedRow{Row: r.Row})
+		} else if e := j.find(s, r.Row); e != nil {
+			j.Forests[1].Delete(&s.Sides[1], e)
+		} else {
+			keys.Count(operator.UnmatchedRetractionsMetric, 1)
+		}
+		s.DropIfEmpty(keys)
+	}
+	return nil
+}
+
+func (j *lookupJoiner) find(s *btree.TimedState, row column.Packed) btree.TimedEntry {
+	for e := range j.Forests[1].Through(&s.Sides[1], operator.Never) {
+		if e.Row() == row {
+			return e
+		}
+	}
+	return nil
+}
+
+func (j *lookupJoiner) join(s *btree.TimedState, l column.Packed) {
+	for r := range j.Forests[1].Through(&s.Sides[1], operator.Never) {
+		j.output.lookedUp(l, r.Row())
+	}
+	j.output.endLookup(l)
+}
+
+// OnTimers implements stream.TimedProcessor.
+func (j *lookupJoiner) OnTimers(keys btree.TimedKeys) error {
+	j.begin(keys)
+	for i := range keys.Len() {
+		s := j.Change(keys, i)
+		j.output.key = i
+		for l := range j.Forests[0].Through(&s.Sides[0], operator.Never) {
+			j.join(s, l.Row())
+		}
+	}
+	err := j.output.flush()
+	for i := range keys.Len() {
+		s := keys.Change(i)
+		j.Forests[0].Expire(&s.Sides[0], operator.Never)
+		s.DropIfEmpty(keys)
+	}
+	return err
+}

@@ -1,0 +1,365 @@
+package join
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// An unboundedJoin is a join that keeps its rows until they are retracted or expire.
+type unboundedJoin struct {
+	out      *column.Schema
+	pairs    bool // the result has the pairs: it is no semi or anti join
+	sides    [2]storedSide
+	residual *operator.Term // nil: all rows of a key match
+	both     *column.Schema // the columns of both sides, which it reads
+	ttl      time.Duration
+	contest  *contest // may be nil
+
+	// perRow says that the rows of a key may differ in whether they have a match, and that the result depends on it.
+	// That comes of a residual condition, and of rows that expire one by one.
+	perRow bool
+}
+
+// A storedSide says what a join keeps of one input. An entry of its tree is a packed row after those counters that
+// it needs. Rows that are never retracted have an entry each, and are sorted only in a range join.
+type storedSide struct {
+	*joinSide
+	retracts  bool
+	unique    bool // see plan.Join.Unique
+	countOnly bool // only the number of its rows matters
+
+	// alone is what a row without a partner adds to the result when it gets its first match: -1 in an outer or anti
+	// join, 1 in a semi join, and 0 if the result has no such rows.
+	alone int64
+
+	copies, matches, stamp int // where the counters are, or noCounter. stamp is the processing time of the last insertion.
+	width                  int
+
+	bounds *joinBounds // nil unless it is a range join
+	prefix int         // the bytes that such a join has before a row
+}
+
+const noCounter = -1
+
+// aloneOf has storedSide.alone of the left and the right side.
+var aloneOf = [...][2]int64{
+	plan.InnerJoin: {0, 0}, plan.LeftJoin: {-1, 0}, plan.RightJoin: {0, -1}, plan.FullJoin: {-1, -1}, plan.SemiJoin: {1, 0}, plan.AntiJoin: {-1, 0},
+}
+
+func (s *storedSide) addCounters(perRow, expires bool) {
+	s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(perRow && s.alone != 0), s.addCounter(expires)
+}
+
+// addCounter returns the place of a new counter if it is needed.
+func (s *storedSide) addCounter(needed bool) int {
+	if !needed {
+		return noCounter
+	}
+	s.width += btree.CounterBytes
+	return s.width - btree.CounterBytes
+}
+
+// copiesOf returns how often the row of an entry is there.
+func (s *storedSide) copiesOf(entry []byte) int64 {
+	if !s.retracts {
+		return 1
+	}
+	return btree.Counter(entry, s.copies)
+}
+
+func (s *storedSide) row(entry []byte) column.Packed {
+	return column.Packed(operator.StringView(entry[s.width+s.prefix:]))
+}
+
+// addUnbounded adds the operators of a join without an interval. residual may be nil.
+func addUnbounded(
+	b *operator.Builder, n *plan.Node, op plan.Join, m *matcher, bounds [2]*joinBounds, in []Rows,
+	residual *operator.Term,
+) Rows {
+	sides := [2]*joinSide{m.left, m.right}
+	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < plan.SemiJoin, residual: residual, both: m.both, ttl: b.TTL}
+	j.perRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
+	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
+	keeps += op.UniqueSignature()
+	if residual != nil {
+		keeps += fmt.Sprint(", ", op.Residual.Format())
+	}
+	if op.Residual == nil {
+		j.contest = contestOf(b, n, op, sides)
+	}
+	var keyed [2]stream.Keyed[string, Row]
+	for i, side := range sides {
+		s := &j.sides[i]
+		s.joinSide, s.retracts, s.alone = side, n.Inputs[i].Mode == plan.Retract, aloneOf[op.Kind][i]
+		s.unique, s.countOnly = op.Unique.Is(i), i == 1 && !j.pairs && !j.perRow
+		s.addCounters(j.perRow, j.ttl > 0)
+		if bounds[i] != nil {
+			s.sortBy(bounds[i])
+		}
+		keeps += fmt.Sprint(", ", side.keeps(), ", retractions: ", s.retracts)
+		by := rowkey.Column{In: side.schema, Columns: side.keys, NotNull: side.strict, DropNulls: s.alone >= 0}
+		keyed[i] = by.KeyBy(in[i], n.Name+" "+side.name)
+	}
+	sorter := operator.SorterFor(b, n, sides[0].keys, operator.NewRowCodec)
+	expires, uses := j.ttl > 0, []stream.Use{btree.Pages}
+	if bounds[0] != nil {
+		spec := stream.KeyedSpec[rangeState, Row, Row]{Expires: expires, Uses: uses, NewSorter: sorter}
+		spec.New = func() stream.KeyedProcessor[rangeState, Row, Row] { return rangeJoiner{j.newJoiner()} }
+		return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
+	}
+	spec := stream.KeyedSpec[joinState, Row, Row]{Expires: expires, Uses: uses, NewSorter: sorter}
+	spec.New = func() stream.KeyedProcessor[joinState, Row, Row] { return j.newJoiner() }
+	return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
+}
+
+// A joinState is the left and the right rows of a key.
+//
+// Stored: schemas have the name joinState and its exported fields. Never rename them.
+type joinState struct{ Sides [2]sideState }
+
+// Stored: schemas have the name sideState and its exported fields. Never rename them.
+type sideState struct {
+	Rows   int64 // that are there
+	Stored btree.Tree
+}
+
+// HeapBytes is for the state budget.
+func (s *joinState) HeapBytes() int { return cap(s.Sides[0].Stored.Root) + cap(s.Sides[1].Stored.Root) }
+
+func (s *joinState) empty() bool {
+	l, r := &s.Sides[0], &s.Sides[1]
+	return l.Rows == 0 && r.Rows == 0 && l.Stored.Empty() && r.Stored.Empty()
+}
+
+type joinKeys = stream.Keys[joinState, Row]
+
+// A joiner is one subtask of such a join. A call has rows of one input, so the rows of the other stay where they are.
+type joiner struct {
+	*unboundedJoin
+	forests [2]btree.Forest
+	output  joinOutput
+	tests   pairTests
+	order   []int32
+	spans   []span // of the rows of the call, in a range join
+	classes classRange
+	packed  []byte
+	now     int64
+}
+
+func (u *unboundedJoin) newJoiner() *joiner {
+	j := &joiner{unboundedJoin: u, output: newJoinOutput(u)}
+	for i, s := range u.sides {
+		sorted := s.retracts || s.bounds != nil
+		j.forests[i] = btree.Forest{Index: int64(i), Trees: 2, Width: s.width, LeafBytes: btree.LeafBytes(sorted),
+			Unordered: !sorted}
+	}
+	return j
+}
+
+func (j *joiner) begin(keys joinKeys) {
+	j.forests[0].Begin(keys.Scope())
+	j.forests[1].Begin(keys.Scope())
+	j.now, j.classes = keys.ProcessingTime().UnixMicro(), classRange{}
+}
+
+// Process implements stream.KeyedProcessor.
+func (j *joiner) Process(keys joinKeys, side int, rows []Row) error {
+	j.begin(keys)
+	j.output.begin(keys, side)
+	for order := j.orderOf(side, rows); len(order) > 0; {
+		n := len(order)
+		if j.residual != nil {
+			var err error
+			if n, err = j.test(keys, side, rows, order); err != nil {
+				return err
+			}
+		}
+		for k, i := range order[:n] {
+			j.handle(keys, side, int(i), rows[i], j.tests.of(k))
+		}
+		order = order[n:]
+	}
+	if err := j.output.flush(); err != nil || !j.sides[side].unique {
+		return err
+	}
+	return j.freePartners(keys, side, rows)
+}
+
+// orderOf returns the order in which rows are handled. Insertions go first where an update would otherwise leave the
+// rows of the other side without a match for a moment.
+func (j *joiner) orderOf(side int, rows []Row) []int32 {
+	later := j.sides[side].retracts && j.sides[1-side].alone != 0 && j.ttl == 0
+	j.order = j.order[:0]
+	for i := range rows {
+		if !later || !rows[i].Gone() {
+			j.order = append(j.order, int32(i))
+		}
+	}
+	for i := 0; len(j.order) < len(rows); i++ {
+		if rows[i].Gone() {
+			j.order = append(j.order, int32(i))
+		}
+	}
+	return j.order
+}
+
+// handle adds or retracts row i. holds has the residual condition for each of its candidates.
+func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
+	mine, sign := &j.sides[side], operator.SignOf(r)
+	if mine.alone < 0 && rowkey.OfRow(r) == rowkey.Unmatchable {
+		j.output.own(r, sign)
+		return
+	}
+	isNew := keys.Read(i) == nil
+	s := keys.Change(i)
+	if isNew && j.ttl > 0 {
+		keys.SetExpiry(time.UnixMicro(j.now).Add(j.ttl))
+	}
+	own := &s.Sides[side]
+	entry, counts := j.store(keys, side, i, s, r, sign)
+	if counts {
+		own.Rows += sign
+		flips := !j.perRow && own.Rows > 0 != (own.Rows-sign > 0)
+		matches := s.Sides[1-side].Rows
+		if matches > 0 && (j.pairs || j.perRow || flips && j.sides[1-side].alone != 0) {
+			matches = j.meet(side, i, s, r, sign, flips, holds)
+		}
+		if mine.matches != noCounter && entry != nil {
+			if sign > 0 && mine.copiesOf(entry) == 1 {
+				btree.SetCounter(entry, mine.matches, matches)
+			}
+			matches = btree.Counter(entry, mine.matches) // with the partners that have expired since
+		}
+		if mine.alone != 0 && matches > 0 == (mine.alone > 0) {
+			j.output.own(r, sign)
+		}
+	}
+	if entry != nil && mine.copiesOf(entry) == 0 {
+		j.forests[side].Remove(&own.Stored, j.packed)
+	}
+	if mine.retracts && s.empty() {
+		keys.Drop()
+	}
+}
+
+// store counts a row in its entry, which it returns if there is one. counts is false if the rows that are there stay
+// the same.
+func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int64) (entry []byte, counts bool) {
+	mine, other := &j.sides[side], &j.sides[1-side]
+	settles := other.unique || other.countOnly && !other.retracts && !mine.retracts // with its first row
+	if mine.countOnly || settles && s.Sides[1-side].Rows > 0 {
+		return nil, true // nothing can change what this row adds to the result
+	}
+	if mine.bounds != nil {
+		j.packSorted(side, &s.Sides[side], r, j.spans[i])
+	} else {
+		j.packed = mine.layout.Append(j.packed[:0], r.Batch.Columns, int(r.At))
+	}
+	entry = j.forests[side].Put(&s.Sides[side].Stored, j.packed)
+	if sign > 0 && mine.stamp != noCounter {
+		btree.SetCounter(entry, mine.stamp, j.now)
+	}
+	if !mine.retracts {
+		return entry, true
+	}
+	was := btree.Counter(entry, mine.copies)
+	if was+sign < 0 && j.ttl > 0 {
+		keys.Count(operator.UnmatchedRetractionsMetric, 1)
+		return entry, false
+	}
+	btree.SetCounter(entry, mine.copies, was+sign)
+	return entry, max(was, was+sign) > 0
+}
+
+// meet emits what a row does to its partners on the other side, and returns their number. flips says that the row is
+// the first or the last match of them all.
+func (j *joiner) meet(side, i int, s *joinState, r Row, sign int64, flips bool, holds []bool) (matches int64) {
+	other, forest, rows := &j.sides[1-side], &j.forests[1-side], &s.Sides[1-side].Stored
+	tested := 0
+	j.eachCandidate(1-side, rows, i, func(leaf int64, at int, entry []byte) {
+		copies := other.copiesOf(entry)
+		tested++
+		if copies <= 0 || j.residual != nil && !holds[tested-1] {
+			return
+		}
+		matches += copies
+		if other.matches != noCounter {
+			entry = forest.Edit(rows, leaf).Entry(at)
+			was := btree.Counter(entry, other.matches)
+			btree.SetCounter(entry, other.matches, was+sign)
+			flips = was > 0 != (was+sign > 0)
+		}
+		var alone int64
+		if flips {
+			alone = sign * other.alone * copies
+		}
+		j.output.partner(r, other.row(entry), sign*copies, alone)
+	})
+	return matches
+}
+
+// eachCandidate visits the entries of a side that may match row i of the call.
+func (j *joiner) eachCandidate(side int, t *btree.Tree, i int, visit func(leaf int64, at int, entry []byte)) {
+	if j.sides[side].bounds != nil {
+		j.eachOverlap(side, t, j.spans[i], visit)
+		return
+	}
+	for id, leaf := range j.forests[side].Leaves(t, false) {
+		for at := range leaf.Len() {
+			visit(id, at, leaf.Entry(at))
+		}
+	}
+}
+
+// Full implements stream.KeyedProcessor. A join holds no keys.
+func (*joiner) Full() bool { return false }
+
+// Release implements stream.KeyedProcessor.
+func (*joiner) Release(joinKeys) error { return nil }
+
+// Expire implements stream.KeyedProcessor. It reads all rows of the key, so it waits at least half the TTL until the
+// next time.
+func (j *joiner) Expire(key joinKeys) {
+	j.begin(key)
+	s, ttl, oldest := key.Change(0), j.ttl.Microseconds(), int64(math.MaxInt64)
+	for i := range j.sides {
+		side, own := &j.sides[i], &s.Sides[i]
+		j.forests[i].RemoveIf(&own.Stored, func(entry []byte) bool {
+			stamp := btree.Counter(entry, side.stamp)
+			if stamp > j.now-ttl {
+				oldest = min(oldest, stamp)
+				return false
+			}
+			own.Rows -= side.copiesOf(entry)
+			return true
+		})
+		if own.Stored.Empty() {
+			own.Rows = 0 // the partners of a unique row are counted, but not stored
+		}
+	}
+	if s.empty() {
+		key.Drop()
+		return
+	}
+	key.SetExpiry(time.UnixMicro(max(oldest+ttl, j.now+ttl/2)))
+}
+
+// LeafWidths returns the width of a payload in the tree of each input, or 0 if its rows are never retracted.
+func LeafWidths(p *plan.Plan, n *plan.Node, op plan.Join) (widths []int) {
+	for i, in := range n.Inputs {
+		s := storedSide{retracts: in.Mode == plan.Retract, alone: aloneOf[op.Kind][i]}
+		if s.retracts {
+			s.addCounters(op.Kind != plan.InnerJoin && (op.Residual != nil || p.TTL > 0), p.TTL > 0)
+		}
+		widths = append(widths, s.width)
+	}
+	return widths
+}

@@ -1,0 +1,183 @@
+package join
+
+import (
+	"cmp"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/stream"
+)
+
+// pairRows are pairs of a row that has just come and a stored row of the other side.
+type pairRows struct {
+	rows   []Row
+	stored []column.Packed
+}
+
+func (p *pairRows) add(r Row, stored column.Packed) {
+	p.rows, p.stored = append(p.rows, r), append(p.stored, stored)
+}
+
+// take moves the pairs into the columns of both sides, of which it skips those that are nil. A semi or anti join passes
+// only those of the left side. The rows are of the given side.
+func (p *pairRows) take(to []*column.Vector, j *unboundedJoin, side int) (err error) {
+	split := len(j.sides[0].schema.Fields)
+	columns := [2][]*column.Vector{to[:split], to[split:]}
+	operator.Gather(columns[side], p.rows)
+	if len(columns[1-side]) > 0 {
+		err = j.sides[1-side].layout.Unpack(columns[1-side], p.stored...)
+	}
+	p.reset()
+	return err
+}
+
+func (p *pairRows) reset() {
+	clear(p.rows)
+	clear(p.stored)
+	p.rows, p.stored = p.rows[:0], p.stored[:0]
+}
+
+// A joinOutput collects the results of one call of a joiner into batches.
+type joinOutput struct {
+	join  *unboundedJoin
+	nulls [2]Row // of each side
+
+	keys joinKeys
+	side int // of the rows of the call
+	pairRows
+	kinds []stream.ChangeKind
+	judge judge
+	err   error
+}
+
+func newJoinOutput(j *unboundedJoin) joinOutput {
+	nulls := [2]Row{{Batch: operator.NullRow(j.sides[0].schema)}, {Batch: operator.NullRow(j.sides[1].schema)}}
+	return joinOutput{join: j, nulls: nulls, judge: judge{contest: j.contest}}
+}
+
+func (o *joinOutput) begin(keys joinKeys, side int) { o.keys, o.side = keys, side }
+
+// own adds or retracts a row of the call without a partner.
+func (o *joinOutput) own(r Row, n int64) { o.emit(r, o.join.sides[1-o.side].nulls, n) }
+
+// partner adds so many pairs and so many copies of the stored row alone, or retracts them. Retractions come first.
+func (o *joinOutput) partner(r Row, stored column.Packed, pairs, alone int64) {
+	if alone < 0 {
+		o.emit(o.nulls[o.side], stored, alone)
+	}
+	if o.join.pairs {
+		o.emit(r, stored, pairs)
+	}
+	if alone > 0 {
+		o.emit(o.nulls[o.side], stored, alone)
+	}
+}
+
+func (o *joinOutput) emit(r Row, stored column.Packed, n int64) {
+	kind := stream.Insert
+	if n < 0 {
+		kind, n = stream.Delete, -n
+	}
+	for range n {
+		o.add(r, stored)
+		o.kinds = append(o.kinds, kind)
+		if len(o.kinds) == operator.OutputRows {
+			o.err = o.flush()
+		}
+	}
+}
+
+// bytes returns the size of the collected results, each of which has its own copy of its rows.
+func (o *joinOutput) bytes() (n int64) {
+	for i, r := range o.rows {
+		if o.join.pairs || o.side == 0 {
+			n += r.Bytes()
+		}
+		if o.join.pairs || o.side == 1 {
+			n += int64(len(o.stored[i]))
+		}
+	}
+	return n
+}
+
+// flush emits what was collected, and returns the first error so far.
+func (o *joinOutput) flush() error {
+	if len(o.kinds) == 0 {
+		return o.err
+	}
+	o.err = cmp.Or(o.err, o.dropLosers())
+	if o.err != nil || !(&operator.Expansion{Reserver: o.keys}).Add(1, o.bytes()) {
+		o.reset()
+		o.kinds = o.kinds[:0]
+		return cmp.Or(o.err, operator.ErrNoMemory)
+	}
+	out := column.NewBatch(o.join.out)
+	err := o.take(out.Columns, o.join, o.side)
+	if err == nil {
+		operator.EmitBatch(o.keys, out, o.kinds)
+	}
+	o.kinds = o.kinds[:0]
+	return err
+}
+
+// pairTests has the residual condition for some rows of a call, with each of their candidates.
+type pairTests struct {
+	holds  []bool
+	starts []int // in holds, of each row
+
+	pairRows       // that have yet to be tested
+	at       []int // their places in holds
+}
+
+// testedPairs is the number of pairs after which no further row is tested ahead.
+const testedPairs = 1 << 20
+
+// of returns the results from those of the k-th tested row on, or nil without a condition.
+func (t *pairTests) of(k int) []bool {
+	if len(t.starts) == 0 {
+		return nil
+	}
+	return t.holds[t.starts[k]:]
+}
+
+// test computes the residual condition over columns, for the first n rows of an order. An error in it fails the job.
+func (j *joiner) test(keys joinKeys, side int, rows []Row, order []int32) (n int, err error) {
+	t, other := &j.tests, &j.sides[1-side]
+	t.holds, t.starts = t.holds[:0], t.starts[:0]
+	for ; n < len(order) && len(t.holds) < testedPairs && err == nil; n++ {
+		t.starts = append(t.starts, len(t.holds))
+		s := keys.Read(int(order[n]))
+		if s == nil {
+			continue
+		}
+		j.eachCandidate(1-side, &s.Sides[1-side].Stored, int(order[n]), func(_ int64, _ int, entry []byte) {
+			if other.copiesOf(entry) > 0 {
+				t.add(rows[order[n]], other.row(entry))
+				t.at = append(t.at, len(t.holds))
+			}
+			t.holds = append(t.holds, false)
+			if len(t.at) == operator.OutputRows {
+				err = cmp.Or(err, j.testCollected(side))
+			}
+		})
+	}
+	return n, cmp.Or(err, j.testCollected(side))
+}
+
+func (j *joiner) testCollected(side int) error {
+	t, at := &j.tests, j.tests.at
+	if len(at) == 0 {
+		return nil
+	}
+	t.at = at[:0]
+	pairs := j.residual.NewInput(j.both)
+	pairs.Len = len(at)
+	if err := t.take(pairs.Columns, j.unboundedJoin, side); err != nil {
+		return err
+	}
+	hits, err := j.residual.Program.Rows(pairs)
+	for _, i := range hits {
+		t.holds[at[i]] = true
+	}
+	return err
+}

@@ -1,0 +1,101 @@
+package join
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// A seededKey is the state of a key of a join, for reading.
+type seededKey struct {
+	sides  *[2]sideState
+	sorted bool // its entries have the prefix of a range join
+}
+
+// Seed emits the pairs of an inner join, or the rows of one side.
+func (j *joiner) Seed(keys joinKeys, part string) error {
+	return j.seed(keys, part, func(i int) seededKey { return seededKey{sides: &keys.Read(i).Sides} })
+}
+
+func (j *joiner) seed(keys joinKeys, part string, read func(i int) seededKey) error {
+	j.begin(keys)
+	out, side := seedOutput{keys: keys, sides: j.sides[:], batch: column.NewBatch(j.out)}, 0
+	if part != "" {
+		side = slices.Index([]string{plan.SeedLeft, plan.SeedRight}, part)
+		out.sides, out.batch = j.sides[side:side+1], column.NewBatch(j.sides[side].schema)
+	}
+	for i := 0; i < keys.Len() && out.err == nil; i++ {
+		key := read(i)
+		for entry, row := range j.storedRows(key, side) {
+			switch {
+			case part != "":
+				out.add(row)
+			case key.sorted:
+				j.eachOverlap(1, &key.sides[1].Stored, j.sides[0].spanOf(entry), func(_ int64, _ int, right []byte) {
+					for range j.sides[1].copiesOf(right) {
+						out.add(row, j.sides[1].row(right))
+					}
+				})
+			default:
+				for _, right := range j.storedRows(key, 1) {
+					out.add(row, right)
+				}
+			}
+		}
+	}
+	out.flush()
+	return out.err
+}
+
+// storedRows yields each copy of the rows that one side has of the current key, with its entry.
+func (j *joiner) storedRows(key seededKey, side int) iter.Seq2[[]byte, column.Packed] {
+	s := &j.sides[side]
+	start := s.width
+	if key.sorted {
+		start += s.prefix
+	}
+	return func(yield func([]byte, column.Packed) bool) {
+		j.forests[side].EntriesFrom(&key.sides[side].Stored, btree.RootPage, key.sides[side].Stored.Height, nil,
+			func(_ int64, _ int, entry []byte) bool {
+				for range s.copiesOf(entry) {
+					if !yield(entry, column.Packed(operator.StringView(entry[start:]))) {
+						return false
+					}
+				}
+				return true
+			})
+	}
+}
+
+// A seedOutput collects the results of a seed into batches.
+type seedOutput struct {
+	keys  joinKeys
+	sides []storedSide // of which each result has a row
+	batch *column.Batch
+	bytes int
+	err   error
+}
+
+func (o *seedOutput) add(rows ...column.Packed) {
+	columns := o.batch.Columns
+	for i := 0; i < len(rows) && o.err == nil; i++ {
+		n := len(o.sides[i].schema.Fields)
+		o.err = o.sides[i].layout.Unpack(columns[:n], rows[i])
+		columns, o.bytes = columns[n:], o.bytes+len(rows[i])
+	}
+	o.batch.Len++
+	if o.batch.Len == operator.OutputRows || o.bytes > operator.HeldBytes {
+		o.flush()
+	}
+}
+
+func (o *seedOutput) flush() {
+	if o.err == nil {
+		operator.EmitInserts(o.keys, o.batch, o.batch.Len)
+	}
+	o.batch, o.bytes = column.NewBatch(o.batch.Schema), 0
+}

@@ -1,0 +1,150 @@
+package join
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// AddVersions adds the operator of a plan.Versions. As updates, rows that a filter rejects go on as deletes.
+func AddVersions(n *plan.Node, rows Rows) Rows {
+	return stream.Process(rows, n.Name, func(out stream.Emitter[Row], r Row) {
+		if r.Change == stream.Insert {
+			r.Change = stream.UpdateAfter
+		}
+		if r.Change != stream.UpdateBefore {
+			out.Emit(r)
+		}
+	})
+}
+
+// Stored: schemas have the name keyedVersion and its exported fields. Never rename them.
+type keyedVersion struct {
+	Key string
+	btree.TimedVersion
+}
+
+// AddTemporal adds the operators that join each left row with the right version that was valid at its time.
+func AddTemporal(b *operator.Builder, n *plan.Node, op plan.TemporalJoin, in []Rows) (Rows, error) {
+	m, err := newTimedJoin(b, n, op.Join)
+	if err != nil {
+		return Rows{}, err
+	}
+	lag := op.Lag(n.Inputs[0], n.Inputs[1]).Microseconds()
+	leftTime := operator.TimeColumn{Index: m.left.schema.Index(op.LeftTime), Shift: lag}
+	rightTime := operator.TimeColumn{Index: m.right.schema.Index(op.RightTime), Shift: lag}
+	left := m.left.timedRows(in[0], n.Name, leftTime, leftTime, m.kind == plan.LeftJoin)
+	right := operator.Pack(in[1], n.Name+" right", func(p *operator.RowPacker, r Row) (keyedVersion, bool) {
+		at, timed := rightTime.Of(r)
+		if !timed {
+			at = operator.Never
+		}
+		packed, ok := m.right.pack(p, r, false)
+		return keyedVersion{packed.Key, btree.TimedVersion{At: at, Gone: r.Gone(), Row: packed.Row}}, ok
+	})
+	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{btree.WaitingChunks}}
+	spec.New = func() timedJoinProcessor {
+		return &temporalJoiner{m.newJoiner(btree.WaitingChunks, btree.WaitingChunks)}
+	}
+	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(right, func(v keyedVersion) string { return v.Key }))
+	return operator.PassThrough(joined.Keeps(m.keeps(op)), n.Name+" rows"), nil
+}
+
+// A temporalJoiner is one subtask of a plan.TemporalJoin. A key has the left rows that wait for the watermark, and the
+// versions that they or later rows may need.
+type temporalJoiner struct{ timedJoiner }
+
+// Process implements stream.KeyedProcessor.
+func (j *temporalJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput) error {
+	j.begin(keys)
+	watermark := keys.Watermark().UnixMicro()
+	for i, l := range rows {
+		s := j.Change(keys, i)
+		if l.Until > watermark {
+			j.Forests[0].Insert(&s.Sides[0], l.TimedRow)
+			btree.SetTimerBy(keys, l.Until)
+			continue
+		}
+		if l.Until != math.MinInt64 {
+			j.reportLate(keys)
+		}
+		j.output.key = i
+		j.join(s, l.Row, l.Until)
+		s.DropIfEmpty(keys)
+	}
+	return j.output.flush()
+}
+
+// ProcessRight adds versions. Of two with one time, the later to arrive counts. One without a time follows all that
+// came before it.
+func (j *temporalJoiner) ProcessRight(keys btree.TimedKeys, rows []keyedVersion) error {
+	j.begin(keys)
+	forest := &j.Forests[1]
+	for i, v := range rows {
+		versions := &j.Change(keys, i).Sides[1]
+		switch before := forest.LastThrough(versions, v.At); {
+		case v.At == operator.Never:
+			v.At = keys.Watermark().UnixMicro() + 1
+			if before != nil {
+				v.At = max(v.At, before.Until()+1)
+			}
+		case before != nil && before.Until() == v.At:
+			forest.Delete(versions, before)
+		}
+		forest.Insert(versions, v.Stored())
+		btree.SetTimerBy(keys, j.outdatedAt(versions))
+	}
+	return nil
+}
+
+// outdatedAt returns when the first version is no longer needed.
+func (j *temporalJoiner) outdatedAt(versions *btree.TimedTree) int64 {
+	second := false
+	for v := range j.Forests[1].Through(versions, operator.Never) {
+		if second || v.Marked() {
+			return v.Until()
+		}
+		second = true
+	}
+	return operator.Never
+}
+
+func (j *temporalJoiner) join(s *btree.TimedState, l column.Packed, at int64) {
+	v := j.Forests[1].LastThrough(&s.Sides[1], at)
+	if v != nil && !v.Marked() {
+		j.output.lookedUp(l, v.Row())
+	}
+	j.output.endLookup(l)
+}
+
+// OnTimers implements stream.TimedProcessor.
+func (j *temporalJoiner) OnTimers(keys btree.TimedKeys) error {
+	j.begin(keys)
+	now := operator.TimerWatermark(keys)
+	for i := range keys.Len() {
+		s := j.Change(keys, i)
+		j.output.key = i
+		for l := range j.Forests[0].Through(&s.Sides[0], now) {
+			j.join(s, l.Row(), l.Until())
+		}
+	}
+	err := j.output.flush()
+	for i := range keys.Len() {
+		s := keys.Change(i)
+		waiting, versions := &s.Sides[0], &s.Sides[1]
+		j.Forests[0].Expire(waiting, now)
+		valid := j.Forests[1].LastThrough(versions, now)
+		if valid != nil && valid.Marked() {
+			j.Forests[1].Expire(versions, now)
+		} else if valid != nil {
+			j.Forests[1].Expire(versions, operator.AddTime(valid.Until(), -1))
+		}
+		btree.SetTimerBy(keys, min(j.Forests[0].NextExpiry(waiting, true), j.outdatedAt(versions)))
+		s.DropIfEmpty(keys)
+	}
+	return err
+}

@@ -1,0 +1,186 @@
+package join
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// A pairOutput collects the possible results of a timedJoin. It tests the residual condition over columns, and emits
+// batches in the order of collection. Until flush, the trees that its rows and marks lie in must not change.
+type pairOutput struct {
+	join *timedJoin
+	keys btree.TimedKeys
+	key  int // the current one, whose event time the next results get
+
+	rows       [2][]column.Packed
+	candidates []candidate
+	bytes      int64 // of rows
+	found      byte  // the mark of the left row that is being looked up
+	tested     []column.Packed
+	judge      judge
+	err        error
+}
+
+type candidate struct {
+	leftMark, rightMark *byte // which a match sets to 1; nil if nobody asks
+	key                 int32
+	kind                candidateKind
+}
+
+type candidateKind uint8
+
+const (
+	ifMatching  candidateKind = iota
+	unlessFound               // a padded left row behind the pairs that were looked up for it
+	padded
+)
+
+// pair adds two rows that match if the residual condition holds.
+func (o *pairOutput) pair(l, r column.Packed, leftMark, rightMark *byte) {
+	o.add(l, r, leftMark, rightMark, ifMatching)
+}
+
+// pad adds a row without a partner.
+func (o *pairOutput) pad(side int, row column.Packed) {
+	rows := [2]column.Packed{o.join.left.nulls, o.join.right.nulls}
+	rows[side] = row
+	o.add(rows[0], rows[1], nil, nil, padded)
+}
+
+// lookedUp is pair for a left row whose partners come one after the other, and are followed by endLookup.
+func (o *pairOutput) lookedUp(l, r column.Packed) { o.pair(l, r, &o.found, nil) }
+
+// endLookup pads the row of a left join if none of them matches.
+func (o *pairOutput) endLookup(l column.Packed) {
+	if o.join.kind == plan.LeftJoin {
+		o.add(l, o.join.right.nulls, nil, nil, unlessFound)
+	}
+}
+
+func (o *pairOutput) add(l, r column.Packed, leftMark, rightMark *byte, kind candidateKind) {
+	o.rows[0] = append(o.rows[0], l)
+	o.rows[1] = append(o.rows[1], r)
+	o.candidates = append(o.candidates, candidate{leftMark, rightMark, int32(o.key), kind})
+	o.bytes += int64(len(l) + len(r))
+	if len(o.candidates) == operator.OutputRows || o.bytes > operator.HeldBytes {
+		o.err = o.flush()
+	}
+}
+
+// flush sets the marks, emits the results, and returns the first error so far.
+func (o *pairOutput) flush() error {
+	if o.err == nil && len(o.candidates) > 0 {
+		o.err = o.emit()
+		o.keys.Read(o.key)
+	}
+	clear(o.rows[0])
+	clear(o.rows[1])
+	clear(o.candidates)
+	o.rows[0], o.rows[1], o.candidates, o.bytes = o.rows[0][:0], o.rows[1][:0], o.candidates[:0], 0
+	return o.err
+}
+
+func (o *pairOutput) emit() error {
+	if !(&operator.Expansion{Reserver: o.keys}).Add(1, o.bytes) {
+		return operator.ErrNoMemory
+	}
+	hits, err := o.test()
+	if err != nil {
+		return err
+	}
+	n, err := o.dropLosers(o.choose(hits))
+	if n == 0 {
+		return err
+	}
+	out := column.NewBatch(o.join.out)
+	out.Len = n
+	for side, rows := range o.rows {
+		if err := o.unpack(out, side, rows[:n]); err != nil {
+			return err
+		}
+	}
+	for i := range n {
+		o.keys.Read(int(o.candidates[i].key))
+		o.keys.Emit(Row{Batch: out, At: int32(i)})
+	}
+	return nil
+}
+
+// unpack fills the columns of one side, of which a semi or anti join has only the left.
+func (o *pairOutput) unpack(to *column.Batch, side int, rows []column.Packed) error {
+	switch split := len(o.join.left.schema.Fields); {
+	case side == 0:
+		return o.join.left.layout.Unpack(to.Columns[:split], rows...)
+	case len(to.Columns) > split:
+		return o.join.right.layout.Unpack(to.Columns[split:], rows...)
+	}
+	return nil
+}
+
+// test returns for which of the candidates ifMatching the residual condition holds. An error in it fails the job.
+func (o *pairOutput) test() (hits []int32, err error) {
+	residual := o.join.residual
+	if residual == nil || !slices.ContainsFunc(o.candidates, func(c candidate) bool { return c.kind == ifMatching }) {
+		return nil, nil
+	}
+	pairs := residual.NewInput(o.join.both)
+	for side, rows := range o.rows {
+		o.tested = o.tested[:0]
+		for i, row := range rows {
+			if o.candidates[i].kind == ifMatching {
+				o.tested = append(o.tested, row)
+			}
+		}
+		if err := o.unpack(pairs, side, o.tested); err != nil {
+			return nil, err
+		}
+	}
+	pairs.Len = len(o.tested)
+	clear(o.tested)
+	return residual.Program.Rows(pairs)
+}
+
+// choose moves the results to the front of the candidates, and returns their number.
+func (o *pairOutput) choose(hits []int32) (n int) {
+	if o.join.kind == plan.InnerJoin && o.join.residual == nil {
+		return len(o.candidates)
+	}
+	tested := int32(0)
+	for i := range o.candidates {
+		c, chosen := &o.candidates[i], true
+		switch c.kind {
+		case unlessFound:
+			chosen, o.found = o.found == 0, 0
+		case ifMatching:
+			hit := len(hits) > 0 && hits[0] == tested
+			if hit {
+				hits = hits[1:]
+			}
+			tested++
+			chosen = (hit || o.join.residual == nil) && o.mark([2]*byte{c.leftMark, c.rightMark})
+		}
+		if !chosen {
+			continue
+		}
+		if n < i {
+			o.rows[0][n], o.rows[1][n], o.candidates[n] = o.rows[0][i], o.rows[1][i], *c
+		}
+		n++
+	}
+	return n
+}
+
+// mark notes a match, and reports whether it is a result.
+func (o *pairOutput) mark(marks [2]*byte) bool {
+	result := o.join.kind < plan.SemiJoin || o.join.kind == plan.SemiJoin && *marks[0] == 0
+	for _, mark := range marks {
+		if mark != nil {
+			*mark = 1
+		}
+	}
+	return result
+}

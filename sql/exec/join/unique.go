@@ -1,0 +1,59 @@
+package join
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+)
+
+// One input of a join may have at most one row of each key (plan.Join.Unique). While that row is stored, the rows of
+// the other input can get no further partner, so they are not kept. A second row would miss them, and fails the job.
+
+// repeated returns the error for such a second row.
+func (s *joinSide) repeated(row column.Packed) error {
+	batch := column.NewBatch(s.schema)
+	if err := s.layout.Unpack(batch.Columns, row); err != nil {
+		return err
+	}
+	var key []string
+	for _, c := range s.keys {
+		key = append(key, s.schema.Fields[c].Name+" = "+column.ScalarAt(batch.Columns[c], 0).Text())
+	}
+	return fmt.Errorf("the %s side of the join has a second row with %s, although its table declares that key with RELY: "+
+		"remove the duplicates from the input, or the key from the declaration", s.name, strings.Join(key, " and "))
+}
+
+// freePartners is for rows of the unique input whose results have been emitted. The number of their partners stays,
+// because an outer join needs it.
+func (j *joiner) freePartners(keys joinKeys, side int, rows []Row) error {
+	mine := &j.sides[side]
+	for i, r := range rows {
+		switch s := keys.Read(i); {
+		case s == nil:
+		case s.Sides[side].Rows > 1:
+			return mine.repeated(column.Packed(mine.layout.Append(nil, r.Batch.Columns, int(r.At))))
+		case !s.Sides[1-side].Stored.Empty():
+			partners := &keys.Change(i).Sides[1-side].Stored
+			if partners.Height > 0 {
+				j.forests[1-side].RemoveIf(partners, nil)
+			}
+			partners.Root = nil
+		}
+	}
+	return nil
+}
+
+// freePartners is for a row of the unique input that has been joined, and is about to be stored.
+func (j *intervalJoiner) freePartners(s *btree.TimedState, side int, row column.Packed) error {
+	if !s.Sides[side].Empty() {
+		return [2]*joinSide{j.left, j.right}[side].repeated(row)
+	}
+	other := 1 - side
+	if !j.of.pads[other] && !s.Sides[other].Empty() {
+		j.Forests[other].Expire(&s.Sides[other], operator.Never)
+	}
+	return nil
+}

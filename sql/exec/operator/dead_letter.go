@@ -1,0 +1,247 @@
+package operator
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/jsoncodec"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/udf"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A DeadLetter is a rejected record, as the dead-letter queue holds it.
+//
+// Stored: schemas have the name DeadLetter and its exported fields. Never rename them.
+type DeadLetter struct {
+	Step   string    `json:"step"`
+	Reason string    `json:"reason"`
+	Record string    `json:"record"` // as the step got it
+	Source string    `json:"source"` // "": it is not known, or made of several records
+	Split  string    `json:"split"`  // partition of a topic, file, address
+	Offset int64     `json:"offset"` // there; of a file the line
+	Time   time.Time `json:"time"`   // when it happened; zero: nobody said
+	ID     string    `json:"id"`
+
+	// Only the dead letters of Go jobs have these. See stream.DeadLetter.
+	Key    *string `json:"key,omitempty"`
+	Stack  string  `json:"stack,omitempty"`
+	Input  *int64  `json:"input,omitempty"`
+	Change string  `json:"change,omitempty"`
+}
+
+// DeadLetterSchema has the columns of a DeadLetter.
+var DeadLetterSchema = plan.DeadLetterSchema
+
+// Row returns the dead letter as a row of DeadLetterSchema, without the values of secrets in its reason.
+func (r *DeadLetter) Row() Row {
+	b := column.NewBatch(DeadLetterSchema)
+	b.Len = 1
+	for i, s := range []string{r.Step, secret.Redact(r.Reason), r.Record} {
+		b.Columns[i].AppendString(readable(s))
+	}
+	if r.Split == "" {
+		b.Columns[3].AppendNull()
+		b.Columns[4].AppendNull()
+		b.Columns[5].AppendNull()
+	} else {
+		b.Columns[3].AppendString(r.Source)
+		b.Columns[4].AppendString(readable(r.Split))
+		b.Columns[5].AppendLong(r.Offset)
+	}
+	if !r.Time.After(NoTime) {
+		b.Columns[6].AppendNull()
+	} else {
+		b.Columns[6].AppendLong(r.Time.UnixMicro())
+	}
+	b.Columns[7].AppendString(r.ID)
+	return Row{Batch: b}
+}
+
+// readable returns a text that every sink takes: bytes that are no UTF-8 are written as \xe4. JSON knows no such
+// sign, so that a record put back is refused again rather than changed.
+func readable(text string) string {
+	if utf8.ValidString(text) {
+		return text
+	}
+	var out strings.Builder
+	for i, r := range text {
+		_, n := utf8.DecodeRuneInString(text[i:])
+		if r == utf8.RuneError && n == 1 {
+			fmt.Fprintf(&out, `\x%02x`, text[i])
+		} else {
+			out.WriteRune(r)
+		}
+	}
+	return out.String()
+}
+
+// NewLetterID returns a random id for a dead letter.
+func NewLetterID() string { return strings.ToLower(rand.Text()[:12]) }
+
+var rejectedRows = stream.NewTag[Row]("refused")
+
+// RejectTags returns the tags of an operator that may reject rows.
+func (b *Builder) RejectTags() []stream.Use {
+	if b.Action == plan.Fail {
+		return nil
+	}
+	return []stream.Use{rejectedRows}
+}
+
+// Rejecting collects the dead letters of an operator that may reject rows, and returns its other rows.
+func (b *Builder) Rejecting(rows Rows) Rows { return CollectRejected(b, rows) }
+
+// CollectRejected is the method rejecting for an operator with results of any type.
+func CollectRejected[T any](b *Builder, results stream.Stream[T]) stream.Stream[T] {
+	if b.Action != plan.Fail {
+		b.Rejected = append(b.Rejected, stream.Side(results, rejectedRows))
+	}
+	return results
+}
+
+// A rejecter is a stream.Emitter of any type.
+type rejecter interface {
+	stream.Sided
+	Count(metric string, n int64)
+	Time() time.Time
+}
+
+// The cures for a bad record follow another sentence.
+const (
+	flowRecordCure = ". To keep such records as dead letters, add `errors: {files: {path: FOLDER}}` to the flow. " +
+		"To drop them, add `errors: drop`"
+	sqlRecordCure = ". To keep such records as dead letters, add `SET 'errors' = 'files'; SET 'errors.path' = 'FOLDER';` " +
+		"to the job. To drop them, add `SET 'errors' = 'drop';`"
+)
+
+// A recordError is a record that fails its job.
+type recordError struct{ why, record, cure string }
+
+func (e *recordError) Error() string {
+	return fmt.Sprintf("%s. The record is %.500s%s", e.why, e.record, e.cure)
+}
+
+// Cure returns the end of the message. The subtask puts the record's position before it.
+func (e *recordError) Cure() string { return e.cure }
+
+// Reject applies the error policy to a record that a step cannot process. An error fails the job.
+func (b *Builder) Reject(out rejecter, step, text string, from *record.Origin, err error) error {
+	if udf.IsFailure(err) {
+		return err
+	}
+	why := ErrorReason(err)
+	if _, ok := errors.AsType[FatalError](err); ok {
+		return &recordError{why: why, record: text}
+	}
+	switch b.Action {
+	case plan.Fail:
+		if b.SQL {
+			return &recordError{why, text, sqlRecordCure}
+		}
+		return &recordError{why, text, flowRecordCure}
+	case plan.Drop:
+		b.dropped.Add(1, step, why)
+	}
+	out.Count(spi.RejectedRecords, 1)
+	rejectedRows.Emit(out, DeadLetterRow(step, b.LetterTags[step], why, text, out.Time(), from))
+	return nil
+}
+
+// ErrorReason returns the text of an error without the names that mean nothing to a user.
+func ErrorReason(err error) string {
+	return strings.NewReplacer("deltalake: ", "", "there is no "+record.Rest+".", "there is no ").Replace(err.Error())
+}
+
+// RowJSON writes rows as JSON objects. It is safe for concurrent use.
+var RowJSON = jsoncodec.ForRows()
+
+// RowText returns a row as a dead letter holds it. That is JSON, unless a string is not UTF-8.
+func RowText(r Row) string {
+	r = WithoutProvenance(r)
+	line, err := RowJSON.Append(nil, spi.Pointer(&r))
+	if err != nil {
+		return r.String()
+	}
+	return string(line)
+}
+
+// DeadLetterRow returns the row that the error output gets for a record. Its id ends with tag.
+func DeadLetterRow(step, tag, why, text string, at time.Time, from *record.Origin) Row {
+	r := DeadLetter{Step: step, Reason: why, Record: text, Time: at, ID: NewLetterID() + tag}
+	if from != nil {
+		r.Source, r.Split, r.Offset = from.Source, from.Split, from.Offset
+	}
+	return r.Row()
+}
+
+// A FatalError fails the job, whatever the error policy is.
+type FatalError struct{ Err error }
+
+func (e FatalError) Error() string { return e.Err.Error() }
+
+// Rejected is the name of the operator that gets the dead letters of a job without a dead-letter queue, or of a test.
+const Rejected = "refused"
+
+// QueueSink is the name of the sink that writes the dead-letter queue.
+const QueueSink = model.QueueSink
+
+// These follow the name of a source in the step of a dead letter whose record is not a row.
+const (
+	PollSuffix  = " readings" // a poll that the server did not answer; the record is its address
+	LinesSuffix = " lines"    // a line that means nothing without the header of its file
+)
+
+// CollectRejects makes dead letters of the records that a connector rejected. source is "" for a sink.
+func (b *Builder) CollectRejects(all stream.Stream[stream.Rejected], step, source, suffix string) {
+	b.Claim(Purpose{Node: b.Current})
+	defer b.Claim(Purpose{DeadLetters: true})
+	letters := stream.Process(all, step+suffix+" refused", func(out stream.Emitter[Row], x stream.Rejected) {
+		r := DeadLetter{Step: step, Reason: x.Error, Record: string(x.Value), Time: out.Time()}
+		r.ID = NewLetterID() + b.LetterTags[step]
+		if source != "" {
+			r.locate(source, x)
+		}
+		if b.Action == plan.Drop {
+			b.dropped.Add(1, r.Step, r.Reason)
+		}
+		out.Emit(r.Row())
+	})
+	b.Rejected = append(b.Rejected, letters)
+}
+
+// locate notes where a source read the record that it rejected.
+func (r *DeadLetter) locate(source string, x stream.Rejected) {
+	r.Source, r.Split, r.Offset = source, x.Split, x.Offset
+	if strings.Contains(x.Source, "://") {
+		r.Split = x.Source + scan.TickMark + x.Split
+	}
+	if len(x.Key) > 0 && string(x.Key) == x.Source {
+		r.Step += PollSuffix
+	}
+}
+
+// CountDropped returns the function that logs the rows that a sink has rejected and dropped.
+func (b *Builder) CountDropped(step string) func(n int, why error) {
+	return func(n int, why error) { b.dropped.Add(n, step, ErrorReason(why)) }
+}
+
+// WithoutProvenance returns a row without the columns of plan.Provenance.
+func WithoutProvenance(r Row) Row {
+	fields := r.Batch.Schema.Fields
+	n := len(fields) - 2
+	if n >= 0 && fields[n].Name == plan.OriginColumn {
+		r.Batch = &column.Batch{Schema: &column.Schema{Fields: fields[:n]}, Len: r.Batch.Len, Columns: r.Batch.Columns[:n]}
+	}
+	return r
+}

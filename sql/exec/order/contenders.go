@@ -1,0 +1,35 @@
+package order
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// AddContenders compares the rows of each run among themselves.
+func AddContenders(b *operator.Builder, n *plan.Node, op plan.Contenders, rows Rows) (Rows, error) {
+	keys, err := n.Indexes(op.Keys)
+	values, order := n.Schema.Index(op.Column), column.Order{Descending: !op.Least, NullsLast: true}
+	times := -1
+	var cutter plan.Cutter
+	if op.Window != nil {
+		times, cutter = n.Schema.Index(op.Window.Time), op.Window.Cutter()
+	}
+	need := make([]bool, len(n.Schema.Fields))
+	for c := range need {
+		need[c] = c == values || c == times || slices.Contains(keys, c)
+	}
+	return b.Filter(rows, n.Name, nil, func(run record.Run) ([]int32, error) {
+		in := run.Pick(need)
+		g := rowkey.GroupRows(in, keys)
+		defer g.Release()
+		if times >= 0 {
+			g.SplitByWindow(in.Columns[times], cutter, op.Margin.Microseconds())
+		}
+		return g.Unbeaten(in.Columns[values], order), nil
+	}), err
+}

@@ -1,0 +1,199 @@
+package order
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// A recognition is a plan.Match that is compiled.
+//
+// It does not use package stream/pattern, which answers another question. That finds every choice of rows that fits,
+// and emits each when it is complete. SQL asks for one match for each starting row, chosen by preference and emitted in
+// the order of the starts, and needs alternatives, reluctant quantifiers, PREV, and running aggregates in conditions.
+type recognition struct {
+	plan.Match
+	*ordering
+	*automaton
+
+	definitions  []definition // for each variable
+	defineTotals matchTotals
+	remembers    bool // a condition depends on which rows the partial match has
+	lookback     int
+	complete     []bool // for each step, see automaton.ends
+	skipTo       []bool // for each variable
+
+	measures      []*matchValue
+	measureTotals matchTotals
+	results       *column.Layout
+	bench         *matchBench // see forSubtask
+}
+
+// A definition is a plan.Definition that is compiled.
+type definition struct {
+	plan.Definition
+	current   int // position of the value of Current in Args
+	condition *expr.Program
+	schema    *column.Schema
+	values    []*matchValue
+	remembers bool
+}
+
+// A matchBench is the memory in which a subtask matches rows.
+type matchBench struct {
+	argumentCache
+	values []*column.Batch // for each definition
+	out    *column.Batch
+	buf    []byte
+	now    int64 // the time of the row or timeout that is being handled
+
+	verdicts []verdict // for each variable: on the current row, as far as that alone decides
+	tried    marks     // steps that were offered the row
+	reached  marks     // steps that have a partial match after it
+	next     []partialMatch
+}
+
+type verdict uint8
+
+const (
+	unasked verdict = iota
+	fails
+	mayHold
+	holds
+)
+
+// A matchResult is the measures of a match.
+//
+// Stored: schemas have the name matchResult and its exported fields. Never rename them.
+type matchResult struct {
+	Key string
+	Row column.Packed
+}
+
+// AddMatch adds the operators of a MATCH_RECOGNIZE.
+func AddMatch(b *operator.Builder, n *plan.Node, op plan.Match, rows Rows) (Rows, error) {
+	if err := op.CheckInput(n.Inputs[0]); err != nil {
+		return rows, err
+	}
+	o, err := newOrdering(b, n, op.Partition, op.Order, n.Inputs[0].TimeOf(op.Order[0].Column))
+	if err != nil {
+		return rows, err
+	}
+	measures := &column.Schema{Fields: n.Schema.Fields[len(op.Partition):]}
+	r, err := newRecognition(op, o, measures)
+	if err != nil {
+		return rows, err
+	}
+	in := o.arrivals(b, rows, false, r.matters())
+	results := followTime(o, in, func() func(*matchPartition) timedPartition[matchResult] {
+		own := r.forSubtask(measures)
+		return func(m *matchPartition) timedPartition[matchResult] {
+			m.of = own
+			return m
+		}
+	})
+	results = results.Keeps(o.keeps(op))
+	return operator.Unpack(results, n.Name, n.Schema, nil, func(to []*column.Vector, results []matchResult) error {
+		for _, m := range results {
+			if err := rowkey.Unpack(to[:len(op.Partition)], m.Key); err != nil {
+				return err
+			}
+		}
+		return operator.UnpackEach(to[len(op.Partition):], r.results, results, func(m *matchResult) column.Packed {
+			return m.Row
+		})
+	}), nil
+}
+
+func newRecognition(op plan.Match, o *ordering, measures *column.Schema) (r *recognition, err error) {
+	r = &recognition{Match: op, ordering: o, automaton: newAutomaton(op.Pattern), lookback: op.Lookback(), results: column.NewLayout(measures)}
+	r.skipTo, r.definitions = r.among(op.SkipTo), make([]definition, len(r.variables))
+	r.complete = r.ends()
+	for _, d := range op.Define {
+		r.definitions[slices.Index(r.variables, d.Variable)].Definition = d
+	}
+	for i := range r.definitions {
+		if err := r.define(&r.definitions[i]); err != nil {
+			return nil, fmt.Errorf("the definition of %s: %w", r.variables[i], err)
+		}
+	}
+	r.measures, err = r.compileValues(op.Measures, &r.measureTotals)
+	return r, err
+}
+
+// forSubtask returns a copy with a bench of its own.
+func (r *recognition) forSubtask(measures *column.Schema) *recognition {
+	w := &matchBench{argumentCache: r.newArgumentCache(), out: column.NewBatch(measures), verdicts: make([]verdict, len(r.variables))}
+	w.tried.at, w.reached.at = make([]int64, len(r.steps)), make([]int64, len(r.steps))
+	for _, d := range r.definitions {
+		w.values = append(w.values, column.NewBatch(d.schema))
+	}
+	own := *r
+	own.bench = w
+	return &own
+}
+
+func (r *recognition) define(d *definition) (err error) {
+	if d.Current != nil {
+		if d.current, err = r.argument(plan.Bool(true), d.Current); err != nil {
+			return err
+		}
+	}
+	if d.schema, err = r.Schema(d.Values, r.in); err != nil || d.Condition == nil {
+		return err
+	}
+	if d.condition, err = plan.Compile(d.Condition, d.schema); err != nil {
+		return err
+	}
+	d.remembers = slices.ContainsFunc(d.Values, func(v plan.MatchValue) bool {
+		return v.Function != plan.MatchLast || v.Offset > 0 || v.Variables != nil && !slices.Contains(v.Variables, d.Variable)
+	})
+	r.remembers = r.remembers || d.remembers
+	d.values, err = r.compileValues(d.Values, &r.defineTotals)
+	return err
+}
+
+// matters returns the function that tells whether a row can make a difference, or nil if all can. Rows of no variable
+// make none in a pattern such as (A [^B] C), where any rows may come between those of the match.
+func (r *recognition) matters() func(args []*column.Vector, i int) bool {
+	for i, e := range r.Pattern.Elements() {
+		if e.Kind != [...]plan.PatternKind{plan.PatternRow, plan.PatternAbsent}[i%2] {
+			return nil
+		}
+	}
+	goesBack := func(v *matchValue) bool { return v.Back > 0 }
+	needsAll := func(d definition) bool { return d.Current == nil || slices.ContainsFunc(d.values, goesBack) }
+	if slices.ContainsFunc(r.measures, goesBack) || slices.ContainsFunc(r.definitions, needsAll) {
+		return nil
+	}
+	return func(args []*column.Vector, i int) bool {
+		for k := range r.definitions {
+			if !args[r.definitions[k].current].Null(i) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+// marks is a set of steps that can be emptied at no cost.
+type marks struct {
+	at    []int64
+	round int64
+}
+
+func (m *marks) clear() { m.round++ }
+
+func (m *marks) has(step int) bool { return m.at[step] == m.round }
+
+// add reports whether the step is new in the set.
+func (m *marks) add(step int) bool {
+	isNew := !m.has(step)
+	m.at[step] = m.round
+	return isNew
+}

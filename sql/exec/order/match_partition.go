@@ -1,0 +1,284 @@
+package order
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// maxPartialMatches is how many partial matches a partition may have.
+const maxPartialMatches = 10_000
+
+// matchPartition is the state of a partition of a plan.Match. It runs the automaton from every row at once, and keeps the rows
+// from the start of the first partial match on.
+//
+// Stored: schemas have the name matchPartition and its exported fields. Never rename them.
+type matchPartition struct {
+	orderedRows
+	timeline
+	// Partial is ordered by the starting rows, and then by preference. One that is complete is the last of its start.
+	Partial []partialMatch
+
+	of *recognition `state:"-"`
+}
+
+// Stored: schemas have the name partialMatch and its exported fields. Never rename them.
+type partialMatch struct {
+	Step int
+	trail
+	Totals []runningTotal // of the aggregates in conditions
+}
+
+func (m *matchPartition) receive(ctx orderedKey[matchResult], a arrival) {
+	if admit(ctx, m.of.ordering, &m.timeline, &m.orderedRows, &a) {
+		a.Row.Row = "" // so tied rows stay in the order of their arrival
+		m.insert(a.Row)
+	}
+}
+
+func (m *matchPartition) waits() bool {
+	row, timeout := m.due()
+	return row != operator.Never || timeout != operator.Never
+}
+
+// due returns the times of the next row, and of the next timeout.
+func (m *matchPartition) due() (row, timeout int64) {
+	row, timeout = operator.Never, operator.Never
+	if m.Next < m.end() {
+		row = m.at(m.Next).time()
+	}
+	if len(m.Partial) > 0 && m.of.Within > 0 {
+		timeout = operator.AddTime(m.at(m.Partial[0].start()).time(), m.of.Within.Microseconds())
+	}
+	return row, timeout
+}
+
+// run handles the rows and timeouts that are due, frees what is no longer needed, and waits for what comes next.
+func (m *matchPartition) run(ctx orderedKey[matchResult]) {
+	w := m.of.bench
+	for m.Next < m.end() || len(m.Partial) > 0 {
+		row, timeout := m.due()
+		due := min(row, timeout)
+		if due > m.Now {
+			wake(ctx, m.of.ordering, due)
+			break
+		}
+		switch {
+		case row < timeout:
+			w.now = row
+			m.offer(w)
+		case timeout == operator.Never: // the input has ended
+			w.now = m.at(m.end() - 1).time()
+			m.expire()
+		default:
+			w.now = timeout
+			m.expire()
+		}
+		m.emit(ctx, w)
+		m.merge(w)
+	}
+	keep := m.Next
+	if len(m.Partial) > 0 {
+		keep = m.Partial[0].start()
+	}
+	for m.Base < keep-m.of.lookback {
+		m.dropFirst()
+	}
+	if m.List.Len() == 0 || m.Now == operator.Never {
+		ctx.Drop()
+	}
+}
+
+// offer shows the next row to all partial matches, and to a new one.
+func (m *matchPartition) offer(w *matchBench) {
+	clear(w.verdicts)
+	w.next = w.next[:0]
+	first, done := 0, false // of the partial matches after the row that have the current start
+	for k := range m.Partial {
+		q := &m.Partial[k]
+		if k == 0 || q.start() != m.Partial[k-1].start() {
+			first, done = len(w.next), false
+			w.tried.clear()
+			w.reached.clear()
+		} else if m.of.remembers { // two at the same step may still fare differently
+			w.tried.clear()
+		}
+		if !done {
+			done = m.try(w, q, q.Step)
+			m.settle(w, first, done)
+		}
+	}
+	w.tried.clear()
+	w.reached.clear()
+	first = len(w.next)
+	m.settle(w, first, m.try(w, &partialMatch{}, m.of.start))
+	m.Partial = append(m.Partial[:0], w.next...)
+	clear(w.next)
+	m.Next++
+}
+
+// settle lets a match that has just become complete win over the others of its start, if the pattern is eager.
+func (m *matchPartition) settle(w *matchBench, first int, complete bool) {
+	if complete && m.of.eager {
+		w.next = slices.Delete(w.next, first, len(w.next)-1)
+	}
+}
+
+// try shows the row to a partial match at a step. It reports whether that has made a complete match, after which the
+// less preferred ones of the same start do not count.
+func (m *matchPartition) try(w *matchBench, q *partialMatch, step int) bool {
+	if !w.tried.add(step) {
+		return false
+	}
+	s := m.of.steps[step]
+	switch s.kind {
+	case accept:
+		return m.keep(w, *q, step)
+	case fork:
+		return m.try(w, q, s.next) || m.try(w, q, s.other)
+	case pass:
+		if s.next != 0 && m.try(w, q, s.next) {
+			return true
+		}
+	}
+	longer, fits := m.extend(w, q, s.variable)
+	if m.of.remembers {
+		w.reached.clear()
+	}
+	switch {
+	case s.kind == pass:
+		return !fits && m.keep(w, *q, step)
+	case fits:
+		return m.keep(w, longer, s.next)
+	}
+	return s.kind == takeIfAny && m.try(w, q, s.other)
+}
+
+// keep adds a partial match that waits at a step for the next row, and reports whether it is complete.
+func (m *matchPartition) keep(w *matchBench, q partialMatch, step int) bool {
+	if !w.reached.add(step) {
+		return false
+	}
+	s := m.of.steps[step]
+	if s.kind == fork {
+		return m.keep(w, q, s.next) || m.keep(w, q, s.other)
+	}
+	if len(w.next) == maxPartialMatches {
+		operator.Must(fmt.Errorf("a partition has more than %d partial matches of the pattern (%s): "+
+			"add WITHIN or shorten it, partition by more columns, "+
+			"or define the variables so that fewer rows fit", maxPartialMatches, m.of.Pattern))
+	}
+	q.Step = step
+	w.next = append(w.next, q)
+	return step == 0
+}
+
+// extend returns a partial match with the row as one of a variable, and whether the row fits its definition.
+func (m *matchPartition) extend(w *matchBench, q *partialMatch, variable int) (longer partialMatch, fits bool) {
+	d, row, known := &m.of.definitions[variable], m.at(m.Next), &w.verdicts[variable]
+	if *known == unasked {
+		*known = mayHold
+		if d.Current != nil && w.column(row.Args, d.current).Null(0) {
+			*known = fails
+		}
+	}
+	if *known == fails {
+		return longer, false
+	}
+	longer = partialMatch{trail: q.with(variable, m.Next), Totals: m.of.defineTotals.clone(q.Totals)}
+	m.of.defineTotals.add(w, longer.Totals, variable, row)
+	if *known == holds || d.condition == nil {
+		return longer, true
+	}
+	values := w.values[variable]
+	values.Reset()
+	values.Len = 1
+	for k, v := range d.values {
+		m.value(w, v, &longer.trail, longer.Totals, values.Columns[k])
+	}
+	truth, err := d.condition.Truths(values)
+	if err != nil {
+		operator.Must(fmt.Errorf("the definition of %s: %s", d.Variable, operator.ErrorReason(err)))
+	}
+	fits = truth[0] == expr.True
+	if !d.remembers && fits {
+		*known = holds
+	} else if !d.remembers {
+		*known = fails
+	}
+	return longer, fits
+}
+
+// startingBefore returns the number of partial matches that start before position i.
+func (m *matchPartition) startingBefore(i int) (n int) {
+	for n < len(m.Partial) && m.Partial[n].start() < i {
+		n++
+	}
+	return n
+}
+
+// expire ends the partial matches of the first start. The most preferred one that needs no more rows is complete.
+func (m *matchPartition) expire() {
+	n := m.startingBefore(m.Partial[0].start() + 1)
+	k := slices.IndexFunc(m.Partial[:n], func(q partialMatch) bool { return m.of.complete[q.Step] })
+	if k >= 0 {
+		n--
+		m.Partial[n] = partialMatch{trail: m.Partial[k].trail}
+	}
+	m.Partial = m.Partial[n:]
+}
+
+// emit emits the complete matches that nothing can precede any more, and drops the partial matches that they skip.
+func (m *matchPartition) emit(ctx orderedKey[matchResult], w *matchBench) {
+	for len(m.Partial) > 0 && m.Partial[0].Step == 0 {
+		t, key := &m.Partial[0].trail, stream.KeyOf[string](ctx.Scope())
+		emitAt(ctx, m.of.ordering, w.now)
+		resume := m.resumeAt(t)
+		m.measure(w, t, func(row column.Packed) { ctx.Emit(matchResult{key, row}) })
+		m.Partial = m.Partial[m.startingBefore(resume):]
+	}
+}
+
+// resumeAt returns the first position at which a match may start after another.
+func (m *matchPartition) resumeAt(t *trail) int {
+	switch m.of.Skip {
+	case plan.SkipToNextRow:
+		return t.start() + 1
+	case plan.SkipPastLastRow:
+		return t.end()
+	}
+	i := t.find(m.of.skipTo, 0, m.of.Skip == plan.SkipToLast)
+	if i <= t.start() {
+		why := "it leads to the first row of a match, which would be found again and again"
+		if i < 0 {
+			why = "a match has no such row"
+		}
+		operator.Must(fmt.Errorf("AFTER MATCH SKIP %s %s is not possible: %s. "+
+			"Skip to a variable that every match has after its first row, or use SKIP TO NEXT ROW",
+			m.of.Skip, strings.Join(m.of.SkipTo, "|"), why))
+	}
+	return i
+}
+
+// merge drops partial matches that are at the same step as one of the first start, where both must fare alike: if they
+// complete, the first skips the other. So a long run of A costs one partial match of (A+ B), and not one for each row.
+func (m *matchPartition) merge(w *matchBench) {
+	if len(m.Partial) < 2 || m.of.Skip != plan.SkipPastLastRow || m.of.remembers || m.of.Within > 0 {
+		return
+	}
+	w.reached.clear()
+	first := m.Partial[0].start()
+	m.Partial = slices.DeleteFunc(m.Partial, func(q partialMatch) bool {
+		if q.start() == first {
+			w.reached.add(q.Step)
+			return false
+		}
+		return q.Step != 0 && w.reached.has(q.Step)
+	})
+}

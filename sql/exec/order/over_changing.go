@@ -1,0 +1,261 @@
+package order
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/stream"
+)
+
+// changingOver is the state of a partition whose rows come and go in any order. It keeps all of them. For each change
+// it notes which rows may have other results, and at its release it evaluates those and emits what differs.
+//
+// Stored: schemas have the name changingOver and its exported fields. Never rename them.
+type changingOver struct {
+	overPartition
+	Owed map[string]int64 // by packed row: the retractions that have arrived before their insertions
+
+	stale []rowSpan `state:"-"`
+}
+
+type (
+	overState = orderedState[changingOver]
+	overKeys  = stream.Keys[overState, overResult]
+)
+
+// An overUpdater is one subtask of an OVER with such partitions. It holds those that have changed.
+type overUpdater struct {
+	*analysis
+	gone            []overResult // the deletes, which wait so that they leave with the rows that replace them
+	goneBytes       int
+	held, mostStale int
+}
+
+const (
+	heldOverRows = 1 << 17 // in all held partitions, which cannot be evicted
+	heldSpans    = 256     // of one partition, in which each change moves them all
+)
+
+// followChanges adds that operator.
+func (a *analysis) followChanges(in stream.Keyed[string, arrival]) stream.Stream[overResult] {
+	spec := stream.KeyedSpec[overState, arrival, overResult]{ProcessingTimers: a.ttl > 0}
+	spec.New = func() stream.KeyedProcessor[overState, arrival, overResult] {
+		return &overUpdater{analysis: a.forSubtask()}
+	}
+	return stream.ProcessKeyed(a.name, spec, in)
+}
+
+// Process implements stream.KeyedProcessor.
+func (u *overUpdater) Process(keys overKeys, _ int, rows []arrival) error {
+	u.held += len(rows)
+	for i := range rows {
+		p := &keys.Change(i).State
+		p.of = u.analysis
+		if keys.Hold() {
+			u.held += p.end()
+		}
+		stayAlive(keys, u.ordering)
+		r := p.receive(keys, rows[i])
+		if r != nil && r.Out != "" {
+			u.gone = append(u.gone, overResult{stream.Delete, r.Row, r.Out})
+			u.goneBytes += operator.RowOverhead + len(r.Row) + len(r.Out)
+		}
+		u.mostStale = max(u.mostStale, len(p.stale))
+	}
+	return nil
+}
+
+// Full implements stream.KeyedProcessor.
+func (u *overUpdater) Full() bool {
+	return u.held >= heldOverRows || u.mostStale >= heldSpans || u.goneBytes >= operator.HeldBytes
+}
+
+// Release implements stream.KeyedProcessor.
+func (u *overUpdater) Release(keys overKeys) error {
+	for _, r := range u.gone {
+		keys.Emit(r)
+	}
+	clear(u.gone)
+	*u = overUpdater{analysis: u.analysis, gone: u.gone[:0]}
+	for i := range keys.Len() {
+		p := &keys.Change(i).State
+		if p.end() == 0 && len(p.Owed) == 0 {
+			keys.Drop()
+			continue
+		}
+		p.checkWholeAggregates()
+		p.refresh(keys)
+	}
+	return nil
+}
+
+// Expire implements stream.KeyedProcessor. The time to live is a processing-time timer, as stored jobs have it.
+func (*overUpdater) Expire(overKeys) {}
+
+// OnProcessingTimer implements stream.ProcessingTimedProcessor.
+func (*overUpdater) OnProcessingTimer(key overKeys, _ string) error {
+	key.Drop()
+	return nil
+}
+
+// A rowSpan is the positions from one up to another, without that.
+type rowSpan struct{ from, to int }
+
+// receive applies a change, and returns the row that it has removed, if any.
+func (p *changingOver) receive(keys overKeys, a arrival) (gone *orderedRow) {
+	w := p.open()
+	row := string(a.Row.Row)
+	if !a.Gone && p.Owed[row] > 0 {
+		p.Owed[row]--
+		if p.Owed[row] == 0 {
+			delete(p.Owed, row)
+		}
+		return nil
+	}
+	if !a.Gone {
+		i := p.add(w, a.Row)
+		p.shift(i, 1)
+		p.invalidate(w, i)
+		return nil
+	}
+	a.Row.Seq = p.Seq + 1 // so that it finds the last of equal rows
+	i := p.find(&a.Row) - 1
+	if i < 0 || p.at(i).Row != a.Row.Row {
+		p.owe(keys, a.Row.Row)
+		return nil
+	}
+	gone = p.at(i)
+	p.invalidate(w, i)
+	p.account(w, i, -1)
+	p.List.Delete(i)
+	p.shift(i, -1)
+	return gone
+}
+
+// owe notes a retraction that has found no row. With a time to live, its row has more likely expired than is still to come.
+func (p *changingOver) owe(keys overKeys, row column.Packed) {
+	if p.of.ttl > 0 {
+		keys.Count(operator.UnmatchedRetractionsMetric, 1)
+		return
+	}
+	if p.Owed == nil {
+		p.Owed = map[string]int64{}
+	}
+	p.Owed[string(row.Clone())]++
+}
+
+// shift moves the stale spans for a row that has come or gone at position i.
+func (p *changingOver) shift(i, by int) {
+	for k := range p.stale {
+		s := &p.stale[k]
+		if i < s.from {
+			s.from += by
+		}
+		if i < s.to {
+			s.to += by
+		}
+	}
+}
+
+func (p *changingOver) note(s rowSpan) {
+	s = rowSpan{max(s.from, 0), min(s.to, p.end())}
+	switch n := len(p.stale) - 1; {
+	case s.from >= s.to:
+	case n >= 0 && s.from <= p.stale[n].to && p.stale[n].from <= s.to:
+		p.stale[n] = rowSpan{min(s.from, p.stale[n].from), max(s.to, p.stale[n].to)}
+	default:
+		p.stale = append(p.stale, s)
+	}
+}
+
+// invalidate notes the rows whose results depend on whether row i is there.
+func (p *changingOver) invalidate(w *overBench, i int) {
+	for k := range p.of.calls {
+		c := &p.of.calls[k]
+		start, end := c.frame.start.rows, c.frame.end.rows
+		p.note(rowSpan{i - max(start, end, 0), i + 1 - min(start, end, 0)}) // an edge of theirs is counted across row i
+		if c.frame.irregular {
+			p.note(rowSpan{0, p.end()})
+		} else if !c.wholeAggregate() && p.offers(w, k, p.at(i)) {
+			p.note(p.seeing(k, i))
+		}
+	}
+}
+
+// wholeAggregate reports whether the call is an aggregate with one result for all rows. Many changes leave that as it is.
+func (c *overCall) wholeAggregate() bool {
+	return c.aggregate != nil && c.frame.start.kind == atEnd && c.frame.end.kind == atEnd && !c.frame.irregular
+}
+
+// seeing returns the rows whose frames of call k contain row i. Of a function that picks, it leaves out those that
+// find their value before they get to it.
+func (p *changingOver) seeing(k, i int) rowSpan {
+	c, l := &p.of.calls[k], &p.orderedRows
+	endsAfter := func(i int) int { return sort.Search(p.end(), func(j int) bool { return c.frame.to(l, j) > i }) }
+	startsAfter := func(i int) int { return sort.Search(p.end(), func(j int) bool { return c.frame.from(l, j) > i }) }
+	s := rowSpan{endsAfter(i), startsAfter(i)}
+	if c.nth == 0 {
+		return s
+	}
+	switch n := p.offered(k, i); {
+	case c.fromEnd && n+c.nth < p.offered(k, p.end()):
+		s.to = min(s.to, endsAfter(p.find(p.offer(k, n+c.nth))))
+	case !c.fromEnd && n >= c.nth:
+		s.from = max(s.from, startsAfter(p.find(p.offer(k, n-c.nth))))
+	}
+	return s
+}
+
+func (p *changingOver) checkWholeAggregates() {
+	w := p.open()
+	w.out.Reset()
+	for k := range p.of.calls {
+		c := &p.of.calls[k]
+		if c.wholeAggregate() {
+			p.aggregate(w, k, 0, p.end())
+			w.buf = c.result.Append(w.buf[:0], w.out.Columns[k:], 0)
+			if string(w.buf) != string(p.Frames[k].Shown) {
+				p.Frames[k].Shown = column.Packed(w.buf)
+				p.stale = append(p.stale[:0], rowSpan{0, p.end()})
+			}
+		}
+	}
+}
+
+// refresh evaluates the stale rows in their order, and emits those whose results have changed.
+func (p *changingOver) refresh(keys overKeys) {
+	w := p.open()
+	slices.SortFunc(p.stale, func(a, b rowSpan) int { return cmp.Compare(a.from, b.from) })
+	i := 0
+	for _, s := range p.stale {
+		for i = max(i, s.from); i < s.to; i++ {
+			r, out := p.at(i), p.evaluate(w, i)
+			was := r.Out
+			if string(out) == string(was) {
+				continue
+			}
+			r.Out = column.Packed(out)
+			if was == "" {
+				keys.Emit(overResult{stream.Insert, r.Row, r.Out})
+				continue
+			}
+			keys.Emit(overResult{stream.UpdateBefore, r.Row, was})
+			keys.Emit(overResult{stream.UpdateAfter, r.Row, r.Out})
+		}
+	}
+	p.stale = nil
+}
+
+// Seed emits the stored rows of each partition, without their results.
+func (*overUpdater) Seed(keys overKeys, _ string) error {
+	for k := range keys.Len() {
+		p := &keys.Read(k).State
+		for i := range p.end() {
+			keys.Emit(overResult{Kind: stream.Insert, Row: p.at(i).Row})
+		}
+	}
+	return nil
+}

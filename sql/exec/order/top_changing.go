@@ -1,0 +1,293 @@
+package order
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/btree"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// addChangingTopN adds the operators of a top-n without windows.
+func addChangingTopN(b *operator.Builder, n *plan.Node, k *ranking, rows Rows, partition []int) Rows {
+	in, ttl := n.Inputs[0], b.TTL
+	retracts := in.Mode == plan.Retract
+	spec := stream.KeyedSpec[partitionState, Row, Row]{Expires: ttl > 0, Lazy: b.Lazy[n],
+		Uses: []stream.Use{btree.Pages}}
+	spec.New = func() stream.KeyedProcessor[partitionState, Row, Row] {
+		forest := btree.Forest{Trees: 1, Width: TopNLeafWidth, LeafBytes: btree.LeafBytes(retracts)}
+		return &ranker{ranking: k, out: n.Schema, retracts: retracts, ttl: ttl, forest: forest}
+	}
+	spec.NewSorter = operator.SorterFor(b, n, partition, operator.NewRowCodec)
+	keyed := rowkey.Column{In: in.Schema, Columns: partition}.KeyBy(rows, n.Name+" keys")
+	return stream.ProcessKeyed(n.Name, spec, keyed).Keeps(fmt.Sprint(k.keeps, ", retractions: ", retracts))
+}
+
+// A partitionState has all rows of a partition if they can be retracted, and otherwise those of the result.
+//
+// Stored: schemas have the name partitionState and its exported fields. Never rename them.
+type partitionState struct {
+	Rows   int64
+	Sorted btree.Tree // of contenders
+}
+
+// HeapBytes is for the state budget.
+func (p *partitionState) HeapBytes() int { return cap(p.Sorted.Root) }
+
+// A contender is an entry of that tree:
+//
+//	| copies of the row, 8 bytes | length of the sort key, 4 bytes | sort key | packed row |
+type contender []byte
+
+// TopNLeafWidth is the width of the payload of a contender.
+const TopNLeafWidth = btree.CounterBytes + 4
+
+func (c contender) copies() int64 { return btree.Counter(c, 0) }
+
+func (c contender) key() []byte { return c[TopNLeafWidth:] }
+
+func (c contender) sortKey() []byte { return c.key()[:btree.Page(c).Uint32(btree.CounterBytes)] }
+
+func (c contender) row() []byte { return c.key()[len(c.sortKey()):] }
+
+// splitKey returns the key of a contender as a row that shares its memory.
+func splitKey(key []byte, sortLen int) rankedRow {
+	return rankedRow{operator.StringView(key[:sortLen]), column.Packed(operator.StringView(key[sortLen:]))}
+}
+
+// A leader is a row of the result. Its number is 0 unless that is a column.
+type leader struct {
+	contender
+	number int64
+}
+
+func (l leader) compare(other leader) int {
+	return cmp.Or(bytes.Compare(l.key(), other.key()), cmp.Compare(l.number, other.number))
+}
+
+type partitionKeys = stream.Keys[partitionState, Row]
+
+// A ranker is one subtask of a top-n without windows. It holds each partition that changes, and copies the result that
+// it had. On release it emits the difference.
+type ranker struct {
+	*ranking
+	out      *column.Schema
+	retracts bool
+	ttl      time.Duration
+	forest   btree.Forest
+	key      []byte
+
+	before []leader // of all held partitions
+	ends   []int    // in before, of each
+	copied []byte   // their contenders
+
+	after, added []leader
+	places       []place
+	kinds        []stream.ChangeKind
+}
+
+// heldPartitions is how many partitions are held at most. They should still be in the processor's cache on release.
+const heldPartitions = 2048
+
+// Process implements stream.KeyedProcessor.
+func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
+	t.forest.Begin(keys.Scope())
+	for i, r := range rows {
+		t.key = t.appendSortKey(t.key[:0], r)
+		sortLen := len(t.key)
+		var last contender // of a result that is complete, and that only a better row can change
+		if s := keys.Read(i); s != nil && !t.retracts && s.Rows >= int64(t.N) {
+			last = t.forest.Last(&s.Sorted)
+			if bytes.Compare(t.key, last.sortKey()) > 0 {
+				continue
+			}
+		}
+		t.key = t.layout.Append(t.key, r.Batch.Columns, int(r.At))
+		replaces := last != nil && !t.Rank
+		if replaces && !t.beats(splitKey(t.key, sortLen), splitKey(last.key(), len(last.sortKey()))) {
+			continue
+		}
+		s := t.open(keys, i)
+		if replaces {
+			t.count(s, last.key(), len(last.sortKey()), -1)
+		}
+		if !t.count(s, t.key, sortLen, operator.SignOf(r)) {
+			keys.Count(operator.UnmatchedRetractionsMetric, 1)
+		}
+	}
+	return nil
+}
+
+// open returns the state of key i, which is about to change.
+func (t *ranker) open(keys partitionKeys, i int) *partitionState {
+	s := keys.Change(i)
+	if !keys.Hold() {
+		return s
+	}
+	from := len(t.before)
+	t.before = t.leaders(t.before, s)
+	for k := from; k < len(t.before); k++ {
+		l, at := &t.before[k], len(t.copied)
+		t.copied = append(t.copied, l.contender...)
+		l.contender = t.copied[at:]
+	}
+	t.ends = append(t.ends, len(t.before))
+	return s
+}
+
+// count adds n to the copies of a row. It returns false for a retraction that is dropped.
+func (t *ranker) count(s *partitionState, key []byte, sortLen int, n int64) bool {
+	if n < 0 {
+		switch was := contender(t.forest.Find(&s.Sorted, key)); {
+		case was == nil && t.ttl > 0:
+			return false
+		case was != nil && was.copies() == -n:
+			s.Rows += n
+			t.forest.Remove(&s.Sorted, key)
+			return true
+		}
+	}
+	if n < 0 && !t.retracts {
+		key = bytes.Clone(key) // it lies in a page, which Put may split
+	}
+	entry := t.forest.Put(&s.Sorted, key)
+	copies := btree.Counter(entry, 0) + n
+	btree.SetCounter(entry, 0, copies)
+	btree.Page(entry).SetUint32(btree.CounterBytes, sortLen)
+	s.Rows += n
+	if copies == 0 {
+		t.forest.Remove(&s.Sorted, key)
+	}
+	return true
+}
+
+// leaders appends the result of the current partition. It points into the tree.
+func (t *ranker) leaders(to []leader, s *partitionState) []leader {
+	var rows, number int64
+	var tied []byte
+	for _, leaf := range t.forest.Leaves(&s.Sorted, false) {
+		for i := range leaf.Len() {
+			c := contender(leaf.Entry(i))
+			for range c.copies() {
+				rows++
+				if !t.Rank || !bytes.Equal(c.sortKey(), tied) {
+					number, tied = rows, c.sortKey()
+				}
+				if number > int64(t.N) {
+					return to
+				}
+				l := leader{contender: c}
+				if t.Number != "" {
+					l.number = number
+				}
+				to = append(to, l)
+			}
+		}
+	}
+	return to
+}
+
+// Full implements stream.KeyedProcessor.
+func (t *ranker) Full() bool {
+	return len(t.ends) >= heldPartitions || len(t.ends) > 1 && len(t.copied) > operator.HeldBytes
+}
+
+// Release implements stream.KeyedProcessor.
+func (t *ranker) Release(keys partitionKeys) error {
+	t.forest.Begin(keys.Scope())
+	from := 0
+	for i, end := range t.ends {
+		s := keys.Change(i)
+		if t.Rank && !t.retracts {
+			t.trim(s)
+		}
+		t.after = t.leaders(t.after[:0], s)
+		if err := t.emitDifference(keys, t.before[from:end], t.after); err != nil {
+			return err
+		}
+		if s.Sorted.Empty() {
+			keys.Drop()
+		} else if t.ttl > 0 {
+			keys.SetExpiry(keys.ProcessingTime().Add(t.ttl))
+		}
+		from = end
+	}
+	t.before, t.ends, t.copied = t.before[:0], t.ends[:0], t.copied[:0]
+	return t.flush(keys)
+}
+
+// trim removes the rows behind the result.
+func (t *ranker) trim(s *partitionState) {
+	t.after = t.leaders(t.after[:0], s)
+	for s.Rows > int64(len(t.after)) {
+		last := contender(t.forest.Last(&s.Sorted))
+		s.Rows -= last.copies()
+		t.forest.Remove(&s.Sorted, last.key())
+	}
+}
+
+// emitDifference retracts the rows that have left the result, and then adds the new ones.
+func (t *ranker) emitDifference(keys partitionKeys, before, after []leader) error {
+	t.added = t.added[:0]
+	for _, l := range before {
+		for len(after) > 0 && after[0].compare(l) < 0 {
+			t.added, after = append(t.added, after[0]), after[1:]
+		}
+		if len(after) > 0 && after[0].compare(l) == 0 {
+			after = after[1:]
+		} else if err := t.emit(keys, stream.Delete, l); err != nil {
+			return err
+		}
+	}
+	t.added = append(t.added, after...)
+	for _, l := range t.added {
+		if err := t.emit(keys, stream.Insert, l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *ranker) emit(keys partitionKeys, kind stream.ChangeKind, l leader) error {
+	t.places = append(t.places, place{Row: column.Packed(operator.StringView(l.row())), Number: l.number})
+	t.kinds = append(t.kinds, kind)
+	if len(t.places) < operator.OutputRows {
+		return nil
+	}
+	return t.flush(keys)
+}
+
+func (t *ranker) flush(keys partitionKeys) error {
+	out := column.NewBatch(t.out)
+	if err := t.fill(out.Columns, t.places); err != nil {
+		return err
+	}
+	operator.EmitBatch(keys, out, t.kinds)
+	t.places, t.kinds = t.places[:0], t.kinds[:0]
+	return nil
+}
+
+// Expire implements stream.KeyedProcessor.
+func (t *ranker) Expire(key partitionKeys) {
+	t.forest.Begin(key.Scope())
+	t.forest.RemoveIf(&key.Change(0).Sorted, nil)
+	key.Drop()
+}
+
+// Seed emits the first rows of each partition.
+func (t *ranker) Seed(keys partitionKeys, _ string) error {
+	t.forest.Begin(keys.Scope())
+	for i := range keys.Len() {
+		t.after = t.leaders(t.after[:0], keys.Read(i))
+		if err := t.emitDifference(keys, nil, t.after); err != nil {
+			return err
+		}
+	}
+	return t.flush(keys)
+}

@@ -1,0 +1,60 @@
+package sink
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// Sources and sinks of tables learn of event time through hooks, which are derived from the stored plan at each start.
+// So the jobs of earlier releases record and follow watermarks too.
+
+// timeHooks returns the hook that tells the sink of a node which columns its watermark bounds, if any.
+func timeHooks(n *plan.Node) []stream.Hook {
+	t := progress.Times{Lags: map[string]int64{}, Delay: n.WatermarkDelay().Microseconds()}
+	for name, lag := range n.Inputs[0].Lags() {
+		t.Lags[name] = lag.Microseconds()
+	}
+	if len(t.Lags) == 0 {
+		return nil
+	}
+	timeouts := idleTimeouts(n, map[*plan.Node]bool{})
+	t.Timeouts, t.LongestTimeout = !slices.Contains(timeouts, 0), slices.Max(append(timeouts, 0)).Microseconds()
+	return []stream.Hook{spec.ProgressHook(t)}
+}
+
+// idleTimeouts returns for each watermark that reaches a node how long it stands still while its source is silent. That
+// is 0 if it does so for ever.
+func idleTimeouts(n *plan.Node, seen map[*plan.Node]bool) (all []time.Duration) {
+	seen[n] = true
+	if op, ok := n.Op.(plan.Scan); ok && op.Time != nil {
+		return []time.Duration{max(op.Time.Idle, op.Time.FollowClock)}
+	}
+	if op, ok := n.Op.(plan.Watermark); ok && op.Assigns(n.Inputs[0]) {
+		return []time.Duration{op.Idle}
+	}
+	for _, in := range n.Inputs {
+		if !seen[in] {
+			all = append(all, idleTimeouts(in, seen)...)
+		}
+	}
+	return all
+}
+
+// recordProgress makes the Delta sink of an SQL job record its progress, if it has a watermark or reads a table. A sink
+// that keeps rows across checkpoints records none, because its table is behind its watermark.
+func (b *Builder) recordProgress(n *plan.Node, out *spec.Output, to *stream.Sink) {
+	if !b.SQL || b.Test || b.Replays || to.Kind != delta.Kind || to.Driver != nil || out.HeldBy != "" {
+		return
+	}
+	hooks := timeHooks(n)
+	if hooks == nil && b.Endpoints.ReadsTable(n) {
+		hooks = []stream.Hook{spec.ProgressHook(progress.Times{})}
+	}
+	to.Hooks = slices.Concat(to.Hooks, hooks)
+}

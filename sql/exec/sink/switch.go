@@ -1,0 +1,312 @@
+package sink
+
+import (
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/exec/calc"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// This file lowers a plan.Switch. In the phase Replacing, one checkpoint takes a keyed sink from the old result to the
+// new one. The new Upserts emits all its rows. The old one, which has no input any more, sends it its keys:
+//
+//	old Upserts --keys--> new Upserts --all rows, and deletes of the keys without a row--> sink
+//
+// Both are seeds, so they happen exactly once. The actor of a key decides about its delete, so no row is overtaken.
+
+// seedKeys is the part of the seed of an upserter that has a delete for each key that its sink may have.
+const seedKeys = "keys"
+
+// staleKey is the kind of an upsert that deletes a former key, only in the sink that its field Before names.
+const staleKey = stream.UpdateBefore
+
+// A formerKey is a key that an earlier query has written to a sink. Row has only the columns of the key.
+//
+// Stored: schemas have the name formerKey and its exported fields. Never rename them.
+type formerKey struct {
+	Key  string
+	Row  column.Packed
+	Sink string // that is to delete it unless it has a row; "" if it is only to be noted
+}
+
+// ReceiveLeft implements stream.Actor2.
+func (a *upserter) ReceiveLeft(ctx stream.Context[upsert], c operator.KeyChange) { a.Receive(ctx, c) }
+
+// ReceiveRight implements stream.Actor2.
+func (a *upserter) ReceiveRight(ctx stream.Context[upsert], k formerKey) {
+	all, _ := a.versions.Get(ctx)
+	_, has := newest(all)
+	if !has && k.Sink != "" {
+		ctx.Emit(upsert{staleKey, k.Key, column.Packed(k.Sink), k.Row})
+	}
+	switch {
+	case len(all) > 0:
+	case k.Sink == "":
+		a.versions.Set(ctx, []operator.CountedRow{{Row: k.Row.Clone()}})
+	default:
+		ctx.Clear()
+	}
+}
+
+// Seed emits the row of the key, or its delete.
+func (a *upserter) Seed(ctx stream.Context[upsert], part string) {
+	all, _ := a.versions.Get(ctx)
+	row, has := newest(all)
+	kind := stream.UpdateAfter
+	if part == seedKeys {
+		kind = stream.Delete
+		if isInherited(all) {
+			row, has = all[0].Row, true
+		}
+	}
+	if has {
+		ctx.Emit(upsert{kind, strings.Clone(stream.KeyOf[string](ctx)), "", row})
+	}
+}
+
+// isInherited reports whether the versions of a key only note that an earlier query has written it.
+func isInherited(all []operator.CountedRow) bool { return len(all) == 1 && all[0].Count == 0 }
+
+// changesFor returns the changes that one of the sinks of an upserter gets.
+func changesFor(changes stream.Stream[upsert], name, sink string) stream.Stream[upsert] {
+	return stream.Process(changes, name, func(out stream.Emitter[upsert], c upsert) {
+		if c.Kind != staleKey {
+			out.Emit(c)
+		} else if string(c.Before) == sink {
+			out.Emit(upsert{stream.Delete, c.Key, "", c.Row})
+		}
+	})
+}
+
+func (b *Builder) switchOf(n *plan.Node) plan.Switch {
+	if b.Replays {
+		return plan.Switch{}
+	}
+	return plan.SwitchOf(n)
+}
+
+// roleOf reports whether a plan.Upserts takes part in a switch, and whether its sink has rows that it has not emitted.
+func (b *Builder) roleOf(n *plan.Node) (switches, keepsRows bool) {
+	for _, w := range b.Plan.Nodes {
+		s, reads := b.switchOf(w), slices.Contains(w.Inputs, n)
+		isFormer := slices.ContainsFunc(s.Former, func(f plan.FormerKeys) bool { return f.Name == n.Name })
+		switches, keepsRows = switches || isFormer || reads && s.Phase != plan.Switched, keepsRows || reads && s.KeepsRows
+	}
+	return switches, keepsRows
+}
+
+// ttlInSwitch keeps the state of a plan.Upserts from expiring, in the layout that it has.
+func (b *Builder) ttlInSwitch(n *plan.Node) stream.StateOption {
+	for _, w := range b.Plan.Nodes {
+		for _, f := range b.switchOf(w).Former {
+			if f.Name == n.Name {
+				return operator.NeverExpires(f.Timed)
+			}
+		}
+	}
+	return operator.NeverExpires(b.TTL > 0)
+}
+
+func named(p *plan.Plan, name string) *plan.Node {
+	i := slices.IndexFunc(p.Nodes, func(n *plan.Node) bool { return n.Name == name })
+	if i >= 0 {
+		return p.Nodes[i]
+	}
+	return nil
+}
+
+// LoweringOrder returns the nodes of a plan with each Upserts after those that have its former keys.
+func LoweringOrder(p *plan.Plan) (order []*plan.Node) {
+	after := map[*plan.Node][]*plan.Node{}
+	for _, w := range p.Nodes {
+		for _, f := range plan.SwitchOf(w).Former {
+			after[w.Inputs[0]] = append(after[w.Inputs[0]], named(p, f.Name))
+		}
+	}
+	if len(after) == 0 {
+		return p.Nodes
+	}
+	seen := map[*plan.Node]bool{nil: true}
+	var visit func(nodes []*plan.Node)
+	visit = func(nodes []*plan.Node) {
+		for _, n := range nodes {
+			if !seen[n] {
+				seen[n] = true
+				visit(slices.Concat(n.Inputs, after[n]))
+				order = append(order, n)
+			}
+		}
+	}
+	visit(p.Nodes)
+	return order
+}
+
+// detached returns a node with some operators, one above the other, over rows that come from no other node.
+func detached(name string, rows *column.Schema, ops ...plan.Op) (*plan.Node, error) {
+	n, err := (&plan.Node{Name: name}).With(plan.Input{Schema: rows})
+	for _, op := range ops {
+		if err == nil {
+			n, err = n.With(op, n)
+		}
+	}
+	return n, err
+}
+
+// formerKeys keeps the state of the earlier queries of the sinks of a plan.Upserts, and returns the keys that they send
+// to it. rows are its input.
+func (b *Builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.Stream[formerKey], err error) {
+	layout := column.NewLayout(n.Schema)
+	for _, w := range b.Plan.Nodes {
+		s := b.switchOf(w)
+		for _, f := range s.Former {
+			if w.Inputs[0] != n || f.Name == n.Name {
+				continue
+			}
+			if err := b.keepFormer(f, rows); err != nil {
+				return nil, err
+			}
+			_, lowered := b.upserters[f.Name]
+			if !lowered || !s.Phase.Writes() { // two sinks have swapped their queries
+				continue
+			}
+			keys, name, err := b.keysOf(s, f, n.Schema, n.Key, f.As)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, operator.Pack(keys, name+" packed", func(p *operator.RowPacker, r Row) (formerKey, bool) {
+				k := formerKey{Key: p.Key(r, key), Row: p.Row(r, layout)}
+				if s.Phase == plan.Replacing {
+					k.Sink = s.Sink
+				}
+				return k, !rowkey.AnyNull(r, key)
+			}))
+		}
+	}
+	return all, nil
+}
+
+// keepFormer adds the operator of former keys whose node is gone. It runs as long as some rows do.
+func (b *Builder) keepFormer(f plan.FormerKeys, rows Rows) error {
+	_, lowered := b.upserters[f.Name]
+	if lowered || named(b.Plan, f.Name) != nil {
+		return nil
+	}
+	n, err := detached(f.Name, f.Columns, f.Upserts)
+	if err == nil {
+		rows, err = b.AddUpserts(n, f.Upserts, operator.DropAll(rows, f.Name+" idle"))
+	}
+	stream.Discard(rows, f.Name+" end")
+	return err
+}
+
+// keysOf returns a delete for each former key, and the name of the seed. The columns key have the values of the old
+// columns from, and all others are null.
+func (b *Builder) keysOf(
+	s plan.Switch, f plan.FormerKeys, to *column.Schema, key, from []string,
+) (Rows, string, error) {
+	var op plan.Project
+	for _, field := range to.Fields {
+		value := plan.Null(field.Type)
+		i := slices.Index(key, field.Name)
+		if i >= 0 {
+			value = plan.Formatted(expr.TryCastTo(plan.Col(from[i]), field.Type))
+		}
+		op.Columns = append(op.Columns, plan.Column{Name: field.Name, Value: value})
+	}
+	name := fmt.Sprintf("%s keys %d %08x", s.Sink, s.ID, crc32.ChecksumIEEE([]byte(f.Name)))
+	rows := unpackUpserts(stream.Seed(b.upserters[f.Name], name, seedKeys), name, f.Columns)
+	n, err := detached(name, f.Columns, op)
+	if err == nil {
+		rows, err = (&calc.Builder{Builder: b.Infallible()}).AddProject(n, op, rows)
+	}
+	return rows, name, err
+}
+
+// AddWrite adds the operators of a plan.Write in any phase.
+func (b *Builder) AddWrite(n *plan.Node, op plan.Write, rows Rows) error {
+	s, in := b.switchOf(n), n.Inputs[0]
+	if s.Phase == plan.Switched {
+		return b.write(n, op, rows)
+	}
+	if err := b.watchSwitch(n, s, rows); err != nil {
+		return err
+	}
+	switch {
+	case s.Phase == plan.Replacing:
+		name := fmt.Sprint(s.Sink, " all ", s.ID)
+		changes := changesFor(stream.Seed(b.upserters[in.Name], name, ""), name, s.Sink)
+		return b.write(n, op, b.upsertRows(in, name, changes, true))
+	case s.Phase == plan.Inheriting:
+		return b.write(n, op, rows)
+	case s.Phase == plan.Clearing:
+		return b.clearFormer(n, s)
+	case s.Phase == plan.Recalling || named(b.Plan, s.Sink) != nil:
+		return nil
+	}
+	// The sink is there without rows, so that it can commit what the old query has prepared.
+	idle, err := detached(s.Sink, n.Schema, in.Op, op)
+	if err != nil {
+		return err
+	}
+	return b.write(idle, op, operator.DropAll(rows, s.Sink+" idle"))
+}
+
+// clearFormer adds the sink that deletes former keys as their query wrote them.
+func (b *Builder) clearFormer(n *plan.Node, s plan.Switch) error {
+	f := s.Former[s.ToClear()]
+	op, key := plan.Write{Sink: f.Sink, Changes: true, Format: f.Format, KeyFormat: f.KeyFormat}, f.Upserts.Key
+	schema := column.NewSchema(slices.Clone(f.Columns.Fields)...)
+	sink := b.Endpoints.Connectors.Sink(f.Sink.Name)
+	if sink != nil && sink.WritesTable() { // which has the new columns by now
+		schema = column.NewSchema(slices.Clone(n.Schema.Fields)...)
+		for _, name := range key {
+			if schema.Index(name) < 0 {
+				schema.Fields = append(schema.Fields, f.Columns.Fields[f.Columns.Index(name)])
+			}
+		}
+		op.Sink.Options = maps.Clone(n.Op.(plan.Write).Sink.Options)
+		op.Sink.Options[sink.KeyOption] = key
+	}
+	rows, _, err := b.keysOf(s, f, schema, schema.Spelled(key), key)
+	if err != nil {
+		return err
+	}
+	old, err := detached(s.Sink, schema, plan.Upserts{Key: key}, op)
+	if err != nil {
+		return err
+	}
+	return b.write(old, op, rows)
+}
+
+// watchSwitch adds the sink by which the job manager follows a switch.
+func (b *Builder) watchSwitch(n *plan.Node, s plan.Switch, rows Rows) error {
+	out, err := b.Endpoints.OpenSink(plan.Connector{Name: "blackhole"}, spec.Rows{Schema: n.Schema})
+	if err != nil {
+		return err
+	}
+	to := out.Stream()
+	table, _, _ := strings.Cut(s.Sink, "@")
+	to.Options = map[string]string{spi.ProgressOption: "true", spec.SwitchOption: table}
+	if s.Phase == plan.Recalling {
+		to.Options[spec.RecallOption] = n.Name
+	}
+	if slices.ContainsFunc(b.Plan.Nodes, func(n *plan.Node) bool { return n.Predecessor() != nil }) {
+		to.Options[spec.CarryOption] = "true"
+	}
+	if !s.Phase.Writes() && waitsForWatermark(n, map[*plan.Node]bool{}) {
+		to.Options[spec.WatermarkOfOption] = s.Sink
+	}
+	stream.Write(rows, n.Name+" switch", to)
+	return nil
+}

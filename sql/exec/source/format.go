@@ -1,0 +1,148 @@
+package source
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// sourceReader returns what reads the records of a source from an input.
+func (b *Builder) sourceReader(s source, in *spec.Input) *scan.Scan {
+	reader := b.reader(in, s.Columns, s.Optional)
+	reader.Changes, reader.Format, reader.KeyFormat = s.Changes || s.Retracts || s.Follow == plan.FollowChanges, s.Format, s.KeyFormat
+	if s.Events {
+		reader.Changes, reader.Events = true, true
+	}
+	if s.readsEvents() { // the driver's tombstones are not changes
+		reader.Changes, reader.ByKey = false, s.Changes || s.Events
+	}
+	reader.Zone = s.Zone
+	reader.Positions = b.appliesTruncates(s)
+	return reader
+}
+
+// timeRule returns the rule for the event time of a source, or nil.
+func (s source) timeRule() (*scan.EventTime, error) {
+	t := s.Time
+	if t == nil {
+		return nil, nil
+	}
+	rule := &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead}
+	value := t.Value
+	if value == nil {
+		if !s.isMetadata(t.Field) && !s.readsEvents() && !s.Events {
+			return rule, nil
+		}
+		value = plan.Col(t.Field)
+	}
+	if t.Where != nil {
+		value = plan.Apply("case", t.Where, value, plan.Null(s.node.Schema.Fields[len(s.Columns.Fields)].Type))
+	}
+	rule.Reads = &column.Schema{Fields: s.fieldsRead(value)}
+	program, err := plan.Compile(value, rule.Reads)
+	if err != nil {
+		return nil, err
+	}
+	if !s.Changes && !s.Retracts && t.Where == nil { // a delete needs no time
+		rule.Missing = missingTime(value)
+	}
+	rule.Compute = func(row *column.Batch) time.Time {
+		v, err := program.Column(row, program.Type(), t.Field)
+		if err != nil || v.Null(0) {
+			return operator.NoTime
+		}
+		return time.UnixMicro(v.Longs[0])
+	}
+	return rule, nil
+}
+
+func missingTime(value *expr.Expr) error {
+	return fmt.Errorf("the record has no event time, because %s is null or cannot be computed", value)
+}
+
+func (s source) isMetadata(name string) bool {
+	return slices.ContainsFunc(s.input.Metadata, func(m spec.MetadataColumn) bool { return m.Column == name })
+}
+
+// fieldsRead returns the columns that an expression reads. Where they are parsed, a struct has only the fields read.
+func (s source) fieldsRead(e *expr.Expr) []column.Field {
+	var paths [][]string
+	for todo := []*expr.Expr{e}; len(todo) > 0; todo = append(todo[1:], todo[0].Args...) {
+		path := todo[0].Name
+		if todo[0].Op == "col" && s.input.Encoding == spec.ColumnBatches {
+			paths = append(paths, path[:1])
+		} else if todo[0].Op == "col" {
+			paths = append(paths, path)
+		}
+	}
+	return fieldsOn(paths, s.Columns.Fields)
+}
+
+// fieldsOn returns the parts of fields that lie on some paths. All of them may be null.
+func fieldsOn(paths [][]string, fields []column.Field) (kept []column.Field) {
+	for i, f := range fields {
+		var within [][]string
+		for _, path := range paths {
+			if column.FieldIndex(fields, path[0]) == i {
+				within = append(within, path[1:])
+			}
+		}
+		switch whole := slices.ContainsFunc(within, func(path []string) bool { return len(path) == 0 }); {
+		case within == nil:
+		case whole || f.Type.Kind != column.KindStruct || f.Type.IsVariant():
+			kept = append(kept, column.Col(f.Name, f.Type))
+		default:
+			kept = append(kept, column.Col(f.Name, column.StructOf(fieldsOn(within, f.Type.Fields)...)))
+		}
+	}
+	return kept
+}
+
+// finishRows turns what the reader of a source emits into the rows of its node.
+func (b *Builder) finishRows(s source, rows Rows, name string) Rows {
+	if s.readsEvents() { // stored graphs have this operator
+		rows = b.Rejecting(operator.PassThrough(rows, name+" changes", b.RejectTags()...))
+	}
+	if b.appliesTruncates(s) {
+		rows = b.applyTruncates(s, rows, name)
+	}
+	if s.Time == nil || s.Time.Value == nil {
+		return rows
+	}
+	field := s.node.Schema.Fields[len(s.Columns.Fields)]
+	if s.Retracts { // a retraction has the time of its own row, not that of the change
+		program, err := plan.Compile(s.Time.Value, s.Columns)
+		operator.Must(err) // the node has derived its type
+		return b.Compute(rows, name+" event time", func(run record.Run) (*column.Batch, error) {
+			in := run.Pick(nil)
+			times, err := program.Column(in, field.Type, field.Name)
+			return operator.WithColumn(s.node.Schema, in, times), err
+		})
+	}
+	// The column is the time that the source has computed: a second evaluation may have another result.
+	return b.ProcessRuns(rows, name+" event time",
+		func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+			times := column.NewVector(field.Type)
+			for i := range run.At {
+				out.For(from + i)
+				if out.Time().Equal(operator.NoTime) && !rows[from+i].Gone() && s.Time.Where == nil {
+					return missingTime(s.Time.Value)
+				}
+				times.AppendLong(out.Time().UnixMicro())
+			}
+			operator.EmitAll(out, rows, from, operator.WithColumn(s.node.Schema, run.Pick(nil), times))
+			return nil
+		})
+}
+
+// readsEvents reports whether the records are Debezium's change events.
+func (s source) readsEvents() bool { return s.Format != nil && s.Format.Name == record.Debezium }

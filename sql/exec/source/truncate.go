@@ -1,0 +1,238 @@
+package source
+
+import (
+	"bytes"
+	"hash/crc32"
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/debezium"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/stream"
+)
+
+// A scan with a TruncateKey turns Debezium's TRUNCATE into a delete of each row, so no later operator or sink needs to
+// know of it. The keys are spread over buckets, each of which remembers its keys and gets every truncation.
+//
+// A truncation is in one partition of its topic, and the job may be ahead or behind in the others. So a key is kept with
+// the position of its last change. A truncation spares the keys that were changed after it, and a change that arrives
+// after a truncation that it precedes is dropped.
+
+// truncateBuckets and the hash of a key decide where state is found, so they never change.
+const truncateBuckets = 1024
+
+// truncatedChanges counts the changes that were dropped.
+const truncatedChanges = "truncated_changes_total"
+
+// A liveKey is what the delete of a row is made of.
+//
+// Stored: schemas have the name liveKey and its exported fields. Never rename them.
+type liveKey struct {
+	Position debezium.Position
+	Row      column.Packed // the columns of the key and of plan.Scan.Identity
+	Key      []byte        // of the record, if rows have envelopes
+}
+
+// A bucketMap is a stream.MapState, or a memoryMap where rows are read without the engine.
+type bucketMap[K comparable, V any] interface {
+	Get(ctx stream.Scope, k K) (V, bool)
+	Put(ctx stream.Scope, k K, v V)
+	Delete(ctx stream.Scope, k K)
+	All(ctx stream.Scope) iter.Seq2[K, V]
+}
+
+type memoryMap[K comparable, V any] map[K]V
+
+func (m memoryMap[K, V]) Put(_ stream.Scope, k K, v V) { m[k] = v }
+
+func (m memoryMap[K, V]) Delete(_ stream.Scope, k K) { delete(m, k) }
+
+func (m memoryMap[K, V]) All(stream.Scope) iter.Seq2[K, V] { return maps.All(m) }
+
+func (m memoryMap[K, V]) Get(_ stream.Scope, k K) (V, bool) {
+	v, ok := m[k]
+	return v, ok
+}
+
+// A truncater applies the truncations of one scan. Its rows have scan.PositionField after the scan's columns.
+type truncater struct {
+	key, kept []int // the columns of the key, and of liveKey.Row
+	layout    *column.Layout
+	position  int
+
+	keys      bucketMap[string, liveKey]
+	truncated bucketMap[int64, debezium.Position] // the newest truncation of each table
+}
+
+func (b *Builder) appliesTruncates(s source) bool { return s.TruncateKey != nil && !b.Replays }
+
+// applyTruncates adds the operators that replace truncations by deletes.
+func (b *Builder) applyTruncates(s source, rows Rows, name string) Rows {
+	t, kept := &truncater{position: len(s.Columns.Fields)}, new(column.Schema)
+	for _, col := range slices.Concat(s.TruncateKey, s.Identity) {
+		i := s.Columns.Index(col)
+		if !slices.Contains(t.kept, i) {
+			t.kept, kept.Fields = append(t.kept, i), append(kept.Fields, column.Col(col, s.Columns.Fields[i].Type))
+		}
+	}
+	for _, col := range s.TruncateKey {
+		t.key = append(t.key, s.Columns.Index(col))
+	}
+	t.layout = column.NewLayout(kept)
+	if b.Wanted != nil {
+		rows = t.inMemory(rows, name+" truncates", b.Wanted)
+	} else {
+		keys := stream.NewMap[string, liveKey]("keys", b.SourceTTL())
+		truncated := stream.NewMap[int64, debezium.Position]("truncated")
+		t.keys, t.truncated = keys, truncated
+		buckets := stream.KeyBy(stream.ProcessMany(rows, name+" buckets", t.toBuckets), bucketOf)
+		actor := func() *bucketActor { return &bucketActor{t} }
+		rows = stream.Actors(buckets, name+" truncates", actor, keys, truncated).Keeps(rowkey.LayoutOf(kept))
+	}
+	return stream.ProcessMany(rows, name+" truncates rows", func(out stream.Emitter[Row], rows []Row) error {
+		for from, run := range record.Runs(rows) {
+			batch := &column.Batch{Schema: s.Columns, Len: run.Batch.Len, Columns: slices.Clip(run.Batch.Columns[:t.position])}
+			for i, made := 0, out.Extend(from, len(run.At)); i < len(made); i++ {
+				made[i] = operator.Derive(rows[from+i], batch, int(run.At[i]))
+			}
+		}
+		return nil
+	})
+}
+
+var bucketField = column.Col("*bucket", column.Of(column.KindInteger))
+
+func bucketOf(r Row) int32 { return r.Batch.Columns[len(r.Batch.Columns)-1].Ints[r.At] }
+
+// toBuckets adds bucketField to rows, and repeats a truncation for each bucket.
+func (t *truncater) toBuckets(out stream.Emitter[Row], rows []Row) error {
+	var key []byte
+	for from, run := range record.Runs(rows) {
+		var inputs []int
+		picked, buckets := record.Run{Batch: run.Batch}, column.NewVector(bucketField.Type)
+		for i, at := range run.At {
+			key = rowkey.Append(key[:0], run.Batch.Columns, t.key, int(at))
+			first, n := int32(crc32.ChecksumIEEE(key)%truncateBuckets), int32(1)
+			_, truncates := scan.PositionOf(rows[from+i], t.position)
+			if truncates {
+				first, n = 0, truncateBuckets
+			}
+			for k := range n {
+				inputs, picked.At = append(inputs, from+i), append(picked.At, at)
+				buckets.AppendInt(first + k)
+			}
+		}
+		schema := &column.Schema{Fields: append(slices.Clip(run.Batch.Schema.Fields), bucketField)}
+		batch := operator.WithColumn(schema, picked.Pick(nil), buckets)
+		for at, i := range inputs {
+			out.For(i)
+			out.Emit(operator.Derive(rows[i], batch, at))
+		}
+	}
+	return nil
+}
+
+// A bucketActor is the actor of a bucket.
+//
+// Stored: schemas have the name bucketActor and its exported fields. Never rename them.
+type bucketActor struct {
+	of *truncater `state:"-"`
+}
+
+// Receive implements stream.Actor.
+func (a *bucketActor) Receive(ctx stream.Context[Row], r Row) {
+	switch at, truncates := scan.PositionOf(r, a.of.position); {
+	case truncates:
+		ctx.InPortions(func() { a.of.truncate(ctx, r, at, ctx.Emit) })
+	case a.of.admit(ctx, r, at):
+		ctx.Emit(r)
+	default:
+		ctx.Count(truncatedChanges, 1)
+	}
+}
+
+// inMemory adds one operator without state in place of the buckets. It passes only the wanted records.
+func (t *truncater) inMemory(rows Rows, name string, wanted func(split string, offset int64) bool) Rows {
+	t.keys, t.truncated = memoryMap[string, liveKey]{}, memoryMap[int64, debezium.Position]{}
+	return stream.Process(rows, name, func(out stream.Emitter[Row], r Row) {
+		switch at, truncates := scan.PositionOf(r, t.position); {
+		case !wanted(r.From.Split, r.From.Offset):
+		case truncates:
+			t.truncate(nil, r, at, out.Emit)
+		case t.admit(nil, r, at):
+			out.Emit(r)
+		}
+	})
+}
+
+// admit notes a change. It returns false if a truncation has already voided it.
+func (t *truncater) admit(ctx stream.Scope, r Row, at debezium.Position) bool {
+	if last, ok := t.truncated.Get(ctx, at.Table()); ok && at.Precedes(&last) {
+		return false
+	}
+	key := string(rowkey.Append(nil, r.Batch.Columns, t.key, int(r.At)))
+	if r.Gone() {
+		t.keys.Delete(ctx, key)
+		return true
+	}
+	live := liveKey{Position: at, Row: column.Packed(t.layout.Append(nil, t.keptOf(r.Batch), int(r.At)))}
+	if r.Envelope != nil {
+		live.Key = bytes.Clone(r.Envelope.Key)
+	}
+	t.keys.Put(ctx, key, live)
+	return true
+}
+
+func (t *truncater) keptOf(b *column.Batch) []*column.Vector {
+	kept := make([]*column.Vector, len(t.kept))
+	for k, i := range t.kept {
+		kept[k] = b.Columns[i]
+	}
+	return kept
+}
+
+// truncate emits the deletes of a truncation.
+func (t *truncater) truncate(ctx stream.Scope, r Row, at debezium.Position, emit func(Row)) {
+	if last, ok := t.truncated.Get(ctx, at.Table()); !ok || !at.Precedes(&last) {
+		t.truncated.Put(ctx, at.Table(), at)
+	}
+	var gone []liveKey
+	for key, live := range t.keys.All(ctx) {
+		table := live.Position.Table()
+		if table != at.Table() && table != 0 && at.Table() != 0 || at.Precedes(&live.Position) {
+			continue
+		}
+		t.keys.Delete(ctx, key)
+		gone = append(gone, live)
+		if len(gone) == operator.OutputRows {
+			t.emitDeletes(r, gone, emit)
+			gone = gone[:0]
+		}
+	}
+	t.emitDeletes(r, gone, emit)
+}
+
+// emitDeletes emits a copy of a truncation's row for each key.
+func (t *truncater) emitDeletes(r Row, gone []liveKey, emit func(Row)) {
+	if len(gone) == 0 {
+		return
+	}
+	batch := column.NewBatch(r.Batch.Schema)
+	batch.Gather(r.Batch, slices.Repeat([]int32{r.At}, len(gone)))
+	for _, i := range t.kept {
+		batch.Columns[i] = column.NewVector(batch.Columns[i].Type)
+	}
+	operator.Must(operator.UnpackEach(t.keptOf(batch), t.layout, gone, func(k *liveKey) column.Packed { return k.Row }))
+	for i, live := range gone {
+		deleted := operator.Derive(r, batch, i)
+		if r.Envelope != nil {
+			deleted.Envelope = &record.Envelope{Key: live.Key}
+		}
+		emit(deleted)
+	}
+}

@@ -1,0 +1,209 @@
+package window
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// sessioning is a plan.Windows of sessions that is compiled.
+type sessioning struct {
+	layout   *column.Layout
+	time     int // the column
+	gap, lag int64
+	closes   bool // the watermark closes and frees sessions
+	changes  bool // the rows of a session are emitted before it closes
+	late     operator.LateRows
+	ttl      time.Duration
+}
+
+// A sessionRow is a result of a sessioning.
+//
+// Stored: schemas have the name sessionRow and its exported fields. Never rename them.
+type sessionRow struct {
+	Kind       stream.ChangeKind
+	Row        column.Packed
+	Start, End int64
+}
+
+func addSessions(b *operator.Builder, n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {
+	in, w := n.Inputs[0], op.Window
+	partition, err := in.Indexes(op.Partition)
+	if err != nil {
+		return rows, err
+	}
+	s := &sessioning{
+		layout: column.NewLayout(in.Schema), time: in.Schema.Index(w.Time),
+		gap: w.Gap.Microseconds(), lag: w.Lag(in).Microseconds(),
+		closes: op.Closes(in), changes: n.Mode == plan.Retract, late: b.LateRows(n.Name, in.Schema), ttl: b.TTL,
+	}
+	if in.TimeOf(w.Time) == plan.ProcessingTime {
+		rows = operator.FillProcessingTime(rows, n.Name, in, w.Time)
+	} else if s.closes {
+		rows, _ = b.AssignTime(rows, n.Name, in, w.Time)
+	}
+	partitions := stream.KeyBy(rows, rowkey.BinaryOf(partition))
+	results := stream.Actors(partitions, n.Name, func() *sessions { return &sessions{of: s} }, s.late.Tags()...)
+	operator.CollectLate(s.late, results.Keeps(fmt.Sprint(op.Signature(), ", ", rowkey.LayoutOf(in.Schema))))
+	split := len(in.Schema.Fields)
+	kind := func(r sessionRow) stream.ChangeKind { return r.Kind }
+	return operator.Unpack(results, n.Name, n.Schema, kind, func(to []*column.Vector, rows []sessionRow) error {
+		for _, r := range rows {
+			to[split].AppendLong(r.Start)
+			to[split+1].AppendLong(r.End)
+		}
+		return operator.UnpackEach(to[:split], s.layout, rows, func(r *sessionRow) column.Packed { return r.Row })
+	}), nil
+}
+
+// sessions is the actor of a partition. Two neighboring rows are in one session if they are at most the gap apart.
+//
+// Stored: schemas have the name sessions and its exported fields. Never rename them.
+type sessions struct {
+	Rows  []rowAt // sorted
+	Alarm operator.Alarm
+
+	of *sessioning `state:"-"`
+}
+
+// Stored: schemas have the name rowAt and its exported fields. Never rename them.
+type rowAt struct {
+	At  int64
+	Row column.Packed
+}
+
+func (r rowAt) compare(other rowAt) int {
+	return cmp.Or(cmp.Compare(r.At, other.At), cmp.Compare(r.Row, other.Row))
+}
+
+// around returns the positions [from, to) of the session that has row i.
+func (s *sessions) around(i int) (from, to int) {
+	for from = i; from > 0 && s.Rows[from].At-s.Rows[from-1].At <= s.of.gap; from-- {
+	}
+	for to = i + 1; to < len(s.Rows) && s.Rows[to].At-s.Rows[to-1].At <= s.of.gap; to++ {
+	}
+	return from, to
+}
+
+// closesAt returns the watermark that closes the session whose last row is before position to.
+func (s *sessions) closesAt(to int) int64 { return s.Rows[to-1].At + s.of.gap + s.of.lag }
+
+// Receive implements stream.Actor.
+func (s *sessions) Receive(ctx stream.Context[sessionRow], r Row) {
+	times := r.Batch.Columns[s.of.time]
+	if times.Null(int(r.At)) {
+		s.wait(ctx)
+		return
+	}
+	row := rowAt{times.Longs[r.At], column.Packed(s.of.layout.Append(make([]byte, 0, 512), r.Batch.Columns, int(r.At)))}
+	i, found := slices.BinarySearchFunc(s.Rows, row, rowAt.compare)
+	if !r.Gone() {
+		s.Rows = slices.Insert(s.Rows, i, row)
+	}
+	switch {
+	case r.Gone() && !found:
+		ctx.Count(operator.UnmatchedRetractionsMetric, 1)
+	case s.isLate(i, ctx.Watermark().UnixMicro()):
+		s.Rows = slices.Delete(s.Rows, i, i+1)
+		s.of.late.Drop(ctx, r)
+	case s.of.changes:
+		operator.InPortionsIf(ctx, len(s.Rows) > operator.FewRows, func() { s.change(ctx, i, r.Gone()) })
+		return
+	}
+	s.wait(ctx)
+}
+
+func (s *sessions) isLate(i int, watermark int64) bool {
+	if !s.of.closes || s.closesAt(i+1) > watermark {
+		return false
+	}
+	_, to := s.around(i)
+	return s.closesAt(to) <= watermark
+}
+
+// change emits the difference between the result with row i and that without it, and removes the row if it is gone.
+func (s *sessions) change(ctx stream.Context[sessionRow], i int, gone bool) {
+	from, to := s.around(i)
+	with, without := stream.Insert, stream.Delete
+	if gone {
+		with, without = without, with
+	}
+	start, end := s.Rows[from].At, s.Rows[to-1].At+s.of.gap
+	rest := (sessions{Rows: slices.Delete(slices.Clone(s.Rows[from:to]), i-from, i-from+1), of: s.of})
+	if rest.isOne(start, end) {
+		ctx.Emit(sessionRow{with, s.Rows[i].Row, start, end})
+	} else if gone {
+		s.emit(ctx, with, from, to)
+		rest.emit(ctx, without, 0, len(rest.Rows))
+	} else {
+		rest.emit(ctx, without, 0, len(rest.Rows))
+		s.emit(ctx, with, from, to)
+	}
+	if gone {
+		s.Rows = slices.Delete(s.Rows, i, i+1)
+	}
+	s.wait(ctx)
+}
+
+// isOne reports whether all rows form one session with these bounds.
+func (s *sessions) isOne(start, end int64) bool {
+	if len(s.Rows) == 0 {
+		return false
+	}
+	_, to := s.around(0)
+	return to == len(s.Rows) && s.Rows[0].At == start && s.Rows[to-1].At+s.of.gap == end
+}
+
+// emit emits the rows [from, to), which are whole sessions.
+func (s *sessions) emit(ctx stream.Context[sessionRow], kind stream.ChangeKind, from, to int) {
+	for from < to {
+		_, next := s.around(from)
+		for _, r := range s.Rows[from:next] {
+			ctx.Emit(sessionRow{kind, r.Row, s.Rows[from].At, s.Rows[next-1].At + s.of.gap})
+		}
+		from = next
+	}
+}
+
+// wait sets the timer to when the first session closes at the earliest, and forgets a partition without rows.
+func (s *sessions) wait(ctx stream.Context[sessionRow]) {
+	if len(s.Rows) == 0 {
+		ctx.Clear()
+	} else if s.of.closes {
+		s.Alarm.FireBy(ctx, s.closesAt(1))
+	} else {
+		operator.RenewTTL(ctx, s.of.ttl)
+	}
+}
+
+// OnProcessingTimer implements stream.ProcessingTimed.
+func (s *sessions) OnProcessingTimer(ctx stream.Context[sessionRow], _ string, _ time.Time) {
+	ctx.Clear()
+}
+
+// OnTimer implements stream.Timed.
+func (s *sessions) OnTimer(ctx stream.Context[sessionRow], _ string, _ time.Time) {
+	now, closed, next := operator.TimerWatermark(ctx), 0, operator.Never
+	for closed < len(s.Rows) {
+		_, to := s.around(closed)
+		next = s.closesAt(to)
+		if next > now {
+			break
+		}
+		closed = to
+	}
+	operator.InPortionsIf(ctx, closed > operator.FewRows, func() {
+		if !s.of.changes {
+			s.emit(ctx, stream.Insert, 0, closed)
+		}
+		s.Rows = slices.Delete(s.Rows, 0, closed)
+		s.Alarm.Reset(ctx, next, len(s.Rows) > 0)
+	})
+}
