@@ -32,7 +32,7 @@ import (
 //   - Stop. Stop blocks until everything is closed. It must always be called, also after Events.Failed.
 //
 // A handover moves a running job to a new attempt. The old attempt gets Leave or Move before its last Trigger. The new
-// one is created with Options.Ahead, and gets Await, RunAhead and Confirm before it is ready (see standby.go and
+// one is created with Options.Ahead, and gets Await, StartStandby and Confirm before it is ready (see standby.go and
 // move.go).
 //
 // Invariants: no row reaches a sink before Start. A failed attempt is never resumed. No event is delivered after Stop
@@ -139,15 +139,15 @@ type Options struct {
 	Periodic   bool           // see spi.Env.PeriodicCheckpoints
 	// Restored is nil on a fresh start.
 	Restored *Restored
-	// Ahead makes this the standby attempt of a handover. Its subtasks are opened only by Await, RunAhead or Confirm,
-	// which name the checkpoint.
+	// Ahead makes this the standby attempt of a handover. Its subtasks are opened only by Await, StartStandby or
+	// Confirm, which name the checkpoint.
 	Ahead bool
-	// Gathers reports whether sources should linger: wait a few milliseconds when they have new rows, and then read a
-	// larger batch. Any goroutine may call it. nil means never.
-	Gathers func() bool
-	// Crowded reports CPU contention, which means that threads are waiting for a processor. Any goroutine may call it.
-	// nil means never.
-	Crowded func() bool
+	// ShouldLinger reports whether sources should linger: wait a few milliseconds when they have new rows, and then
+	// read a larger batch. Any goroutine may call it. nil means never.
+	ShouldLinger func() bool
+	// CPUContended reports CPU contention, which means that threads are waiting for a processor. Any goroutine may call
+	// it. nil means never.
+	CPUContended func() bool
 
 	// OpenStore opens a subtask's store and restores it from parts. It is called in the background, for chains with
 	// keyed state. It may be nil for a job without state.

@@ -74,7 +74,7 @@ func runHarmed(t *testing.T, route string, harm func([]byte) []byte) <-chan stri
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { h.Close() })
-		h.SetSilence(time.Hour)
+		h.SetHeartbeatTimeout(time.Hour)
 		hubs = append(hubs, h)
 	}
 	gen, table, world := &fake.Gen{Splits: 3, Rows: 20_000, Keys: 300}, &fake.Table{}, &fake.World{}
@@ -132,7 +132,7 @@ func workerOf(t *testing.T, host *exchange.Hub, key exchange.Key, direct bool) *
 	if err != nil {
 		t.Fatal(err)
 	}
-	host.Lend(key, far)
+	host.RelayFor(key, far)
 	h := exchange.Through(near, direct, nil)
 	t.Cleanup(func() { h.Close() })
 	return h

@@ -23,7 +23,7 @@ func TestSourcesGather(t *testing.T) {
 	} {
 		c := clock.NewFake(time.Unix(0, 0))
 		asked := &countedContext{Context: t.Context()}
-		sub := &subtaskActor{a: &Attempt{rt: &Runtime{clock: c}, opts: Options{Gathers: tt.gathers}, ctx: asked}, inputs: make([]peer, tt.inputs)}
+		sub := &subtaskActor{a: &Attempt{rt: &Runtime{clock: c}, opts: Options{ShouldLinger: tt.gathers}, ctx: asked}, inputs: make([]peer, tt.inputs)}
 		sub.wakeFromConnector()
 		sub.wakeFromConnector()
 		at := asked.n

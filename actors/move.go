@@ -15,9 +15,9 @@ import (
 // in-memory state, so it processes the key groups that both own at once, without waiting for a restore:
 //
 //	old attempt  Move, Trigger        at the barrier, the subtask gives up its operator, and reports Events.Passed
-//	             Legacy               the worker takes that operator
+//	             HandedOver               the worker takes that operator
 //	new attempt  Await                the successor runs it on the old store; rows of other key groups are diverted
-//	             RunAhead or Confirm  its own store is opened, and it processes the diverted rows (Events.CaughtUp)
+//	             StartStandby or Confirm  its own store is opened, and it processes the diverted rows (Events.CaughtUp)
 //
 // Invariants:
 //   - A handed-over operator is taken at most once. The old subtask cannot continue without it, and fails with ErrMoved
@@ -28,11 +28,11 @@ import (
 // ErrMoved is the failure of a subtask that has handed its operator over, but whose attempt was to continue after all.
 var ErrMoved = subtask.ErrMoved
 
-// A Legacy is a handed-over operator: the runner that a keyed subtask has given up at the barrier of Move, and a
+// A HandedOver is a handed-over operator: the runner that a keyed subtask has given up at the barrier of Move, and a
 // reference to that subtask's store.
-type Legacy struct {
+type HandedOver struct {
 	epoch   dataflow.Epoch
-	state   *subtask.Legacy
+	state   *subtask.HandedOver
 	release func() error // releases that reference; idempotent
 }
 
@@ -50,12 +50,12 @@ func (s *sharedStore) Close() error {
 	return s.Store.Close()
 }
 
-// Move is like Leave, but keyed subtasks also hand their operators over (see Legacy), and report Events.Passed.
+// Move is like Leave, but keyed subtasks also hand their operators over (see HandedOver), and report Events.Passed.
 func (a *Attempt) Move(e dataflow.Epoch) { a.broadcast(orderMove, e) }
 
-// Legacy takes the operator that a subtask has handed over at an epoch, or returns nil. The caller must pass it to
+// HandedOver takes the operator that a subtask has handed over at an epoch, or returns nil. The caller must pass it to
 // Await of the new attempt, which releases the old store.
-func (a *Attempt) Legacy(s dataflow.SubtaskID, e dataflow.Epoch) *Legacy {
+func (a *Attempt) HandedOver(s dataflow.SubtaskID, e dataflow.Epoch) *HandedOver {
 	sub := a.byID[s]
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -70,16 +70,17 @@ func (a *Attempt) Legacy(s dataflow.SubtaskID, e dataflow.Epoch) *Legacy {
 	return l
 }
 
-// Await opens a keyed subtask of a standby attempt without its store, from parts that have no files yet. With a Legacy,
-// the subtask processes the key groups that it shares with its predecessor. Other rows wait until RunAhead or Confirm
-// has opened the store. speed is the lowest that Events.Passed has reported for the chain. Events.CaughtUp follows.
-func (a *Attempt) Await(s dataflow.SubtaskID, from Restored, speed float64, l *Legacy) {
+// Await opens a keyed subtask of a standby attempt without its store, from parts that have no files yet. With a
+// HandedOver, the subtask processes the key groups that it shares with its predecessor. Other rows wait until
+// StartStandby or Confirm has opened the store. speed is the lowest that Events.Passed has reported for the chain.
+// Events.CaughtUp follows.
+func (a *Attempt) Await(s dataflow.SubtaskID, from Restored, speed float64, l *HandedOver) {
 	sub, awaited := a.byID[s], &subtask.Awaited{Speed: speed}
 	a.mu.Lock()
 	sub.standby, sub.awaitsStore = true, true
 	stopped := a.mu.stopped
 	if l != nil && !stopped {
-		sub.releaseOldStore, awaited.Legacy = l.release, l.state
+		sub.releaseOldStore, awaited.HandedOver = l.release, l.state
 	}
 	a.mu.Unlock()
 	if l != nil && stopped {
@@ -134,12 +135,12 @@ func (sub *subtaskActor) releasePredecessorStore() error {
 	return release()
 }
 
-// Passed records the handed-over operator before it reports the event, upon which the worker calls Attempt.Legacy.
-func (e effects) Passed(epoch dataflow.Epoch, p subtask.Passage) {
+// Passed records the handed-over operator before it reports the event, upon which the worker calls Attempt.HandedOver.
+func (e effects) Passed(epoch dataflow.Epoch, p subtask.HandoverReport) {
 	sub := e.sub
-	if p.Legacy != nil {
+	if p.HandedOver != nil {
 		sub.a.mu.Lock()
-		sub.handedOver = &Legacy{epoch: epoch, state: p.Legacy}
+		sub.handedOver = &HandedOver{epoch: epoch, state: p.HandedOver}
 		sub.a.mu.Unlock()
 	}
 	sub.a.opts.Events.Passed(epoch, p.Part, p.Speed)

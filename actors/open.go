@@ -67,7 +67,7 @@ func (sub *subtaskActor) prepareConfig(ctx context.Context, restored Restored, o
 		cfg.JobClock.Micros = a.opts.StartClock
 	}
 	cfg.Monotonic = func() int64 { return int64(a.rt.clock.Monotonic()) }
-	cfg.Crowded = a.opts.Crowded
+	cfg.CPUContended = a.opts.CPUContended
 	cfg.Probed = func(id control.ProbeID, changed bool) { a.opts.Events.Probed(sub.id, id, changed) }
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Trace = a.opts.BatchRows, a.opts.MemoryBudget(), a.opts.Trace
 	if cfg.Drift, err = a.drift(); err != nil {

@@ -34,8 +34,8 @@ func panicError(r any, input string) error {
 	return &subtask.CodeError{Err: fmt.Errorf("%s\n%s", text, stack)}
 }
 
-// OfCode reports whether err was caused by the job's own code.
-func OfCode(err error) bool { return errors.As(err, new(*subtask.CodeError)) }
+// IsUserCodeError reports whether err was caused by the job's own code.
+func IsUserCodeError(err error) bool { return errors.As(err, new(*subtask.CodeError)) }
 
 // engineFrame matches the functions of the engine. It does not match Weir's whole module, because people write their
 // first jobs inside that.

@@ -13,7 +13,7 @@ import (
 // until that checkpoint is complete and committed, which shortens the pause:
 //
 //	old attempt  Leave, Trigger    its sources pause at the barrier, and its subtasks report Events.Cut
-//	standby      RunAhead          a subtask is opened without sinks, and its output is buffered in front of them
+//	standby      StartStandby          a subtask is opened without sinks, and its output is buffered in front of them
 //	old attempt  Commit, Halt      the final checkpoint is committed
 //	standby      Confirm, Start    the sinks are opened and started, and get the buffered rows
 //
@@ -25,9 +25,9 @@ import (
 // pause after its barrier, and each subtask reports its final snapshot to Events.Cut.
 func (a *Attempt) Leave(e dataflow.Epoch) { a.broadcast(orderLeave, e) }
 
-// RunAhead opens a subtask of a standby attempt from the parts that it needs, and lets its rows flow up to its sinks.
-// The epoch need not be complete. If Await has already opened the subtask, RunAhead only opens its store.
-func (a *Attempt) RunAhead(s dataflow.SubtaskID, from Restored) {
+// StartStandby opens a subtask of a standby attempt from the parts that it needs, and lets its rows flow up to its
+// sinks. The epoch need not be complete. If Await has already opened the subtask, StartStandby only opens its store.
+func (a *Attempt) StartStandby(s dataflow.SubtaskID, from Restored) {
 	sub := a.byID[s]
 	if a.openAwaitedStore(sub, from) {
 		return

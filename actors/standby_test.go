@@ -52,7 +52,7 @@ func TestHeadStart(t *testing.T) {
 	moves := dataflow.SubtaskID{Chain: "count", Index: 2}
 	for _, id := range p.Subtasks() {
 		if id != moves {
-			a.RunAhead(id, actors.Restored{Epoch: 1, Parts: old.cuts})
+			a.StartStandby(id, actors.Restored{Epoch: 1, Parts: old.cuts})
 		}
 	}
 	counts := func(s actors.SubtaskStats) bool {

@@ -49,10 +49,10 @@ type subtaskActor struct {
 	counters      []*opCounters                   // by operator; set while the subtask is opened
 
 	// Guarded by a.mu.
-	standby         bool         // RunAhead or Await was called for this subtask
+	standby         bool         // StartStandby or Await was called for this subtask
 	awaitsStore     bool         // Await was called, and the store is not being opened yet
 	shared          *sharedStore // the state store, or nil
-	handedOver      *Legacy      // the operator that it has handed over, until a successor takes it
+	handedOver      *HandedOver  // the operator that it has handed over, until a successor takes it
 	releaseOldStore func() error // releases its predecessor's store, if it has taken an operator over
 
 	// mu guards the fields below. It is held during every message, so statistics see the subtask between two of them.
@@ -262,7 +262,7 @@ func (sub *subtaskActor) createMachine(o opened) {
 	if o.standby {
 		// A standby subtask processes rows at once, and is ready only when its sinks are open too.
 		sub.enableTurns()
-		m.RunAhead()
+		m.StartStandby()
 	} else {
 		sub.a.opts.Events.Ready(sub.id)
 	}
@@ -361,9 +361,9 @@ func (sub *subtaskActor) wakeUp() {
 const lingerTime = 5 * time.Millisecond
 
 // wakeFromConnector is the wakeUp that connectors call. It delays the turn of a source, which is a subtask without
-// inputs, if Options.Gathers says so. Any goroutine may call it.
+// inputs, if Options.ShouldLinger says so. Any goroutine may call it.
 func (sub *subtaskActor) wakeFromConnector() {
-	gathers := sub.a.opts.Gathers
+	gathers := sub.a.opts.ShouldLinger
 	if gathers == nil || len(sub.inputs) > 0 || !gathers() {
 		sub.wakeUp()
 	} else if sub.lingering.CompareAndSwap(false, true) {

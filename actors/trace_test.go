@@ -92,7 +92,7 @@ func TestTrace(t *testing.T) {
 			if got := strings.Contains(first, place); got != (tt.trace && !tt.epoch) || strings.Contains(first, "row of") && !got {
 				t.Errorf("the failure says %s, want %s: %v", first, place, tt.trace && !tt.epoch)
 			}
-			if !actors.OfCode(err) {
+			if !actors.IsUserCodeError(err) {
 				t.Error("it is not said to be of the job's code")
 			}
 			if err := b.a.Stop(t.Context()); err != nil {

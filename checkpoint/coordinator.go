@@ -56,7 +56,7 @@ type Coordinator struct {
 	requests       []request      // waiting for an epoch, oldest first
 	intervalStart  time.Time      // the time from which the current checkpoint interval counts
 	lastEpochEnd   time.Time      // when the last epoch completed or was aborted
-	postponedUntil time.Time      // set by PutOff: no periodic epoch is due before
+	postponedUntil time.Time      // set by Postpone: no periodic epoch is due before
 	failures       int            // the number of consecutive aborted epochs
 	abortCause     string         // the root cause of the last abort, for Trouble
 	lastDuration   time.Duration  // how long the newest complete epoch took
@@ -130,7 +130,7 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 		return c.handleHold(now, ev)
 	case Restored:
 		return c.handleRestored(now)
-	case PutOff:
+	case Postpone:
 		c.postponedUntil = now.Add(ev.For)
 		return nil
 	case Loading:

@@ -58,8 +58,8 @@ type (
 	// Restored says that the subtasks of a Hold have restored the newest complete epoch. Start follows as it does for
 	// Deployed.
 	Restored struct{}
-	// PutOff postpones the attempt's periodic checkpoints for the given time. It replaces any earlier PutOff.
-	PutOff struct{ For time.Duration }
+	// Postpone postpones the attempt's periodic checkpoints for the given time. It replaces any earlier Postpone.
+	Postpone struct{ For time.Duration }
 	// DoNotSkip forces the next periodic checkpoint to be taken even if nothing has changed.
 	DoNotSkip struct{}
 	// Advanced says that a source has made progress towards the table version at which it emits the pending barrier. It
@@ -145,7 +145,7 @@ func (Tick) event()           {}
 func (Deployed) event()       {}
 func (DoNotSkip) event()      {}
 func (Advanced) event()       {}
-func (PutOff) event()         {}
+func (Postpone) event()       {}
 func (Stopped) event()        {}
 func (Hold) event()           {}
 func (Restored) event()       {}

@@ -19,10 +19,10 @@ import (
 // TLS session cannot move to another process, and workers must not get the cluster's keys, because they run users'
 // code.
 //
-//   - Both task managers call Unseal. It abandons their TLS session without closing the socket, and derives a shared
+//   - Both task managers call DetachTLS. It abandons their TLS session without closing the socket, and derives a shared
 //     key from that session (RFC 8446, section 7.5). This key is called the seal.
 //   - The socket and the seal are passed to the process that is to use the connection.
-//   - Both ends call Reseal, which starts a new TLS session on the socket. Each proves that it has the seal.
+//   - Both ends call ResumeTLS, which starts a new TLS session on the socket. Each proves that it has the seal.
 //
 // The invariant is that a seal authenticates only the two ends of this one connection, and gives no other access to the
 // cluster.
@@ -30,10 +30,10 @@ import (
 // SealSize is the length of a seal in bytes.
 const SealSize = ed25519.SeedSize
 
-// Unseal returns the socket under a connection of a Port, and the seal for Reseal. The seal is nil if the connection is
-// not encrypted. Both ends call it after they have read all messages, and do not use c afterwards. dialled says whether
-// this end opened the connection.
-func Unseal(c net.Conn, dialled bool) (socket net.Conn, seal []byte, err error) {
+// DetachTLS returns the socket under a connection of a Port, and the seal for ResumeTLS. The seal is nil if the
+// connection is not encrypted. Both ends call it after they have read all messages, and do not use c afterwards.
+// dialled says whether this end opened the connection.
+func DetachTLS(c net.Conn, dialled bool) (socket net.Conn, seal []byte, err error) {
 	session, ok := c.(*tls.Conn)
 	if !ok {
 		return c, nil, nil
@@ -57,9 +57,9 @@ func Unseal(c net.Conn, dialled bool) (socket net.Conn, seal []byte, err error) 
 	return session.NetConn(), seal, errors.Join(err, c.SetDeadline(time.Time{}))
 }
 
-// Reseal starts a new TLS session on a socket from Unseal, which succeeds only if the other end has the same seal.
-// Without a seal, it returns the socket unchanged.
-func Reseal(socket net.Conn, seal []byte, dialled bool) (net.Conn, error) {
+// ResumeTLS starts a new TLS session on a socket from DetachTLS, which succeeds only if the other end has the same
+// seal. Without a seal, it returns the socket unchanged.
+func ResumeTLS(socket net.Conn, seal []byte, dialled bool) (net.Conn, error) {
 	if len(seal) == 0 {
 		return socket, nil
 	}

@@ -29,8 +29,8 @@ func TestSeal(t *testing.T) {
 	var before []byte
 	for _, mixed := range []bool{false, true} {
 		dialled, taken := connect(t, a, b)
-		there, theirs, err1 := Unseal(taken, false)
-		here, ours, err2 := Unseal(dialled, true)
+		there, theirs, err1 := DetachTLS(taken, false)
+		here, ours, err2 := DetachTLS(dialled, true)
 		if err := errors.Join(err1, err2); err != nil || len(ours) != SealSize || !bytes.Equal(ours, theirs) || bytes.Equal(ours, before) {
 			t.Fatalf("seals %x and %x, after %x: %v", ours, theirs, before, err)
 		}
@@ -39,8 +39,8 @@ func TestSeal(t *testing.T) {
 		}
 		before = ours
 		wire := &tap{Conn: here}
-		w, err1 := Reseal(wire, ours, true)
-		r, err2 := Reseal(there, theirs, false)
+		w, err1 := ResumeTLS(wire, ours, true)
+		r, err2 := ResumeTLS(there, theirs, false)
 		if err := errors.Join(err1, err2); err != nil {
 			t.Fatal(err)
 		}

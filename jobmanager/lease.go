@@ -77,7 +77,7 @@ func (m *Manager) RenewLease(id dataflow.JobID, deferCheckpoints bool) error {
 		return notFound("%s is no live job with a lease", id)
 	}
 	m.mu.leases[id].Reset(j.Options.Lease)
-	var delay job.PutOff
+	var delay job.Postpone
 	if deferCheckpoints {
 		delay.For = j.Options.Lease
 	}

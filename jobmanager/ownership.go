@@ -197,7 +197,7 @@ func (m *Manager) tendJournals() {
 		for _, owner := range m.journals.Owners() {
 			g.Go(func() error {
 				if err := owner.Tend(m.countRequests(owner.Name()), quiet); errors.Is(err, fsm.ErrNotOwner) {
-					m.notifyDriver(owner.Name(), job.Disowned{Err: err})
+					m.notifyDriver(owner.Name(), job.Fenced{Err: err})
 				} else if err != nil {
 					m.notifyDriver(owner.Name(), job.Unverified{})
 				}

@@ -72,7 +72,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	settings["node.task_user"] = opts.taskUser
 	var lend func(control.To, *net.UnixConn)
 	if rows != nil {
-		lend = func(to control.To, c *net.UnixConn) { rows.Lend(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
+		lend = func(to control.To, c *net.UnixConn) { rows.RelayFor(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
 	}
 	if a.Workers, err = process.New(process.Options{Node: node, Rows: lend, Sealed: rows != nil && rows.Sealed(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
 		StateBudget: opts.StateBudget, Limits: opts.limits, Lease: opts.leased, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
@@ -89,7 +89,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	if a.tm, err = taskmanager.New(taskmanager.Options{
 		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
 		Memory:   jobmem.Limits{Job: opts.limits.Memory, Process: cmp.Or(opts.allJobs, memtune.ForJobs())},
-		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: memtune.CollectEarly, Calm: memtune.Calm, Log: opts.Log,
+		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, CPUContended: busy.Here().CPUContended, OnHandover: memtune.CollectEarly, AwaitGC: memtune.AwaitGC, Log: opts.Log,
 		Stores: builtin.Openers(),
 	}); err != nil {
 		a.Workers.Close()

@@ -95,7 +95,7 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 	}
 	if a.Manager, err = taskmanager.New(taskmanager.Options{
 		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: redactingLink{up}, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
-		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, Crowded: busy.Here().Crowded, Scarce: memtune.CollectEarly, Calm: memtune.Calm, Log: log,
+		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, CPUContended: busy.Here().CPUContended, OnHandover: memtune.CollectEarly, AwaitGC: memtune.AwaitGC, Log: log,
 		Stores: builtin.Openers(),
 	}); err != nil {
 		return nil, errors.Join(err, a.end())

@@ -65,7 +65,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 			if c.rows, err = exchange.Listen(exchange.Options{Log: opts.Log}); err != nil {
 				return err
 			}
-			c.rows.SetSilence(opts.Lease / 2)
+			c.rows.SetHeartbeatTimeout(opts.Lease / 2)
 		}
 		opts.asked = http.HandlerFunc(c.asked)
 		if c.agent, err = startAgent(opts, "", c.store, c.packs.Loader, c.rows, up); err != nil {

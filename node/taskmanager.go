@@ -170,7 +170,7 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 	if err := seeMark(ctx, store, s.Mark, "task manager", s.Checkpoints); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	rows.SetSilence(s.Lease / 2)
+	rows.SetHeartbeatTimeout(s.Lease / 2)
 	own := flowSettings(o.Secrets, s.Settings)
 	own[flow.UserSetting] = o.TaskUser
 	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}

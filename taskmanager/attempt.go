@@ -162,12 +162,12 @@ func (a *attempt) open() error {
 		Sources:      a.drain.sources(sources), Sinks: sinks, Value: a.valueCodec, Settings: settings,
 		MemoryBudget: a.cacheBudget(), Memory: a.memory,
 		BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.addNote, Trace: d.Trace, Ahead: d.Beside != nil,
-		Tables:     a.tables,
-		Requests:   &a.requests,
-		StartClock: d.Clock,
-		OlderPeers: !d.SameBuild,
-		Gathers:    func() bool { return a.linger.shouldLinger(&a.m.opts) },
-		Crowded:    func() bool { return a.linger.cpuContended(&a.m.opts) },
+		Tables:       a.tables,
+		Requests:     &a.requests,
+		StartClock:   d.Clock,
+		OlderPeers:   !d.SameBuild,
+		ShouldLinger: func() bool { return a.linger.shouldLinger(&a.m.opts) },
+		CPUContended: func() bool { return a.linger.cpuContended(&a.m.opts) },
 	}
 	opts.Topology = a.topology
 	opts.Skips, opts.Letters, opts.Overrides = d.Records.Skips, d.Records.Letters, d.Records.Overrides
@@ -333,10 +333,10 @@ func (a *attempt) step(ev decide.Event) {
 			}
 		case decide.Await:
 			a.openAwaitingState(e)
-		case decide.RunAhead:
+		case decide.StartStandby:
 			a.log.Info("a subtask runs ahead", "subtask", e.Subtask.String(), "epoch", e.Epoch)
 			a.linger.openWindow(&a.m.opts)
-			a.live.Of(e.Subtask).RunAhead(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
+			a.live.Of(e.Subtask).StartStandby(e.Subtask, actors.Restored{Epoch: e.Epoch, Parts: e.Parts})
 		case decide.Confirm:
 			a.promoteStandby(e.Deploy)
 		case decide.Upload:
@@ -451,7 +451,7 @@ func (a *attempt) injectAckFault(m control.Message) bool {
 // classifyFailure turns an error into a failure event, with the facts from which the job manager chooses how to
 // recover. stop means that no restart can cure it.
 func classifyFailure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
-	f := control.Failed{Subtask: s, Reason: err.Error(), Stop: stop, Code: actors.OfCode(err), Moved: errors.Is(err, actors.ErrMoved)}
+	f := control.Failed{Subtask: s, Reason: err.Error(), Stop: stop, Code: actors.IsUserCodeError(err), Moved: errors.Is(err, actors.ErrMoved)}
 	if corrupt, ok := errors.AsType[*state.CorruptError](err); ok {
 		f.Stop, f.Corrupt = true, cmp.Or(corrupt.Object, corrupt.Local)
 	}

@@ -29,12 +29,12 @@ type lingerPolicy struct {
 // openWindow is called when a handover is near or has just happened.
 func (t *lingerPolicy) openWindow(o *Options) {
 	t.windowEnd.Store(int64(o.Clock.Monotonic() + handoverWindow))
-	if o.Scarce != nil {
-		o.Scarce(handoverWindow)
+	if o.OnHandover != nil {
+		o.OnHandover(handoverWindow)
 	}
 }
 
-// shouldLinger reports whether a source should wait for more rows. It is actors.Options.Gathers.
+// shouldLinger reports whether a source should wait for more rows. It is actors.Options.ShouldLinger.
 func (t *lingerPolicy) shouldLinger(o *Options) bool {
 	if t.windowEnd.Load() == 0 {
 		return false
@@ -46,8 +46,9 @@ func (t *lingerPolicy) shouldLinger(o *Options) bool {
 	return int64(now) < t.lingerEnd.Load()
 }
 
-// cpuContended reports whether threads are waiting for a processor within the window. It is actors.Options.Crowded.
+// cpuContended reports whether threads are waiting for a processor within the window. It is
+// actors.Options.CPUContended.
 func (t *lingerPolicy) cpuContended(o *Options) bool {
 	until := t.windowEnd.Load()
-	return until != 0 && o.Crowded != nil && int64(o.Clock.Monotonic()) < until && o.Crowded()
+	return until != 0 && o.CPUContended != nil && int64(o.Clock.Monotonic()) < until && o.CPUContended()
 }

@@ -10,7 +10,7 @@ import (
 // Sources linger only around a handover, and only while threads wait for a processor and shortly after.
 func TestLingerPolicy(t *testing.T) {
 	c, crowded, told := clock.NewFake(time.Unix(0, 0)), true, time.Duration(0)
-	o := &Options{Clock: c, Crowded: func() bool { return crowded }, Scarce: func(d time.Duration) { told = d }}
+	o := &Options{Clock: c, CPUContended: func() bool { return crowded }, OnHandover: func(d time.Duration) { told = d }}
 	var th lingerPolicy
 	want := func(gathers bool, when string) {
 		t.Helper()

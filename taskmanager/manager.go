@@ -68,17 +68,17 @@ type Options struct {
 	Memory jobmem.Limits
 	// Exchange carries rows to and from other task managers. It is nil if this one runs all subtasks.
 	Exchange *exchange.Hub
-	// Crowded reports whether there is CPU contention now, that is, whether threads are waiting for a processor. It is
-	// consulted only around a handover (linger.go). If it is nil, there is never contention.
-	Crowded func() bool
-	// Scarce is notified that a handover is near, so that CPU time will be scarce for the given duration. It must not
-	// block, and may be nil.
-	Scarce func(time.Duration)
-	// Calm is called before a standby attempt reports that it is ready for rows. It returns when the process has no
+	// CPUContended reports whether there is CPU contention now, that is, whether threads are waiting for a processor.
+	// It is consulted only around a handover (linger.go). If it is nil, there is never contention.
+	CPUContended func() bool
+	// OnHandover is notified that a handover is near, so that CPU time will be scarce for the given duration. It must
+	// not block, and may be nil.
+	OnHandover func(time.Duration)
+	// AwaitGC is called before a standby attempt reports that it is ready for rows. It returns when the process has no
 	// background work, such as a garbage collection, that would delay the first rows. It may be nil.
-	Calm  func(context.Context)
-	Clock clock.Clock  // the wall clock
-	Log   *slog.Logger // discards
+	AwaitGC func(context.Context)
+	Clock   clock.Clock  // the wall clock
+	Log     *slog.Logger // discards
 	// Stores open the lake to read its list of erased people (erasures.go). Without them the lake must be a local
 	// folder.
 	Stores objstore.Openers

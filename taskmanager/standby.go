@@ -85,7 +85,7 @@ func (a *attempt) catchUp(parts []dataflow.Part) {
 			a.inbox.Put(classifyFailure(dataflow.SubtaskID{}, err, false))
 			return
 		}
-		calm := a.m.opts.Calm
+		calm := a.m.opts.AwaitGC
 		if calm != nil {
 			calm(sb.ctx)
 		}
@@ -191,10 +191,10 @@ func (a *attempt) withLocalFiles(m control.Cut) control.Cut {
 // openAwaitingState opens a keyed subtask before its store is available. If it is the successor of a subtask in this
 // process, it takes over that subtask's operator and in-memory state.
 func (a *attempt) openAwaitingState(e decide.Await) {
-	var handedOver *actors.Legacy
+	var handedOver *actors.HandedOver
 	old := a.predecessor
 	if e.Of != nil && old != nil && old.live.Of(*e.Of) != nil {
-		handedOver = old.live.Of(*e.Of).Legacy(*e.Of, e.Epoch)
+		handedOver = old.live.Of(*e.Of).HandedOver(*e.Of, e.Epoch)
 	}
 	if handedOver != nil {
 		a.log.Info("a subtask goes on with the memory of the one before",

@@ -287,9 +287,9 @@ func (r *Receiver) Pop(free spi.Batch) {
 	r.head++
 }
 
-// Lighten replaces the newest item, which must have rows, by rest, which has some of them or none. The caller has
+// ReplaceLast replaces the newest item, which must have rows, by rest, which has some of them or none. The caller has
 // moved the other rows to another queue, and they count as consumed.
-func (r *Receiver) Lighten(rest Item) {
+func (r *Receiver) ReplaceLast(rest Item) {
 	it := &r.queue[len(r.queue)-1]
 	removed := int64(it.Batch.Len())
 	if rest.Kind == Rows {

@@ -49,7 +49,7 @@ type Effects interface {
 	// prepare, and its files may not be uploaded yet.
 	Cut(epoch dataflow.Epoch, part dataflow.Part)
 	// Passed reports, before Cut, that the barrier of Machine.Move has passed a subtask with a store.
-	Passed(epoch dataflow.Epoch, p Passage)
+	Passed(epoch dataflow.Epoch, p HandoverReport)
 	// CaughtUp reports that all rows that were diverted during a rescale have been processed.
 	CaughtUp()
 	// Declined reports that this subtask cannot take part in an epoch.
@@ -191,9 +191,9 @@ type Config struct {
 	// is called like the methods of Effects, and may be nil if Probe is never called.
 	Probed func(id control.ProbeID, changed bool)
 
-	// Crowded reports CPU contention: threads are waiting for a processor. After a handover, cache warming yields to
-	// them. nil means that there never is any.
-	Crowded func() bool
+	// CPUContended reports CPU contention: threads are waiting for a processor. After a handover, cache warming yields
+	// to them. nil means that there never is any.
+	CPUContended func() bool
 
 	// Window is the initial credit of every channel, and must be the same in all subtasks. The default is
 	// channel.Initial, or channel.Legacy without Monotonic.

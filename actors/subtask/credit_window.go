@@ -175,7 +175,7 @@ func (m *Machine) mayWarmCache() bool {
 			m.now >= m.contendedAt && m.now-m.contendedAt < 2*minWarmGapMicros {
 			return false
 		}
-		if m.cfg.Crowded != nil && m.cfg.Crowded() {
+		if m.cfg.CPUContended != nil && m.cfg.CPUContended() {
 			m.contendedAt = m.now
 			return false
 		}

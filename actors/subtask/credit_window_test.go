@@ -129,10 +129,10 @@ func TestEase(t *testing.T) {
 		var h spi.Host
 		store, quiet, crowded := &handed{}, &fake.Each{F: func(fake.Row, int64, func(fake.Row, int64)) {}}, false
 		b := newBench(t, 1, reader{quiet, &h}, func(c *subtask.Config) {
-			c.Crowded = func() bool { return crowded }
+			c.CPUContended = func() bool { return crowded }
 			store.Store, c.Store, c.Window = c.Store, store, channel.Window{Rows: 100, Bytes: 1 << 20}
 		})
-		b.m.RunAhead()
+		b.m.StartStandby()
 		after := func(passed, worked time.Duration, want bool) {
 			t.Helper()
 			b.turn(passed.Microseconds(), 1)
@@ -181,7 +181,7 @@ func TestEaseOfLargeStore(t *testing.T) {
 	b := newBench(t, 1, reader{quiet, &h}, func(c *subtask.Config) {
 		store.Store, c.Store, c.Window = c.Store, handedLarge{store}, channel.Window{Rows: 100, Bytes: 1 << 20}
 	})
-	b.m.RunAhead()
+	b.m.StartStandby()
 	for _, tt := range []struct {
 		passed       time.Duration
 		held, atEase bool

@@ -121,7 +121,7 @@ func (m *Machine) divert(i int, it channel.Item) {
 	}
 	if diverted.Kind == channel.Rows {
 		d.rows, d.bytes = d.rows+int64(diverted.Batch.Len()), d.bytes+diverted.Bytes
-		in.recv.Lighten(kept)
+		in.recv.ReplaceLast(kept)
 		in.needsGrant = true
 	} else if diverted.Time == dataflow.MinTime {
 		return // the batch had no watermark to copy

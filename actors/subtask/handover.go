@@ -17,7 +17,7 @@ import (
 // checkpoint is still being completed and committed:
 //
 //	old subtask:      Leave -> barrier -> Effects.Cut -> Effects.Acked
-//	standby subtask:                      RunAhead -> Attach (sinks are opened) -> Start (sinks get rows)
+//	standby subtask:                      StartStandby -> Attach (sinks are opened) -> Start (sinks get rows)
 //
 // Invariants:
 //   - A standby attempt has no visible effect. Its rows are buffered in front of its sinks, and it takes part in no
@@ -76,8 +76,8 @@ func (m *Machine) isSuspended() bool {
 	return m.now < m.suspendedUntil && m.now >= m.suspendedUntil-suspendMicros
 }
 
-// RunAhead starts the subtask as a standby: rows flow as far as the sinks, for which Config.Ops has no writers yet.
-func (m *Machine) RunAhead() {
+// StartStandby starts the subtask as a standby: rows flow as far as the sinks, for which Config.Ops has no writers yet.
+func (m *Machine) StartStandby() {
 	m.beginRunning()
 	m.standby, m.beforeFirstBarrier, m.throttled, m.rowPriority = true, true, true, rowPriorityNanos
 }

@@ -212,8 +212,8 @@ func (o *op) sinkRate() int64 {
 	}
 }
 
-// handoverSpeed returns the rows a second that the subtask can process, for its successor (Passage.Speed). The speed
-// that credit_window.go measures leaves out calls, sinks and receivers, so the head's limit caps it.
+// handoverSpeed returns the rows a second that the subtask can process, for its successor (HandoverReport.Speed). The
+// speed that credit_window.go measures leaves out calls, sinks and receivers, so the head's limit caps it.
 func (m *Machine) handoverSpeed() float64 {
 	speed, head := m.speed*1e9, m.ops[0]
 	if !m.bounded || head.rowsIn == 0 {

@@ -285,7 +285,7 @@ func TestHeadStartBeforeSlowSink(t *testing.T) {
 		b := newBench(t, 1, nil, func(c *subtask.Config) {
 			c.Ops[0].Rate, c.Outs, c.Monotonic = rate, nil, func() int64 { return 0 }
 		})
-		b.m.RunAhead()
+		b.m.StartStandby()
 		if sent := b.flood(12); (sent <= 20) != (rate > 0) {
 			t.Errorf("with a rate of %d, %d rows are buffered", rate, sent)
 		}
@@ -298,7 +298,7 @@ func TestSlowSubtaskSetsFewRowsAside(t *testing.T) {
 		b := newBench(t, 1, &fake.Counter{}, func(c *subtask.Config) {
 			c.Store, c.Awaited, c.Monotonic = nil, &subtask.Awaited{Speed: speed}, func() int64 { return 0 }
 		})
-		b.m.RunAhead()
+		b.m.StartStandby()
 		if sent := b.flood(12); (sent <= 10) != (speed == 10) {
 			t.Errorf("at %.0f rows a second, %d rows wait", speed, sent)
 		}

@@ -109,7 +109,7 @@ const (
 	Blocked               // like Idle, but rows wait for credit or for room in a sink
 )
 
-// New builds the Machine of a subtask and opens its runners. Rows flow after Start or RunAhead.
+// New builds the Machine of a subtask and opens its runners. Rows flow after Start or StartStandby.
 func New(cfg Config) (*Machine, error) {
 	bounded := cfg.Monotonic != nil
 	cfg.defaults()

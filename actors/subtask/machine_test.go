@@ -28,7 +28,7 @@ type bench struct {
 	done  []func()
 	given map[int]int64 // rows of credit by input
 
-	passage subtask.Passage
+	passage subtask.HandoverReport
 }
 
 func (b *bench) say(format string, args ...any) {
@@ -69,7 +69,7 @@ func (b *bench) Acked(e dataflow.Epoch, p dataflow.Part, fresh []dataflow.FileRe
 
 func (b *bench) Cut(e dataflow.Epoch, p dataflow.Part) { b.say("cut %d files %d", e, len(p.Files)) }
 
-func (b *bench) Passed(e dataflow.Epoch, p subtask.Passage) {
+func (b *bench) Passed(e dataflow.Epoch, p subtask.HandoverReport) {
 	b.say("passed %d", e)
 	b.passage = p
 }

@@ -28,15 +28,15 @@ import (
 //     checkpoint. If its attempt has to continue after all, it fails with ErrMoved, and the job restores a
 //     checkpoint.
 
-// A Passage is what a keyed subtask reports when the final barrier of Move has passed it.
-type Passage struct {
-	Part   dataflow.Part // its snapshot, without files and without what sinks prepare
-	Speed  float64       // rows a second that it could process; 0: unknown
-	Legacy *Legacy       // nil if its operator cannot be handed over
+// A HandoverReport is what a keyed subtask reports when the final barrier of Move has passed it.
+type HandoverReport struct {
+	Part       dataflow.Part // its snapshot, without files and without what sinks prepare
+	Speed      float64       // rows a second that it could process; 0: unknown
+	HandedOver *HandedOver   // nil if its operator cannot be handed over
 }
 
-// A Legacy is a handed-over operator: a runner with its in-memory state, on its way to the successor.
-type Legacy struct {
+// A HandedOver is an operator in a handover: a runner with its in-memory state, on its way to the successor.
+type HandedOver struct {
 	runner  spi.Mover
 	frozen  spi.Frozen         // its state that is being written for the final checkpoint; nil: none
 	store   Store              // of the old subtask
@@ -48,8 +48,8 @@ type Legacy struct {
 
 // Awaited configures a subtask that starts before its state has arrived. Config has no Store then.
 type Awaited struct {
-	Speed  float64 // of the previous subtasks, as in Passage
-	Legacy *Legacy // nil if all its key groups have to arrive
+	Speed      float64     // of the previous subtasks, as in HandoverReport
+	HandedOver *HandedOver // nil if all its key groups have to arrive
 }
 
 // ErrMoved is the failure of an attempt that has to continue although it has handed its operators over.
@@ -77,7 +77,7 @@ type moveState struct {
 // incomingGroups is the state of a subtask whose key groups are in transit.
 type incomingGroups struct {
 	runner    spi.Runner // a new runner, which is opened only if there is no inherited one
-	inherited *Legacy
+	inherited *HandedOver
 	hasStore  bool // Arrive has been called
 }
 
@@ -88,20 +88,20 @@ func (m *Machine) Move(e dataflow.Epoch) {
 }
 
 // handOverOperator is called for each snapshot, after the state is frozen. At the epoch of Move, it gives up the
-// head's runner if that can move, and reports the Passage.
+// head's runner if that can move, and reports the HandoverReport.
 func (m *Machine) handOverOperator(snap *snapshot) {
 	if snap.epoch != m.moveEpoch || m.cfg.Store == nil || m.phase != running || m.err != nil {
 		return
 	}
-	p, head := Passage{Part: snap.part.Clone(), Speed: m.handoverSpeed()}, m.ops[0]
+	p, head := HandoverReport{Part: snap.part.Clone(), Speed: m.handoverSpeed()}, m.ops[0]
 	if r, ok := head.cfg.Runner.(spi.Mover); ok && r.Movable() {
-		p.Legacy = &Legacy{
+		p.HandedOver = &HandedOver{
 			runner: r, store: m.cfg.Store, groups: m.cfg.Groups,
 			reached: head.reached, target: head.finiteTarget, budget: m.cfg.MemoryBudget,
 		}
 		// The frozen state belongs to the runner. It is still written from here, but the successor calls its Done.
 		if len(snap.ops) > 0 && snap.ops[0] == 0 {
-			p.Legacy.frozen, snap.ops, snap.frozen = snap.frozen[0], snap.ops[1:], snap.frozen[1:]
+			p.HandedOver.frozen, snap.ops, snap.frozen = snap.frozen[0], snap.ops[1:], snap.frozen[1:]
 		}
 		head.cfg.Runner, head.pauser, head.overtaker, m.shedder, m.handedOver = nil, nil, nil, nil, true
 		m.processingTimers = nil
@@ -135,10 +135,10 @@ func (m *Machine) awaitShutdown() {
 // awaitKeyGroups sets up a subtask whose state is in transit, with the handed-over operator if there is one.
 func (m *Machine) awaitKeyGroups(a *Awaited) {
 	head := m.ops[0]
-	m.incoming = &incomingGroups{runner: head.cfg.Runner, inherited: a.Legacy}
+	m.incoming = &incomingGroups{runner: head.cfg.Runner, inherited: a.HandedOver}
 	head.cfg.Runner = nil
 	var kept dataflow.KeyGroups
-	l := a.Legacy
+	l := a.HandedOver
 	if l != nil {
 		head.cfg.Runner, head.inheritedWatermark = l.runner, l.reached
 		m.cfg.Store, m.inheritedBudget = l.store, l.budget

@@ -116,8 +116,8 @@ func halves(t *testing.T) (w *moveWorld, old [2]*bench) {
 		b := w.subtask(4*i, 4*i+4, 1, nil)
 		w.give(b, 0, 4*i, 4*i+4)
 		b.give(0, channel.Item{Kind: channel.Barrier, Epoch: 1, Moves: true})
-		if got := b.run(0); got != "0: barrier 1, write 1.0, passed 1" || b.passage.Legacy == nil {
-			t.Fatalf("it did %q, and left %v", got, b.passage.Legacy)
+		if got := b.run(0); got != "0: barrier 1, write 1.0, passed 1" || b.passage.HandedOver == nil {
+			t.Fatalf("it did %q, and left %v", got, b.passage.HandedOver)
 		}
 		old[i] = b
 	}
@@ -156,10 +156,10 @@ func TestWindowOfHeir(t *testing.T) {
 		old, a := build(nil), &subtask.Awaited{Speed: tt.speed}
 		old.give(0, channel.Item{Kind: channel.Barrier, Epoch: 1, Moves: true})
 		if old.run(0); tt.keeps {
-			a.Legacy = old.passage.Legacy
+			a.HandedOver = old.passage.HandedOver
 		}
 		next := build(a)
-		next.m.RunAhead()
+		next.m.StartStandby()
 		sent := w.give(next, 0, 0, 8) + w.give(next, 0, 0, 8)
 		next.run(0)
 		if may := first + next.given[0] - sent; tt.few != (may <= 256) {
@@ -172,7 +172,7 @@ func TestWindowOfHeir(t *testing.T) {
 // without holding their sender, and with them time and the next barrier. Of those that went nothing is left.
 func TestOnlyWhatMovesWaits(t *testing.T) {
 	w, old := halves(t)
-	heir := w.subtask(2, 6, 1, &subtask.Awaited{Legacy: old[0].passage.Legacy})
+	heir := w.subtask(2, 6, 1, &subtask.Awaited{HandedOver: old[0].passage.HandedOver})
 	sent := int64(0)
 	for n := 2; n <= 4; n++ {
 		sent += w.give(heir, 0, 2, 6)
@@ -209,7 +209,7 @@ func TestOnlyWhatMovesWaits(t *testing.T) {
 // What waits aside is bounded. An input whose rows do not still gets credit: its barrier may be the one that is missing.
 func TestRowsAsideAreBounded(t *testing.T) {
 	w, old := halves(t)
-	b := w.subtask(0, 8, 2, &subtask.Awaited{Speed: 1000, Legacy: old[0].passage.Legacy})
+	b := w.subtask(0, 8, 2, &subtask.Awaited{Speed: 1000, HandedOver: old[0].passage.HandedOver})
 	sent := int64(0)
 	for b.run(0); sent <= b.given[0] && sent < 1e5; b.run(0) {
 		sent += w.give(b, 0, 4, 8)
@@ -230,7 +230,7 @@ func TestRowsAsideAreBounded(t *testing.T) {
 // Rows that stay come first, but a subtask that is never out of them reads those that moved, too.
 func TestRowsAsideDoNotStarve(t *testing.T) {
 	w, old := halves(t)
-	heir := w.subtask(2, 6, 1, &subtask.Awaited{Legacy: old[0].passage.Legacy})
+	heir := w.subtask(2, 6, 1, &subtask.Awaited{HandedOver: old[0].passage.HandedOver})
 	w.give(heir, 0, 2, 6)
 	heir.run(0)
 	w.arrive(heir, 2, 6, old)

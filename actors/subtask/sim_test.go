@@ -118,7 +118,7 @@ func (n *node) Declined(e dataflow.Epoch, err error) {
 
 func (n *node) Cut(dataflow.Epoch, dataflow.Part) {}
 
-func (n *node) Passed(dataflow.Epoch, subtask.Passage) {}
+func (n *node) Passed(dataflow.Epoch, subtask.HandoverReport) {}
 
 func (n *node) CaughtUp() {}
 

@@ -29,9 +29,9 @@ func open(stat, load string) *Machine {
 	return m
 }
 
-// Crowded reports whether more threads want to run than there are processors, the caller's among them. It takes some
-// microseconds. Any goroutine.
-func (m *Machine) Crowded() bool {
+// CPUContended reports whether more threads want to run than there are processors, the caller's among them. It takes
+// some microseconds. Any goroutine.
+func (m *Machine) CPUContended() bool {
 	if m.load == nil {
 		return false
 	}

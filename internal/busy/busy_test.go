@@ -28,12 +28,12 @@ func TestCrowded(t *testing.T) {
 		"other text":                   false,
 		"":                             false,
 	} {
-		if write("load", text); m.Crowded() != want {
+		if write("load", text); m.CPUContended() != want {
 			t.Errorf("two processors and %q: crowded is %v", text, !want)
 		}
 	}
 	none := filepath.Join(dir, "none")
-	if write("load", "0.10 0.20 0.30 3/345 6789\n"); open(none, load).Crowded() || open(stat, none).Crowded() {
+	if write("load", "0.10 0.20 0.30 3/345 6789\n"); open(none, load).CPUContended() || open(stat, none).CPUContended() {
 		t.Error("a machine of which nothing is known is crowded")
 	}
 }

@@ -45,8 +45,8 @@ func CollectEarly(d time.Duration) {
 	}
 }
 
-// Calm keeps garbage collections away from the last barrier of a handover. It returns within a second.
-func Calm(ctx context.Context) { early.calm(ctx) }
+// AwaitGC keeps garbage collections away from the last barrier of a handover. It returns within a second.
+func AwaitGC(ctx context.Context) { early.calm(ctx) }
 
 // A heapState is what the runtime tells of its heap.
 type heapState struct {

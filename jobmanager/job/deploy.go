@@ -261,7 +261,7 @@ func (d *deployment) start(unfinished []checkpoint.Unfinished) {
 			if len(d.lagging) > 0 {
 				// A barrier would queue behind the backlog of the key groups that moved, and its alignment would
 				// block all other key groups meanwhile. So periodic checkpoints wait for onCaughtUp.
-				d.checkpoints.step(checkpoint.PutOff{For: d.opts.Times.CatchUp})
+				d.checkpoints.step(checkpoint.Postpone{For: d.opts.Times.CatchUp})
 			}
 		}
 	}
@@ -283,7 +283,7 @@ func (d *deployment) onCaughtUp(node string) {
 	before := len(d.lagging)
 	d.lagging = slices.DeleteFunc(d.lagging, func(o string) bool { return o == node })
 	if before > 0 && len(d.lagging) == 0 {
-		d.checkpoints.step(checkpoint.PutOff{})
+		d.checkpoints.step(checkpoint.Postpone{})
 	}
 }
 

@@ -142,9 +142,9 @@ func (d *Driver) handle(ev Event) {
 		d.savepoints.take(ev)
 	case InputRead:
 		d.checkpoints.onInputRead(ev)
-	case PutOff:
-		d.checkpoints.step(checkpoint.PutOff(ev))
-	case Disowned:
+	case Postpone:
+		d.checkpoints.step(checkpoint.Postpone(ev))
+	case Fenced:
 		d.deployment.onFenced(ev.Err)
 	case Garbage:
 		d.retention.onGarbage()

@@ -22,8 +22,8 @@ import (
 //	Cancel, Stop, Take             a user; the Reply carries the same ID
 //	Rescale, Upgrade               likewise
 //	InputRead                      the job manager's tracking of the tables that jobs read
-//	Disowned, Unverified           the pipeline's journal, between two Records
-//	Garbage, PutOff                the job manager
+//	Fenced, Unverified           the pipeline's journal, between two Records
+//	Garbage, Postpone                the job manager
 //	Done                           the caller, for each effect that has an ID
 type Event interface{ event() }
 
@@ -73,8 +73,8 @@ type (
 		Kind checkpoint.Kind
 	}
 
-	// Disowned says that another cluster has taken the pipeline over, so this one is fenced.
-	Disowned struct{ Err error }
+	// Fenced says that another cluster has taken the pipeline over, so this one is fenced.
+	Fenced struct{ Err error }
 
 	// Unverified says that the journal could not be read. The next checkpoint is not skipped, so users see it fail.
 	Unverified struct{}
@@ -102,7 +102,7 @@ func (Stop) event()       {}
 func (Rescale) event()    {}
 func (Upgrade) event()    {}
 func (Take) event()       {}
-func (Disowned) event()   {}
+func (Fenced) event()     {}
 func (Unverified) event() {}
 func (Garbage) event()    {}
 func (Done) event()       {}

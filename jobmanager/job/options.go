@@ -33,21 +33,21 @@ type Options struct {
 
 // Times are the timeouts and intervals of a Driver. Each comment ends with the default.
 type Times struct {
-	Tick         time.Duration // the longest gap between two ticks while something is in progress; 20ms
-	Ready        time.Duration // the timeout for an attempt to restore; a standby attempt gets half; 2m
-	Stopped      time.Duration // the timeout for an attempt to stop; 30s
-	Repeat       time.Duration // until an unanswered message or a failed journal write is repeated; 2s
-	BackoffMin   time.Duration // the delay of the first restart, which doubles with each; 1s
-	BackoffMax   time.Duration // the longest delay of a restart; 1m
-	BackoffReset time.Duration // the uptime after which the delay is reset; 10m
-	Mend         time.Duration // how long region failovers may delay a checkpoint; 30s
-	Follow       time.Duration // a standby attempt that restores more slowly is given another checkpoint; 100ms
-	CatchUp      time.Duration // how long key groups that moved may delay the first checkpoint; 10s
-	Join         time.Duration // from the arrival of a node until jobs are rebalanced; 2s
-	Stall        time.Duration // a checkpoint that waits so long for its parts has stalled; StallAfter
-	Wary         time.Duration // replaces Join for a job that has recently lost a node; 1m
-	Sweep        time.Duration // the shortest gap between two sweeps; 1m
-	Tidy         time.Duration // until fewer than DropAtOnce expired epochs are dropped; 1h
+	Tick          time.Duration // the longest gap between two ticks while something is in progress; 20ms
+	Ready         time.Duration // the timeout for an attempt to restore; a standby attempt gets half; 2m
+	Stopped       time.Duration // the timeout for an attempt to stop; 30s
+	Repeat        time.Duration // until an unanswered message or a failed journal write is repeated; 2s
+	BackoffMin    time.Duration // the delay of the first restart, which doubles with each; 1s
+	BackoffMax    time.Duration // the longest delay of a restart; 1m
+	BackoffReset  time.Duration // the uptime after which the delay is reset; 10m
+	Mend          time.Duration // how long region failovers may delay a checkpoint; 30s
+	Follow        time.Duration // a standby attempt that restores more slowly is given another checkpoint; 100ms
+	CatchUp       time.Duration // how long key groups that moved may delay the first checkpoint; 10s
+	Join          time.Duration // from the arrival of a node until jobs are rebalanced; 2s
+	Stall         time.Duration // a checkpoint that waits so long for its parts has stalled; StallAfter
+	JoinAfterLoss time.Duration // replaces Join for a job that has recently lost a node; 1m
+	Sweep         time.Duration // the shortest gap between two sweeps; 1m
+	Tidy          time.Duration // until fewer than DropAtOnce expired epochs are dropped; 1h
 }
 
 func (o Options) withDefaults() Options {
@@ -66,7 +66,7 @@ func (o Options) withDefaults() Options {
 	t.CatchUp = cmp.Or(t.CatchUp, 10*time.Second)
 	t.Join = cmp.Or(t.Join, 2*time.Second)
 	t.Stall = cmp.Or(t.Stall, StallAfter)
-	t.Wary = cmp.Or(t.Wary, time.Minute)
+	t.JoinAfterLoss = cmp.Or(t.JoinAfterLoss, time.Minute)
 	t.Sweep = cmp.Or(t.Sweep, time.Minute)
 	t.Tidy = cmp.Or(t.Tidy, time.Hour)
 	return o

@@ -20,10 +20,10 @@ type InputRead struct {
 
 func (InputRead) event() {}
 
-// PutOff delays the periodic checkpoints of the running attempt. It replaces the previous PutOff.
-type PutOff struct{ For time.Duration }
+// Postpone delays the periodic checkpoints of the running attempt. It replaces the previous Postpone.
+type Postpone struct{ For time.Duration }
 
-func (PutOff) event() {}
+func (Postpone) event() {}
 
 // maxSlack is how late a checkpoint may be if a sink's transactions may expire. See spi.PacedSink.
 const maxSlack = 10 * time.Second

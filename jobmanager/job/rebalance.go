@@ -11,14 +11,14 @@ import (
 //
 //   - It vacates nodes that are drained, as soon as the others have room, and retries until that succeeds.
 //   - It spreads the job over a node that has joined or is no longer drained, if that is more even. It first waits
-//     for Times.Join, because more nodes may come. After the loss of a node it waits for Times.Wary instead, because
-//     the new one may be the same machine, and be lost again.
+//     for Times.Join, because more nodes may come. After the loss of a node it waits for Times.JoinAfterLoss instead,
+//     because the new one may be the same machine, and be lost again.
 //
 // Invariant: it begins a handover only while the attempt runs and is in no other transition.
 
 const (
 	vacateRetryDelay = 5 * time.Second // after a handover that was aborted
-	lossMemoryFactor = 5               // the loss of a node is remembered for so many times Times.Wary
+	lossMemoryFactor = 5               // the loss of a node is remembered for so many times Times.JoinAfterLoss
 )
 
 type rebalancer struct {
@@ -54,8 +54,8 @@ func (r *rebalancer) onNodesChanged(before []Node) {
 	}
 	t := &r.opts.Times
 	r.rebalanceAt = r.now.Add(t.Join)
-	if r.now.Sub(r.lostAt) < lossMemoryFactor*t.Wary {
-		r.rebalanceAt = r.now.Add(t.Wary)
+	if r.now.Sub(r.lostAt) < lossMemoryFactor*t.JoinAfterLoss {
+		r.rebalanceAt = r.now.Add(t.JoinAfterLoss)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // passed those before them, most with the runner of one.
 type rescale struct {
 	old      []*worker
-	passages map[*worker]subtask.Passage
+	passages map[*worker]subtask.HandoverReport
 	slow     bool     // no file is written before they have begun
 	writes   []func() // that wait for that
 	awaiting []*worker
@@ -21,7 +21,7 @@ type rescale struct {
 // rescale hands the job over to another plan. It returns when the checkpoint of that is complete.
 func (c *cluster) rescale() {
 	c.h.t.Helper()
-	r := &rescale{old: c.workers, passages: map[*worker]subtask.Passage{}, slow: c.rng.IntN(3) > 0}
+	r := &rescale{old: c.workers, passages: map[*worker]subtask.HandoverReport{}, slow: c.rng.IntN(3) > 0}
 	c.moving = r
 	c.trigger()
 	cp := c.open
@@ -52,8 +52,8 @@ func (r *rescale) await(w *worker, cfg *subtask.Config) {
 	cfg.Store, cfg.Awaited, r.awaiting = nil, new(subtask.Awaited), append(r.awaiting, w)
 	for _, k := range w.c.rng.Perm(len(r.old)) {
 		old := r.old[k]
-		if p := r.passages[old]; p.Legacy != nil && old.id.Chain == w.id.Chain && p.Part.Groups.Intersect(cfg.Groups).Len() > 0 {
-			cfg.Awaited.Legacy, p.Legacy = p.Legacy, nil
+		if p := r.passages[old]; p.HandedOver != nil && old.id.Chain == w.id.Chain && p.Part.Groups.Intersect(cfg.Groups).Len() > 0 {
+			cfg.Awaited.HandedOver, p.HandedOver = p.HandedOver, nil
 			r.passages[old] = p
 			return
 		}
@@ -72,7 +72,7 @@ func (r *rescale) arrive(cp *checkpoint) {
 }
 
 // Passed is of subtask.Effects.
-func (w *worker) Passed(_ dataflow.Epoch, p subtask.Passage) { w.c.moving.passages[w] = p }
+func (w *worker) Passed(_ dataflow.Epoch, p subtask.HandoverReport) { w.c.moving.passages[w] = p }
 
 // putsOff keeps the write of a subtask that the last barrier has passed, if that is to be slow.
 func (r *rescale) putsOff(w *worker, write func()) bool {

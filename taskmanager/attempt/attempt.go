@@ -124,9 +124,9 @@ type (
 		Speed   float64             // rows per second of the slowest old subtask of its chain
 		Of      *dataflow.SubtaskID // the old subtask whose in-memory state it takes over; may be nil
 	}
-	// RunAhead opens a subtask of a standby attempt without its sinks, and lets it run. If Await has opened the subtask
-	// already, RunAhead gives it its store.
-	RunAhead struct {
+	// StartStandby opens a subtask of a standby attempt without its sinks, and lets it run. If Await has opened the
+	// subtask already, StartStandby gives it its store.
+	StartStandby struct {
 		Subtask dataflow.SubtaskID
 		Epoch   dataflow.Epoch
 		Parts   []dataflow.Part
@@ -153,18 +153,18 @@ type (
 	Stop struct{ Final bool }
 )
 
-func (Send) effect()     {}
-func (Order) effect()    {}
-func (Follow) effect()   {}
-func (Await) effect()    {}
-func (RunAhead) effect() {}
-func (Confirm) effect()  {}
-func (Own) effect()      {}
-func (Halt) effect()     {}
-func (Resume) effect()   {}
-func (Upload) effect()   {}
-func (Place) effect()    {}
-func (Stop) effect()     {}
+func (Send) effect()         {}
+func (Order) effect()        {}
+func (Follow) effect()       {}
+func (Await) effect()        {}
+func (StartStandby) effect() {}
+func (Confirm) effect()      {}
+func (Own) effect()          {}
+func (Halt) effect()         {}
+func (Resume) effect()       {}
+func (Upload) effect()       {}
+func (Place) effect()        {}
+func (Stop) effect()         {}
 
 // A Machine decides for the subtasks of one Deploy. The caller sets the exported fields, which are copied into the
 // Ready message.

@@ -105,7 +105,7 @@ func (m *Machine) handleFinalSnapshot(msg control.Cut) {
 		if !sb.canRestore(s) {
 			return false
 		}
-		m.emit(RunAhead{s, sb.finalEpoch, slices.Clone(sb.finalParts)})
+		m.emit(StartStandby{s, sb.finalEpoch, slices.Clone(sb.finalParts)})
 		return true
 	})
 }

@@ -57,7 +57,7 @@ func TestStandby(t *testing.T) {
 	} {
 		var got []string
 		for _, e := range m.Step(tt.ev) {
-			if run, ok := e.(RunAhead); ok {
+			if run, ok := e.(StartStandby); ok {
 				got = append(got, run.Subtask.String())
 			} else {
 				got = append(got, strings.TrimPrefix(strings.TrimSpace(say(e)), "job manager: "))
@@ -128,7 +128,7 @@ func TestStandbyCatchesUp(t *testing.T) {
 	}
 	uploaded := old.Step(Uploaded{Upload: old.Step(Acked{Epoch: 3, Part: last})[0].(Upload).Upload})
 	got := next.Step(Message{uploaded[1].(Send).Message})
-	if len(got) != 1 || len(got[0].(RunAhead).Parts[0].Files) != 3 {
+	if len(got) != 1 || len(got[0].(StartStandby).Parts[0].Files) != 3 {
 		t.Errorf("after the upload it does %+v, want a run with three files", got)
 	}
 }
@@ -207,7 +207,7 @@ func TestAwait(t *testing.T) {
 			switch e := e.(type) {
 			case Await:
 				text = fmt.Sprintf("%s awaits at %v with %v", e.Subtask, e.Speed, e.Of)
-			case RunAhead:
+			case StartStandby:
 				text = e.Subtask.String() + " runs"
 			case Send:
 				if text = control.Name(e.Message); text == "ready" {

@@ -28,7 +28,7 @@ import (
 //	each host -> worker    granted, incoming or refused, followed by an address, and a message whose frames are
 //	                       the heartbeat timeout (8) and, with TLS, the seal; the descriptor comes with the first byte
 //
-// The seal is key material from the hosts' TLS session (cluster.Unseal), with which the workers start a session of
+// The seal is key material from the hosts' TLS session (cluster.DetachTLS), with which the workers start a session of
 // their own.
 //
 // Invariants:
@@ -123,7 +123,7 @@ func (h *Hub) handleConnMessage(address string, b []byte, file func() (net.Conn,
 		if err != nil {
 			return true, err
 		}
-		if c.Conn, err = cluster.Reseal(socket, rest[8:], address[:1] == granted); err != nil {
+		if c.Conn, err = cluster.ResumeTLS(socket, rest[8:], address[:1] == granted); err != nil {
 			return true, errors.Join(err, socket.Close())
 		}
 	}
@@ -169,7 +169,7 @@ func (h *Hub) dialDirect(to string, head []byte) (socket net.Conn, seal []byte, 
 	defer context.AfterFunc(h.ctx, func() { c.Close() })()
 	hello := append(bytes.Clone(head), h.Address()...)
 	if _, err = c.Write(append(binary.LittleEndian.AppendUint16(nil, uint16(len(hello))), hello...)); err == nil {
-		socket, seal, err = cluster.Unseal(c, true)
+		socket, seal, err = cluster.DetachTLS(c, true)
 	}
 	if err != nil {
 		c.Close()
@@ -192,7 +192,7 @@ func (h *Hub) acceptDirect(c timeoutConn) {
 		c.Close()
 		return
 	}
-	socket, seal, err := cluster.Unseal(c.Conn, false)
+	socket, seal, err := cluster.DetachTLS(c.Conn, false)
 	if err != nil {
 		c.Close()
 		return
@@ -205,7 +205,7 @@ func (h *Hub) acceptDirect(c timeoutConn) {
 		process.out.Put(message{to: incoming + string(from), head: header(key), frames: frames, conn: socket})
 		return
 	}
-	if c.Conn, err = cluster.Reseal(socket, seal, false); err != nil {
+	if c.Conn, err = cluster.ResumeTLS(socket, seal, false); err != nil {
 		socket.Close()
 		return
 	}

@@ -44,7 +44,7 @@ func lend(t *testing.T, h *Hub, from Key) *Hub {
 		}
 		ends[i] = c.(*net.UnixConn)
 	}
-	h.Lend(from, ends[0])
+	h.RelayFor(from, ends[0])
 	w := Through(ends[1], true, nil)
 	t.Cleanup(func() { _ = w.Close() }) // a test may have closed it
 	return w

@@ -17,7 +17,7 @@ import (
 // Any byte counts as a sign of life, and only the time spent waiting in Read is measured. A large row that arrives
 // slowly, or a receiver that is slow to process its input, therefore never causes a timeout.
 
-// defaultTimeout applies until SetSilence is called.
+// defaultTimeout applies until SetHeartbeatTimeout is called.
 const defaultTimeout = 4 * time.Second
 
 // A timeoutConn is a connection whose Read fails when no byte arrives within the timeout.

@@ -97,7 +97,7 @@ type Hub struct {
 	direct    bool // worker processes get connections of their own
 	encrypted bool // and those use TLS
 
-	timeout atomic.Int64 // a time.Duration; see SetSilence
+	timeout atomic.Int64 // a time.Duration; see SetHeartbeatTimeout
 
 	mu           sync.Mutex
 	wires        map[Key]*Wire
@@ -130,7 +130,7 @@ func newHub(log *slog.Logger) *Hub {
 	h := &Hub{log: log, wires: map[Key]*Wire{}, peers: map[string]*peer{}, inbound: map[net.Conn]bool{},
 		workers: map[Key]*hostConn{}, pendingDials: map[route]chan<- timeoutConn{}}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	h.SetSilence(defaultTimeout)
+	h.SetHeartbeatTimeout(defaultTimeout)
 	return h
 }
 
@@ -143,9 +143,9 @@ func (h *Hub) Address() string { return h.port.Address() }
 // Port returns the node's listening port, which other services share with the exchange.
 func (h *Hub) Port() *cluster.Port { return h.port }
 
-// SetSilence sets the heartbeat timeout of future connections: how long the other end may send nothing before it counts
-// as lost. 0 selects the default.
-func (h *Hub) SetSilence(d time.Duration) { h.timeout.Store(int64(cmp.Or(d, defaultTimeout))) }
+// SetHeartbeatTimeout sets the heartbeat timeout of future connections: how long the other end may send nothing before
+// it counts as lost. 0 selects the default.
+func (h *Hub) SetHeartbeatTimeout(d time.Duration) { h.timeout.Store(int64(cmp.Or(d, defaultTimeout))) }
 
 func (h *Hub) withTimeout(c net.Conn) timeoutConn {
 	return timeoutConn{c, time.Duration(h.timeout.Load()), clock.Wall()}

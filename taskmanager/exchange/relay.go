@@ -100,9 +100,9 @@ func (p *hostConn) write(all []message) error {
 	return nil
 }
 
-// Lend makes this Hub the relay of the worker process at the other end of c, which calls Through. It serves the attempt
-// from and the later attempts of that job, until c ends.
-func (h *Hub) Lend(from Key, c *net.UnixConn) {
+// RelayFor makes this Hub the relay of the worker process at the other end of c, which calls Through. It serves the
+// attempt from and the later attempts of that job, until c ends.
+func (h *Hub) RelayFor(from Key, c *net.UnixConn) {
 	p := newHostConn(c)
 	h.mu.Lock()
 	defer h.mu.Unlock()

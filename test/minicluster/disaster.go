@@ -112,7 +112,7 @@ func (m *manager) fenced(err error) error {
 func (m *manager) tend() {
 	err := m.journals.Pipeline(m.job.Pipeline).Tend(m.s.ctx, 8*leaseMax*time.Microsecond)
 	if errors.Is(m.fenced(err), fsm.ErrNotOwner) {
-		m.inbox = append(m.inbox, job.Disowned{Err: err})
+		m.inbox = append(m.inbox, job.Fenced{Err: err})
 	}
 }
 

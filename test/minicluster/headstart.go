@@ -34,7 +34,7 @@ func (a *attempt) found(ev *decide.Event) {
 }
 
 // runAhead opens a subtask without its sinks and lets it run.
-func (a *attempt) runAhead(e decide.RunAhead) {
+func (a *attempt) runAhead(e decide.StartStandby) {
 	n := a.nodes[slices.IndexFunc(a.nodes, func(n *node) bool { return n.id == e.Subtask })]
 	if !n.bring(e.Epoch, e.Parts) {
 		a.openAhead(n, e.Epoch, e.Parts)
@@ -49,7 +49,7 @@ func (a *attempt) openAhead(n *node, from dataflow.Epoch, parts []dataflow.Part)
 		}
 		a.s.stats.RanAhead++
 		n.running, n.ready = true, true
-		n.m.RunAhead()
+		n.m.StartStandby()
 		if a.s.without == SinksWait {
 			n.whole(func() { n.attach(parts, n.start) })
 		}

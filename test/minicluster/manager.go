@@ -104,7 +104,7 @@ func (m *manager) begin(j *fsm.Job) {
 		AnySinkLate: true, KeepJobs: 2, DropAtOnce: dropAtOnce, Lease: time.Duration(max(m.s.shape.lease, 1)) * time.Microsecond, Times: job.Times{
 			Tick: 400 * time.Microsecond, Ready: 20 * time.Millisecond, Stopped: 8 * time.Millisecond, Repeat: time.Millisecond,
 			BackoffMin: 500 * time.Microsecond, BackoffMax: 4 * time.Millisecond, Sweep: 1, Tidy: 4 * time.Millisecond,
-			CatchUp: 3 * time.Millisecond, Join: 500 * time.Microsecond, Wary: 2 * time.Millisecond, Follow: []time.Duration{300 * time.Microsecond, time.Second, time.Second}[m.s.seed%3],
+			CatchUp: 3 * time.Millisecond, Join: 500 * time.Microsecond, JoinAfterLoss: 2 * time.Millisecond, Follow: []time.Duration{300 * time.Microsecond, time.Second, time.Second}[m.s.seed%3],
 			Stall: 500 * time.Microsecond,
 		}}, clock(m.s.now), j, m.machine.Pipeline(j.Pipeline))
 	m.tickAt = m.s.now

@@ -9,8 +9,8 @@ import (
 )
 
 // Passed keeps the legacy, and tells the attempt.
-func (n *node) Passed(e dataflow.Epoch, p subtask.Passage) {
-	n.legacy, n.leftAt = p.Legacy, e
+func (n *node) Passed(e dataflow.Epoch, p subtask.HandoverReport) {
+	n.legacy, n.leftAt = p.HandedOver, e
 	n.at.inbox = append(n.at.inbox, decide.Passed{Epoch: e, Part: p.Part, Speed: p.Speed})
 }
 
@@ -27,7 +27,7 @@ func (a *attempt) await(e decide.Await) {
 		}
 		for _, o := range old.nodes {
 			if o.id == *e.Of && o.leftAt == e.Epoch && o.legacy != nil {
-				n.awaited.Legacy, o.legacy = o.legacy, nil
+				n.awaited.HandedOver, o.legacy = o.legacy, nil
 				a.s.stats.Heirs++
 			}
 		}
@@ -54,7 +54,7 @@ func (n *node) bring(from dataflow.Epoch, parts []dataflow.Part) bool {
 }
 
 func (n *node) arrive() {
-	if n.awaited.Legacy != nil && n.m.Stats().Ops[0].RowsIn > 0 {
+	if n.awaited.HandedOver != nil && n.m.Stats().Ops[0].RowsIn > 0 {
 		n.s.stats.Stayed++
 	}
 	n.m.Arrive(n.store)

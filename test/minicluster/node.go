@@ -30,7 +30,7 @@ type node struct {
 	out   []*pipe
 	speed []int // weight of input channels
 
-	legacy  *subtask.Legacy // that it has left
+	legacy  *subtask.HandedOver // that it has left
 	leftAt  dataflow.Epoch
 	awaited *subtask.Awaited // until its store has come
 	awaits  bool             // nobody opens that yet

@@ -164,7 +164,7 @@ func (n *paneNode) Declined(e dataflow.Epoch, _ error) {
 }
 
 func (n *paneNode) Cut(dataflow.Epoch, dataflow.Part)                 {}
-func (n *paneNode) Passed(dataflow.Epoch, subtask.Passage)            {}
+func (n *paneNode) Passed(dataflow.Epoch, subtask.HandoverReport)     {}
 func (n *paneNode) CaughtUp()                                         {}
 func (n *paneNode) Ended(bool)                                        {}
 func (n *paneNode) WakeAt(int64)                                      {}

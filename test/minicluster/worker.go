@@ -205,7 +205,7 @@ func (a *attempt) handle(ev decide.Event) {
 			a.poise()
 		case decide.Await:
 			a.await(e)
-		case decide.RunAhead:
+		case decide.StartStandby:
 			a.runAhead(e)
 		case decide.Confirm:
 			a.s.stats.HeadStarts++
