@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -172,7 +172,7 @@ func (s *Session) plan(ctx context.Context, f *stmt.Fragment, n *syntax.Explain,
 }
 
 // showHive makes the partitions of a table that a filter needs a view with the name of t.
-func (s *Session) showHive(ctx context.Context, table *hms.Table, t stmt.Ref, where *prune.Where) error {
+func (s *Session) showHive(ctx context.Context, table *hive.Table, t stmt.Ref, where *prune.Where) error {
 	text, read, err := s.external.HiveQuery(ctx, table, func(keys *deltalake.Schema) *deltalake.Expr {
 		return where.Predicate(keys, s.pruning(ctx))
 	})

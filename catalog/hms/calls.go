@@ -9,7 +9,11 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
+
+// A Struct is a Thrift struct, as the arguments and the result of each call are.
+type Struct = hive.Struct
 
 // A request is a call with its arguments.
 type request struct {
@@ -50,15 +54,15 @@ var calls = map[string]call{
 	"alter_database":    {run: alterDatabase, missing: 2, other: 1},
 	"drop_database":     {run: dropDatabase, missing: 1, notEmpty: 2, other: 3},
 
-	"get_table":     {run: func(r *request) (any, error) { return r.table(r.text(1), r.text(2)) }, missing: 2, other: 1},
+	"get_table":     {run: func(r *request) (any, error) { return r.table(r.Str(1), r.Str(2)) }, missing: 2, other: 1},
 	"get_table_req": {run: getTableReq, missing: 2, other: 1},
-	"get_tables":    {run: func(r *request) (any, error) { return r.tables(r.text(1), r.text(2), "") }, other: 1},
+	"get_tables":    {run: func(r *request) (any, error) { return r.tables(r.Str(1), r.Str(2), "") }, other: 1},
 	"get_tables_by_type": {run: func(r *request) (any, error) {
-		return r.tables(r.text(1), r.text(2), r.text(3))
+		return r.tables(r.Str(1), r.Str(2), r.Str(3))
 	}, other: 1},
 	"get_table_meta":                {run: tableMeta, other: 1},
-	"get_all_tables":                {run: func(r *request) (any, error) { return r.tables(r.text(1), "*", "") }, other: 1},
-	"get_table_objects_by_name":     {run: func(r *request) (any, error) { return r.objects(r.text(1), r.texts(2)) }},
+	"get_all_tables":                {run: func(r *request) (any, error) { return r.tables(r.Str(1), "*", "") }, other: 1},
+	"get_table_objects_by_name":     {run: func(r *request) (any, error) { return r.objects(r.Str(1), r.Strings(2)) }},
 	"get_table_objects_by_name_req": {run: getObjectsReq, other: 1},
 
 	"create_table":                          {run: createTable, exists: 1, missing: 4, other: 3},
@@ -74,8 +78,8 @@ var calls = map[string]call{
 	"heartbeat":  {run: heartbeat, missing: 1},
 	"unlock":     {run: unlock, missing: 1},
 
-	"get_functions":     {run: func(*request) (any, error) { return texts(nil), nil }, other: 1},
-	"get_all_functions": {run: func(*request) (any, error) { return Struct{1: structs()}, nil }, other: 1},
+	"get_functions":     {run: func(*request) (any, error) { return hive.StringList(nil), nil }, other: 1},
+	"get_all_functions": {run: func(*request) (any, error) { return Struct{1: hive.StructList()}, nil }, other: 1},
 	"get_function":      {run: func(*request) (any, error) { return nil, catalog.ErrNotFound }, missing: 2, other: 1},
 }
 
@@ -124,18 +128,18 @@ func (r *request) databases() (out []string, err error) {
 
 func databases(r *request) (any, error) {
 	all, err := r.databases()
-	fits := matcher(r.text(1))
+	fits := matcher(r.Str(1))
 	var out []string
 	for _, name := range all {
 		if fits(name) && r.may(name, catalog.Browse) == nil {
 			out = append(out, name)
 		}
 	}
-	return texts(out), err
+	return hive.StringList(out), err
 }
 
 func getDatabase(r *request) (any, error) {
-	name := plain(r.text(1))
+	name := plain(r.Str(1))
 	if err := r.may(name, catalog.Browse); err != nil {
 		return nil, err
 	}
@@ -143,9 +147,9 @@ func getDatabase(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := Struct{1: name, 4: pairs(nil)}
+	s := Struct{1: name, 4: hive.StringMap(nil)}
 	if e.Hive != nil {
-		if s, err = unpacked(r, e.Hive); err != nil {
+		if s, err = hive.Decode(r, e.Hive); err != nil {
 			return nil, err
 		}
 	}
@@ -154,16 +158,16 @@ func getDatabase(r *request) (any, error) {
 }
 
 func createDatabase(r *request) (any, error) {
-	d := r.of(1)
-	hive, err := d.packed(r)
+	d := r.Child(1)
+	encoded, err := d.Encode(r)
 	if err != nil {
 		return nil, err
 	}
-	name := plain(d.text(1))
+	name := plain(d.Str(1))
 	if err := r.may(name, catalog.Create); err != nil {
 		return nil, err
 	}
-	if err := r.Create(r, catalog.Entry{Database: name, Hive: hive}); err != nil {
+	if err := r.Create(r, catalog.Entry{Database: name, Hive: encoded}); err != nil {
 		return nil, err
 	}
 	who, err := r.caller.person(r)
@@ -178,17 +182,17 @@ func alterDatabase(r *request) (any, error) {
 }
 
 func dropDatabase(r *request) (any, error) {
-	name := plain(r.text(1))
+	name := plain(r.Str(1))
 	if err := r.may(name, catalog.Create); err != nil {
 		return nil, r.refuseDrop(catalog.OnDatabase(name), err)
 	}
-	if r.yes(3) {
+	if r.Bool(3) {
 		tables, err := r.Tables(r, name)
 		if err != nil {
 			return nil, err
 		}
 		for _, table := range tables {
-			if err := r.drop(name, table, r.yes(2)); err != nil {
+			if err := r.drop(name, table, r.Bool(2)); err != nil {
 				return nil, err
 			}
 		}
@@ -197,7 +201,7 @@ func dropDatabase(r *request) (any, error) {
 }
 
 func getTableReq(r *request) (any, error) {
-	t, err := r.table(r.of(1).text(1), r.of(1).text(2))
+	t, err := r.table(r.Child(1).Str(1), r.Child(1).Str(2))
 	if err != nil {
 		return nil, err
 	}
@@ -205,6 +209,6 @@ func getTableReq(r *request) (any, error) {
 }
 
 func getObjectsReq(r *request) (any, error) {
-	l, err := r.objects(r.of(1).text(1), r.of(1).texts(2))
+	l, err := r.objects(r.Child(1).Str(1), r.Child(1).Strings(2))
 	return Struct{1: l}, err
 }

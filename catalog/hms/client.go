@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/apache/thrift/lib/go/thrift"
+
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // An asker is a client of another metastore. One goroutine may use it.
@@ -57,7 +59,7 @@ func (c *asker) call(ctx context.Context, method string, args Struct) (any, erro
 	c.seq++
 	err := c.p.WriteMessageBegin(ctx, method, thrift.CALL, c.seq)
 	if err == nil {
-		err = writeStruct(ctx, c.p, args)
+		err = hive.WriteStruct(ctx, c.p, args)
 	}
 	if err == nil {
 		err = errors.Join(c.p.WriteMessageEnd(ctx), c.p.Flush(ctx))
@@ -69,7 +71,7 @@ func (c *asker) call(ctx context.Context, method string, args Struct) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	answer, err := readStruct(ctx, c.p, 0)
+	answer, err := hive.ReadStruct(ctx, c.p)
 	if err == nil {
 		err = c.p.ReadMessageEnd(ctx)
 	}
@@ -77,11 +79,11 @@ func (c *asker) call(ctx context.Context, method string, args Struct) (any, erro
 		return nil, err
 	}
 	if kind == thrift.EXCEPTION {
-		return nil, &refusal{method, -1, answer.text(1)}
+		return nil, &refusal{method, -1, answer.Str(1)}
 	}
 	for id := range answer {
 		if id != 0 {
-			return nil, &refusal{method, id, answer.of(id).text(1)}
+			return nil, &refusal{method, id, answer.Child(id).Str(1)}
 		}
 	}
 	return answer[0], nil

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // The metastore's filters are not SQL: strings have no escapes, dates need no quotes, no name is reserved, and LIKE
@@ -91,7 +93,9 @@ func (p *filterParser) or() filter {
 }
 
 func (p *filterParser) key() int {
-	i := slices.IndexFunc(p.keys, func(key Struct) bool { return strings.EqualFold(key.text(columnName), strings.Trim(p.peek(), "`")) })
+	i := slices.IndexFunc(p.keys, func(key Struct) bool {
+		return strings.EqualFold(key.Str(hive.ColumnName), strings.Trim(p.peek(), "`"))
+	})
 	if i >= 0 {
 		p.accept(p.peek())
 	}
@@ -175,7 +179,7 @@ func (p *filterParser) compare(key int, signs []int, value string) filter {
 		return nil
 	}
 	number := func(text string) (int64, error) { return strconv.ParseInt(text, 10, 64) }
-	of, _, _ := strings.Cut(strings.ToLower(p.keys[key].text(columnType)), "(")
+	of, _, _ := strings.Cut(strings.ToLower(p.keys[key].Str(hive.ColumnType)), "(")
 	switch of {
 	case "string", "varchar", "char":
 		return func(values []string) bool { return slices.Contains(signs, cmp.Compare(values[key], value)) }
@@ -186,7 +190,8 @@ func (p *filterParser) compare(key int, signs []int, value string) filter {
 		}
 	case "tinyint", "smallint", "int", "bigint":
 	default:
-		p.err = cmp.Or(p.err, fmt.Errorf("a partition filter compares strings, integers and dates, but %s is a %s", p.keys[key].text(columnName), of))
+		p.err = cmp.Or(p.err, fmt.Errorf("a partition filter compares strings, integers and dates, but %s is a %s",
+			p.keys[key].Str(hive.ColumnName), of))
 	}
 	want, err := number(value)
 	if err != nil {

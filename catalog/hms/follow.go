@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -91,7 +92,7 @@ func (f *Follower) Once(ctx context.Context) error {
 		if ours[n] != nil {
 			continue
 		}
-		if t.pairs(tableParameters)[byLake] == lake {
+		if t.StringMap(hive.TableParameters)[byLake] == lake {
 			_, err = c.call(ctx, "drop_table", Struct{1: n.database, 2: n.table, 3: false})
 		} else {
 			err = f.adopt(ctx, n, locationOf(t))
@@ -160,16 +161,15 @@ func delta(ctx context.Context, e *catalog.Entry) bool {
 	if e.Hive == nil {
 		return true
 	}
-	t, err := unpacked(ctx, e.Hive)
-	return err == nil && isDelta(t)
+	t, err := hive.Decode(ctx, e.Hive)
+	return err == nil && hive.IsDelta(t)
 }
 
-func isDelta(t Struct) bool { return strings.EqualFold(t.pairs(tableParameters)[provider], "delta") }
-
-// locationOf returns where a Delta table of a metastore lies.
+// locationOf returns the folder of a table. Spark's SerDe parameter path overrides the location.
 func locationOf(t Struct) string {
-	storage := t.of(tableStorage)
-	return cmp.Or(storage.of(storageSerde).pairs(serdeParameters)["path"], storage.text(storageLocation))
+	storage := t.Child(hive.TableStorage)
+	return cmp.Or(storage.Child(hive.StorageSerde).StringMap(hive.SerdeParameters)["path"],
+		storage.Str(hive.StorageLocation))
 }
 
 // deltaTables returns the databases of a metastore and its Delta tables.
@@ -179,20 +179,20 @@ func (c *asker) deltaTables(ctx context.Context) (databases map[string]bool, tab
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, d := range (Struct{0: all}).texts(0) {
+	for _, d := range (Struct{0: all}).Strings(0) {
 		databases[d] = true
 		names, err := c.call(ctx, "get_all_tables", Struct{1: d})
 		if err != nil {
 			return nil, nil, err
 		}
-		for some := range slices.Chunk(Struct{0: names}.texts(0), atOnce) {
+		for some := range slices.Chunk(Struct{0: names}.Strings(0), atOnce) {
 			answer, err := c.objects(ctx, d, some)
 			if err != nil {
 				return nil, nil, err
 			}
-			for _, x := range answer.items {
-				if t, _ := x.(Struct); isDelta(t) {
-					tables[name{d, t.text(tableName)}] = t
+			for _, x := range answer.Items {
+				if t, _ := x.(Struct); hive.IsDelta(t) {
+					tables[name{d, t.Str(hive.TableName)}] = t
 				}
 			}
 		}
@@ -201,15 +201,16 @@ func (c *asker) deltaTables(ctx context.Context) (databases map[string]bool, tab
 }
 
 // objects returns tables; metastores before 3 know the older of the two methods.
-func (c *asker) objects(ctx context.Context, database string, names []string) (list, error) {
-	answer, err := c.call(ctx, "get_table_objects_by_name_req", Struct{1: Struct{1: database, 2: texts(names)}})
+func (c *asker) objects(ctx context.Context, database string, names []string) (hive.List, error) {
+	answer, err := c.call(ctx, "get_table_objects_by_name_req",
+		Struct{1: Struct{1: database, 2: hive.StringList(names)}})
 	if no, ok := errors.AsType[*refusal](err); ok && no.field < 0 {
-		answer, err = c.call(ctx, "get_table_objects_by_name", Struct{1: database, 2: texts(names)})
-		l, _ := answer.(list)
+		answer, err = c.call(ctx, "get_table_objects_by_name", Struct{1: database, 2: hive.StringList(names)})
+		l, _ := answer.(hive.List)
 		return l, err
 	}
 	result, _ := answer.(Struct)
-	l, _ := result[1].(list)
+	l, _ := result[1].(hive.List)
 	return l, err
 }
 
@@ -217,16 +218,17 @@ func (c *asker) objects(ctx context.Context, database string, names []string) (l
 func (c *asker) register(ctx context.Context, databases map[string]bool, e *catalog.Entry, lake string) error {
 	database := strings.ToLower(e.Database)
 	if !databases[database] {
-		if _, err := c.call(ctx, "create_database", Struct{1: Struct{1: database, 4: pairs(nil)}}); err != nil {
+		_, err := c.call(ctx, "create_database", Struct{1: Struct{1: database, 4: hive.StringMap(nil)}})
+		if err != nil {
 			return err
 		}
 		databases[database] = true
 	}
-	t := deltaTable(e)
-	t[tableDatabase], t[tableOf] = database, "EXTERNAL_TABLE"
-	params := t.pairs(tableParameters)
+	t := hive.DeltaTable(e)
+	t[hive.TableDatabase], t[hive.TableType] = database, "EXTERNAL_TABLE"
+	params := t.StringMap(hive.TableParameters)
 	params["EXTERNAL"], params[byLake] = "TRUE", lake
-	t[tableParameters] = pairs(params)
+	t[hive.TableParameters] = hive.StringMap(params)
 	_, err := c.call(ctx, "create_table", Struct{1: t})
 	return err
 }

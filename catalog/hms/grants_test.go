@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/audit"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -27,18 +28,18 @@ func TestGrantsOnTables(t *testing.T) {
 	as := func(user string) *client {
 		socket := thrift.NewTSocketConf(address, nil)
 		c := open(t, names, socket, thrift.NewTBufferedTransport(socket, 4096))
-		c.call("set_ugi", Struct{1: user, 2: texts([]string{tokenPrefix + user})})
+		c.call("set_ugi", Struct{1: user, 2: hive.StringList([]string{tokenPrefix + user})})
 		return c
 	}
 	table := func(database, name, at string) Struct {
-		return Struct{tableDatabase: database, tableName: name, tableOf: "MANAGED_TABLE", tableStorage: Struct{storageLocation: at}}
+		return Struct{hive.TableDatabase: database, hive.TableName: name, hive.TableType: "MANAGED_TABLE", hive.TableStorage: Struct{hive.StorageLocation: at}}
 	}
 	root, people := as("root"), table("hr", "people", "")
-	people[tablePartitions], people[tableParameters] = structs(Struct{1: "site", 2: "string"}), pairs(map[string]string{"max": "CANARY"})
+	people[hive.TablePartitionKeys], people[hive.TableParameters] = hive.StructList(Struct{1: "site", 2: "string"}), hive.StringMap(map[string]string{"max": "CANARY"})
 	root.call("create_database", Struct{1: Struct{1: "hr"}})
 	root.call("create_table", Struct{1: people})
 	root.call("create_table", Struct{1: table("hr", "sites", "")})
-	root.call("add_partition", Struct{1: Struct{partValues: texts([]string{"CANARY"}), partDatabase: "hr", partTable: "people", partStorage: Struct{}}})
+	root.call("add_partition", Struct{1: Struct{partValues: hive.StringList([]string{"CANARY"}), partDatabase: "hr", partTable: "people", partStorage: Struct{}}})
 	grant := func(right catalog.Right, on catalog.Object, to ...string) {
 		change := catalog.Change{On: on, Rights: []catalog.Right{right}, Grantees: to}
 		if err := names.Grant(t.Context(), catalog.Person{Admin: true}, change); err != nil {
@@ -53,7 +54,7 @@ func TestGrantsOnTables(t *testing.T) {
 	all := slices.Concat(slices.Sorted(maps.Keys(calls)), slices.Sorted(maps.Keys(newer)), slices.Sorted(maps.Keys(partitionCalls)))
 	all = slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, "get_") })
 	shown := func(c *client) (by []string) {
-		one, several := Struct{1: "hr", 2: "people"}, Struct{1: "hr", 2: texts([]string{"people"})}
+		one, several := Struct{1: "hr", 2: "people"}, Struct{1: "hr", 2: hive.StringList([]string{"people"})}
 		for _, name := range all {
 			for _, args := range []Struct{one, several, {1: one}, {1: several}} {
 				if strings.Contains(fmt.Sprint(c.call(name, args)), "CANARY") {
@@ -71,7 +72,7 @@ func TestGrantsOnTables(t *testing.T) {
 			t.Errorf("%s reads with %v", user, got)
 		}
 	}
-	if got := as("neighbor").call("get_all_tables", Struct{1: "hr"}).texts(0); !slices.Equal(got, []string{"sites"}) {
+	if got := as("neighbor").call("get_all_tables", Struct{1: "hr"}).Strings(0); !slices.Equal(got, []string{"sites"}) {
 		t.Errorf("neighbor lists %v", got)
 	}
 	for name, args := range map[string]Struct{
@@ -86,7 +87,7 @@ func TestGrantsOnTables(t *testing.T) {
 	as("stranger").call("drop_table", Struct{1: "hr", 2: "people", 3: true})
 	as("reader").call("drop_table", Struct{1: "hr", 2: "people", 3: true})
 	as("reader").call("drop_database", Struct{1: "hr"})
-	root.call("drop_partition", Struct{1: "hr", 2: "people", 3: texts([]string{"CANARY"})})
+	root.call("drop_partition", Struct{1: "hr", 2: "people", 3: hive.StringList([]string{"CANARY"})})
 	root.call("drop_table", Struct{1: "hr", 2: "people", 3: true})
 	page, err := log.Search(t.Context(), audit.Query{}, 10)
 	var got []string

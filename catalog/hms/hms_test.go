@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/audit"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -75,7 +76,7 @@ func startAudited(
 func (c *client) send(name string, kind thrift.TMessageType, args Struct) {
 	c.t.Helper()
 	ctx := c.t.Context()
-	for _, err := range []error{c.p.WriteMessageBegin(ctx, name, kind, 7), writeStruct(ctx, c.p, args), c.p.WriteMessageEnd(ctx), c.p.Flush(ctx)} {
+	for _, err := range []error{c.p.WriteMessageBegin(ctx, name, kind, 7), hive.WriteStruct(ctx, c.p, args), c.p.WriteMessageEnd(ctx), c.p.Flush(ctx)} {
 		if err != nil {
 			c.t.Fatal(err)
 		}
@@ -90,12 +91,12 @@ func (c *client) call(name string, args Struct) Struct {
 	if err != nil || seq != 7 {
 		c.t.Fatalf("%s: answer %d, %v", name, seq, err)
 	}
-	s, err := readStruct(c.t.Context(), c.p, 0)
+	s, err := hive.ReadStruct(c.t.Context(), c.p)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	if kind == thrift.EXCEPTION {
-		return Struct{-1: s.text(1)}
+		return Struct{-1: s.Str(1)}
 	}
 	return s
 }
@@ -103,7 +104,7 @@ func (c *client) call(name string, args Struct) Struct {
 // Clients tell what happened by the number of the exception in a result.
 func TestCalls(t *testing.T) {
 	c := connect(t)
-	view := Struct{tableName: "Best", tableDatabase: "Gold", tableOf: "VIRTUAL_VIEW", tableStorage: Struct{}, 10: "select 1", tableParameters: pairs(map[string]string{"view.catalogAndNamespace.part.1": "silver"}), 77: "a field of a newer client"}
+	view := Struct{hive.TableName: "Best", hive.TableDatabase: "Gold", hive.TableType: "VIRTUAL_VIEW", hive.TableStorage: Struct{}, 10: "select 1", hive.TableParameters: hive.StringMap(map[string]string{"view.catalogAndNamespace.part.1": "silver"}), 77: "a field of a newer client"}
 	for _, tt := range []struct {
 		name   string
 		args   Struct
@@ -127,7 +128,7 @@ func TestCalls(t *testing.T) {
 			t.Errorf("%s %v answers %v, want field %d", tt.name, tt.args, got, tt.answer)
 		}
 	}
-	if got := c.call("get_table", Struct{1: "gold", 2: "best"}).of(0); got.text(77) != view.text(77) || got.text(10) != "select 1" {
+	if got := c.call("get_table", Struct{1: "gold", 2: "best"}).Child(0); got.Str(77) != view.Str(77) || got.Str(10) != "select 1" {
 		t.Errorf("the view came back as %v", got)
 	}
 	e, err := c.names.Table(t.Context(), "gold", "best")
@@ -138,26 +139,26 @@ func TestCalls(t *testing.T) {
 	if err := c.names.Create(t.Context(), catalog.Entry{Database: "gold", Name: "rich", View: &ours}); err != nil {
 		t.Fatal(err)
 	}
-	if got := c.call("get_tables", Struct{1: "gold", 2: "b*|x"}).texts(0); !slices.Equal(got, []string{"best"}) {
+	if got := c.call("get_tables", Struct{1: "gold", 2: "b*|x"}).Strings(0); !slices.Equal(got, []string{"best"}) {
 		t.Errorf("%v", got)
 	}
 	for types, want := range map[string]string{"VIRTUAL_VIEW": "gold.best VIRTUAL_VIEW, gold.rich VIRTUAL_VIEW", "MANAGED_TABLE": ""} { // as Trino lists tables
 		var got []string
-		l, _ := c.call("get_table_meta", Struct{1: "@hive#gold", 2: ".*", 3: texts([]string{types})})[0].(list)
-		for _, x := range l.items {
+		l, _ := c.call("get_table_meta", Struct{1: "@hive#gold", 2: ".*", 3: hive.StringList([]string{types})})[0].(hive.List)
+		for _, x := range l.Items {
 			m, _ := x.(Struct)
-			got = append(got, m.text(1)+"."+m.text(2)+" "+m.text(3))
+			got = append(got, m.Str(1)+"."+m.Str(2)+" "+m.Str(3))
 		}
 		if strings.Join(got, ", ") != want {
 			t.Errorf("tables of type %s are %q, want %s", types, got, want)
 		}
 	}
-	shown := c.call("get_table", Struct{1: "gold", 2: "rich"}).of(0)
-	if shown.text(tableOf) != "VIRTUAL_VIEW" || shown.text(10) != "select `n` from t" || shown.pairs(tableParameters)["view.query.out.col.0"] != "n" || shown.pairs(tableParameters)["view.catalogAndNamespace.part.1"] != "silver" {
+	shown := c.call("get_table", Struct{1: "gold", 2: "rich"}).Child(0)
+	if shown.Str(hive.TableType) != "VIRTUAL_VIEW" || shown.Str(10) != "select `n` from t" || shown.StringMap(hive.TableParameters)["view.query.out.col.0"] != "n" || shown.StringMap(hive.TableParameters)["view.catalogAndNamespace.part.1"] != "silver" {
 		t.Errorf("a view of weir sql's is %v", shown)
 	}
 	c.send("shutdown", thrift.ONEWAY, Struct{})
-	if got := c.call("get_all_databases", Struct{}).texts(0); strings.Join(got, " ") != "default gold" {
+	if got := c.call("get_all_databases", Struct{}).Strings(0); strings.Join(got, " ") != "default gold" {
 		t.Errorf("after a client said shutdown: %v", got)
 	}
 }
@@ -170,16 +171,16 @@ func TestLetters(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := c.call("get_all_databases", Struct{}).texts(0); strings.Join(got, " ") != "default silver" {
+	if got := c.call("get_all_databases", Struct{}).Strings(0); strings.Join(got, " ") != "default silver" {
 		t.Errorf("databases are %v", got)
 	}
-	if got := c.call("get_database", Struct{1: "silver"}).of(0); got.text(1) != "silver" || !strings.HasSuffix(got.text(3), "/Silver") {
+	if got := c.call("get_database", Struct{1: "silver"}).Child(0); got.Str(1) != "silver" || !strings.HasSuffix(got.Str(3), "/Silver") {
 		t.Errorf("the database is %v", got)
 	}
-	if got := c.call("get_table", Struct{1: "silver", 2: "t"}).of(0); got.text(tableDatabase) != "silver" || got.text(tableName) != "t" {
+	if got := c.call("get_table", Struct{1: "silver", 2: "t"}).Child(0); got.Str(hive.TableDatabase) != "silver" || got.Str(hive.TableName) != "t" {
 		t.Errorf("the table is %v", got)
 	}
-	if got := c.call("create_database", Struct{1: Struct{1: "silver"}}); got.of(1) == nil {
+	if got := c.call("create_database", Struct{1: Struct{1: "silver"}}); got.Child(1) == nil {
 		t.Errorf("a second database is made: %v", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // lockFor is how long a lock stays without a heartbeat.
@@ -37,16 +38,14 @@ func (l *locks) table(id int64) ([2]string, error) {
 	return t, nil
 }
 
-func (s Struct) long(id int16) int64 { n, _ := s[id].(int64); return n }
-
 // lock takes one table, which is what writers of Iceberg ask for.
 func lock(r *request) (any, error) {
-	parts, _ := r.of(1)[1].(list)
-	if len(parts.items) != 1 {
-		return nil, fmt.Errorf("a lock of %d tables is not known here: one table can be locked", len(parts.items))
+	parts, _ := r.Child(1)[1].(hive.List)
+	if len(parts.Items) != 1 {
+		return nil, fmt.Errorf("a lock of %d tables is not known here: one table can be locked", len(parts.Items))
 	}
-	part, _ := parts.items[0].(Struct)
-	table := [2]string{plain(part.text(3)), strings.ToLower(part.text(4))}
+	part, _ := parts.Items[0].(Struct)
+	table := [2]string{plain(part.Str(3)), strings.ToLower(part.Str(4))}
 	if err := r.may(table[0], catalog.Modify); err != nil {
 		return nil, err
 	}
@@ -74,7 +73,7 @@ func (r *request) held(id int64, table [2]string) (any, error) {
 
 // checkLock asks again for a lock, as a heartbeat does.
 func checkLock(r *request) (any, error) {
-	id := r.of(1).long(1)
+	id := r.Child(1).Int64(1)
 	table, err := r.locks.table(id)
 	if err != nil {
 		return nil, err
@@ -85,13 +84,13 @@ func checkLock(r *request) (any, error) {
 func heartbeat(r *request) (any, error) {
 	answer, err := checkLock(r)
 	if s, _ := answer.(Struct); err == nil && s[2] != lockAcquired {
-		err = fmt.Errorf("lock %d was taken over: %w", r.of(1).long(1), catalog.ErrNotFound)
+		err = fmt.Errorf("lock %d was taken over: %w", r.Child(1).Int64(1), catalog.ErrNotFound)
 	}
 	return nil, err
 }
 
 func unlock(r *request) (any, error) {
-	id := r.of(1).long(1)
+	id := r.Child(1).Int64(1)
 	table, err := r.locks.table(id)
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // A caller is who uses a connection.
@@ -119,7 +120,7 @@ const tokenPrefix = "weir_"
 // setUGI is how clients without SASL say who they are: a name with groups, one of which is the
 // token. pyiceberg sends it letter by letter.
 func setUGI(r *request) (any, error) {
-	name, groups := r.text(1), r.texts(2)
+	name, groups := r.Str(1), r.Strings(2)
 	if token := strings.Join(groups, ""); strings.HasPrefix(token, tokenPrefix) {
 		r.caller.say(token)
 		groups = nil
@@ -127,7 +128,7 @@ func setUGI(r *request) (any, error) {
 			return nil, err
 		}
 	}
-	return texts(append([]string{name}, groups...)), nil
+	return hive.StringList(append([]string{name}, groups...)), nil
 }
 
 // may returns why the caller may not do something in a database, or nil.

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // Clients say a token by SASL or, where they cannot, as a group of their user. Each has the rights
@@ -34,24 +35,24 @@ func TestLogin(t *testing.T) {
 		socket := thrift.NewTSocketConf(address, nil)
 		return open(t, names, socket, thrift.NewTBufferedTransport(socket, 4096))
 	}
-	databases := func(c *client) string { return strings.Join(c.call("get_all_databases", Struct{}).texts(0), " ") }
+	databases := func(c *client) string { return strings.Join(c.call("get_all_databases", Struct{}).Strings(0), " ") }
 
 	bob := plain()
-	if got := bob.call("get_all_databases", Struct{}); got.of(1) == nil || !strings.Contains(got.of(1).text(1), "who you are") {
+	if got := bob.call("get_all_databases", Struct{}); got.Child(1) == nil || !strings.Contains(got.Child(1).Str(1), "who you are") {
 		t.Errorf("without a token: %v", got)
 	}
-	if got := bob.call("set_ugi", Struct{1: "bob", 2: texts([]string{"weir_eve"})}); got.of(1) == nil {
+	if got := bob.call("set_ugi", Struct{1: "bob", 2: hive.StringList([]string{"weir_eve"})}); got.Child(1) == nil {
 		t.Errorf("with a wrong token: %v", got)
 	}
-	bob.call("set_ugi", Struct{1: "bob", 2: texts(strings.Split("weir_bob", ""))}) // as pyiceberg does
+	bob.call("set_ugi", Struct{1: "bob", 2: hive.StringList(strings.Split("weir_bob", ""))}) // as pyiceberg does
 	if got := databases(bob); got != "default open" {
 		t.Errorf("bob sees %s", got)
 	}
 	for name, args := range map[string]Struct{
 		"get_database": {1: "silver"}, "get_table": {1: "silver", 2: "t"}, "drop_database": {1: "silver", 3: true},
-		"create_table": {1: Struct{tableName: "t", tableDatabase: "silver", tableOf: "MANAGED_TABLE"}},
+		"create_table": {1: Struct{hive.TableName: "t", hive.TableDatabase: "silver", hive.TableType: "MANAGED_TABLE"}},
 	} {
-		if got := bob.call(name, args); !strings.Contains(got.of(calls[name].other).text(1), "bob has no right") {
+		if got := bob.call(name, args); !strings.Contains(got.Child(calls[name].other).Str(1), "bob has no right") {
 			t.Errorf("bob: %s answers %v", name, got)
 		}
 	}
@@ -71,7 +72,7 @@ func TestLogin(t *testing.T) {
 	if got := databases(anna); got != "default open silver" {
 		t.Errorf("anna sees %s", got)
 	}
-	if got := anna.call("drop_database", Struct{1: "silver"}); !strings.Contains(got.of(3).text(1), "anna has no right to create") {
+	if got := anna.call("drop_database", Struct{1: "silver"}); !strings.Contains(got.Child(3).Str(1), "anna has no right to create") {
 		t.Errorf("anna drops: %v", got)
 	}
 }

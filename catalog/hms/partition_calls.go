@@ -11,6 +11,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // Fields of Hive's Partition.
@@ -46,8 +47,8 @@ var partitionCalls = map[string]call{
 	"partition_name_has_valid_characters": {run: constant(true)}, // Hive has no rule by default
 
 	// Statistics of columns only advise planners. None are kept, and Trino cannot write if they are refused.
-	"get_table_statistics_req":           {run: constant(Struct{1: structs()})},
-	"get_partitions_statistics_req":      {run: constant(Struct{1: dict{key: thrift.STRING, value: thrift.LIST}})},
+	"get_table_statistics_req":           {run: constant(Struct{1: hive.StructList()})},
+	"get_partitions_statistics_req":      {run: constant(Struct{1: hive.Map{Key: thrift.STRING, Value: thrift.LIST}})},
 	"update_table_column_statistics":     {run: constant(false)},
 	"update_partition_column_statistics": {run: constant(false)},
 	"delete_table_column_statistics":     {run: constant(true)},
@@ -67,36 +68,36 @@ func enveloped(run handler) handler {
 }
 
 // partitioned returns the table that a call names. Partition values are data, so even listing them needs a right.
-func (r *request) partitioned(need catalog.Right) (*Table, error) {
-	e, err := r.find(r.text(1), r.text(2))
+func (r *request) partitioned(need catalog.Right) (*hive.Table, error) {
+	e, err := r.find(r.Str(1), r.Str(2))
 	if err != nil {
 		return nil, err
 	}
-	t, err := OpenTable(r, r.Catalog, e)
+	t, err := hive.OpenTable(r, r.Catalog, e)
 	denied := r.mayUse(catalog.OnTable(e.Database, e.Name), need)
 	if catalog.Writes(need) {
 		denied = r.mayChange(e, need)
 	}
-	return cmp.Or(t, &Table{Entry: e, names: r.Catalog}), cmp.Or(err, denied)
+	return cmp.Or(t, hive.Unpartitioned(r.Catalog, e)), cmp.Or(err, denied)
 }
 
 // A selector reads from argument 3 which partitions a call means.
-type selector func(*request, *Table) (func(values []string) bool, error)
+type selector func(*request, *hive.Table) (func(values []string) bool, error)
 
-func every(*request, *Table) (func([]string) bool, error) { return nil, nil }
+func every(*request, *hive.Table) (func([]string) bool, error) { return nil, nil }
 
-func bySomeValues(r *request, _ *Table) (func([]string) bool, error) {
-	return Matching(r.texts(3)), nil
+func bySomeValues(r *request, _ *hive.Table) (func([]string) bool, error) {
+	return hive.Matching(r.Strings(3)), nil
 }
 
-func byValues(r *request, _ *Table) (func([]string) bool, error) {
-	want := r.texts(3)
+func byValues(r *request, _ *hive.Table) (func([]string) bool, error) {
+	want := r.Strings(3)
 	return func(values []string) bool { return slices.Equal(values, want) }, nil
 }
 
-func byNames(r *request, t *Table) (func([]string) bool, error) {
+func byNames(r *request, t *hive.Table) (func([]string) bool, error) {
 	want := map[string]bool{}
-	for _, name := range append(r.texts(3), r.text(3)) {
+	for _, name := range append(r.Strings(3), r.Str(3)) {
 		if values, err := t.PartitionValues(name); err == nil { // no partition has any other name
 			want[strings.Join(values, "\x00")] = true
 		}
@@ -104,46 +105,50 @@ func byNames(r *request, t *Table) (func([]string) bool, error) {
 	return func(values []string) bool { return want[strings.Join(values, "\x00")] }, nil
 }
 
-func byFilter(r *request, t *Table) (func([]string) bool, error) {
-	return parseFilter(r.text(3), t.hive.structs(tablePartitions))
+func byFilter(r *request, t *hive.Table) (func([]string) bool, error) {
+	return parseFilter(r.Str(3), t.Metadata().Structs(hive.TablePartitionKeys))
 }
 
-func (r *request) selected(need catalog.Right, which selector) (t *Table, partitions []catalog.Partition, err error) {
+func (r *request) selected(need catalog.Right, which selector) (t *hive.Table, all []catalog.Partition, err error) {
 	if t, err = r.partitioned(need); err != nil {
 		return nil, nil, err
 	}
 	wanted, err := which(r, t)
 	if err == nil {
-		partitions, err = t.Partitions(r, wanted)
+		all, err = t.Partitions(r, wanted)
 	}
-	return t, partitions, err
+	return t, all, err
 }
 
 // A presenter makes the result of a call.
-type presenter func(*request, *Table, []catalog.Partition) (any, error)
+type presenter func(*request, *hive.Table, []catalog.Partition) (any, error)
 
-func partitionCount(_ *request, _ *Table, all []catalog.Partition) (any, error) {
+func partitionCount(_ *request, _ *hive.Table, all []catalog.Partition) (any, error) {
 	return int32(len(all)), nil
 }
 
-func partitionNames(_ *request, t *Table, all []catalog.Partition) (any, error) {
+func partitionNames(_ *request, t *hive.Table, all []catalog.Partition) (any, error) {
 	var names []string
 	for _, p := range all {
 		names = append(names, t.PartitionName(p.Values))
 	}
-	return texts(names), nil
+	return hive.StringList(names), nil
 }
 
-func partitionList(r *request, t *Table, all []catalog.Partition) (_ any, err error) {
-	out, formats := structs(), map[string]Struct{"": t.hive.of(tableStorage)}
+func partitionList(r *request, t *hive.Table, all []catalog.Partition) (_ any, err error) {
+	out, formats := hive.StructList(), map[string]Struct{"": t.Metadata().Child(hive.TableStorage)}
 	for _, p := range all {
 		if _, ok := formats[string(p.Format)]; !ok {
-			if formats[string(p.Format)], err = unpacked(r, p.Format); err != nil {
+			if formats[string(p.Format)], err = hive.Decode(r, p.Format); err != nil {
 				return nil, err
 			}
 		}
-		out.items = append(out.items, Struct{partValues: texts(p.Values), partDatabase: strings.ToLower(t.Database), partTable: strings.ToLower(t.Name),
-			partCreated: int32(p.Created), partAccessed: int32(0), partStorage: withLocation(formats[string(p.Format)], p.Location), partParameters: pairs(p.Parameters)})
+		out.Items = append(out.Items, Struct{
+			partValues: hive.StringList(p.Values), partDatabase: strings.ToLower(t.Database),
+			partTable: strings.ToLower(t.Name), partCreated: int32(p.Created), partAccessed: int32(0),
+			partStorage:    withLocation(formats[string(p.Format)], p.Location),
+			partParameters: hive.StringMap(p.Parameters),
+		})
 	}
 	return out, nil
 }
@@ -151,20 +156,20 @@ func partitionList(r *request, t *Table, all []catalog.Partition) (_ any, err er
 func withLocation(storage Struct, location string) Struct {
 	out := Struct{}
 	maps.Copy(out, storage)
-	out[storageLocation] = location
+	out[hive.StorageLocation] = location
 	return out
 }
 
-func noSuchPartition(t *Table) error {
+func noSuchPartition(t *hive.Table) error {
 	return fmt.Errorf("this partition of %s: %w", t, catalog.ErrNotFound)
 }
 
-func onePartition(r *request, t *Table, all []catalog.Partition) (any, error) {
+func onePartition(r *request, t *hive.Table, all []catalog.Partition) (any, error) {
 	result, err := partitionList(r, t, all)
 	if err != nil || len(all) == 0 {
 		return nil, cmp.Or(err, noSuchPartition(t))
 	}
-	return result.(list).items[0], nil
+	return result.(hive.List).Items[0], nil
 }
 
 // reading answers with some partitions. limit is the number of the argument that bounds them, or 0.
@@ -182,24 +187,26 @@ func reading(which selector, limit int16, present presenter) handler {
 }
 
 // given returns the table of a call that changes it, and the partitions in one of the arguments.
-func (r *request) given(argument int16) (t *Table, out []catalog.Partition, err error) {
+func (r *request) given(argument int16) (t *hive.Table, out []catalog.Partition, err error) {
 	if t, err = r.partitioned(catalog.Modify); err != nil {
 		return nil, nil, err
 	}
 	checked := map[string]bool{}
-	for _, s := range r.structs(argument) {
-		if plain(s.text(partDatabase)) != plain(t.Database) || !strings.EqualFold(s.text(partTable), t.Name) {
-			return nil, nil, fmt.Errorf("a partition of %s.%s is among those of %s", s.text(partDatabase), s.text(partTable), t)
+	for _, s := range r.Structs(argument) {
+		if plain(s.Str(partDatabase)) != plain(t.Database) || !strings.EqualFold(s.Str(partTable), t.Name) {
+			return nil, nil, fmt.Errorf("a partition of %s.%s is among those of %s",
+				s.Str(partDatabase), s.Str(partTable), t)
 		}
-		p := catalog.Partition{Values: s.texts(partValues), Location: s.of(partStorage).text(storageLocation), Parameters: s.pairs(partParameters)}
-		if err := t.complete(&p); err != nil {
+		p := catalog.Partition{Values: s.Strings(partValues), Location: s.Child(partStorage).Str(hive.StorageLocation),
+			Parameters: s.StringMap(partParameters)}
+		if err := t.CompletePartition(&p); err != nil {
 			return nil, nil, err
 		}
 		if database := r.DatabaseAt(p.Location); !checked[database] {
 			checked[database], err = true, r.mayName(catalog.Entry{Database: t.Database, Location: p.Location})
 		}
-		if storage := s.of(partStorage); err == nil && storage.of(storageSerde) != nil {
-			p.Format, err = withLocation(storage, "").packed(r)
+		if storage := s.Child(partStorage); err == nil && storage.Child(hive.StorageSerde) != nil {
+			p.Format, err = withLocation(storage, "").Encode(r)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -211,14 +218,14 @@ func (r *request) given(argument int16) (t *Table, out []catalog.Partition, err 
 
 // ofPartitions returns the arguments of adding for partitions that name their table themselves.
 func ofPartitions(all ...Struct) Struct {
-	return Struct{1: all[0].text(partDatabase), 2: all[0].text(partTable), 3: structs(all...)}
+	return Struct{1: all[0].Str(partDatabase), 2: all[0].Str(partTable), 3: hive.StructList(all...)}
 }
 
 func adding(present presenter) handler {
 	return func(r *request) (any, error) {
 		t, partitions, err := r.given(3)
 		if err == nil {
-			partitions, err = t.Add(r, partitions, r.yes(4))
+			partitions, err = t.Add(r, partitions, r.Bool(4))
 		}
 		if err != nil {
 			return nil, err
@@ -228,7 +235,7 @@ func adding(present presenter) handler {
 }
 
 func addPartitions(r *request) (any, error) {
-	all := r.structs(1)
+	all := r.Structs(1)
 	if len(all) == 0 {
 		return int32(0), nil
 	}
@@ -241,7 +248,7 @@ func alterPartitions(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, t.alter(r, partitions)
+	return nil, t.AlterPartitions(r, partitions)
 }
 
 func renamePartition(r *request) (any, error) {
@@ -249,7 +256,7 @@ func renamePartition(r *request) (any, error) {
 	if err != nil || len(partitions) != 1 {
 		return nil, cmp.Or(err, errors.New("the new partition is missing"))
 	}
-	return nil, t.rename(r, r.texts(3), partitions[0])
+	return nil, t.RenamePartition(r, r.Strings(3), partitions[0])
 }
 
 func dropping(which selector) handler {
@@ -262,14 +269,14 @@ func dropping(which selector) handler {
 			return nil, noSuchPartition(t)
 		}
 		catalog.Observe(r, catalog.Event{Action: "drop partitions of", On: catalog.OnTable(t.Database, t.Name)})
-		return true, t.Drop(r, partitions, r.yes(4))
+		return true, t.Drop(r, partitions, r.Bool(4))
 	}
 }
 
 // keepsPartitions refuses a change of a table after which its partitions would mean something else.
 func (r *request) keepsPartitions(old *catalog.Entry, e catalog.Entry, table Struct) error {
-	t, err := OpenTable(r, r.Catalog, old)
-	if t == nil || slices.Equal(t.Keys, partitionKeys(table)) && (e.Managed || !old.Managed) {
+	t, err := hive.OpenTable(r, r.Catalog, old)
+	if t == nil || slices.Equal(t.Keys, hive.PartitionKeys(table)) && (e.Managed || !old.Managed) {
 		return err
 	}
 	if all, err := t.Partitions(r, nil); len(all) == 0 {

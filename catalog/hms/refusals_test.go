@@ -8,6 +8,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // A refusal comes in a field that Hive's IDL declares for the call, or else as an application exception. Clients skip
@@ -30,10 +31,10 @@ func TestRefusalsReachClients(t *testing.T) {
 func TestConditionsOfCalls(t *testing.T) {
 	c := connect(t)
 	table := func(at string) Struct {
-		return Struct{tableName: "t", tableDatabase: "gold", tableOf: "MANAGED_TABLE", tableParameters: pairs(map[string]string{"metadata_location": at})}
+		return Struct{hive.TableName: "t", hive.TableDatabase: "gold", hive.TableType: "MANAGED_TABLE", hive.TableParameters: hive.StringMap(map[string]string{"metadata_location": at})}
 	}
 	expect := func(at string) Struct {
-		return Struct{1: pairs(map[string]string{"expected_parameter_key": "metadata_location", "expected_parameter_value": at})}
+		return Struct{1: hive.StringMap(map[string]string{"expected_parameter_key": "metadata_location", "expected_parameter_value": at})}
 	}
 	for _, tt := range []struct {
 		name   string

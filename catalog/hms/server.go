@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/audit"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/internal/conns"
 )
 
@@ -65,7 +66,7 @@ func (s *Server) serve(ctx context.Context, c net.Conn) error {
 			}
 			return err
 		}
-		args, err := readStruct(ctx, p, 0)
+		args, err := hive.ReadStruct(ctx, p)
 		if err == nil {
 			err = p.ReadMessageEnd(ctx)
 		}
@@ -111,7 +112,7 @@ func (s *Server) reply(ctx context.Context, p thrift.TProtocol, who *caller, nam
 	if err := p.WriteMessageBegin(ctx, name, thrift.REPLY, seq); err != nil {
 		return err
 	}
-	if err := writeStruct(ctx, p, answer); err != nil {
+	if err := hive.WriteStruct(ctx, p, answer); err != nil {
 		return err
 	}
 	return errors.Join(p.WriteMessageEnd(ctx), p.Flush(ctx))

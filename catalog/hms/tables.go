@@ -9,21 +9,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
-
-// Fields of Hive's Table, StorageDescriptor and SerDeInfo, by their numbers.
-const (
-	tableName, tableDatabase, tableOwner, tableCreated      = 1, 2, 3, 4
-	tableStorage, tablePartitions, tableParameters, tableOf = 7, 8, 9, 12
-
-	storageColumns, storageLocation, storageInput, storageOutput = 1, 2, 3, 4
-	storageBuckets, storageSerde                                 = 6, 7
-
-	serdeLibrary, serdeParameters = 2, 3
-)
-
-// provider is the parameter by which Spark and Trino tell a Delta table.
-const provider = "spark.sql.sources.provider"
 
 // find returns a table by its name in any letter case: Hive's clients write small letters.
 func (r *request) find(database, name string) (*catalog.Entry, error) {
@@ -57,63 +44,25 @@ func (r *request) table(database, name string) (Struct, error) {
 		return viewTable(e)
 	}
 	if e.Hive == nil {
-		return deltaTable(e), nil
+		return hive.DeltaTable(e), nil
 	}
-	t, err := unpacked(r, e.Hive)
+	t, err := hive.Decode(r, e.Hive)
 	if err != nil {
 		return nil, err
 	}
-	t[tableName], t[tableDatabase] = strings.ToLower(e.Name), strings.ToLower(e.Database)
-	t[tableCreated] = int32(e.Created.Unix())
-	if t.text(tableOf) == "MANAGED_TABLE" { // its folder moves with its name
-		place(t, e.Location)
+	t[hive.TableName], t[hive.TableDatabase] = strings.ToLower(e.Name), strings.ToLower(e.Database)
+	t[hive.TableCreated] = int32(e.Created.Unix())
+	if t.Str(hive.TableType) == "MANAGED_TABLE" { // its folder moves with its name
+		hive.SetLocation(t, e.Location)
 	}
 	return t, nil
-}
-
-// place says where a table is. For Delta and Spark's other formats, clients look in a second place.
-func place(t Struct, at string) {
-	storage := t.of(tableStorage)
-	if storage == nil {
-		storage = Struct{}
-		t[tableStorage] = storage
-	}
-	storage[storageLocation] = at
-	if t.pairs(tableParameters)[provider] == "" {
-		return
-	}
-	serde := storage.of(storageSerde)
-	if serde == nil {
-		serde = Struct{}
-		storage[storageSerde] = serde
-	}
-	params := serde.pairs(serdeParameters)
-	params["path"] = at
-	serde[serdeParameters] = pairs(params)
-}
-
-// deltaTable describes a table that is there by its folder alone. Its columns are in its
-// own log, where Delta's readers look for them.
-func deltaTable(e *catalog.Entry) Struct {
-	t := Struct{
-		tableName: strings.ToLower(e.Name), tableDatabase: strings.ToLower(e.Database), tableOwner: "weir", tableCreated: int32(max(e.Created.Unix(), 0)), 5: int32(0), 6: int32(0),
-		tableStorage: Struct{
-			storageColumns: structs(Struct{1: "col", 2: "array<string>", 3: "from deserializer"}),
-			storageInput:   "org.apache.hadoop.mapred.SequenceFileInputFormat", storageOutput: "org.apache.hadoop.hive.ql.io.HiveSequenceFileOutputFormat",
-			5: false, 6: int32(-1), 8: texts(nil), 9: structs(), 10: pairs(nil),
-			storageSerde: Struct{serdeLibrary: "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe", serdeParameters: pairs(map[string]string{"serialization.format": "1"})},
-		},
-		tablePartitions: structs(), tableParameters: pairs(map[string]string{provider: "delta", "spark.sql.partitionProvider": "catalog"}), tableOf: "MANAGED_TABLE",
-	}
-	place(t, e.Location)
-	return t
 }
 
 // tables returns the names of a database's tables that fit a pattern and a type.
 func (r *request) tables(database, pattern, of string) (any, error) {
 	err := r.may(plain(database), catalog.Browse)
 	if errors.As(err, new(*catalog.DeniedError)) {
-		return texts(nil), nil
+		return hive.StringList(nil), nil
 	}
 	var all []string
 	if err == nil {
@@ -133,20 +82,20 @@ func (r *request) tables(database, pattern, of string) (any, error) {
 			if err != nil {
 				return nil, err
 			}
-			if t.text(tableOf) != of {
+			if t.Str(hive.TableType) != of {
 				continue
 			}
 		}
 		out = append(out, strings.ToLower(name))
 	}
-	return texts(out), nil
+	return hive.StringList(out), nil
 }
 
 // tableMeta returns names and types of tables, as Trino lists them: of databases and tables that fit
 // patterns, and of some types.
 func tableMeta(r *request) (any, error) {
 	databases, err := r.databases()
-	fits, names, types, out := matcher(r.text(1)), matcher(r.text(2)), r.texts(3), structs()
+	fits, names, types, out := matcher(r.Str(1)), matcher(r.Str(2)), r.Strings(3), hive.StructList()
 	for _, d := range databases {
 		if !fits(d) || r.may(d, catalog.Browse) != nil {
 			continue
@@ -166,8 +115,8 @@ func tableMeta(r *request) (any, error) {
 			if err != nil {
 				return nil, err
 			}
-			if of := t.text(tableOf); len(types) == 0 || slices.Contains(types, of) {
-				out.items = append(out.items, Struct{1: d, 2: strings.ToLower(name), 3: of})
+			if of := t.Str(hive.TableType); len(types) == 0 || slices.Contains(types, of) {
+				out.Items = append(out.Items, Struct{1: d, 2: strings.ToLower(name), 3: of})
 			}
 		}
 	}
@@ -175,8 +124,8 @@ func tableMeta(r *request) (any, error) {
 }
 
 // objects returns tables; a name that there is not is left out.
-func (r *request) objects(database string, names []string) (list, error) {
-	out := structs()
+func (r *request) objects(database string, names []string) (hive.List, error) {
+	out := hive.StructList()
 	for _, name := range names {
 		t, err := r.table(database, name)
 		if errors.Is(err, catalog.ErrNotFound) {
@@ -185,32 +134,31 @@ func (r *request) objects(database string, names []string) (list, error) {
 		if err != nil {
 			return out, err
 		}
-		out.items = append(out.items, t)
+		out.Items = append(out.Items, t)
 	}
 	return out, nil
 }
 
 // entry makes an entry of a table as a client says it.
 func (r *request) entry(t Struct) (e catalog.Entry, err error) {
-	e = catalog.Entry{Database: plain(t.text(tableDatabase)), Name: strings.ToLower(t.text(tableName))}
-	params := t.pairs(tableParameters)
-	if t.text(tableOf) == "EXTERNAL_TABLE" {
+	e = catalog.Entry{Database: plain(t.Str(hive.TableDatabase)), Name: strings.ToLower(t.Str(hive.TableName))}
+	params := t.StringMap(hive.TableParameters)
+	if t.Str(hive.TableType) == "EXTERNAL_TABLE" {
 		params["EXTERNAL"] = "TRUE" // without it a client takes the table for one whose files go with it
-		t[tableParameters] = pairs(params)
+		t[hive.TableParameters] = hive.StringMap(params)
 	}
-	storage := t.of(tableStorage)
-	at := cmp.Or(storage.of(storageSerde).pairs(serdeParameters)["path"], storage.text(storageLocation))
+	at := locationOf(t)
 	if d, derr := r.Database(r, e.Database); derr == nil {
 		e.Database = d.Database
 	}
 	if same(at, r.Location(e.Database, e.Name)) {
 		at = ""
 	}
-	if t.text(tableOf) == viewType {
+	if t.Str(hive.TableType) == viewType {
 		e.View, at = viewOf(t), ""
 	}
-	e.Location, e.Managed = at, at == "" && t.text(tableOf) == "MANAGED_TABLE"
-	e.Hive, err = t.packed(r)
+	e.Location, e.Managed = at, at == "" && t.Str(hive.TableType) == "MANAGED_TABLE"
+	e.Hive, err = t.Encode(r)
 	return e, err
 }
 
@@ -226,7 +174,7 @@ func same(a, b string) bool {
 }
 
 func createTable(r *request) (any, error) {
-	e, err := r.entry(r.of(1))
+	e, err := r.entry(r.Child(1))
 	if err == nil {
 		err = cmp.Or(r.mayChange(&e, catalog.Create), r.mayName(e))
 	}
@@ -242,11 +190,11 @@ const expectedKey, expectedValue = "expected_parameter_key", "expected_parameter
 func alterTable(r *request) (any, error) {
 	r.alters.Lock()
 	defer r.alters.Unlock()
-	old, err := r.find(r.text(1), r.text(2))
+	old, err := r.find(r.Str(1), r.Str(2))
 	if err != nil {
 		return nil, err
 	}
-	e, err := r.entry(r.of(3))
+	e, err := r.entry(r.Child(3))
 	if err != nil {
 		return nil, err
 	}
@@ -265,10 +213,10 @@ func alterTable(r *request) (any, error) {
 			return nil, err
 		}
 	}
-	if err := r.checkExpected(old, r.of(4).pairs(1)); err != nil {
+	if err := r.checkExpected(old, r.Child(4).StringMap(1)); err != nil {
 		return nil, err
 	}
-	if err := r.keepsPartitions(old, e, r.of(3)); err != nil {
+	if err := r.keepsPartitions(old, e, r.Child(3)); err != nil {
 		return nil, err
 	}
 	return nil, r.Alter(r, old.Database, old.Name, e)
@@ -285,21 +233,21 @@ func (r *request) checkExpected(e *catalog.Entry, environment map[string]string)
 	if err != nil {
 		return err
 	}
-	if got := t.pairs(tableParameters)[key]; got != want {
+	if got := t.StringMap(hive.TableParameters)[key]; got != want {
 		return fmt.Errorf("%s The parameter value for key '%s' is '%s'. The expected value was '%s'", "The table has been modified.", key, got, want)
 	}
 	return nil
 }
 
 func dropTable(r *request) (any, error) {
-	e, err := r.find(r.text(1), r.text(2))
+	e, err := r.find(r.Str(1), r.Str(2))
 	if err != nil {
-		return nil, r.refuseDrop(catalog.OnTable(plain(r.text(1)), r.text(2)), err)
+		return nil, r.refuseDrop(catalog.OnTable(plain(r.Str(1)), r.Str(2)), err)
 	}
 	if err := r.mayChange(e, catalog.Create); err != nil {
 		return nil, r.refuseDrop(catalog.OnTable(e.Database, e.Name), err)
 	}
-	return nil, r.drop(e.Database, e.Name, r.yes(3))
+	return nil, r.drop(e.Database, e.Name, r.Bool(3))
 }
 
 // refuseDrop returns the cause, and reports it to the audit log if it is a missing grant.
@@ -317,11 +265,11 @@ func (r *request) drop(database, name string, deleteData bool) error {
 		return err
 	}
 	if e.Hive != nil {
-		t, err := unpacked(r, e.Hive)
+		t, err := hive.Decode(r, e.Hive)
 		if err != nil {
 			return err
 		}
-		deleteData = deleteData && t.text(tableOf) != "EXTERNAL_TABLE"
+		deleteData = deleteData && t.Str(hive.TableType) != "EXTERNAL_TABLE"
 	}
 	return r.Drop(r, e.Database, e.Name, deleteData)
 }

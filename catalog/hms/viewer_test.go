@@ -8,6 +8,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hive"
 )
 
 // A viewer reads a database without grants, and changes only one in which they hold a right.
@@ -25,13 +26,13 @@ func TestViewerWrites(t *testing.T) {
 	}
 	socket := thrift.NewTSocketConf(address, nil)
 	c := open(t, names, socket, thrift.NewTBufferedTransport(socket, 4096))
-	c.call("set_ugi", Struct{1: "vera", 2: texts([]string{"weir_vera"})})
+	c.call("set_ugi", Struct{1: "vera", 2: hive.StringList([]string{"weir_vera"})})
 	table := func(database, name, at string) Struct {
-		return Struct{tableDatabase: database, tableName: name, tableOf: "EXTERNAL_TABLE", tableStorage: Struct{storageLocation: at}}
+		return Struct{hive.TableDatabase: database, hive.TableName: name, hive.TableType: "EXTERNAL_TABLE", hive.TableStorage: Struct{hive.StorageLocation: at}}
 	}
 	refusal := func(name string, args Struct) string {
 		answer := c.call(name, args)
-		return answer.text(-1) + answer.of(calls[name].other).text(1)
+		return answer.Str(-1) + answer.Child(calls[name].other).Str(1)
 	}
 	if got := refusal("create_table", Struct{1: table("hers", "t", "/elsewhere/u")}); got != "" {
 		t.Errorf("in their own database: %s", got)
@@ -45,7 +46,7 @@ func TestViewerWrites(t *testing.T) {
 		{"create_table", Struct{1: table("open", "u", "/elsewhere/u")}},
 		{"alter_table", Struct{1: "open", 2: "t", 3: table("hers", "u", "/elsewhere/t")}},
 		{"drop_table", Struct{1: "open", 2: "t"}},
-		{"lock", Struct{1: Struct{1: structs(Struct{3: "open", 4: "t"})}}},
+		{"lock", Struct{1: Struct{1: hive.StructList(Struct{3: "open", 4: "t"})}}},
 		{"create_table", Struct{1: table("hers", "alias", names.Location("open", "orders"))}},
 		{"alter_table", Struct{1: "hers", 2: "t", 3: table("hers", "t", names.Location("open", "orders"))}},
 	} {
@@ -53,7 +54,7 @@ func TestViewerWrites(t *testing.T) {
 			t.Errorf("%s %v: %q", tt.call, tt.args, got)
 		}
 	}
-	if got := c.call("get_all_tables", Struct{1: "open"}).texts(0); len(got) != 1 {
+	if got := c.call("get_all_tables", Struct{1: "open"}).Strings(0); len(got) != 1 {
 		t.Errorf("the open database has %v", got)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
@@ -160,7 +160,7 @@ func spelledAsIn(fields []deltalake.Field, name string, taken []string) string {
 }
 
 // csvQuery returns the query for the files of a table that have one syntax. Their columns are matched by position.
-func (h *hiveTable) csvQuery(ctx context.Context, c *hms.CSV, files []textFile) (string, error) {
+func (h *hiveTable) csvQuery(ctx context.Context, c *hive.CSV, files []textFile) (string, error) {
 	p := &textPlan{fields: h.fileFields(), rules: csvcodec.Rules{Parser: h.e.sparkValues()}}
 	separator := c.Delimiter
 	if separator == "," && c.Quote != "" {

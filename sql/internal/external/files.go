@@ -18,7 +18,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/formats/cell"
@@ -293,7 +293,7 @@ func partitionOf(file deltalake.ObjectInfo) iter.Seq2[string, *string] {
 		for folder := range strings.SplitSeq(path.Dir(file.Path), "/") {
 			name, text, ok := strings.Cut(folder, "=")
 			value := &text
-			if text == "" || text == hms.NullPartition {
+			if text == "" || text == hive.NullPartition {
 				value = nil
 			} else if plain, err := url.PathUnescape(text); err == nil {
 				value = &plain

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
@@ -88,7 +88,7 @@ func checkClauses(f *stmt.Fragment, n *syntax.CreateTable) error {
 }
 
 // definition returns what the clauses of a statement say, apart from the partitioning.
-func (e *Reader) definition(ctx context.Context, f *stmt.Fragment, n *syntax.CreateTable) (x hms.External, err error) {
+func (e *Reader) definition(ctx context.Context, f *stmt.Fragment, n *syntax.CreateTable) (x hive.External, err error) {
 	x.Format, x.Options, x.Params = strings.ToLower(n.Using.Name), propertyMap(n.Options), propertyMap(n.Properties)
 	if n.Comment != nil {
 		x.Params["comment"] = n.Comment.Value
@@ -125,7 +125,7 @@ func (e *Reader) definition(ctx context.Context, f *stmt.Fragment, n *syntax.Cre
 func (e *Reader) createFiles(
 	ctx context.Context, f *stmt.Fragment, path []string, entry catalog.Entry, rows *duck.Rows, out result.Output,
 ) error {
-	t, err := hms.OpenTable(ctx, e.lake.Names, new(entry))
+	t, err := hive.OpenTable(ctx, e.lake.Names, new(entry))
 	if err != nil {
 		return err
 	}
@@ -188,7 +188,7 @@ func (e *Reader) registerFiles(
 
 // checkLayout refuses a new table whose folders do not fit its partition columns.
 func (e *Reader) checkLayout(ctx context.Context, entry *catalog.Entry, repairs bool) error {
-	t, err := hms.OpenTable(ctx, e.lake.Names, entry)
+	t, err := hive.OpenTable(ctx, e.lake.Names, entry)
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func (e *Reader) checkLayout(ctx context.Context, entry *catalog.Entry, repairs 
 }
 
 // defineColumns gives a table without columns those of its files, and sets the partition columns apart.
-func (e *Reader) defineColumns(ctx context.Context, n *syntax.CreateTable, x *hms.External) error {
+func (e *Reader) defineColumns(ctx context.Context, n *syntax.CreateTable, x *hive.External) error {
 	keys := syntax.Names(n.PartitionBy)
 	for i, c := range x.Columns {
 		if x.Managed && column.FieldIndex(x.Columns[:i], c.Name) >= 0 {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
@@ -104,7 +104,7 @@ func (h *hiveTable) values(f *stmt.Fragment, clause []*syntax.Assignment) (_ []s
 		if err != nil {
 			return nil, err
 		}
-		values[i] = cmp.Or(values[i], hms.NullPartition)
+		values[i] = cmp.Or(values[i], hive.NullPartition)
 	}
 	return values, nil
 }
@@ -133,7 +133,7 @@ func (h *hiveTable) change(
 			add = append(add, p)
 			continue
 		}
-		found, err := h.Partitions(ctx, hms.Matching(p.Values))
+		found, err := h.Partitions(ctx, hive.Matching(p.Values))
 		if err != nil || len(found) == 0 && !c.Optional {
 			return cmp.Or(err, f.ErrorAt(spec.Span, "%s has no such partition: SHOW PARTITIONS lists them", h))
 		}
@@ -203,7 +203,7 @@ func (h *hiveTable) showPartitions(
 	}
 	return result.Send(out, result.TextColumns("partition"), func(row func(...any)) {
 		for _, p := range all {
-			if hms.Matching(values)(p.Values) {
+			if hive.Matching(values)(p.Values) {
 				row(h.PartitionName(p.Values))
 			}
 		}

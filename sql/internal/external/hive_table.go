@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
@@ -27,13 +27,13 @@ import (
 
 // A hiveTable reads a Parquet, CSV or JSON table of the metastore for one statement.
 type hiveTable struct {
-	*hms.Table
+	*hive.Table
 	opener
 	fields, keys []deltalake.Field // keys are the last of fields
 	zone         *spark.LocalTime  // of timestamps in partition values
 }
 
-func newHiveTable(e *Reader, t *hms.Table) (*hiveTable, error) {
+func newHiveTable(e *Reader, t *hive.Table) (*hiveTable, error) {
 	fields, err := t.Columns()
 	if err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func (h *hiveTable) nullable(p catalog.Partition) []*string {
 				v = time.UnixMicro(at.Int).UTC().Format(time.RFC3339Nano)
 			}
 		}
-		if v != hms.NullPartition {
+		if v != hive.NullPartition {
 			values[i] = &v
 		}
 	}
@@ -234,7 +234,7 @@ func (h *hiveTable) prune(all []catalog.Partition, where Predicate) (some []cata
 // A hiveScan is the files of a table that have one format.
 type hiveScan struct {
 	duckscan.Table
-	CSV    *hms.CSV // nil for Parquet and JSON
+	CSV    *hive.CSV // nil for Parquet and JSON
 	isText bool
 	texts  []textFile // Files, if they are text
 }
@@ -306,7 +306,7 @@ type Predicate func(*deltalake.Schema) *deltalake.Expr
 
 // HiveQuery returns a query for the partitions of a table that a predicate needs, and how much it reads.
 func (e *Reader) HiveQuery(
-	ctx context.Context, table *hms.Table, where Predicate,
+	ctx context.Context, table *hive.Table, where Predicate,
 ) (text string, read prune.Scan, err error) {
 	h, err := newHiveTable(e, table)
 	if err != nil {

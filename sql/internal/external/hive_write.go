@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
@@ -31,7 +31,7 @@ type Insertion struct {
 
 // OverwritesDynamically reports whether that is the mode of a table, given the session's. Hive's own tables have no
 // other mode.
-func OverwritesDynamically(t *hms.Table, session bool) bool {
+func OverwritesDynamically(t *hive.Table, session bool) bool {
 	if mode := optionOf(t.Options(), overwriteModeOption); mode != "" {
 		return strings.EqualFold(mode, "dynamic")
 	}
@@ -46,7 +46,7 @@ func checkOverwriteMode(mode string) error {
 }
 
 // Insert is INSERT INTO and INSERT OVERWRITE. The caller has checked the right to modify the table.
-func (e *Reader) Insert(ctx context.Context, f *stmt.Fragment, t *hms.Table, in Insertion, out result.Output) error {
+func (e *Reader) Insert(ctx context.Context, f *stmt.Fragment, t *hive.Table, in Insertion, out result.Output) error {
 	w, err := e.newTableWrite(ctx, t, catalog.Modify)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ type tableWrite struct {
 }
 
 // newTableWrite refuses a table that cannot be written.
-func (e *Reader) newTableWrite(ctx context.Context, t *hms.Table, need catalog.Right) (*tableWrite, error) {
+func (e *Reader) newTableWrite(ctx context.Context, t *hive.Table, need catalog.Right) (*tableWrite, error) {
 	h, err := newHiveTable(e, t)
 	if err != nil {
 		return nil, err
@@ -164,7 +164,7 @@ func (w *tableWrite) loadPartitions(ctx context.Context, static []string, replac
 	w.existing = map[string][]catalog.Partition{}
 	for _, p := range all {
 		values, err := h.normalized(p.Values)
-		if err == nil && replace && hms.Matching(static)(values) {
+		if err == nil && replace && hive.Matching(static)(values) {
 			w.emptied = append(w.emptied, p)
 			_, err = w.enter(ctx, p.Location, true)
 		}
@@ -298,7 +298,7 @@ func (h *hiveTable) valuesAt(keys []*deltalake.Vector, row int) []string {
 		if !v.Null(row) {
 			values[i] = string(spark.Display{Zone: h.zone}.AppendText(nil, v, row))
 		}
-		values[i] = cmp.Or(values[i], hms.NullPartition)
+		values[i] = cmp.Or(values[i], hive.NullPartition)
 	}
 	return values
 }

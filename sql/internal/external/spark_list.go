@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
@@ -106,7 +106,7 @@ func (e *Reader) listAsSpark(
 		var p catalog.Partition
 		var names []string
 		for name, value := range partitionOf(layout.Files[i]) {
-			names, p.Values = append(names, name), append(p.Values, *cmp.Or(value, new(hms.NullPartition)))
+			names, p.Values = append(names, name), append(p.Values, *cmp.Or(value, new(hive.NullPartition)))
 		}
 		if !slices.Equal(names, h.Keys) {
 			return nil, nil, fmt.Errorf("%s has the partition columns %q, and the folder has %q: read such files apart",
@@ -134,7 +134,8 @@ func (e *Reader) warnOnce(text string) {
 // folderTable returns the columns of a folder as a table that no catalog has. Only its partition values can be used.
 func (e *Reader) folderTable(data, keys []deltalake.Field) *hiveTable {
 	return &hiveTable{
-		Table: &hms.Table{Keys: coldef.Names(keys)}, opener: e.newOpener(), fields: slices.Concat(data, keys), keys: keys,
+		Table: &hive.Table{Keys: coldef.Names(keys)}, opener: e.newOpener(),
+		fields: slices.Concat(data, keys), keys: keys,
 		zone: spark.NewLocalTime(e.printer.Settings.Location()),
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/sql/internal/localpath"
@@ -146,7 +146,7 @@ func (l *Lake) SuggestDatabase(ctx context.Context, name string, err error) erro
 }
 
 // A NotDeltaError is what opening a table in one of Hive's formats gives. Callers that can use one unwrap it.
-type NotDeltaError struct{ Table *hms.Table }
+type NotDeltaError struct{ Table *hive.Table }
 
 func (e *NotDeltaError) Error() string {
 	return fmt.Sprintf("%[1]s is not a Delta table, which this statement needs: CREATE TABLE … AS SELECT * FROM %[1]s copies it into one", e.Table)
@@ -154,7 +154,7 @@ func (e *NotDeltaError) Error() string {
 
 // requireDelta returns a NotDeltaError for the entry of any other table.
 func requireDelta(ctx context.Context, c *catalog.Catalog, e *catalog.Entry) error {
-	t, err := hms.OpenTable(ctx, c, e)
+	t, err := hive.OpenTable(ctx, c, e)
 	if t != nil {
 		return &NotDeltaError{t}
 	}

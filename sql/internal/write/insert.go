@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
@@ -90,7 +90,7 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 
 // insertFiles is Insert for a Parquet, CSV or JSON table.
 func (w *Writer) insertFiles(
-	ctx context.Context, f *stmt.Fragment, n *syntax.Insert, t *hms.Table, out result.Output,
+	ctx context.Context, f *stmt.Fragment, n *syntax.Insert, t *hive.Table, out result.Output,
 ) error {
 	if n.EvolveSchema || n.ReplaceWhere != nil {
 		return &lake.NotDeltaError{Table: t}

@@ -1,4 +1,4 @@
-package hms
+package hive
 
 import (
 	"cmp"
@@ -15,15 +15,20 @@ import (
 	"github.com/weirstream/weir/deltalake"
 )
 
+// This file reads the columns and the file format of a table from its metadata, which Hive and Spark record in
+// different ways, and writes the metadata of a new table. A format or option that Weir would misread is refused.
+
 const (
 	parquetSerde = "org.apache.hadoop.hive.ql.io.parquet.serde.ParquetHiveSerDe"
 	textSerde    = "org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe"
 	csvSerde     = "org.apache.hadoop.hive.serde2.OpenCSVSerde"
 	textInput    = "org.apache.hadoop.mapred.TextInputFormat"
 
-	sparkSchema       = "spark.sql.sources.schema"
 	partitionProvider = "spark.sql.partitionProvider"
 )
+
+// SparkSchemaKey is the table parameter in which Spark keeps the schema as JSON.
+const SparkSchemaKey = "spark.sql.sources.schema"
 
 // CSV is the syntax of delimited text. An empty Quote or Escape means that there is none.
 type CSV struct {
@@ -34,12 +39,12 @@ type CSV struct {
 	HeaderLines              int
 }
 
-// sparkSchemaOf returns the schema that Spark keeps in the parameters of a table, in pieces if it is long.
-func sparkSchemaOf(params map[string]string) string {
-	schema := params[sparkSchema]
-	parts, _ := strconv.Atoi(params[sparkSchema+".numParts"])
+// SparkSchema returns the schema that Spark keeps in the parameters of a table, in pieces if it is long.
+func SparkSchema(params map[string]string) string {
+	schema := params[SparkSchemaKey]
+	parts, _ := strconv.Atoi(params[SparkSchemaKey+".numParts"])
 	for i := range min(parts, len(params)) {
-		schema += params[sparkSchema+".part."+strconv.Itoa(i)]
+		schema += params[SparkSchemaKey+".part."+strconv.Itoa(i)]
 	}
 	return schema
 }
@@ -49,12 +54,14 @@ var boundedText = regexp.MustCompile(`\b(var)?char\(\d+\)`)
 // Columns returns the columns of the files, followed by those of Keys.
 func (t *Table) Columns() (fields []deltalake.Field, err error) {
 	schema := &deltalake.Schema{}
-	if text := sparkSchemaOf(t.hive.pairs(tableParameters)); text != "" {
+	if text := SparkSchema(t.hive.StringMap(TableParameters)); text != "" {
 		err = json.Unmarshal([]byte(boundedText.ReplaceAllString(text, "string")), schema)
 	} else {
 		var specs []string
-		for _, c := range slices.Concat(t.hive.of(tableStorage).structs(storageColumns), t.hive.structs(tablePartitions)) {
-			specs = append(specs, "`"+strings.ReplaceAll(c.text(columnName), "`", "``")+"` "+boundedText.ReplaceAllString(c.text(columnType), "string"))
+		stored := t.hive.Child(TableStorage).Structs(StorageColumns)
+		for _, c := range slices.Concat(stored, t.hive.Structs(TablePartitionKeys)) {
+			name := strings.ReplaceAll(c.Str(ColumnName), "`", "``")
+			specs = append(specs, "`"+name+"` "+boundedText.ReplaceAllString(c.Str(ColumnType), "string"))
 		}
 		schema, err = deltalake.ParseColumns(specs...)
 	}
@@ -74,26 +81,26 @@ func (t *Table) Columns() (fields []deltalake.Field, err error) {
 
 // ListsPartitions reports whether the metastore has the table's partitions. Otherwise readers find them by their folders.
 func (t *Table) ListsPartitions() bool {
-	params := t.hive.pairs(tableParameters)
+	params := t.hive.StringMap(TableParameters)
 	return params[provider] == "" || params[partitionProvider] == "catalog"
 }
 
 // Provider names the format of the table, as Spark does.
-func (t *Table) Provider() string { return cmp.Or(t.hive.pairs(tableParameters)[provider], "hive") }
+func (t *Table) Provider() string { return cmp.Or(t.hive.StringMap(TableParameters)[provider], "hive") }
 
 // Property returns a property of the table, or "".
-func (t *Table) Property(name string) string { return t.hive.pairs(tableParameters)[name] }
+func (t *Table) Property(name string) string { return t.hive.StringMap(TableParameters)[name] }
 
 // Options returns those of the table's format.
 func (t *Table) Options() map[string]string {
-	return t.hive.of(tableStorage).of(storageSerde).pairs(serdeParameters)
+	return t.hive.Child(TableStorage).Child(StorageSerde).StringMap(SerdeParameters)
 }
 
 // WriteFormat returns parquet, csv or json for the new files of a partition. It refuses every other layout.
 func (t *Table) WriteFormat(ctx context.Context, p catalog.Partition) (string, error) {
 	csv, err := t.Format(ctx, p)
-	buckets, _ := t.hive.of(tableStorage)[storageBuckets].(int32)
-	if buckets > 0 || t.Property(sparkSchema+".numBuckets") != "" || csv != nil && t.Property(provider) == "" {
+	buckets, _ := t.hive.Child(TableStorage)[StorageBuckets].(int32)
+	if buckets > 0 || t.Property(SparkSchemaKey+".numBuckets") != "" || csv != nil && t.Property(provider) == "" {
 		return "", fmt.Errorf("%s has buckets or Hive's text format, which weir sql only reads: write it with Spark", t)
 	}
 	return cmp.Or(strings.ToLower(t.Property(provider)), "parquet"), err
@@ -101,13 +108,14 @@ func (t *Table) WriteFormat(ctx context.Context, p catalog.Partition) (string, e
 
 // BecomeDelta registers the table as a Delta table, after its folder has got a log.
 func (t *Table) BecomeDelta(ctx context.Context) (err error) {
-	e, hive := *t.Entry, deltaTable(t.Entry)
+	e, hive := *t.Entry, DeltaTable(t.Entry)
 	if e.Managed {
 		e.Location = ""
 	} else {
-		hive[tableOf], hive[tableParameters] = "EXTERNAL_TABLE", pairs(map[string]string{provider: "delta", "EXTERNAL": "TRUE"})
+		hive[TableType] = "EXTERNAL_TABLE"
+		hive[TableParameters] = StringMap(map[string]string{provider: "delta", "EXTERNAL": "TRUE"})
 	}
-	if e.Hive, err = hive.packed(ctx); err != nil {
+	if e.Hive, err = hive.Encode(ctx); err != nil {
 		return err
 	}
 	return t.names.Alter(ctx, e.Database, e.Name, e)
@@ -115,16 +123,17 @@ func (t *Table) BecomeDelta(ctx context.Context) (err error) {
 
 // Format returns the syntax of the files of a partition, or nil for Parquet and JSON. It refuses every other format.
 func (t *Table) Format(ctx context.Context, p catalog.Partition) (csv *CSV, err error) {
-	params, storage := t.hive.pairs(tableParameters), t.hive.of(tableStorage)
+	params, storage := t.hive.StringMap(TableParameters), t.hive.Child(TableStorage)
 	if p.Format != nil && params[provider] == "" { // Spark reads all partitions of its own tables alike
-		if storage, err = unpacked(ctx, p.Format); err != nil {
+		if storage, err = Decode(ctx, p.Format); err != nil {
 			return nil, err
 		}
 	}
-	serde := storage.of(storageSerde)
-	options := serde.pairs(serdeParameters)
-	format := cmp.Or(params["table_type"], params["storage_handler"], strings.ToLower(params[provider]), serde.text(serdeLibrary))
-	switch input := storage.text(storageInput); {
+	serde := storage.Child(StorageSerde)
+	options := serde.StringMap(SerdeParameters)
+	format := cmp.Or(params["table_type"], params["storage_handler"],
+		strings.ToLower(params[provider]), serde.Str(SerdeLibrary))
+	switch input := storage.Str(StorageInput); {
 	case strings.EqualFold(params["transactional"], "true"):
 		format = "Hive ACID"
 	case format == "parquet", format == parquetSerde && strings.HasSuffix(input, ".MapredParquetInputFormat"):
@@ -232,10 +241,10 @@ type External struct {
 
 // Entry returns the table as Spark would register it, without its name.
 func (x External) Entry(ctx context.Context) (e catalog.Entry, err error) {
-	columns := func(fields []deltalake.Field) list {
-		out := structs()
+	columns := func(fields []deltalake.Field) List {
+		out := StructList()
 		for _, f := range fields {
-			out.items = append(out.items, Struct{columnName: strings.ToLower(f.Name), columnType: hiveType(f.Type)})
+			out.Items = append(out.Items, Struct{ColumnName: strings.ToLower(f.Name), ColumnType: TypeName(f.Type)})
 		}
 		return out
 	}
@@ -245,27 +254,29 @@ func (x External) Entry(ctx context.Context) (e catalog.Entry, err error) {
 	}
 	params := map[string]string{}
 	maps.Copy(params, x.Params)
-	maps.Copy(params, map[string]string{provider: x.Format, partitionProvider: "catalog", sparkSchema: string(schema)})
+	params[provider], params[partitionProvider], params[SparkSchemaKey] = x.Format, "catalog", string(schema)
 	for i, key := range x.Keys {
-		params[sparkSchema+".numPartCols"], params[sparkSchema+".partCol."+strconv.Itoa(i)] = strconv.Itoa(i+1), key.Name
+		params[SparkSchemaKey+".numPartCols"] = strconv.Itoa(i + 1)
+		params[SparkSchemaKey+".partCol."+strconv.Itoa(i)] = key.Name
 	}
 	e.Location, e.Managed = x.Location, x.Managed
-	t := deltaTable(&e)
+	t := DeltaTable(&e)
 	if !x.Managed {
-		t[tableOf], params["EXTERNAL"] = "EXTERNAL_TABLE", "TRUE"
+		t[TableType], params["EXTERNAL"] = "EXTERNAL_TABLE", "TRUE"
 	}
-	t[tableParameters], t[tablePartitions] = pairs(params), columns(x.Keys)
-	storage := t.of(tableStorage)
-	storage.of(storageSerde)[serdeParameters] = pairs(x.Options)
-	place(t, x.Location)
+	t[TableParameters], t[TablePartitionKeys] = StringMap(params), columns(x.Keys)
+	storage := t.Child(TableStorage)
+	storage.Child(StorageSerde)[SerdeParameters] = StringMap(x.Options)
+	SetLocation(t, x.Location)
 	if x.Format == "parquet" {
 		const classes = "org.apache.hadoop.hive.ql.io.parquet.MapredParquet"
-		storage[storageColumns], storage[storageInput], storage[storageOutput] = columns(x.Columns), classes+"InputFormat", classes+"OutputFormat"
-		storage.of(storageSerde)[serdeLibrary] = parquetSerde
+		storage[StorageColumns] = columns(x.Columns)
+		storage[StorageInput], storage[StorageOutput] = classes+"InputFormat", classes+"OutputFormat"
+		storage.Child(StorageSerde)[SerdeLibrary] = parquetSerde
 	}
 	if _, err := (&Table{hive: t}).Format(ctx, catalog.Partition{}); err != nil {
 		return e, err
 	}
-	e.Hive, err = t.packed(ctx)
+	e.Hive, err = t.Encode(ctx)
 	return e, err
 }

@@ -1,4 +1,11 @@
-package hms
+// Package hive is the model of tables in Hive's layout: folders of Parquet, CSV or JSON files, with a list of
+// partitions. The catalog stores the metadata of such a table as the Thrift struct of a Hive Metastore.
+//
+// SQL reads and writes these tables through this package. The optional package catalog/hms serves them over the
+// metastore's protocol.
+//
+// Concurrency: a Table may be used from any goroutine; a Struct is a plain map. Durability: that of package catalog.
+package hive
 
 import (
 	"cmp"
@@ -12,11 +19,11 @@ import (
 	"github.com/weirstream/weir/catalog"
 )
 
+// This file opens a table, and names, adds, changes and drops its partitions. Each change of the partition list is one
+// call of catalog.ChangePartitions, so it applies to all of its partitions or to none.
+
 // NullPartition is the partition value that stands for null.
 const NullPartition = "__HIVE_DEFAULT_PARTITION__"
-
-// Fields of Hive's FieldSchema.
-const columnName, columnType = 1, 2
 
 // A Table is a table as a client of the metastore has described it, with the operations on its partitions.
 type Table struct {
@@ -32,16 +39,25 @@ func OpenTable(ctx context.Context, names *catalog.Catalog, e *catalog.Entry) (*
 	if e.Hive == nil || e.View != nil {
 		return nil, nil
 	}
-	hive, err := unpacked(ctx, e.Hive)
-	if err != nil || isDelta(hive) {
+	hive, err := Decode(ctx, e.Hive)
+	if err != nil || IsDelta(hive) {
 		return nil, err
 	}
-	return &Table{e, partitionKeys(hive), names, hive}, nil
+	return &Table{e, PartitionKeys(hive), names, hive}, nil
 }
 
-func partitionKeys(table Struct) (keys []string) {
-	for _, key := range table.structs(tablePartitions) {
-		keys = append(keys, strings.ToLower(key.text(columnName)))
+// Unpartitioned returns a Table without partition columns, for an entry for which OpenTable returns nil.
+func Unpartitioned(names *catalog.Catalog, e *catalog.Entry) *Table {
+	return &Table{Entry: e, names: names}
+}
+
+// Metadata returns the table's Thrift struct. The caller must not change it.
+func (t *Table) Metadata() Struct { return t.hive }
+
+// PartitionKeys returns the names of the partition columns of a Table struct, in lower case.
+func PartitionKeys(table Struct) (keys []string) {
+	for _, key := range table.Structs(TablePartitionKeys) {
+		keys = append(keys, strings.ToLower(key.Str(ColumnName)))
 	}
 	return keys
 }
@@ -101,8 +117,8 @@ func (t *Table) Partitions(ctx context.Context, wanted func(values []string) boo
 	return t.names.Partitions(ctx, t.Entry, wanted)
 }
 
-// complete checks a new partition, and gives it its usual folder if it has none.
-func (t *Table) complete(p *catalog.Partition) error {
+// CompletePartition checks a new partition, and gives it its usual folder if it has none.
+func (t *Table) CompletePartition(p *catalog.Partition) error {
 	if len(t.Keys) == 0 {
 		return fmt.Errorf("%s has no partition columns in the metastore", t)
 	}
@@ -127,7 +143,7 @@ func (t *Table) Add(ctx context.Context, partitions []catalog.Partition, ifNotEx
 		added = nil
 		seen := map[string]bool{}
 		for _, p := range partitions {
-			if err := t.complete(&p); err != nil {
+			if err := t.CompletePartition(&p); err != nil {
 				return nil, nil, err
 			}
 			name := t.PartitionName(p.Values)
@@ -172,15 +188,16 @@ func (t *Table) existing(lookup catalog.PartitionLookup, partitions []catalog.Pa
 	return stored, nil
 }
 
-func (t *Table) alter(ctx context.Context, partitions []catalog.Partition) error {
+// AlterPartitions replaces the stored partitions that have the same values. All of them must exist.
+func (t *Table) AlterPartitions(ctx context.Context, partitions []catalog.Partition) error {
 	return t.names.ChangePartitions(ctx, t.Entry, func(lookup catalog.PartitionLookup) (_, _ []catalog.Partition, err error) {
 		_, err = t.existing(lookup, partitions)
 		return nil, partitions, err
 	})
 }
 
-// rename gives a partition other values. Its folder in a managed table moves first, as in Hive.
-func (t *Table) rename(ctx context.Context, values []string, p catalog.Partition) error {
+// RenamePartition gives a partition other values. Its folder in a managed table moves first, as in Hive.
+func (t *Table) RenamePartition(ctx context.Context, values []string, p catalog.Partition) error {
 	moved := false
 	return t.names.ChangePartitions(ctx, t.Entry, func(lookup catalog.PartitionLookup) (old, _ []catalog.Partition, err error) {
 		if _, found := lookup(p.Values); found {

@@ -1,4 +1,4 @@
-package hms
+package hive
 
 import (
 	"context"
@@ -10,56 +10,71 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 )
 
-// A message of the metastore is a Struct here: fields by their number in its IDL. Generated
-// code would be 20,000 lines, and lose the fields of newer clients.
+// This file holds Thrift values without generated code, and reads and writes them in any Thrift protocol. Generated
+// code would be 20,000 lines, and would lose the fields that newer clients add.
+
+// A Struct is a Thrift struct: its values by their field IDs in the IDL. A value is a bool, int8, int16, int32, int64,
+// float64, string, Struct, List or Map. The getters return an empty value if a field is missing or has another type.
 type Struct map[int16]any
 
-// A list has elements of one type.
-type list struct {
-	of    thrift.TType
-	items []any
+// A List is a Thrift list, whose items all have the type Elem. A set is read as a List too.
+type List struct {
+	Elem  thrift.TType
+	Items []any
 }
 
-// A dict is a map, in the order in which it came.
-type dict struct {
-	key, value thrift.TType
-	items      [][2]any
+// A Map is a Thrift map. Its items are pairs of key and value, in the order in which they were read.
+type Map struct {
+	Key, Value thrift.TType
+	Items      [][2]any
 }
 
-// maxDepth bounds messages that hold themselves.
+// maxDepth bounds the nesting of values, so that a message cannot overflow the stack.
 const maxDepth = 32
 
-func texts(all []string) list {
-	l := list{of: thrift.STRING}
+// StringList returns a list of strings.
+func StringList(all []string) List {
+	l := List{Elem: thrift.STRING}
 	for _, s := range all {
-		l.items = append(l.items, s)
+		l.Items = append(l.Items, s)
 	}
 	return l
 }
 
-func structs(all ...Struct) list {
-	l := list{of: thrift.STRUCT}
+// StructList returns a list of structs.
+func StructList(all ...Struct) List {
+	l := List{Elem: thrift.STRUCT}
 	for _, s := range all {
-		l.items = append(l.items, s)
+		l.Items = append(l.Items, s)
 	}
 	return l
 }
 
-func pairs(all map[string]string) dict {
-	d := dict{key: thrift.STRING, value: thrift.STRING}
+// StringMap returns a map of strings, sorted by key.
+func StringMap(all map[string]string) Map {
+	d := Map{Key: thrift.STRING, Value: thrift.STRING}
 	for _, k := range slices.Sorted(maps.Keys(all)) {
-		d.items = append(d.items, [2]any{k, all[k]})
+		d.Items = append(d.Items, [2]any{k, all[k]})
 	}
 	return d
 }
 
-func (s Struct) text(id int16) string { t, _ := s[id].(string); return t }
-func (s Struct) yes(id int16) bool    { b, _ := s[id].(bool); return b }
-func (s Struct) of(id int16) Struct   { o, _ := s[id].(Struct); return o }
+// Str returns a field that is a string.
+func (s Struct) Str(id int16) string { t, _ := s[id].(string); return t }
 
-func (s Struct) texts(id int16) (out []string) {
-	l, _ := s[id].(list)
-	for _, x := range l.items {
+// Bool returns a field that is a bool.
+func (s Struct) Bool(id int16) bool { b, _ := s[id].(bool); return b }
+
+// Int64 returns a field that is an i64.
+func (s Struct) Int64(id int16) int64 { n, _ := s[id].(int64); return n }
+
+// Child returns a field that is a struct. It is no copy: changing it changes s.
+func (s Struct) Child(id int16) Struct { o, _ := s[id].(Struct); return o }
+
+// Strings returns a field that is a list of strings.
+func (s Struct) Strings(id int16) (out []string) {
+	l, _ := s[id].(List)
+	for _, x := range l.Items {
 		if t, ok := x.(string); ok {
 			out = append(out, t)
 		}
@@ -67,10 +82,10 @@ func (s Struct) texts(id int16) (out []string) {
 	return out
 }
 
-// structs returns a field that is a list of structs, or one struct.
-func (s Struct) structs(id int16) (out []Struct) {
-	l, _ := s[id].(list)
-	for _, x := range slices.Concat(l.items, []any{s[id]}) {
+// Structs returns a field that is a list of structs, or one struct.
+func (s Struct) Structs(id int16) (out []Struct) {
+	l, _ := s[id].(List)
+	for _, x := range slices.Concat(l.Items, []any{s[id]}) {
 		if one, ok := x.(Struct); ok {
 			out = append(out, one)
 		}
@@ -78,11 +93,11 @@ func (s Struct) structs(id int16) (out []Struct) {
 	return out
 }
 
-// pairs returns a map of texts, to which the Struct does not listen.
-func (s Struct) pairs(id int16) map[string]string {
+// StringMap returns a copy of a field that is a map of strings. It is never nil.
+func (s Struct) StringMap(id int16) map[string]string {
 	out := map[string]string{}
-	d, _ := s[id].(dict)
-	for _, p := range d.items {
+	d, _ := s[id].(Map)
+	for _, p := range d.Items {
 		k, _ := p[0].(string)
 		out[k], _ = p[1].(string)
 	}
@@ -107,9 +122,9 @@ func typeOf(v any) thrift.TType {
 		return thrift.STRING
 	case Struct:
 		return thrift.STRUCT
-	case list:
+	case List:
 		return thrift.LIST
-	case dict:
+	case Map:
 		return thrift.MAP
 	}
 	return thrift.STOP
@@ -132,22 +147,22 @@ func write(ctx context.Context, p thrift.TProtocol, v any) error {
 	case string:
 		return p.WriteString(ctx, v)
 	case Struct:
-		return writeStruct(ctx, p, v)
-	case list:
-		if err := p.WriteListBegin(ctx, v.of, len(v.items)); err != nil {
+		return WriteStruct(ctx, p, v)
+	case List:
+		if err := p.WriteListBegin(ctx, v.Elem, len(v.Items)); err != nil {
 			return err
 		}
-		for _, x := range v.items {
+		for _, x := range v.Items {
 			if err := write(ctx, p, x); err != nil {
 				return err
 			}
 		}
 		return p.WriteListEnd(ctx)
-	case dict:
-		if err := p.WriteMapBegin(ctx, v.key, v.value, len(v.items)); err != nil {
+	case Map:
+		if err := p.WriteMapBegin(ctx, v.Key, v.Value, len(v.Items)); err != nil {
 			return err
 		}
-		for _, x := range v.items {
+		for _, x := range v.Items {
 			if err := write(ctx, p, x[0]); err != nil {
 				return err
 			}
@@ -160,7 +175,8 @@ func write(ctx context.Context, p thrift.TProtocol, v any) error {
 	return fmt.Errorf("hms: a value of type %T", v)
 }
 
-func writeStruct(ctx context.Context, p thrift.TProtocol, s Struct) error {
+// WriteStruct writes a struct, with its fields in the order of their IDs.
+func WriteStruct(ctx context.Context, p thrift.TProtocol, s Struct) error {
 	if err := p.WriteStructBegin(ctx, ""); err != nil {
 		return err
 	}
@@ -205,9 +221,14 @@ func read(ctx context.Context, p thrift.TProtocol, of thrift.TType, depth int) (
 	case thrift.LIST, thrift.SET:
 		return readList(ctx, p, of, depth)
 	case thrift.MAP:
-		return readDict(ctx, p, depth)
+		return readMap(ctx, p, depth)
 	}
 	return nil, fmt.Errorf("hms: a value of Thrift's type %d", of)
+}
+
+// ReadStruct reads a struct with all its fields, known or not.
+func ReadStruct(ctx context.Context, p thrift.TProtocol) (Struct, error) {
+	return readStruct(ctx, p, 0)
 }
 
 func readStruct(ctx context.Context, p thrift.TProtocol, depth int) (Struct, error) {
@@ -232,22 +253,22 @@ func readStruct(ctx context.Context, p thrift.TProtocol, depth int) (Struct, err
 	}
 }
 
-func readList(ctx context.Context, p thrift.TProtocol, of thrift.TType, depth int) (l list, err error) {
+func readList(ctx context.Context, p thrift.TProtocol, of thrift.TType, depth int) (l List, err error) {
 	n := 0
 	if of == thrift.SET {
-		l.of, n, err = p.ReadSetBegin(ctx)
+		l.Elem, n, err = p.ReadSetBegin(ctx)
 	} else {
-		l.of, n, err = p.ReadListBegin(ctx)
+		l.Elem, n, err = p.ReadListBegin(ctx)
 	}
 	for range n {
 		var x any
 		if err == nil {
-			x, err = read(ctx, p, l.of, depth+1)
+			x, err = read(ctx, p, l.Elem, depth+1)
 		}
 		if err != nil {
 			return l, err
 		}
-		l.items = append(l.items, x)
+		l.Items = append(l.Items, x)
 	}
 	if err == nil && of == thrift.SET {
 		return l, p.ReadSetEnd(ctx)
@@ -258,29 +279,30 @@ func readList(ctx context.Context, p thrift.TProtocol, of thrift.TType, depth in
 	return l, p.ReadListEnd(ctx)
 }
 
-func readDict(ctx context.Context, p thrift.TProtocol, depth int) (d dict, err error) {
+func readMap(ctx context.Context, p thrift.TProtocol, depth int) (d Map, err error) {
 	n := 0
-	if d.key, d.value, n, err = p.ReadMapBegin(ctx); err != nil {
+	if d.Key, d.Value, n, err = p.ReadMapBegin(ctx); err != nil {
 		return d, err
 	}
 	for range n {
 		var k, v any
-		if k, err = read(ctx, p, d.key, depth+1); err == nil {
-			v, err = read(ctx, p, d.value, depth+1)
+		if k, err = read(ctx, p, d.Key, depth+1); err == nil {
+			v, err = read(ctx, p, d.Value, depth+1)
 		}
 		if err != nil {
 			return d, err
 		}
-		d.items = append(d.items, [2]any{k, v})
+		d.Items = append(d.Items, [2]any{k, v})
 	}
 	return d, p.ReadMapEnd(ctx)
 }
 
-// packed writes a Struct as Thrift's JSON, which has the number and type of every field.
-func (s Struct) packed(ctx context.Context) (json.RawMessage, error) {
+// Encode returns the struct in Thrift's JSON protocol, which has the ID and type of every field. The catalog stores it
+// in this form.
+func (s Struct) Encode(ctx context.Context) (json.RawMessage, error) {
 	buf := thrift.NewTMemoryBuffer()
 	p := thrift.NewTJSONProtocol(buf)
-	if err := writeStruct(ctx, p, s); err != nil {
+	if err := WriteStruct(ctx, p, s); err != nil {
 		return nil, err
 	}
 	if err := p.Flush(ctx); err != nil {
@@ -289,7 +311,8 @@ func (s Struct) packed(ctx context.Context) (json.RawMessage, error) {
 	return buf.Bytes(), nil
 }
 
-func unpacked(ctx context.Context, text json.RawMessage) (Struct, error) {
+// Decode is the inverse of Struct.Encode.
+func Decode(ctx context.Context, text json.RawMessage) (Struct, error) {
 	buf := thrift.NewTMemoryBuffer()
 	buf.Write(text)
 	return readStruct(ctx, thrift.NewTJSONProtocol(buf), 0)
