@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/schedule/dagfile"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -28,6 +29,8 @@ type Options struct {
 	Environment string            // empty for config.Dev
 	Params      map[string]string // replace those of the environment
 
+	// Airflow reads the Airflow files. If it is nil, Load refuses a project that has any.
+	Airflow dagfile.Reader
 	// Secrets is the folder with the variables and connections that Airflow files ask for while they are read.
 	Secrets string
 	// SecretFile has the secret of the cluster. Like Secrets, it is never shipped with a DAG.

@@ -10,16 +10,16 @@ import (
 
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
-	"github.com/weirstream/weir/schedule/airflow"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
-// AirflowReader returns the reader that a project's settings ask for.
-func AirflowReader(c *config.Config) airflow.Reader {
+// AirflowOptions returns the options with which a project's Airflow files are read.
+func AirflowOptions(c *config.Config) dagfile.Options {
 	python := c.AirflowFiles.Python
 	if strings.Contains(python, "/") && !filepath.IsAbs(python) {
 		python = c.Dir + "/" + python // not cleaned, so that it stays a path
 	}
-	return airflow.Reader{Python: python, Airflow2: c.Airflow == "2", StandIn: c.AirflowFiles.StandIn}
+	return dagfile.Options{Python: python, Airflow2: c.Airflow == "2", StandIn: c.AirflowFiles.StandIn}
 }
 
 // readAirflow reads the Airflow files, all those of one DAG folder together.
@@ -41,13 +41,17 @@ func (l *loader) readAirflow() {
 
 // readDAGFolder reads the Airflow files among those of a folder that define no job and no DAG in YAML.
 func (l *loader) readDAGFolder(dir string, files []source) {
-	reader := AirflowReader(l.Config)
-	reader.Secrets = l.options.Secrets
 	candidates, names := l.airflowCandidates(dir, files)
 	if len(candidates) == 0 {
 		return
 	}
-	result, err := reader.Read(l.ctx, l.Config.Path(dir), names, l.options.SecretFile)
+	if l.options.Airflow == nil { // a fault and not a broken file, so that SkipBroken cannot drop the DAGs
+		l.report(candidates[0].fault(nil, "this program cannot read Airflow files: load the project with weir"))
+		return
+	}
+	options := AirflowOptions(l.Config)
+	options.Secrets = l.options.Secrets
+	result, err := l.options.Airflow.Read(l.ctx, options, l.Config.Path(dir), names, l.options.SecretFile)
 	if l.failed(candidates[0], err) {
 		return
 	}
@@ -79,7 +83,7 @@ func (l *loader) airflowCandidates(dir string, files []source) (candidates []sou
 	ignore := dagfolder.NewAirflowIgnore(l.Config.Path(dir), l.Config.Airflow == "2")
 	for _, s := range files {
 		isScript := l.used[s.Path] && !airflowDAG.Match(s.text) // of a DAG in YAML; importing it would run it
-		if path.Ext(s.File) != ".py" || !airflow.MightDefineDAG(s.text) || isScript {
+		if path.Ext(s.File) != ".py" || !dagfile.MightDefineDAG(s.text) || isScript {
 			continue
 		}
 		name := strings.TrimPrefix(s.File, dir+"/")

@@ -222,3 +222,17 @@ func TestStarterIsValidAndReplacesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestAirflowFileWithoutReaderIsRefused(t *testing.T) {
+	p := mustLoad(t, nil)
+	if err := os.WriteFile("nightly.py", []byte("from airflow import DAG\nDAG('nightly')\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for _, skip := range []bool{false, true} {
+		_, err := Load(t.Context(), p.connectors, p.Config, Options{Lake: emptyLake{}, SkipBroken: skip})
+		got := fmt.Sprint(err)
+		if !strings.Contains(got, "nightly.py") || !strings.Contains(got, "cannot read Airflow") {
+			t.Errorf("SkipBroken %v: got %v, want an error that names the file and the missing reader", skip, err)
+		}
+	}
+}

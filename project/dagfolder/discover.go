@@ -15,8 +15,8 @@ import (
 
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
 // namesDAG matches YAML whose top-level key dag has a name. Configuration files have a mapping there.
@@ -53,7 +53,7 @@ func (folder *Folder) discover(listing *bundle.Listing, airflow2 bool) (candidat
 			f.Fail(err)
 		case extension == ".py":
 			f.Status = Helper
-			if airflow.MightDefineDAG(text) {
+			if dagfile.MightDefineDAG(text) {
 				candidates = append(candidates, f)
 			}
 		case extension == ".zip":
@@ -92,5 +92,5 @@ func mightDefineDAG(f *zip.File) bool {
 	}
 	defer r.Close()
 	text, err := io.ReadAll(io.LimitReader(r, 1<<20))
-	return err == nil && airflow.MightDefineDAG(text)
+	return err == nil && dagfile.MightDefineDAG(text)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
 // A Status says what a file is to its folder.
@@ -56,9 +56,12 @@ type Folder struct {
 	Warnings []string       `json:"-"`
 }
 
-// Read finds the DAGs of a folder. A file with a mistake is Broken, and does not make Read fail.
-func Read(ctx context.Context, dir string, reader airflow.Reader, o bundle.Options) (*Folder, error) {
-	o.Private = append([]string{reader.Secrets}, o.Private...)
+// Read finds the DAGs of a folder. A file with a mistake is Broken, and does not make Read fail. The reader,
+// which must not be nil, reads the Airflow files with the options airflow.
+func Read(
+	ctx context.Context, dir string, reader dagfile.Reader, airflow dagfile.Options, o bundle.Options,
+) (*Folder, error) {
+	o.Private = append([]string{airflow.Secrets}, o.Private...)
 	listing, err := bundle.List(dir, o)
 	if err != nil {
 		return nil, err
@@ -67,9 +70,9 @@ func Read(ctx context.Context, dir string, reader airflow.Reader, o bundle.Optio
 	if folder.Bundle, err = listing.Pack(); err != nil {
 		return nil, err
 	}
-	candidates, err := folder.discover(listing, reader.Airflow2)
+	candidates, err := folder.discover(listing, airflow.Airflow2)
 	if err == nil && len(candidates) > 0 {
-		err = folder.readPython(ctx, reader, candidates)
+		err = folder.readPython(ctx, reader, airflow, candidates)
 	}
 	if err != nil {
 		return nil, err
@@ -79,12 +82,12 @@ func Read(ctx context.Context, dir string, reader airflow.Reader, o bundle.Optio
 	return folder, nil
 }
 
-func (folder *Folder) readPython(ctx context.Context, reader airflow.Reader, files []*File) error {
+func (folder *Folder) readPython(ctx context.Context, reader dagfile.Reader, o dagfile.Options, files []*File) error {
 	names := make([]string, len(files))
 	for i, f := range files {
 		names[i] = f.Path
 	}
-	result, err := reader.ReadBundled(ctx, folder.Dir, folder.Bundle, names)
+	result, err := reader.ReadBundled(ctx, o, folder.Dir, folder.Bundle, names)
 	if err != nil {
 		return err
 	}

@@ -16,36 +16,24 @@ import (
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
+
+// This file implements dagfile.Reader. For each folder it chooses between the installed Airflow and the stand-in.
 
 // A Reader reads Airflow files with the Airflow package of an interpreter, or with the stand-in if it has none that
 // Weir can use.
-type Reader struct {
-	Python   string // python3
-	Airflow2 bool   // dates and defaults have the meaning of Airflow 2
-	StandIn  bool   // use the stand-in even if Airflow is installed
-	Secrets  string // the folder with the variables and connections that files ask for while they are read
-}
+type Reader struct{}
 
-// A Result is what a Reader found in some files of one folder.
-type Result struct {
-	Version  string         // of Airflow; empty for the stand-in
-	Bundle   *bundle.Bundle // nil if the stand-in read the files and the folder cannot be shipped
-	Files    []sdk.File     // in the order of the request; a helper module has neither DAGs nor an error
-	Warnings []string       // about the folder and the interpreter
-}
+// A reading is one call of a Reader, with its options.
+type reading dagfile.Options
 
-// MightDefineDAG is the test by which Airflow's safe mode chooses the Python files to import.
-func MightDefineDAG(text []byte) bool {
-	text = bytes.ToLower(text)
-	return bytes.Contains(text, []byte("airflow")) && (bytes.Contains(text, []byte("dag")) || bytes.Contains(text, []byte("asset")))
-}
-
-// Read bundles the folder dir and reads some of its files, whose names are relative to it and have slashes. The bundle
-// has these files even if they are ignored, and never has the paths in private.
-func (r Reader) Read(ctx context.Context, dir string, files []string, private ...string) (*Result, error) {
-	result := new(Result)
-	listing, err := bundle.List(dir, bundle.Options{Keep: files, Private: append([]string{r.Secrets}, private...)})
+// Read implements dagfile.Reader.
+func (Reader) Read(
+	ctx context.Context, o dagfile.Options, dir string, files []string, private ...string,
+) (*dagfile.Result, error) {
+	result := new(dagfile.Result)
+	listing, err := bundle.List(dir, bundle.Options{Keep: files, Private: append([]string{o.Secrets}, private...)})
 	if err == nil {
 		result.Warnings = listing.Warnings()
 		result.Bundle, err = listing.Pack()
@@ -53,19 +41,21 @@ func (r Reader) Read(ctx context.Context, dir string, files []string, private ..
 	if err != nil {
 		result.Warnings = []string{fmt.Sprintf("%s, because %v", WithoutBundle, err)}
 	}
-	return result, r.fill(ctx, result, dir, files)
+	return result, reading(o).fill(ctx, result, dir, files)
 }
 
 // WithoutBundle says what it means for a DAG of the stand-in to have no bundle.
 const WithoutBundle = "tasks get only the DAG file with the modules and templates that it names"
 
-// ReadBundled is Read for a folder whose bundle the caller has made.
-func (r Reader) ReadBundled(ctx context.Context, dir string, b *bundle.Bundle, files []string) (*Result, error) {
-	result := &Result{Bundle: b}
-	return result, r.fill(ctx, result, dir, files)
+// ReadBundled implements dagfile.Reader.
+func (Reader) ReadBundled(
+	ctx context.Context, o dagfile.Options, dir string, b *bundle.Bundle, files []string,
+) (*dagfile.Result, error) {
+	result := &dagfile.Result{Bundle: b}
+	return result, reading(o).fill(ctx, result, dir, files)
 }
 
-func (r Reader) fill(ctx context.Context, result *Result, dir string, files []string) (err error) {
+func (r reading) fill(ctx context.Context, result *dagfile.Result, dir string, files []string) (err error) {
 	if strings.ContainsRune(r.Python, filepath.Separator) { // tasks run in another folder
 		if r.Python, err = filepath.Abs(r.Python); err != nil {
 			return err
@@ -92,7 +82,7 @@ const usesStandIn = "Weir uses its stand-in for Airflow (--stand-in, or stand_in
 
 // tryPackage reads the files with the installed Airflow. If there is none that works, it leaves result.Version empty:
 // what an interpreter has installed must not stop a file that the stand-in can run.
-func (r Reader) tryPackage(ctx context.Context, result *Result, dir string, files []string) error {
+func (r reading) tryPackage(ctx context.Context, result *dagfile.Result, dir string, files []string) error {
 	warn := func(reason string) error {
 		result.Warnings = append(result.Warnings, usesStandIn+reason)
 		return nil
@@ -124,8 +114,8 @@ func (r Reader) tryPackage(ctx context.Context, result *Result, dir string, file
 	return err
 }
 
-func (r Reader) withStandIn(ctx context.Context, dir string, files []string) []sdk.File {
-	all := make([]sdk.File, len(files))
+func (r reading) withStandIn(ctx context.Context, dir string, files []string) []dagfile.File {
+	all := make([]dagfile.File, len(files))
 	var group errgroup.Group
 	group.SetLimit(runtime.GOMAXPROCS(0))
 	for i, name := range files {
@@ -150,7 +140,7 @@ func NoDAG(file string) error {
 
 // withPackage parses an unpacked copy of the bundle. A file that needs something which is not shipped then fails here,
 // and not in its first run.
-func (r Reader) withPackage(ctx context.Context, b *bundle.Bundle, files []string) ([]sdk.File, error) {
+func (r reading) withPackage(ctx context.Context, b *bundle.Bundle, files []string) ([]dagfile.File, error) {
 	private, err := os.MkdirTemp("", "weir-dags-")
 	if err != nil {
 		return nil, err

@@ -63,7 +63,7 @@ var kindProgram string
 func kindCommand(cmd *cobra.Command, action, path string) []string {
 	interpreter := value(cmd, "python")
 	if c, _ := config.Find(filepath.Dir(path)); c != nil {
-		interpreter = cmp.Or(interpreter, project.AirflowReader(c).Python)
+		interpreter = cmp.Or(interpreter, project.AirflowOptions(c).Python)
 	}
 	interpreter, err := exec.LookPath(cmp.Or(interpreter, "python3"))
 	if err != nil {

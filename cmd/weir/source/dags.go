@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
 // A DAGReader reads files that have DAGs: YAML, and Airflow's in Python.
@@ -54,22 +55,22 @@ func (r *DAGReader) AddSecretsFlag() {
 // Flagged reports whether the command line says how to read Airflow files.
 func (r *DAGReader) Flagged() bool { return slices.ContainsFunc(DAGReaderFlags, r.Cmd.Flags().Changed) }
 
-// airflow returns the reader of Airflow files. Flags override the settings of the project c, which may be nil.
-func (r *DAGReader) airflow(c *config.Config) (reader airflow.Reader, err error) {
+// airflowOptions returns the options for Airflow files. Flags override the settings of the project c, which may be nil.
+func (r *DAGReader) airflowOptions(c *config.Config) (options dagfile.Options, err error) {
 	if r.older != "2" && r.older != "3" {
-		return reader, fmt.Errorf("--airflow %s: want 2 or 3", r.older)
+		return options, fmt.Errorf("--airflow %s: want 2 or 3", r.older)
 	}
 	if c != nil {
-		reader = project.AirflowReader(c)
+		options = project.AirflowOptions(c)
 	}
-	reader.Python, reader.Secrets = cmp.Or(r.python, reader.Python), target.Find(r.Cmd, ".").SecretsDir()
+	options.Python, options.Secrets = cmp.Or(r.python, options.Python), target.Find(r.Cmd, ".").SecretsDir()
 	if r.Cmd.Flags().Changed("airflow") {
-		reader.Airflow2 = r.older == "2"
+		options.Airflow2 = r.older == "2"
 	}
 	if r.Cmd.Flags().Changed("stand-in") {
-		reader.StandIn = r.standIn
+		options.StandIn = r.standIn
 	}
-	return reader, nil
+	return options, nil
 }
 
 // private returns the paths of the secrets that the command knows of, which no bundle may have.
@@ -94,7 +95,7 @@ func (r *DAGReader) Read(ctx context.Context, path string) ([]schedule.DAG, *bun
 	if err != nil {
 		return nil, nil, err
 	}
-	reader, err := r.airflow(c)
+	options, err := r.airflowOptions(c)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -107,7 +108,7 @@ func (r *DAGReader) Read(ctx context.Context, path string) ([]schedule.DAG, *bun
 			dir = c.Path(c.DAGFolder(name))
 		}
 	}
-	dags, b, err := r.readPython(ctx, reader, cmp.Or(r.Folder, dir), path)
+	dags, b, err := r.readPython(ctx, options, cmp.Or(r.Folder, dir), path)
 	r.attachProject(c, dags)
 	return dags, b, err
 }
@@ -126,12 +127,14 @@ func (r *DAGReader) attachProject(c *config.Config, dags []schedule.DAG) {
 	}
 }
 
-func (r *DAGReader) readPython(ctx context.Context, reader airflow.Reader, dir, path string) ([]schedule.DAG, *bundle.Bundle, error) {
+func (r *DAGReader) readPython(
+	ctx context.Context, options dagfile.Options, dir, path string,
+) ([]schedule.DAG, *bundle.Bundle, error) {
 	name, err := nameIn(dir, path)
 	if err != nil {
 		return nil, nil, err
 	}
-	result, err := reader.Read(ctx, dir, []string{name}, r.private()...)
+	result, err := airflow.Reader{}.Read(ctx, options, dir, []string{name}, r.private()...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -174,11 +177,12 @@ func (r *DAGReader) ReadFolder(ctx context.Context, dir, checkout string) (*dagf
 	if err != nil {
 		return nil, err
 	}
-	reader, err := r.airflow(c)
+	options, err := r.airflowOptions(c)
 	if err != nil {
 		return nil, err
 	}
-	folder, err := dagfolder.Read(ctx, dir, reader, bundle.Options{Private: r.private(), Checkout: checkout})
+	bundling := bundle.Options{Private: r.private(), Checkout: checkout}
+	folder, err := dagfolder.Read(ctx, dir, airflow.Reader{}, options, bundling)
 	if err != nil {
 		return nil, err
 	}

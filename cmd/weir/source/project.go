@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -49,7 +50,7 @@ func (r ProjectReader) Load(ctx context.Context, c *config.Config) (p *project.P
 	built := 0
 	p, err = project.Load(ctx, builtin.Connectors(), c, project.Options{
 		Environment: r.Env, Params: r.Params, Lake: sqljob.TablesOf(ctx, builtin.Openers(), r.Lake), Secrets: r.Secrets, SecretFile: r.SecretFile, SkipBroken: r.SkipBroken,
-		AllowUnplanned: r.AllowUnplanned, Cluster: r.Cluster, KeyFile: r.KeyFile,
+		AllowUnplanned: r.AllowUnplanned, Cluster: r.Cluster, KeyFile: r.KeyFile, Airflow: airflow.Reader{},
 		BuildGo: func(ctx context.Context, dir string, params map[string]string) (string, error) {
 			built++
 			out := filepath.Join(packs, strconv.Itoa(built)+pack.Suffix)

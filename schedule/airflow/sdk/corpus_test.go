@@ -14,12 +14,13 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
 // graphs has the upstream tasks by DAG and task.
 type graphs map[string]map[string][]string
 
-func graphsOf(f File) graphs {
+func graphsOf(f dagfile.File) graphs {
 	all := graphs{}
 	for _, d := range f.DAGs {
 		all[d.Name] = map[string][]string{}

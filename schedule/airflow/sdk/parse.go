@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
 // Options say how files are parsed.
@@ -21,17 +22,6 @@ type Options struct {
 	Folder   string // of DAGs; it contains the files and the modules that they import
 	Airflow2 bool   // dates and defaults have the meaning of Airflow 2
 	Secrets  string // a folder with files named AIRFLOW_VAR_* and AIRFLOW_CONN_*; optional
-}
-
-// A File is the outcome of parsing one file. It has DAGs, or Err, or neither if it defines no DAG.
-type File struct {
-	Path  string // as it was given to Parse
-	DAGs  []schedule.DAG
-	Notes []string // what the user should know, such as settings that have no effect
-	Err   error
-
-	Warnings      []string // calls that will fail in a task, each with its file and line
-	LacksProvider bool     // Err is about a provider package that is not installed
 }
 
 // ErrBroken reports that the installed Airflow fails before it has read any file.
@@ -56,10 +46,10 @@ type report struct {
 	LacksProvider bool     `json:"lacks_provider"`
 }
 
-// Parse returns a File for each of files, which are absolute or relative to the folder. Each is executed in a
+// Parse returns a result for each of files, which are absolute or relative to the folder. Each is executed in a
 // process of its own, so one that crashes or hangs does not affect the others. An error means that Airflow itself
 // could not be used.
-func Parse(ctx context.Context, opts Options, files []string) ([]File, error) {
+func Parse(ctx context.Context, opts Options, files []string) ([]dagfile.File, error) {
 	if len(files) == 0 {
 		return nil, nil
 	}
@@ -71,13 +61,13 @@ func Parse(ctx context.Context, opts Options, files []string) ([]File, error) {
 	if err != nil {
 		return nil, err
 	}
-	parsed, decoder := make([]File, len(files)), json.NewDecoder(bytes.NewReader(out))
+	parsed, decoder := make([]dagfile.File, len(files)), json.NewDecoder(bytes.NewReader(out))
 	for i, name := range req.Files {
 		var r report
 		if err := decoder.Decode(&r); err != nil {
 			return nil, fmt.Errorf("the parser gave no report for %s: %w", name, err)
 		}
-		parsed[i] = File{Path: files[i], Notes: r.Notes, Warnings: r.Warnings, LacksProvider: r.LacksProvider}
+		parsed[i] = dagfile.File{Path: files[i], Notes: r.Notes, Warnings: r.Warnings, LacksProvider: r.LacksProvider}
 		parsed[i].DAGs, parsed[i].Err = r.checked(opts, filepath.ToSlash(name))
 	}
 	return parsed, nil

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
 // An example is a file of testdata/files.txt with what Parse must say about it.
@@ -30,7 +31,7 @@ func readExamples(t *testing.T) (examples []example) {
 	return examples
 }
 
-func (e example) check(t *testing.T, f File) {
+func (e example) check(t *testing.T, f dagfile.File) {
 	dags, err := json.Marshal(f.DAGs)
 	if err != nil {
 		t.Fatal(err)

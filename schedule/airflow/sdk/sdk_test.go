@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/schedule/dagfile"
 )
 
 // eachAirflow runs a test with an interpreter for each supported version.
@@ -37,7 +38,7 @@ func writeFolder(t *testing.T, files map[string]string) string {
 	return folder
 }
 
-func parse(t *testing.T, opts Options, files ...string) []File {
+func parse(t *testing.T, opts Options, files ...string) []dagfile.File {
 	t.Helper()
 	parsed, err := Parse(t.Context(), opts, files)
 	if err != nil {
