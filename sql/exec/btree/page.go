@@ -33,21 +33,21 @@ func (p Page) Len() int {
 	return p.Uint32(len(p) - 4)
 }
 
-// ends returns where the entries end and their table begins. The page must not be empty.
-func (p Page) ends() int { return len(p) - 4 - 4*p.Len() }
+// offsetTable returns where the entries end and their table begins. The page must not be empty.
+func (p Page) offsetTable() int { return len(p) - 4 - 4*p.Len() }
 
 // start returns where entry i begins, given the result of ends.
-func (p Page) start(ends, i int) int {
+func (p Page) start(table, i int) int {
 	if i == 0 {
 		return 0
 	}
-	return p.Uint32(ends + 4*i - 4)
+	return p.Uint32(table + 4*i - 4)
 }
 
 // Entry returns entry i, which shares the memory of the page.
 func (p Page) Entry(i int) []byte {
-	ends := p.ends()
-	return p[p.start(ends, i):p.Uint32(ends+4*i)]
+	table := p.offsetTable()
+	return p[p.start(table, i):p.Uint32(table+4*i)]
 }
 
 // search returns the position of the first entry from low on whose key is not less than key.
@@ -56,9 +56,9 @@ func (p Page) search(low, width int, key []byte) (i int, found bool) {
 	if low >= high {
 		return low, false
 	}
-	ends := p.ends()
+	table := p.offsetTable()
 	for i = high - 1; low < high; i = (low + high) / 2 { // the last first, because keys often rise
-		other := p[p.start(ends, i)+width : p.Uint32(ends+4*i)]
+		other := p[p.start(table, i)+width : p.Uint32(table+4*i)]
 		if len(key) >= 8 && len(other) >= 8 { // these mostly decide, without a call
 			a, b := binary.BigEndian.Uint64(other), binary.BigEndian.Uint64(key)
 			if a < b {
@@ -81,56 +81,56 @@ func (p Page) search(low, width int, key []byte) (i int, found bool) {
 	return low, false
 }
 
-// moved returns the page with another length in new memory.
-func (p Page) moved(size int) Page {
-	room := size
+// reallocate returns the page with another length in new memory.
+func (p Page) reallocate(size int) Page {
+	capacity := size
 	if len(p) > 0 && size <= PageBytes { // most pages never get a second entry
-		room = 1 << bits.Len(uint(size-1))
+		capacity = 1 << bits.Len(uint(size-1))
 	}
-	moved := make(Page, size, room)
-	copy(moved, p)
-	return moved
+	copied := make(Page, size, capacity)
+	copy(copied, p)
+	return copied
 }
 
 // insert adds an entry with a zero payload at position i.
 func (p Page) insert(i, width int, key []byte) Page {
 	n, size := p.Len(), width+len(key)
-	ends := max(len(p)-4-4*n, 0)
-	at := p.start(ends, i)
-	total := ends + size + 4*n + 8
+	table := max(len(p)-4-4*n, 0)
+	at := p.start(table, i)
+	total := table + size + 4*n + 8
 	if total <= cap(p) {
 		p = p[:total]
 	} else {
-		p = p.moved(total)
+		p = p.reallocate(total)
 	}
 	for k := n; k > i; k-- {
-		p.SetUint32(ends+size+4*k, p.Uint32(ends+4*k-4)+size)
+		p.SetUint32(table+size+4*k, p.Uint32(table+4*k-4)+size)
 	}
-	copy(p[at+size:], p[at:ends+4*i])
+	copy(p[at+size:], p[at:table+4*i])
 	clear(p[at : at+width])
 	copy(p[at+width:], key)
-	p.SetUint32(ends+size+4*i, at+size)
+	p.SetUint32(table+size+4*i, at+size)
 	p.SetUint32(len(p)-4, n+1)
 	return p
 }
 
 // remove deletes the entries [from, to).
 func (p Page) remove(from, to int) Page {
-	n, ends := p.Len(), p.ends()
+	n, table := p.Len(), p.offsetTable()
 	if to-from == n {
 		return p[:0]
 	}
-	at := p.start(ends, from)
-	size := p.start(ends, to) - at
-	copy(p[at:], p[at+size:ends+4*from])
-	next := ends - size + 4*from
+	at := p.start(table, from)
+	size := p.start(table, to) - at
+	copy(p[at:], p[at+size:table+4*from])
+	next := table - size + 4*from
 	for k := to; k < n; k++ {
-		p.SetUint32(next, p.Uint32(ends+4*k)-size)
+		p.SetUint32(next, p.Uint32(table+4*k)-size)
 		next += 4
 	}
 	p.SetUint32(next, n-(to-from))
 	if next < cap(p)/4 {
-		return p.moved(next + 4)
+		return p.reallocate(next + 4)
 	}
 	return p[:next+4]
 }

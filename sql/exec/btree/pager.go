@@ -24,20 +24,20 @@ type pageStore interface {
 	delete(s stream.Scope, id int64)
 }
 
-// ownPages is Pages as a pageStore.
-type ownPages struct{}
+// defaultPageStore is Pages as a pageStore.
+type defaultPageStore struct{}
 
-func (ownPages) read(s stream.Scope, id int64, cache bool) Page {
+func (defaultPageStore) read(s stream.Scope, id int64, cache bool) Page {
 	return getOrPeek(Pages, s, id, cache).Entries
 }
 
-func (ownPages) edit(s stream.Scope, id int64) *Page { return &Pages.Edit(s, id).Entries }
+func (defaultPageStore) edit(s stream.Scope, id int64) *Page { return &Pages.Edit(s, id).Entries }
 
-func (ownPages) add(s stream.Scope, id int64, entries Page) {
+func (defaultPageStore) add(s stream.Scope, id int64, entries Page) {
 	Pages.Put(s, id, storedPage{entries})
 }
 
-func (ownPages) delete(s stream.Scope, id int64) { Pages.Delete(s, id) }
+func (defaultPageStore) delete(s stream.Scope, id int64) { Pages.Delete(s, id) }
 
 func getOrPeek[V any](m *stream.MapState[int64, V], s stream.Scope, id int64, cache bool) (v V) {
 	if cache {
@@ -72,10 +72,10 @@ type recentPage struct {
 }
 
 const (
-	// cachedReads is how many pages one call may bring into memory, where nothing is evicted until the call returns.
-	cachedReads = 4096
+	// maxCachedReads is how many pages one call may bring into memory, where nothing is evicted until the call returns.
+	maxCachedReads = 4096
 
-	sparePages = 256 // of each size
+	maxSparePages = 256 // of each size
 )
 
 // Begin must be called at the start of each call of the processor.
@@ -84,13 +84,13 @@ func (p *pager) Begin(scope stream.Scope) {
 		clear(p.recent[:])
 	}
 	if p.store == nil {
-		p.store = ownPages{}
+		p.store = defaultPageStore{}
 	}
 	p.scope, p.reads = scope, 0
 }
 
-// slot returns the place of a page in recent, and whether it is there.
-func (p *pager) slot(t *Tree, id int64) (r *recentPage, hit bool) {
+// cacheSlot returns the place of a page in recent, and whether it is there.
+func (p *pager) cacheSlot(t *Tree, id int64) (r *recentPage, hit bool) {
 	mixed := (uint64(uintptr(unsafe.Pointer(t))) + uint64(id)) * 0x9e3779b97f4a7c15
 	r = &p.recent[mixed>>32%uint64(len(p.recent))]
 	return r, r.tree == t && r.id == id
@@ -100,7 +100,7 @@ func (p *pager) read(t *Tree, id int64) Page {
 	if id == RootPage {
 		return t.Root
 	}
-	r, hit := p.slot(t, id)
+	r, hit := p.cacheSlot(t, id)
 	switch {
 	case hit && r.edited != nil:
 		return *r.edited
@@ -108,7 +108,7 @@ func (p *pager) read(t *Tree, id int64) Page {
 		return r.read
 	}
 	p.reads++
-	*r = recentPage{tree: t, id: id, read: p.store.read(p.scope, id, p.reads <= cachedReads)}
+	*r = recentPage{tree: t, id: id, read: p.store.read(p.scope, id, p.reads <= maxCachedReads)}
 	return r.read
 }
 
@@ -117,7 +117,7 @@ func (p *pager) Edit(t *Tree, id int64) *Page {
 	if id == RootPage {
 		return &t.Root
 	}
-	r, hit := p.slot(t, id)
+	r, hit := p.cacheSlot(t, id)
 	if !hit || r.edited == nil {
 		p.reads++
 		*r = recentPage{tree: t, id: id, edited: p.store.edit(p.scope, id)}
@@ -129,16 +129,16 @@ func (p *pager) Edit(t *Tree, id int64) *Page {
 func (p *pager) add(id int64, entries Page) { p.store.add(p.scope, id, entries) }
 
 func (p *pager) delete(t *Tree, id int64) {
-	r, hit := p.slot(t, id)
+	r, hit := p.cacheSlot(t, id)
 	if hit {
 		*r = recentPage{}
 	}
 	p.store.delete(p.scope, id)
 }
 
-// roomy returns a page with room for so many more bytes, if it is neither empty nor to be larger than PageBytes.
+// grow returns a page with room for so many more bytes, if it is neither empty nor to be larger than PageBytes.
 // Nothing may point into the old page afterwards.
-func (p *pager) roomy(old Page, more int) Page {
+func (p *pager) grow(old Page, more int) Page {
 	size := len(old) + more
 	if size <= cap(old) || len(old) == 0 || size > PageBytes {
 		return old
@@ -152,7 +152,7 @@ func (p *pager) roomy(old Page, more int) Page {
 		grown = make(Page, 0, 1<<class)
 	}
 	grown = append(grown, old...)
-	if class := bits.TrailingZeros(uint(cap(old))); cap(old) == 1<<class && len(p.spare[class]) < sparePages {
+	if class := bits.TrailingZeros(uint(cap(old))); cap(old) == 1<<class && len(p.spare[class]) < maxSparePages {
 		p.spare[class] = append(p.spare[class], old[:0])
 	}
 	return grown

@@ -33,7 +33,7 @@ type timedState struct {
 
 // HeapBytes is for the state budget.
 func (s *TimedState) HeapBytes() int {
-	return cap(s.Sides[0].Root) + cap(s.Sides[1].Root) + s.releasedBytes()
+	return cap(s.Sides[0].Root) + cap(s.Sides[1].Root) + s.oldLayoutBytes()
 }
 
 // TimedKeys are the keys of one call of an operator with a TimedState.
@@ -65,8 +65,8 @@ func (t *TimedStore) Begin(keys TimedKeys) {
 // Change is Keys.Change, and converts the state if an earlier version has stored it.
 func (t *TimedStore) Change(keys TimedKeys, i int) *TimedState {
 	s := keys.Change(i)
-	if s.released() {
-		t.convert(keys.Scope(), s)
+	if s.hasOldLayout() {
+		t.migrate(keys.Scope(), s)
 	}
 	return s
 }
@@ -74,7 +74,7 @@ func (t *TimedStore) Change(keys TimedKeys, i int) *TimedState {
 // Read is Change for a state that is only read. A key without one gets an empty one, which DropIfEmpty removes.
 func (t *TimedStore) Read(keys TimedKeys, i int) *TimedState {
 	s := keys.Read(i)
-	if s != nil && !s.released() {
+	if s != nil && !s.hasOldLayout() {
 		return s
 	}
 	return t.Change(keys, i)

@@ -91,13 +91,13 @@ func (f *TimedForest) Through(t *TimedTree, now int64) iter.Seq[TimedEntry] {
 	}
 }
 
-// fewEntries are tested faster than they are searched.
-const fewEntries = 8
+// maxScannedEntries are tested faster than they are searched.
+const maxScannedEntries = 8
 
 // Near yields the rows that are not after until and do not expire before at. With edit, their marks may be set.
 func (f *TimedForest) Near(t *TimedTree, at, until int64, edit bool) iter.Seq[TimedEntry] {
 	return func(yield func(TimedEntry) bool) {
-		if t.Height == 0 && t.Root.Len() <= fewEntries {
+		if t.Height == 0 && t.Root.Len() <= maxScannedEntries {
 			for i := range t.Root.Len() {
 				e := TimedEntry(t.Root.Entry(i))
 				if e.Until() >= at && e.at() <= until && !yield(e) {
@@ -135,7 +135,7 @@ func (f *TimedForest) lastBefore(t *Tree, p Page, height int32, key []byte) (e T
 		}
 		return nil
 	}
-	for i := f.route(p, key); i >= 0 && e == nil; i-- {
+	for i := f.childIndex(p, key); i >= 0 && e == nil; i-- {
 		e = f.lastBefore(t, f.read(t, childAt(p, i)), height-1, key)
 	}
 	return e
@@ -143,7 +143,7 @@ func (f *TimedForest) lastBefore(t *Tree, p Page, height int32, key []byte) (e T
 
 // NextExpiry returns when the first row expires, or never. Unless it must be punctual, that row waits for the others of
 // its leaf, which saves timers.
-func (f *TimedForest) NextExpiry(t *TimedTree, punctual bool) int64 {
+func (f *TimedForest) NextExpiry(t *TimedTree, exact bool) int64 {
 	if t.Empty() {
 		return operator.Never
 	}
@@ -151,7 +151,7 @@ func (f *TimedForest) NextExpiry(t *TimedTree, punctual bool) int64 {
 	for range t.Height {
 		p = f.read(&t.Tree, childAt(p, 0))
 	}
-	if punctual {
+	if exact {
 		return TimedEntry(p.Entry(0)).Until()
 	}
 	return TimedEntry(p.Entry(p.Len() - 1)).Until()
@@ -160,24 +160,24 @@ func (f *TimedForest) NextExpiry(t *TimedTree, punctual bool) int64 {
 // Expire deletes the rows whose Until is not after a time. It reads at most one leaf for that.
 func (f *TimedForest) Expire(t *TimedTree, now int64) {
 	end := timedPrefix(now, operator.Never)
-	f.cutBefore(&t.Tree, RootPage, t.Height, end[:])
-	f.lower(&t.Tree)
+	f.removeBefore(&t.Tree, RootPage, t.Height, end[:])
+	f.collapseRoot(&t.Tree)
 	if t.Empty() {
 		t.Root, t.Added = nil, 0
 	}
 }
 
-// cutBefore reports whether the page has become empty.
-func (f *TimedForest) cutBefore(t *Tree, id int64, height int32, key []byte) bool {
+// removeBefore reports whether the page has become empty.
+func (f *TimedForest) removeBefore(t *Tree, id int64, height int32, key []byte) bool {
 	p, n := f.read(t, id), 0
 	if height == 0 {
 		n, _ = p.search(0, markBytes, key)
 	} else {
-		for last := f.route(p, key); n < last; n++ {
+		for last := f.childIndex(p, key); n < last; n++ {
 			f.removeBelow(t, childAt(p, n), height-1, nil)
 			f.delete(t, childAt(p, n))
 		}
-		if f.cutBefore(t, childAt(p, n), height-1, key) {
+		if f.removeBefore(t, childAt(p, n), height-1, key) {
 			f.delete(t, childAt(p, n))
 			n++
 		}

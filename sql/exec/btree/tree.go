@@ -42,8 +42,8 @@ func LeafBytes(retracts bool) int {
 	return PageBytes
 }
 
-// adopt stores a new page, and makes it child i of a parent.
-func (f *Forest) adopt(t *Tree, parent *Page, i int, key []byte, child Page) {
+// addChild stores a new page, and makes it child i of a parent.
+func (f *Forest) addChild(t *Tree, parent *Page, i int, key []byte, child Page) {
 	t.Pages++
 	id := t.Pages*f.Trees + f.Index
 	*parent = parent.insert(i, CounterBytes, key)
@@ -53,8 +53,8 @@ func (f *Forest) adopt(t *Tree, parent *Page, i int, key []byte, child Page) {
 
 func childAt(p Page, i int) int64 { return Counter(p.Entry(i), 0) }
 
-// route returns the position of the child that a key belongs to.
-func (f *Forest) route(p Page, key []byte) int {
+// childIndex returns the position of the child that a key belongs to.
+func (f *Forest) childIndex(p Page, key []byte) int {
 	if f.Unordered {
 		return p.Len() - 1
 	}
@@ -69,7 +69,7 @@ func (f *Forest) route(p Page, key []byte) int {
 func (f *Forest) Find(t *Tree, key []byte) []byte {
 	p := t.Root
 	for range t.Height {
-		p = f.read(t, childAt(p, f.route(p, key)))
+		p = f.read(t, childAt(p, f.childIndex(p, key)))
 	}
 	i, found := p.search(0, f.Width, key)
 	if found {
@@ -98,53 +98,53 @@ func (f *Forest) Last(t *Tree) []byte {
 
 // Put returns the entry of a key for writing its payload, which is zero if the entry is new.
 func (f *Forest) Put(t *Tree, key []byte) []byte {
-	if f.full(t.Root, t.Height, key) {
+	if f.needsSplit(t.Root, t.Height, key) {
 		old := t.Root
 		t.Root = nil
-		f.adopt(t, &t.Root, 0, nil, old)
+		f.addChild(t, &t.Root, 0, nil, old)
 		t.Height++
 	}
 	leaf := &t.Root
 	if t.Height > 0 {
-		leaf = f.descend(t, key)
+		leaf = f.descendToLeaf(t, key)
 	}
 	i, found := leaf.Len(), false
 	if !f.Unordered {
 		i, found = leaf.search(0, f.Width, key)
 	}
 	if !found {
-		*leaf = f.roomy(*leaf, f.Width+len(key)+4).insert(i, f.Width, key)
+		*leaf = f.grow(*leaf, f.Width+len(key)+4).insert(i, f.Width, key)
 	}
 	return leaf.Entry(i)
 }
 
-// full reports whether a page must be split before it can take the key.
-func (f *Forest) full(p Page, height int32, key []byte) bool {
+// needsSplit reports whether a page must be split before it can take the key.
+func (f *Forest) needsSplit(p Page, height int32, key []byte) bool {
 	if height > 0 {
 		return len(p) > PageBytes-256 && p.Len() >= 4
 	}
 	return len(p)+f.Width+len(key)+4 > f.LeafBytes && p.Len() >= 2
 }
 
-// descend returns the leaf for a key, for writing. It splits the full pages on its way.
-func (f *Forest) descend(t *Tree, key []byte) *Page {
+// descendToLeaf returns the leaf for a key, for writing. It splits the full pages on its way.
+func (f *Forest) descendToLeaf(t *Tree, key []byte) *Page {
 	parent, p, rightmost := int64(RootPage), t.Root, true
 	for height := t.Height - 1; ; height-- {
-		i := f.route(p, key)
+		i := f.childIndex(p, key)
 		id := childAt(p, i)
 		rightmost = rightmost && i == p.Len()-1
 		if height == 0 {
 			leaf := f.Edit(t, id)
-			if !f.full(*leaf, 0, key) {
+			if !f.needsSplit(*leaf, 0, key) {
 				return leaf
 			}
-		} else if child := f.read(t, id); !f.full(child, height, key) {
+		} else if child := f.read(t, id); !f.needsSplit(child, height, key) {
 			parent, p = id, child
 			continue
 		}
 		above := f.Edit(t, parent)
 		separator, right := f.split(f.Edit(t, id), height, key, rightmost)
-		f.adopt(t, above, i+1, separator, right)
+		f.addChild(t, above, i+1, separator, right)
 		if f.Unordered || bytes.Compare(key, separator) >= 0 {
 			id = childAt(*above, i+1)
 		} else {
@@ -166,21 +166,21 @@ func (f *Forest) split(p *Page, height int32, key []byte, rightmost bool) (separ
 		}
 		last := p.Entry(n - 1)[f.Width:]
 		if bytes.Compare(key, last) > 0 {
-			return between(last, key), nil
+			return shortestSeparator(last, key), nil
 		}
 	}
 	right = slices.Clone(*p).remove(0, n/2)
 	if height > 0 {
 		separator = right.Entry(0)[CounterBytes:]
 	} else {
-		separator = between(p.Entry(n/2 - 1)[f.Width:], right.Entry(0)[f.Width:])
+		separator = shortestSeparator(p.Entry(n/2 - 1)[f.Width:], right.Entry(0)[f.Width:])
 	}
 	*p = p.remove(n/2, n)
 	return separator, right
 }
 
-// between returns the shortest beginning of high that is above low.
-func between(low, high []byte) []byte {
+// shortestSeparator returns the shortest beginning of high that is above low.
+func shortestSeparator(low, high []byte) []byte {
 	n := 0
 	for n < len(low) && low[n] == high[n] {
 		n++
@@ -191,7 +191,7 @@ func between(low, high []byte) []byte {
 // Remove deletes the entry of a key, which must be there. The key may lie in the entry.
 func (f *Forest) Remove(t *Tree, key []byte) {
 	f.removeFrom(t, RootPage, t.Height, key)
-	f.lower(t)
+	f.collapseRoot(t)
 }
 
 // removeFrom reports whether the page has become empty.
@@ -200,7 +200,7 @@ func (f *Forest) removeFrom(t *Tree, id int64, height int32, key []byte) bool {
 	if p := f.read(t, id); height == 0 {
 		i, _ = p.search(0, f.Width, key)
 	} else {
-		i = f.route(p, key)
+		i = f.childIndex(p, key)
 		if !f.removeFrom(t, childAt(p, i), height-1, key) {
 			return false
 		}
@@ -211,8 +211,8 @@ func (f *Forest) removeFrom(t *Tree, id int64, height int32, key []byte) bool {
 	return len(*p) == 0
 }
 
-// lower replaces a root that has at most one child.
-func (f *Forest) lower(t *Tree) {
+// collapseRoot replaces a root that has at most one child.
+func (f *Forest) collapseRoot(t *Tree) {
 	for t.Height > 0 && t.Root.Len() == 1 {
 		id := childAt(t.Root, 0)
 		t.Root = *f.Edit(t, id)
@@ -225,22 +225,22 @@ func (f *Forest) lower(t *Tree) {
 }
 
 // RemoveIf deletes the entries for which gone is true. It asks once for each. If gone is nil, it deletes all.
-func (f *Forest) RemoveIf(t *Tree, gone func(entry []byte) bool) {
-	f.removeBelow(t, RootPage, t.Height, gone)
-	f.lower(t)
+func (f *Forest) RemoveIf(t *Tree, shouldRemove func(entry []byte) bool) {
+	f.removeBelow(t, RootPage, t.Height, shouldRemove)
+	f.collapseRoot(t)
 }
 
 // removeBelow reports whether the page has become empty.
-func (f *Forest) removeBelow(t *Tree, id int64, height int32, gone func(entry []byte) bool) bool {
-	if gone == nil && height == 0 && id != RootPage {
+func (f *Forest) removeBelow(t *Tree, id int64, height int32, shouldRemove func(entry []byte) bool) bool {
+	if shouldRemove == nil && height == 0 && id != RootPage {
 		return true
 	}
 	p := f.read(t, id)
 	for i := p.Len() - 1; i >= 0; i-- {
 		switch {
-		case height == 0 && gone != nil && !gone(p.Entry(i)):
+		case height == 0 && shouldRemove != nil && !shouldRemove(p.Entry(i)):
 			continue
-		case height > 0 && !f.removeBelow(t, childAt(p, i), height-1, gone):
+		case height > 0 && !f.removeBelow(t, childAt(p, i), height-1, shouldRemove):
 			continue
 		case height > 0:
 			f.delete(t, childAt(p, i))
@@ -280,7 +280,7 @@ func (f *Forest) EntriesFrom(
 ) bool {
 	p, i := f.read(t, id), 0
 	if from != nil && height > 0 {
-		i = f.route(p, from)
+		i = f.childIndex(p, from)
 	} else if from != nil {
 		i, _ = p.search(0, f.Width, from)
 	}

@@ -93,7 +93,7 @@ func TestTreeAgainstASortedList(t *testing.T) {
 		for round := range 12 {
 			run(func(scope stream.Scope, tr *Tree) {
 				f.Begin(scope)
-				f.reads = cachedReads * (round % 2)
+				f.reads = maxCachedReads * (round % 2)
 				for i := range 60 / (1 + len(prefix)/700) {
 					change(tr, rng.IntN(8) > 0 == (round < 7), round*60+i)
 				}

@@ -41,7 +41,7 @@ func TestResetBounds(t *testing.T) {
 			if bytes.Contains(p, []byte("gone")) {
 				t.Errorf("an inner page is %q", p)
 			}
-			p = pages[childAt(p, new(Forest).route(p, []byte(row)))]
+			p = pages[childAt(p, new(Forest).childIndex(p, []byte(row)))]
 		}
 		if _, found := p.search(0, payloadBytes, []byte(row)); !found {
 			t.Errorf("%s is not found", row)

@@ -26,12 +26,12 @@ func (s StoredTrees) ResetBounds(root []byte, height int) ([]byte, error) {
 	if width == 0 {
 		return root, nil
 	}
-	reset, _, _, err := s.reset(root, height, width)
+	reset, _, _, err := s.resetSubtree(root, height, width)
 	return reset, err
 }
 
-// reset also returns the first and the last key in the leaves below a page.
-func (s StoredTrees) reset(p Page, height, width int) (made Page, first, last []byte, _ error) {
+// resetSubtree also returns the first and the last key in the leaves below a page.
+func (s StoredTrees) resetSubtree(p Page, height, width int) (rebuilt Page, first, last []byte, _ error) {
 	if p.Len() == 0 || height == 0 && min(len(p.Entry(0)), len(p.Entry(p.Len()-1))) < width {
 		return nil, nil, nil, errTreeOrder
 	}
@@ -44,7 +44,7 @@ func (s StoredTrees) reset(p Page, height, width int) (made Page, first, last []
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		child, low, high, err := s.reset(stored, height-1, width)
+		child, low, high, err := s.resetSubtree(stored, height-1, width)
 		if err != nil {
 			return nil, nil, nil, err
 		}
@@ -58,10 +58,10 @@ func (s StoredTrees) reset(p Page, height, width int) (made Page, first, last []
 		case bytes.Compare(last, old) >= 0 || bytes.Compare(old, low) > 0:
 			return nil, nil, nil, errTreeOrder
 		default:
-			bound = between(last, low)
+			bound = shortestSeparator(last, low)
 		}
-		made, last = made.insert(i, CounterBytes, bound), high
-		SetCounter(made.Entry(i), 0, id)
+		rebuilt, last = rebuilt.insert(i, CounterBytes, bound), high
+		SetCounter(rebuilt.Entry(i), 0, id)
 	}
-	return made, first, last, nil
+	return rebuilt, first, last, nil
 }

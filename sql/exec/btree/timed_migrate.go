@@ -17,9 +17,9 @@ type releasedBuffer struct {
 	NextID int64
 }
 
-func (s *TimedState) released() bool { return s.Alarm != nil }
+func (s *TimedState) hasOldLayout() bool { return s.Alarm != nil }
 
-func (s *TimedState) releasedBytes() (n int) {
+func (s *TimedState) oldLayoutBytes() (n int) {
 	for _, b := range [...]*releasedBuffer{s.Left, s.Right, s.Waiting} {
 		if b != nil {
 			n += (&Chunk{Rows: b.Recent}).HeapBytes()
@@ -34,11 +34,11 @@ func (s *TimedState) releasedBytes() (n int) {
 	return n
 }
 
-// convert moves the released rows of the current key into its trees.
-func (t *TimedStore) convert(scope stream.Scope, s *TimedState) {
-	t.convertBuffer(scope, s, 0, s.Waiting)
-	t.convertBuffer(scope, s, 0, s.Left)
-	t.convertBuffer(scope, s, 1, s.Right)
+// migrate moves the released rows of the current key into its trees.
+func (t *TimedStore) migrate(scope stream.Scope, s *TimedState) {
+	t.migrateBuffer(scope, s, 0, s.Waiting)
+	t.migrateBuffer(scope, s, 0, s.Left)
+	t.migrateBuffer(scope, s, 1, s.Right)
 	for _, v := range s.Versions {
 		t.Forests[1].Insert(&s.Sides[1], v.Stored())
 	}
@@ -48,7 +48,7 @@ func (t *TimedStore) convert(scope stream.Scope, s *TimedState) {
 	*s = TimedState{Sides: s.Sides}
 }
 
-func (t *TimedStore) convertBuffer(scope stream.Scope, s *TimedState, side int, from *releasedBuffer) {
+func (t *TimedStore) migrateBuffer(scope stream.Scope, s *TimedState, side int, from *releasedBuffer) {
 	if from == nil {
 		return
 	}
