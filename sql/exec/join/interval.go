@@ -12,14 +12,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// intervalJoining is a plan.IntervalJoin that is compiled. Two rows are near enough if neither is later than the time
+// intervalJoin is a plan.IntervalJoin that is compiled. Two rows are near enough if neither is later than the time
 // at which the other expires.
-type intervalJoining struct {
-	pads    [2]bool // the result has the rows of that input that expire without a match
-	endless [2]bool // the rows of that input have no bound
-	unique  plan.JoinInput
-	ttl     time.Duration
-	dropped *operator.Reporter // of late rows; nil if they are joined
+type intervalJoin struct {
+	pads      [2]bool // the result has the rows of that input that expire without a match
+	unbounded [2]bool // the rows of that input have no bound
+	unique    plan.JoinInput
+	ttl       time.Duration
+	dropped   *operator.Reporter // of late rows; nil if they are joined
 }
 
 // AddInterval adds the operators of a join whose rows expire with the watermark.
@@ -28,7 +28,7 @@ func AddInterval(b *operator.Builder, n *plan.Node, op plan.IntervalJoin, in []R
 	if err != nil {
 		return Rows{}, err
 	}
-	j := &intervalJoining{endless: [2]bool{op.Left == nil, op.Right == nil}, unique: op.Join.Unique, ttl: b.TTL}
+	j := &intervalJoin{unbounded: [2]bool{op.Left == nil, op.Right == nil}, unique: op.Join.Unique, ttl: b.TTL}
 	j.pads[0], j.pads[1] = op.Join.Kind.Pads()
 	if op.DropsLate {
 		j.dropped = b.LateReporter
@@ -53,18 +53,18 @@ func AddInterval(b *operator.Builder, n *plan.Node, op plan.IntervalJoin, in []R
 	}
 	spec := timedJoinSpec{Timers: true, ProcessingTimers: true, Uses: []stream.Use{btree.LeftChunks, btree.RightChunks}}
 	spec.New = func() timedJoinProcessor {
-		return &intervalJoiner{of: j, timedJoiner: m.newJoiner(btree.LeftChunks, btree.RightChunks)}
+		return &intervalJoiner{join: j, timedJoiner: m.newJoiner(btree.LeftChunks, btree.RightChunks)}
 	}
 	joined := stream.ProcessKeyed(n.Name, spec, sides[0], sides[1])
-	return operator.PassThrough(joined.Keeps(m.keeps(op)), n.Name+" rows"), nil
+	return operator.PassThrough(joined.Keeps(m.stateSignature(op)), n.Name+" rows"), nil
 }
 
 // An intervalJoiner is one subtask of such a join.
 type intervalJoiner struct {
 	timedJoiner
-	of    *intervalJoining
-	marks []byte // of the rows of the call
-	open  []int  // those of them that may have to be kept or padded
+	join    *intervalJoin
+	marks   []byte // of the rows of the call
+	pending []int  // those of them that may have to be kept or padded
 }
 
 // Process implements stream.KeyedProcessor. Rows of one input cannot match each other, so all are joined before any is
@@ -73,14 +73,14 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 	j.begin(keys)
 	j.marks = slices.Grow(j.marks[:0], len(rows))[:len(rows)]
 	clear(j.marks)
-	j.open = j.open[:0]
+	j.pending = j.pending[:0]
 	watermark := keys.Watermark().UnixMicro()
-	unique, settles := j.of.unique.Is(side), j.of.unique.Is(1-side) && !j.of.pads[side]
+	unique, matchesOnce := j.join.unique.Is(side), j.join.unique.Is(1-side) && !j.join.pads[side]
 	for i := range rows {
 		r, s := &rows[i].TimedRow, j.Read(keys, i)
-		if j.of.dropped != nil && r.At != math.MinInt64 && r.At-1 <= watermark {
+		if j.join.dropped != nil && r.At != math.MinInt64 && r.At-1 <= watermark {
 			keys.Count(operator.LateDroppedMetric, 1)
-			j.of.dropped.Add(1, j.name, "the watermark had reached the row")
+			j.join.dropped.Add(1, j.name, "the watermark had reached the row")
 			s.DropIfEmpty(keys)
 			continue
 		}
@@ -90,19 +90,19 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 		if unique {
 			keys.Change(i).BestScore = 0
 		}
-		met := !s.Sides[1-side].Empty()
-		if met {
+		probed := !s.Sides[1-side].Empty()
+		if probed {
 			j.output.key = i
 			j.probe(s, side, r, &j.marks[i])
 		}
-		if !met || !settles {
-			j.open = append(j.open, i)
+		if !probed || !matchesOnce {
+			j.pending = append(j.pending, i)
 		}
 	}
 	if err := j.output.flush(); err != nil {
 		return err
 	}
-	for _, i := range j.open {
+	for _, i := range j.pending {
 		r, s := rows[i].TimedRow, keys.Change(i)
 		r.Matched, j.output.key = j.marks[i] != 0, i
 		if unique {
@@ -110,7 +110,7 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 				return err
 			}
 		}
-		j.keep(keys, s, side, r, watermark)
+		j.storeOrPad(keys, s, side, r, watermark)
 		s.DropIfEmpty(keys)
 	}
 	return j.output.flush()
@@ -119,7 +119,7 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 // probe pairs a row with the stored ones that are near enough.
 func (j *intervalJoiner) probe(s *btree.TimedState, side int, r *btree.TimedRow, mark *byte) {
 	other, once := 1-side, j.kind >= plan.SemiJoin // only the first match of a left row counts
-	marksOther := j.of.pads[other] || once && other == 0
+	marksOther := j.join.pads[other] || once && other == 0
 	if marksOther {
 		j.output.keys.Change(j.output.key)
 	}
@@ -132,7 +132,7 @@ func (j *intervalJoiner) probe(s *btree.TimedState, side int, r *btree.TimedRow,
 			marks[other] = e.Mark()
 		}
 		if !once || *marks[0] == 0 {
-			j.output.pair(rows[0], rows[1], marks[0], marks[1])
+			j.output.addPair(rows[0], rows[1], marks[0], marks[1])
 		}
 		if once && side == 0 && (j.residual == nil || *mark != 0) {
 			return
@@ -143,20 +143,20 @@ func (j *intervalJoiner) probe(s *btree.TimedState, side int, r *btree.TimedRow,
 // rowsPerTimer is how many rows share a timer if they need not expire punctually.
 const rowsPerTimer = 128
 
-// keep stores a row that has been joined with the kept ones, unless no further row can matter to it.
-func (j *intervalJoiner) keep(keys btree.TimedKeys, s *btree.TimedState, side int, r btree.TimedRow, watermark int64) {
+// storeOrPad stores a row that has been joined with the kept ones, unless no further row can matter to it.
+func (j *intervalJoiner) storeOrPad(keys btree.TimedKeys, s *btree.TimedState, side int, r btree.TimedRow, watermark int64) {
 	switch own := &s.Sides[side]; {
 	case side == 0 && j.kind >= plan.SemiJoin && r.Matched:
-	case j.of.unique.Is(1-side) && r.Matched:
+	case j.join.unique.Is(1-side) && r.Matched:
 	case r.Until == operator.Never:
 		j.Forests[side].Insert(own, r)
-		operator.RenewTTL(keys, j.of.ttl)
+		operator.RenewTTL(keys, j.join.ttl)
 	case r.Until > watermark:
-		if j.of.pads[side] || own.Added%rowsPerTimer == 0 {
+		if j.join.pads[side] || own.Added%rowsPerTimer == 0 {
 			btree.SetTimerBy(keys, r.Until)
 		}
 		j.Forests[side].Insert(own, r)
-	case j.of.pads[side] && !r.Matched:
+	case j.join.pads[side] && !r.Matched:
 		j.output.pad(side, r.Row)
 	}
 }
@@ -176,7 +176,7 @@ func (j *intervalJoiner) OnTimers(keys btree.TimedKeys) error {
 		s, next := keys.Change(i), operator.Never
 		for side := range s.Sides {
 			j.Forests[side].Expire(&s.Sides[side], now)
-			next = min(next, j.Forests[side].NextExpiry(&s.Sides[side], j.of.pads[side]))
+			next = min(next, j.Forests[side].NextExpiry(&s.Sides[side], j.join.pads[side]))
 		}
 		btree.SetTimerBy(keys, next)
 		s.DropIfEmpty(keys)
@@ -185,7 +185,7 @@ func (j *intervalJoiner) OnTimers(keys btree.TimedKeys) error {
 }
 
 func (j *intervalJoiner) padExpired(s *btree.TimedState, side int, now int64) {
-	if !j.of.pads[side] {
+	if !j.join.pads[side] {
 		return
 	}
 	for e := range j.Forests[side].Through(&s.Sides[side], now) {
@@ -199,7 +199,7 @@ func (j *intervalJoiner) padExpired(s *btree.TimedState, side int, now int64) {
 func (j *intervalJoiner) OnProcessingTimer(key btree.TimedKeys, _ string) error {
 	j.begin(key)
 	s := j.Change(key, 0)
-	for side, endless := range j.of.endless {
+	for side, endless := range j.join.unbounded {
 		if endless {
 			j.Forests[side].Expire(&s.Sides[side], operator.Never)
 		}

@@ -20,12 +20,12 @@ type Rows = stream.Stream[Row]
 
 // A joinSide is one input of a join.
 type joinSide struct {
-	name   string
-	schema *column.Schema
-	layout *column.Layout
-	keys   []int
-	strict []int         // the keys in which a null matches nothing
-	nulls  column.Packed // the row that stands for a missing one
+	name        string
+	schema      *column.Schema
+	layout      *column.Layout
+	keys        []int
+	nonNullKeys []int         // the keys in which a null matches nothing
+	nulls       column.Packed // the row that stands for a missing one
 
 	copied bool // the join copies the rows that it keeps
 }
@@ -50,21 +50,21 @@ func joinSides(n *plan.Node, op plan.Join) (left, right *joinSide, err error) {
 	}
 	for i := range op.LeftKeys {
 		if op.NullsMatch == nil || !op.NullsMatch[i] {
-			left.strict, right.strict = append(left.strict, left.keys[i]), append(right.strict, right.keys[i])
+			left.nonNullKeys, right.nonNullKeys = append(left.nonNullKeys, left.keys[i]), append(right.nonNullKeys, right.keys[i])
 		}
 	}
 	return left, right, nil
 }
 
-// keeps says what the stored rows of the side depend on.
-func (s *joinSide) keeps() string {
+// stateSignature says what the stored rows of the side depend on.
+func (s *joinSide) stateSignature() string {
 	return fmt.Sprint(s.name, " ", rowkey.LayoutOf(s.schema), " by ", s.keys)
 }
 
 // pack returns a row in memory of its own, unless the join copies it. A row with a null key matches nothing. It is
 // dropped unless the result has such rows, and otherwise gets a key that no row of the other side can have.
 func (s *joinSide) pack(p *operator.RowPacker, r Row, unmatched bool) (operator.KeyedRow, bool) {
-	null := rowkey.AnyNull(r, s.strict)
+	null := rowkey.AnyNull(r, s.nonNullKeys)
 	if null && !unmatched {
 		return operator.KeyedRow{}, false
 	}
@@ -101,10 +101,10 @@ func AddRegular(b *operator.Builder, n *plan.Node, op plan.Join, in []Rows) (Row
 	}
 	residual := m.residual
 	if residual == nil || op.Kind != plan.InnerJoin {
-		return addUnbounded(b, n, op, m, bounds, in, residual), nil
+		return addRegularOperator(b, n, op, m, bounds, in, residual), nil
 	}
 	// A filter over columns costs less than a test of each pair, and follows the error policy.
-	all := addUnbounded(b, n, op, m, bounds, in, nil)
+	all := addRegularOperator(b, n, op, m, bounds, in, nil)
 	holds := func(run record.Run) ([]int32, error) { return residual.Program.Rows(run.Pick(residual.Reads)) }
 	b.Seeds[n] = func(seed *plan.Node) Rows {
 		part := operator.SeedPart(seed)
@@ -156,9 +156,9 @@ type matcher struct {
 	kind        plan.JoinKind
 
 	// These are nil without a residual condition.
-	residual *operator.Term
-	both     *column.Schema // the columns of both sides, which it reads
-	on       func(l, r column.Packed) bool
+	residual   *operator.Term
+	pairSchema *column.Schema // the columns of both sides, which it reads
+	on         func(l, r column.Packed) bool
 }
 
 func newMatcher(n *plan.Node, op plan.Join) (*matcher, error) {
@@ -167,25 +167,25 @@ func newMatcher(n *plan.Node, op plan.Join) (*matcher, error) {
 	if err != nil || op.Residual == nil {
 		return m, err
 	}
-	m.both, err = plan.Pairs(n.Inputs[0], n.Inputs[1])
+	m.pairSchema, err = plan.Pairs(n.Inputs[0], n.Inputs[1])
 	if err != nil {
 		return nil, err
 	}
-	m.residual, err = operator.Compile(op.Residual, m.both)
-	m.on = pairCondition(m.residual, m.both, left, right)
+	m.residual, err = operator.Compile(op.Residual, m.pairSchema)
+	m.on = pairCondition(m.residual, m.pairSchema, left, right)
 	return m, err
 }
 
-// keeps says what the state of a join depends on.
-func (m *matcher) keeps(op plan.Signed) string {
-	return fmt.Sprint(op.Signature(), ", ", m.left.keeps(), ", ", m.right.keeps())
+// stateSignature says what the state of a join depends on.
+func (m *matcher) stateSignature(op plan.Signed) string {
+	return fmt.Sprint(op.Signature(), ", ", m.left.stateSignature(), ", ", m.right.stateSignature())
 }
 
-func (m *matcher) holds(l, r column.Packed) bool {
+func (m *matcher) matches(l, r column.Packed) bool {
 	return m.on == nil || m.on(l, r)
 }
 
-// rows adds the operator that turns pairs into rows.
-func (m *matcher) rows(pairs stream.Stream[pair], n *plan.Node) Rows {
+// addUnpack adds the operator that turns pairs into rows.
+func (m *matcher) addUnpack(pairs stream.Stream[pair], n *plan.Node) Rows {
 	return unpackPairs(pairs, n, m.left, m.right, nil, func(p *pair) *pair { return p })
 }

@@ -37,7 +37,7 @@ func AddLookup(b *operator.Builder, n *plan.Node, op plan.LookupJoin, in []Rows)
 	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{btree.WaitingChunks}}
 	spec.New = func() timedJoinProcessor { return &lookupJoiner{m.newJoiner(btree.WaitingChunks, btree.WaitingChunks)} }
 	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(table, func(r sidedRow) string { return r.Key }))
-	return operator.PassThrough(joined.Keeps(m.keeps(op)), n.Name+" rows"), nil
+	return operator.PassThrough(joined.Keeps(m.stateSignature(op)), n.Name+" rows"), nil
 }
 
 // A lookupJoiner is one subtask of a lookup join with a stream that ends. A key has the left rows that wait for that,
@@ -90,7 +90,7 @@ func (j *lookupJoiner) find(s *btree.TimedState, row column.Packed) btree.TimedE
 
 func (j *lookupJoiner) join(s *btree.TimedState, l column.Packed) {
 	for r := range j.Forests[1].Through(&s.Sides[1], operator.Never) {
-		j.output.lookedUp(l, r.Row())
+		j.output.addLookupPair(l, r.Row())
 	}
 	j.output.endLookup(l)
 }

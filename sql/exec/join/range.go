@@ -17,8 +17,8 @@ import (
 // The spans of a class have similar lengths, so those that reach a value begin shortly before it. A search seeks once
 // for each class, and a few long spans do not slow the search among the short ones.
 
-// sortBy gives the side that prefix.
-func (s *storedSide) sortBy(b *joinBounds) {
+// indexByBounds gives the side that prefix.
+func (s *storedSide) indexByBounds(b *joinBounds) {
 	s.bounds, s.prefix = b, 1+8*len(b.terms)
 	if !s.retracts {
 		s.prefix += 4
@@ -28,7 +28,7 @@ func (s *storedSide) sortBy(b *joinBounds) {
 func (s *storedSide) spanOf(entry []byte) span {
 	key := entry[s.width:]
 	at := span{class: key[0], low: binary.BigEndian.Uint64(key[1:])}
-	at.high = at.low + longest(at.class) // a point, or everywhere
+	at.high = at.low + maxLength(at.class) // a point, or everywhere
 	if len(s.bounds.terms) > 1 {
 		at.high = binary.BigEndian.Uint64(key[9:])
 	}
@@ -46,8 +46,8 @@ func (s *storedSide) appendPrefix(key []byte, at span, arrival int64) []byte {
 	return key
 }
 
-// packSorted sets j.packed to the key of a row. Rows are numbered by their count, which repeats after an expiry.
-func (j *joiner) packSorted(side int, own *sideState, r Row, at span) {
+// packRangeKey sets j.packed to the key of a row. Rows are numbered by their count, which repeats after an expiry.
+func (j *joiner) packRangeKey(side int, own *sideState, r Row, at span) {
 	mine := &j.sides[side]
 	for arrival := own.Rows; ; arrival += 1 + arrival*4 { // this reaches every number of 32 bits
 		j.packed = mine.appendPrefix(j.packed[:0], at, arrival)
@@ -70,13 +70,13 @@ func (j *joiner) eachOverlap(side int, t *btree.Tree, probe span, visit func(lea
 		return
 	}
 	s, f := &j.sides[side], &j.forests[side]
-	probe = j.sides[1-side].bounds.opened(probe)
+	probe = j.sides[1-side].bounds.probeSpan(probe)
 	if j.classes.of != t {
 		j.classes = classRange{t, f.First(t)[s.width], min(f.Last(t)[s.width], widestClass)}
 	}
 	for class := j.classes.first; class <= j.classes.last; {
 		from, next := [9]byte{class}, byte(nullClass)
-		binary.BigEndian.PutUint64(from[1:], probe.low-min(probe.low, longest(class)))
+		binary.BigEndian.PutUint64(from[1:], probe.low-min(probe.low, maxLength(class)))
 		f.EntriesFrom(t, btree.RootPage, t.Height, from[:], func(leaf int64, i int, entry []byte) bool {
 			at := s.spanOf(entry)
 			if at.class > class || at.low > probe.high {
@@ -118,7 +118,7 @@ type rangeJoiner struct{ *joiner }
 
 // Process implements stream.KeyedProcessor.
 func (j rangeJoiner) Process(keys rangeKeys, side int, rows []Row) error {
-	if err := j.convert(keys); err != nil {
+	if err := j.migrate(keys); err != nil {
 		return err
 	}
 	j.spans = j.spans[:0]
@@ -133,7 +133,7 @@ func (rangeJoiner) Release(rangeKeys) error { return nil }
 
 // Expire implements stream.KeyedProcessor.
 func (j rangeJoiner) Expire(key rangeKeys) {
-	operator.Must(j.convert(key))
+	operator.Must(j.migrate(key))
 	j.joiner.Expire(joinKeys(key))
 }
 
@@ -148,8 +148,8 @@ func (j rangeJoiner) Seed(keys rangeKeys, part string) error {
 	})
 }
 
-// convert sorts the rows of those keys that an earlier version has stored.
-func (j rangeJoiner) convert(keys rangeKeys) error {
+// migrate sorts the rows of those keys that an earlier version has stored.
+func (j rangeJoiner) migrate(keys rangeKeys) error {
 	j.begin(joinKeys(keys))
 	for i := range keys.Len() {
 		if s := keys.Read(i); s == nil || s.Sides == nil {
@@ -157,7 +157,7 @@ func (j rangeJoiner) convert(keys rangeKeys) error {
 		}
 		s := keys.Change(i)
 		for side := range s.Sides {
-			if err := j.convertSide(side, &s.Sorted.Sides[side], &s.Sides[side]); err != nil {
+			if err := j.migrateSide(side, &s.Sorted.Sides[side], &s.Sides[side]); err != nil {
 				return err
 			}
 		}
@@ -166,7 +166,7 @@ func (j rangeJoiner) convert(keys rangeKeys) error {
 	return nil
 }
 
-func (j rangeJoiner) convertSide(side int, to, from *sideState) error {
+func (j rangeJoiner) migrateSide(side int, to, from *sideState) error {
 	to.Rows, to.Stored.Pages = from.Rows, from.Stored.Pages // the pages of both trees are in one map
 	if from.Stored.Empty() {
 		return nil

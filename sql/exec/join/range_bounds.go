@@ -33,14 +33,14 @@ const (
 	nullClass   = 255 // a bound is null, so the row matches nothing
 )
 
-var everywhere = span{0, math.MaxUint64, widestClass}
+var fullSpan = span{0, math.MaxUint64, widestClass}
 
 func spanBetween(low, high uint64) span {
 	return span{low, high, byte(bits.Len64(high-min(low, high))+1) / 2}
 }
 
-// longest returns the greatest length of a class.
-func longest(class byte) uint64 { return 1<<(2*uint(class)) - 1 }
+// maxLength returns the greatest length of a class.
+func maxLength(class byte) uint64 { return 1<<(2*uint(class)) - 1 }
 
 // An inequality says that a value of one input is not above a value of the other.
 type inequality struct{ low, high *expr.Expr }
@@ -119,7 +119,7 @@ func (b *joinBounds) appendSpans(to []span, run record.Run) []span {
 	if err != nil {
 		half := len(run.At) / 2
 		if half == 0 {
-			return append(to, everywhere)
+			return append(to, fullSpan)
 		}
 		to = b.appendSpans(to, record.Run{Batch: run.Batch, At: run.At[:half]})
 		return b.appendSpans(to, record.Run{Batch: run.Batch, At: run.At[half:]})
@@ -145,8 +145,8 @@ func (b *joinBounds) compute(rows *column.Batch) (low, high *column.Vector, err 
 	return low, high, nil
 }
 
-// opened returns where the partners of a row lie, given the span under which it is stored.
-func (b *joinBounds) opened(s span) span {
+// probeSpan returns where the partners of a row lie, given the span under which it is stored.
+func (b *joinBounds) probeSpan(s span) span {
 	if b.openLow {
 		s.low = 0
 	}

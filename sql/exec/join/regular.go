@@ -13,19 +13,19 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An unboundedJoin is a join that keeps its rows until they are retracted or expire.
-type unboundedJoin struct {
-	out      *column.Schema
-	pairs    bool // the result has the pairs: it is no semi or anti join
-	sides    [2]storedSide
-	residual *operator.Term // nil: all rows of a key match
-	both     *column.Schema // the columns of both sides, which it reads
-	ttl      time.Duration
-	contest  *contest // may be nil
+// An regularJoin is a join that keeps its rows until they are retracted or expire.
+type regularJoin struct {
+	out        *column.Schema
+	emitsPairs bool // the result has the pairs: it is no semi or anti join
+	sides      [2]storedSide
+	residual   *operator.Term // nil: all rows of a key match
+	pairSchema *column.Schema // the columns of both sides, which it reads
+	ttl        time.Duration
+	pruning    *pruning // may be nil
 
-	// perRow says that the rows of a key may differ in whether they have a match, and that the result depends on it.
+	// countsPerRow says that the rows of a key may differ in whether they have a match, and that the result depends on it.
 	// That comes of a residual condition, and of rows that expire one by one.
-	perRow bool
+	countsPerRow bool
 }
 
 // A storedSide says what a join keeps of one input. An entry of its tree is a packed row after those counters that
@@ -36,9 +36,9 @@ type storedSide struct {
 	unique    bool // see plan.Join.Unique
 	countOnly bool // only the number of its rows matters
 
-	// alone is what a row without a partner adds to the result when it gets its first match: -1 in an outer or anti
+	// soloDelta is what a row without a partner adds to the result when it gets its first match: -1 in an outer or anti
 	// join, 1 in a semi join, and 0 if the result has no such rows.
-	alone int64
+	soloDelta int64
 
 	copies, matches, stamp int // where the counters are, or noCounter. stamp is the processing time of the last insertion.
 	width                  int
@@ -49,13 +49,13 @@ type storedSide struct {
 
 const noCounter = -1
 
-// aloneOf has storedSide.alone of the left and the right side.
-var aloneOf = [...][2]int64{
+// soloDeltas has storedSide.alone of the left and the right side.
+var soloDeltas = [...][2]int64{
 	plan.InnerJoin: {0, 0}, plan.LeftJoin: {-1, 0}, plan.RightJoin: {0, -1}, plan.FullJoin: {-1, -1}, plan.SemiJoin: {1, 0}, plan.AntiJoin: {-1, 0},
 }
 
 func (s *storedSide) addCounters(perRow, expires bool) {
-	s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(perRow && s.alone != 0), s.addCounter(expires)
+	s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(perRow && s.soloDelta != 0), s.addCounter(expires)
 }
 
 // addCounter returns the place of a new counter if it is needed.
@@ -79,33 +79,33 @@ func (s *storedSide) row(entry []byte) column.Packed {
 	return column.Packed(operator.StringView(entry[s.width+s.prefix:]))
 }
 
-// addUnbounded adds the operators of a join without an interval. residual may be nil.
-func addUnbounded(
+// addRegularOperator adds the operators of a join without an interval. residual may be nil.
+func addRegularOperator(
 	b *operator.Builder, n *plan.Node, op plan.Join, m *matcher, bounds [2]*joinBounds, in []Rows,
 	residual *operator.Term,
 ) Rows {
 	sides := [2]*joinSide{m.left, m.right}
-	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < plan.SemiJoin, residual: residual, both: m.both, ttl: b.TTL}
-	j.perRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
-	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
+	j := &regularJoin{out: n.Schema, emitsPairs: op.Kind < plan.SemiJoin, residual: residual, pairSchema: m.pairSchema, ttl: b.TTL}
+	j.countsPerRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
+	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].nonNullKeys, ", TTL: ", j.ttl > 0)
 	keeps += op.UniqueSignature()
 	if residual != nil {
 		keeps += fmt.Sprint(", ", op.Residual.Format())
 	}
 	if op.Residual == nil {
-		j.contest = contestOf(b, n, op, sides)
+		j.pruning = planPruning(b, n, op, sides)
 	}
 	var keyed [2]stream.Keyed[string, Row]
 	for i, side := range sides {
 		s := &j.sides[i]
-		s.joinSide, s.retracts, s.alone = side, n.Inputs[i].Mode == plan.Retract, aloneOf[op.Kind][i]
-		s.unique, s.countOnly = op.Unique.Is(i), i == 1 && !j.pairs && !j.perRow
-		s.addCounters(j.perRow, j.ttl > 0)
+		s.joinSide, s.retracts, s.soloDelta = side, n.Inputs[i].Mode == plan.Retract, soloDeltas[op.Kind][i]
+		s.unique, s.countOnly = op.Unique.Is(i), i == 1 && !j.emitsPairs && !j.countsPerRow
+		s.addCounters(j.countsPerRow, j.ttl > 0)
 		if bounds[i] != nil {
-			s.sortBy(bounds[i])
+			s.indexByBounds(bounds[i])
 		}
-		keeps += fmt.Sprint(", ", side.keeps(), ", retractions: ", s.retracts)
-		by := rowkey.Column{In: side.schema, Columns: side.keys, NotNull: side.strict, DropNulls: s.alone >= 0}
+		keeps += fmt.Sprint(", ", side.stateSignature(), ", retractions: ", s.retracts)
+		by := rowkey.Column{In: side.schema, Columns: side.keys, NotNull: side.nonNullKeys, DropNulls: s.soloDelta >= 0}
 		keyed[i] = by.KeyBy(in[i], n.Name+" "+side.name)
 	}
 	sorter := operator.SorterFor(b, n, sides[0].keys, operator.NewRowCodec)
@@ -143,10 +143,10 @@ type joinKeys = stream.Keys[joinState, Row]
 
 // A joiner is one subtask of such a join. A call has rows of one input, so the rows of the other stay where they are.
 type joiner struct {
-	*unboundedJoin
+	*regularJoin
 	forests [2]btree.Forest
 	output  joinOutput
-	tests   pairTests
+	tests   residualResults
 	order   []int32
 	spans   []span // of the rows of the call, in a range join
 	classes classRange
@@ -154,8 +154,8 @@ type joiner struct {
 	now     int64
 }
 
-func (u *unboundedJoin) newJoiner() *joiner {
-	j := &joiner{unboundedJoin: u, output: newJoinOutput(u)}
+func (u *regularJoin) newJoiner() *joiner {
+	j := &joiner{regularJoin: u, output: newJoinOutput(u)}
 	for i, s := range u.sides {
 		sorted := s.retracts || s.bounds != nil
 		j.forests[i] = btree.Forest{Index: int64(i), Trees: 2, Width: s.width, LeafBytes: btree.LeafBytes(sorted),
@@ -174,16 +174,16 @@ func (j *joiner) begin(keys joinKeys) {
 func (j *joiner) Process(keys joinKeys, side int, rows []Row) error {
 	j.begin(keys)
 	j.output.begin(keys, side)
-	for order := j.orderOf(side, rows); len(order) > 0; {
+	for order := j.processingOrder(side, rows); len(order) > 0; {
 		n := len(order)
 		if j.residual != nil {
 			var err error
-			if n, err = j.test(keys, side, rows, order); err != nil {
+			if n, err = j.testResidual(keys, side, rows, order); err != nil {
 				return err
 			}
 		}
 		for k, i := range order[:n] {
-			j.handle(keys, side, int(i), rows[i], j.tests.of(k))
+			j.applyRow(keys, side, int(i), rows[i], j.tests.forRow(k))
 		}
 		order = order[n:]
 	}
@@ -193,13 +193,13 @@ func (j *joiner) Process(keys joinKeys, side int, rows []Row) error {
 	return j.freePartners(keys, side, rows)
 }
 
-// orderOf returns the order in which rows are handled. Insertions go first where an update would otherwise leave the
+// processingOrder returns the order in which rows are handled. Insertions go first where an update would otherwise leave the
 // rows of the other side without a match for a moment.
-func (j *joiner) orderOf(side int, rows []Row) []int32 {
-	later := j.sides[side].retracts && j.sides[1-side].alone != 0 && j.ttl == 0
+func (j *joiner) processingOrder(side int, rows []Row) []int32 {
+	deferDeletes := j.sides[side].retracts && j.sides[1-side].soloDelta != 0 && j.ttl == 0
 	j.order = j.order[:0]
 	for i := range rows {
-		if !later || !rows[i].Gone() {
+		if !deferDeletes || !rows[i].Gone() {
 			j.order = append(j.order, int32(i))
 		}
 	}
@@ -211,11 +211,11 @@ func (j *joiner) orderOf(side int, rows []Row) []int32 {
 	return j.order
 }
 
-// handle adds or retracts row i. holds has the residual condition for each of its candidates.
-func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
+// applyRow adds or retracts row i. holds has the residual condition for each of its candidates.
+func (j *joiner) applyRow(keys joinKeys, side, i int, r Row, holds []bool) {
 	mine, sign := &j.sides[side], operator.SignOf(r)
-	if mine.alone < 0 && rowkey.OfRow(r) == rowkey.Unmatchable {
-		j.output.own(r, sign)
+	if mine.soloDelta < 0 && rowkey.OfRow(r) == rowkey.Unmatchable {
+		j.output.emitSolo(r, sign)
 		return
 	}
 	isNew := keys.Read(i) == nil
@@ -224,13 +224,13 @@ func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 		keys.SetExpiry(time.UnixMicro(j.now).Add(j.ttl))
 	}
 	own := &s.Sides[side]
-	entry, counts := j.store(keys, side, i, s, r, sign)
-	if counts {
+	entry, effective := j.store(keys, side, i, s, r, sign)
+	if effective {
 		own.Rows += sign
-		flips := !j.perRow && own.Rows > 0 != (own.Rows-sign > 0)
+		flips := !j.countsPerRow && own.Rows > 0 != (own.Rows-sign > 0)
 		matches := s.Sides[1-side].Rows
-		if matches > 0 && (j.pairs || j.perRow || flips && j.sides[1-side].alone != 0) {
-			matches = j.meet(side, i, s, r, sign, flips, holds)
+		if matches > 0 && (j.emitsPairs || j.countsPerRow || flips && j.sides[1-side].soloDelta != 0) {
+			matches = j.emitMatches(side, i, s, r, sign, flips, holds)
 		}
 		if mine.matches != noCounter && entry != nil {
 			if sign > 0 && mine.copiesOf(entry) == 1 {
@@ -238,8 +238,8 @@ func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 			}
 			matches = btree.Counter(entry, mine.matches) // with the partners that have expired since
 		}
-		if mine.alone != 0 && matches > 0 == (mine.alone > 0) {
-			j.output.own(r, sign)
+		if mine.soloDelta != 0 && matches > 0 == (mine.soloDelta > 0) {
+			j.output.emitSolo(r, sign)
 		}
 	}
 	if entry != nil && mine.copiesOf(entry) == 0 {
@@ -252,14 +252,14 @@ func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 
 // store counts a row in its entry, which it returns if there is one. counts is false if the rows that are there stay
 // the same.
-func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int64) (entry []byte, counts bool) {
+func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int64) (entry []byte, effective bool) {
 	mine, other := &j.sides[side], &j.sides[1-side]
-	settles := other.unique || other.countOnly && !other.retracts && !mine.retracts // with its first row
-	if mine.countOnly || settles && s.Sides[1-side].Rows > 0 {
+	oneMatchIsFinal := other.unique || other.countOnly && !other.retracts && !mine.retracts // with its first row
+	if mine.countOnly || oneMatchIsFinal && s.Sides[1-side].Rows > 0 {
 		return nil, true // nothing can change what this row adds to the result
 	}
 	if mine.bounds != nil {
-		j.packSorted(side, &s.Sides[side], r, j.spans[i])
+		j.packRangeKey(side, &s.Sides[side], r, j.spans[i])
 	} else {
 		j.packed = mine.layout.Append(j.packed[:0], r.Batch.Columns, int(r.At))
 	}
@@ -279,9 +279,9 @@ func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int
 	return entry, max(was, was+sign) > 0
 }
 
-// meet emits what a row does to its partners on the other side, and returns their number. flips says that the row is
+// emitMatches emits what a row does to its partners on the other side, and returns their number. flips says that the row is
 // the first or the last match of them all.
-func (j *joiner) meet(side, i int, s *joinState, r Row, sign int64, flips bool, holds []bool) (matches int64) {
+func (j *joiner) emitMatches(side, i int, s *joinState, r Row, sign int64, flips bool, holds []bool) (matches int64) {
 	other, forest, rows := &j.sides[1-side], &j.forests[1-side], &s.Sides[1-side].Stored
 	tested := 0
 	j.eachCandidate(1-side, rows, i, func(leaf int64, at int, entry []byte) {
@@ -297,11 +297,11 @@ func (j *joiner) meet(side, i int, s *joinState, r Row, sign int64, flips bool, 
 			btree.SetCounter(entry, other.matches, was+sign)
 			flips = was > 0 != (was+sign > 0)
 		}
-		var alone int64
+		var solo int64
 		if flips {
-			alone = sign * other.alone * copies
+			solo = sign * other.soloDelta * copies
 		}
-		j.output.partner(r, other.row(entry), sign*copies, alone)
+		j.output.emitMatch(r, other.row(entry), sign*copies, solo)
 	})
 	return matches
 }
@@ -355,7 +355,7 @@ func (j *joiner) Expire(key joinKeys) {
 // LeafWidths returns the width of a payload in the tree of each input, or 0 if its rows are never retracted.
 func LeafWidths(p *plan.Plan, n *plan.Node, op plan.Join) (widths []int) {
 	for i, in := range n.Inputs {
-		s := storedSide{retracts: in.Mode == plan.Retract, alone: aloneOf[op.Kind][i]}
+		s := storedSide{retracts: in.Mode == plan.Retract, soloDelta: soloDeltas[op.Kind][i]}
 		if s.retracts {
 			s.addCounters(op.Kind != plan.InnerJoin && (op.Residual != nil || p.TTL > 0), p.TTL > 0)
 		}

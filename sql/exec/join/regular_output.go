@@ -18,9 +18,9 @@ func (p *pairRows) add(r Row, stored column.Packed) {
 	p.rows, p.stored = append(p.rows, r), append(p.stored, stored)
 }
 
-// take moves the pairs into the columns of both sides, of which it skips those that are nil. A semi or anti join passes
+// moveTo moves the pairs into the columns of both sides, of which it skips those that are nil. A semi or anti join passes
 // only those of the left side. The rows are of the given side.
-func (p *pairRows) take(to []*column.Vector, j *unboundedJoin, side int) (err error) {
+func (p *pairRows) moveTo(to []*column.Vector, j *regularJoin, side int) (err error) {
 	split := len(j.sides[0].schema.Fields)
 	columns := [2][]*column.Vector{to[:split], to[split:]}
 	operator.Gather(columns[side], p.rows)
@@ -39,37 +39,37 @@ func (p *pairRows) reset() {
 
 // A joinOutput collects the results of one call of a joiner into batches.
 type joinOutput struct {
-	join  *unboundedJoin
+	join  *regularJoin
 	nulls [2]Row // of each side
 
 	keys joinKeys
 	side int // of the rows of the call
 	pairRows
-	kinds []stream.ChangeKind
-	judge judge
-	err   error
+	kinds  []stream.ChangeKind
+	pruner pruner
+	err    error
 }
 
-func newJoinOutput(j *unboundedJoin) joinOutput {
+func newJoinOutput(j *regularJoin) joinOutput {
 	nulls := [2]Row{{Batch: operator.NullRow(j.sides[0].schema)}, {Batch: operator.NullRow(j.sides[1].schema)}}
-	return joinOutput{join: j, nulls: nulls, judge: judge{contest: j.contest}}
+	return joinOutput{join: j, nulls: nulls, pruner: pruner{pruning: j.pruning}}
 }
 
 func (o *joinOutput) begin(keys joinKeys, side int) { o.keys, o.side = keys, side }
 
-// own adds or retracts a row of the call without a partner.
-func (o *joinOutput) own(r Row, n int64) { o.emit(r, o.join.sides[1-o.side].nulls, n) }
+// emitSolo adds or retracts a row of the call without a partner.
+func (o *joinOutput) emitSolo(r Row, n int64) { o.emit(r, o.join.sides[1-o.side].nulls, n) }
 
-// partner adds so many pairs and so many copies of the stored row alone, or retracts them. Retractions come first.
-func (o *joinOutput) partner(r Row, stored column.Packed, pairs, alone int64) {
-	if alone < 0 {
-		o.emit(o.nulls[o.side], stored, alone)
+// emitMatch adds so many pairs and so many copies of the stored row alone, or retracts them. Retractions come first.
+func (o *joinOutput) emitMatch(r Row, stored column.Packed, pairs, solo int64) {
+	if solo < 0 {
+		o.emit(o.nulls[o.side], stored, solo)
 	}
-	if o.join.pairs {
+	if o.join.emitsPairs {
 		o.emit(r, stored, pairs)
 	}
-	if alone > 0 {
-		o.emit(o.nulls[o.side], stored, alone)
+	if solo > 0 {
+		o.emit(o.nulls[o.side], stored, solo)
 	}
 }
 
@@ -90,10 +90,10 @@ func (o *joinOutput) emit(r Row, stored column.Packed, n int64) {
 // bytes returns the size of the collected results, each of which has its own copy of its rows.
 func (o *joinOutput) bytes() (n int64) {
 	for i, r := range o.rows {
-		if o.join.pairs || o.side == 0 {
+		if o.join.emitsPairs || o.side == 0 {
 			n += r.Bytes()
 		}
-		if o.join.pairs || o.side == 1 {
+		if o.join.emitsPairs || o.side == 1 {
 			n += int64(len(o.stored[i]))
 		}
 	}
@@ -105,14 +105,14 @@ func (o *joinOutput) flush() error {
 	if len(o.kinds) == 0 {
 		return o.err
 	}
-	o.err = cmp.Or(o.err, o.dropLosers())
+	o.err = cmp.Or(o.err, o.prune())
 	if o.err != nil || !(&operator.Expansion{Reserver: o.keys}).Add(1, o.bytes()) {
 		o.reset()
 		o.kinds = o.kinds[:0]
 		return cmp.Or(o.err, operator.ErrNoMemory)
 	}
 	out := column.NewBatch(o.join.out)
-	err := o.take(out.Columns, o.join, o.side)
+	err := o.moveTo(out.Columns, o.join, o.side)
 	if err == nil {
 		operator.EmitBatch(o.keys, out, o.kinds)
 	}
@@ -120,8 +120,8 @@ func (o *joinOutput) flush() error {
 	return err
 }
 
-// pairTests has the residual condition for some rows of a call, with each of their candidates.
-type pairTests struct {
+// residualResults has the residual condition for some rows of a call, with each of their candidates.
+type residualResults struct {
 	holds  []bool
 	starts []int // in holds, of each row
 
@@ -129,22 +129,22 @@ type pairTests struct {
 	at       []int // their places in holds
 }
 
-// testedPairs is the number of pairs after which no further row is tested ahead.
-const testedPairs = 1 << 20
+// maxTestedPairs is the number of pairs after which no further row is tested ahead.
+const maxTestedPairs = 1 << 20
 
-// of returns the results from those of the k-th tested row on, or nil without a condition.
-func (t *pairTests) of(k int) []bool {
+// forRow returns the results from those of the k-th tested row on, or nil without a condition.
+func (t *residualResults) forRow(k int) []bool {
 	if len(t.starts) == 0 {
 		return nil
 	}
 	return t.holds[t.starts[k]:]
 }
 
-// test computes the residual condition over columns, for the first n rows of an order. An error in it fails the job.
-func (j *joiner) test(keys joinKeys, side int, rows []Row, order []int32) (n int, err error) {
+// testResidual computes the residual condition over columns, for the first n rows of an order. An error in it fails the job.
+func (j *joiner) testResidual(keys joinKeys, side int, rows []Row, order []int32) (n int, err error) {
 	t, other := &j.tests, &j.sides[1-side]
 	t.holds, t.starts = t.holds[:0], t.starts[:0]
-	for ; n < len(order) && len(t.holds) < testedPairs && err == nil; n++ {
+	for ; n < len(order) && len(t.holds) < maxTestedPairs && err == nil; n++ {
 		t.starts = append(t.starts, len(t.holds))
 		s := keys.Read(int(order[n]))
 		if s == nil {
@@ -170,9 +170,9 @@ func (j *joiner) testCollected(side int) error {
 		return nil
 	}
 	t.at = at[:0]
-	pairs := j.residual.NewInput(j.both)
+	pairs := j.residual.NewInput(j.pairSchema)
 	pairs.Len = len(at)
-	if err := t.take(pairs.Columns, j.unboundedJoin, side); err != nil {
+	if err := t.moveTo(pairs.Columns, j.regularJoin, side); err != nil {
 		return err
 	}
 	hits, err := j.residual.Program.Rows(pairs)

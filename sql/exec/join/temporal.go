@@ -51,7 +51,7 @@ func AddTemporal(b *operator.Builder, n *plan.Node, op plan.TemporalJoin, in []R
 		return &temporalJoiner{m.newJoiner(btree.WaitingChunks, btree.WaitingChunks)}
 	}
 	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(right, func(v keyedVersion) string { return v.Key }))
-	return operator.PassThrough(joined.Keeps(m.keeps(op)), n.Name+" rows"), nil
+	return operator.PassThrough(joined.Keeps(m.stateSignature(op)), n.Name+" rows"), nil
 }
 
 // A temporalJoiner is one subtask of a plan.TemporalJoin. A key has the left rows that wait for the watermark, and the
@@ -96,13 +96,13 @@ func (j *temporalJoiner) ProcessRight(keys btree.TimedKeys, rows []keyedVersion)
 			forest.Delete(versions, before)
 		}
 		forest.Insert(versions, v.Stored())
-		btree.SetTimerBy(keys, j.outdatedAt(versions))
+		btree.SetTimerBy(keys, j.nextCleanup(versions))
 	}
 	return nil
 }
 
-// outdatedAt returns when the first version is no longer needed.
-func (j *temporalJoiner) outdatedAt(versions *btree.TimedTree) int64 {
+// nextCleanup returns when the first version is no longer needed.
+func (j *temporalJoiner) nextCleanup(versions *btree.TimedTree) int64 {
 	second := false
 	for v := range j.Forests[1].Through(versions, operator.Never) {
 		if second || v.Marked() {
@@ -116,7 +116,7 @@ func (j *temporalJoiner) outdatedAt(versions *btree.TimedTree) int64 {
 func (j *temporalJoiner) join(s *btree.TimedState, l column.Packed, at int64) {
 	v := j.Forests[1].LastThrough(&s.Sides[1], at)
 	if v != nil && !v.Marked() {
-		j.output.lookedUp(l, v.Row())
+		j.output.addLookupPair(l, v.Row())
 	}
 	j.output.endLookup(l)
 }
@@ -143,7 +143,7 @@ func (j *temporalJoiner) OnTimers(keys btree.TimedKeys) error {
 		} else if valid != nil {
 			j.Forests[1].Expire(versions, operator.AddTime(valid.Until(), -1))
 		}
-		btree.SetTimerBy(keys, min(j.Forests[0].NextExpiry(waiting, true), j.outdatedAt(versions)))
+		btree.SetTimerBy(keys, min(j.Forests[0].NextExpiry(waiting, true), j.nextCleanup(versions)))
 		s.DropIfEmpty(keys)
 	}
 	return err

@@ -21,7 +21,7 @@ type timedJoin struct {
 	late *operator.Reporter
 	name string
 
-	contest *contest // may be nil
+	pruning *pruning // may be nil
 }
 
 func newTimedJoin(b *operator.Builder, n *plan.Node, op plan.Join) (*timedJoin, error) {
@@ -31,8 +31,8 @@ func newTimedJoin(b *operator.Builder, n *plan.Node, op plan.Join) (*timedJoin, 
 	}
 	m.left.copied, m.right.copied = true, true
 	late := operator.NewReporter(b.Pipeline, lateJoinedMessage)
-	contest := contestOf(b, n, op, [2]*joinSide{m.left, m.right})
-	return &timedJoin{matcher: m, out: n.Schema, late: late, name: n.Name, contest: contest}, nil
+	pruning := planPruning(b, n, op, [2]*joinSide{m.left, m.right})
+	return &timedJoin{matcher: m, out: n.Schema, late: late, name: n.Name, pruning: pruning}, nil
 }
 
 func (j *timedJoin) reportLate(keys btree.TimedKeys) {
@@ -53,7 +53,7 @@ type timedJoiner struct {
 }
 
 func (j *timedJoin) newJoiner(left, right btree.ChunkStore) timedJoiner {
-	return timedJoiner{j, btree.NewTimedStore(left, right), pairOutput{join: j, judge: judge{contest: j.contest}}}
+	return timedJoiner{j, btree.NewTimedStore(left, right), pairOutput{join: j, pruner: pruner{pruning: j.pruning}}}
 }
 
 func (j *timedJoiner) begin(keys btree.TimedKeys) {
@@ -86,7 +86,7 @@ func (s *joinSide) timedRows(
 		var p operator.RowPacker
 		for first, run := range record.Runs(rows) {
 			nullable := func(c int) bool { return c >= 0 && run.Batch.Columns[c].Valid != nil }
-			if !nullable(at.Index) && !nullable(until.Index) && !slices.ContainsFunc(s.strict, nullable) {
+			if !nullable(at.Index) && !nullable(until.Index) && !slices.ContainsFunc(s.nonNullKeys, nullable) {
 				s.packRun(out.Extend(first, len(run.At)), run, at, until)
 				continue
 			}

@@ -21,7 +21,7 @@ type pairOutput struct {
 	bytes      int64 // of rows
 	found      byte  // the mark of the left row that is being looked up
 	tested     []column.Packed
-	judge      judge
+	pruner     pruner
 	err        error
 }
 
@@ -35,12 +35,12 @@ type candidateKind uint8
 
 const (
 	ifMatching  candidateKind = iota
-	unlessFound               // a padded left row behind the pairs that were looked up for it
+	ifUnmatched               // a padded left row behind the pairs that were looked up for it
 	padded
 )
 
-// pair adds two rows that match if the residual condition holds.
-func (o *pairOutput) pair(l, r column.Packed, leftMark, rightMark *byte) {
+// addPair adds two rows that match if the residual condition holds.
+func (o *pairOutput) addPair(l, r column.Packed, leftMark, rightMark *byte) {
 	o.add(l, r, leftMark, rightMark, ifMatching)
 }
 
@@ -51,13 +51,13 @@ func (o *pairOutput) pad(side int, row column.Packed) {
 	o.add(rows[0], rows[1], nil, nil, padded)
 }
 
-// lookedUp is pair for a left row whose partners come one after the other, and are followed by endLookup.
-func (o *pairOutput) lookedUp(l, r column.Packed) { o.pair(l, r, &o.found, nil) }
+// addLookupPair is pair for a left row whose partners come one after the other, and are followed by endLookup.
+func (o *pairOutput) addLookupPair(l, r column.Packed) { o.addPair(l, r, &o.found, nil) }
 
 // endLookup pads the row of a left join if none of them matches.
 func (o *pairOutput) endLookup(l column.Packed) {
 	if o.join.kind == plan.LeftJoin {
-		o.add(l, o.join.right.nulls, nil, nil, unlessFound)
+		o.add(l, o.join.right.nulls, nil, nil, ifUnmatched)
 	}
 }
 
@@ -88,11 +88,11 @@ func (o *pairOutput) emit() error {
 	if !(&operator.Expansion{Reserver: o.keys}).Add(1, o.bytes) {
 		return operator.ErrNoMemory
 	}
-	hits, err := o.test()
+	hits, err := o.testResidual()
 	if err != nil {
 		return err
 	}
-	n, err := o.dropLosers(o.choose(hits))
+	n, err := o.prune(o.selectResults(hits))
 	if n == 0 {
 		return err
 	}
@@ -121,13 +121,13 @@ func (o *pairOutput) unpack(to *column.Batch, side int, rows []column.Packed) er
 	return nil
 }
 
-// test returns for which of the candidates ifMatching the residual condition holds. An error in it fails the job.
-func (o *pairOutput) test() (hits []int32, err error) {
+// testResidual returns for which of the candidates ifMatching the residual condition holds. An error in it fails the job.
+func (o *pairOutput) testResidual() (hits []int32, err error) {
 	residual := o.join.residual
 	if residual == nil || !slices.ContainsFunc(o.candidates, func(c candidate) bool { return c.kind == ifMatching }) {
 		return nil, nil
 	}
-	pairs := residual.NewInput(o.join.both)
+	pairs := residual.NewInput(o.join.pairSchema)
 	for side, rows := range o.rows {
 		o.tested = o.tested[:0]
 		for i, row := range rows {
@@ -144,8 +144,8 @@ func (o *pairOutput) test() (hits []int32, err error) {
 	return residual.Program.Rows(pairs)
 }
 
-// choose moves the results to the front of the candidates, and returns their number.
-func (o *pairOutput) choose(hits []int32) (n int) {
+// selectResults moves the results to the front of the candidates, and returns their number.
+func (o *pairOutput) selectResults(hits []int32) (n int) {
 	if o.join.kind == plan.InnerJoin && o.join.residual == nil {
 		return len(o.candidates)
 	}
@@ -153,7 +153,7 @@ func (o *pairOutput) choose(hits []int32) (n int) {
 	for i := range o.candidates {
 		c, chosen := &o.candidates[i], true
 		switch c.kind {
-		case unlessFound:
+		case ifUnmatched:
 			chosen, o.found = o.found == 0, 0
 		case ifMatching:
 			hit := len(hits) > 0 && hits[0] == tested
@@ -161,7 +161,7 @@ func (o *pairOutput) choose(hits []int32) (n int) {
 				hits = hits[1:]
 			}
 			tested++
-			chosen = (hit || o.join.residual == nil) && o.mark([2]*byte{c.leftMark, c.rightMark})
+			chosen = (hit || o.join.residual == nil) && o.markMatch([2]*byte{c.leftMark, c.rightMark})
 		}
 		if !chosen {
 			continue
@@ -174,8 +174,8 @@ func (o *pairOutput) choose(hits []int32) (n int) {
 	return n
 }
 
-// mark notes a match, and reports whether it is a result.
-func (o *pairOutput) mark(marks [2]*byte) bool {
+// markMatch notes a match, and reports whether it is a result.
+func (o *pairOutput) markMatch(marks [2]*byte) bool {
 	result := o.join.kind < plan.SemiJoin || o.join.kind == plan.SemiJoin && *marks[0] == 0
 	for _, mark := range marks {
 		if mark != nil {

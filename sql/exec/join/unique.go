@@ -12,8 +12,8 @@ import (
 // One input of a join may have at most one row of each key (plan.Join.Unique). While that row is stored, the rows of
 // the other input can get no further partner, so they are not kept. A second row would miss them, and fails the job.
 
-// repeated returns the error for such a second row.
-func (s *joinSide) repeated(row column.Packed) error {
+// duplicateKeyError returns the error for such a second row.
+func (s *joinSide) duplicateKeyError(row column.Packed) error {
 	batch := column.NewBatch(s.schema)
 	if err := s.layout.Unpack(batch.Columns, row); err != nil {
 		return err
@@ -34,7 +34,7 @@ func (j *joiner) freePartners(keys joinKeys, side int, rows []Row) error {
 		switch s := keys.Read(i); {
 		case s == nil:
 		case s.Sides[side].Rows > 1:
-			return mine.repeated(column.Packed(mine.layout.Append(nil, r.Batch.Columns, int(r.At))))
+			return mine.duplicateKeyError(column.Packed(mine.layout.Append(nil, r.Batch.Columns, int(r.At))))
 		case !s.Sides[1-side].Stored.Empty():
 			partners := &keys.Change(i).Sides[1-side].Stored
 			if partners.Height > 0 {
@@ -49,10 +49,10 @@ func (j *joiner) freePartners(keys joinKeys, side int, rows []Row) error {
 // freePartners is for a row of the unique input that has been joined, and is about to be stored.
 func (j *intervalJoiner) freePartners(s *btree.TimedState, side int, row column.Packed) error {
 	if !s.Sides[side].Empty() {
-		return [2]*joinSide{j.left, j.right}[side].repeated(row)
+		return [2]*joinSide{j.left, j.right}[side].duplicateKeyError(row)
 	}
 	other := 1 - side
-	if !j.of.pads[other] && !s.Sides[other].Empty() {
+	if !j.join.pads[other] && !s.Sides[other].Empty() {
 		j.Forests[other].Expire(&s.Sides[other], operator.Never)
 	}
 	return nil

@@ -54,14 +54,14 @@ func AddWindow(b *operator.Builder, n *plan.Node, op plan.WindowJoin, in []Rows)
 	both := stream.KeyBy(stream.Union(left, right), func(r sidedRow) string { return r.Key })
 	late := b.LateRows(n.Name, nil)
 	if n.Mode == plan.Retract {
-		return m.openWindowJoin(n, both, late), nil
+		return m.addUpdatingWindowJoin(n, both, late), nil
 	}
 	windows := stream.Windowed(both, n.Name, window.Assigned, (*windowRows).add, (*windowRows).merge,
 		func(_ stream.Pane[string], rows windowRows) windowRows { return rows },
-		stream.OnLate(func(at stream.Late, r sidedRow) { late.Report(at, func() Row { return m.unpacked(r) }) },
+		stream.OnLate(func(at stream.Late, r sidedRow) { late.Report(at, func() Row { return m.unpackRow(r) }) },
 			late.Tags()...))
-	operator.CollectLate(late, windows.Keeps(m.keeps(op)))
-	return m.rows(stream.FlatMap(windows, n.Name+" pairs", m.pairs), n), nil
+	operator.CollectLate(late, windows.Keeps(m.stateSignature(op)))
+	return m.addUnpack(stream.FlatMap(windows, n.Name+" pairs", m.joinRows), n), nil
 }
 
 // sidedRows adds the operator that packs the rows of a side, and gives them the time at which their window closes.
@@ -82,8 +82,8 @@ func (s *joinSide) sidedRows(
 	})
 }
 
-// unpacked returns a row as its input had it.
-func (m *matcher) unpacked(r sidedRow) Row {
+// unpackRow returns a row as its input had it.
+func (m *matcher) unpackRow(r sidedRow) Row {
 	side := m.left
 	if r.Right {
 		side = m.right
@@ -93,8 +93,8 @@ func (m *matcher) unpacked(r sidedRow) Row {
 	return Row{Batch: batch}
 }
 
-// pairs yields the results of the rows of one key.
-func (m *matcher) pairs(rows windowRows) iter.Seq[pair] {
+// joinRows yields the results of the rows of one key.
+func (m *matcher) joinRows(rows windowRows) iter.Seq[pair] {
 	return func(yield func(pair) bool) {
 		padsLeft, padsRight := m.kind.Pads()
 		var matched []bool
@@ -104,7 +104,7 @@ func (m *matcher) pairs(rows windowRows) iter.Seq[pair] {
 		for _, l := range rows.Left {
 			found := false
 			for i, r := range rows.Right {
-				if !m.holds(l, r) {
+				if !m.matches(l, r) {
 					continue
 				}
 				found = true

@@ -12,22 +12,22 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A contest is the first phase of a top-n, or of an aggregate of min and max, within the join that it reads.
+// A pruning is the first phase of a top-n, or of an aggregate of min and max, within the join that it reads.
 //
 //	SELECT o.id, max(l.price) FROM orders AS o JOIN lines AS l ON o.id = l.order_id GROUP BY o.id
 //
 // The pairs of one order are in one group, so only those with its best lines can change the result. The join drops the
 // others of each batch before it copies their columns. Its state and the plan stay as they are, so further readers can be
 // added later.
-type contest struct {
+type pruning struct {
 	side     int // whose rows compete for each row of the other
 	rows     *joinSide
 	n        int // a pair loses if so many are better by each criterion
 	criteria []criterion
 
-	// lasting says that a key has one group, with one best score. An interval join remembers that score while the key
+	// acrossBatches says that a key has one group, with one best score. An interval join remembers that score while the key
 	// is in memory, so a pair also loses to those of earlier batches.
-	lasting bool
+	acrossBatches bool
 }
 
 type criterion struct {
@@ -35,12 +35,12 @@ type criterion struct {
 	column.Order
 }
 
-// contestOf returns that of a join whose pairs all pass its condition, or nil.
-func contestOf(b *operator.Builder, join *plan.Node, op plan.Join, sides [2]*joinSide) *contest {
+// planPruning returns that of a join whose pairs all pass its condition, or nil.
+func planPruning(b *operator.Builder, join *plan.Node, op plan.Join, sides [2]*joinSide) *pruning {
 	if op.Kind != plan.InnerJoin || join.Mode != plan.Append || b.TTL > 0 || b.Samples {
 		return nil // with a TTL, a pair that loses still keeps its group alive
 	}
-	reader, origins := readerBehindPicks(b, join)
+	reader, origins := soleConsumer(b, join)
 	if reader == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func contestOf(b *operator.Builder, join *plan.Node, op plan.Join, sides [2]*joi
 		return 0, at
 	}
 	side, _ := locate(orders[0].Column)
-	c := &contest{side: side, rows: sides[side], n: n, lasting: op.Unique.Is(1-side) && n == 1 && len(orders) == 1}
+	c := &pruning{side: side, rows: sides[side], n: n, acrossBatches: op.Unique.Is(1-side) && n == 1 && len(orders) == 1}
 	for _, name := range groups {
 		of, at := locate(name)
 		if of == side && !slices.Contains(c.rows.keys, at) {
@@ -74,9 +74,9 @@ func contestOf(b *operator.Builder, join *plan.Node, op plan.Join, sides [2]*joi
 	return c
 }
 
-// readerBehindPicks returns the only reader of a node, behind projections that compute nothing, or nil. origins has the
+// soleConsumer returns the only reader of a node, behind projections that compute nothing, or nil. origins has the
 // position in n of each column that reaches it.
-func readerBehindPicks(b *operator.Builder, n *plan.Node) (reader *plan.Node, origins []int) {
+func soleConsumer(b *operator.Builder, n *plan.Node) (reader *plan.Node, origins []int) {
 	for origins = rowkey.FirstColumns(len(n.Schema.Fields)); ; n = reader {
 		readers := operator.ReadersOf(b.Plan, n)
 		if len(readers) != 1 || b.Taps[n] != "" {
@@ -132,53 +132,53 @@ func (c criterion) score(v *column.Vector, i int) uint64 {
 	return rowkey.SortPrefix(v, i)
 }
 
-// A judge holds a contest among the pairs that one subtask is about to emit.
-type judge struct {
-	*contest // nil if there is none
+// A pruner holds a contest among the pairs that one subtask is about to emit.
+type pruner struct {
+	*pruning // nil if there is none
 
-	groups  []int // of each pair
-	count   int   // of groups
-	numbers map[*byte]int
-	scores  []uint64 // of each pair
-	best    []uint64 // the n lowest scores of each group, in order
-	wins    []bool
+	groups         []int // of each pair
+	groupCount     int   // of groups
+	groupByAddress map[*byte]int
+	scores         []uint64 // of each pair
+	best           []uint64 // the n lowest scores of each group, in order
+	keep           []bool
 }
 
 // groupPacked groups the pairs by their rows of the other side. The pairs of a row share its memory.
-func (j *judge) groupPacked(rows []column.Packed) {
-	if j.numbers == nil {
-		j.numbers = map[*byte]int{}
+func (j *pruner) groupPacked(rows []column.Packed) {
+	if j.groupByAddress == nil {
+		j.groupByAddress = map[*byte]int{}
 	}
 	j.groups = j.groups[:0]
 	for _, row := range rows {
 		address := unsafe.StringData(string(row))
-		group, ok := j.numbers[address]
+		group, ok := j.groupByAddress[address]
 		if !ok {
-			group = len(j.numbers)
-			j.numbers[address] = group
+			group = len(j.groupByAddress)
+			j.groupByAddress[address] = group
 		}
 		j.groups = append(j.groups, group)
 	}
-	j.count = len(j.numbers)
-	clear(j.numbers)
+	j.groupCount = len(j.groupByAddress)
+	clear(j.groupByAddress)
 }
 
 // rowkey.GroupRows is groupPacked for rows whose pairs follow each other.
-func (j *judge) groupRows(rows []Row) {
-	j.groups, j.count = j.groups[:0], 0
+func (j *pruner) groupRows(rows []Row) {
+	j.groups, j.groupCount = j.groups[:0], 0
 	for i, r := range rows {
 		if i == 0 || r.Batch != rows[i-1].Batch || r.At != rows[i-1].At {
-			j.count++
+			j.groupCount++
 		}
-		j.groups = append(j.groups, j.count-1)
+		j.groups = append(j.groups, j.groupCount-1)
 	}
 }
 
-// worthwhile reports whether the groups are large enough for a gain.
-func (j *judge) worthwhile() bool { return j.n < len(j.groups) && j.count*j.n < len(j.groups) }
+// isWorthwhile reports whether the groups are large enough for a gain.
+func (j *pruner) isWorthwhile() bool { return j.n < len(j.groups) && j.groupCount*j.n < len(j.groups) }
 
-// columns returns empty columns for the criteria among those of the side.
-func (j *judge) columns() []*column.Vector {
+// newColumns returns empty columns for the criteria among those of the side.
+func (j *pruner) newColumns() []*column.Vector {
 	all := make([]*column.Vector, len(j.rows.schema.Fields))
 	for _, c := range j.criteria {
 		all[c.at] = column.NewVector(j.rows.schema.Fields[c.at].Type)
@@ -186,12 +186,12 @@ func (j *judge) columns() []*column.Vector {
 	return all
 }
 
-// decide returns for each pair whether it may change the result, given those columns with the competing rows.
-func (j *judge) decide(columns []*column.Vector) []bool {
-	j.wins = append(j.wins[:0], make([]bool, len(j.groups))...)
+// selectBest returns for each pair whether it may change the result, given those columns with the competing rows.
+func (j *pruner) selectBest(columns []*column.Vector) []bool {
+	j.keep = append(j.keep[:0], make([]bool, len(j.groups))...)
 	for _, c := range j.criteria {
 		j.scores, j.best = j.scores[:0], j.best[:0]
-		for range j.count * j.n {
+		for range j.groupCount * j.n {
 			j.best = append(j.best, math.MaxUint64)
 		}
 		for i, group := range j.groups {
@@ -204,16 +204,16 @@ func (j *judge) decide(columns []*column.Vector) []bool {
 			}
 		}
 		for i, group := range j.groups {
-			j.wins[i] = j.wins[i] || j.scores[i] <= j.best[(group+1)*j.n-1]
+			j.keep[i] = j.keep[i] || j.scores[i] <= j.best[(group+1)*j.n-1]
 		}
 	}
-	return j.wins
+	return j.keep
 }
 
-// winners moves those that win to the front, and returns them.
-func winners[T any](all []T, wins []bool) []T {
+// compact moves those that win to the front, and returns them.
+func compact[T any](all []T, keep []bool) []T {
 	kept := all[:0]
-	for i, won := range wins {
+	for i, won := range keep {
 		if won {
 			kept = append(kept, all[i])
 		}
@@ -222,68 +222,68 @@ func winners[T any](all []T, wins []bool) []T {
 	return kept
 }
 
-// dropLosers holds the contest among the first n candidates, and returns how many remain.
-func (o *pairOutput) dropLosers(n int) (int, error) {
-	j := &o.judge
-	if j.contest == nil {
+// prune holds the contest among the first n candidates, and returns how many remain.
+func (o *pairOutput) prune(n int) (int, error) {
+	j := &o.pruner
+	if j.pruning == nil {
 		return n, nil
 	}
-	decide := o.decideByKeys
-	if !j.lasting {
-		decide = j.decide
+	selectBest := o.selectBestPerKey
+	if !j.acrossBatches {
+		selectBest = j.selectBest
 		j.groupPacked(o.rows[1-j.side][:n])
-		if !j.worthwhile() {
+		if !j.isWorthwhile() {
 			return n, nil
 		}
 	}
-	columns := j.columns()
+	columns := j.newColumns()
 	if err := j.rows.layout.Unpack(columns, o.rows[j.side][:n]...); err != nil {
 		return 0, err
 	}
-	wins := decide(columns)
-	o.rows[0], o.rows[1], o.candidates = winners(o.rows[0], wins), winners(o.rows[1], wins), winners(o.candidates, wins)
+	keep := selectBest(columns)
+	o.rows[0], o.rows[1], o.candidates = compact(o.rows[0], keep), compact(o.rows[1], keep), compact(o.candidates, keep)
 	return len(o.candidates), nil
 }
 
-// decideByKeys is decide for a lasting contest.
-func (o *pairOutput) decideByKeys(columns []*column.Vector) []bool {
-	j, c := &o.judge, o.judge.criteria[0]
-	j.scores, j.wins = j.scores[:0], j.wins[:0]
+// selectBestPerKey is decide for a lasting contest.
+func (o *pairOutput) selectBestPerKey(columns []*column.Vector) []bool {
+	j, c := &o.pruner, o.pruner.criteria[0]
+	j.scores, j.keep = j.scores[:0], j.keep[:0]
 	for i := range columns[c.at].Len {
 		key, score := int(o.candidates[i].key), c.score(columns[c.at], i)
 		leads := ^score >= o.keys.Read(key).BestScore
 		if leads {
 			o.keys.Change(key).BestScore = ^score
 		}
-		j.scores, j.wins = append(j.scores, score), append(j.wins, leads)
+		j.scores, j.keep = append(j.scores, score), append(j.keep, leads)
 	}
-	for i, led := range j.wins {
-		j.wins[i] = led && ^j.scores[i] == o.keys.Read(int(o.candidates[i].key)).BestScore
+	for i, led := range j.keep {
+		j.keep[i] = led && ^j.scores[i] == o.keys.Read(int(o.candidates[i].key)).BestScore
 	}
-	return j.wins
+	return j.keep
 }
 
-// dropLosers holds the contest among the collected results, which are all insertions.
-func (o *joinOutput) dropLosers() error {
-	j := &o.judge
+// prune holds the contest among the collected results, which are all insertions.
+func (o *joinOutput) prune() error {
+	j := &o.pruner
 	switch {
-	case j.contest == nil:
+	case j.pruning == nil:
 		return nil
 	case j.side == o.side:
 		j.groupPacked(o.stored)
 	default:
 		j.groupRows(o.rows)
 	}
-	if !j.worthwhile() {
+	if !j.isWorthwhile() {
 		return nil
 	}
-	columns := j.columns()
+	columns := j.newColumns()
 	if j.side == o.side {
 		operator.Gather(columns, o.rows)
 	} else if err := j.rows.layout.Unpack(columns, o.stored...); err != nil {
 		return err
 	}
-	wins := j.decide(columns)
-	o.rows, o.stored, o.kinds = winners(o.rows, wins), winners(o.stored, wins), winners(o.kinds, wins)
+	keep := j.selectBest(columns)
+	o.rows, o.stored, o.kinds = compact(o.rows, keep), compact(o.stored, keep), compact(o.kinds, keep)
 	return nil
 }

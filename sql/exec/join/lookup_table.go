@@ -74,7 +74,7 @@ func encodeRight(declared *column.Schema, above BatchFunc, side *joinSide) table
 		}
 		var key, value []byte
 		for i, origin := range origins {
-			if !rowkey.AnyNull(Row{Batch: batch, At: int32(i)}, side.strict) {
+			if !rowkey.AnyNull(Row{Batch: batch, At: int32(i)}, side.nonNullKeys) {
 				key = rowkey.Append(key[:0], batch.Columns, side.keys, i)
 				value = side.layout.Append(value[:0], batch.Columns, i)
 				emit(int(origin), key, value)
@@ -121,14 +121,14 @@ func NewTable(n *plan.Node, op plan.Join, table plan.LookupTable) (*Table, table
 	j := &Table{matcher: m, schema: n.Schema}
 	above, _, err := CompileRight(n.Inputs[1])
 	if op.Kind >= plan.SemiJoin { // it makes pairs only for its residual condition
-		j.schema = m.both
+		j.schema = m.pairSchema
 	}
 	return j, encodeRight(table.Columns, above, m.right), err
 }
 
 // KeyOf returns the binary key of a left row, and false if the row matches nothing because of a null.
 func (j *Table) KeyOf(r Row) (key []byte, ok bool) {
-	if rowkey.AnyNull(r, j.left.strict) {
+	if rowkey.AnyNull(r, j.left.nonNullKeys) {
 		return nil, false
 	}
 	return rowkey.Append(nil, r.Batch.Columns, j.left.keys, int(r.At)), true

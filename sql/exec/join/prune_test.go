@@ -13,7 +13,7 @@ import (
 )
 
 // A filter between a join and its reader prevents the contest, and so gives the expected rows.
-func TestContestsDropOnlyPairsThatCannotMatter(t *testing.T) {
+func TestPruningDropsOnlyPairsThatCannotMatter(t *testing.T) {
 	call := func(function, of string) plan.Call {
 		return plan.Call{Name: function, Function: function, Argument: plan.Col(of)}
 	}
@@ -70,7 +70,7 @@ func TestContestsDropOnlyPairsThatCannotMatter(t *testing.T) {
 }
 
 // A pair also loses to those of earlier batches, until its key gets another unique row.
-func TestContestOfAUniqueRowLasts(t *testing.T) {
+func TestPruningOfAUniqueRowSpansBatches(t *testing.T) {
 	p := uniqueJoins(t)[1]
 	most := plan.Call{Name: "most", Function: "max", Argument: plan.Col("av")}
 	p.Node("best", plan.Aggregate{Keys: []string{"bv"}, Calls: []plan.Call{most}}, p.Nodes[len(p.Nodes)-1])

@@ -13,9 +13,9 @@ import (
 
 type pairChange = stream.Change[pair]
 
-func (m *matcher) openWindowJoin(n *plan.Node, rows stream.Keyed[string, sidedRow], late operator.LateRows) Rows {
+func (m *matcher) addUpdatingWindowJoin(n *plan.Node, rows stream.Keyed[string, sidedRow], late operator.LateRows) Rows {
 	changes := stream.Actors(rows, n.Name, func() *openJoiner { return &openJoiner{of: m, late: late} }, late.Tags()...)
-	operator.CollectLate(late, changes.Keeps(m.keeps(n.Op.(plan.WindowJoin))))
+	operator.CollectLate(late, changes.Keeps(m.stateSignature(n.Op.(plan.WindowJoin))))
 	return unpackPairs(changes, n, m.left, m.right, operator.KindOf, func(c *pairChange) *pair { return &c.Row })
 }
 
@@ -38,7 +38,7 @@ type countedRow struct {
 // Receive implements stream.Actor.
 func (j *openJoiner) Receive(ctx stream.Context[pairChange], r sidedRow) {
 	if !window.IsOpen(ctx) {
-		j.late.Drop(ctx, j.of.unpacked(r))
+		j.late.Drop(ctx, j.of.unpackRow(r))
 		return
 	}
 	operator.InPortionsIf(ctx, len(j.Left)+len(j.Right) > operator.FewRows/2, func() { j.apply(ctx, r) })
@@ -63,7 +63,7 @@ func (j *openJoiner) apply(ctx stream.Context[pairChange], r sidedRow) {
 		if r.Right {
 			p = pair{other.Row, r.Row}
 		}
-		if !j.of.holds(p.Left, p.Right) {
+		if !j.of.matches(p.Left, p.Right) {
 			continue
 		}
 		if j.of.kind < plan.SemiJoin {
