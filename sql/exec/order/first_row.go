@@ -77,7 +77,7 @@ func (f *firstRow) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 		operator.RenewTTL(ctx, d.ttl)
 		ctx.Emit(operator.PackedChange{Kind: kind, Row: f.Best.Row})
 	case d.byArrival:
-		if (d.op.Time == "" || f.onTime(ctx, r)) && !f.Emitted {
+		if (d.op.Time == "" || f.admitRow(ctx, r)) && !f.Emitted {
 			f.Emitted = true
 			operator.RenewTTL(ctx, d.ttl)
 			ctx.Emit(operator.PackedChange{Row: d.ranked(nil, r).Row})
@@ -96,8 +96,8 @@ func (f *firstRow) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 	}
 }
 
-// onTime drops a row that is late by plan.FirstRow.Time, and lets a first row set the expiry of its partition.
-func (f *firstRow) onTime(ctx stream.Context[operator.PackedChange], r Row) bool {
+// admitRow drops a row that is late by plan.FirstRow.Time, and lets a first row set the expiry of its partition.
+func (f *firstRow) admitRow(ctx stream.Context[operator.PackedChange], r Row) bool {
 	d, watermark := f.of, ctx.Watermark().UnixMicro()
 	switch at, timed := d.lateAt.Of(r); {
 	case timed && at <= watermark:

@@ -11,19 +11,19 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A recognition is a plan.Match that is compiled.
+// A compiledMatch is a plan.Match that is compiled.
 //
 // It does not use package stream/pattern, which answers another question. That finds every choice of rows that fits,
 // and emits each when it is complete. SQL asks for one match for each starting row, chosen by preference and emitted in
 // the order of the starts, and needs alternatives, reluctant quantifiers, PREV, and running aggregates in conditions.
-type recognition struct {
+type compiledMatch struct {
 	plan.Match
 	*ordering
 	*automaton
 
 	definitions  []definition // for each variable
 	defineTotals matchTotals
-	remembers    bool // a condition depends on which rows the partial match has
+	usesHistory  bool // a condition depends on which rows the partial match has
 	lookback     int
 	complete     []bool // for each step, see automaton.ends
 	skipTo       []bool // for each variable
@@ -31,21 +31,21 @@ type recognition struct {
 	measures      []*matchValue
 	measureTotals matchTotals
 	results       *column.Layout
-	bench         *matchBench // see forSubtask
+	scratch       *matchScratch // see forSubtask
 }
 
 // A definition is a plan.Definition that is compiled.
 type definition struct {
 	plan.Definition
-	current   int // position of the value of Current in Args
-	condition *expr.Program
-	schema    *column.Schema
-	values    []*matchValue
-	remembers bool
+	current     int // position of the value of Current in Args
+	condition   *expr.Program
+	schema      *column.Schema
+	values      []*matchValue
+	usesHistory bool
 }
 
-// A matchBench is the memory in which a subtask matches rows.
-type matchBench struct {
+// A matchScratch is the memory in which a subtask matches rows.
+type matchScratch struct {
 	argumentCache
 	values []*column.Batch // for each definition
 	out    *column.Batch
@@ -53,15 +53,15 @@ type matchBench struct {
 	now    int64 // the time of the row or timeout that is being handled
 
 	verdicts []verdict // for each variable: on the current row, as far as that alone decides
-	tried    marks     // steps that were offered the row
-	reached  marks     // steps that have a partial match after it
+	tried    stepSet   // steps that were offered the row
+	reached  stepSet   // steps that have a partial match after it
 	next     []partialMatch
 }
 
 type verdict uint8
 
 const (
-	unasked verdict = iota
+	untested verdict = iota
 	fails
 	mayHold
 	holds
@@ -85,19 +85,19 @@ func AddMatch(b *operator.Builder, n *plan.Node, op plan.Match, rows Rows) (Rows
 		return rows, err
 	}
 	measures := &column.Schema{Fields: n.Schema.Fields[len(op.Partition):]}
-	r, err := newRecognition(op, o, measures)
+	r, err := compileMatch(op, o, measures)
 	if err != nil {
 		return rows, err
 	}
-	in := o.arrivals(b, rows, false, r.matters())
-	results := followTime(o, in, func() func(*matchPartition) timedPartition[matchResult] {
+	in := o.addInput(b, rows, false, r.rowFilter())
+	results := addTimeProcessor(o, in, func() func(*matchPartition) timedPartition[matchResult] {
 		own := r.forSubtask(measures)
 		return func(m *matchPartition) timedPartition[matchResult] {
 			m.of = own
 			return m
 		}
 	})
-	results = results.Keeps(o.keeps(op))
+	results = results.Keeps(o.stateSignature(op))
 	return operator.Unpack(results, n.Name, n.Schema, nil, func(to []*column.Vector, results []matchResult) error {
 		for _, m := range results {
 			if err := rowkey.Unpack(to[:len(op.Partition)], m.Key); err != nil {
@@ -110,15 +110,15 @@ func AddMatch(b *operator.Builder, n *plan.Node, op plan.Match, rows Rows) (Rows
 	}), nil
 }
 
-func newRecognition(op plan.Match, o *ordering, measures *column.Schema) (r *recognition, err error) {
-	r = &recognition{Match: op, ordering: o, automaton: newAutomaton(op.Pattern), lookback: op.Lookback(), results: column.NewLayout(measures)}
-	r.skipTo, r.definitions = r.among(op.SkipTo), make([]definition, len(r.variables))
-	r.complete = r.ends()
+func compileMatch(op plan.Match, o *ordering, measures *column.Schema) (r *compiledMatch, err error) {
+	r = &compiledMatch{Match: op, ordering: o, automaton: newAutomaton(op.Pattern), lookback: op.Lookback(), results: column.NewLayout(measures)}
+	r.skipTo, r.definitions = r.variableMask(op.SkipTo), make([]definition, len(r.variables))
+	r.complete = r.acceptingSteps()
 	for _, d := range op.Define {
 		r.definitions[slices.Index(r.variables, d.Variable)].Definition = d
 	}
 	for i := range r.definitions {
-		if err := r.define(&r.definitions[i]); err != nil {
+		if err := r.compileDefinition(&r.definitions[i]); err != nil {
 			return nil, fmt.Errorf("the definition of %s: %w", r.variables[i], err)
 		}
 	}
@@ -127,18 +127,18 @@ func newRecognition(op plan.Match, o *ordering, measures *column.Schema) (r *rec
 }
 
 // forSubtask returns a copy with a bench of its own.
-func (r *recognition) forSubtask(measures *column.Schema) *recognition {
-	w := &matchBench{argumentCache: r.newArgumentCache(), out: column.NewBatch(measures), verdicts: make([]verdict, len(r.variables))}
+func (r *compiledMatch) forSubtask(measures *column.Schema) *compiledMatch {
+	w := &matchScratch{argumentCache: r.newArgumentCache(), out: column.NewBatch(measures), verdicts: make([]verdict, len(r.variables))}
 	w.tried.at, w.reached.at = make([]int64, len(r.steps)), make([]int64, len(r.steps))
 	for _, d := range r.definitions {
 		w.values = append(w.values, column.NewBatch(d.schema))
 	}
 	own := *r
-	own.bench = w
+	own.scratch = w
 	return &own
 }
 
-func (r *recognition) define(d *definition) (err error) {
+func (r *compiledMatch) compileDefinition(d *definition) (err error) {
 	if d.Current != nil {
 		if d.current, err = r.argument(plan.Bool(true), d.Current); err != nil {
 			return err
@@ -150,17 +150,17 @@ func (r *recognition) define(d *definition) (err error) {
 	if d.condition, err = plan.Compile(d.Condition, d.schema); err != nil {
 		return err
 	}
-	d.remembers = slices.ContainsFunc(d.Values, func(v plan.MatchValue) bool {
+	d.usesHistory = slices.ContainsFunc(d.Values, func(v plan.MatchValue) bool {
 		return v.Function != plan.MatchLast || v.Offset > 0 || v.Variables != nil && !slices.Contains(v.Variables, d.Variable)
 	})
-	r.remembers = r.remembers || d.remembers
+	r.usesHistory = r.usesHistory || d.usesHistory
 	d.values, err = r.compileValues(d.Values, &r.defineTotals)
 	return err
 }
 
-// matters returns the function that tells whether a row can make a difference, or nil if all can. Rows of no variable
+// rowFilter returns the function that tells whether a row can make a difference, or nil if all can. Rows of no variable
 // make none in a pattern such as (A [^B] C), where any rows may come between those of the match.
-func (r *recognition) matters() func(args []*column.Vector, i int) bool {
+func (r *compiledMatch) rowFilter() func(args []*column.Vector, i int) bool {
 	for i, e := range r.Pattern.Elements() {
 		if e.Kind != [...]plan.PatternKind{plan.PatternRow, plan.PatternAbsent}[i%2] {
 			return nil
@@ -181,19 +181,19 @@ func (r *recognition) matters() func(args []*column.Vector, i int) bool {
 	}
 }
 
-// marks is a set of steps that can be emptied at no cost.
-type marks struct {
-	at    []int64
-	round int64
+// stepSet is a set of steps that can be emptied at no cost.
+type stepSet struct {
+	at         []int64
+	generation int64
 }
 
-func (m *marks) clear() { m.round++ }
+func (m *stepSet) clear() { m.generation++ }
 
-func (m *marks) has(step int) bool { return m.at[step] == m.round }
+func (m *stepSet) has(step int) bool { return m.at[step] == m.generation }
 
 // add reports whether the step is new in the set.
-func (m *marks) add(step int) bool {
+func (m *stepSet) add(step int) bool {
 	isNew := !m.has(step)
-	m.at[step] = m.round
+	m.at[step] = m.generation
 	return isNew
 }

@@ -25,7 +25,7 @@ type matchPartition struct {
 	// Partial is ordered by the starting rows, and then by preference. One that is complete is the last of its start.
 	Partial []partialMatch
 
-	of *recognition `state:"-"`
+	of *compiledMatch `state:"-"`
 }
 
 // Stored: schemas have the name partialMatch and its exported fields. Never rename them.
@@ -42,13 +42,13 @@ func (m *matchPartition) receive(ctx orderedKey[matchResult], a arrival) {
 	}
 }
 
-func (m *matchPartition) waits() bool {
-	row, timeout := m.due()
+func (m *matchPartition) hasPendingWork() bool {
+	row, timeout := m.nextDue()
 	return row != operator.Never || timeout != operator.Never
 }
 
-// due returns the times of the next row, and of the next timeout.
-func (m *matchPartition) due() (row, timeout int64) {
+// nextDue returns the times of the next row, and of the next timeout.
+func (m *matchPartition) nextDue() (row, timeout int64) {
 	row, timeout = operator.Never, operator.Never
 	if m.Next < m.end() {
 		row = m.at(m.Next).time()
@@ -61,27 +61,27 @@ func (m *matchPartition) due() (row, timeout int64) {
 
 // run handles the rows and timeouts that are due, frees what is no longer needed, and waits for what comes next.
 func (m *matchPartition) run(ctx orderedKey[matchResult]) {
-	w := m.of.bench
+	w := m.of.scratch
 	for m.Next < m.end() || len(m.Partial) > 0 {
-		row, timeout := m.due()
+		row, timeout := m.nextDue()
 		due := min(row, timeout)
 		if due > m.Now {
-			wake(ctx, m.of.ordering, due)
+			setTimer(ctx, m.of.ordering, due)
 			break
 		}
 		switch {
 		case row < timeout:
 			w.now = row
-			m.offer(w)
+			m.consumeRow(w)
 		case timeout == operator.Never: // the input has ended
 			w.now = m.at(m.end() - 1).time()
-			m.expire()
+			m.expireOldest()
 		default:
 			w.now = timeout
-			m.expire()
+			m.expireOldest()
 		}
-		m.emit(ctx, w)
-		m.merge(w)
+		m.emitMatches(ctx, w)
+		m.dropRedundant(w)
 	}
 	keep := m.Next
 	if len(m.Partial) > 0 {
@@ -95,8 +95,8 @@ func (m *matchPartition) run(ctx orderedKey[matchResult]) {
 	}
 }
 
-// offer shows the next row to all partial matches, and to a new one.
-func (m *matchPartition) offer(w *matchBench) {
+// consumeRow shows the next row to all partial matches, and to a new one.
+func (m *matchPartition) consumeRow(w *matchScratch) {
 	clear(w.verdicts)
 	w.next = w.next[:0]
 	first, done := 0, false // of the partial matches after the row that have the current start
@@ -106,68 +106,68 @@ func (m *matchPartition) offer(w *matchBench) {
 			first, done = len(w.next), false
 			w.tried.clear()
 			w.reached.clear()
-		} else if m.of.remembers { // two at the same step may still fare differently
+		} else if m.of.usesHistory { // two at the same step may still fare differently
 			w.tried.clear()
 		}
 		if !done {
-			done = m.try(w, q, q.Step)
-			m.settle(w, first, done)
+			done = m.tryStep(w, q, q.Step)
+			m.applyEagerMatch(w, first, done)
 		}
 	}
 	w.tried.clear()
 	w.reached.clear()
 	first = len(w.next)
-	m.settle(w, first, m.try(w, &partialMatch{}, m.of.start))
+	m.applyEagerMatch(w, first, m.tryStep(w, &partialMatch{}, m.of.start))
 	m.Partial = append(m.Partial[:0], w.next...)
 	clear(w.next)
 	m.Next++
 }
 
-// settle lets a match that has just become complete win over the others of its start, if the pattern is eager.
-func (m *matchPartition) settle(w *matchBench, first int, complete bool) {
+// applyEagerMatch lets a match that has just become complete win over the others of its start, if the pattern is eager.
+func (m *matchPartition) applyEagerMatch(w *matchScratch, first int, complete bool) {
 	if complete && m.of.eager {
 		w.next = slices.Delete(w.next, first, len(w.next)-1)
 	}
 }
 
-// try shows the row to a partial match at a step. It reports whether that has made a complete match, after which the
+// tryStep shows the row to a partial match at a step. It reports whether that has made a complete match, after which the
 // less preferred ones of the same start do not count.
-func (m *matchPartition) try(w *matchBench, q *partialMatch, step int) bool {
+func (m *matchPartition) tryStep(w *matchScratch, q *partialMatch, step int) bool {
 	if !w.tried.add(step) {
 		return false
 	}
 	s := m.of.steps[step]
 	switch s.kind {
 	case accept:
-		return m.keep(w, *q, step)
+		return m.addPartial(w, *q, step)
 	case fork:
-		return m.try(w, q, s.next) || m.try(w, q, s.other)
-	case pass:
-		if s.next != 0 && m.try(w, q, s.next) {
+		return m.tryStep(w, q, s.next) || m.tryStep(w, q, s.other)
+	case skipOthers:
+		if s.next != 0 && m.tryStep(w, q, s.next) {
 			return true
 		}
 	}
 	longer, fits := m.extend(w, q, s.variable)
-	if m.of.remembers {
+	if m.of.usesHistory {
 		w.reached.clear()
 	}
 	switch {
-	case s.kind == pass:
-		return !fits && m.keep(w, *q, step)
+	case s.kind == skipOthers:
+		return !fits && m.addPartial(w, *q, step)
 	case fits:
-		return m.keep(w, longer, s.next)
+		return m.addPartial(w, longer, s.next)
 	}
-	return s.kind == takeIfAny && m.try(w, q, s.other)
+	return s.kind == takeIfAny && m.tryStep(w, q, s.other)
 }
 
-// keep adds a partial match that waits at a step for the next row, and reports whether it is complete.
-func (m *matchPartition) keep(w *matchBench, q partialMatch, step int) bool {
+// addPartial adds a partial match that waits at a step for the next row, and reports whether it is complete.
+func (m *matchPartition) addPartial(w *matchScratch, q partialMatch, step int) bool {
 	if !w.reached.add(step) {
 		return false
 	}
 	s := m.of.steps[step]
 	if s.kind == fork {
-		return m.keep(w, q, s.next) || m.keep(w, q, s.other)
+		return m.addPartial(w, q, s.next) || m.addPartial(w, q, s.other)
 	}
 	if len(w.next) == maxPartialMatches {
 		operator.Must(fmt.Errorf("a partition has more than %d partial matches of the pattern (%s): "+
@@ -180,9 +180,9 @@ func (m *matchPartition) keep(w *matchBench, q partialMatch, step int) bool {
 }
 
 // extend returns a partial match with the row as one of a variable, and whether the row fits its definition.
-func (m *matchPartition) extend(w *matchBench, q *partialMatch, variable int) (longer partialMatch, fits bool) {
+func (m *matchPartition) extend(w *matchScratch, q *partialMatch, variable int) (longer partialMatch, fits bool) {
 	d, row, known := &m.of.definitions[variable], m.at(m.Next), &w.verdicts[variable]
-	if *known == unasked {
+	if *known == untested {
 		*known = mayHold
 		if d.Current != nil && w.column(row.Args, d.current).Null(0) {
 			*known = fails
@@ -200,16 +200,16 @@ func (m *matchPartition) extend(w *matchBench, q *partialMatch, variable int) (l
 	values.Reset()
 	values.Len = 1
 	for k, v := range d.values {
-		m.value(w, v, &longer.trail, longer.Totals, values.Columns[k])
+		m.appendValue(w, v, &longer.trail, longer.Totals, values.Columns[k])
 	}
 	truth, err := d.condition.Truths(values)
 	if err != nil {
 		operator.Must(fmt.Errorf("the definition of %s: %s", d.Variable, operator.ErrorReason(err)))
 	}
 	fits = truth[0] == expr.True
-	if !d.remembers && fits {
+	if !d.usesHistory && fits {
 		*known = holds
-	} else if !d.remembers {
+	} else if !d.usesHistory {
 		*known = fails
 	}
 	return longer, fits
@@ -223,8 +223,8 @@ func (m *matchPartition) startingBefore(i int) (n int) {
 	return n
 }
 
-// expire ends the partial matches of the first start. The most preferred one that needs no more rows is complete.
-func (m *matchPartition) expire() {
+// expireOldest ends the partial matches of the first start. The most preferred one that needs no more rows is complete.
+func (m *matchPartition) expireOldest() {
 	n := m.startingBefore(m.Partial[0].start() + 1)
 	k := slices.IndexFunc(m.Partial[:n], func(q partialMatch) bool { return m.of.complete[q.Step] })
 	if k >= 0 {
@@ -234,13 +234,13 @@ func (m *matchPartition) expire() {
 	m.Partial = m.Partial[n:]
 }
 
-// emit emits the complete matches that nothing can precede any more, and drops the partial matches that they skip.
-func (m *matchPartition) emit(ctx orderedKey[matchResult], w *matchBench) {
+// emitMatches emits the complete matches that nothing can precede any more, and drops the partial matches that they skip.
+func (m *matchPartition) emitMatches(ctx orderedKey[matchResult], w *matchScratch) {
 	for len(m.Partial) > 0 && m.Partial[0].Step == 0 {
 		t, key := &m.Partial[0].trail, stream.KeyOf[string](ctx.Scope())
-		emitAt(ctx, m.of.ordering, w.now)
+		setOutputTime(ctx, m.of.ordering, w.now)
 		resume := m.resumeAt(t)
-		m.measure(w, t, func(row column.Packed) { ctx.Emit(matchResult{key, row}) })
+		m.emitMeasures(w, t, func(row column.Packed) { ctx.Emit(matchResult{key, row}) })
 		m.Partial = m.Partial[m.startingBefore(resume):]
 	}
 }
@@ -266,10 +266,10 @@ func (m *matchPartition) resumeAt(t *trail) int {
 	return i
 }
 
-// merge drops partial matches that are at the same step as one of the first start, where both must fare alike: if they
+// dropRedundant drops partial matches that are at the same step as one of the first start, where both must fare alike: if they
 // complete, the first skips the other. So a long run of A costs one partial match of (A+ B), and not one for each row.
-func (m *matchPartition) merge(w *matchBench) {
-	if len(m.Partial) < 2 || m.of.Skip != plan.SkipPastLastRow || m.of.remembers || m.of.Within > 0 {
+func (m *matchPartition) dropRedundant(w *matchScratch) {
+	if len(m.Partial) < 2 || m.of.Skip != plan.SkipPastLastRow || m.of.usesHistory || m.of.Within > 0 {
 		return
 	}
 	w.reached.clear()

@@ -79,7 +79,7 @@ func (t *trail) each(f func(prefix *trail)) {
 // A matchValue is a plan.MatchValue that is compiled.
 type matchValue struct {
 	plan.MatchValue
-	counts    []bool // for each variable
+	reads     []bool // for each variable
 	argument  int    // position in Args
 	aggregate *expr.Aggregate
 	total     int // of an aggregate: position in the totals
@@ -97,10 +97,10 @@ type runningTotal struct {
 type matchTotals []*matchValue
 
 // compileValues also appends the aggregates among the values to totals.
-func (r *recognition) compileValues(values []plan.MatchValue, totals *matchTotals) ([]*matchValue, error) {
+func (r *compiledMatch) compileValues(values []plan.MatchValue, totals *matchTotals) ([]*matchValue, error) {
 	var all []*matchValue
 	for _, value := range values {
-		v := &matchValue{MatchValue: value, counts: r.among(value.Variables)}
+		v := &matchValue{MatchValue: value, reads: r.variableMask(value.Variables)}
 		all = append(all, v)
 		if v.Function == plan.MatchClassifier || v.Function == plan.MatchTime {
 			continue
@@ -123,8 +123,8 @@ func (r *recognition) compileValues(values []plan.MatchValue, totals *matchTotal
 	return all, nil
 }
 
-// among returns for each variable whether it is one of some. nil stands for all.
-func (r *recognition) among(names []string) []bool {
+// variableMask returns for each variable whether it is one of some. nil stands for all.
+func (r *compiledMatch) variableMask(names []string) []bool {
 	is := make([]bool, len(r.variables))
 	for i, name := range r.variables {
 		is[i] = names == nil || slices.Contains(names, name)
@@ -133,12 +133,12 @@ func (r *recognition) among(names []string) []bool {
 }
 
 // guard returns a condition that holds in all rows that a value can read, or nil. Its argument must not fail in others.
-func (r *recognition) guard(v *matchValue) *expr.Expr {
+func (r *compiledMatch) guard(v *matchValue) *expr.Expr {
 	if v.Argument == nil || v.Argument.Op == "col" || v.Back > 0 {
 		return nil
 	}
 	var conditions []*expr.Expr
-	for i, counts := range v.counts {
+	for i, counts := range v.reads {
 		if counts && r.definitions[i].Current == nil {
 			return nil
 		} else if counts {
@@ -149,9 +149,9 @@ func (r *recognition) guard(v *matchValue) *expr.Expr {
 }
 
 // add adds a row of a variable to the totals.
-func (all matchTotals) add(w *matchBench, totals []runningTotal, variable int, r *orderedRow) {
+func (all matchTotals) add(w *matchScratch, totals []runningTotal, variable int, r *orderedRow) {
 	for k, v := range all {
-		if v.counts[variable] {
+		if v.reads[variable] {
 			mustCompute(v.Name, v.aggregate.Add(&totals[k].Slot, &totals[k].Tail, w.column(r.Args, v.argument), 0))
 		}
 	}
@@ -170,8 +170,8 @@ func (all matchTotals) clone(totals []runningTotal) []runningTotal {
 	return copied
 }
 
-// value adds a value for the rows of a trail to a column.
-func (m *matchPartition) value(w *matchBench, v *matchValue, t *trail, totals []runningTotal, to *column.Vector) {
+// appendValue adds a value for the rows of a trail to a column.
+func (m *matchPartition) appendValue(w *matchScratch, v *matchValue, t *trail, totals []runningTotal, to *column.Vector) {
 	switch {
 	case v.aggregate != nil:
 		mustCompute(v.Name, v.aggregate.Result(to, &totals[v.total].Slot, &totals[v.total].Tail))
@@ -180,7 +180,7 @@ func (m *matchPartition) value(w *matchBench, v *matchValue, t *trail, totals []
 	case v.Function == plan.MatchTime:
 		to.AppendLong(w.now)
 	default:
-		i := t.find(v.counts, v.Offset, v.Function == plan.MatchLast) - v.Back
+		i := t.find(v.reads, v.Offset, v.Function == plan.MatchLast) - v.Back
 		if i >= m.Base {
 			to.AppendFrom(w.column(m.at(i).Args, v.argument), 0)
 		} else {
@@ -189,8 +189,8 @@ func (m *matchPartition) value(w *matchBench, v *matchValue, t *trail, totals []
 	}
 }
 
-// measure calls emit with the measures of a match: once, or for each of its rows.
-func (m *matchPartition) measure(w *matchBench, t *trail, emit func(column.Packed)) {
+// emitMeasures calls emit with the measures of a match: once, or for each of its rows.
+func (m *matchPartition) emitMeasures(w *matchScratch, t *trail, emit func(column.Packed)) {
 	r := m.of
 	final, running := r.measureTotals.clone(nil), r.measureTotals.clone(nil)
 	if len(final) > 0 {
@@ -200,9 +200,9 @@ func (m *matchPartition) measure(w *matchBench, t *trail, emit func(column.Packe
 		w.out.Reset()
 		for k, v := range r.measures {
 			if v.Final || !r.AllRows {
-				m.value(w, v, t, final, w.out.Columns[k])
+				m.appendValue(w, v, t, final, w.out.Columns[k])
 			} else {
-				m.value(w, v, prefix, running, w.out.Columns[k])
+				m.appendValue(w, v, prefix, running, w.out.Columns[k])
 			}
 		}
 		w.buf = r.results.Append(w.buf[:0], w.out.Columns, 0)

@@ -129,14 +129,14 @@ func newOrdering(
 		o.ttl = b.TTL
 	}
 	if kind == plan.EventTimeKind {
-		o.measure()
+		o.enableAxis()
 	}
 	o.partition, err = in.Indexes(partition)
 	return o, err
 }
 
-// measure gives each row its Place.
-func (o *ordering) measure() *axis {
+// enableAxis gives each row its Place.
+func (o *ordering) enableAxis() *axis {
 	o.axis = &axis{o.in.Schema.Fields[o.sorted[0]].Type, o.order[0].Order}
 	return o.axis
 }
@@ -161,15 +161,15 @@ func (o *ordering) argument(value, filter *expr.Expr) (int, error) {
 	return len(o.terms) - 1, err
 }
 
-// keeps describes what the operator's state depends on.
-func (o *ordering) keeps(op plan.Signed) string {
+// stateSignature describes what the operator's state depends on.
+func (o *ordering) stateSignature(op plan.Signed) string {
 	return fmt.Sprint(op.Signature(), ", time: ", int(o.time), ", ", rowkey.LayoutOf(o.in.Schema))
 }
 
-// arrivals adds the operators before the exchange. whole says whether each row needs all its columns. Rows for whose
+// addInput adds the operators before the exchange. whole says whether each row needs all its columns. Rows for whose
 // arguments matters returns false are left out; it may be nil.
-func (o *ordering) arrivals(
-	b *operator.Builder, rows Rows, whole bool, matters func(args []*column.Vector, i int) bool,
+func (o *ordering) addInput(
+	b *operator.Builder, rows Rows, needsRow bool, filter func(args []*column.Vector, i int) bool,
 ) stream.Keyed[string, arrival] {
 	width := len(o.in.Schema.Fields)
 	o.args = column.NewLayout(&o.arguments)
@@ -194,10 +194,10 @@ func (o *ordering) arrivals(
 		}
 		return made, nil
 	})
-	letters := o.time == plan.EventTimeKind && o.late.AreDeadLetters()
+	deadLetters := o.time == plan.EventTimeKind && o.late.AreDeadLetters()
 	return stream.KeyBy(operator.Pack(rows, o.name+" packed", func(p *operator.RowPacker, r Row) (a arrival, ok bool) {
 		args, i := r.Batch.Columns[width:], int(r.At)
-		if matters != nil && !matters(args, i) {
+		if filter != nil && !filter(args, i) {
 			return a, false
 		}
 		a.Key, a.Gone = p.Key(r, o.partition), r.Gone()
@@ -208,13 +208,13 @@ func (o *ordering) arrivals(
 		a.Row.Sort = p.Keep(p.Buf)
 		p.Buf = o.args.Append(p.Buf[:0], args, i)
 		a.Row.Args = column.Packed(p.Keep(p.Buf))
-		if whole || letters {
+		if needsRow || deadLetters {
 			a.Row.Row = p.Row(r, o.rows)
 		}
 		if o.axis != nil {
 			a.Row.Place = o.axis.placeOf(r.Batch.Columns[o.sorted[0]], i)
 		}
-		if letters && r.From != nil {
+		if deadLetters && r.From != nil {
 			a.Source, a.Split, a.Offset = r.From.Source, r.From.Split, r.From.Offset
 		}
 		return a, true

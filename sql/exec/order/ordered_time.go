@@ -38,8 +38,8 @@ type timeline struct {
 	Begun bool
 }
 
-// advance moves to the watermark or the clock.
-func advance[T any](ctx orderedKey[T], o *ordering, t *timeline) {
+// advanceTime moves to the watermark or the clock.
+func advanceTime[T any](ctx orderedKey[T], o *ordering, t *timeline) {
 	now := operator.AddTime(operator.TimerWatermark(ctx), -o.lag)
 	if o.time == plan.ProcessingTime && !ctx.Ended() {
 		now = ctx.ProcessingTime().UnixMicro()
@@ -54,8 +54,8 @@ func advance[T any](ctx orderedKey[T], o *ordering, t *timeline) {
 // admit reports whether a row is on time, and otherwise applies the job's policy. By processing time all rows are on
 // time, and admit orders them as they arrive.
 func admit[T any](ctx orderedKey[T], o *ordering, t *timeline, rows *orderedRows, a *arrival) bool {
-	advance(ctx, o, t)
-	stayAlive(ctx, o)
+	advanceTime(ctx, o, t)
+	renewTTL(ctx, o)
 	if o.time == plan.ProcessingTime {
 		a.Row.Sort, a.Row.Place = string(binary.BigEndian.AppendUint64(nil, uint64(rows.Seq))), column.DecimalFromInt64(t.Now)
 		return true
@@ -74,15 +74,15 @@ func admit[T any](ctx orderedKey[T], o *ordering, t *timeline, rows *orderedRows
 
 const idleTimer = "idle"
 
-// stayAlive starts the partition's time to live anew.
-func stayAlive[C operator.TimeContext](ctx C, o *ordering) {
+// renewTTL starts the partition's time to live anew.
+func renewTTL[C operator.TimeContext](ctx C, o *ordering) {
 	if o.ttl > 0 {
 		ctx.SetProcessingTimer(idleTimer, ctx.ProcessingTime().Add(o.ttl))
 	}
 }
 
-// wake sets the timer of a partition that follows time. At the end of the input it fires in any case.
-func wake[T any](ctx orderedKey[T], o *ordering, at int64) {
+// setTimer sets the timer of a partition that follows time. At the end of the input it fires in any case.
+func setTimer[T any](ctx orderedKey[T], o *ordering, at int64) {
 	switch {
 	case o.time != plan.ProcessingTime:
 		ctx.SetTimer(time.UnixMicro(min(operator.AddTime(at, o.lag), spi.FinalWatermark)))
@@ -93,8 +93,8 @@ func wake[T any](ctx orderedKey[T], o *ordering, at int64) {
 	}
 }
 
-// emitAt gives the next results the event time of a row with that time in its column.
-func emitAt[T any](ctx orderedKey[T], o *ordering, at int64) {
+// setOutputTime gives the next results the event time of a row with that time in its column.
+func setOutputTime[T any](ctx orderedKey[T], o *ordering, at int64) {
 	if o.time == plan.EventTimeKind {
 		ctx.SetTime(time.UnixMicro(operator.AddTime(at, o.lag)))
 	}
@@ -106,26 +106,26 @@ type timedPartition[T any] interface {
 	receive(ctx orderedKey[T], a arrival)
 	// run processes what is due, frees what is no longer needed, and sets the timer for what comes next.
 	run(ctx orderedKey[T])
-	// waits reports whether something will be due at a later time even if no more rows come.
-	waits() bool
+	// hasPendingWork reports whether something will be due at a later time even if no more rows come.
+	hasPendingWork() bool
 }
 
 func (t *timeline) clock() *timeline { return t }
 
-// A timeFollower is one subtask of an operator whose state S is a timedPartition.
-type timeFollower[S, T any] struct {
+// A timeProcessor is one subtask of an operator whose state S is a timedPartition.
+type timeProcessor[S, T any] struct {
 	operator.HoldsNothing[orderedState[S], T]
 	*ordering
 	open func(*S) timedPartition[T] // makes a new or a loaded state ready for use
 }
 
-// followTime adds such an operator. opener is called for each subtask.
-func followTime[S, T any](o *ordering, in stream.Keyed[string, arrival],
+// addTimeProcessor adds such an operator. opener is called for each subtask.
+func addTimeProcessor[S, T any](o *ordering, in stream.Keyed[string, arrival],
 	opener func() func(*S) timedPartition[T]) stream.Stream[T] {
 	byClock := o.time == plan.ProcessingTime
 	spec := stream.KeyedSpec[orderedState[S], arrival, T]{Timers: true, ProcessingTimers: byClock || o.ttl > 0}
 	spec.New = func() stream.KeyedProcessor[orderedState[S], arrival, T] {
-		return &timeFollower[S, T]{ordering: o, open: opener()}
+		return &timeProcessor[S, T]{ordering: o, open: opener()}
 	}
 	if byClock {
 		return stream.ProcessKeyed(o.name, spec, in)
@@ -137,7 +137,7 @@ func followTime[S, T any](o *ordering, in stream.Keyed[string, arrival],
 }
 
 // Process implements stream.KeyedProcessor.
-func (f *timeFollower[S, T]) Process(keys stream.Keys[orderedState[S], T], _ int, rows []arrival) error {
+func (f *timeProcessor[S, T]) Process(keys stream.Keys[orderedState[S], T], _ int, rows []arrival) error {
 	ctx := orderedKey[T](keys)
 	for i := range rows {
 		p := f.open(&keys.Change(i).State)
@@ -148,26 +148,26 @@ func (f *timeFollower[S, T]) Process(keys stream.Keys[orderedState[S], T], _ int
 }
 
 // OnTimers implements stream.TimedProcessor.
-func (f *timeFollower[S, T]) OnTimers(keys stream.Keys[orderedState[S], T]) error {
+func (f *timeProcessor[S, T]) OnTimers(keys stream.Keys[orderedState[S], T]) error {
 	ctx := orderedKey[T](keys)
 	for i := range keys.Len() {
 		p := f.open(&keys.Change(i).State)
-		advance(ctx, f.ordering, p.clock())
+		advanceTime(ctx, f.ordering, p.clock())
 		p.run(ctx)
 	}
 	return nil
 }
 
 // OnProcessingTimer implements stream.ProcessingTimedProcessor. An idle partition ends as it would with the input.
-func (f *timeFollower[S, T]) OnProcessingTimer(key stream.Keys[orderedState[S], T], name string) error {
+func (f *timeProcessor[S, T]) OnProcessingTimer(key stream.Keys[orderedState[S], T], name string) error {
 	ctx, p := orderedKey[T](key), f.open(&key.Change(0).State)
-	advance(ctx, f.ordering, p.clock())
+	advanceTime(ctx, f.ordering, p.clock())
 	switch {
 	case name != idleTimer:
 		p.run(ctx)
 	case ctx.Ended():
-	case p.waits():
-		stayAlive(ctx, f.ordering)
+	case p.hasPendingWork():
+		renewTTL(ctx, f.ordering)
 	default:
 		p.clock().Now = operator.Never
 		p.run(ctx)

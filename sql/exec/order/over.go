@@ -11,20 +11,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An analysis is a plan.Over that is compiled.
-type analysis struct {
+// An compiledOver is a plan.Over that is compiled.
+type compiledOver struct {
 	*ordering
 	calls   []overCall
 	results *column.Layout
 	forgets bool           // see plan.Over.Forgets
 	added   *column.Schema // the columns of the results
-	bench   *overBench     // see forSubtask
+	scratch *overScratch   // see forSubtask
 }
 
 // forSubtask returns a copy with a bench of its own.
-func (a *analysis) forSubtask() *analysis {
+func (a *compiledOver) forSubtask() *compiledOver {
 	own := *a
-	own.bench = &overBench{argumentCache: a.newArgumentCache(), out: column.NewBatch(a.added)}
+	own.scratch = &overScratch{argumentCache: a.newArgumentCache(), out: column.NewBatch(a.added)}
 	return &own
 }
 
@@ -43,8 +43,8 @@ type overCall struct {
 	fallback int // position in Args of the default, or -1
 }
 
-// An overBench is the memory in which a subtask evaluates window functions.
-type overBench struct {
+// An overScratch is the memory in which a subtask evaluates window functions.
+type overScratch struct {
 	argumentCache
 	out *column.Batch
 	buf []byte
@@ -68,19 +68,19 @@ func AddOver(b *operator.Builder, n *plan.Node, op plan.Over, rows Rows) (Rows, 
 	}
 	width := len(o.in.Schema.Fields)
 	added := &column.Schema{Fields: n.Schema.Fields[width:]}
-	a := &analysis{ordering: o, calls: make([]overCall, len(op.Calls)), forgets: op.Forgets()}
+	a := &compiledOver{ordering: o, calls: make([]overCall, len(op.Calls)), forgets: op.Forgets()}
 	a.added, a.results = added, column.NewLayout(added)
 	for i, c := range op.Calls {
 		if a.calls[i], err = a.compile(op, c, added.Fields[i]); err != nil {
 			return rows, fmt.Errorf("%s: %w", c.Name, err)
 		}
 	}
-	in := o.arrivals(b, rows, true, nil)
+	in := o.addInput(b, rows, true, nil)
 	var results stream.Stream[overResult]
 	if o.time == plan.NotTime {
-		results = a.followChanges(in)
+		results = a.addUpdater(in)
 	} else {
-		results = followTime(o, in, func() func(*timedOver) timedPartition[overResult] {
+		results = addTimeProcessor(o, in, func() func(*timedOver) timedPartition[overResult] {
 			own := a.forSubtask()
 			return func(p *timedOver) timedPartition[overResult] {
 				p.of = own
@@ -95,7 +95,7 @@ func AddOver(b *operator.Builder, n *plan.Node, op plan.Over, rows Rows) (Rows, 
 			return operator.UnpackEach(to, o.rows, rows, rowOf)
 		})
 	}
-	return operator.Unpack(results.Keeps(o.keeps(op)), n.Name, n.Schema, overResult.kind,
+	return operator.Unpack(results.Keeps(o.stateSignature(op)), n.Name, n.Schema, overResult.kind,
 		func(to []*column.Vector, results []overResult) error {
 			if err := operator.UnpackEach(to, o.rows, results, rowOf); err != nil {
 				return err
@@ -106,7 +106,7 @@ func AddOver(b *operator.Builder, n *plan.Node, op plan.Over, rows Rows) (Rows, 
 		}), nil
 }
 
-func (a *analysis) compile(op plan.Over, call plan.OverCall, result column.Field) (c overCall, err error) {
+func (a *compiledOver) compile(op plan.Over, call plan.OverCall, result column.Field) (c overCall, err error) {
 	c = overCall{OverCall: call, fallback: -1, result: column.NewLayout(column.NewSchema(result))}
 	if c.frame, err = a.compileFrame(call.Sees()); err != nil || call.Numbers() {
 		return c, err
@@ -134,7 +134,7 @@ type overPartition struct {
 	orderedRows
 	Frames []frameState // for each call
 
-	of *analysis `state:"-"`
+	of *compiledOver `state:"-"`
 	// For each call that ignores nulls, the rows whose argument is not null. open builds them.
 	present []stream.Sorted[*orderedRow] `state:"-"`
 }
@@ -150,8 +150,8 @@ type frameState struct {
 }
 
 // open prepares a new or a loaded partition.
-func (p *overPartition) open() *overBench {
-	w := p.of.bench
+func (p *overPartition) open() *overScratch {
+	w := p.of.scratch
 	if p.present != nil {
 		return w
 	}
@@ -166,7 +166,7 @@ func (p *overPartition) open() *overBench {
 		p.present = append(p.present, make([]stream.Sorted[*orderedRow], k+1-len(p.present))...)
 		for i := p.Base; i < p.end(); i++ {
 			r := p.at(i)
-			if p.offers(w, k, r) {
+			if p.isCandidate(w, k, r) {
 				p.present[k].Insert(p.present[k].Len(), r)
 			}
 		}
@@ -174,30 +174,30 @@ func (p *overPartition) open() *overBench {
 	return w
 }
 
-// offers reports whether call k may pick a row.
-func (p *overPartition) offers(w *overBench, k int, r *orderedRow) bool {
+// isCandidate reports whether call k may pick a row.
+func (p *overPartition) isCandidate(w *overScratch, k int, r *orderedRow) bool {
 	c := &p.of.calls[k]
 	return !c.IgnoreNulls || !w.column(r.Args, c.argument).Null(0)
 }
 
 // add inserts a row, and returns its position.
-func (p *overPartition) add(w *overBench, row orderedRow) int {
+func (p *overPartition) add(w *overScratch, row orderedRow) int {
 	i := p.insert(row)
-	p.account(w, i, 1)
+	p.adjustFrames(w, i, 1)
 	return i
 }
 
-// account tells the calls that row i was inserted, or with the sign -1 that it will be deleted.
-func (p *overPartition) account(w *overBench, i, sign int) {
+// adjustFrames tells the calls that row i was inserted, or with the sign -1 that it will be deleted.
+func (p *overPartition) adjustFrames(w *overScratch, i, sign int) {
 	r := p.at(i)
 	for k := range p.of.calls {
 		switch c, s := &p.of.calls[k], &p.Frames[k]; {
 		case c.aggregate != nil && i < s.From:
 			s.From, s.To = s.From+sign, s.To+sign
 		case c.aggregate != nil && i < s.To:
-			p.fold(w, k, i, sign)
+			p.accumulate(w, k, i, sign)
 			s.To += sign
-		case !c.IgnoreNulls || !p.offers(w, k, r):
+		case !c.IgnoreNulls || !p.isCandidate(w, k, r):
 		case sign > 0:
 			p.present[k].Insert(indexIn(&p.present[k], r), r)
 		default:
@@ -206,8 +206,8 @@ func (p *overPartition) account(w *overBench, i, sign int) {
 	}
 }
 
-// fold adds row i to the aggregate of call k, or retracts it.
-func (p *overPartition) fold(w *overBench, k, i, sign int) {
+// accumulate adds row i to the aggregate of call k, or retracts it.
+func (p *overPartition) accumulate(w *overScratch, k, i, sign int) {
 	c, s := &p.of.calls[k], &p.Frames[k]
 	v := w.column(p.at(i).Args, c.argument)
 	if sign > 0 {
@@ -217,35 +217,35 @@ func (p *overPartition) fold(w *overBench, k, i, sign int) {
 	}
 }
 
-// move gives the aggregate of call k other rows. It starts anew where that is less work.
-func (p *overPartition) move(w *overBench, k, from, to int) {
+// moveFrame gives the aggregate of call k other rows. It starts anew where that is less work.
+func (p *overPartition) moveFrame(w *overScratch, k, from, to int) {
 	s := &p.Frames[k]
 	if max(from-s.From, s.From-from)+max(to-s.To, s.To-to) > to-from {
 		*s = frameState{From: from, To: from, Shown: s.Shown}
 	}
 	for ; s.From > from; s.From-- {
-		p.fold(w, k, s.From-1, 1)
+		p.accumulate(w, k, s.From-1, 1)
 	}
 	for ; s.To < to; s.To++ {
-		p.fold(w, k, s.To, 1)
+		p.accumulate(w, k, s.To, 1)
 	}
 	for ; s.From < from; s.From++ {
-		p.fold(w, k, s.From, -1)
+		p.accumulate(w, k, s.From, -1)
 	}
 	for ; s.To > to; s.To-- {
-		p.fold(w, k, s.To-1, -1)
+		p.accumulate(w, k, s.To-1, -1)
 	}
 }
 
 // aggregate adds the result of call k over some rows to its column.
-func (p *overPartition) aggregate(w *overBench, k, from, to int) {
-	p.move(w, k, from, max(from, to))
+func (p *overPartition) aggregate(w *overScratch, k, from, to int) {
+	p.moveFrame(w, k, from, max(from, to))
 	c, s := &p.of.calls[k], &p.Frames[k]
 	mustCompute(c.Name, c.aggregate.Result(w.out.Columns[k], &s.Slot, &s.Tail))
 }
 
-// offered returns how many rows before position i call k may pick, without those that were dropped.
-func (p *overPartition) offered(k, i int) int {
+// candidatesBefore returns how many rows before position i call k may pick, without those that were dropped.
+func (p *overPartition) candidatesBefore(k, i int) int {
 	switch {
 	case i <= p.Base:
 		return 0
@@ -257,8 +257,8 @@ func (p *overPartition) offered(k, i int) int {
 	return indexIn(&p.present[k], p.at(i))
 }
 
-// offer returns row number n of those that call k may pick.
-func (p *overPartition) offer(k, n int) *orderedRow {
+// candidate returns row number n of those that call k may pick.
+func (p *overPartition) candidate(k, n int) *orderedRow {
 	if p.of.calls[k].IgnoreNulls {
 		return p.present[k].At(n)
 	}
@@ -268,7 +268,7 @@ func (p *overPartition) offer(k, n int) *orderedRow {
 // pick returns the number of the row that call k picks for row i. It is negative for one in Earlier.
 func (p *overPartition) pick(k, i int) (n int, ok bool) {
 	c := &p.of.calls[k]
-	from, to := p.offered(k, c.frame.from(&p.orderedRows, i))-len(p.Frames[k].Earlier), p.offered(k, c.frame.to(&p.orderedRows, i))
+	from, to := p.candidatesBefore(k, c.frame.from(&p.orderedRows, i))-len(p.Frames[k].Earlier), p.candidatesBefore(k, c.frame.to(&p.orderedRows, i))
 	if c.fromEnd {
 		return to - c.nth, to-from >= c.nth
 	}
@@ -276,7 +276,7 @@ func (p *overPartition) pick(k, i int) (n int, ok bool) {
 }
 
 // evaluate returns the results for row i. They are valid until the next use of the bench.
-func (p *overPartition) evaluate(w *overBench, i int) []byte {
+func (p *overPartition) evaluate(w *overScratch, i int) []byte {
 	w.out.Reset()
 	for k := range p.of.calls {
 		c, to := &p.of.calls[k], w.out.Columns[k]
@@ -289,12 +289,12 @@ func (p *overPartition) evaluate(w *overBench, i int) []byte {
 			continue
 		}
 		if c.nth == 0 {
-			p.number(c, i, to)
+			p.appendNumber(c, i, to)
 			continue
 		}
 		switch n, ok := p.pick(k, i); {
 		case ok && n >= 0:
-			to.AppendFrom(w.column(p.offer(k, n).Args, c.argument), 0)
+			to.AppendFrom(w.column(p.candidate(k, n).Args, c.argument), 0)
 		case ok:
 			earlier := p.Frames[k].Earlier
 			to.AppendFrom(w.column(earlier[len(earlier)+n], c.argument), 0)
@@ -309,7 +309,7 @@ func (p *overPartition) evaluate(w *overBench, i int) []byte {
 }
 
 // evaluateExcluding adds the result of call k for row i to its column, if its frame has EXCLUDE.
-func (p *overPartition) evaluateExcluding(w *overBench, k, i int) {
+func (p *overPartition) evaluateExcluding(w *overScratch, k, i int) {
 	c, l, out := &p.of.calls[k], &p.orderedRows, w.out.Columns[k]
 	from, to, hole := c.frame.from(l, i), c.frame.to(l, i), rowSpan{i, i + 1}
 	if c.Frame.Exclude != "CURRENT ROW" {
@@ -320,11 +320,11 @@ func (p *overPartition) evaluateExcluding(w *overBench, k, i int) {
 		foldHole := func(sign int) {
 			for j := max(from, hole.from); j < min(to, hole.to); j++ {
 				if excluded(j) {
-					p.fold(w, k, j, sign)
+					p.accumulate(w, k, j, sign)
 				}
 			}
 		}
-		p.move(w, k, from, max(from, to))
+		p.moveFrame(w, k, from, max(from, to))
 		foldHole(-1)
 		mustCompute(c.Name, c.aggregate.Result(out, &p.Frames[k].Slot, &p.Frames[k].Tail))
 		foldHole(1)
@@ -335,7 +335,7 @@ func (p *overPartition) evaluateExcluding(w *overBench, k, i int) {
 		j, step = to-1, -1
 	}
 	for seen := 0; j >= from && j < to; j += step {
-		if !excluded(j) && p.offers(w, k, p.at(j)) {
+		if !excluded(j) && p.isCandidate(w, k, p.at(j)) {
 			seen++
 		}
 		if seen == c.nth {
@@ -347,10 +347,10 @@ func (p *overPartition) evaluateExcluding(w *overBench, k, i int) {
 }
 
 // peers is the frame of the rows that tie with the current one.
-var peers = frame{start: edge{kind: atPeers}, end: edge{kind: atPeers}}
+var peers = frame{start: frameBound{kind: atPeers}, end: frameBound{kind: atPeers}}
 
-// number adds the result of a function that numbers rows. dense_rank needs that of the row before.
-func (p *overPartition) number(c *overCall, i int, to *column.Vector) {
+// appendNumber adds the result of a function that numbers rows. dense_rank needs that of the row before.
+func (p *overPartition) appendNumber(c *overCall, i int, to *column.Vector) {
 	l, size := &p.orderedRows, p.end()
 	switch c.Function {
 	case "row_number":

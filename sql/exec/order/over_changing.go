@@ -28,22 +28,22 @@ type (
 
 // An overUpdater is one subtask of an OVER with such partitions. It holds those that have changed.
 type overUpdater struct {
-	*analysis
-	gone            []overResult // the deletes, which wait so that they leave with the rows that replace them
-	goneBytes       int
-	held, mostStale int
+	*compiledOver
+	deletes        []overResult // the deletes, which wait so that they leave with the rows that replace them
+	deleteBytes    int
+	held, maxStale int
 }
 
 const (
-	heldOverRows = 1 << 17 // in all held partitions, which cannot be evicted
-	heldSpans    = 256     // of one partition, in which each change moves them all
+	maxHeldRows   = 1 << 17 // in all held partitions, which cannot be evicted
+	maxStaleSpans = 256     // of one partition, in which each change moves them all
 )
 
-// followChanges adds that operator.
-func (a *analysis) followChanges(in stream.Keyed[string, arrival]) stream.Stream[overResult] {
+// addUpdater adds that operator.
+func (a *compiledOver) addUpdater(in stream.Keyed[string, arrival]) stream.Stream[overResult] {
 	spec := stream.KeyedSpec[overState, arrival, overResult]{ProcessingTimers: a.ttl > 0}
 	spec.New = func() stream.KeyedProcessor[overState, arrival, overResult] {
-		return &overUpdater{analysis: a.forSubtask()}
+		return &overUpdater{compiledOver: a.forSubtask()}
 	}
 	return stream.ProcessKeyed(a.name, spec, in)
 }
@@ -53,33 +53,33 @@ func (u *overUpdater) Process(keys overKeys, _ int, rows []arrival) error {
 	u.held += len(rows)
 	for i := range rows {
 		p := &keys.Change(i).State
-		p.of = u.analysis
+		p.of = u.compiledOver
 		if keys.Hold() {
 			u.held += p.end()
 		}
-		stayAlive(keys, u.ordering)
+		renewTTL(keys, u.ordering)
 		r := p.receive(keys, rows[i])
 		if r != nil && r.Out != "" {
-			u.gone = append(u.gone, overResult{stream.Delete, r.Row, r.Out})
-			u.goneBytes += operator.RowOverhead + len(r.Row) + len(r.Out)
+			u.deletes = append(u.deletes, overResult{stream.Delete, r.Row, r.Out})
+			u.deleteBytes += operator.RowOverhead + len(r.Row) + len(r.Out)
 		}
-		u.mostStale = max(u.mostStale, len(p.stale))
+		u.maxStale = max(u.maxStale, len(p.stale))
 	}
 	return nil
 }
 
 // Full implements stream.KeyedProcessor.
 func (u *overUpdater) Full() bool {
-	return u.held >= heldOverRows || u.mostStale >= heldSpans || u.goneBytes >= operator.HeldBytes
+	return u.held >= maxHeldRows || u.maxStale >= maxStaleSpans || u.deleteBytes >= operator.HeldBytes
 }
 
 // Release implements stream.KeyedProcessor.
 func (u *overUpdater) Release(keys overKeys) error {
-	for _, r := range u.gone {
+	for _, r := range u.deletes {
 		keys.Emit(r)
 	}
-	clear(u.gone)
-	*u = overUpdater{analysis: u.analysis, gone: u.gone[:0]}
+	clear(u.deletes)
+	*u = overUpdater{compiledOver: u.compiledOver, deletes: u.deletes[:0]}
 	for i := range keys.Len() {
 		p := &keys.Change(i).State
 		if p.end() == 0 && len(p.Owed) == 0 {
@@ -87,7 +87,7 @@ func (u *overUpdater) Release(keys overKeys) error {
 			continue
 		}
 		p.checkWholeAggregates()
-		p.refresh(keys)
+		p.emitUpdates(keys)
 	}
 	return nil
 }
@@ -117,26 +117,26 @@ func (p *changingOver) receive(keys overKeys, a arrival) (gone *orderedRow) {
 	}
 	if !a.Gone {
 		i := p.add(w, a.Row)
-		p.shift(i, 1)
+		p.shiftStale(i, 1)
 		p.invalidate(w, i)
 		return nil
 	}
 	a.Row.Seq = p.Seq + 1 // so that it finds the last of equal rows
 	i := p.find(&a.Row) - 1
 	if i < 0 || p.at(i).Row != a.Row.Row {
-		p.owe(keys, a.Row.Row)
+		p.recordEarlyRetraction(keys, a.Row.Row)
 		return nil
 	}
 	gone = p.at(i)
 	p.invalidate(w, i)
-	p.account(w, i, -1)
+	p.adjustFrames(w, i, -1)
 	p.List.Delete(i)
-	p.shift(i, -1)
+	p.shiftStale(i, -1)
 	return gone
 }
 
-// owe notes a retraction that has found no row. With a time to live, its row has more likely expired than is still to come.
-func (p *changingOver) owe(keys overKeys, row column.Packed) {
+// recordEarlyRetraction notes a retraction that has found no row. With a time to live, its row has more likely expired than is still to come.
+func (p *changingOver) recordEarlyRetraction(keys overKeys, row column.Packed) {
 	if p.of.ttl > 0 {
 		keys.Count(operator.UnmatchedRetractionsMetric, 1)
 		return
@@ -147,8 +147,8 @@ func (p *changingOver) owe(keys overKeys, row column.Packed) {
 	p.Owed[string(row.Clone())]++
 }
 
-// shift moves the stale spans for a row that has come or gone at position i.
-func (p *changingOver) shift(i, by int) {
+// shiftStale moves the stale spans for a row that has come or gone at position i.
+func (p *changingOver) shiftStale(i, by int) {
 	for k := range p.stale {
 		s := &p.stale[k]
 		if i < s.from {
@@ -160,7 +160,7 @@ func (p *changingOver) shift(i, by int) {
 	}
 }
 
-func (p *changingOver) note(s rowSpan) {
+func (p *changingOver) markStale(s rowSpan) {
 	s = rowSpan{max(s.from, 0), min(s.to, p.end())}
 	switch n := len(p.stale) - 1; {
 	case s.from >= s.to:
@@ -172,27 +172,27 @@ func (p *changingOver) note(s rowSpan) {
 }
 
 // invalidate notes the rows whose results depend on whether row i is there.
-func (p *changingOver) invalidate(w *overBench, i int) {
+func (p *changingOver) invalidate(w *overScratch, i int) {
 	for k := range p.of.calls {
 		c := &p.of.calls[k]
 		start, end := c.frame.start.rows, c.frame.end.rows
-		p.note(rowSpan{i - max(start, end, 0), i + 1 - min(start, end, 0)}) // an edge of theirs is counted across row i
+		p.markStale(rowSpan{i - max(start, end, 0), i + 1 - min(start, end, 0)}) // an edge of theirs is counted across row i
 		if c.frame.irregular {
-			p.note(rowSpan{0, p.end()})
-		} else if !c.wholeAggregate() && p.offers(w, k, p.at(i)) {
-			p.note(p.seeing(k, i))
+			p.markStale(rowSpan{0, p.end()})
+		} else if !c.isWholeAggregate() && p.isCandidate(w, k, p.at(i)) {
+			p.markStale(p.dependentRows(k, i))
 		}
 	}
 }
 
-// wholeAggregate reports whether the call is an aggregate with one result for all rows. Many changes leave that as it is.
-func (c *overCall) wholeAggregate() bool {
-	return c.aggregate != nil && c.frame.start.kind == atEnd && c.frame.end.kind == atEnd && !c.frame.irregular
+// isWholeAggregate reports whether the call is an aggregate with one result for all rows. Many changes leave that as it is.
+func (c *overCall) isWholeAggregate() bool {
+	return c.aggregate != nil && c.frame.start.kind == unbounded && c.frame.end.kind == unbounded && !c.frame.irregular
 }
 
-// seeing returns the rows whose frames of call k contain row i. Of a function that picks, it leaves out those that
+// dependentRows returns the rows whose frames of call k contain row i. Of a function that picks, it leaves out those that
 // find their value before they get to it.
-func (p *changingOver) seeing(k, i int) rowSpan {
+func (p *changingOver) dependentRows(k, i int) rowSpan {
 	c, l := &p.of.calls[k], &p.orderedRows
 	endsAfter := func(i int) int { return sort.Search(p.end(), func(j int) bool { return c.frame.to(l, j) > i }) }
 	startsAfter := func(i int) int { return sort.Search(p.end(), func(j int) bool { return c.frame.from(l, j) > i }) }
@@ -200,11 +200,11 @@ func (p *changingOver) seeing(k, i int) rowSpan {
 	if c.nth == 0 {
 		return s
 	}
-	switch n := p.offered(k, i); {
-	case c.fromEnd && n+c.nth < p.offered(k, p.end()):
-		s.to = min(s.to, endsAfter(p.find(p.offer(k, n+c.nth))))
+	switch n := p.candidatesBefore(k, i); {
+	case c.fromEnd && n+c.nth < p.candidatesBefore(k, p.end()):
+		s.to = min(s.to, endsAfter(p.find(p.candidate(k, n+c.nth))))
 	case !c.fromEnd && n >= c.nth:
-		s.from = max(s.from, startsAfter(p.find(p.offer(k, n-c.nth))))
+		s.from = max(s.from, startsAfter(p.find(p.candidate(k, n-c.nth))))
 	}
 	return s
 }
@@ -214,7 +214,7 @@ func (p *changingOver) checkWholeAggregates() {
 	w.out.Reset()
 	for k := range p.of.calls {
 		c := &p.of.calls[k]
-		if c.wholeAggregate() {
+		if c.isWholeAggregate() {
 			p.aggregate(w, k, 0, p.end())
 			w.buf = c.result.Append(w.buf[:0], w.out.Columns[k:], 0)
 			if string(w.buf) != string(p.Frames[k].Shown) {
@@ -225,8 +225,8 @@ func (p *changingOver) checkWholeAggregates() {
 	}
 }
 
-// refresh evaluates the stale rows in their order, and emits those whose results have changed.
-func (p *changingOver) refresh(keys overKeys) {
+// emitUpdates evaluates the stale rows in their order, and emits those whose results have changed.
+func (p *changingOver) emitUpdates(keys overKeys) {
 	w := p.open()
 	slices.SortFunc(p.stale, func(a, b rowSpan) int { return cmp.Compare(a.from, b.from) })
 	i := 0

@@ -55,7 +55,7 @@ func ordinalOf(x float64) column.Decimal {
 }
 
 // shift returns the place at the distance of an edge from another.
-func (a *axis) shift(place column.Decimal, e *edge) column.Decimal {
+func (a *axis) shift(place column.Decimal, e *frameBound) column.Decimal {
 	if isNullPlace(place) {
 		return place
 	}
@@ -95,55 +95,55 @@ func (a *axis) shiftMonths(place column.Decimal, months int64) column.Decimal {
 	return place
 }
 
-// An edge is a plan.Bound that is compiled. Its distances are negative before the current row.
-type edge struct {
-	kind edgeKind
+// An frameBound is a plan.Bound that is compiled. Its distances are negative before the current row.
+type frameBound struct {
+	kind boundKind
 	rows int
 	plan.Distance
 }
 
-type edgeKind uint8
+type boundKind uint8
 
 const (
-	atEnd      edgeKind = iota // of the partition
-	byRows                     // a number of rows away
-	atPeers                    // the first or the last row with the same sort keys
-	byDistance                 // in the first sort key
+	unbounded  boundKind = iota // of the partition
+	byRows                      // a number of rows away
+	atPeers                     // the first or the last row with the same sort keys
+	byDistance                  // in the first sort key
 )
 
 // A frame is a plan.Frame that is compiled. Unless it is irregular, no edge moves back from one row to the next.
 type frame struct {
-	start, end edge
+	start, end frameBound
 	axis       *axis // of edges byDistance
 	irregular  bool
 }
 
 func (o *ordering) compileFrame(f plan.Frame) (compiled frame, err error) {
-	if compiled.start, err = o.compileEdge(f, f.Start); err != nil {
+	if compiled.start, err = o.compileBound(f, f.Start); err != nil {
 		return compiled, err
 	}
-	compiled.end, err = o.compileEdge(f, f.End)
+	compiled.end, err = o.compileBound(f, f.End)
 	compiled.axis, compiled.irregular = o.axis, f.Irregular()
 	return compiled, err
 }
 
-func (o *ordering) compileEdge(f plan.Frame, b plan.Bound) (edge, error) {
+func (o *ordering) compileBound(f plan.Frame, b plan.Bound) (frameBound, error) {
 	switch {
 	case b.Unbounded:
-		return edge{kind: atEnd}, nil
+		return frameBound{kind: unbounded}, nil
 	case f.Rows:
 		n, err := b.Rows()
-		return edge{kind: byRows, rows: n}, err
+		return frameBound{kind: byRows, rows: n}, err
 	case b.Offset == nil:
-		return edge{kind: atPeers}, nil
+		return frameBound{kind: atPeers}, nil
 	}
-	distance, err := b.Distance(o.measure().of)
-	return edge{kind: byDistance, Distance: distance}, err
+	distance, err := b.Distance(o.enableAxis().of)
+	return frameBound{kind: byDistance, Distance: distance}, err
 }
 
 // from returns the position of the first row in the frame of row i.
 func (f *frame) from(l *orderedRows, i int) int {
-	if f.start.kind == atEnd {
+	if f.start.kind == unbounded {
 		return 0
 	}
 	return f.locate(l, &f.start, i, nil, 0)
@@ -151,7 +151,7 @@ func (f *frame) from(l *orderedRows, i int) int {
 
 // to returns the position after the last row in the frame of row i. It may be less than from.
 func (f *frame) to(l *orderedRows, i int) int {
-	if f.end.kind == atEnd {
+	if f.end.kind == unbounded {
 		return l.end()
 	}
 	return f.locate(l, &f.end, i, nil, 1)
@@ -159,7 +159,7 @@ func (f *frame) to(l *orderedRows, i int) int {
 
 // locate returns the position of the first row at an edge of row i, or with past = 1 of the first beyond it. r stands
 // in for that row unless it is nil.
-func (f *frame) locate(l *orderedRows, e *edge, i int, r *orderedRow, past int) int {
+func (f *frame) locate(l *orderedRows, e *frameBound, i int, r *orderedRow, past int) int {
 	if e.kind == byRows {
 		return min(max(i+e.rows+past, 0), l.end())
 	}
@@ -174,4 +174,4 @@ func (f *frame) locate(l *orderedRows, e *edge, i int, r *orderedRow, past int) 
 }
 
 // span returns the microseconds of an edge byDistance in time.
-func (e *edge) span() int64 { return int64(e.Exact.Lo) }
+func (e *frameBound) span() int64 { return int64(e.Exact.Lo) }

@@ -29,7 +29,7 @@ func AddSort(b *operator.Builder, n *plan.Node, op plan.Sort, rows Rows) (Rows, 
 		return &sorter{TimedStore: store, ranking: k, late: late, out: n.Schema}
 	}
 	sorted := stream.ProcessKeyed(n.Name, spec, stream.KeyBy(rows, func(Row) bool { return true }))
-	operator.CollectLate(late, sorted.Keeps(k.keeps))
+	operator.CollectLate(late, sorted.Keeps(k.stateSignature))
 	return operator.PassThrough(sorted, n.Name+" rows"), nil
 }
 

@@ -24,9 +24,9 @@ type Rows = stream.Stream[Row]
 // A ranking is a plan.TopN that is compiled for the rows that it orders.
 type ranking struct {
 	plan.TopN
-	layout *column.Layout
-	order  []int // the columns of Order
-	keeps  string
+	layout         *column.Layout
+	order          []int // the columns of Order
+	stateSignature string
 }
 
 func newRanking(op plan.TopN, in *plan.Node) (*ranking, error) {
@@ -59,8 +59,8 @@ func (k *ranking) beats(r, earlier rankedRow) bool {
 	return r.compare(earlier) < 0
 }
 
-// winner returns the first in order of some rows, which are in the order of their arrival.
-func (k *ranking) winner(rows []rankedRow) []rankedRow {
+// keepFirst returns the first in order of some rows, which are in the order of their arrival.
+func (k *ranking) keepFirst(rows []rankedRow) []rankedRow {
 	for _, r := range rows {
 		if k.beats(r, rows[0]) {
 			rows[0] = r
@@ -102,13 +102,13 @@ func (b *bestRows) add(k *ranking, r Row) {
 func (b *bestRows) keep(k *ranking, rows ...rankedRow) {
 	b.Rows = append(b.Rows, rows...)
 	if len(b.Rows) >= max(2*b.Kept, k.N) {
-		b.cut(k)
+		b.truncate(k)
 	}
 }
 
-func (b *bestRows) cut(k *ranking) {
+func (b *bestRows) truncate(k *ranking) {
 	if k.Ties != plan.ByValues {
-		b.Rows = k.winner(b.Rows)
+		b.Rows = k.keepFirst(b.Rows)
 	}
 	slices.SortFunc(b.Rows, rankedRow.compare)
 	n := k.N
@@ -127,7 +127,7 @@ func (b bestRows) numbered(k *ranking) iter.Seq2[int64, column.Packed] {
 	return func(yield func(int64, column.Packed) bool) {
 		if len(b.Rows) > b.Kept {
 			b.Rows = slices.Clone(b.Rows)
-			b.cut(k)
+			b.truncate(k)
 		}
 		number := 0
 		for i, r := range b.Rows {
@@ -150,8 +150,8 @@ type place struct {
 	Start, End int64
 }
 
-// fill adds places to the columns of the ranked rows and to those that follow them.
-func (k *ranking) fill(to []*column.Vector, places []place) error {
+// unpackResults adds places to the columns of the ranked rows and to those that follow them.
+func (k *ranking) unpackResults(to []*column.Vector, places []place) error {
 	if k.Number != "" {
 		for _, p := range places {
 			appendRank(to[len(to)-1], p.Number)
@@ -186,12 +186,12 @@ func AddTopN(b *operator.Builder, n *plan.Node, op plan.TopN, rows Rows) (Rows, 
 	rows = window.ExcludeRejected(b, w, window.AssignTimes(b, n, w, rows))
 	partitions := stream.KeyBy(rows, rowkey.BinaryOf(partition))
 	if op.Window.Changes() {
-		return k.openWindows(n, partitions, late), nil
+		return k.addUpdatingWindows(n, partitions, late), nil
 	}
 	panes := stream.Windowed(partitions, n.Name, w.Window,
 		func(best *bestRows, r Row) { best.add(k, r) },
 		func(best *bestRows, other bestRows) { best.keep(k, other.Rows...) },
-		window.PaneOf[string, bestRows], late.OnLate()).Keeps(k.keeps)
+		window.PaneOf[string, bestRows], late.OnLate()).Keeps(k.stateSignature)
 	operator.CollectLate(late, panes)
 	places := stream.FlatMap(panes, n.Name+" places", func(p window.Pane[string, bestRows]) iter.Seq[place] {
 		return func(yield func(place) bool) {
@@ -202,5 +202,5 @@ func AddTopN(b *operator.Builder, n *plan.Node, op plan.TopN, rows Rows) (Rows, 
 			}
 		}
 	})
-	return operator.Unpack(places, n.Name, n.Schema, nil, k.fill), nil
+	return operator.Unpack(places, n.Name, n.Schema, nil, k.unpackResults), nil
 }

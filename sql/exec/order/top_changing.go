@@ -26,7 +26,7 @@ func addChangingTopN(b *operator.Builder, n *plan.Node, k *ranking, rows Rows, p
 	}
 	spec.NewSorter = operator.SorterFor(b, n, partition, operator.NewRowCodec)
 	keyed := rowkey.Column{In: in.Schema, Columns: partition}.KeyBy(rows, n.Name+" keys")
-	return stream.ProcessKeyed(n.Name, spec, keyed).Keeps(fmt.Sprint(k.keeps, ", retractions: ", retracts))
+	return stream.ProcessKeyed(n.Name, spec, keyed).Keeps(fmt.Sprint(k.stateSignature, ", retractions: ", retracts))
 }
 
 // A partitionState has all rows of a partition if they can be retracted, and otherwise those of the result.
@@ -40,34 +40,34 @@ type partitionState struct {
 // HeapBytes is for the state budget.
 func (p *partitionState) HeapBytes() int { return cap(p.Sorted.Root) }
 
-// A contender is an entry of that tree:
+// A topEntry is an entry of that tree:
 //
 //	| copies of the row, 8 bytes | length of the sort key, 4 bytes | sort key | packed row |
-type contender []byte
+type topEntry []byte
 
 // TopNLeafWidth is the width of the payload of a contender.
 const TopNLeafWidth = btree.CounterBytes + 4
 
-func (c contender) copies() int64 { return btree.Counter(c, 0) }
+func (c topEntry) copies() int64 { return btree.Counter(c, 0) }
 
-func (c contender) key() []byte { return c[TopNLeafWidth:] }
+func (c topEntry) key() []byte { return c[TopNLeafWidth:] }
 
-func (c contender) sortKey() []byte { return c.key()[:btree.Page(c).Uint32(btree.CounterBytes)] }
+func (c topEntry) sortKey() []byte { return c.key()[:btree.Page(c).Uint32(btree.CounterBytes)] }
 
-func (c contender) row() []byte { return c.key()[len(c.sortKey()):] }
+func (c topEntry) row() []byte { return c.key()[len(c.sortKey()):] }
 
 // splitKey returns the key of a contender as a row that shares its memory.
 func splitKey(key []byte, sortLen int) rankedRow {
 	return rankedRow{operator.StringView(key[:sortLen]), column.Packed(operator.StringView(key[sortLen:]))}
 }
 
-// A leader is a row of the result. Its number is 0 unless that is a column.
-type leader struct {
-	contender
+// A resultRow is a row of the result. Its number is 0 unless that is a column.
+type resultRow struct {
+	topEntry
 	number int64
 }
 
-func (l leader) compare(other leader) int {
+func (l resultRow) compare(other resultRow) int {
 	return cmp.Or(bytes.Compare(l.key(), other.key()), cmp.Compare(l.number, other.number))
 }
 
@@ -83,17 +83,17 @@ type ranker struct {
 	forest   btree.Forest
 	key      []byte
 
-	before []leader // of all held partitions
-	ends   []int    // in before, of each
-	copied []byte   // their contenders
+	before []resultRow // of all held partitions
+	ends   []int       // in before, of each
+	copied []byte      // their contenders
 
-	after, added []leader
+	after, added []resultRow
 	places       []place
 	kinds        []stream.ChangeKind
 }
 
-// heldPartitions is how many partitions are held at most. They should still be in the processor's cache on release.
-const heldPartitions = 2048
+// maxHeldPartitions is how many partitions are held at most. They should still be in the processor's cache on release.
+const maxHeldPartitions = 2048
 
 // Process implements stream.KeyedProcessor.
 func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
@@ -101,7 +101,7 @@ func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
 	for i, r := range rows {
 		t.key = t.appendSortKey(t.key[:0], r)
 		sortLen := len(t.key)
-		var last contender // of a result that is complete, and that only a better row can change
+		var last topEntry // of a result that is complete, and that only a better row can change
 		if s := keys.Read(i); s != nil && !t.retracts && s.Rows >= int64(t.N) {
 			last = t.forest.Last(&s.Sorted)
 			if bytes.Compare(t.key, last.sortKey()) > 0 {
@@ -113,38 +113,38 @@ func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
 		if replaces && !t.beats(splitKey(t.key, sortLen), splitKey(last.key(), len(last.sortKey()))) {
 			continue
 		}
-		s := t.open(keys, i)
+		s := t.holdPartition(keys, i)
 		if replaces {
-			t.count(s, last.key(), len(last.sortKey()), -1)
+			t.addCopies(s, last.key(), len(last.sortKey()), -1)
 		}
-		if !t.count(s, t.key, sortLen, operator.SignOf(r)) {
+		if !t.addCopies(s, t.key, sortLen, operator.SignOf(r)) {
 			keys.Count(operator.UnmatchedRetractionsMetric, 1)
 		}
 	}
 	return nil
 }
 
-// open returns the state of key i, which is about to change.
-func (t *ranker) open(keys partitionKeys, i int) *partitionState {
+// holdPartition returns the state of key i, which is about to change.
+func (t *ranker) holdPartition(keys partitionKeys, i int) *partitionState {
 	s := keys.Change(i)
 	if !keys.Hold() {
 		return s
 	}
 	from := len(t.before)
-	t.before = t.leaders(t.before, s)
+	t.before = t.appendResult(t.before, s)
 	for k := from; k < len(t.before); k++ {
 		l, at := &t.before[k], len(t.copied)
-		t.copied = append(t.copied, l.contender...)
-		l.contender = t.copied[at:]
+		t.copied = append(t.copied, l.topEntry...)
+		l.topEntry = t.copied[at:]
 	}
 	t.ends = append(t.ends, len(t.before))
 	return s
 }
 
-// count adds n to the copies of a row. It returns false for a retraction that is dropped.
-func (t *ranker) count(s *partitionState, key []byte, sortLen int, n int64) bool {
+// addCopies adds n to the copies of a row. It returns false for a retraction that is dropped.
+func (t *ranker) addCopies(s *partitionState, key []byte, sortLen int, n int64) bool {
 	if n < 0 {
-		switch was := contender(t.forest.Find(&s.Sorted, key)); {
+		switch was := topEntry(t.forest.Find(&s.Sorted, key)); {
 		case was == nil && t.ttl > 0:
 			return false
 		case was != nil && was.copies() == -n:
@@ -167,13 +167,13 @@ func (t *ranker) count(s *partitionState, key []byte, sortLen int, n int64) bool
 	return true
 }
 
-// leaders appends the result of the current partition. It points into the tree.
-func (t *ranker) leaders(to []leader, s *partitionState) []leader {
+// appendResult appends the result of the current partition. It points into the tree.
+func (t *ranker) appendResult(to []resultRow, s *partitionState) []resultRow {
 	var rows, number int64
 	var tied []byte
 	for _, leaf := range t.forest.Leaves(&s.Sorted, false) {
 		for i := range leaf.Len() {
-			c := contender(leaf.Entry(i))
+			c := topEntry(leaf.Entry(i))
 			for range c.copies() {
 				rows++
 				if !t.Rank || !bytes.Equal(c.sortKey(), tied) {
@@ -182,7 +182,7 @@ func (t *ranker) leaders(to []leader, s *partitionState) []leader {
 				if number > int64(t.N) {
 					return to
 				}
-				l := leader{contender: c}
+				l := resultRow{topEntry: c}
 				if t.Number != "" {
 					l.number = number
 				}
@@ -195,7 +195,7 @@ func (t *ranker) leaders(to []leader, s *partitionState) []leader {
 
 // Full implements stream.KeyedProcessor.
 func (t *ranker) Full() bool {
-	return len(t.ends) >= heldPartitions || len(t.ends) > 1 && len(t.copied) > operator.HeldBytes
+	return len(t.ends) >= maxHeldPartitions || len(t.ends) > 1 && len(t.copied) > operator.HeldBytes
 }
 
 // Release implements stream.KeyedProcessor.
@@ -207,7 +207,7 @@ func (t *ranker) Release(keys partitionKeys) error {
 		if t.Rank && !t.retracts {
 			t.trim(s)
 		}
-		t.after = t.leaders(t.after[:0], s)
+		t.after = t.appendResult(t.after[:0], s)
 		if err := t.emitDifference(keys, t.before[from:end], t.after); err != nil {
 			return err
 		}
@@ -224,16 +224,16 @@ func (t *ranker) Release(keys partitionKeys) error {
 
 // trim removes the rows behind the result.
 func (t *ranker) trim(s *partitionState) {
-	t.after = t.leaders(t.after[:0], s)
+	t.after = t.appendResult(t.after[:0], s)
 	for s.Rows > int64(len(t.after)) {
-		last := contender(t.forest.Last(&s.Sorted))
+		last := topEntry(t.forest.Last(&s.Sorted))
 		s.Rows -= last.copies()
 		t.forest.Remove(&s.Sorted, last.key())
 	}
 }
 
 // emitDifference retracts the rows that have left the result, and then adds the new ones.
-func (t *ranker) emitDifference(keys partitionKeys, before, after []leader) error {
+func (t *ranker) emitDifference(keys partitionKeys, before, after []resultRow) error {
 	t.added = t.added[:0]
 	for _, l := range before {
 		for len(after) > 0 && after[0].compare(l) < 0 {
@@ -254,7 +254,7 @@ func (t *ranker) emitDifference(keys partitionKeys, before, after []leader) erro
 	return nil
 }
 
-func (t *ranker) emit(keys partitionKeys, kind stream.ChangeKind, l leader) error {
+func (t *ranker) emit(keys partitionKeys, kind stream.ChangeKind, l resultRow) error {
 	t.places = append(t.places, place{Row: column.Packed(operator.StringView(l.row())), Number: l.number})
 	t.kinds = append(t.kinds, kind)
 	if len(t.places) < operator.OutputRows {
@@ -265,7 +265,7 @@ func (t *ranker) emit(keys partitionKeys, kind stream.ChangeKind, l leader) erro
 
 func (t *ranker) flush(keys partitionKeys) error {
 	out := column.NewBatch(t.out)
-	if err := t.fill(out.Columns, t.places); err != nil {
+	if err := t.unpackResults(out.Columns, t.places); err != nil {
 		return err
 	}
 	operator.EmitBatch(keys, out, t.kinds)
@@ -284,7 +284,7 @@ func (t *ranker) Expire(key partitionKeys) {
 func (t *ranker) Seed(keys partitionKeys, _ string) error {
 	t.forest.Begin(keys.Scope())
 	for i := range keys.Len() {
-		t.after = t.leaders(t.after[:0], keys.Read(i))
+		t.after = t.appendResult(t.after[:0], keys.Read(i))
 		if err := t.emitDifference(keys, nil, t.after); err != nil {
 			return err
 		}

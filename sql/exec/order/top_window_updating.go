@@ -20,17 +20,17 @@ type openRanking struct {
 	late     operator.LateRows
 }
 
-func (k *ranking) openWindows(n *plan.Node, rows stream.Keyed[string, Row], late operator.LateRows) Rows {
+func (k *ranking) addUpdatingWindows(n *plan.Node, rows stream.Keyed[string, Row], late operator.LateRows) Rows {
 	o := &openRanking{k, n.Inputs[0].Mode == plan.Retract, late}
 	places := stream.Actors(rows, n.Name, func() *openLeaders { return &openLeaders{of: o} }, late.Tags()...)
-	operator.CollectLate(late, places.Keeps(k.keeps))
+	operator.CollectLate(late, places.Keeps(k.stateSignature))
 	return operator.Unpack(places, n.Name, n.Schema, operator.KindOf,
 		func(to []*column.Vector, changes []placeChange) error {
 			places := make([]place, len(changes))
 			for i, c := range changes {
 				places[i] = c.Row
 			}
-			return k.fill(to, places)
+			return k.unpackResults(to, places)
 		})
 }
 
@@ -55,7 +55,7 @@ func (l *openLeaders) Receive(ctx stream.Context[placeChange], r Row) {
 	row := l.of.ranked(l.of.appendSortKey(make([]byte, 0, 64), r), r)
 	switch i, found := slices.BinarySearchFunc(l.Rows, row, rankedRow.compare); {
 	case l.of.Ties != plan.ByValues:
-		l.Rows = l.of.winner(append(l.Rows, row))
+		l.Rows = l.of.keepFirst(append(l.Rows, row))
 	case !r.Gone():
 		l.Rows = slices.Insert(l.Rows, i, row)
 	case found:

@@ -18,11 +18,11 @@ type patternStep struct {
 type patternStepKind uint8
 
 const (
-	accept    patternStepKind = iota // the match is complete; this is step 0
-	take                             // one row of the variable
-	takeIfAny                        // one row of the variable if the row is one, and only otherwise the other way
-	fork                             // both ways
-	pass                             // rows that are not of the variable, until the next step takes one or time is over
+	accept     patternStepKind = iota // the match is complete; this is step 0
+	take                              // one row of the variable
+	takeIfAny                         // one row of the variable if the row is one, and only otherwise the other way
+	fork                              // both ways
+	skipOthers                        // rows that are not of the variable, until the next step takes one or time is over
 )
 
 // An automaton is a plan.Pattern with its quantifiers written out.
@@ -57,9 +57,9 @@ func (a *automaton) compile(p plan.Pattern, next int, last bool) int {
 	case plan.PatternRow:
 		return a.add(patternStep{kind: take, variable: variable, next: next})
 	case plan.PatternAbsent:
-		return a.add(patternStep{kind: pass, variable: variable, next: next})
+		return a.add(patternStep{kind: skipOthers, variable: variable, next: next})
 	case plan.PatternRepeat:
-		return a.repeat(p, next, last)
+		return a.compileRepeat(p, next, last)
 	case plan.PatternChoice:
 		first := a.compile(p.Parts[len(p.Parts)-1], next, last)
 		for _, part := range slices.Backward(p.Parts[:len(p.Parts)-1]) {
@@ -73,13 +73,13 @@ func (a *automaton) compile(p plan.Pattern, next int, last bool) int {
 	return next
 }
 
-func (a *automaton) repeat(p plan.Pattern, exit int, last bool) int {
+func (a *automaton) compileRepeat(p plan.Pattern, exit int, last bool) int {
 	body := p.Parts[0]
 	// As in Flink, a greedy variable gives no row back, but an optional one leaves its row to what follows.
-	keeps := body.Kind == plan.PatternRow && !p.Reluctant && (p.Max != 1 || last && a.eager)
+	possessive := body.Kind == plan.PatternRow && !p.Reluctant && (p.Max != 1 || last && a.eager)
 	optional := func(then int) patternStep {
 		switch {
-		case keeps:
+		case possessive:
 			return patternStep{kind: takeIfAny, variable: slices.Index(a.variables, body.Variable), next: then, other: exit}
 		case p.Reluctant:
 			return patternStep{kind: fork, next: exit, other: a.compile(body, then, false)}
@@ -101,12 +101,12 @@ func (a *automaton) repeat(p plan.Pattern, exit int, last bool) int {
 	return next
 }
 
-// ends returns for each step whether a partial match there is complete if no more rows can join it. Only the way into
+// acceptingSteps returns for each step whether a partial match there is complete if no more rows can join it. Only the way into
 // the body of a loop leads to a later step, and a body requires a row.
-func (a *automaton) ends() []bool {
+func (a *automaton) acceptingSteps() []bool {
 	ends := make([]bool, len(a.steps))
 	for i, s := range a.steps {
-		ends[i] = s.kind == accept || (s.kind == fork || s.kind == pass) && ends[s.next] || (s.kind == fork || s.kind == takeIfAny) && ends[s.other]
+		ends[i] = s.kind == accept || (s.kind == fork || s.kind == skipOthers) && ends[s.next] || (s.kind == fork || s.kind == takeIfAny) && ends[s.other]
 	}
 	return ends
 }
