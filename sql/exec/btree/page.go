@@ -6,12 +6,15 @@ import (
 	"math/bits"
 )
 
-// A Page is a list of entries in one block of memory, which the garbage collector need not look into:
+// This file defines the byte layout of a B+ tree page, and searches, inserts and removes its entries. The layout is the
+// same in memory and in checkpoints. A page has no pointers, so the garbage collector does not scan it.
 //
-//	| entries | where each entry ends, 4 bytes | their number, 4 bytes |
+//	| entries | offset table: the end of each entry, 4 bytes | number of entries, 4 bytes |
 //
-// An entry is a payload, whose width is the same in the whole page, and a key. A page without entries has no bytes.
-// The methods that return a page change it in place if they can, as append does.
+// An entry is a payload followed by a key. All payloads of a page have the same width, which the caller supplies.
+// Entries lie next to each other without gaps, and a page without entries has no bytes.
+
+// A Page is a list of entries. Methods that return a page change it in place if they can, as append does.
 type Page []byte
 
 // PageBytes is the size of the largest pages, unless their entries are larger.
@@ -26,6 +29,7 @@ func (p Page) Uint32(at int) int { return int(binary.LittleEndian.Uint32(p[at:])
 // SetUint32 writes the number that Uint32 reads.
 func (p Page) SetUint32(at, n int) { binary.LittleEndian.PutUint32(p[at:], uint32(n)) }
 
+// Len returns the number of entries.
 func (p Page) Len() int {
 	if len(p) == 0 {
 		return 0
@@ -33,10 +37,10 @@ func (p Page) Len() int {
 	return p.Uint32(len(p) - 4)
 }
 
-// offsetTable returns where the entries end and their table begins. The page must not be empty.
+// offsetTable returns where the entries end and the offset table begins. The page must not be empty.
 func (p Page) offsetTable() int { return len(p) - 4 - 4*p.Len() }
 
-// start returns where entry i begins, given the result of ends.
+// start returns where entry i begins, given the result of offsetTable.
 func (p Page) start(table, i int) int {
 	if i == 0 {
 		return 0
@@ -57,9 +61,11 @@ func (p Page) search(low, width int, key []byte) (i int, found bool) {
 		return low, false
 	}
 	table := p.offsetTable()
-	for i = high - 1; low < high; i = (low + high) / 2 { // the last first, because keys often rise
+	// This binary search probes the last entry first, because keys often arrive in ascending order.
+	for i = high - 1; low < high; i = (low + high) / 2 {
 		other := p[p.start(table, i)+width : p.Uint32(table+4*i)]
-		if len(key) >= 8 && len(other) >= 8 { // these mostly decide, without a call
+		// The first 8 bytes usually decide, and comparing them as numbers saves a call.
+		if len(key) >= 8 && len(other) >= 8 {
 			a, b := binary.BigEndian.Uint64(other), binary.BigEndian.Uint64(key)
 			if a < b {
 				low = i + 1
@@ -81,10 +87,11 @@ func (p Page) search(low, width int, key []byte) (i int, found bool) {
 	return low, false
 }
 
-// reallocate returns the page with another length in new memory.
+// reallocate copies the page into new memory of the given length.
 func (p Page) reallocate(size int) Page {
 	capacity := size
-	if len(p) > 0 && size <= PageBytes { // most pages never get a second entry
+	// Most pages never get a second entry, so only a page that already has one gets spare capacity.
+	if len(p) > 0 && size <= PageBytes {
 		capacity = 1 << bits.Len(uint(size-1))
 	}
 	copied := make(Page, size, capacity)
@@ -103,6 +110,7 @@ func (p Page) insert(i, width int, key []byte) Page {
 	} else {
 		p = p.reallocate(total)
 	}
+	// Move the offsets of the later entries first and from the back, before the copy below overwrites them.
 	for k := n; k > i; k-- {
 		p.SetUint32(table+size+4*k, p.Uint32(table+4*k-4)+size)
 	}
@@ -129,13 +137,14 @@ func (p Page) remove(from, to int) Page {
 		next += 4
 	}
 	p.SetUint32(next, n-(to-from))
+	// Free the memory of a page that has shrunk to less than a quarter of its capacity.
 	if next < cap(p)/4 {
 		return p.reallocate(next + 4)
 	}
 	return p[:next+4]
 }
 
-// Counter returns the signed number of 8 bytes at a place in an entry.
+// Counter returns the signed 8-byte number at an offset in an entry.
 func Counter(entry []byte, at int) int64 { return int64(binary.LittleEndian.Uint64(entry[at:])) }
 
 // SetCounter writes the number that Counter reads.

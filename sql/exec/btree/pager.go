@@ -7,16 +7,22 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file reads and writes the pages of B+ trees in keyed state. Every page but a root is one entry of a map state
+// (Flink's MapState), under its page ID. The root is part of the Tree itself.
+//
+// A pager caches the pages that it has used, to save lookups in the map state. That cache is only valid during one call
+// of the operator, because the state backend may evict pages between calls. Begin therefore clears it.
+
 // Stored: schemas have the name storedPage and its exported fields. Never rename them.
 type storedPage struct{ Entries Page }
 
-// HeapBytes is for the state budget.
+// HeapBytes reports the memory that counts against the state budget.
 func (p *storedPage) HeapBytes() int { return cap(p.Entries) }
 
-// Pages has the pages of all trees of a key, but for their roots.
+// Pages is the default map state for the pages of all trees of a key, except their roots.
 var Pages = stream.NewMap[int64, storedPage]("pages")
 
-// A pageStore is a map state that has pages by their numbers.
+// A pageStore is a map state that holds pages by ID.
 type pageStore interface {
 	read(s stream.Scope, id int64, cache bool) Page
 	edit(s stream.Scope, id int64) *Page
@@ -39,6 +45,7 @@ func (defaultPageStore) add(s stream.Scope, id int64, entries Page) {
 
 func (defaultPageStore) delete(s stream.Scope, id int64) { Pages.Delete(s, id) }
 
+// getOrPeek reads an entry of a map state. Without cache, an entry that is read from disk is not kept in memory.
 func getOrPeek[V any](m *stream.MapState[int64, V], s stream.Scope, id int64, cache bool) (v V) {
 	if cache {
 		v, _ = m.Get(s, id)
@@ -48,19 +55,19 @@ func getOrPeek[V any](m *stream.MapState[int64, V], s stream.Scope, id int64, ca
 	return v
 }
 
-// RootPage stands for the root among the numbers of pages.
+// RootPage is the page ID that stands for the root.
 const RootPage = 0
 
 // A pager finds the pages of the current key's trees.
 type pager struct {
 	store pageStore // nil: Pages
 	scope stream.Scope
-	reads int // from the map state, in this call
+	reads int // lookups in the map state during this call
 
-	// recent has pages that this call has used. A hot key needs the same few for most rows.
+	// recent is a direct-mapped cache of the pages that this call has used. Most rows of a hot key need the same few.
 	recent [128]recentPage
 
-	// spare has the memory of pages that have outgrown it, by the logarithm of its size.
+	// spare has free lists of the buffers that pages have outgrown, indexed by the logarithm of their capacity.
 	spare [pageBits][]Page
 }
 
@@ -72,10 +79,10 @@ type recentPage struct {
 }
 
 const (
-	// maxCachedReads is how many pages one call may bring into memory, where nothing is evicted until the call returns.
+	// maxCachedReads limits the pages that one call's reads keep in memory, since nothing is evicted during a call.
 	maxCachedReads = 4096
 
-	maxSparePages = 256 // of each size
+	maxSparePages = 256 // in each free list
 )
 
 // Begin must be called at the start of each call of the processor.
@@ -89,8 +96,9 @@ func (p *pager) Begin(scope stream.Scope) {
 	p.scope, p.reads = scope, 0
 }
 
-// cacheSlot returns the place of a page in recent, and whether it is there.
+// cacheSlot returns the slot of a page in recent, and whether the page is in it.
 func (p *pager) cacheSlot(t *Tree, id int64) (r *recentPage, hit bool) {
+	// Page IDs repeat across keys, so the tree's address is part of the hash. The factor is that of Fibonacci hashing.
 	mixed := (uint64(uintptr(unsafe.Pointer(t))) + uint64(id)) * 0x9e3779b97f4a7c15
 	r = &p.recent[mixed>>32%uint64(len(p.recent))]
 	return r, r.tree == t && r.id == id
@@ -125,7 +133,7 @@ func (p *pager) Edit(t *Tree, id int64) *Page {
 	return r.edited
 }
 
-// add stores a new page. Unlike edit, it does not look for one on disk.
+// add stores a new page. Unlike Edit, it does not look for an existing one on disk.
 func (p *pager) add(id int64, entries Page) { p.store.add(p.scope, id, entries) }
 
 func (p *pager) delete(t *Tree, id int64) {
@@ -136,8 +144,8 @@ func (p *pager) delete(t *Tree, id int64) {
 	p.store.delete(p.scope, id)
 }
 
-// grow returns a page with room for so many more bytes, if it is neither empty nor to be larger than PageBytes.
-// Nothing may point into the old page afterwards.
+// grow returns the page with capacity for more bytes, and recycles its old buffer, so nothing may point into the old
+// page afterwards. An empty page, or one that would exceed PageBytes, is returned as it is.
 func (p *pager) grow(old Page, more int) Page {
 	size := len(old) + more
 	if size <= cap(old) || len(old) == 0 || size > PageBytes {
@@ -152,7 +160,8 @@ func (p *pager) grow(old Page, more int) Page {
 		grown = make(Page, 0, 1<<class)
 	}
 	grown = append(grown, old...)
-	if class := bits.TrailingZeros(uint(cap(old))); cap(old) == 1<<class && len(p.spare[class]) < maxSparePages {
+	class = bits.TrailingZeros(uint(cap(old)))
+	if cap(old) == 1<<class && len(p.spare[class]) < maxSparePages {
 		p.spare[class] = append(p.spare[class], old[:0])
 	}
 	return grown

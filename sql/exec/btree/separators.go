@@ -5,23 +5,27 @@ import (
 	"errors"
 )
 
-// The key of an inner page's entry is the beginning of a row, which may have been retracted since. An erasure therefore
-// computes these keys again from the rows that are left.
+// This file recomputes the separator keys of the trees in a checkpoint, for the erasure of a user's data.
+//
+// The key of an entry in an inner page is a prefix of some row. That row may have been retracted since, so its bytes
+// can outlive it there. Computing each separator again from the remaining rows removes those bytes. The leaves and the
+// shape of the tree do not change.
 
-// StoredTrees are the trees of one key in a checkpoint.
+// StoredTrees gives access to the pages of one key's trees in a checkpoint.
 type StoredTrees struct {
-	Widths []int // of LeafWidths
+	Widths []int // the payload width of each tree's leaves, or 0 to skip the tree; see join.LeafWidths
 	Read   func(id int64) ([]byte, error)
 	Write  func(id int64, entries []byte)
 }
 
 var errTreeOrder = errors.New("a stored tree does not have the layout of its operator")
 
-// ResetBounds rewrites the inner pages of a tree, and returns its new root. The tree stays valid after an error.
+// ResetBounds recomputes the separator keys of a tree, and returns its new root. The tree stays valid after an error.
 func (s StoredTrees) ResetBounds(root []byte, height int) ([]byte, error) {
 	if height == 0 || len(root) == 0 {
 		return root, nil
 	}
+	// A page ID modulo the number of trees is the index of its tree; see Forest.addChild.
 	width := s.Widths[childAt(root, 0)%int64(len(s.Widths))]
 	if width == 0 {
 		return root, nil
@@ -30,7 +34,8 @@ func (s StoredTrees) ResetBounds(root []byte, height int) ([]byte, error) {
 	return reset, err
 }
 
-// resetSubtree also returns the first and the last key in the leaves below a page.
+// resetSubtree returns p with new separators, and the first and the last key in the leaves below it. It writes the
+// inner pages below p.
 func (s StoredTrees) resetSubtree(p Page, height, width int) (rebuilt Page, first, last []byte, _ error) {
 	if p.Len() == 0 || height == 0 && min(len(p.Entry(0)), len(p.Entry(p.Len()-1))) < width {
 		return nil, nil, nil, errTreeOrder
@@ -55,6 +60,7 @@ func (s StoredTrees) resetSubtree(p Page, height, width int) (rebuilt Page, firs
 		switch old := p.Entry(i)[CounterBytes:]; {
 		case i == 0:
 			first = low
+		// The old separator must lie between its neighbours. Otherwise the width is wrong, and these are not keys.
 		case bytes.Compare(last, old) >= 0 || bytes.Compare(old, low) > 0:
 			return nil, nil, nil, errTreeOrder
 		default:

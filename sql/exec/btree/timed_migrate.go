@@ -5,10 +5,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Up to c49e4537, the operators with a TimedState were actors. A job that runs on keeps its stored graph, and so the
-// operators and the states that those had. Their timers need no conversion, and a key is converted when it is next used.
+// This file migrates the state of interval, temporal and lookup joins and of sorts from the layout of earlier releases.
+// Up to release c49e4537, these operators kept their rows in lists and chunks instead of timed trees.
+//
+// Migration is lazy: a key is converted when it is next used, and its timers need no conversion. An upgraded job keeps
+// its stored graph, including the names and types of its states. The pages of the trees therefore live in the map
+// states of the old chunks, under negated IDs, which cannot collide with those of chunks.
 
-// A releasedBuffer has its newest rows, and the numbers of the chunks with the others.
+// A releasedBuffer is a list of rows in the old layout. It has the newest rows, and the IDs of chunks with the rest.
 //
 // Stored: schemas have the name releasedBuffer and its exported fields. Never rename them.
 type releasedBuffer struct {
@@ -17,6 +21,7 @@ type releasedBuffer struct {
 	NextID int64
 }
 
+// hasOldLayout reports whether the key needs migration. Only the old layout has an Alarm.
 func (s *TimedState) hasOldLayout() bool { return s.Alarm != nil }
 
 func (s *TimedState) oldLayoutBytes() (n int) {
@@ -34,7 +39,7 @@ func (s *TimedState) oldLayoutBytes() (n int) {
 	return n
 }
 
-// migrate moves the released rows of the current key into its trees.
+// migrate moves the rows of the current key from the old layout into its trees.
 func (t *TimedStore) migrate(scope stream.Scope, s *TimedState) {
 	t.migrateBuffer(scope, s, 0, s.Waiting)
 	t.migrateBuffer(scope, s, 0, s.Left)
@@ -65,7 +70,7 @@ func (t *TimedStore) migrateBuffer(scope stream.Scope, s *TimedState, side int, 
 	keep(from.Recent)
 }
 
-// A Chunk is either rows of a releasedBuffer or a page.
+// A Chunk is an entry of a map state: either rows of a releasedBuffer, or a page of a tree.
 type Chunk = chunk
 
 // Stored: schemas have the name chunk and its exported fields. Never rename them.
@@ -74,7 +79,7 @@ type chunk struct {
 	Entries Page
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes reports the memory that counts against the state budget.
 func (c *Chunk) HeapBytes() int {
 	n := cap(c.Entries)
 	for _, r := range c.Rows {
@@ -83,7 +88,7 @@ func (c *Chunk) HeapBytes() int {
 	return n
 }
 
-// A ChunkStore is a map state of those actors as a pageStore. Pages have their negated numbers, which no rows have.
+// A ChunkStore is a pageStore that keeps pages in a map state of chunks, under their negated IDs.
 type ChunkStore struct{ *stream.MapState[int64, Chunk] }
 
 // The map states that hold the pages of timed trees. Their names are stored: never change them.

@@ -9,6 +9,12 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file defines the keyed state of interval, temporal and lookup joins and of ORDER BY: for each key, one timed
+// tree (timed_tree.go) per input.
+//
+// A restored key may still have the layout of an earlier release. Operators must therefore first access a key through
+// TimedStore.Change or TimedStore.Read, which migrate it (timed_migrate.go).
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -19,11 +25,12 @@ type TimedState = timedState
 type timedState struct {
 	Sides [2]TimedTree // for each input
 
-	// BestScore is the complement of the lowest score that the unique row has been emitted with; see contest.lasting.
+	// BestScore is the bitwise complement of the best (lowest) score among the pairs that were emitted for the key's
+	// unique row, so 0 means none. It is not checkpointed. See pruning.acrossBatches in package join.
 	BestScore uint64 `state:"-"`
 
-	// The rest is empty unless an earlier version has stored the key; see convert. Those versions had structs for the
-	// pointers, so they refuse this type and do not take its keys for empty.
+	// The remaining fields are empty unless an earlier release stored the key. Those releases had structs in place of
+	// the pointers. After a downgrade they therefore reject this type, instead of reading its keys as empty.
 	Left, Right *releasedBuffer // of an interval join
 	Waiting     *releasedBuffer // of the others
 	Versions    []TimedVersion  // of a temporal join
@@ -31,7 +38,7 @@ type timedState struct {
 	Alarm       *operator.Alarm // of all: a copy of the timer
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes reports the memory that counts against the state budget.
 func (s *TimedState) HeapBytes() int {
 	return cap(s.Sides[0].Root) + cap(s.Sides[1].Root) + s.oldLayoutBytes()
 }
@@ -62,7 +69,7 @@ func (t *TimedStore) Begin(keys TimedKeys) {
 	t.Forests[1].Begin(keys.Scope())
 }
 
-// Change is Keys.Change, and converts the state if an earlier version has stored it.
+// Change makes key i current and returns its state for writing, migrated if necessary.
 func (t *TimedStore) Change(keys TimedKeys, i int) *TimedState {
 	s := keys.Change(i)
 	if s.hasOldLayout() {
@@ -71,7 +78,8 @@ func (t *TimedStore) Change(keys TimedKeys, i int) *TimedState {
 	return s
 }
 
-// Read is Change for a state that is only read. A key without one gets an empty one, which DropIfEmpty removes.
+// Read is like Change, but avoids marking the state as changed. A key without state gets an empty one, which the caller
+// removes with DropIfEmpty.
 func (t *TimedStore) Read(keys TimedKeys, i int) *TimedState {
 	s := keys.Read(i)
 	if s != nil && !s.hasOldLayout() {
@@ -80,29 +88,29 @@ func (t *TimedStore) Read(keys TimedKeys, i int) *TimedState {
 	return t.Change(keys, i)
 }
 
-// DropIfEmpty is for the state of the current key.
+// DropIfEmpty removes the state and the timers of the current key if it has no rows. s must be that key's state.
 func (s *TimedState) DropIfEmpty(keys TimedKeys) {
 	if s.Sides[0].Empty() && s.Sides[1].Empty() {
 		keys.Drop()
 	}
 }
 
-// SetTimerBy makes the timer of the current key fire at a time or before it.
+// SetTimerBy makes the current key's event-time timer fire no later than at. It ignores operator.Never.
 func SetTimerBy(keys TimedKeys, at int64) {
 	if at != operator.Never {
 		keys.SetTimer(time.UnixMicro(at))
 	}
 }
 
-// A TimedVersion is a row of a table from a time on.
+// A TimedVersion is a version of a row in the right table of a temporal join. It is valid from At on.
 type TimedVersion = timedVersion
 
 // Stored: schemas have the name timedVersion and its exported fields. Never rename them.
 type timedVersion struct {
-	At   int64 // never: a delete without a time
-	Gone bool
+	At   int64 // operator.Never for a delete without a time
+	Gone bool  // the version is a delete
 	Row  column.Packed
 }
 
-// Stored returns a version as its tree has it. The mark says that it is a delete.
+// Stored converts a version to a row of a timed tree: Until is its start, and Matched marks a delete.
 func (v TimedVersion) Stored() TimedRow { return TimedRow{Row: v.Row, Until: v.At, Matched: v.Gone} }

@@ -9,6 +9,17 @@ import (
 	"github.com/weirstream/weir/sql/exec/operator"
 )
 
+// This file implements the timed tree: a B+ tree of rows that are sorted by the event time at which they expire or
+// become due (Until), then by their own time (At), and then by arrival. Times are in microseconds.
+//
+//	| mark, 1 byte | Until, 8 bytes | At, 8 bytes | arrival, 4 bytes | packed row |
+//
+// The mark is the payload, and the rest is the key. Times are big-endian with the sign bit flipped, so that keys sort
+// as bytes. The rows that a watermark expires are thus a prefix of the tree, and whole leaves of them are deleted
+// without being read.
+//
+// No row's Until exceeds its At by more than the tree's Span. That lets a search by At stop early.
+
 // A TimedRow is a row that is kept until the watermark has reached Until. Times include the lag of their columns.
 type TimedRow = timedRow
 
@@ -19,19 +30,17 @@ type timedRow struct {
 	Matched   bool
 }
 
-// A TimedTree has timed rows in the order of Until, then of At, and then of their arrival.
+// A TimedTree is the part of a timed tree that is kept in the state of its key.
 type TimedTree = timedTree
 
 // Stored: schemas have the name timedTree and its exported fields. Never rename them.
 type timedTree struct {
 	Tree
-	Span  int64  // no row's Until is further after its At
-	Added uint32 // counts arrivals, and wraps around
+	Span  int64  // an upper bound of Until - At over all rows
+	Added uint32 // the last arrival number, which tells equal rows apart; it wraps around
 }
 
-// A TimedEntry is an entry of such a tree. Its payload is the mark, which is 1 for Matched.
-//
-//	| mark, 1 byte | Until, 8 bytes | At, 8 bytes | arrival, 4 bytes | packed row |
+// A TimedEntry is an entry of a timed tree. Its mark is 1 if the row is Matched.
 type TimedEntry []byte
 
 const markBytes = 1
@@ -50,17 +59,18 @@ func (e TimedEntry) at() int64 { return int64(binary.BigEndian.Uint64(e[9:])) ^ 
 // Row returns the packed row, which shares the memory of the page.
 func (e TimedEntry) Row() column.Packed { return column.Packed(operator.StringView(e[21:])) }
 
-// timedPrefix returns the beginning of a key. No stored row has never as its At, so that is behind all rows of a time.
+// timedPrefix returns the first 16 bytes of a key. No stored row has operator.Never as its At, so timedPrefix(t,
+// operator.Never) sorts after all rows whose Until is t.
 func timedPrefix(until, at int64) (key [16]byte) {
 	binary.BigEndian.PutUint64(key[:], uint64(until^math.MinInt64))
 	binary.BigEndian.PutUint64(key[8:], uint64(at^math.MinInt64))
 	return key
 }
 
-// A TimedForest is the forest of such trees.
+// A TimedForest has the operations on timed trees.
 type TimedForest struct {
 	Forest
-	key []byte
+	key []byte // scratch buffer
 }
 
 // Insert adds a copy of a row.
@@ -82,7 +92,7 @@ func (f *TimedForest) Insert(t *TimedTree, r TimedRow) {
 // Delete deletes one row.
 func (f *TimedForest) Delete(t *TimedTree, e TimedEntry) { f.Remove(&t.Tree, e[markBytes:]) }
 
-// Through yields the rows whose Until is not after a time.
+// Through yields, in order, the rows whose Until is at most now.
 func (f *TimedForest) Through(t *TimedTree, now int64) iter.Seq[TimedEntry] {
 	return func(yield func(TimedEntry) bool) {
 		f.EntriesFrom(&t.Tree, RootPage, t.Height, nil, func(_ int64, _ int, e []byte) bool {
@@ -91,10 +101,10 @@ func (f *TimedForest) Through(t *TimedTree, now int64) iter.Seq[TimedEntry] {
 	}
 }
 
-// maxScannedEntries are tested faster than they are searched.
+// maxScannedEntries is the size up to which scanning a tree is faster than searching it.
 const maxScannedEntries = 8
 
-// Near yields the rows that are not after until and do not expire before at. With edit, their marks may be set.
+// Near yields the rows whose interval [At, Until] overlaps [at, until]. With edit, the caller may set their marks.
 func (f *TimedForest) Near(t *TimedTree, at, until int64, edit bool) iter.Seq[TimedEntry] {
 	return func(yield func(TimedEntry) bool) {
 		if t.Height == 0 && t.Root.Len() <= maxScannedEntries {
@@ -110,7 +120,7 @@ func (f *TimedForest) Near(t *TimedTree, at, until int64, edit bool) iter.Seq[Ti
 		f.EntriesFrom(&t.Tree, RootPage, t.Height, from[:], func(leaf int64, i int, entry []byte) bool {
 			e := TimedEntry(entry)
 			if e.at() > until {
-				// a further row may have an earlier At
+				// Rows are sorted by Until, so a later row may still have an At that fits, as long as Span allows it.
 				return e.Until() != operator.Never && e.Until() <= operator.AddTime(until, t.Span)
 			}
 			if edit {
@@ -135,14 +145,15 @@ func (f *TimedForest) lastBefore(t *Tree, p Page, height int32, key []byte) (e T
 		}
 		return nil
 	}
+	// The key's own child may have no smaller entry. The result is then the last entry of the child before it.
 	for i := f.childIndex(p, key); i >= 0 && e == nil; i-- {
 		e = f.lastBefore(t, f.read(t, childAt(p, i)), height-1, key)
 	}
 	return e
 }
 
-// NextExpiry returns when the first row expires, or never. Unless it must be punctual, that row waits for the others of
-// its leaf, which saves timers.
+// NextExpiry returns when the first row expires, or operator.Never. Without exact, it returns when the whole first leaf
+// has expired, which needs fewer timers.
 func (f *TimedForest) NextExpiry(t *TimedTree, exact bool) int64 {
 	if t.Empty() {
 		return operator.Never
@@ -167,7 +178,7 @@ func (f *TimedForest) Expire(t *TimedTree, now int64) {
 	}
 }
 
-// removeBefore reports whether the page has become empty.
+// removeBefore deletes the entries less than key below a page, and reports whether the page has become empty.
 func (f *TimedForest) removeBefore(t *Tree, id int64, height int32, key []byte) bool {
 	p, n := f.read(t, id), 0
 	if height == 0 {

@@ -6,35 +6,49 @@ import (
 	"slices"
 )
 
-// A Tree is a B+ tree of entries in the state of a key. A small one is a single page within that state. The other
-// pages of a large one are entries of a map state, so they are loaded, evicted and checkpointed one by one.
+// This file implements the B+ tree in which joins, aggregates and top-n keep the rows of one key. A small tree is a
+// single page inside the key's state. The other pages of a large tree are entries of a map state (pager.go), so they
+// are loaded, evicted and checkpointed one by one.
 //
-// An entry of an inner page is the number of a child, and a key that is above all keys of the children before it and
-// not above any of its own. The key of the first entry is ignored. Pages are not merged, but none is empty.
+//	inner page        [ - | m ]           an entry is a child's page ID and a separator key
+//	                   /     \
+//	leaves      [a c f]       [mo p t]    an entry is a payload and a key
+//
+// Invariants:
+//
+//	- A separator is greater than all keys in the children before it, and not greater than any key in its own
+//	  child. The separator of a page's first entry is ignored.
+//	- All leaves are at the same depth.
+//	- No page below the root is empty. Underfull pages are not merged; a page is deleted with its last entry.
+//
+// An insertion splits full pages on its way down, so a parent always has room for another child.
+
+// A Tree is the part of a B+ tree that is kept in the state of its key. A Forest has the operations on it.
 type Tree = tree
 
 // Stored: schemas have the name tree and its exported fields. Never rename them.
 type tree struct {
 	Root   Page
 	Height int32 // levels below the root
-	Pages  int64 // that were ever made
+	Pages  int64 // how many pages were ever allocated, which gives the next page ID
 }
 
 // Empty reports whether the tree has no entry.
 func (t *Tree) Empty() bool { return len(t.Root) == 0 }
 
-// A Forest works on one of the trees of each key of a subtask. Its methods are for the current key, and those that
-// change a tree need a state that was opened for writing. An entry that they return is valid until the tree changes.
+// A Forest operates on the same tree of every key of a subtask, such as the left side of a join. Its methods apply to
+// the current key, and those that change a tree need a state that was opened for writing. An entry that they return is
+// valid until the tree changes.
 type Forest struct {
-	Index, Trees int64 // of this tree among those of a key
-	Width        int   // of a payload
+	Index, Trees int64 // the index of this tree among a key's trees, and their number
+	Width        int   // the bytes of a payload in a leaf
 	LeafBytes    int   // the size beyond which a leaf is split
 	Unordered    bool  // entries stay in the order in which they were added, and cannot be found by key
 	pager
 }
 
-// LeafBytes returns the size of leaves for an input. Retractions hit the leaves of a large tree at random, and a
-// checkpoint writes a whole leaf for each, so those are small.
+// LeafBytes returns the leaf size for an input. Leaves are small if the input has retractions, because those hit the
+// leaves of a large tree at random, and a checkpoint writes the whole leaf for each.
 func LeafBytes(retracts bool) int {
 	if retracts {
 		return PageBytes / 4
@@ -45,6 +59,7 @@ func LeafBytes(retracts bool) int {
 // addChild stores a new page, and makes it child i of a parent.
 func (f *Forest) addChild(t *Tree, parent *Page, i int, key []byte, child Page) {
 	t.Pages++
+	// The trees of a key can share a map state, so their page IDs are interleaved.
 	id := t.Pages*f.Trees + f.Index
 	*parent = parent.insert(i, CounterBytes, key)
 	SetCounter(parent.Entry(i), 0, id)
@@ -96,9 +111,11 @@ func (f *Forest) Last(t *Tree) []byte {
 	return p.Entry(p.Len() - 1)
 }
 
-// Put returns the entry of a key for writing its payload, which is zero if the entry is new.
+// Put inserts a key unless it is present, and returns its entry for writing the payload. A new payload is zero. An
+// unordered tree always appends a new entry.
 func (f *Forest) Put(t *Tree, key []byte) []byte {
 	if f.needsSplit(t.Root, t.Height, key) {
+		// The full root becomes the only child of a new root. descendToLeaf then splits it like any other page.
 		old := t.Root
 		t.Root = nil
 		f.addChild(t, &t.Root, 0, nil, old)
@@ -121,6 +138,7 @@ func (f *Forest) Put(t *Tree, key []byte) []byte {
 // needsSplit reports whether a page must be split before it can take the key.
 func (f *Forest) needsSplit(p Page, height int32, key []byte) bool {
 	if height > 0 {
+		// The next separator is not known yet, so 256 bytes are reserved for it. A longer one makes an oversized page.
 		return len(p) > PageBytes-256 && p.Len() >= 4
 	}
 	return len(p)+f.Width+len(key)+4 > f.LeafBytes && p.Len() >= 2
@@ -138,9 +156,12 @@ func (f *Forest) descendToLeaf(t *Tree, key []byte) *Page {
 			if !f.needsSplit(*leaf, 0, key) {
 				return leaf
 			}
-		} else if child := f.read(t, id); !f.needsSplit(child, height, key) {
-			parent, p = id, child
-			continue
+		} else {
+			child := f.read(t, id)
+			if !f.needsSplit(child, height, key) {
+				parent, p = id, child
+				continue
+			}
 		}
 		above := f.Edit(t, parent)
 		separator, right := f.split(f.Edit(t, id), height, key, rightmost)
@@ -157,7 +178,8 @@ func (f *Forest) descendToLeaf(t *Tree, key []byte) *Page {
 	}
 }
 
-// split cuts the second half off a page. If the key comes after all others, a leaf stays full and the new one is empty.
+// split moves the second half of a page into a new one. If the key comes after all keys of the tree, the leaf stays
+// full and the new one starts empty, so that ascending keys do not leave half-empty leaves behind.
 func (f *Forest) split(p *Page, height int32, key []byte, rightmost bool) (separator []byte, right Page) {
 	n := p.Len()
 	if height == 0 && rightmost {
@@ -179,7 +201,7 @@ func (f *Forest) split(p *Page, height int32, key []byte, rightmost bool) (separ
 	return separator, right
 }
 
-// shortestSeparator returns the shortest beginning of high that is above low.
+// shortestSeparator returns the shortest prefix of high that is greater than low. low must be less than high.
 func shortestSeparator(low, high []byte) []byte {
 	n := 0
 	for n < len(low) && low[n] == high[n] {
@@ -188,16 +210,17 @@ func shortestSeparator(low, high []byte) []byte {
 	return high[:n+1]
 }
 
-// Remove deletes the entry of a key, which must be there. The key may lie in the entry.
+// Remove deletes the entry of a key, which must exist. The key may point into that entry.
 func (f *Forest) Remove(t *Tree, key []byte) {
 	f.removeFrom(t, RootPage, t.Height, key)
 	f.collapseRoot(t)
 }
 
-// removeFrom reports whether the page has become empty.
+// removeFrom deletes a key from the subtree of a page, and reports whether the page has become empty.
 func (f *Forest) removeFrom(t *Tree, id int64, height int32, key []byte) bool {
 	var i int
-	if p := f.read(t, id); height == 0 {
+	p := f.read(t, id)
+	if height == 0 {
 		i, _ = p.search(0, f.Width, key)
 	} else {
 		i = f.childIndex(p, key)
@@ -206,12 +229,12 @@ func (f *Forest) removeFrom(t *Tree, id int64, height int32, key []byte) bool {
 		}
 		f.delete(t, childAt(p, i))
 	}
-	p := f.Edit(t, id)
-	*p = p.remove(i, i+1)
-	return len(*p) == 0
+	edited := f.Edit(t, id)
+	*edited = edited.remove(i, i+1)
+	return len(*edited) == 0
 }
 
-// collapseRoot replaces a root that has at most one child.
+// collapseRoot reduces the height of the tree while the root has at most one child.
 func (f *Forest) collapseRoot(t *Tree) {
 	for t.Height > 0 && t.Root.Len() == 1 {
 		id := childAt(t.Root, 0)
@@ -224,14 +247,15 @@ func (f *Forest) collapseRoot(t *Tree) {
 	}
 }
 
-// RemoveIf deletes the entries for which gone is true. It asks once for each. If gone is nil, it deletes all.
+// RemoveIf deletes the entries for which shouldRemove, called once for each, is true. A nil function deletes all.
 func (f *Forest) RemoveIf(t *Tree, shouldRemove func(entry []byte) bool) {
 	f.removeBelow(t, RootPage, t.Height, shouldRemove)
 	f.collapseRoot(t)
 }
 
-// removeBelow reports whether the page has become empty.
+// removeBelow is RemoveIf for the subtree of a page. It reports whether the caller must delete the page as empty.
 func (f *Forest) removeBelow(t *Tree, id int64, height int32, shouldRemove func(entry []byte) bool) bool {
+	// The caller deletes the whole leaf, so it need not be loaded.
 	if shouldRemove == nil && height == 0 && id != RootPage {
 		return true
 	}
@@ -252,7 +276,7 @@ func (f *Forest) removeBelow(t *Tree, id int64, height int32, shouldRemove func(
 	return len(p) == 0
 }
 
-// Leaves yields the leaves in order, or in reverse order, with their numbers. Only payloads may change meanwhile.
+// Leaves yields the leaves with their page IDs, in order or in reverse. Only payloads may change meanwhile.
 func (f *Forest) Leaves(t *Tree, reverse bool) iter.Seq2[int64, Page] {
 	return func(yield func(int64, Page) bool) { f.leavesBelow(t, RootPage, t.Height, reverse, yield) }
 }
@@ -273,8 +297,8 @@ func (f *Forest) leavesBelow(t *Tree, id int64, height int32, reverse bool, yiel
 	return true
 }
 
-// EntriesFrom calls yield for the entries below a page from a key on, or for all if that is nil, until it returns
-// false. Only payloads may change meanwhile.
+// EntriesFrom calls yield for the entries in the subtree of a page, in order, until it returns false. It starts at the
+// key from, or at the first entry if that is nil. Only payloads may change meanwhile.
 func (f *Forest) EntriesFrom(
 	t *Tree, id int64, height int32, from []byte, yield func(leaf int64, i int, entry []byte) bool,
 ) bool {
