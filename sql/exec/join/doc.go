@@ -1,5 +1,5 @@
 // Package join has the operators of regular, range, interval, temporal, lookup and window joins, which are those of
-// Flink SQL. A lookup join that asks another system is in package external, and makes its pairs with a Table.
+// Flink SQL. A lookup join that queries another system is in package external, and builds its results with a Table.
 //
 // Concurrency: a compiled join is shared by its subtasks and never changes. Each subtask has a joiner of its own.
 //

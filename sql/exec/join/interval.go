@@ -12,11 +12,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// intervalJoin is a plan.IntervalJoin that is compiled. Two rows are near enough if neither is later than the time
-// at which the other expires.
+// This file implements the interval join (Flink's TimeIntervalJoin): a join of insert-only inputs whose condition
+// bounds the distance between their times, so that the watermark can free rows.
+//
+//	SELECT * FROM orders o LEFT JOIN shipments s ON o.id = s.id AND s.t BETWEEN o.t AND o.t + INTERVAL '1' HOUR
+//
+//	order 1 at 10:00, order 2 at 10:10
+//	shipment 1 at 10:30                   =>  (order 1, shipment 1)
+//	watermark passes 11:10                =>  (order 2, NULL), and both orders are freed
+//
+// Each row has its own time (At), and the latest time that a partner may have (Until). Two rows of a key are candidates
+// if neither's At is after the other's Until. A row probes the stored rows of the other input, and is then stored
+// itself until the watermark reaches its Until. An outer or anti join pads a row with nulls only when it expires
+// without a match, so no result is ever retracted.
+
+// An intervalJoin is a compiled plan.IntervalJoin. Its arrays are indexed by input.
 type intervalJoin struct {
-	pads      [2]bool // the result has the rows of that input that expire without a match
-	unbounded [2]bool // the rows of that input have no bound
+	pads      [2]bool // rows that expire without a match are emitted
+	unbounded [2]bool // the watermark never expires the rows
 	unique    plan.JoinInput
 	ttl       time.Duration
 	dropped   *operator.Reporter // of late rows; nil if they are joined
@@ -45,7 +58,8 @@ func AddInterval(b *operator.Builder, n *plan.Node, op plan.IntervalJoin, in []R
 				rows = operator.FillProcessingTime(rows, n.Name+" "+s.name, own, e.Time)
 			}
 		}
-		if e := expiries[i]; e != nil {
+		e = expiries[i]
+		if e != nil {
 			until.Index = own.Schema.Index(e.Column)
 			until.Shift = (e.Offset + other.TimeAttribute(e.Time).Lag).Microseconds()
 		}
@@ -59,12 +73,12 @@ func AddInterval(b *operator.Builder, n *plan.Node, op plan.IntervalJoin, in []R
 	return operator.PassThrough(joined.Keeps(m.stateSignature(op)), n.Name+" rows"), nil
 }
 
-// An intervalJoiner is one subtask of such a join.
+// An intervalJoiner is one subtask of an interval join.
 type intervalJoiner struct {
 	timedJoiner
 	join    *intervalJoin
-	marks   []byte // of the rows of the call
-	pending []int  // those of them that may have to be kept or padded
+	marks   []byte // for each row of the call: 1 if it has matched
+	pending []int  // the rows of the call that may have to be stored or padded
 }
 
 // Process implements stream.KeyedProcessor. Rows of one input cannot match each other, so all are joined before any is
@@ -75,6 +89,8 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 	clear(j.marks)
 	j.pending = j.pending[:0]
 	watermark := keys.Watermark().UnixMicro()
+	// If the other input is unique, a row has only one possible partner. Once it has probed that, it is not needed any
+	// more, unless it may have to be padded.
 	unique, matchesOnce := j.join.unique.Is(side), j.join.unique.Is(1-side) && !j.join.pads[side]
 	for i := range rows {
 		r, s := &rows[i].TimedRow, j.Read(keys, i)
@@ -88,6 +104,7 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 			j.reportLate(keys)
 		}
 		if unique {
+			// The best score belonged to the pairs of the key's previous unique row.
 			keys.Change(i).BestScore = 0
 		}
 		probed := !s.Sides[1-side].Empty()
@@ -99,6 +116,7 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 			j.pending = append(j.pending, i)
 		}
 	}
+	// The flush sets the marks that the loop below reads. It must also precede any change to the trees.
 	if err := j.output.flush(); err != nil {
 		return err
 	}
@@ -116,11 +134,13 @@ func (j *intervalJoiner) Process(keys btree.TimedKeys, side int, rows []timedInp
 	return j.output.flush()
 }
 
-// probe pairs a row with the stored ones that are near enough.
+// probe pairs a row with the stored rows of the other input whose intervals overlap its own.
 func (j *intervalJoiner) probe(s *btree.TimedState, side int, r *btree.TimedRow, mark *byte) {
-	other, once := 1-side, j.kind >= plan.SemiJoin // only the first match of a left row counts
+	// In a semi or anti join, only the first match of a left row counts.
+	other, once := 1-side, j.kind >= plan.SemiJoin
 	marksOther := j.join.pads[other] || once && other == 0
 	if marksOther {
+		// The marks of stored rows are state, so the key must be opened for writing.
 		j.output.keys.Change(j.output.key)
 	}
 	var rows [2]column.Packed
@@ -140,14 +160,16 @@ func (j *intervalJoiner) probe(s *btree.TimedState, side int, r *btree.TimedRow,
 	}
 }
 
-// rowsPerTimer is how many rows share a timer if they need not expire punctually.
+// rowsPerTimer is how many rows share a timer if their expiry emits nothing, and so need not be on time.
 const rowsPerTimer = 128
 
-// storeOrPad stores a row that has been joined with the kept ones, unless no further row can matter to it.
-func (j *intervalJoiner) storeOrPad(keys btree.TimedKeys, s *btree.TimedState, side int, r btree.TimedRow, watermark int64) {
+// storeOrPad stores a row that has probed the other input, unless no future row can matter to it. A row that has
+// already expired is padded at once if the join emits unmatched rows.
+func (j *intervalJoiner) storeOrPad(keys btree.TimedKeys, s *btree.TimedState, side int, r btree.TimedRow,
+	watermark int64) {
 	switch own := &s.Sides[side]; {
-	case side == 0 && j.kind >= plan.SemiJoin && r.Matched:
-	case j.join.unique.Is(1-side) && r.Matched:
+	case side == 0 && j.kind >= plan.SemiJoin && r.Matched: // its outcome is final
+	case j.join.unique.Is(1-side) && r.Matched: // it has found its only partner
 	case r.Until == operator.Never:
 		j.Forests[side].Insert(own, r)
 		operator.RenewTTL(keys, j.join.ttl)
@@ -161,7 +183,8 @@ func (j *intervalJoiner) storeOrPad(keys btree.TimedKeys, s *btree.TimedState, s
 	}
 }
 
-// OnTimers implements stream.TimedProcessor.
+// OnTimers implements stream.TimedProcessor. It emits the padded rows before it frees any row, because the output
+// points into the trees until it is flushed.
 func (j *intervalJoiner) OnTimers(keys btree.TimedKeys) error {
 	j.begin(keys)
 	now := operator.TimerWatermark(keys)
@@ -195,7 +218,8 @@ func (j *intervalJoiner) padExpired(s *btree.TimedState, side int, now int64) {
 	}
 }
 
-// OnProcessingTimer implements stream.ProcessingTimedProcessor. It frees the rows that no watermark does.
+// OnProcessingTimer implements stream.ProcessingTimedProcessor. When the TTL of a key is over, it frees the rows that
+// no watermark expires.
 func (j *intervalJoiner) OnProcessingTimer(key btree.TimedKeys, _ string) error {
 	j.begin(key)
 	s := j.Change(key, 0)

@@ -12,6 +12,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has what all kinds of join share: the description of an input (joinSide), the compiled condition (matcher),
+// and the conversion of result pairs into rows. It also has AddRegular, the entry point for regular.go.
+//
+//	SELECT * FROM l JOIN r ON l.id = r.id AND l.x < r.y
+//
+// Both inputs are partitioned by the equality keys (id). The rest of the condition (l.x < r.y) is the residual
+// condition, which is tested on pairs with equal keys. A null key matches nothing, unless it is compared with <=>.
+// Joins keep rows packed, that is, encoded as byte strings. Side 0 is the left input and side 1 the right one.
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -24,10 +33,10 @@ type joinSide struct {
 	schema      *column.Schema
 	layout      *column.Layout
 	keys        []int
-	nonNullKeys []int         // the keys in which a null matches nothing
-	nulls       column.Packed // the row that stands for a missing one
+	nonNullKeys []int         // the key columns in which a null matches nothing
+	nulls       column.Packed // a row of nulls, which pads an unmatched row of the other input
 
-	copied bool // the join copies the rows that it keeps
+	copied bool // the join copies the rows that it stores, so packed rows may share a buffer
 }
 
 func newJoinSide(name string, in *plan.Node, keys []string) (*joinSide, error) {
@@ -50,19 +59,20 @@ func joinSides(n *plan.Node, op plan.Join) (left, right *joinSide, err error) {
 	}
 	for i := range op.LeftKeys {
 		if op.NullsMatch == nil || !op.NullsMatch[i] {
-			left.nonNullKeys, right.nonNullKeys = append(left.nonNullKeys, left.keys[i]), append(right.nonNullKeys, right.keys[i])
+			left.nonNullKeys = append(left.nonNullKeys, left.keys[i])
+			right.nonNullKeys = append(right.nonNullKeys, right.keys[i])
 		}
 	}
 	return left, right, nil
 }
 
-// stateSignature says what the stored rows of the side depend on.
+// stateSignature describes the layout of the side's stored rows. State is restored only if it is unchanged.
 func (s *joinSide) stateSignature() string {
 	return fmt.Sprint(s.name, " ", rowkey.LayoutOf(s.schema), " by ", s.keys)
 }
 
-// pack returns a row in memory of its own, unless the join copies it. A row with a null key matches nothing. It is
-// dropped unless the result has such rows, and otherwise gets a key that no row of the other side can have.
+// pack encodes a row and its key. A row with a null key matches nothing. It is dropped, unless unmatched says that the
+// join emits such rows. In that case it gets a key that no row of the other side can have.
 func (s *joinSide) pack(p *operator.RowPacker, r Row, unmatched bool) (operator.KeyedRow, bool) {
 	null := rowkey.AnyNull(r, s.nonNullKeys)
 	if null && !unmatched {
@@ -103,9 +113,11 @@ func AddRegular(b *operator.Builder, n *plan.Node, op plan.Join, in []Rows) (Row
 	if residual == nil || op.Kind != plan.InnerJoin {
 		return addRegularOperator(b, n, op, m, bounds, in, residual), nil
 	}
-	// A filter over columns costs less than a test of each pair, and follows the error policy.
+	// An inner join leaves its residual condition to a filter behind it. A filter over columns is cheaper than a test
+	// of each pair, and it follows the job's error policy.
 	all := addRegularOperator(b, n, op, m, bounds, in, nil)
 	holds := func(run record.Run) ([]int32, error) { return residual.Program.Rows(run.Pick(residual.Reads)) }
+	// Pairs that are replayed from state (seed.go) must pass the filter too. The rows of a single side must not.
 	b.Seeds[n] = func(seed *plan.Node) Rows {
 		part := operator.SeedPart(seed)
 		if part != "" {
@@ -130,6 +142,7 @@ func pairCondition(residual *operator.Term, pairs *column.Schema, left, right *j
 	}
 }
 
+// unpackPairs adds the operator that turns packed pairs into rows. kind is nil if all results are insertions.
 func unpackPairs[T any](results stream.Stream[T], n *plan.Node, left, right *joinSide, kind func(T) stream.ChangeKind, pairOf func(*T) *pair) Rows {
 	split := len(left.schema.Fields)
 	bytes := func(results []T) (sum int64) {
@@ -150,14 +163,14 @@ func unpackPairs[T any](results stream.Stream[T], n *plan.Node, left, right *joi
 	})
 }
 
-// A matcher is the part of a join that does not depend on when rows are kept.
+// A matcher is the compiled condition of a join. It is independent of how long the join keeps rows.
 type matcher struct {
 	left, right *joinSide
 	kind        plan.JoinKind
 
 	// These are nil without a residual condition.
 	residual   *operator.Term
-	pairSchema *column.Schema // the columns of both sides, which it reads
+	pairSchema *column.Schema // the columns of both sides, over which residual is compiled
 	on         func(l, r column.Packed) bool
 }
 
@@ -176,7 +189,7 @@ func newMatcher(n *plan.Node, op plan.Join) (*matcher, error) {
 	return m, err
 }
 
-// stateSignature says what the state of a join depends on.
+// stateSignature describes what the join's state depends on. State is restored only if it is unchanged.
 func (m *matcher) stateSignature(op plan.Signed) string {
 	return fmt.Sprint(op.Signature(), ", ", m.left.stateSignature(), ", ", m.right.stateSignature())
 }

@@ -12,7 +12,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// tableLoaded is the first watermark of a lookup join. The table holds the watermark back until it has ended.
+// This file implements the lookup join whose table is a bounded stream, which the join loads into its state. For tables
+// that are read in another way, see lookup_table.go.
+//
+//	SELECT * FROM orders o JOIN rates FOR SYSTEM_TIME AS OF o.proc_time r ON o.currency = r.currency
+//
+// No left row is joined before the whole table has been loaded, so the result does not depend on which input is faster.
+// The table emits no watermark until it ends. The join's first watermark therefore signals that loading is complete.
+// Left rows that arrive earlier wait in state, with a timer for that watermark.
+
+// tableLoaded is the lowest real watermark. The join reaches it only after the table has ended.
 const tableLoaded = dataflow.MinTime + 1
 
 // AddLookup adds the operators of a lookup join whose table is a stream that ends.
@@ -25,6 +34,7 @@ func AddLookup(b *operator.Builder, n *plan.Node, op plan.LookupJoin, in []Rows)
 	if n.Inputs[0].EventTime() == "" { // without a watermark the join would not learn that the table has ended
 		rows = operator.AssignProcessingTime(rows, n.Name)
 	}
+	// The table's input never emits a watermark of its own, and never counts as idle.
 	hold := stream.Punctuated(func(Row) time.Time { return operator.NoTime },
 		func(Row) (time.Time, bool) { return operator.NoTime, false }).Idle(plan.MaxDuration)
 	left := m.left.timedRows(rows, n.Name, constantTime(math.MinInt64), constantTime(tableLoaded),
@@ -40,8 +50,8 @@ func AddLookup(b *operator.Builder, n *plan.Node, op plan.LookupJoin, in []Rows)
 	return operator.PassThrough(joined.Keeps(m.stateSignature(op)), n.Name+" rows"), nil
 }
 
-// A lookupJoiner is one subtask of a lookup join with a stream that ends. A key has the left rows that wait for that,
-// and the rows of the table, each in the order of arrival.
+// A lookupJoiner is one subtask of the join. For each key, side 0 has the waiting left rows and side 1 the rows of the
+// table, both in the order of arrival.
 type lookupJoiner struct{ timedJoiner }
 
 // Process implements stream.KeyedProcessor. A lookup changes no state, so checkpoints do not write the table again.
@@ -62,14 +72,17 @@ func (j *lookupJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput) e
 	return j.output.flush()
 }
 
-// ProcessRight changes the table.
+// ProcessRight applies insertions and retractions to the table.
 func (j *lookupJoiner) ProcessRight(keys btree.TimedKeys, rows []sidedRow) error {
 	j.begin(keys)
 	for i, r := range rows {
 		s := j.Change(keys, i)
 		if !r.Gone {
 			j.Forests[1].Insert(&s.Sides[1], btree.TimedRow{Row: r.Row})
-		} else if e := j.find(s, r.Row); e != nil {
+			continue
+		}
+		e := j.find(s, r.Row)
+		if e != nil {
 			j.Forests[1].Delete(&s.Sides[1], e)
 		} else {
 			keys.Count(operator.UnmatchedRetractionsMetric, 1)
@@ -95,7 +108,7 @@ func (j *lookupJoiner) join(s *btree.TimedState, l column.Packed) {
 	j.output.endLookup(l)
 }
 
-// OnTimers implements stream.TimedProcessor.
+// OnTimers implements stream.TimedProcessor. The table is complete, so it joins and frees the waiting rows.
 func (j *lookupJoiner) OnTimers(keys btree.TimedKeys) error {
 	j.begin(keys)
 	for i := range keys.Len() {

@@ -16,11 +16,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A BatchFunc computes the rows of a node from those of a plan.LookupTable below it. It also returns the position in
-// its input of each row.
+// This file joins batches of left rows with a lookup table that is not in keyed state. Package external uses it for
+// lookup joins (Flink's LookupJoinRunner).
+//
+//	SELECT * FROM orders o LEFT JOIN customers FOR SYSTEM_TIME AS OF o.proc_time c ON o.customer = c.id
+//
+// The pairs with equal keys come from a local copy of the table (Table.Process), or from the caller (Table.Emit). This
+// file then applies the residual condition and the join kind. It keeps no state, and emits results in the order of the
+// left rows. Filters and projections on the table are applied to its rows beforehand (CompileRight).
+
+// A BatchFunc applies filters and projections to rows of a plan.LookupTable. It also returns, for each output row, its
+// position in the input.
 type BatchFunc func(*column.Batch) (*column.Batch, []int32, error)
 
-// CompileRight returns the function of the filters and projections from a plan.LookupTable up to a node, and the table.
+// CompileRight compiles the filters and projections between a plan.LookupTable and n. It also returns the table's node.
 func CompileRight(n *plan.Node) (BatchFunc, *plan.Node, error) {
 	if len(n.Inputs) == 0 {
 		return func(b *column.Batch) (*column.Batch, []int32, error) { return b, column.AllRows(b.Len), nil }, n, nil
@@ -61,7 +70,8 @@ func IsRightVolatile(n *plan.Node) bool {
 		(slices.ContainsFunc(plan.Exprs(n.Op), (*expr.Expr).Volatile) || IsRightVolatile(n.Inputs[0]))
 }
 
-// encodeRight makes the entries of a lookup table's copy: the packed right rows of the join, by their keys.
+// encodeRight returns the function that turns rows of the table into entries of its local copy: packed right rows under
+// their join keys. It leaves out rows with a null key, which match nothing.
 func encodeRight(declared *column.Schema, above BatchFunc, side *joinSide) tablecopy.EncodeFunc {
 	return func(batch *column.Batch, emit func(row int, key, value []byte)) error {
 		batch, err := declaredColumns(batch, declared)
@@ -84,7 +94,7 @@ func encodeRight(declared *column.Schema, above BatchFunc, side *joinSide) table
 	}
 }
 
-// declaredColumns returns the columns of a table's rows that a plan reads.
+// declaredColumns selects the columns that the plan declares for the table, and casts them to the declared types.
 func declaredColumns(in *column.Batch, want *column.Schema) (*column.Batch, error) {
 	out := &column.Batch{Schema: want, Len: in.Len}
 	for _, f := range want.Fields {
@@ -112,7 +122,7 @@ type Table struct {
 	schema *column.Schema // of a pair
 }
 
-// NewTable also returns the function that makes right rows of those of the table.
+// NewTable compiles a lookup join. It also returns the function that encodes the table's rows for a local copy.
 func NewTable(n *plan.Node, op plan.Join, table plan.LookupTable) (*Table, tablecopy.EncodeFunc, error) {
 	m, err := newMatcher(n, op)
 	if err != nil {
@@ -165,7 +175,7 @@ func (m *Matches) Add(left int32, right column.Packed) {
 	m.lefts, m.rights = append(m.lefts, left), append(m.rights, right)
 }
 
-// padded adds a pair with the row nulls for each of n left rows that has none.
+// padded returns the pairs, plus a pair with nulls for each of the n left rows that has no match.
 func (m *Matches) padded(n int, nulls column.Packed) Matches {
 	all, i := NewMatches(n), 0
 	for left := range int32(n) {
@@ -187,6 +197,7 @@ func (j *Table) find(v *tablecopy.View, run record.Run, size *operator.Expansion
 		key = rowkey.Append(key[:0], run.Batch.Columns, j.left.keys, int(at))
 		first, repeated := len(m.lefts), int64(0)
 		err := v.Get(key, func(right string) bool {
+			// From its second match on, the left row is duplicated, and so counts against the memory budget too.
 			if len(m.lefts) == first+1 {
 				repeated = Row{Batch: run.Batch, At: at}.Bytes()
 			}

@@ -12,33 +12,40 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A pruning is the first phase of a top-n, or of an aggregate of min and max, within the join that it reads.
+// This file is an optimization of inner joins that feed a top-n, or an aggregate of only min and max. The join discards
+// the pairs that cannot affect that result, before it copies their columns.
 //
 //	SELECT o.id, max(l.price) FROM orders AS o JOIN lines AS l ON o.id = l.order_id GROUP BY o.id
 //
-// The pairs of one order are in one group, so only those with its best lines can change the result. The join drops the
-// others of each batch before it copies their columns. Its state and the plan stay as they are, so further readers can be
-// added later.
+//	pairs in a batch:  (o1, 5) (o1, 9) (o1, 7) (o2, 3)
+//	emitted:           (o1, 9) (o2, 3)
+//
+// A pair is dropped only if, by every criterion, n strictly better pairs of the same group are emitted. Ties are kept.
+// The join's result must be insert-only, so that no better pair is retracted later. Pruning changes neither the join's
+// stored state nor the plan, so a later version of the job can add other consumers of the join.
+
+// A pruning describes which pairs a join may drop.
 type pruning struct {
-	side     int // whose rows compete for each row of the other
+	side     int // the input whose rows are ranked, for each row of the other input
 	rows     *joinSide
-	n        int // a pair loses if so many are better by each criterion
+	n        int // how many of the best pairs of a group are needed
 	criteria []criterion
 
-	// acrossBatches says that a key has one group, with one best score. An interval join remembers that score while the key
-	// is in memory, so a pair also loses to those of earlier batches.
+	// acrossBatches is set if a join key has only one group, with one best score. An interval join remembers that score
+	// while the key is in memory, so it also compares a pair with those of earlier batches.
 	acrossBatches bool
 }
 
+// A criterion is a sort order on one column of the ranked input.
 type criterion struct {
 	at int // a column of the side
 	column.Order
 }
 
-// planPruning returns that of a join whose pairs all pass its condition, or nil.
+// planPruning returns the pruning that a join's consumer allows, or nil.
 func planPruning(b *operator.Builder, join *plan.Node, op plan.Join, sides [2]*joinSide) *pruning {
 	if op.Kind != plan.InnerJoin || join.Mode != plan.Append || b.TTL > 0 || b.Samples {
-		return nil // with a TTL, a pair that loses still keeps its group alive
+		return nil // with a TTL, even a pair that does not change the result keeps its group alive
 	}
 	reader, origins := soleConsumer(b, join)
 	if reader == nil {
@@ -58,6 +65,8 @@ func planPruning(b *operator.Builder, join *plan.Node, op plan.Join, sides [2]*j
 	}
 	side, _ := locate(orders[0].Column)
 	c := &pruning{side: side, rows: sides[side], n: n, acrossBatches: op.Unique.Is(1-side) && n == 1 && len(orders) == 1}
+	// All pairs of one row of the other input must fall into one group. So the only columns of the ranked input that
+	// the consumer may group by are its join keys.
 	for _, name := range groups {
 		of, at := locate(name)
 		if of == side && !slices.Contains(c.rows.keys, at) {
@@ -74,8 +83,8 @@ func planPruning(b *operator.Builder, join *plan.Node, op plan.Join, sides [2]*j
 	return c
 }
 
-// soleConsumer returns the only reader of a node, behind projections that compute nothing, or nil. origins has the
-// position in n of each column that reaches it.
+// soleConsumer returns the only consumer of a node, or nil. It looks through projections that only select columns.
+// origins has, for each input column of the consumer, its position in n.
 func soleConsumer(b *operator.Builder, n *plan.Node) (reader *plan.Node, origins []int) {
 	for origins = rowkey.FirstColumns(len(n.Schema.Fields)); ; n = reader {
 		readers := operator.ReadersOf(b.Plan, n)
@@ -100,7 +109,7 @@ func soleConsumer(b *operator.Builder, n *plan.Node) (reader *plan.Node, origins
 
 func isWholeColumn(e *expr.Expr) bool { return e.Op == "col" && len(e.Name) == 1 }
 
-// bestRowsOf returns some orders if an operator needs only the first n rows of each group by each, with their ties.
+// bestRowsOf returns sort orders if op needs only the first n rows of each group by each order, with their ties.
 func bestRowsOf(op plan.Op) (groups []string, orders []plan.SortKey, n int) {
 	if top, ok := op.(plan.TopN); ok && top.Window == nil {
 		return top.Partition, top.Order[:1], top.N
@@ -119,7 +128,7 @@ func bestRowsOf(op plan.Op) (groups []string, orders []plan.SortKey, n int) {
 	return a.Keys, orders, 1
 }
 
-// score returns a number that is lower only for a better value.
+// score maps a value to a number. A lower score means a better value, but different values may have equal scores.
 func (c criterion) score(v *column.Vector, i int) uint64 {
 	switch {
 	case v.Null(i) && c.NullsLast:
@@ -132,9 +141,9 @@ func (c criterion) score(v *column.Vector, i int) uint64 {
 	return rowkey.SortPrefix(v, i)
 }
 
-// A pruner holds a contest among the pairs that one subtask is about to emit.
+// A pruner is the working memory with which one subtask prunes a batch of pairs.
 type pruner struct {
-	*pruning // nil if there is none
+	*pruning // nil if the join does not prune
 
 	groups         []int // of each pair
 	groupCount     int   // of groups
@@ -144,7 +153,8 @@ type pruner struct {
 	keep           []bool
 }
 
-// groupPacked groups the pairs by their rows of the other side. The pairs of a row share its memory.
+// groupPacked groups the pairs by their row of the other input. The pairs of one row point to the same memory, so the
+// address identifies the row.
 func (j *pruner) groupPacked(rows []column.Packed) {
 	if j.groupByAddress == nil {
 		j.groupByAddress = map[*byte]int{}
@@ -163,7 +173,7 @@ func (j *pruner) groupPacked(rows []column.Packed) {
 	clear(j.groupByAddress)
 }
 
-// rowkey.GroupRows is groupPacked for rows whose pairs follow each other.
+// groupRows is like groupPacked for unpacked rows, whose pairs are adjacent.
 func (j *pruner) groupRows(rows []Row) {
 	j.groups, j.groupCount = j.groups[:0], 0
 	for i, r := range rows {
@@ -177,7 +187,7 @@ func (j *pruner) groupRows(rows []Row) {
 // isWorthwhile reports whether the groups are large enough for a gain.
 func (j *pruner) isWorthwhile() bool { return j.n < len(j.groups) && j.groupCount*j.n < len(j.groups) }
 
-// newColumns returns empty columns for the criteria among those of the side.
+// newColumns returns the columns of the ranked input: empty vectors for the criteria, and nil for the others.
 func (j *pruner) newColumns() []*column.Vector {
 	all := make([]*column.Vector, len(j.rows.schema.Fields))
 	for _, c := range j.criteria {
@@ -186,7 +196,7 @@ func (j *pruner) newColumns() []*column.Vector {
 	return all
 }
 
-// selectBest returns for each pair whether it may change the result, given those columns with the competing rows.
+// selectBest returns for each pair whether it may change the result. columns has the ranked row of each pair.
 func (j *pruner) selectBest(columns []*column.Vector) []bool {
 	j.keep = append(j.keep[:0], make([]bool, len(j.groups))...)
 	for _, c := range j.criteria {
@@ -210,7 +220,7 @@ func (j *pruner) selectBest(columns []*column.Vector) []bool {
 	return j.keep
 }
 
-// compact moves those that win to the front, and returns them.
+// compact moves the elements to keep to the front, and returns them.
 func compact[T any](all []T, keep []bool) []T {
 	kept := all[:0]
 	for i, won := range keep {
@@ -222,7 +232,7 @@ func compact[T any](all []T, keep []bool) []T {
 	return kept
 }
 
-// prune holds the contest among the first n candidates, and returns how many remain.
+// prune drops the useless pairs among the first n candidates, and returns how many remain.
 func (o *pairOutput) prune(n int) (int, error) {
 	j := &o.pruner
 	if j.pruning == nil {
@@ -245,7 +255,7 @@ func (o *pairOutput) prune(n int) (int, error) {
 	return len(o.candidates), nil
 }
 
-// selectBestPerKey is decide for a lasting contest.
+// selectBestPerKey is selectBest with acrossBatches. It compares each pair with the best score of its key.
 func (o *pairOutput) selectBestPerKey(columns []*column.Vector) []bool {
 	j, c := &o.pruner, o.pruner.criteria[0]
 	j.scores, j.keep = j.scores[:0], j.keep[:0]
@@ -257,13 +267,14 @@ func (o *pairOutput) selectBestPerKey(columns []*column.Vector) []bool {
 		}
 		j.scores, j.keep = append(j.scores, score), append(j.keep, leads)
 	}
+	// A pair that was the best so far may have been beaten by a later one of this batch.
 	for i, led := range j.keep {
 		j.keep[i] = led && ^j.scores[i] == o.keys.Read(int(o.candidates[i].key)).BestScore
 	}
 	return j.keep
 }
 
-// prune holds the contest among the collected results, which are all insertions.
+// prune drops the useless pairs among the collected results, which are all insertions.
 func (o *joinOutput) prune() error {
 	j := &o.pruner
 	switch {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/test/rig/plantest"
 )
 
-// A filter between a join and its reader prevents the contest, and so gives the expected rows.
+// A filter between a join and its reader prevents pruning, and so gives the expected rows.
 func TestPruningDropsOnlyPairsThatCannotMatter(t *testing.T) {
 	call := func(function, of string) plan.Call {
 		return plan.Call{Name: function, Function: function, Argument: plan.Col(of)}

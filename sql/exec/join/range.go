@@ -10,14 +10,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A range join is an unboundedJoin with joinBounds. The keys of its entries begin with a prefix:
+// This file implements the range join: a regular join (regular.go) with inequalities in its condition. It indexes the
+// rows of each key, so that a row need not be tested against all rows of the other input.
+//
+//	SELECT * FROM events e JOIN periods p ON e.t BETWEEN p.first AND p.last
+//
+// Each row has a span [low, high] (range_bounds.go), and can match only rows whose spans overlap it. The B+ tree of an
+// input sorts its rows by this prefix:
 //
 //	| class, 1 byte | low, 8 bytes | high, 8 bytes, unless it is a point | arrival, 4 bytes, without retractions |
 //
-// The spans of a class have similar lengths, so those that reach a value begin shortly before it. A search seeks once
-// for each class, and a few long spans do not slow the search among the short ones.
+// A span of class c is shorter than 4^c. So if it overlaps a probe, it begins less than 4^c before the probe does. A
+// search seeks to that position once for each class, and a few long spans do not slow down the search among the short
+// ones.
 
-// indexByBounds gives the side that prefix.
+// indexByBounds makes the side store its rows under the prefix of a range join.
 func (s *storedSide) indexByBounds(b *joinBounds) {
 	s.bounds, s.prefix = b, 1+8*len(b.terms)
 	if !s.retracts {
@@ -28,7 +35,7 @@ func (s *storedSide) indexByBounds(b *joinBounds) {
 func (s *storedSide) spanOf(entry []byte) span {
 	key := entry[s.width:]
 	at := span{class: key[0], low: binary.BigEndian.Uint64(key[1:])}
-	at.high = at.low + maxLength(at.class) // a point, or everywhere
+	at.high = at.low + maxLength(at.class) // without a stored high, the span is a point or fullSpan
 	if len(s.bounds.terms) > 1 {
 		at.high = binary.BigEndian.Uint64(key[9:])
 	}
@@ -46,10 +53,11 @@ func (s *storedSide) appendPrefix(key []byte, at span, arrival int64) []byte {
 	return key
 }
 
-// packRangeKey sets j.packed to the key of a row. Rows are numbered by their count, which repeats after an expiry.
+// packRangeKey sets j.packed to the tree key of a row. Without retractions, equal rows need distinct keys, so the row
+// count serves as an arrival number. The count can repeat after rows have expired, and then other numbers are tried.
 func (j *joiner) packRangeKey(side int, own *sideState, r Row, at span) {
 	mine := &j.sides[side]
-	for arrival := own.Rows; ; arrival += 1 + arrival*4 { // this reaches every number of 32 bits
+	for arrival := own.Rows; ; arrival += 1 + arrival*4 { // this sequence visits every 32-bit number
 		j.packed = mine.appendPrefix(j.packed[:0], at, arrival)
 		j.packed = mine.layout.Append(j.packed, r.Batch.Columns, int(r.At))
 		if mine.retracts || j.ttl == 0 || j.forests[side].Find(&own.Stored, j.packed) == nil {
@@ -58,7 +66,8 @@ func (j *joiner) packRangeKey(side int, own *sideState, r Row, at span) {
 	}
 }
 
-// A classRange has the classes of the tree that a call has searched last. The call does not change that tree.
+// A classRange caches the lowest and the highest class in the tree that was searched last. It stays valid during a
+// call, because a call does not change the tree that it searches.
 type classRange struct {
 	of          *btree.Tree
 	first, last byte
@@ -80,6 +89,7 @@ func (j *joiner) eachOverlap(side int, t *btree.Tree, probe span, visit func(lea
 		f.EntriesFrom(t, btree.RootPage, t.Height, from[:], func(leaf int64, i int, entry []byte) bool {
 			at := s.spanOf(entry)
 			if at.class > class || at.low > probe.high {
+				// This class is exhausted. Continue with the next one that may have entries.
 				next = max(at.class, class+1)
 				return false
 			}
@@ -98,12 +108,12 @@ func (j *joiner) eachOverlap(side int, t *btree.Tree, probe span, visit func(lea
 type rangeState struct {
 	Sorted joinState // must come first, so that rangeKeys can be converted to joinKeys
 
-	// Sides has the rows of a key that was stored as a joinState, up to c49e4537. Those versions refuse the pointer, and
-	// so do not take a converted key for empty.
+	// Sides has the rows of a key that a release up to c49e4537 stored as a joinState. After a downgrade, those
+	// releases reject the pointer, instead of reading a migrated key as empty.
 	Sides *[2]sideState
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes reports the memory that counts against the state budget.
 func (s *rangeState) HeapBytes() int {
 	if s.Sides != nil {
 		return (&joinState{*s.Sides}).HeapBytes()
@@ -137,7 +147,7 @@ func (j rangeJoiner) Expire(key rangeKeys) {
 	j.joiner.Expire(joinKeys(key))
 }
 
-// Seed is that of a joiner. It must not change the state, so it reads a released key as it is.
+// Seed is like joiner.Seed. It must not change state, so it reads a key of the old layout without migrating it.
 func (j rangeJoiner) Seed(keys rangeKeys, part string) error {
 	return j.seed(joinKeys(keys), part, func(i int) seededKey {
 		s := keys.Read(i)
@@ -148,11 +158,12 @@ func (j rangeJoiner) Seed(keys rangeKeys, part string) error {
 	})
 }
 
-// migrate sorts the rows of those keys that an earlier version has stored.
+// migrate indexes the rows of the keys that an earlier release stored without the prefix.
 func (j rangeJoiner) migrate(keys rangeKeys) error {
 	j.begin(joinKeys(keys))
 	for i := range keys.Len() {
-		if s := keys.Read(i); s == nil || s.Sides == nil {
+		stored := keys.Read(i)
+		if stored == nil || stored.Sides == nil {
 			continue
 		}
 		s := keys.Change(i)
@@ -167,7 +178,7 @@ func (j rangeJoiner) migrate(keys rangeKeys) error {
 }
 
 func (j rangeJoiner) migrateSide(side int, to, from *sideState) error {
-	to.Rows, to.Stored.Pages = from.Rows, from.Stored.Pages // the pages of both trees are in one map
+	to.Rows, to.Stored.Pages = from.Rows, from.Stored.Pages // both trees share a map state, so IDs must not repeat
 	if from.Stored.Empty() {
 		return nil
 	}

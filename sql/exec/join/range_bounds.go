@@ -13,16 +13,18 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// The inequalities of a join give each row a span, and two rows can match only if their spans overlap.
+// This file derives the spans by which a range join (range.go) indexes its rows. The inequalities of the condition give
+// each row a span, and two rows can match only if their spans overlap.
 //
 //	l.x BETWEEN r.a AND r.b    =>  [x, x] and [a, b]
 //	l.a < r.d AND l.b > r.c    =>  [a, b] and [c, d]
 //	l.x > r.a * 2              =>  [.., x] and [a * 2, ..]
 //
-// Spans only narrow the search, and the whole condition is still tested. Rows are stored under their spans, so the
-// choice of the inequalities is part of the stored format (docs/internals/format/packed.md).
+// Spans only narrow the search, and the whole condition is still tested. They may thus be too wide, but must never
+// exclude a match. Rows are stored under their spans, so the choice of the inequalities is part of the stored format
+// (docs/internals/format/packed.md) and must not change.
 
-// A span has the sort prefixes of two bounds. Its low one may be above its high one.
+// A span has the first 8 bytes of the sort keys of a row's two bounds. low may be greater than high.
 type span struct {
 	low, high uint64
 	class     byte // high - low is less than 4 to this power
@@ -45,10 +47,11 @@ func maxLength(class byte) uint64 { return 1<<(2*uint(class)) - 1 }
 // An inequality says that a value of one input is not above a value of the other.
 type inequality struct{ low, high *expr.Expr }
 
-// inequalities returns those among the conjuncts of a condition, by the input that has the low value.
+// inequalities returns the usable inequalities among the conjuncts of a condition, by the input that has the low value.
 func inequalities(inputs []*plan.Node, condition *expr.Expr) (all [2][]inequality) {
 	for _, e := range plan.Operands("and", condition) {
 		at, ok := map[string]int{"<": 0, "<=": 0, ">": 1, ">=": 1}[e.Op]
+		// A retraction must get the same span as its insertion, so a bound must depend on the row alone.
 		if !ok || e.Volatile() || len(e.Externals()) > 0 {
 			continue
 		}
@@ -86,7 +89,7 @@ type joinBounds struct {
 	openLow, openHigh bool
 }
 
-// boundsOf returns those of both inputs of a join, or nil for both.
+// boundsOf compiles the bounds of both inputs. Both are nil if the condition has no usable inequality.
 func boundsOf(inputs []*plan.Node, condition *expr.Expr) (all [2]*joinBounds, _ error) {
 	chosen := chooseInequalities(inequalities(inputs, condition))
 	if chosen == [2]inequality{} {
@@ -112,11 +115,12 @@ func boundsOf(inputs []*plan.Node, condition *expr.Expr) (all [2]*joinBounds, _ 
 	return all, nil
 }
 
-// appendSpans appends those under which the rows of a run are stored. A row whose bound fails overlaps all others, so
-// the condition decides whether that is an error.
+// appendSpans appends the span of each row of a run. If a bound fails to evaluate, the row gets fullSpan, and the
+// join's condition decides whether that is an error.
 func (b *joinBounds) appendSpans(to []span, run record.Run) []span {
 	low, high, err := b.compute(run.Pick(b.need))
 	if err != nil {
+		// Bisect the run to find the rows that fail.
 		half := len(run.At) / 2
 		if half == 0 {
 			return append(to, fullSpan)
@@ -145,7 +149,7 @@ func (b *joinBounds) compute(rows *column.Batch) (low, high *column.Vector, err 
 	return low, high, nil
 }
 
-// probeSpan returns where the partners of a row lie, given the span under which it is stored.
+// probeSpan returns the span in which to search for a row's partners: its stored span, with open ends extended.
 func (b *joinBounds) probeSpan(s span) span {
 	if b.openLow {
 		s.low = 0

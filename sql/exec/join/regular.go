@@ -13,52 +13,74 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An regularJoin is a join that keeps its rows until they are retracted or expire.
+// This file implements the regular join (Flink's StreamingJoinOperator): inner, outer, semi and anti joins without a
+// time bound. It keeps the rows of both inputs until they are retracted or their TTL is over.
+//
+//	SELECT * FROM l LEFT JOIN r ON l.id = r.id    (l1 and r1 have the same id; + inserts, - retracts)
+//
+//	+l1  =>  +(l1, NULL)
+//	+r1  =>  -(l1, NULL)  +(l1, r1)
+//	-r1  =>  -(l1, r1)    +(l1, NULL)
+//
+// Each key has a row count and a B+ tree for each input. A change updates its own side, and is then joined with the
+// other side's tree. Unless rows have expired, the changes emitted so far add up to the join of the current inputs.
+//
+// A solo result is a row without a partner's columns: a null-padded row, or a result of a semi or anti join. It appears
+// or disappears when the row's number of matches moves between 0 and 1. Normally that number is the row count of the
+// other side. If the rows of a key can differ in it, each entry has a counter of its own.
+//
+// A retraction may overtake its insertion. The entry then has a negative number of copies, and matches nothing.
+
+// A regularJoin is a compiled plan.Join, which all its subtasks share.
 type regularJoin struct {
 	out        *column.Schema
-	emitsPairs bool // the result has the pairs: it is no semi or anti join
+	emitsPairs bool // false for a semi or anti join
 	sides      [2]storedSide
 	residual   *operator.Term // nil: all rows of a key match
-	pairSchema *column.Schema // the columns of both sides, which it reads
+	pairSchema *column.Schema // the columns of both sides, over which residual is compiled
 	ttl        time.Duration
 	pruning    *pruning // may be nil
 
-	// countsPerRow says that the rows of a key may differ in whether they have a match, and that the result depends on it.
-	// That comes of a residual condition, and of rows that expire one by one.
+	// countsPerRow is set if the rows of a key may differ in whether they have a match, and the result depends on it.
+	// The causes are a residual condition, and a TTL, under which rows expire one by one.
 	countsPerRow bool
 }
 
-// A storedSide says what a join keeps of one input. An entry of its tree is a packed row after those counters that
-// it needs. Rows that are never retracted have an entry each, and are sorted only in a range join.
+// A storedSide describes the state of one input. An entry of its tree has the counters that the side needs, followed by
+// the packed row. Rows that are never retracted have an entry each, and are sorted only in a range join.
 type storedSide struct {
 	*joinSide
 	retracts  bool
 	unique    bool // see plan.Join.Unique
 	countOnly bool // only the number of its rows matters
 
-	// soloDelta is what a row without a partner adds to the result when it gets its first match: -1 in an outer or anti
-	// join, 1 in a semi join, and 0 if the result has no such rows.
+	// soloDelta is the change in a row's solo results when it gets its first match: -1 in an outer or anti join, 1 in a
+	// semi join, and 0 if the side has no solo results.
 	soloDelta int64
 
-	copies, matches, stamp int // where the counters are, or noCounter. stamp is the processing time of the last insertion.
-	width                  int
+	// These are the offsets of an entry's counters, or noCounter: the number of equal rows, the number of their
+	// matches, and the processing time of their last insertion.
+	copies, matches, stamp int
+	width                  int // of all counters
 
 	bounds *joinBounds // nil unless it is a range join
-	prefix int         // the bytes that such a join has before a row
+	prefix int         // the length of a range join's key prefix
 }
 
 const noCounter = -1
 
-// soloDeltas has storedSide.alone of the left and the right side.
+// soloDeltas has the soloDelta of the left and the right side, by join kind.
 var soloDeltas = [...][2]int64{
 	plan.InnerJoin: {0, 0}, plan.LeftJoin: {-1, 0}, plan.RightJoin: {0, -1}, plan.FullJoin: {-1, -1}, plan.SemiJoin: {1, 0}, plan.AntiJoin: {-1, 0},
 }
 
 func (s *storedSide) addCounters(perRow, expires bool) {
-	s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(perRow && s.soloDelta != 0), s.addCounter(expires)
+	s.copies = s.addCounter(s.retracts)
+	s.matches = s.addCounter(perRow && s.soloDelta != 0)
+	s.stamp = s.addCounter(expires)
 }
 
-// addCounter returns the place of a new counter if it is needed.
+// addCounter returns the offset of a new counter, or noCounter if it is not needed.
 func (s *storedSide) addCounter(needed bool) int {
 	if !needed {
 		return noCounter
@@ -67,7 +89,7 @@ func (s *storedSide) addCounter(needed bool) int {
 	return s.width - btree.CounterBytes
 }
 
-// copiesOf returns how often the row of an entry is there.
+// copiesOf returns how many equal rows an entry stands for.
 func (s *storedSide) copiesOf(entry []byte) int64 {
 	if !s.retracts {
 		return 1
@@ -79,14 +101,16 @@ func (s *storedSide) row(entry []byte) column.Packed {
 	return column.Packed(operator.StringView(entry[s.width+s.prefix:]))
 }
 
-// addRegularOperator adds the operators of a join without an interval. residual may be nil.
+// addRegularOperator adds the keyed operator of a regular or range join. residual may be nil.
 func addRegularOperator(
 	b *operator.Builder, n *plan.Node, op plan.Join, m *matcher, bounds [2]*joinBounds, in []Rows,
 	residual *operator.Term,
 ) Rows {
 	sides := [2]*joinSide{m.left, m.right}
-	j := &regularJoin{out: n.Schema, emitsPairs: op.Kind < plan.SemiJoin, residual: residual, pairSchema: m.pairSchema, ttl: b.TTL}
+	j := &regularJoin{out: n.Schema, residual: residual, pairSchema: m.pairSchema, ttl: b.TTL}
+	j.emitsPairs = op.Kind < plan.SemiJoin
 	j.countsPerRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
+	// This text is compared with that of a checkpoint on restore, so its format must not change.
 	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].nonNullKeys, ", TTL: ", j.ttl > 0)
 	keeps += op.UniqueSignature()
 	if residual != nil {
@@ -99,6 +123,7 @@ func addRegularOperator(
 	for i, side := range sides {
 		s := &j.sides[i]
 		s.joinSide, s.retracts, s.soloDelta = side, n.Inputs[i].Mode == plan.Retract, soloDeltas[op.Kind][i]
+		// A semi or anti join that need not look at single right rows only has to know whether there are any.
 		s.unique, s.countOnly = op.Unique.Is(i), i == 1 && !j.emitsPairs && !j.countsPerRow
 		s.addCounters(j.countsPerRow, j.ttl > 0)
 		if bounds[i] != nil {
@@ -127,11 +152,11 @@ type joinState struct{ Sides [2]sideState }
 
 // Stored: schemas have the name sideState and its exported fields. Never rename them.
 type sideState struct {
-	Rows   int64 // that are there
+	Rows   int64 // including those that are only counted, and not stored
 	Stored btree.Tree
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes reports the memory that counts against the state budget.
 func (s *joinState) HeapBytes() int { return cap(s.Sides[0].Stored.Root) + cap(s.Sides[1].Stored.Root) }
 
 func (s *joinState) empty() bool {
@@ -141,7 +166,8 @@ func (s *joinState) empty() bool {
 
 type joinKeys = stream.Keys[joinState, Row]
 
-// A joiner is one subtask of such a join. A call has rows of one input, so the rows of the other stay where they are.
+// A joiner is one subtask of a regular join. Each call has rows of only one input, so the entries of the other input do
+// not move, and the output can point to them until it is flushed.
 type joiner struct {
 	*regularJoin
 	forests [2]btree.Forest
@@ -174,6 +200,7 @@ func (j *joiner) begin(keys joinKeys) {
 func (j *joiner) Process(keys joinKeys, side int, rows []Row) error {
 	j.begin(keys)
 	j.output.begin(keys, side)
+	// The residual condition is evaluated ahead for n rows at a time, over columns. Those rows are then applied.
 	for order := j.processingOrder(side, rows); len(order) > 0; {
 		n := len(order)
 		if j.residual != nil {
@@ -193,8 +220,8 @@ func (j *joiner) Process(keys joinKeys, side int, rows []Row) error {
 	return j.freePartners(keys, side, rows)
 }
 
-// processingOrder returns the order in which rows are handled. Insertions go first where an update would otherwise leave the
-// rows of the other side without a match for a moment.
+// processingOrder returns the order in which to apply the rows. Insertions go first where an update (a retraction and
+// an insertion) would otherwise leave the other side's rows without a match for a moment.
 func (j *joiner) processingOrder(side int, rows []Row) []int32 {
 	deferDeletes := j.sides[side].retracts && j.sides[1-side].soloDelta != 0 && j.ttl == 0
 	j.order = j.order[:0]
@@ -211,9 +238,11 @@ func (j *joiner) processingOrder(side int, rows []Row) []int32 {
 	return j.order
 }
 
-// applyRow adds or retracts row i. holds has the residual condition for each of its candidates.
+// applyRow inserts or retracts row i, and emits the results. holds has the outcome of the residual condition for each
+// of its candidates.
 func (j *joiner) applyRow(keys joinKeys, side, i int, r Row, holds []bool) {
 	mine, sign := &j.sides[side], operator.SignOf(r)
+	// A row with a null key never gets a match, so it needs no state.
 	if mine.soloDelta < 0 && rowkey.OfRow(r) == rowkey.Unmatchable {
 		j.output.emitSolo(r, sign)
 		return
@@ -227,6 +256,7 @@ func (j *joiner) applyRow(keys joinKeys, side, i int, r Row, holds []bool) {
 	entry, effective := j.store(keys, side, i, s, r, sign)
 	if effective {
 		own.Rows += sign
+		// flips is set if this side of the key has just become empty or non-empty.
 		flips := !j.countsPerRow && own.Rows > 0 != (own.Rows-sign > 0)
 		matches := s.Sides[1-side].Rows
 		if matches > 0 && (j.emitsPairs || j.countsPerRow || flips && j.sides[1-side].soloDelta != 0) {
@@ -236,8 +266,10 @@ func (j *joiner) applyRow(keys joinKeys, side, i int, r Row, holds []bool) {
 			if sign > 0 && mine.copiesOf(entry) == 1 {
 				btree.SetCounter(entry, mine.matches, matches)
 			}
-			matches = btree.Counter(entry, mine.matches) // with the partners that have expired since
+			// The stored count includes partners that have expired since, so it agrees with what was emitted.
+			matches = btree.Counter(entry, mine.matches)
 		}
+		// A semi join emits the row if it has a match, and an outer or anti join if it has none.
 		if mine.soloDelta != 0 && matches > 0 == (mine.soloDelta > 0) {
 			j.output.emitSolo(r, sign)
 		}
@@ -250,11 +282,13 @@ func (j *joiner) applyRow(keys joinKeys, side, i int, r Row, holds []bool) {
 	}
 }
 
-// store counts a row in its entry, which it returns if there is one. counts is false if the rows that are there stay
-// the same.
+// store adds sign to the copies of a row, and returns its entry, or nil if the row need not be stored. It leaves the
+// entry's key in j.packed. effective is false if the change does not affect the join: it retracts a row that is absent,
+// or cancels such a retraction.
 func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int64) (entry []byte, effective bool) {
 	mine, other := &j.sides[side], &j.sides[1-side]
-	oneMatchIsFinal := other.unique || other.countOnly && !other.retracts && !mine.retracts // with its first row
+	// In these cases, the other side's first row decides this row's results for good.
+	oneMatchIsFinal := other.unique || other.countOnly && !other.retracts && !mine.retracts
 	if mine.countOnly || oneMatchIsFinal && s.Sides[1-side].Rows > 0 {
 		return nil, true // nothing can change what this row adds to the result
 	}
@@ -271,6 +305,7 @@ func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int
 		return entry, true
 	}
 	was := btree.Counter(entry, mine.copies)
+	// With a TTL, the row has probably expired. A negative count would swallow its next insertion.
 	if was+sign < 0 && j.ttl > 0 {
 		keys.Count(operator.UnmatchedRetractionsMetric, 1)
 		return entry, false
@@ -279,8 +314,8 @@ func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int
 	return entry, max(was, was+sign) > 0
 }
 
-// emitMatches emits what a row does to its partners on the other side, and returns their number. flips says that the row is
-// the first or the last match of them all.
+// emitMatches emits the pairs of a row and the changes to its partners' solo results, and returns the number of
+// partners. flips says that the row is the first or last match of all of them. Per-row counters override it.
 func (j *joiner) emitMatches(side, i int, s *joinState, r Row, sign int64, flips bool, holds []bool) (matches int64) {
 	other, forest, rows := &j.sides[1-side], &j.forests[1-side], &s.Sides[1-side].Stored
 	tested := 0
@@ -325,8 +360,8 @@ func (*joiner) Full() bool { return false }
 // Release implements stream.KeyedProcessor.
 func (*joiner) Release(joinKeys) error { return nil }
 
-// Expire implements stream.KeyedProcessor. It reads all rows of the key, so it waits at least half the TTL until the
-// next time.
+// Expire implements stream.KeyedProcessor. It removes the rows whose TTL is over, and emits no retractions. It scans
+// all rows of the key, so it runs at most once in half a TTL.
 func (j *joiner) Expire(key joinKeys) {
 	j.begin(key)
 	s, ttl, oldest := key.Change(0), j.ttl.Microseconds(), int64(math.MaxInt64)

@@ -8,7 +8,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// pairRows are pairs of a row that has just come and a stored row of the other side.
+// This file has the two batched steps of the regular join (regular.go). joinOutput collects results and emits them as
+// columnar batches, in order. testResidual evaluates the residual condition for many candidate pairs at once, before
+// their rows are applied.
+//
+// Both hold stored rows as pointers into the other input's B+ tree, so they must be drained before a call returns. The
+// outcomes of the condition are identified by position: testResidual and emitMatches must visit the same candidates in
+// the same order.
+
+// pairRows is a list of pairs, each of an incoming row and a stored row of the other side.
 type pairRows struct {
 	rows   []Row
 	stored []column.Packed
@@ -18,8 +26,8 @@ func (p *pairRows) add(r Row, stored column.Packed) {
 	p.rows, p.stored = append(p.rows, r), append(p.stored, stored)
 }
 
-// moveTo moves the pairs into the columns of both sides, of which it skips those that are nil. A semi or anti join passes
-// only those of the left side. The rows are of the given side.
+// moveTo appends the pairs to the columns of both sides, skipping nil columns, and empties the list. A semi or anti
+// join passes only the left columns. side is the input of the incoming rows.
 func (p *pairRows) moveTo(to []*column.Vector, j *regularJoin, side int) (err error) {
 	split := len(j.sides[0].schema.Fields)
 	columns := [2][]*column.Vector{to[:split], to[split:]}
@@ -57,10 +65,11 @@ func newJoinOutput(j *regularJoin) joinOutput {
 
 func (o *joinOutput) begin(keys joinKeys, side int) { o.keys, o.side = keys, side }
 
-// emitSolo adds or retracts a row of the call without a partner.
+// emitSolo emits n copies of an incoming row without a partner. A negative n retracts them.
 func (o *joinOutput) emitSolo(r Row, n int64) { o.emit(r, o.join.sides[1-o.side].nulls, n) }
 
-// emitMatch adds so many pairs and so many copies of the stored row alone, or retracts them. Retractions come first.
+// emitMatch emits the changes for one match: pairs copies of the pair, and solo copies of the stored row without a
+// partner. Negative numbers retract. Where a pair replaces a padded row or the reverse, the retraction comes first.
 func (o *joinOutput) emitMatch(r Row, stored column.Packed, pairs, solo int64) {
 	if solo < 0 {
 		o.emit(o.nulls[o.side], stored, solo)
@@ -106,6 +115,7 @@ func (o *joinOutput) flush() error {
 		return o.err
 	}
 	o.err = cmp.Or(o.err, o.prune())
+	// A join can multiply its input, so it reserves the batch's memory before it builds it.
 	if o.err != nil || !(&operator.Expansion{Reserver: o.keys}).Add(1, o.bytes()) {
 		o.reset()
 		o.kinds = o.kinds[:0]
@@ -120,19 +130,19 @@ func (o *joinOutput) flush() error {
 	return err
 }
 
-// residualResults has the residual condition for some rows of a call, with each of their candidates.
+// residualResults has the outcome of the residual condition for some rows of a call, with each of their candidates.
 type residualResults struct {
 	holds  []bool
-	starts []int // in holds, of each row
+	starts []int // for each row, the index in holds of its first candidate
 
-	pairRows       // that have yet to be tested
-	at       []int // their places in holds
+	pairRows       // the pairs that have yet to be tested
+	at       []int // their indexes in holds
 }
 
 // maxTestedPairs is the number of pairs after which no further row is tested ahead.
 const maxTestedPairs = 1 << 20
 
-// forRow returns the results from those of the k-th tested row on, or nil without a condition.
+// forRow returns the outcomes from the k-th tested row's first candidate on, or nil without a condition.
 func (t *residualResults) forRow(k int) []bool {
 	if len(t.starts) == 0 {
 		return nil
@@ -140,7 +150,8 @@ func (t *residualResults) forRow(k int) []bool {
 	return t.holds[t.starts[k]:]
 }
 
-// testResidual computes the residual condition over columns, for the first n rows of an order. An error in it fails the job.
+// testResidual evaluates the residual condition for the first rows of order, and returns how many rows it has covered.
+// An error in the condition fails the job.
 func (j *joiner) testResidual(keys joinKeys, side int, rows []Row, order []int32) (n int, err error) {
 	t, other := &j.tests, &j.sides[1-side]
 	t.holds, t.starts = t.holds[:0], t.starts[:0]

@@ -10,13 +10,19 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
+// This file replays the state of a regular or range join, which Weir calls seeding (stream.Seed). When a new version of
+// a job adds an operator behind an existing join, that operator first receives the join's current result, or the stored
+// rows of one input, as insertions.
+//
+// Seeding only reads state. It does not test the residual condition: AddRegular puts a filter behind it for that.
+
 // A seededKey is the state of a key of a join, for reading.
 type seededKey struct {
 	sides  *[2]sideState
 	sorted bool // its entries have the prefix of a range join
 }
 
-// Seed emits the pairs of an inner join, or the rows of one side.
+// Seed emits the pairs of an inner join if part is empty, and otherwise the rows of the side that part names.
 func (j *joiner) Seed(keys joinKeys, part string) error {
 	return j.seed(keys, part, func(i int) seededKey { return seededKey{sides: &keys.Read(i).Sides} })
 }
@@ -51,7 +57,7 @@ func (j *joiner) seed(keys joinKeys, part string, read func(i int) seededKey) er
 	return out.err
 }
 
-// storedRows yields each copy of the rows that one side has of the current key, with its entry.
+// storedRows yields the rows of one side of the current key with their entries, once for each copy.
 func (j *joiner) storedRows(key seededKey, side int) iter.Seq2[[]byte, column.Packed] {
 	s := &j.sides[side]
 	start := s.width
@@ -74,7 +80,7 @@ func (j *joiner) storedRows(key seededKey, side int) iter.Seq2[[]byte, column.Pa
 // A seedOutput collects the results of a seed into batches.
 type seedOutput struct {
 	keys  joinKeys
-	sides []storedSide // of which each result has a row
+	sides []storedSide // the inputs that contribute a row to each result
 	batch *column.Batch
 	bytes int
 	err   error

@@ -10,7 +10,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// AddVersions adds the operator of a plan.Versions. As updates, rows that a filter rejects go on as deletes.
+// This file implements the event-time temporal join (Flink's TemporalRowTimeJoinOperator). It joins each left row with
+// the version of the right row that was valid at the left row's time.
+//
+//	SELECT * FROM orders o JOIN rates FOR SYSTEM_TIME AS OF o.t r ON o.currency = r.currency
+//
+//	rate 1.1 at 10:00, order at 10:20, rate 1.2 at 10:15, rate 1.3 at 10:30
+//	watermark passes 10:20   =>  (order, 1.2), and rate 1.1 is freed
+//
+// A left row waits until the watermark reaches its time, because only then have all earlier versions arrived. A key
+// keeps the version that is valid at the watermark, unless that is a delete, and all later ones. A late left row is
+// joined at once, against the versions that are left. Results are never retracted.
+
+// AddVersions adds the operator that turns a changelog into versions (plan.Versions). It marks insertions as updates,
+// so that a later filter turns a version that it rejects into a delete, which ends the version before it.
 func AddVersions(n *plan.Node, rows Rows) Rows {
 	return stream.Process(rows, n.Name, func(out stream.Emitter[Row], r Row) {
 		if r.Change == stream.Insert {
@@ -22,6 +35,8 @@ func AddVersions(n *plan.Node, rows Rows) Rows {
 	})
 }
 
+// A keyedVersion is a version on its way to the join.
+//
 // Stored: schemas have the name keyedVersion and its exported fields. Never rename them.
 type keyedVersion struct {
 	Key string
@@ -54,8 +69,8 @@ func AddTemporal(b *operator.Builder, n *plan.Node, op plan.TemporalJoin, in []R
 	return operator.PassThrough(joined.Keeps(m.stateSignature(op)), n.Name+" rows"), nil
 }
 
-// A temporalJoiner is one subtask of a plan.TemporalJoin. A key has the left rows that wait for the watermark, and the
-// versions that they or later rows may need.
+// A temporalJoiner is one subtask of the join. For each key, side 0 has the waiting left rows. Side 1 has the versions,
+// whose Until is the time from which they are valid, and whose mark means a delete.
 type temporalJoiner struct{ timedJoiner }
 
 // Process implements stream.KeyedProcessor.
@@ -69,6 +84,7 @@ func (j *temporalJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput)
 			btree.SetTimerBy(keys, l.Until)
 			continue
 		}
+		// MinInt64 stands for a null time. Such a row is not late.
 		if l.Until != math.MinInt64 {
 			j.reportLate(keys)
 		}
@@ -79,8 +95,8 @@ func (j *temporalJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput)
 	return j.output.flush()
 }
 
-// ProcessRight adds versions. Of two with one time, the later to arrive counts. One without a time follows all that
-// came before it.
+// ProcessRight adds versions. Of two with the same time, the later arrival wins. A version without a time is placed
+// after the watermark and after all stored versions.
 func (j *temporalJoiner) ProcessRight(keys btree.TimedKeys, rows []keyedVersion) error {
 	j.begin(keys)
 	forest := &j.Forests[1]
@@ -101,7 +117,8 @@ func (j *temporalJoiner) ProcessRight(keys btree.TimedKeys, rows []keyedVersion)
 	return nil
 }
 
-// nextCleanup returns when the first version is no longer needed.
+// nextCleanup returns the watermark at which the oldest version can be freed: its own time if it is a delete, and
+// otherwise the time of its successor.
 func (j *temporalJoiner) nextCleanup(versions *btree.TimedTree) int64 {
 	second := false
 	for v := range j.Forests[1].Through(versions, operator.Never) {
@@ -121,7 +138,7 @@ func (j *temporalJoiner) join(s *btree.TimedState, l column.Packed, at int64) {
 	j.output.endLookup(l)
 }
 
-// OnTimers implements stream.TimedProcessor.
+// OnTimers implements stream.TimedProcessor. It joins the left rows that are due, and frees old versions.
 func (j *temporalJoiner) OnTimers(keys btree.TimedKeys) error {
 	j.begin(keys)
 	now := operator.TimerWatermark(keys)
@@ -132,11 +149,13 @@ func (j *temporalJoiner) OnTimers(keys btree.TimedKeys) error {
 			j.join(s, l.Row(), l.Until())
 		}
 	}
+	// The output points into the trees, so it is flushed before they change.
 	err := j.output.flush()
 	for i := range keys.Len() {
 		s := keys.Change(i)
 		waiting, versions := &s.Sides[0], &s.Sides[1]
 		j.Forests[0].Expire(waiting, now)
+		// Future left rows may need the version that is valid now, unless it is a delete. They need no older one.
 		valid := j.Forests[1].LastThrough(versions, now)
 		if valid != nil && valid.Marked() {
 			j.Forests[1].Expire(versions, now)

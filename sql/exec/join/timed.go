@@ -13,8 +13,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A timedJoin is what interval, temporal and lookup joins share. Their inputs come as packed rows, which is how they
-// are stored. The types of those rows are fixed, because two versions exchange them during a rolling upgrade.
+// This file has what interval, temporal and lookup joins share. All three keep their rows in timed trees (package
+// btree), which the watermark frees.
+//
+// An operator before the shuffle packs each row with its key and two times (timedInput), in the form in which the join
+// stores it. At is the row's own time, and Until is the watermark at which it expires or becomes due. The types that
+// cross the shuffle must not change, because two releases exchange them during a rolling upgrade.
+
+// A timedJoin is the compiled part that the three joins have in common.
 type timedJoin struct {
 	*matcher
 	out  *column.Schema
@@ -45,7 +51,7 @@ type (
 	timedJoinProcessor = stream.KeyedProcessor[btree.TimedState, timedInput, Row]
 )
 
-// A timedJoiner is what the subtasks of those joins share.
+// A timedJoiner is the part that their subtasks have in common.
 type timedJoiner struct {
 	*timedJoin
 	btree.TimedStore
@@ -78,7 +84,7 @@ func keyOfTimed(r timedInput) string { return r.Key }
 func constantTime(at int64) operator.TimeColumn { return operator.TimeColumn{Index: -1, Shift: at} }
 
 // timedRows adds the operator that packs the rows of a side with their times. A row with a null key or time matches
-// nothing, and is dropped unless the result has such rows.
+// nothing. It is dropped, unless unmatched says that the join emits such rows.
 func (s *joinSide) timedRows(
 	rows Rows, join string, at, until operator.TimeColumn, unmatched bool,
 ) stream.Keyed[string, timedInput] {
@@ -94,6 +100,7 @@ func (s *joinSide) timedRows(
 				from, hasFrom := at.Of(r)
 				to, hasTo := until.Of(r)
 				if !hasFrom || !hasTo {
+					// This empty interval has already expired, so the row is never stored.
 					from, to = operator.Never, math.MinInt64
 				}
 				if packed, ok := s.pack(&p, r, unmatched); ok && (unmatched || from != operator.Never) {
@@ -106,10 +113,11 @@ func (s *joinSide) timedRows(
 	}), keyOfTimed)
 }
 
-// packRun packs rows that have their keys and times.
+// packRun is the fast path for rows whose keys and times cannot be null. It packs many rows into one allocation.
 func (s *joinSide) packRun(to []timedInput, run record.Run, at, until operator.TimeColumn) {
 	const blockBytes = 16 << 10
 	var block []byte
+	// The first estimate of a row's size is its fixed part, plus 9 bytes for each key, as for a number.
 	columns, size := run.Batch.Columns, len(s.nulls)+9*len(s.keys)
 	for i, row := range run.At {
 		if cap(block) < size { // the last row is the estimate for the next ones

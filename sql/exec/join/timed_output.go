@@ -9,12 +9,18 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A pairOutput collects the possible results of a timedJoin. It tests the residual condition over columns, and emits
-// batches in the order of collection. Until flush, the trees that its rows and marks lie in must not change.
+// This file builds the output of interval, temporal and lookup joins. The join adds candidates: pairs with equal keys,
+// and rows padded with nulls. A flush evaluates the residual condition for all of them at once, sets the "matched"
+// marks of the rows that passed, and emits the results as one batch, in the order of addition.
+//
+// Candidates point to rows and marks inside B+ tree pages, so those trees must not change until the flush. A mark is
+// only certain to be up to date after the flush.
+
+// A pairOutput collects the candidates of one subtask.
 type pairOutput struct {
 	join *timedJoin
 	keys btree.TimedKeys
-	key  int // the current one, whose event time the next results get
+	key  int // the index of the current key, whose event time the next results get
 
 	rows       [2][]column.Packed
 	candidates []candidate
@@ -26,7 +32,7 @@ type pairOutput struct {
 }
 
 type candidate struct {
-	leftMark, rightMark *byte // which a match sets to 1; nil if nobody asks
+	leftMark, rightMark *byte // a match sets them to 1; nil if not needed
 	key                 int32
 	kind                candidateKind
 }
@@ -34,8 +40,8 @@ type candidate struct {
 type candidateKind uint8
 
 const (
-	ifMatching  candidateKind = iota
-	ifUnmatched               // a padded left row behind the pairs that were looked up for it
+	ifMatching  candidateKind = iota // a pair that is a result if the residual condition holds
+	ifUnmatched                      // a padded left row that is a result if none of its lookup pairs matched
 	padded
 )
 
@@ -51,10 +57,10 @@ func (o *pairOutput) pad(side int, row column.Packed) {
 	o.add(rows[0], rows[1], nil, nil, padded)
 }
 
-// addLookupPair is pair for a left row whose partners come one after the other, and are followed by endLookup.
+// addLookupPair adds a pair of a lookup. The pairs of one left row must be adjacent, and followed by endLookup.
 func (o *pairOutput) addLookupPair(l, r column.Packed) { o.addPair(l, r, &o.found, nil) }
 
-// endLookup pads the row of a left join if none of them matches.
+// endLookup ends the pairs of a left row. A left join pads the row if none of them matches.
 func (o *pairOutput) endLookup(l column.Packed) {
 	if o.join.kind == plan.LeftJoin {
 		o.add(l, o.join.right.nulls, nil, nil, ifUnmatched)
@@ -75,6 +81,7 @@ func (o *pairOutput) add(l, r column.Packed, leftMark, rightMark *byte, kind can
 func (o *pairOutput) flush() error {
 	if o.err == nil && len(o.candidates) > 0 {
 		o.err = o.emit()
+		// emit has switched keys, and the caller may be in the middle of one. Make that current again.
 		o.keys.Read(o.key)
 	}
 	clear(o.rows[0])
@@ -104,6 +111,7 @@ func (o *pairOutput) emit() error {
 		}
 	}
 	for i := range n {
+		// Selecting the key gives the result the event time of that key's row or timer.
 		o.keys.Read(int(o.candidates[i].key))
 		o.keys.Emit(Row{Batch: out, At: int32(i)})
 	}
@@ -121,7 +129,8 @@ func (o *pairOutput) unpack(to *column.Batch, side int, rows []column.Packed) er
 	return nil
 }
 
-// testResidual returns for which of the candidates ifMatching the residual condition holds. An error in it fails the job.
+// testResidual returns which of the ifMatching candidates meet the residual condition, as indexes among those
+// candidates. An error in the condition fails the job.
 func (o *pairOutput) testResidual() (hits []int32, err error) {
 	residual := o.join.residual
 	if residual == nil || !slices.ContainsFunc(o.candidates, func(c candidate) bool { return c.kind == ifMatching }) {
@@ -174,7 +183,8 @@ func (o *pairOutput) selectResults(hits []int32) (n int) {
 	return n
 }
 
-// markMatch notes a match, and reports whether it is a result.
+// markMatch sets the marks of a matching pair, and reports whether the pair is a result. A semi join emits only the
+// first match of a left row, and an anti join none.
 func (o *pairOutput) markMatch(marks [2]*byte) bool {
 	result := o.join.kind < plan.SemiJoin || o.join.kind == plan.SemiJoin && *marks[0] == 0
 	for _, mark := range marks {

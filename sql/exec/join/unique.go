@@ -9,10 +9,13 @@ import (
 	"github.com/weirstream/weir/sql/exec/operator"
 )
 
-// One input of a join may have at most one row of each key (plan.Join.Unique). While that row is stored, the rows of
-// the other input can get no further partner, so they are not kept. A second row would miss them, and fails the job.
+// This file shrinks the state of a regular or interval join in which one input has at most one row per key
+// (plan.Join.Unique), because its table declares a key with RELY.
+//
+// Once that row has arrived, the rows of the other input can get no further partner, so the join frees them. A second
+// row with the same key would miss those partners. It therefore fails the job, instead of giving a wrong result.
 
-// duplicateKeyError returns the error for such a second row.
+// duplicateKeyError returns the error for a second row with the same key in the unique input.
 func (s *joinSide) duplicateKeyError(row column.Packed) error {
 	batch := column.NewBatch(s.schema)
 	if err := s.layout.Unpack(batch.Columns, row); err != nil {
@@ -26,8 +29,8 @@ func (s *joinSide) duplicateKeyError(row column.Packed) error {
 		"remove the duplicates from the input, or the key from the declaration", s.name, strings.Join(key, " and "))
 }
 
-// freePartners is for rows of the unique input whose results have been emitted. The number of their partners stays,
-// because an outer join needs it.
+// freePartners frees the stored partners of rows of the unique input, whose results must have been emitted. The count
+// of the partners stays, because an outer join needs it.
 func (j *joiner) freePartners(keys joinKeys, side int, rows []Row) error {
 	mine := &j.sides[side]
 	for i, r := range rows {
@@ -46,7 +49,8 @@ func (j *joiner) freePartners(keys joinKeys, side int, rows []Row) error {
 	return nil
 }
 
-// freePartners is for a row of the unique input that has been joined, and is about to be stored.
+// freePartners frees the stored partners of a row of the unique input that has been joined and is about to be stored.
+// Partners that may have to be padded stay until they expire.
 func (j *intervalJoiner) freePartners(s *btree.TimedState, side int, row column.Packed) error {
 	if !s.Sides[side].Empty() {
 		return [2]*joinSide{j.left, j.right}[side].duplicateKeyError(row)

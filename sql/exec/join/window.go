@@ -11,7 +11,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A sidedRow is a row of either input of a window join.
+// This file implements the window join (Flink's WindowJoinOperator), whose keys include the end of a window.
+//
+//	SELECT * FROM TABLE(TUMBLE(TABLE a, ...)) l JOIN TABLE(TUMBLE(TABLE b, ...)) r
+//	ON l.id = r.id AND l.window_start = r.window_start AND l.window_end = r.window_end
+//
+// The rows of both inputs are merged into one stream, and buffered by key. When the watermark closes the window, a
+// nested loop joins them, and they are freed. Each result is thus emitted once and never retracted. Rows for a closed
+// window are late. A join that emits results while the window is open is in window_updating.go.
+
+// A sidedRow is a packed row with its key and its input. Gone marks a retraction.
 //
 // Stored: schemas have the name sidedRow and its exported fields. Never rename them.
 type sidedRow struct {
@@ -43,6 +52,7 @@ func AddWindow(b *operator.Builder, n *plan.Node, op plan.WindowJoin, in []Rows)
 	if err != nil {
 		return Rows{}, err
 	}
+	// The end of a window is exclusive, so its last instant is a microsecond earlier.
 	lag := op.Lag(n.Inputs[0], n.Inputs[1]) - time.Microsecond
 	b.NoteShift(n.Name, op.Join.LeftKeys[op.End], lag)
 	endOf := func(s *joinSide) operator.TimeColumn {
@@ -54,7 +64,7 @@ func AddWindow(b *operator.Builder, n *plan.Node, op plan.WindowJoin, in []Rows)
 	both := stream.KeyBy(stream.Union(left, right), func(r sidedRow) string { return r.Key })
 	late := b.LateRows(n.Name, nil)
 	if n.Mode == plan.Retract {
-		return m.addUpdatingWindowJoin(n, both, late), nil
+		return m.addUpdatingJoin(n, both, late), nil
 	}
 	windows := stream.Windowed(both, n.Name, window.Assigned, (*windowRows).add, (*windowRows).merge,
 		func(_ stream.Pane[string], rows windowRows) windowRows { return rows },
@@ -93,7 +103,7 @@ func (m *matcher) unpackRow(r sidedRow) Row {
 	return Row{Batch: batch}
 }
 
-// joinRows yields the results of the rows of one key.
+// joinRows yields the results for the rows of one key and window.
 func (m *matcher) joinRows(rows windowRows) iter.Seq[pair] {
 	return func(yield func(pair) bool) {
 		padsLeft, padsRight := m.kind.Pads()

@@ -11,15 +11,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file implements the window join that emits results while the window is still open, and corrects them with
+// retractions. It works like a regular join whose state is dropped when the watermark closes the window.
+//
+//	l LEFT JOIN r, in one window:   +l1  =>  +(l1, NULL)
+//	                                +r1  =>  +(l1, r1)  -(l1, NULL)
+//
+// Each stored row counts its current matches on the other side. Its result without a partner (a padded row, or the row
+// of a semi or anti join) changes only when that count moves between 0 and 1. Rows for a closed window are late, and
+// are dropped.
+
 type pairChange = stream.Change[pair]
 
-func (m *matcher) addUpdatingWindowJoin(n *plan.Node, rows stream.Keyed[string, sidedRow], late operator.LateRows) Rows {
+func (m *matcher) addUpdatingJoin(n *plan.Node, rows stream.Keyed[string, sidedRow], late operator.LateRows) Rows {
 	changes := stream.Actors(rows, n.Name, func() *openJoiner { return &openJoiner{of: m, late: late} }, late.Tags()...)
 	operator.CollectLate(late, changes.Keeps(m.stateSignature(n.Op.(plan.WindowJoin))))
 	return unpackPairs(changes, n, m.left, m.right, operator.KindOf, func(c *pairChange) *pair { return &c.Row })
 }
 
-// openJoiner is the actor of a join key, which lies in one window.
+// openJoiner is the state and the logic (stream.Actor) of one join key. The key includes the window's end.
 //
 // Stored: schemas have the name openJoiner and its exported fields. Never rename them.
 type openJoiner struct {
@@ -29,6 +39,8 @@ type openJoiner struct {
 	late operator.LateRows `state:"-"`
 }
 
+// A countedRow is a stored row with the number of its matches.
+//
 // Stored: schemas have the name countedRow and its exported fields. Never rename them.
 type countedRow struct {
 	Row     column.Packed
@@ -71,6 +83,7 @@ func (j *openJoiner) apply(ctx stream.Context[pairChange], r sidedRow) {
 		}
 		was := *other
 		row.Matches, other.Matches = row.Matches+1, other.Matches+sign
+		// The partner got its first match or lost its last. Replace its old result, if any, with the new one.
 		if was.Matches == 0 || other.Matches == 0 {
 			j.emitAlone(ctx, stream.Delete, was, !r.Right)
 			j.emitAlone(ctx, stream.Insert, *other, !r.Right)
@@ -82,7 +95,7 @@ func (j *openJoiner) apply(ctx stream.Context[pairChange], r sidedRow) {
 	}
 }
 
-// emitAlone emits the result that a row is without a partner, if it is one.
+// emitAlone emits a row without a partner, if the join kind and the row's match count make it a result.
 func (j *openJoiner) emitAlone(ctx stream.Context[pairChange], kind stream.ChangeKind, r countedRow, right bool) {
 	switch padsLeft, padsRight := j.of.kind.Pads(); {
 	case right && padsRight && r.Matches == 0:
@@ -92,5 +105,5 @@ func (j *openJoiner) emitAlone(ctx stream.Context[pairChange], kind stream.Chang
 	}
 }
 
-// OnTimer implements stream.Timed.
+// OnTimer implements stream.Timed. window.IsOpen has set the timer for the close of the window.
 func (j *openJoiner) OnTimer(ctx stream.Context[pairChange], _ string, _ time.Time) { ctx.Clear() }
