@@ -10,7 +10,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// deduplication is a plan.FirstRow that is compiled.
+// This file implements deduplication as in Flink SQL: it keeps one row of each partition, by a time attribute.
+//
+//	SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY id ORDER BY t) AS n FROM events) WHERE n = 1
+//
+// There are three modes:
+//
+//	event time                   The earliest row is buffered, and emitted when the watermark reaches it.
+//	processing time              The first row to arrive is emitted at once.
+//	processing time, descending  Each row is emitted as an update of the one before.
+//
+// In the first two, a partition emits one row and then remembers only that it has done so. It can emit again only after
+// its state has expired, by the TTL or by plan.FirstRow.Expires.
+
+// A deduplication is a compiled plan.FirstRow.
 type deduplication struct {
 	*ranking
 	byArrival bool
@@ -54,7 +67,7 @@ func AddFirstRow(b *operator.Builder, n *plan.Node, op plan.FirstRow, rows Rows)
 	return operator.UnpackChanges(results, n, k.layout), nil
 }
 
-// firstRow is the actor of a partition.
+// firstRow is the state and the logic (stream.Actor) of one partition.
 //
 // Stored: schemas have the name firstRow and its exported fields. Never rename them.
 type firstRow struct {
@@ -84,6 +97,7 @@ func (f *firstRow) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 		}
 	case !ctx.Time().After(ctx.Watermark()):
 		d.late.Drop(ctx, r)
+		// A late row must not leave an empty state behind.
 		if !f.Emitted && f.Best.Row == "" {
 			ctx.Clear()
 		}
@@ -91,12 +105,14 @@ func (f *firstRow) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 		row := d.ranked(d.appendSortKey(make([]byte, 0, 64), r), r)
 		if f.Best.Row == "" || d.beats(row, f.Best) {
 			f.Best = row
+			// The timer has a name, so this replaces the timer of the previous best row.
 			ctx.SetTimer("first", ctx.Time())
 		}
 	}
 }
 
-// admitRow drops a row that is late by plan.FirstRow.Time, and lets a first row set the expiry of its partition.
+// admitRow reports whether a row is on time by plan.FirstRow.Time, and drops it otherwise. For the first row of a
+// partition that expires, it sets the expiry timer.
 func (f *firstRow) admitRow(ctx stream.Context[operator.PackedChange], r Row) bool {
 	d, watermark := f.of, ctx.Watermark().UnixMicro()
 	switch at, timed := d.lateAt.Of(r); {
@@ -109,13 +125,14 @@ func (f *firstRow) admitRow(ctx stream.Context[operator.PackedChange], r Row) bo
 	case f.Emitted || !d.op.Expires:
 	case timed:
 		ctx.SetTimer("expiry", time.UnixMicro(at).Add(d.op.Within))
-	case d.op.Within > 0: // Spark takes a null for 1970, so the next watermark frees it
+	case d.op.Within > 0: // Spark reads a null time as 1970, so the next watermark frees the partition
 		ctx.SetTimer("expiry", time.UnixMicro(max(watermark+1, 0)))
 	}
 	return true
 }
 
-// OnTimer implements stream.Timed.
+// OnTimer implements stream.Timed. By arrival, the timer is the partition's expiry. By event time, it means that no
+// earlier row can arrive any more.
 func (f *firstRow) OnTimer(ctx stream.Context[operator.PackedChange], _ string, _ time.Time) {
 	if f.of.byArrival {
 		ctx.Clear()
@@ -130,7 +147,8 @@ func (f *firstRow) OnTimer(ctx stream.Context[operator.PackedChange], _ string, 
 
 // OnProcessingTimer implements stream.ProcessingTimed.
 func (f *firstRow) OnProcessingTimer(ctx stream.Context[operator.PackedChange], _ string, _ time.Time) {
-	if f.of.ttl > 0 { // or else the timer was restored from a job in which this state expired
+	// Without a TTL, this timer was restored from a version of the job that had one, and is ignored.
+	if f.of.ttl > 0 {
 		ctx.Clear()
 	}
 }

@@ -11,11 +11,22 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A compiledMatch is a plan.Match that is compiled.
+// This file compiles MATCH_RECOGNIZE and adds its operators. Flink runs it on its CEP library.
 //
-// It does not use package stream/pattern, which answers another question. That finds every choice of rows that fits,
-// and emits each when it is complete. SQL asks for one match for each starting row, chosen by preference and emitted in
-// the order of the starts, and needs alternatives, reluctant quantifiers, PREV, and running aggregates in conditions.
+//	SELECT * FROM ticks MATCH_RECOGNIZE (PARTITION BY symbol ORDER BY t MEASURES LAST(B.price) AS low
+//	  PATTERN (A B+ C) DEFINE B AS price < PREV(price), C AS price > PREV(price))
+//
+//	prices 10 8 7 9  =>  low = 7
+//
+// The pattern becomes an automaton (match_automaton.go), and DEFINE and MEASURES become values (match_values.go). Each
+// partition feeds its rows to the automaton in time order (match_partition.go). The compiled form never changes, and
+// each subtask has its own scratch memory.
+//
+// Package stream/pattern is not used, because it finds every choice of rows that fits, and emits each when it is
+// complete. SQL asks for one match per starting row, chosen by preference and emitted in the order of the starts. It
+// also needs alternatives, reluctant quantifiers, PREV, and running aggregates in conditions.
+
+// A compiledMatch is a compiled plan.Match.
 type compiledMatch struct {
 	plan.Match
 	*ordering
@@ -23,9 +34,9 @@ type compiledMatch struct {
 
 	definitions  []definition // for each variable
 	defineTotals matchTotals
-	usesHistory  bool // a condition depends on which rows the partial match has
-	lookback     int
-	complete     []bool // for each step, see automaton.ends
+	usesHistory  bool   // a condition depends on the earlier rows of the partial match
+	lookback     int    // how many rows before a match PREV can reach
+	complete     []bool // for each step; see automaton.acceptingSteps
 	skipTo       []bool // for each variable
 
 	measures      []*matchValue
@@ -34,7 +45,7 @@ type compiledMatch struct {
 	scratch       *matchScratch // see forSubtask
 }
 
-// A definition is a plan.Definition that is compiled.
+// A definition is the compiled DEFINE condition of one variable.
 type definition struct {
 	plan.Definition
 	current     int // position of the value of Current in Args
@@ -44,7 +55,7 @@ type definition struct {
 	usesHistory bool
 }
 
-// A matchScratch is the memory in which a subtask matches rows.
+// A matchScratch is the working memory of one subtask.
 type matchScratch struct {
 	argumentCache
 	values []*column.Batch // for each definition
@@ -52,12 +63,14 @@ type matchScratch struct {
 	buf    []byte
 	now    int64 // the time of the row or timeout that is being handled
 
-	verdicts []verdict // for each variable: on the current row, as far as that alone decides
-	tried    stepSet   // steps that were offered the row
-	reached  stepSet   // steps that have a partial match after it
+	verdicts []verdict // for each variable: what is known about the current row
+	tried    stepSet   // the steps at which the current row was tried
+	reached  stepSet   // the steps at which a partial match waits after that row
 	next     []partialMatch
 }
 
+// A verdict caches whether the current row meets a variable's definition, across partial matches. With mayHold, the
+// part of the condition that reads only that row holds, and the rest must still be evaluated.
 type verdict uint8
 
 const (
@@ -111,7 +124,8 @@ func AddMatch(b *operator.Builder, n *plan.Node, op plan.Match, rows Rows) (Rows
 }
 
 func compileMatch(op plan.Match, o *ordering, measures *column.Schema) (r *compiledMatch, err error) {
-	r = &compiledMatch{Match: op, ordering: o, automaton: newAutomaton(op.Pattern), lookback: op.Lookback(), results: column.NewLayout(measures)}
+	r = &compiledMatch{Match: op, ordering: o, automaton: newAutomaton(op.Pattern), lookback: op.Lookback(),
+		results: column.NewLayout(measures)}
 	r.skipTo, r.definitions = r.variableMask(op.SkipTo), make([]definition, len(r.variables))
 	r.complete = r.acceptingSteps()
 	for _, d := range op.Define {
@@ -126,9 +140,10 @@ func compileMatch(op plan.Match, o *ordering, measures *column.Schema) (r *compi
 	return r, err
 }
 
-// forSubtask returns a copy with a bench of its own.
+// forSubtask returns a copy with its own scratch memory.
 func (r *compiledMatch) forSubtask(measures *column.Schema) *compiledMatch {
-	w := &matchScratch{argumentCache: r.newArgumentCache(), out: column.NewBatch(measures), verdicts: make([]verdict, len(r.variables))}
+	w := &matchScratch{argumentCache: r.newArgumentCache(), out: column.NewBatch(measures),
+		verdicts: make([]verdict, len(r.variables))}
 	w.tried.at, w.reached.at = make([]int64, len(r.steps)), make([]int64, len(r.steps))
 	for _, d := range r.definitions {
 		w.values = append(w.values, column.NewBatch(d.schema))
@@ -150,6 +165,7 @@ func (r *compiledMatch) compileDefinition(d *definition) (err error) {
 	if d.condition, err = plan.Compile(d.Condition, d.schema); err != nil {
 		return err
 	}
+	// Only the last row of the variable itself, or of all variables, is the current row in every partial match.
 	d.usesHistory = slices.ContainsFunc(d.Values, func(v plan.MatchValue) bool {
 		return v.Function != plan.MatchLast || v.Offset > 0 || v.Variables != nil && !slices.Contains(v.Variables, d.Variable)
 	})
@@ -158,8 +174,9 @@ func (r *compiledMatch) compileDefinition(d *definition) (err error) {
 	return err
 }
 
-// rowFilter returns the function that tells whether a row can make a difference, or nil if all can. Rows of no variable
-// make none in a pattern such as (A [^B] C), where any rows may come between those of the match.
+// rowFilter returns a function that reports whether a row can affect the result, or nil if all rows can. In a pattern
+// such as (A [^B] C), any rows may come between those of the match. Rows that fit no variable can then be dropped
+// before the shuffle, unless PREV may read them.
 func (r *compiledMatch) rowFilter() func(args []*column.Vector, i int) bool {
 	for i, e := range r.Pattern.Elements() {
 		if e.Kind != [...]plan.PatternKind{plan.PatternRow, plan.PatternAbsent}[i%2] {
@@ -181,7 +198,8 @@ func (r *compiledMatch) rowFilter() func(args []*column.Vector, i int) bool {
 	}
 }
 
-// stepSet is a set of steps that can be emptied at no cost.
+// A stepSet is a set of automaton steps that is cleared in constant time. A step is a member if its element of at
+// equals generation.
 type stepSet struct {
 	at         []int64
 	generation int64

@@ -12,22 +12,35 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file runs the automaton of MATCH_RECOGNIZE (match_automaton.go) over the rows of one partition, like the NFA of
+// Flink's CEP library. Rows are buffered, and consumed in order as time advances (ordered_time.go). Each row extends or
+// ends the existing partial matches, and may start a new one.
+//
+// Invariants:
+//
+//	- Partial matches are ordered by their first row, and then by the pattern's preference.
+//	- A complete match (at step 0) is the last one of its first row, because less preferred ones are dropped.
+//	- A match is emitted only at the head of the list, when no earlier or more preferred one can still complete.
+//	  AFTER MATCH SKIP then removes the partial matches that it skips.
+//	- Rows are kept from the start of the oldest partial match on, plus those that PREV can reach.
+
 // maxPartialMatches is how many partial matches a partition may have.
 const maxPartialMatches = 10_000
 
-// matchPartition is the state of a partition of a plan.Match. It runs the automaton from every row at once, and keeps the rows
-// from the start of the first partial match on.
+// matchPartition is the state of one partition.
 //
 // Stored: schemas have the name matchPartition and its exported fields. Never rename them.
 type matchPartition struct {
 	orderedRows
 	timeline
-	// Partial is ordered by the starting rows, and then by preference. One that is complete is the last of its start.
+	// Partial has the partial matches, and the complete ones that must wait for those before them.
 	Partial []partialMatch
 
 	of *compiledMatch `state:"-"`
 }
 
+// A partialMatch has taken the rows of its trail, and waits at a step of the automaton for the next row.
+//
 // Stored: schemas have the name partialMatch and its exported fields. Never rename them.
 type partialMatch struct {
 	Step int
@@ -47,7 +60,7 @@ func (m *matchPartition) hasPendingWork() bool {
 	return row != operator.Never || timeout != operator.Never
 }
 
-// nextDue returns the times of the next row, and of the next timeout.
+// nextDue returns the times of the next unprocessed row and of the next WITHIN timeout, or operator.Never.
 func (m *matchPartition) nextDue() (row, timeout int64) {
 	row, timeout = operator.Never, operator.Never
 	if m.Next < m.end() {
@@ -70,6 +83,7 @@ func (m *matchPartition) run(ctx orderedKey[matchResult]) {
 			break
 		}
 		switch {
+		// WITHIN is exclusive: at equal times, the timeout goes first.
 		case row < timeout:
 			w.now = row
 			m.consumeRow(w)
@@ -95,18 +109,20 @@ func (m *matchPartition) run(ctx orderedKey[matchResult]) {
 	}
 }
 
-// consumeRow shows the next row to all partial matches, and to a new one.
+// consumeRow applies the next row to all partial matches, and tries to start a new one with it.
 func (m *matchPartition) consumeRow(w *matchScratch) {
 	clear(w.verdicts)
 	w.next = w.next[:0]
-	first, done := 0, false // of the partial matches after the row that have the current start
+	// Partial matches with the same first row form a group. first is where the current group begins in w.next, and done
+	// is set once the group has a complete match.
+	first, done := 0, false
 	for k := range m.Partial {
 		q := &m.Partial[k]
 		if k == 0 || q.start() != m.Partial[k-1].start() {
 			first, done = len(w.next), false
 			w.tried.clear()
 			w.reached.clear()
-		} else if m.of.usesHistory { // two at the same step may still fare differently
+		} else if m.of.usesHistory { // two matches at the same step may still get different verdicts
 			w.tried.clear()
 		}
 		if !done {
@@ -123,15 +139,16 @@ func (m *matchPartition) consumeRow(w *matchScratch) {
 	m.Next++
 }
 
-// applyEagerMatch lets a match that has just become complete win over the others of its start, if the pattern is eager.
+// applyEagerMatch drops the other partial matches of a group, which begins at w.next[first], if the pattern is eager
+// and the last one has just completed.
 func (m *matchPartition) applyEagerMatch(w *matchScratch, first int, complete bool) {
 	if complete && m.of.eager {
 		w.next = slices.Delete(w.next, first, len(w.next)-1)
 	}
 }
 
-// tryStep shows the row to a partial match at a step. It reports whether that has made a complete match, after which the
-// less preferred ones of the same start do not count.
+// tryStep applies the current row to a partial match at a step, and adds the outcomes to w.next. It reports whether one
+// is complete, in which case the less preferred ones with the same first row are not tried.
 func (m *matchPartition) tryStep(w *matchScratch, q *partialMatch, step int) bool {
 	if !w.tried.add(step) {
 		return false
@@ -143,6 +160,7 @@ func (m *matchPartition) tryStep(w *matchScratch, q *partialMatch, step int) boo
 	case fork:
 		return m.tryStep(w, q, s.next) || m.tryStep(w, q, s.other)
 	case skipOthers:
+		// The next step gets the row first. If it is the accepting step, only the timeout can complete the match.
 		if s.next != 0 && m.tryStep(w, q, s.next) {
 			return true
 		}
@@ -160,7 +178,8 @@ func (m *matchPartition) tryStep(w *matchScratch, q *partialMatch, step int) boo
 	return s.kind == takeIfAny && m.tryStep(w, q, s.other)
 }
 
-// addPartial adds a partial match that waits at a step for the next row, and reports whether it is complete.
+// addPartial adds a partial match that waits at a step for the next row, and reports whether it is complete. A fork
+// consumes no row, so both of its branches are followed at once.
 func (m *matchPartition) addPartial(w *matchScratch, q partialMatch, step int) bool {
 	if !w.reached.add(step) {
 		return false
@@ -179,11 +198,13 @@ func (m *matchPartition) addPartial(w *matchScratch, q partialMatch, step int) b
 	return step == 0
 }
 
-// extend returns a partial match with the row as one of a variable, and whether the row fits its definition.
+// extend returns q with the current row assigned to a variable, and whether the row meets that variable's definition.
 func (m *matchPartition) extend(w *matchScratch, q *partialMatch, variable int) (longer partialMatch, fits bool) {
 	d, row, known := &m.of.definitions[variable], m.at(m.Next), &w.verdicts[variable]
 	if *known == untested {
 		*known = mayHold
+		// The part of the condition that reads only this row was computed before the shuffle. Null means that it
+		// failed.
 		if d.Current != nil && w.column(row.Args, d.current).Null(0) {
 			*known = fails
 		}
@@ -223,7 +244,8 @@ func (m *matchPartition) startingBefore(i int) (n int) {
 	return n
 }
 
-// expireOldest ends the partial matches of the first start. The most preferred one that needs no more rows is complete.
+// expireOldest ends the partial matches with the oldest first row. The most preferred one that needs no more rows
+// becomes a complete match.
 func (m *matchPartition) expireOldest() {
 	n := m.startingBefore(m.Partial[0].start() + 1)
 	k := slices.IndexFunc(m.Partial[:n], func(q partialMatch) bool { return m.of.complete[q.Step] })
@@ -234,7 +256,7 @@ func (m *matchPartition) expireOldest() {
 	m.Partial = m.Partial[n:]
 }
 
-// emitMatches emits the complete matches that nothing can precede any more, and drops the partial matches that they skip.
+// emitMatches emits the complete matches at the head of the list, and drops the partial matches that they skip.
 func (m *matchPartition) emitMatches(ctx orderedKey[matchResult], w *matchScratch) {
 	for len(m.Partial) > 0 && m.Partial[0].Step == 0 {
 		t, key := &m.Partial[0].trail, stream.KeyOf[string](ctx.Scope())
@@ -266,8 +288,10 @@ func (m *matchPartition) resumeAt(t *trail) int {
 	return i
 }
 
-// dropRedundant drops partial matches that are at the same step as one of the first start, where both must fare alike: if they
-// complete, the first skips the other. So a long run of A costs one partial match of (A+ B), and not one for each row.
+// dropRedundant drops each later partial match that is at the same step as one with the oldest first row. Both would
+// accept the same rows, and if they completed, the older would skip the later. So a long run of A costs (A+ B) one
+// partial match instead of one per row. This needs SKIP PAST LAST ROW, no WITHIN, and conditions that do not depend on
+// earlier rows of the match.
 func (m *matchPartition) dropRedundant(w *matchScratch) {
 	if len(m.Partial) < 2 || m.of.Skip != plan.SkipPastLastRow || m.of.usesHistory || m.of.Within > 0 {
 		return

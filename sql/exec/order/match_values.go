@@ -9,7 +9,17 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A trail says which rows a partial match has. Trails share Earlier, so it is never changed.
+// This file computes the values that DEFINE and MEASURES of MATCH_RECOGNIZE read from a match: FIRST, LAST, PREV,
+// aggregates, the classifier and the time of the match.
+//
+// A match does not copy its rows. Its trail has their positions in the partition, run-length encoded by variable:
+//
+//	rows 4 to 7 matched as A B B C  =>  {A, from 4, 1 row} {B, from 5, 2 rows} {C, from 7, 1 row}
+//
+// Partial matches that branch from one another share their earlier runs and their running totals. Both are therefore
+// copied before they are changed.
+
+// A trail lists the rows of a partial match. Trails share Earlier, so it is never changed in place.
 //
 // Stored: the exported fields are in the schemas of the types that embed this one. Never rename them.
 type trail struct {
@@ -17,7 +27,7 @@ type trail struct {
 	Last    stretch // empty before the first row
 }
 
-// A stretch is consecutive rows of one variable.
+// A stretch is a run of consecutive rows that were matched to one variable.
 //
 // Stored: schemas have the name stretch and its exported fields. Never rename them.
 type stretch struct{ Variable, From, Rows int }
@@ -46,8 +56,8 @@ func (t *trail) start() int { return t.stretch(0).From }
 
 func (t *trail) end() int { return t.Last.From + t.Last.Rows }
 
-// find returns the position of a row of some variables, after skip others from the start or from the end. It returns
-// -1 if there is none.
+// find returns the position of a row that belongs to one of the variables, or -1. It skips the first skip such rows,
+// counted from the start or from the end.
 func (t *trail) find(variables []bool, skip int, fromEnd bool) int {
 	for k := range len(t.Earlier) + 1 {
 		if fromEnd {
@@ -76,10 +86,10 @@ func (t *trail) each(f func(prefix *trail)) {
 	}
 }
 
-// A matchValue is a plan.MatchValue that is compiled.
+// A matchValue is a compiled plan.MatchValue.
 type matchValue struct {
 	plan.MatchValue
-	reads     []bool // for each variable
+	reads     []bool // for each variable: whether the value reads its rows
 	argument  int    // position in Args
 	aggregate *expr.Aggregate
 	total     int // of an aggregate: position in the totals
@@ -123,7 +133,7 @@ func (r *compiledMatch) compileValues(values []plan.MatchValue, totals *matchTot
 	return all, nil
 }
 
-// variableMask returns for each variable whether it is one of some. nil stands for all.
+// variableMask returns for each variable whether it is among names. nil stands for all variables.
 func (r *compiledMatch) variableMask(names []string) []bool {
 	is := make([]bool, len(r.variables))
 	for i, name := range r.variables {
@@ -132,7 +142,8 @@ func (r *compiledMatch) variableMask(names []string) []bool {
 	return is
 }
 
-// guard returns a condition that holds in all rows that a value can read, or nil. Its argument must not fail in others.
+// guard returns a condition that holds for every row that a value can read, or nil. Arguments are computed for all rows
+// in advance, and the guard keeps one from failing, say by a division by zero, on a row that is never read.
 func (r *compiledMatch) guard(v *matchValue) *expr.Expr {
 	if v.Argument == nil || v.Argument.Op == "col" || v.Back > 0 {
 		return nil
@@ -157,7 +168,7 @@ func (all matchTotals) add(w *matchScratch, totals []runningTotal, variable int,
 	}
 }
 
-// clone returns totals that can be changed. nil stands for those of no rows.
+// clone returns a copy of totals that may be changed. For nil it returns the totals of no rows.
 func (all matchTotals) clone(totals []runningTotal) []runningTotal {
 	if len(all) == 0 {
 		return nil
@@ -170,8 +181,9 @@ func (all matchTotals) clone(totals []runningTotal) []runningTotal {
 	return copied
 }
 
-// appendValue adds a value for the rows of a trail to a column.
-func (m *matchPartition) appendValue(w *matchScratch, v *matchValue, t *trail, totals []runningTotal, to *column.Vector) {
+// appendValue computes a value over the rows of a trail, and appends it to a column.
+func (m *matchPartition) appendValue(w *matchScratch, v *matchValue, t *trail, totals []runningTotal,
+	to *column.Vector) {
 	switch {
 	case v.aggregate != nil:
 		mustCompute(v.Name, v.aggregate.Result(to, &totals[v.total].Slot, &totals[v.total].Tail))
@@ -181,6 +193,7 @@ func (m *matchPartition) appendValue(w *matchScratch, v *matchValue, t *trail, t
 		to.AppendLong(w.now)
 	default:
 		i := t.find(v.reads, v.Offset, v.Function == plan.MatchLast) - v.Back
+		// The value is null if the match has no such row, or if PREV reaches before the first row.
 		if i >= m.Base {
 			to.AppendFrom(w.column(m.at(i).Args, v.argument), 0)
 		} else {
@@ -189,7 +202,7 @@ func (m *matchPartition) appendValue(w *matchScratch, v *matchValue, t *trail, t
 	}
 }
 
-// emitMeasures calls emit with the measures of a match: once, or for each of its rows.
+// emitMeasures calls emit with the measures of a match: once, or for each row with ALL ROWS PER MATCH.
 func (m *matchPartition) emitMeasures(w *matchScratch, t *trail, emit func(column.Packed)) {
 	r := m.of
 	final, running := r.measureTotals.clone(nil), r.measureTotals.clone(nil)

@@ -15,17 +15,26 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has the input side that OVER and MATCH_RECOGNIZE share. Before the shuffle, an ordering evaluates the
+// arguments of all functions over whole columns, and packs each row with its partition key and sort key:
+//
+//	rows => compute arguments => pack (arrival) => shuffle by partition => sorted list (orderedRows)
+//
+// A partition sorts its rows by sort key, then by their packed bytes, and then by arrival. Rows are addressed by
+// position, counted from the first row that the partition ever had. Dropping old rows from the front does not change
+// the positions of the others, so frames and partial matches can store them.
+
 // An orderedRow is a row of a partition of a plan.Over or a plan.Match.
 //
 // Stored: schemas have the name orderedRow and its exported fields. Never rename them.
 type orderedRow struct {
-	Sort  string
+	Sort  string         // the ORDER BY columns, encoded to compare as bytes
 	Row   column.Packed  // the input row, where the operator needs it
 	Args  column.Packed  // the arguments of the operator's functions
 	Place column.Decimal // the first sort key as a number, where distances matter; see axis
-	Seq   int64          // counts the arrivals in the partition
+	Seq   int64          // the row's arrival number in its partition
 
-	Out   column.Packed // the results that a changing OVER has emitted for the row
+	Out   column.Packed // the results last emitted for the row, in over_changing.go
 	Dense int64         // its dense_rank
 }
 
@@ -40,13 +49,13 @@ func (r *orderedRow) compare(other *orderedRow) int {
 // time returns the first sort key of a row that is ordered by time, in microseconds.
 func (r *orderedRow) time() int64 { return int64(r.Place.Lo) }
 
-// orderedRows are the rows of a partition in their order. Their positions stay the same when rows are dropped.
+// orderedRows is the sorted list of a partition's rows.
 //
 // Stored: the exported fields are in the schemas of the types that embed this one. Never rename them.
 type orderedRows struct {
 	List stream.Sorted[*orderedRow]
-	Base int // rows that were dropped from the front
-	Seq  int64
+	Base int   // rows that were dropped from the front
+	Seq  int64 // the last arrival number
 }
 
 func (l *orderedRows) at(i int) *orderedRow { return l.List.At(i - l.Base) }
@@ -61,6 +70,7 @@ func (l *orderedRows) find(r *orderedRow) int { return l.Base + indexIn(&l.List,
 
 func indexIn(list *stream.Sorted[*orderedRow], r *orderedRow) int {
 	n := list.Len()
+	// Rows mostly arrive in order, so the end is checked first.
 	if n == 0 || list.At(n-1).compare(r) < 0 {
 		return n
 	}
@@ -69,6 +79,7 @@ func indexIn(list *stream.Sorted[*orderedRow], r *orderedRow) int {
 
 // insert adds a copy of a row, in memory of its own, and returns its position.
 func (l *orderedRows) insert(r orderedRow) int {
+	// One allocation holds all three strings, so that the row does not keep the buffer of its input batch alive.
 	all, row, args := r.Sort+string(r.Row)+string(r.Args), len(r.Sort), len(r.Sort)+len(r.Row)
 	l.Seq++
 	r.Sort, r.Row, r.Args, r.Seq = all[:row], column.Packed(all[row:args]), column.Packed(all[args:]), l.Seq
@@ -82,7 +93,7 @@ func (l *orderedRows) dropFirst() {
 	l.Base++
 }
 
-// An arrival is a change on its way to its partition.
+// An arrival is a row on its way to its partition. Gone marks a retraction.
 //
 // Stored: schemas have the name arrival and its exported fields. Never rename them.
 type arrival struct {
@@ -97,8 +108,7 @@ type arrival struct {
 
 func keyOfArrival(a arrival) string { return a.Key }
 
-// An ordering is what a plan.Over and a plan.Match do before their keyed operators: it computes the arguments of their
-// functions over whole columns, and packs each row with its keys.
+// An ordering is the compiled PARTITION BY and ORDER BY of a plan.Over or plan.Match, with its functions' arguments.
 type ordering struct {
 	name      string
 	in        *plan.Node
@@ -135,14 +145,14 @@ func newOrdering(
 	return o, err
 }
 
-// enableAxis gives each row its Place.
+// enableAxis makes each row carry its first sort key as a number (orderedRow.Place).
 func (o *ordering) enableAxis() *axis {
 	o.axis = &axis{o.in.Schema.Fields[o.sorted[0]].Type, o.order[0].Order}
 	return o.axis
 }
 
-// argument returns the position of a value among the arguments. It is null, and is not computed, unless filter holds.
-// filter may be nil.
+// argument registers an expression as an argument, and returns its position in Args. Equal expressions share one. For a
+// row that fails filter, which may be nil, the argument is null and is not evaluated.
 func (o *ordering) argument(value, filter *expr.Expr) (int, error) {
 	t, err := plan.TypeOf(value, o.in.Schema)
 	if err != nil {
@@ -161,13 +171,13 @@ func (o *ordering) argument(value, filter *expr.Expr) (int, error) {
 	return len(o.terms) - 1, err
 }
 
-// stateSignature describes what the operator's state depends on.
+// stateSignature describes what the operator's state depends on. State is restored only if it is unchanged.
 func (o *ordering) stateSignature(op plan.Signed) string {
 	return fmt.Sprint(op.Signature(), ", time: ", int(o.time), ", ", rowkey.LayoutOf(o.in.Schema))
 }
 
-// addInput adds the operators before the exchange. whole says whether each row needs all its columns. Rows for whose
-// arguments matters returns false are left out; it may be nil.
+// addInput adds the operators before the shuffle. All arguments must be registered by then. needsRow says whether the
+// keyed operator needs the whole input row. Rows whose arguments fail filter, which may be nil, are dropped.
 func (o *ordering) addInput(
 	b *operator.Builder, rows Rows, needsRow bool, filter func(args []*column.Vector, i int) bool,
 ) stream.Keyed[string, arrival] {
@@ -194,6 +204,7 @@ func (o *ordering) addInput(
 		}
 		return made, nil
 	})
+	// A late row that becomes a dead letter needs all its columns and its origin.
 	deadLetters := o.time == plan.EventTimeKind && o.late.AreDeadLetters()
 	return stream.KeyBy(operator.Pack(rows, o.name+" packed", func(p *operator.RowPacker, r Row) (a arrival, ok bool) {
 		args, i := r.Batch.Columns[width:], int(r.At)
@@ -221,8 +232,8 @@ func (o *ordering) addInput(
 	}), keyOfArrival)
 }
 
-// An argumentCache unpacks the arguments of single rows. It remembers the last two, because several functions tend to
-// ask for the same row that enters their frames, and the same that leaves.
+// An argumentCache unpacks the arguments of single rows. It remembers the last two rows, because several functions tend
+// to ask for the same row that enters their frames, and the same row that leaves them.
 type argumentCache struct {
 	layout  *column.Layout
 	packed  [2]column.Packed

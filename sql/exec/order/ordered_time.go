@@ -12,7 +12,18 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// An orderedKey is stream.Keys of any state, whose current key is a partition of a plan.Over or a plan.Match.
+// This file is the keyed operator that drives MATCH_RECOGNIZE (match_partition.go) and OVER by a time attribute
+// (over_timed.go). It tracks time for each partition, drops late rows, and runs the partition when a row arrives or a
+// timer fires.
+//
+// A partition's time (timeline.Now) never moves back, and only rows up to that time are processed. By event time it
+// follows the watermark, and a row at or before it is late. So no row is ever inserted before one that has been
+// processed. By processing time it follows the clock, and rows are ordered by arrival.
+//
+// At the end of the input, or when an idle partition's TTL is over, its time jumps to operator.Never. The partition
+// then emits what remains, and drops its state.
+
+// An orderedKey is the context of the current partition: a stream.Keys without its state type.
 type orderedKey[T any] interface {
 	operator.TimeContext
 	operator.LateContext
@@ -24,12 +35,12 @@ type orderedKey[T any] interface {
 	Drop()
 }
 
-// An orderedState is the stored form of such a partition.
+// An orderedState wraps the state of a partition.
 //
 // Stored: schemas have the name orderedState and its exported fields. Never rename them.
 type orderedState[S any] struct{ State S }
 
-// A timeline follows time for a partition whose rows are processed in its order.
+// A timeline is the progress of a partition in time.
 //
 // Stored: the exported fields are in the schemas of the types that embed this one. Never rename them.
 type timeline struct {
@@ -38,7 +49,7 @@ type timeline struct {
 	Begun bool
 }
 
-// advanceTime moves to the watermark or the clock.
+// advanceTime moves a partition's time forward to the watermark or the clock.
 func advanceTime[T any](ctx orderedKey[T], o *ordering, t *timeline) {
 	now := operator.AddTime(operator.TimerWatermark(ctx), -o.lag)
 	if o.time == plan.ProcessingTime && !ctx.Ended() {
@@ -51,8 +62,8 @@ func advanceTime[T any](ctx orderedKey[T], o *ordering, t *timeline) {
 	}
 }
 
-// admit reports whether a row is on time, and otherwise applies the job's policy. By processing time all rows are on
-// time, and admit orders them as they arrive.
+// admit reports whether a row is on time, and otherwise applies the job's policy for late rows. By processing time no
+// row is late, and admit gives the row its arrival number as its sort key.
 func admit[T any](ctx orderedKey[T], o *ordering, t *timeline, rows *orderedRows, a *arrival) bool {
 	advanceTime(ctx, o, t)
 	renewTTL(ctx, o)
@@ -74,14 +85,14 @@ func admit[T any](ctx orderedKey[T], o *ordering, t *timeline, rows *orderedRows
 
 const idleTimer = "idle"
 
-// renewTTL starts the partition's time to live anew.
+// renewTTL restarts the partition's time to live.
 func renewTTL[C operator.TimeContext](ctx C, o *ordering) {
 	if o.ttl > 0 {
 		ctx.SetProcessingTimer(idleTimer, ctx.ProcessingTime().Add(o.ttl))
 	}
 }
 
-// setTimer sets the timer of a partition that follows time. At the end of the input it fires in any case.
+// setTimer makes the partition run again when its time reaches at. For operator.Never, that is the end of the input.
 func setTimer[T any](ctx orderedKey[T], o *ordering, at int64) {
 	switch {
 	case o.time != plan.ProcessingTime:
@@ -93,7 +104,7 @@ func setTimer[T any](ctx orderedKey[T], o *ordering, at int64) {
 	}
 }
 
-// setOutputTime gives the next results the event time of a row with that time in its column.
+// setOutputTime sets the event time of the next results to that of a row whose ORDER BY time is at.
 func setOutputTime[T any](ctx orderedKey[T], o *ordering, at int64) {
 	if o.time == plan.EventTimeKind {
 		ctx.SetTime(time.UnixMicro(operator.AddTime(at, o.lag)))
@@ -112,14 +123,14 @@ type timedPartition[T any] interface {
 
 func (t *timeline) clock() *timeline { return t }
 
-// A timeProcessor is one subtask of an operator whose state S is a timedPartition.
+// A timeProcessor is one subtask of the operator. S is the state of a partition, and T is a result.
 type timeProcessor[S, T any] struct {
 	operator.HoldsNothing[orderedState[S], T]
 	*ordering
 	open func(*S) timedPartition[T] // makes a new or a loaded state ready for use
 }
 
-// addTimeProcessor adds such an operator. opener is called for each subtask.
+// addTimeProcessor adds the operator. opener is called once for each subtask, and returns its open function.
 func addTimeProcessor[S, T any](o *ordering, in stream.Keyed[string, arrival],
 	opener func() func(*S) timedPartition[T]) stream.Stream[T] {
 	byClock := o.time == plan.ProcessingTime
@@ -158,7 +169,8 @@ func (f *timeProcessor[S, T]) OnTimers(keys stream.Keys[orderedState[S], T]) err
 	return nil
 }
 
-// OnProcessingTimer implements stream.ProcessingTimedProcessor. An idle partition ends as it would with the input.
+// OnProcessingTimer implements stream.ProcessingTimedProcessor. When its TTL is over, a partition finishes as it would
+// at the end of the input.
 func (f *timeProcessor[S, T]) OnProcessingTimer(key stream.Keys[orderedState[S], T], name string) error {
 	ctx, p := orderedKey[T](key), f.open(&key.Change(0).State)
 	advanceTime(ctx, f.ordering, p.clock())
@@ -166,6 +178,7 @@ func (f *timeProcessor[S, T]) OnProcessingTimer(key stream.Keys[orderedState[S],
 	case name != idleTimer:
 		p.run(ctx)
 	case ctx.Ended():
+	// A partition that still waits for time to advance is not idle.
 	case p.hasPendingWork():
 		renewTTL(ctx, f.ordering)
 	default:

@@ -11,7 +11,22 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An compiledOver is a plan.Over that is compiled.
+// This file compiles window functions with OVER, and evaluates them for one row of a sorted partition.
+//
+//	SELECT sum(x) OVER (PARTITION BY k ORDER BY t ROWS 1 PRECEDING) FROM events
+//
+//	x = 1, 2, 4  =>  1, 3, 6
+//
+// When rows are evaluated depends on the ORDER BY. With a time attribute, each is emitted once (over_timed.go).
+// Otherwise results are updated as rows come and go (over_changing.go). There are three kinds of function:
+//
+//	- An aggregate has an accumulator that covers exactly the rows at positions [From, To). It moves to the next
+//	  frame by adding and retracting the rows at its ends, which is cheap for consecutive rows.
+//	- A value function (lag, lead, first_value, last_value, nth_value) picks the n-th candidate of its frame. All
+//	  rows are candidates, or with IGNORE NULLS those whose argument is not null.
+//	- A ranking function (row_number, rank and the like) is computed from positions.
+
+// A compiledOver is a compiled plan.Over.
 type compiledOver struct {
 	*ordering
 	calls   []overCall
@@ -21,14 +36,14 @@ type compiledOver struct {
 	scratch *overScratch   // see forSubtask
 }
 
-// forSubtask returns a copy with a bench of its own.
+// forSubtask returns a copy with its own scratch memory.
 func (a *compiledOver) forSubtask() *compiledOver {
 	own := *a
 	own.scratch = &overScratch{argumentCache: a.newArgumentCache(), out: column.NewBatch(a.added)}
 	return &own
 }
 
-// An overCall is a window function that is compiled. It is an aggregate, picks a value, or numbers rows.
+// An overCall is a compiled window function.
 type overCall struct {
 	plan.OverCall
 	frame    frame
@@ -37,13 +52,14 @@ type overCall struct {
 	aggregate *expr.Aggregate
 	result    *column.Layout // of its column alone
 
-	// A function that picks takes the value number nth of its frame, counted from 1 at the start or at the end.
+	// A value function picks candidate number nth of its frame, counted from 1 at the start or at the end. For other
+	// functions, nth is 0.
 	nth      int
 	fromEnd  bool
 	fallback int // position in Args of the default, or -1
 }
 
-// An overScratch is the memory in which a subtask evaluates window functions.
+// An overScratch is the working memory of one subtask.
 type overScratch struct {
 	argumentCache
 	out *column.Batch
@@ -89,6 +105,7 @@ func AddOver(b *operator.Builder, n *plan.Node, op plan.Over, rows Rows) (Rows, 
 		})
 	}
 	rowOf := func(r *overResult) column.Packed { return r.Row }
+	// An operator that a later version of the job adds can start from the stored input rows; see stream.Seed.
 	b.Seeds[n] = func(seed *plan.Node) Rows {
 		stored := stream.Seed(results, seed.Name, operator.SeedPart(seed))
 		return operator.Unpack(stored, seed.Name, seed.Schema, nil, func(to []*column.Vector, rows []overResult) error {
@@ -126,8 +143,7 @@ func (a *compiledOver) compile(op plan.Over, call plan.OverCall, result column.F
 	return c, err
 }
 
-// An overPartition has the rows of a partition, and computes window functions for them. That costs little for
-// consecutive rows, because each aggregate keeps its last frame and moves it.
+// An overPartition has the sorted rows of a partition, and the state of each window function over them.
 //
 // Stored: the exported fields are in the schemas of the types that embed this one. Never rename them.
 type overPartition struct {
@@ -135,13 +151,15 @@ type overPartition struct {
 	Frames []frameState // for each call
 
 	of *compiledOver `state:"-"`
-	// For each call that ignores nulls, the rows whose argument is not null. open builds them.
+	// present has the candidates of each call with IGNORE NULLS. It is not stored, and open rebuilds it.
 	present []stream.Sorted[*orderedRow] `state:"-"`
 }
 
+// A frameState is the state of one window function in one partition.
+//
 // Stored: schemas have the name frameState and its exported fields. Never rename them.
 type frameState struct {
-	From, To int // the positions of the rows that an aggregate has
+	From, To int // the positions of the rows in the accumulator
 	expr.Slot
 	expr.Tail
 	Shown column.Packed // the last result of an aggregate over the whole partition
@@ -149,7 +167,7 @@ type frameState struct {
 	Earlier []column.Packed // the Args of dropped rows that may still be picked
 }
 
-// open prepares a new or a loaded partition.
+// open prepares a new or restored partition, and returns the subtask's scratch memory.
 func (p *overPartition) open() *overScratch {
 	w := p.of.scratch
 	if p.present != nil {
@@ -158,6 +176,7 @@ func (p *overPartition) open() *overScratch {
 	if len(p.Frames) == 0 {
 		p.Frames = make([]frameState, len(p.of.calls))
 	}
+	// A non-nil slice marks the partition as prepared, even if no call ignores nulls.
 	p.present = []stream.Sorted[*orderedRow]{}
 	for k := range p.of.calls {
 		if !p.of.calls[k].IgnoreNulls {
@@ -187,7 +206,7 @@ func (p *overPartition) add(w *overScratch, row orderedRow) int {
 	return i
 }
 
-// adjustFrames tells the calls that row i was inserted, or with the sign -1 that it will be deleted.
+// adjustFrames updates the state of each call after row i was inserted (sign 1), or before it is deleted (sign -1).
 func (p *overPartition) adjustFrames(w *overScratch, i, sign int) {
 	r := p.at(i)
 	for k := range p.of.calls {
@@ -217,12 +236,13 @@ func (p *overPartition) accumulate(w *overScratch, k, i, sign int) {
 	}
 }
 
-// moveFrame gives the aggregate of call k other rows. It starts anew where that is less work.
+// moveFrame makes the accumulator of call k cover the rows [from, to). It starts from scratch if that is less work.
 func (p *overPartition) moveFrame(w *overScratch, k, from, to int) {
 	s := &p.Frames[k]
 	if max(from-s.From, s.From-from)+max(to-s.To, s.To-to) > to-from {
 		*s = frameState{From: from, To: from, Shown: s.Shown}
 	}
+	// Grow the frame before shrinking it, so that no row is retracted before it was added.
 	for ; s.From > from; s.From-- {
 		p.accumulate(w, k, s.From-1, 1)
 	}
@@ -237,14 +257,14 @@ func (p *overPartition) moveFrame(w *overScratch, k, from, to int) {
 	}
 }
 
-// aggregate adds the result of call k over some rows to its column.
+// aggregate appends the result of call k over the rows [from, to) to its column.
 func (p *overPartition) aggregate(w *overScratch, k, from, to int) {
 	p.moveFrame(w, k, from, max(from, to))
 	c, s := &p.of.calls[k], &p.Frames[k]
 	mustCompute(c.Name, c.aggregate.Result(w.out.Columns[k], &s.Slot, &s.Tail))
 }
 
-// candidatesBefore returns how many rows before position i call k may pick, without those that were dropped.
+// candidatesBefore returns how many candidates of call k are before position i, not counting evicted rows.
 func (p *overPartition) candidatesBefore(k, i int) int {
 	switch {
 	case i <= p.Base:
@@ -257,7 +277,7 @@ func (p *overPartition) candidatesBefore(k, i int) int {
 	return indexIn(&p.present[k], p.at(i))
 }
 
-// candidate returns row number n of those that call k may pick.
+// candidate returns candidate number n of call k, counted from 0 among the rows that are kept.
 func (p *overPartition) candidate(k, n int) *orderedRow {
 	if p.of.calls[k].IgnoreNulls {
 		return p.present[k].At(n)
@@ -265,17 +285,19 @@ func (p *overPartition) candidate(k, n int) *orderedRow {
 	return p.at(p.Base + n)
 }
 
-// pick returns the number of the row that call k picks for row i. It is negative for one in Earlier.
+// pick returns the number of the candidate that call k picks for row i, and false if the frame has too few. A negative
+// number counts back from the end of frameState.Earlier.
 func (p *overPartition) pick(k, i int) (n int, ok bool) {
 	c := &p.of.calls[k]
-	from, to := p.candidatesBefore(k, c.frame.from(&p.orderedRows, i))-len(p.Frames[k].Earlier), p.candidatesBefore(k, c.frame.to(&p.orderedRows, i))
+	from := p.candidatesBefore(k, c.frame.from(&p.orderedRows, i)) - len(p.Frames[k].Earlier)
+	to := p.candidatesBefore(k, c.frame.to(&p.orderedRows, i))
 	if c.fromEnd {
 		return to - c.nth, to-from >= c.nth
 	}
 	return from + c.nth - 1, to-from >= c.nth
 }
 
-// evaluate returns the results for row i. They are valid until the next use of the bench.
+// evaluate returns the packed results for row i. They are valid until the scratch memory is used again.
 func (p *overPartition) evaluate(w *overScratch, i int) []byte {
 	w.out.Reset()
 	for k := range p.of.calls {
@@ -308,7 +330,7 @@ func (p *overPartition) evaluate(w *overScratch, i int) []byte {
 	return w.buf
 }
 
-// evaluateExcluding adds the result of call k for row i to its column, if its frame has EXCLUDE.
+// evaluateExcluding appends the result of call k for row i to its column, for a frame with EXCLUDE.
 func (p *overPartition) evaluateExcluding(w *overScratch, k, i int) {
 	c, l, out := &p.of.calls[k], &p.orderedRows, w.out.Columns[k]
 	from, to, hole := c.frame.from(l, i), c.frame.to(l, i), rowSpan{i, i + 1}
@@ -325,6 +347,7 @@ func (p *overPartition) evaluateExcluding(w *overScratch, k, i int) {
 			}
 		}
 		p.moveFrame(w, k, from, max(from, to))
+		// Retract the excluded rows only for this result, so that the accumulator covers [From, To) again afterwards.
 		foldHole(-1)
 		mustCompute(c.Name, c.aggregate.Result(out, &p.Frames[k].Slot, &p.Frames[k].Tail))
 		foldHole(1)
@@ -349,7 +372,7 @@ func (p *overPartition) evaluateExcluding(w *overScratch, k, i int) {
 // peers is the frame of the rows that tie with the current one.
 var peers = frame{start: frameBound{kind: atPeers}, end: frameBound{kind: atPeers}}
 
-// appendNumber adds the result of a function that numbers rows. dense_rank needs that of the row before.
+// appendNumber appends the result of a ranking function for row i. For dense_rank, row i-1 must be up to date.
 func (p *overPartition) appendNumber(c *overCall, i int, to *column.Vector) {
 	l, size := &p.orderedRows, p.end()
 	switch c.Function {

@@ -10,13 +10,27 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// changingOver is the state of a partition whose rows come and go in any order. It keeps all of them. For each change
-// it notes which rows may have other results, and at its release it evaluates those and emits what differs.
+// This file implements OVER whose ORDER BY is not a time attribute. Rows may be inserted and retracted anywhere in the
+// order, so a partition keeps all of them, and earlier results are updated.
+//
+//	SELECT x, sum(x) OVER (ORDER BY x) FROM t
+//
+//	+1, +5  =>  +(1, 1)  +(5, 6)
+//	+2      =>  +(2, 3)  -(5, 6)  +(5, 8)
+//
+// Changes are handled in mini-batches. A change only marks the rows whose results it may affect as stale, and holds the
+// partition (stream.Keys.Hold). Release then evaluates the stale rows, and emits those whose results differ from the
+// last emitted ones (orderedRow.Out).
+//
+// Every row whose result may be outdated lies in a stale span. Release runs before each checkpoint, so the spans need
+// not be stored.
+
+// changingOver is the state of one partition.
 //
 // Stored: schemas have the name changingOver and its exported fields. Never rename them.
 type changingOver struct {
 	overPartition
-	Owed map[string]int64 // by packed row: the retractions that have arrived before their insertions
+	Owed map[string]int64 // by packed row: the number of retractions that arrived before their insertions
 
 	stale []rowSpan `state:"-"`
 }
@@ -26,17 +40,17 @@ type (
 	overKeys  = stream.Keys[overState, overResult]
 )
 
-// An overUpdater is one subtask of an OVER with such partitions. It holds those that have changed.
+// An overUpdater is one subtask of the operator.
 type overUpdater struct {
 	*compiledOver
-	deletes        []overResult // the deletes, which wait so that they leave with the rows that replace them
+	deletes        []overResult // buffered, so that they are emitted with the rows that replace them
 	deleteBytes    int
 	held, maxStale int
 }
 
 const (
-	maxHeldRows   = 1 << 17 // in all held partitions, which cannot be evicted
-	maxStaleSpans = 256     // of one partition, in which each change moves them all
+	maxHeldRows   = 1 << 17 // in all held partitions, which cannot be evicted from memory
+	maxStaleSpans = 256     // in one partition, because each change must shift all of its spans
 )
 
 // addUpdater adds that operator.
@@ -59,6 +73,7 @@ func (u *overUpdater) Process(keys overKeys, _ int, rows []arrival) error {
 		}
 		renewTTL(keys, u.ordering)
 		r := p.receive(keys, rows[i])
+		// A row that was never emitted needs no retraction.
 		if r != nil && r.Out != "" {
 			u.deletes = append(u.deletes, overResult{stream.Delete, r.Row, r.Out})
 			u.deleteBytes += operator.RowOverhead + len(r.Row) + len(r.Out)
@@ -92,7 +107,8 @@ func (u *overUpdater) Release(keys overKeys) error {
 	return nil
 }
 
-// Expire implements stream.KeyedProcessor. The time to live is a processing-time timer, as stored jobs have it.
+// Expire implements stream.KeyedProcessor. It is unused: the TTL is a processing-time timer, as in existing
+// checkpoints.
 func (*overUpdater) Expire(overKeys) {}
 
 // OnProcessingTimer implements stream.ProcessingTimedProcessor.
@@ -101,7 +117,7 @@ func (*overUpdater) OnProcessingTimer(key overKeys, _ string) error {
 	return nil
 }
 
-// A rowSpan is the positions from one up to another, without that.
+// A rowSpan is the range of positions [from, to).
 type rowSpan struct{ from, to int }
 
 // receive applies a change, and returns the row that it has removed, if any.
@@ -127,6 +143,7 @@ func (p *changingOver) receive(keys overKeys, a arrival) (gone *orderedRow) {
 		p.recordEarlyRetraction(keys, a.Row.Row)
 		return nil
 	}
+	// The dependent rows are found while the row is still in the list.
 	gone = p.at(i)
 	p.invalidate(w, i)
 	p.adjustFrames(w, i, -1)
@@ -135,7 +152,8 @@ func (p *changingOver) receive(keys overKeys, a arrival) (gone *orderedRow) {
 	return gone
 }
 
-// recordEarlyRetraction notes a retraction that has found no row. With a time to live, its row has more likely expired than is still to come.
+// recordEarlyRetraction remembers a retraction that found no row, so that it cancels the insertion when that arrives.
+// With a TTL it is only counted, because the row has more likely expired.
 func (p *changingOver) recordEarlyRetraction(keys overKeys, row column.Packed) {
 	if p.of.ttl > 0 {
 		keys.Count(operator.UnmatchedRetractionsMetric, 1)
@@ -147,7 +165,7 @@ func (p *changingOver) recordEarlyRetraction(keys overKeys, row column.Packed) {
 	p.Owed[string(row.Clone())]++
 }
 
-// shiftStale moves the stale spans for a row that has come or gone at position i.
+// shiftStale adjusts the stale spans for a row that was inserted (by 1) or deleted (by -1) at position i.
 func (p *changingOver) shiftStale(i, by int) {
 	for k := range p.stale {
 		s := &p.stale[k]
@@ -160,6 +178,7 @@ func (p *changingOver) shiftStale(i, by int) {
 	}
 }
 
+// markStale adds a stale span, and merges it with the last one if they touch.
 func (p *changingOver) markStale(s rowSpan) {
 	s = rowSpan{max(s.from, 0), min(s.to, p.end())}
 	switch n := len(p.stale) - 1; {
@@ -171,12 +190,13 @@ func (p *changingOver) markStale(s rowSpan) {
 	}
 }
 
-// invalidate notes the rows whose results depend on whether row i is there.
+// invalidate marks the rows as stale whose results depend on the presence of row i.
 func (p *changingOver) invalidate(w *overScratch, i int) {
 	for k := range p.of.calls {
 		c := &p.of.calls[k]
 		start, end := c.frame.start.rows, c.frame.end.rows
-		p.markStale(rowSpan{i - max(start, end, 0), i + 1 - min(start, end, 0)}) // an edge of theirs is counted across row i
+		// Row i itself is stale, and so is each row with a ROWS bound that is counted across row i.
+		p.markStale(rowSpan{i - max(start, end, 0), i + 1 - min(start, end, 0)})
 		if c.frame.irregular {
 			p.markStale(rowSpan{0, p.end()})
 		} else if !c.isWholeAggregate() && p.isCandidate(w, k, p.at(i)) {
@@ -185,13 +205,14 @@ func (p *changingOver) invalidate(w *overScratch, i int) {
 	}
 }
 
-// isWholeAggregate reports whether the call is an aggregate with one result for all rows. Many changes leave that as it is.
+// isWholeAggregate reports whether the call aggregates the whole partition. Many changes leave such a result as it is,
+// so checkWholeAggregates handles it instead of invalidate.
 func (c *overCall) isWholeAggregate() bool {
 	return c.aggregate != nil && c.frame.start.kind == unbounded && c.frame.end.kind == unbounded && !c.frame.irregular
 }
 
-// dependentRows returns the rows whose frames of call k contain row i. Of a function that picks, it leaves out those that
-// find their value before they get to it.
+// dependentRows returns the rows whose frames of call k contain row i. For a value function, it leaves out the rows
+// that find their value before they reach row i.
 func (p *changingOver) dependentRows(k, i int) rowSpan {
 	c, l := &p.of.calls[k], &p.orderedRows
 	endsAfter := func(i int) int { return sort.Search(p.end(), func(j int) bool { return c.frame.to(l, j) > i }) }
@@ -209,6 +230,7 @@ func (p *changingOver) dependentRows(k, i int) rowSpan {
 	return s
 }
 
+// checkWholeAggregates marks all rows as stale if an aggregate over the whole partition has a new result.
 func (p *changingOver) checkWholeAggregates() {
 	w := p.open()
 	w.out.Reset()

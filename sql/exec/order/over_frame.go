@@ -7,8 +7,19 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// An axis turns the values of a sort key into places: numbers that rise in the order of the rows. Exact numbers are
-// unscaled, times are microseconds, and floating-point numbers are their ordinals. Nulls lie beyond all of them.
+// This file finds the frame of a window function: the positions [from, to) of the rows that it reads for one row of a
+// sorted partition.
+//
+//	ROWS 2 PRECEDING     from = i - 2
+//	RANGE CURRENT ROW    from = the first row with the same sort key
+//	RANGE 10 PRECEDING   from = the first row whose sort key is at least that of row i, minus 10
+//
+// For RANGE with an offset, an axis maps the first sort key, whatever its type and direction, to a 128-bit number
+// called its place. Places never decrease along the partition, so one binary search serves all types. Nulls lie beyond
+// all other places and are not shifted, so an offset from a null reaches exactly the other nulls.
+
+// An axis maps the values of a sort key to places. Exact numbers are unscaled, times are microseconds, and
+// floating-point numbers are their ordinals. For DESC, places are negated.
 type axis struct {
 	of *column.Type
 	column.Order
@@ -43,7 +54,7 @@ func (a *axis) placeOf(v *column.Vector, i int) column.Decimal {
 	return place
 }
 
-// ordinalOf numbers the doubles in their order. The ordinal of -x is that of x, negated. NaN has the largest.
+// ordinalOf maps doubles to integers in the same order. The ordinal of -x is that of x, negated. NaN has the largest.
 func ordinalOf(x float64) column.Decimal {
 	n := int64(math.Float64bits(math.Abs(x)))
 	if math.IsNaN(x) {
@@ -54,7 +65,7 @@ func ordinalOf(x float64) column.Decimal {
 	return column.DecimalFromInt64(n)
 }
 
-// shift returns the place at the distance of an edge from another.
+// shift adds the offset of a bound to a place.
 func (a *axis) shift(place column.Decimal, e *frameBound) column.Decimal {
 	if isNullPlace(place) {
 		return place
@@ -66,8 +77,10 @@ func (a *axis) shift(place column.Decimal, e *frameBound) column.Decimal {
 		if sum, ok := place.Add(e.Exact); ok {
 			return sum
 		}
+		// On overflow, saturate beyond all values but short of the nulls.
 		return column.Decimal{Hi: (math.MaxInt64 - 1) * (place.Hi>>63 | 1)}
 	}
+	// Ordinals cannot be added, so convert the place back to its floating-point value.
 	x := math.Copysign(math.Float64frombits(place.Abs().Lo), float64(place.Hi))
 	switch {
 	case math.IsNaN(x):
@@ -86,6 +99,7 @@ func (a *axis) shiftMonths(place column.Decimal, months int64) column.Decimal {
 	}
 	micros := sign * int64(place.Lo)
 	day := micros / plan.MicrosPerDay
+	// Round down for times before 1970.
 	if micros%plan.MicrosPerDay < 0 {
 		day--
 	}
@@ -95,7 +109,7 @@ func (a *axis) shiftMonths(place column.Decimal, months int64) column.Decimal {
 	return place
 }
 
-// An frameBound is a plan.Bound that is compiled. Its distances are negative before the current row.
+// A frameBound is a compiled plan.Bound. Its offsets are negative for PRECEDING.
 type frameBound struct {
 	kind boundKind
 	rows int
@@ -105,16 +119,16 @@ type frameBound struct {
 type boundKind uint8
 
 const (
-	unbounded  boundKind = iota // of the partition
+	unbounded  boundKind = iota // the start or the end of the partition
 	byRows                      // a number of rows away
 	atPeers                     // the first or the last row with the same sort keys
-	byDistance                  // in the first sort key
+	byDistance                  // an offset in the first sort key
 )
 
-// A frame is a plan.Frame that is compiled. Unless it is irregular, no edge moves back from one row to the next.
+// A frame is a compiled plan.Frame. Unless it is irregular, neither bound moves back from one row to the next.
 type frame struct {
 	start, end frameBound
-	axis       *axis // of edges byDistance
+	axis       *axis // for bounds byDistance
 	irregular  bool
 }
 
@@ -157,8 +171,8 @@ func (f *frame) to(l *orderedRows, i int) int {
 	return f.locate(l, &f.end, i, nil, 1)
 }
 
-// locate returns the position of the first row at an edge of row i, or with past = 1 of the first beyond it. r stands
-// in for that row unless it is nil.
+// locate returns the position of the first row at bound e of row i, or with past = 1 the first row beyond it. If r is
+// not nil, it stands in for row i, which then need not exist.
 func (f *frame) locate(l *orderedRows, e *frameBound, i int, r *orderedRow, past int) int {
 	if e.kind == byRows {
 		return min(max(i+e.rows+past, 0), l.end())
@@ -173,5 +187,5 @@ func (f *frame) locate(l *orderedRows, e *frameBound, i int, r *orderedRow, past
 	return l.search(func(other *orderedRow) bool { return other.Place.Cmp(place) >= past })
 }
 
-// span returns the microseconds of an edge byDistance in time.
+// span returns the offset of a bound byDistance: microseconds for a time, or months if Months is set.
 func (e *frameBound) span() int64 { return int64(e.Exact.Lo) }

@@ -7,8 +7,18 @@ import (
 	"github.com/weirstream/weir/sql/exec/operator"
 )
 
-// timedOver is the state of a partition that is ordered by time. It emits each row once, when its frames are complete,
-// and keeps only the rows that the frames of later rows may contain.
+// This file implements OVER whose ORDER BY is a time attribute, like Flink's row-time and processing-time OVER
+// functions. ordered_time.go drives it.
+//
+//	SELECT sum(x) OVER (ORDER BY t RANGE INTERVAL '1' MINUTE PRECEDING) FROM events
+//
+//	x = 1 at 10:00:00, x = 2 at 10:00:30, x = 4 at 10:01:20, then watermark 10:02  =>  1, 3, 6
+//
+// Each row is emitted exactly once and in order, when time has advanced so far that its frames are complete. A row is
+// evicted once no future frame needs it on its own. For a frame that starts at UNBOUNDED PRECEDING, an evicted row
+// lives on in the accumulator, or in frameState.Earlier.
+
+// timedOver is the state of one partition.
 //
 // Stored: schemas have the name timedOver and its exported fields. Never rename them.
 type timedOver struct {
@@ -39,6 +49,7 @@ func (p *timedOver) run(ctx orderedKey[overResult]) {
 			setTimer(ctx, p.of.ordering, due)
 			return
 		}
+		// The frame was only completed by the end of the partition, so the result gets the row's own time.
 		if due == operator.Never {
 			due = r.time()
 		}
@@ -51,15 +62,17 @@ func (p *timedOver) run(ctx orderedKey[overResult]) {
 	}
 	p.evictRows(w)
 	switch {
-	case !p.of.forgets:
+	case !p.of.forgets: // the partition is needed even without rows, as for a running total
 	case p.List.Len() == 0:
 		ctx.Drop()
 	default:
+		// Run again when the newest row has left all future frames, to free the partition.
 		setTimer(ctx, p.of.ordering, operator.AddTime(p.at(p.end()-1).time()+1, p.of.retention()))
 	}
 }
 
-// dueTime returns the time at which the frames of row i are complete, as far as the rows that have arrived tell.
+// dueTime returns the time at which the frames of row i are complete, or operator.Never if they need rows that have not
+// arrived.
 func (p *timedOver) dueTime(i int) int64 {
 	own := p.at(i).time()
 	due := own
@@ -71,7 +84,7 @@ func (p *timedOver) dueTime(i int) int64 {
 			due = operator.Never
 		case end.kind == byRows && end.rows > 0:
 			due = max(due, p.at(i+end.rows).time())
-		case end.kind == unbounded: // lead
+		case end.kind == unbounded: // lead, which waits for the row that it picks
 			if n, ok := p.pick(k, i); ok {
 				due = max(due, p.candidate(k, n).time())
 			} else {
@@ -82,7 +95,7 @@ func (p *timedOver) dueTime(i int) int64 {
 	return due
 }
 
-// retention returns for how long a row can be in the frames of later rows, if the operator forgets rows at all.
+// retention returns for how many microseconds a row can be in the RANGE frames of later rows.
 func (a *compiledOver) retention() (span int64) {
 	for k := range a.calls {
 		start := &a.calls[k].frame.start
@@ -93,9 +106,12 @@ func (a *compiledOver) retention() (span int64) {
 	return span
 }
 
-// evictRows drops the rows that no frame will start at, or grow over.
+// evictRows drops the leading rows that are no longer needed. A call needs the rows from the start of its next frame
+// on. If that start is unbounded, it needs only those from the end of the frame on.
 func (p *timedOver) evictRows(w *overScratch) {
-	next := &orderedRow{Sort: "\xff", Place: column.DecimalFromInt64(p.Now)} // stands for any row that is still to come
+	// next is the earliest row that may still be evaluated. If no such row is certain yet, a placeholder at the current
+	// time stands for all rows to come.
+	next := &orderedRow{Sort: "\xff", Place: column.DecimalFromInt64(p.Now)}
 	if p.Next < p.end() && p.at(p.Next).time() <= p.Now {
 		next = p.at(p.Next)
 	}
@@ -103,6 +119,7 @@ func (p *timedOver) evictRows(w *overScratch) {
 	for k := range p.of.calls {
 		switch c := &p.of.calls[k]; {
 		case c.Numbers():
+			// rank and dense_rank look back at the previous row and its peers.
 			keep = min(keep, peers.from(l, p.Next-1))
 		case c.frame.start.kind == unbounded:
 			keep = min(keep, c.frame.locate(l, &c.frame.end, p.Next, next, 0))
@@ -118,7 +135,7 @@ func (p *timedOver) evictRows(w *overScratch) {
 	}
 }
 
-// releaseFirstRow lets call k do without the first row.
+// releaseFirstRow updates the state of call k so that it no longer needs the first row of the list.
 func (p *timedOver) releaseFirstRow(w *overScratch, k int) {
 	c, s, r := &p.of.calls[k], &p.Frames[k], p.at(p.Base)
 	fromStart := c.frame.start.kind == unbounded
@@ -131,6 +148,8 @@ func (p *timedOver) releaseFirstRow(w *overScratch, k int) {
 		if c.IgnoreNulls {
 			p.present[k].Delete(0)
 		}
+		// Earlier keeps the last nth evicted candidates for a call that counts from the end, and otherwise the first
+		// nth.
 		if c.fromEnd && len(s.Earlier) == c.nth {
 			s.Earlier = slices.Delete(s.Earlier, 0, 1)
 		}

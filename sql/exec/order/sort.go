@@ -11,6 +11,17 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file implements ORDER BY on a stream, which must be insert-only and ordered by event time first (Flink's
+// RowTimeSortOperator).
+//
+//	SELECT * FROM events ORDER BY t, id
+//
+//	rows at 10:02, 10:01, 10:05, then watermark 10:03  =>  10:01, 10:02
+//
+// All rows go to one key, and so to one subtask. They wait in a B+ tree that is ordered by time until the watermark
+// reaches them, and are then sorted by the whole ORDER BY. A row at or behind the watermark is late and is dropped, so
+// the output is always in order.
+
 // AddSort adds the operator that emits rows in the order of their event time.
 func AddSort(b *operator.Builder, n *plan.Node, op plan.Sort, rows Rows) (Rows, error) {
 	in := n.Inputs[0]
@@ -33,7 +44,7 @@ func AddSort(b *operator.Builder, n *plan.Node, op plan.Sort, rows Rows) (Rows, 
 	return operator.PassThrough(sorted, n.Name+" rows"), nil
 }
 
-// A sorter is a subtask of a plan.Sort. All rows have one key.
+// A sorter is a subtask of a plan.Sort.
 type sorter struct {
 	btree.TimedStore
 	*ranking
@@ -61,13 +72,14 @@ func (o *sorter) Process(keys btree.TimedKeys, _ int, rows []Row) error {
 	return nil
 }
 
-// OnTimers implements stream.TimedProcessor. The tree orders rows only by time, so a batch has all rows of its times.
+// OnTimers implements stream.TimedProcessor. It emits the rows that the watermark has reached.
 func (o *sorter) OnTimers(key btree.TimedKeys) error {
 	o.Begin(key)
 	s, now, forest := o.Change(key, 0), operator.TimerWatermark(key), &o.Forests[0]
 	var due []column.Packed
 	var last int64
 	for e := range forest.Through(&s.Sides[0], now) {
+		// Rows with equal times are only sorted within a batch, so a batch must not end between them.
 		if len(due) >= operator.OutputRows && e.Until() != last {
 			o.emit(key, due)
 			due = due[:0]
@@ -81,6 +93,7 @@ func (o *sorter) OnTimers(key btree.TimedKeys) error {
 	return nil
 }
 
+// emit sorts rows by the whole ORDER BY, and emits them as one batch.
 func (o *sorter) emit(key btree.TimedKeys, rows []column.Packed) {
 	batch, err := operator.UnpackBatch(o.out, o.layout, rows...)
 	operator.Must(err)

@@ -15,13 +15,29 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has the entry point of top-n, the ordering of rows that all its variants share (ranking), and the window
+// top-n that emits once, when the watermark closes the window (Flink's WindowRank).
+//
+//	SELECT * FROM (
+//	  SELECT *, row_number() OVER (PARTITION BY window_start, window_end ORDER BY price DESC) AS n
+//	  FROM TABLE(TUMBLE(TABLE bids, ...))
+//	) WHERE n <= 2
+//
+//	prices 5, 9, 7, then the window closes  =>  (9, 1) (7, 2)
+//
+// The accumulator of a window always contains its top n rows so far, and usually fewer than 2n rows. With rank(), all
+// rows that tie with the n-th stay too. Otherwise ties are broken by the rows' bytes, so that the result does not
+// depend on the order of arrival, unless plan.TopN.Ties asks for that order.
+//
+// Top-n without windows is in top_changing.go, and in windows with updating results in top_window_updating.go.
+
 // Row is a row of a plan.
 type Row = record.Row
 
 // Rows is a stream of rows.
 type Rows = stream.Stream[Row]
 
-// A ranking is a plan.TopN that is compiled for the rows that it orders.
+// A ranking is a plan.TopN that is compiled for its input.
 type ranking struct {
 	plan.TopN
 	layout         *column.Layout
@@ -51,7 +67,7 @@ func (r rankedRow) compare(other rankedRow) int {
 	return cmp.Or(cmp.Compare(r.Sort, other.Sort), cmp.Compare(r.Row, other.Row))
 }
 
-// beats reports whether a row comes before one that has arrived earlier.
+// beats reports whether r ranks before a row that arrived earlier.
 func (k *ranking) beats(r, earlier rankedRow) bool {
 	if k.Ties != plan.ByValues && r.Sort == earlier.Sort {
 		return k.Ties == plan.LastArrival
@@ -59,7 +75,7 @@ func (k *ranking) beats(r, earlier rankedRow) bool {
 	return r.compare(earlier) < 0
 }
 
-// keepFirst returns the first in order of some rows, which are in the order of their arrival.
+// keepFirst reduces rows, which are in the order of arrival, to the one that ranks first.
 func (k *ranking) keepFirst(rows []rankedRow) []rankedRow {
 	for _, r := range rows {
 		if k.beats(r, rows[0]) {
@@ -76,20 +92,20 @@ func (k *ranking) appendSortKey(key []byte, r Row) []byte {
 	return key
 }
 
-// ranked returns a row with its sort key, in memory of their own.
+// ranked packs a row, and copies it with its sort key into one new allocation.
 func (k *ranking) ranked(sort []byte, r Row) rankedRow {
 	both := string(k.layout.Append(append(make([]byte, 0, 512), sort...), r.Batch.Columns, int(r.At)))
 	return rankedRow{both[:len(sort)], column.Packed(both[len(sort):])}
 }
 
-// bestRows is the accumulator of a top-n whose rows only come. It collects rows, and sorts and cuts them when
-// there are n, and then whenever their number has doubled.
+// bestRows is the accumulator of an insert-only top-n. It collects rows, and sorts and truncates them when there are n,
+// and then whenever their number has doubled. That spreads the cost of sorting over many rows.
 //
 // Stored: schemas have the name bestRows and its exported fields. Never rename them.
 type bestRows struct {
 	Rows  []rankedRow
-	Kept  int    // by the last cut
-	Bound string // the sort key of row n at that time; rows behind it cannot be in the result
+	Kept  int    // how many rows the last truncation kept
+	Bound string // the sort key of the n-th row at that time; rows after it cannot be in the result
 }
 
 func (b *bestRows) add(k *ranking, r Row) {
@@ -107,6 +123,7 @@ func (b *bestRows) keep(k *ranking, rows ...rankedRow) {
 }
 
 func (b *bestRows) truncate(k *ranking) {
+	// Ties by arrival are for a top-1. They are resolved before the sort loses the order of arrival.
 	if k.Ties != plan.ByValues {
 		b.Rows = k.keepFirst(b.Rows)
 	}
@@ -122,7 +139,7 @@ func (b *bestRows) truncate(k *ranking) {
 	b.Kept = len(b.Rows)
 }
 
-// numbered yields the result. It leaves the accumulator as it is.
+// numbered yields the result rows with their ranks. It does not change the accumulator.
 func (b bestRows) numbered(k *ranking) iter.Seq2[int64, column.Packed] {
 	return func(yield func(int64, column.Packed) bool) {
 		if len(b.Rows) > b.Kept {
@@ -141,7 +158,7 @@ func (b bestRows) numbered(k *ranking) iter.Seq2[int64, column.Packed] {
 	}
 }
 
-// A place is a result of a top-n.
+// A place is a result row of a top-n, with its rank and its window.
 //
 // Stored: schemas have the name place and its exported fields. Never rename them.
 type place struct {
@@ -150,7 +167,8 @@ type place struct {
 	Start, End int64
 }
 
-// unpackResults adds places to the columns of the ranked rows and to those that follow them.
+// unpackResults appends results to the output columns: the input's columns, then the window's start and end, and then
+// the rank. The last two parts are optional.
 func (k *ranking) unpackResults(to []*column.Vector, places []place) error {
 	if k.Number != "" {
 		for _, p := range places {

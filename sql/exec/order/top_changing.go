@@ -14,6 +14,22 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file implements top-n without windows, whose result is updated as rows come and go (Flink's
+// AppendOnlyTopNFunction and RetractableTopNFunction).
+//
+//	SELECT price FROM (SELECT *, row_number() OVER (PARTITION BY k ORDER BY price DESC) AS n FROM t) WHERE n <= 2
+//
+//	+5, +9  =>  +9  +5
+//	+7      =>  -5  +7
+//	-9      =>  -9  +5
+//
+// Each partition is a B+ tree in sort order, and its result is the first n rows. If the input has retractions, the tree
+// keeps all rows, because any of them may move up. Otherwise it keeps only the result.
+//
+// Changes are handled in mini-batches. The first change to a partition copies its result and holds it
+// (stream.Keys.Hold). Release, which runs before each checkpoint at the latest, emits the difference between that copy
+// and the new result, retractions first. So the emitted changes then add up to the current result.
+
 // addChangingTopN adds the operators of a top-n without windows.
 func addChangingTopN(b *operator.Builder, n *plan.Node, k *ranking, rows Rows, partition []int) Rows {
 	in, ttl := n.Inputs[0], b.TTL
@@ -29,15 +45,15 @@ func addChangingTopN(b *operator.Builder, n *plan.Node, k *ranking, rows Rows, p
 	return stream.ProcessKeyed(n.Name, spec, keyed).Keeps(fmt.Sprint(k.stateSignature, ", retractions: ", retracts))
 }
 
-// A partitionState has all rows of a partition if they can be retracted, and otherwise those of the result.
+// A partitionState is the state of one partition.
 //
 // Stored: schemas have the name partitionState and its exported fields. Never rename them.
 type partitionState struct {
 	Rows   int64
-	Sorted btree.Tree // of contenders
+	Sorted btree.Tree // its entries are of type topEntry
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes reports the memory that counts against the state budget.
 func (p *partitionState) HeapBytes() int { return cap(p.Sorted.Root) }
 
 // A topEntry is an entry of that tree:
@@ -45,7 +61,7 @@ func (p *partitionState) HeapBytes() int { return cap(p.Sorted.Root) }
 //	| copies of the row, 8 bytes | length of the sort key, 4 bytes | sort key | packed row |
 type topEntry []byte
 
-// TopNLeafWidth is the width of the payload of a contender.
+// TopNLeafWidth is the width of the payload of a topEntry.
 const TopNLeafWidth = btree.CounterBytes + 4
 
 func (c topEntry) copies() int64 { return btree.Counter(c, 0) }
@@ -56,12 +72,13 @@ func (c topEntry) sortKey() []byte { return c.key()[:btree.Page(c).Uint32(btree.
 
 func (c topEntry) row() []byte { return c.key()[len(c.sortKey()):] }
 
-// splitKey returns the key of a contender as a row that shares its memory.
+// splitKey returns the key of a topEntry as a row that shares its memory.
 func splitKey(key []byte, sortLen int) rankedRow {
 	return rankedRow{operator.StringView(key[:sortLen]), column.Packed(operator.StringView(key[sortLen:]))}
 }
 
-// A resultRow is a row of the result. Its number is 0 unless that is a column.
+// A resultRow is a row of the result. Its number is 0 unless the query selects the rank, so that a row that only
+// changes its rank is not emitted again.
 type resultRow struct {
 	topEntry
 	number int64
@@ -73,8 +90,7 @@ func (l resultRow) compare(other resultRow) int {
 
 type partitionKeys = stream.Keys[partitionState, Row]
 
-// A ranker is one subtask of a top-n without windows. It holds each partition that changes, and copies the result that
-// it had. On release it emits the difference.
+// A ranker is one subtask of the operator.
 type ranker struct {
 	*ranking
 	out      *column.Schema
@@ -83,16 +99,16 @@ type ranker struct {
 	forest   btree.Forest
 	key      []byte
 
-	before []resultRow // of all held partitions
-	ends   []int       // in before, of each
-	copied []byte      // their contenders
+	before []resultRow // the previous results of all held partitions
+	ends   []int       // for each held partition, where its rows end in before
+	copied []byte      // the memory of the entries in before
 
 	after, added []resultRow
 	places       []place
 	kinds        []stream.ChangeKind
 }
 
-// maxHeldPartitions is how many partitions are held at most. They should still be in the processor's cache on release.
+// maxHeldPartitions is low enough that the held partitions should still be in the CPU cache on release.
 const maxHeldPartitions = 2048
 
 // Process implements stream.KeyedProcessor.
@@ -101,14 +117,17 @@ func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
 	for i, r := range rows {
 		t.key = t.appendSortKey(t.key[:0], r)
 		sortLen := len(t.key)
-		var last topEntry // of a result that is complete, and that only a better row can change
-		if s := keys.Read(i); s != nil && !t.retracts && s.Rows >= int64(t.N) {
-			last = t.forest.Last(&s.Sorted)
+		// Without retractions, a result that has n rows changes only for a row that is at least as good as its last.
+		var last topEntry
+		stored := keys.Read(i)
+		if stored != nil && !t.retracts && stored.Rows >= int64(t.N) {
+			last = t.forest.Last(&stored.Sorted)
 			if bytes.Compare(t.key, last.sortKey()) > 0 {
 				continue
 			}
 		}
 		t.key = t.layout.Append(t.key, r.Batch.Columns, int(r.At))
+		// With rank(), ties decide how many rows leave the result, so Release trims it instead.
 		replaces := last != nil && !t.Rank
 		if replaces && !t.beats(splitKey(t.key, sortLen), splitKey(last.key(), len(last.sortKey()))) {
 			continue
@@ -124,7 +143,8 @@ func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
 	return nil
 }
 
-// holdPartition returns the state of key i, which is about to change.
+// holdPartition returns the state of key i for writing. On the first change since the last release, it copies the
+// partition's result.
 func (t *ranker) holdPartition(keys partitionKeys, i int) *partitionState {
 	s := keys.Change(i)
 	if !keys.Hold() {
@@ -141,7 +161,8 @@ func (t *ranker) holdPartition(keys partitionKeys, i int) *partitionState {
 	return s
 }
 
-// addCopies adds n to the copies of a row. It returns false for a retraction that is dropped.
+// addCopies adds n to the copies of a row. A retraction of an absent row leaves a negative count, which cancels the
+// insertion when it arrives. With a TTL the row has probably expired, so addCopies ignores it and returns false.
 func (t *ranker) addCopies(s *partitionState, key []byte, sortLen int, n int64) bool {
 	if n < 0 {
 		switch was := topEntry(t.forest.Find(&s.Sorted, key)); {
@@ -154,7 +175,7 @@ func (t *ranker) addCopies(s *partitionState, key []byte, sortLen int, n int64) 
 		}
 	}
 	if n < 0 && !t.retracts {
-		key = bytes.Clone(key) // it lies in a page, which Put may split
+		key = bytes.Clone(key) // it points into a page, which Put may split
 	}
 	entry := t.forest.Put(&s.Sorted, key)
 	copies := btree.Counter(entry, 0) + n
@@ -167,7 +188,7 @@ func (t *ranker) addCopies(s *partitionState, key []byte, sortLen int, n int64) 
 	return true
 }
 
-// appendResult appends the result of the current partition. It points into the tree.
+// appendResult appends the result rows of the current partition. They point into the tree.
 func (t *ranker) appendResult(to []resultRow, s *partitionState) []resultRow {
 	var rows, number int64
 	var tied []byte
@@ -222,7 +243,7 @@ func (t *ranker) Release(keys partitionKeys) error {
 	return t.flush(keys)
 }
 
-// trim removes the rows behind the result.
+// trim removes the rows that rank after the result.
 func (t *ranker) trim(s *partitionState) {
 	t.after = t.appendResult(t.after[:0], s)
 	for s.Rows > int64(len(t.after)) {
@@ -232,7 +253,7 @@ func (t *ranker) trim(s *partitionState) {
 	}
 }
 
-// emitDifference retracts the rows that have left the result, and then adds the new ones.
+// emitDifference retracts the rows that have left the result, and then inserts the new ones. Both lists are sorted.
 func (t *ranker) emitDifference(keys partitionKeys, before, after []resultRow) error {
 	t.added = t.added[:0]
 	for _, l := range before {
@@ -280,7 +301,7 @@ func (t *ranker) Expire(key partitionKeys) {
 	key.Drop()
 }
 
-// Seed emits the first rows of each partition.
+// Seed emits the current result of each partition, for an operator that a new version of the job adds.
 func (t *ranker) Seed(keys partitionKeys, _ string) error {
 	t.forest.Begin(keys.Scope())
 	for i := range keys.Len() {

@@ -11,9 +11,19 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file implements the window top-n that emits results while the window is still open, and corrects them with
+// retractions.
+//
+//	top 2 by price, in one window:   +5, +9  =>  +9  +5
+//	                                 +7      =>  -5  +7
+//
+// Each partition keeps its rows sorted, and remembers the result that it last emitted. After each bundle (mini-batch)
+// of rows, it emits the difference to the new result, retractions first. When the watermark closes the window, the
+// state is dropped and the last result stands. Rows for a closed window are late, and are dropped.
+
 type placeChange = stream.Change[place]
 
-// openRanking is a plan.TopN in open windows that is compiled.
+// An openRanking is the compiled form of such a top-n.
 type openRanking struct {
 	*ranking
 	retracts bool
@@ -34,7 +44,7 @@ func (k *ranking) addUpdatingWindows(n *plan.Node, rows stream.Keyed[string, Row
 		})
 }
 
-// openLeaders is the actor of a partition, which lies in one window.
+// openLeaders is the state and the logic (stream.Actor) of one partition, which lies in one window.
 //
 // Stored: schemas have the name openLeaders and its exported fields. Never rename them.
 type openLeaders struct {
@@ -81,6 +91,7 @@ func (l *openLeaders) OnBundle(ctx stream.Context[placeChange]) {
 	var now []place
 	for number, row := range (bestRows{Rows: l.Rows[:n], Kept: n}).numbered(l.of.ranking) {
 		if l.of.Number == "" {
+			// The query does not select the rank, so a row that only changes its rank must compare as unchanged.
 			number = 0
 		}
 		now = append(now, place{Row: row, Number: number})
@@ -93,7 +104,7 @@ func (l *openLeaders) OnBundle(ctx stream.Context[placeChange]) {
 	})
 }
 
-// emitMissing emits the places that other lacks.
+// emitMissing emits the results in places that are not in other, counting duplicates.
 func emitMissing(ctx stream.Context[placeChange], kind stream.ChangeKind, places, other []place) {
 	counts := make(map[place]int, len(other))
 	for _, p := range other {
@@ -107,5 +118,5 @@ func emitMissing(ctx stream.Context[placeChange], kind stream.ChangeKind, places
 	}
 }
 
-// OnTimer implements stream.Timed.
+// OnTimer implements stream.Timed. window.IsOpen has set the timer for the close of the window.
 func (l *openLeaders) OnTimer(ctx stream.Context[placeChange], _ string, _ time.Time) { ctx.Clear() }
