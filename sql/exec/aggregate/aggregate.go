@@ -30,13 +30,13 @@ type Builder struct {
 // An aggregation is a plan.Aggregate that is compiled. Its keyed operator gets rows of values: the keys, and then the
 // argument of each call. Task managers of different versions exchange these rows, so a flow's must stay as they are.
 type aggregation struct {
-	name    string
-	in, out *column.Schema
-	keys    []int // in the input
-	calls   []call
-	values  *column.Schema
-	keeps   string
-	added   int // as in plan.Aggregate
+	name      string
+	in, out   *column.Schema
+	keys      []int // in the input
+	calls     []call
+	values    *column.Schema
+	signature string
+	added     int // as in plan.Aggregate
 }
 
 // A call is an aggregate function with what computes its argument.
@@ -53,9 +53,9 @@ func newAggregation(n *plan.Node, op plan.Aggregate) (*aggregation, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &aggregation{name: n.Name, in: in.Schema, out: n.Schema, keys: keys, values: new(column.Schema), keeps: fmt.Sprint("by ", op.Keys)}
+	a := &aggregation{name: n.Name, in: in.Schema, out: n.Schema, keys: keys, values: new(column.Schema), signature: fmt.Sprint("by ", op.Keys)}
 	if !op.TextKeys {
-		a.keeps += " " + rowkey.TypesOf(a.in, keys)
+		a.signature += " " + rowkey.TypesOf(a.in, keys)
 	}
 	for _, i := range keys {
 		a.values.Fields = append(a.values.Fields, a.in.Fields[i])
@@ -109,11 +109,11 @@ func compileCall(c plan.Call, in *plan.Node) (compiled call, err error) {
 	return compiled, err
 }
 
-// column computes the argument. It is null, and is not evaluated, where the filter does not hold. filtered has
+// evalArgument computes the argument. It is null, and is not evaluated, where the filter does not hold. filtered has
 // the rows of the filters that were computed for this batch.
-func (c *call) column(in *column.Batch, filtered map[*operator.Term][]int32) (*column.Vector, error) {
+func (c *call) evalArgument(in *column.Batch, filtered map[*operator.Term][]int32) (*column.Vector, error) {
 	if c.filter == nil {
-		return c.unfiltered(in)
+		return c.evalUnfiltered(in)
 	}
 	kept, known := filtered[c.filter]
 	if !known {
@@ -124,15 +124,15 @@ func (c *call) column(in *column.Batch, filtered map[*operator.Term][]int32) (*c
 		filtered[c.filter] = kept
 	}
 	if len(kept) == in.Len {
-		return c.unfiltered(in)
+		return c.evalUnfiltered(in)
 	}
 	if c.argument == nil || c.argument.ColumnIndex >= 0 && len(c.argument.Path) == 0 && c.Argument.Primitive() {
-		v, err := c.unfiltered(in)
-		return onlyAt(v, kept), err
+		v, err := c.evalUnfiltered(in)
+		return nullExcept(v, kept), err
 	}
 	out := column.NewVector(c.Argument)
 	if len(kept) > 0 {
-		v, err := c.unfiltered(record.Run{Batch: in, At: kept}.Pick(operator.ColumnsRead(in.Schema, c.argument)))
+		v, err := c.evalUnfiltered(record.Run{Batch: in, At: kept}.Pick(operator.ColumnsRead(in.Schema, c.argument)))
 		if err != nil {
 			return nil, err
 		}
@@ -145,8 +145,8 @@ func (c *call) column(in *column.Batch, filtered map[*operator.Term][]int32) (*c
 	return out, nil
 }
 
-// onlyAt returns a column that shares the values of v, and is null but for some rows.
-func onlyAt(v *column.Vector, rows []int32) *column.Vector {
+// nullExcept returns a column that shares the values of v, and is null but for some rows.
+func nullExcept(v *column.Vector, rows []int32) *column.Vector {
 	masked := *v
 	masked.Valid = make([]bool, v.Len)
 	for _, i := range rows {
@@ -155,28 +155,28 @@ func onlyAt(v *column.Vector, rows []int32) *column.Vector {
 	return &masked
 }
 
-func (c *call) unfiltered(in *column.Batch) (*column.Vector, error) {
+func (c *call) evalUnfiltered(in *column.Batch) (*column.Vector, error) {
 	if c.argument == nil {
 		return &column.Vector{Type: c.Argument, Len: in.Len, Bools: make([]bool, in.Len)}, nil
 	}
 	return c.argument.Eval(in, column.Col(c.Name, c.Argument))
 }
 
-// failed names the call in an error of its function.
-func (c *call) failed(err error) error {
+// wrapErr names the call in an error of its function.
+func (c *call) wrapErr(err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("%s: %w", c.Name, err)
 }
 
-// values adds the operator that computes the rows of values. If schema has more columns, those of the input follow.
-func (b *Builder) values(a *aggregation, rows Rows, schema *column.Schema) Rows {
-	return b.Compute(rows, a.name+" values", a.valuesOf(schema))
+// addValues adds the operator that computes the rows of values. If schema has more columns, those of the input follow.
+func (b *Builder) addValues(a *aggregation, rows Rows, schema *column.Schema) Rows {
+	return b.Compute(rows, a.name+" values", a.valuesFunc(schema))
 }
 
-// valuesOf returns the function of that operator.
-func (a *aggregation) valuesOf(schema *column.Schema) func(record.Run) (*column.Batch, error) {
+// valuesFunc returns the function of that operator.
+func (a *aggregation) valuesFunc(schema *column.Schema) func(record.Run) (*column.Batch, error) {
 	var terms []*operator.Term
 	for _, c := range a.calls {
 		terms = append(terms, c.argument, c.filter)
@@ -193,7 +193,7 @@ func (a *aggregation) valuesOf(schema *column.Schema) func(record.Run) (*column.
 		}
 		filtered := map[*operator.Term][]int32{}
 		for i := range a.calls {
-			v, err := a.calls[i].column(in, filtered)
+			v, err := a.calls[i].evalArgument(in, filtered)
 			if err != nil {
 				return nil, err
 			}
@@ -213,14 +213,14 @@ func (b *Builder) Add(n *plan.Node, op plan.Aggregate, rows Rows) (Rows, error) 
 		return rows, err
 	}
 	if op.Window == nil {
-		return b.updating(n, a, b.values(a, rows, a.values))
+		return b.addUpdating(n, a, b.addValues(a, rows, a.values))
 	}
-	return b.windowedAggregate(n, op, a, rows), nil
+	return b.addWindowed(n, op, a, rows), nil
 }
 
-// keepsCalls says what state depends on if it cannot follow a change of the calls.
-func (a *aggregation) keepsCalls() string {
-	text := a.keeps
+// callsSignature says what state depends on if it cannot follow a change of the calls.
+func (a *aggregation) callsSignature() string {
+	text := a.signature
 	for _, c := range a.calls[:len(a.calls)-a.added] {
 		text += fmt.Sprintf(", %s %s(%s) as %s", c.Name, c.Method, c.Of, c.Type)
 	}

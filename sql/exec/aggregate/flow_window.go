@@ -89,7 +89,7 @@ func (t *totals) row(a *aggregation, p stream.Pane[rowkey.Text]) Row {
 	}
 	b.Columns[keys].AppendLong(p.Start.UnixMicro())
 	b.Columns[keys+1].AppendLong(p.End.UnixMicro())
-	operator.Must(t.results(a, b.Columns[keys+2:]))
+	operator.Must(t.appendResults(a, b.Columns[keys+2:]))
 	return Row{Batch: b, From: t.origin(a.name)}
 }
 
@@ -99,11 +99,11 @@ func (a *aggregation) flowWindows(values Rows, w stream.Window, late operator.La
 		func(t *totals, r Row) {
 			t.add(a, r)
 			if provenance && r.From != nil {
-				t.note(r.From)
+				t.addOrigin(r.From)
 			}
 		},
 		func(t *totals, other totals) { t.merge(a, other) },
 		func(p stream.Pane[rowkey.Text], t totals) Row { return t.row(a, p) }, late.OnLate())
 	operator.CollectLate(late, results)
-	return results.Keeps(a.keeps).KeyColumns(rowkey.TextColumns(a.in, a.keys)...)
+	return results.Keeps(a.signature).KeyColumns(rowkey.TextColumns(a.in, a.keys)...)
 }

@@ -40,7 +40,7 @@ type sampledRow struct {
 	Offset        int64
 }
 
-func (o *origins) note(from *record.Origin) {
+func (o *origins) addOrigin(from *record.Origin) {
 	o.addSplit(splitRange{from.Source, from.Split, 1, from.Offset, from.Offset})
 	if from.Sampled {
 		o.addSample(sampledRow{from.Source, from.Split, from.Offset})

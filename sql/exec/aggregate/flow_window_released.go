@@ -31,7 +31,7 @@ func (t *totals) migrate(a *aggregation) {
 		return
 	}
 	t.slots, t.origins = slots{}, origins{}
-	t.match(a)
+	t.alignToCalls(a)
 	for i := range a.calls {
 		old := t.Released[a.calls[i].Name]
 		if old.N > 0 {

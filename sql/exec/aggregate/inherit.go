@@ -144,8 +144,8 @@ type succession struct {
 	successors []int // by old call, or -1
 }
 
-// inheriting adds the operators of an aggregation that also takes the accumulators of its predecessor.
-func (u *updating) inheriting(from *plan.Node, keeps string, rows stream.Keyed[string, Row], state Rows) (Rows, error) {
+// addInheriting adds the operators of an aggregation that also takes the accumulators of its predecessor.
+func (u *updating) addInheriting(from *plan.Node, keeps string, rows stream.Keyed[string, Row], state Rows) (Rows, error) {
 	was := from.Predecessor()
 	a, err := newAggregation(was, was.Op.(plan.Aggregate))
 	if err != nil {
@@ -179,7 +179,7 @@ func (g *inheritingGrouper) Process(keys groupKeys, input int, rows []Row) error
 	}
 	g.begin(keys)
 	for i, row := range rows {
-		s, err := g.open(keys, i)
+		s, err := g.holdGroup(keys, i)
 		if err != nil {
 			return err
 		}
@@ -187,7 +187,7 @@ func (g *inheritingGrouper) Process(keys groupKeys, input int, rows []Row) error
 		for s.Rows += r.number(); len(r) > 0; {
 			call := r.number()
 			if err := g.addEntry(s, &g.old.folds[call], g.successors[call], &r); err != nil {
-				return g.old.calls[call].failed(err)
+				return g.old.calls[call].wrapErr(err)
 			}
 		}
 	}
@@ -248,7 +248,7 @@ func (g *inheritingGrouper) addValue(s *groupState, k int, value *column.Vector,
 		entry = g.forests[f.set].Put(&s.Values[f.set], g.key)
 	}
 	for range copies {
-		if entry != nil && (!g.count(entry, f, 1) || f.extreme) {
+		if entry != nil && (!g.updateCounter(entry, f, 1) || f.extreme) {
 			continue
 		}
 		if err := f.update(&s.Slots[k], s.tail(k), value, 0, 1); err != nil {
@@ -267,7 +267,7 @@ func SameAccumulators(was, now *plan.Node) bool {
 		if err != nil {
 			return false
 		}
-		forms[i] = fmt.Sprint(a.keepsCalls(), a.fixed(), a.fixed() && a.single())
+		forms[i] = fmt.Sprint(a.callsSignature(), a.hasFixedSlots(), a.hasFixedSlots() && a.hasSingleSlot())
 		if op.Window.Changes() { // it also stores its results
 			forms[i] += rowkey.LayoutOf(n.Schema)
 		}

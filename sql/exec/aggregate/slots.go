@@ -47,8 +47,8 @@ func labelOf(name string, f *expr.Aggregate) label {
 	return l
 }
 
-// match gives a new or a loaded accumulator the slots of the aggregation's calls. It does not change the old slice.
-func (s *slots) match(a *aggregation) {
+// alignToCalls gives a new or a loaded accumulator the slots of the aggregation's calls. It does not change the old slice.
+func (s *slots) alignToCalls(a *aggregation) {
 	if s.of == a {
 		return
 	}
@@ -86,7 +86,7 @@ func (s *slot) continueFrom(c *call, old *slot) {
 
 // update adds or retracts row i of the arguments.
 func (s *slots) update(a *aggregation, arguments []*column.Vector, i int, retract bool) (err error) {
-	s.match(a)
+	s.alignToCalls(a)
 	for k := range a.calls {
 		c, r := &a.calls[k], &s.Results[k]
 		if retract {
@@ -95,30 +95,30 @@ func (s *slots) update(a *aggregation, arguments []*column.Vector, i int, retrac
 			err = c.Add(&r.Slot, &r.Tail, arguments[k], i)
 		}
 		if err != nil {
-			return c.failed(err)
+			return c.wrapErr(err)
 		}
 	}
 	return nil
 }
 
 func (s *slots) merge(a *aggregation, other *slots) error {
-	s.match(a)
-	other.match(a)
+	s.alignToCalls(a)
+	other.alignToCalls(a)
 	for k := range a.calls {
 		r, o := &s.Results[k], &other.Results[k]
 		if err := a.calls[k].Merge(&r.Slot, &r.Tail, &o.Slot, &o.Tail); err != nil {
-			return a.calls[k].failed(err)
+			return a.calls[k].wrapErr(err)
 		}
 	}
 	return nil
 }
 
-// results adds the value of each call to its column.
-func (s *slots) results(a *aggregation, to []*column.Vector) error {
-	s.match(a)
+// appendResults adds the value of each call to its column.
+func (s *slots) appendResults(a *aggregation, to []*column.Vector) error {
+	s.alignToCalls(a)
 	for k := range a.calls {
 		if err := a.calls[k].Result(to[k], &s.Results[k].Slot, &s.Results[k].Tail); err != nil {
-			return a.calls[k].failed(err)
+			return a.calls[k].wrapErr(err)
 		}
 	}
 	return nil

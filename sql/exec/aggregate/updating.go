@@ -19,13 +19,13 @@ import (
 // An updating is an aggregation without windows.
 type updating struct {
 	*aggregation
-	folds    []fold     // of each call
-	sets     []valueSet // for the calls that need their single values
-	tails    bool       // some fold needs a tail
-	retracts bool
-	ttl      time.Duration
-	lazy     bool       // groups are held until the checkpoint
-	view     *groupView // whose row ids it keeps, or nil
+	folds      []fold     // of each call
+	sets       []valueSet // for the calls that need their single values
+	needsTails bool       // some fold needs a tail
+	retracts   bool
+	ttl        time.Duration
+	lazy       bool       // groups are held until the checkpoint
+	view       *groupView // whose row ids it keeps, or nil
 }
 
 // A groupState is the state of a group.
@@ -60,23 +60,23 @@ func (g *groupState) tail(k int) *expr.Tail {
 	return &g.Tails[k]
 }
 
-// updating adds the operators of an aggregation without windows.
-func (b *Builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
+// addUpdating adds the operators of an aggregation without windows.
+func (b *Builder) addUpdating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
 	retracts := n.Inputs[0].Mode == plan.Retract
 	u := &updating{aggregation: a, retracts: retracts, ttl: b.TTL, lazy: b.Lazy[n], view: b.groupViews[n]}
 	for k := range a.calls {
 		if err := u.addFold(k); err != nil {
-			return values, a.calls[k].failed(err)
+			return values, a.calls[k].wrapErr(err)
 		}
 	}
 	// A result is retracted by computing it again from the state, so the calls cannot change.
-	keeps := fmt.Sprint(a.keepsCalls(), ", retractions: ", retracts, u.keepsSets())
+	keeps := fmt.Sprint(a.callsSignature(), ", retractions: ", retracts, u.setsSignature())
 	state, inherits := b.InheritedState(n)
-	if u.combines() && !inherits {
+	if u.preAggregates() && !inherits {
 		spec := groupSpec[partial](u)
 		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] { return partialGrouper{u.newGrouper()} }
 		spec.NewSorter = operator.SorterFor(b.Builder, n, a.keys, u.newPartialCodec)
-		return stream.ProcessKeyed(a.name, spec, u.combine(values)).Keeps(keeps), nil
+		return stream.ProcessKeyed(a.name, spec, u.addPreAggregation(values)).Keeps(keeps), nil
 	}
 	spec := groupSpec[Row](u)
 	spec.New = func() stream.KeyedProcessor[groupState, Row, Row] { return &rowGrouper{grouper: u.newGrouper()} }
@@ -84,7 +84,7 @@ func (b *Builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, err
 	by := rowkey.Column{In: a.values, Columns: rowkey.FirstColumns(len(a.keys)), Skip: len(a.keys)}
 	keyed := by.KeyBy(values, a.name+" keys")
 	if inherits {
-		return u.inheriting(n.Inputs[0], keeps, keyed, state)
+		return u.addInheriting(n.Inputs[0], keeps, keyed, state)
 	}
 	return stream.ProcessKeyed(a.name, spec, keyed).Keeps(keeps), nil
 }
@@ -122,8 +122,8 @@ const noRow = -1
 
 // So many groups are held at most. The limit of a lazy aggregation bounds the time for which it delays a barrier.
 const (
-	heldGroups     = 1 << 16
-	heldLazyGroups = 1 << 18
+	maxHeldGroups     = 1 << 16
+	maxHeldLazyGroups = 1 << 18
 )
 
 func (u *updating) newGrouper() *grouper {
@@ -145,8 +145,8 @@ func (g *grouper) begin(keys groupKeys) {
 	}
 }
 
-// open returns the state of key i, which is about to change.
-func (g *grouper) open(keys groupKeys, i int) (*groupState, error) {
+// holdGroup returns the state of key i, which is about to change.
+func (g *grouper) holdGroup(keys groupKeys, i int) (*groupState, error) {
 	s := keys.Change(i)
 	if !keys.Hold() {
 		return s, nil
@@ -157,17 +157,17 @@ func (g *grouper) open(keys groupKeys, i int) (*groupState, error) {
 			slots++
 		}
 		s.Slots, s.Values = make([]expr.Slot, slots), make([]btree.Tree, len(g.sets))
-		if g.tails {
+		if g.needsTails {
 			s.Tails = make([]expr.Tail, len(g.calls))
 		}
 	}
-	row, err := g.result(s)
+	row, err := g.appendResult(s)
 	g.before = append(g.before, row)
 	return s, err
 }
 
-// result adds the row of the current group to results, if it has one.
-func (g *grouper) result(s *groupState) (row int32, err error) {
+// appendResult adds the row of the current group to results, if it has one.
+func (g *grouper) appendResult(s *groupState) (row int32, err error) {
 	if s.Rows <= 0 {
 		return noRow, nil
 	}
@@ -179,7 +179,7 @@ func (g *grouper) result(s *groupState) (row int32, err error) {
 			err = f.Result(to, &s.Slots[k], s.tail(k))
 		}
 		if err != nil {
-			return noRow, g.calls[k].failed(err)
+			return noRow, g.calls[k].wrapErr(err)
 		}
 	}
 	g.results.Len++
@@ -188,18 +188,18 @@ func (g *grouper) result(s *groupState) (row int32, err error) {
 
 // Full implements stream.KeyedProcessor.
 func (g *grouper) Full() bool {
-	most := heldGroups
+	limit := maxHeldGroups
 	if g.lazy {
-		most = heldLazyGroups
+		limit = maxHeldLazyGroups
 	}
-	return len(g.before) >= most || len(g.before) > 1 && g.results.Bytes() > operator.HeldBytes
+	return len(g.before) >= limit || len(g.before) > 1 && g.results.Bytes() > operator.HeldBytes
 }
 
 // Release implements stream.KeyedProcessor.
 func (g *grouper) Release(keys groupKeys) error {
 	g.begin(keys)
 	for from := 0; from < keys.Len(); from += operator.OutputRows / 2 {
-		if err := g.release(keys, from, min(from+operator.OutputRows/2, keys.Len())); err != nil {
+		if err := g.emitChanges(keys, from, min(from+operator.OutputRows/2, keys.Len())); err != nil {
 			return err
 		}
 	}
@@ -208,19 +208,19 @@ func (g *grouper) Release(keys groupKeys) error {
 	return nil
 }
 
-// release emits the changes of some held groups as one batch.
-func (g *grouper) release(keys groupKeys, from, to int) error {
+// emitChanges emits the changes of some held groups as one batch.
+func (g *grouper) emitChanges(keys groupKeys, from, to int) error {
 	out := column.NewBatch(g.out)
 	rows, kinds := make([]int32, 0, 2*(to-from)), make([]stream.ChangeKind, 0, 2*(to-from))
 	g.changed = g.changed[:0]
 	for i := from; i < to; i++ {
-		after, err := g.result(keys.Read(i))
+		after, err := g.appendResult(keys.Read(i))
 		if err != nil {
 			return err
 		}
 		first := len(rows)
 		switch before := g.before[i]; {
-		case g.same(before, after):
+		case g.sameResult(before, after):
 		case before == noRow:
 			rows, kinds = append(rows, after), append(kinds, stream.Insert)
 		case after == noRow:
@@ -242,8 +242,8 @@ func (g *grouper) release(keys groupKeys, from, to int) error {
 		g.writer.write(keys, out, kinds, g.changed)
 	}
 	for i := from; i < to; i++ {
-		if g.empty(keys.Read(i)) {
-			g.drop(keys, i)
+		if g.isEmpty(keys.Read(i)) {
+			g.dropGroup(keys, i)
 		} else if g.ttl > 0 {
 			keys.SetExpiry(keys.ProcessingTime().Add(g.ttl))
 		}
@@ -252,8 +252,8 @@ func (g *grouper) release(keys groupKeys, from, to int) error {
 	return nil
 }
 
-// same reports whether two rows of results are equal, or both missing.
-func (g *grouper) same(a, b int32) bool {
+// sameResult reports whether two rows of results are equal, or both missing.
+func (g *grouper) sameResult(a, b int32) bool {
 	if a == noRow || b == noRow {
 		return a == b
 	}
@@ -267,8 +267,8 @@ func (g *grouper) same(a, b int32) bool {
 	return bytes.Equal(g.packed[0], g.packed[1])
 }
 
-// empty reports whether a group has no rows, and no retraction in it waits for its insertion.
-func (g *grouper) empty(s *groupState) bool {
+// isEmpty reports whether a group has no rows, and no retraction in it waits for its insertion.
+func (g *grouper) isEmpty(s *groupState) bool {
 	if s.Rows != 0 || g.ttl > 0 {
 		return s.Rows == 0
 	}
@@ -280,7 +280,7 @@ func (g *grouper) empty(s *groupState) bool {
 	return !slices.ContainsFunc(s.Values, func(t btree.Tree) bool { return !t.Empty() })
 }
 
-func (g *grouper) drop(keys groupKeys, i int) {
+func (g *grouper) dropGroup(keys groupKeys, i int) {
 	s := keys.Change(i)
 	for k := range s.Values {
 		g.forests[k].RemoveIf(&s.Values[k], nil)
@@ -298,17 +298,17 @@ func (g *grouper) drop(keys groupKeys, i int) {
 // Expire implements stream.KeyedProcessor.
 func (g *grouper) Expire(key groupKeys) {
 	g.begin(key)
-	g.drop(key, 0)
+	g.dropGroup(key, 0)
 }
 
 // A rowGrouper is a grouper whose input is the calls' arguments.
 type rowGrouper struct {
 	*grouper
-	batch  foldBatch
-	opened []openedGroup // for each row of batch
-	key    []byte
-	recent []recentValue // of held groups
-	takers []int64       // see takersOf
+	batch     foldBatch
+	opened    []openedGroup // for each row of batch
+	key       []byte
+	recent    []recentValue // of held groups
+	callMasks []int64       // see takersOf
 }
 
 // An openedGroup is the state of the key at a position in a call of Process.
@@ -334,7 +334,7 @@ func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
 			keys.Count(operator.UnmatchedRetractionsMetric, 1)
 			continue
 		}
-		s, err := g.open(keys, i)
+		s, err := g.holdGroup(keys, i)
 		if err != nil {
 			return err
 		}
@@ -344,7 +344,7 @@ func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
 		g.opened = append(g.opened, openedGroup{s, i})
 	}
 	for k := range g.sets {
-		if err := g.updateSetByAll(keys, k, rows); err != nil {
+		if err := g.updateSetForBatch(keys, k, rows); err != nil {
 			return err
 		}
 	}
@@ -363,7 +363,7 @@ func (g *grouper) Seed(keys groupKeys, part string) error {
 	}
 	out := column.NewBatch(g.out)
 	for i := range keys.Len() {
-		row, err := g.result(keys.Read(i))
+		row, err := g.appendResult(keys.Read(i))
 		if err == nil && row != noRow {
 			err = rowkey.Unpack(out.Columns[:len(g.keys)], stream.KeyOf[string](keys.Scope()))
 		}

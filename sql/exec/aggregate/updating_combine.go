@@ -25,16 +25,16 @@ type partial struct {
 	Slots []expr.Slot
 }
 
-// combines reports whether rows are added up before the exchange.
-func (u *updating) combines() bool {
+// preAggregates reports whether rows are added up before the exchange.
+func (u *updating) preAggregates() bool {
 	return !u.dropsUnmatched() && !slices.ContainsFunc(u.folds, func(f fold) bool { return f.set != noSet || !f.Fixed() || u.retracts && !f.linear })
 }
 
 // foldBatches lends the memory that adding up a batch needs.
 var foldBatches = sync.Pool{New: func() any { return new(foldBatch) }}
 
-// combine adds the operator that turns rows of values into partials.
-func (u *updating) combine(values Rows) stream.Keyed[string, partial] {
+// addPreAggregation adds the operator that turns rows of values into partials.
+func (u *updating) addPreAggregation(values Rows) stream.Keyed[string, partial] {
 	keys, calls := rowkey.FirstColumns(len(u.keys)), len(u.calls)
 	return stream.KeyBy(stream.ProcessMany(values, u.name+" partials", func(out stream.Emitter[partial], rows []Row) error {
 		in := record.Gather(rows)
@@ -72,14 +72,14 @@ func (g partialGrouper) Process(keys groupKeys, _ int, partials []partial) error
 		if seenOnce && keys.Read(i) != nil && keys.Read(i).Rows > 0 {
 			continue
 		}
-		s, err := g.open(keys, i)
+		s, err := g.holdGroup(keys, i)
 		if err != nil {
 			return err
 		}
 		s.Rows += p.Rows
 		for k := range p.Slots {
 			if err := g.folds[k].merge(&s.Slots[k], &p.Slots[k]); err != nil {
-				return g.calls[k].failed(err)
+				return g.calls[k].wrapErr(err)
 			}
 		}
 	}

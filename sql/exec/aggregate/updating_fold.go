@@ -32,9 +32,9 @@ func (u *updating) addFold(k int) (err error) {
 	}
 	f.linear = f.Linear()
 	if f.distinct || u.retracts && !f.linear {
-		u.joinSet(k, &f)
+		u.assignSet(k, &f)
 	}
-	u.folds, u.tails = append(u.folds, f), u.tails || !f.extreme && !f.Fixed()
+	u.folds, u.needsTails = append(u.folds, f), u.needsTails || !f.extreme && !f.Fixed()
 	return nil
 }
 
@@ -114,7 +114,7 @@ func (u *updating) foldAll(b *foldBatch, first int) error {
 			f := &u.folds[k]
 			if f.set == noSet {
 				if err := f.column(b.accumulators, b.rows[from:run.end], k, run.batch.Columns[first+k], u.dropsUnmatched()); err != nil {
-					return u.calls[k].failed(err)
+					return u.calls[k].wrapErr(err)
 				}
 			}
 		}

@@ -20,15 +20,15 @@ import (
 // Calls that differ only in function and filter share a set, in which each has its own counter. That is a signed number
 // if there are retractions, and otherwise one byte that says whether the value was seen.
 type valueSet struct {
-	of    string // the argument
-	calls []int
-	cell  int // the width of a counter
+	argument     string // the argument
+	calls        []int
+	counterBytes int // the width of a counter
 }
 
-func (s *valueSet) width() int { return s.cell * len(s.calls) }
+func (s *valueSet) width() int { return s.counterBytes * len(s.calls) }
 
-// joinSet gives the fold of call k its place in a set.
-func (u *updating) joinSet(k int, f *fold) {
+// assignSet gives the fold of call k its place in a set.
+func (u *updating) assignSet(k int, f *fold) {
 	source := u.calls[k].source
 	of := source.Argument.Format()
 	if f.extreme && source.Filter != nil { // or it would have to pass over the values of other calls
@@ -36,19 +36,19 @@ func (u *updating) joinSet(k int, f *fold) {
 	} else if f.extreme {
 		of += " FILTER true"
 	}
-	f.set = slices.IndexFunc(u.sets, func(s valueSet) bool { return s.of == of })
+	f.set = slices.IndexFunc(u.sets, func(s valueSet) bool { return s.argument == of })
 	if f.set < 0 {
-		f.set, u.sets = len(u.sets), append(u.sets, valueSet{of: of, cell: 1})
+		f.set, u.sets = len(u.sets), append(u.sets, valueSet{argument: of, counterBytes: 1})
 	}
 	s := &u.sets[f.set]
 	if u.retracts {
-		s.cell = btree.CounterBytes
+		s.counterBytes = btree.CounterBytes
 	}
 	f.counter, s.calls = s.width(), append(s.calls, k)
 }
 
-// keepsSets says which calls share a set.
-func (u *updating) keepsSets() (text string) {
+// setsSignature says which calls share a set.
+func (u *updating) setsSignature() (text string) {
 	for _, s := range u.sets {
 		text += fmt.Sprint(", values of calls ", s.calls)
 	}
@@ -65,18 +65,18 @@ type recentValue struct {
 
 const recentValueBits = 12
 
-// updateSetByAll counts the values of all rows of the batch in one set of their groups.
-func (g *rowGrouper) updateSetByAll(keys groupKeys, index int, rows []Row) error {
+// updateSetForBatch counts the values of all rows of the batch in one set of their groups.
+func (g *rowGrouper) updateSetForBatch(keys groupKeys, index int, rows []Row) error {
 	calls, from := g.sets[index].calls, 0
 	for _, run := range g.batch.runs {
 		own, arguments := g.batch.rows[from:run.end], run.batch.Columns
-		takers := g.takersOf(calls, arguments, own)
+		masks := g.callMasksOf(calls, arguments, own)
 		for i, r := range own {
 			s := g.opened[from+i]
 			values := &s.Values[index]
-			if takers != nil && takers[i] != 0 && values.Height > 0 {
-				taker := calls[bits.TrailingZeros64(uint64(takers[i]))]
-				if g.repeats(recentValue{values, arguments[taker].Longs[r.at], takers[i]}) {
+			if masks != nil && masks[i] != 0 && values.Height > 0 {
+				firstCall := calls[bits.TrailingZeros64(uint64(masks[i]))]
+				if g.isKnownRepeat(recentValue{values, arguments[firstCall].Longs[r.at], masks[i]}) {
 					continue
 				}
 			}
@@ -90,30 +90,30 @@ func (g *rowGrouper) updateSetByAll(keys groupKeys, index int, rows []Row) error
 	return nil
 }
 
-// takersOf returns for each row a bit for each call that gets its value, or nil if the values can be no recentValue.
-func (g *rowGrouper) takersOf(calls []int, arguments []*column.Vector, rows []foldRow) []int64 {
+// callMasksOf returns for each row a bit for each call that gets its value, or nil if the values can be no recentValue.
+func (g *rowGrouper) callMasksOf(calls []int, arguments []*column.Vector, rows []foldRow) []int64 {
 	if g.retracts || len(calls) > 64 {
 		return nil
 	}
-	g.takers = rowkey.Zeroed(g.takers, len(rows))
+	g.callMasks = rowkey.Zeroed(g.callMasks, len(rows))
 	for bit, k := range calls {
 		if len(arguments[k].Longs) == 0 {
 			return nil
 		}
-		takers, valid, mask := g.takers, arguments[k].Valid, int64(1)<<bit
+		masks, valid, mask := g.callMasks, arguments[k].Valid, int64(1)<<bit
 		for i, r := range rows {
 			if valid == nil {
-				takers[i] |= mask
+				masks[i] |= mask
 			} else {
-				takers[i] |= mask * oneIf(valid[r.at])
+				masks[i] |= mask * oneIf(valid[r.at])
 			}
 		}
 	}
-	return g.takers
+	return g.callMasks
 }
 
-// repeats notes a value that is about to be counted, and reports whether all its calls are known to have had it.
-func (g *rowGrouper) repeats(v recentValue) bool {
+// isKnownRepeat notes a value that is about to be counted, and reports whether all its calls are known to have had it.
+func (g *rowGrouper) isKnownRepeat(v recentValue) bool {
 	if g.recent == nil {
 		g.recent = make([]recentValue, 1<<recentValueBits)
 	}
@@ -146,9 +146,9 @@ func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) erro
 	entry := forest.Put(values, g.key)
 	for _, k := range calls {
 		f := &g.folds[k]
-		if !arguments[k].Null(at) && g.count(entry, f, sign) && !f.extreme {
+		if !arguments[k].Null(at) && g.updateCounter(entry, f, sign) && !f.extreme {
 			if err := f.update(&s.Slots[k], s.tail(k), arguments[k], at, sign); err != nil {
-				return g.calls[k].failed(err)
+				return g.calls[k].wrapErr(err)
 			}
 		}
 	}
@@ -163,8 +163,8 @@ func (g *rowGrouper) seen(entry []byte, calls []int, r Row) bool {
 	return entry != nil && !slices.ContainsFunc(calls, func(k int) bool { return entry[g.folds[k].counter] == 0 && !r.Batch.Columns[k].Null(int(r.At)) })
 }
 
-// count changes the counter of a call, and reports whether the call must get the value.
-func (g *rowGrouper) count(entry []byte, f *fold, sign int64) bool {
+// updateCounter changes the counter of a call, and reports whether the call must get the value.
+func (g *rowGrouper) updateCounter(entry []byte, f *fold, sign int64) bool {
 	if !g.retracts {
 		was := entry[f.counter]
 		entry[f.counter] = 1

@@ -14,18 +14,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// windowedAggregate adds the operators of an aggregation in windows. Each combination of a key and an accumulator type
+// addWindowed adds the operators of an aggregation in windows. Each combination of a key and an accumulator type
 // costs seconds of compile time and a megabyte of code, so there are only three.
-func (b *Builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregation, rows Rows) Rows {
+func (b *Builder) addWindowed(n *plan.Node, op plan.Aggregate, a *aggregation, rows Rows) Rows {
 	late, w := b.LateRows(n.Name, a.in), window.NewAssigner(n.Inputs[0], op.Window)
 	// In an SQL job, the state is the same with and without a dead-letter queue, so that an upgrade can add one.
-	twoPhases := a.fixed() && !op.TextKeys && !w.Cutter.Changes() && (!late.AreDeadLetters() || w.Cutter.Time != "")
+	twoPhases := a.hasFixedSlots() && !op.TextKeys && !w.Cutter.Changes() && (!late.AreDeadLetters() || w.Cutter.Time != "")
 	if twoPhases && w.ReadsColumn() {
 		b.NoteShift(n.Name, w.Cutter.Time, time.Duration(w.Shift)*time.Microsecond)
-		rows = b.timedValues(a, w, rows, late.Schema(a.values))
+		rows = b.addTimedValues(a, w, rows, late.Schema(a.values))
 	} else {
 		rows = window.ExcludeRejected(b.Builder, w,
-			b.values(a, window.AssignTimes(b.Builder, n, w, rows), late.Schema(a.values)))
+			b.addValues(a, window.AssignTimes(b.Builder, n, w, rows), late.Schema(a.values)))
 	}
 	byBytes := windowing[string]{a, rows, w, late, rowkey.BinaryOf(rowkey.FirstColumns(len(a.keys))), rowkey.Unpack}
 	switch {
@@ -35,7 +35,7 @@ func (b *Builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregat
 		return a.openWindows(n, rows, w, late)
 	case !twoPhases:
 		return slotWindows(byBytes)
-	case a.single():
+	case a.hasSingleSlot():
 		return fixedWindows[[1]expr.Slot](windowing[rowkey.Long]{a, rows, w, late, rowkey.LongOf(0), rowkey.UnpackLong})
 	default:
 		return fixedWindows[[4]expr.Slot](byBytes)
@@ -53,13 +53,13 @@ type windowing[K comparable] struct {
 	unpackKey func([]*column.Vector, K) error
 }
 
-// fixed reports whether the accumulator is a few slots without tails.
-func (a *aggregation) fixed() bool {
+// hasFixedSlots reports whether the accumulator is a few slots without tails.
+func (a *aggregation) hasFixedSlots() bool {
 	return len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
 }
 
-// single reports whether such an accumulator is one slot under a long key.
-func (a *aggregation) single() bool { return rowkey.IsLong(a.in, a.keys) && len(a.calls) <= 1 }
+// hasSingleSlot reports whether such an accumulator is one slot under a long key.
+func (a *aggregation) hasSingleSlot() bool { return rowkey.IsLong(a.in, a.keys) && len(a.calls) <= 1 }
 
 // slotWindows is for any calls.
 func slotWindows(w windowing[string]) Rows {
@@ -75,8 +75,8 @@ func slotWindows(w windowing[string]) Rows {
 			merge(&own, acc)
 			return window.PaneOf(p, own)
 		}, w.late.OnLate())
-	operator.CollectLate(w.late, panes.Keeps(a.keeps))
-	return paneRows(w, panes, func(s *slots, to []*column.Vector) error { return s.results(a, to) })
+	operator.CollectLate(w.late, panes.Keeps(a.signature))
+	return paneRows(w, panes, func(s *slots, to []*column.Vector) error { return s.appendResults(a, to) })
 }
 
 // fixedWindows is for a few calls that need no tail. Their accumulator has no pointers, so it lies in the operator's
@@ -85,19 +85,19 @@ func fixedWindows[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) R
 	calls := w.calls
 	merge := func(s *A, other A) {
 		for i := range calls {
-			operator.Must(calls[i].failed(calls[i].MergeFixed(&(*s)[i], &other[i])))
+			operator.Must(calls[i].wrapErr(calls[i].MergeFixed(&(*s)[i], &other[i])))
 		}
 	}
-	sums := partials[A](w)
+	sums := addPartials[A](w)
 	panes := stream.Windowed(stream.KeyBy(sums, func(p slicePartial[K, A]) K { return p.Key }), w.name, w.window.Window,
 		func(s *A, p slicePartial[K, A]) { merge(s, p.Acc) }, merge, window.PaneOf[K, A],
 		stream.OnLate(func(late stream.Late, p slicePartial[K, A]) {
 			w.late.Report(late, func() Row { return p.Record.row(w.late.Input) })
 		}, w.late.Tags()...))
 	operator.CollectLate(w.late, panes)
-	return paneRows(w, panes.Keeps(w.keepsCalls()), func(s *A, to []*column.Vector) (err error) {
+	return paneRows(w, panes.Keeps(w.callsSignature()), func(s *A, to []*column.Vector) (err error) {
 		for i := 0; err == nil && i < len(calls); i++ {
-			err = calls[i].failed(calls[i].Result(to[i], &(*s)[i], nil))
+			err = calls[i].wrapErr(calls[i].Result(to[i], &(*s)[i], nil))
 		}
 		return err
 	})

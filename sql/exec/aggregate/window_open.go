@@ -29,7 +29,7 @@ func (a *aggregation) openWindows(n *plan.Node, values Rows, w window.Assigner, 
 	o := &openAggregation{a, w, column.NewLayout(a.out), operator.NewScratches(a.out), late}
 	groups := stream.KeyBy(values, rowkey.BinaryOf(rowkey.FirstColumns(len(a.keys))))
 	changes := stream.Actors(groups, a.name, func() *openGroup { return &openGroup{of: o} }, late.Tags()...)
-	operator.CollectLate(late, changes.Keeps(a.keepsCalls()+" "+w.Cutter.Signature()))
+	operator.CollectLate(late, changes.Keeps(a.callsSignature()+" "+w.Cutter.Signature()))
 	return operator.UnpackChanges(changes, n, o.layout)
 }
 
@@ -64,18 +64,18 @@ func (g *openGroup) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 	}
 	switch {
 	case w.Cutter.Gap != 0:
-		session := g.session(at, watermark)
+		session := g.sessionFor(at, watermark)
 		if session != nil {
 			add(session)
 		}
 	case w.Cutter.Assigned:
 		if at >= watermark {
-			add(g.window(at, at+1))
+			add(g.windowFor(at, at+1))
 		}
 	default:
 		for start, end := range w.Cutter.Covering(at - w.Shift) {
 			if end+w.Shift > watermark {
-				add(g.window(start+w.Shift, end+w.Shift))
+				add(g.windowFor(start+w.Shift, end+w.Shift))
 			}
 		}
 	}
@@ -84,11 +84,11 @@ func (g *openGroup) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 	}
 }
 
-func (g *openGroup) endingAt(end int64) (int, bool) {
+func (g *openGroup) searchByEnd(end int64) (int, bool) {
 	return slices.BinarySearchFunc(g.Windows, end, func(w openWindow, end int64) int { return cmp.Compare(w.End, end) })
 }
 
-func (g *openGroup) window(start, end int64) *openWindow {
+func (g *openGroup) windowFor(start, end int64) *openWindow {
 	i, found := slices.BinarySearchFunc(g.Windows, end, func(w openWindow, end int64) int {
 		return cmp.Or(cmp.Compare(w.End, end), cmp.Compare(w.Start, start)) // in local time, two may share an end
 	})
@@ -98,15 +98,15 @@ func (g *openGroup) window(start, end int64) *openWindow {
 	return &g.Windows[i]
 }
 
-// session returns the session of a row, merged from all that it touches, or nil if that has closed.
-func (g *openGroup) session(at, watermark int64) *openWindow {
+// sessionFor returns the session of a row, merged from all that it touches, or nil if that has closed.
+func (g *openGroup) sessionFor(at, watermark int64) *openWindow {
 	start, end := at, at+g.of.windows.Cutter.Gap.Microseconds()
-	from, _ := g.endingAt(at)
+	from, _ := g.searchByEnd(at)
 	if from == len(g.Windows) || g.Windows[from].Start > end {
 		if end <= watermark {
 			return nil
 		}
-		return g.window(start, end)
+		return g.windowFor(start, end)
 	}
 	w := &g.Windows[from]
 	next := from + 1
@@ -160,7 +160,7 @@ func (o *openAggregation) result(key string, w *openWindow) column.Packed {
 	defer o.outputs.Put(row)
 	keys := len(o.keys)
 	operator.Must(cmp.Or(rowkey.Unpack(row.Columns[:keys], key),
-		w.Acc.results(o.aggregation, o.windows.AppendBounds(row.Columns[keys:], w.Start, w.End))))
+		w.Acc.appendResults(o.aggregation, o.windows.AppendBounds(row.Columns[keys:], w.Start, w.End))))
 	row.Buf = o.layout.Append(row.Buf[:0], row.Columns, 0)
 	return column.Packed(row.Buf)
 }

@@ -52,9 +52,9 @@ func (p *packedRecord) row(in *column.Schema) Row {
 	return Row{Batch: batch, From: &record.Origin{Source: p.Source, Split: p.Split, Offset: p.Offset}}
 }
 
-// timedValues is values with the time column of some windows as a further one.
-func (b *Builder) timedValues(a *aggregation, w window.Assigner, rows Rows, columns *column.Schema) Rows {
-	at, values := a.in.Index(w.Cutter.Time), a.valuesOf(columns)
+// addTimedValues is values with the time column of some windows as a further one.
+func (b *Builder) addTimedValues(a *aggregation, w window.Assigner, rows Rows, columns *column.Schema) Rows {
+	at, values := a.in.Index(w.Cutter.Time), a.valuesFunc(columns)
 	schema, need := column.NewSchema(append(slices.Clone(columns.Fields), column.Col("*time", a.in.Fields[at].Type))...), make([]bool, len(a.in.Fields))
 	need[at] = true
 	return b.Compute(rows, a.name+" values", func(run record.Run) (*column.Batch, error) {
@@ -70,10 +70,10 @@ func (b *Builder) timedValues(a *aggregation, w window.Assigner, rows Rows, colu
 	})
 }
 
-// partials adds the operator of the first phase. It reads timedValues if the windows read a column. Rows behind
+// addPartials adds the operator of the first phase. It reads timedValues if the windows read a column. Rows behind
 // the watermark stay alone, so that each counts if it is late. With a dead-letter queue all rows do, because a late one
 // must become a dead letter, and the watermark of an idle subtask is behind that of the windows.
-func partials[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) stream.Stream[slicePartial[K, A]] {
+func addPartials[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) stream.Stream[slicePartial[K, A]] {
 	type scratch struct {
 		foldBatch
 		times []int64
@@ -95,7 +95,7 @@ func partials[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) strea
 		s.setGroups(in, g, calls)
 		for k := range w.calls {
 			f := fold{Aggregate: w.calls[k].Aggregate}
-			operator.Must(w.calls[k].failed(f.column(s.accumulators, s.rows, k, in.Columns[len(keys)+k], false)))
+			operator.Must(w.calls[k].wrapErr(f.column(s.accumulators, s.rows, k, in.Columns[len(keys)+k], false)))
 		}
 		for group, i := range g.FirstRows {
 			r := &rows[i]
