@@ -23,16 +23,16 @@ func AddColumns(b *operator.Builder, n *plan.Node, op plan.Windows, rows Rows) (
 		rows = operator.FillProcessingTime(rows, n.Name, in, w.Time)
 	}
 	if w.Tumbles() {
-		return tumble(n, w, at, rows), nil
+		return addTumbling(n, w, at, rows), nil
 	}
-	if w.Size/cmp.Or(w.Step, w.Slide) <= fewWindows {
-		return repeatRuns(n, w, at, rows), nil
+	if w.Size/cmp.Or(w.Step, w.Slide) <= maxEagerWindows {
+		return addCopiesEagerly(n, w, at, rows), nil
 	}
-	return repeatLazily(n, w, at, rows), nil
+	return addCopiesLazily(n, w, at, rows), nil
 }
 
-// fewWindows is the number of windows per row up to which all copies of a run of rows are made at once.
-const fewWindows = 16
+// maxEagerWindows is the number of windows per row up to which all copies of a run of rows are made at once.
+const maxEagerWindows = 16
 
 // windowCopies collects rows of a batch, each with one of its windows.
 type windowCopies struct {
@@ -53,8 +53,8 @@ func (c *windowCopies) take(s *column.Schema, from *column.Batch) *column.Batch 
 	return made
 }
 
-// repeatRuns is AddColumns for rows with a few windows each.
-func repeatRuns(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
+// addCopiesEagerly is AddColumns for rows with a few windows each.
+func addCopiesEagerly(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			var copies windowCopies
@@ -82,9 +82,9 @@ func repeatRuns(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	})
 }
 
-// repeatLazily is AddColumns for rows with any number of windows. It copies a row only as fast as the copies are
+// addCopiesLazily is AddColumns for rows with any number of windows. It copies a row only as fast as the copies are
 // consumed.
-func repeatLazily(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
+func addCopiesLazily(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.FlatMap(rows, n.Name, func(r Row) iter.Seq[Row] {
 		return func(yield func(Row) bool) {
 			times := r.Batch.Columns[at]
@@ -112,8 +112,8 @@ func repeatLazily(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	})
 }
 
-// tumble is AddColumns for rows with one window each.
-func tumble(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
+// addTumbling is AddColumns for rows with one window each.
+func addTumbling(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			in := run.Pick(nil)

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// sessioning is a plan.Windows of sessions that is compiled.
-type sessioning struct {
+// sessionConfig is a plan.Windows of sessions that is compiled.
+type sessionConfig struct {
 	layout   *column.Layout
 	time     int // the column
 	gap, lag int64
@@ -39,7 +39,7 @@ func addSessions(b *operator.Builder, n *plan.Node, op plan.Windows, rows Rows) 
 	if err != nil {
 		return rows, err
 	}
-	s := &sessioning{
+	s := &sessionConfig{
 		layout: column.NewLayout(in.Schema), time: in.Schema.Index(w.Time),
 		gap: w.Gap.Microseconds(), lag: w.Lag(in).Microseconds(),
 		closes: op.Closes(in), changes: n.Mode == plan.Retract, late: b.LateRows(n.Name, in.Schema), ttl: b.TTL,
@@ -70,7 +70,7 @@ type sessions struct {
 	Rows  []rowAt // sorted
 	Alarm operator.Alarm
 
-	of *sessioning `state:"-"`
+	of *sessionConfig `state:"-"`
 }
 
 // Stored: schemas have the name rowAt and its exported fields. Never rename them.
@@ -83,8 +83,8 @@ func (r rowAt) compare(other rowAt) int {
 	return cmp.Or(cmp.Compare(r.At, other.At), cmp.Compare(r.Row, other.Row))
 }
 
-// around returns the positions [from, to) of the session that has row i.
-func (s *sessions) around(i int) (from, to int) {
+// boundsOf returns the positions [from, to) of the session that has row i.
+func (s *sessions) boundsOf(i int) (from, to int) {
 	for from = i; from > 0 && s.Rows[from].At-s.Rows[from-1].At <= s.of.gap; from-- {
 	}
 	for to = i + 1; to < len(s.Rows) && s.Rows[to].At-s.Rows[to-1].At <= s.of.gap; to++ {
@@ -99,7 +99,7 @@ func (s *sessions) closesAt(to int) int64 { return s.Rows[to-1].At + s.of.gap + 
 func (s *sessions) Receive(ctx stream.Context[sessionRow], r Row) {
 	times := r.Batch.Columns[s.of.time]
 	if times.Null(int(r.At)) {
-		s.wait(ctx)
+		s.setTimerOrClear(ctx)
 		return
 	}
 	row := rowAt{times.Longs[r.At], column.Packed(s.of.layout.Append(make([]byte, 0, 512), r.Batch.Columns, int(r.At)))}
@@ -114,57 +114,57 @@ func (s *sessions) Receive(ctx stream.Context[sessionRow], r Row) {
 		s.Rows = slices.Delete(s.Rows, i, i+1)
 		s.of.late.Drop(ctx, r)
 	case s.of.changes:
-		operator.InPortionsIf(ctx, len(s.Rows) > operator.FewRows, func() { s.change(ctx, i, r.Gone()) })
+		operator.InPortionsIf(ctx, len(s.Rows) > operator.FewRows, func() { s.emitChange(ctx, i, r.Gone()) })
 		return
 	}
-	s.wait(ctx)
+	s.setTimerOrClear(ctx)
 }
 
 func (s *sessions) isLate(i int, watermark int64) bool {
 	if !s.of.closes || s.closesAt(i+1) > watermark {
 		return false
 	}
-	_, to := s.around(i)
+	_, to := s.boundsOf(i)
 	return s.closesAt(to) <= watermark
 }
 
-// change emits the difference between the result with row i and that without it, and removes the row if it is gone.
-func (s *sessions) change(ctx stream.Context[sessionRow], i int, gone bool) {
-	from, to := s.around(i)
+// emitChange emits the difference between the result with row i and that without it, and removes the row if it is gone.
+func (s *sessions) emitChange(ctx stream.Context[sessionRow], i int, gone bool) {
+	from, to := s.boundsOf(i)
 	with, without := stream.Insert, stream.Delete
 	if gone {
 		with, without = without, with
 	}
 	start, end := s.Rows[from].At, s.Rows[to-1].At+s.of.gap
-	rest := (sessions{Rows: slices.Delete(slices.Clone(s.Rows[from:to]), i-from, i-from+1), of: s.of})
-	if rest.isOne(start, end) {
+	others := (sessions{Rows: slices.Delete(slices.Clone(s.Rows[from:to]), i-from, i-from+1), of: s.of})
+	if others.isOneSession(start, end) {
 		ctx.Emit(sessionRow{with, s.Rows[i].Row, start, end})
 	} else if gone {
 		s.emit(ctx, with, from, to)
-		rest.emit(ctx, without, 0, len(rest.Rows))
+		others.emit(ctx, without, 0, len(others.Rows))
 	} else {
-		rest.emit(ctx, without, 0, len(rest.Rows))
+		others.emit(ctx, without, 0, len(others.Rows))
 		s.emit(ctx, with, from, to)
 	}
 	if gone {
 		s.Rows = slices.Delete(s.Rows, i, i+1)
 	}
-	s.wait(ctx)
+	s.setTimerOrClear(ctx)
 }
 
-// isOne reports whether all rows form one session with these bounds.
-func (s *sessions) isOne(start, end int64) bool {
+// isOneSession reports whether all rows form one session with these bounds.
+func (s *sessions) isOneSession(start, end int64) bool {
 	if len(s.Rows) == 0 {
 		return false
 	}
-	_, to := s.around(0)
+	_, to := s.boundsOf(0)
 	return to == len(s.Rows) && s.Rows[0].At == start && s.Rows[to-1].At+s.of.gap == end
 }
 
 // emit emits the rows [from, to), which are whole sessions.
 func (s *sessions) emit(ctx stream.Context[sessionRow], kind stream.ChangeKind, from, to int) {
 	for from < to {
-		_, next := s.around(from)
+		_, next := s.boundsOf(from)
 		for _, r := range s.Rows[from:next] {
 			ctx.Emit(sessionRow{kind, r.Row, s.Rows[from].At, s.Rows[next-1].At + s.of.gap})
 		}
@@ -172,8 +172,8 @@ func (s *sessions) emit(ctx stream.Context[sessionRow], kind stream.ChangeKind, 
 	}
 }
 
-// wait sets the timer to when the first session closes at the earliest, and forgets a partition without rows.
-func (s *sessions) wait(ctx stream.Context[sessionRow]) {
+// setTimerOrClear sets the timer to when the first session closes at the earliest, and forgets a partition without rows.
+func (s *sessions) setTimerOrClear(ctx stream.Context[sessionRow]) {
 	if len(s.Rows) == 0 {
 		ctx.Clear()
 	} else if s.of.closes {
@@ -192,7 +192,7 @@ func (s *sessions) OnProcessingTimer(ctx stream.Context[sessionRow], _ string, _
 func (s *sessions) OnTimer(ctx stream.Context[sessionRow], _ string, _ time.Time) {
 	now, closed, next := operator.TimerWatermark(ctx), 0, operator.Never
 	for closed < len(s.Rows) {
-		_, to := s.around(closed)
+		_, to := s.boundsOf(closed)
 		next = s.closesAt(to)
 		if next > now {
 			break

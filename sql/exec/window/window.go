@@ -21,10 +21,10 @@ type Rows = stream.Stream[Row]
 // Assigner are a plan.Window for rows whose event times are its time column plus a shift.
 type Assigner struct {
 	stream.Window
-	Cutter  plan.Cutter
-	local   *plan.LocalWindows // on the scale of the event times; nil without a zone
-	Shift   int64
-	byClock bool
+	Cutter         plan.Cutter
+	local          *plan.LocalWindows // on the scale of the event times; nil without a zone
+	Shift          int64
+	processingTime bool
 }
 
 // Assigned are for rows whose event time is the last microsecond before their window closes.
@@ -50,14 +50,14 @@ func NewAssigner(in *plan.Node, w *plan.Window) Assigner {
 }
 
 // ReadsColumn reports whether the windows are cut by the values of a column, and not by the event times that rows have.
-func (w Assigner) ReadsColumn() bool { return w.Cutter.Time != "" && !w.byClock }
+func (w Assigner) ReadsColumn() bool { return w.Cutter.Time != "" && !w.processingTime }
 
 // AssignTimes gives rows the event times by which the operator of a node cuts them into windows.
 func AssignTimes(b *operator.Builder, n *plan.Node, w Assigner, rows Rows) Rows {
 	switch {
 	case w.Cutter.Time == "":
 		return b.RequireTime(rows)
-	case w.byClock:
+	case w.processingTime:
 		return operator.AssignProcessingTime(rows, n.Name)
 	default:
 		return b.SetEventTime(rows, n.Name, n.Inputs[0], w.Cutter.Time, time.Duration(w.Shift)*time.Microsecond)
