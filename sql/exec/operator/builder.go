@@ -54,9 +54,9 @@ type Builder struct {
 	LateReporter *Reporter // of late rows, unless the action is DeadLetter
 	dropped      *Reporter // of rejected rows, if the action is Drop
 
-	shifts   map[string]timeShift // by the name of a node
-	trial    *trial               // nil if rejected rows have no bearing on event time
-	timeless bool                 // some rows may have no event time
+	shifts      map[string]timeShift // by the name of a node
+	trial       *trial               // nil if rejected rows have no bearing on event time
+	mayLackTime bool                 // some rows may have no event time
 }
 
 // NewBuilder returns a builder that has added no operator yet.
@@ -64,7 +64,7 @@ func NewBuilder(g *stream.Graph, p *plan.Plan, c Config) *Builder {
 	b := &Builder{
 		Config: c, Graph: g, Plan: p, TTL: p.TTL, Rows: map[*plan.Node]Rows{}, shifts: map[string]timeShift{},
 		Seeds: map[*plan.Node]func(*plan.Node) Rows{}, Lazy: lazyNodes(p), bulk: bulkNodes(p),
-		Action: p.Errors.Action, Retry: p.Errors.Retry, SQL: p.Errors.SQL, Provenance: c.Samples, timeless: c.Replays,
+		Action: p.Errors.Action, Retry: p.Errors.Retry, SQL: p.Errors.SQL, Provenance: c.Samples, mayLackTime: c.Replays,
 		dropped: NewReporter(c.Pipeline, droppedMessage), LateReporter: NewReporter(c.Pipeline, lateRowsMessage),
 	}
 	if c.Test {
@@ -79,7 +79,7 @@ func NewBuilder(g *stream.Graph, p *plan.Plan, c Config) *Builder {
 				b.LateReporter.message = lateMessage
 			}
 		case plan.Scan:
-			b.timeless = b.timeless || op.MayLackTime()
+			b.mayLackTime = b.mayLackTime || op.MayLackTime()
 		}
 	}
 	b.trial = newTrial(p, b.Action)
@@ -89,7 +89,7 @@ func NewBuilder(g *stream.Graph, p *plan.Plan, c Config) *Builder {
 // Infallible returns a builder of the same graph for operators that no row can fail. They get no output for dead
 // letters, and have a trial of their own.
 func (b *Builder) Infallible() *Builder {
-	return &Builder{Graph: b.Graph, Action: plan.Fail, trial: &trial{untried: -1}}
+	return &Builder{Graph: b.Graph, Action: plan.Fail, trial: &trial{firstUntried: -1}}
 }
 
 // A Purpose says why an operator is in the graph. It may be zero.

@@ -12,8 +12,8 @@ import (
 // In the mode plan.Upsert, a row that is gone may have nothing but its key. No step rejects or drops it: what cannot be
 // computed for it is null, and only the sink requires the key.
 
-// loneDelete reports whether the rows are a single one that is gone. A run in which an error occurs is split down to that.
-func loneDelete(rows []Row) bool { return len(rows) == 1 && rows[0].Gone() }
+// isLoneDelete reports whether the rows are a single one that is gone. A run in which an error occurs is split down to that.
+func isLoneDelete(rows []Row) bool { return len(rows) == 1 && rows[0].Gone() }
 
 // NullRow returns a batch of one row in which every column is null, and which has no undeclared fields.
 func NullRow(schema *column.Schema) *column.Batch {
@@ -38,13 +38,13 @@ var emptyObject = func() column.Variant {
 // A ChangeRouter follows changes through a node that sends each row to some of its outputs. An output that does not get
 // an update or a delete may have got an earlier version of the row, so it gets the change as an excluded row.
 type ChangeRouter struct {
-	outputs   int
-	scopes    []scope // of the first outputs
-	firstOnly bool    // a row goes only to the first output whose condition is true
+	outputs    int
+	conditions []identityCondition // of the first outputs
+	firstOnly  bool                // a row goes only to the first output whose condition is true
 }
 
-// A scope is the part of a condition that reads only plan.Node.Identity.
-type scope struct {
+// A identityCondition is the part of a condition that reads only plan.Node.Identity.
+type identityCondition struct {
 	conjuncts []*Term
 	whole     bool // the condition has no other part
 }
@@ -56,7 +56,7 @@ func NewChangeRouter(n *plan.Node, outputs int, firstOnly bool, conditions ...*e
 	}
 	c := &ChangeRouter{outputs: outputs, firstOnly: firstOnly}
 	for _, condition := range conditions {
-		s := scope{whole: n.ReadsOnlyIdentity(condition)}
+		s := identityCondition{whole: n.ReadsOnlyIdentity(condition)}
 		for parts := []*expr.Expr{condition}; len(parts) > 0; parts = parts[1:] {
 			e := parts[0]
 			if n.ReadsOnlyIdentity(e) {
@@ -69,13 +69,13 @@ func NewChangeRouter(n *plan.Node, outputs int, firstOnly bool, conditions ...*e
 				parts = append(parts, e.Args...)
 			}
 		}
-		c.scopes = append(c.scopes, s)
+		c.conditions = append(c.conditions, s)
 	}
 	return c, nil
 }
 
 // holds reports whether no conjunct is false for a row. known is false if one cannot be computed.
-func (s scope) holds(r Row) (holds, known bool) {
+func (s identityCondition) holds(r Row) (holds, known bool) {
 	known = true
 	for _, t := range s.conjuncts {
 		hits, err := t.Program.Rows(RunOf(r).Pick(t.Reads))
@@ -87,9 +87,9 @@ func (s scope) holds(r Row) (holds, known bool) {
 	return true, known
 }
 
-// reaches reports whether any version of a row can have gone to an output.
-func (c *ChangeRouter) reaches(r Row, output int) bool {
-	for k, s := range c.scopes {
+// mayHaveReached reports whether any version of a row can have gone to an output.
+func (c *ChangeRouter) mayHaveReached(r Row, output int) bool {
+	for k, s := range c.conditions {
 		switch {
 		case k == output:
 			holds, _ := s.holds(r)
@@ -109,7 +109,7 @@ func (c *ChangeRouter) needed(rows []Row) bool { return c != nil && record.HasCh
 
 // Complete adds the excluded rows to the result of choosing outputs for rows, and keeps the order of the rows.
 func (c *ChangeRouter) Complete(rows []Row, chosen []RoutedRow, err error) ([]RoutedRow, error) {
-	if !c.needed(rows) || err != nil && !loneDelete(rows) {
+	if !c.needed(rows) || err != nil && !isLoneDelete(rows) {
 		return chosen, err
 	}
 	taken := make([]bool, len(rows)*c.outputs)
@@ -120,7 +120,7 @@ func (c *ChangeRouter) Complete(rows []Row, chosen []RoutedRow, err error) ([]Ro
 	for i, r := range rows {
 		for output := range c.outputs {
 			is := taken[i*c.outputs+output]
-			if is || r.Change != dataflow.Insert && c.reaches(r, output) {
+			if is || r.Change != dataflow.Insert && c.mayHaveReached(r, output) {
 				all = append(all, RoutedRow{Index: i, Output: output, excluded: !is})
 			}
 		}

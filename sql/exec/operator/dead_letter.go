@@ -48,7 +48,7 @@ func (r *DeadLetter) Row() Row {
 	b := column.NewBatch(DeadLetterSchema)
 	b.Len = 1
 	for i, s := range []string{r.Step, secret.Redact(r.Reason), r.Record} {
-		b.Columns[i].AppendString(readable(s))
+		b.Columns[i].AppendString(escapeInvalidUTF8(s))
 	}
 	if r.Split == "" {
 		b.Columns[3].AppendNull()
@@ -56,7 +56,7 @@ func (r *DeadLetter) Row() Row {
 		b.Columns[5].AppendNull()
 	} else {
 		b.Columns[3].AppendString(r.Source)
-		b.Columns[4].AppendString(readable(r.Split))
+		b.Columns[4].AppendString(escapeInvalidUTF8(r.Split))
 		b.Columns[5].AppendLong(r.Offset)
 	}
 	if !r.Time.After(NoTime) {
@@ -68,9 +68,9 @@ func (r *DeadLetter) Row() Row {
 	return Row{Batch: b}
 }
 
-// readable returns a text that every sink takes: bytes that are no UTF-8 are written as \xe4. JSON knows no such
+// escapeInvalidUTF8 returns a text that every sink takes: bytes that are no UTF-8 are written as \xe4. JSON knows no such
 // sign, so that a record put back is refused again rather than changed.
-func readable(text string) string {
+func escapeInvalidUTF8(text string) string {
 	if utf8.ValidString(text) {
 		return text
 	}
@@ -119,21 +119,21 @@ type rejecter interface {
 
 // The cures for a bad record follow another sentence.
 const (
-	flowRecordCure = ". To keep such records as dead letters, add `errors: {files: {path: FOLDER}}` to the flow. " +
+	flowRecordHint = ". To keep such records as dead letters, add `errors: {files: {path: FOLDER}}` to the flow. " +
 		"To drop them, add `errors: drop`"
-	sqlRecordCure = ". To keep such records as dead letters, add `SET 'errors' = 'files'; SET 'errors.path' = 'FOLDER';` " +
+	sqlRecordHint = ". To keep such records as dead letters, add `SET 'errors' = 'files'; SET 'errors.path' = 'FOLDER';` " +
 		"to the job. To drop them, add `SET 'errors' = 'drop';`"
 )
 
 // A recordError is a record that fails its job.
-type recordError struct{ why, record, cure string }
+type recordError struct{ why, record, hint string }
 
 func (e *recordError) Error() string {
-	return fmt.Sprintf("%s. The record is %.500s%s", e.why, e.record, e.cure)
+	return fmt.Sprintf("%s. The record is %.500s%s", e.why, e.record, e.hint)
 }
 
 // Cure returns the end of the message. The subtask puts the record's position before it.
-func (e *recordError) Cure() string { return e.cure }
+func (e *recordError) Cure() string { return e.hint }
 
 // Reject applies the error policy to a record that a step cannot process. An error fails the job.
 func (b *Builder) Reject(out rejecter, step, text string, from *record.Origin, err error) error {
@@ -147,9 +147,9 @@ func (b *Builder) Reject(out rejecter, step, text string, from *record.Origin, e
 	switch b.Action {
 	case plan.Fail:
 		if b.SQL {
-			return &recordError{why, text, sqlRecordCure}
+			return &recordError{why, text, sqlRecordHint}
 		}
-		return &recordError{why, text, flowRecordCure}
+		return &recordError{why, text, flowRecordHint}
 	case plan.Drop:
 		b.dropped.Add(1, step, why)
 	}

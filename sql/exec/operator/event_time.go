@@ -20,7 +20,7 @@ var errNoTime = errors.New("the record belongs to no window, because its time fi
 
 // RequireTime refuses the rows that have no event time, where the flow can have any.
 func (b *Builder) RequireTime(rows Rows) Rows {
-	if !b.timeless {
+	if !b.mayLackTime {
 		return rows
 	}
 	step := b.Step

@@ -15,40 +15,40 @@ type Reporter struct {
 	message  string
 	clock    clock.Clock
 
-	mu        sync.Mutex // guards the rest
-	n         int        // that nobody was told of
-	step, why string     // of the newest
-	waits     bool       // tell is going to be called
+	mu         sync.Mutex // guards the rest
+	unreported int        // that nobody was told of
+	step, why  string     // of the newest
+	scheduled  bool       // tell is going to be called
 }
 
 const droppedMessage = "records were refused and dropped, as errors: drop says"
 
 const (
-	reporterGathers = 100 * time.Millisecond
-	reporterRests   = time.Minute
+	firstReportDelay = 100 * time.Millisecond
+	reportInterval   = time.Minute
 )
 
 // Add counts n records of a step, and schedules a log message unless one is scheduled.
 func (t *Reporter) Add(n int, step, why string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.n, t.step, t.why = t.n+n, step, why
-	if !t.waits {
-		t.waits = true
-		t.clock.AfterFunc(reporterGathers, t.tell)
+	t.unreported, t.step, t.why = t.unreported+n, step, why
+	if !t.scheduled {
+		t.scheduled = true
+		t.clock.AfterFunc(firstReportDelay, t.flush)
 	}
 }
 
-func (t *Reporter) tell() {
+func (t *Reporter) flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.waits = t.n > 0
-	if !t.waits {
+	t.scheduled = t.unreported > 0
+	if !t.scheduled {
 		return
 	}
-	slog.Warn(t.message, "pipeline", t.pipeline, "records", t.n, "step", t.step, "reason", t.why)
-	t.n = 0
-	t.clock.AfterFunc(reporterRests, t.tell)
+	slog.Warn(t.message, "pipeline", t.pipeline, "records", t.unreported, "step", t.step, "reason", t.why)
+	t.unreported = 0
+	t.clock.AfterFunc(reportInterval, t.flush)
 }
 
 // NewReporter returns a reporter that logs a message for a pipeline.

@@ -81,8 +81,8 @@ func (b *Builder) Filter(
 			return err
 		}
 		for len(kept) > 0 {
-			first, n := from+int(kept[0]), consecutive(kept)
-			if n >= worthExtending {
+			first, n := from+int(kept[0]), countConsecutive(kept)
+			if n >= minRowsToExtend {
 				copy(out.Extend(first, n), rows[first:])
 			} else {
 				for i := first; i < first+n; i++ {
@@ -96,11 +96,11 @@ func (b *Builder) Filter(
 	})
 }
 
-// worthExtending is the number of rows from which one Extend costs less than an Emit for each.
-const worthExtending = 4
+// minRowsToExtend is the number of rows from which one Extend costs less than an Emit for each.
+const minRowsToExtend = 4
 
-// consecutive returns how many positions follow the first without a gap, counting that one.
-func consecutive(at []int32) int {
+// countConsecutive returns how many positions follow the first without a gap, counting that one.
+func countConsecutive(at []int32) int {
 	n := 1
 	for n < len(at) && at[n] == at[0]+int32(n) {
 		n++
@@ -125,7 +125,7 @@ func (b *Builder) ComputeChanges(
 		return TrialRows(r, batch, err)
 	})
 	return b.ProcessRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
-		batch, err := made(run, n.Mode == plan.Upsert && loneDelete(rows[from:from+len(run.At)]))
+		batch, err := made(run, n.Mode == plan.Upsert && isLoneDelete(rows[from:from+len(run.At)]))
 		if err == nil {
 			EmitAll(out, rows, from, batch)
 		}

@@ -60,9 +60,9 @@ func (a *Alarm) FireBy(ctx Timers, at int64) {
 }
 
 // Reset is for after the timer has fired. It sets it again, or forgets the key if the actor keeps nothing.
-func (a *Alarm) Reset(ctx Timers, at int64, keeps bool) {
+func (a *Alarm) Reset(ctx Timers, at int64, hasState bool) {
 	*a = (Alarm{})
-	if keeps {
+	if hasState {
 		a.FireBy(ctx, at)
 	} else {
 		ctx.ClearExceptMaps()

@@ -20,11 +20,11 @@ import (
 //
 // A trial is filled while the graph is built, and only read when the job runs.
 type trial struct {
-	steps   []TrialStep
-	needed  int           // how many of the steps come before one that needs the watermark
-	untried int           // index in Builder.Rejected of the first output that is not accounted for; -1: all are
-	lag     time.Duration // the largest of the sources
-	over    bool          // a window has passed: its results have times of their own
+	steps        []TrialStep
+	needed       int           // how many of the steps come before one that needs the watermark
+	firstUntried int           // index in Builder.Rejected of the first output that is not accounted for; -1: all are
+	lag          time.Duration // the largest of the sources
+	finished     bool          // a window has passed: its results have times of their own
 }
 
 // A TrialStep does to one row what an operator does, and has no other effect.
@@ -33,7 +33,7 @@ type TrialStep func(r Row) ([]Row, error)
 // newTrial returns nil for a plan that has no use for the watermark, or fails at a rejected record. The plan of
 // an SQL job is no chain of steps, so there only the records that cannot be decoded are kept from the watermark.
 func newTrial(p *plan.Plan, action plan.Action) *trial {
-	t, timed := &trial{untried: -1}, false
+	t, timed := &trial{firstUntried: -1}, false
 	for _, n := range p.Nodes {
 		switch op := n.Op.(type) {
 		case plan.Scan:
@@ -45,7 +45,7 @@ func newTrial(p *plan.Plan, action plan.Action) *trial {
 		}
 	}
 	if p.Errors.SQL && action != plan.Fail {
-		return &trial{untried: -1, over: true}
+		return &trial{firstUntried: -1, finished: true}
 	}
 	if action == plan.Fail || !timed {
 		return nil
@@ -61,13 +61,13 @@ func (b *Builder) AcceptsRow(own *Builder) func(Row) bool {
 		return nil
 	}
 	steps := sync.OnceValue(func() []TrialStep { return slices.Concat(own.trial.steps, t.steps[:t.needed]) })
-	return func(row Row) bool { return passes(row, steps()) }
+	return func(row Row) bool { return passesTrial(row, steps()) }
 }
 
 // AddTrialStep notes what the next operator does to a row.
 func (b *Builder) AddTrialStep(step TrialStep) {
 	t := b.trial
-	if t != nil && t.untried < 0 && !t.over {
+	if t != nil && t.firstUntried < 0 && !t.finished {
 		t.steps = append(t.steps, step)
 	}
 }
@@ -75,8 +75,8 @@ func (b *Builder) AddTrialStep(step TrialStep) {
 // StopTrial notes that the next step cannot be tried.
 func (b *Builder) StopTrial() {
 	t := b.trial
-	if t != nil && t.untried < 0 {
-		t.untried = len(b.Rejected)
+	if t != nil && t.firstUntried < 0 {
+		t.firstUntried = len(b.Rejected)
 	}
 }
 
@@ -84,26 +84,26 @@ func (b *Builder) StopTrial() {
 // advanced.
 func (b *Builder) ExcludeRejected(rows Rows, window bool) Rows {
 	t := b.trial
-	if t == nil || t.over {
+	if t == nil || t.finished {
 		return rows
 	}
-	t.needed, t.over = len(t.steps), window
-	if t.untried < 0 || t.untried == len(b.Rejected) {
+	t.needed, t.finished = len(t.steps), window
+	if t.firstUntried < 0 || t.firstUntried == len(b.Rejected) {
 		return rows
 	}
-	rejected := b.Rejected[t.untried:]
-	t.untried = len(b.Rejected)
+	rejected := b.Rejected[t.firstUntried:]
+	t.firstUntried = len(b.Rejected)
 	return stream.ExcludeFromTime(rows, b.Step+" watermark", stream.Union(rejected[0], rejected[1:]...), t.lag)
 }
 
-// passes reports whether a row is not rejected. One that is filtered out passes, and so does one of whose
+// passesTrial reports whether a row is not rejected. One that is filtered out passes, and so does one of whose
 // elements any passes.
-func passes(r Row, steps []TrialStep) bool {
+func passesTrial(r Row, steps []TrialStep) bool {
 	if len(steps) == 0 {
 		return true
 	}
 	made, err := steps[0](r)
-	return err == nil && (len(made) == 0 || slices.ContainsFunc(made, func(r Row) bool { return passes(r, steps[1:]) }))
+	return err == nil && (len(made) == 0 || slices.ContainsFunc(made, func(r Row) bool { return passesTrial(r, steps[1:]) }))
 }
 
 // TrialRows returns what a TrialStep does for an operator that made a batch of r.
