@@ -96,12 +96,12 @@ func (g *Grouping) sortKeys(v *column.Vector, order column.Order) *column.Vector
 }
 
 func (g *Grouping) splitByText(v *column.Vector) {
-	if singleText(v) {
+	if allTextsEqual(v) {
 		return
 	}
 	words := g.BlankWords()
 	for i := range words {
-		text := view(v.Bytes(i))
+		text := stringView(v.Bytes(i))
 		word, known := g.texts[text]
 		if !known {
 			word = int64(i)
@@ -113,8 +113,8 @@ func (g *Grouping) splitByText(v *column.Vector) {
 	g.Split(words)
 }
 
-// singleText reports whether all rows of a text column that is not empty have the same bytes.
-func singleText(v *column.Vector) bool {
+// allTextsEqual reports whether all rows of a text column that is not empty have the same bytes.
+func allTextsEqual(v *column.Vector) bool {
 	offsets := v.Offsets[:v.Len+1]
 	start, size, end := offsets[0], offsets[1]-offsets[0], offsets[v.Len]
 	for i, at := range offsets {

@@ -82,8 +82,8 @@ func (k Column) keys(run record.Run) (keys *column.Vector, nulls bool) {
 	size, single := 0, true
 	for _, c := range k.Columns {
 		v := all[c]
-		size += keyBytes(v)
-		single = single && v.Valid == nil && isText(v) && singleText(v)
+		size += estimateKeyBytes(v)
+		single = single && v.Valid == nil && isText(v) && allTextsEqual(v)
 	}
 	offsets := make([]int32, 1, run.Batch.Len+1)
 	if single && len(notNull) == 0 {
@@ -115,8 +115,8 @@ func keyColumn(offsets []int32, data []byte) *column.Vector {
 	return &column.Vector{Type: keyField.Type, Len: len(offsets) - 1, Offsets: offsets, Data: data}
 }
 
-// keyBytes estimates the size of a key of a column that is not empty.
-func keyBytes(v *column.Vector) int {
+// estimateKeyBytes estimates the size of a key of a column that is not empty.
+func estimateKeyBytes(v *column.Vector) int {
 	switch {
 	case isText(v):
 		return int(v.Offsets[v.Len]-v.Offsets[0])/v.Len + 4
@@ -127,4 +127,4 @@ func keyBytes(v *column.Vector) int {
 }
 
 // OfRow returns the key column of a row. The result shares its memory with the batch, which never changes.
-func OfRow(r Row) string { return view(r.Batch.Columns[len(r.Batch.Columns)-1].Bytes(int(r.At))) }
+func OfRow(r Row) string { return stringView(r.Batch.Columns[len(r.Batch.Columns)-1].Bytes(int(r.At))) }

@@ -142,8 +142,8 @@ func FirstColumns(n int) []int {
 	return columns
 }
 
-// view returns bytes as a string without a copy. They must not change while the string is in use.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+// stringView returns bytes as a string without a copy. They must not change while the string is in use.
+func stringView(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // AnyNull reports whether a row is null in any of some columns.
 func AnyNull(r Row, columns []int) bool {
