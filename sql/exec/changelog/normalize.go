@@ -18,8 +18,8 @@ type Row = record.Row
 // Rows is a stream of rows.
 type Rows = stream.Stream[Row]
 
-// withKey rejects the rows that have a null in their key.
-func withKey(b *operator.Builder, n *plan.Node, key []int, rows Rows) Rows {
+// rejectNullKeys rejects the rows that have a null in their key.
+func rejectNullKeys(b *operator.Builder, n *plan.Node, key []int, rows Rows) Rows {
 	return b.Filter(rows, n.Name+" key", nil, func(run record.Run) ([]int32, error) {
 		for _, c := range key {
 			v := run.Batch.Columns[c]
@@ -38,7 +38,7 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 		return rows, err
 	}
 	layout := column.NewLayout(n.Schema)
-	rows = withKey(b, n, key, rows)
+	rows = rejectNullKeys(b, n, key, rows)
 	packed := operator.Pack(rows, n.Name+" packed", func(p *operator.RowPacker, r Row) (operator.KeyChange, bool) {
 		c := operator.KeyChange{Key: p.Key(r, key), Gone: r.Gone()}
 		if !c.Gone {
