@@ -70,7 +70,7 @@ func AddDuring(b *operator.Builder, n *plan.Node, op plan.During, rows Rows) (Ro
 	spec := stream.KeyedSpec[schedule, period, operator.PackedChange]{Clocked: fixed == 0,
 		Uses: []stream.Use{btree.Pages}}
 	spec.New = func() stream.KeyedProcessor[schedule, period, operator.PackedChange] {
-		return &scheduler{fixed: fixed, timeCounts: newTimeCounts()}
+		return &scheduler{frozenNow: fixed, timeCounts: newTimeCounts()}
 	}
 	changes := stream.ProcessKeyed(n.Name, spec, stream.KeyBy(packed, func(p period) int64 { return p.Bucket }))
 	return operator.UnpackChanges(changes.Keeps(fmt.Sprint(rowkey.LayoutOf(n.Schema), " by ", key)), n, layout), nil
@@ -100,8 +100,8 @@ func timeOfEntry(entry []byte) int64 {
 	return int64(binary.BigEndian.Uint64(entry[btree.CounterBytes:]))
 }
 
-// count adds n to an entry, and removes it at zero.
-func (c *timeCounts) count(t *btree.Tree, at int64, row column.Packed, n int64) {
+// addCount adds n to an entry, and removes it at zero.
+func (c *timeCounts) addCount(t *btree.Tree, at int64, row column.Packed, n int64) {
 	c.key = append(binary.BigEndian.AppendUint64(c.key[:0], uint64(at)), row...)
 	entry := c.Put(t, c.key)
 	btree.SetCounter(entry, 0, btree.Counter(entry, 0)+n)
@@ -127,13 +127,13 @@ type scheduleKeys = stream.Keys[schedule, operator.PackedChange]
 // A scheduler is one subtask of a plan.During.
 type scheduler struct {
 	timeCounts
-	fixed int64 // a clock that stands still, or 0
+	frozenNow int64 // a clock that stands still, or 0
 }
 
 // Process implements stream.KeyedProcessor.
 func (s *scheduler) Process(keys scheduleKeys, _ int, periods []period) error {
 	s.Begin(keys.Scope())
-	now := s.fixed
+	now := s.frozenNow
 	if now == 0 {
 		now = keys.Clock().UnixMicro()
 	}
@@ -144,28 +144,28 @@ func (s *scheduler) Process(keys scheduleKeys, _ int, periods []period) error {
 		if p.From <= now {
 			emitCopies(keys, p.Row, p.Sign)
 		} else {
-			s.postpone(keys, i, p.From, p.Row, p.Sign)
+			s.scheduleChange(keys, i, p.From, p.Row, p.Sign)
 		}
-		s.postpone(keys, i, p.Until, p.Row, -p.Sign)
+		s.scheduleChange(keys, i, p.Until, p.Row, -p.Sign)
 	}
 	return nil
 }
 
-// postpone notes that n copies of a row of key i are to be added at a time.
-func (s *scheduler) postpone(keys scheduleKeys, i int, at int64, row column.Packed, n int64) {
-	if at == timefilter.Forever || s.fixed != 0 {
+// scheduleChange notes that n copies of a row of key i are to be added at a time.
+func (s *scheduler) scheduleChange(keys scheduleKeys, i int, at int64, row column.Packed, n int64) {
+	if at == timefilter.Forever || s.frozenNow != 0 {
 		return
 	}
 	state := keys.Change(i)
 	isFirst := state.Changes.Empty() || at <= state.Next
-	s.count(&state.Changes, at, row, n)
+	s.addCount(&state.Changes, at, row, n)
 	if isFirst {
-		s.awaitNext(keys, state)
+		s.setNextExpiry(keys, state)
 	}
 }
 
-// awaitNext lets the current key expire at its first change, or frees it if it has none.
-func (s *scheduler) awaitNext(keys scheduleKeys, state *schedule) {
+// setNextExpiry lets the current key expire at its first change, or frees it if it has none.
+func (s *scheduler) setNextExpiry(keys scheduleKeys, state *schedule) {
 	if state.Changes.Empty() {
 		keys.Drop()
 		return
@@ -187,7 +187,7 @@ func (s *scheduler) Expire(key scheduleKeys) {
 		s.Remove(&state.Changes, entry[btree.CounterBytes:])
 		emitCopies(key, row, n)
 	}
-	s.awaitNext(key, state)
+	s.setNextExpiry(key, state)
 }
 
 // Full implements stream.KeyedProcessor: it holds no keys.

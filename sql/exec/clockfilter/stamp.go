@@ -20,7 +20,7 @@ func AddStamp(b *operator.Builder, n *plan.Node, rows Rows) Rows {
 	})
 	spec := stream.KeyedSpec[arrivalTimes, operator.KeyChange, Row]{Uses: []stream.Use{btree.Pages}}
 	spec.New = func() stream.KeyedProcessor[arrivalTimes, operator.KeyChange, Row] {
-		return &stamper{timeCounts: newTimeCounts(), layout: layout, out: n.Schema, fixed: fixed}
+		return &stamper{timeCounts: newTimeCounts(), layout: layout, out: n.Schema, frozenNow: fixed}
 	}
 	return stream.ProcessKeyed(n.Name, spec, stream.KeyBy(packed, operator.KeyOfKeyChange)).Keeps(rowkey.LayoutOf(in))
 }
@@ -41,16 +41,16 @@ type arrivalKeys = stream.Keys[arrivalTimes, Row]
 type stamper struct {
 	operator.HoldsNothing[arrivalTimes, Row]
 	timeCounts
-	layout *column.Layout
-	out    *column.Schema
-	fixed  int64 // a clock that stands still, or 0
+	layout    *column.Layout
+	out       *column.Schema
+	frozenNow int64 // a clock that stands still, or 0
 }
 
 // Process implements stream.KeyedProcessor.
 func (s *stamper) Process(keys arrivalKeys, _ int, changes []operator.KeyChange) error {
 	s.Begin(keys.Scope())
 	out, kinds := column.NewBatch(s.out), make([]stream.ChangeKind, len(changes))
-	last, now := len(out.Columns)-1, cmp.Or(s.fixed, keys.ProcessingTime().UnixMilli()*1000)
+	last, now := len(out.Columns)-1, cmp.Or(s.frozenNow, keys.ProcessingTime().UnixMilli()*1000)
 	for i, c := range changes {
 		times, at, sign := &keys.Change(i).Times, now, int64(1)
 		if c.Gone {
@@ -59,7 +59,7 @@ func (s *stamper) Process(keys arrivalKeys, _ int, changes []operator.KeyChange)
 		if !times.Empty() && btree.Counter(s.First(times), 0)*sign < 0 {
 			at = timeOfEntry(s.First(times))
 		}
-		s.count(times, at, "", sign)
+		s.addCount(times, at, "", sign)
 		if times.Empty() {
 			keys.Drop()
 		}
