@@ -14,6 +14,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file compiles a plan.Aggregate and adds the part that all aggregates share: a stateless operator that reduces
+// each input row to a "row of values". That row has the grouping keys and then one argument for each aggregate call:
+//
+//	SELECT shop, sum(price * n), count(*) FILTER (WHERE n > 1) FROM sales GROUP BY shop
+//
+//	input (shop 'a', price 5, n 1)  =>  values ('a', 5, NULL)
+//
+// An argument is null where the call's FILTER does not hold. Aggregate functions skip nulls, so the keyed operator
+// needs no filters. It is added by updating.go without windows, and by window.go with windows.
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -23,28 +33,28 @@ type Rows = stream.Stream[Row]
 // A Builder adds the operators of the aggregates of one plan.
 type Builder struct {
 	*operator.Builder
-	Bypassed   map[*plan.Node]bool       // the nodes that an aggregate computes for its view, and that need no operator
+	Bypassed   map[*plan.Node]bool       // the nodes that an aggregate computes for its view; they get no operator
 	groupViews map[*plan.Node]*groupView // by aggregate; see FindGroupViews
 }
 
-// An aggregation is a plan.Aggregate that is compiled. Its keyed operator gets rows of values: the keys, and then the
-// argument of each call. Task managers of different versions exchange these rows, so a flow's must stay as they are.
+// An aggregation is a compiled plan.Aggregate. Task managers of different versions exchange its rows of values, so
+// their layout must not change for a flow.
 type aggregation struct {
 	name      string
 	in, out   *column.Schema
-	keys      []int // in the input
+	keys      []int // the positions of the grouping keys in the input
 	calls     []call
-	values    *column.Schema
-	signature string
-	added     int // as in plan.Aggregate
+	values    *column.Schema // the schema of the rows of values
+	signature string         // the keys as text for Stream.Keeps, which refuses state that has other keys
+	added     int            // how many of the last calls were added while windows were open
 }
 
-// A call is an aggregate function with what computes its argument.
+// A call is one aggregate function of the query, with its compiled argument and FILTER.
 type call struct {
 	*expr.Aggregate
 	label
 	source           plan.Call
-	argument, filter *operator.Term // nil: count(*); all rows
+	argument, filter *operator.Term // argument is nil for count(*), and filter is nil without FILTER
 }
 
 func newAggregation(n *plan.Node, op plan.Aggregate) (*aggregation, error) {
@@ -53,7 +63,9 @@ func newAggregation(n *plan.Node, op plan.Aggregate) (*aggregation, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &aggregation{name: n.Name, in: in.Schema, out: n.Schema, keys: keys, values: new(column.Schema), signature: fmt.Sprint("by ", op.Keys)}
+	a := &aggregation{name: n.Name, in: in.Schema, out: n.Schema, keys: keys, values: new(column.Schema)}
+	a.signature = fmt.Sprint("by ", op.Keys)
+	// TextKeys marks the window step of a flow. Unlike binary keys, its keys do not depend on the column types.
 	if !op.TextKeys {
 		a.signature += " " + rowkey.TypesOf(a.in, keys)
 	}
@@ -109,8 +121,8 @@ func compileCall(c plan.Call, in *plan.Node) (compiled call, err error) {
 	return compiled, err
 }
 
-// evalArgument computes the argument. It is null, and is not evaluated, where the filter does not hold. filtered has
-// the rows of the filters that were computed for this batch.
+// evalArgument computes the call's argument for a batch. Where the filter does not hold, the argument is null and is
+// not evaluated, so it cannot fail there. filtered caches the matching rows of each filter for this batch.
 func (c *call) evalArgument(in *column.Batch, filtered map[*operator.Term][]int32) (*column.Vector, error) {
 	if c.filter == nil {
 		return c.evalUnfiltered(in)
@@ -126,10 +138,12 @@ func (c *call) evalArgument(in *column.Batch, filtered map[*operator.Term][]int3
 	if len(kept) == in.Len {
 		return c.evalUnfiltered(in)
 	}
+	// count(*) and a plain column cannot fail and cost nothing to evaluate, so it is enough to mask the other rows.
 	if c.argument == nil || c.argument.ColumnIndex >= 0 && len(c.argument.Path) == 0 && c.Argument.Primitive() {
 		v, err := c.evalUnfiltered(in)
 		return nullExcept(v, kept), err
 	}
+	// Evaluate only the matching rows, and scatter the results back to their positions.
 	out := column.NewVector(c.Argument)
 	if len(kept) > 0 {
 		v, err := c.evalUnfiltered(record.Run{Batch: in, At: kept}.Pick(operator.ColumnsRead(in.Schema, c.argument)))
@@ -145,7 +159,7 @@ func (c *call) evalArgument(in *column.Batch, filtered map[*operator.Term][]int3
 	return out, nil
 }
 
-// nullExcept returns a column that shares the values of v, and is null but for some rows.
+// nullExcept returns a column that shares the values of v, and is null except in the given rows.
 func nullExcept(v *column.Vector, rows []int32) *column.Vector {
 	masked := *v
 	masked.Valid = make([]bool, v.Len)
@@ -155,6 +169,7 @@ func nullExcept(v *column.Vector, rows []int32) *column.Vector {
 	return &masked
 }
 
+// evalUnfiltered computes the argument for all rows. count(*) gets a dummy column without nulls.
 func (c *call) evalUnfiltered(in *column.Batch) (*column.Vector, error) {
 	if c.argument == nil {
 		return &column.Vector{Type: c.Argument, Len: in.Len, Bools: make([]bool, in.Len)}, nil
@@ -162,7 +177,7 @@ func (c *call) evalUnfiltered(in *column.Batch) (*column.Vector, error) {
 	return c.argument.Eval(in, column.Col(c.Name, c.Argument))
 }
 
-// wrapErr names the call in an error of its function.
+// wrapErr prefixes an error with the name of the call. It returns nil for nil.
 func (c *call) wrapErr(err error) error {
 	if err == nil {
 		return nil
@@ -170,12 +185,13 @@ func (c *call) wrapErr(err error) error {
 	return fmt.Errorf("%s: %w", c.Name, err)
 }
 
-// addValues adds the operator that computes the rows of values. If schema has more columns, those of the input follow.
+// addValues adds the operator that computes the rows of values. If schema is wider than a.values, all input columns
+// follow the values, so that a late row can become a dead letter.
 func (b *Builder) addValues(a *aggregation, rows Rows, schema *column.Schema) Rows {
 	return b.Compute(rows, a.name+" values", a.valuesFunc(schema))
 }
 
-// valuesFunc returns the function of that operator.
+// valuesFunc returns the function that computes the rows of values for a run of input rows. See addValues.
 func (a *aggregation) valuesFunc(schema *column.Schema) func(record.Run) (*column.Batch, error) {
 	var terms []*operator.Term
 	for _, c := range a.calls {
@@ -218,7 +234,8 @@ func (b *Builder) Add(n *plan.Node, op plan.Aggregate, rows Rows) (Rows, error) 
 	return b.addWindowed(n, op, a, rows), nil
 }
 
-// callsSignature says what state depends on if it cannot follow a change of the calls.
+// callsSignature describes the keys and the calls for Stream.Keeps. It is for operators that cannot restore their state
+// after the calls have changed. The text is stored, so its format must not change.
 func (a *aggregation) callsSignature() string {
 	text := a.signature
 	for _, c := range a.calls[:len(a.calls)-a.added] {

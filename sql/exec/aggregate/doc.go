@@ -1,5 +1,6 @@
-// Package aggregate has the operators of GROUP BY. An aggregate without windows updates its results with each change.
-// One in windows emits a result when its window closes, or updates it while the window is open.
+// Package aggregate has the operators of GROUP BY. An aggregate without windows (updating*.go) updates its results as
+// its input changes. An aggregate in windows (window*.go, flow_window*.go) emits a result when its window closes, or
+// updates the result while the window is open.
 //
 // Concurrency: a compiled aggregate is shared by its subtasks and never changes.
 //

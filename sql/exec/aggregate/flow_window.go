@@ -9,17 +9,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// totals is what a flow's window keeps for a key. docs/internals/format/flow.md describes it.
+// This file has the keyed operator of the window step of a flow (a pipeline that is declared in YAML). It aggregates
+// rows of values by key and window, and emits one row when a window closes: the key columns, the window's start and
+// end, and the result of each call. The window aggregates of SQL are in window.go.
+//
+// A flow's key is a text, from which the typed values are not read back. So the accumulator also stores the key's
+// values. The state may have been written by an older version, so each method of totals calls migrate before it reads
+// the state.
+
+// totals is the accumulator of one key and window. docs/internals/format/flow.md describes it.
 //
 // Stored: schemas have the name totals and its exported fields. Never rename them.
 type totals struct {
-	By []value // of the key's columns
+	By []value // the values of the key columns
 	slots
 	origins
 	Released map[string]releasedTotal `weir:"all"` // only in state that an older version wrote
 }
 
-// A value is a column.Scalar as state holds it. A struct or an array has its binary key as Text.
+// A value is a column.Scalar in the form in which state stores it. For a struct or an array, Text has its binary key.
 //
 // Stored: schemas have the name value and its exported fields. Never rename them.
 type value struct {
@@ -44,6 +52,7 @@ func (v value) scalar() column.Scalar {
 	return column.Scalar{Kind: column.ScalarKind(v.Kind), Int: v.Int, Real: v.Real, Str: v.Text, Decimal: column.Decimal{Hi: v.Hi, Lo: v.Lo}, Scale: int(v.Scale)}
 }
 
+// appendTo appends the value to a column. name is the column's name, for the error message.
 func (v value) appendTo(to *column.Vector, name string) error {
 	s := v.scalar()
 	if s.Kind == column.OtherScalar && !to.Type.Primitive() {
@@ -56,6 +65,7 @@ func (v value) appendTo(to *column.Vector, name string) error {
 	return nil
 }
 
+// add adds a row of values to the accumulator. The first row also provides the key's values.
 func (t *totals) add(a *aggregation, r Row) {
 	t.migrate(a)
 	keys := r.Batch.Columns[:len(a.keys)]
@@ -75,6 +85,7 @@ func (t *totals) merge(a *aggregation, other totals) {
 	t.origins.merge(other.origins)
 }
 
+// row returns the result row of a window that has closed.
 func (t *totals) row(a *aggregation, p stream.Pane[rowkey.Text]) Row {
 	t.migrate(a)
 	keys := len(a.keys)

@@ -9,12 +9,20 @@ import (
 	"github.com/weirstream/weir/formats/record"
 )
 
-// RowsMark stands in the origin of a window's result between the number of its rows and where they were read.
+// This file tracks the provenance of a flow's window results. While a window is open, its accumulator counts the rows
+// of each source split, with their lowest and highest offset. The result row then gets a summary as its origin:
+//
+//	12 rows: orders 0:100-140, orders 1:7-9
+//
+// The state stays bounded however many rows a window has. Only the first maxSplits splits are named, and the rows of
+// all further ones are counted together, so the total is always exact.
+
+// RowsMark separates the row count from the list of splits in the origin of a window's result.
 const RowsMark = " rows: "
 
 const (
-	maxSplits  = 8  // that a result names; the rows of others are counted together
-	maxSamples = 20 // rows of the provenance sample that a result names
+	maxSplits  = 8  // the most splits that a result names
+	maxSamples = 20 // the most rows of the provenance sample that a result names
 )
 
 // origins says where the rows of a window were read.
@@ -25,15 +33,17 @@ type origins struct {
 	Samples []sampledRow
 }
 
-// A splitRange counts the rows of a split. The one without a source stands for all splits that are not named.
+// A splitRange counts the rows of one split. The entry with an empty Source and Split counts all unnamed splits.
 //
 // Stored: schemas have the name splitRange and its exported fields. Never rename them.
 type splitRange struct {
 	Source, Split string
 	Rows          int64
-	First, Last   int64 // offsets
+	First, Last   int64 // the lowest and the highest offset
 }
 
+// A sampledRow is the position of an input row that belongs to the provenance sample.
+//
 // Stored: schemas have the name sampledRow and its exported fields. Never rename them.
 type sampledRow struct {
 	Source, Split string
@@ -51,6 +61,7 @@ func (o *origins) addSplit(r splitRange) {
 	same := func(s splitRange) bool { return s.Source == r.Source && s.Split == r.Split }
 	i := slices.IndexFunc(o.Splits, same)
 	if i < 0 && len(o.Splits) >= maxSplits {
+		// The list is full, so the rows go to the entry for unnamed splits.
 		r.Source, r.Split = "", ""
 		i = slices.IndexFunc(o.Splits, same)
 	}
@@ -94,6 +105,7 @@ func (o *origins) origin(step string) *record.Origin {
 			parts = append(parts, fmt.Sprintf("%s %s:%d-%d", r.Source, r.Split, r.First, r.Last))
 		}
 	}
+	// The sampled rows form a linked list through Origin.Of.
 	var sample *record.Origin
 	for _, r := range o.Samples {
 		sample = &record.Origin{Source: r.Source, Split: r.Split, Offset: r.Offset, Of: sample}

@@ -16,14 +16,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// This file moves state from a node of the previous plan to its successor, as rows. They arrive before the first
-// barrier, in any order with the successor's other input, and are never stored in this form.
+// This file hands the state of an aggregate without windows to its successor, when a job is upgraded to a changed
+// query. The old operator emits the accumulators of each group as rows (seedAccumulators). The new operator takes them
+// as a second input, and merges them into its own groups (inheritingGrouper).
+//
+// These rows arrive before the first checkpoint barrier, in any order with the successor's ordinary input. So they are
+// added to a group and never overwrite it. They are never stored in this form.
 
-// The accumulators of a group travel as varints and as texts after their lengths:
+// accumulatorBytes is the size beyond which the encoded accumulators of a group continue in a further row, whose row
+// count is 0. The encoding consists of varints and length-prefixed strings:
 //
-//	| rows | entry | entry | ...      entry: | call | 0 | slot | tail |  or  | call | copies | key of a value |
+//	| row count | entry | entry | ...
 //
-// Values beyond accumulatorBytes follow in further rows, whose number of rows is 0.
+//	entry of a call without a valueSet:  | call | 0 | slot | tail |
+//	entry of a value in a valueSet:      | call | copies | binary key of the value |
 const accumulatorBytes = 1 << 20
 
 // seedAccumulators emits the accumulators of each group.
@@ -47,6 +53,7 @@ func (g *grouper) seedAccumulators(keys groupKeys) error {
 		}
 		data = appendNumbers(data[:0], s.Rows)
 		for k, f := range g.folds {
+			// A call with a valueSet sends its values instead, from which the successor computes the slot again.
 			if f.set == noSet {
 				data = appendSlot(appendNumbers(data, int64(k), 0), &s.Slots[k], s.tail(k))
 			}
@@ -64,13 +71,14 @@ func (g *grouper) seedAccumulators(keys groupKeys) error {
 	return nil
 }
 
-// eachValue visits the values in the sets of the current group.
+// eachValue calls visit for each value in the value sets of the current group, once for each call that has it.
 func (g *grouper) eachValue(s *groupState, visit func(call int, copies int64, key []byte)) {
 	for index, set := range g.sets {
 		for _, leaf := range g.forests[index].Leaves(&s.Values[index], false) {
 			for i := range leaf.Len() {
 				entry := leaf.Entry(i)
 				for _, k := range set.calls {
+					// The counter is one byte without retractions, and a signed number with them.
 					copies := int64(entry[g.folds[k].counter])
 					if g.retracts {
 						copies = btree.Counter(entry, g.folds[k].counter)
@@ -107,7 +115,7 @@ func appendSlot(data []byte, s *expr.Slot, t *expr.Tail) []byte {
 	return data
 }
 
-// An accumulatorReader is the rest of what seedAccumulators has written.
+// An accumulatorReader decodes what appendNumbers, appendText and appendSlot have written. It is the unread rest.
 type accumulatorReader []byte
 
 func (r *accumulatorReader) number() int64 {
@@ -138,14 +146,17 @@ func (r *accumulatorReader) slot() (s expr.Slot, t expr.Tail) {
 	return s, t
 }
 
-// A succession says which calls of an aggregate continue those of its predecessor.
+// A succession maps the calls of the old aggregate to the calls that continue them.
 type succession struct {
 	old        *updating
-	successors []int // by old call, or -1
+	successors []int // for each old call, the index of the new call, or -1 if it has none
 }
 
-// addInheriting adds the operators of an aggregation that also takes the accumulators of its predecessor.
-func (u *updating) addInheriting(from *plan.Node, keeps string, rows stream.Keyed[string, Row], state Rows) (Rows, error) {
+// addInheriting adds the keyed operator of an aggregate that also takes the accumulators of its predecessor. from is
+// the plan.Inherit node, state has the encoded accumulators, and keeps is the text for Stream.Keeps.
+func (u *updating) addInheriting(
+	from *plan.Node, keeps string, rows stream.Keyed[string, Row], state Rows,
+) (Rows, error) {
 	was := from.Predecessor()
 	a, err := newAggregation(was, was.Op.(plan.Aggregate))
 	if err != nil {
@@ -196,7 +207,7 @@ func (g *inheritingGrouper) Process(keys groupKeys, input int, rows []Row) error
 
 var errInheritedType = errors.New("its total so far does not fit its new type: choose a wider one")
 
-// addEntry reads the rest of an entry of an old call, and adds it to call k unless that is -1.
+// addEntry decodes the rest of an entry of an old call, and merges it into call k. If k is -1, it skips the entry.
 func (g *inheritingGrouper) addEntry(s *groupState, old *fold, k int, r *accumulatorReader) error {
 	copies := r.number()
 	if copies > 0 {
@@ -212,18 +223,20 @@ func (g *inheritingGrouper) addEntry(s *groupState, old *fold, k int, r *accumul
 	}
 	switch f := &g.folds[k]; {
 	case f.Function == "min" || f.Function == "max":
+		// The new call may keep a valueSet, so the old extreme is added as a value.
 		value := column.NewVector(old.Type)
 		if err := old.Result(value, &slot, &tail); err != nil || value.Null(0) {
 			return err
 		}
 		return g.addValue(s, k, value, 1)
-	case !f.linear: // the old values come first
+	case !f.linear: // the function may depend on the order, and the old values came first
 		err := f.Merge(&slot, &tail, &s.Slots[k], s.tail(k))
 		s.Slots[k], s.Tails[k] = slot, tail
 		return err
 	case f.Argument.Equal(old.Argument):
 		return f.merge(&s.Slots[k], &slot)
 	default:
+		// The argument's type has changed, so the partial result is converted.
 		var converted expr.Slot
 		if slot.Count > 0 && !f.Resume(&converted, nil, slot.Count, old.Partial(&slot, &tail)) {
 			return errInheritedType
@@ -232,7 +245,7 @@ func (g *inheritingGrouper) addEntry(s *groupState, old *fold, k int, r *accumul
 	}
 }
 
-// addValue adds copies of the only value of a vector to call k.
+// addValue adds the only value of a vector to call k, copies times. It converts the value to the call's type.
 func (g *inheritingGrouper) addValue(s *groupState, k int, value *column.Vector, copies int64) error {
 	f := &g.folds[k]
 	if !value.Type.Equal(f.Argument) {
@@ -248,6 +261,7 @@ func (g *inheritingGrouper) addValue(s *groupState, k int, value *column.Vector,
 		entry = g.forests[f.set].Put(&s.Values[f.set], g.key)
 	}
 	for range copies {
+		// DISTINCT skips a repeated value, and a retractable min or max reads its result from the set.
 		if entry != nil && (!g.updateCounter(entry, f, 1) || f.extreme) {
 			continue
 		}
@@ -258,7 +272,8 @@ func (g *inheritingGrouper) addValue(s *groupState, k int, value *column.Vector,
 	return nil
 }
 
-// SameAccumulators reports whether an aggregate in windows can restore the state of one that has only its first calls.
+// SameAccumulators reports whether the window aggregate now can restore the state of was, which has only the first of
+// its calls. That requires the same signature and the same accumulator type (see Builder.addWindowed).
 func SameAccumulators(was, now *plan.Node) bool {
 	var forms [2]string
 	for i, n := range []*plan.Node{was, now} {
@@ -268,7 +283,7 @@ func SameAccumulators(was, now *plan.Node) bool {
 			return false
 		}
 		forms[i] = fmt.Sprint(a.callsSignature(), a.hasFixedSlots(), a.hasFixedSlots() && a.hasSingleSlot())
-		if op.Window.Changes() { // it also stores its results
+		if op.Window.Changes() { // such an operator also stores the results that it has emitted
 			forms[i] += rowkey.LayoutOf(n.Schema)
 		}
 	}

@@ -7,16 +7,24 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
-// slots is the accumulator of a group: one slot for each call, in their order. Each slot has the label of its call, so
-// that a later version of the plan may have other calls.
+// This file has the general accumulator of window aggregates. It has one slot for each aggregate call, and each slot is
+// labelled with the call's name, function and argument type.
+//
+// The labels let an upgraded job restore the state although its calls have changed. A slot is kept if a call has the
+// same name and function, a new call starts empty, and the slot of a removed call is dropped. Every method calls
+// alignToCalls first, after which Results[k] belongs to call k.
+
+// slots is the accumulator of one group and window.
 //
 // Stored: schemas have the name slots and its exported fields. Never rename them.
 type slots struct {
 	Results []slot
 
-	of *aggregation `state:"-"` // whose calls Results is known to match
+	of *aggregation `state:"-"` // the aggregation to which Results has been aligned; nil after a restore
 }
 
+// A slot is the state of one call. expr.Slot is its fixed-size part, and expr.Tail its variable-size part.
+//
 // Stored: schemas have the name slot and its exported fields. Never rename them.
 type slot struct {
 	label
@@ -24,15 +32,16 @@ type slot struct {
 	expr.Tail
 }
 
-// A label says what a slot holds.
+// A label identifies the call whose state a slot holds.
 //
 // Stored: the exported fields are in the schemas of the types that embed this one. Never rename them.
 type label struct {
 	Name   string
 	Method string `weir:"function"`
-	Of     string `weir:"type"` // of the argument, where that matters
+	Of     string `weir:"type"` // the type of the argument, if the state depends on it
 }
 
+// labelOf returns the label of a call. Variants of a function whose states differ get different values of Method.
 func labelOf(name string, f *expr.Aggregate) label {
 	l := label{name, f.Function, f.Argument.String()}
 	switch {
@@ -47,7 +56,8 @@ func labelOf(name string, f *expr.Aggregate) label {
 	return l
 }
 
-// alignToCalls gives a new or a loaded accumulator the slots of the aggregation's calls. It does not change the old slice.
+// alignToCalls gives a new or restored accumulator one slot for each call of a. It does not change the old slice, which
+// a copy of the accumulator may share.
 func (s *slots) alignToCalls(a *aggregation) {
 	if s.of == a {
 		return
@@ -68,7 +78,8 @@ func (s *slots) alignToCalls(a *aggregation) {
 	}
 }
 
-// continueFrom takes over a slot of the same function, whose argument may have had another type.
+// continueFrom takes over an old slot of the same function. If the argument's type has changed, it converts the partial
+// result. If that is not possible, the call starts empty.
 func (s *slot) continueFrom(c *call, old *slot) {
 	if old.Of == s.Of {
 		*s = *old
@@ -113,7 +124,7 @@ func (s *slots) merge(a *aggregation, other *slots) error {
 	return nil
 }
 
-// appendResults adds the value of each call to its column.
+// appendResults appends the result of each call to its column.
 func (s *slots) appendResults(a *aggregation, to []*column.Vector) error {
 	s.alignToCalls(a)
 	for k := range a.calls {

@@ -16,29 +16,47 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An updating is an aggregation without windows.
+// This file has the aggregate without windows, the counterpart of Flink's GroupAggFunction with mini-batches. It keeps
+// accumulators for each group, and emits a changelog:
+//
+//	SELECT shop, sum(price) FROM sales GROUP BY shop
+//
+//	input (one mini-batch a line)   output
+//	+(a, 5), +(a, 1)                +I(a, 6)
+//	+(a, 2)                         -U(a, 6), +U(a, 8)
+//	-(a, 5), -(a, 1), -(a, 2)       -D(a, 8)
+//
+// When a group first changes, the operator "holds" its key and remembers its result. The runtime calls Release after at
+// most 200 ms (later for a lazy aggregate), and always before a checkpoint. Release emits the difference between the
+// remembered and the current result. Emitted rows are not stored. That works because the state of a group that is not
+// held always yields exactly the row that was last emitted for it.
+//
+// A retraction may overtake its insertion, so counts are signed, and a group has a result only while its row count is
+// positive. With a TTL such a retraction is dropped instead, because its row may have expired.
+
+// An updating is a compiled aggregate without windows.
 type updating struct {
 	*aggregation
-	folds      []fold     // of each call
-	sets       []valueSet // for the calls that need their single values
-	needsTails bool       // some fold needs a tail
-	retracts   bool
+	folds      []fold     // one for each call
+	sets       []valueSet // for the calls that need their individual values
+	needsTails bool       // some call has variable-size state
+	retracts   bool       // the input has retractions
 	ttl        time.Duration
-	lazy       bool       // groups are held until the checkpoint
-	view       *groupView // whose row ids it keeps, or nil
+	lazy       bool       // changes may be held back until the next checkpoint
+	view       *groupView // the materialized view whose row ids the groups store, or nil
 }
 
 // A groupState is the state of a group.
 //
 // Stored: schemas have the name groupState and its exported fields. Never rename them.
 type groupState struct {
-	Rows   int64        // that were added, less those that were retracted
-	Slots  []expr.Slot  // of each call; see rowID for one more
-	Tails  []expr.Tail  // of each call, if any needs one
-	Values []btree.Tree // of each valueSet
+	Rows   int64        // additions minus retractions
+	Slots  []expr.Slot  // one for each call, and with a view one more (see rowID)
+	Tails  []expr.Tail  // one for each call, or none if no call needs one
+	Values []btree.Tree // one for each valueSet
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes estimates the memory behind the state's pointers, for the state budget.
 func (g *groupState) HeapBytes() int {
 	const mapEntry = 64
 	n := cap(g.Slots)*int(unsafe.Sizeof(expr.Slot{})) + cap(g.Tails)*int(unsafe.Sizeof(expr.Tail{}))
@@ -52,7 +70,7 @@ func (g *groupState) HeapBytes() int {
 	return n
 }
 
-// tail returns that of call k, or nil.
+// tail returns the variable-size state of call k, or nil if no call has any.
 func (g *groupState) tail(k int) *expr.Tail {
 	if len(g.Tails) == 0 {
 		return nil
@@ -69,7 +87,7 @@ func (b *Builder) addUpdating(n *plan.Node, a *aggregation, values Rows) (Rows, 
 			return values, a.calls[k].wrapErr(err)
 		}
 	}
-	// A result is retracted by computing it again from the state, so the calls cannot change.
+	// A result is retracted by computing it again from the state, so a restore must refuse changed calls.
 	keeps := fmt.Sprint(a.callsSignature(), ", retractions: ", retracts, u.setsSignature())
 	state, inherits := b.InheritedState(n)
 	if u.preAggregates() && !inherits {
@@ -89,7 +107,7 @@ func (b *Builder) addUpdating(n *plan.Node, a *aggregation, values Rows) (Rows, 
 	return stream.ProcessKeyed(a.name, spec, keyed).Keeps(keeps), nil
 }
 
-// groupSpec describes the keyed operator, but for its processor.
+// groupSpec describes the keyed operator. The caller sets the processor.
 func groupSpec[In any](u *updating) stream.KeyedSpec[groupState, In, Row] {
 	spec := stream.KeyedSpec[groupState, In, Row]{Expires: u.ttl > 0, Lazy: u.lazy, Uses: []stream.Use{btree.Pages}}
 	if u.view != nil {
@@ -98,29 +116,28 @@ func groupSpec[In any](u *updating) stream.KeyedSpec[groupState, In, Row] {
 	return spec
 }
 
-// dropsUnmatched reports whether a retraction may be of a row that has expired.
+// dropsUnmatched reports whether retractions without a matching row are dropped, because the row may have expired.
 func (u *updating) dropsUnmatched() bool { return u.retracts && u.ttl > 0 }
 
 type groupKeys = stream.Keys[groupState, Row]
 
-// A grouper is one subtask of an updating aggregation. It holds each group that changes, and notes the result that it
-// had. On release it emits the difference.
+// A grouper is the processor of one subtask. rowGrouper and partialGrouper add the Process method for their input.
 type grouper struct {
 	*updating
-	forests []btree.Forest // of each valueSet
+	forests []btree.Forest // one for each valueSet
 
-	results *column.Batch // the calls' columns
+	results *column.Batch // the results of held groups, without the key columns
 	layout  *column.Layout
-	before  []int32 // for each held group, its row in results, or noRow
-	packed  [2][]byte
+	before  []int32   // for each held group, its previous result as a row of results, or noRow
+	packed  [2][]byte // buffers of sameResult
 
 	writer  *viewWriter // nil without a view
-	changed []int       // for each row of the batch that is released, its key
+	changed []int       // for each row of the output batch, the index of its key
 }
 
 const noRow = -1
 
-// So many groups are held at most. The limit of a lazy aggregation bounds the time for which it delays a barrier.
+// These limit the number of held groups. For a lazy aggregate, the limit bounds how long Release delays a barrier.
 const (
 	maxHeldGroups     = 1 << 16
 	maxHeldLazyGroups = 1 << 18
@@ -139,18 +156,21 @@ func (u *updating) newGrouper() *grouper {
 	return g
 }
 
+// begin prepares the trees of the value sets. Each call from the runtime that uses them starts with it.
 func (g *grouper) begin(keys groupKeys) {
 	for i := range g.forests {
 		g.forests[i].Begin(keys.Scope())
 	}
 }
 
-// holdGroup returns the state of key i, which is about to change.
+// holdGroup returns the state of key i for writing. On the first change since the last Release, it holds the key and
+// remembers its result.
 func (g *grouper) holdGroup(keys groupKeys, i int) (*groupState, error) {
 	s := keys.Change(i)
 	if !keys.Hold() {
 		return s, nil
 	}
+	// A new group has no slots yet.
 	if len(s.Slots) < len(g.calls) {
 		slots := len(g.calls)
 		if g.view != nil {
@@ -166,7 +186,7 @@ func (g *grouper) holdGroup(keys groupKeys, i int) (*groupState, error) {
 	return s, err
 }
 
-// appendResult adds the row of the current group to results, if it has one.
+// appendResult appends the result of the current group to g.results and returns its row, or noRow if it has none.
 func (g *grouper) appendResult(s *groupState) (row int32, err error) {
 	if s.Rows <= 0 {
 		return noRow, nil
@@ -198,6 +218,7 @@ func (g *grouper) Full() bool {
 // Release implements stream.KeyedProcessor.
 func (g *grouper) Release(keys groupKeys) error {
 	g.begin(keys)
+	// A group emits at most two rows, so a batch has at most OutputRows.
 	for from := 0; from < keys.Len(); from += operator.OutputRows / 2 {
 		if err := g.emitChanges(keys, from, min(from+operator.OutputRows/2, keys.Len())); err != nil {
 			return err
@@ -208,7 +229,7 @@ func (g *grouper) Release(keys groupKeys) error {
 	return nil
 }
 
-// emitChanges emits the changes of some held groups as one batch.
+// emitChanges emits the changes of the held groups [from, to) as one batch, and frees those that are empty.
 func (g *grouper) emitChanges(keys groupKeys, from, to int) error {
 	out := column.NewBatch(g.out)
 	rows, kinds := make([]int32, 0, 2*(to-from)), make([]stream.ChangeKind, 0, 2*(to-from))
@@ -238,6 +259,7 @@ func (g *grouper) emitChanges(keys groupKeys, from, to int) error {
 	for k, v := range g.results.Columns {
 		out.Columns[len(g.keys)+k].Gather(v, rows)
 	}
+	// The view is written before groups are dropped, because deleting a row needs the id that its group stores.
 	if g.writer != nil {
 		g.writer.write(keys, out, kinds, g.changed)
 	}
@@ -252,11 +274,12 @@ func (g *grouper) emitChanges(keys groupKeys, from, to int) error {
 	return nil
 }
 
-// sameResult reports whether two rows of results are equal, or both missing.
+// sameResult reports whether two rows of g.results are equal, or both noRow.
 func (g *grouper) sameResult(a, b int32) bool {
 	if a == noRow || b == noRow {
 		return a == b
 	}
+	// Most changes show in an integer column, which is cheaper to compare than the packed rows.
 	for _, v := range g.results.Columns {
 		if len(v.Longs) > 0 && v.Valid == nil && v.Longs[a] != v.Longs[b] {
 			return false
@@ -267,7 +290,8 @@ func (g *grouper) sameResult(a, b int32) bool {
 	return bytes.Equal(g.packed[0], g.packed[1])
 }
 
-// isEmpty reports whether a group has no rows, and no retraction in it waits for its insertion.
+// isEmpty reports whether a group's state can be freed. A row count of zero is not enough without a TTL: one row's
+// retraction may have arrived early and cancelled another row's insertion in the count, but not in the accumulators.
 func (g *grouper) isEmpty(s *groupState) bool {
 	if s.Rows != 0 || g.ttl > 0 {
 		return s.Rows == 0
@@ -280,6 +304,7 @@ func (g *grouper) isEmpty(s *groupState) bool {
 	return !slices.ContainsFunc(s.Values, func(t btree.Tree) bool { return !t.Empty() })
 }
 
+// dropGroup frees the state of key i, except for the id of a row that the view still has.
 func (g *grouper) dropGroup(keys groupKeys, i int) {
 	s := keys.Change(i)
 	for k := range s.Values {
@@ -289,29 +314,29 @@ func (g *grouper) dropGroup(keys groupKeys, i int) {
 		keys.Drop()
 		return
 	}
-	s.Rows = 0 // it has expired, and its row stays in the view until the group has a new one
+	s.Rows = 0 // the group has expired, and its row stays in the view until the group has a new one
 	clear(s.Slots[:len(g.calls)])
 	clear(s.Tails)
 	clear(s.Values)
 }
 
-// Expire implements stream.KeyedProcessor.
+// Expire implements stream.KeyedProcessor. It frees the state and does not retract the group's result.
 func (g *grouper) Expire(key groupKeys) {
 	g.begin(key)
 	g.dropGroup(key, 0)
 }
 
-// A rowGrouper is a grouper whose input is the calls' arguments.
+// A rowGrouper is a grouper whose input is rows of arguments, which were not pre-aggregated.
 type rowGrouper struct {
 	*grouper
 	batch     foldBatch
 	opened    []openedGroup // for each row of batch
 	key       []byte
-	recent    []recentValue // of held groups
-	callMasks []int64       // see takersOf
+	recent    []recentValue // a cache that is valid until Release
+	callMasks []int64       // the buffer of callMasksOf
 }
 
-// An openedGroup is the state of the key at a position in a call of Process.
+// An openedGroup is the state of a row's group, with the row's position in the call of Process.
 type openedGroup struct {
 	*groupState
 	position int
@@ -323,13 +348,14 @@ func (g *rowGrouper) Release(keys groupKeys) error {
 	return g.grouper.Release(keys)
 }
 
-// Process implements stream.KeyedProcessor.
+// Process implements stream.KeyedProcessor. It looks up all groups first, and then updates them column by column.
 func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
 	g.begin(keys)
 	g.batch.reset()
 	g.opened = g.opened[:0]
 	for i := range rows {
 		r, sign := &rows[i], operator.SignOf(rows[i])
+		// With a TTL, a retraction from an empty group belongs to a row that has expired.
 		if sign < 0 && g.ttl > 0 && (keys.Read(i) == nil || keys.Read(i).Rows == 0) {
 			keys.Count(operator.UnmatchedRetractionsMetric, 1)
 			continue
@@ -351,7 +377,8 @@ func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
 	return g.foldAll(&g.batch, 0)
 }
 
-// Seed emits the row of each group, or another part of its state.
+// Seed emits restored state for operators that an upgrade has added (see stream.Seed). Depending on part, it emits the
+// accumulators, the view's row ids, or the current result of each group.
 func (g *grouper) Seed(keys groupKeys, part string) error {
 	g.begin(keys)
 	switch part {

@@ -15,8 +15,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A partial is the sum of the rows that one batch has of a group. It travels in their place, so that a hot group does
-// not have all its work at one subtask.
+// This file pre-aggregates the input of an aggregate without windows, which Flink calls local-global aggregation.
+// Before the exchange, the rows that one batch has for a group are added up into one partial. So a hot key does not put
+// all its work on one subtask:
+//
+//	+(a, 5), +(b, 1), +(a, 2), -(a, 4)  =>  {a, rows 1, sum 3}, {b, rows 1, sum 1}
+//
+// The first phase keeps no state between batches. Merging a partial must have the same effect as applying its rows, so
+// pre-aggregation is used only where preAggregates allows it.
+
+// A partial is the sum of the rows that one batch has for one group. Rows and the slots' counts may be negative.
 //
 // Stored: schemas have the name partial and its exported fields. Never rename them.
 type partial struct {
@@ -25,12 +33,14 @@ type partial struct {
 	Slots []expr.Slot
 }
 
-// preAggregates reports whether rows are added up before the exchange.
+// preAggregates reports whether rows are added up before the exchange. Every call must have fixed-size state and no
+// valueSet, and must be linear (a plain sum) if there are retractions. Dropping unmatched retractions rules it out,
+// because that is decided row by row against the state.
 func (u *updating) preAggregates() bool {
 	return !u.dropsUnmatched() && !slices.ContainsFunc(u.folds, func(f fold) bool { return f.set != noSet || !f.Fixed() || u.retracts && !f.linear })
 }
 
-// foldBatches lends the memory that adding up a batch needs.
+// foldBatches is a pool of the scratch memory for adding up a batch.
 var foldBatches = sync.Pool{New: func() any { return new(foldBatch) }}
 
 // addPreAggregation adds the operator that turns rows of values into partials.
@@ -52,6 +62,7 @@ func (u *updating) addPreAggregation(values Rows) stream.Keyed[string, partial] 
 		if err := u.foldAll(b, len(keys)); err != nil {
 			return err
 		}
+		// The partials outlive this call, while b goes back to the pool.
 		slots := slices.Clone(b.slots)
 		var p operator.RowPacker
 		for i, first := range g.FirstRows {
@@ -67,7 +78,7 @@ type partialGrouper struct{ *grouper }
 
 // Process implements stream.KeyedProcessor.
 func (g partialGrouper) Process(keys groupKeys, _ int, partials []partial) error {
-	seenOnce := len(g.calls) == 0 && !g.retracts && g.ttl == 0 // a DISTINCT, whose groups never change
+	seenOnce := len(g.calls) == 0 && !g.retracts && g.ttl == 0 // SELECT DISTINCT: a known group never changes
 	for i, p := range partials {
 		if seenOnce && keys.Read(i) != nil && keys.Read(i).Rows > 0 {
 			continue
@@ -86,12 +97,13 @@ func (g partialGrouper) Process(keys groupKeys, _ int, partials []partial) error
 	return nil
 }
 
-// A partialCodec's record is the number of rows, the memory of the slots, and the key.
+// A partialCodec encodes partials for the temporary files of bulk processing (see operator.SorterFor). A record has the
+// row count, the raw memory of the slots, and the key.
 type partialCodec struct{ calls int }
 
 func (u *updating) newPartialCodec() operator.BulkCodec[partial] { return partialCodec{len(u.calls)} }
 
-// slotBytes returns the memory of slots, which have no pointers.
+// slotBytes returns the memory of slots without a copy. It is safe because a slot has no pointers.
 func slotBytes(slots []expr.Slot) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(slots))), len(slots)*int(unsafe.Sizeof(expr.Slot{})))
 }

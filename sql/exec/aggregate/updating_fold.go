@@ -9,22 +9,31 @@ import (
 	"github.com/weirstream/weir/sql/exec/rowkey"
 )
 
-// A fold is how an updating aggregation computes one call.
-type fold struct {
-	*expr.Aggregate // without DISTINCT, which its valueSet takes care of
+// This file applies rows to the accumulators of an aggregate. It works column by column: a foldBatch pairs each row
+// with its group's accumulator and a sign (+1 to add, -1 to retract), and each call then loops over its argument
+// column.
+//
+// count, and sum, min and max of 64-bit integers, have specialized loops. These must leave a slot exactly as the
+// general functions of expr.Aggregate would. Calls that need their individual values are updated in updating_values.go.
 
-	set      int // the valueSet that has its values, or noSet
-	counter  int // where the entries of that set count the values of this call
+// A fold says how an aggregate without windows computes one call.
+type fold struct {
+	*expr.Aggregate // without DISTINCT, which the valueSet implements
+
+	set      int // the index of the valueSet that has its values, or noSet
+	counter  int // the offset of this call's counter in the entries of that set
 	distinct bool
 	extreme  bool // its result is the first or the last value of that set
-	linear   bool // see expr.Aggregate.Linear
+	linear   bool // the state is a plain sum, so retractions may come in any order
 }
 
 const noSet = -1
 
+// addFold appends the fold of call k, and assigns it a valueSet if it needs one.
 func (u *updating) addFold(k int) (err error) {
 	plain := u.calls[k].AggregateCall
 	extreme := slices.Contains([]string{"min", "max", "min_by", "max_by", "at_min", "at_max"}, plain.Function)
+	// DISTINCT does not change a minimum or maximum. Without retractions, one slot is enough for it.
 	f := fold{set: noSet, distinct: plain.Distinct && !extreme, extreme: extreme && u.retracts}
 	plain.Distinct = false
 	if f.Aggregate, err = expr.NewAggregate(plain); err != nil {
@@ -49,7 +58,7 @@ func (f *fold) update(s *expr.Slot, t *expr.Tail, v *column.Vector, i int, sign 
 	return f.Add(s, t, v, i)
 }
 
-// merge adds the slot of a partial.
+// merge adds the slot of a partial to s.
 func (f *fold) merge(s, other *expr.Slot) error {
 	if f.linear {
 		return f.MergeSigned(s, other)
@@ -57,20 +66,21 @@ func (f *fold) merge(s, other *expr.Slot) error {
 	return f.MergeFixed(s, other)
 }
 
-// A foldBatch is rows of arguments, each with the accumulator that it goes to.
+// A foldBatch is a list of argument rows, each with the accumulator that it updates.
 type foldBatch struct {
 	runs         []foldRun
 	rows         []foldRow
 	accumulators []accumulator
-	slots        []expr.Slot // of all accumulators, after setGroups
+	slots        []expr.Slot // the memory of all accumulators; only setGroups uses it
 }
 
-// A foldRun is the rows up to end, which are in one batch.
+// A foldRun is a range of foldBatch.rows that share a column batch. It starts where the previous run ends.
 type foldRun struct {
 	batch *column.Batch
 	end   int
 }
 
+// A foldRow has the index of a row's accumulator, its position in its column batch, and its sign.
 type foldRow struct{ accumulator, at, sign int32 }
 
 // An accumulator has the slot of each call, and its tail if any call needs one.
@@ -91,7 +101,7 @@ func (b *foldBatch) add(r *Row, sign int64, accumulator int) {
 	b.runs[len(b.runs)-1].end = len(b.rows)
 }
 
-// setGroups makes it all rows of a batch, each as an addition to the empty slots of its group.
+// setGroups fills b with all rows of a batch, as additions. Each group of g gets an empty accumulator.
 func (b *foldBatch) setGroups(batch *column.Batch, g *rowkey.Grouping, calls int) {
 	b.reset()
 	b.slots = rowkey.Zeroed(b.slots, calls*len(g.FirstRows))
@@ -105,8 +115,8 @@ func (b *foldBatch) setGroups(batch *column.Batch, g *rowkey.Grouping, calls int
 	}
 }
 
-// foldAll updates the accumulators call by call, but for the calls that have a valueSet. The argument of the first call
-// is the column first.
+// foldAll updates the accumulators call by call, except for the calls that have a valueSet. first is the column that
+// has the argument of the first call.
 func (u *updating) foldAll(b *foldBatch, first int) error {
 	from := 0
 	for _, run := range b.runs {
@@ -123,11 +133,12 @@ func (u *updating) foldAll(b *foldBatch, first int) error {
 	return nil
 }
 
-// column folds the arguments of call k. If clamp is set, it ignores a retraction from a slot without values.
+// column applies the arguments in v to the slots of call k. If clamp is set, it ignores a retraction from a slot that
+// has no values.
 func (f *fold) column(to []accumulator, rows []foldRow, k int, v *column.Vector, clamp bool) error {
 	longs := len(v.Longs) > 0
 	switch {
-	case clamp:
+	case clamp: // only the general loop can clamp
 	case f.Function == "count":
 		countValues(to, rows, k, v.Valid)
 		return nil
@@ -153,7 +164,7 @@ func (f *fold) column(to []accumulator, rows []foldRow, k int, v *column.Vector,
 	return nil
 }
 
-// countValues does not branch on nulls, because those that a FILTER makes cannot be predicted.
+// countValues is the loop for count. It does not branch on nulls, because the CPU cannot predict those of a FILTER.
 func countValues(to []accumulator, rows []foldRow, k int, valid []bool) {
 	for _, r := range rows {
 		n := int64(r.sign)
@@ -171,7 +182,8 @@ func oneIf(b bool) int64 {
 	return 0
 }
 
-// sumLongs stops at the first row that needs a carry, and returns the rows from there on.
+// sumLongs is the loop for sum. It stops at the first row that overflows 64 bits, and returns the remaining rows for
+// the general loop, which keeps a carry.
 func sumLongs(to []accumulator, rows []foldRow, k int, v *column.Vector) []foldRow {
 	for i, r := range rows {
 		if v.Null(int(r.at)) {
@@ -179,6 +191,7 @@ func sumLongs(to []accumulator, rows []foldRow, k int, v *column.Vector) []foldR
 		}
 		s, x := &to[r.accumulator].slots[k], v.Longs[r.at]*int64(r.sign)
 		sum := s.Int + x
+		// The sum has overflowed if its sign differs from both operands. MinInt64 cannot be negated.
 		if (sum^s.Int)&(sum^x) < 0 || x == math.MinInt64 {
 			return rows[i:]
 		}
@@ -187,7 +200,7 @@ func sumLongs(to []accumulator, rows []foldRow, k int, v *column.Vector) []foldR
 	return nil
 }
 
-// keepExtremes folds the minimum or maximum of longs that are only added.
+// keepExtremes is the loop for min and max of 64-bit integers. The rows must not include retractions.
 func keepExtremes(to []accumulator, rows []foldRow, k int, v *column.Vector, largest bool) {
 	for _, r := range rows {
 		if v.Null(int(r.at)) {

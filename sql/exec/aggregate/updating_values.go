@@ -14,24 +14,36 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A valueSet is the values of an argument in each group, as a tree of their binary keys. DISTINCT needs them. So does
-// a minimum or maximum whose input has retractions, and a function that cannot take a retraction before its value.
+// This file keeps the individual values of a group, for the calls of an aggregate without windows that need them. Flink
+// uses a MapView for that. These calls are those with DISTINCT and, if the input has retractions, all that are not
+// plain sums. For example, max must find the next value when the largest is retracted.
 //
-// Calls that differ only in function and filter share a set, in which each has its own counter. That is a signed number
-// if there are retractions, and otherwise one byte that says whether the value was seen.
+// The values of one argument are a B-tree for each group, sorted by their binary keys. Calls that differ only in
+// function and filter share a tree, and each has its own counter in every entry:
+//
+//	| counter of call 0 | counter of call 1 | ... | binary key of the value |
+//
+// Without retractions, a counter is one byte that says whether the value was seen. With retractions it is a signed
+// count, because a retraction may overtake its insertion. A call only sees a value while its counter is positive, so
+// its function never gets a retraction before the value. An entry is removed when all its counters are zero.
+
+// A valueSet describes one such tree, which each group has.
 type valueSet struct {
-	argument     string // the argument
-	calls        []int
-	counterBytes int // the width of a counter
+	argument     string // as text; calls with the same text share the set
+	calls        []int  // the indexes of those calls
+	counterBytes int    // the width of one counter
 }
 
+// width returns the size of the counters of an entry.
 func (s *valueSet) width() int { return s.counterBytes * len(s.calls) }
 
-// assignSet gives the fold of call k its place in a set.
+// assignSet finds or creates the valueSet of call k, and reserves a counter in it.
 func (u *updating) assignSet(k int, f *fold) {
 	source := u.calls[k].source
 	of := source.Argument.Format()
-	if f.extreme && source.Filter != nil { // or it would have to pass over the values of other calls
+	// min and max share a set only with calls that have the same filter. Otherwise the search for the extreme would
+	// have to skip the values of other calls.
+	if f.extreme && source.Filter != nil {
 		of += " FILTER " + source.Filter.Format()
 	} else if f.extreme {
 		of += " FILTER true"
@@ -47,7 +59,7 @@ func (u *updating) assignSet(k int, f *fold) {
 	f.counter, s.calls = s.width(), append(s.calls, k)
 }
 
-// setsSignature says which calls share a set.
+// setsSignature describes which calls share a set, for Stream.Keeps. The layout of the entries depends on that.
 func (u *updating) setsSignature() (text string) {
 	for _, s := range u.sets {
 		text += fmt.Sprint(", values of calls ", s.calls)
@@ -55,17 +67,19 @@ func (u *updating) setsSignature() (text string) {
 	return text
 }
 
-// A recentValue says that some calls have had a long in a large set without retractions. Skewed values repeat, and
-// then need no search. It is valid while the group is held.
+// A recentValue is an entry of a direct-mapped cache. It says that some calls have already seen a 64-bit value in a
+// set. Skewed values repeat often, and then need no tree search. The cache is only used for sets of more than one page
+// and without retractions. An entry is valid while its group is held, because that keeps the address in set stable.
 type recentValue struct {
 	set   *btree.Tree
 	value int64
-	calls int64 // a bit for each of the set's
+	calls int64 // a bit for each call of the set
 }
 
+// recentValueBits is the base-2 logarithm of the size of that cache.
 const recentValueBits = 12
 
-// updateSetForBatch counts the values of all rows of the batch in one set of their groups.
+// updateSetForBatch applies all rows of g.batch to the valueSet with this index.
 func (g *rowGrouper) updateSetForBatch(keys groupKeys, index int, rows []Row) error {
 	calls, from := g.sets[index].calls, 0
 	for _, run := range g.batch.runs {
@@ -80,6 +94,7 @@ func (g *rowGrouper) updateSetForBatch(keys groupKeys, index int, rows []Row) er
 					continue
 				}
 			}
+			// Read makes the row's key the current one, to which the tree's pages belong.
 			keys.Read(s.position)
 			if err := g.updateSet(index, s.groupState, rows[s.position], int64(r.sign)); err != nil {
 				return err
@@ -90,7 +105,8 @@ func (g *rowGrouper) updateSetForBatch(keys groupKeys, index int, rows []Row) er
 	return nil
 }
 
-// callMasksOf returns for each row a bit for each call that gets its value, or nil if the values can be no recentValue.
+// callMasksOf returns a mask for each row, with a bit for each call whose argument is not null. It returns nil if the
+// cache of recent values cannot be used.
 func (g *rowGrouper) callMasksOf(calls []int, arguments []*column.Vector, rows []foldRow) []int64 {
 	if g.retracts || len(calls) > 64 {
 		return nil
@@ -112,7 +128,7 @@ func (g *rowGrouper) callMasksOf(calls []int, arguments []*column.Vector, rows [
 	return g.callMasks
 }
 
-// isKnownRepeat notes a value that is about to be counted, and reports whether all its calls are known to have had it.
+// isKnownRepeat reports whether the cache shows that all calls of v have seen its value, and adds v to the cache.
 func (g *rowGrouper) isKnownRepeat(v recentValue) bool {
 	if g.recent == nil {
 		g.recent = make([]recentValue, 1<<recentValueBits)
@@ -128,10 +144,11 @@ func (g *rowGrouper) isKnownRepeat(v recentValue) bool {
 	return r.calls == had
 }
 
-// updateSet counts the value of a row in a set of the current group. A call gets it if it counts.
+// updateSet adds or retracts the value of a row in one set of the current group, and updates the affected slots.
 func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) error {
 	set, forest, values := &g.sets[index], &g.forests[index], &s.Values[index]
 	arguments, at := r.Batch.Columns, int(r.At)
+	// The calls have the same argument, but it is null for those whose filter does not hold.
 	calls := set.calls
 	for len(calls) > 0 && arguments[calls[0]].Null(at) {
 		calls = calls[1:]
@@ -141,7 +158,7 @@ func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) erro
 	}
 	g.key = arguments[calls[0]].AppendSortKey(g.key[:0], at, column.Order{})
 	if !g.retracts && values.Height > 0 && g.seen(forest.Find(values, g.key), calls, r) {
-		return nil // and its page stays clean
+		return nil // avoid Put, which would mark the page as dirty
 	}
 	entry := forest.Put(values, g.key)
 	for _, k := range calls {
@@ -158,12 +175,12 @@ func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) erro
 	return nil
 }
 
-// seen reports whether all those calls that get the value of a row have had it before. entry may be nil.
+// seen reports whether every call whose argument is not null in r has seen the value before. entry may be nil.
 func (g *rowGrouper) seen(entry []byte, calls []int, r Row) bool {
 	return entry != nil && !slices.ContainsFunc(calls, func(k int) bool { return entry[g.folds[k].counter] == 0 && !r.Batch.Columns[k].Null(int(r.At)) })
 }
 
-// updateCounter changes the counter of a call, and reports whether the call must get the value.
+// updateCounter changes a call's counter in an entry, and reports whether the call's function must get the change.
 func (g *rowGrouper) updateCounter(entry []byte, f *fold, sign int64) bool {
 	if !g.retracts {
 		was := entry[f.counter]
@@ -171,15 +188,16 @@ func (g *rowGrouper) updateCounter(entry []byte, f *fold, sign int64) bool {
 		return was == 0
 	}
 	was := btree.Counter(entry, f.counter)
+	// With a TTL, a retraction without a value belongs to a row that has expired.
 	if was+sign < 0 && g.ttl > 0 {
 		return false
 	}
 	btree.SetCounter(entry, f.counter, was+sign)
-	copies := max(was, was+sign) // with the one that comes or goes
+	copies := max(was, was+sign) // including the copy that is added or retracted
 	return copies == 1 || copies > 1 && !f.distinct
 }
 
-// extreme adds the minimum or maximum of the current group to a column.
+// extreme appends the minimum or maximum of the current group to a column, or null if the group has no values.
 func (s *valueSet) extreme(forest *btree.Forest, values *btree.Tree, f *fold, to *column.Vector) error {
 	largest := strings.Contains(f.Function, "max")
 	for _, leaf := range forest.Leaves(values, largest) {
@@ -188,6 +206,7 @@ func (s *valueSet) extreme(forest *btree.Forest, values *btree.Tree, f *fold, to
 				i = leaf.Len() - 1 - i
 			}
 			entry := leaf.Entry(i)
+			// A negative counter is a retraction that still waits for its insertion.
 			if btree.Counter(entry, f.counter) > 0 {
 				return f.appendExtreme(to, operator.StringView(entry[s.width():]))
 			}
@@ -197,7 +216,8 @@ func (s *valueSet) extreme(forest *btree.Forest, values *btree.Tree, f *fold, to
 	return nil
 }
 
-// appendExtreme adds the value of a key to a column. Of min_by and its like that is the last field of the argument.
+// appendExtreme decodes a binary key and appends it to a column. For min_by and similar functions the argument is a
+// struct, and the result is its last field.
 func (f *fold) appendExtreme(to *column.Vector, key string) error {
 	if f.Function == "min" || f.Function == "max" {
 		_, err := to.AppendFromKey(key)
@@ -211,7 +231,7 @@ func (f *fold) appendExtreme(to *column.Vector, key string) error {
 	return err
 }
 
-// LeafWidths returns the width of a payload in the tree of each valueSet of an aggregate.
+// LeafWidths returns, for each valueSet of an aggregate, the size of the counters in an entry of its tree.
 func LeafWidths(p *plan.Plan, n *plan.Node, op plan.Aggregate) (widths []int) {
 	a, err := newAggregation(n, op)
 	u := &updating{aggregation: a, retracts: n.Inputs[0].Mode == plan.Retract, ttl: p.TTL}

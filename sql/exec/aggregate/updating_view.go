@@ -17,20 +17,26 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// An aggregate writes a view with plan.Materialize.GroupIDs itself, through a side output:
+// This file lets an aggregate without windows write its materialized view directly (plan.Materialize.GroupIDs). To
+// update a view's row, the sink needs the row's id. Usually a further keyed operator maps keys to ids. Here each group
+// stores the id itself, which saves an exchange and a second copy of the keys:
 //
-//	Materialize(Project(Filter(Aggregate)))  =>  aggregate -> rejects -> sink
-//	                              otherwise      aggregate -> filter -> project -> keys -> (exchange) -> ids -> sink
+//	Materialize(Project(Filter(Aggregate)))
+//	  with GroupIDs:  aggregate -> rejects -> sink
+//	  otherwise:      aggregate -> filter -> project -> keys -> (exchange) -> ids -> sink
 //
-// The aggregate computes the filters and projections. Their errors are raised by the operator after it, so that they
-// are not held against the other readers of the aggregate, such as the corrected view that is derived from it.
+// The aggregate computes the filters and projections, and sends the edits through a side output. Errors of those steps
+// are raised by the operator "rejects". That way they do not affect the other readers of the aggregate, such as a
+// corrected view that is derived from it.
 //
-// A group has an id exactly while the table has a row of it, even after the group has expired. The id is one more slot
-// behind those of the calls, so that the state of all other aggregates keeps its schema.
+// Invariant: a group has an id exactly while the table has a row for it, even after the group has expired. The id is
+// one more slot after those of the calls, so the state of all other aggregates keeps its schema.
 
+// viewEdits is the side output for the edits of the view.
 var viewEdits = stream.NewTag[views.Edit](dataflow.ViewEditsOutput)
 
-// rejectedEdit is the kind of an edit whose Row has the step, the reason and the text of a row that has failed.
+// rejectedEdit marks an edit that reports a failed row. Its Row has the step, the reason and the row's text, each
+// written by appendText.
 const rejectedEdit views.EditOp = -1
 
 // A groupView is a view that its aggregate writes.
@@ -39,17 +45,18 @@ type groupView struct {
 	layout *column.Layout
 }
 
-// A viewStep is a filter or a projection between them.
+// A viewStep is a filter or a projection between the aggregate and its view.
 type viewStep struct {
 	name    string
-	shared  bool // it also has an operator, which rejects its rows
+	shared  bool // other nodes read it too, so it also has an operator, which rejects the failed rows
 	filter  func(record.Run) ([]int32, error)
 	project calc.ProjectFunc
 }
 
-// FindGroupViews notes the view of each such aggregate, and the steps that only this view would read.
+// FindGroupViews finds the aggregates that write their views directly. It fills Bypassed with the steps that only such
+// a view reads.
 func (b *Builder) FindGroupViews(compiler *calc.Builder) error {
-	if b.Test { // it gets the rows themselves
+	if b.Test { // a test reads the view's rows, not its edits
 		return nil
 	}
 	b.groupViews, b.Bypassed = map[*plan.Node]*groupView{}, map[*plan.Node]bool{}
@@ -68,6 +75,7 @@ func (b *Builder) FindGroupViews(compiler *calc.Builder) error {
 			return fmt.Errorf("the plan is damaged: no aggregate has the row ids of %s", n.Name)
 		}
 		v, shared := &groupView{make([]viewStep, len(steps)), column.NewLayout(n.Schema)}, false
+		// Go from the view back to the aggregate: if a step has another reader, all steps before it need operators too.
 		for i, step := range slices.Backward(steps) {
 			shared = shared || readers[step] > 1
 			compiled, err := newViewStep(compiler, step, shared)
@@ -94,7 +102,8 @@ func newViewStep(b *calc.Builder, n *plan.Node, shared bool) (s viewStep, err er
 	return s, err
 }
 
-// ViewEdits returns the edits for the sink of such a view.
+// ViewEdits returns the edits for the sink of the view n. It adds the operator "rejects", which applies the error
+// policy to each rejectedEdit and passes all other edits on.
 func ViewEdits(b *operator.Builder, n *plan.Node) stream.Stream[views.Edit] {
 	aggregate, _ := n.Groups()
 	pass := func(out stream.Emitter[views.Edit], edits []views.Edit) error {
@@ -122,7 +131,7 @@ func ViewEdits(b *operator.Builder, n *plan.Node) stream.Stream[views.Edit] {
 	return operator.CollectRejected(b, edits)
 }
 
-// rowID returns the id of a group's row, or zero.
+// rowID returns the id of a group's row in the view, or zero if it has none.
 func (u *updating) rowID(s *groupState) views.RowID {
 	if len(s.Slots) <= len(u.calls) {
 		return views.RowID{}
@@ -141,7 +150,7 @@ type viewWriter struct {
 	of *updating
 
 	scope         stream.Scope
-	rows          []Row // of the view, for each change; without a batch if a step has removed it
+	rows          []Row // the view's row for each change; Batch is nil if a step has removed it
 	blocks        column.Packer
 	before, after []byte
 }
@@ -149,7 +158,8 @@ type viewWriter struct {
 // Emit sends an edit to the sink.
 func (w *viewWriter) Emit(e views.Edit) { viewEdits.Emit(w.scope, e) }
 
-// write applies a batch of changes. Row i is of the key groups[i], and an UpdateAfter follows its UpdateBefore.
+// write turns a batch of changes into edits. Row i belongs to the key groups[i]. An UpdateAfter must directly follow
+// its UpdateBefore, because the pair becomes one edit.
 func (w *viewWriter) write(keys groupKeys, changes *column.Batch, kinds []stream.ChangeKind, groups []int) {
 	w.scope, w.rows, changes.Len = keys.Scope(), w.rows[:0], len(kinds)
 	for _, kind := range kinds {
@@ -167,6 +177,7 @@ func (w *viewWriter) write(keys groupKeys, changes *column.Batch, kinds []stream
 		case stream.Insert:
 			w.after = w.pack(w.after, i)
 		}
+		// An empty after deletes the row. Nothing is written if the projection hides the change.
 		if !bytes.Equal(w.before, w.after) {
 			s := keys.Change(groups[i])
 			w.of.setRowID(s, w.Upsert(w, w.of.rowID(s), column.Packed(w.blocks.Keep(w.after))))
@@ -184,7 +195,8 @@ func (w *viewWriter) pack(to []byte, change int) []byte {
 	return w.of.view.layout.Append(to, r.Batch.Columns, int(r.At))
 }
 
-// compute takes a run through some steps into rows. changes has the place there for each row of the run.
+// compute applies steps to a run, and stores the results in w.rows. changes has the index in w.rows for each row of the
+// run. If a step fails, the run is bisected until the failing rows are found.
 func (w *viewWriter) compute(steps []viewStep, run record.Run, changes []int32) {
 	for ; len(steps) > 0 && len(changes) > 0; steps = steps[1:] {
 		next, left, err := steps[0].apply(run, changes)
@@ -196,7 +208,7 @@ func (w *viewWriter) compute(steps []viewStep, run record.Run, changes []int32) 
 		if half > 0 {
 			w.compute(steps, record.Run{Batch: run.Batch, At: run.At[:half]}, changes[:half])
 			w.compute(steps, record.Run{Batch: run.Batch, At: run.At[half:]}, changes[half:])
-		} else if !steps[0].shared && !w.rows[changes[0]].Gone() { // a row that goes was rejected when it came
+		} else if !steps[0].shared && !w.rows[changes[0]].Gone() { // a retracted row was rejected when it was added
 			cause := appendText(appendText(nil, steps[0].name), err.Error())
 			row := operator.RowText(Row{Batch: run.Batch, At: run.At[0]})
 			w.Emit(views.Edit{Op: rejectedEdit, Row: column.Packed(appendText(cause, row))})
@@ -222,17 +234,18 @@ func (s *viewStep) apply(run record.Run, changes []int32) (record.Run, []int32, 
 	return record.Run{Batch: run.Batch, At: at}, left, err
 }
 
-// Barrier is called by stream.ProcessKeyed.
+// Barrier is called by stream.ProcessKeyed at each checkpoint barrier, after Release.
 func (g *grouper) Barrier() {
 	if g.writer != nil {
 		g.writer.Barrier()
 	}
 }
 
-// NeedsCheckpoint implements spi.Idler.
+// NeedsCheckpoint implements spi.Idler. Without it, the method Barrier would keep an idle job from skipping
+// checkpoints.
 func (*grouper) NeedsCheckpoint() bool { return false }
 
-// seedIDs emits the ids of the groups, for a view that keeps its rows under another query.
+// seedIDs emits the key and row id of each group, for a view that keeps its rows when its query changes.
 func (g *grouper) seedIDs(keys groupKeys) {
 	out := column.NewBatch(plan.IDSchema)
 	for i := range keys.Len() {
@@ -246,7 +259,7 @@ func (g *grouper) seedIDs(keys groupKeys) {
 	operator.EmitInserts(keys, out, out.Columns[0].Len)
 }
 
-// StoredRowOf reads a row of seedIDs.
+// StoredRowOf decodes a row that seedIDs has emitted.
 func StoredRowOf(r Row) views.StoredRow {
 	c := r.Batch.Columns
 	id := views.RowID{Segment: c[1].Longs[r.At], Slot: c[2].Ints[r.At]}

@@ -14,12 +14,30 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// addWindowed adds the operators of an aggregation in windows. Each combination of a key and an accumulator type
+// This file chooses the implementation of a window aggregate, and has those that emit each result once, when the
+// watermark closes its window. They correspond to Flink's window aggregation:
+//
+//	SELECT shop, window_start, sum(price) FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(ts), INTERVAL '1' HOUR))
+//	GROUP BY shop, window_start, window_end
+//
+// There are four implementations:
+//
+//	flowWindows   the window step of a flow (flow_window.go)
+//	openWindows   results that change after they were emitted (window_open.go)
+//	fixedWindows  up to four calls with fixed-size state, pre-aggregated before the exchange (window_partials.go)
+//	slotWindows   all other calls
+//
+// The choice decides the types of the stored key and accumulator. So it must stay the same for a given plan, or the job
+// could not restore its checkpoints.
+
+// addWindowed adds the operators of a window aggregate. Each instantiation with a key type and an accumulator type
 // costs seconds of compile time and a megabyte of code, so there are only three.
 func (b *Builder) addWindowed(n *plan.Node, op plan.Aggregate, a *aggregation, rows Rows) Rows {
 	late, w := b.LateRows(n.Name, a.in), window.NewAssigner(n.Inputs[0], op.Window)
-	// In an SQL job, the state is the same with and without a dead-letter queue, so that an upgrade can add one.
-	twoPhases := a.hasFixedSlots() && !op.TextKeys && !w.Cutter.Changes() && (!late.AreDeadLetters() || w.Cutter.Time != "")
+	// SQL windows always have a time column. So an SQL job has the same state with and without a dead-letter queue, and
+	// an upgrade can add one.
+	twoPhases := a.hasFixedSlots() && !op.TextKeys && !w.Cutter.Changes() &&
+		(!late.AreDeadLetters() || w.Cutter.Time != "")
 	if twoPhases && w.ReadsColumn() {
 		b.NoteShift(n.Name, w.Cutter.Time, time.Duration(w.Shift)*time.Microsecond)
 		rows = b.addTimedValues(a, w, rows, late.Schema(a.values))
@@ -42,7 +60,7 @@ func (b *Builder) addWindowed(n *plan.Node, op plan.Aggregate, a *aggregation, r
 	}
 }
 
-// A windowing is an aggregation in windows whose keys are of type K.
+// A windowing is a window aggregate whose keys have the type K.
 type windowing[K comparable] struct {
 	*aggregation
 	values Rows
@@ -53,15 +71,15 @@ type windowing[K comparable] struct {
 	unpackKey func([]*column.Vector, K) error
 }
 
-// hasFixedSlots reports whether the accumulator is a few slots without tails.
+// hasFixedSlots reports whether the accumulator fits in four fixed-size slots.
 func (a *aggregation) hasFixedSlots() bool {
 	return len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
 }
 
-// hasSingleSlot reports whether such an accumulator is one slot under a long key.
+// hasSingleSlot reports whether the aggregate has at most one call, and a single BIGINT column as its key.
 func (a *aggregation) hasSingleSlot() bool { return rowkey.IsLong(a.in, a.keys) && len(a.calls) <= 1 }
 
-// slotWindows is for any calls.
+// slotWindows adds the window operator for any calls. Its accumulator is a slots.
 func slotWindows(w windowing[string]) Rows {
 	a, first := w.aggregation, len(w.keys)
 	merge := func(s *slots, other slots) { operator.Must(s.merge(a, &other)) }
@@ -71,7 +89,7 @@ func slotWindows(w windowing[string]) Rows {
 			if w.window.Cutter.Step == 0 {
 				return window.PaneOf(p, acc)
 			}
-			var own slots // a cumulative accumulator grows on after its result is emitted
+			var own slots // a copy, because a cumulative accumulator keeps changing after it was emitted
 			merge(&own, acc)
 			return window.PaneOf(p, own)
 		}, w.late.OnLate())
@@ -79,8 +97,8 @@ func slotWindows(w windowing[string]) Rows {
 	return paneRows(w, panes, func(s *slots, to []*column.Vector) error { return s.appendResults(a, to) })
 }
 
-// fixedWindows is for a few calls that need no tail. Their accumulator has no pointers, so it lies in the operator's
-// table, and sliding windows add a row to one slice of time instead of to each window.
+// fixedWindows adds the window operator for a few calls with fixed-size state. The accumulator has no pointers, so it
+// is stored inline in the operator's table. Sliding windows add a row to one slice of time instead of to each window.
 func fixedWindows[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) Rows {
 	calls := w.calls
 	merge := func(s *A, other A) {

@@ -13,10 +13,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// This file has the aggregate in windows whose results are visible while they are open. It emits changes, and
-// forgets a window without a retraction when it closes.
+// This file has the window aggregate whose results are visible while the window is still open, much like early firing
+// in Flink. It emits a changelog. For sum(price) in one window:
+//
+//	input       output
+//	+ price 5   + sum 5
+//	+ price 2   - sum 5, + sum 7
+//	watermark   nothing: the window's state is freed, and its last result stays valid
+//
+// Each window stores the rows that it has emitted, so a retraction always equals an earlier insertion. Changes are
+// emitted once for each bundle of input rows, not for each row. A row is late only if all its windows have closed.
 
-// openAggregation is a plan.Aggregate in open windows that is compiled. Its rows have the times of window.AssignTimes.
+// openAggregation is such an aggregate, compiled. Its input rows have the event times of window.AssignTimes.
 type openAggregation struct {
 	*aggregation
 	windows window.Assigner
@@ -33,23 +41,25 @@ func (a *aggregation) openWindows(n *plan.Node, values Rows, w window.Assigner, 
 	return operator.UnpackChanges(changes, n, o.layout)
 }
 
-// openGroup is the actor of a group.
+// openGroup is the actor (the keyed state and its callbacks) of one grouping key.
 //
 // Stored: schemas have the name openGroup and its exported fields. Never rename them.
 type openGroup struct {
-	Windows []openWindow // by end
+	Windows []openWindow // sorted by End
 	Alarm   operator.Alarm
 
 	of *openAggregation `state:"-"`
 }
 
+// An openWindow is the state of one key in one window that has not closed.
+//
 // Stored: schemas have the name openWindow and its exported fields. Never rename them.
 type openWindow struct {
 	Start, End int64 // on the scale of the watermark
-	Rows       int64
+	Rows       int64 // additions minus retractions
 	Acc        slots
-	Emitted    []column.Packed // the results that the next replaces; those of several sessions after they have merged
-	Changed    bool
+	Emitted    []column.Packed // the last emitted result; several if sessions have merged since
+	Changed    bool            // the result must be computed again
 }
 
 // Receive implements stream.Actor.
@@ -69,10 +79,12 @@ func (g *openGroup) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 			add(session)
 		}
 	case w.Cutter.Assigned:
+		// The row has its window already, and its event time is the last microsecond before that window closes.
 		if at >= watermark {
 			add(g.windowFor(at, at+1))
 		}
 	default:
+		// Event times are the time column plus Shift, while the Cutter works on the column's own scale.
 		for start, end := range w.Cutter.Covering(at - w.Shift) {
 			if end+w.Shift > watermark {
 				add(g.windowFor(start+w.Shift, end+w.Shift))
@@ -84,10 +96,12 @@ func (g *openGroup) Receive(ctx stream.Context[operator.PackedChange], r Row) {
 	}
 }
 
+// searchByEnd returns the position of the first window that ends at or after end.
 func (g *openGroup) searchByEnd(end int64) (int, bool) {
 	return slices.BinarySearchFunc(g.Windows, end, func(w openWindow, end int64) int { return cmp.Compare(w.End, end) })
 }
 
+// windowFor returns the window with these bounds, and creates it if necessary.
 func (g *openGroup) windowFor(start, end int64) *openWindow {
 	i, found := slices.BinarySearchFunc(g.Windows, end, func(w openWindow, end int64) int {
 		return cmp.Or(cmp.Compare(w.End, end), cmp.Compare(w.Start, start)) // in local time, two may share an end
@@ -98,7 +112,8 @@ func (g *openGroup) windowFor(start, end int64) *openWindow {
 	return &g.Windows[i]
 }
 
-// sessionFor returns the session of a row, merged from all that it touches, or nil if that has closed.
+// sessionFor returns the session of a row, after it has merged the sessions that the row connects. It returns nil if
+// the row touches no open session and its own session would have closed already.
 func (g *openGroup) sessionFor(at, watermark int64) *openWindow {
 	start, end := at, at+g.of.windows.Cutter.Gap.Microseconds()
 	from, _ := g.searchByEnd(at)
@@ -122,6 +137,7 @@ func (g *openGroup) sessionFor(at, watermark int64) *openWindow {
 
 // OnBundle implements stream.Bundled.
 func (g *openGroup) OnBundle(ctx stream.Context[operator.PackedChange]) {
+	// Each window may emit two rows.
 	operator.InPortionsIf(ctx, len(g.Windows) > operator.FewRows/2, func() {
 		g.emit(ctx)
 		if len(g.Windows) == 0 {
@@ -165,7 +181,7 @@ func (o *openAggregation) result(key string, w *openWindow) column.Packed {
 	return column.Packed(row.Buf)
 }
 
-// OnTimer implements stream.Timed.
+// OnTimer implements stream.Timed. It frees the windows that have closed, and emits nothing.
 func (g *openGroup) OnTimer(ctx stream.Context[operator.PackedChange], _ string, _ time.Time) {
 	now, next := operator.TimerWatermark(ctx), operator.Never
 	g.Windows = slices.DeleteFunc(g.Windows, func(w openWindow) bool { return w.End <= now })

@@ -15,17 +15,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Windows with fixed accumulators aggregate in two phases. The rows of a batch that have one key and lie in one
-// slice of time, in which no window begins or ends, are added up before the exchange. stream.CombineFirst does the
-// same for Go jobs, but cannot send rows of a plan to another process, or report late ones.
+// This file has the first phase of two-phase window aggregation, which Flink calls local-global aggregation. It is used
+// for accumulators of a fixed size (see fixedWindows). Before the exchange, the rows of a batch that have the same key
+// and lie in the same slice are added up into one slicePartial. A slice is a span of time in which no window begins or
+// ends, so all rows of a partial belong to the same windows.
+//
+// This phase keeps no state between batches. stream.CombineFirst does the same for Go jobs, but it cannot send the rows
+// of a plan to another process, or report late rows.
 
-// A slicePartial is the accumulator of some rows.
+// A slicePartial is the accumulator of the rows that one batch has for one key and slice.
 //
 // Stored: schemas have the name slicePartial and its exported fields. Never rename them.
 type slicePartial[K comparable, A any] struct {
 	Key    K
 	Acc    A
-	Record *packedRecord // its only row, if the job keeps late rows as dead letters
+	Record *packedRecord // the only row of the partial, if late rows become dead letters; otherwise nil
 }
 
 // A packedRecord is an input row of a window, with its origin.
@@ -37,7 +41,7 @@ type packedRecord struct {
 	Offset        int64
 }
 
-// packRecord packs those columns of a row that operator.LateRows.schema has added behind the first ones.
+// packRecord packs the input columns of a row, which LateRows.Schema has placed from the position first on.
 func packRecord(r Row, first int, in *column.Schema, layout *column.Layout) *packedRecord {
 	p := &packedRecord{Row: column.Packed(layout.Append(nil, r.Batch.Columns[first:first+len(in.Fields)], int(r.At)))}
 	if r.From != nil {
@@ -52,7 +56,8 @@ func (p *packedRecord) row(in *column.Schema) Row {
 	return Row{Batch: batch, From: &record.Origin{Source: p.Source, Split: p.Split, Offset: p.Offset}}
 }
 
-// addTimedValues is values with the time column of some windows as a further one.
+// addTimedValues is addValues with the window's time column as a further, last column. It rejects rows whose time is
+// null.
 func (b *Builder) addTimedValues(a *aggregation, w window.Assigner, rows Rows, columns *column.Schema) Rows {
 	at, values := a.in.Index(w.Cutter.Time), a.valuesFunc(columns)
 	schema, need := column.NewSchema(append(slices.Clone(columns.Fields), column.Col("*time", a.in.Fields[at].Type))...), make([]bool, len(a.in.Fields))
@@ -70,9 +75,12 @@ func (b *Builder) addTimedValues(a *aggregation, w window.Assigner, rows Rows, c
 	})
 }
 
-// addPartials adds the operator of the first phase. It reads timedValues if the windows read a column. Rows behind
-// the watermark stay alone, so that each counts if it is late. With a dead-letter queue all rows do, because a late one
-// must become a dead letter, and the watermark of an idle subtask is behind that of the windows.
+// addPartials adds the operator of the first phase. If the windows read a time column, its input must come from
+// addTimedValues.
+//
+// A row behind the watermark gets a partial of its own, so that each late row is counted. With a dead-letter queue
+// every row does, because any row may have to become a dead letter: the watermark of an idle subtask is behind that of
+// the window operator, so this operator cannot tell which rows will be late.
 func addPartials[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) stream.Stream[slicePartial[K, A]] {
 	type scratch struct {
 		foldBatch
@@ -114,7 +122,7 @@ func addPartials[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) st
 	})
 }
 
-// eventTimes returns the time of each row of a batch of values, in buf if they fit.
+// eventTimes returns the event time of each row of a batch of values. It reuses buf.
 func eventTimes[T any](buf []int64, w window.Assigner, out stream.Emitter[T], in *column.Batch) []int64 {
 	times := slices.Grow(buf[:0], in.Len)[:in.Len]
 	if w.ReadsColumn() {
