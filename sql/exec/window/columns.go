@@ -12,7 +12,17 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// AddColumns adds the operators of a plan.Windows.
+// This file implements the window table functions TUMBLE, HOP and CUMULATE as stateless operators. They emit each row
+// once for every window that contains its time, with the window's bounds as two more columns:
+//
+//	SELECT * FROM TABLE(HOP(TABLE sales, DESCRIPTOR(ts), INTERVAL '5' MINUTES, INTERVAL '10' MINUTES))
+//
+//	(ts 10:07)  =>  (ts 10:07, 10:00, 10:10), (ts 10:07, 10:05, 10:15)
+//
+// The output depends only on the row, and keeps its change kind. So a retraction gets the same windows as its
+// insertion. A row whose time is null is in no window, and is dropped. SESSION needs state, and is in sessions.go.
+
+// AddColumns adds the operators of a plan.Windows, which append the window's start and end to each row.
 func AddColumns(b *operator.Builder, n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {
 	in, w := n.Inputs[0], op.Window.Cutter()
 	if w.Gap != 0 {
@@ -31,7 +41,8 @@ func AddColumns(b *operator.Builder, n *plan.Node, op plan.Windows, rows Rows) (
 	return addCopiesLazily(n, w, at, rows), nil
 }
 
-// maxEagerWindows is the number of windows per row up to which all copies of a run of rows are made at once.
+// maxEagerWindows is the number of windows per row up to which all copies of a run of rows are made at once. With more,
+// the copies could take too much memory.
 const maxEagerWindows = 16
 
 // windowCopies collects rows of a batch, each with one of its windows.
@@ -44,7 +55,7 @@ func (c *windowCopies) add(r Row, start, end int64) {
 	c.at, c.starts, c.ends = append(c.at, r.At), append(c.starts, start), append(c.ends, end)
 }
 
-// take returns the collected rows of a batch with the bounds of their windows, and forgets them.
+// take returns the collected rows of a batch with the bounds of their windows, and resets c.
 func (c *windowCopies) take(s *column.Schema, from *column.Batch) *column.Batch {
 	copies := column.NewBatch(from.Schema)
 	copies.Gather(from, c.at)
@@ -53,12 +64,12 @@ func (c *windowCopies) take(s *column.Schema, from *column.Batch) *column.Batch 
 	return made
 }
 
-// addCopiesEagerly is AddColumns for rows with a few windows each.
+// addCopiesEagerly adds the operator for rows with a few windows each. at is the position of the time column.
 func addCopiesEagerly(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			var copies windowCopies
-			var originals []int
+			var originals []int // for each copy, the index of its input row
 			times := run.Batch.Columns[at]
 			for i, r := range rows[from : from+len(run.At)] {
 				if times.Null(int(r.At)) {
@@ -82,7 +93,7 @@ func addCopiesEagerly(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	})
 }
 
-// addCopiesLazily is AddColumns for rows with any number of windows. It copies a row only as fast as the copies are
+// addCopiesLazily adds the operator for rows with any number of windows. It copies a row only as fast as the copies are
 // consumed.
 func addCopiesLazily(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.FlatMap(rows, n.Name, func(r Row) iter.Seq[Row] {
@@ -112,12 +123,13 @@ func addCopiesLazily(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	})
 }
 
-// addTumbling is AddColumns for rows with one window each.
+// addTumbling adds the operator for rows with one window each, which need not be repeated.
 func addTumbling(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			in := run.Pick(nil)
 			times, starts, ends := in.Columns[at], make([]int64, in.Len), make([]int64, in.Len)
+			// The batch shares starts and ends, which the loop fills in.
 			made := withBounds(n.Schema, in, starts, ends)
 			for i, t := range times.Longs[:in.Len] {
 				if times.Null(i) {

@@ -1,6 +1,6 @@
 // Package window assigns rows to tumbling, sliding, cumulative and session windows, as Flink's window table functions
-// do. It also holds the results of windows with an allowed lateness back until they are due. What is computed within a
-// window is in the packages aggregate, order and join.
+// do. For windows with an allowed lateness, it also holds results back until the window ends. The packages aggregate,
+// order and join compute what is within a window.
 //
 // Concurrency: an Assigner never changes, and is shared by subtasks.
 //

@@ -13,18 +13,30 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// sessionConfig is a plan.Windows of sessions that is compiled.
+// This file implements the window table function SESSION, which gives each row the bounds of its session. Two
+// neighboring rows of a partition are in the same session if they are at most the gap apart. With a gap of 5:
+//
+//	times 1, 4, 20  =>  (1, start 1, end 9), (4, start 1, end 9), (20, start 20, end 25)
+//
+// The state of a partition is its rows, sorted by time. Sessions are not stored, but derived from the gaps, so they
+// merge and split by themselves when rows are added and retracted.
+//
+// If the output is append-only, the rows of a session are emitted once, when the watermark closes it. Otherwise each
+// change is emitted at once: if it moves the bounds of a session, all rows of that session are retracted and emitted
+// again. If the watermark cannot close sessions, only the TTL frees them.
+
+// sessionConfig is a compiled plan.Windows with session windows.
 type sessionConfig struct {
 	layout   *column.Layout
-	time     int // the column
-	gap, lag int64
-	closes   bool // the watermark closes and frees sessions
-	changes  bool // the rows of a session are emitted before it closes
+	time     int   // the position of the time column
+	gap, lag int64 // in microseconds; the watermark closes a session lag after its end
+	closes   bool  // the watermark closes and frees sessions
+	changes  bool  // the rows of a session are emitted before it closes
 	late     operator.LateRows
 	ttl      time.Duration
 }
 
-// A sessionRow is a result of a sessioning.
+// A sessionRow is an output row: an input row with the bounds of its session.
 //
 // Stored: schemas have the name sessionRow and its exported fields. Never rename them.
 type sessionRow struct {
@@ -63,16 +75,18 @@ func addSessions(b *operator.Builder, n *plan.Node, op plan.Windows, rows Rows) 
 	}), nil
 }
 
-// sessions is the actor of a partition. Two neighboring rows are in one session if they are at most the gap apart.
+// sessions is the actor (the keyed state and its callbacks) of one partition.
 //
 // Stored: schemas have the name sessions and its exported fields. Never rename them.
 type sessions struct {
-	Rows  []rowAt // sorted
+	Rows  []rowAt // sorted by rowAt.compare
 	Alarm operator.Alarm
 
 	of *sessionConfig `state:"-"`
 }
 
+// A rowAt is an input row with its time in microseconds.
+//
 // Stored: schemas have the name rowAt and its exported fields. Never rename them.
 type rowAt struct {
 	At  int64
@@ -83,7 +97,7 @@ func (r rowAt) compare(other rowAt) int {
 	return cmp.Or(cmp.Compare(r.At, other.At), cmp.Compare(r.Row, other.Row))
 }
 
-// boundsOf returns the positions [from, to) of the session that has row i.
+// boundsOf returns the positions [from, to) of the session that contains row i.
 func (s *sessions) boundsOf(i int) (from, to int) {
 	for from = i; from > 0 && s.Rows[from].At-s.Rows[from-1].At <= s.of.gap; from-- {
 	}
@@ -99,11 +113,13 @@ func (s *sessions) closesAt(to int) int64 { return s.Rows[to-1].At + s.of.gap + 
 func (s *sessions) Receive(ctx stream.Context[sessionRow], r Row) {
 	times := r.Batch.Columns[s.of.time]
 	if times.Null(int(r.At)) {
+		// A row without a time is in no session.
 		s.setTimerOrClear(ctx)
 		return
 	}
 	row := rowAt{times.Longs[r.At], column.Packed(s.of.layout.Append(make([]byte, 0, 512), r.Batch.Columns, int(r.At)))}
 	i, found := slices.BinarySearchFunc(s.Rows, row, rowAt.compare)
+	// The row is inserted first, because only its session shows whether it is late.
 	if !r.Gone() {
 		s.Rows = slices.Insert(s.Rows, i, row)
 	}
@@ -120,6 +136,8 @@ func (s *sessions) Receive(ctx stream.Context[sessionRow], r Row) {
 	s.setTimerOrClear(ctx)
 }
 
+// isLate reports whether the watermark has closed the session of row i. It first tests the row alone, which avoids a
+// scan of the session for all rows that are on time.
 func (s *sessions) isLate(i int, watermark int64) bool {
 	if !s.of.closes || s.closesAt(i+1) > watermark {
 		return false
@@ -128,7 +146,8 @@ func (s *sessions) isLate(i int, watermark int64) bool {
 	return s.closesAt(to) <= watermark
 }
 
-// emitChange emits the difference between the result with row i and that without it, and removes the row if it is gone.
+// emitChange emits the difference between the result with row i and the result without it. If gone is set, the row was
+// retracted, and emitChange removes it.
 func (s *sessions) emitChange(ctx stream.Context[sessionRow], i int, gone bool) {
 	from, to := s.boundsOf(i)
 	with, without := stream.Insert, stream.Delete
@@ -137,6 +156,7 @@ func (s *sessions) emitChange(ctx stream.Context[sessionRow], i int, gone bool) 
 	}
 	start, end := s.Rows[from].At, s.Rows[to-1].At+s.of.gap
 	others := (sessions{Rows: slices.Delete(slices.Clone(s.Rows[from:to]), i-from, i-from+1), of: s.of})
+	// If the bounds stay the same, only row i changes. Otherwise the retractions come before the insertions.
 	if others.isOneSession(start, end) {
 		ctx.Emit(sessionRow{with, s.Rows[i].Row, start, end})
 	} else if gone {
@@ -172,7 +192,8 @@ func (s *sessions) emit(ctx stream.Context[sessionRow], kind stream.ChangeKind, 
 	}
 }
 
-// setTimerOrClear sets the timer to when the first session closes at the earliest, and forgets a partition without rows.
+// setTimerOrClear frees a partition without rows. Otherwise it sets the timer to the earliest time at which the first
+// session can close, or renews the TTL if sessions do not close.
 func (s *sessions) setTimerOrClear(ctx stream.Context[sessionRow]) {
 	if len(s.Rows) == 0 {
 		ctx.Clear()
@@ -183,12 +204,12 @@ func (s *sessions) setTimerOrClear(ctx stream.Context[sessionRow]) {
 	}
 }
 
-// OnProcessingTimer implements stream.ProcessingTimed.
+// OnProcessingTimer implements stream.ProcessingTimed. It frees a partition whose TTL has expired.
 func (s *sessions) OnProcessingTimer(ctx stream.Context[sessionRow], _ string, _ time.Time) {
 	ctx.Clear()
 }
 
-// OnTimer implements stream.Timed.
+// OnTimer implements stream.Timed. It frees the sessions that have closed, and emits them unless that is done already.
 func (s *sessions) OnTimer(ctx stream.Context[sessionRow], _ string, _ time.Time) {
 	now, closed, next := operator.TimerWatermark(ctx), 0, operator.Never
 	for closed < len(s.Rows) {
