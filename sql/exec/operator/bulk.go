@@ -7,13 +7,16 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A join, an aggregate or a top-n whose state spills may sort its input by key, and process it in bulk before the next
-// barrier. That delays its results, and reorders those of different keys. It is allowed only where neither can be seen:
-// all its rows end in views that retract, on paths where neither their order nor the watermark matters.
+// This file decides which nodes of a plan may use bulk processing. When the state of a join, an aggregate or a top-n
+// spills to disk, random access to it is slow. The operator may then sort its input by key, and process it key by key
+// before the next checkpoint barrier (see bulk_sorter.go).
 //
-// A view that only appends is left out, because its readers may derive a watermark from the order of its rows.
+// That delays results, and reorders those of different keys. So it is allowed only where nobody can observe either: all
+// output of the node must end in materialized views with retractions, on paths where neither the order of rows nor the
+// watermark matters. An append-only view does not qualify, because its readers may derive a watermark from the order of
+// its rows.
 
-// bulkNodes returns the nodes for which that holds.
+// bulkNodes returns the nodes that may use bulk processing.
 func bulkNodes(p *plan.Plan) map[*plan.Node]bool {
 	return allowedByReaders(p, func(n *plan.Node, bulk bool) bool {
 		_, isView := n.Op.(plan.Materialize)
@@ -26,7 +29,7 @@ func ignoresOrder(n *plan.Node) bool {
 	switch op := n.Op.(type) {
 	case plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Explode, plan.Unnest, plan.Join, plan.Seed:
 		return true
-	case plan.Contenders: // the top-n behind it decides
+	case plan.Contenders: // it only filters candidates for the top-n that follows, which is checked itself
 		return true
 	case plan.TopN:
 		return op.Window == nil && op.Ties == plan.ByValues
@@ -39,13 +42,14 @@ func ignoresOrder(n *plan.Node) bool {
 	return false
 }
 
-// commutative are aggregate functions for which the order of the values changes nothing but rounding.
+// commutative lists the aggregate functions for which the order of the values changes nothing but rounding.
 var commutative = []string{
 	"count", "sum", "avg", "min", "max", "min_by", "max_by", "bit_and", "bit_or", "bit_xor",
 	"var_pop", "var_samp", "stddev_pop", "stddev_samp", "covariance",
 }
 
-// SorterFor returns stream.KeyedSpec.NewSorter for a node with some key columns and at most two inputs.
+// SorterFor returns the stream.KeyedSpec.NewSorter of a node with at most two inputs. It returns nil if the node must
+// not use bulk processing, or has no key columns to sort by.
 func SorterFor[T any](
 	b *Builder, n *plan.Node, keys []int, codec func() BulkCodec[T],
 ) func(string) stream.RowSorter[T] {

@@ -9,18 +9,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A BulkCodec encodes the rows of one input for a temporary file, which only the same value decodes.
+// This file has the external sorter for bulk processing. A keyed operator whose state spills to disk defers its input
+// rows here, and reads them back before the next checkpoint, sorted by the hash of their keys. It then loads the state
+// of a key once for all its rows. bulk.go decides which operators may do that.
+//
+// The sorter is empty at each checkpoint, so the encoding of its temporary files is not a stored format.
+
+// A BulkCodec encodes the rows of one input for a temporary file. Only the same instance decodes them.
 type BulkCodec[T any] interface {
 	Encode(dst []byte, row *T) []byte
 	// Decode appends rows that share no memory with the records.
 	Decode(dst []T, records [][]byte) ([]T, error)
 }
 
-// portionBytes ends a portion of sorted rows before it has OutputRows.
+// portionBytes limits the encoded size of a portion, the rows that are read back at once. OutputRows limits their
+// number.
 const portionBytes = 256 << 10
 
-// A bulkSorter implements stream.RowSorter. The lowest bit of a hash is replaced by the input, so that the right rows
-// of a key come first. A left or anti join then emits no row that it must retract at once.
+// A bulkSorter implements stream.RowSorter. It replaces the lowest bit of a hash by 0 for the right input and 1 for the
+// left, so that the right rows of a key come first. A left or anti join then emits no row that it must retract at once.
 type bulkSorter[T any] struct {
 	hashsort.Sorter
 	codecs  [2]BulkCodec[T]
@@ -38,8 +45,10 @@ func (s *bulkSorter[T]) Add(input int, hashes []uint32, rows []T) (full bool, er
 	return s.Full(), err
 }
 
-// Next implements stream.RowSorter.
+// Next implements stream.RowSorter. For each portion, it returns the rows of the right input and then those of the
+// left.
 func (s *bulkSorter[T]) Next() (input int, rows []T, err error) {
+	// Left rows are returned last, so the portion is used up when there are none.
 	if len(s.portion[0]) == 0 {
 		err = s.readPortion()
 	}
@@ -55,6 +64,7 @@ func (s *bulkSorter[T]) Next() (input int, rows []T, err error) {
 	return input, s.rows, err
 }
 
+// readPortion reads the next sorted records, and splits them by input.
 func (s *bulkSorter[T]) readPortion() error {
 	s.buffer = s.buffer[:0]
 	for n := 0; n < OutputRows && len(s.buffer) < portionBytes; n++ {
@@ -71,7 +81,8 @@ func (s *bulkSorter[T]) readPortion() error {
 	return nil
 }
 
-// A rowCodec is for the rows of a rowkey.Column. A record is the kind of change and the packed row.
+// A rowCodec encodes the rows that rowkey.Column.KeyBy emits. A record has the change kind and the packed row. The
+// codec takes its schema from the first row that it encodes.
 type rowCodec struct {
 	schema *column.Schema
 	layout *column.Layout

@@ -9,10 +9,22 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// In the mode plan.Upsert, a row that is gone may have nothing but its key. No step rejects or drops it: what cannot be
-// computed for it is null, and only the sink requires the key.
+// This file takes an upsert stream (plan.Upsert), such as change data capture, through nodes that filter or route
+// rows. Such a stream has no before-images, so a filter cannot tell whether an earlier version of a row has passed it.
+// If an update no longer matches, the sink must still delete that earlier version. So the change is passed on with the
+// mark Row.Excluded:
+//
+//	where: status = 'open'
+//
+//	insert (id 1, 'open')    passes
+//	update (id 1, 'closed')  passes as excluded, and the sink deletes id 1
+//	insert (id 2, 'closed')  is dropped
+//
+// The exception is a condition on identity columns (plan.Node.Identity), such as the name of the source table. These
+// are the same in all versions of a row, so if such a condition is false, no version can have passed.
 
-// isLoneDelete reports whether the rows are a single one that is gone. A run in which an error occurs is split down to that.
+// isLoneDelete reports whether rows is a single delete. A delete may have nothing but its key, and no step may reject
+// it: a value that cannot be computed for it is null. A failing run is bisected, so such a delete ends up alone.
 func isLoneDelete(rows []Row) bool { return len(rows) == 1 && rows[0].Gone() }
 
 // NullRow returns a batch of one row in which every column is null, and which has no undeclared fields.
@@ -29,21 +41,21 @@ func NullRow(schema *column.Schema) *column.Batch {
 	return made
 }
 
+// emptyObject is the value of the column plan.Rest for a row without undeclared fields.
 var emptyObject = func() column.Variant {
 	x, err := column.VariantOf(map[string]any{})
 	Must(err)
 	return x
 }()
 
-// A ChangeRouter follows changes through a node that sends each row to some of its outputs. An output that does not get
-// an update or a delete may have got an earlier version of the row, so it gets the change as an excluded row.
+// A ChangeRouter adds the excluded rows for a node that sends each row to some of its outputs. A nil router adds none.
 type ChangeRouter struct {
 	outputs    int
-	conditions []identityCondition // of the first outputs
+	conditions []identityCondition // one for each output that has a condition; those come first
 	firstOnly  bool                // a row goes only to the first output whose condition is true
 }
 
-// A identityCondition is the part of a condition that reads only plan.Node.Identity.
+// An identityCondition has the conjuncts of a condition that read only identity columns.
 type identityCondition struct {
 	conjuncts []*Term
 	whole     bool // the condition has no other part
@@ -74,7 +86,7 @@ func NewChangeRouter(n *plan.Node, outputs int, firstOnly bool, conditions ...*e
 	return c, nil
 }
 
-// holds reports whether no conjunct is false for a row. known is false if one cannot be computed.
+// holds reports whether no conjunct is false for a row. known is false if a conjunct could not be evaluated.
 func (s identityCondition) holds(r Row) (holds, known bool) {
 	known = true
 	for _, t := range s.conjuncts {
@@ -87,7 +99,7 @@ func (s identityCondition) holds(r Row) (holds, known bool) {
 	return true, known
 }
 
-// mayHaveReached reports whether any version of a row can have gone to an output.
+// mayHaveReached reports whether any version of a row can have gone to an output. In doubt, it returns true.
 func (c *ChangeRouter) mayHaveReached(r Row, output int) bool {
 	for k, s := range c.conditions {
 		switch {
@@ -95,6 +107,7 @@ func (c *ChangeRouter) mayHaveReached(r Row, output int) bool {
 			holds, _ := s.holds(r)
 			return holds
 		case c.firstOnly && s.whole:
+			// An earlier output that takes every version of the row leaves none for this one.
 			holds, known := s.holds(r)
 			if holds && known {
 				return false
@@ -104,10 +117,11 @@ func (c *ChangeRouter) mayHaveReached(r Row, output int) bool {
 	return true
 }
 
-// needed reports whether complete has anything to do for the rows.
+// needed reports whether Complete has anything to add for the rows.
 func (c *ChangeRouter) needed(rows []Row) bool { return c != nil && record.HasChanges(rows) }
 
-// Complete adds the excluded rows to the result of choosing outputs for rows, and keeps the order of the rows.
+// Complete adds the excluded rows to chosen, which has the outputs that the conditions have selected. The result is in
+// the order of rows. err is the error of evaluating the conditions. It is returned, except for a single delete.
 func (c *ChangeRouter) Complete(rows []Row, chosen []RoutedRow, err error) ([]RoutedRow, error) {
 	if !c.needed(rows) || err != nil && !isLoneDelete(rows) {
 		return chosen, err
@@ -128,14 +142,15 @@ func (c *ChangeRouter) Complete(rows []Row, chosen []RoutedRow, err error) ([]Ro
 	return all, nil
 }
 
-// Of returns the routed one of the rows of a run.
+// Of returns the row that r refers to, marked as excluded if necessary.
 func (r RoutedRow) Of(rows []Row) Row {
 	row := rows[r.Index]
 	row.Excluded = row.Excluded || r.excluded
 	return row
 }
 
-// KeepOrder keeps the rows of a node with one subtask in their order, if they are changes. A replay has no order.
+// KeepOrder sends all rows of an upsert node with one subtask to one downstream subtask, so that the changes stay in
+// order. It does nothing for a replay of dead letters, which have no order.
 func (b *Builder) KeepOrder(n *plan.Node, rows Rows) Rows {
 	if n.Mode != plan.Upsert || b.Replays {
 		return rows

@@ -20,6 +20,18 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file applies the error policy of a job to a record that a step cannot process. Builder.Reject is the central
+// function, and the policy (plan.Action) is one of these:
+//
+//	Fail        the job fails, with a message that shows the record
+//	Drop        the record is counted and logged
+//	DeadLetter  the record goes to the dead-letter queue, from which it can be replayed
+//
+// Unless the policy is Fail, a rejected record leaves its operator through a side output, as a row of DeadLetterSchema.
+// An operator that calls Reject must therefore declare RejectTags, and pass its output to Rejecting or CollectRejected.
+// No record is dropped silently. A FatalError, or a failure of the runtime of user-defined functions, fails the job
+// under every policy.
+
 // A DeadLetter is a rejected record, as the dead-letter queue holds it.
 //
 // Stored: schemas have the name DeadLetter and its exported fields. Never rename them.
@@ -27,10 +39,10 @@ type DeadLetter struct {
 	Step   string    `json:"step"`
 	Reason string    `json:"reason"`
 	Record string    `json:"record"` // as the step got it
-	Source string    `json:"source"` // "": it is not known, or made of several records
-	Split  string    `json:"split"`  // partition of a topic, file, address
-	Offset int64     `json:"offset"` // there; of a file the line
-	Time   time.Time `json:"time"`   // when it happened; zero: nobody said
+	Source string    `json:"source"` // empty if unknown, or if the row was made of several records
+	Split  string    `json:"split"`  // a partition of a topic, a file or an address
+	Offset int64     `json:"offset"` // the offset in the split; for a file, the line number
+	Time   time.Time `json:"time"`   // the event time; zero if the record has none
 	ID     string    `json:"id"`
 
 	// Only the dead letters of Go jobs have these. See stream.DeadLetter.
@@ -68,8 +80,8 @@ func (r *DeadLetter) Row() Row {
 	return Row{Batch: b}
 }
 
-// escapeInvalidUTF8 returns a text that every sink takes: bytes that are no UTF-8 are written as \xe4. JSON knows no such
-// sign, so that a record put back is refused again rather than changed.
+// escapeInvalidUTF8 writes bytes that are not valid UTF-8 as \xe4, so that every sink accepts the text. JSON has no
+// such escape, so a replay rejects the record again instead of processing a changed one.
 func escapeInvalidUTF8(text string) string {
 	if utf8.ValidString(text) {
 		return text
@@ -89,9 +101,10 @@ func escapeInvalidUTF8(text string) string {
 // NewLetterID returns a random id for a dead letter.
 func NewLetterID() string { return strings.ToLower(rand.Text()[:12]) }
 
+// rejectedRows is the side output for dead letters.
 var rejectedRows = stream.NewTag[Row]("refused")
 
-// RejectTags returns the tags of an operator that may reject rows.
+// RejectTags returns the side outputs that an operator must declare if it may reject rows.
 func (b *Builder) RejectTags() []stream.Use {
 	if b.Action == plan.Fail {
 		return nil
@@ -102,7 +115,7 @@ func (b *Builder) RejectTags() []stream.Use {
 // Rejecting collects the dead letters of an operator that may reject rows, and returns its other rows.
 func (b *Builder) Rejecting(rows Rows) Rows { return CollectRejected(b, rows) }
 
-// CollectRejected is the method rejecting for an operator with results of any type.
+// CollectRejected is Builder.Rejecting for an operator with results of any type.
 func CollectRejected[T any](b *Builder, results stream.Stream[T]) stream.Stream[T] {
 	if b.Action != plan.Fail {
 		b.Rejected = append(b.Rejected, stream.Side(results, rejectedRows))
@@ -117,26 +130,28 @@ type rejecter interface {
 	Time() time.Time
 }
 
-// The cures for a bad record follow another sentence.
+// These hints end the message of a record that has failed its job.
 const (
 	flowRecordHint = ". To keep such records as dead letters, add `errors: {files: {path: FOLDER}}` to the flow. " +
 		"To drop them, add `errors: drop`"
-	sqlRecordHint = ". To keep such records as dead letters, add `SET 'errors' = 'files'; SET 'errors.path' = 'FOLDER';` " +
-		"to the job. To drop them, add `SET 'errors' = 'drop';`"
+	sqlRecordHint = ". To keep such records as dead letters, add `SET 'errors' = 'files'; " +
+		"SET 'errors.path' = 'FOLDER';` to the job. To drop them, add `SET 'errors' = 'drop';`"
 )
 
-// A recordError is a record that fails its job.
+// A recordError is the error of a record that fails its job.
 type recordError struct{ why, record, hint string }
 
 func (e *recordError) Error() string {
 	return fmt.Sprintf("%s. The record is %.500s%s", e.why, e.record, e.hint)
 }
 
-// Cure returns the end of the message. The subtask puts the record's position before it.
+// Cure returns the hint at the end of the message, so that the subtask can put the record's position before it.
 func (e *recordError) Cure() string { return e.hint }
 
-// Reject applies the error policy to a record that a step cannot process. An error fails the job.
+// Reject applies the error policy to a record that a step cannot process. text is the record, and err the cause. If
+// Reject returns an error, the caller must return it, which fails the job.
 func (b *Builder) Reject(out rejecter, step, text string, from *record.Origin, err error) error {
+	// Such a failure is not the fault of the record.
 	if udf.IsFailure(err) {
 		return err
 	}
@@ -158,7 +173,7 @@ func (b *Builder) Reject(out rejecter, step, text string, from *record.Origin, e
 	return nil
 }
 
-// ErrorReason returns the text of an error without the names that mean nothing to a user.
+// ErrorReason returns the text of an error without internal names, which mean nothing to a user.
 func ErrorReason(err error) string {
 	return strings.NewReplacer("deltalake: ", "", "there is no "+record.Rest+".", "there is no ").Replace(err.Error())
 }
@@ -196,14 +211,16 @@ const Rejected = "refused"
 // QueueSink is the name of the sink that writes the dead-letter queue.
 const QueueSink = model.QueueSink
 
-// These follow the name of a source in the step of a dead letter whose record is not a row.
+// These suffixes follow the name of a source in DeadLetter.Step, if the record is not a row.
 const (
 	PollSuffix  = " readings" // a poll that the server did not answer; the record is its address
 	LinesSuffix = " lines"    // a line that means nothing without the header of its file
 )
 
-// CollectRejects makes dead letters of the records that a connector rejected. source is "" for a sink.
+// CollectRejects adds the operator that turns the records that a connector has rejected into dead letters. source is
+// empty for a sink.
 func (b *Builder) CollectRejects(all stream.Stream[stream.Rejected], step, source, suffix string) {
+	// The operators so far belong to the current node, and the one that is added here handles dead letters.
 	b.Claim(Purpose{Node: b.Current})
 	defer b.Claim(Purpose{DeadLetters: true})
 	letters := stream.Process(all, step+suffix+" refused", func(out stream.Emitter[Row], x stream.Rejected) {
@@ -220,7 +237,7 @@ func (b *Builder) CollectRejects(all stream.Stream[stream.Rejected], step, sourc
 	b.Rejected = append(b.Rejected, letters)
 }
 
-// locate notes where a source read the record that it rejected.
+// locate sets the position at which a source has read the rejected record.
 func (r *DeadLetter) locate(source string, x stream.Rejected) {
 	r.Source, r.Split, r.Offset = source, x.Split, x.Offset
 	if strings.Contains(x.Source, "://") {

@@ -13,12 +13,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has the operators that give rows their event time before a window or another operator that depends on time.
+// The time comes from a column, from the clock, or from the source. A row without a time is rejected, so the operators
+// that follow never see one.
+//
+// The values of a time column may lag behind the watermark by a known amount. Instead of holding the watermark back,
+// the event time is then set to the column's value plus that lag, which is called the shift. Whoever shows such a time
+// to a user must subtract the shift again.
+
 // NoTime is the event time of a record that has none.
 var NoTime = scan.NoTime
 
 var errNoTime = errors.New("the record belongs to no window, because its time field is missing or null: drop such records with a where step, or give them a time")
 
-// RequireTime refuses the rows that have no event time, where the flow can have any.
+// RequireTime rejects the rows that have no event time. It adds no operator if the job cannot have such rows.
 func (b *Builder) RequireTime(rows Rows) Rows {
 	if !b.mayLackTime {
 		return rows
@@ -37,9 +45,9 @@ func (b *Builder) RequireTime(rows Rows) Rows {
 	}, b.RejectTags()...))
 }
 
-// AssignTime gives each row the value of a time attribute, plus the returned lag, as its event time. Moving the rows
-// forward has the effect of holding the watermark back, so no row becomes late, and it needs no operator of its own
-// chain. For processing time, the rows and the watermark follow the clock from here on.
+// AssignTime sets the event time of each row to the value of a time attribute plus its lag, and returns that lag. No
+// row becomes late by that, and unlike a delayed watermark it needs no separate operator chain. For processing time,
+// the rows and the watermark follow the clock from here on.
 func (b *Builder) AssignTime(rows Rows, name string, in *plan.Node, column string) (Rows, time.Duration) {
 	t := in.TimeAttribute(column)
 	if t.Kind == plan.ProcessingTime {
@@ -90,7 +98,7 @@ func NullTimeError(column string) error {
 
 // A TimeColumn reads a column as a time on the scale of the watermark.
 type TimeColumn struct {
-	Index int // -1: every row has the time shift
+	Index int // the position of the column, or -1 if every row has the time Shift
 	Shift int64
 }
 
@@ -99,7 +107,7 @@ func (c TimeColumn) Of(r Row) (at int64, ok bool) {
 	return c.At(r.Batch.Columns, r.At), c.Index < 0 || !r.Batch.Columns[c.Index].Null(int(r.At))
 }
 
-// At returns the time of a row of some columns, in microseconds. It does not look for a null.
+// At returns the time of a row of some columns, in microseconds. It does not check for null.
 func (c TimeColumn) At(columns []*column.Vector, row int32) int64 {
 	if c.Index < 0 {
 		return c.Shift
@@ -107,8 +115,8 @@ func (c TimeColumn) At(columns []*column.Vector, row int32) int64 {
 	return columns[c.Index].Longs[row] + c.Shift
 }
 
-// FillProcessingTime makes the watermark follow the clock, and sets a column of processing time to the time that it
-// follows.
+// FillProcessingTime is AssignProcessingTime, and also writes each row's new event time into timeColumn. So the column
+// and the watermark are based on the same reading of the clock.
 func FillProcessingTime(rows Rows, name string, in *plan.Node, timeColumn string) Rows {
 	at := in.Schema.Index(timeColumn)
 	rows = AssignProcessingTime(rows, name)

@@ -13,22 +13,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Aggregates, joins and top-n without windows are operators of stream.ProcessKeyed. They get rows as columns, with the
-// binary key as one more, and emit columns.
+// This file has helpers for the keyed operators of a plan: emitting batches, handing state over in an upgrade, and
+// state TTL. Aggregates, joins and top-n without windows are built on stream.ProcessKeyed. They get rows as columns,
+// with the binary key as the last column, and emit columns.
 //
-// A retraction may overtake its own insertion. They therefore count rows with signed numbers, and a row is there while
-// its number is above zero. With a TTL, a retraction that finds no row is dropped instead: its row has expired.
+// They share one rule. A retraction may overtake its own insertion, so they count rows with signed numbers, and a row
+// exists while its count is positive. With a TTL, a retraction that finds no row is dropped instead, because its row
+// may have expired.
 
-// UnmatchedRetractionsMetric counts those that were dropped.
+// UnmatchedRetractionsMetric counts the retractions that were dropped because they found no row.
 const UnmatchedRetractionsMetric = "unmatched_retractions_total"
 
-// OutputRows is the size of the batches that those operators emit.
+// OutputRows is the number of rows in the batches that keyed operators emit.
 const OutputRows = 1024
 
-// HeldBytes bounds the memory for the earlier results of the keys that an operator holds.
+// HeldBytes limits the memory for the previous results of held keys, whose changes are not yet emitted.
 const HeldBytes = 8 << 20
 
-// HoldsNothing completes a stream.KeyedProcessor that neither holds keys nor lets them expire.
+// HoldsNothing is embedded in a stream.KeyedProcessor that neither holds keys nor lets them expire.
 type HoldsNothing[S, Out any] struct{}
 
 // Full implements stream.KeyedProcessor.
@@ -59,8 +61,9 @@ func EmitBatch[S any](keys stream.Keys[S, Row], batch *column.Batch, kinds []str
 	}
 }
 
-// Gather adds the first columns of rows to empty columns. It skips those that are nil.
+// Gather copies the first len(to) columns of rows into empty columns. It skips the elements of to that are nil.
 func Gather(to []*column.Vector, rows []Row) {
+	// If the rows span several batches, size each text column once, instead of growing it for each batch.
 	for c, v := range to {
 		if v != nil && v.Offsets != nil && v.Children == nil && rows[0].Batch != rows[len(rows)-1].Batch {
 			size := 0
@@ -79,12 +82,13 @@ func Gather(to []*column.Vector, rows []Row) {
 	}
 }
 
-// EmitInserts emits a batch that has so many rows, each as an insertion.
+// EmitInserts emits the given number of rows of a batch as insertions.
 func EmitInserts[S any](keys stream.Keys[S, Row], batch *column.Batch, rows int) {
 	EmitBatch(keys, batch, slices.Repeat([]stream.ChangeKind{stream.Insert}, rows))
 }
 
-// InheritedState returns the state that such a node takes, if there is any.
+// InheritedState returns the state that a node takes over from its predecessor in the previous version of the plan, as
+// a stream of rows (see plan.Inherit). ok is false if there is none.
 func (b *Builder) InheritedState(n *plan.Node) (state Rows, ok bool) {
 	in := n.Inputs[0]
 	if in.Predecessor() != nil && !b.Replays {
@@ -93,11 +97,13 @@ func (b *Builder) InheritedState(n *plan.Node) (state Rows, ok bool) {
 	return state, false
 }
 
-// AddSeed adds a plan.Seed. rows are those of its input.
+// AddSeed adds a plan.Seed, which emits the restored state of its input for nodes that an upgrade has added. rows is
+// the output of that input.
 func (b *Builder) AddSeed(n *plan.Node, rows Rows) Rows {
 	if b.Replays {
 		return rows
 	}
+	// If only seeds read the input, its ordinary output has no reader and must be discarded.
 	if !slices.ContainsFunc(ReadersOf(b.Plan, n.Inputs[0]), func(reader *plan.Node) bool {
 		_, seeds := reader.Op.(plan.Seed)
 		return !seeds
@@ -114,11 +120,13 @@ func (b *Builder) AddSeed(n *plan.Node, rows Rows) Rows {
 // SeedPart returns the part of its input's state that a plan.Seed emits.
 func SeedPart(seed *plan.Node) string { return seed.Op.(plan.Seed).Part }
 
-// SourceTTL is for the state by which a source retracts its rows. If that expired, an update would double its key
-// and a delete would be lost. Released versions gave it the plan's TTL, so it keeps the layout of state that has one.
+// SourceTTL returns the option for the state from which a source derives retractions. That state must never expire, or
+// an update would duplicate its key and a delete would be lost. Older releases gave it the plan's TTL, so it keeps the
+// layout with expiry times if it began with one.
 func (b *Builder) SourceTTL() stream.StateOption { return NeverExpires((b.TTL > 0) != b.TTLToggled) }
 
-// NeverExpires returns the option of state that is kept for ever. timed says that its rows have an expiry time anyway.
+// NeverExpires returns the option for state that is kept forever. If timed is set, the state has the stored layout of
+// state with a TTL.
 func NeverExpires(timed bool) stream.StateOption {
 	if !timed {
 		return stream.TTL(0)
@@ -126,8 +134,9 @@ func NeverExpires(timed bool) stream.StateOption {
 	return stream.TTL(math.MaxInt64)
 }
 
-// TTLWarner returns a function whose first call logs that a node is exempt from the TTL, if it is. Nobody checks a job
-// that runs on from a release in which that state expired.
+// TTLWarner returns a function whose first call logs that a node is exempt from the TTL, if it is. The warning is
+// logged at run time, because a job that continues from an older release, where that state expired, is not checked
+// again.
 func (b *Builder) TTLWarner(n *plan.Node) func() {
 	return sync.OnceFunc(func() {
 		why := b.Plan.TTLWarning(n)

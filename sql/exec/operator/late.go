@@ -11,25 +11,29 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file handles late rows, which arrive after the watermark has closed their windows. They are counted, and go to
+// the dead-letter queue if the job has one. Otherwise they are dropped and reported in the log. They never fail a job,
+// whatever its error policy is. Flink's counterpart is sideOutputLateData.
+//
+// A window operator usually gets only the columns that it needs. A dead letter must have the whole input row, so with a
+// dead-letter queue all input columns are appended to those (see LateRows.Schema).
+
 const lateMessage = "late records were dropped: raise out_of_order, or name a sink under errors to keep them"
 
 // lateRowsMessage is lateMessage for SQL.
 const lateRowsMessage = "late rows were dropped: give their watermark a longer delay, or keep them as dead letters"
 
-// The counters of keyed operators.
+// These metrics count the late rows of keyed operators.
 const (
 	LateDroppedMetric = "late_records_dropped_total"
 	LateJoinedMetric  = "late_records_joined_total"
 )
 
-// LateRows deals with the rows that come after their windows have closed. They are counted, and go to the
-// dead-letter queue if the flow has one. Otherwise the log reports them. They never fail a flow.
-//
-// A window gets only the columns that it needs. For a dead letter, those of the step's input follow them.
+// LateRows handles the late rows of one step.
 type LateRows struct {
 	b     *Builder
 	step  string
-	Input *column.Schema // of the step's input; nil: the rows have only its columns
+	Input *column.Schema // the schema of the step's input; nil if the rows have exactly those columns
 }
 
 // LateRows returns the handling of the late rows of a step whose input has the columns in, which may be nil.
@@ -38,7 +42,7 @@ func (b *Builder) LateRows(step string, in *column.Schema) LateRows { return Lat
 // AreDeadLetters reports whether late rows go to the dead-letter queue.
 func (l LateRows) AreDeadLetters() bool { return l.b.Action == plan.DeadLetter }
 
-// Schema returns the columns of the rows that the window gets.
+// Schema returns the schema of the rows that the window operator gets, given the columns args that it needs.
 func (l LateRows) Schema(args *column.Schema) *column.Schema {
 	if !l.AreDeadLetters() {
 		return args
@@ -50,7 +54,7 @@ func (l LateRows) Schema(args *column.Schema) *column.Schema {
 	return &column.Schema{Fields: all}
 }
 
-// Tags returns the tags that an operator with late rows lists.
+// Tags returns the side outputs that an operator with late rows must declare.
 func (l LateRows) Tags() []stream.Use {
 	if !l.AreDeadLetters() {
 		return nil
@@ -58,7 +62,7 @@ func (l LateRows) Tags() []stream.Use {
 	return []stream.Use{rejectedRows}
 }
 
-// OnLate returns what a window operator over rows lists.
+// OnLate returns the option that makes stream.Windowed pass its late rows to Report.
 func (l LateRows) OnLate() stream.Use {
 	return stream.OnLate(func(late stream.Late, r Row) { l.Report(late, func() Row { return r }) }, l.Tags()...)
 }
@@ -79,8 +83,9 @@ func (l LateRows) Drop(ctx interface {
 	l.Report(ctx, func() Row { return r })
 }
 
-// Report logs a late row or makes a dead letter of it. row is called only for that.
+// Report logs a late row or emits it as a dead letter. It calls row only for a dead letter.
 func (l LateRows) Report(late LateContext, row func() Row) {
+	// Undo the shift of the event times, so that the message shows the values of the user's column.
 	by := l.b.shifts[l.step]
 	at, watermark := late.Time().Add(-by.shift), late.Watermark().Add(-by.shift)
 	why := fmt.Sprintf("the record is late: its %s is %s, and the watermark %s had already closed its window",

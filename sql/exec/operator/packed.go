@@ -9,13 +9,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file converts between the two forms of a row. Stateless operators work on batches of columns. Many keyed
+// operators work on packed rows (column.Packed), which are byte strings like Flink's BinaryRowData, and can be
+// compared, stored and sent one by one:
+//
+//	columns -> Pack -> (exchange) -> keyed operator -> Unpack -> columns
+//
+// The packed rows of a batch share blocks of memory. An operator should clone a row that it keeps in state, or the row
+// keeps its whole block alive.
+//
+// The file also has the record types that several such operators share. State schemas contain their unexported names,
+// so they are exported through aliases.
+
 // A KeyedRow is a packed row on its way to a keyed operator. Its strings share memory with those of its neighbors.
 type KeyedRow struct {
 	Key string
 	Row column.Packed
 }
 
-// A RowPacker makes the strings of the rows of a batch.
+// A RowPacker packs the keys and rows of a batch into shared blocks of memory.
 type RowPacker struct {
 	column.Packer
 	Buf []byte
@@ -47,8 +59,8 @@ func Pack[T any](rows Rows, name string, f func(p *RowPacker, r Row) (T, bool)) 
 	})
 }
 
-// Unpack adds the operator that turns the results of a keyed operator into columns. fill adds a row for each result.
-// kind may be nil for results that are only added.
+// Unpack adds the operator that turns the results of a keyed operator into columns. fill must append one row for each
+// result. kind returns the change kind of a result, and may be nil if all are insertions.
 func Unpack[T any](
 	results stream.Stream[T], name string, schema *column.Schema, kind func(T) stream.ChangeKind,
 	fill func(to []*column.Vector, results []T) error,
@@ -56,8 +68,8 @@ func Unpack[T any](
 	return UnpackCounted(results, name, schema, kind, func([]T) int64 { return 0 }, fill)
 }
 
-// UnpackCounted is Unpack for results that share their memory, so that their columns can be much larger. bytes returns
-// the size of those columns.
+// UnpackCounted is Unpack for results that share memory, so that their columns can be much larger than they are. bytes
+// returns the size of those columns, which is checked against the memory limit first.
 func UnpackCounted[T any](results stream.Stream[T], name string, schema *column.Schema, kind func(T) stream.ChangeKind,
 	bytes func([]T) int64, fill func(to []*column.Vector, results []T) error,
 ) Rows {
@@ -84,7 +96,7 @@ func UnpackCounted[T any](results stream.Stream[T], name string, schema *column.
 // KindOf returns the kind of a change, for Unpack.
 func KindOf[T any](c stream.Change[T]) stream.ChangeKind { return c.Kind }
 
-// UnpackEach adds to the columns the packed row that each result has.
+// UnpackEach appends the packed row of each result to the columns.
 func UnpackEach[T any](to []*column.Vector, layout *column.Layout, results []T, row func(*T) column.Packed) error {
 	rows := make([]column.Packed, len(results))
 	for i := range results {
@@ -100,17 +112,17 @@ func UnpackBatch(schema *column.Schema, layout *column.Layout, rows ...column.Pa
 	return batch, layout.Unpack(batch.Columns, rows...)
 }
 
-// FewRows are emitted at once, because InPortions is not worth its cost for them.
+// FewRows is the number of rows up to which an actor emits them all at once. See InPortionsIf.
 const FewRows = 256
 
-// Must fails the job from a function that cannot return an error.
+// Must panics with an error, which fails the job. It is for callbacks that cannot return one.
 func Must(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// A KeyChange is a row that is added to its key or leaves it.
+// A KeyChange is a row that is added to its key, or retracted from it if Gone is set.
 type KeyChange = keyChange
 
 // Stored: schemas have the name keyChange and its exported fields. Never rename them.
@@ -118,13 +130,13 @@ type keyChange struct {
 	Key    string
 	Gone   bool
 	Row    column.Packed
-	Steady column.Packed // the columns by which a retraction finds its row, unless they are all
+	Steady column.Packed // the columns by which a retraction finds its row; empty if that is all columns
 }
 
 // KeyOfKeyChange is the key function for stream.KeyBy.
 func KeyOfKeyChange(c KeyChange) string { return c.Key }
 
-// A PackedChange is a result of a keyed operator whose rows change.
+// A PackedChange is one row of the changelog that a keyed operator emits.
 type PackedChange = packedChange
 
 // Stored: schemas have the name packedChange and its exported fields. Never rename them.
@@ -141,8 +153,8 @@ func UnpackChanges(changes stream.Stream[PackedChange], n *plan.Node, layout *co
 	})
 }
 
-// A CountedRow is one of the rows that a key has. Count is negative while retractions are ahead of their rows.
-// It is zero for a key that only an earlier query has written.
+// A CountedRow is a distinct row of a key, with its number of copies. Count is negative while retractions are ahead of
+// their insertions. It is zero for a key that only an earlier query has written. Steady is as in KeyChange.
 type CountedRow = version
 
 // Stored: schemas have the name version and its exported fields. Never rename them.
@@ -157,7 +169,7 @@ type scratch struct {
 	Buf []byte
 }
 
-// Scratches lends them to the subtasks of an operator.
+// Scratches is a pool of such buffers, which the subtasks of an operator share.
 type Scratches struct{ sync.Pool }
 
 // NewScratches returns a pool of batches with a schema.
@@ -165,7 +177,7 @@ func NewScratches(s *column.Schema) *Scratches {
 	return &Scratches{sync.Pool{New: func() any { return &scratch{Batch: column.NewBatch(s)} }}}
 }
 
-// Get returns an empty scratch, which must be put back.
+// Get returns an empty scratch. The caller returns it with Put.
 func (p *Scratches) Get() *scratch {
 	s := p.Pool.Get().(*scratch)
 	s.Reset()

@@ -8,17 +8,20 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// A Reporter says in the log how many records a job has dropped, and why the newest: of the first and those that come
-// with it at once, and then once a minute while there are more. Any goroutine may call it.
+// This file logs dropped records without flooding the log. The first message comes 100 ms after the first record, so
+// that it covers a whole burst. While more records are dropped, one message a minute follows. Each message has the
+// number of records since the previous one, and the step and reason of the newest.
+
+// A Reporter logs one kind of dropped records for a job. It is safe for concurrent use.
 type Reporter struct {
 	pipeline string
 	message  string
 	clock    clock.Clock
 
-	mu         sync.Mutex // guards the rest
-	unreported int        // that nobody was told of
-	step, why  string     // of the newest
-	scheduled  bool       // tell is going to be called
+	mu         sync.Mutex // guards the fields below
+	unreported int        // records since the last message
+	step, why  string     // of the newest record
+	scheduled  bool       // a timer will call flush
 }
 
 const droppedMessage = "records were refused and dropped, as errors: drop says"
@@ -39,6 +42,7 @@ func (t *Reporter) Add(n int, step, why string) {
 	}
 }
 
+// flush logs the unreported records and schedules the next call. If there are none, it lets the timer lapse.
 func (t *Reporter) flush() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,25 +10,33 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A RunFunc processes a run of rows, the first of which is rows[from]. It emits nothing if it returns an error.
+// This file has the building blocks of stateless operators, such as filters and projections. They are vectorized: they
+// process a run (record.Run), which is a sequence of input rows that belong to the same batch of columns.
+//
+// The error policy applies to single rows, but a vectorized function fails for a whole run. So a run that fails is
+// bisected, and each half is tried again, until the failing rows are alone. Those are rejected, and all other rows are
+// emitted once and in order. This relies on a RunFunc emitting nothing when it fails, because it may see a row again.
+
+// A RunFunc processes a run of rows, the first of which is rows[from]. It must emit nothing if it returns an error.
 type RunFunc func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error
 
-// A RowsFunc processes the rows that an operator has at hand.
+// A RowsFunc processes the input rows of one call of an operator.
 type RowsFunc = func(out stream.Emitter[Row], rows []Row) error
 
-// ProcessRuns adds an operator that calls f for each run of its input. Where f fails, the rows at fault are rejected.
+// ProcessRuns adds an operator that calls f for each run of its input, and rejects the rows for which f fails.
 func (b *Builder) ProcessRuns(rows Rows, name string, f RunFunc, uses ...stream.Use) Rows {
 	return b.Rejecting(stream.ProcessMany(rows, name, b.EachRun(f), append(b.RejectTags(), uses...)...))
 }
 
-// EachRun returns the function of that operator.
+// EachRun returns the function that ProcessRuns runs, for use in another kind of operator.
 func (b *Builder) EachRun(f RunFunc) RowsFunc { return b.EachRunOf(b.Step, f) }
 
-// EachRunOf is EachRun for a caller that comes after the graph was built.
+// EachRunOf is EachRun with an explicit step. It is for callers at run time, when Builder.Step is no longer valid.
 func (b *Builder) EachRunOf(step string, f RunFunc) RowsFunc {
 	var process RunFunc
 	process = func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		err := f(out, rows, from, run)
+		// Running out of memory is not the fault of a row.
 		if err == nil || errors.Is(err, ErrNoMemory) {
 			return err
 		}
@@ -52,7 +60,8 @@ func (b *Builder) EachRunOf(step string, f RunFunc) RowsFunc {
 	}
 }
 
-// Filter adds an operator that emits the rows whose positions in a run are returned by which. changes may be nil.
+// Filter adds an operator that keeps some rows. which returns their positions within a run, in ascending order. changes
+// is nil unless the input is an upsert stream.
 func (b *Builder) Filter(
 	rows Rows, name string, changes *ChangeRouter, which func(run record.Run) ([]int32, error),
 ) Rows {
@@ -80,6 +89,7 @@ func (b *Builder) Filter(
 		if err != nil {
 			return err
 		}
+		// Emit each range of consecutive rows at once.
 		for len(kept) > 0 {
 			first, n := from+int(kept[0]), countConsecutive(kept)
 			if n >= minRowsToExtend {
@@ -99,7 +109,7 @@ func (b *Builder) Filter(
 // minRowsToExtend is the number of rows from which one Extend costs less than an Emit for each.
 const minRowsToExtend = 4
 
-// countConsecutive returns how many positions follow the first without a gap, counting that one.
+// countConsecutive returns the length of the range of consecutive positions at the start of at.
 func countConsecutive(at []int32) int {
 	n := 1
 	for n < len(at) && at[n] == at[0]+int32(n) {
@@ -108,15 +118,15 @@ func countConsecutive(at []int32) int {
 	return n
 }
 
-// Compute adds an operator that makes one row of each row.
+// Compute adds an operator that maps each row to one row. made returns a batch with a row for each row of the run.
 func (b *Builder) Compute(rows Rows, name string, made func(run record.Run) (*column.Batch, error)) Rows {
 	return b.ComputeChanges(&plan.Node{Name: name}, rows, func(run record.Run, _ bool) (*column.Batch, error) {
 		return made(run)
 	})
 }
 
-// ComputeChanges is Compute for a node that may have the mode plan.Upsert. There, deleted is true for a run of one row
-// that is gone, which must not fail.
+// ComputeChanges is Compute for a node whose input may be an upsert stream. There, deleted is true for a run that is a
+// single delete. Such a row may have nothing but its key, and made must not fail for it.
 func (b *Builder) ComputeChanges(
 	n *plan.Node, rows Rows, made func(run record.Run, deleted bool) (*column.Batch, error),
 ) Rows {
@@ -133,7 +143,7 @@ func (b *Builder) ComputeChanges(
 	})
 }
 
-// EmitAll emits a batch that has one row for each of those from rows[from] on.
+// EmitAll emits the rows of a batch. Row i is derived from rows[from+i], and keeps its metadata.
 func EmitAll(out stream.Emitter[Row], rows []Row, from int, batch *column.Batch) {
 	made := out.Extend(from, batch.Len)
 	copy(made, rows[from:])
@@ -142,7 +152,7 @@ func EmitAll(out stream.Emitter[Row], rows []Row, from int, batch *column.Batch)
 	}
 }
 
-// Derive returns row i of a batch as one that was made of r, whose change kind, origin and envelope it keeps.
+// Derive returns row i of a batch with the metadata of r: its change kind, origin and envelope.
 func Derive(r Row, batch *column.Batch, i int) Row {
 	r.Batch, r.At = batch, int32(i)
 	return r
@@ -157,8 +167,8 @@ type RowProcessor = stream.BufferedProcessor[Row, Row]
 // Union merges one or more streams.
 func Union(all []Rows) Rows { return stream.Union(all[0], all[1:]...) }
 
-// PassThrough adds an operator that emits its rows unchanged. It stands where the stored graphs of released versions
-// have an operator whose work is now done by another.
+// PassThrough adds an operator that emits its rows unchanged. It is a placeholder where the stored graphs of older
+// releases have an operator whose work another one does now.
 func PassThrough(rows Rows, name string, uses ...stream.Use) Rows {
 	return stream.ProcessMany(rows, name, func(out stream.Emitter[Row], rows []Row) error {
 		copy(out.Extend(0, len(rows)), rows)

@@ -10,15 +10,19 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
+// This file compiles the scalar expressions of a plan into Terms, and evaluates them on batches of columns. A term
+// knows which columns it reads, so that an operator copies only those. A reference to a column, or to a path within a
+// variant (semi-structured) column, is read directly without running the compiled program.
+
 // A Term is an expression that is compiled for batches of a schema.
 type Term struct {
 	Program *expr.Program
-	Reads   []bool // the columns that it reads
+	Reads   []bool // for each column of the schema, whether the term reads it
 
-	// A term that only reads a column, or a value within a variant column, needs no program.
-	ColumnIndex int           // -1 if it is computed
+	// These fields describe a term that only reads a column, or a value within a variant column.
+	ColumnIndex int           // -1 for any other term
 	Path        []column.Step // within the variant
-	optional    bool          // a path that leads nowhere gives null
+	optional    bool          // a missing path yields null instead of an error
 }
 
 // Compile compiles an expression for the rows of a schema.
@@ -52,7 +56,7 @@ func CompileAll(all []*expr.Expr, in *column.Schema) (terms []*Term, err error) 
 	return terms, err
 }
 
-// variantPath returns the steps that names take within a variant. The name [2] is the third element of an array.
+// variantPath converts names to a path within a variant. The name [2] is the third element of an array.
 func variantPath(names []string) (steps []column.Step) {
 	for _, name := range names {
 		if i, err := strconv.Atoi(strings.Trim(name, "[]")); err == nil && name[0] == '[' {
@@ -86,7 +90,7 @@ func (t *Term) NewInput(schema *column.Schema) *column.Batch {
 	return in
 }
 
-// Eval computes the term for all rows of a batch, as values of a field.
+// Eval computes the term for all rows of a batch, as values of the field as. The result may be a column of in.
 func (t *Term) Eval(in *column.Batch, as column.Field) (*column.Vector, error) {
 	if t.ColumnIndex < 0 {
 		return t.Program.Column(in, as.Type, as.Name)
@@ -119,6 +123,7 @@ func (t *Term) variantAt(from *column.Vector, i int) (x column.Variant, ok bool,
 	if err == nil && !ok && !t.optional {
 		err = missingPath(t.Path)
 	}
+	// A first byte of 0 encodes the variant's own null.
 	return x, ok && (len(x.Value) == 0 || x.Value[0] != 0), err
 }
 

@@ -7,7 +7,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Never is the time of what does not happen.
+// This file has helpers for the timers of actors, which are the keyed operators of stream.Actors (like Flink's
+// KeyedProcessFunction). Times are microseconds since 1970.
+//
+// An actor that waits for many times, such as the ends of its windows, uses an Alarm. That is a single event-time
+// timer, which is never later than the earliest of those times. It may fire early, so the actor checks what is due and
+// then sets it again.
+
+// Never is a time that the watermark does not reach before the input ends.
 const Never = int64(math.MaxInt64)
 
 // A TimeContext is a stream.Context or stream.Keys.
@@ -18,7 +25,7 @@ type TimeContext interface {
 	SetProcessingTimer(name string, at time.Time)
 }
 
-// TimerWatermark returns the watermark for a timer. At the end of the input everything is due.
+// TimerWatermark returns the watermark for a timer callback. At the end of the input it is Never, so everything is due.
 func TimerWatermark[C TimeContext](ctx C) int64 {
 	if ctx.Ended() {
 		return Never
@@ -26,14 +33,15 @@ func TimerWatermark[C TimeContext](ctx C) int64 {
 	return ctx.Watermark().UnixMicro()
 }
 
-// RenewTTL sets the processing-time timer at which a key's state has been unchanged for a plan's TTL, if that is not 0.
+// RenewTTL moves the processing-time timer at which the state of the current key expires. A ttl of 0 sets no timer.
 func RenewTTL[C TimeContext](ctx C, ttl time.Duration) {
 	if ttl > 0 {
 		ctx.SetProcessingTimer("ttl", ctx.ProcessingTime().Add(ttl))
 	}
 }
 
-// InPortionsIf runs f as the rest of an actor's call.
+// InPortionsIf runs f, which must be the last thing that an actor's call does. If f may emit many rows, it runs through
+// Context.InPortions, which applies backpressure to them. For a few rows, that is not worth its cost.
 func InPortionsIf[Out any](ctx stream.Context[Out], many bool, f func()) {
 	if many {
 		ctx.InPortions(f)
@@ -42,7 +50,7 @@ func InPortionsIf[Out any](ctx stream.Context[Out], many bool, f func()) {
 	f()
 }
 
-// An Alarm is the one timer of an actor that waits for several times.
+// An Alarm is the stored state of an actor's only event-time timer.
 type Alarm = alarm
 
 // Stored: schemas have the name alarm and its exported fields. Never rename them.
@@ -59,7 +67,7 @@ func (a *Alarm) FireBy(ctx Timers, at int64) {
 	}
 }
 
-// Reset is for after the timer has fired. It sets it again, or forgets the key if the actor keeps nothing.
+// Reset must be called after the timer has fired. It sets the timer to at, or frees the key if it has no state left.
 func (a *Alarm) Reset(ctx Timers, at int64, hasState bool) {
 	*a = (Alarm{})
 	if hasState {
@@ -75,7 +83,7 @@ type Timers interface {
 	ClearExceptMaps()
 }
 
-// AddTime adds a span to a time without overflow. What is never stays so.
+// AddTime adds a span to a time, and saturates instead of overflowing. Never stays Never.
 func AddTime(at, span int64) int64 {
 	switch sum := at + span; {
 	case at == Never || span > 0 && sum < at:
