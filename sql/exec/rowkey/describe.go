@@ -15,12 +15,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// DescribeNode tells the graph which columns the binary keys of a node's operators have, for weir state and weir why.
+// This file makes the binary keys of SQL operators readable for the commands weir state and weir why. A binary key does
+// not say which types it has. So each keyed operator is registered in the graph with its key columns, and with a
+// function that prints a key as an SQL literal, such as (7, 'anna').
+//
+// The columns that are registered here must be those from which the operator makes its key, in the same order.
+
+// DescribeNode registers the key columns of a node's keyed operators. It skips the text keys of flows.
 func DescribeNode(g *stream.Graph, n *plan.Node) {
 	by := func(names []string) { Describe(g, n.Name, Fields(n.Inputs[0], names)) }
 	on := func(j plan.Join) {
 		key := Fields(n.Inputs[0], j.LeftKeys)
-		for i, right := range Fields(n.Inputs[1], j.RightKeys) { // numbers of different sizes have equal keys
+		for i, right := range Fields(n.Inputs[1], j.RightKeys) { // numbers of different widths have equal keys
 			both := plan.ComparedAs(key[i].Type, right.Type)
 			if both != nil && plan.SameKeys(both, right.Type) {
 				key[i].Type = both
@@ -68,7 +74,7 @@ func DescribeNode(g *stream.Graph, n *plan.Node) {
 	}
 }
 
-// Fields returns some columns of a node. One that is repeated gets another name.
+// Fields returns the named columns of a node. A column that is repeated gets a new name.
 func Fields(n *plan.Node, names []string) (fields []column.Field) {
 	var taken []string
 	for _, name := range names {
@@ -81,7 +87,7 @@ func Fields(n *plan.Node, names []string) (fields []column.Field) {
 	return fields
 }
 
-// Describe tells the graph which columns the binary keys of an operator have.
+// Describe registers the columns of an operator's binary keys. It does nothing if one of the types has no order.
 func Describe(g *stream.Graph, operator string, fields []column.Field) {
 	t := column.StructOf(fields...)
 	if t.Ordered() {
@@ -102,12 +108,13 @@ func keyTypeOf(name string, t *column.Type) dataflow.KeyType {
 	case column.KindDecimal:
 		d.Kind = t.String()
 	default:
-		d.Kind = t.Kind.String() // an interval is its number
+		d.Kind = t.Kind.String() // an interval is described as the number that stores it
 	}
 	return d
 }
 
-// keyText returns a binary key or a Long as SQL, which weir state get reads: 7, or (7, 'anna') for two columns.
+// keyText returns a binary key or a Long in the SQL syntax that weir state get accepts: 7, or (7, 'anna') for two
+// columns. A key that cannot be decoded is shown in hexadecimal.
 func keyText(fields []column.Field, key any) string {
 	values := column.NewBatch(column.NewSchema(fields...)).Columns
 	var err error
@@ -115,7 +122,7 @@ func keyText(fields []column.Field, key any) string {
 	case Long:
 		err = UnpackLong(values, key)
 	case string:
-		if key != "" && key[0] > 1 { // a join's key for a row that matches nothing
+		if key != "" && key[0] > 1 { // a real key begins with 0 or 1; see Unmatchable
 			return "NULL"
 		}
 		err = Unpack(values, key)
@@ -137,7 +144,7 @@ func rowLiteral(columns []*column.Vector, i int) string {
 	return "(" + strings.Join(parts, ", ") + ")"
 }
 
-// literal returns a value as SQL, in one line.
+// literal returns a value as an SQL literal on one line. A text with unprintable characters is shown in hexadecimal.
 func literal(v *column.Vector, i int) string {
 	if v.Null(i) {
 		return "NULL"

@@ -5,5 +5,5 @@
 //
 // Concurrency: a Grouping belongs to one goroutine. All else is safe for concurrent use.
 //
-// Durability: the bytes of a key decide its key group and its place in state, so they never change.
+// Durability: the bytes of a key decide its key group and its position in state, so their encoding never changes.
 package rowkey

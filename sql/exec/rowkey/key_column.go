@@ -9,6 +9,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has the operator that prepares rows for a keyed operator which works on columns. It computes the binary key
+// of each row, appends it as the last column, and partitions the stream by it:
+//
+//	(shop, price) with Columns [0] and Skip 1  =>  (price, *key)
+//
+// The key is computed once, for a whole batch, and is then read without a copy (OfRow). The other columns are shared
+// with the input batch where that is cheaper than copying the rows.
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -17,16 +25,17 @@ type Rows = stream.Stream[Row]
 
 var keyField = column.Col("*key", column.Of(column.KindBinary))
 
-// Unmatchable is the key of a row that equals no other. No binary key begins like it.
+// Unmatchable is the key of a row that can match no other, such as one with a null join key. No binary key begins with
+// this byte.
 const Unmatchable = "\xff"
 
-// A Column says how rows get their key column.
+// A Column describes the key column that KeyBy appends.
 type Column struct {
 	In      *column.Schema
-	Columns []int // of the key
-	Skip    int   // so many first columns are left out
+	Columns []int // the positions of the key's columns
+	Skip    int   // the number of leading input columns that the output omits
 
-	// A row that is null in one of the columns notNull gets the key unmatchable, or is dropped.
+	// A row with a null in one of the columns NotNull gets the key Unmatchable. If DropNulls is set, it is dropped.
 	NotNull   []int
 	DropNulls bool
 }
@@ -42,6 +51,7 @@ func (k Column) KeyBy(rows Rows, name string) stream.Keyed[string, Row] {
 	}), OfRow)
 }
 
+// emit emits a run of rows with their key column. The run begins at rows[from].
 func (k Column) emit(out stream.Emitter[Row], rows []Row, from int, run record.Run, schema *column.Schema) {
 	if !worthSharing(run) {
 		run = record.Run{Batch: run.Pick(nil), At: column.AllRows(len(run.At))}
@@ -64,8 +74,8 @@ func (k Column) emit(out stream.Emitter[Row], rows []Row, from int, run record.R
 	}
 }
 
-// worthSharing reports whether a run has much of its batch, in order and each row once. A new column for the whole
-// batch then costs less than a copy of the run.
+// worthSharing reports whether a run has at least a quarter of its batch, in order and with each row once. A key column
+// for the whole batch then costs less than a copy of the run.
 func worthSharing(run record.Run) bool {
 	for i := 1; i < len(run.At); i++ {
 		if run.At[i] <= run.At[i-1] {
@@ -75,7 +85,8 @@ func worthSharing(run record.Run) bool {
 	return 4*len(run.At) >= run.Batch.Len
 }
 
-// keys returns the key column of a run's batch, whose other rows are arbitrary, and whether any key is unmatchable.
+// keys returns a key column as long as the run's batch, and whether any key is Unmatchable. Only the keys of the run's
+// rows are valid. Those rows must be in ascending order.
 func (k Column) keys(run record.Run) (keys *column.Vector, nulls bool) {
 	all := run.Batch.Columns
 	notNull := slices.DeleteFunc(slices.Clone(k.NotNull), func(c int) bool { return all[c].Valid == nil })
@@ -86,6 +97,7 @@ func (k Column) keys(run record.Run) (keys *column.Vector, nulls bool) {
 		single = single && v.Valid == nil && isText(v) && allTextsEqual(v)
 	}
 	offsets := make([]int32, 1, run.Batch.Len+1)
+	// If all rows have the same key, encode it once.
 	if single && len(notNull) == 0 {
 		key := Append(nil, all, k.Columns, 0)
 		for i := range run.Batch.Len {
@@ -95,6 +107,7 @@ func (k Column) keys(run record.Run) (keys *column.Vector, nulls bool) {
 	}
 	data := make([]byte, 0, size*len(run.At))
 	for _, at := range run.At {
+		// Rows that are not in the run get empty keys.
 		for len(offsets) <= int(at) {
 			offsets = append(offsets, int32(len(data)))
 		}
@@ -115,7 +128,7 @@ func keyColumn(offsets []int32, data []byte) *column.Vector {
 	return &column.Vector{Type: keyField.Type, Len: len(offsets) - 1, Offsets: offsets, Data: data}
 }
 
-// estimateKeyBytes estimates the size of a key of a column that is not empty.
+// estimateKeyBytes estimates the size of one value of a non-empty column in a binary key, to size a buffer.
 func estimateKeyBytes(v *column.Vector) int {
 	switch {
 	case isText(v):

@@ -11,12 +11,23 @@ import (
 	"github.com/weirstream/weir/formats/record"
 )
 
+// This file has the three encodings of the key by which rows are partitioned and their state is stored:
+//
+//	binary  a string: the sort keys of the columns, concatenated. SQL jobs use it. It sorts as the values do.
+//	Long    a single BIGINT column, without an allocation. Some SQL operators use it instead.
+//	Text    the values as text. Flows use it.
+//
+// The bytes of a key decide its key group and its position in state. So an encoding must never change, or a restored
+// job would not find its state. A binary key can be decoded only with the column types, which is why operators guard
+// their state with TypesOf.
+
 // A Text is the key of a flow's rows: the values of some columns as one text. See record.AppendKeyPart.
 type Text = textKey
 
+// The name textKey may be recorded with stored state, so Text is only an alias.
 type textKey string
 
-// String returns the values as people read them.
+// String returns the values separated by commas, for display.
 func (k Text) String() string {
 	var values []string
 	for _, text, rest, ok := record.CutKeyPart(string(k)); ok; _, text, rest, ok = record.CutKeyPart(rest) {
@@ -60,12 +71,15 @@ func Append(key []byte, all []*column.Vector, columns []int, i int) []byte {
 	return key
 }
 
-// SortPrefix returns the first 8 bytes of the key of a value that is not null. A greater value has no smaller prefix.
+// SortPrefix returns 8 bytes from the start of the sort key of a non-null value. A greater value never has a smaller
+// prefix.
 func SortPrefix(v *column.Vector, i int) uint64 {
 	if len(v.Longs) > 0 {
+		// Flipping the sign bit makes signed numbers sort as unsigned ones.
 		return uint64(v.Longs[i]) ^ 1<<63
 	}
 	var key [64]byte
+	// Byte 0 is the null marker, and is skipped.
 	return binary.BigEndian.Uint64(v.AppendSortKey(key[:0], i, column.Order{})[1:9]) // a short key is padded with zeros
 }
 
@@ -76,7 +90,7 @@ func BinaryOf(columns []int) func(Row) string {
 	}
 }
 
-// Unpack adds the values of a binary key to its columns.
+// Unpack decodes a binary key, and appends its values to the columns.
 func Unpack(columns []*column.Vector, key string) (err error) {
 	for _, v := range columns {
 		if key, err = v.AppendFromKey(key); err != nil {
@@ -86,7 +100,7 @@ func Unpack(columns []*column.Vector, key string) (err error) {
 	return nil
 }
 
-// A Long is the key of one long column, which is the most common. It costs no allocation.
+// A Long is the key of a single BIGINT column, which is the most common key. It needs no allocation.
 type Long = longKey
 
 // Stored: schemas have the name longKey and its exported fields. Never rename them.
@@ -95,7 +109,7 @@ type longKey struct {
 	Null  bool
 }
 
-// IsLong reports whether some columns are a single long one.
+// IsLong reports whether the key columns are a single BIGINT column.
 func IsLong(s *column.Schema, columns []int) bool {
 	return len(columns) == 1 && s.Fields[columns[0]].Type.Kind == column.KindLong
 }
@@ -121,7 +135,8 @@ func UnpackLong(columns []*column.Vector, key Long) error {
 	return nil
 }
 
-// TypesOf names the types of some columns, on which binary keys and packed rows in state depend.
+// TypesOf lists the types of some columns as text. Operators pass it to Stream.Keeps, because the binary keys and
+// packed rows in their state depend on these types.
 func TypesOf(s *column.Schema, columns []int) string {
 	var types []string
 	for _, i := range columns {
