@@ -10,14 +10,17 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Between two checkpoints, a result passes through states that no commit has. An update is a retraction and then an
-// insertion, and an outer join pads a row until its partner arrives. Constraints and exactly-once sinks must not see
-// these states, so their operators combine changes until the barrier.
+// This file reduces the changes between two checkpoints to their net effect. In between, a result passes through
+// intermediate states: an update is a retraction and then an insertion, and an outer join pads a row with nulls until
+// its partner arrives. Constraints and exactly-once sinks must not see these states, so their operators buffer changes
+// until the barrier:
 //
-// The graphs that released versions have stored have no exchange and no state for that, and none is needed. The subtask
-// that emits such a row also retracts it, and nothing is left in a buffer when a checkpoint is taken.
+//	+(a, NULL), -(a, NULL), +(a, 1), barrier  =>  +(a, 1)
+//
+// This needs neither an exchange nor state, which the stored graphs of older releases do not have. The subtask that
+// emits an intermediate row also retracts it, and every buffer is empty when a checkpoint is taken.
 
-// A NetBuffer has the net changes of the rows of a node, in one subtask.
+// A NetBuffer holds the net changes of a node's rows in one subtask.
 type NetBuffer struct {
 	*netchange.Buffer
 	schema *column.Schema
@@ -29,7 +32,7 @@ func NewNetBuffer(n *plan.Node, o netchange.Options) NetBuffer {
 	return NetBuffer{netchange.New(o), n.Schema, column.NewLayout(n.Schema)}
 }
 
-// RowsOf unpacks changes. Those that are not gone get the kind added.
+// RowsOf unpacks changes into rows. Retractions get the kind Delete, and all others the kind added.
 func (b NetBuffer) RowsOf(changes []netchange.Change, added stream.ChangeKind) ([]Row, error) {
 	batch, rows := column.NewBatch(b.schema), make([]Row, len(changes))
 	batch.Len = len(changes)
@@ -43,7 +46,7 @@ func (b NetBuffer) RowsOf(changes []netchange.Change, added stream.ChangeKind) (
 	return rows, operator.UnpackEach(batch.Columns, b.layout, changes, packed)
 }
 
-// NetRows cancels rows against their retractions, and gives the others to a function.
+// NetRows is a processor that cancels rows against their retractions, and passes the remaining changes to a function.
 type NetRows struct {
 	NetBuffer
 	process operator.RowsFunc
@@ -53,14 +56,15 @@ type NetRows struct {
 	key, row       []byte
 }
 
-// NewNetRows returns a buffer for the rows of a node that spills into dir, and releases them to process.
+// NewNetRows returns a processor for the rows of a node. It spills into dir, and releases its rows to process.
 func NewNetRows(of *plan.Node, dir string, process operator.RowsFunc) *NetRows {
+	// A volatile column may have another value in a retraction than in its row, so it is not compared.
 	compared := of.Schema.Without(of.VolatileColumns())
 	buffer := NewNetBuffer(of, netchange.Options{Dir: dir, Multiset: true})
 	return &NetRows{NetBuffer: buffer, process: process, compared: compared, comparedLayout: column.NewLayout(compared)}
 }
 
-// Hold buffers a row. Without its values, it can only be counted.
+// Hold buffers a row. If values is false, the row's values are not kept, so it can be counted but not unpacked.
 func (b *NetRows) Hold(out stream.Emitter[Row], r Row, values bool) error {
 	compared := r.Batch
 	if len(b.compared.Fields) < len(b.schema.Fields) {
@@ -96,7 +100,8 @@ func (b *NetRows) Release(out stream.Emitter[Row], room int) (bool, error) {
 	return done, b.ProcessChanges(out, changes)
 }
 
-// ProcessChanges processes changes, together as far as they have the same event time and place.
+// ProcessChanges passes changes to the function. Consecutive changes with the same event time and source position
+// (Place) go in one call, because the emitter has one of each for a call.
 func (b *NetRows) ProcessChanges(out stream.Emitter[Row], changes []netchange.Change) error {
 	rows, err := b.RowsOf(changes, stream.Insert)
 	for from, to := 0, 0; err == nil && from < len(rows); from = to {
@@ -110,7 +115,8 @@ func (b *NetRows) ProcessChanges(out stream.Emitter[Row], changes []netchange.Ch
 	return err
 }
 
-// AddUpdates adds the operator of a plan.Updates.
+// AddUpdates adds the operator of a plan.Updates. At each checkpoint it emits the rows that its input has gained since
+// the previous one. It drops the retractions that remain.
 func AddUpdates(n *plan.Node, rows Rows) Rows {
 	gained := func(out stream.Emitter[Row], rows []Row) error {
 		for _, r := range rows {

@@ -12,13 +12,27 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file turns an upsert stream into a full changelog, as Flink's ChangelogNormalize does. It stores the last row of
+// each primary key, from which it makes the retractions that the input lacks:
+//
+//	input          output
+//	upsert (1, a)  +I(1, a)
+//	upsert (1, b)  -U(1, a), +U(1, b)
+//	upsert (1, b)  nothing
+//	delete (1)     -D(1, b)
+//
+// Every retraction equals the row that was last emitted for its key. That is why this state is exempt from the TTL.
+//
+// After an upgrade, the operator may also get the stored rows of its predecessor, in any order with its input. Such an
+// inherited row is older than any change from the input, so it counts only if the key has no state yet.
+
 // Row is a row of a plan.
 type Row = record.Row
 
 // Rows is a stream of rows.
 type Rows = stream.Stream[Row]
 
-// rejectNullKeys rejects the rows that have a null in their key.
+// rejectNullKeys adds a filter that rejects the rows with a null in their primary key.
 func rejectNullKeys(b *operator.Builder, n *plan.Node, key []int, rows Rows) Rows {
 	return b.Filter(rows, n.Name+" key", nil, func(run record.Run) ([]int32, error) {
 		for _, c := range key {
@@ -31,7 +45,7 @@ func rejectNullKeys(b *operator.Builder, n *plan.Node, key []int, rows Rows) Row
 	})
 }
 
-// AddNormalize adds the operators that turn upserts into a full changelog, as Flink's ChangelogNormalize does.
+// AddNormalize adds the operators of a plan.Normalize.
 func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Rows) (Rows, error) {
 	key, err := n.Indexes(op.Key)
 	if err != nil {
@@ -44,7 +58,7 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 		if !c.Gone {
 			c.Row = p.Row(r, layout)
 		}
-		return c, r.Change != stream.UpdateBefore // the row that follows it replaces the one in the state
+		return c, r.Change != stream.UpdateBefore // dropped, because the state has the old row
 	})
 	state, inherits := b.InheritedState(n)
 	if inherits {
@@ -70,12 +84,12 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 // Stored: schemas have the name normalizer and its exported fields. Never rename them.
 type normalizer struct {
 	row *stream.ValueState[column.Packed] `state:"-"`
-	// inherits says that an inherited row may be yet to come. A delete then leaves an empty row, which cancels that.
+	// inherits says that an inherited row may still arrive. A delete then leaves an empty row as a tombstone, so that
+	// the inherited row does not bring the key back.
 	inherits bool `state:"-"`
 }
 
-// inheritedRow is operator.KeyChange.Steady for a row from the state of a normalizer's predecessor. Any other change is
-// newer.
+// inheritedRow marks a row from the predecessor's state, as the value of operator.KeyChange.Steady.
 const inheritedRow = "inherited"
 
 // Receive implements stream.Actor.
@@ -84,7 +98,7 @@ func (a *normalizer) Receive(ctx stream.Context[operator.PackedChange], c operat
 	if had && c.Steady == inheritedRow {
 		return
 	}
-	had = old != ""
+	had = old != "" // a tombstone is not a row
 	switch {
 	case c.Gone && had:
 		ctx.Emit(operator.PackedChange{Kind: stream.Delete, Row: old})
@@ -103,7 +117,7 @@ func (a *normalizer) Receive(ctx stream.Context[operator.PackedChange], c operat
 	}
 }
 
-// Seed emits the row of the key.
+// Seed emits the stored row of the key, for nodes that an upgrade has added (see stream.Seed).
 func (a *normalizer) Seed(ctx stream.Context[operator.PackedChange], _ string) {
 	row, _ := a.row.Get(ctx)
 	if row != "" {
