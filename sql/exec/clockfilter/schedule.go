@@ -17,6 +17,20 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file implements filters on the current time, also known as temporal filters:
+//
+//	SELECT * FROM orders WHERE ts > now() - INTERVAL '1' HOUR
+//
+//	+(ts 10:00) arrives at 10:05  =>  +(ts 10:00) at once, and -(ts 10:00) at 11:00
+//
+// A stateless operator (AddPeriods) first computes the periods [from, until) in which a row matches. A keyed operator
+// (AddDuring) then inserts the row when a period begins, and retracts it when the period ends. Its state is the
+// schedule of future changes, with a signed count for each time and row. A retraction schedules the opposite counts,
+// and so cancels what is left of its row's schedule.
+//
+// The time is the job's clock (stream.Keys.Clock), which has one value per checkpoint in all subtasks. So each
+// checkpoint has the result of the query for a single value of now().
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -36,11 +50,11 @@ func AddPeriods(b *operator.Builder, n *plan.Node, rows Rows) (Rows, error) {
 	}), err
 }
 
-// scheduleBuckets is the number of keys of a plan.During. It is part of the stored state. Rows share keys, so that a
-// row costs one entry of a page and no timer.
+// scheduleBuckets is the number of keys of a plan.During. Stored state depends on it, so it must not change. Rows share
+// keys, so that a row costs one entry in a B-tree page and no timer of its own.
 const scheduleBuckets = 256
 
-// A period is a row on its way to a plan.During.
+// A period is a row with the span in which it matches, on its way to the keyed operator. Sign is -1 for a retraction.
 //
 // Stored: schemas have the name period and its exported fields. Never rename them.
 type period struct {
@@ -59,7 +73,8 @@ func AddDuring(b *operator.Builder, n *plan.Node, op plan.During, rows Rows) (Ro
 	from, until := in.Index(op.From), in.Index(op.Until) // they are the last columns
 	packed := operator.Pack(rows, n.Name+" packed", func(p *operator.RowPacker, r Row) (period, bool) {
 		row := p.Row(r, layout)
-		if n.Key != nil { // the changes of a key stay in order
+		// p.Buf now has the packed row. If the node has a key, hash that instead, so that its changes stay in order.
+		if n.Key != nil {
 			p.Buf = rowkey.Append(p.Buf[:0], r.Batch.Columns, key, int(r.At))
 		}
 		bucket := int64(crc32.ChecksumIEEE(p.Buf) % scheduleBuckets)
@@ -76,7 +91,8 @@ func AddDuring(b *operator.Builder, n *plan.Node, op plan.During, rows Rows) (Ro
 	return operator.UnpackChanges(changes.Keeps(fmt.Sprint(rowkey.LayoutOf(n.Schema), " by ", key)), n, layout), nil
 }
 
-// testTime returns the value of now() in a job's tests, whose processing time is made up. Otherwise it returns 0.
+// testTime returns the frozen value of now() for a job's tests, whose processing time is simulated. Outside of tests it
+// returns 0.
 func testTime(b *operator.Builder) int64 {
 	if !b.Test {
 		return 0
@@ -84,7 +100,7 @@ func testTime(b *operator.Builder) int64 {
 	return clock.Wall().Now().UnixMilli() * 1000
 }
 
-// timeCounts works on trees whose entries count rows by time:
+// timeCounts accesses B-trees whose entries count rows by time. Entries are sorted by time, and have this layout:
 //
 //	| signed count, 8 bytes | microseconds, 8 bytes big-endian | packed row |
 type timeCounts struct {
@@ -100,7 +116,7 @@ func timeOfEntry(entry []byte) int64 {
 	return int64(binary.BigEndian.Uint64(entry[btree.CounterBytes:]))
 }
 
-// addCount adds n to an entry, and removes it at zero.
+// addCount adds n to the count of a time and row, and removes the entry if the count becomes zero.
 func (c *timeCounts) addCount(t *btree.Tree, at int64, row column.Packed, n int64) {
 	c.key = append(binary.BigEndian.AppendUint64(c.key[:0], uint64(at)), row...)
 	entry := c.Put(t, c.key)
@@ -110,24 +126,24 @@ func (c *timeCounts) addCount(t *btree.Tree, at int64, row column.Packed, n int6
 	}
 }
 
-// A schedule has the future changes of the rows of a bucket. A retraction cancels those of its row, and the end of a
-// period cancels the start of the next if the row is the same in both.
+// A schedule has the future changes of the rows of one bucket. The end of a period cancels the start of the next one,
+// if the row is the same in both.
 //
 // Stored: schemas have the name schedule and its exported fields. Never rename them.
 type schedule struct {
 	Next    int64      // the time of the first entry, and of the key's expiry
-	Changes btree.Tree // of timeCounts
+	Changes btree.Tree // in the layout of timeCounts
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes returns the memory behind the state's pointers, for the state budget.
 func (s *schedule) HeapBytes() int { return cap(s.Changes.Root) }
 
 type scheduleKeys = stream.Keys[schedule, operator.PackedChange]
 
-// A scheduler is one subtask of a plan.During.
+// A scheduler is the processor of one subtask of a plan.During.
 type scheduler struct {
 	timeCounts
-	frozenNow int64 // a clock that stands still, or 0
+	frozenNow int64 // see testTime
 }
 
 // Process implements stream.KeyedProcessor.
@@ -138,6 +154,7 @@ func (s *scheduler) Process(keys scheduleKeys, _ int, periods []period) error {
 		now = keys.Clock().UnixMicro()
 	}
 	for i, p := range periods {
+		// If the period is over, an insertion has no effect. For a retraction, the row has left the result already.
 		if p.Until <= now {
 			continue
 		}
@@ -151,12 +168,14 @@ func (s *scheduler) Process(keys scheduleKeys, _ int, periods []period) error {
 	return nil
 }
 
-// scheduleChange notes that n copies of a row of key i are to be added at a time.
+// scheduleChange records that n copies of a row of key i are added at a time, or retracted if n is negative.
 func (s *scheduler) scheduleChange(keys scheduleKeys, i int, at int64, row column.Packed, n int64) {
+	// That time never comes, or the clock is frozen.
 	if at == timefilter.Forever || s.frozenNow != 0 {
 		return
 	}
 	state := keys.Change(i)
+	// The first entry can also change if at equals Next, because the counts may cancel out.
 	isFirst := state.Changes.Empty() || at <= state.Next
 	s.addCount(&state.Changes, at, row, n)
 	if isFirst {
@@ -164,7 +183,7 @@ func (s *scheduler) scheduleChange(keys scheduleKeys, i int, at int64, row colum
 	}
 }
 
-// setNextExpiry lets the current key expire at its first change, or frees it if it has none.
+// setNextExpiry makes the runtime call Expire at the first change of the current key, or frees the key if it has none.
 func (s *scheduler) setNextExpiry(keys scheduleKeys, state *schedule) {
 	if state.Changes.Empty() {
 		keys.Drop()
@@ -174,7 +193,8 @@ func (s *scheduler) setNextExpiry(keys scheduleKeys, state *schedule) {
 	keys.SetExpiry(time.UnixMicro(state.Next))
 }
 
-// Expire implements stream.KeyedProcessor. It emits one batch, and is called again if more is due.
+// Expire implements stream.KeyedProcessor. It serves as the key's timer: it emits one batch of due changes, and is
+// called again if more are due.
 func (s *scheduler) Expire(key scheduleKeys) {
 	s.Begin(key.Scope())
 	state, now := key.Change(0), key.Clock().UnixMicro()

@@ -11,7 +11,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// AddStamp adds the operators of a plan.Stamp. Their key is the packed row.
+// This file implements now() as a column of a changing result, as in SELECT *, now() FROM t. A retraction must equal
+// its row, so it cannot read the clock again. The operator stores the arrival times of each distinct row, and gives a
+// retraction the earliest of them:
+//
+//	+(a) at 10:00  =>  +(a, 10:00)
+//	+(a) at 10:05  =>  +(a, 10:05)
+//	-(a) at 10:09  =>  -(a, 10:00)
+//
+// A retraction that overtakes its row gets the current time, which is stored with a negative count. The row then gets
+// that same time, so the two still cancel out.
+
+// AddStamp adds the operators of a plan.Stamp. The key of the keyed operator is the whole packed row.
 func AddStamp(b *operator.Builder, n *plan.Node, rows Rows) Rows {
 	in := n.Inputs[0].Schema
 	layout, fixed := column.NewLayout(in), testTime(b)
@@ -25,25 +36,25 @@ func AddStamp(b *operator.Builder, n *plan.Node, rows Rows) Rows {
 	return stream.ProcessKeyed(n.Name, spec, stream.KeyBy(packed, operator.KeyOfKeyChange)).Keeps(rowkey.LayoutOf(in))
 }
 
-// arrivalTimes are those of the copies of a row, or of retractions that have overtaken their rows.
+// arrivalTimes has the times of the copies of one row, or of the retractions that have overtaken their rows.
 //
 // Stored: schemas have the name arrivalTimes and its exported fields. Never rename them.
 type arrivalTimes struct {
-	Times btree.Tree // of timeCounts without rows, whose counts all have one sign
+	Times btree.Tree // in the layout of timeCounts, without rows; all counts have the same sign
 }
 
-// HeapBytes is for the state budget.
+// HeapBytes returns the memory behind the state's pointers, for the state budget.
 func (a *arrivalTimes) HeapBytes() int { return cap(a.Times.Root) }
 
 type arrivalKeys = stream.Keys[arrivalTimes, Row]
 
-// A stamper is one subtask of a plan.Stamp.
+// A stamper is the processor of one subtask of a plan.Stamp.
 type stamper struct {
 	operator.HoldsNothing[arrivalTimes, Row]
 	timeCounts
 	layout    *column.Layout
 	out       *column.Schema
-	frozenNow int64 // a clock that stands still, or 0
+	frozenNow int64 // see testTime
 }
 
 // Process implements stream.KeyedProcessor.
@@ -56,6 +67,7 @@ func (s *stamper) Process(keys arrivalKeys, _ int, changes []operator.KeyChange)
 		if c.Gone {
 			kinds[i], sign = stream.Delete, -1
 		}
+		// A change that cancels a stored one of the opposite sign takes its time.
 		if !times.Empty() && btree.Counter(s.First(times), 0)*sign < 0 {
 			at = timeOfEntry(s.First(times))
 		}
