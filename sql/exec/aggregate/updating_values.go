@@ -40,17 +40,17 @@ func (s *valueSet) width() int { return s.counterBytes * len(s.calls) }
 // assignSet finds or creates the valueSet of call k, and reserves a counter in it.
 func (u *updating) assignSet(k int, f *fold) {
 	source := u.calls[k].source
-	of := source.Argument.Format()
+	argument := source.Argument.Format()
 	// min and max share a set only with calls that have the same filter. Otherwise the search for the extreme would
 	// have to skip the values of other calls.
 	if f.extreme && source.Filter != nil {
-		of += " FILTER " + source.Filter.Format()
+		argument += " FILTER " + source.Filter.Format()
 	} else if f.extreme {
-		of += " FILTER true"
+		argument += " FILTER true"
 	}
-	f.set = slices.IndexFunc(u.sets, func(s valueSet) bool { return s.argument == of })
+	f.set = slices.IndexFunc(u.sets, func(s valueSet) bool { return s.argument == argument })
 	if f.set < 0 {
-		f.set, u.sets = len(u.sets), append(u.sets, valueSet{argument: of, counterBytes: 1})
+		f.set, u.sets = len(u.sets), append(u.sets, valueSet{argument: argument, counterBytes: 1})
 	}
 	s := &u.sets[f.set]
 	if u.retracts {

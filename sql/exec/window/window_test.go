@@ -23,7 +23,7 @@ func newPlan(t *testing.T, w plan.Window, partition ...string) *plantest.Plan {
 	return p
 }
 
-// The slides give a row one window, a few, and more than fewWindows.
+// The slides give a row one window, a few, and more than maxEagerWindows.
 func TestRowsAreInEachWindowThatCoversThem(t *testing.T) {
 	const size = 20
 	for _, slide := range []int64{20, 5, 1} {
