@@ -31,8 +31,8 @@ type batchTimes struct {
 	byEpoch map[uint64]int64 // microseconds, by the checkpoint before the batch
 }
 
-// of returns the time of the batch after a checkpoint. The first call fixes it.
-func (t *batchTimes) of(epoch uint64) int64 {
+// timeAfter returns the time of the batch after a checkpoint. The first call fixes it.
+func (t *batchTimes) timeAfter(epoch uint64) int64 {
 	const kept = 100 // far more than the checkpoints by which one operator can be ahead of another
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -56,10 +56,10 @@ func (b *Builder) readsBatchTime(n *plan.Node) bool {
 		slices.ContainsFunc(plan.Exprs(n.Op), timefilter.CallsClock)
 }
 
-// atBatchTime adds the operator of such a node.
-func (b *Builder) atBatchTime(n *plan.Node, rows Rows) (Rows, error) {
+// addAtBatchTime adds the operator of such a node.
+func (b *Builder) addAtBatchTime(n *plan.Node, rows Rows) (Rows, error) {
 	// A trial only asks whether a row would be rejected, so any time will do.
-	trial, err := b.computeAt(n, clock.Wall().Now().UnixMicro())
+	trial, err := b.compileAt(n, clock.Wall().Now().UnixMicro())
 	b.AddTrialStep(func(r Row) ([]Row, error) {
 		made, kept, err := trial(operator.RunOf(r))
 		if made != nil {
@@ -75,9 +75,9 @@ func (b *Builder) atBatchTime(n *plan.Node, rows Rows) (Rows, error) {
 	open := func(string) operator.RowProcessor {
 		h := &batchHolder{times: times, limit: limit}
 		h.process = b.EachRunOf(step, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) (err error) {
-			now := times.of(out.Epoch())
+			now := times.timeAfter(out.Epoch())
 			if now != h.now {
-				if h.compute, err = b.computeAt(n, now); err != nil {
+				if h.compute, err = b.compileAt(n, now); err != nil {
 					return err
 				}
 				h.now = now
@@ -118,14 +118,14 @@ func followsWatermark(n *plan.Node) bool {
 // A timedFunc returns the rows that a projection makes of a run, or the positions that a filter keeps.
 type timedFunc func(record.Run) (made *column.Batch, kept []int32, err error)
 
-// computeAt compiles a filter or a projection with a constant in place of the clock.
-func (b *Builder) computeAt(n *plan.Node, micros int64) (timedFunc, error) {
+// compileAt compiles a filter or a projection with a constant in place of the clock.
+func (b *Builder) compileAt(n *plan.Node, micros int64) (timedFunc, error) {
 	fix := func(e *expr.Expr) *expr.Expr { return timefilter.FixClock(e, micros) }
 	if op, ok := n.Op.(plan.Filter); ok {
 		op.Condition = fix(op.Condition)
-		which, err := b.CompileFilter(n, op)
+		selectRows, err := b.CompileFilter(n, op)
 		return func(run record.Run) (*column.Batch, []int32, error) {
-			kept, err := which(run)
+			kept, err := selectRows(run)
 			return nil, kept, err
 		}, err
 	}

@@ -16,7 +16,7 @@ import (
 const ViolationsMetric = "expectation_violations_total"
 
 // AddExpect adds the operator of a constraint. With nets, it judges the net changes of each checkpoint.
-func (b *Builder) AddExpect(n *plan.Node, op plan.Expect, rows Rows, nets bool) (Rows, error) {
+func (b *Builder) AddExpect(n *plan.Node, op plan.Expect, rows Rows, onNetChanges bool) (Rows, error) {
 	t, err := operator.Compile(op.Condition, n.Schema)
 	if err != nil {
 		return rows, err
@@ -50,7 +50,7 @@ func (b *Builder) AddExpect(n *plan.Node, op plan.Expect, rows Rows, nets bool) 
 		}
 		return nil
 	}
-	if !nets {
+	if !onNetChanges {
 		return b.ProcessRuns(rows, n.Name, check), nil
 	}
 	process := b.EachRun(check)

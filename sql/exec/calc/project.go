@@ -42,14 +42,14 @@ func NewBuilder(b *operator.Builder, microBatches bool) *Builder {
 // AddFilter adds the operator of a plan.Filter.
 func (b *Builder) AddFilter(n *plan.Node, op plan.Filter, rows Rows) (Rows, error) {
 	if b.readsBatchTime(n) {
-		return b.atBatchTime(n, rows)
+		return b.addAtBatchTime(n, rows)
 	}
-	which, err := b.CompileFilter(n, op)
+	selectRows, err := b.CompileFilter(n, op)
 	if err != nil {
 		return rows, err
 	}
 	changes, err := operator.NewChangeRouter(n, 1, false, op.Condition)
-	return b.Filter(rows, n.Name, changes, which), err
+	return b.Filter(rows, n.Name, changes, selectRows), err
 }
 
 // CompileFilter returns the function that finds the positions in a run of the rows that a filter keeps.
@@ -58,7 +58,7 @@ func (b *Builder) CompileFilter(n *plan.Node, op plan.Filter) (func(record.Run) 
 	totals := b.totalColumns[n.Inputs[0]]
 	return func(run record.Run) ([]int32, error) {
 		kept, err := t.Program.Rows(run.Pick(t.Reads))
-		if totals.excuse(t, run, err) {
+		if totals.failedOnEmptyAggregate(t, run, err) {
 			return nil, nil
 		}
 		return kept, err
@@ -68,7 +68,7 @@ func (b *Builder) CompileFilter(n *plan.Node, op plan.Filter) (func(record.Run) 
 // AddProject adds the operator of a plan.Project.
 func (b *Builder) AddProject(n *plan.Node, op plan.Project, rows Rows) (Rows, error) {
 	if b.readsBatchTime(n) {
-		return b.atBatchTime(n, rows)
+		return b.addAtBatchTime(n, rows)
 	}
 	terms, err := operator.CompileAll(plan.Exprs(op), n.Inputs[0].Schema)
 	if err != nil {
@@ -94,7 +94,7 @@ func (b *Builder) CompileProject(n *plan.Node, op plan.Project, terms []*operato
 		for i, t := range terms {
 			var err error
 			out.Columns[i], err = t.Eval(in, n.Schema.Fields[i])
-			if err != nil && !deleted && !totals.excuse(t, run, err) {
+			if err != nil && !deleted && !totals.failedOnEmptyAggregate(t, run, err) {
 				return nil, err
 			} else if err != nil {
 				out.Columns[i] = column.NewVector(n.Schema.Fields[i].Type)
@@ -155,7 +155,7 @@ func (b *Builder) AddSample(n *plan.Node, op plan.Sample, rows Rows) (Rows, erro
 	changes, err := operator.NewChangeRouter(n, 1, false)
 	return b.Filter(rows, n.Name, changes, func(run record.Run) (kept []int32, err error) {
 		for i, at := range run.At {
-			if chosen(operator.RowText(Row{Batch: run.Batch, At: at}), op.Share) {
+			if isSampled(operator.RowText(Row{Batch: run.Batch, At: at}), op.Share) {
 				kept = append(kept, int32(i))
 			}
 		}
@@ -163,8 +163,8 @@ func (b *Builder) AddSample(n *plan.Node, op plan.Sample, rows Rows) (Rows, erro
 	}), err
 }
 
-// chosen tells whether a row is among a share of all. Rows that are alike stay or go together.
-func chosen(text string, share float64) bool {
+// isSampled tells whether a row is among a share of all. Rows that are alike stay or go together.
+func isSampled(text string, share float64) bool {
 	h := fnv.New64a()
 	h.Write([]byte(text)) //nolint:errcheck // a hash takes all
 	x := h.Sum64()
@@ -181,7 +181,7 @@ func (b *Builder) AddOnlyDeclared(n *plan.Node, op plan.OnlyDeclared, rows Rows)
 		for i := 0; i < in.Len && !deleted; i++ {
 			members, err := jsoncodec.Members(in.Columns[rest], i)
 			if err == nil && len(members) > 0 {
-				err = undeclared(members, op.Ignore)
+				err = checkUndeclared(members, op.Ignore)
 			}
 			if err != nil {
 				return nil, err
@@ -191,8 +191,8 @@ func (b *Builder) AddOnlyDeclared(n *plan.Node, op plan.OnlyDeclared, rows Rows)
 	})
 }
 
-// undeclared returns an error unless all members of an object are to be ignored.
-func undeclared(members []byte, ignore []string) error {
+// checkUndeclared returns an error unless all members of an object are to be ignored.
+func checkUndeclared(members []byte, ignore []string) error {
 	var names []string
 	_, err := jsoncodec.KeepMembers(nil, members, func(name string) bool {
 		if !slices.Contains(ignore, name) {

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// split adds an operator with several outputs, of which the last is its main one.
-func (b *Builder) split(
+// addMultiOutput adds an operator with several outputs, of which the last is its main one.
+func (b *Builder) addMultiOutput(
 	n *plan.Node, rows Rows, outputs []string, changes *operator.ChangeRouter,
 	choose func(run record.Run) ([]operator.RoutedRow, error),
 ) {
@@ -51,7 +51,7 @@ func (b *Builder) AddRoute(n *plan.Node, op plan.Route, rows Rows) error {
 		return err
 	}
 	changes, err := operator.NewChangeRouter(n, len(op.Outputs()), !op.All, trees...)
-	b.split(n, rows, op.Outputs(), changes, func(run record.Run) ([]operator.RoutedRow, error) {
+	b.addMultiOutput(n, rows, op.Outputs(), changes, func(run record.Run) ([]operator.RoutedRow, error) {
 		return routeRun(run, op, conditions)
 	})
 	return err
@@ -60,28 +60,28 @@ func (b *Builder) AddRoute(n *plan.Node, op plan.Route, rows Rows) error {
 // routeRun chooses the outputs of a run. A condition is evaluated only for the rows that may still go to its output.
 func routeRun(run record.Run, op plan.Route, conditions []*operator.Term) ([]operator.RoutedRow, error) {
 	out := make([]operator.RoutedRow, 0, len(run.At))
-	taken, open := make([]bool, len(run.At)), column.AllRows(len(run.At))
+	matched, candidates := make([]bool, len(run.At)), column.AllRows(len(run.At))
 	for k, t := range conditions {
-		if len(open) == 0 {
+		if len(candidates) == 0 {
 			break
 		}
-		some := record.Run{Batch: run.Batch}
-		for _, i := range open {
-			some.At = append(some.At, run.At[i])
+		subset := record.Run{Batch: run.Batch}
+		for _, i := range candidates {
+			subset.At = append(subset.At, run.At[i])
 		}
-		hits, err := t.Program.Rows(some.Pick(t.Reads))
+		hits, err := t.Program.Rows(subset.Pick(t.Reads))
 		if err != nil {
 			return nil, err
 		}
 		for _, i := range hits {
-			out, taken[open[i]] = append(out, operator.RoutedRow{Index: int(open[i]), Output: k}), true
+			out, matched[candidates[i]] = append(out, operator.RoutedRow{Index: int(candidates[i]), Output: k}), true
 		}
 		if !op.All {
-			open = slices.DeleteFunc(open, func(i int32) bool { return taken[i] })
+			candidates = slices.DeleteFunc(candidates, func(i int32) bool { return matched[i] })
 		}
 	}
-	for i := range taken {
-		if !taken[i] && op.Otherwise != "" {
+	for i := range matched {
+		if !matched[i] && op.Otherwise != "" {
 			out = append(out, operator.RoutedRow{Index: i, Output: len(conditions)})
 		}
 	}
@@ -98,11 +98,11 @@ func (b *Builder) AddSpread(n *plan.Node, op plan.Spread, rows Rows) error {
 	if err != nil {
 		return err
 	}
-	var turn atomic.Uint64
-	b.split(n, rows, op.To, changes, func(run record.Run) ([]operator.RoutedRow, error) {
+	var counter atomic.Uint64
+	b.addMultiOutput(n, rows, op.To, changes, func(run record.Run) ([]operator.RoutedRow, error) {
 		to := make([]operator.RoutedRow, len(run.At))
 		for i, at := range run.At {
-			choice := turn.Add(1) - 1
+			choice := counter.Add(1) - 1
 			if len(by) > 0 {
 				choice = hashColumns(Row{Batch: run.Batch, At: at}, by)
 			}

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A level is one array of a plan.Unnest.
-type level struct {
+// A arrayLevel is one array of a plan.Unnest.
+type arrayLevel struct {
 	array    *operator.Term
 	field    column.Field   // of the array, named as the user wrote it
 	elements *column.Schema // with the column plan.Element
@@ -23,7 +23,7 @@ type level struct {
 
 // AddUnnest adds the operator that makes a row of each element of nested arrays.
 func (b *Builder) AddUnnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, error) {
-	var levels []level
+	var levels []arrayLevel
 	schema := n.Inputs[0].Schema
 	for _, array := range op.Arrays {
 		t, err := operator.Compile(array, schema)
@@ -31,7 +31,7 @@ func (b *Builder) AddUnnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, erro
 			return rows, err
 		}
 		schema = plan.ElementSchema(t.Program.Type())
-		levels = append(levels, level{t, column.Col(array.String(), t.Program.Type()), schema})
+		levels = append(levels, arrayLevel{t, column.Col(array.String(), t.Program.Type()), schema})
 	}
 	expand := func(run record.Run, size *operator.Expansion) (*column.Batch, []int32, error) {
 		elements, parents, err := flatten(levels, run.Pick(levels[0].array.Reads))
@@ -105,7 +105,7 @@ func unnestDelete(
 }
 
 // flatten returns the elements of the innermost arrays, and for each the row of the batch that it comes from.
-func flatten(levels []level, in *column.Batch) (elements *column.Vector, parents []int32, err error) {
+func flatten(levels []arrayLevel, in *column.Batch) (elements *column.Vector, parents []int32, err error) {
 	parents = column.AllRows(in.Len)
 	for _, l := range levels {
 		arrays, err := l.array.Eval(in, l.field)
@@ -127,7 +127,7 @@ func flatten(levels []level, in *column.Batch) (elements *column.Vector, parents
 	return elements, parents, nil
 }
 
-func (l *level) appendElements(to, arrays *column.Vector, i int) error {
+func (l *arrayLevel) appendElements(to, arrays *column.Vector, i int) error {
 	if arrays.Type.Kind == column.KindList {
 		for k := arrays.Offsets[i]; k < arrays.Offsets[i+1] && !arrays.Null(i); k++ {
 			to.AppendFrom(arrays.Children[0], int(k))
@@ -152,10 +152,10 @@ func (l *level) appendElements(to, arrays *column.Vector, i int) error {
 }
 
 // elementRows makes the rows of a plan.Unnest. With beside they have the columns of their parents, too.
-func elementRows(schema *column.Schema, beside bool, run record.Run, elements *column.Vector, parents []int32) *column.Batch {
+func elementRows(schema *column.Schema, withParents bool, run record.Run, elements *column.Vector, parents []int32) *column.Batch {
 	made := &column.Batch{Schema: schema, Len: elements.Len}
 	switch {
-	case beside:
+	case withParents:
 		at := make([]int32, len(parents))
 		for i, parent := range parents {
 			at[i] = run.At[parent]

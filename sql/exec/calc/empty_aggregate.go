@@ -20,9 +20,9 @@ import (
 
 // A totalColumn holds a result of an aggregate without GROUP BY.
 type totalColumn struct {
-	of       *plan.Node // the aggregate; nil for any other column
-	counts   bool       // it is 0 over no rows, and not null
-	computed bool       // by a projection of such results
+	aggregate   *plan.Node // the aggregate; nil for any other column
+	zeroIfEmpty bool       // it is 0 over no rows, and not null
+	computed    bool       // by a projection of such results
 }
 
 // totalColumns has an element for each column of a node.
@@ -39,15 +39,15 @@ func totalColumnsOf(p *plan.Plan) map[*plan.Node]totalColumns {
 		all[n] = own
 		for _, in := range n.Inputs {
 			for i, total := range all[in] {
-				if total.of != nil {
-					own.inherit(n, in.Schema.Fields[i].Name, total)
+				if total.aggregate != nil {
+					own.propagate(n, in.Schema.Fields[i].Name, total)
 				}
 			}
 		}
 		if op, ok := n.Op.(plan.Aggregate); ok && op.Window == nil && hasSeedRow(n.Inputs[0]) {
 			for _, c := range op.Calls {
 				if c.Filter != nil { // which excludes the seed row
-					own[n.Schema.Index(c.Name)] = totalColumn{of: n, counts: c.Function == "count"}
+					own[n.Schema.Index(c.Name)] = totalColumn{aggregate: n, zeroIfEmpty: c.Function == "count"}
 				}
 			}
 		}
@@ -55,8 +55,8 @@ func totalColumnsOf(p *plan.Plan) map[*plan.Node]totalColumns {
 	return all
 }
 
-// inherit marks the columns of a node that come from a column of its input.
-func (all totalColumns) inherit(n *plan.Node, name string, total totalColumn) {
+// propagate marks the columns of a node that come from a column of its input.
+func (all totalColumns) propagate(n *plan.Node, name string, total totalColumn) {
 	op, projects := n.Op.(plan.Project)
 	i := n.Schema.Index(name)
 	if i >= 0 && !projects {
@@ -68,7 +68,7 @@ func (all totalColumns) inherit(n *plan.Node, name string, total totalColumn) {
 		case c.Value.Op == "col":
 			all[i] = total
 		default:
-			all[i] = totalColumn{of: total.of, counts: true, computed: true}
+			all[i] = totalColumn{aggregate: total.aggregate, zeroIfEmpty: true, computed: true}
 		}
 	}
 }
@@ -84,21 +84,21 @@ func hasSeedRow(n *plan.Node) bool {
 	return false
 }
 
-// excuse reports whether a term has failed on a single row in which it reads an aggregate that has counted nothing.
-func (all totalColumns) excuse(t *operator.Term, run record.Run, err error) bool {
+// failedOnEmptyAggregate reports whether a term has failed on a single row in which it reads an aggregate that has counted nothing.
+func (all totalColumns) failedOnEmptyAggregate(t *operator.Term, run record.Run, err error) bool {
 	if err == nil || len(run.At) != 1 || udf.IsFailure(err) {
 		return false
 	}
 	counted := map[*plan.Node]bool{}
 	for i, total := range all {
-		if total.of == nil || total.computed && !t.Reads[i] || run.Batch.Columns[i].Null(int(run.At[0])) {
+		if total.aggregate == nil || total.computed && !t.Reads[i] || run.Batch.Columns[i].Null(int(run.At[0])) {
 			continue
 		}
 		order, ok := column.ScalarAt(run.Batch.Columns[i], int(run.At[0])).Compare(column.Scalar{Kind: column.IntScalar})
-		counted[total.of] = counted[total.of] || !total.counts || !ok || order != 0
+		counted[total.aggregate] = counted[total.aggregate] || !total.zeroIfEmpty || !ok || order != 0
 	}
 	for i, total := range all {
-		if total.of != nil && t.Reads[i] && !counted[total.of] {
+		if total.aggregate != nil && t.Reads[i] && !counted[total.aggregate] {
 			return true
 		}
 	}
