@@ -14,11 +14,11 @@ import (
 // these states, so their operators combine changes until the barrier. This file decides which nodes do that, and
 // package changelog has their buffers.
 
-// changesAsRead reports whether each change of a node is that of a record in a source, and no intermediate result.
-func changesAsRead(n *plan.Node) bool {
+// hasOnlySourceChanges reports whether each change of a node is that of a record in a source, and no intermediate result.
+func hasOnlySourceChanges(n *plan.Node) bool {
 	switch n.Op.(type) {
 	case plan.Scan, plan.Normalize, plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Explode:
-		return !slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return !changesAsRead(in) })
+		return !slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return !hasOnlySourceChanges(in) })
 	}
 	return false
 }
@@ -30,12 +30,12 @@ func (o *Opener) NeedsNetChanges(n *plan.Node) bool {
 	}
 	switch op := n.Op.(type) {
 	case plan.Expect: // a bad record is rejected at once, while its position in the source is known
-		return op.OnViolation != plan.RejectRow || !changesAsRead(n)
+		return op.OnViolation != plan.RejectRow || !hasOnlySourceChanges(n)
 	case plan.Upserts:
 		return slices.ContainsFunc(operator.ReadersOf(o.plan, n), o.writesExactlyOnce)
 	case plan.Write:
 		logsChanges := op.Format != nil && op.Format.Name == record.Debezium
-		return logsChanges && !changesAsRead(n.Inputs[0]) && o.writesExactlyOnce(n)
+		return logsChanges && !hasOnlySourceChanges(n.Inputs[0]) && o.writesExactlyOnce(n)
 	}
 	return false
 }
@@ -52,9 +52,9 @@ func (o *Opener) writesExactlyOnce(n *plan.Node) bool {
 
 // The ways in which the rows of a scan reach a node.
 const (
-	inAnyWay  = 1 << iota
-	asPartner // an outer join pads other rows while they are missing
-	asPadded  // an outer join pads them
+	reaches          = 1 << iota
+	reachesAsPartner // an outer join pads other rows while they are missing
+	reachesAsPadded  // an outer join pads them
 )
 
 // DelaysCheckpoints reports whether checkpoints must wait for the first snapshot or the backlog of a scan, because a
@@ -62,7 +62,7 @@ const (
 //
 // A stream whose own rows are padded does not wait, because it would read on to rows that are newer than the partners.
 func (o *Opener) DelaysCheckpoints(scan *plan.Node, snapshot bool) bool {
-	ways := map[*plan.Node]int{scan: inAnyWay}
+	ways := map[*plan.Node]int{scan: reaches}
 	for _, n := range o.plan.Nodes {
 		join, _ := n.Op.(plan.Join)
 		padsLeft, padsRight := join.Kind.Pads()
@@ -71,17 +71,17 @@ func (o *Opener) DelaysCheckpoints(scan *plan.Node, snapshot bool) bool {
 			switch {
 			case ways[in] == 0:
 			case side == 1 && padsLeft, side == 0 && padsRight:
-				ways[n] |= asPartner
+				ways[n] |= reachesAsPartner
 			case padsLeft || padsRight:
-				ways[n] |= asPadded
+				ways[n] |= reachesAsPadded
 			}
 		}
 		constraint, _ := n.Op.(plan.Expect)
 		fails := ways[n] != 0 && constraint.OnViolation == plan.FailJob
-		partner := ways[n]&asPartner != 0
-		waits := fails && (partner || ways[n]&asPadded == 0)
+		partner := ways[n]&reachesAsPartner != 0
+		waits := fails && (partner || ways[n]&reachesAsPadded == 0)
 		if snapshot {
-			waits = partner || fails && !changesAsRead(n)
+			waits = partner || fails && !hasOnlySourceChanges(n)
 		}
 		if waits && o.NeedsNetChanges(n) {
 			return true

@@ -20,14 +20,14 @@ type Opener struct {
 	Queue         *spec.Output   // the sink of dead letters, or nil
 	QueueFailover []*spec.Output // its failover sinks
 
-	plan      *plan.Plan
-	sources   []spec.NamedInput // that were opened so far
-	envelopes bool              // rows have the key and the headers of their records
+	plan         *plan.Plan
+	sources      []spec.NamedInput // that were opened so far
+	hasEnvelopes bool              // rows have the key and the headers of their records
 }
 
 // NewOpener returns an opener that has opened nothing yet.
 func NewOpener(p *plan.Plan, connectors *spec.Registry) *Opener {
-	return &Opener{Connectors: connectors, plan: p, envelopes: slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool {
+	return &Opener{Connectors: connectors, plan: p, hasEnvelopes: slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool {
 		scan, _ := n.Op.(plan.Scan)
 		return scan.Envelopes
 	})}
@@ -69,7 +69,7 @@ func (o *Opener) OpenSink(c plan.Connector, rows spec.Rows) (*spec.Output, error
 	if s == nil {
 		return nil, fmt.Errorf("this weir has no sink %q", c.Name)
 	}
-	rows.Sources, rows.Envelopes = o.sources, o.envelopes
+	rows.Sources, rows.Envelopes = o.sources, o.hasEnvelopes
 	return s.Open(c.Options, rows)
 }
 
@@ -81,14 +81,14 @@ func (o *Opener) OpenChain(n *plan.Node, op plan.Write) (chain []*spec.Output, e
 		if err != nil {
 			return nil, err
 		}
-		dropColumns(out, op.Switch)
+		setDroppedColumns(out, op.Switch)
 		chain = append(chain, out)
 	}
 	return chain, nil
 }
 
-// dropColumns tells a sink that would keep them which columns its earlier queries wrote.
-func dropColumns(out *spec.Output, s *plan.Switch) {
+// setDroppedColumns tells a sink that would keep them which columns its earlier queries wrote.
+func setDroppedColumns(out *spec.Output, s *plan.Switch) {
 	if s != nil && len(s.Dropped) > 0 && out.Sink.Stores(spec.DroppedOption) {
 		names, _ := json.Marshal(s.Dropped) // strings cannot fail
 		out.Options[spec.DroppedOption] = string(names)
