@@ -32,8 +32,8 @@ type Builder struct {
 	Python     *udf.Runtime
 }
 
-// askTimeout is how long one answer of another system may take.
-const askTimeout = 30 * time.Second
+// callTimeout is how long one answer of another system may take.
+const callTimeout = 30 * time.Second
 
 // packed is a row with its schema, as it travels between processes.
 type packed []byte
@@ -69,8 +69,8 @@ func callInOrder(rows Rows, name string, f func(ctx context.Context, r Row) (Row
 	}, append(options, stream.InOrder())...)
 }
 
-// retried calls ask until it succeeds or no try is left.
-func retried(ctx context.Context, r plan.Retry, timeout time.Duration, ask func(ctx context.Context) error) error {
+// callWithRetries calls ask until it succeeds or no try is left.
+func callWithRetries(ctx context.Context, r plan.Retry, timeout time.Duration, ask func(ctx context.Context) error) error {
 	loop := retry.Spread(r.Times, r.Within).Start(clock.Wall())
 	for {
 		one, cancel := context.WithTimeout(ctx, timeout)
@@ -94,22 +94,22 @@ func (b *Builder) AddThrottle(n *plan.Node, op plan.Throttle, rows Rows) Rows {
 	if b.Test {
 		return rows
 	}
-	turn, ahead := turns(op.Rows, op.Per)
-	wait := paced(turn)
+	interval, inFlight := pacing(op.Rows, op.Per)
+	wait := newRateLimiter(interval)
 	pass := func(ctx context.Context, r Row) (Row, error) { return r, wait(ctx) }
-	rows = callInOrder(rows, n.Name, pass, stream.Capacity(ahead), stream.Timeout(max(time.Minute, 2*op.Per)))
+	rows = callInOrder(rows, n.Name, pass, stream.Capacity(inFlight), stream.Timeout(max(time.Minute, 2*op.Per)))
 	return b.KeepOrder(n, rows.Parallelism(1))
 }
 
-// turns returns how long each row has at a rate, and how many wait for their turns at once: a turn may be shorter
+// pacing returns how long each row has at a rate, and how many wait for their turns at once: a turn may be shorter
 // than a timer or a call takes.
-func turns(rows int, per time.Duration) (turn time.Duration, ahead int) {
-	turn = per / time.Duration(rows)
-	return turn, 1 + int(min(99, 10*time.Millisecond/max(turn, 1)))
+func pacing(rows int, per time.Duration) (interval time.Duration, inFlight int) {
+	interval = per / time.Duration(rows)
+	return interval, 1 + int(min(99, 10*time.Millisecond/max(interval, 1)))
 }
 
-// paced returns what waits for the next turn, one each interval.
-func paced(interval time.Duration) func(ctx context.Context) error {
+// newRateLimiter returns what waits for the next turn, one each interval.
+func newRateLimiter(interval time.Duration) func(ctx context.Context) error {
 	var mu sync.Mutex
 	var next time.Duration
 	wall := clock.Wall()

@@ -28,7 +28,7 @@ func TestTurns(t *testing.T) {
 		turn  time.Duration
 		ahead int
 	}{{1, 10 * time.Second, 10 * time.Second, 1}, {50, time.Second, 20 * time.Millisecond, 1}, {1000, time.Second, time.Millisecond, 11}, {3_000_000, time.Minute, 20 * time.Microsecond, 100}, {2_000_000_000, time.Second, 0, 100}} {
-		if turn, ahead := turns(tt.rows, tt.per); turn != tt.turn || ahead != tt.ahead {
+		if turn, ahead := pacing(tt.rows, tt.per); turn != tt.turn || ahead != tt.ahead {
 			t.Errorf("%d rows in %s: a turn of %s, %d at once, want %s and %d", tt.rows, tt.per, turn, ahead, tt.turn, tt.ahead)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 // A credential returns a setting of a step that may refer to secrets. ctx is that of a call of the step.
 type credential func(ctx context.Context) secret.Value
 
-// credential declares a setting as a parameter of the job, whose references the node resolves.
-func (b *Builder) credential(step, text string) credential {
+// declareCredential declares a setting as a parameter of the job, whose references the node resolves.
+func (b *Builder) declareCredential(step, text string) credential {
 	if text == "" {
 		return plainCredential("")
 	}
@@ -33,7 +33,7 @@ func (b *Builder) addCredentials(q *requester, step, bearer string) {
 		if !strings.Contains(text, "secret:") && !strings.Contains(text, "env:") {
 			return plainCredential(text)
 		}
-		return b.credential(step, text)
+		return b.declareCredential(step, text)
 	}
 	headers := map[string]credential{}
 	for name, text := range q.Headers {

@@ -25,33 +25,33 @@ const copyTimeout = time.Hour
 // AddLookup adds the operators of a step that enriches rows from a query, a request, a file or a table.
 func (b *Builder) AddLookup(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
 	if op.Query != nil {
-		return b.rowQuery(n, op, rows)
+		return b.addRowQuery(n, op, rows)
 	}
 	if op.Request != nil {
-		return b.request(n, op, rows)
+		return b.addRequest(n, op, rows)
 	}
-	timeout := askTimeout
+	timeout := callTimeout
 	if op.Table != "" {
 		timeout = copyTimeout
 	}
-	return b.lookupWith(n, n.Schema.Index(op.By), b.finder(n.Name, op), false, timeout, rows), nil
+	return b.addLookupByColumn(n, n.Schema.Index(op.By), b.newFinder(n.Name, op), false, timeout, rows), nil
 }
 
-// lookupWith adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
-func (b *Builder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows) Rows {
+// addLookupByColumn adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
+func (b *Builder) addLookupByColumn(n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows) Rows {
 	b.StopTrial()
 	find = b.withRetries(find, timeout)
-	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		value := r.Value(by)
 		if (deleted || skipNulls) && value.Kind == column.NullScalar {
 			return nil, nil
 		}
 		return find(ctx, value.Text())
-	}, b.lookupTries(timeout)...)
+	}, b.retryOptions(timeout)...)
 }
 
-// lookupTries returns how a call is repeated. With a retry policy, withRetries does that.
-func (b *Builder) lookupTries(timeout time.Duration) []stream.CallOption {
+// retryOptions returns how a call is repeated. With a retry policy, withRetries does that.
+func (b *Builder) retryOptions(timeout time.Duration) []stream.CallOption {
 	if b.Retry.Times > 0 {
 		allTries := b.Retry.Within + time.Duration(b.Retry.Times+2)*timeout
 		return []stream.CallOption{stream.Tries(1), stream.Timeout(allTries)}
@@ -59,8 +59,8 @@ func (b *Builder) lookupTries(timeout time.Duration) []stream.CallOption {
 	return []stream.CallOption{stream.Tries(5), stream.Timeout(timeout)}
 }
 
-// addFound adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.
-func (b *Builder) addFound(
+// addEnrichment adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.
+func (b *Builder) addEnrichment(
 	n *plan.Node, rows Rows, find func(ctx context.Context, r Row, deleted bool) (*Row, error),
 	tries ...stream.CallOption,
 ) Rows {
@@ -72,7 +72,7 @@ func (b *Builder) addFound(
 		}
 		var made *column.Batch
 		if err == nil || deleted {
-			made, err = joined(n.Schema, r, found, deleted)
+			made, err = appendFound(n.Schema, r, found, deleted)
 		}
 		if err != nil {
 			made = textRow(failureSchema, secret.Redact(err.Error()), operator.RowText(r))
@@ -100,7 +100,7 @@ func (b *Builder) withRetries(find finder, timeout time.Duration) finder {
 	}
 	return func(ctx context.Context, value string) (found *Row, err error) {
 		var bad error
-		err = retried(ctx, b.Retry, timeout, func(ctx context.Context) (err error) {
+		err = callWithRetries(ctx, b.Retry, timeout, func(ctx context.Context) (err error) {
 			found, err = find(ctx, value)
 			if isBadRow(err) {
 				bad, err = err, nil
@@ -130,8 +130,8 @@ func textRow(schema *column.Schema, values ...string) *column.Batch {
 	return made
 }
 
-// joined puts the columns that were found, or nulls, behind those of a row. In a delete, any of them may be null.
-func joined(to *column.Schema, r Row, found *Row, deleted bool) (*column.Batch, error) {
+// appendFound puts the columns that were found, or nulls, behind those of a row. In a delete, any of them may be null.
+func appendFound(to *column.Schema, r Row, found *Row, deleted bool) (*column.Batch, error) {
 	made := &column.Batch{Schema: to, Len: 1}
 	for _, c := range r.Batch.Columns {
 		v := column.NewVector(c.Type)

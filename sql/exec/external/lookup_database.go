@@ -46,9 +46,9 @@ func splitParts(list []byte) (parts [][]byte) {
 	return parts
 }
 
-// databaseLookup adds the operators of a lookup join with a table of a database. The first ones add the column of
+// addDatabaseJoin adds the operators of a lookup join with a table of a database. The first ones add the column of
 // matchesSchema to each left row, and the last one makes pairs of that.
-func (b *Builder) databaseLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+func (b *Builder) addDatabaseJoin(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
 	b.StopTrial()
 	j, encode, err := join.NewTable(n, op, table)
 	if err != nil {
@@ -62,12 +62,12 @@ func (b *Builder) databaseLookup(n *plan.Node, op plan.Join, table plan.LookupTa
 	}
 	find := matchFinder(query, encode)
 	if table.Keep > 0 {
-		find = cached(table.Keep, find)
+		find = withCache(table.Keep, find)
 	}
-	find = b.withRetries(find, askTimeout)
+	find = b.withRetries(find, callTimeout)
 	widened := *n
 	widened.Schema = column.NewSchema(slices.Concat(left.Fields, matchesSchema.Fields)...)
-	rows = b.addFound(&widened, rows, func(ctx context.Context, r Row, _ bool) (*Row, error) {
+	rows = b.addEnrichment(&widened, rows, func(ctx context.Context, r Row, _ bool) (*Row, error) {
 		key, ok := j.KeyOf(r)
 		if !ok {
 			return nil, nil
@@ -81,7 +81,7 @@ func (b *Builder) databaseLookup(n *plan.Node, op plan.Join, table plan.LookupTa
 			request = appendPart(request, []byte(value.Text()))
 		}
 		return find(ctx, string(request))
-	}, append(b.lookupTries(askTimeout), stream.Capacity(queriesAtOnce))...)
+	}, append(b.retryOptions(callTimeout), stream.Capacity(maxQueries))...)
 	return stream.ProcessMany(rows, n.Name+" pairs", func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			m, found := join.NewMatches(len(run.At)), run.Batch.Columns[len(left.Fields)]
@@ -141,7 +141,7 @@ func (b *Builder) openLookup(step string, table plan.LookupTable, keys []string)
 	}
 	password := plainCredential(in.Options["password"])
 	if secret.Refers(in.Options["password"]) {
-		password = b.credential(step, in.Options["password"])
+		password = b.declareCredential(step, in.Options["password"])
 	}
 	var columns []string
 	for _, f := range table.Columns.Fields {

@@ -24,25 +24,25 @@ import (
 func (b *Builder) AddLookupJoin(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
 	switch {
 	case table.URL != "":
-		return b.serviceLookup(n, op, table, rows)
+		return b.addServiceJoin(n, op, table, rows)
 	case table.Database.Name != "":
-		return b.databaseLookup(n, op, table, rows)
+		return b.addDatabaseJoin(n, op, table, rows)
 	}
-	return b.tableLookup(n, op, table, rows)
+	return b.addTableJoin(n, op, table, rows)
 }
 
-// tableLookup adds the operator of a lookup join with a Delta table.
-func (b *Builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+// addTableJoin adds the operator of a lookup join with a Delta table.
+func (b *Builder) addTableJoin(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
 	j, encode, err := join.NewTable(n, op, table)
 	if err != nil {
 		return rows, err
 	}
 	// A subtask takes over an update that is at most a quarter of the TTL old, and keeps it for the rest.
-	shared := b.copyOf(table.Table, table.Columns.Fields, table.Keep/4, tablecopy.Options{
+	shared := b.newSharedCopy(table.Table, table.Columns.Fields, table.Keep/4, tablecopy.Options{
 		Encode: encode, Volatile: join.IsRightVolatile(n.Inputs[1]),
 	})
 	if table.Keep == 0 {
-		shared.fresh = plan.MaxDuration
+		shared.maxAge = plan.MaxDuration
 	}
 	load := func(ctx context.Context) (*tablecopy.Copy, error) {
 		c, err := shared.update(ctx)
@@ -54,12 +54,12 @@ func (b *Builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable
 	return stream.ProcessFresh(rows, n.Name, load, table.Keep-table.Keep/4, j.Process), nil
 }
 
-// serviceLookup adds the operators of a lookup join with an HTTP service, which has one key and no other condition. The
+// addServiceJoin adds the operators of a lookup join with an HTTP service, which has one key and no other condition. The
 // key of an answer is the one that was asked for.
-func (b *Builder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupTable, rows Rows) (Rows, error) {
+func (b *Builder) addServiceJoin(n *plan.Node, op plan.Join, service plan.LookupTable, rows Rows) (Rows, error) {
 	above, table, err := join.CompileRight(n.Inputs[1])
 	key := table.Schema.Index(n.Inputs[1].Origin(op.RightKeys[0]))
-	ask := b.finder(n.Name, plan.Lookup{Key: service.Parameter, Add: table.Schema.Fields, URL: service.URL, Bearer: service.Bearer, Keep: service.Keep})
+	ask := b.newFinder(n.Name, plan.Lookup{Key: service.Parameter, Add: table.Schema.Fields, URL: service.URL, Bearer: service.Bearer, Keep: service.Keep})
 	find := func(ctx context.Context, value string) (*Row, error) {
 		keys := column.NewVector(table.Schema.Fields[key].Type)
 		if x, ok := column.TextOf(value).Cast(keys.Type); !ok || !keys.AppendScalar(x) {
@@ -80,15 +80,15 @@ func (b *Builder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupT
 		}
 		return &Row{Batch: made}, nil
 	}
-	return b.lookupWith(n, n.Schema.Index(op.LeftKeys[0]), find, true, askTimeout, rows), err
+	return b.addLookupByColumn(n, n.Schema.Index(op.LeftKeys[0]), find, true, callTimeout, rows), err
 }
 
 // A sharedCopy is the copy of a lookup table for all subtasks of an operator in a process. It is updated only when rows
 // need it, so an idle job makes no requests, and it is removed when the attempt ends.
 type sharedCopy struct {
-	opts  tablecopy.Options
-	fresh time.Duration // for which an update also serves the other subtasks
-	clock clock.Clock
+	opts   tablecopy.Options
+	maxAge time.Duration // for which an update also serves the other subtasks
+	clock  clock.Clock
 
 	mu        sync.Mutex // guards the rest, and is held during an update
 	copy      *tablecopy.Copy
@@ -96,8 +96,8 @@ type sharedCopy struct {
 	updatedAt time.Duration
 }
 
-// copyOf completes the options for some columns of a table in the lake.
-func (b *Builder) copyOf(name string, columns []column.Field, fresh time.Duration, o tablecopy.Options) *sharedCopy {
+// newSharedCopy completes the options for some columns of a table in the lake.
+func (b *Builder) newSharedCopy(name string, columns []column.Field, maxAge time.Duration, o tablecopy.Options) *sharedCopy {
 	root, open := b.Lake, tablestore.NewOpener(b.Connectors.LakeStores())
 	for _, f := range columns {
 		o.Columns = append(o.Columns, f.Name)
@@ -113,13 +113,13 @@ func (b *Builder) copyOf(name string, columns []column.Field, fresh time.Duratio
 		}
 		return deltalake.Open(ctx, store, deltalake.TableOptions{ForgetRemoved: true})
 	}
-	return &sharedCopy{opts: o, fresh: fresh, clock: clock.Wall()}
+	return &sharedCopy{opts: o, maxAge: maxAge, clock: clock.Wall()}
 }
 
 func (s *sharedCopy) update(ctx context.Context) (*tablecopy.Copy, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.loaded && s.clock.Monotonic()-s.updatedAt < s.fresh {
+	if s.loaded && s.clock.Monotonic()-s.updatedAt < s.maxAge {
 		return s.copy, nil
 	}
 	if s.copy == nil {

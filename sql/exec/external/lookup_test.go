@@ -73,7 +73,7 @@ func TestEnrichFollowsTable(t *testing.T) {
 	lake, table := factTable(t, fact{K: 1, V: 10})
 	b := &Builder{Lake: lake}
 	op := plan.Lookup{Table: "dim", Key: "BK", Add: []column.Field{column.Col("bv", plantest.Long)}, Keep: -1}
-	find := b.finder("step", op)
+	find := b.newFinder("step", op)
 	if row, err := find(t.Context(), "11"); row != nil || err != nil {
 		t.Fatalf("got %v, %v", row, err)
 	}
@@ -86,7 +86,7 @@ func TestEnrichFollowsTable(t *testing.T) {
 			t.Fatalf("after %v: got %v, %v", f, row, err)
 		}
 	}
-	_, err := b.finder("step", op)(t.Context(), "1")
+	_, err := b.newFinder("step", op)(t.Context(), "1")
 	if err == nil || !strings.Contains(err.Error(), `two rows have the BK "11"`) {
 		t.Errorf("the first load: %v", err)
 	}
@@ -102,7 +102,7 @@ func TestLookupFileIsCounted(t *testing.T) {
 	for limit, fits := range map[int64]bool{64 << 10: false, 256 << 10: true} {
 		var failure error
 		account := jobmem.NewPool(jobmem.Limits{Process: limit}, "").Open(func(err error) { failure = err })
-		find := new(Builder).finder("step", op)
+		find := new(Builder).newFinder("step", op)
 		for range 3 {
 			row, err := find(jobmem.NewContext(t.Context(), account.Operator("step", 0)), "a")
 			if (row != nil) != fits || !errors.Is(err, failure) {

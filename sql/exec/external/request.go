@@ -27,25 +27,25 @@ import (
 )
 
 const (
-	requestRetries = 4
-	firstPause     = 250 * time.Millisecond
-	longestPause   = time.Minute
+	defaultRetries = 4
+	initialBackoff = 250 * time.Millisecond
+	maxBackoff     = time.Minute
 )
 
 // A requester sends the request of each row.
 type requester struct {
 	plan.Request
-	address   string
-	template  *webrequest.Template
-	header    http.Header
-	client    *http.Client
-	authorize func(*http.Request) // adds the user's headers and bearer token
-	password  credential
-	tokens    func(context.Context) *webrequest.Tokens
-	policy    retry.Policy
-	givesUp   bool           // a row whose last try fails is a bad record
-	added     *column.Schema // all nullable
-	fields    *column.Schema // those of added that come from a JSON response
+	address    string
+	template   *webrequest.Template
+	header     http.Header
+	client     *http.Client
+	authorize  func(*http.Request) // adds the user's headers and bearer token
+	password   credential
+	tokens     func(context.Context) *webrequest.Tokens
+	policy     retry.Policy
+	rejectsRow bool           // a row whose last try fails is a bad record
+	added      *column.Schema // all nullable
+	fields     *column.Schema // those of added that come from a JSON response
 }
 
 // A response has at most one byte more than the limit.
@@ -55,19 +55,19 @@ type response struct {
 	body   []byte
 }
 
-func (r *response) refusal() error {
+func (r *response) statusError() error {
 	return fmt.Errorf("the server answers %d %s (%.200q)", r.status, http.StatusText(r.status), secret.Redact(string(r.body)))
 }
 
-func (b *Builder) request(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
+func (b *Builder) addRequest(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
 	b.StopTrial()
 	q, err := b.newRequester(n.Name, op)
 	if err != nil {
 		return rows, err
 	}
 	const exchanges = 6 // of one try with OAuth 2.0: twice the request, each after up to two requests for a token
-	limit := b.Retry.Within + time.Duration(q.Retries+1)*(exchanges*q.Timeout+longestPause)
-	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+	limit := b.Retry.Within + time.Duration(q.Retries+1)*(exchanges*q.Timeout+maxBackoff)
+	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		if deleted {
 			return nil, nil
 		}
@@ -100,12 +100,12 @@ func (b *Builder) newRequester(step string, op plan.Lookup) (*requester, error) 
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
 	q.client = &http.Client{Timeout: q.Timeout, Transport: transport, CheckRedirect: keepMethod}
 
-	q.givesUp = b.Retry.Times > 0 && b.Action != plan.Fail
-	q.policy = retry.Policy{First: firstPause, Max: longestPause}
+	q.rejectsRow = b.Retry.Times > 0 && b.Action != plan.Fail
+	q.policy = retry.Policy{First: initialBackoff, Max: maxBackoff}
 	if q.Retries < 0 && b.Retry.Times > 0 {
 		q.Retries, q.policy = b.Retry.Times, retry.Spread(b.Retry.Times, b.Retry.Within)
 	} else if q.Retries < 0 {
-		q.Retries = requestRetries
+		q.Retries = defaultRetries
 	}
 	q.policy.Tries = q.Retries + 1
 	return q, nil
@@ -121,7 +121,7 @@ func keepMethod(to *http.Request, via []*http.Request) error {
 
 // find returns the added columns for a row.
 func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
-	req, err := q.build(ctx, r)
+	req, err := q.buildRequest(ctx, r)
 	if err != nil {
 		return nil, badRowError{err}
 	}
@@ -140,14 +140,14 @@ func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
 		case err != nil:
 		case !webrequest.Transient(got.status), last && q.Status != "":
 			requests.Report(system, nil)
-			return q.read(got)
+			return q.readResponse(got)
 		default:
-			wait, err = min(webrequest.RetryAfter(got.header, wall.Now()), longestPause), got.refusal()
+			wait, err = min(webrequest.RetryAfter(got.header, wall.Now()), maxBackoff), got.statusError()
 		}
 		requests.Report(system, fmt.Errorf("%s: %w", q.address, err))
 		if last {
 			err = fmt.Errorf("%s: %w (tried %d times)", q.address, err, loop.Try())
-			if q.givesUp {
+			if q.rejectsRow {
 				err = badRowError{err}
 			}
 			return nil, err
@@ -191,8 +191,8 @@ func (v *rowValues) text(name string) (string, bool) {
 	return v.members.Value(name)
 }
 
-// build returns the request for a row, or what is wrong with the row.
-func (q *requester) build(ctx context.Context, r Row) (*http.Request, error) {
+// buildRequest returns the request for a row, or what is wrong with the row.
+func (q *requester) buildRequest(ctx context.Context, r Row) (*http.Request, error) {
 	values, body := &rowValues{row: r}, ""
 	address, err := q.template.Fill(values.text)
 	if err != nil {
@@ -241,17 +241,17 @@ func (q *requester) send(req *http.Request) (_ *response, err error) {
 	return &response{res.StatusCode, res.Header, body}, err
 }
 
-// read judges the status of the final response, and returns its columns.
-func (q *requester) read(got *response) (*Row, error) {
+// readResponse judges the status of the final response, and returns its columns.
+func (q *requester) readResponse(got *response) (*Row, error) {
 	switch s := got.status; {
 	case s < http.StatusMultipleChoices, q.Status != "":
 	case (s == http.StatusNotFound || s == http.StatusGone) && len(q.fields.Fields) > 0:
 	case s < http.StatusBadRequest:
-		return nil, fmt.Errorf("%s: %w: set url to the target of the redirect", q.address, got.refusal())
+		return nil, fmt.Errorf("%s: %w: set url to the target of the redirect", q.address, got.statusError())
 	case s == http.StatusUnauthorized, s == http.StatusForbidden: // every row would be a bad record
-		return nil, fmt.Errorf("%s: %w: check bearer, user, oauth2 or headers", q.address, got.refusal())
+		return nil, fmt.Errorf("%s: %w: check bearer, user, oauth2 or headers", q.address, got.statusError())
 	default:
-		return nil, badRowError{got.refusal()}
+		return nil, badRowError{got.statusError()}
 	}
 	made, err := q.columns(got)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// queriesAtOnce limits the connections of a subtask.
-const queriesAtOnce = 4
+// maxQueries limits the connections of a subtask.
+const maxQueries = 4
 
 // A queryFunc runs a statement with parameters, of which nil is null, and passes on its rows. It is safe for concurrent
 // use. An error that the parameters cause is a parameterError.
@@ -33,7 +33,7 @@ type parameterError interface {
 	BadParameter()
 }
 
-func (b *Builder) rowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
+func (b *Builder) addRowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
 	b.StopTrial()
 	driver, ok := b.Connectors.SourceDrivers()[op.Query.Database].(querier)
 	if !ok {
@@ -54,14 +54,14 @@ func (b *Builder) rowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error
 		mu.Unlock()
 		return query(ctx, sql, parameters, rows)
 	}
-	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		if deleted {
 			return nil, nil
 		}
 		find := func(ctx context.Context, _ string) (*Row, error) { return queryRow(ctx, run, op, r) }
-		find = b.withRetries(find, askTimeout)
+		find = b.withRetries(find, callTimeout)
 		return find(ctx, "")
-	}, append(b.lookupTries(askTimeout), stream.Capacity(queriesAtOnce))...), nil
+	}, append(b.retryOptions(callTimeout), stream.Capacity(maxQueries))...), nil
 }
 
 // queryRow returns the result for a row, as one column with an array of objects.

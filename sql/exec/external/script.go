@@ -21,18 +21,18 @@ var answerSchema = column.NewSchema(column.Col("answer", column.Of(column.KindSt
 // AddScript adds the operators that pass each row through a command or a WebAssembly module.
 func (b *Builder) AddScript(n *plan.Node, op plan.Script, rows Rows) Rows {
 	b.StopTrial()
-	program := b.talkTo(n.Name, op)
+	client := b.newScriptClient(n.Name, op)
 	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
 		if n.Mode == plan.Upsert && r.Gone() { // nobody knows what the program made of the row, so only its envelope is left
 			r.Excluded = true
 			return operator.Derive(r, operator.NullRow(n.Schema), 0), nil
 		}
-		question := operator.RowText(r)
-		answer, err := program.ask(ctx, []byte(question))
+		request := operator.RowText(r)
+		answer, err := client.call(ctx, []byte(request))
 		if err != nil {
 			return Row{}, err
 		}
-		return operator.Derive(r, textRow(answerSchema, string(answer), question), 0), nil
+		return operator.Derive(r, textRow(answerSchema, string(answer), request), 0), nil
 	}, stream.Timeout(op.Timeout))
 	optional := make([]bool, len(op.Fields))
 	for i, f := range op.Fields {
@@ -61,17 +61,17 @@ func (b *Builder) AddScript(n *plan.Node, op plan.Script, rows Rows) Rows {
 	}, b.RejectTags()...))
 }
 
-// talkTo returns the conversation with a script's command or module.
-func (b *Builder) talkTo(name string, op plan.Script) *talk {
+// newScriptClient returns the conversation with a script's command or module.
+func (b *Builder) newScriptClient(name string, op plan.Script) *scriptClient {
 	if op.Command != nil {
-		return &talk{with: &command{args: op.Command, user: b.User, dir: cmp.Or(op.Folder, "/")}}
+		return &scriptClient{script: &command{args: op.Command, user: b.User, dir: cmp.Or(op.Folder, "/")}}
 	}
 	m := newModule(op.Module, op.Code)
 	m.dir = op.Folder
 	for key, value := range op.Env { // a parameter of the job: subtasks get the secret that it names
 		m.env[key] = stream.Param(b.Graph, name+" "+key, value)
 	}
-	return &talk{with: m}
+	return &scriptClient{script: m}
 }
 
 // readAnswer makes rows of an answer.

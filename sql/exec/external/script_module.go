@@ -15,8 +15,8 @@ import (
 	"github.com/tetratelabs/wazero/sys"
 )
 
-// modulePages are the most that a module may have of memory, 64 KiB each.
-const modulePages = 256 << 20 / (64 << 10)
+// maxModulePages are the most that a module may have of memory, 64 KiB each.
+const maxModulePages = 256 << 20 / (64 << 10)
 
 // A module is a program of WebAssembly, which runs within this process. It sees nothing of the machine but what it
 // is given.
@@ -36,7 +36,7 @@ func newModule(name string, code []byte) *module {
 func (m *module) String() string { return m.name }
 
 // start lets the module begin. What is wrong with it shows when it ends.
-func (m *module) start(said io.Writer) (*program, error) {
+func (m *module) start(stderr io.Writer) (*program, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	stdin, in := io.Pipe()
 	out, stdout := io.Pipe()
@@ -46,7 +46,7 @@ func (m *module) start(said io.Writer) (*program, error) {
 		stdin.CloseWithError(errEnded) // it may be reading
 	}
 	go func() {
-		err := m.run(ctx, stdin, stdout, said)
+		err := m.run(ctx, stdin, stdout, stderr)
 		kill()
 		stdout.Close()
 		ended <- err
@@ -55,7 +55,7 @@ func (m *module) start(said io.Writer) (*program, error) {
 }
 
 func (m *module) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) (err error) {
-	r := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCompilationCache(m.compiled()).WithMemoryLimitPages(modulePages).WithCloseOnContextDone(true))
+	r := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCompilationCache(m.compiled()).WithMemoryLimitPages(maxModulePages).WithCloseOnContextDone(true))
 	defer func() { err = errors.Join(err, r.Close(context.Background())) }()
 	if _, err := wasi_snapshot_preview1.Instantiate(ctx, r); err != nil {
 		return err

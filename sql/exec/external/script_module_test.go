@@ -39,9 +39,9 @@ func TestModule(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := newModule("m.wasm", code)
-	bare, given := &talk{with: m}, &talk{with: &module{name: m.name, code: code, dir: dir, env: map[string]string{"MODEL": "small"}, compiled: m.compiled}}
+	bare, given := &scriptClient{script: m}, &scriptClient{script: &module{name: m.name, code: code, dir: dir, env: map[string]string{"MODEL": "small"}, compiled: m.compiled}}
 	for _, tt := range []struct {
-		to             *talk
+		to             *scriptClient
 		do, with, want string
 	}{
 		{bare, "say", "a", `{"says":"a"}`},
@@ -55,14 +55,14 @@ func TestModule(t *testing.T) {
 		{given, "read", "/../../etc/passwd", "/etc/passwd: "},
 		{given, "write", "/model.txt", `{"says":"false"}`},
 	} {
-		got, err := tt.to.ask(t.Context(), fmt.Appendf(nil, `{"do":%q,"with":%q}`, tt.do, tt.with))
+		got, err := tt.to.call(t.Context(), fmt.Appendf(nil, `{"do":%q,"with":%q}`, tt.do, tt.with))
 		if says := fmt.Sprint(string(got), err); !strings.Contains(says, tt.want) {
 			t.Errorf("%s %s: got %s, want %s", tt.do, tt.with, says, tt.want)
 		}
 	}
 	short, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	if _, err := bare.ask(short, []byte(`{"do":"hang","with":""}`)); err == nil {
+	if _, err := bare.call(short, []byte(`{"do":"hang","with":""}`)); err == nil {
 		t.Error("one that hangs has answered")
 	}
 }

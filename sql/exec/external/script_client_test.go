@@ -12,21 +12,21 @@ import (
 
 // Many ask at once and each hears its own answer, also of a command that dies after some.
 func TestTalk(t *testing.T) {
-	all := &talk{with: &command{args: []string{"cat"}, dir: "/"}}
+	all := &scriptClient{script: &command{args: []string{"cat"}, dir: "/"}}
 	var wg sync.WaitGroup
 	for i := range 50 {
 		wg.Go(func() {
 			line := `"` + strings.Repeat("x", 10_000*i) + `"` // more than pipes hold
-			if got, err := all.ask(t.Context(), []byte(line)); string(got) != line || err != nil {
+			if got, err := all.call(t.Context(), []byte(line)); string(got) != line || err != nil {
 				t.Errorf("%d: got %d bytes, %v", i, len(got), err)
 			}
 		})
 	}
 	wg.Wait()
-	once := &talk{with: &command{args: []string{"sh", "-c", `read line; echo "$line"`}, dir: "/"}}
+	once := &scriptClient{script: &command{args: []string{"sh", "-c", `read line; echo "$line"`}, dir: "/"}}
 	for range 3 {
 		for tries := 0; ; tries++ { // it may be dying, and is asked again as a call is
-			if got, err := once.ask(t.Context(), []byte("null")); string(got) == "null" && err == nil {
+			if got, err := once.call(t.Context(), []byte("null")); string(got) == "null" && err == nil {
 				break
 			} else if tries > 100 {
 				t.Fatal(string(got), err)
@@ -37,8 +37,8 @@ func TestTalk(t *testing.T) {
 
 // A row that has no JSON is refused without asking the program.
 func TestRowWithoutJSON(t *testing.T) {
-	x := &talk{with: &command{args: []string{"false"}, dir: "/"}}
-	if got, err := x.ask(t.Context(), []byte(`{"line": "f\xfcr"}`)); err != nil || !strings.HasPrefix(string(got), `"the row has text that is not UTF-8`) {
+	x := &scriptClient{script: &command{args: []string{"false"}, dir: "/"}}
+	if got, err := x.call(t.Context(), []byte(`{"line": "f\xfcr"}`)); err != nil || !strings.HasPrefix(string(got), `"the row has text that is not UTF-8`) {
 		t.Errorf("got %s, %v", got, err)
 	}
 }
@@ -56,8 +56,8 @@ func TestSilence(t *testing.T) {
 		{short, "deadline exceeded", []string{"sleep", "1000"}},
 		{t.Context(), "no-such-program", []string{"no-such-program"}},
 	} {
-		s := &talk{with: &command{args: tt.command, dir: "/"}}
-		if _, err := s.ask(tt.ctx, []byte("a")); err == nil || !strings.Contains(err.Error(), tt.want) {
+		s := &scriptClient{script: &command{args: tt.command, dir: "/"}}
+		if _, err := s.call(tt.ctx, []byte("a")); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%v: got %v, want %s", tt.command, err, tt.want)
 		}
 	}
@@ -77,16 +77,16 @@ func TestStrayLines(t *testing.T) {
 		{"a message in the middle", `while read x; do [ "$x" = '{"n":5}' ] && echo "[INFO] five"; echo "$x"; done`, `[INFO] five`, 5},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			all := &talk{with: &command{args: []string{"sh", "-c", tt.script}, dir: "/"}}
+			all := &scriptClient{script: &command{args: []string{"sh", "-c", tt.script}, dir: "/"}}
 			if tt.right == 0 { // the line that shows the mistake must be in time, however busy the machine is
-				all.firstDoubt = time.Minute
+				all.firstGrace = time.Minute
 			}
 			var wg sync.WaitGroup
 			var right atomic.Int32
 			for i := range 20 {
 				ask := func() {
 					line := fmt.Sprintf(`{"n":%d}`, i)
-					switch got, err := all.ask(t.Context(), []byte(line)); {
+					switch got, err := all.call(t.Context(), []byte(line)); {
 					case err == nil && string(got) != line:
 						t.Errorf("%s got the answer %s", line, got)
 					case err == nil:

@@ -28,26 +28,28 @@ import (
 )
 
 const (
-	mostAnswers = 100_000 // that are kept
-	answerBytes = 1 << 20 // of one
+	maxCacheEntries  = 100_000 // that are kept
+	maxResponseBytes = 1 << 20 // of one
 )
 
 // A finder returns the row that has a value, nil if none has.
 type finder func(ctx context.Context, value string) (*Row, error)
 
-// finder makes that of a step. What it finds has the columns that the step adds.
-func (b *Builder) finder(step string, op plan.Lookup) finder {
+// newFinder makes that of a step. What it finds has the columns that the step adds.
+func (b *Builder) newFinder(step string, op plan.Lookup) finder {
 	wanted := &column.Schema{}
-	spare := make([]bool, len(op.Add))
+	optional := make([]bool, len(op.Add))
 	for i, f := range op.Add {
-		f.Nullable, spare[i] = true, true
+		f.Nullable, optional[i] = true, true
 		wanted.Fields = append(wanted.Fields, f)
 	}
-	read := func(text []byte, to *column.Batch) error { return jsoncodec.NewRowReader(wanted, spare).Read(text, to) }
+	read := func(text []byte, to *column.Batch) error {
+		return jsoncodec.NewRowReader(wanted, optional).Read(text, to)
+	}
 	if op.URL != "" {
-		token := b.credential(step, op.Bearer)
-		return cached(op.Keep, func(ctx context.Context, value string) (*Row, error) {
-			text, err := ask(ctx, op.URL, op.Key, value, token(ctx).Reveal())
+		token := b.declareCredential(step, op.Bearer)
+		return withCache(op.Keep, func(ctx context.Context, value string) (*Row, error) {
+			text, err := httpLookup(ctx, op.URL, op.Key, value, token(ctx).Reveal())
 			if err != nil || text == nil {
 				return nil, err
 			}
@@ -60,9 +62,9 @@ func (b *Builder) finder(step string, op plan.Lookup) finder {
 	}
 	e := &enrichment{key: op.Key, wanted: wanted, layout: column.NewLayout(wanted), read: read}
 	if op.Table != "" {
-		return reloading(op.Table, op.Keep, b.tableLoader(op.Table, e))
+		return withReload(op.Table, op.Keep, b.tableLoader(op.Table, e))
 	}
-	return reloading(op.File, op.Keep, fileLoader(op.File, e))
+	return withReload(op.File, op.Keep, fileLoader(op.File, e))
 }
 
 // An enrichment converts the rows of a file or a table to the columns that a step adds.
@@ -83,7 +85,7 @@ func enrichKey(value string) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(value))), value...)
 }
 
-func (e *enrichment) duplicate(key string) error {
+func (e *enrichment) duplicateError(key string) error {
 	return fmt.Errorf("two rows have the %s %q: one is looked up", e.key, key[4:])
 }
 
@@ -127,7 +129,7 @@ func (e *enrichment) decode(packed string, found bool) (*Row, error) {
 type loader func(ctx context.Context) (finder, error)
 
 func (b *Builder) tableLoader(name string, e *enrichment) loader {
-	shared := b.copyOf(name, e.columns(), 0, tablecopy.Options{Encode: e.encode, Duplicate: e.duplicate})
+	shared := b.newSharedCopy(name, e.columns(), 0, tablecopy.Options{Encode: e.encode, Duplicate: e.duplicateError})
 	return func(ctx context.Context) (finder, error) {
 		table, err := shared.update(ctx)
 		return func(_ context.Context, value string) (*Row, error) {
@@ -175,7 +177,7 @@ func (e *enrichment) readFile(ctx context.Context, name string, memory *jobmem.R
 	add := func(_ int, key, value []byte) {
 		_, found := all[string(key)]
 		if found && duplicate == nil {
-			duplicate = e.duplicate(string(key))
+			duplicate = e.duplicateError(string(key))
 		}
 		all[string(key)] = string(value)
 		bytes += len(key) + len(value) + operator.RowOverhead
@@ -191,8 +193,8 @@ func (e *enrichment) readFile(ctx context.Context, name string, memory *jobmem.R
 	return all, nil
 }
 
-// reloading looks up in what load returns, which is loaded again after a while. If that fails, the old rows stay.
-func reloading(name string, keep time.Duration, load loader) finder {
+// withReload looks up in what load returns, which is loaded again after a while. If that fails, the old rows stay.
+func withReload(name string, ttl time.Duration, load loader) finder {
 	var mu sync.Mutex
 	var find finder
 	var until time.Duration
@@ -213,7 +215,7 @@ func reloading(name string, keep time.Duration, load loader) finder {
 			return nil, err
 		}
 		spi.Requests(ctx).Report("the lookup table", err)
-		until = wall.Monotonic() + keep
+		until = wall.Monotonic() + ttl
 		return find, nil
 	}
 	return func(ctx context.Context, value string) (*Row, error) {
@@ -225,20 +227,20 @@ func reloading(name string, keep time.Duration, load loader) finder {
 	}
 }
 
-// cached keeps what was found for a while, also that nothing was.
-func cached(keep time.Duration, find finder) finder {
-	type answer struct {
+// withCache keeps what was found for a while, also that nothing was.
+func withCache(ttl time.Duration, find finder) finder {
+	type entry struct {
 		row   *Row
 		until time.Duration
 		bytes int64
 	}
 	var mu sync.Mutex
 	var memory *jobmem.Reservation
-	known, bytes := map[string]answer{}, int64(0)
+	entries, bytes := map[string]entry{}, int64(0)
 	wall := clock.Wall()
 	return func(ctx context.Context, value string) (*Row, error) {
 		mu.Lock()
-		a, ok := known[value]
+		a, ok := entries[value]
 		mu.Unlock()
 		if ok && wall.Monotonic() < a.until {
 			return a.row, nil
@@ -252,23 +254,23 @@ func cached(keep time.Duration, find finder) finder {
 		if memory == nil {
 			memory = jobmem.FromContext(ctx).Spillable()
 		}
-		if memory.Report(bytes) || len(known) >= mostAnswers {
-			clear(known)
+		if memory.Report(bytes) || len(entries) >= maxCacheEntries {
+			clear(entries)
 			bytes = 0
 		}
-		a = answer{row, wall.Monotonic() + keep, int64(len(value)) + operator.RowOverhead}
+		a = entry{row, wall.Monotonic() + ttl, int64(len(value)) + operator.RowOverhead}
 		if row != nil {
 			a.bytes += row.Bytes() + int64(len(row.Batch.Columns))*int64(unsafe.Sizeof(column.Vector{}))
 		}
-		bytes += a.bytes - known[value].bytes
-		known[value] = a
+		bytes += a.bytes - entries[value].bytes
+		entries[value] = a
 		return row, nil
 	}
 }
 
-// ask returns the answer of a server for a value, nil if it knows none. The value is a parameter of
+// httpLookup returns the answer of a server for a value, nil if it knows none. The value is a parameter of
 // the address and nothing else.
-func ask(ctx context.Context, address, parameter, value, token string) ([]byte, error) {
+func httpLookup(ctx context.Context, address, parameter, value, token string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, webclient.WithParameter(address, parameter, value), nil)
 	if err != nil {
 		return nil, err
@@ -282,7 +284,7 @@ func ask(ctx context.Context, address, parameter, value, token string) ([]byte, 
 		return nil, err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, answerBytes+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
@@ -292,7 +294,7 @@ func ask(ctx context.Context, address, parameter, value, token string) ([]byte, 
 		return nil, badRowError{fmt.Errorf("the server does not take %q: %s", value, resp.Status)}
 	case resp.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("%s answers %s", address, resp.Status)
-	case len(body) > answerBytes || !json.Valid(body):
+	case len(body) > maxResponseBytes || !json.Valid(body):
 		return nil, errors.New(address + " does not answer with a JSON object of at most 1 MiB")
 	}
 	return body, nil
