@@ -17,20 +17,20 @@ import (
 // A changeAdapter turns rows of the mode plan.Upsert into what one sink takes. A sink that applies changes gets inserts,
 // updates and deletes, and any other sink gets inserts.
 type changeAdapter struct {
-	applies bool
-	key     []int // the columns of the sink's key
+	appliesChanges bool
+	key            []int // the columns of the sink's key
 
 	// before is the preimage of the update that comes next, if it has a Batch. It is not state: a source takes no
 	// checkpoint between the two, and a preimage whose primary key has changed comes as a delete.
 	before Row
 }
 
-// next emits what the sink gets for a row. more tells that another row follows for it.
-func (a *changeAdapter) next(r Row, emit func(r Row, more bool)) {
+// adapt emits what the sink gets for a row. more tells that another row follows for it.
+func (a *changeAdapter) adapt(r Row, emit func(r Row, more bool)) {
 	before, excluded := a.before, r.Excluded
 	a.before, r.Excluded = Row{}, false
 	switch {
-	case !a.applies:
+	case !a.appliesChanges:
 		r.Change = dataflow.Insert
 		if !excluded {
 			emit(r, false)
@@ -71,10 +71,10 @@ func (b *Builder) adaptChanges(n *plan.Node, op plan.Write, sink *spec.Sink, row
 	if err != nil {
 		return rows, err
 	}
-	a := changeAdapter{applies: op.Changes, key: key}
+	a := changeAdapter{appliesChanges: op.Changes, key: key}
 	if b.Test {
 		return stream.Process(rows, n.Name+" changes", func(out stream.Emitter[Row], r Row) {
-			a.next(r, func(r Row, _ bool) { out.Emit(r) })
+			a.adapt(r, func(r Row, _ bool) { out.Emit(r) })
 		}).Parallelism(1), nil
 	}
 	wrap := func(w spi.Writer) spi.Writer { return &changeWriter{Writer: w, adapter: a} }
@@ -100,10 +100,10 @@ func (w *changeWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 		w.out = b.New(b.Len())
 	}
 	defer w.out.Reset()
-	ahead := w.adapter // which counts only if the writer takes all rows
+	tentative := w.adapter // which counts only if the writer takes all rows
 	w.resume = w.resume[:0]
 	for i := from; i < len(rows); i++ {
-		ahead.next(rows[i], func(r Row, more bool) {
+		tentative.adapt(rows[i], func(r Row, more bool) {
 			*(*Row)(w.out.Extend(1)) = r
 			w.out.Head().Times[len(w.resume)] = b.Head().Times[i]
 			if more {
@@ -120,7 +120,7 @@ func (w *changeWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 	}
 	switch taken {
 	case w.out.Len():
-		w.adapter = ahead
+		w.adapter = tentative
 		return len(rows) - from, err
 	case 0:
 		return 0, err

@@ -73,7 +73,7 @@ func TestChangeWriter(t *testing.T) {
 		for size := 1; size <= len(rows); size++ {
 			for room := 1; room <= 4; room++ {
 				sink := new(slowWriter)
-				w := &changeWriter{Writer: sink, adapter: changeAdapter{applies: applies, key: []int{0}}}
+				w := &changeWriter{Writer: sink, adapter: changeAdapter{appliesChanges: applies, key: []int{0}}}
 				for first := 0; first < len(rows); first += size {
 					b := &rowBatch{rows: rows[first:min(first+size, len(rows))], head: spi.Head{Times: make([]int64, size)}}
 					for from, turn := 0, 0; from < b.Len(); turn++ {

@@ -32,8 +32,8 @@ func retyped(v *column.Vector, t *column.Type) *column.Vector {
 	return &out
 }
 
-// encode adds the operator that gives rows the columns of plan.Write.Encoded.
-func (b *Builder) encode(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
+// addEncoder adds the operator that gives rows the columns of plan.Write.Encoded.
+func (b *Builder) addEncoder(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
 	schema, formats := op.Encoded(n.Schema), []*plan.Format{op.Format, op.KeyFormat}
 	formats = slices.DeleteFunc(formats, func(f *plan.Format) bool { return f == nil })
 	columns := make([][]int, len(formats))

@@ -46,7 +46,7 @@ func (a *upserter) ReceiveLeft(ctx stream.Context[upsert], c operator.KeyChange)
 // ReceiveRight implements stream.Actor2.
 func (a *upserter) ReceiveRight(ctx stream.Context[upsert], k formerKey) {
 	all, _ := a.versions.Get(ctx)
-	_, has := newest(all)
+	_, has := newestRow(all)
 	if !has && k.Sink != "" {
 		ctx.Emit(upsert{staleKey, k.Key, column.Packed(k.Sink), k.Row})
 	}
@@ -62,7 +62,7 @@ func (a *upserter) ReceiveRight(ctx stream.Context[upsert], k formerKey) {
 // Seed emits the row of the key, or its delete.
 func (a *upserter) Seed(ctx stream.Context[upsert], part string) {
 	all, _ := a.versions.Get(ctx)
-	row, has := newest(all)
+	row, has := newestRow(all)
 	kind := stream.UpdateAfter
 	if part == seedKeys {
 		kind = stream.Delete
@@ -96,8 +96,8 @@ func (b *Builder) switchOf(n *plan.Node) plan.Switch {
 	return plan.SwitchOf(n)
 }
 
-// roleOf reports whether a plan.Upserts takes part in a switch, and whether its sink has rows that it has not emitted.
-func (b *Builder) roleOf(n *plan.Node) (switches, keepsRows bool) {
+// switchRole reports whether a plan.Upserts takes part in a switch, and whether its sink has rows that it has not emitted.
+func (b *Builder) switchRole(n *plan.Node) (switches, keepsRows bool) {
 	for _, w := range b.Plan.Nodes {
 		s, reads := b.switchOf(w), slices.Contains(w.Inputs, n)
 		isFormer := slices.ContainsFunc(s.Former, func(f plan.FormerKeys) bool { return f.Name == n.Name })
@@ -118,7 +118,7 @@ func (b *Builder) ttlInSwitch(n *plan.Node) stream.StateOption {
 	return operator.NeverExpires(b.TTL > 0)
 }
 
-func named(p *plan.Plan, name string) *plan.Node {
+func nodeNamed(p *plan.Plan, name string) *plan.Node {
 	i := slices.IndexFunc(p.Nodes, func(n *plan.Node) bool { return n.Name == name })
 	if i >= 0 {
 		return p.Nodes[i]
@@ -131,7 +131,7 @@ func LoweringOrder(p *plan.Plan) (order []*plan.Node) {
 	after := map[*plan.Node][]*plan.Node{}
 	for _, w := range p.Nodes {
 		for _, f := range plan.SwitchOf(w).Former {
-			after[w.Inputs[0]] = append(after[w.Inputs[0]], named(p, f.Name))
+			after[w.Inputs[0]] = append(after[w.Inputs[0]], nodeNamed(p, f.Name))
 		}
 	}
 	if len(after) == 0 {
@@ -152,8 +152,8 @@ func LoweringOrder(p *plan.Plan) (order []*plan.Node) {
 	return order
 }
 
-// detached returns a node with some operators, one above the other, over rows that come from no other node.
-func detached(name string, rows *column.Schema, ops ...plan.Op) (*plan.Node, error) {
+// detachedNode returns a node with some operators, one above the other, over rows that come from no other node.
+func detachedNode(name string, rows *column.Schema, ops ...plan.Op) (*plan.Node, error) {
 	n, err := (&plan.Node{Name: name}).With(plan.Input{Schema: rows})
 	for _, op := range ops {
 		if err == nil {
@@ -173,14 +173,14 @@ func (b *Builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.S
 			if w.Inputs[0] != n || f.Name == n.Name {
 				continue
 			}
-			if err := b.keepFormer(f, rows); err != nil {
+			if err := b.keepFormerState(f, rows); err != nil {
 				return nil, err
 			}
 			_, lowered := b.upserters[f.Name]
 			if !lowered || !s.Phase.Writes() { // two sinks have swapped their queries
 				continue
 			}
-			keys, name, err := b.keysOf(s, f, n.Schema, n.Key, f.As)
+			keys, name, err := b.formerDeletes(s, f, n.Schema, n.Key, f.As)
 			if err != nil {
 				return nil, err
 			}
@@ -196,13 +196,13 @@ func (b *Builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.S
 	return all, nil
 }
 
-// keepFormer adds the operator of former keys whose node is gone. It runs as long as some rows do.
-func (b *Builder) keepFormer(f plan.FormerKeys, rows Rows) error {
+// keepFormerState adds the operator of former keys whose node is gone. It runs as long as some rows do.
+func (b *Builder) keepFormerState(f plan.FormerKeys, rows Rows) error {
 	_, lowered := b.upserters[f.Name]
-	if lowered || named(b.Plan, f.Name) != nil {
+	if lowered || nodeNamed(b.Plan, f.Name) != nil {
 		return nil
 	}
-	n, err := detached(f.Name, f.Columns, f.Upserts)
+	n, err := detachedNode(f.Name, f.Columns, f.Upserts)
 	if err == nil {
 		rows, err = b.AddUpserts(n, f.Upserts, operator.DropAll(rows, f.Name+" idle"))
 	}
@@ -210,9 +210,9 @@ func (b *Builder) keepFormer(f plan.FormerKeys, rows Rows) error {
 	return err
 }
 
-// keysOf returns a delete for each former key, and the name of the seed. The columns key have the values of the old
+// formerDeletes returns a delete for each former key, and the name of the seed. The columns key have the values of the old
 // columns from, and all others are null.
-func (b *Builder) keysOf(
+func (b *Builder) formerDeletes(
 	s plan.Switch, f plan.FormerKeys, to *column.Schema, key, from []string,
 ) (Rows, string, error) {
 	var op plan.Project
@@ -226,7 +226,7 @@ func (b *Builder) keysOf(
 	}
 	name := fmt.Sprintf("%s keys %d %08x", s.Sink, s.ID, crc32.ChecksumIEEE([]byte(f.Name)))
 	rows := unpackUpserts(stream.Seed(b.upserters[f.Name], name, seedKeys), name, f.Columns)
-	n, err := detached(name, f.Columns, op)
+	n, err := detachedNode(name, f.Columns, op)
 	if err == nil {
 		rows, err = (&calc.Builder{Builder: b.Infallible()}).AddProject(n, op, rows)
 	}
@@ -237,33 +237,33 @@ func (b *Builder) keysOf(
 func (b *Builder) AddWrite(n *plan.Node, op plan.Write, rows Rows) error {
 	s, in := b.switchOf(n), n.Inputs[0]
 	if s.Phase == plan.Switched {
-		return b.write(n, op, rows)
+		return b.addSink(n, op, rows)
 	}
-	if err := b.watchSwitch(n, s, rows); err != nil {
+	if err := b.addProgressSink(n, s, rows); err != nil {
 		return err
 	}
 	switch {
 	case s.Phase == plan.Replacing:
 		name := fmt.Sprint(s.Sink, " all ", s.ID)
 		changes := changesFor(stream.Seed(b.upserters[in.Name], name, ""), name, s.Sink)
-		return b.write(n, op, b.upsertRows(in, name, changes, true))
+		return b.addSink(n, op, b.upsertRows(in, name, changes, true))
 	case s.Phase == plan.Inheriting:
-		return b.write(n, op, rows)
+		return b.addSink(n, op, rows)
 	case s.Phase == plan.Clearing:
-		return b.clearFormer(n, s)
-	case s.Phase == plan.Recalling || named(b.Plan, s.Sink) != nil:
+		return b.addClearingSink(n, s)
+	case s.Phase == plan.Recalling || nodeNamed(b.Plan, s.Sink) != nil:
 		return nil
 	}
 	// The sink is there without rows, so that it can commit what the old query has prepared.
-	idle, err := detached(s.Sink, n.Schema, in.Op, op)
+	idle, err := detachedNode(s.Sink, n.Schema, in.Op, op)
 	if err != nil {
 		return err
 	}
-	return b.write(idle, op, operator.DropAll(rows, s.Sink+" idle"))
+	return b.addSink(idle, op, operator.DropAll(rows, s.Sink+" idle"))
 }
 
-// clearFormer adds the sink that deletes former keys as their query wrote them.
-func (b *Builder) clearFormer(n *plan.Node, s plan.Switch) error {
+// addClearingSink adds the sink that deletes former keys as their query wrote them.
+func (b *Builder) addClearingSink(n *plan.Node, s plan.Switch) error {
 	f := s.Former[s.ToClear()]
 	op, key := plan.Write{Sink: f.Sink, Changes: true, Format: f.Format, KeyFormat: f.KeyFormat}, f.Upserts.Key
 	schema := column.NewSchema(slices.Clone(f.Columns.Fields)...)
@@ -278,19 +278,19 @@ func (b *Builder) clearFormer(n *plan.Node, s plan.Switch) error {
 		op.Sink.Options = maps.Clone(n.Op.(plan.Write).Sink.Options)
 		op.Sink.Options[sink.KeyOption] = key
 	}
-	rows, _, err := b.keysOf(s, f, schema, schema.Spelled(key), key)
+	rows, _, err := b.formerDeletes(s, f, schema, schema.Spelled(key), key)
 	if err != nil {
 		return err
 	}
-	old, err := detached(s.Sink, schema, plan.Upserts{Key: key}, op)
+	old, err := detachedNode(s.Sink, schema, plan.Upserts{Key: key}, op)
 	if err != nil {
 		return err
 	}
-	return b.write(old, op, rows)
+	return b.addSink(old, op, rows)
 }
 
-// watchSwitch adds the sink by which the job manager follows a switch.
-func (b *Builder) watchSwitch(n *plan.Node, s plan.Switch, rows Rows) error {
+// addProgressSink adds the sink by which the job manager follows a switch.
+func (b *Builder) addProgressSink(n *plan.Node, s plan.Switch, rows Rows) error {
 	out, err := b.Endpoints.OpenSink(plan.Connector{Name: "blackhole"}, spec.Rows{Schema: n.Schema})
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ func (b *Builder) AddUpserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, er
 	if err != nil {
 		return rows, err
 	}
-	switches, keepsRows := b.roleOf(n)
+	switches, keepsRows := b.switchRole(n)
 	appends := n.Inputs[0].Mode == plan.Append
 	if appends && !switches { // each row replaces that of its key, which needs no state
 		if op.Deletes {
@@ -35,16 +35,16 @@ func (b *Builder) AddUpserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, er
 			return int(crc32.ChecksumIEEE([]byte(keyOf(r))) % uint32(subtasks))
 		}), nil
 	}
-	layout, steady := column.NewLayout(n.Schema), n.Schema.Without(op.Volatile)
+	layout, stable := column.NewLayout(n.Schema), n.Schema.Without(op.Volatile)
 	var compared []int
-	for _, f := range steady.Fields {
+	for _, f := range stable.Fields {
 		compared = append(compared, n.Schema.Index(f.Name))
 	}
-	steadyLayout := column.NewLayout(steady)
+	stableLayout := column.NewLayout(stable)
 	keyed := operator.Pack(rows, n.Name+" packed", func(p *operator.RowPacker, r Row) (operator.KeyChange, bool) {
 		c := operator.KeyChange{Key: p.Key(r, key), Gone: r.Gone(), Row: p.Row(r, layout)}
 		if len(op.Volatile) > 0 {
-			c.Steady = p.Row(Row{Batch: r.Batch.Project(steady), At: r.At}, steadyLayout)
+			c.Steady = p.Row(Row{Batch: r.Batch.Project(stable), At: r.At}, stableLayout)
 		}
 		return c, true
 	})
@@ -112,8 +112,8 @@ type upserter struct {
 	appends    bool                                      `state:"-"` // no row is retracted
 }
 
-// newest returns the row that the sink has for a key with these versions.
-func newest(all []operator.CountedRow) (row column.Packed, ok bool) {
+// newestRow returns the row that the sink has for a key with these versions.
+func newestRow(all []operator.CountedRow) (row column.Packed, ok bool) {
 	for _, v := range slices.Backward(all) {
 		if v.Count > 0 {
 			return v.Row, true
@@ -125,7 +125,7 @@ func newest(all []operator.CountedRow) (row column.Packed, ok bool) {
 // Receive implements stream.Actor.
 func (a *upserter) Receive(ctx stream.Context[upsert], c operator.KeyChange) {
 	all, _ := a.versions.Get(ctx)
-	before, had := newest(all)
+	before, had := newestRow(all)
 	if a.appends || isInherited(all) {
 		all = nil
 	}
@@ -154,7 +154,7 @@ func (a *upserter) Receive(ctx stream.Context[upsert], c operator.KeyChange) {
 		all = append(all, v)
 	}
 	all = slices.DeleteFunc(all, func(v operator.CountedRow) bool { return v.Count == 0 })
-	switch after, has := newest(all); {
+	switch after, has := newestRow(all); {
 	case had && !has:
 		ctx.Emit(upsert{stream.Delete, c.Key, before, before})
 	case has && (!had || after != before || a.appends):
@@ -171,7 +171,7 @@ func (a *upserter) Receive(ctx stream.Context[upsert], c operator.KeyChange) {
 // netUpserts emits one change for each key whose row differs from the one at the last checkpoint.
 type netUpserts struct {
 	changelog.NetBuffer
-	expires bool // so the sink may have a row of a key that seems to be new
+	incomplete bool // so the sink may have a row of a key that seems to be new
 }
 
 // Process implements stream.BufferedProcessor.
@@ -197,7 +197,7 @@ func (u netUpserts) Release(out stream.Emitter[Row], room int) (bool, error) {
 		switch {
 		case c.Gone && c.Before != "":
 			c.Row = c.Before
-		case c.Gone && !u.expires, !c.Gone && c.Row == c.Before:
+		case c.Gone && !u.incomplete, !c.Gone && c.Row == c.Before:
 			continue
 		}
 		changes = append(changes, c)

@@ -38,25 +38,25 @@ func CanFailOver(out *spec.Output) bool {
 	return out.Sink.BadRecords && !out.WholeFiles && out.HeldBy == ""
 }
 
-func (b *Builder) write(n *plan.Node, op plan.Write, rows Rows) error {
+func (b *Builder) addSink(n *plan.Node, op plan.Write, rows Rows) error {
 	chain, err := b.Endpoints.OpenChain(n, op)
 	if err != nil {
 		return err
 	}
-	sink, to := chain[0].Sink, b.declare(n.Name, chain)
+	sink, to := chain[0].Sink, b.declareSink(n.Name, chain)
 	drops := b.Action == plan.Drop && len(chain) == 1
-	legacy := b.keepsRejectsOperator(chain)
+	keepsRejects := b.keepsRejectsOperator(chain)
 	if sink.BadRecords && drops && (sink.Rejects != spec.RejectsNothing || to.Driver != nil) {
 		hook := stream.Hook{Name: "dropped", Elem: reflect.TypeFor[Row](), Dropped: b.CountDropped(n.Name)}
 		to.Hooks = append(slices.Clone(to.Hooks), hook)
-		if legacy {
+		if keepsRejects {
 			to.Options[spec.DropRejectedOption] = "true"
 		} else {
 			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
 		}
 	}
 	if op.Format != nil && !b.Test { // a test gets the rows themselves
-		rows, err = b.encode(n, op, rows)
+		rows, err = b.addEncoder(n, op, rows)
 	}
 	if err == nil && !chain[0].Ordered {
 		rows, err = b.adaptChanges(n, op, sink, rows, &to)
@@ -66,7 +66,7 @@ func (b *Builder) write(n *plan.Node, op plan.Write, rows Rows) error {
 	}
 	b.recordProgress(n, chain[0], &to)
 	written := stream.Write(rows, n.Name, to)
-	if sink.BadRecords && (b.Action == plan.DeadLetter || drops) && (to.Driver == nil || legacy) {
+	if sink.BadRecords && (b.Action == plan.DeadLetter || drops) && (to.Driver == nil || keepsRejects) {
 		b.CollectRejects(written.Rejects(), n.Name, "", "")
 	}
 	return nil
@@ -79,32 +79,32 @@ func (b *Builder) keepsRejectsOperator(chain []*spec.Output) bool {
 		(b.Retry.Times == 0 || b.Action != plan.DeadLetter)
 }
 
-// declare returns a sink together with its failover, retries, dead-letter output and disk buffer.
-func (b *Builder) declare(name string, chain []*spec.Output) stream.Sink {
+// declareSink returns a sink together with its failover, retries, dead-letter output and disk buffer.
+func (b *Builder) declareSink(name string, chain []*spec.Output) stream.Sink {
 	if b.Test || !CanFailOver(chain[0]) {
 		return chain[0].Stream()
 	}
 	c := failover.Config{Retry: failover.Retry(b.Retry), Buffer: b.Buffer, Connectors: b.Endpoints.Connectors}
-	c.Targets = targets(chain)
+	c.Targets = failoverTargets(chain)
 	switch {
 	case b.Action == plan.Drop:
 		c.Dropped = b.CountDropped(name)
 	case b.Action == plan.DeadLetter && CanFailOver(b.Endpoints.Queue):
-		c.DeadLetters = &failover.DeadLetters{Sink: b.Endpoints.Queue.Stream(), Convert: rejectedBy(name)}
-		c.DeadLetters.Failover = targets(b.Endpoints.QueueFailover)
+		c.DeadLetters = &failover.DeadLetters{Sink: b.Endpoints.Queue.Stream(), Convert: deadLetterMaker(name)}
+		c.DeadLetters.Failover = failoverTargets(b.Endpoints.QueueFailover)
 	}
 	return failover.Declare(name, c)
 }
 
-func targets(chain []*spec.Output) (all []failover.Target) {
+func failoverTargets(chain []*spec.Output) (all []failover.Target) {
 	for _, out := range chain {
 		all = append(all, failover.Target{Name: out.Sink.Name, Sink: out.Stream()})
 	}
 	return all
 }
 
-// rejectedBy returns the function that makes dead letters of the rows that a sink rejected.
-func rejectedBy(sink string) func(rows []Row, whys []error) []Row {
+// deadLetterMaker returns the function that makes dead letters of the rows that a sink rejected.
+func deadLetterMaker(sink string) func(rows []Row, whys []error) []Row {
 	return func(rows []Row, whys []error) []Row {
 		all := column.NewBatch(operator.DeadLetterSchema)
 		for i, r := range rows {
@@ -126,7 +126,7 @@ func (b *Builder) AddDeadLetterQueue() {
 	case b.Endpoints.Queue == nil:
 		stream.Discard(operator.Union(b.Rejected), operator.Rejected)
 	default:
-		chain := targets(append([]*spec.Output{b.Endpoints.Queue}, b.Endpoints.QueueFailover...))
+		chain := failoverTargets(append([]*spec.Output{b.Endpoints.Queue}, b.Endpoints.QueueFailover...))
 		config := failover.Config{Targets: chain, Connectors: b.Endpoints.Connectors, Continues: true}
 		to := failover.Declare(operator.QueueSink, config)
 		stream.Write(operator.Union(b.Rejected), operator.QueueSink, to)
