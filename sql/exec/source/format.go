@@ -17,12 +17,12 @@ import (
 
 // sourceReader returns what reads the records of a source from an input.
 func (b *Builder) sourceReader(s source, in *spec.Input) *scan.Scan {
-	reader := b.reader(in, s.Columns, s.Optional)
+	reader := b.newReader(in, s.Columns, s.Optional)
 	reader.Changes, reader.Format, reader.KeyFormat = s.Changes || s.Retracts || s.Follow == plan.FollowChanges, s.Format, s.KeyFormat
 	if s.Events {
 		reader.Changes, reader.Events = true, true
 	}
-	if s.readsEvents() { // the driver's tombstones are not changes
+	if s.readsDebezium() { // the driver's tombstones are not changes
 		reader.Changes, reader.ByKey = false, s.Changes || s.Events
 	}
 	reader.Zone = s.Zone
@@ -39,7 +39,7 @@ func (s source) timeRule() (*scan.EventTime, error) {
 	rule := &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead}
 	value := t.Value
 	if value == nil {
-		if !s.isMetadata(t.Field) && !s.readsEvents() && !s.Events {
+		if !s.isMetadata(t.Field) && !s.readsDebezium() && !s.Events {
 			return rule, nil
 		}
 		value = plan.Col(t.Field)
@@ -53,7 +53,7 @@ func (s source) timeRule() (*scan.EventTime, error) {
 		return nil, err
 	}
 	if !s.Changes && !s.Retracts && t.Where == nil { // a delete needs no time
-		rule.Missing = missingTime(value)
+		rule.Missing = missingTimeError(value)
 	}
 	rule.Compute = func(row *column.Batch) time.Time {
 		v, err := program.Column(row, program.Type(), t.Field)
@@ -65,7 +65,7 @@ func (s source) timeRule() (*scan.EventTime, error) {
 	return rule, nil
 }
 
-func missingTime(value *expr.Expr) error {
+func missingTimeError(value *expr.Expr) error {
 	return fmt.Errorf("the record has no event time, because %s is null or cannot be computed", value)
 }
 
@@ -84,11 +84,11 @@ func (s source) fieldsRead(e *expr.Expr) []column.Field {
 			paths = append(paths, path)
 		}
 	}
-	return fieldsOn(paths, s.Columns.Fields)
+	return pruneFields(paths, s.Columns.Fields)
 }
 
-// fieldsOn returns the parts of fields that lie on some paths. All of them may be null.
-func fieldsOn(paths [][]string, fields []column.Field) (kept []column.Field) {
+// pruneFields returns the parts of fields that lie on some paths. All of them may be null.
+func pruneFields(paths [][]string, fields []column.Field) (kept []column.Field) {
 	for i, f := range fields {
 		var within [][]string
 		for _, path := range paths {
@@ -101,7 +101,7 @@ func fieldsOn(paths [][]string, fields []column.Field) (kept []column.Field) {
 		case whole || f.Type.Kind != column.KindStruct || f.Type.IsVariant():
 			kept = append(kept, column.Col(f.Name, f.Type))
 		default:
-			kept = append(kept, column.Col(f.Name, column.StructOf(fieldsOn(within, f.Type.Fields)...)))
+			kept = append(kept, column.Col(f.Name, column.StructOf(pruneFields(within, f.Type.Fields)...)))
 		}
 	}
 	return kept
@@ -109,7 +109,7 @@ func fieldsOn(paths [][]string, fields []column.Field) (kept []column.Field) {
 
 // finishRows turns what the reader of a source emits into the rows of its node.
 func (b *Builder) finishRows(s source, rows Rows, name string) Rows {
-	if s.readsEvents() { // stored graphs have this operator
+	if s.readsDebezium() { // stored graphs have this operator
 		rows = b.Rejecting(operator.PassThrough(rows, name+" changes", b.RejectTags()...))
 	}
 	if b.appliesTruncates(s) {
@@ -135,7 +135,7 @@ func (b *Builder) finishRows(s source, rows Rows, name string) Rows {
 			for i := range run.At {
 				out.For(from + i)
 				if out.Time().Equal(operator.NoTime) && !rows[from+i].Gone() && s.Time.Where == nil {
-					return missingTime(s.Time.Value)
+					return missingTimeError(s.Time.Value)
 				}
 				times.AppendLong(out.Time().UnixMicro())
 			}
@@ -144,5 +144,5 @@ func (b *Builder) finishRows(s source, rows Rows, name string) Rows {
 		})
 }
 
-// readsEvents reports whether the records are Debezium's change events.
-func (s source) readsEvents() bool { return s.Format != nil && s.Format.Name == record.Debezium }
+// readsDebezium reports whether the records are Debezium's change events.
+func (s source) readsDebezium() bool { return s.Format != nil && s.Format.Name == record.Debezium }

@@ -71,13 +71,13 @@ func (b *Builder) replaySource(s source) (rows []Rows) {
 			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
 		}
 		decoded := b.Rejecting(scan.Replay(reader, letters, name+" fields", letterRecord))
-		rows = append(rows, s.ordered(b.finishRows(s, decoded, name), b.Infallible()))
+		rows = append(rows, s.reorderColumns(b.finishRows(s, decoded, name), b.Infallible()))
 	}
 	polled := map[string]bool{}
 	for _, r := range b.Replay {
 		if r.Step == name+operator.PollSuffix && r.Reason != dataflow.LetterDone && !polled[r.Record] {
 			polled[r.Record] = true
-			rows = append(rows, b.read(s, s.input.Reread(r.Record), fmt.Sprint(" ", len(polled))))
+			rows = append(rows, b.addReader(s, s.input.Reread(r.Record), fmt.Sprint(" ", len(polled))))
 		}
 	}
 	return rows
@@ -89,7 +89,7 @@ func (b *Builder) rowReader(in *plan.Node) *scan.Scan {
 	for i := range schema.Fields {
 		schema.Fields[i].Nullable = true // the source has checked that
 	}
-	reader := b.reader(new(spec.Input), schema, nil)
+	reader := b.newReader(new(spec.Input), schema, nil)
 	reader.Changes = in.Mode != plan.Append
 	return reader
 }

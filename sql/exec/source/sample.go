@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// sampledRows is how many records a process takes into the sample in a minute.
-const sampledRows = 20
+// samplesPerMinute is how many records a process takes into the sample in a minute.
+const samplesPerMinute = 20
 
 // A sampler chooses records when they are read. The mark travels with their rows, so that all steps show the same
 // ones. It is safe for concurrent use: the subtasks of a process share it.
@@ -42,7 +42,7 @@ func (s *sampler) take(n int) int {
 	defer s.mu.Unlock()
 	now := s.clock.Monotonic()
 	if s.until == 0 || now >= s.until {
-		s.until, s.left = now+time.Minute, sampledRows
+		s.until, s.left = now+time.Minute, samplesPerMinute
 	}
 	n = min(n, s.left)
 	s.left -= n
@@ -55,7 +55,7 @@ var sampleSchema = &column.Schema{Fields: []column.Field{
 	column.Col("step", column.Of(column.KindString)), column.Col("row", column.Of(column.KindString)),
 }}
 
-var shownRows = stream.NewTag[Row]("sample")
+var sampleTag = stream.NewTag[Row]("sample")
 
 // StartSample makes the sources choose records for the sample, if the job writes one.
 func (b *Builder) StartSample() {
@@ -82,7 +82,7 @@ func (b *Builder) SampleStep(rows Rows) Rows {
 					made.Columns[2].AppendLong(from.Offset)
 					made.Columns[3].AppendString(step)
 					made.Columns[4].AppendString(operator.WithoutProvenance(r).String())
-					shownRows.Emit(out, Row{Batch: made})
+					sampleTag.Emit(out, Row{Batch: made})
 				}
 				if r.From.Of != nil { // from here on the result stands for them
 					from := *r.From
@@ -92,8 +92,8 @@ func (b *Builder) SampleStep(rows Rows) Rows {
 			out.Emit(r)
 		}
 		return nil
-	}, shownRows)
-	b.samples = append(b.samples, stream.Side(rows, shownRows))
+	}, sampleTag)
+	b.samples = append(b.samples, stream.Side(rows, sampleTag))
 	return rows
 }
 
@@ -104,29 +104,29 @@ func (b *Builder) WriteSample(table string, secrets []string) {
 	}
 }
 
-// A discreet is the driver of a table that gets rows without the values of secrets. Workers put these in the place of
+// A redactingDriver is the driver of a table that gets rows without the values of secrets. Workers put these in the place of
 // references in options: so each is an option, whose name has the reference.
-type discreet struct {
+type redactingDriver struct {
 	to     stream.Sink
 	driver spi.SinkDriver
 }
 
-const hidden = "hide."
+const secretPrefix = "hide."
 
 func sampleSink(connectors *spec.Registry, table string, secrets []string) stream.Sink {
 	text, err := sampleSchema.MarshalJSON()
 	to := delta.Table(table, delta.Columns(string(text)))
 	for _, ref := range secrets {
-		to.Options[hidden+ref] = ref
+		to.Options[secretPrefix+ref] = ref
 	}
-	return stream.Sink{Kind: "sample", Options: to.Options, Driver: discreet{to, connectors.SinkDrivers()[to.Kind]}, Err: err}
+	return stream.Sink{Kind: "sample", Options: to.Options, Driver: redactingDriver{to, connectors.SinkDrivers()[to.Kind]}, Err: err}
 }
 
-// table takes the secrets out of a declaration.
-func (d discreet) table(c dataflow.Connector) (dataflow.Connector, map[string]string) {
+// splitOptions takes the secrets out of a declaration.
+func (d redactingDriver) splitOptions(c dataflow.Connector) (dataflow.Connector, map[string]string) {
 	known, own := map[string]string{}, map[string]string{}
 	for name, value := range c.Options {
-		if ref, ok := strings.CutPrefix(name, hidden); !ok {
+		if ref, ok := strings.CutPrefix(name, secretPrefix); !ok {
 			own[name] = value
 		} else if value != "" && value != ref {
 			known[value] = ref
@@ -136,45 +136,45 @@ func (d discreet) table(c dataflow.Connector) (dataflow.Connector, map[string]st
 }
 
 // Check implements spi.SinkDriver, as do the others.
-func (d discreet) Check(c dataflow.Connector, settings map[string]string) error {
-	c, _ = d.table(c)
+func (d redactingDriver) Check(c dataflow.Connector, settings map[string]string) error {
+	c, _ = d.splitOptions(c)
 	return d.driver.Check(c, settings)
 }
 
-func (d discreet) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
-	c, known := d.table(env.Connector)
+func (d redactingDriver) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
+	c, known := d.splitOptions(env.Connector)
 	env.Connector = c
 	w, err := d.driver.OpenWriter(ctx, env, restored)
 	if err != nil {
 		return nil, fmt.Errorf("the sample of origin: full: %w", err)
 	}
-	return &discreetWriter{w, secret.Replacer(known)}, nil
+	return &redactingWriter{w, secret.Replacer(known)}, nil
 }
 
-func (d discreet) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	env.Connector, _ = d.table(env.Connector)
+func (d redactingDriver) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+	env.Connector, _ = d.splitOptions(env.Connector)
 	return d.driver.OpenCommitter(ctx, env)
 }
 
-type discreetWriter struct {
+type redactingWriter struct {
 	spi.Writer
-	hide *strings.Replacer
+	replacer *strings.Replacer
 }
 
 // NeedsCheckpoint implements spi.Idler.
-func (w *discreetWriter) NeedsCheckpoint() bool {
+func (w *redactingWriter) NeedsCheckpoint() bool {
 	idler, ok := w.Writer.(spi.Idler)
 	return !ok || idler.NeedsCheckpoint()
 }
 
 // Write hides secrets in all texts.
-func (w *discreetWriter) Write(b spi.Batch, from int) (int, error) {
+func (w *redactingWriter) Write(b spi.Batch, from int) (int, error) {
 	all := column.NewBatch(sampleSchema)
 	for _, r := range unsafe.Slice((*Row)(b.Base()), b.Len()) {
 		all.Len++
 		for i, v := range r.Batch.Columns {
 			if v.Type.Kind == column.KindString {
-				all.Columns[i].AppendString(w.hide.Replace(string(v.Bytes(int(r.At)))))
+				all.Columns[i].AppendString(w.replacer.Replace(string(v.Bytes(int(r.At)))))
 			} else {
 				all.Columns[i].AppendLong(v.Longs[r.At])
 			}

@@ -69,15 +69,15 @@ func (b *Builder) AddScan(n *plan.Node, op plan.Scan) error {
 		return err
 	}
 	if !b.Replays {
-		b.Rows[n] = b.SampleStep(b.read(s, in.WithRetries(b.Retry.Times, b.Retry.Within), ""))
+		b.Rows[n] = b.SampleStep(b.addReader(s, in.WithRetries(b.Retry.Times, b.Retry.Within), ""))
 	} else if all := b.replaySource(s); all != nil {
 		b.Rows[n] = operator.Union(all)
 	}
 	return nil
 }
 
-// read adds the operators that read an input for a source. Their names contain suffix, for a replay may read several.
-func (b *Builder) read(s source, in *spec.Input, suffix string) Rows {
+// addReader adds the operators that read an input for a source. Their names contain suffix, for a replay may read several.
+func (b *Builder) addReader(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
 	reader, own := b.sourceReader(s, in), b.Infallible()
 	reader.Envelopes, reader.Prefilter = s.Envelopes, b.prefilter(s)
@@ -96,11 +96,11 @@ func (b *Builder) read(s source, in *spec.Input, suffix string) Rows {
 		}
 		reader.Undecodable = func(all stream.Stream[stream.Rejected]) { b.CollectRejects(all, step, name, suffix) }
 	}
-	return s.ordered(b.finishRows(s, b.Rejecting(reader.Read(b.Graph, name+suffix)), name+suffix), own)
+	return s.reorderColumns(b.finishRows(s, b.Rejecting(reader.Read(b.Graph, name+suffix)), name+suffix), own)
 }
 
-// reader says what the current step wants of records.
-func (b *Builder) reader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
+// newReader says what the current step wants of records.
+func (b *Builder) newReader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
 	step, warned := b.Step, new(sync.Map)
 	return &scan.Scan{
 		Source: step, Input: in, Schema: schema, Optional: optional,
@@ -122,8 +122,8 @@ func (b *Builder) reader(in *spec.Input, schema *column.Schema, optional []bool)
 	}
 }
 
-// ordered puts the columns of a source into the order of its node, which no row can fail.
-func (s source) ordered(rows Rows, own *operator.Builder) Rows {
+// reorderColumns puts the columns of a source into the order of its node, which no row can fail.
+func (s source) reorderColumns(rows Rows, own *operator.Builder) Rows {
 	if s.Order == nil {
 		return rows
 	}
@@ -165,7 +165,7 @@ func (b *Builder) AddViewSeed(n *plan.Node, op plan.ViewSeed, rows Rows) (Rows, 
 		return rows, err
 	}
 	in.Options[spec.SeedOption] = "true"
-	return stream.Union(rows, b.read(source{Scan: scan, node: n, input: in}, in, "")), nil
+	return stream.Union(rows, b.addReader(source{Scan: scan, node: n, input: in}, in, "")), nil
 }
 
 // AddValues adds the source of the constant rows of a plan.Values.

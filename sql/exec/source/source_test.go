@@ -19,7 +19,7 @@ var longType = column.Of(column.KindLong)
 func TestAnEventTimeParsesOnlyItsFields(t *testing.T) {
 	inner := column.StructOf(column.Col("at", longType), column.Col("other", longType))
 	fields := []column.Field{column.Col("id", longType), column.Col("head", inner), column.Col("body", inner)}
-	got := column.StructOf(fieldsOn([][]string{{"body"}, {"head", "at"}, {"body", "at"}}, fields)...)
+	got := column.StructOf(pruneFields([][]string{{"body"}, {"head", "at"}, {"body", "at"}}, fields)...)
 	want := column.StructOf(column.Col("head", column.StructOf(column.Col("at", longType))), column.Col("body", inner))
 	if !got.Equal(want) {
 		t.Errorf("got %s, want %s", got, want)
@@ -29,10 +29,10 @@ func TestAnEventTimeParsesOnlyItsFields(t *testing.T) {
 func TestTheSampleIsFilledAgainEachMinute(t *testing.T) {
 	now := clock.NewFake(time.Unix(100, 0))
 	s := &sampler{clock: now}
-	got := []int{s.take(sampledRows - 1), s.take(5), s.take(5)}
+	got := []int{s.take(samplesPerMinute - 1), s.take(5), s.take(5)}
 	now.Advance(time.Minute)
-	got = append(got, s.take(2*sampledRows))
-	if want := []int{sampledRows - 1, 1, 0, sampledRows}; !slices.Equal(got, want) {
+	got = append(got, s.take(2*samplesPerMinute))
+	if want := []int{samplesPerMinute - 1, 1, 0, samplesPerMinute}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -59,8 +59,8 @@ func TestProvenanceColumnsComeAndGo(t *testing.T) {
 
 // Options hold the values of secrets under the names of their references.
 func TestTheSampleSinkLearnsTheSecretsToHide(t *testing.T) {
-	options := map[string]string{"table": "t", hidden + "secret:a": "hunter2", hidden + "secret:b": "secret:b"}
-	table, secrets := discreet{}.table(dataflow.Connector{Options: options})
+	options := map[string]string{"table": "t", secretPrefix + "secret:a": "hunter2", secretPrefix + "secret:b": "secret:b"}
+	table, secrets := redactingDriver{}.splitOptions(dataflow.Connector{Options: options})
 	if !maps.Equal(table.Options, map[string]string{"table": "t"}) ||
 		!maps.Equal(secrets, map[string]string{"hunter2": "secret:a"}) {
 		t.Errorf("the table gets %v, and the secrets are %v", table.Options, secrets)

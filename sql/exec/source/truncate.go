@@ -26,8 +26,8 @@ import (
 // truncateBuckets and the hash of a key decide where state is found, so they never change.
 const truncateBuckets = 1024
 
-// truncatedChanges counts the changes that were dropped.
-const truncatedChanges = "truncated_changes_total"
+// truncatedChangesMetric counts the changes that were dropped.
+const truncatedChangesMetric = "truncated_changes_total"
 
 // A liveKey is what the delete of a row is made of.
 //
@@ -149,10 +149,10 @@ func (a *bucketActor) Receive(ctx stream.Context[Row], r Row) {
 	switch at, truncates := scan.PositionOf(r, a.of.position); {
 	case truncates:
 		ctx.InPortions(func() { a.of.truncate(ctx, r, at, ctx.Emit) })
-	case a.of.admit(ctx, r, at):
+	case a.of.recordChange(ctx, r, at):
 		ctx.Emit(r)
 	default:
-		ctx.Count(truncatedChanges, 1)
+		ctx.Count(truncatedChangesMetric, 1)
 	}
 }
 
@@ -164,14 +164,14 @@ func (t *truncater) inMemory(rows Rows, name string, wanted func(split string, o
 		case !wanted(r.From.Split, r.From.Offset):
 		case truncates:
 			t.truncate(nil, r, at, out.Emit)
-		case t.admit(nil, r, at):
+		case t.recordChange(nil, r, at):
 			out.Emit(r)
 		}
 	})
 }
 
-// admit notes a change. It returns false if a truncation has already voided it.
-func (t *truncater) admit(ctx stream.Scope, r Row, at debezium.Position) bool {
+// recordChange notes a change. It returns false if a truncation has already voided it.
+func (t *truncater) recordChange(ctx stream.Scope, r Row, at debezium.Position) bool {
 	if last, ok := t.truncated.Get(ctx, at.Table()); ok && at.Precedes(&last) {
 		return false
 	}
@@ -180,7 +180,7 @@ func (t *truncater) admit(ctx stream.Scope, r Row, at debezium.Position) bool {
 		t.keys.Delete(ctx, key)
 		return true
 	}
-	live := liveKey{Position: at, Row: column.Packed(t.layout.Append(nil, t.keptOf(r.Batch), int(r.At)))}
+	live := liveKey{Position: at, Row: column.Packed(t.layout.Append(nil, t.keptColumns(r.Batch), int(r.At)))}
 	if r.Envelope != nil {
 		live.Key = bytes.Clone(r.Envelope.Key)
 	}
@@ -188,7 +188,7 @@ func (t *truncater) admit(ctx stream.Scope, r Row, at debezium.Position) bool {
 	return true
 }
 
-func (t *truncater) keptOf(b *column.Batch) []*column.Vector {
+func (t *truncater) keptColumns(b *column.Batch) []*column.Vector {
 	kept := make([]*column.Vector, len(t.kept))
 	for k, i := range t.kept {
 		kept[k] = b.Columns[i]
@@ -227,7 +227,7 @@ func (t *truncater) emitDeletes(r Row, gone []liveKey, emit func(Row)) {
 	for _, i := range t.kept {
 		batch.Columns[i] = column.NewVector(batch.Columns[i].Type)
 	}
-	operator.Must(operator.UnpackEach(t.keptOf(batch), t.layout, gone, func(k *liveKey) column.Packed { return k.Row }))
+	operator.Must(operator.UnpackEach(t.keptColumns(batch), t.layout, gone, func(k *liveKey) column.Packed { return k.Row }))
 	for i, live := range gone {
 		deleted := operator.Derive(r, batch, i)
 		if r.Envelope != nil {

@@ -17,7 +17,7 @@ func (b *Builder) AddWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows 
 		return rows
 	}
 	if op.Batched {
-		return b.batchedWatermark(n, op, rows)
+		return b.addBatchedWatermark(n, op, rows)
 	}
 	rule := stream.RecordTime[Row](op.Delay).Idle(op.Idle).KeepLag()
 	rows = stream.AssignTime(b.SetEventTime(rows, n.Name, n.Inputs[0], op.Column, 0), n.Name, rule)
@@ -28,7 +28,7 @@ func (b *Builder) AddWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows 
 	return rows
 }
 
-func (b *Builder) batchedWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
+func (b *Builder) addBatchedWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	times := operator.TimeColumn{Index: n.Schema.Index(op.Column)}
 	timeOf := func(r Row) time.Time {
 		if at, ok := times.Of(r); ok {
