@@ -94,7 +94,7 @@ func (b *builder) build(p *plan.Plan) error {
 	}
 	for _, n := range sink.LoweringOrder(p) {
 		b.Current = n
-		if err := b.add(p, n); err != nil {
+		if err := b.lowerNode(p, n); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
 		}
 		rowkey.DescribeNode(b.Graph, n)
@@ -143,10 +143,10 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 	return b
 }
 
-// add lowers a node. In a replay it adds nothing for a node that no dead letter reaches.
-func (b *builder) add(p *plan.Plan, n *plan.Node) error {
+// lowerNode lowers a node. In a replay it adds nothing for a node that no dead letter reaches.
+func (b *builder) lowerNode(p *plan.Plan, n *plan.Node) error {
 	b.Step = n.Step
-	in, err := b.inputs(n)
+	in, err := b.inputStreams(n)
 	if err != nil || len(in) == 0 && len(n.Inputs) > 0 {
 		return err
 	}
@@ -179,7 +179,7 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 	if constant && b.Replays {
 		return nil
 	}
-	rows, err := b.node(n, in)
+	rows, err := b.lowerToStream(n, in)
 	if err == nil {
 		rows, err = window.HoldUntilDue(n, rows)
 	}
@@ -190,8 +190,8 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 	return err
 }
 
-// inputs returns the streams that reach a node, with the dead letters that are replayed into it.
-func (b *builder) inputs(n *plan.Node) (in []Rows, err error) {
+// inputStreams returns the streams that reach a node, with the dead letters that are replayed into it.
+func (b *builder) inputStreams(n *plan.Node) (in []Rows, err error) {
 	if branch, ok := n.Op.(plan.Branch); ok {
 		rows, reached := b.calc.Outputs[n.Inputs[0]][branch.Output]
 		if reached {
@@ -217,8 +217,8 @@ func endsStep(p *plan.Plan, n *plan.Node) bool {
 	return n.Step != "" && !slices.ContainsFunc(operator.ReadersOf(p, n), continues)
 }
 
-// node adds the operators of a node that makes one stream of its inputs.
-func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
+// lowerToStream adds the operators of a node that makes one stream of its inputs.
+func (b *builder) lowerToStream(n *plan.Node, in []Rows) (Rows, error) {
 	switch op := n.Op.(type) {
 	case plan.Input:
 		rows, ok := b.options.Inputs[n.Name]
@@ -239,7 +239,7 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 	case plan.ViewSeed:
 		return b.sources.AddViewSeed(n, op, in[0])
 	case plan.Inherit:
-		return inherit(n, in), nil
+		return lowerInherit(n, in), nil
 	case plan.Idle:
 		return operator.DropAll(in[0], n.Name), nil
 	case plan.Repeat:
@@ -324,6 +324,6 @@ func Read(
 	p := &plan.Plan{Nodes: []*plan.Node{scan}, Errors: plan.Errors{Action: plan.DeadLetter}}
 	b := newBuilder(g, p, o)
 	b.sources.Wanted = wanted
-	err = b.add(p, scan)
+	err = b.lowerNode(p, scan)
 	return b.Rows[scan], b.Rejected, err
 }

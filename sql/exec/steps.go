@@ -30,18 +30,18 @@ func StepsOf(p *plan.Plan, o Options, ofNode map[*plan.Node]*Step) (map[dataflow
 	if err != nil {
 		return nil, err
 	}
-	letters := &Step{Name: dataflow.DeadLetters, Kind: "drop", Label: "dropped records", DeadLetters: true}
+	deadLetters := &Step{Name: dataflow.DeadLetters, Kind: "drop", Label: "dropped records", DeadLetters: true}
 	if b.endpoints.Queue != nil {
-		letters.Kind, letters.Label = b.endpoints.Queue.Sink.Name, dataflow.DeadLetters
+		deadLetters.Kind, deadLetters.Label = b.endpoints.Queue.Sink.Name, dataflow.DeadLetters
 	}
 	all := map[dataflow.OperatorID]*Step{}
 	for i, op := range job.Graph().Operators {
-		switch m := b.Purposes[i]; {
-		case m.DeadLetters:
-			all[op.Name] = letters
-		case m.Node != nil:
-			all[op.Name] = ofNode[m.Node]
-			if mirror, ok := m.Node.Op.(plan.Mirror); ok && op.Kind == dataflow.KindSink {
+		switch purpose := b.Purposes[i]; {
+		case purpose.DeadLetters:
+			all[op.Name] = deadLetters
+		case purpose.Node != nil:
+			all[op.Name] = ofNode[purpose.Node]
+			if mirror, ok := purpose.Node.Op.(plan.Mirror); ok && op.Kind == dataflow.KindSink {
 				all[op.Name] = &Step{Name: mirror.SinkName, Kind: mirror.Sink.Name, Label: mirror.SinkName}
 			}
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// inherit adds a plan.Inherit. An aggregate and a keyed source take the state apart from their rows.
-func inherit(n *plan.Node, in []Rows) Rows {
+// lowerInherit adds a plan.Inherit. An aggregate and a keyed source take the state apart from their rows.
+func lowerInherit(n *plan.Node, in []Rows) Rows {
 	switch n.Predecessor().Op.(type) {
 	case plan.Aggregate, plan.Normalize:
 		return in[0]
