@@ -16,22 +16,29 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file gives filters and projections Spark's clock in a job that runs in micro-batches:
+//
+//	SELECT *, current_timestamp() AS loaded_at FROM events WHERE event_time <= current_timestamp()
+//
 // In Structured Streaming, current_timestamp() is the time of the micro-batch, and the batch has no row that arrived
 // later. Scripts rely on both: they find a load by its time, and they drop rows "from the future".
 //
-// Here a batch is what lies between two checkpoints. So a filter or a projection that reads the clock holds its rows
-// until the checkpoint, and the first such operator to emit a row fixes the time for all of them. A batch beyond
-// maxHeldBytes, which is usually a backlog of old rows, gets its time when it has grown that large.
+// Here a batch is what lies between two checkpoints. A filter or a projection that reads the clock buffers its rows
+// until the checkpoint, so the buffer is never part of the state. The first such operator to emit a row fixes the time
+// for all of them. A batch beyond maxHeldBytes, which is usually a backlog of old rows, gets its time when it has grown
+// that large. Rows that come from windows are not buffered (see followsWatermark).
 
+// maxHeldBytes limits the rows that one subtask buffers.
 const maxHeldBytes = 16 << 20
 
-// batchTimes has the times of the newest batches in one process, which runs all subtasks at a parallelism of 1.
+// batchTimes has the times of the newest batches. The operators in one process share it. At a parallelism of 1, that
+// process runs all subtasks of the job.
 type batchTimes struct {
 	mu      sync.Mutex
 	byEpoch map[uint64]int64 // microseconds, by the checkpoint before the batch
 }
 
-// timeAfter returns the time of the batch after a checkpoint. The first call fixes it.
+// timeAfter returns the time of the batch that follows a checkpoint. The first call for an epoch fixes that time.
 func (t *batchTimes) timeAfter(epoch uint64) int64 {
 	const kept = 100 // far more than the checkpoints by which one operator can be ahead of another
 	t.mu.Lock()
@@ -50,15 +57,16 @@ func (t *batchTimes) reset() {
 	clear(t.byEpoch)
 }
 
-// readsBatchTime reports whether a filter or a projection needs atBatchTime. Rows that can be retracted keep the clock.
+// readsBatchTime reports whether a filter or a projection needs addAtBatchTime. An input that can retract rows uses the
+// ordinary clock.
 func (b *Builder) readsBatchTime(n *plan.Node) bool {
 	return b.batchTimes != nil && !b.Test && n.Inputs[0].Mode == plan.Append &&
 		slices.ContainsFunc(plan.Exprs(n.Op), timefilter.CallsClock)
 }
 
-// addAtBatchTime adds the operator of such a node.
+// addAtBatchTime adds the operator of a filter or a projection that reads the time of the micro-batch.
 func (b *Builder) addAtBatchTime(n *plan.Node, rows Rows) (Rows, error) {
-	// A trial only asks whether a row would be rejected, so any time will do.
+	// The source tries a row on this step only to learn whether it would be rejected, so any time will do.
 	trial, err := b.compileAt(n, clock.Wall().Now().UnixMicro())
 	b.AddTrialStep(func(r Row) ([]Row, error) {
 		made, kept, err := trial(operator.RunOf(r))
@@ -76,6 +84,7 @@ func (b *Builder) addAtBatchTime(n *plan.Node, rows Rows) (Rows, error) {
 		h := &batchHolder{times: times, limit: limit}
 		h.process = b.EachRunOf(step, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) (err error) {
 			now := times.timeAfter(out.Epoch())
+			// The time is a constant in the compiled expressions, so each batch compiles them again.
 			if now != h.now {
 				if h.compute, err = b.compileAt(n, now); err != nil {
 					return err
@@ -87,7 +96,8 @@ func (b *Builder) addAtBatchTime(n *plan.Node, rows Rows) (Rows, error) {
 				return err
 			}
 			emit := func(i int, r Row) {
-				if limit == 0 { // A held row is no longer among those at hand, and Release has set its time.
+				// For points to a row of the current input. A buffered row is not one, and Release has set its time.
+				if limit == 0 {
 					out.For(from + i)
 				}
 				out.Emit(r)
@@ -105,8 +115,9 @@ func (b *Builder) addAtBatchTime(n *plan.Node, rows Rows) (Rows, error) {
 	return b.Rejecting(stream.ProcessBuffered(rows, n.Name, open, b.RejectTags()...)), err
 }
 
-// followsWatermark reports whether the watermark makes some rows of a node appear, as it closes windows. It would
-// overtake them if they were held, and a later window would drop them as late.
+// followsWatermark reports whether a node is downstream of an operator that may emit rows when the watermark advances,
+// such as a window. Those rows must not be buffered: the watermark would overtake them, and a later window would drop
+// them as late.
 func followsWatermark(n *plan.Node) bool {
 	switch n.Op.(type) {
 	case plan.Aggregate, plan.WindowJoin, plan.IntervalJoin:
@@ -115,7 +126,8 @@ func followsWatermark(n *plan.Node) bool {
 	return slices.ContainsFunc(n.Inputs, followsWatermark)
 }
 
-// A timedFunc returns the rows that a projection makes of a run, or the positions that a filter keeps.
+// A timedFunc evaluates a node at a fixed time for a run (consecutive rows of one column batch). A projection returns
+// its output rows, and a filter the positions of the rows that pass.
 type timedFunc func(record.Run) (made *column.Batch, kept []int32, err error)
 
 // compileAt compiles a filter or a projection with a constant in place of the clock.
@@ -142,7 +154,7 @@ func (b *Builder) compileAt(n *plan.Node, micros int64) (timedFunc, error) {
 	}, err
 }
 
-// A heldRow is a row with what its operator knew of it when it arrived.
+// A heldRow is a buffered row with the event time and the source position that it had when it arrived.
 type heldRow struct {
 	Row
 	at    time.Time
@@ -150,15 +162,15 @@ type heldRow struct {
 	bytes int64 // its share of the held memory
 }
 
-// A batchHolder is one subtask of atBatchTime.
+// A batchHolder is one subtask of the operator of addAtBatchTime.
 type batchHolder struct {
 	times   *batchTimes
 	process operator.RowsFunc
-	compute timedFunc // for the time now
+	compute timedFunc // compiled for the time in the field now
 	now     int64
 
 	held         []heldRow
-	bytes, limit int64
+	bytes, limit int64 // with a limit of 0, nothing is buffered
 }
 
 // Process implements stream.BufferedProcessor. Beyond the limit, the oldest rows make room for as many new ones.
@@ -191,6 +203,7 @@ func (h *batchHolder) Release(out stream.Emitter[Row], room int) (done bool, err
 	var rows []Row
 	for i, r := range due {
 		rows, h.bytes = append(rows, r.Row), h.bytes-r.bytes
+		// Neighbors with the same event time and position are processed together.
 		if i+1 < len(due) && due[i+1].at.Equal(r.at) && due[i+1].place == r.place {
 			continue
 		}

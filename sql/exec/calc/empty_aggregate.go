@@ -11,18 +11,24 @@ import (
 	"github.com/weirstream/weir/sql/udf"
 )
 
-// An aggregate without GROUP BY has a row before it has any input, so every job passes through a state in which
+// This file keeps expressions from failing on the result of a global aggregate that has seen no rows.
+//
+// An aggregate without GROUP BY has a result before it has any input, so every job passes through a state in which
 //
 //	SELECT count_if(paid) / count(*) FROM orders
 //
 // divides by zero. No record is at fault, and a restart would meet the same row. An expression that fails on the
-// results of such an aggregate is therefore null for as long as the aggregate has counted nothing.
+// results of such an aggregate is therefore null for as long as the aggregate has counted nothing. After that, errors
+// follow the error policy as usual.
+//
+// While the plan is lowered, totalColumnsOf traces which columns derive from such aggregates ("totals"). At run time,
+// filters and projections ask failedOnEmptyAggregate when an expression fails.
 
-// A totalColumn holds a result of an aggregate without GROUP BY.
+// A totalColumn describes a column that holds a result of an aggregate without GROUP BY.
 type totalColumn struct {
 	aggregate   *plan.Node // the aggregate; nil for any other column
-	zeroIfEmpty bool       // it is 0 over no rows, and not null
-	computed    bool       // by a projection of such results
+	zeroIfEmpty bool       // it may be 0 instead of null when the aggregate has no rows
+	computed    bool       // a projection has computed it from such results
 }
 
 // totalColumns has an element for each column of a node.
@@ -46,7 +52,7 @@ func totalColumnsOf(p *plan.Plan) map[*plan.Node]totalColumns {
 		}
 		if op, ok := n.Op.(plan.Aggregate); ok && op.Window == nil && hasSeedRow(n.Inputs[0]) {
 			for _, c := range op.Calls {
-				if c.Filter != nil { // which excludes the seed row
+				if c.Filter != nil { // the filter keeps the seed row out of the result
 					own[n.Schema.Index(c.Name)] = totalColumn{aggregate: n, zeroIfEmpty: c.Function == "count"}
 				}
 			}
@@ -55,7 +61,7 @@ func totalColumnsOf(p *plan.Plan) map[*plan.Node]totalColumns {
 	return all
 }
 
-// propagate marks the columns of a node that come from a column of its input.
+// propagate marks the columns of a node that derive from the input column with a name.
 func (all totalColumns) propagate(n *plan.Node, name string, total totalColumn) {
 	op, projects := n.Op.(plan.Project)
 	i := n.Schema.Index(name)
@@ -84,11 +90,14 @@ func hasSeedRow(n *plan.Node) bool {
 	return false
 }
 
-// failedOnEmptyAggregate reports whether a term has failed on a single row in which it reads an aggregate that has counted nothing.
+// failedOnEmptyAggregate reports whether err is to be ignored: the expression t has failed on a single row, and reads
+// an aggregate that has counted nothing. A longer run is never excused, because the caller's operator halves a failing
+// run until it has single rows.
 func (all totalColumns) failedOnEmptyAggregate(t *operator.Term, run record.Run, err error) bool {
 	if err == nil || len(run.At) != 1 || udf.IsFailure(err) {
 		return false
 	}
+	// An aggregate has seen rows if any of its results differs from the value for no rows, which is null or 0.
 	counted := map[*plan.Node]bool{}
 	for i, total := range all {
 		if total.aggregate == nil || total.computed && !t.Reads[i] || run.Batch.Columns[i].Null(int(run.At[0])) {

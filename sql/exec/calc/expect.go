@@ -12,10 +12,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file implements data quality constraints (plan.Expect), like the expectations of Delta Live Tables:
+//
+//	CONSTRAINT positive EXPECT (amount > 0) ON VIOLATION DROP ROW
+//
+// A row violates a constraint unless the condition is true. The violation is counted, and the row is then kept, dropped
+// or rejected as a bad record, or it fails the job. A retraction is never counted as a violation.
+//
+// A changelog has intermediate rows that are retracted before any commit, such as the null-padded row of an outer join.
+// These must not fail the job, so netConstraint judges only the rows that remain at the next checkpoint.
+
 // ViolationsMetric counts the rows that do not meet the condition of a plan.Expect, for the operator of its node.
 const ViolationsMetric = "expectation_violations_total"
 
-// AddExpect adds the operator of a constraint. With nets, it judges the net changes of each checkpoint.
+// AddExpect adds the operator of a constraint. With onNetChanges, it judges the net changes of each checkpoint instead
+// of each row as it arrives.
 func (b *Builder) AddExpect(n *plan.Node, op plan.Expect, rows Rows, onNetChanges bool) (Rows, error) {
 	t, err := operator.Compile(op.Condition, n.Schema)
 	if err != nil {
@@ -27,6 +38,7 @@ func (b *Builder) AddExpect(n *plan.Node, op plan.Expect, rows Rows, onNetChange
 			return err
 		}
 		if len(met) < len(run.At) && (op.OnViolation == plan.FailJob || op.OnViolation == plan.RejectRow) {
+			// A failing run is retried in halves. Counting only at a single row counts each violation once.
 			if len(run.At) == 1 && !rows[from].Gone() {
 				out.Count(ViolationsMetric, 1)
 			}
@@ -37,6 +49,7 @@ func (b *Builder) AddExpect(n *plan.Node, op plan.Expect, rows Rows, onNetChange
 			return errors.New(op.Name)
 		}
 		for i, r := range rows[from : from+len(run.At)] {
+			// met has the positions of the rows that satisfy the condition, in ascending order.
 			meets := len(met) > 0 && int(met[0]) == i
 			if meets {
 				met = met[1:]
@@ -70,7 +83,7 @@ type netConstraint struct {
 
 // Process implements stream.BufferedProcessor.
 func (c *netConstraint) Process(out stream.Emitter[Row], rows []Row) error {
-	out.Count(ViolationsMetric, 0) // by this counter, the job manager knows a constraint
+	out.Count(ViolationsMetric, 0) // the job manager recognizes a constraint by this counter
 	for from, run := range record.Runs(rows) {
 		if err := c.processRun(out, rows, from, run); err != nil {
 			return err
@@ -79,13 +92,15 @@ func (c *netConstraint) Process(out stream.Emitter[Row], rows []Row) error {
 	return nil
 }
 
+// processRun emits the rows that may pass and buffers the possible violations. If the condition cannot be evaluated, it
+// halves the run to find the rows at fault.
 func (c *netConstraint) processRun(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 	met, err := c.condition.Program.Rows(run.Pick(c.condition.Reads))
 	switch half := len(run.At) / 2; {
 	case err == nil:
-	case udf.IsFailure(err):
+	case udf.IsFailure(err): // a Python function cannot run at all, which is no row's fault
 		return err
-	case half == 0: // the error counts only if the row stays
+	case half == 0: // the error counts only if the row is not retracted before the checkpoint
 		out.For(from)
 		return c.Hold(out, rows[from], true)
 	default:
@@ -115,6 +130,8 @@ func (c *netConstraint) Release(out stream.Emitter[Row], room int) (bool, error)
 	if err != nil {
 		return false, err
 	}
+	// A row was buffered with its values only if it may be rejected or fail the job. Those rows are checked again,
+	// which counts them. The others only need counting.
 	failing := violations[:0]
 	for _, v := range violations {
 		if v.Row != "" {

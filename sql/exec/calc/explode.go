@@ -8,15 +8,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has two stateless operators that multiply rows. Explode is SQL's UNNEST of an array or a map:
+//
+//	SELECT id, tag FROM t CROSS JOIN UNNEST(tags) AS u(tag)  -- (1, [a, b]) becomes (1, a) and (1, b)
+//
+// Repeat emits a number of copies of a row. The data decides how large the output is, so both reserve its memory before
+// they produce it. An oversized result then fails the job at its memory limit instead of exhausting the process.
+
 // AddExplode adds the operator that makes a row of each element of an array or a map.
 func (b *Builder) AddExplode(n *plan.Node, op plan.Explode, rows Rows) (Rows, error) {
 	at, err := n.Indexes([]string{op.Column, op.Position})
 	if err != nil {
 		return rows, err
 	}
+	// expand returns the output rows, and for each the position of its input row in the run. The output has the input's
+	// columns, and then the element's position, the key of a map, and the element.
 	expand := func(run record.Run) (made *column.Batch, parents []int32) {
 		made = column.NewBatch(n.Schema)
 		all, added := run.Batch.Columns[at[0]], made.Columns[at[1]:]
+		// sources is like parents, but has positions in the input's batch.
 		var sources []int32
 		for i, row := range run.At {
 			from, to := all.Offsets[row], all.Offsets[row+1]
@@ -47,6 +57,7 @@ func (b *Builder) AddExplode(n *plan.Node, op plan.Explode, rows Rows) (Rows, er
 		made.Len = len(parents)
 		return made, parents
 	}
+	// The source uses this function to check that a row will not be rejected before it advances the watermark.
 	b.AddTrialStep(func(r Row) ([]Row, error) {
 		made, _ := expand(operator.RunOf(r))
 		return operator.TrialRows(r, made, nil)
@@ -75,6 +86,7 @@ func (b *Builder) AddExplode(n *plan.Node, op plan.Explode, rows Rows) (Rows, er
 func AddRepeat(n *plan.Node, op plan.Repeat, rows Rows) Rows {
 	times := n.Schema.Index(op.Times)
 	return stream.Process(rows, n.Name, func(out stream.Emitter[Row], r Row) {
+		// If the reservation fails, it has already failed the attempt.
 		if !(&operator.Expansion{Reserver: out}).Add(r.Value(times).Int, 0) {
 			return
 		}

@@ -15,6 +15,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has the package's Builder and the operators that map one row to at most one row: filters (WHERE),
+// projections (SELECT), sampling, and the check for undeclared fields.
+//
+// Expressions are compiled once, and are evaluated column by column over a run, which is a sequence of rows from one
+// batch. If a run fails, package operator halves it to find the rows at fault and applies the error policy to them. So
+// a function here may see a row more than once and must have no side effects.
+//
+// The column plan.Rest holds the fields of a record that its source does not declare.
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -24,7 +33,7 @@ type Rows = stream.Stream[Row]
 // A Builder adds the stateless operators of one plan.
 type Builder struct {
 	*operator.Builder
-	Outputs map[*plan.Node]map[string]Rows // of each Route and Spread, by their names
+	Outputs map[*plan.Node]map[string]Rows // the outputs of each Route and Spread, by name
 
 	totalColumns map[*plan.Node]totalColumns
 	batchTimes   *batchTimes // nil unless the job runs in micro-batches
@@ -81,7 +90,8 @@ func (b *Builder) AddProject(n *plan.Node, op plan.Project, rows Rows) (Rows, er
 	return b.ComputeChanges(n, rows, b.CompileProject(n, op, terms)), nil
 }
 
-// A ProjectFunc makes a row of each row of a run. See ComputeChanges for deleted.
+// A ProjectFunc computes an output row for each row of a run. deleted means that the run is a single delete of an
+// upsert stream. A delete may lack all but its key and must not fail, so columns that cannot be computed become null.
 type ProjectFunc = func(run record.Run, deleted bool) (*column.Batch, error)
 
 // CompileProject returns the function of a projection, given a term for each of its columns.
@@ -110,7 +120,8 @@ func (b *Builder) CompileProject(n *plan.Node, op plan.Project, terms []*operato
 	}
 }
 
-// pickColumns is project for terms that are whole columns. Its rows share them with the input, so nothing is copied.
+// pickColumns adds a projection that only selects and renames columns. Its output shares the input's vectors, so no
+// values are copied.
 func (b *Builder) pickColumns(n *plan.Node, terms []*operator.Term, rows Rows) Rows {
 	pick := func(in *column.Batch) *column.Batch {
 		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
@@ -163,12 +174,15 @@ func (b *Builder) AddSample(n *plan.Node, op plan.Sample, rows Rows) (Rows, erro
 	}), err
 }
 
-// isSampled tells whether a row is among a share of all. Rows that are alike stay or go together.
+// isSampled reports whether a row belongs to a sample of the given share. It depends only on the row's text, so equal
+// rows get the same answer, and a retraction follows the row that it retracts.
 func isSampled(text string, share float64) bool {
 	h := fnv.New64a()
-	h.Write([]byte(text)) //nolint:errcheck // a hash takes all
+	h.Write([]byte(text)) //nolint:errcheck // writing to a hash cannot fail
 	x := h.Sum64()
-	x ^= x >> 32 // the high bits of a short text hardly move
+	// The high bits of FNV hardly vary for short texts, so mix them (Fibonacci hashing). The top 53 bits then give a
+	// float64 in [0, 1).
+	x ^= x >> 32
 	x *= 0x9e3779b97f4a7c15
 	return float64(x>>11)/math.Exp2(53) < share
 }
@@ -191,7 +205,7 @@ func (b *Builder) AddOnlyDeclared(n *plan.Node, op plan.OnlyDeclared, rows Rows)
 	})
 }
 
-// checkUndeclared returns an error unless all members of an object are to be ignored.
+// checkUndeclared returns an error if a JSON object has a member that is not listed in ignore.
 func checkUndeclared(members []byte, ignore []string) error {
 	var names []string
 	_, err := jsoncodec.KeepMembers(nil, members, func(name string) bool {

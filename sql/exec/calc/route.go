@@ -12,7 +12,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// addMultiOutput adds an operator with several outputs, of which the last is its main one.
+// This file has the stateless operators with several outputs, which are like Flink's side outputs:
+//   - Route sends a row to the first output whose condition is true, or with All to every such output. Rows that match
+//     none go to the output Otherwise, or are dropped if there is none.
+//   - Spread sends each row to exactly one output, round-robin or by a hash of some columns.
+//
+// Both record their output streams in Builder.Outputs, where the plan.Branch nodes downstream find them.
+
+// addMultiOutput adds an operator with several outputs. The last one is its main output, and the others are side
+// outputs. choose assigns the rows of a run to outputs.
 func (b *Builder) addMultiOutput(
 	n *plan.Node, rows Rows, outputs []string, changes *operator.ChangeRouter,
 	choose func(run record.Run) ([]operator.RoutedRow, error),
@@ -26,6 +34,7 @@ func (b *Builder) addMultiOutput(
 	main := b.ProcessRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		own := rows[from : from+len(run.At)]
 		all, err := choose(run)
+		// In an upsert stream, an update or a delete also goes to the outputs that may have the old row of its key.
 		all, err = changes.Complete(own, all, err)
 		for _, r := range all {
 			out.For(from + r.Index)
@@ -43,7 +52,7 @@ func (b *Builder) addMultiOutput(
 	}
 }
 
-// AddRoute adds the operator that sends rows to outputs by conditions, and notes those in Outputs.
+// AddRoute adds the operator that sends rows to outputs by conditions, and records the streams in Outputs.
 func (b *Builder) AddRoute(n *plan.Node, op plan.Route, rows Rows) error {
 	trees := plan.Exprs(op)
 	conditions, err := operator.CompileAll(trees, n.Schema)
@@ -88,7 +97,7 @@ func routeRun(run record.Run, op plan.Route, conditions []*operator.Term) ([]ope
 	return out, nil
 }
 
-// AddSpread adds the operator that deals rows out in turn or by a hash, and notes its Outputs.
+// AddSpread adds the operator that distributes rows round-robin or by a hash, and records the streams in Outputs.
 func (b *Builder) AddSpread(n *plan.Node, op plan.Spread, rows Rows) error {
 	by, err := n.Indexes(op.By)
 	if err != nil {
@@ -98,6 +107,7 @@ func (b *Builder) AddSpread(n *plan.Node, op plan.Spread, rows Rows) error {
 	if err != nil {
 		return err
 	}
+	// The subtasks in a process share the counter. It is not checkpointed.
 	var counter atomic.Uint64
 	b.addMultiOutput(n, rows, op.To, changes, func(run record.Run) ([]operator.RoutedRow, error) {
 		to := make([]operator.RoutedRow, len(run.At))
@@ -117,7 +127,7 @@ func (b *Builder) AddSpread(n *plan.Node, op plan.Spread, rows Rows) error {
 func hashColumns(r Row, by []int) uint64 {
 	h := fnv.New64a()
 	for _, i := range by {
-		h.Write(append([]byte(r.Value(i).Text()), 0)) //nolint:errcheck // a hash takes all
+		h.Write(append([]byte(r.Value(i).Text()), 0)) //nolint:errcheck // writing to a hash cannot fail
 	}
 	x := h.Sum64()
 	return x ^ x>>32

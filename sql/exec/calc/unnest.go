@@ -14,11 +14,21 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A arrayLevel is one array of a plan.Unnest.
+// This file implements the flow step that splits a record into one row for each element of an array (plan.Unnest).
+// Arrays may be nested, and may be variants (semi-structured values). SQL's UNNEST is in explode.go.
+//
+//	input:                            {"id": 1, "items": [{"n": 2}, {"n": 3}]}
+//	the element replaces the row:     {"n": 2}, {"n": 3}
+//	or, with As, it is a new column:  {"id": 1, "items": ..., "item": {"n": 2}}, ...
+//
+// The operator has no state. In an upsert stream it therefore knows the elements of a deleted row only if the delete
+// carries them. A delete is never rejected and always yields at least one row, so that keyed sinks learn of it.
+
+// An arrayLevel is one level of nesting of a plan.Unnest.
 type arrayLevel struct {
 	array    *operator.Term
-	field    column.Field   // of the array, named as the user wrote it
-	elements *column.Schema // with the column plan.Element
+	field    column.Field   // the array, named as the user wrote it, for error messages
+	elements *column.Schema // the input of the next level, with the column plan.Element
 }
 
 // AddUnnest adds the operator that makes a row of each element of nested arrays.
@@ -38,6 +48,7 @@ func (b *Builder) AddUnnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, erro
 		if err != nil {
 			return nil, nil, err
 		}
+		// Reserve memory before the parent's columns are copied for each of its elements.
 		var repeated int64
 		for i, parent := range parents {
 			if op.As != "" && (i == 0 || parent != parents[i-1]) {
@@ -59,6 +70,7 @@ func (b *Builder) AddUnnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, erro
 		if errors.Is(err, operator.ErrNoMemory) {
 			return err
 		}
+		// A delete is handled alone, and ignores err because its array may be missing.
 		if n.Mode == plan.Upsert && slices.ContainsFunc(own, Row.Gone) {
 			if len(own) > 1 {
 				return errSplitRun
@@ -75,11 +87,11 @@ func (b *Builder) AddUnnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, erro
 	}), nil
 }
 
-// errSplitRun makes ProcessRuns try the halves of a run.
+// errSplitRun makes ProcessRuns retry each half of a run, until the delete is a run of its own.
 var errSplitRun = errors.New("the run has a delete among other rows")
 
-// unnestDelete emits a delete for each of the elements of a row that is gone, which may be nil. Without elements it emits
-// one with a null element, which is enough for a sink whose key does not depend on the element.
+// unnestDelete emits a delete for each element of a deleted or replaced row. elements may be nil. Without elements it
+// emits one row with a null element, which is enough for a sink whose key does not depend on the element.
 func unnestDelete(
 	out stream.Emitter[Row], n *plan.Node, op plan.Unnest, array *operator.Term, r Row, elements *column.Batch,
 ) {
@@ -97,7 +109,9 @@ func unnestDelete(
 		copy(made.Columns, operator.RunOf(r).Pick(nil).Columns)
 	}
 	value, err := array.Eval(operator.RunOf(r).Pick(array.Reads), column.Col(plan.Element, array.Program.Type()))
-	if r.Change != dataflow.Delete || err == nil && !value.Null(0) { // it is known to have no elements, so a null key is no fault
+	// If the row is known to have had no elements, a null key is no error. So it goes on as an excluded update, for
+	// which a keyed sink deletes the key only if there is one.
+	if r.Change != dataflow.Delete || err == nil && !value.Null(0) {
 		r.Change = dataflow.UpdateAfter
 	}
 	r.Excluded = true
@@ -127,6 +141,7 @@ func flatten(levels []arrayLevel, in *column.Batch) (elements *column.Vector, pa
 	return elements, parents, nil
 }
 
+// appendElements appends the elements of the array in row i. A null list has none, but a variant must be an array.
 func (l *arrayLevel) appendElements(to, arrays *column.Vector, i int) error {
 	if arrays.Type.Kind == column.KindList {
 		for k := arrays.Offsets[i]; k < arrays.Offsets[i+1] && !arrays.Null(i); k++ {
@@ -151,8 +166,10 @@ func (l *arrayLevel) appendElements(to, arrays *column.Vector, i int) error {
 	return nil
 }
 
-// elementRows makes the rows of a plan.Unnest. With beside they have the columns of their parents, too.
-func elementRows(schema *column.Schema, withParents bool, run record.Run, elements *column.Vector, parents []int32) *column.Batch {
+// elementRows builds the output of a plan.Unnest. With withParents, the rows also have the columns of their parents.
+func elementRows(
+	schema *column.Schema, withParents bool, run record.Run, elements *column.Vector, parents []int32,
+) *column.Batch {
 	made := &column.Batch{Schema: schema, Len: elements.Len}
 	switch {
 	case withParents:
