@@ -7,13 +7,17 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
+// This file lists the sources, sinks, views and lookup tables of a plan, and the datasets (tables, topics, files)
+// behind them. That is the job's lineage. Listing it only parses the options of connectors: it does no I/O and builds
+// no operators.
+
 // Endpoints are what a plan reads and writes.
 type Endpoints struct {
 	Inputs  []spec.NamedInput
-	Outputs []NamedOutput // with their failovers, and without views
-	Queue   *spec.Output  // of dead letters, or nil
+	Outputs []NamedOutput // the sinks and their failover sinks, but no views
+	Queue   *spec.Output  // the dead-letter queue, or nil
 	Views   []string
-	Lookups []string // the tables of the lake that are looked into
+	Lookups []string // the lake tables that lookups read
 
 	QueueFailover []*spec.Output
 	LookupFiles   []string
@@ -25,7 +29,7 @@ type NamedOutput struct {
 	*spec.Output
 }
 
-// EndpointsOf opens the connectors of a plan, which does no I/O.
+// EndpointsOf returns the endpoints of a plan. It fails if the options of a connector are invalid.
 func EndpointsOf(p *plan.Plan, connectors *spec.Registry) (e Endpoints, err error) {
 	o := NewOpener(p, connectors)
 	if err := o.OpenQueue(p.Errors); err != nil {

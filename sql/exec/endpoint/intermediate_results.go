@@ -9,12 +9,18 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
+// This file decides which nodes must not see intermediate results, and which sources delay checkpoints for that reason.
+//
 // Between two checkpoints, a result passes through states that no commit has. An update is a retraction and then an
-// insertion, and an outer join pads a row until its partner arrives. Constraints and exactly-once sinks must not see
-// these states, so their operators combine changes until the barrier. This file decides which nodes do that, and
-// package changelog has their buffers.
+// insertion, and an outer join pads a row with nulls until its matching row ("partner") arrives:
+//
+//	orders LEFT JOIN customers:  +(order 1, NULL)  -(order 1, NULL)  +(order 1, Ann)   net: +(order 1, Ann)
+//
+// Constraints and exactly-once sinks must not see these states, so their operators combine changes until the checkpoint
+// barrier and act on the net changes. Package changelog has the buffers for that.
 
-// hasOnlySourceChanges reports whether each change of a node is that of a record in a source, and no intermediate result.
+// hasOnlySourceChanges reports whether every change that a node emits stems from one record of a source, so that none
+// is an intermediate result.
 func hasOnlySourceChanges(n *plan.Node) bool {
 	switch n.Op.(type) {
 	case plan.Scan, plan.Normalize, plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Explode:
@@ -50,18 +56,21 @@ func (o *Opener) writesExactlyOnce(n *plan.Node) bool {
 	return out != nil && out.ExactlyOnce
 }
 
-// The ways in which the rows of a scan reach a node.
+// These flags describe the paths on which the rows of a scan reach a node.
 const (
-	reaches          = 1 << iota
-	reachesAsPartner // an outer join pads other rows while they are missing
-	reachesAsPadded  // an outer join pads them
+	reaches          = 1 << iota // on any path
+	reachesAsPartner             // through an outer join that pads other rows while these are missing
+	reachesAsPadded              // through an outer join that pads these rows
 )
 
-// DelaysCheckpoints reports whether checkpoints must wait for the first snapshot or the backlog of a scan, because a
-// part of it could violate a FAIL UPDATE. A snapshot must also not leave rows padded for another constraint or a sink.
+// DelaysCheckpoints reports whether checkpoints must wait until a scan has read its initial snapshot (if snapshot is
+// set) or its backlog. That is the case if a partial input could violate a constraint with ON VIOLATION FAIL UPDATE. A
+// partial snapshot must also not leave rows null-padded for another constraint or for an exactly-once sink.
 //
-// A stream whose own rows are padded does not wait, because it would read on to rows that are newer than the partners.
+// A stream whose own rows are padded does not wait, because it would read on to rows that are newer than their
+// partners.
 func (o *Opener) DelaysCheckpoints(scan *plan.Node, snapshot bool) bool {
+	// The plan lists each node after its inputs, so one pass propagates the flags.
 	ways := map[*plan.Node]int{scan: reaches}
 	for _, n := range o.plan.Nodes {
 		join, _ := n.Op.(plan.Join)

@@ -13,16 +13,20 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// An Opener opens the connectors of one plan, which checks their options and does no I/O. The order of the calls
-// matters: a sink is told of the sources that were opened before it.
+// This file turns the connectors that a plan names into validated inputs and outputs of package spec. "Opening" a
+// connector only looks it up in the registry and checks its options. It does no I/O.
+//
+// The order of the calls matters: a sink is told about the sources that were opened before it, so sources come first.
+
+// An Opener opens the connectors of one plan and remembers its sources.
 type Opener struct {
 	Connectors    *spec.Registry
 	Queue         *spec.Output   // the sink of dead letters, or nil
 	QueueFailover []*spec.Output // its failover sinks
 
 	plan         *plan.Plan
-	sources      []spec.NamedInput // that were opened so far
-	hasEnvelopes bool              // rows have the key and the headers of their records
+	sources      []spec.NamedInput // those that were opened so far
+	hasEnvelopes bool              // rows carry the key and the headers of their source records
 }
 
 // NewOpener returns an opener that has opened nothing yet.
@@ -38,7 +42,7 @@ func (o *Opener) ReadsChangeLog() bool {
 	return slices.ContainsFunc(o.sources, func(in spec.NamedInput) bool { return in.ChangeFields != nil })
 }
 
-// OpenSource opens the source of the node with a name, and notes it for the sinks.
+// OpenSource opens the source of the named node, and remembers it for the sinks that are opened later.
 func (o *Opener) OpenSource(name string, c plan.Connector, declared []column.Field) (*spec.Input, error) {
 	s := o.Connectors.Source(c.Name)
 	if s == nil {
@@ -63,7 +67,7 @@ func (o *Opener) OpenMirror(n *plan.Node, op plan.Mirror) (*spec.Input, *spec.Ou
 	return in, out, err
 }
 
-// OpenSink opens a sink for some rows.
+// OpenSink opens a sink. rows describes what the sink will receive.
 func (o *Opener) OpenSink(c plan.Connector, rows spec.Rows) (*spec.Output, error) {
 	s := o.Connectors.Sink(c.Name)
 	if s == nil {
@@ -73,7 +77,7 @@ func (o *Opener) OpenSink(c plan.Connector, rows spec.Rows) (*spec.Output, error
 	return s.Open(c.Options, rows)
 }
 
-// OpenChain opens a sink and then its failovers.
+// OpenChain opens the sink of a plan.Write and its failover sinks, and returns them in that order.
 func (o *Opener) OpenChain(n *plan.Node, op plan.Write) (chain []*spec.Output, err error) {
 	_, ordered := n.Inputs[0].Op.(plan.Upserts)
 	for _, c := range append([]plan.Connector{op.Sink}, op.Failover...) {
@@ -87,7 +91,8 @@ func (o *Opener) OpenChain(n *plan.Node, op plan.Write) (chain []*spec.Output, e
 	return chain, nil
 }
 
-// setDroppedColumns tells a sink that would keep them which columns its earlier queries wrote.
+// setDroppedColumns tells a sink which columns only earlier queries of its INSERT wrote. The sink would otherwise keep
+// their old values when it rewrites a row.
 func setDroppedColumns(out *spec.Output, s *plan.Switch) {
 	if s != nil && len(s.Dropped) > 0 && out.Sink.Stores(spec.DroppedOption) {
 		names, _ := json.Marshal(s.Dropped) // strings cannot fail
@@ -110,7 +115,8 @@ func (o *Opener) OpenQueue(e plan.Errors) (err error) {
 	return err
 }
 
-// DescribeSources adds the scans upstream of a node.
+// DescribeSources adds a description of each opened source upstream of a node to the map to, by the source's name. seen
+// has the nodes that were already visited.
 func (o *Opener) DescribeSources(n *plan.Node, seen map[*plan.Node]bool, to map[string]views.Source) {
 	if seen[n] {
 		return
