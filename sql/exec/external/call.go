@@ -17,6 +17,12 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file has what the operators that call other systems share: the Builder, ordered asynchronous calls (like Flink's
+// AsyncDataStream.orderedWait), and retries. It also has the throttle step, which is such a call that only waits.
+//
+// Calls overlap, but their results are emitted in the order of the input. Rows whose calls are in flight are part of
+// each checkpoint, so a call is made at least once and may be repeated after a failure.
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -32,13 +38,13 @@ type Builder struct {
 	Python     *udf.Runtime
 }
 
-// callTimeout is how long one answer of another system may take.
+// callTimeout limits one try of a call to another system.
 const callTimeout = 30 * time.Second
 
-// packed is a row with its schema, as it travels between processes.
+// packed is a serialized row with its schema. Checkpoints hold the rows of calls in flight in this form.
 type packed []byte
 
-// String returns the row as people read it.
+// String returns the row as readable text, for the message of a failed call.
 func (p packed) String() string {
 	rows, err := record.ReadRows(p, 1)
 	if err != nil {
@@ -47,7 +53,8 @@ func (p packed) String() string {
 	return rows[0].String()
 }
 
-// callInOrder is stream.Call for rows. Checkpoints hold those that are waiting for their answers.
+// callInOrder adds the operators that call f for each row and emit the results in order. Each row is serialized on its
+// own first, so that it can be checkpointed without the batch that it points into.
 func callInOrder(rows Rows, name string, f func(ctx context.Context, r Row) (Row, error), options ...stream.CallOption) Rows {
 	waiting := stream.ProcessMany(rows, name+" rows", func(out stream.Emitter[packed], rows []Row) error {
 		for i := range rows {
@@ -69,12 +76,12 @@ func callInOrder(rows Rows, name string, f func(ctx context.Context, r Row) (Row
 	}, append(options, stream.InOrder())...)
 }
 
-// callWithRetries calls ask until it succeeds or no try is left.
-func callWithRetries(ctx context.Context, r plan.Retry, timeout time.Duration, ask func(ctx context.Context) error) error {
+// callWithRetries calls try until it succeeds or the retry policy is exhausted. timeout limits each try.
+func callWithRetries(ctx context.Context, r plan.Retry, timeout time.Duration, try func(context.Context) error) error {
 	loop := retry.Spread(r.Times, r.Within).Start(clock.Wall())
 	for {
 		one, cancel := context.WithTimeout(ctx, timeout)
-		err := ask(one)
+		err := try(one)
 		cancel()
 		spi.Requests(ctx).Report("the lookup's source", err)
 		if err == nil || ctx.Err() != nil {
@@ -89,7 +96,7 @@ func callWithRetries(ctx context.Context, r plan.Retry, timeout time.Duration, a
 	}
 }
 
-// AddThrottle adds the operators that limit the rate of rows. A test has none.
+// AddThrottle adds the operators that limit the rate of rows. A test job is not throttled.
 func (b *Builder) AddThrottle(n *plan.Node, op plan.Throttle, rows Rows) Rows {
 	if b.Test {
 		return rows
@@ -98,17 +105,19 @@ func (b *Builder) AddThrottle(n *plan.Node, op plan.Throttle, rows Rows) Rows {
 	wait := newRateLimiter(interval)
 	pass := func(ctx context.Context, r Row) (Row, error) { return r, wait(ctx) }
 	rows = callInOrder(rows, n.Name, pass, stream.Capacity(inFlight), stream.Timeout(max(time.Minute, 2*op.Per)))
+	// The limit is for the whole job, so one subtask handles all rows.
 	return b.KeepOrder(n, rows.Parallelism(1))
 }
 
-// pacing returns how long each row has at a rate, and how many wait for their turns at once: a turn may be shorter
-// than a timer or a call takes.
+// pacing returns the interval between two rows at a rate, and how many rows may wait at the same time. At high rates
+// the interval is shorter than the overhead of a timer or a call, so the rows of 10 ms wait together, up to 100.
 func pacing(rows int, per time.Duration) (interval time.Duration, inFlight int) {
 	interval = per / time.Duration(rows)
 	return interval, 1 + int(min(99, 10*time.Millisecond/max(interval, 1)))
 }
 
-// newRateLimiter returns what waits for the next turn, one each interval.
+// newRateLimiter returns a function that blocks until the caller's time slot. Slots are one interval apart. Unused
+// slots are not saved up, so there is no burst after an idle period. The function is safe for concurrent use.
 func newRateLimiter(interval time.Duration) func(ctx context.Context) error {
 	var mu sync.Mutex
 	var next time.Duration

@@ -20,7 +20,7 @@ func TestPackedRowsAreText(t *testing.T) {
 	}
 }
 
-// Many rows a second wait for their turns together, few by themselves.
+// At a high rate many rows wait at the same time, and at a low rate only one.
 func TestTurns(t *testing.T) {
 	for _, tt := range []struct {
 		rows  int

@@ -12,10 +12,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A credential returns a setting of a step that may refer to secrets. ctx is that of a call of the step.
+// This file gives steps access to passwords and tokens that are written as references, such as "secret:name" or
+// "env:NAME". The plan and the job's graph hold only the reference. It becomes a parameter of the job, which is
+// resolved where the job runs. A step looks the value up on each call, so it follows a rotated secret.
+
+// A credential returns the current value of a setting that may refer to secrets. ctx is the context of a step's call.
 type credential func(ctx context.Context) secret.Value
 
-// declareCredential declares a setting as a parameter of the job, whose references the node resolves.
+// declareCredential declares a setting of a step as a parameter of the job, so that its references get resolved.
 func (b *Builder) declareCredential(step, text string) credential {
 	if text == "" {
 		return plainCredential("")
@@ -27,7 +31,8 @@ func (b *Builder) declareCredential(step, text string) credential {
 	}
 }
 
-// addCredentials gives a requester its logins. Each request reads their secrets again.
+// addCredentials gives a requester its headers, bearer token, password and OAuth 2.0 tokens. Each request reads their
+// secrets again.
 func (b *Builder) addCredentials(q *requester, step, bearer string) {
 	declare := func(text string) credential {
 		if !strings.Contains(text, "secret:") && !strings.Contains(text, "env:") {
@@ -49,6 +54,7 @@ func (b *Builder) addCredentials(q *requester, step, bearer string) {
 			req.Header.Set("Authorization", "Bearer "+token(req.Context()).Reveal())
 		}
 	}
+	// All requests share one token cache. It is created on first use, because the secret needs the context of a call.
 	var once sync.Once
 	var tokens *webrequest.Tokens
 	q.tokens = func(ctx context.Context) *webrequest.Tokens {

@@ -14,12 +14,23 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A badRowError is about one row, so that asking again would not help.
+// This file has the part that all asynchronous lookups share. A lookup finds at most one row for each input row and
+// appends its columns, or nulls if nothing was found. Other files supply the function that finds the row.
+//
+//	rows -> asynchronous call of find, in order -> "<name> found": emit the row, or reject it
+//
+// There are two kinds of errors. A badRowError concerns one row, is not retried, and follows the error policy (dead
+// letter, drop or fail). Any other error means that the external system is failing. It is retried, and then fails the
+// attempt, unless withRetries turns it into a badRowError.
+//
+// A delete in an upsert stream is never rejected for a badRowError or a missing value, because keyed sinks must get it.
+
+// A badRowError is caused by one row, so a retry would not help.
 type badRowError struct{ error }
 
 func isBadRow(err error) bool { return errors.As(err, new(badRowError)) }
 
-// copyTimeout is how long a lookup may wait for the copy of its table.
+// copyTimeout is how long a lookup may wait for the local copy of its table to load.
 const copyTimeout = time.Hour
 
 // AddLookup adds the operators of a step that enriches rows from a query, a request, a file or a table.
@@ -37,8 +48,10 @@ func (b *Builder) AddLookup(n *plan.Node, op plan.Lookup, rows Rows) (Rows, erro
 	return b.addLookupByColumn(n, n.Schema.Index(op.By), b.newFinder(n.Name, op), false, timeout, rows), nil
 }
 
-// addLookupByColumn adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
-func (b *Builder) addLookupByColumn(n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows) Rows {
+// addLookupByColumn adds a lookup whose key is the text of the column by. With skipNulls, a null key finds nothing.
+func (b *Builder) addLookupByColumn(
+	n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows,
+) Rows {
 	b.StopTrial()
 	find = b.withRetries(find, timeout)
 	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
@@ -50,7 +63,8 @@ func (b *Builder) addLookupByColumn(n *plan.Node, by int, find finder, skipNulls
 	}, b.retryOptions(timeout)...)
 }
 
-// retryOptions returns how a call is repeated. With a retry policy, withRetries does that.
+// retryOptions returns the tries and the timeout of a lookup's stream.Call. If the job has a retry policy, withRetries
+// repeats the lookup within a single call, whose timeout must then cover all tries.
 func (b *Builder) retryOptions(timeout time.Duration) []stream.CallOption {
 	if b.Retry.Times > 0 {
 		allTries := b.Retry.Within + time.Duration(b.Retry.Times+2)*timeout
@@ -59,7 +73,8 @@ func (b *Builder) retryOptions(timeout time.Duration) []stream.CallOption {
 	return []stream.CallOption{stream.Tries(5), stream.Timeout(timeout)}
 }
 
-// addEnrichment adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.
+// addEnrichment adds the operators that append the columns returned by find to each row. They reject the rows for which
+// find returns a badRowError.
 func (b *Builder) addEnrichment(
 	n *plan.Node, rows Rows, find func(ctx context.Context, r Row, deleted bool) (*Row, error),
 	tries ...stream.CallOption,
@@ -75,6 +90,7 @@ func (b *Builder) addEnrichment(
 			made, err = appendFound(n.Schema, r, found, deleted)
 		}
 		if err != nil {
+			// A call has one result and no side output, so the next operator rejects the row.
 			made = textRow(failureSchema, secret.Redact(err.Error()), operator.RowText(r))
 		}
 		return operator.Derive(r, made, 0), nil
@@ -93,7 +109,8 @@ func (b *Builder) addEnrichment(
 	}, b.RejectTags()...))
 }
 
-// withRetries repeats a lookup as the error policy says. When no try is left the row is bad, unless that fails the job.
+// withRetries repeats a lookup as the job's retry policy says. When no try is left, the row becomes a bad record,
+// unless the error policy is to fail or the job is out of memory.
 func (b *Builder) withRetries(find finder, timeout time.Duration) finder {
 	if b.Retry.Times <= 0 {
 		return find
@@ -103,6 +120,7 @@ func (b *Builder) withRetries(find finder, timeout time.Duration) finder {
 		err = callWithRetries(ctx, b.Retry, timeout, func(ctx context.Context) (err error) {
 			found, err = find(ctx, value)
 			if isBadRow(err) {
+				// Report success, so that the row is not retried.
 				bad, err = err, nil
 			}
 			return err
@@ -117,7 +135,7 @@ func (b *Builder) withRetries(find finder, timeout time.Duration) finder {
 	}
 }
 
-// failureSchema is that of an answer which stands for a rejected row: the reason, and the row as text.
+// failureSchema marks the result of a call that stands for a rejected row. It has the reason, and the row as text.
 var failureSchema = column.NewSchema(column.Col("*reason", column.Of(column.KindString)), column.Col("*record", column.Of(column.KindString)))
 
 // textRow returns a batch of one row whose columns are strings.
@@ -130,7 +148,8 @@ func textRow(schema *column.Schema, values ...string) *column.Batch {
 	return made
 }
 
-// appendFound puts the columns that were found, or nulls, behind those of a row. In a delete, any of them may be null.
+// appendFound returns a row followed by the columns that were found, or by nulls. A null in a column that is not
+// nullable is an error, except in a delete.
 func appendFound(to *column.Schema, r Row, found *Row, deleted bool) (*column.Batch, error) {
 	made := &column.Batch{Schema: to, Len: 1}
 	for _, c := range r.Batch.Columns {

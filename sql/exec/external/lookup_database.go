@@ -20,20 +20,32 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A lookupFunc passes on the rows of a table whose key columns have some values. Otherwise it is like a queryFunc.
+// This file implements the lookup join with a table of a database, like Flink's asynchronous JDBC lookup:
+//
+//	SELECT ... FROM orders o JOIN customers FOR SYSTEM_TIME AS OF o.proc_time c ON c.id = o.customer
+//
+// Each left row causes a query by its key, unless the result is cached. The join keeps no right rows in state, so a
+// later change of the table does not update earlier results.
+//
+// An asynchronous call returns exactly one row, but a key may have many matches. So the call appends all of them to the
+// left row as one binary column, and a second operator expands that column into the joined rows.
+
+// A lookupFunc calls rows with the rows of a table whose key columns have the given values. It is safe for concurrent
+// use. An error that the values cause is a parameterError.
 type lookupFunc = func(ctx context.Context, values [][]byte, rows func(*column.Batch) error) error
 
-// A lookupDriver is the source driver of a database that can be asked for the rows of a key.
+// A lookupDriver is the source driver of a database that can look up rows by key.
 type lookupDriver interface {
 	Lookup(c dataflow.Connector, columns, keys []string) (lookupFunc, error)
 }
 
-// maxMatchBytes limits the rows of one key.
+// maxMatchBytes limits the size of the rows that match one key.
 const maxMatchBytes = 16 << 20
 
-// matchesSchema is that of the column with the packed right rows of a left row, as a list of appendPart.
+// matchesSchema has the column with the serialized right rows that match a left row, as a list built by appendPart.
 var matchesSchema = column.NewSchema(column.Col("*matches", column.Of(column.KindBinary)))
 
+// appendPart appends an element to a list, with its length in 4 bytes before it. splitParts decodes the list.
 func appendPart(list, part []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(list, uint32(len(part))), part...)
 }
@@ -46,8 +58,7 @@ func splitParts(list []byte) (parts [][]byte) {
 	return parts
 }
 
-// addDatabaseJoin adds the operators of a lookup join with a table of a database. The first ones add the column of
-// matchesSchema to each left row, and the last one makes pairs of that.
+// addDatabaseJoin adds the operators of a lookup join with a table of a database.
 func (b *Builder) addDatabaseJoin(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
 	b.StopTrial()
 	j, encode, err := join.NewTable(n, op, table)
@@ -75,7 +86,7 @@ func (b *Builder) addDatabaseJoin(n *plan.Node, op plan.Join, table plan.LookupT
 		request := appendPart(nil, key)
 		for i, name := range leftKeys {
 			value, fits := r.Value(left.Index(name)).Cast(table.Columns.Fields[table.Columns.Index(tableKeys[i])].Type)
-			if !fits { // no row has it, and PostgreSQL would refuse the query
+			if !fits { // no row can have this value, and PostgreSQL would refuse the query
 				return nil, nil
 			}
 			request = appendPart(request, []byte(value.Text()))
@@ -99,8 +110,9 @@ func (b *Builder) addDatabaseJoin(n *plan.Node, op plan.Join, table plan.LookupT
 	}), nil
 }
 
-// matchFinder returns a finder of rows with matchesSchema. Its value lists the join's key, and then the parameters of
-// the query. Keys are compared again, because the query may have only some, and its collation may ignore letter case.
+// matchFinder returns a finder whose result has matchesSchema. Its argument is a list of the join key followed by the
+// parameters of the query. It compares the key of each result again, because the query may use only some of the key
+// columns, and the database's collation may ignore letter case.
 func matchFinder(query lookupFunc, encode tablecopy.EncodeFunc) finder {
 	return func(ctx context.Context, request string) (*Row, error) {
 		parts := splitParts([]byte(request))
@@ -129,7 +141,8 @@ func matchFinder(query lookupFunc, encode tablecopy.EncodeFunc) finder {
 	}
 }
 
-// openLookup returns the query of a table by some of its columns. It follows a rotation of the password.
+// openLookup returns the function that queries a table by some of its columns. That function asks the driver for a new
+// query whenever the password has been rotated.
 func (b *Builder) openLookup(step string, table plan.LookupTable, keys []string) (lookupFunc, error) {
 	driver, ok := b.Connectors.SourceDrivers()[table.Database.Name].(lookupDriver)
 	if !ok {

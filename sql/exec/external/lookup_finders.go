@@ -27,16 +27,27 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file has the finders of the step that enriches rows by a key. A finder maps the text of a key to at most one
+// row:
+//   - For an HTTP service, it sends a GET request for the key and caches the response (httpLookup, withCache).
+//   - For a file, it loads all rows into memory and reloads them periodically (fileLoader, withReload).
+//   - For a Delta table, it keeps a local copy that can spill to disk, and updates it periodically (tableLoader).
+//
+// Keys must be unique in a file or a table. If a reload fails, for example because of a duplicate key, the previous
+// rows stay in use. The subtasks in a process share a finder. Its memory counts against the job's limit, and none of it
+// is checkpointed.
+
 const (
-	maxCacheEntries  = 100_000 // that are kept
-	maxResponseBytes = 1 << 20 // of one
+	maxCacheEntries  = 100_000 // in the cache of one finder
+	maxResponseBytes = 1 << 20 // of one HTTP response
 )
 
-// A finder returns the row that has a value, nil if none has.
+// A finder returns the row with a key, or nil if there is none.
 type finder func(ctx context.Context, value string) (*Row, error)
 
-// newFinder makes that of a step. What it finds has the columns that the step adds.
+// newFinder returns the finder of a step. The rows that it finds have the columns that the step adds.
 func (b *Builder) newFinder(step string, op plan.Lookup) finder {
+	// All columns are read as nullable here. appendFound rejects a null where the step allows none.
 	wanted := &column.Schema{}
 	optional := make([]bool, len(op.Add))
 	for i, f := range op.Add {
@@ -75,7 +86,7 @@ type enrichment struct {
 	read   func(json []byte, to *column.Batch) error
 }
 
-// columns returns those that it reads.
+// columns returns the columns to read: those that the step adds, and the key.
 func (e *enrichment) columns() []column.Field {
 	return append(slices.Clone(e.wanted.Fields), column.Field{Name: e.key})
 }
@@ -85,11 +96,13 @@ func enrichKey(value string) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(value))), value...)
 }
 
+// duplicateError takes a key that enrichKey has made, and cuts off its length.
 func (e *enrichment) duplicateError(key string) error {
 	return fmt.Errorf("two rows have the %s %q: one is looked up", e.key, key[4:])
 }
 
-// encode is a tablecopy.EncodeFunc.
+// encode is a tablecopy.EncodeFunc. It converts each row through JSON, so that the values get the types that the step
+// declares, by the same rules as an HTTP response.
 func (e *enrichment) encode(b *column.Batch, emit func(row int, key, value []byte)) error {
 	named := &column.Schema{Fields: slices.Clone(b.Schema.Fields)}
 	for _, f := range e.columns() {
@@ -158,6 +171,7 @@ func fileLoader(name string, e *enrichment) loader {
 			memory.Release()
 			return nil, err
 		}
+		// The old rows count as memory in use until the new ones have replaced them.
 		inUse.Release()
 		inUse = memory
 		return func(_ context.Context, value string) (*Row, error) {
@@ -193,7 +207,8 @@ func (e *enrichment) readFile(ctx context.Context, name string, memory *jobmem.R
 	return all, nil
 }
 
-// withReload looks up in what load returns, which is loaded again after a while. If that fails, the old rows stay.
+// withReload returns a finder that uses the result of load, and loads again on the first lookup after ttl. If a reload
+// fails, the old rows stay in use for another ttl. Lookups fail only until one load has succeeded.
 func withReload(name string, ttl time.Duration, load loader) finder {
 	var mu sync.Mutex
 	var find finder
@@ -227,7 +242,7 @@ func withReload(name string, ttl time.Duration, load loader) finder {
 	}
 }
 
-// withCache keeps what was found for a while, also that nothing was.
+// withCache caches the results of find for ttl, including the result that a key has no row. Errors are not cached.
 func withCache(ttl time.Duration, find finder) finder {
 	type entry struct {
 		row   *Row
@@ -245,6 +260,7 @@ func withCache(ttl time.Duration, find finder) finder {
 		if ok && wall.Monotonic() < a.until {
 			return a.row, nil
 		}
+		// The lock is not held here, so concurrent lookups of one key may each call find.
 		row, err := find(ctx, value)
 		if err != nil {
 			return nil, err
@@ -254,6 +270,7 @@ func withCache(ttl time.Duration, find finder) finder {
 		if memory == nil {
 			memory = jobmem.FromContext(ctx).Spillable()
 		}
+		// There is no eviction order. The whole cache is dropped when it is full or the job is short of memory.
 		if memory.Report(bytes) || len(entries) >= maxCacheEntries {
 			clear(entries)
 			bytes = 0
@@ -268,8 +285,8 @@ func withCache(ttl time.Duration, find finder) finder {
 	}
 }
 
-// httpLookup returns the answer of a server for a value, nil if it knows none. The value is a parameter of
-// the address and nothing else.
+// httpLookup returns the JSON response of a service for a key, or nil if the service does not know the key. The key is
+// sent only as a query parameter, so the data cannot choose another host or path.
 func httpLookup(ctx context.Context, address, parameter, value, token string) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, webclient.WithParameter(address, parameter, value), nil)
 	if err != nil {

@@ -19,8 +19,14 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// AddLookupJoin adds the operators of a lookup join that asks a service, a database or a Delta table for its right
-// rows.
+// This file implements lookup joins (FOR SYSTEM_TIME AS OF a processing time, as in Flink), whose right side is read on
+// demand instead of being a stream. It has no keyed state, and a change of the right side does not update earlier
+// results. There are three kinds of right sides:
+//   - A Delta table is copied once for each process (sharedCopy) and refreshed after its TTL, like Flink's full cache.
+//   - An HTTP service gets one request for each key that is not cached.
+//   - A database gets one query for each key that is not cached (lookup_database.go).
+
+// AddLookupJoin adds the operators of a lookup join with an HTTP service, a database or a Delta table.
 func (b *Builder) AddLookupJoin(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
 	switch {
 	case table.URL != "":
@@ -37,10 +43,11 @@ func (b *Builder) addTableJoin(n *plan.Node, op plan.Join, table plan.LookupTabl
 	if err != nil {
 		return rows, err
 	}
-	// A subtask takes over an update that is at most a quarter of the TTL old, and keeps it for the rest.
+	// A subtask accepts a shared copy that is up to a quarter of the TTL old, and uses it for the other three quarters.
 	shared := b.newSharedCopy(table.Table, table.Columns.Fields, table.Keep/4, tablecopy.Options{
 		Encode: encode, Volatile: join.IsRightVolatile(n.Inputs[1]),
 	})
+	// Without a TTL, the table is loaded only once in each attempt.
 	if table.Keep == 0 {
 		shared.maxAge = plan.MaxDuration
 	}
@@ -54,12 +61,14 @@ func (b *Builder) addTableJoin(n *plan.Node, op plan.Join, table plan.LookupTabl
 	return stream.ProcessFresh(rows, n.Name, load, table.Keep-table.Keep/4, j.Process), nil
 }
 
-// addServiceJoin adds the operators of a lookup join with an HTTP service, which has one key and no other condition. The
-// key of an answer is the one that was asked for.
+// addServiceJoin adds the operators of a lookup join with an HTTP service. Such a join has one key and no other
+// condition. The key column of the right row is set to the requested key, whatever the response says.
 func (b *Builder) addServiceJoin(n *plan.Node, op plan.Join, service plan.LookupTable, rows Rows) (Rows, error) {
 	above, table, err := join.CompileRight(n.Inputs[1])
 	key := table.Schema.Index(n.Inputs[1].Origin(op.RightKeys[0]))
-	ask := b.newFinder(n.Name, plan.Lookup{Key: service.Parameter, Add: table.Schema.Fields, URL: service.URL, Bearer: service.Bearer, Keep: service.Keep})
+	ask := b.newFinder(n.Name, plan.Lookup{
+		Key: service.Parameter, Add: table.Schema.Fields, URL: service.URL, Bearer: service.Bearer, Keep: service.Keep,
+	})
 	find := func(ctx context.Context, value string) (*Row, error) {
 		keys := column.NewVector(table.Schema.Fields[key].Type)
 		if x, ok := column.TextOf(value).Cast(keys.Type); !ok || !keys.AppendScalar(x) {
@@ -71,6 +80,7 @@ func (b *Builder) addServiceJoin(n *plan.Node, op plan.Join, service plan.Lookup
 		}
 		answer := &column.Batch{Schema: table.Schema, Len: 1, Columns: slices.Clone(found.Batch.Columns)}
 		answer.Columns[key] = keys
+		// Apply the filters and projections that the query has between the table and the join.
 		made, _, err := above(answer)
 		if err != nil {
 			return nil, badRowError{err}
@@ -87,7 +97,7 @@ func (b *Builder) addServiceJoin(n *plan.Node, op plan.Join, service plan.Lookup
 // need it, so an idle job makes no requests, and it is removed when the attempt ends.
 type sharedCopy struct {
 	opts   tablecopy.Options
-	maxAge time.Duration // for which an update also serves the other subtasks
+	maxAge time.Duration // how long one subtask's update also serves the others
 	clock  clock.Clock
 
 	mu        sync.Mutex // guards the rest, and is held during an update
@@ -96,8 +106,10 @@ type sharedCopy struct {
 	updatedAt time.Duration
 }
 
-// newSharedCopy completes the options for some columns of a table in the lake.
-func (b *Builder) newSharedCopy(name string, columns []column.Field, maxAge time.Duration, o tablecopy.Options) *sharedCopy {
+// newSharedCopy returns a copy of some columns of a lake table. Nothing is read before its first update.
+func (b *Builder) newSharedCopy(
+	name string, columns []column.Field, maxAge time.Duration, o tablecopy.Options,
+) *sharedCopy {
 	root, open := b.Lake, tablestore.NewOpener(b.Connectors.LakeStores())
 	for _, f := range columns {
 		o.Columns = append(o.Columns, f.Name)
@@ -107,7 +119,7 @@ func (b *Builder) newSharedCopy(name string, columns []column.Field, maxAge time
 		if err != nil {
 			return nil, err
 		}
-		store, err := open(context.WithoutCancel(ctx), uri) // it outlives the call
+		store, err := open(context.WithoutCancel(ctx), uri) // the store outlives this call
 		if err != nil {
 			return nil, err
 		}
@@ -116,6 +128,7 @@ func (b *Builder) newSharedCopy(name string, columns []column.Field, maxAge time
 	return &sharedCopy{opts: o, maxAge: maxAge, clock: clock.Wall()}
 }
 
+// update returns the copy, and first brings it up to date unless that was done within maxAge.
 func (s *sharedCopy) update(ctx context.Context) (*tablecopy.Copy, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,7 +26,21 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file implements the flow step that sends an HTTP request for each row. The URL, headers and body are filled in
+// from the row's columns. The fields of a JSON response, its text and its status can become new columns.
+//
+// How a failure is handled depends on its cause:
+//   - Network errors and transient statuses are retried with backoff, which honors Retry-After. When no try is
+//     left, the job fails, unless its error policy has retries and makes the row a bad record.
+//   - Errors that every row would meet (401, 403, a redirect that is not followed) fail the job.
+//   - Other error statuses and unreadable responses make the row a bad record. But 404 and 410 yield nulls if the step
+//     reads JSON fields, and a step with a status column accepts every final status.
+//
+// Requests are sent at least once. The retries of a request that may write share an Idempotency-Key, but a request that
+// is repeated after a restart gets a new one, unless the user sets that header.
+
 const (
+	// The retry policy of a step if neither it nor the job has one.
 	defaultRetries = 4
 	initialBackoff = 250 * time.Millisecond
 	maxBackoff     = time.Minute
@@ -43,12 +57,13 @@ type requester struct {
 	password   credential
 	tokens     func(context.Context) *webrequest.Tokens
 	policy     retry.Policy
-	rejectsRow bool           // a row whose last try fails is a bad record
-	added      *column.Schema // all nullable
+	rejectsRow bool           // a row whose last try fails becomes a bad record
+	added      *column.Schema // the columns that the step adds, all nullable
 	fields     *column.Schema // those of added that come from a JSON response
 }
 
-// A response has at most one byte more than the limit.
+// A response is an HTTP response that has been read. Its body is cut at MaxBytes+1, so that an oversized one is
+// noticed.
 type response struct {
 	status int
 	header http.Header
@@ -59,13 +74,16 @@ func (r *response) statusError() error {
 	return fmt.Errorf("the server answers %d %s (%.200q)", r.status, http.StatusText(r.status), secret.Redact(string(r.body)))
 }
 
+// addRequest adds the operators of the step. The requester does its own retries, so the engine tries each call once,
+// with a timeout that covers them all.
 func (b *Builder) addRequest(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
 	b.StopTrial()
 	q, err := b.newRequester(n.Name, op)
 	if err != nil {
 		return rows, err
 	}
-	const exchanges = 6 // of one try with OAuth 2.0: twice the request, each after up to two requests for a token
+	// With OAuth 2.0, one try may send the request twice, each time after up to two requests for a token.
+	const exchanges = 6
 	limit := b.Retry.Within + time.Duration(q.Retries+1)*(exchanges*q.Timeout+maxBackoff)
 	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		if deleted {
@@ -97,11 +115,13 @@ func (b *Builder) newRequester(step string, op plan.Lookup) (*requester, error) 
 	}
 	b.addCredentials(q, step, op.Bearer)
 	transport := http.DefaultTransport.(*http.Transport).Clone()
+	// The default of 2 idle connections for a host would make concurrent requests reconnect all the time.
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
 	q.client = &http.Client{Timeout: q.Timeout, Transport: transport, CheckRedirect: keepMethod}
 
 	q.rejectsRow = b.Retry.Times > 0 && b.Action != plan.Fail
 	q.policy = retry.Policy{First: initialBackoff, Max: maxBackoff}
+	// A negative number means that the step has no setting of its own.
 	if q.Retries < 0 && b.Retry.Times > 0 {
 		q.Retries, q.policy = b.Retry.Times, retry.Spread(b.Retry.Times, b.Retry.Within)
 	} else if q.Retries < 0 {
@@ -119,7 +139,7 @@ func keepMethod(to *http.Request, via []*http.Request) error {
 	return webclient.CheckRedirect(to, via)
 }
 
-// find returns the added columns for a row.
+// find sends the request of a row, with retries, and returns the columns to add.
 func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
 	req, err := q.buildRequest(ctx, r)
 	if err != nil {
@@ -137,7 +157,7 @@ func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
 			return nil, ctx.Err()
 		case errors.Is(err, webrequest.ErrClientRefused), errors.Is(err, webclient.ErrRedirect):
 			return nil, err
-		case err != nil:
+		case err != nil: // a network error, which is retried
 		case !webrequest.Transient(got.status), last && q.Status != "":
 			requests.Report(system, nil)
 			return q.readResponse(got)
@@ -173,6 +193,7 @@ func (v *rowValues) object(r Row) []byte {
 	return object
 }
 
+// text returns the text of a column, or the whole row as JSON for plan.WholeRow. It returns false for null.
 func (v *rowValues) text(name string) (string, bool) {
 	if name == plan.WholeRow {
 		return string(v.object(operator.WithoutProvenance(v.row))), true
@@ -191,7 +212,7 @@ func (v *rowValues) text(name string) (string, bool) {
 	return v.members.Value(name)
 }
 
-// buildRequest returns the request for a row, or what is wrong with the row.
+// buildRequest returns the request for a row. An error means that the row is bad.
 func (q *requester) buildRequest(ctx context.Context, r Row) (*http.Request, error) {
 	values, body := &rowValues{row: r}, ""
 	address, err := q.template.Fill(values.text)
@@ -225,7 +246,7 @@ func (q *requester) buildRequest(ctx context.Context, r Row) (*http.Request, err
 	return req, values.err
 }
 
-// send makes one try.
+// send sends a request once. It sends a clone with a fresh body, so that req can be sent again.
 func (q *requester) send(req *http.Request) (_ *response, err error) {
 	try := req.Clone(req.Context())
 	try.Body, err = req.GetBody()
@@ -241,14 +262,14 @@ func (q *requester) send(req *http.Request) (_ *response, err error) {
 	return &response{res.StatusCode, res.Header, body}, err
 }
 
-// readResponse judges the status of the final response, and returns its columns.
+// readResponse returns the columns for the final response, or the error that its status stands for.
 func (q *requester) readResponse(got *response) (*Row, error) {
 	switch s := got.status; {
 	case s < http.StatusMultipleChoices, q.Status != "":
-	case (s == http.StatusNotFound || s == http.StatusGone) && len(q.fields.Fields) > 0:
+	case (s == http.StatusNotFound || s == http.StatusGone) && len(q.fields.Fields) > 0: // not found: nulls
 	case s < http.StatusBadRequest:
 		return nil, fmt.Errorf("%s: %w: set url to the target of the redirect", q.address, got.statusError())
-	case s == http.StatusUnauthorized, s == http.StatusForbidden: // every row would be a bad record
+	case s == http.StatusUnauthorized, s == http.StatusForbidden: // fail the job, or every row would be rejected
 		return nil, fmt.Errorf("%s: %w: check bearer, user, oauth2 or headers", q.address, got.statusError())
 	default:
 		return nil, badRowError{got.statusError()}
@@ -260,12 +281,13 @@ func (q *requester) readResponse(got *response) (*Row, error) {
 	return &Row{Batch: made}, nil
 }
 
+// columns converts a response to one row with the JSON fields, the text and the status, in that order.
 func (q *requester) columns(got *response) (*column.Batch, error) {
 	typed := len(q.fields.Fields)
 	parse := typed > 0 && got.status < http.StatusMultipleChoices && len(got.body) > 0
 	body, err := webrequest.UTF8(got.header, got.body)
 	switch {
-	case !parse && q.Text == "":
+	case !parse && q.Text == "": // the body is not used, so it need not be valid
 	case int64(len(got.body)) > q.MaxBytes:
 		return nil, fmt.Errorf("it has more than %d bytes: raise max_bytes", q.MaxBytes)
 	case err != nil:

@@ -16,11 +16,18 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// maxQueries limits the connections of a subtask.
+// This file implements the flow step that runs a parameterized SQL query in a database for each row. The parameters are
+// columns of the row, and are never spliced into the SQL text. The whole result becomes one new column, an array with
+// an object for each result row. So each input row yields one output row.
+//
+// Results are not cached, and a query may run again after a failure. A parameter that the database refuses and an
+// oversized result make the row a bad record. Other errors are retried.
+
+// maxQueries limits the concurrent queries, and so the connections, of a subtask.
 const maxQueries = 4
 
-// A queryFunc runs a statement with parameters, of which nil is null, and passes on its rows. It is safe for concurrent
-// use. An error that the parameters cause is a parameterError.
+// A queryFunc runs a statement and calls rows with its result. A nil parameter is NULL. The function is safe for
+// concurrent use. An error that the parameters cause is a parameterError.
 type queryFunc = func(ctx context.Context, sql string, parameters [][]byte, rows func(*column.Batch) error) error
 
 // A querier is the source driver of a database that can run queries for a step.
@@ -28,11 +35,13 @@ type querier interface {
 	Querier(connection string, settings map[string]string) queryFunc
 }
 
+// A parameterError is a driver's error that is caused by the values of one row.
 type parameterError interface {
 	error
 	BadParameter()
 }
 
+// addRowQuery adds the operators of the step. Deletes of an upsert stream pass without a query.
 func (b *Builder) addRowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error) {
 	b.StopTrial()
 	driver, ok := b.Connectors.SourceDrivers()[op.Query.Database].(querier)
@@ -69,7 +78,7 @@ func queryRow(ctx context.Context, run queryFunc, op plan.Lookup, r Row) (*Row, 
 	values, parameters := &rowValues{row: r}, make([][]byte, len(op.Query.Parameters))
 	for i, name := range op.Query.Parameters {
 		if text, ok := values.text(name); ok {
-			parameters[i] = append([]byte{}, text...)
+			parameters[i] = append([]byte{}, text...) // not nil even for an empty text, because nil is NULL
 		}
 	}
 	if values.err != nil {

@@ -15,7 +15,18 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// answerSchema is that of a script's answer together with the row that it was given.
+// This file implements the flow step that passes each row through a user's script, which is a command or a WebAssembly
+// module. The script gets one line of JSON for each row and answers with exactly one line:
+//
+//	{"a": 1}              one output row
+//	[{"a": 1}, {"a": 2}]  any number of output rows
+//	null                  no output: the row is filtered out
+//	"some reason"         the row is rejected as a bad record
+//
+// The first operator makes the calls, in order and at least once. A second one parses the answers, because a call has
+// exactly one result and cannot reject a row. script_client.go talks to the running script.
+
+// answerSchema is the result of a call: the script's answer, and the input row as text in case it is rejected.
 var answerSchema = column.NewSchema(column.Col("answer", column.Of(column.KindString)), column.Col("row", column.Of(column.KindString)))
 
 // AddScript adds the operators that pass each row through a command or a WebAssembly module.
@@ -23,7 +34,9 @@ func (b *Builder) AddScript(n *plan.Node, op plan.Script, rows Rows) Rows {
 	b.StopTrial()
 	client := b.newScriptClient(n.Name, op)
 	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
-		if n.Mode == plan.Upsert && r.Gone() { // nobody knows what the program made of the row, so only its envelope is left
+		// The script does not see deletes, and its output for the old row is not kept. So the delete goes on with null
+		// columns, and only its envelope (the key and the headers of the source record) identifies it.
+		if n.Mode == plan.Upsert && r.Gone() {
 			r.Excluded = true
 			return operator.Derive(r, operator.NullRow(n.Schema), 0), nil
 		}
@@ -42,7 +55,7 @@ func (b *Builder) AddScript(n *plan.Node, op plan.Script, rows Rows) Rows {
 		reader := jsoncodec.NewRowReader(n.Schema, optional)
 		for i, r := range rows {
 			out.For(i)
-			if r.Excluded {
+			if r.Excluded { // a delete, which has no answer
 				out.Emit(r)
 				continue
 			}
@@ -61,20 +74,21 @@ func (b *Builder) AddScript(n *plan.Node, op plan.Script, rows Rows) Rows {
 	}, b.RejectTags()...))
 }
 
-// newScriptClient returns the conversation with a script's command or module.
+// newScriptClient returns the client for a script's command or module. It does not start the script yet.
 func (b *Builder) newScriptClient(name string, op plan.Script) *scriptClient {
 	if op.Command != nil {
 		return &scriptClient{script: &command{args: op.Command, user: b.User, dir: cmp.Or(op.Folder, "/")}}
 	}
 	m := newModule(op.Module, op.Code)
 	m.dir = op.Folder
-	for key, value := range op.Env { // a parameter of the job: subtasks get the secret that it names
+	// Each variable is a parameter of the job, so that references to secrets are resolved where the job runs.
+	for key, value := range op.Env {
 		m.env[key] = stream.Param(b.Graph, name+" "+key, value)
 	}
 	return &scriptClient{script: m}
 }
 
-// readAnswer makes rows of an answer.
+// readAnswer parses an answer into rows. An error rejects the input row.
 func readAnswer(reader *jsoncodec.RowReader, schema *column.Schema, line []byte) (*column.Batch, error) {
 	line = bytes.TrimSpace(line)
 	made := column.NewBatch(schema)

@@ -20,51 +20,67 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 )
 
+// This file manages the running script of a flow step and exchanges lines with it. Each request is a line on the
+// script's standard input, and each reply is a line on its standard output. Requests are pipelined and have no ids, so
+// the n-th reply belongs to the n-th request.
+//
+// An extra line, such as a debug print, would shift all later replies to the wrong rows. It can be recognized only if
+// it does not look like a reply, or if it arrives while no request is pending. So the reply to the only pending request
+// is delivered after a grace period in which no further line has come:
+//   - The first request to a new process is sent alone, and its reply waits for firstReplyGrace.
+//   - A later reply waits for laterReplyGrace, or until another request is sent.
+//
+// An extra line kills the script and fails all pending requests. If it comes when none is pending, earlier replies may
+// have been wrong, so the following calls fail instead.
+//
+// The script starts on the first request and restarts after it has died. It is stopped when it is idle, so a finished
+// job leaves no process behind.
+//
+// Lock order: scriptClient.mu, then session.mu. Delivering a reply never needs scriptClient.mu, because its holder may
+// be blocked in a write until the script's output is read.
+
 const (
-	idleTimeout   = 10 * time.Second // after which a program that is not asked ends
+	idleTimeout   = 10 * time.Second // after which a script without requests is stopped
 	maxReplyBytes = 16 << 20
 
-	// A line that nobody asked for shifts all answers behind it by a row, and shows as one too many when no other question is
-	// open. So an answer waits that long before it counts: the first of a program, which alone is asked for until then, and
-	// a later one if nobody asks on.
+	// The grace periods during which an extra line would be noticed before a reply is delivered.
 	firstReplyGrace = 100 * time.Millisecond
 	laterReplyGrace = 10 * time.Millisecond
 )
 
-// A scriptClient is with a program that answers each line by one, in order. It starts with the first line, again when it died,
-// and ends when nobody has asked for a while: a job that is over leaves none behind.
+// A scriptClient sends requests to a script and restarts it as needed. It is safe for concurrent use.
 type scriptClient struct {
 	script interface {
 		fmt.Stringer
-		start(said io.Writer) (*program, error)
+		start(stderr io.Writer) (*program, error)
 	}
-	firstGrace time.Duration // 0: the constant of that name
+	firstGrace time.Duration // overrides firstReplyGrace in tests, unless it is 0
 
-	mu      sync.Mutex // held while a line is written: whoever hands out answers never waits for it
-	current *session   // nil: it does not run
-	lateErr error      // it said too much when it was too late to tell which answers were wrong
+	mu      sync.Mutex // guards the rest; held while a request is written, which keeps requests in order
+	current *session   // nil if the script is not running
+	lateErr error      // an extra line came after all replies had been delivered
 }
 
-// A program is one that runs.
+// A program is a running command or module.
 type program struct {
 	in   io.WriteCloser
 	out  io.Reader
-	kill func()       // it may be gone
-	wait func() error // for its end, when out has ended
+	kill func()       // may be called after the program has ended
+	wait func() error // waits for the exit; call it after out has reached EOF
 }
 
-// A session is a program that is being asked.
+// A session is one run of the script with its pending requests.
 type session struct {
 	*program
 	stderr    *joblog.Stderr
-	verified  chan struct{} // closed when the first answer counts, or none comes any more
-	requested chan struct{} // somebody asked
+	verified  chan struct{} // closed when the first reply has passed its grace period, or the run has ended
+	requested chan struct{} // signals a new request
 
 	mu          sync.Mutex   // guards the rest
-	pending     []chan reply // for an answer
+	pending     []chan reply // the requests without a reply, oldest first
 	sent        int
-	ended       bool  // it answers no more
-	protocolErr error // for it said too much
+	ended       bool  // no more replies will come
+	protocolErr error // set if the run was ended because of an extra line
 }
 
 type reply struct {
@@ -72,9 +88,10 @@ type reply struct {
 	err  error
 }
 
-// call sends a line and returns the answer. A program that gives none in time is killed.
+// call sends a line and returns the reply. If ctx ends first, the script is killed.
 //
-// A row with a string that is not UTF-8 has no JSON. The program never sees it, and the answer is one that refuses it.
+// A row with a string that is not UTF-8 is not valid JSON. The script never sees it, and the reply is one that rejects
+// it.
 func (t *scriptClient) call(ctx context.Context, line []byte) ([]byte, error) {
 	if bytes.Contains(line, []byte(`\x`)) && !json.Valid(line) {
 		return []byte(`"the row has text that is not UTF-8, and a script gets its rows as JSON"`), nil
@@ -96,7 +113,8 @@ func (t *scriptClient) call(ctx context.Context, line []byte) ([]byte, error) {
 	defer stop()
 	_, err := s.in.Write(append(line, '\n'))
 	t.mu.Unlock()
-	if err != nil { // it is dying, and says why
+	// A write fails if the script is exiting. readReplies then delivers the reason.
+	if err != nil {
 		s.kill()
 	}
 	r := <-answer
@@ -106,10 +124,12 @@ func (t *scriptClient) call(ctx context.Context, line []byte) ([]byte, error) {
 	return r.line, r.err
 }
 
-// ensureRunning starts the program if it does not run, and waits until its first answer counts. Called with mu held.
+// ensureRunning starts the script if it is not running. Otherwise it waits until the script's first reply is verified.
+// The caller holds t.mu.
 func (t *scriptClient) ensureRunning(ctx context.Context) error {
 	if err := t.lateErr; err != nil {
-		clock.Wall().AfterFunc(time.Second, func() { // all tries of a call hear of it, and none of the flow's next life
+		// Keep the error for a second, so that all retries of the call fail but the restarted job does not.
+		clock.Wall().AfterFunc(time.Second, func() {
 			t.mu.Lock()
 			defer t.mu.Unlock()
 			t.lateErr = nil
@@ -130,12 +150,14 @@ func (t *scriptClient) ensureRunning(ctx context.Context) error {
 	if s.ended && s.protocolErr == nil {
 		return t.start(ctx)
 	}
-	return s.protocolErr // who waited need not hear the same of another one
+	// After an extra line, the callers that have waited fail too, instead of each starting the script again.
+	return s.protocolErr
 }
 
-// start starts the program. Called with mu held.
+// start starts the script. The caller holds t.mu.
 func (t *scriptClient) start(ctx context.Context) (err error) {
-	s := &session{stderr: joblog.NewStderr(joblog.FromContext(ctx), "script"), verified: make(chan struct{}), requested: make(chan struct{}, 1)}
+	s := &session{verified: make(chan struct{}), requested: make(chan struct{}, 1)}
+	s.stderr = joblog.NewStderr(joblog.FromContext(ctx), "script")
 	if s.program, err = t.script.start(s.stderr); err != nil {
 		return err
 	}
@@ -145,10 +167,10 @@ func (t *scriptClient) start(ctx context.Context) (err error) {
 	return nil
 }
 
-// A command is a program of the machine.
+// A command is a script that runs as a child process.
 type command struct {
 	args []string
-	user string // as whom it runs; "": as this process
+	user string // the user as whom it runs; empty for that of this process
 	dir  string
 }
 
@@ -180,7 +202,7 @@ func (c *command) start(stderr io.Writer) (*program, error) {
 	return &program{in: in, out: out, kill: process.Kill, wait: wait}, nil
 }
 
-// stopWhenIdle ends the program when nobody has asked since.
+// stopWhenIdle stops the script if it gets no request for idleTimeout. sent is the number of requests so far.
 func (t *scriptClient) stopWhenIdle(s *session, sent int) {
 	clock.Wall().AfterFunc(idleTimeout, func() {
 		t.mu.Lock()
@@ -191,6 +213,7 @@ func (t *scriptClient) stopWhenIdle(s *session, sent int) {
 		case t.current != s:
 		case s.sent == sent && len(s.pending) == 0:
 			t.current = nil
+			// EOF asks the script to exit. It is killed if it does not.
 			s.in.Close()
 			clock.Wall().AfterFunc(idleTimeout, s.kill)
 		default:
@@ -199,10 +222,11 @@ func (t *scriptClient) stopWhenIdle(s *session, sent int) {
 	})
 }
 
-// replyPattern tells how an answer begins, also one with a mistake in it.
+// replyPattern matches the beginning of a reply. It accepts malformed JSON too, which only rejects the row.
 var replyPattern = regexp.MustCompile(`^\s*(?:[{"]|\[\s*[\]{]|null\s*$)`)
 
-// readReplies hands out answers until the program ends.
+// readReplies delivers replies until the script ends or breaks the protocol. Then it reaps the script and fails the
+// requests that are still pending.
 func (t *scriptClient) readReplies(s *session) {
 	output := make(chan []byte)
 	var readErr error
@@ -239,7 +263,7 @@ func (t *scriptClient) readReplies(s *session) {
 		s.mu.Unlock()
 		first <- reply{line: line}
 	}
-	for range output { // it ends
+	for range output { // let the reading goroutine finish; after that, readErr is safe to read
 	}
 	if readErr != nil {
 		s.kill()
@@ -251,13 +275,15 @@ func (t *scriptClient) readReplies(s *session) {
 	}
 	s.mu.Unlock()
 	err = errors.Join(err, readErr)
+	// Wake a caller in ensureRunning. It holds t.mu, which is needed below.
 	s.markVerified()
-	_, _ = io.Copy(io.Discard, s.out) // it ends
+	_, _ = io.Copy(io.Discard, s.out) // wait may be called only after EOF
 	ended := s.wait()
-	s.kill() // what it left behind
+	s.kill() // any processes that the script has left behind
 	err = cmp.Or(err, ended, errEnded)
-	if output := s.stderr.End(); output != "" {
-		err = fmt.Errorf("%w: %s", err, output)
+	stderr := s.stderr.End()
+	if stderr != "" {
+		err = fmt.Errorf("%w: %s", err, stderr)
 	}
 	t.mu.Lock()
 	if t.current == s {
@@ -268,7 +294,7 @@ func (t *scriptClient) readReplies(s *session) {
 	}
 	t.mu.Unlock()
 	s.mu.Lock()
-	left := s.pending // none follows
+	left := s.pending // no request can be added, because s is no longer current
 	s.pending = nil
 	s.mu.Unlock()
 	for _, w := range left {
@@ -282,7 +308,8 @@ func extraLineError(line []byte) error {
 	return fmt.Errorf("it says more than it is asked, %.100q: %s", line, stderrHint)
 }
 
-// checkNoExtraLine waits whether the program says more than the answer to the only open question.
+// checkNoExtraLine waits out the grace period of the reply to the only pending request. It returns an error if the
+// script prints another line meanwhile.
 func (s *session) checkNoExtraLine(output <-chan []byte, first time.Duration) error {
 	within := laterReplyGrace
 	select {
@@ -306,6 +333,7 @@ func (s *session) checkNoExtraLine(output <-chan []byte, first time.Duration) er
 			s.mu.Lock()
 			pending := len(s.pending)
 			s.mu.Unlock()
+			// The next line may now be a real reply. The count is checked because the signal may be an old one.
 			if pending > 1 {
 				return nil
 			}
@@ -313,7 +341,7 @@ func (s *session) checkNoExtraLine(output <-chan []byte, first time.Duration) er
 	}
 }
 
-// markVerified lets others ask, too. Only listen calls it.
+// markVerified lets further requests be sent. Only the goroutine of readReplies calls it.
 func (s *session) markVerified() {
 	select {
 	case <-s.verified:

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Many ask at once and each hears its own answer, also of a command that dies after some.
+// Concurrent callers each get their own reply, also from a command that exits after some requests.
 func TestTalk(t *testing.T) {
 	all := &scriptClient{script: &command{args: []string{"cat"}, dir: "/"}}
 	var wg sync.WaitGroup

@@ -15,18 +15,23 @@ import (
 	"github.com/tetratelabs/wazero/sys"
 )
 
-// maxModulePages are the most that a module may have of memory, 64 KiB each.
+// This file runs the script of a flow step as a WebAssembly (WASI) module inside this process, with wazero. To
+// scriptClient the module looks like a child process, with standard input, output and error.
+//
+// The module is sandboxed. It gets the clock, random numbers, the environment variables that the step lists, and at
+// most one read-only directory. It has no network, and its memory is limited.
+
+// maxModulePages limits the memory of a module to 256 MiB, in pages of 64 KiB.
 const maxModulePages = 256 << 20 / (64 << 10)
 
-// A module is a program of WebAssembly, which runs within this process. It sees nothing of the machine but what it
-// is given.
+// A module is a WebAssembly program that can be started any number of times.
 type module struct {
 	name string
 	code []byte
-	dir  string // which it can read, as /; "": none
+	dir  string // mounted read-only as /, unless it is empty
 	env  map[string]string
 
-	compiled func() wazero.CompilationCache // so that only its first start takes long
+	compiled func() wazero.CompilationCache // lets later starts skip the compilation
 }
 
 func newModule(name string, code []byte) *module {
@@ -35,7 +40,7 @@ func newModule(name string, code []byte) *module {
 
 func (m *module) String() string { return m.name }
 
-// start lets the module begin. What is wrong with it shows when it ends.
+// start runs the module in a goroutine. Errors, including those of compiling it, are returned by the program's wait.
 func (m *module) start(stderr io.Writer) (*program, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	stdin, in := io.Pipe()
@@ -43,7 +48,7 @@ func (m *module) start(stderr io.Writer) (*program, error) {
 	ended := make(chan error, 1)
 	kill := func() {
 		cancel()
-		stdin.CloseWithError(errEnded) // it may be reading
+		stdin.CloseWithError(errEnded) // canceling does not interrupt a blocked read
 	}
 	go func() {
 		err := m.run(ctx, stdin, stdout, stderr)
@@ -54,13 +59,16 @@ func (m *module) start(stderr io.Writer) (*program, error) {
 	return &program{in: in, out: out, kill: kill, wait: func() error { return <-ended }}, nil
 }
 
+// run compiles the module and runs it until it exits or ctx is canceled.
 func (m *module) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) (err error) {
-	r := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCompilationCache(m.compiled()).WithMemoryLimitPages(maxModulePages).WithCloseOnContextDone(true))
+	r := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCompilationCache(m.compiled()).
+		WithMemoryLimitPages(maxModulePages).WithCloseOnContextDone(true))
 	defer func() { err = errors.Join(err, r.Close(context.Background())) }()
 	if _, err := wasi_snapshot_preview1.Instantiate(ctx, r); err != nil {
 		return err
 	}
-	code, err := r.CompileModule(context.Background(), m.code) // if that takes too long, the next try has it
+	// Compilation is not canceled. If the call times out meanwhile, its retry finds the result in the cache.
+	code, err := r.CompileModule(context.Background(), m.code)
 	if err != nil {
 		return err
 	}
@@ -75,14 +83,14 @@ func (m *module) run(ctx context.Context, stdin io.Reader, stdout, stderr io.Wri
 		}
 		with = with.WithFSConfig(wazero.NewFSConfig().WithReadOnlyDirMount(m.dir, "/"))
 	}
-	_, err = r.InstantiateModule(ctx, code, with) // which runs it to its end
+	_, err = r.InstantiateModule(ctx, code, with) // returns when the module has exited
 	if exit, ok := errors.AsType[*sys.ExitError](err); ok {
 		if exit.ExitCode() == 0 {
 			return nil
 		}
 		return fmt.Errorf("exit status %d", exit.ExitCode())
 	}
-	if err != nil { // a trap, with its stack
+	if err != nil { // a trap, whose stack trace is cut off
 		why, _, _ := strings.Cut(err.Error(), "\n")
 		return errors.New(why)
 	}
