@@ -14,8 +14,19 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A changeAdapter turns rows of the mode plan.Upsert into what one sink takes. A sink that applies changes gets inserts,
-// updates and deletes, and any other sink gets inserts.
+// This file adapts an upsert stream (plan.Upsert) to what one sink accepts. A sink that applies changes gets inserts,
+// updates and deletes by its own key, and never the old row of an update (the preimage):
+//
+//	UpdateBefore(k=1), UpdateAfter(k=1)  =>  UpdateAfter(k=1)
+//	UpdateBefore(k=1), UpdateAfter(k=2)  =>  Delete(k=1), UpdateAfter(k=2)
+//	UpdateAfter(k=1), excluded           =>  Delete(k=1)
+//
+// An excluded row is one that a step has filtered out. It travels on only so that the sink deletes the earlier row of
+// its key. An append-only sink gets all other rows as inserts.
+//
+// The adapter has no checkpointed state, and runs inside the sink's writer.
+
+// A changeAdapter converts the rows of an upsert stream for one sink.
 type changeAdapter struct {
 	appliesChanges bool
 	key            []int // the columns of the sink's key
@@ -25,7 +36,7 @@ type changeAdapter struct {
 	before Row
 }
 
-// adapt emits what the sink gets for a row. more tells that another row follows for it.
+// adapt emits up to two rows for an input row. more is true for the first of two.
 func (a *changeAdapter) adapt(r Row, emit func(r Row, more bool)) {
 	before, excluded := a.before, r.Excluded
 	a.before, r.Excluded = Row{}, false
@@ -62,7 +73,7 @@ func (a *changeAdapter) sameKey(x, y Row) bool {
 }
 
 // adaptChanges puts a changeAdapter before a sink. It wraps the sink's writer, because the graphs that older versions
-// stored have no operator for it. A test has no writers, so there it is an operator.
+// stored have no operator for it. A test job has no writers, so there the adapter is an operator.
 func (b *Builder) adaptChanges(n *plan.Node, op plan.Write, sink *spec.Sink, rows Rows, to *stream.Sink) (Rows, error) {
 	if n.Mode != plan.Upsert {
 		return rows, nil
@@ -82,7 +93,7 @@ func (b *Builder) adaptChanges(n *plan.Node, op plan.Write, sink *spec.Sink, row
 	return rows, nil
 }
 
-// A changeWriter gives a writer the rows of a changeAdapter.
+// A changeWriter passes rows through a changeAdapter to a writer.
 type changeWriter struct {
 	spi.Writer
 	adapter changeAdapter
@@ -90,9 +101,11 @@ type changeWriter struct {
 	resume  []int // for each row of out, the input row that comes next once the writer has taken it
 }
 
-// Write implements spi.Writer.
+// Write implements spi.Writer. Under backpressure the wrapped writer may take only some of the adapted rows. Write then
+// reports the input rows that are complete, and the engine offers the others again.
 func (w *changeWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 	rows := unsafe.Slice((*Row)(b.Base()), b.Len())
+	// Inserts need no conversion.
 	if w.adapter.before.Batch == nil && !record.HasChanges(rows[from:]) {
 		return w.Writer.Write(b, from)
 	}
@@ -100,7 +113,7 @@ func (w *changeWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 		w.out = b.New(b.Len())
 	}
 	defer w.out.Reset()
-	tentative := w.adapter // which counts only if the writer takes all rows
+	tentative := w.adapter // a copy, which is kept only if the writer takes all rows
 	w.resume = w.resume[:0]
 	for i := from; i < len(rows); i++ {
 		tentative.adapt(rows[i], func(r Row, more bool) {
@@ -125,7 +138,8 @@ func (w *changeWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 	case 0:
 		return 0, err
 	}
-	w.adapter.before = Row{} // every row that is emitted has settled it
+	// Any preimage up to the last row taken has been dealt with. Forgetting it avoids a second delete.
+	w.adapter.before = Row{}
 	return w.resume[taken-1] - from, err
 }
 

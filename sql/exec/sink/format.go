@@ -12,6 +12,13 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file serializes rows for a sink whose SQL table has a format, such as 'format' = 'debezium-json'. It corresponds
+// to Flink's SerializationSchema, but is an operator of its own before the sink. The operator puts the encoded value,
+// and the encoded key if there is a key format, in front of the row's columns.
+//
+// A row that cannot be encoded follows the error policy. If an exactly-once sink logs changes in Debezium's format, the
+// operator may encode only the net changes of each checkpoint, so that the log has no intermediate results.
+
 // retyped returns the values of a vector under a type that differs only in whether timestamps have a zone.
 func retyped(v *column.Vector, t *column.Type) *column.Vector {
 	if t.IsVariant() {
@@ -32,7 +39,7 @@ func retyped(v *column.Vector, t *column.Type) *column.Vector {
 	return &out
 }
 
-// addEncoder adds the operator that gives rows the columns of plan.Write.Encoded.
+// addEncoder adds the operator that converts rows to the schema plan.Write.Encoded.
 func (b *Builder) addEncoder(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
 	schema, formats := op.Encoded(n.Schema), []*plan.Format{op.Format, op.KeyFormat}
 	formats = slices.DeleteFunc(formats, func(f *plan.Format) bool { return f == nil })
@@ -66,7 +73,7 @@ func (b *Builder) addEncoder(n *plan.Node, op plan.Write, rows Rows) (Rows, erro
 		}
 		batch.Columns = append(batch.Columns, run.Pick(nil).Columns...)
 		for i, r := range own {
-			if op.Format.Name == record.Debezium { // the text has the change
+			if op.Format.Name == record.Debezium { // the event has the kind of change, so the sink appends it
 				r.Change = stream.Insert
 			}
 			out.For(from + i)

@@ -14,11 +14,17 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file lowers the sink of a materialized view (plan.Materialize). It collects what the plan knows about the view
+// in a views.Declaration, and package views adds the operators that keep the view's Delta table up to date.
+//
+// Only the view's own job writes that table. A replay of dead letters is another job, and is therefore refused.
+
 // AddView adds the operators that write a materialized view.
 func (b *Builder) AddView(n *plan.Node, op plan.Materialize, rows Rows) error {
 	if b.Replays {
 		return errors.New("dead letters cannot be replayed into a materialized view, which only its own job writes: send the corrected records to the job's input")
 	}
+	// After a change of its query, a view may inherit the ids of the rows that its table already has.
 	ids, inherits := b.InheritedState(n)
 	if b.Test {
 		if inherits {
@@ -35,17 +41,19 @@ func (b *Builder) AddView(n *plan.Node, op plan.Materialize, rows Rows) error {
 	d.Expires, d.Volatile = b.TTL > 0, n.Inputs[0].VolatileColumns() != nil
 	c := op.Continued
 	if c != nil {
-		d.Expires = d.Expires || c.Frozen // nothing retracts a frozen row either
+		// A frozen row is only in the table and in no state. Like an expired row, it is never retracted.
+		d.Expires = d.Expires || c.Frozen
 	}
 	d.Continued, d.Carry, d.FormerKey = (*views.Continuation)(op.Continued), DeclareCarry(op.Carry), op.FormerKey
 	for _, f := range n.Schema.Fields {
-		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
+		// Col drops the constraints of the input's columns, such as NOT NULL.
+		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type))
 	}
 	d.GroupIDs, d.JoinOrders = op.GroupIDs, b.JoinOrders[n.Name]
 	b.Endpoints.DescribeSources(n, map[*plan.Node]bool{}, d.Sources)
 	d.EventTime = waitsForWatermark(n, map[*plan.Node]bool{})
 	switch hooks := timeHooks(n); {
-	case op.GroupIDs:
+	case op.GroupIDs: // the aggregate upstream knows the rows of its groups, and edits them directly
 		views.WriteEdits(aggregate.ViewEdits(b.Builder, n), n.Name, op.Table, d, hooks...)
 	case inherits:
 		stored := stream.Map(ids, n.Name+" inherited", aggregate.StoredRowOf)
@@ -59,7 +67,8 @@ func (b *Builder) AddView(n *plan.Node, op plan.Materialize, rows Rows) error {
 	return nil
 }
 
-// DeclareCarry returns what the sink of a view is told of a carry, which may be nil.
+// DeclareCarry converts a plan.Carry, which says how a view takes over from its previous query, to the form in the
+// view's declaration. It returns nil for nil.
 func DeclareCarry(c *plan.Carry) *views.Carry {
 	if c == nil {
 		return nil
@@ -68,7 +77,7 @@ func DeclareCarry(c *plan.Carry) *views.Carry {
 	for _, carried := range c.Columns {
 		var value []byte
 		if carried.Value != nil {
-			value, _ = json.Marshal(carried.Value.Tree()) // the planner has tried it
+			value, _ = json.Marshal(carried.Value.Tree()) // the planner has checked that this succeeds
 		}
 		declared.Columns = append(declared.Columns, views.CarriedColumn{From: carried.From, Value: string(value)})
 	}

@@ -11,8 +11,11 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// Sources and sinks of tables learn of event time through hooks, which are derived from the stored plan at each start.
-// So the jobs of earlier releases record and follow watermarks too.
+// This file lets the sink of a Delta table record its progress in event time, so that a job that reads the table can
+// continue the watermark. It works out which columns the watermark bounds, and passes that to the sink as a hook.
+//
+// Hooks are not part of the stored graph. They are derived from the plan at each start, so jobs that earlier releases
+// created record and follow watermarks too.
 
 // timeHooks returns the hook that tells the sink of a node which columns its watermark bounds, if any.
 func timeHooks(n *plan.Node) []stream.Hook {
@@ -24,12 +27,13 @@ func timeHooks(n *plan.Node) []stream.Hook {
 		return nil
 	}
 	timeouts := idleTimeouts(n, map[*plan.Node]bool{})
+	// Timeouts is true only if no watermark upstream can stand still forever.
 	t.Timeouts, t.LongestTimeout = !slices.Contains(timeouts, 0), slices.Max(append(timeouts, 0)).Microseconds()
 	return []stream.Hook{spec.ProgressHook(t)}
 }
 
-// idleTimeouts returns for each watermark that reaches a node how long it stands still while its source is silent. That
-// is 0 if it does so for ever.
+// idleTimeouts returns, for each watermark that reaches a node, how long it stands still when its source is idle. The
+// value 0 means forever.
 func idleTimeouts(n *plan.Node, seen map[*plan.Node]bool) (all []time.Duration) {
 	seen[n] = true
 	if op, ok := n.Op.(plan.Scan); ok && op.Time != nil {

@@ -18,17 +18,31 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file lowers a plan.Switch. In the phase Replacing, one checkpoint takes a keyed sink from the old result to the
-// new one. The new Upserts emits all its rows. The old one, which has no input any more, sends it its keys:
+// This file lowers a plan.Switch, which moves a keyed sink from the result of an old query to that of a new one when
+// the user changes an INSERT. Flink has no counterpart. Afterwards the sink must have exactly the rows of the new
+// query, so keys that only the old query wrote ("former keys") must be deleted.
+//
+// The job manager takes the job through some of these phases (plan.Phase), and the plan is lowered again for each:
+//
+//	Staging     the new query builds its state, and the sink gets nothing from it
+//	Clearing    as Staging, but former keys that the new sink cannot address are deleted by their own sink
+//	Replacing   the sink gets all rows of the new query, and a delete for each former key without a row
+//	Inheriting  the sink gets changes as usual, and former keys are only recorded for a later Replacing
+//	Recalling   an earlier query runs again, only to find its keys
+//	Switched    normal operation
+//
+// In Replacing, one checkpoint takes the sink from the old result to the new one. An Upserts is the operator that keeps
+// the rows of each sink key (upserts.go). The old one, which has no input any more, sends its keys to the new one:
 //
 //	old Upserts --keys--> new Upserts --all rows, and deletes of the keys without a row--> sink
 //
-// Both are seeds, so they happen exactly once. The actor of a key decides about its delete, so no row is overtaken.
+// Both use stream.Seed, which makes an operator emit its state exactly once. A former key's delete is decided by the
+// same actor that emits the new rows of that key, so the delete cannot overtake a row.
 
-// seedKeys is the part of the seed of an upserter that has a delete for each key that its sink may have.
+// seedKeys is the argument of upserter.Seed that asks for a delete of each key that the sink may have.
 const seedKeys = "keys"
 
-// staleKey is the kind of an upsert that deletes a former key, only in the sink that its field Before names.
+// staleKey is the Kind of an upsert that deletes a former key in one sink only. The field Before has that sink's name.
 const staleKey = stream.UpdateBefore
 
 // A formerKey is a key that an earlier query has written to a sink. Row has only the columns of the key.
@@ -37,13 +51,13 @@ const staleKey = stream.UpdateBefore
 type formerKey struct {
 	Key  string
 	Row  column.Packed
-	Sink string // that is to delete it unless it has a row; "" if it is only to be noted
+	Sink string // the sink that deletes the key unless it has a new row; "" to only record the key
 }
 
 // ReceiveLeft implements stream.Actor2.
 func (a *upserter) ReceiveLeft(ctx stream.Context[upsert], c operator.KeyChange) { a.Receive(ctx, c) }
 
-// ReceiveRight implements stream.Actor2.
+// ReceiveRight implements stream.Actor2. It handles a former key.
 func (a *upserter) ReceiveRight(ctx stream.Context[upsert], k formerKey) {
 	all, _ := a.versions.Get(ctx)
 	_, has := newestRow(all)
@@ -51,15 +65,15 @@ func (a *upserter) ReceiveRight(ctx stream.Context[upsert], k formerKey) {
 		ctx.Emit(upsert{staleKey, k.Key, column.Packed(k.Sink), k.Row})
 	}
 	switch {
-	case len(all) > 0:
-	case k.Sink == "":
+	case len(all) > 0: // the key is already known
+	case k.Sink == "": // a version with a count of 0 records the key (see isInherited)
 		a.versions.Set(ctx, []operator.CountedRow{{Row: k.Row.Clone()}})
 	default:
 		ctx.Clear()
 	}
 }
 
-// Seed emits the row of the key, or its delete.
+// Seed emits the current row of the key. For the part seedKeys it emits a delete instead, also for an inherited key.
 func (a *upserter) Seed(ctx stream.Context[upsert], part string) {
 	all, _ := a.versions.Get(ctx)
 	row, has := newestRow(all)
@@ -75,10 +89,11 @@ func (a *upserter) Seed(ctx stream.Context[upsert], part string) {
 	}
 }
 
-// isInherited reports whether the versions of a key only note that an earlier query has written it.
+// isInherited reports whether a key has no row, and its state only records that an earlier query has written it.
 func isInherited(all []operator.CountedRow) bool { return len(all) == 1 && all[0].Count == 0 }
 
-// changesFor returns the changes that one of the sinks of an upserter gets.
+// changesFor returns the changes for one of the sinks of an upserter. It turns the staleKey upserts for that sink into
+// deletes, and drops those for other sinks.
 func changesFor(changes stream.Stream[upsert], name, sink string) stream.Stream[upsert] {
 	return stream.Process(changes, name, func(out stream.Emitter[upsert], c upsert) {
 		if c.Kind != staleKey {
@@ -89,6 +104,7 @@ func changesFor(changes stream.Stream[upsert], name, sink string) stream.Stream[
 	})
 }
 
+// switchOf returns the switch of a node. A replay of dead letters takes no part in switches.
 func (b *Builder) switchOf(n *plan.Node) plan.Switch {
 	if b.Replays {
 		return plan.Switch{}
@@ -96,7 +112,8 @@ func (b *Builder) switchOf(n *plan.Node) plan.Switch {
 	return plan.SwitchOf(n)
 }
 
-// switchRole reports whether a plan.Upserts takes part in a switch, and whether its sink has rows that it has not emitted.
+// switchRole reports whether a plan.Upserts takes part in a switch, as the old or the new one, and whether its sink
+// keeps rows of an earlier query.
 func (b *Builder) switchRole(n *plan.Node) (switches, keepsRows bool) {
 	for _, w := range b.Plan.Nodes {
 		s, reads := b.switchOf(w), slices.Contains(w.Inputs, n)
@@ -106,7 +123,8 @@ func (b *Builder) switchRole(n *plan.Node) (switches, keepsRows bool) {
 	return switches, keepsRows
 }
 
-// ttlInSwitch keeps the state of a plan.Upserts from expiring, in the layout that it has.
+// ttlInSwitch returns the TTL option of a plan.Upserts in a switch. Its state must not expire, or former keys would be
+// lost. It must also keep the layout, with or without expiry times, in which it was written.
 func (b *Builder) ttlInSwitch(n *plan.Node) stream.StateOption {
 	for _, w := range b.Plan.Nodes {
 		for _, f := range b.switchOf(w).Former {
@@ -126,7 +144,8 @@ func nodeNamed(p *plan.Plan, name string) *plan.Node {
 	return nil
 }
 
-// LoweringOrder returns the nodes of a plan with each Upserts after those that have its former keys.
+// LoweringOrder returns the nodes of a plan in topological order, with each Upserts after those that have its former
+// keys, because it reads their streams.
 func LoweringOrder(p *plan.Plan) (order []*plan.Node) {
 	after := map[*plan.Node][]*plan.Node{}
 	for _, w := range p.Nodes {
@@ -137,6 +156,7 @@ func LoweringOrder(p *plan.Plan) (order []*plan.Node) {
 	if len(after) == 0 {
 		return p.Nodes
 	}
+	// nil stands for a former Upserts that is no longer in the plan.
 	seen := map[*plan.Node]bool{nil: true}
 	var visit func(nodes []*plan.Node)
 	visit = func(nodes []*plan.Node) {
@@ -152,7 +172,8 @@ func LoweringOrder(p *plan.Plan) (order []*plan.Node) {
 	return order
 }
 
-// detachedNode returns a node with some operators, one above the other, over rows that come from no other node.
+// detachedNode returns the last of a chain of nodes that is not part of the plan. The chain applies ops in order to an
+// input with the schema rows.
 func detachedNode(name string, rows *column.Schema, ops ...plan.Op) (*plan.Node, error) {
 	n, err := (&plan.Node{Name: name}).With(plan.Input{Schema: rows})
 	for _, op := range ops {
@@ -163,8 +184,8 @@ func detachedNode(name string, rows *column.Schema, ops ...plan.Op) (*plan.Node,
 	return n, err
 }
 
-// formerKeys keeps the state of the earlier queries of the sinks of a plan.Upserts, and returns the keys that they send
-// to it. rows are its input.
+// formerKeys returns the streams of former keys that a plan.Upserts receives from the earlier queries of its sinks. It
+// also adds the operators that keep the state of those queries in the job. rows is the input of the Upserts.
 func (b *Builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.Stream[formerKey], err error) {
 	layout := column.NewLayout(n.Schema)
 	for _, w := range b.Plan.Nodes {
@@ -177,7 +198,8 @@ func (b *Builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.S
 				return nil, err
 			}
 			_, lowered := b.upserters[f.Name]
-			if !lowered || !s.Phase.Writes() { // two sinks have swapped their queries
+			// The former Upserts is not lowered yet if two sinks have swapped their queries, which makes a cycle.
+			if !lowered || !s.Phase.Writes() {
 				continue
 			}
 			keys, name, err := b.formerDeletes(s, f, n.Schema, n.Key, f.As)
@@ -196,7 +218,8 @@ func (b *Builder) formerKeys(n *plan.Node, key []int, rows Rows) (all []stream.S
 	return all, nil
 }
 
-// keepFormerState adds the operator of former keys whose node is gone. It runs as long as some rows do.
+// keepFormerState adds the operator of a former Upserts whose node has left the plan, so that its state is restored.
+// Its input is rows with all rows dropped, which keeps it running for as long as that stream does.
 func (b *Builder) keepFormerState(f plan.FormerKeys, rows Rows) error {
 	_, lowered := b.upserters[f.Name]
 	if lowered || nodeNamed(b.Plan, f.Name) != nil {
@@ -210,8 +233,8 @@ func (b *Builder) keepFormerState(f plan.FormerKeys, rows Rows) error {
 	return err
 }
 
-// formerDeletes returns a delete for each former key, and the name of the seed. The columns key have the values of the old
-// columns from, and all others are null.
+// formerDeletes returns a stream with a delete for each former key, and the name of its seed. The deletes have the
+// schema to. The columns in key get the values of the old columns in from, and all other columns are null.
 func (b *Builder) formerDeletes(
 	s plan.Switch, f plan.FormerKeys, to *column.Schema, key, from []string,
 ) (Rows, string, error) {
@@ -224,6 +247,7 @@ func (b *Builder) formerDeletes(
 		}
 		op.Columns = append(op.Columns, plan.Column{Name: field.Name, Value: value})
 	}
+	// A seed is emitted once for each name, so the name is unique to the sink, the switch and the former Upserts.
 	name := fmt.Sprintf("%s keys %d %08x", s.Sink, s.ID, crc32.ChecksumIEEE([]byte(f.Name)))
 	rows := unpackUpserts(stream.Seed(b.upserters[f.Name], name, seedKeys), name, f.Columns)
 	n, err := detachedNode(name, f.Columns, op)
@@ -233,7 +257,7 @@ func (b *Builder) formerDeletes(
 	return rows, name, err
 }
 
-// AddWrite adds the operators of a plan.Write in any phase.
+// AddWrite adds the operators of a plan.Write, according to the phase of its switch.
 func (b *Builder) AddWrite(n *plan.Node, op plan.Write, rows Rows) error {
 	s, in := b.switchOf(n), n.Inputs[0]
 	if s.Phase == plan.Switched {
@@ -262,13 +286,13 @@ func (b *Builder) AddWrite(n *plan.Node, op plan.Write, rows Rows) error {
 	return b.addSink(idle, op, operator.DropAll(rows, s.Sink+" idle"))
 }
 
-// addClearingSink adds the sink that deletes former keys as their query wrote them.
+// addClearingSink adds the sink that deletes former keys with the key and the format that their own query used.
 func (b *Builder) addClearingSink(n *plan.Node, s plan.Switch) error {
 	f := s.Former[s.ToClear()]
 	op, key := plan.Write{Sink: f.Sink, Changes: true, Format: f.Format, KeyFormat: f.KeyFormat}, f.Upserts.Key
 	schema := column.NewSchema(slices.Clone(f.Columns.Fields)...)
 	sink := b.Endpoints.Connectors.Sink(f.Sink.Name)
-	if sink != nil && sink.WritesTable() { // which has the new columns by now
+	if sink != nil && sink.WritesTable() { // the table has the columns of the new query by now
 		schema = column.NewSchema(slices.Clone(n.Schema.Fields)...)
 		for _, name := range key {
 			if schema.Index(name) < 0 {
@@ -289,7 +313,8 @@ func (b *Builder) addClearingSink(n *plan.Node, s plan.Switch) error {
 	return b.addSink(old, op, rows)
 }
 
-// addProgressSink adds the sink by which the job manager follows a switch.
+// addProgressSink adds a sink that discards the query's rows and only reports its progress. The job manager finds it by
+// its options, and advances the switch when it has caught up.
 func (b *Builder) addProgressSink(n *plan.Node, s plan.Switch, rows Rows) error {
 	out, err := b.Endpoints.OpenSink(plan.Connector{Name: "blackhole"}, spec.Rows{Schema: n.Schema})
 	if err != nil {

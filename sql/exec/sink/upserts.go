@@ -15,7 +15,23 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// AddUpserts adds the operators that turn a changelog into upserts, as Flink's SinkUpsertMaterializer does.
+// This file turns a changelog into upserts and deletes by a sink's key, as Flink's SinkUpsertMaterializer does.
+//
+// The sink's key need not be unique in the result, and after a shuffle a retraction may arrive after the row that
+// replaces it, or even before the row that it retracts. So the operator keeps all live rows ("versions") of each key
+// with their counts. Invariant: the sink has the most recently added version whose count is positive, or no row if
+// there is none.
+//
+//	input   versions   output
+//	+a      a          upsert a
+//	+b      a b        upsert b
+//	-a      b          nothing (applying this retraction would wrongly delete b)
+//	-b                 delete
+//
+// For an exactly-once sink, netUpserts then reduces the output to one change for each key and checkpoint. switch.go has
+// the parts of the operator that are used when a query is replaced.
+
+// AddUpserts adds the operators of a plan.Upserts.
 func (b *Builder) AddUpserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error) {
 	key, err := n.Indexes(op.Key)
 	if err != nil {
@@ -30,11 +46,13 @@ func (b *Builder) AddUpserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, er
 				return r
 			})
 		}
+		// All rows of a key go to one subtask of the sink, so that they stay in order.
 		keyOf := rowkey.BinaryOf(key)
 		return stream.Partition(rows, func(r Row, subtasks int) int {
 			return int(crc32.ChecksumIEEE([]byte(keyOf(r))) % uint32(subtasks))
 		}), nil
 	}
+	// A retraction may differ from its row in volatile columns, such as the current time. Only the others are compared.
 	layout, stable := column.NewLayout(n.Schema), n.Schema.Without(op.Volatile)
 	var compared []int
 	for _, f := range stable.Fields {
@@ -53,6 +71,7 @@ func (b *Builder) AddUpserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, er
 	if err != nil {
 		return rows, err
 	}
+	// The state does not cover all rows in the sink if it expires, or if an earlier query has left rows there.
 	ttl, incomplete := stream.TTL(b.TTL), b.TTL > 0 || keepsRows
 	if switches {
 		ttl = b.ttlInSwitch(n)
@@ -66,6 +85,7 @@ func (b *Builder) AddUpserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, er
 		keys := stream.KeyBy(stream.Union(former[0], former[1:]...), func(k formerKey) string { return k.Key })
 		changes = stream.Connect(packed, keys, n.Name, actor, versions)
 	}
+	// Rows are stored packed, so a job with another layout or key must not restore this state.
 	changes = changes.Keeps(fmt.Sprint(rowkey.LayoutOf(n.Schema), " by ", key, " comparing ", compared))
 	if b.upserters == nil {
 		b.upserters = map[string]stream.Stream[upsert]{}
@@ -77,7 +97,8 @@ func (b *Builder) AddUpserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, er
 	return b.upsertRows(n, n.Name, changes, incomplete), nil
 }
 
-// upsertRows unpacks the changes of a plan.Upserts. incomplete says that the sink may have a key that seems to be new.
+// upsertRows unpacks the changes of a plan.Upserts into rows. incomplete means that the sink may have rows of keys that
+// the state does not know.
 func (b *Builder) upsertRows(n *plan.Node, name string, changes stream.Stream[upsert], incomplete bool) Rows {
 	if !b.Endpoints.NeedsNetChanges(n) {
 		return unpackUpserts(changes, name, n.Schema)
@@ -103,12 +124,12 @@ type upsert struct {
 	Before, Row column.Packed
 }
 
-// An upserter is the actor of a key of plan.Upserts. It keeps the versions in the order in which they were last added.
+// An upserter handles one key of a plan.Upserts. It keeps the versions in the order in which they were last added.
 //
 // Stored: schemas have the name upserter and its exported fields. Never rename them.
 type upserter struct {
 	versions   *stream.ValueState[[]operator.CountedRow] `state:"-"`
-	incomplete bool                                      `state:"-"` // the sink may have rows that it does not know
+	incomplete bool                                      `state:"-"` // the sink may have rows that the state lacks
 	appends    bool                                      `state:"-"` // no row is retracted
 }
 
@@ -132,6 +153,8 @@ func (a *upserter) Receive(ctx stream.Context[upsert], c operator.KeyChange) {
 	at := slices.IndexFunc(all, func(v operator.CountedRow) bool {
 		return v.Steady == c.Steady && (c.Steady != "" || v.Row == c.Row)
 	})
+	// The retracted row may have expired or come from an earlier query, so no insertion will follow to cancel the
+	// retraction. Delete the key from the sink, unless it has another row.
 	if at < 0 && c.Gone && a.incomplete {
 		if !had {
 			ctx.Emit(upsert{stream.Delete, c.Key, "", c.Row})
@@ -148,6 +171,7 @@ func (a *upserter) Receive(ctx stream.Context[upsert], c operator.KeyChange) {
 		v.Count += all[at].Count
 		all = append(slices.Delete(all, at, at+1), v)
 	case c.Gone:
+		// The retraction has overtaken its row. The negative count will cancel that row.
 		v.Count = -1
 		fallthrough
 	default:
@@ -171,7 +195,7 @@ func (a *upserter) Receive(ctx stream.Context[upsert], c operator.KeyChange) {
 // netUpserts emits one change for each key whose row differs from the one at the last checkpoint.
 type netUpserts struct {
 	changelog.NetBuffer
-	incomplete bool // so the sink may have a row of a key that seems to be new
+	incomplete bool // the sink may have rows that the state lacks, so every delete is emitted
 }
 
 // Process implements stream.BufferedProcessor.
@@ -195,9 +219,9 @@ func (u netUpserts) Release(out stream.Emitter[Row], room int) (bool, error) {
 	changes := all[:0]
 	for _, c := range all {
 		switch {
-		case c.Gone && c.Before != "":
+		case c.Gone && c.Before != "": // delete the row that the sink has from the last checkpoint
 			c.Row = c.Before
-		case c.Gone && !u.incomplete, !c.Gone && c.Row == c.Before:
+		case c.Gone && !u.incomplete, !c.Gone && c.Row == c.Before: // the changes cancel out
 			continue
 		}
 		changes = append(changes, c)

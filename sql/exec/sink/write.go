@@ -17,6 +17,15 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file has the package's Builder, and adds the sinks of a job: those of its results, the dead-letter queue, and
+// the sink that mirrors a database. Rows reach the sink of a result on this path, where each stage is optional:
+//
+//	rows -> encoder (format.go) -> change adapter (changes.go) -> failover, retries and disk buffer -> connector
+//
+// A row that a connector rejects follows the job's error policy: it is dropped, becomes a dead letter, or fails the
+// job. The operators for a given plan must stay those that released versions created, because running jobs have stored
+// their graphs.
+
 // Row is a row of a plan.
 type Row = record.Row
 
@@ -33,11 +42,13 @@ type Builder struct {
 	upserters map[string]stream.Stream[upsert] // the changes of each plan.Upserts so far, by its name
 }
 
-// CanFailOver reports whether a sink can be one of several, of which exactly one gets each row.
+// CanFailOver reports whether a sink can be part of a failover chain, in which exactly one sink gets each row. It must
+// be able to reject single rows, and must neither copy whole files nor keep rows across checkpoints.
 func CanFailOver(out *spec.Output) bool {
 	return out.Sink.BadRecords && !out.WholeFiles && out.HeldBy == ""
 }
 
+// addSink adds the sink of a plan.Write, and the operators that prepare its rows and collect those that it rejects.
 func (b *Builder) addSink(n *plan.Node, op plan.Write, rows Rows) error {
 	chain, err := b.Endpoints.OpenChain(n, op)
 	if err != nil {
@@ -52,6 +63,7 @@ func (b *Builder) addSink(n *plan.Node, op plan.Write, rows Rows) error {
 		if keepsRejects {
 			to.Options[spec.DropRejectedOption] = "true"
 		} else {
+			// The writer drops bad rows itself, so no operator needs to collect them.
 			to.Options[spi.BadRecordsOption], drops = string(stream.DropBad), false
 		}
 	}
@@ -66,6 +78,7 @@ func (b *Builder) addSink(n *plan.Node, op plan.Write, rows Rows) error {
 	}
 	b.recordProgress(n, chain[0], &to)
 	written := stream.Write(rows, n.Name, to)
+	// A sink with a Driver has been wrapped by declareSink, and handles its rejected rows itself.
 	if sink.BadRecords && (b.Action == plan.DeadLetter || drops) && (to.Driver == nil || keepsRejects) {
 		b.CollectRejects(written.Rejects(), n.Name, "", "")
 	}
@@ -79,7 +92,8 @@ func (b *Builder) keepsRejectsOperator(chain []*spec.Output) bool {
 		(b.Retry.Times == 0 || b.Action != plan.DeadLetter)
 }
 
-// declareSink returns a sink together with its failover, retries, dead-letter output and disk buffer.
+// declareSink returns the first sink of a chain, wrapped with its failover sinks, retries, dead-letter output and disk
+// buffer where those apply.
 func (b *Builder) declareSink(name string, chain []*spec.Output) stream.Sink {
 	if b.Test || !CanFailOver(chain[0]) {
 		return chain[0].Stream()
@@ -103,7 +117,8 @@ func failoverTargets(chain []*spec.Output) (all []failover.Target) {
 	return all
 }
 
-// deadLetterMaker returns the function that makes dead letters of the rows that a sink rejected.
+// deadLetterMaker returns the function that converts the rows that a sink rejected to dead letters. If there are fewer
+// errors than rows, the last error applies to the remaining rows.
 func deadLetterMaker(sink string) func(rows []Row, whys []error) []Row {
 	return func(rows []Row, whys []error) []Row {
 		all := column.NewBatch(operator.DeadLetterSchema)
@@ -133,9 +148,10 @@ func (b *Builder) AddDeadLetterQueue() {
 	}
 }
 
-// AddMirror adds a source and a sink that exchange the changes of tables in a form of their own.
+// AddMirror adds a source and a sink that replicate the tables of a database (CDC). They exchange changes in their own
+// format, without operators in between. One subtask runs both, which preserves the order of the change log.
 func (b *Builder) AddMirror(n *plan.Node, op plan.Mirror) error {
-	if b.Buffer > 0 { // it could not hold them back
+	if b.Buffer > 0 { // the disk buffer of an agent cannot hold these changes
 		return errors.New("an agent does not keep tables of a database: run the flow on a cluster, or give it steps")
 	}
 	in, out, err := b.Endpoints.OpenMirror(n, op)
