@@ -15,14 +15,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// sourceReader returns what reads the records of a source from an input.
+// This file configures how a source decodes its records and computes their event time, and adds the operators that
+// complete the decoded rows. It corresponds to the format and the WATERMARK clause of a Flink table:
+//
+//	ts AS to_timestamp(payload.created), WATERMARK FOR ts AS ts - INTERVAL '5' SECOND
+//
+// The source computes the event time itself, because only it can keep a watermark for each split. For that it parses
+// only the fields that the expression reads. The event time column is then filled from that result, so the column and
+// the watermark always agree. A source with retractions is the exception (see finishRows).
+
+// sourceReader returns the reader that decodes the records of a source from an input.
 func (b *Builder) sourceReader(s source, in *spec.Input) *scan.Scan {
 	reader := b.newReader(in, s.Columns, s.Optional)
 	reader.Changes, reader.Format, reader.KeyFormat = s.Changes || s.Retracts || s.Follow == plan.FollowChanges, s.Format, s.KeyFormat
 	if s.Events {
 		reader.Changes, reader.Events = true, true
 	}
-	if s.readsDebezium() { // the driver's tombstones are not changes
+	// The Debezium event says what has changed, so the driver's tombstones are not deletes.
+	if s.readsDebezium() {
 		reader.Changes, reader.ByKey = false, s.Changes || s.Events
 	}
 	reader.Zone = s.Zone
@@ -39,11 +49,13 @@ func (s source) timeRule() (*scan.EventTime, error) {
 	rule := &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead}
 	value := t.Value
 	if value == nil {
+		// The reader finds an ordinary field of the record without an expression.
 		if !s.isMetadata(t.Field) && !s.readsDebezium() && !s.Events {
 			return rule, nil
 		}
 		value = plan.Col(t.Field)
 	}
+	// Records that do not meet the condition get no time, and so do not advance the watermark.
 	if t.Where != nil {
 		value = plan.Apply("case", t.Where, value, plan.Null(s.node.Schema.Fields[len(s.Columns.Fields)].Type))
 	}
@@ -52,7 +64,7 @@ func (s source) timeRule() (*scan.EventTime, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !s.Changes && !s.Retracts && t.Where == nil { // a delete needs no time
+	if !s.Changes && !s.Retracts && t.Where == nil { // in a changelog, a delete may lack its time
 		rule.Missing = missingTimeError(value)
 	}
 	rule.Compute = func(row *column.Batch) time.Time {
@@ -73,7 +85,8 @@ func (s source) isMetadata(name string) bool {
 	return slices.ContainsFunc(s.input.Metadata, func(m spec.MetadataColumn) bool { return m.Column == name })
 }
 
-// fieldsRead returns the columns that an expression reads. Where they are parsed, a struct has only the fields read.
+// fieldsRead returns the columns that an expression reads. For an input that is parsed, structs are pruned to the
+// fields that are read. A columnar input delivers whole columns.
 func (s source) fieldsRead(e *expr.Expr) []column.Field {
 	var paths [][]string
 	for todo := []*expr.Expr{e}; len(todo) > 0; todo = append(todo[1:], todo[0].Args...) {
@@ -87,7 +100,7 @@ func (s source) fieldsRead(e *expr.Expr) []column.Field {
 	return pruneFields(paths, s.Columns.Fields)
 }
 
-// pruneFields returns the parts of fields that lie on some paths. All of them may be null.
+// pruneFields returns the parts of fields that lie on the given paths, all as nullable.
 func pruneFields(paths [][]string, fields []column.Field) (kept []column.Field) {
 	for i, f := range fields {
 		var within [][]string
@@ -109,7 +122,7 @@ func pruneFields(paths [][]string, fields []column.Field) (kept []column.Field) 
 
 // finishRows turns what the reader of a source emits into the rows of its node.
 func (b *Builder) finishRows(s source, rows Rows, name string) Rows {
-	if s.readsDebezium() { // stored graphs have this operator
+	if s.readsDebezium() { // the operator does nothing, but the stored graphs of running jobs have it
 		rows = b.Rejecting(operator.PassThrough(rows, name+" changes", b.RejectTags()...))
 	}
 	if b.appliesTruncates(s) {
@@ -121,7 +134,7 @@ func (b *Builder) finishRows(s source, rows Rows, name string) Rows {
 	field := s.node.Schema.Fields[len(s.Columns.Fields)]
 	if s.Retracts { // a retraction has the time of its own row, not that of the change
 		program, err := plan.Compile(s.Time.Value, s.Columns)
-		operator.Must(err) // the node has derived its type
+		operator.Must(err) // planning has already derived the expression's type
 		return b.Compute(rows, name+" event time", func(run record.Run) (*column.Batch, error) {
 			in := run.Pick(nil)
 			times, err := program.Column(in, field.Type, field.Name)

@@ -7,21 +7,29 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// prefilter returns the condition by which a source may drop records early, or nil. The filter's operator stays and
-// decides, so the graph is the same with and without it.
+// This file pushes a filter down into a source, so that the source can drop records before it has decoded all their
+// columns:
 //
-// The steps of a flow count, sample and show every record, so only SQL jobs have one.
+//	SELECT * FROM events WHERE kind = 'click'
+//
+// This is only an optimization. The filter's operator stays and checks the remaining rows again, so the graph and the
+// results are the same with and without it.
+
+// prefilter returns the condition by which a source may drop records early, or nil.
 func (b *Builder) prefilter(s source) *scan.Prefilter {
+	// Flows, tests and samples count or show every record of the source, so only plain SQL jobs qualify.
 	_, tapped := b.Taps[s.node]
 	_, scans := s.node.Op.(plan.Scan)
 	if !scans || !b.SQL || b.Test || tapped || b.Samples {
 		return nil
 	}
 	consumers := operator.ReadersOf(b.Plan, s.node)
+	// Nothing else may need the dropped records: no other consumer, no changelog, and no computed event time.
 	if len(consumers) != 1 || s.node.Mode != plan.Append || s.Time != nil && s.Time.Value != nil {
 		return nil
 	}
 	filter, ok := consumers[0].Op.(plan.Filter)
+	// The condition is evaluated twice, so it must be deterministic and call no external function.
 	if !ok || filter.Condition.Volatile() || len(filter.Condition.Externals()) > 0 {
 		return nil
 	}
@@ -29,6 +37,7 @@ func (b *Builder) prefilter(s source) *scan.Prefilter {
 	if err != nil {
 		return nil // lowering the filter reports it
 	}
+	// Metadata columns are not fields of the record that is being decoded.
 	for i, f := range s.Columns.Fields {
 		if t.Reads[i] && s.isMetadata(f.Name) {
 			return nil

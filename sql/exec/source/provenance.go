@@ -13,9 +13,15 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file implements plan.Provenance, which exposes where each row was read as two more columns. The first has the
+// source, the split and the offset as text. The second has the time of the poll, for a source that polls.
+//
+// The operator is stateless: it copies what the row already carries in Row.From. Both columns are null for a row
+// without that information.
+
 // OriginText is the value of plan.OriginColumn: the source, its split and the offset there.
 func OriginText(o *record.Origin) string {
-	if o.Offset < 0 { // of several rows
+	if o.Offset < 0 { // the row stems from several records
 		return o.Source + " " + o.Split
 	}
 	return fmt.Sprintf("%s %s:%d", o.Source, o.Split, o.Offset)
@@ -45,6 +51,7 @@ func withProvenance(schema *column.Schema, run record.Run, rows []Row) *column.B
 			continue
 		}
 		origin.AppendString(OriginText(r.From))
+		// A polling source puts the time of the poll ("tick") into the name of the split.
 		if r.From.Split != split {
 			split = r.From.Split
 			_, at, polled = scan.CutTick(split)

@@ -19,10 +19,24 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file builds the input of a replay job, which sends dead letters through a pipeline again after the user has
+// corrected it. The job reads a fixed list of dead letters instead of its sources, and each one re-enters at the step
+// that rejected it:
+//
+//	dead letters -+-> side output of step A -> decode -> step A -> ...
+//	              +-> side output of step B -> decode -> step B -> ...
+//	              +-> marks -> dead-letter queue
+//
+// The queue is append-only, so a letter is resolved by writing a mark: a copy with the reason LetterReplayed. A letter
+// with the reason LetterDone is only marked and not processed. A record that fails again becomes a new dead letter.
+//
+// The job has none of the original job's state, so a replay through a join is refused. replay_running.go replays into
+// the running job instead.
+
 // replayLag keeps all windows of a replay open until its end, because dead letters come in any order.
 const replayLag = 200 * 365 * 24 * time.Hour
 
-// StartReplay adds the source of a replay. It marks each dead letter in the queue, and passes it to its step.
+// StartReplay adds the source of a replay. It writes a mark for each dead letter, and passes the letter to its step.
 func (b *Builder) StartReplay() {
 	all, tags := b.Replay, map[string]*stream.Tag[operator.DeadLetter]{}
 	for _, r := range all {
@@ -31,6 +45,7 @@ func (b *Builder) StartReplay() {
 		}
 	}
 	var uses []stream.Use
+	// The steps are sorted so that the graph is the same each time it is built.
 	steps := slices.Sorted(maps.Keys(tags))
 	for _, step := range steps {
 		uses = append(uses, tags[step])
@@ -56,19 +71,22 @@ func (b *Builder) StartReplay() {
 	}
 }
 
-// letterRecord is the scan.Letter of dead letters.
+// letterRecord returns the text and the provenance of a dead letter's record. It is a scan.Letter.
 func letterRecord(r *operator.DeadLetter) (string, record.Origin) {
 	return r.Record, record.Origin{Source: r.Source, Split: r.Split, Offset: r.Offset}
 }
 
-// replaySource returns the records that a source had rejected, and the answers to the polls that had failed.
+// replaySource returns the streams that replace a source in a replay: the records that it had rejected, and the results
+// of repeating each poll that had failed.
 func (b *Builder) replaySource(s source) (rows []Rows) {
 	name := s.node.Name
 	if letters, ok := b.replayed[name]; ok {
 		reader := b.sourceReader(s, s.input)
 		reader.Time = s.rule
-		if s.Time != nil && s.Time.Field != "" { // the time may be what could not be read before the job was corrected
-			letters = stream.AssignTime(letters, name+" time", stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
+		// Compute the event time again, because an unreadable time may be why the record was rejected.
+		if s.Time != nil && s.Time.Field != "" {
+			letters = stream.AssignTime(letters, name+" time",
+				stream.EventTime(scan.ReplayTime(reader, s.rule, letterRecord), replayLag))
 		}
 		decoded := b.Rejecting(scan.Replay(reader, letters, name+" fields", letterRecord))
 		rows = append(rows, s.reorderColumns(b.finishRows(s, decoded, name), b.Infallible()))
@@ -83,11 +101,11 @@ func (b *Builder) replaySource(s source) (rows []Rows) {
 	return rows
 }
 
-// rowReader returns what reads the rows of a node from dead letters.
+// rowReader returns the reader that decodes dead letters as rows of the node in.
 func (b *Builder) rowReader(in *plan.Node) *scan.Scan {
 	schema := &column.Schema{Fields: slices.Clone(in.Schema.Fields)}
 	for i := range schema.Fields {
-		schema.Fields[i].Nullable = true // the source has checked that
+		schema.Fields[i].Nullable = true // the source has already checked for nulls
 	}
 	reader := b.newReader(new(spec.Input), schema, nil)
 	reader.Changes = in.Mode != plan.Append
@@ -104,6 +122,7 @@ func (b *Builder) WithReplayed(n *plan.Node, in []Rows) ([]Rows, error) {
 	if len(n.Inputs) > 1 && (rejected || in != nil) {
 		return nil, errors.New("dead letters cannot be replayed through a join")
 	}
+	// A step may have several nodes, and its dead letters enter only at the first.
 	if rejected && n.Inputs[0].Step != n.Step {
 		rows := b.Rejecting(scan.Replay(b.rowReader(n.Inputs[0]), letters, b.Step+" again", letterRecord))
 		in = []Rows{operator.Union(append(in, rows))}

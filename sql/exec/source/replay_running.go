@@ -12,15 +12,23 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Entries are the places where dead letters re-enter a running job, by the names of their nodes.
+// This file lets dead letters re-enter a job while it runs, so that they reach its existing state, such as joins and
+// aggregates. replay.go builds a separate job instead.
+//
+// A letter can re-enter at a scan, a filter or a projection. Lowering registers a decoder for each such node in
+// Entries, and adds no operator for it. At run time the engine calls Replay, which returns the decoded rows together
+// with marks for the dead-letter queue. A mark is a copy of the letter with the reason LetterReplayed. Every letter
+// that is handled gets one, and a letter that still cannot be decoded also yields a new dead letter.
+
+// Entries are the points where dead letters can re-enter a running job, by the names of their nodes.
 type Entries map[string]entry
 
-// An entry makes rows of the dead letters of a node.
+// An entry decodes the dead letters of a node.
 type entry struct {
 	reader *scan.Scan
-	// isScan says that the rows leave the operator that decodes the records. Others go into the node's operator.
+	// isScan means that the rows are injected as output of the scan's decoding operator, and not as a node's input.
 	isScan bool
-	tag    string // as in Options.LetterTags
+	tag    string // the suffix of the ids of new dead letters, from exec.Options.LetterTags
 }
 
 // addEntry lets dead letters re-enter at the current node.
@@ -33,9 +41,10 @@ func (b *Builder) addEntry(reader *scan.Scan, isScan bool) {
 // AddRowEntry lets the rows that a filter or a projection has rejected re-enter at its node.
 func (b *Builder) AddRowEntry(n *plan.Node) { b.addEntry(b.rowReader(n.Inputs[0]), false) }
 
-// Attach returns the job that was built with the entries as an spi.Replayer.
+// Attach wraps the job that was built with these entries, so that it implements spi.Replayer.
 func (e Entries) Attach(job spi.Job) spi.Job { return replayer{job, job.(spi.OwnConnectors), e} }
 
+// A replayer adds Replay to a job. Embedding spi.Job would hide the job's OwnConnectors, so that is forwarded.
 type replayer struct {
 	spi.Job
 	own     spi.OwnConnectors
@@ -47,7 +56,8 @@ func (j replayer) OwnConnectors() (map[string]spi.SourceDriver, map[string]spi.S
 	return j.own.OwnConnectors()
 }
 
-// Replay implements spi.Replayer. No entry has keyed state, so subtask 0 takes all letters.
+// Replay implements spi.Replayer. It handles the letters that re-enter at the operator op. No such operator has keyed
+// state, so subtask 0 takes all letters.
 func (j replayer) Replay(op dataflow.OperatorID, letters []dataflow.Letter, index, _, _ int) (all []spi.Replayed) {
 	edges := j.Graph().Edges
 	toQueue := slices.IndexFunc(edges, func(e dataflow.Edge) bool { return e.From == op && e.To == operator.QueueSink })
@@ -74,11 +84,11 @@ func (j replayer) Replay(op dataflow.OperatorID, letters []dataflow.Letter, inde
 		from := record.Origin{Source: mark.Source, Split: mark.Split, Offset: mark.Offset}
 		row, at, err := e.reader.DecodeLetter(l.Record, from, mark.Time)
 		switch {
-		case l.Done:
+		case l.Done: // the user has dismissed the letter, so it is only marked
 		case err != nil:
 			mark.ID, mark.Reason = operator.NewLetterID()+e.tag, operator.ErrorReason(err)
 			add(r.Marks, mark.Row(), mark.Time)
-		case e.isScan:
+		case e.isScan: // Marks without a Port go to the operator's main output
 			all = append(all, spi.Replayed{Marks: add(router.NewBatch(1), row, at)})
 		default:
 			r.Row = add(router.NewBatch(1), row, at)

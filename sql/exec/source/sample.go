@@ -20,20 +20,28 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file writes the sample of a job: a Delta table that shows what each step made of a few records, so that users
+// can trace a record through a flow.
+//
+// Sources flag a few records a minute as sampled. The flag travels with the provenance of their rows, so all steps show
+// the same records. After each step, an operator copies the flagged rows as text to a side output, and one sink writes
+// them all. The main stream keeps all its rows.
+//
+// The values of the job's secrets must not reach the table. The sink's writer replaces them by their references.
+
 // samplesPerMinute is how many records a process takes into the sample in a minute.
 const samplesPerMinute = 20
 
-// A sampler chooses records when they are read. The mark travels with their rows, so that all steps show the same
-// ones. It is safe for concurrent use: the subtasks of a process share it.
+// A sampler limits how many records are sampled. The subtasks of a process share it, so it is safe for concurrent use.
 type sampler struct {
 	clock clock.Clock
 
 	mu    sync.Mutex
-	until time.Duration // when the minute is over
-	left  int
+	until time.Duration // the end of the current minute
+	left  int           // how many records may still be sampled in it
 }
 
-// take returns how many of the next n records are chosen.
+// take returns how many of the next n records are sampled. A nil sampler takes none.
 func (s *sampler) take(n int) int {
 	if s == nil {
 		return 0
@@ -49,12 +57,13 @@ func (s *sampler) take(n int) int {
 	return n
 }
 
-// sampleSchema are the columns of the table (docs/internals/format/flow.md).
+// sampleSchema has the columns of the sample table (docs/internals/format/flow.md).
 var sampleSchema = &column.Schema{Fields: []column.Field{
 	column.Col("source", column.Of(column.KindString)), column.Col("split", column.Of(column.KindString)), column.Col("offset", column.Of(column.KindLong)),
 	column.Col("step", column.Of(column.KindString)), column.Col("row", column.Of(column.KindString)),
 }}
 
+// sampleTag is the side output for rows of the sample table.
 var sampleTag = stream.NewTag[Row]("sample")
 
 // StartSample makes the sources choose records for the sample, if the job writes one.
@@ -64,7 +73,7 @@ func (b *Builder) StartSample() {
 	}
 }
 
-// SampleStep shows the rows of the sample that leave a step.
+// SampleStep adds the operator that copies the sampled output rows of the current step to the sample.
 func (b *Builder) SampleStep(rows Rows) Rows {
 	if b.sampler == nil {
 		return rows
@@ -74,6 +83,7 @@ func (b *Builder) SampleStep(rows Rows) Rows {
 		for i, r := range rows {
 			out.For(i)
 			if r.From != nil && r.From.Sampled {
+				// A result of several records, such as an aggregate, is listed under each sampled one of them.
 				for from := r.From; from != nil; from = from.Of {
 					made := column.NewBatch(sampleSchema)
 					made.Len = 1
@@ -84,7 +94,7 @@ func (b *Builder) SampleStep(rows Rows) Rows {
 					made.Columns[4].AppendString(operator.WithoutProvenance(r).String())
 					sampleTag.Emit(out, Row{Batch: made})
 				}
-				if r.From.Of != nil { // from here on the result stands for them
+				if r.From.Of != nil { // later steps list the row only under its own origin
 					from := *r.From
 					from.Of, r.From = nil, &from
 				}
@@ -104,13 +114,16 @@ func (b *Builder) WriteSample(table string, secrets []string) {
 	}
 }
 
-// A redactingDriver is the driver of a table that gets rows without the values of secrets. Workers put these in the place of
-// references in options: so each is an option, whose name has the reference.
+// A redactingDriver wraps the sink driver of the sample table and removes the values of secrets from its rows.
+//
+// Task managers resolve references to secrets in the options of a connector. The driver learns the values that way:
+// each secret is an option whose name contains the reference, and whose value is the reference until it is resolved.
 type redactingDriver struct {
 	to     stream.Sink
 	driver spi.SinkDriver
 }
 
+// secretPrefix begins the names of those options.
 const secretPrefix = "hide."
 
 func sampleSink(connectors *spec.Registry, table string, secrets []string) stream.Sink {
@@ -119,10 +132,12 @@ func sampleSink(connectors *spec.Registry, table string, secrets []string) strea
 	for _, ref := range secrets {
 		to.Options[secretPrefix+ref] = ref
 	}
-	return stream.Sink{Kind: "sample", Options: to.Options, Driver: redactingDriver{to, connectors.SinkDrivers()[to.Kind]}, Err: err}
+	driver := redactingDriver{to, connectors.SinkDrivers()[to.Kind]}
+	return stream.Sink{Kind: "sample", Options: to.Options, Driver: driver, Err: err}
 }
 
-// splitOptions takes the secrets out of a declaration.
+// splitOptions returns the connector of the table without the options for secrets, and a map from the value of each
+// resolved secret to its reference.
 func (d redactingDriver) splitOptions(c dataflow.Connector) (dataflow.Connector, map[string]string) {
 	known, own := map[string]string{}, map[string]string{}
 	for name, value := range c.Options {
@@ -135,7 +150,7 @@ func (d redactingDriver) splitOptions(c dataflow.Connector) (dataflow.Connector,
 	return dataflow.Connector{Kind: d.to.Kind, Options: own, Format: d.to.Format}, known
 }
 
-// Check implements spi.SinkDriver, as do the others.
+// Check implements spi.SinkDriver, as do OpenWriter and OpenCommitter.
 func (d redactingDriver) Check(c dataflow.Connector, settings map[string]string) error {
 	c, _ = d.splitOptions(c)
 	return d.driver.Check(c, settings)
@@ -167,7 +182,7 @@ func (w *redactingWriter) NeedsCheckpoint() bool {
 	return !ok || idler.NeedsCheckpoint()
 }
 
-// Write hides secrets in all texts.
+// Write implements spi.Writer. It redacts secrets in all string columns.
 func (w *redactingWriter) Write(b spi.Batch, from int) (int, error) {
 	all := column.NewBatch(sampleSchema)
 	for _, r := range unsafe.Slice((*Row)(b.Base()), b.Len()) {

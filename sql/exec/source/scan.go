@@ -20,13 +20,22 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has the package's Builder, and lowers the nodes that produce rows: scans of connectors, constant rows, and
+// the initial rows of a view. It opens the connector and configures a scan.Scan, which adds the operators that read and
+// decode records:
+//
+//	connector -> decode -> apply truncations -> event time column -> reorder columns
+//
+// The stages after decoding are added only where needed. A record that cannot be decoded follows the job's error
+// policy. In a job that replays dead letters, a scan reads those instead of its connector (replay.go).
+
 // Row is a row of a plan.
 type Row = record.Row
 
 // Rows is a stream of rows.
 type Rows = stream.Stream[Row]
 
-// A Builder adds the sources of one plan. exec.Options describes its fields but for Endpoints and Wanted.
+// A Builder adds the sources of one plan. exec.Options describes its exported fields, except Endpoints and Wanted.
 type Builder struct {
 	*operator.Builder
 	Endpoints    *endpoint.Opener
@@ -50,7 +59,7 @@ type source struct {
 	rule  *scan.EventTime // nil if the rows have no event time
 }
 
-// AddScan adds the operators that read a source, and notes their result in Rows.
+// AddScan adds the operators that read a source, and records their output in Rows.
 func (b *Builder) AddScan(n *plan.Node, op plan.Scan) error {
 	in, err := b.Endpoints.OpenSource(n.Name, op.Source, op.Declared)
 	if err != nil {
@@ -61,6 +70,7 @@ func (b *Builder) AddScan(n *plan.Node, op plan.Scan) error {
 			return err
 		}
 	}
+	// Time travel reads one version of a table and then ends.
 	if op.Version != nil {
 		in.Options[spec.VersionOption], in.Options["once"] = fmt.Sprint(*op.Version), "true"
 	}
@@ -70,13 +80,17 @@ func (b *Builder) AddScan(n *plan.Node, op plan.Scan) error {
 	}
 	if !b.Replays {
 		b.Rows[n] = b.SampleStep(b.addReader(s, in.WithRetries(b.Retry.Times, b.Retry.Within), ""))
-	} else if all := b.replaySource(s); all != nil {
-		b.Rows[n] = operator.Union(all)
+		return nil
+	}
+	replayed := b.replaySource(s)
+	if replayed != nil {
+		b.Rows[n] = operator.Union(replayed)
 	}
 	return nil
 }
 
-// addReader adds the operators that read an input for a source. Their names contain suffix, for a replay may read several.
+// addReader adds the operators that read an input for a source. suffix makes their names unique, because a replay may
+// read several inputs for one source.
 func (b *Builder) addReader(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
 	reader, own := b.sourceReader(s, in), b.Infallible()
@@ -85,6 +99,7 @@ func (b *Builder) addReader(s source, in *spec.Input, suffix string) Rows {
 	reader.CatchUp = b.Endpoints.DelaysCheckpoints(s.node, s.input.Source.Versioned)
 	if s.rule != nil {
 		rule := *s.rule
+		// Accept keeps a record that a later step will reject from advancing the watermark.
 		rule.Accept, reader.Time = b.AcceptsRow(own), &rule
 		reader.TimeColumn = b.timeColumn(s)
 	}
@@ -99,8 +114,10 @@ func (b *Builder) addReader(s source, in *spec.Input, suffix string) Rows {
 	return s.reorderColumns(b.finishRows(s, b.Rejecting(reader.Read(b.Graph, name+suffix)), name+suffix), own)
 }
 
-// newReader says what the current step wants of records.
+// newReader returns a reader of records with a schema. It applies the error policy in the name of the current step, and
+// logs each distinct warning once.
 func (b *Builder) newReader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
+	// The callbacks run later, when b.Step is already that of another step.
 	step, warned := b.Step, new(sync.Map)
 	return &scan.Scan{
 		Source: step, Input: in, Schema: schema, Optional: optional,
@@ -122,7 +139,8 @@ func (b *Builder) newReader(in *spec.Input, schema *column.Schema, optional []bo
 	}
 }
 
-// reorderColumns puts the columns of a source into the order of its node, which no row can fail.
+// reorderColumns puts the columns of a source into the order of its node. No row can fail that, so own is a builder
+// without an output for dead letters.
 func (s source) reorderColumns(rows Rows, own *operator.Builder) Rows {
 	if s.Order == nil {
 		return rows
@@ -133,7 +151,8 @@ func (s source) reorderColumns(rows Rows, own *operator.Builder) Rows {
 	})
 }
 
-// operator.TimeColumn returns the column of a table that is the event time of an SQL job's source, or nil.
+// timeColumn returns the column of a table that is the event time of an SQL job's source, or nil. With it, the source
+// can follow the watermark that the table's writer has recorded.
 func (b *Builder) timeColumn(s source) *progress.Column {
 	if !b.SQL || s.Time == nil || !s.input.Source.Versioned || s.node.Mode != plan.Append {
 		return nil
@@ -146,7 +165,8 @@ func (b *Builder) timeColumn(s source) *progress.Column {
 	return &progress.Column{Name: name, Shift: shift.Microseconds(), Delay: s.Time.Lag.Microseconds(), Alone: alone}
 }
 
-// AddViewSeed adds the source of a plan.ViewSeed. rows are those of its input.
+// AddViewSeed adds the source of a plan.ViewSeed, which reads the existing rows of a view's table once. It returns them
+// merged with rows, which are the view's new rows.
 func (b *Builder) AddViewSeed(n *plan.Node, op plan.ViewSeed, rows Rows) (Rows, error) {
 	if b.Replays {
 		return rows, nil

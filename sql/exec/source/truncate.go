@@ -16,20 +16,26 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// A scan with a TruncateKey turns Debezium's TRUNCATE into a delete of each row, so no later operator or sink needs to
-// know of it. The keys are spread over buckets, each of which remembers its keys and gets every truncation.
+// This file applies TRUNCATE events of a Debezium source. A scan with a TruncateKey turns each into a delete of every
+// row, so no later operator or sink needs to know about truncation.
 //
-// A truncation is in one partition of its topic, and the job may be ahead or behind in the others. So a key is kept with
-// the position of its last change. A truncation spares the keys that were changed after it, and a change that arrives
-// after a truncation that it precedes is dropped.
+// For that the scan keeps its live keys in state. The keys are hashed into buckets, and the stream is keyed by bucket.
+// A change goes to the bucket of its key, and a truncation is copied to all buckets.
+//
+// A truncation is in one partition of its topic, and the job may be ahead or behind in the others. So each key is kept
+// with the position of its last change in the database's log. A truncation spares the keys that were changed after it,
+// and a change that arrives after a truncation that it precedes is dropped:
+//
+//	arrives:  a@10  b@30  TRUNCATE@20  c@15
+//	emitted:  a     b     delete a     nothing
 
-// truncateBuckets and the hash of a key decide where state is found, so they never change.
+// truncateBuckets and the hash of a key decide where state is found, so they must never change.
 const truncateBuckets = 1024
 
-// truncatedChangesMetric counts the changes that were dropped.
+// truncatedChangesMetric counts the changes that were dropped because a later truncation had already arrived.
 const truncatedChangesMetric = "truncated_changes_total"
 
-// A liveKey is what the delete of a row is made of.
+// A liveKey is the state of a key that has a row. It has what is needed to emit the row's delete.
 //
 // Stored: schemas have the name liveKey and its exported fields. Never rename them.
 type liveKey struct {
@@ -69,6 +75,7 @@ type truncater struct {
 	truncated bucketMap[int64, debezium.Position] // the newest truncation of each table
 }
 
+// appliesTruncates is false in a replay of dead letters, which does not have the job's keys.
 func (b *Builder) appliesTruncates(s source) bool { return s.TruncateKey != nil && !b.Replays }
 
 // applyTruncates adds the operators that replace truncations by deletes.
@@ -94,6 +101,7 @@ func (b *Builder) applyTruncates(s source, rows Rows, name string) Rows {
 		actor := func() *bucketActor { return &bucketActor{t} }
 		rows = stream.Actors(buckets, name+" truncates", actor, keys, truncated).Keeps(rowkey.LayoutOf(kept))
 	}
+	// Remove the position and bucket columns again.
 	return stream.ProcessMany(rows, name+" truncates rows", func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			batch := &column.Batch{Schema: s.Columns, Len: run.Batch.Len, Columns: slices.Clip(run.Batch.Columns[:t.position])}
@@ -148,6 +156,7 @@ type bucketActor struct {
 func (a *bucketActor) Receive(ctx stream.Context[Row], r Row) {
 	switch at, truncates := scan.PositionOf(r, a.of.position); {
 	case truncates:
+		// A bucket may have more deletes than one call may emit, so they are emitted under backpressure.
 		ctx.InPortions(func() { a.of.truncate(ctx, r, at, ctx.Emit) })
 	case a.of.recordChange(ctx, r, at):
 		ctx.Emit(r)
@@ -156,7 +165,8 @@ func (a *bucketActor) Receive(ctx stream.Context[Row], r Row) {
 	}
 }
 
-// inMemory adds one operator without state in place of the buckets. It passes only the wanted records.
+// inMemory adds one operator that keeps the keys in memory instead of in keyed state, for a scan that is read without
+// the engine. It passes only the wanted records.
 func (t *truncater) inMemory(rows Rows, name string, wanted func(split string, offset int64) bool) Rows {
 	t.keys, t.truncated = memoryMap[string, liveKey]{}, memoryMap[int64, debezium.Position]{}
 	return stream.Process(rows, name, func(out stream.Emitter[Row], r Row) {
@@ -170,7 +180,7 @@ func (t *truncater) inMemory(rows Rows, name string, wanted func(split string, o
 	})
 }
 
-// recordChange notes a change. It returns false if a truncation has already voided it.
+// recordChange updates the live keys for a change. It returns false if a truncation has already voided the change.
 func (t *truncater) recordChange(ctx stream.Scope, r Row, at debezium.Position) bool {
 	if last, ok := t.truncated.Get(ctx, at.Table()); ok && at.Precedes(&last) {
 		return false
@@ -196,7 +206,7 @@ func (t *truncater) keptColumns(b *column.Batch) []*column.Vector {
 	return kept
 }
 
-// truncate emits the deletes of a truncation.
+// truncate records a truncation, and emits a delete for each key of its table that was last changed before it.
 func (t *truncater) truncate(ctx stream.Scope, r Row, at debezium.Position, emit func(Row)) {
 	if last, ok := t.truncated.Get(ctx, at.Table()); !ok || !at.Precedes(&last) {
 		t.truncated.Put(ctx, at.Table(), at)
@@ -204,6 +214,7 @@ func (t *truncater) truncate(ctx stream.Scope, r Row, at debezium.Position, emit
 	var gone []liveKey
 	for key, live := range t.keys.All(ctx) {
 		table := live.Position.Table()
+		// A table of 0 is unknown and matches any table.
 		if table != at.Table() && table != 0 && at.Table() != 0 || at.Precedes(&live.Position) {
 			continue
 		}
@@ -217,7 +228,7 @@ func (t *truncater) truncate(ctx stream.Scope, r Row, at debezium.Position, emit
 	t.emitDeletes(r, gone, emit)
 }
 
-// emitDeletes emits a copy of a truncation's row for each key.
+// emitDeletes emits a delete for each key. It is a copy of the truncation's row r with the key's columns filled in.
 func (t *truncater) emitDeletes(r Row, gone []liveKey, emit func(Row)) {
 	if len(gone) == 0 {
 		return
@@ -227,7 +238,8 @@ func (t *truncater) emitDeletes(r Row, gone []liveKey, emit func(Row)) {
 	for _, i := range t.kept {
 		batch.Columns[i] = column.NewVector(batch.Columns[i].Type)
 	}
-	operator.Must(operator.UnpackEach(t.keptColumns(batch), t.layout, gone, func(k *liveKey) column.Packed { return k.Row }))
+	rowOf := func(k *liveKey) column.Packed { return k.Row }
+	operator.Must(operator.UnpackEach(t.keptColumns(batch), t.layout, gone, rowOf))
 	for i, live := range gone {
 		deleted := operator.Derive(r, batch, i)
 		if r.Envelope != nil {

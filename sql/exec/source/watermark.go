@@ -11,6 +11,10 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file has the watermark operators that are not part of a source. AddWatermark assigns event times and generates a
+// watermark in the middle of a query, like Flink's WatermarkAssigner. The watermark trails the newest time in a column
+// by a delay. AddCurrentWatermark implements the SQL function CURRENT_WATERMARK.
+
 // AddWatermark adds the operators of a plan.Watermark, if it needs any.
 func (b *Builder) AddWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	if !op.Assigns(n.Inputs[0]) {
@@ -21,13 +25,15 @@ func (b *Builder) AddWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows 
 	}
 	rule := stream.RecordTime[Row](op.Delay).Idle(op.Idle).KeepLag()
 	rows = stream.AssignTime(b.SetEventTime(rows, n.Name, n.Inputs[0], op.Column, 0), n.Name, rule)
-	// One subtask reads a table's commits, and the others would hold the watermark back for ever.
+	// Only one subtask reads a table's commits. The others would get no rows and hold the watermark back forever.
 	if b.Endpoints.ReadsTable(n) {
 		return rows.Parallelism(1)
 	}
 	return rows
 }
 
+// addBatchedWatermark adds a watermark with the rules of Spark's withWatermark: it advances only at checkpoints, which
+// stand for the ends of micro-batches, and a row may lack its time.
 func (b *Builder) addBatchedWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	times := operator.TimeColumn{Index: n.Schema.Index(op.Column)}
 	timeOf := func(r Row) time.Time {
@@ -36,14 +42,14 @@ func (b *Builder) addBatchedWatermark(n *plan.Node, op plan.Watermark, rows Rows
 		}
 		return operator.NoTime
 	}
-	if b.Test { // which has no checkpoints
+	if b.Test { // a test job has no checkpoints, so its watermark advances with the rows
 		return stream.AssignTime(rows, n.Name, stream.EventTime(timeOf, op.Delay).Ahead(plan.MaxDuration)).Parallelism(1)
 	}
 	return stream.AssignTimeInBatches(rows, n.Name, timeOf, op.Delay)
 }
 
-// AddCurrentWatermark adds the operator of a plan.CurrentWatermark. SQL's watermark is the earliest time that may still
-// come, which is a microsecond after the engine's.
+// AddCurrentWatermark adds the operator that appends the current watermark to each row, or null before the first one.
+// SQL's watermark is the earliest time that may still come, which is a microsecond after the engine's.
 func AddCurrentWatermark(n *plan.Node, op plan.CurrentWatermark, rows Rows) Rows {
 	lag := n.TimeAttribute(op.Of).Lag - time.Microsecond
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
