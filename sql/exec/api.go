@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/sql/exec/source"
 )
 
-// This file repeats the names that other packages use of the packages below this one, so that they import only this
-// one. Each is described in full where it is declared.
+// This file re-exports what other packages use of the subpackages of exec, so that callers need only one import. Each
+// name is documented in full where it is declared.
 
 type (
 	DeadLetter  = operator.DeadLetter  // a rejected record, as the dead-letter queue holds it
@@ -31,7 +31,7 @@ const (
 	RowsMark         = aggregate.RowsMark
 )
 
-// The schema of dead letters, and functions that answer questions about plans and rows.
+// The schema of dead letters, and functions that inspect plans and format rows.
 var (
 	DeadLetterSchema = operator.DeadLetterSchema
 	RowText          = operator.RowText

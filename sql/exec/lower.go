@@ -26,28 +26,40 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file translates ("lowers") a logical plan into the operators of a stream.Graph, as Flink's translateToPlan does
+// for exec nodes. It visits each node after its inputs and calls the subpackage that implements that kind of node:
+//
+//	SELECT k, count(*) FROM t WHERE v > 0 GROUP BY k
+//	Scan -> source,  Filter -> calc,  Aggregate -> aggregate,  Write -> sink
+//
+// A given plan must yield the same operators in the same order every time, also in later releases. A task manager
+// lowers the plan of a running job again, and has to arrive at the graph that the job manager has stored.
+//
+// A "step" is a source, a transformation or a sink as the user wrote it, and may consist of several nodes. A "replay"
+// is a job that reads dead letters instead of its sources. It gets only the nodes that those records can reach.
+
 // Row is a row of a plan.
 type Row = record.Row
 
-// Rows is a stream of them.
+// Rows is a stream of rows.
 type Rows = stream.Stream[Row]
 
-// Options are what a plan needs from its surroundings.
+// Options are the settings and resources that lowering needs besides the plan.
 type Options struct {
-	Pipeline   string          // for the log
-	Connectors *spec.Registry  // that the plan's sources and sinks name
-	Inputs     map[string]Rows // by the name of a plan.Input node
+	Pipeline   string          // the name of the job in log messages
+	Connectors *spec.Registry  // resolves the names of the plan's sources and sinks
+	Inputs     map[string]Rows // the stream of each plan.Input node, by the node's name
 
-	Lake   string // where the tables of lookups are
-	User   string // of the machine, as whom scripts run
-	Buffer int64  // bytes that may wait on the disk for each remote sink
+	Lake   string // the root of the lake that has the lookup tables
+	User   string // the operating system user as whom scripts run
+	Buffer int64  // the size in bytes of the disk buffer of each remote sink
 
 	// Functions are the Python functions that the plan may call, and Python is the runtime that they are bound to.
 	Functions udf.Bundle
 	Python    *udf.Runtime
 
-	// SampleTable is the table that gets what each step makes of a sample of the records, if there is one. Secrets are
-	// the references to secrets whose values must not appear there.
+	// SampleTable, if set, is the table that receives each step's output for a sample of the records. Secrets are
+	// the references to secrets whose values are redacted there.
 	SampleTable string
 	Secrets     []string
 
@@ -57,16 +69,16 @@ type Options struct {
 	Entries source.Entries
 	// LetterTags has a suffix for the ids of the dead letters of some steps.
 	LetterTags map[string]string
-	// TTLToggled says that the state of keyed sources began with a TTL and the plan has none, or the reverse.
+	// TTLToggled means that the state of keyed sources was created with a TTL and the plan has none, or the reverse.
 	TTLToggled bool
-	// MicroBatches gives all sources the spi.MicroBatchHook, and the clock one value between two checkpoints.
+	// MicroBatches emulates Spark: all sources get the spi.MicroBatchHook, and the clock is fixed between checkpoints.
 	MicroBatches bool
-	// JoinOrders has that member of the declarations of some views, by the names of their nodes.
+	// JoinOrders has the value of views.Declaration.JoinOrders for some views, by the names of their nodes.
 	JoinOrders map[string]json.RawMessage
 
 	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
 	Test bool
-	// Live names the sources of such a job that take records as their drivers make them, and not as JSON.
+	// Live names the sources of a test job that take records in their driver's own format instead of JSON.
 	Live map[string]bool
 	// Taps names an operator for some nodes, which passes their rows on unchanged so that a test can look at them.
 	Taps map[*plan.Node]string
@@ -81,6 +93,8 @@ func Build(g *stream.Graph, p *plan.Plan, o Options) (map[*plan.Node]Rows, error
 	return b.Rows, nil
 }
 
+// build adds all operators. Each call of Claim records what the operators added since the previous call belong to,
+// which StepsOf reports.
 func (b *builder) build(p *plan.Plan) error {
 	if err := b.endpoints.OpenQueue(p.Errors); err != nil {
 		return err
@@ -92,6 +106,7 @@ func (b *builder) build(p *plan.Plan) error {
 		b.sources.StartReplay()
 		b.Claim(operator.Purpose{})
 	}
+	// Each node comes after its inputs, so their streams are in b.Rows by then.
 	for _, n := range sink.LoweringOrder(p) {
 		b.Current = n
 		if err := b.lowerNode(p, n); err != nil {
@@ -100,12 +115,13 @@ func (b *builder) build(p *plan.Plan) error {
 		rowkey.DescribeNode(b.Graph, n)
 		if name, ok := b.Taps[n]; ok {
 			b.Rows[n] = stream.Map(b.Rows[n], name, func(r Row) Row { return r })
-			stream.Discard(b.Rows[n], name+" end") // nothing else may read them
+			stream.Discard(b.Rows[n], name+" end") // the tap may have no other consumer
 		}
 		b.Claim(operator.Purpose{Node: n})
 	}
 	b.sources.WriteSample(b.options.SampleTable, b.options.Secrets)
 	b.Claim(operator.Purpose{})
+	// The queue comes last, because it reads the rejected rows of all other operators.
 	b.sinks.AddDeadLetterQueue()
 	b.Claim(operator.Purpose{DeadLetters: true})
 	return nil
@@ -143,7 +159,8 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 	return b
 }
 
-// lowerNode lowers a node. In a replay it adds nothing for a node that no dead letter reaches.
+// lowerNode adds the operators of a node and records its output in b.Rows. In a replay it adds nothing for a node that
+// no dead letter reaches.
 func (b *builder) lowerNode(p *plan.Plan, n *plan.Node) error {
 	b.Step = n.Step
 	in, err := b.inputStreams(n)
@@ -151,18 +168,20 @@ func (b *builder) lowerNode(p *plan.Plan, n *plan.Node) error {
 		return err
 	}
 	if b.aggregates.Bypassed[n] {
-		b.Rows[n] = in[0] // its view only needs to know that rows reach it
+		// An aggregate upstream writes the view directly, so this node computes nothing.
+		b.Rows[n] = in[0]
 		return nil
 	}
 	if err := b.external.AwaitPython(n, in); err != nil {
 		return err
 	}
+	// Most of these nodes have no output or several, or record their output themselves.
 	switch op := n.Op.(type) {
 	case plan.Scan:
 		return b.sources.AddScan(n, op)
 	case plan.Filter, plan.Project:
 		b.sources.AddRowEntry(n)
-	case plan.LookupTable: // its join reads it
+	case plan.LookupTable: // it is no stream: the lookup join reads the table itself
 		return nil
 	case plan.Write:
 		return b.sinks.AddWrite(n, op, in[0])
@@ -175,6 +194,7 @@ func (b *builder) lowerNode(p *plan.Plan, n *plan.Node) error {
 	case plan.Spread:
 		return b.calc.AddSpread(n, op, in[0])
 	}
+	// A replay must not emit the constant rows a second time.
 	_, constant := n.Op.(plan.Values)
 	if constant && b.Replays {
 		return nil
@@ -190,7 +210,7 @@ func (b *builder) lowerNode(p *plan.Plan, n *plan.Node) error {
 	return err
 }
 
-// inputStreams returns the streams that reach a node, with the dead letters that are replayed into it.
+// inputStreams returns the streams that reach a node, including the dead letters that are replayed into it.
 func (b *builder) inputStreams(n *plan.Node) (in []Rows, err error) {
 	if branch, ok := n.Op.(plan.Branch); ok {
 		rows, reached := b.calc.Outputs[n.Inputs[0]][branch.Output]
@@ -217,7 +237,7 @@ func endsStep(p *plan.Plan, n *plan.Node) bool {
 	return n.Step != "" && !slices.ContainsFunc(operator.ReadersOf(p, n), continues)
 }
 
-// lowerToStream adds the operators of a node that makes one stream of its inputs.
+// lowerToStream adds the operators of a node that has exactly one output stream, and returns that stream.
 func (b *builder) lowerToStream(n *plan.Node, in []Rows) (Rows, error) {
 	switch op := n.Op.(type) {
 	case plan.Input:
@@ -316,8 +336,9 @@ func (b *builder) lowerToStream(n *plan.Node, in []Rows) (Rows, error) {
 	}
 }
 
-// Read adds only the operators of a scan to a graph. It returns the rows, which know their origin, and the bad records
-// as rows of plan.DeadLetterSchema. wanted says which records the caller uses: the others have no effect on those.
+// Read adds only the operators of a scan to a graph. It returns the rows, which carry their provenance, and the bad
+// records as rows of DeadLetterSchema. wanted selects the records that the caller uses. Other records, such as a
+// truncation, do not affect the selected ones.
 func Read(
 	g *stream.Graph, scan *plan.Node, o Options, wanted func(split string, offset int64) bool,
 ) (rows Rows, bad []Rows, err error) {

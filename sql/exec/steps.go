@@ -6,21 +6,25 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// This file maps the operators of a job back to the steps that the user wrote, so that a job's graph and metrics can be
+// shown in the user's terms. The mapping is not stored. It is found by lowering the plan again, which always yields the
+// same operators in the same order.
+
 // A Step is a source, a transformation or a sink as the author of a job knows it. It may have become several nodes, and
 // each of those several operators.
 type Step struct {
 	Name   string
-	Kind   string // the connector or the transformation
-	Label  string // it has names, but no expressions, which may hold secrets
+	Kind   string // the type of the connector or of the transformation
+	Label  string // a short description with names but no expressions, which may hold secrets
 	Detail string // what it computes
 	Line   int
 
 	Windowed    bool // it emits when windows close
-	DeadLetters bool // it is all that handles rejected records
+	DeadLetters bool // it stands for all operators that handle rejected records
 }
 
-// StepsOf lowers a plan, and returns the step of each operator given that of each node. The operators that serve
-// no node, which read a replay or write the sample, are left out.
+// StepsOf lowers a plan and returns the step of each operator. ofNode gives the step of each node. Operators that
+// belong to no node, such as the source of a replay and the sink of the sample, are left out.
 func StepsOf(p *plan.Plan, o Options, ofNode map[*plan.Node]*Step) (map[dataflow.OperatorID]*Step, error) {
 	var b *builder
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
@@ -41,6 +45,7 @@ func StepsOf(p *plan.Plan, o Options, ofNode map[*plan.Node]*Step) (map[dataflow
 			all[op.Name] = deadLetters
 		case purpose.Node != nil:
 			all[op.Name] = ofNode[purpose.Node]
+			// A mirror is a single node, but the user wrote it as a source and a sink.
 			if mirror, ok := purpose.Node.Op.(plan.Mirror); ok && op.Kind == dataflow.KindSink {
 				all[op.Name] = &Step{Name: mirror.SinkName, Kind: mirror.Sink.Name, Label: mirror.SinkName}
 			}

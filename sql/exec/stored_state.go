@@ -9,7 +9,13 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// lowerInherit adds a plan.Inherit. An aggregate and a keyed source take the state apart from their rows.
+// This file has two helpers that concern existing operator state. One lowers the node that passes state on when the
+// query of a view changes. The other describes the B+ trees (package btree) in a node's state to code that reads them
+// from a checkpoint, and so must agree with the layout that the operators write.
+
+// lowerInherit returns the output of a plan.Inherit, which hands the state of an old query's node to the node that
+// replaces it. in[0] has the regular rows, and the second input replays the old state once. Most nodes take both as one
+// stream. The state of an aggregate or of a plan.Normalize is left out here, because it is connected separately.
 func lowerInherit(n *plan.Node, in []Rows) Rows {
 	switch n.Predecessor().Op.(type) {
 	case plan.Aggregate, plan.Normalize:
@@ -18,8 +24,8 @@ func lowerInherit(n *plan.Node, in []Rows) Rows {
 	return operator.Union(in)
 }
 
-// LeafWidths returns the width of a payload for each tree that a node has in the state "pages". It is 0 for a tree whose
-// rows are never retracted.
+// LeafWidths returns the size in bytes of a leaf entry's payload, for each tree that a node keeps in the state named
+// "pages". The size is 0 for a tree whose rows are never retracted.
 func LeafWidths(p *plan.Plan, n *plan.Node) []int {
 	switch op := n.Op.(type) {
 	case plan.During, plan.Stamp:
