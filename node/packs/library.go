@@ -125,8 +125,8 @@ func ShareWeirs(ctx context.Context, store objstore.Store, dir string) error {
 	return err
 }
 
-// fetchWeir returns what brings an executable of weir from the store, for pack.Loader.
-func fetchWeir(store objstore.Store) func(sum string) (io.ReadCloser, error) {
+// executableFetcher returns what brings an executable of weir from the store, for pack.Loader.
+func executableFetcher(store objstore.Store) func(sum string) (io.ReadCloser, error) {
 	return func(sum string) (io.ReadCloser, error) {
 		r, _, err := store.Get(context.Background(), WeirsFolder+sum)
 		if errors.Is(err, objstore.ErrNotFound) {

@@ -38,7 +38,7 @@ type Loader struct {
 // be called before the loader is used concurrently.
 func (l *Loader) FetchFrom(ctx context.Context, store objstore.Store) {
 	l.remote = func(kept string) (string, error) { return l.fetch(ctx, store, kept) }
-	l.Code.Fetch = fetchWeir(store)
+	l.Code.Fetch = executableFetcher(store)
 }
 
 // localPath returns where this node has, or would have, the pack with the base name of a path.
@@ -49,13 +49,13 @@ func (l *Loader) localPath(name string) string {
 // Find returns the path of a pack.
 func (l *Loader) Find(name string) (string, error) {
 	if l.remote == nil {
-		return l.at(name), nil
+		return l.existingPath(name), nil
 	}
 	return l.remote(name)
 }
 
-// at returns where a pack lies that may have been recorded before its folder was moved.
-func (l *Loader) at(path string) string {
+// existingPath returns where a pack lies that may have been recorded before its folder was moved.
+func (l *Loader) existingPath(path string) string {
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
 		return l.localPath(path)
 	}
@@ -118,18 +118,20 @@ func (l *Loader) Replaces(first, second string) bool {
 
 // Describe builds the job of a submission, and notes its graph.
 func (l *Loader) Describe(ctx context.Context, s *jobmanager.Submission) error {
-	apart, err := l.Command(s.Pack)
+	command, err := l.Command(s.Pack)
 	if err != nil {
 		return err
 	}
 	params := s.Params
-	if apart != nil {
-		a, err := pack.DescribeApart(ctx, apart, params)
+	if command != nil {
+		a, err := pack.DescribeApart(ctx, command, params)
 		if err != nil {
 			return err
 		}
 		s.Graph, s.Together = a.Graph, !a.Spreads
-		s.CheckStates = func(old []dataflow.StateInfo) error { return pack.CheckApart(context.Background(), apart, params, old) }
+		s.CheckStates = func(old []dataflow.StateInfo) error {
+			return pack.CheckApart(context.Background(), command, params, old)
+		}
 		return nil
 	}
 	job, err := l.Load(s.Pack, params)
@@ -143,7 +145,7 @@ func (l *Loader) Describe(ctx context.Context, s *jobmanager.Submission) error {
 
 // Keep copies a pack to where restarts find it. A copy there that is damaged is replaced.
 func (l *Loader) Keep(path, sum string) (string, error) {
-	l.pruner.use(sum)
+	l.pruner.markUsed(sum)
 	kept := l.localPath(sum + pack.Suffix)
 	if l.Code.Verify(kept, sum) == nil {
 		return kept, nil
@@ -163,30 +165,30 @@ func (l *Loader) Keep(path, sum string) (string, error) {
 // the log has decided on: whoever can write to the store cannot make a node run other code.
 func (l *Loader) fetch(ctx context.Context, store objstore.Store, kept string) (string, error) {
 	name := filepath.Base(kept)
-	here, sum := l.localPath(name), ChecksumOf(name)
-	l.pruner.use(sum)
-	if l.Code.Verify(here, sum) == nil {
-		return here, nil
+	local, sum := l.localPath(name), ChecksumOf(name)
+	l.pruner.markUsed(sum)
+	if l.Code.Verify(local, sum) == nil {
+		return local, nil
 	}
 	r, _, err := store.Get(ctx, Folder+name)
 	if err != nil {
 		return "", fmt.Errorf("pack %s: %w", name, err)
 	}
-	if err := errors.Join(pack.WriteWhole(here, r, 0o600), r.Close()); err != nil {
+	if err := errors.Join(pack.WriteWhole(local, r, 0o600), r.Close()); err != nil {
 		return "", err
 	}
-	if err := l.Code.Verify(here, sum); err != nil {
-		return "", fmt.Errorf("%s in the checkpoint store is damaged: %w: put the pack there that weir build made", Folder+name, errors.Join(err, os.Remove(here)))
+	if err := l.Code.Verify(local, sum); err != nil {
+		return "", fmt.Errorf("%s in the checkpoint store is damaged: %w: put the pack there that weir build made", Folder+name, errors.Join(err, os.Remove(local)))
 	}
-	return here, nil
+	return local, nil
 }
 
 // Relocate returns where a pack lies that Keep returned, though the data folder may have
 // another path now.
 func (l *Loader) Relocate(kept string) string {
-	here := l.localPath(kept)
-	if _, err := os.Stat(here); err != nil {
+	local := l.localPath(kept)
+	if _, err := os.Stat(local); err != nil {
 		return kept
 	}
-	return here
+	return local
 }

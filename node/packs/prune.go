@@ -25,9 +25,9 @@ const UploadPattern = "upload-*" + pack.Suffix
 // PruneEvery is how often a node calls Prune.
 const PruneEvery = 5 * time.Minute
 
-// keptPack is the name of a kept pack or of its unpacked code: a checksum and what
+// packFileName is the name of a kept pack or of its unpacked code: a checksum and what
 // kind of file it is.
-var keptPack = regexp.MustCompile(`^([0-9a-f]{64})(\.wj|\.so|\.exe|\.host|\.weir)$`)
+var packFileName = regexp.MustCompile(`^([0-9a-f]{64})(\.wj|\.so|\.exe|\.host|\.weir)$`)
 
 // ChecksumOf returns the checksum of the pack that is kept under a path or a key.
 func ChecksumOf(kept string) string { return strings.TrimSuffix(filepath.Base(kept), pack.Suffix) }
@@ -56,13 +56,13 @@ func removePacks(dir string, named map[string]bool, due func(fs.FileInfo) bool) 
 			errs = append(errs, err)
 		}
 		for _, e := range entries {
-			kept := keptPack.FindStringSubmatch(e.Name())
-			gone := kept != nil && !named[kept[1]] && !hosts[kept[1]] && !pack.Needed(filepath.Join(dir, folder), unknown, e.Name())
+			match := packFileName.FindStringSubmatch(e.Name())
+			unneeded := match != nil && !named[match[1]] && !hosts[match[1]] && !pack.Needed(filepath.Join(dir, folder), unknown, e.Name())
 			for _, pattern := range []string{UploadPattern, ".pack-*", ".code-*"} {
-				half, _ := filepath.Match(pattern, e.Name())
-				gone = gone || half
+				temporary, _ := filepath.Match(pattern, e.Name())
+				unneeded = unneeded || temporary
 			}
-			if info, err := e.Info(); gone && err == nil && info.Mode().IsRegular() && due(info) {
+			if info, err := e.Info(); unneeded && err == nil && info.Mode().IsRegular() && due(info) {
 				errs = append(errs, os.Remove(filepath.Join(dir, folder, e.Name())))
 			}
 		}
@@ -82,8 +82,8 @@ type pruner struct {
 	unused map[string]bool // names of the files that the last pass did not need
 }
 
-// use keeps a pack that is about to be fetched or opened, for at least the time between two passes.
-func (p *pruner) use(sum string) {
+// markUsed keeps a pack that is about to be fetched or opened, for at least the time between two passes.
+func (p *pruner) markUsed(sum string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.used == nil {
@@ -100,7 +100,7 @@ func (p *pruner) pass(dir string, named map[string]bool, now time.Time) error {
 	before := p.unused
 	p.used, p.unused = nil, map[string]bool{}
 	return removePacks(dir, named, func(file fs.FileInfo) bool {
-		if !keptPack.MatchString(file.Name()) {
+		if !packFileName.MatchString(file.Name()) {
 			return now.Sub(file.ModTime()) > KeptFor
 		}
 		p.unused[file.Name()] = true

@@ -65,7 +65,7 @@ func TestPruner(t *testing.T) {
 		after time.Duration
 		want  string // the first letters of what is left
 	}{{"", 0, "abcu"}, {opened, 0, "abu"}, {"", 0, "abu"}, {"", KeptFor + time.Hour, "a"}} {
-		p.use(step.use)
+		p.markUsed(step.use)
 		if err := p.pass(dir, map[string]bool{running: true}, now.Add(step.after)); err != nil {
 			t.Fatal(err)
 		}
