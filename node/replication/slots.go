@@ -25,8 +25,8 @@ import (
 
 const (
 	releaseTimeout = 20 * time.Second // for the databases of one version of a job
-	slotsEvery     = time.Second
-	slotsAgain     = 30 // looks until a release that has failed is repeated
+	pollInterval   = time.Second
+	retryPolls     = 30 // looks until a release that has failed is repeated
 )
 
 // A slotReleaser is a source driver whose server retains its log for each source.
@@ -34,7 +34,7 @@ type slotReleaser interface {
 	ReleaseSlots(ctx context.Context, env spi.Env, former []string, current func() ([]spi.Env, error)) error
 }
 
-var errUnsettled = errors.New("the job has no checkpoint of its current version")
+var errVersionChanged = errors.New("the job has no checkpoint of its current version")
 
 // Jobs is what the release of slots needs of the job manager.
 type Jobs interface {
@@ -54,30 +54,30 @@ type Options struct {
 	Released func(ctx context.Context, packHash string) ([]string, error)
 }
 
-// slots is the state of the goroutine that drops slots.
-type slots struct {
+// slotCleaner is the state of the goroutine that drops slots.
+type slotCleaner struct {
 	Options
-	users map[dataflow.Pipeline]*slotUser
+	pipelines map[dataflow.Pipeline]*pipelineSlots
 }
 
-// A slotUser is a pipeline that reads a database, or did.
-type slotUser struct {
+// A pipelineSlots is a pipeline that reads a database, or did.
+type pipelineSlots struct {
 	last     *fsm.Job
-	due      []*fsm.Job     // the versions whose databases may have unused slots
+	pending  []*fsm.Job     // the versions whose databases may have unused slots
 	examined dataflow.Epoch // the checkpoint at which they were last tried
 }
 
 // ReleaseSlots drops unused slots in the background until stop is called.
 func ReleaseSlots(o Options) (stop func()) {
-	s := slots{o, map[dataflow.Pipeline]*slotUser{}}
+	s := slotCleaner{o, map[dataflow.Pipeline]*pipelineSlots{}}
 	var revision uint64
-	return background.Every(slotsEvery, func(ctx context.Context, n int) {
-		retry := n%slotsAgain == 0 && len(s.users) > 0
+	return background.Every(pollInterval, func(ctx context.Context, n int) {
+		retry := n%retryPolls == 0 && len(s.pipelines) > 0
 		now := s.Jobs.Revision()
 		if now != revision || retry {
 			revision = now
 			for _, status := range s.Jobs.Statuses() {
-				s.look(ctx, status, retry)
+				s.checkPipeline(ctx, status, retry)
 			}
 		}
 	})
@@ -88,19 +88,19 @@ func sameVersion(a, b *fsm.Job) bool {
 		maps.Equal(a.Params, b.Params)
 }
 
-func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
-	j, u := s.Jobs.Live(status.Pipeline), s.users[status.Pipeline]
+func (s slotCleaner) checkPipeline(ctx context.Context, status jobmanager.Status, retry bool) {
+	j, u := s.Jobs.Live(status.Pipeline), s.pipelines[status.Pipeline]
 	if j == nil || j.ID != status.ID || u == nil && !slices.ContainsFunc(j.Graph.Operators, ReadsDatabase) {
 		return
 	}
 	if u == nil {
-		u = &slotUser{last: j, due: []*fsm.Job{j}}
-		s.users[j.Pipeline] = u
+		u = &pipelineSlots{last: j, pending: []*fsm.Job{j}}
+		s.pipelines[j.Pipeline] = u
 	}
 	if !sameVersion(u.last, j) {
-		u.last, u.due, u.examined = j, append(u.due, u.last, j), 0
+		u.last, u.pending, u.examined = j, append(u.pending, u.last, j), 0
 	}
-	if len(u.due) == 0 || status.Phase != fsm.Running || status.Committed <= u.examined && !retry {
+	if len(u.pending) == 0 || status.Phase != fsm.Running || status.Committed <= u.examined && !retry {
 		return
 	}
 	u.examined = status.Committed
@@ -108,9 +108,9 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 	if err != nil || at.Manifest.Pack != j.PackHash || s.isPinned(j) { // a restore may still need the old slots
 		return
 	}
-	u.due = slices.DeleteFunc(slices.Compact(u.due), func(version *fsm.Job) bool {
+	u.pending = slices.DeleteFunc(slices.Compact(u.pending), func(version *fsm.Job) bool {
 		err := s.release(ctx, version, j)
-		if err != nil && !errors.Is(err, errUnsettled) && ctx.Err() == nil {
+		if err != nil && !errors.Is(err, errVersionChanged) && ctx.Err() == nil {
 			u.examined = ^dataflow.Epoch(0)
 			s.Datasets.Log.Warn("unused replication slots were not dropped; this is retried",
 				"job", j.ID, "err", s.Datasets.Secrets.HideError(err))
@@ -120,14 +120,14 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 }
 
 // isPinned reports whether a job may have a pinned checkpoint.
-func (s slots) isPinned(j *fsm.Job) bool {
+func (s slotCleaner) isPinned(j *fsm.Job) bool {
 	info, err := s.Jobs.Job(string(j.ID))
 	now := clock.Wall().Now().UnixMicro()
 	return err != nil || slices.ContainsFunc(info.Epochs, func(e fsm.EpochRecord) bool { return e.PinnedUntil > now })
 }
 
-// released returns the sources whose earlier slots a job has given up.
-func (s slots) released(ctx context.Context, j *fsm.Job) (names []string, err error) {
+// releasedSources returns the sources whose earlier slots a job has given up.
+func (s slotCleaner) releasedSources(ctx context.Context, j *fsm.Job) (names []string, err error) {
 	for _, op := range j.Graph.Operators {
 		if ReadsDatabase(op) && op.Connector.Options[spec.SnapshotOption] != "" {
 			names = append(names, string(op.Name))
@@ -138,16 +138,16 @@ func (s slots) released(ctx context.Context, j *fsm.Job) (names []string, err er
 }
 
 // release drops the released slots in the databases of a version that the live job does not read.
-func (s slots) release(ctx context.Context, version, live *fsm.Job) error {
+func (s slotCleaner) release(ctx context.Context, version, live *fsm.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	former, err := s.released(ctx, live)
+	former, err := s.releasedSources(ctx, live)
 	if err != nil || former == nil {
 		return err
 	}
 	current := func() ([]spi.Env, error) {
 		if !sameVersion(live, s.Jobs.Live(live.Pipeline)) {
-			return nil, errUnsettled
+			return nil, errVersionChanged
 		}
 		return s.sources(live)
 	}
@@ -160,7 +160,7 @@ func (s slots) release(ctx context.Context, version, live *fsm.Job) error {
 }
 
 // sources returns the sources of a job that may have a slot.
-func (s slots) sources(j *fsm.Job) (all []spi.Env, err error) {
+func (s slotCleaner) sources(j *fsm.Job) (all []spi.Env, err error) {
 	for _, op := range j.Graph.Operators {
 		if !ReadsDatabase(op) {
 			continue

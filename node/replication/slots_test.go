@@ -54,7 +54,7 @@ func databaseGraph() dataflow.Graph {
 func TestSlotsAreDroppedWhenNoRestoreNeedsThem(t *testing.T) {
 	f := &fakeDatabase{live: &fsm.Job{ID: "j", Pipeline: "p", PackHash: "v2", Graph: databaseGraph()}}
 	connectors := spec.NewRegistry(spec.Spec{Name: postgres.Kind, Source: &spec.Source{Driver: f}})
-	s := slots{users: map[dataflow.Pipeline]*slotUser{}, Options: Options{
+	s := slotCleaner{pipelines: map[dataflow.Pipeline]*pipelineSlots{}, Options: Options{
 		Jobs: f, Identity: NewIdentity("c1", "s3://b/cp"),
 		Released: func(context.Context, string) ([]string, error) { return []string{"old"}, nil },
 		Datasets: &datasets.Resolver{
@@ -74,7 +74,7 @@ func TestSlotsAreDroppedWhenNoRestoreNeedsThem(t *testing.T) {
 	} {
 		f.checkpointOf, f.pinnedUntil = step.checkpointOf, step.pinnedUntil
 		status := jobmanager.Status{ID: "j", Pipeline: "p", Phase: fsm.Running, Committed: dataflow.Epoch(i + 1)}
-		s.look(t.Context(), status, false)
+		s.checkPipeline(t.Context(), status, false)
 		if !slices.Equal(f.dropped, step.want) {
 			t.Errorf("%s: %v are dropped, want %v", step.when, f.dropped, step.want)
 		}
