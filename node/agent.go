@@ -31,25 +31,25 @@ import (
 // control.Link down to all of them.
 type agent struct {
 	*process.Workers
-	tm     *taskmanager.Manager
-	tasks  *process.Tasks
-	keep   func() bool // what the one before tm left
-	former string      // the folder of that
-	up     control.Link
+	tm                   *taskmanager.Manager
+	tasks                *process.Tasks
+	cancelFormerDeletion func() bool // what the one before tm left
+	formerStateDir       string      // the folder of that
+	up                   control.Link
 
-	airflow *supervisor.Supervisor
-	hosted  *hosted
-	logs    *joblog.Recorder
+	airflow  *supervisor.Supervisor
+	attempts *attemptTracker
+	logs     *joblog.Recorder
 
 	mu     sync.Mutex
 	ledger attempt.Ledger // guarded by mu
 	closed bool           // likewise
 
-	secrets  *secret.Store
-	resolver *resolver
-	unshare  func() // ends secrets.Share
-	passes   *taskPasses
-	dir      string // of all that it keeps
+	secrets        *secret.Store
+	resolver       *secretResolver
+	unshareSecrets func() // ends secrets.Share
+	taskTokens     *taskTokens
+	dir            string // of all that it keeps
 }
 
 // startAgent starts one in opts.Dir. node names it in the cluster, in the names of objects
@@ -58,10 +58,10 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	if opts.command == nil {
 		opts.command = jobs.Command
 	}
-	a := &agent{up: up, hosted: newHosted(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
-	a.passes = newTaskPasses(opts.ClusterSecrets)
+	a := &agent{up: up, attempts: newAttemptTracker(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
+	a.taskTokens = newTaskTokens(opts.ClusterSecrets)
 	var err error
-	if a.resolver, err = newResolver(opts); err != nil {
+	if a.resolver, err = newSecretResolver(opts); err != nil {
 		return nil, err
 	}
 	settings := a.resolver.settings
@@ -70,25 +70,25 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 		return nil, err
 	}
 	settings["node.task_user"] = opts.taskUser
-	var lend func(control.To, *net.UnixConn)
+	var relayRows func(control.To, *net.UnixConn)
 	if rows != nil {
-		lend = func(to control.To, c *net.UnixConn) { rows.RelayFor(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
+		relayRows = func(to control.To, c *net.UnixConn) { rows.RelayFor(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
 	}
-	if a.Workers, err = process.New(process.Options{Node: node, Rows: lend, Sealed: rows != nil && rows.Sealed(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
-		StateBudget: opts.StateBudget, Limits: opts.limits, Lease: opts.leased, Up: upward{a}, Command: opts.command, Log: opts.Log}); err != nil {
+	if a.Workers, err = process.New(process.Options{Node: node, Rows: relayRows, Sealed: rows != nil && rows.Sealed(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
+		StateBudget: opts.StateBudget, Limits: opts.limits, Lease: opts.workerLease, Up: upstreamLink{a}, Command: opts.command, Log: opts.Log}); err != nil {
 		return nil, err
 	}
 	state := filepath.Join(opts.Dir, "state")
-	former, keep, err := process.SetAside(state)
+	former, cancelDeletion, err := process.SetAside(state)
 	if err != nil {
 		a.Workers.Close()
 		return nil, fmt.Errorf("local state: %w", err)
 	}
-	a.keep, a.former = keep, former
+	a.cancelFormerDeletion, a.formerStateDir = cancelDeletion, former
 	connectors := opts.connectors()
 	if a.tm, err = taskmanager.New(taskmanager.Options{
-		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
-		Memory:   jobmem.Limits{Job: opts.limits.Memory, Process: cmp.Or(opts.allJobs, memtune.ForJobs())},
+		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.attempts, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
+		Memory:   jobmem.Limits{Job: opts.limits.Memory, Process: cmp.Or(opts.totalJobMemory, memtune.ForJobs())},
 		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, CPUContended: busy.Here().CPUContended, OnHandover: memtune.CollectEarly, AwaitGC: memtune.AwaitGC, Log: opts.Log,
 		Stores: builtin.Openers(),
 	}); err != nil {
@@ -96,9 +96,9 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 		return nil, err
 	}
 	a.Attach(a.tm)
-	a.unshare = a.secrets.Share()
+	a.unshareSecrets = a.secrets.Share()
 	lake := settings["lake.root"]
-	if err := absolute(&lake); err != nil { // processes run elsewhere
+	if err := makeAbsolute(&lake); err != nil { // processes run elsewhere
 		return nil, errors.Join(err, a.Close())
 	}
 	if a.airflow, err = supervisor.New(supervisor.Options{
@@ -107,9 +107,9 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	}); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
-	if a.tasks, err = process.NewTasks(process.TaskOptions{Dir: filepath.Join(opts.Dir, "tasks"), Store: store, Up: upward{a}, Reveal: opts.Secrets.RevealAll, Hide: opts.Secrets.Hide, Results: opts.Secrets,
+	if a.tasks, err = process.NewTasks(process.TaskOptions{Dir: filepath.Join(opts.Dir, "tasks"), Store: store, Up: upstreamLink{a}, Reveal: opts.Secrets.RevealAll, Hide: opts.Secrets.Hide, Results: opts.Secrets,
 		Bundles: bundle.NewCache(filepath.Join(opts.Dir, "bundles"), store), Airflow: a.airflow,
-		Env: []string{"WEIR_LAKE=" + lake}, API: a.passes.renewing(opts.asked), User: opts.taskUser, Log: opts.Log}); err != nil {
+		Env: []string{"WEIR_LAKE=" + lake}, API: a.taskTokens.renewing(opts.taskAPI), User: opts.taskUser, Log: opts.Log}); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
 	return a, nil
@@ -126,25 +126,25 @@ func (a *agent) Send(m control.Message) {
 	case control.FlushLog:
 		go a.flushLog(m)
 	case control.Deploy:
-		a.hosted.deploy(m)
+		a.attempts.deploy(m)
 		if m, err = a.resolver.resolve(m); err != nil {
-			upward{a}.Send(control.Failed{To: m.To, Reason: err.Error(), Unfit: true})
+			upstreamLink{a}.Send(control.Failed{To: m.To, Reason: err.Error(), Unfit: true})
 			return
 		}
 		a.Workers.Send(m)
 	case control.Prepare:
-		a.hosted.prepare(m.Deploy)
+		a.attempts.prepare(m.Deploy)
 		if m.Deploy, err = a.resolver.resolve(m.Deploy); err != nil {
-			upward{a}.Send(control.Prepared{To: m.To, Refused: err.Error(), Unfit: true})
+			upstreamLink{a}.Send(control.Prepared{To: m.To, Refused: err.Error(), Unfit: true})
 			return
 		}
 		a.Workers.Send(m)
 	case control.RunTask:
-		a.passes.begin(m)
+		a.taskTokens.register(m)
 		a.tasks.Run(m)
 	case control.EndTask:
 		a.tasks.End(m)
-		a.passes.end(m.Job)
+		a.taskTokens.unregister(m.Job)
 	default:
 		a.Workers.Send(m)
 	}
@@ -158,17 +158,17 @@ func (a *agent) flushLog(m control.FlushLog) {
 	if err := a.logs.Flush(ctx, m.Job, m.Folder); err != nil {
 		answer.Error = a.secrets.Hide(err.Error())
 	}
-	upward{a}.Send(answer)
+	upstreamLink{a}.Send(answer)
 }
 
-// upward is the way to the job manager.
-type upward struct{ a *agent }
+// upstreamLink is the way to the job manager.
+type upstreamLink struct{ a *agent }
 
-func (u upward) Send(m control.Message) {
+func (u upstreamLink) Send(m control.Message) {
 	if s, ok := m.(control.Stopped); ok {
-		u.a.hosted.stopped(s.To)
+		u.a.attempts.remove(s.To)
 	}
-	m = reword(m, u.a.say)
+	m = mapMessageTexts(m, u.a.sanitize)
 	u.a.mu.Lock()
 	m = u.a.ledger.Up(m)
 	u.a.mu.Unlock()
@@ -197,7 +197,7 @@ func (a *agent) Close() error {
 		a.airflow.Close()
 	}
 	a.Workers.Close()
-	a.keep()
-	defer a.unshare()
+	a.cancelFormerDeletion()
+	defer a.unshareSecrets()
 	return a.tm.Close()
 }

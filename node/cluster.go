@@ -99,15 +99,15 @@ type Options struct {
 	// Jobs.Continue or for a newer pack; nil: all go on at once.
 	Held func(dataflow.Pipeline) bool
 
-	command   func(pack string) ([]string, error) // of a job's process, for tests; the pack says
-	batchRows int                                 // for tests; 0: as taskmanager.Options has it
-	speaks    control.Versions                    // for tests; 0: as control.Speaks has it
-	limits    process.Limits                      // likewise
-	leased    time.Duration                       // of a task manager's workers; 0: they need none beside their job manager
-	taskUser  string                              // as TaskManagerOptions has it
-	asked     http.Handler                        // answers the processes of tasks
+	command     func(pack string) ([]string, error) // of a job's process, for tests; the pack says
+	batchRows   int                                 // for tests; 0: as taskmanager.Options has it
+	protocols   control.Versions                    // for tests; 0: as control.Speaks has it
+	limits      process.Limits                      // likewise
+	workerLease time.Duration                       // of a task manager's workers; 0: they need none beside their job manager
+	taskUser    string                              // as TaskManagerOptions has it
+	taskAPI     http.Handler                        // answers the processes of tasks
 
-	allJobs int64 // replaces memtune.ForJobs in tests
+	totalJobMemory int64 // replaces memtune.ForJobs in tests
 }
 
 // Build is a job's build function.
@@ -133,18 +133,18 @@ type Cluster struct {
 	Savepoints     *savepoints.Service
 	Scheduler      *Scheduler
 
-	opts    Options
-	log     *cluster.Log    // nil if it is not this one's to close
-	port    *cluster.Port   // likewise
-	decides *cluster.Log    // the Raft log, whoever closes it
-	gossip  *gossip.Gossip  // nil if there is none
-	agent   *agent          // nil if no subtasks run here
-	rows    *exchange.Hub   // nil if they do, but none elsewhere
-	members *remote.Members // nil if nobody may join
-	store   objstore.Store
-	tokens  *token.Book
-	book    *book.Book
-	api     atomic.Pointer[http.Handler] // for tasks; nil: they cannot ask
+	opts     Options
+	ownedLog *cluster.Log    // nil if it is not this one's to close
+	port     *cluster.Port   // likewise
+	raft     *cluster.Log    // the Raft log, whoever closes it
+	gossip   *gossip.Gossip  // nil if there is none
+	agent    *agent          // nil if no subtasks run here
+	rows     *exchange.Hub   // nil if they do, but none elsewhere
+	members  *remote.Members // nil if nobody may join
+	store    objstore.Store
+	tokens   *token.Book
+	book     *book.Book
+	api      atomic.Pointer[http.Handler] // for tasks; nil: they cannot ask
 
 	versions protocol.Gate
 	packs    *packs.Library
@@ -180,18 +180,18 @@ func Start(ctx context.Context, opts Options) (c *Cluster, err error) {
 			return nil, err
 		}
 	}
-	decided := newState(speaks(opts.speaks).Most)
-	if c.log, err = cluster.OpenLog(ctx, cluster.LogOptions{Dir: filepath.Join(opts.Dir, "raft"), Logger: opts.Log}, decided.machines); err != nil {
+	replicated := newRaftState(supportedProtocols(opts.protocols).Most)
+	if c.ownedLog, err = cluster.OpenLog(ctx, cluster.LogOptions{Dir: filepath.Join(opts.Dir, "raft"), Logger: opts.Log}, replicated.machines); err != nil {
 		return nil, err
 	}
-	if err := c.lead(ctx, decided, c.log, nil); err != nil {
+	if err := c.buildLeader(ctx, replicated, c.ownedLog, nil); err != nil {
 		return nil, err
 	}
 	c.Jobs.Resume()
-	c.schedule()
+	c.startScheduling()
 	if c.port != nil {
-		go welcome(c.port, func(conn net.Conn) { c.members.Take(conn) })
-		go c.answerTasks()
+		go acceptTaskManagers(c.port, func(conn net.Conn) { c.members.Take(conn) })
+		go c.serveRemoteTasks()
 	}
 	return c, nil
 }
@@ -228,7 +228,7 @@ func (o Options) withDefaults() (_ Options, err error) {
 		o.Secrets = secret.New("")
 		o.Log = slog.New(o.Secrets.Handler(o.Log.Handler()))
 	}
-	o.JobLogs, o.Log = recorded(o.JobLogs, o.Log, o.Secrets)
+	o.JobLogs, o.Log = withJobLogs(o.JobLogs, o.Log, o.Secrets)
 	settings := map[string]string{"lake.root": o.Lake}
 	maps.Copy(settings, o.Settings)
 	o.Settings = settings
@@ -249,14 +249,14 @@ func (o Options) connectors() *spec.Registry {
 func newCluster(opts Options) *Cluster {
 	distributed := opts.TaskManagers != ""
 	loader := &packs.Loader{Linked: opts.Jobs, Dir: opts.Dir, Code: pack.Loader{
-		Dir: opts.plugins(), Apart: opts.Apart,
+		Dir: opts.pluginDir(), Apart: opts.Apart,
 		Alone: distributed, // the job manager of a cluster leaves users' code to other processes
 		Text:  jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings)),
 	}}
 	return &Cluster{opts: opts, packs: &packs.Library{Loader: loader, Distributed: distributed}}
 }
 
-func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
+func (o *Options) pluginDir() string { return filepath.Join(o.Dir, "plugins") }
 
 // Close stops everything without ending jobs: as after a kill, the next Start
 // resumes them from their last complete epoch.
@@ -295,8 +295,8 @@ func (c *Cluster) Close() error {
 	if c.rows != nil {
 		errs = append(errs, c.rows.Close())
 	}
-	if c.log != nil {
-		errs = append(errs, c.log.Close())
+	if c.ownedLog != nil {
+		errs = append(errs, c.ownedLog.Close())
 	}
 	if c.store != nil {
 		errs = append(errs, c.store.Close())
@@ -360,8 +360,8 @@ func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
 // State returns what reads the keyed state in the checkpoints of the cluster's jobs.
 func (c *Cluster) State() savepoints.StateTables { return c.Savepoints.Tables() }
 
-// recorded returns the recorder of job logs and a logger that writes to it. It makes one if none is given.
-func recorded(given *joblog.Recorder, log *slog.Logger, secrets *secret.Store) (*joblog.Recorder, *slog.Logger) {
+// withJobLogs returns the recorder of job logs and a logger that writes to it. It makes one if none is given.
+func withJobLogs(given *joblog.Recorder, log *slog.Logger, secrets *secret.Store) (*joblog.Recorder, *slog.Logger) {
 	if given != nil {
 		return given, log
 	}

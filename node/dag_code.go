@@ -38,7 +38,7 @@ func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def
 			submitted, seesAll = d.Submitted, seesAll || d.By == who.Reference()
 		}
 	})
-	shown, hasValues := withoutValues(def)
+	shown, hasValues := redactDefinition(def)
 	definition, err := json.Marshal(shown)
 	code := api.DAGCode{Definition: definition, Files: []api.DAGFile{}}
 	if err != nil || !inUse {
@@ -83,9 +83,9 @@ func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def
 // onlyReferences matches a value such as ${run:day} or Bearer ${secret:api}.
 var onlyReferences = regexp.MustCompile(`^(Bearer |Basic )?(\$\{\w+(:\w[\w.-]*\??)?\})*$`)
 
-// withoutValues returns a definition without its files and its plain-text env values, which include the requests of
+// redactDefinition returns a definition without its files and its plain-text env values, which include the requests of
 // http tasks. It reports whether it had such values.
-func withoutValues(def schedule.DAG) (_ schedule.DAG, had bool) {
+func redactDefinition(def schedule.DAG) (_ schedule.DAG, had bool) {
 	def.Files, def.Bundle = nil, "" // whoever knows a bundle's hash can submit a DAG that reads it
 	def.Tasks = slices.Clone(def.Tasks)
 	for i, t := range def.Tasks {

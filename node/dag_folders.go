@@ -27,8 +27,8 @@ type DAGFolders struct{ s *Scheduler }
 // DAGFolders returns the operations for folders of DAGs.
 func (s *Scheduler) DAGFolders() DAGFolders { return DAGFolders{s} }
 
-// supported answers as an older job manager does, for as long as the cluster has one.
-func (f DAGFolders) supported(ctx context.Context) error {
+// checkSupported answers as an older job manager does, for as long as the cluster has one.
+func (f DAGFolders) checkSupported(ctx context.Context) error {
 	f.s.versions.Await(ctx, control.Airflow)
 	if f.s.versions.Level() < control.Airflow {
 		return api.Errorf(api.NoRoute, "not all job managers know DAG folders yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
@@ -36,11 +36,11 @@ func (f DAGFolders) supported(ctx context.Context) error {
 	return nil
 }
 
-func (f DAGFolders) key(ctx context.Context, hash string) (string, error) {
+func (f DAGFolders) bundleKey(ctx context.Context, hash string) (string, error) {
 	if err := bundle.CheckHash(hash); err != nil {
 		return "", api.Wrap(api.InvalidRequest, err)
 	}
-	return bundle.Prefix + hash, f.supported(ctx)
+	return bundle.Prefix + hash, f.checkSupported(ctx)
 }
 
 // HasBundle reports whether a bundle is stored, and will stay long enough for a DAG to be submitted with it.
@@ -49,12 +49,12 @@ func (f DAGFolders) HasBundle(ctx context.Context, hash string) (has bool, err e
 	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n runner.Node) bool { return !n.NoBundles }) {
 		return false, api.Errorf(api.NoRoute, "no task manager knows DAG folders yet: upgrade the task managers")
 	}
-	return f.keptFor(ctx, hash, packs.KeptFor/2)
+	return f.isRetainedFor(ctx, hash, packs.KeptFor/2)
 }
 
-// keptFor reports whether a bundle is in use, or too young to be collected within some time.
-func (f DAGFolders) keptFor(ctx context.Context, hash string, atLeast time.Duration) (kept bool, err error) {
-	key, err := f.key(ctx, hash)
+// isRetainedFor reports whether a bundle is in use, or too young to be collected within some time.
+func (f DAGFolders) isRetainedFor(ctx context.Context, hash string, atLeast time.Duration) (kept bool, err error) {
+	key, err := f.bundleKey(ctx, hash)
 	if err != nil {
 		return false, err
 	}
@@ -78,7 +78,7 @@ func (f DAGFolders) keptFor(ctx context.Context, hash string, atLeast time.Durat
 
 // PutBundle verifies a bundle and stores it.
 func (f DAGFolders) PutBundle(ctx context.Context, hash string, archive io.Reader) error {
-	key, err := f.key(ctx, hash)
+	key, err := f.bundleKey(ctx, hash)
 	if err != nil {
 		return err
 	}
@@ -109,9 +109,9 @@ func (s *Scheduler) checkBundle(ctx context.Context, d *schedule.DAG) error {
 	case d.Bundle == "" && d.Source+d.SourceFile+d.SourceDigest == "":
 		return nil
 	case d.Bundle == "":
-		return s.DAGFolders().supported(ctx)
+		return s.DAGFolders().checkSupported(ctx)
 	}
-	kept, err := s.DAGFolders().keptFor(ctx, d.Bundle, cleanup.Every)
+	kept, err := s.DAGFolders().isRetainedFor(ctx, d.Bundle, cleanup.Every)
 	if err == nil && !kept {
 		err = fmt.Errorf("the cluster does not have the bundle %.12s of DAG %s: upload it first, as weir dag submit does", d.Bundle, d.Name)
 	}
@@ -120,7 +120,7 @@ func (s *Scheduler) checkBundle(ctx context.Context, d *schedule.DAG) error {
 
 // Retire replaces a DAG with a copy that has no schedule, and ends its backfill. Active runs continue.
 func (f DAGFolders) Retire(ctx context.Context, name string) error {
-	if err := f.supported(ctx); err != nil {
+	if err := f.checkSupported(ctx); err != nil {
 		return err
 	}
 	var submit *book.Submit

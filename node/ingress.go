@@ -20,8 +20,8 @@ import (
 // ingress=HOST:PORT.
 const ingressLabel = "ingress"
 
-// ingressOf returns whether labels let a node take webhooks, and the address where, "" where jobs say.
-func ingressOf(labels []string) (is bool, address string, err error) {
+// parseIngressLabel returns whether labels let a node take webhooks, and the address where, "" where jobs say.
+func parseIngressLabel(labels []string) (is bool, address string, err error) {
 	for _, l := range labels {
 		name, at, _ := strings.Cut(l, "=")
 		if name != ingressLabel {
@@ -32,12 +32,12 @@ func ingressOf(labels []string) (is bool, address string, err error) {
 	return is, address, nil
 }
 
-// takeWebhooks runs an http.Ingress until end is called.
-func takeWebhooks(in *http.Ingress, settings map[string]string, secrets *secret.Store) (end func()) {
+// startIngress runs an http.Ingress until end is called.
+func startIngress(in *http.Ingress, settings map[string]string, secrets *secret.Store) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	over := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(over)
+		defer close(done)
 		lake, err := secrets.Reveal(settings["lake.root"])
 		if err == nil {
 			in.Lake, in.Reveal = lake, secrets.RevealAll
@@ -49,38 +49,38 @@ func takeWebhooks(in *http.Ingress, settings map[string]string, secrets *secret.
 	}()
 	return func() {
 		cancel()
-		<-over
+		<-done
 	}
 }
 
-// An entrance takes webhooks on a task manager from when it first knows the lake until it ends,
+// An ingressRole takes webhooks on a task manager from when it first knows the lake until it ends,
 // whether there is a job manager or not.
-type entrance struct {
+type ingressRole struct {
 	lake      string
-	end       func()
+	stop      func()
 	listening atomic.Bool // it has tried to open every webhook once
 }
 
-// follow begins to take webhooks for the cluster with these settings.
-func (e *entrance) follow(o *TaskManagerOptions, settings map[string]string) {
-	is, address, err := ingressOf(o.Labels)
-	if !is || err != nil || e.end != nil && e.lake == settings["lake.root"] {
+// start begins to take webhooks for the cluster with these settings.
+func (e *ingressRole) start(o *TaskManagerOptions, settings map[string]string) {
+	is, address, err := parseIngressLabel(o.Labels)
+	if !is || err != nil || e.stop != nil && e.lake == settings["lake.root"] {
 		return
 	}
 	e.close()
 	in := &http.Ingress{Dir: o.Dir, Address: address, Log: o.Log, Polled: func() { e.listening.Store(true) }}
-	e.lake, e.end = settings["lake.root"], takeWebhooks(in, settings, o.Secrets)
+	e.lake, e.stop = settings["lake.root"], startIngress(in, settings, o.Secrets)
 }
 
-func (e *entrance) close() {
-	if e.end != nil {
-		e.end()
+func (e *ingressRole) close() {
+	if e.stop != nil {
+		e.stop()
 	}
 }
 
 const (
-	doorsEvery = time.Second
-	doorsAnew  = 60 // times, after which all are looked at: another job manager may have led meanwhile
+	webhookPollInterval = time.Second
+	webhookResyncPolls  = 60 // times, after which all are looked at: another job manager may have led meanwhile
 )
 
 // jobLister is what a webhookPublisher needs of the job manager.
@@ -99,67 +99,67 @@ type webhookPublisher struct {
 // start lets nodes know what jobs want them to listen for, until end is called. A job that is
 // over keeps its doors unless it was cancelled: the next one of its pipeline goes on. here tells that
 // this process is the node.
-func (w webhookPublisher) start(here bool) (end func()) {
+func (w webhookPublisher) start(listenHere bool) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	over := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(over)
-		var had map[string]string
-		var doors []http.Door
-		any, revision := false, uint64(0)
-		said, leave := "", func() {}
-		defer func() { leave() }()
-		for n := 1; clock.Rest(ctx, doorsEvery) == nil; n++ {
+		defer close(done)
+		var published map[string]string
+		var webhooks []http.Door
+		used, revision := false, uint64(0)
+		lastWarning, stopIngress := "", func() {}
+		defer func() { stopIngress() }()
+		for n := 1; clock.Rest(ctx, webhookPollInterval) == nil; n++ {
 			now := w.jobs.Revision()
 			if now != revision {
 				revision = now
-				doors, any = w.doors()
+				webhooks, used = w.wantedWebhooks()
 			}
-			if !any || !w.jobs.Leads() {
+			if !used || !w.jobs.Leads() {
 				continue // most lakes need not be asked
 			}
-			if n%doorsAnew == 0 {
-				had = nil
+			if n%webhookResyncPolls == 0 {
+				published = nil
 			}
 			var err error
-			if had, err = w.publishDoors(ctx, doors, had); err != nil && ctx.Err() == nil && err.Error() != said {
-				said = err.Error()
+			if published, err = w.publish(ctx, webhooks, published); err != nil && ctx.Err() == nil && err.Error() != lastWarning {
+				lastWarning = err.Error()
 				w.opts.Log.Warn("nodes do not know yet which webhooks jobs want, it is tried again", "error", err)
 			}
-			if here {
-				here, leave = false, takeWebhooks(&http.Ingress{Dir: w.opts.Dir, Log: w.opts.Log}, w.opts.Settings, w.opts.Secrets)
+			if listenHere {
+				listenHere, stopIngress = false, startIngress(&http.Ingress{Dir: w.opts.Dir, Log: w.opts.Log}, w.opts.Settings, w.opts.Secrets)
 			}
 		}
 	}()
 	return func() {
 		cancel()
-		<-over
+		<-done
 	}
 }
 
-func (w webhookPublisher) publishDoors(
-	ctx context.Context, doors []http.Door, had map[string]string,
+func (w webhookPublisher) publish(
+	ctx context.Context, webhooks []http.Door, published map[string]string,
 ) (map[string]string, error) {
 	lake, err := w.opts.Secrets.Reveal(w.opts.Settings["lake.root"])
 	if err != nil {
-		return had, err
+		return published, err
 	}
-	return http.PublishDoors(ctx, builtin.Openers(), lake, doors, had)
+	return http.PublishDoors(ctx, builtin.Openers(), lake, webhooks, published)
 }
 
-// doors returns those that are to be open, and whether any job has or had one.
-func (w webhookPublisher) doors() (all []http.Door, any bool) {
+// wantedWebhooks returns those that are to be open, and whether any job has or had one.
+func (w webhookPublisher) wantedWebhooks() (all []http.Door, used bool) {
 	newest := map[dataflow.Pipeline][]http.Door{}
 	for _, j := range w.jobs.Jobs() {
-		doors := http.DoorsOf(j.Pipeline, &j.Plan.Graph)
-		any = any || len(doors) > 0
+		webhooks := http.DoorsOf(j.Pipeline, &j.Plan.Graph)
+		used = used || len(webhooks) > 0
 		if j.Phase == fsm.Canceled || j.Phase == fsm.Cancelling {
-			doors = nil
+			webhooks = nil
 		}
-		newest[j.Pipeline] = doors
+		newest[j.Pipeline] = webhooks
 	}
-	for _, doors := range newest {
-		all = append(all, doors...)
+	for _, webhooks := range newest {
+		all = append(all, webhooks...)
 	}
-	return all, any
+	return all, used
 }

@@ -39,7 +39,7 @@ func RunJob(build Build, args []string) error {
 
 // AnswerWeir does what weir asks of the process of a job, and reports whether args were such a request.
 func AnswerWeir(build Build, args []string) (asked bool, err error) {
-	return answerWeir(jobOf(build), args)
+	return handleJobCommand(jobOf(build), args)
 }
 
 func jobOf(build Build) func(map[string]string) (spi.Job, error) {
@@ -47,15 +47,15 @@ func jobOf(build Build) func(map[string]string) (spi.Job, error) {
 }
 
 func runJob(job func(map[string]string) (spi.Job, error), args []string) error {
-	asked, err := answerWeir(job, args)
+	asked, err := handleJobCommand(job, args)
 	if !asked {
 		return fmt.Errorf("%q is no question to a job", args)
 	}
 	return err
 }
 
-// answerWeir does what weir asks of the process of a job, if args are such a question.
-func answerWeir(job func(map[string]string) (spi.Job, error), args []string) (asked bool, err error) {
+// handleJobCommand does what weir asks of the process of a job, if args are such a question.
+func handleJobCommand(job func(map[string]string) (spi.Job, error), args []string) (asked bool, err error) {
 	if len(args) == 0 {
 		return false, nil
 	}
@@ -94,11 +94,11 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 		a.rows = exchange.Through(rows, c.Direct || c.Sealed, log)
 	}
 	if a.Manager, err = taskmanager.New(taskmanager.Options{
-		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: redactingLink{up}, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
+		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: redactingLink{up}, Loader: singleJobLoader(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
 		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, CPUContended: busy.Here().CPUContended, OnHandover: memtune.CollectEarly, AwaitGC: memtune.AwaitGC, Log: log,
 		Stores: builtin.Openers(),
 	}); err != nil {
-		return nil, errors.Join(err, a.end())
+		return nil, errors.Join(err, a.closeResources())
 	}
 	return a, nil
 }
@@ -126,16 +126,16 @@ func (a workerAgent) SetStateBudget(bytes int64) {
 	a.Manager.SetStateBudget(bytes)
 }
 
-func (a workerAgent) Close() error { return errors.Join(a.Manager.Close(), a.end()) }
+func (a workerAgent) Close() error { return errors.Join(a.Manager.Close(), a.closeResources()) }
 
-func (a workerAgent) end() error {
+func (a workerAgent) closeResources() error {
 	if a.rows == nil {
 		return a.store.Close()
 	}
 	return errors.Join(a.rows.Close(), a.store.Close())
 }
 
-// only is the loader of a program that holds one job.
-type only func(map[string]string) (spi.Job, error)
+// singleJobLoader is the loader of a program that holds one job.
+type singleJobLoader func(map[string]string) (spi.Job, error)
 
-func (f only) Load(_ string, params map[string]string) (spi.Job, error) { return f(params) }
+func (f singleJobLoader) Load(_ string, params map[string]string) (spi.Job, error) { return f(params) }

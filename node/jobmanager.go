@@ -39,31 +39,31 @@ type JobManagerOptions struct {
 // A JobManager is one of several that agree on what the cluster does. One of them leads, the
 // others know all that it decided and pass on to it what users ask them.
 type JobManager struct {
-	opts   JobManagerOptions
-	speaks control.Versions
-	port   *cluster.Port
-	log    *cluster.Log
-	state  *state
-	stop   context.CancelFunc
-	ctx    context.Context
-	wg     sync.WaitGroup
-	begun  chan struct{} // closed when all above is there
-	left   chan struct{} // closed when it governs no more
+	opts           JobManagerOptions
+	protocols      control.Versions
+	port           *cluster.Port
+	log            *cluster.Log
+	state          *raftState
+	stop           context.CancelFunc
+	ctx            context.Context
+	wg             sync.WaitGroup
+	initialized    chan struct{} // closed when all above is there
+	leaderLoopDone chan struct{} // closed when it governs no more
 
-	removed chan struct{}
-	failed  chan error
-	inner   *http.Server // for the other job managers
-	gossip  *gossip.Gossip
-	peers   *peer.Server
+	removed  chan struct{}
+	failed   chan error
+	peerHTTP *http.Server // for the other job managers
+	gossip   *gossip.Gossip
+	peers    *peer.Server
 
-	office   atomic.Pointer[office] // nil while another one leads, or none
-	standbys standbys
+	leadership atomic.Pointer[leadership] // nil while another one leads, or none
+	standbys   standbys
 
-	directory directory
+	directory addressDirectory
 }
 
-// office is what a job manager has while it leads.
-type office struct {
+// leadership is what a job manager has while it leads.
+type leadership struct {
 	*Cluster
 	api http.Handler
 }
@@ -74,12 +74,12 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 		return nil, err
 	}
 	o.Secret, o.ClusterSecrets = o.Keys.Secret(), o.Keys.Secrets
-	if _, err := o.shared(); err != nil { // makes folders absolute
+	if _, err := o.marshalSharedConfig(); err != nil { // makes folders absolute
 		return nil, err
 	}
-	j = &JobManager{opts: o, speaks: speaks(o.speaks)}
-	j.state = newState(j.speaks.Most)
-	j.begun, j.left, j.removed, j.failed = make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	j = &JobManager{opts: o, protocols: supportedProtocols(o.protocols)}
+	j.state = newRaftState(j.protocols.Most)
+	j.initialized, j.leaderLoopDone, j.removed, j.failed = make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	j.ctx, j.stop = context.WithCancel(context.Background())
 	started := j
 	defer func() {
@@ -87,35 +87,35 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 			err = errors.Join(err, started.Close())
 		}
 	}()
-	if j.port, err = cluster.OpenPort(cluster.PortOptions{Flag: "cluster", Listen: o.TaskManagers, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log, Refused: j.refused}); err != nil {
+	if j.port, err = cluster.OpenPort(cluster.PortOptions{Flag: "cluster", Listen: o.TaskManagers, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log, Refused: j.reportRefusal}); err != nil {
 		return nil, err
 	}
 	j.peers = j.newPeers()
 	log := cluster.LogOptions{Dir: filepath.Join(o.Dir, "raft"), Port: j.port, ElectionAfter: max(o.Lease/8, 500*time.Millisecond), Logger: o.Log, Isolated: true}
-	log.Join = func() (string, error) { return j.enter(ctx) }
+	log.Join = func() (string, error) { return j.joinOrBootstrap(ctx) }
 	if j.log, err = cluster.OpenReplica(log, j.state.machines); err != nil {
 		return nil, err
 	}
 	if all, err := j.log.Voters(); err != nil || len(all) == 0 && len(o.Join) == 0 {
 		return nil, errors.Join(err, fmt.Errorf("the job manager in %s has not been let into its cluster yet: say --join and the address of one that is", o.Dir))
 	}
-	j.directory.locate(o.Secrets, o.Checkpoints, j.log.Self().Cluster)
+	j.directory.setLocation(o.Secrets, o.Checkpoints, j.log.Self().Cluster)
 	if j.gossip, err = gossip.Start(gossip.Options{Port: j.port, Keys: o.Keys, JobManager: true, Seeds: j.seeds}); err != nil {
 		return nil, err
 	}
-	close(j.begun)
-	j.inner = conns.HTTP(j.peers)
-	j.wg.Go(func() { _ = j.inner.Serve(j.port.Take(apiKind)) }) // until it is closed
-	j.wg.Go(func() { welcome(j.port, j.takeTaskManager) })
-	j.wg.Go(j.takePart)
+	close(j.initialized)
+	j.peerHTTP = conns.HTTP(j.peers)
+	j.wg.Go(func() { _ = j.peerHTTP.Serve(j.port.Take(apiKind)) }) // until it is closed
+	j.wg.Go(func() { acceptTaskManagers(j.port, j.acceptTaskManager) })
+	j.wg.Go(j.connectToPeers)
 	j.wg.Go(func() { j.directory.publish(j.ctx, j.log.Self().Node, j.Address()) })
 	j.wg.Go(func() { j.directory.watch(j.ctx, j.log.Leader) })
-	j.wg.Go(j.noteManagers)
-	j.wg.Go(j.raise)
-	j.wg.Go(j.shareKept)
+	j.wg.Go(j.publishJobManagers)
+	j.wg.Go(j.runLevelRaiser)
+	j.wg.Go(j.uploadExecutables)
 	j.wg.Go(func() {
-		defer close(j.left)
-		j.govern()
+		defer close(j.leaderLoopDone)
+		j.runLeaderLoop()
 	})
 	return j, nil
 }
@@ -123,7 +123,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 // RecoverJobManager makes the job manager whose data is in dir the only one of its cluster,
 // which lost more than half of them for good. Its next start leads.
 func RecoverJobManager(dir string) error {
-	return cluster.Recover(filepath.Join(dir, "raft"), newState(control.Speaks().Most).machines)
+	return cluster.Recover(filepath.Join(dir, "raft"), newRaftState(control.Speaks().Most).machines)
 }
 
 // Address is where the other processes of the cluster reach this one.
@@ -131,7 +131,7 @@ func (j *JobManager) Address() string { return j.port.Address() }
 
 // Leads returns the cluster as this job manager leads it, nil while it does not.
 func (j *JobManager) Leads() *Cluster {
-	o := j.office.Load()
+	o := j.leadership.Load()
 	if o != nil {
 		return o.Cluster
 	}
@@ -164,13 +164,13 @@ func (j *JobManager) fail(err error) {
 	}
 }
 
-// others returns the addresses of all job managers but this one.
-func (j *JobManager) others() []string {
+// otherAddresses returns the addresses of all job managers but this one.
+func (j *JobManager) otherAddresses() []string {
 	all, err := j.log.Voters()
 	if err != nil {
 		return nil
 	}
-	return j.without(addresses(all))
+	return j.withoutSelf(addresses(all))
 }
 
 func addresses(all []cluster.Voter) (out []string) {
@@ -183,11 +183,11 @@ func addresses(all []cluster.Voter) (out []string) {
 }
 
 // Alone reports whether jobs stop when this job manager does.
-func (j *JobManager) Alone() bool { return len(j.others()) == 0 }
+func (j *JobManager) Alone() bool { return len(j.otherAddresses()) == 0 }
 
-// takeTaskManager lets a task manager join, or tells it where to.
-func (j *JobManager) takeTaskManager(c net.Conn) {
-	o := j.office.Load()
+// acceptTaskManager lets a task manager join, or tells it where to.
+func (j *JobManager) acceptTaskManager(c net.Conn) {
+	o := j.leadership.Load()
 	if o != nil {
 		o.members.Take(c)
 		return
@@ -195,47 +195,47 @@ func (j *JobManager) takeTaskManager(c net.Conn) {
 	_ = remote.Refer(c, j.log.Leader()) // it asks again
 }
 
-// lookEvery is how often it is looked who leads, besides when Raft tells.
-const lookEvery = 100 * time.Millisecond
+// leaderPollInterval is how often it is looked who leads, besides when Raft tells.
+const leaderPollInterval = 100 * time.Millisecond
 
-// govern takes the office when this job manager is elected, and leaves it when another
+// runLeaderLoop takes the office when this job manager is elected, and leaves it when another
 // is, or when it was elected anew: in between somebody else may have decided.
-func (j *JobManager) govern() {
+func (j *JobManager) runLeaderLoop() {
 	var c *Cluster
 	resumed := make(chan struct{}, 8)
-	leave := func() {
+	stepDown := func() {
 		if c != nil {
-			j.office.Store(nil)
+			j.leadership.Store(nil)
 			if err := c.Close(); err != nil {
 				j.opts.Log.Warn("leaving the office", "err", err)
 			}
 			c = nil
 		}
 	}
-	defer leave()
-	tick := time.NewTimer(lookEvery)
+	defer stepDown()
+	tick := time.NewTimer(leaderPollInterval)
 	defer tick.Stop()
-	for was := false; j.ctx.Err() == nil; { // in the cluster: before it is told so, the log of a new one says it is not
+	for wasMember := false; j.ctx.Err() == nil; { // in the cluster: before it is told so, the log of a new one says it is not
 		if all, err := j.log.Voters(); err == nil {
-			in := slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Node == j.log.Self().Node })
-			if was && !in {
-				leave()
+			isMember := slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Node == j.log.Self().Node })
+			if wasMember && !isMember {
+				stepDown()
 				close(j.removed)
 				return
 			}
-			was = was || in
+			wasMember = wasMember || isMember
 		}
 		term, leads := j.log.Leads()
 		if c != nil && (!leads || uint64(c.Jobs.Term()) != term) {
 			j.opts.Log.Warn("this job manager does not lead any more", "term", c.Jobs.Term())
-			leave()
+			stepDown()
 		}
 		if err := j.state.machines.Err(); err != nil {
 			j.fail(err)
 			return
 		}
 		if c == nil && leads {
-			c = j.take()
+			c = j.becomeLeader()
 			if c != nil {
 				go func(jobs *jobmanager.Manager) { // until it is closed
 					jobs.Resume()
@@ -243,13 +243,13 @@ func (j *JobManager) govern() {
 				}(c.Jobs)
 			}
 		}
-		if c != nil && j.office.Load() == nil && c.Jobs.Leads() {
-			c.schedule()
-			j.office.Store(&office{c, j.opts.API(c)})
+		if c != nil && j.leadership.Load() == nil && c.Jobs.Leads() {
+			c.startScheduling()
+			j.leadership.Store(&leadership{c, j.opts.API(c)})
 		}
-		tick.Reset(lookEvery)
-		if j.office.Load() != nil { // the log tells when that ends
-			tick.Reset(clock.InStep(clock.Wall(), announceEvery))
+		tick.Reset(leaderPollInterval)
+		if j.leadership.Load() != nil { // the log tells when that ends
+			tick.Reset(clock.InStep(clock.Wall(), announceInterval))
 		}
 		select {
 		case <-resumed:
@@ -260,9 +260,9 @@ func (j *JobManager) govern() {
 	}
 }
 
-// take makes the cluster that this job manager leads. It returns nil if that failed; the
+// becomeLeader makes the cluster that this job manager leads. It returns nil if that failed; the
 // next try follows.
-func (j *JobManager) take() *Cluster {
+func (j *JobManager) becomeLeader() *Cluster {
 	ctx, cancel := context.WithTimeout(j.ctx, 10*time.Second)
 	defer cancel()
 	if err := j.log.Lead(ctx); err != nil {
@@ -272,13 +272,13 @@ func (j *JobManager) take() *Cluster {
 		j.opts.Log.Warn("the others are not told where this job manager is", "err", err)
 	}
 	if j.Alone() { // a new cluster writes journals from its first job on
-		if err := j.raiseOnce(); err != nil {
+		if err := j.raiseLevel(); err != nil {
 			return nil
 		}
 	}
 	c := newCluster(j.opts.Options)
 	c.gossip = j.gossip
-	if err := c.lead(ctx, j.state, j.log, j.others); err != nil {
+	if err := c.buildLeader(ctx, j.state, j.log, j.otherAddresses); err != nil {
 		j.opts.Log.Error("this job manager was elected and cannot lead", "err", errors.Join(err, c.Close()))
 		_ = clock.Sleep(j.ctx, clock.Wall(), time.Second)
 		return nil
@@ -299,9 +299,9 @@ func (j *JobManager) Close() error {
 		}
 	}
 	j.stop()
-	if j.inner != nil {
-		<-j.left
-		errs = append(errs, j.inner.Close())
+	if j.peerHTTP != nil {
+		<-j.leaderLoopDone
+		errs = append(errs, j.peerHTTP.Close())
 	}
 	if j.gossip != nil {
 		errs = append(errs, j.gossip.Close())

@@ -13,33 +13,33 @@ func (j *JobManager) NodeKeys(ctx context.Context, all bool) []cluster.NodeKeys 
 	if j.opts.Keys == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, peerWithin)
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	self := j.log.Self().Node
 	nodes := []cluster.NodeKeys{{Node: self, Role: cluster.JobManagerRole, KeyStatus: j.opts.Keys.Status()}}
-	at := []string{j.Address()}
+	addrs := []string{j.Address()}
 	voters, _ := j.log.Voters() // none if the log is closed
 	for _, v := range voters {
 		if all && v.Node != self {
-			nodes, at = append(nodes, cluster.NodeKeys{Node: v.Node, Role: cluster.JobManagerRole}), append(at, v.Address)
+			nodes, addrs = append(nodes, cluster.NodeKeys{Node: v.Node, Role: cluster.JobManagerRole}), append(addrs, v.Address)
 		}
 	}
 	c := j.Leads()
 	if c != nil {
 		for _, m := range c.members.List() {
-			nodes, at = append(nodes, cluster.NodeKeys{Node: m.Name, Role: cluster.TaskManagerRole}), append(at, m.Rows)
+			nodes, addrs = append(nodes, cluster.NodeKeys{Node: m.Name, Role: cluster.TaskManagerRole}), append(addrs, m.Rows)
 		}
 	}
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for i := 1; i < len(nodes); i++ {
-		asked.Go(func() {
+		wg.Go(func() {
 			var err error
-			nodes[i].KeyStatus, err = j.port.KeysAt(ctx, at[i])
+			nodes[i].KeyStatus, err = j.port.KeysAt(ctx, addrs[i])
 			if err != nil {
 				nodes[i].Error = err.Error()
 			}
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	return nodes
 }

@@ -46,48 +46,48 @@ import (
 // parts reach it through closures. That is safe because no request is served, and the job manager decides nothing,
 // before lead has returned.
 
-// lead makes the job manager of the term in which this node was elected. It decides
+// buildLeader makes the job manager of the term in which this node was elected. It decides
 // nothing before Jobs.Resume. others returns where all job managers are, nil if there is one.
-func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, others func() []string) (err error) {
+func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *cluster.Log, others func() []string) (err error) {
 	opts := c.opts
-	c.tokens, c.book, c.decides = decided.tokens, decided.schedules, log
-	c.versions = protocol.Gate{Level: decided.level.Now, Members: c.memberList, Patience: 3 * announceEvery}
+	c.tokens, c.book, c.raft = replicated.tokens, replicated.schedules, log
+	c.versions = protocol.Gate{Level: replicated.level.Now, Members: c.memberList, Patience: 3 * announceInterval}
 	if others == nil {
-		c.versions.Level = decided.level.Known
+		c.versions.Level = replicated.level.Known
 	}
 	if err := c.openStores(ctx); err != nil {
 		return err
 	}
-	up, down := new(link), new(link)
-	joined := opts.TaskManagers != ""
-	if !joined || opts.Slots > 0 {
-		if joined {
+	up, down := new(lateLink), new(lateLink)
+	distributed := opts.TaskManagers != ""
+	if !distributed || opts.Slots > 0 {
+		if distributed {
 			if c.rows, err = exchange.Listen(exchange.Options{Log: opts.Log}); err != nil {
 				return err
 			}
 			c.rows.SetHeartbeatTimeout(opts.Lease / 2)
 		}
-		opts.asked = http.HandlerFunc(c.asked)
+		opts.taskAPI = http.HandlerFunc(c.serveTaskRequest)
 		if c.agent, err = startAgent(opts, "", c.store, c.packs.Loader, c.rows, up); err != nil {
 			return err
 		}
 	}
 	c.Jobs, err = jobmanager.New(jobmanager.Options{
 		Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease,
-		StayPut: opts.StayPut, Log: opts.Log, Outlived: joined, ViewClock: opts.ViewClock,
+		StayPut: opts.StayPut, Log: opts.Log, Outlived: distributed, ViewClock: opts.ViewClock,
 		Release: c.datasets.ReleaseInputs, Pack: c.packs.Relocate, Loads: c.loads, Level: c.versions.Level,
 		Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Views: lakeViews{c.datasets},
 		Erases: c.settings.Store.MayErase, Alias: c.settings.Store.AliasOf,
 		Waits: func(ctx context.Context, p dataflow.Pipeline) bool { return c.erasures.KeepsSuspended(ctx, p) },
-	}, decided.jobs, log, down)
+	}, replicated.jobs, log, down)
 	if err != nil {
 		return err
 	}
 	c.buildOperations(down)
-	up.connect(upwardLink(c.Jobs, c.Diagnostics, c.Scheduler))
+	up.connect(routeUpstream(c.Jobs, c.Diagnostics, c.Scheduler))
 	var tms control.Link = c.agent
-	if joined {
-		if err := c.openMembers(ctx, up, markOf(log), others); err != nil {
+	if distributed {
+		if err := c.openMembers(ctx, up, markerKeyOf(log), others); err != nil {
 			return err
 		}
 		tms = c.members
@@ -107,7 +107,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	index.RemoveAbandoned(opts.Dir)
 	slots := replication.Options{Jobs: c.Jobs, Datasets: c.datasets, Identity: identity, Released: c.Queries.Released}
 	c.stopAfterJobs = []func(){c.Rebuilds.Start(), replication.ReleaseSlots(slots), c.erasures.Wait}
-	c.stopBeforeJobs = []func(){c.cleanup.Start(), webhookPublisher{c.Jobs, c.opts}.start(!joined)}
+	c.stopBeforeJobs = []func(){c.cleanup.Start(), webhookPublisher{c.Jobs, c.opts}.start(!distributed)}
 	return nil
 }
 
@@ -130,10 +130,10 @@ func (c *Cluster) openStores(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c.store = ownStore{store}
+	c.store = taggingStore{store}
 	c.packs.Store = c.store
 	c.settings.Store = projects.NewStore(projects.Options{
-		Objects: c.store, Leads: c.decides.Verify, Clock: clock.Wall(), Log: opts.Log,
+		Objects: c.store, Leads: c.raft.Verify, Clock: clock.Wall(), Log: opts.Log,
 	})
 	c.history = archive.New(archive.Options{
 		Store: c.store, Age: opts.KeepRuns, Bytes: opts.KeepRunBytes, Delete: leaderStore(c).DeleteAsLeader, Log: opts.Log,
@@ -146,11 +146,11 @@ func (c *Cluster) buildOperations(down control.Link) {
 	opts, name := c.opts, "local"
 	var members func() []remote.Member
 	if opts.TaskManagers != "" {
-		name, members = "jobmanager/"+c.decides.Self().Node, c.memberList
+		name, members = "jobmanager/"+c.raft.Self().Node, c.memberList
 	}
 	c.monitor = monitor.New(monitor.Options{
 		Jobs: c.Jobs, Book: c.book, Settings: c.settings, Store: c.store,
-		Lake: opts.Lake, Connectors: opts.connectors(), Leads: c.decides.Verify, Log: opts.Log,
+		Lake: opts.Lake, Connectors: opts.connectors(), Leads: c.raft.Verify, Log: opts.Log,
 	})
 	c.Diagnostics = diagnostics.New(diagnostics.Options{
 		Node: name, Jobs: c.Jobs, TaskManagers: down, Members: members,
@@ -186,10 +186,10 @@ func (c *Cluster) buildJobServices() {
 	})
 	c.Queries = queries.NewPlanner(queries.Options{
 		Jobs: c.Jobs, Packs: c.packs, Datasets: c.datasets, Versions: c.versions, Secrets: opts.Secrets, Log: opts.Log,
-		CheckpointInterval: opts.CheckpointInterval, CheckConnectors: c.check, MayTouch: c.Access.MayTouch,
+		CheckpointInterval: opts.CheckpointInterval, CheckConnectors: c.checkConnectors, MayTouch: c.Access.MayTouch,
 		StartOf: c.Savepoints.StartOf, WhileChanging: c.ProjectService.WhileChanging,
 		NewSubmission: func(ctx context.Context, r jobmanager.Request, old *fsm.Job) (jobmanager.Submission, error) {
-			return c.submission(ctx, RunRequest(r), old)
+			return c.buildSubmission(ctx, RunRequest(r), old)
 		},
 	})
 	c.Rebuilds = queries.NewRebuilds(c.Queries, func(ctx context.Context, p dataflow.Pipeline) error {
@@ -209,13 +209,13 @@ func erasureOptions(c *Cluster) erasures.Options {
 		ForgetApplyErrors: c.Projects().Deployments.ForgetErrors,
 	}
 	if c.agent != nil {
-		o.FormerState = c.agent.former
+		o.FormerState = c.agent.formerStateDir
 	}
 	return o
 }
 
 func leaderStore(c *Cluster) cleanup.Store {
-	return cleanup.Store{Store: c.store, Leads: c.decides.Verify, Lease: c.opts.Lease}
+	return cleanup.Store{Store: c.store, Leads: c.raft.Verify, Lease: c.opts.Lease}
 }
 
 func newCollector(c *Cluster) *cleanup.Collector {
@@ -231,14 +231,14 @@ func newCollector(c *Cluster) *cleanup.Collector {
 		},
 	}
 	if c.agent != nil {
-		collector.Running = c.agent.hosted.packs
+		collector.Running = c.agent.attempts.packsInUse
 	}
 	return collector
 }
 
 func newBackups(c *Cluster) *recovery.Backups {
 	return recovery.NewBackups(recovery.Options{
-		State: recovery.NewState(c.tokens, c.book), Raft: c.decides, Journals: c.Jobs.Journals(), History: c.history,
+		State: recovery.NewState(c.tokens, c.book), Raft: c.raft, Journals: c.Jobs.Journals(), History: c.history,
 		Lease: c.opts.Lease, Log: c.opts.Log,
 		Restored: func() {
 			r := c.Schedules()
@@ -249,8 +249,8 @@ func newBackups(c *Cluster) *recovery.Backups {
 	})
 }
 
-// schedule lets DAGs run. The job manager must lead.
-func (c *Cluster) schedule() {
+// startScheduling lets DAGs run. The job manager must lead.
+func (c *Cluster) startScheduling() {
 	c.backups.Start()
 	c.monitor.Start()
 	users := c.Tokens(c.opts.Secret)
@@ -258,10 +258,10 @@ func (c *Cluster) schedule() {
 		Book: c.book, Nodes: c.Scheduler.taskNodes, Tasks: taskLink{c.Scheduler}, Look: sensors{c.opts.Lake, c.settings},
 		Jobs: scheduledJobs{
 			jobs: c.Jobs, packs: c.packs, settings: c.settings, versions: c.versions, log: c.opts.Log,
-			idle: newIdleness(), submitter: c.submitterOf, submission: c.submission,
+			idle: newIdleDetector(), submitter: c.submitterOf, buildSubmission: c.buildSubmission,
 		},
-		Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,
-		Tell: c.monitor.AlertOfDAG, May: mayRun(users), Pass: passes(users), Signers: c.opts.dagSigners(),
+		Dead: func(node string) bool { return strings.HasPrefix(node, localNodePrefix) }, Lease: c.opts.Lease, Log: c.opts.Log,
+		Tell: c.monitor.AlertOfDAG, May: submitterCheck(users), Pass: taskTokenIssuer(users), Signers: c.opts.dagSigners(),
 		Archive: c.history, MayUpgrade: func() bool { return c.versions.Level() >= control.RunHistory },
 		Append: func(entry []byte) (any, error) {
 			if c.versions.Level() < control.Schedules {
@@ -270,7 +270,7 @@ func (c *Cluster) schedule() {
 			if err := c.backups.Open(); err != nil {
 				return nil, err
 			}
-			return c.decides.Append(cluster.Entry(book.Machine, entry))
+			return c.raft.Append(cluster.Entry(book.Machine, entry))
 		},
 		Changed: c.backups.SchedulesChanged,
 	})
@@ -278,8 +278,8 @@ func (c *Cluster) schedule() {
 	c.erasures.Start()
 }
 
-// upwardLink routes each message of a task manager to the part that it is for.
-func upwardLink(jobs control.Link, d *diagnostics.Service, s *Scheduler) func(control.Message) {
+// routeUpstream routes each message of a task manager to the part that it is for.
+func routeUpstream(jobs control.Link, d *diagnostics.Service, s *Scheduler) func(control.Message) {
 	return func(m control.Message) {
 		switch m := m.(type) {
 		case control.Diagnosis:
@@ -295,14 +295,14 @@ func upwardLink(jobs control.Link, d *diagnostics.Service, s *Scheduler) func(co
 	}
 }
 
-// A link is a control.Link whose receiver is known later than its sender. It drops messages until then.
-type link struct {
+// A lateLink is a control.Link whose receiver is known later than its sender. It drops messages until then.
+type lateLink struct {
 	to atomic.Pointer[func(control.Message)]
 }
 
-func (l *link) connect(receive func(control.Message)) { l.to.Store(&receive) }
+func (l *lateLink) connect(receive func(control.Message)) { l.to.Store(&receive) }
 
-func (l *link) Send(m control.Message) {
+func (l *lateLink) Send(m control.Message) {
 	receive := l.to.Load()
 	if receive != nil {
 		(*receive)(m)

@@ -15,38 +15,38 @@ import (
 	"github.com/weirstream/weir/node/peer"
 )
 
-// leaveEvery is how often a task manager that leaves looks whether it is empty.
-const leaveEvery = 200 * time.Millisecond
+// drainPollInterval is how often a task manager that leaves looks whether it is empty.
+const drainPollInterval = 200 * time.Millisecond
 
-// A leaving is a task manager that drains itself, by the API that users have for that.
-type leaving struct {
+// A drainer is a task manager that drains itself, by the API that users have for that.
+type drainer struct {
 	agent  *agent
 	api    http.RoundTripper
 	secret func() string
 }
 
-// handOver returns when no job runs on a task manager any more, but those that cannot leave it.
-func (o TaskManagerOptions) handOver(ctx context.Context, a *agent, api http.RoundTripper) {
+// drain returns when no job runs on a task manager any more, but those that cannot leave it.
+func (o TaskManagerOptions) drain(ctx context.Context, a *agent, api http.RoundTripper) {
 	if a == nil || len(a.Running()) == 0 {
 		return
 	}
 	o.Log.Info("jobs are leaving this task manager, which ends then")
-	if err := (leaving{a, api, o.Keys.Secret}).run(ctx); err != nil {
+	if err := (drainer{a, api, o.Keys.Secret}).run(ctx); err != nil {
 		o.Log.Warn("not all jobs were handed over: they restart from their last checkpoint", "reason", cmp.Or(context.Cause(ctx), err))
 	}
 }
 
 // run has the node drained, and waits. It outlasts an election, but not its lease: nothing runs then.
-func (l leaving) run(ctx context.Context) error {
+func (l drainer) run(ctx context.Context) error {
 	for drained := false; len(l.agent.Running()) > 0; {
 		var err error
 		if drained {
-			err = l.stays(ctx)
+			err = l.checkStuckJobs(ctx)
 		} else {
-			drained, err = l.ask(ctx, "POST", "/taskmanagers/"+url.PathEscape(l.agent.ledger.Node)+"/drain?anyway=true", new(struct{}))
+			drained, err = l.call(ctx, "POST", "/taskmanagers/"+url.PathEscape(l.agent.ledger.Node)+"/drain?anyway=true", new(struct{}))
 		}
 		if err == nil {
-			err = clock.Sleep(ctx, clock.Wall(), leaveEvery)
+			err = clock.Sleep(ctx, clock.Wall(), drainPollInterval)
 		}
 		if err != nil {
 			return err
@@ -55,12 +55,12 @@ func (l leaving) run(ctx context.Context) error {
 	return nil
 }
 
-// stays returns why the jobs that are still here cannot leave, nil while one of them may.
-func (l leaving) stays(ctx context.Context) error {
+// checkStuckJobs returns why the jobs that are still here cannot leave, nil while one of them may.
+func (l drainer) checkStuckJobs(ctx context.Context) error {
 	var why []error
 	for _, m := range l.agent.Running() {
 		var j struct{ Pipeline, Stays string }
-		if _, err := l.ask(ctx, "GET", "/jobs/"+string(m.Target().Job), &j); err != nil || j.Stays == "" {
+		if _, err := l.call(ctx, "GET", "/jobs/"+string(m.Target().Job), &j); err != nil || j.Stays == "" {
 			return err
 		}
 		cause, _, _ := strings.Cut(j.Stays, "; ") // what follows is advice for a node that lives on
@@ -69,8 +69,8 @@ func (l leaving) stays(ctx context.Context) error {
 	return errors.Join(why...)
 }
 
-// ask reports whether a job manager has done something. The error is its refusal; without either none has answered.
-func (l leaving) ask(ctx context.Context, method, path string, answer any) (done bool, refusal error) {
+// call reports whether a job manager has done something. The error is its refusal; without either none has answered.
+func (l drainer) call(ctx context.Context, method, path string, answer any) (done bool, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://cluster"+path, nil)
@@ -87,13 +87,13 @@ func (l leaving) ask(ctx context.Context, method, path string, answer any) (done
 	if resp.StatusCode == http.StatusOK {
 		return json.NewDecoder(resp.Body).Decode(answer) == nil, nil
 	}
-	var no struct {
+	var body struct {
 		Errors []string
 		Code   string
 	}
-	_ = json.NewDecoder(resp.Body).Decode(&no) // the status says enough
-	text := cmp.Or(strings.Join(no.Errors, "; "), resp.Status)
-	unknownNode := no.Code == "not_found" && method == http.MethodPost || no.Code == "" && releasedUnknownNode(text)
+	_ = json.NewDecoder(resp.Body).Decode(&body) // the status says enough
+	text := cmp.Or(strings.Join(body.Errors, "; "), resp.Status)
+	unknownNode := body.Code == "not_found" && method == http.MethodPost || body.Code == "" && releasedUnknownNode(text)
 	if resp.StatusCode >= http.StatusInternalServerError || unknownNode { // it has yet to find the one that was elected
 		return false, nil
 	}

@@ -23,8 +23,8 @@ func TestLeavingAsksAgainByCode(t *testing.T) {
 		`{"errors":["there is no task manager \"b\""]}`:            true,
 		`{"errors":["there is no room"]}`:                          false,
 	} {
-		l := leaving{agent: new(agent), api: body, secret: func() string { return "" }}
-		done, refusal := l.ask(t.Context(), "POST", "/taskmanagers/b/drain", new(struct{}))
+		l := drainer{agent: new(agent), api: body, secret: func() string { return "" }}
+		done, refusal := l.call(t.Context(), "POST", "/taskmanagers/b/drain", new(struct{}))
 		if done || (refusal == nil) != again {
 			t.Errorf("%s: done %v, refusal %v", body, done, refusal)
 		}

@@ -17,28 +17,28 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// shared is what a cluster's task managers begin with.
-type shared struct {
+// sharedConfig is what a cluster's task managers begin with.
+type sharedConfig struct {
 	Checkpoints string            `json:"checkpoints"`
 	Settings    map[string]string `json:"settings"`
 	Mark        string            `json:"mark"` // what a weir looks for that knows nothing of markOf
 	Lease       time.Duration     `json:"lease"`
 }
 
-// sharedMark is the object by which a node knows the store of a cluster of several processes.
-const sharedMark = "cluster/mark"
+// markerKey is the object by which a node knows the store of a cluster of several processes.
+const markerKey = "cluster/mark"
 
 // openMembers makes room for task managers of other processes.
 func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string, others func() []string) error {
-	if err := cmp.Or(putMark(ctx, c.store, sharedMark), putMark(ctx, c.store, mark)); err != nil {
+	if err := cmp.Or(putMarker(ctx, c.store, markerKey), putMarker(ctx, c.store, mark)); err != nil {
 		return err
 	}
-	config, err := c.opts.shared()
+	config, err := c.opts.marshalSharedConfig()
 	if err != nil {
 		return err
 	}
 	c.packs.FetchFrom(context.Background(), c.store)
-	o := remote.MembersOptions{Term: c.Jobs.Term(), Speaks: speaks(c.opts.speaks), Lease: c.opts.Lease, Up: up, Config: config, Mark: mark, Log: c.opts.Log, Others: others, Refused: c.Jobs.Refused, Changed: func(all []remote.Member) {
+	o := remote.MembersOptions{Term: c.Jobs.Term(), Speaks: supportedProtocols(c.opts.protocols), Lease: c.opts.Lease, Up: up, Config: config, Mark: mark, Log: c.opts.Log, Others: others, Refused: c.Jobs.Refused, Changed: func(all []remote.Member) {
 		c.Jobs.SetNodes(c.nodesOf(all))
 	}}
 	o.Ended = func(ctx context.Context, m remote.Member) bool { return cluster.Vacant(ctx, m.Rows) } // its workers die with it
@@ -50,23 +50,23 @@ func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string,
 	return nil
 }
 
-// shared returns what task managers begin with, in words that mean the same everywhere.
-func (o *Options) shared() ([]byte, error) {
+// marshalSharedConfig returns what task managers begin with, in words that mean the same everywhere.
+func (o *Options) marshalSharedConfig() ([]byte, error) {
 	lake := o.Settings["lake.root"]
-	if err := errors.Join(absolute(&o.Checkpoints), absolute(&lake)); err != nil {
+	if err := errors.Join(makeAbsolute(&o.Checkpoints), makeAbsolute(&lake)); err != nil {
 		return nil, err
 	}
 	o.Settings = maps.Clone(o.Settings) // others read the one before
 	o.Settings["lake.root"] = lake
-	return json.Marshal(shared{o.Checkpoints, o.Settings, sharedMark, o.Lease})
+	return json.Marshal(sharedConfig{o.Checkpoints, o.Settings, markerKey, o.Lease})
 }
 
-// taskManagers is what task managers say to a port that they want.
-const taskManagers = "control"
+// controlKind is what task managers say to a port that they want.
+const controlKind = "control"
 
-// welcome hands on the task managers that connect, until the port is closed.
-func welcome(port *cluster.Port, take func(net.Conn)) {
-	for l := port.Take(taskManagers); ; {
+// acceptTaskManagers hands on the task managers that connect, until the port is closed.
+func acceptTaskManagers(port *cluster.Port, take func(net.Conn)) {
+	for l := port.Take(controlKind); ; {
 		c, err := l.Accept()
 		if err != nil {
 			return
@@ -75,8 +75,8 @@ func welcome(port *cluster.Port, take func(net.Conn)) {
 	}
 }
 
-// absolute makes a folder mean the same to processes that run elsewhere.
-func absolute(location *string) (err error) {
+// makeAbsolute makes a folder mean the same to processes that run elsewhere.
+func makeAbsolute(location *string) (err error) {
 	if !strings.Contains(*location, "://") {
 		*location, err = filepath.Abs(*location)
 	}

@@ -24,7 +24,7 @@ func TestJobFailsAloneAtItsMemoryLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			defer taskManagerWith(t, c, TaskManagerOptions{Name: "tm", Slots: 2, JobMemory: 4 << 20, allJobs: limit})()
+			defer taskManagerWith(t, c, TaskManagerOptions{Name: "tm", Slots: 2, JobMemory: 4 << 20, totalJobMemory: limit})()
 			testenv.Eventually(t, "the task manager", func() bool {
 				_, members := c.Members()
 				return len(members) == 1

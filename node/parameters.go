@@ -12,7 +12,7 @@ import (
 // ended, the new job keeps the parameters that it was given: otherwise it would resume from that job's state
 // with other tables or topics. A parameter that the new code no longer has is dropped.
 func (c *Cluster) firstSubmission(ctx context.Context, r RunRequest) (jobmanager.Submission, error) {
-	plain, plainErr := c.submission(ctx, r, nil) // it may fail for lack of a kept parameter
+	plain, plainErr := c.buildSubmission(ctx, r, nil) // it may fail for lack of a kept parameter
 	kept := c.keptParameters(ctx, plain.Pipeline, r)
 	if len(kept) == 0 || plain.Replaces != "" {
 		return plain, plainErr
@@ -21,7 +21,7 @@ func (c *Cluster) firstSubmission(ctx context.Context, r RunRequest) (jobmanager
 		r := r
 		r.Params = maps.Clone(kept)
 		maps.Copy(r.Params, plain.Params)
-		return c.submission(ctx, r, nil)
+		return c.buildSubmission(ctx, r, nil)
 	}
 	s, err := with(kept)
 	if err == nil || plainErr != nil {
@@ -69,7 +69,7 @@ func (c *Cluster) lastParameters(ctx context.Context, pipeline dataflow.Pipeline
 func (c *Cluster) plannedSubmission(ctx context.Context, r RunRequest) (jobmanager.Submission, error) {
 	live := c.Jobs.Live(dataflow.Pipeline(r.Name))
 	if live != nil && r.Restore == "" && !r.Fresh {
-		return c.submission(ctx, r, live)
+		return c.buildSubmission(ctx, r, live)
 	}
 	return c.firstSubmission(ctx, r)
 }

@@ -41,10 +41,10 @@ type scheduledJobs struct {
 	settings *projects.Settings
 	versions protocol.Gate
 	log      *slog.Logger
-	idle     *idleness
+	idle     *idleDetector
 
-	submitter  func(by string) (token.Caller, error)
-	submission func(ctx context.Context, r RunRequest, old *fsm.Job) (jobmanager.Submission, error)
+	submitter       func(by string) (token.Caller, error)
+	buildSubmission func(ctx context.Context, r RunRequest, old *fsm.Job) (jobmanager.Submission, error)
 }
 
 func (s scheduledJobs) find(mark string) *jobmanager.Info {
@@ -78,7 +78,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	}
 	req := RunRequest{Pack: path, Name: name, Params: j.Parameters, Settings: settings, Fresh: j.Fresh}
 	req.Parallelism, req.Options.Autoscale = j.Parallelism, j.Autoscale
-	sub, err := s.submission(token.WithCaller(ctx, who), req, nil)
+	sub, err := s.buildSubmission(token.WithCaller(ctx, who), req, nil)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 func (s scheduledJobs) State(ctx context.Context, mark string, endless bool) (over bool, err error) {
 	j := s.find(mark)
 	if j != nil && !endless && sqljob.Rebuilding(&j.Plan.Graph) == nil && !j.Unsettled() &&
-		s.idle.is(j, clock.Wall().Monotonic()) {
+		s.idle.isIdle(j, clock.Wall().Monotonic()) {
 		if err := s.jobs.Rest(ctx, j.ID); err != nil && ctx.Err() == nil {
 			s.log.Warn("the job of a task goes on", "job", j.ID, "err", err)
 		}
@@ -122,25 +122,25 @@ func (s scheduledJobs) Cancel(ctx context.Context, mark string) {
 	}
 }
 
-// An idleness knows how many rows the sources of jobs had read when nothing waited.
-type idleness struct {
+// An idleDetector knows how many rows the sources of jobs had read when nothing waited.
+type idleDetector struct {
 	mu    sync.Mutex
 	rows  map[dataflow.JobID]int64
 	since map[dataflow.JobID]time.Duration // when it was the same first
 }
 
-func newIdleness() *idleness {
-	return &idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}
+func newIdleDetector() *idleDetector {
+	return &idleDetector{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}
 }
 
-// windowsWait is how long windows of a job that has read all there is may wait for a split that has
+// watermarkWait is how long windows of a job that has read all there is may wait for a split that has
 // nothing, such as an empty partition: flows go on without it after a minute.
-const windowsWait = 90 * time.Second
+const watermarkWait = 90 * time.Second
 
-// is tells whether a job has read all there is, as it had when it was asked before, and its windows
+// isIdle tells whether a job has read all there is, as it had when it was asked before, and its windows
 // wait for nobody.
-func (i *idleness) is(j *jobmanager.Info, now time.Duration) bool {
-	rows, idle, held := int64(0), j.Phase == fsm.Running, false
+func (i *idleDetector) isIdle(j *jobmanager.Info, now time.Duration) bool {
+	rows, idle, awaitsWatermark := int64(0), j.Phase == fsm.Running, false
 	for _, op := range j.Plan.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
 			continue
@@ -154,21 +154,21 @@ func (i *idleness) is(j *jobmanager.Info, now time.Duration) bool {
 			break
 		}
 		rows += j.Operators[at].Out
-		held = held || j.Operators[at].Out > 0 && j.Operators[at].Watermark == dataflow.MinTime
+		awaitsWatermark = awaitsWatermark || j.Operators[at].Out > 0 && j.Operators[at].Watermark == dataflow.MinTime
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	before, was := i.rows[j.ID]
+	before, wasIdle := i.rows[j.ID]
 	delete(i.rows, j.ID)
 	if idle {
 		i.rows[j.ID] = rows
 	}
-	if !idle || !was || before != rows {
+	if !idle || !wasIdle || before != rows {
 		i.since[j.ID] = now
 		return false
 	}
 	windows := slices.ContainsFunc(j.Plan.Graph.Operators, func(o dataflow.Operator) bool { return o.Window != "" })
-	if held && windows && now-i.since[j.ID] < windowsWait {
+	if awaitsWatermark && windows && now-i.since[j.ID] < watermarkWait {
 		return false
 	}
 	delete(i.since, j.ID)

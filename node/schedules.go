@@ -59,26 +59,28 @@ type Scheduler struct {
 	runner atomic.Pointer[runner.Runner] // nil until the job manager leads
 }
 
-// here is what the task manager of this process is called in its one life: the log outlives it.
-func (s *Scheduler) here() string { return fmt.Sprintf("%s%d", hereIn, s.jobs.Term()) }
+// localNodeName is what the task manager of this process is called in its one life: the log outlives it.
+func (s *Scheduler) localNodeName() string {
+	return fmt.Sprintf("%s%d", localNodePrefix, s.jobs.Term())
+}
 
-const hereIn = "job manager in term "
+const localNodePrefix = "job manager in term "
 
 // taskNodes returns where the processes of tasks can run.
 func (s *Scheduler) taskNodes() (all []runner.Node) {
 	if s.members == nil {
-		return []runner.Node{{Name: s.here(), Places: s.opts.Slots}}
+		return []runner.Node{{Name: s.localNodeName(), Places: s.opts.Slots}}
 	}
-	left := map[string]bool{}
+	drained := map[string]bool{}
 	for _, n := range s.jobs.Nodes() {
-		left[n.Name] = n.Drained
+		drained[n.Name] = n.Drained
 	}
 	for _, m := range s.members() {
-		if left[m.Node] {
+		if drained[m.Node] {
 			m.Slots = 0 // what runs there ends, and nothing follows
 		}
 		if m.Node == "" {
-			all = append(all, runner.Node{Name: s.here(), Places: m.Slots})
+			all = append(all, runner.Node{Name: s.localNodeName(), Places: m.Slots})
 		} else if m.Speaks.Most >= control.Schedules {
 			all = append(all, runner.Node{Name: m.Node, Places: m.Slots, NoBundles: m.Speaks.Most < control.Airflow})
 		}
@@ -89,7 +91,7 @@ func (s *Scheduler) taskNodes() (all []runner.Node) {
 // Processes returns how many of scheduled tasks run on each task manager; "" is that of this process.
 func (s *Scheduler) Processes() (out map[string]int) {
 	s.book.Look(func(state *book.State) { out = runner.Processes(state) })
-	out[""] = out[s.here()]
+	out[""] = out[s.localNodeName()]
 	return out
 }
 
@@ -97,7 +99,7 @@ func (s *Scheduler) Processes() (out map[string]int) {
 type taskLink struct{ s *Scheduler }
 
 func (l taskLink) to(node string, p runner.Process) control.To {
-	if node == l.s.here() {
+	if node == l.s.localNodeName() {
 		node = ""
 	}
 	return control.To{Job: dataflow.JobID(p.Key), Attempt: 1, Node: node, Term: l.s.jobs.Term()}
@@ -170,7 +172,7 @@ func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) er
 	for i := range d.Tasks {
 		j := d.Tasks[i].Job
 		if j != nil && s.opts.Jobs[j.Pack] == nil {
-			if j.Pack, err = s.keepFor(ctx, j); err != nil {
+			if j.Pack, err = s.storeTaskPack(ctx, j); err != nil {
 				return fmt.Errorf("task %s: %w", d.Tasks[i].Name, err)
 			}
 		}
@@ -193,8 +195,8 @@ func (s *Scheduler) StartRun(ctx context.Context, begin *book.Begin) (string, er
 	return id, err
 }
 
-// keepFor keeps the pack of a task's job, and refuses one that could not run.
-func (s *Scheduler) keepFor(ctx context.Context, j *schedule.Job) (string, error) {
+// storeTaskPack keeps the pack of a task's job, and refuses one that could not run.
+func (s *Scheduler) storeTaskPack(ctx context.Context, j *schedule.Job) (string, error) {
 	m, err := pack.Open(j.Pack)
 	if err != nil {
 		return "", err

@@ -185,11 +185,11 @@ func TestIdleness(t *testing.T) {
 	}{
 		"no windows":            {"", dataflow.MinTime, 4 * time.Second},
 		"windows":               {"tumbling 10s", 5, 4 * time.Second},
-		"windows that are held": {"tumbling 10s", dataflow.MinTime, 2*time.Second + windowsWait},
+		"windows that are held": {"tumbling 10s", dataflow.MinTime, 2*time.Second + watermarkWait},
 	} {
-		i := newIdleness()
+		i := newIdleDetector()
 		at := time.Duration(0)
-		for rows := int64(7); !i.is(info(rows, tt.watermark, tt.window), at); at += 2 * time.Second {
+		for rows := int64(7); !i.isIdle(info(rows, tt.watermark, tt.window), at); at += 2 * time.Second {
 			rows = 8
 		}
 		if at != tt.want {

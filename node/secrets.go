@@ -22,16 +22,16 @@ const (
 	checkpointsSetting = "node.checkpoints"
 )
 
-// A resolver gives the subtasks of a node the secrets that their parameters, settings and connectors name.
-type resolver struct {
+// A secretResolver gives the subtasks of a node the secrets that their parameters, settings and connectors name.
+type secretResolver struct {
 	store      *secret.Store
 	connectors *spec.Registry
 	declared   map[string]string // the settings of the cluster, with references
 	settings   map[string]string // the same as they were resolved at the start, and those for worker processes
 }
 
-func newResolver(opts Options) (*resolver, error) {
-	r := &resolver{store: opts.Secrets, connectors: opts.connectors(), declared: map[string]string{}}
+func newSecretResolver(opts Options) (*secretResolver, error) {
+	r := &secretResolver{store: opts.Secrets, connectors: opts.connectors(), declared: map[string]string{}}
 	maps.Copy(r.declared, opts.Settings)
 	r.declared[checkpointsSetting] = opts.Checkpoints
 	var err error
@@ -47,8 +47,8 @@ func newResolver(opts Options) (*resolver, error) {
 
 // resolve returns a Deploy with the current values of its secrets, and with their bindings in its settings. Others have
 // the message too, so what changes is copied.
-func (r *resolver) resolve(d control.Deploy) (_ control.Deploy, err error) {
-	if d.Settings, err = r.connections(d.Settings); err != nil {
+func (r *secretResolver) resolve(d control.Deploy) (_ control.Deploy, err error) {
+	if d.Settings, err = r.resolveConnections(d.Settings); err != nil {
 		return d, err
 	}
 	params := map[string]string{}
@@ -70,7 +70,7 @@ func (r *resolver) resolve(d control.Deploy) (_ control.Deploy, err error) {
 			continue
 		}
 		c := *op.Connector
-		if c.Options, err = r.options(op, d.Settings); err != nil {
+		if c.Options, err = r.resolveOptions(op, d.Settings); err != nil {
 			return d, err
 		}
 		d.Plan.Graph.Operators[i].Connector = &c
@@ -78,8 +78,8 @@ func (r *resolver) resolve(d control.Deploy) (_ control.Deploy, err error) {
 	return d, nil
 }
 
-// connections resolves the settings of a job, and the connections of the cluster that it does not replace.
-func (r *resolver) connections(own map[string]string) (map[string]string, error) {
+// resolveConnections resolves the settings of a job, and the connections of the cluster that it does not replace.
+func (r *secretResolver) resolveConnections(own map[string]string) (map[string]string, error) {
 	resolved, err := r.store.RevealAll(own)
 	if err != nil {
 		return nil, err
@@ -96,8 +96,8 @@ func (r *resolver) connections(own map[string]string) (map[string]string, error)
 	return all, nil
 }
 
-// options resolves the options of a connector, and binds them in settings.
-func (r *resolver) options(op dataflow.Operator, settings map[string]string) (map[string]string, error) {
+// resolveOptions resolves the options of a connector, and binds them in settings.
+func (r *secretResolver) resolveOptions(op dataflow.Operator, settings map[string]string) (map[string]string, error) {
 	options := maps.Clone(op.Connector.Options)
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		text := options[name]
@@ -122,7 +122,7 @@ func isFailover(op dataflow.Operator) bool {
 }
 
 // isVerbatim reports whether an option is text that a sink stores.
-func (r *resolver) isVerbatim(op dataflow.Operator, name string) bool {
+func (r *secretResolver) isVerbatim(op dataflow.Operator, name string) bool {
 	if !isFailover(op) {
 		sink := r.connectors.SinkOfKind(op.Connector.Kind)
 		return op.Kind == dataflow.KindSink && sink != nil && sink.IsVerbatim(name)
@@ -138,7 +138,7 @@ func (r *resolver) isVerbatim(op dataflow.Operator, name string) bool {
 // A redactingLink hides the secrets that a worker process has read since a rotation, which its node may not know.
 type redactingLink struct{ control.Link }
 
-func (l redactingLink) Send(m control.Message) { l.Link.Send(reword(m, secret.Redact)) }
+func (l redactingLink) Send(m control.Message) { l.Link.Send(mapMessageTexts(m, secret.Redact)) }
 
 // flowSettings returns a copy of the settings for flows, whose steps open the lake by themselves.
 func flowSettings(s *secret.Store, all map[string]string) map[string]string {
@@ -149,38 +149,38 @@ func flowSettings(s *secret.Store, all map[string]string) map[string]string {
 	return all
 }
 
-// reword passes what a message has for people to read through say.
-func reword(m control.Message, say func(string) string) control.Message {
+// mapMessageTexts passes what a message has for people to read through say.
+func mapMessageTexts(m control.Message, rewrite func(string) string) control.Message {
 	switch m := m.(type) {
 	case control.Failed:
-		m.Reason = say(m.Reason)
+		m.Reason = rewrite(m.Reason)
 		return m
 	case control.Prepared:
-		m.Refused = say(m.Refused)
+		m.Refused = rewrite(m.Refused)
 		return m
 	case control.Declined:
-		m.Reason = say(m.Reason)
+		m.Reason = rewrite(m.Reason)
 		return m
 	case control.CommitFailed:
-		m.Reason = say(m.Reason)
+		m.Reason = rewrite(m.Reason)
 		return m
 	case control.Committed:
-		m.Result = say(m.Result)
+		m.Result = rewrite(m.Result)
 		return m
 	case control.Ready:
 		m.Notes = slices.Clone(m.Notes)
 		for i := range m.Notes {
-			m.Notes[i] = say(m.Notes[i])
+			m.Notes[i] = rewrite(m.Notes[i])
 		}
 		return m
 	case control.Report:
 		m.Operators = slices.Clone(m.Operators)
 		for i := range m.Operators {
 			op := &m.Operators[i]
-			op.HeldBy, op.HotKey, op.Outside = secret.WithoutLogin(say(op.HeldBy)), say(op.HotKey), say(op.Outside)
+			op.HeldBy, op.HotKey, op.Outside = secret.WithoutLogin(rewrite(op.HeldBy)), rewrite(op.HotKey), rewrite(op.Outside)
 			counts := make(map[string]int64, len(op.Counts))
 			for name, n := range op.Counts {
-				counts[say(name)] += n
+				counts[rewrite(name)] += n
 			}
 			op.Counts = counts
 		}
@@ -189,7 +189,7 @@ func reword(m control.Message, say func(string) string) control.Message {
 			s := &m.Samples[i]
 			s.Rows = slices.Clone(s.Rows)
 			for n, row := range s.Rows {
-				s.Rows[n] = shorten(say(row)) // in this order: half a secret would be found by nobody
+				s.Rows[n] = truncateRow(rewrite(row)) // in this order: half a secret would be found by nobody
 			}
 		}
 		return m
@@ -197,19 +197,19 @@ func reword(m control.Message, say func(string) string) control.Message {
 	return m
 }
 
-// mostShown is how much of a row of a sample is shown.
-const mostShown = 2000
+// maxSampleRowBytes is how much of a row of a sample is shown.
+const maxSampleRowBytes = 2000
 
-func shorten(row string) string {
-	if len(strings.TrimSuffix(row, " …")) <= mostShown { // a worker process may have shortened it
+func truncateRow(row string) string {
+	if len(strings.TrimSuffix(row, " …")) <= maxSampleRowBytes { // a worker process may have shortened it
 		return row
 	}
-	return strings.ToValidUTF8(row[:mostShown], "") + " …"
+	return strings.ToValidUTF8(row[:maxSampleRowBytes], "") + " …"
 }
 
-// say makes a text one that can be read far from this node: without secrets, and with the name
+// sanitize makes a text one that can be read far from this node: without secrets, and with the name
 // of the node where that is what it is about.
-func (a *agent) say(text string) string {
+func (a *agent) sanitize(text string) string {
 	if text == "" { // as most texts of a report are
 		return ""
 	}

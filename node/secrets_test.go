@@ -24,10 +24,10 @@ func TestWhoseDiskIsFull(t *testing.T) {
 		filepath.Join(a.dir, "state/000004.sst"): "the disk of b is full: make room for /data/b there: write /data/b/state/000004.sst: no space left on device",
 		"/mnt/lake/part-0.parquet":               "write /mnt/lake/part-0.parquet: no space left on device",
 	} {
-		if got := reword(control.Declined{Reason: full(path)}, a.say).(control.Declined).Reason; got != want {
+		if got := mapMessageTexts(control.Declined{Reason: full(path)}, a.sanitize).(control.Declined).Reason; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if got := reword(control.Prepared{Refused: full(path)}, a.say).(control.Prepared).Refused; got != want {
+		if got := mapMessageTexts(control.Prepared{Refused: full(path)}, a.sanitize).(control.Prepared).Refused; got != want {
 			t.Errorf("of a handover: got %q, want %q", got, want)
 		}
 	}
@@ -43,8 +43,8 @@ func TestRowsHaveNoSecrets(t *testing.T) {
 	if _, err := a.secrets.Reveal("secret:key"); err != nil {
 		t.Fatal(err)
 	}
-	pad := strings.Repeat("x", mostShown-5)
-	got := reword(control.Report{Samples: []control.Sample{{Rows: []string{"open sesame!", pad + "open sesame"}}}}, a.say).(control.Report).Samples[0].Rows
+	pad := strings.Repeat("x", maxSampleRowBytes-5)
+	got := mapMessageTexts(control.Report{Samples: []control.Sample{{Rows: []string{"open sesame!", pad + "open sesame"}}}}, a.sanitize).(control.Report).Samples[0].Rows
 	if got[0] != "secret:key!" || got[1] != pad+"secre …" {
 		t.Errorf("got %q", got)
 	}
@@ -52,7 +52,7 @@ func TestRowsHaveNoSecrets(t *testing.T) {
 
 // What a source waits for is told without secrets.
 func TestOutsideHasNoSecrets(t *testing.T) {
-	got := reword(control.Report{Operators: []control.OperatorReport{{Outside: "sesame"}}}, strings.ToUpper).(control.Report)
+	got := mapMessageTexts(control.Report{Operators: []control.OperatorReport{{Outside: "sesame"}}}, strings.ToUpper).(control.Report)
 	if got.Operators[0].Outside != "SESAME" {
 		t.Errorf("got %+v", got)
 	}

@@ -15,15 +15,15 @@ import (
 
 // A difference is a shared setting in which two job managers differ. Values of settings may be secrets, so it has none.
 type difference struct {
-	flag  string
-	text  string
-	moves bool // data would go to another place, which two leaders must never disagree on
+	flag      string
+	text      string
+	movesData bool // data would go to another place, which two leaders must never disagree on
 }
 
 const kafkaSetting = "connections.kafka.default.bootstrap.servers"
 
 // differences lists how the shared settings of this job manager differ from those of another.
-func (ours agreement) differences(theirs agreement) (all []difference) {
+func (ours peerInfo) differences(theirs peerInfo) (all []difference) {
 	location := func(flag, here, there string) {
 		if here == there {
 			return
@@ -57,10 +57,10 @@ func (ours agreement) differences(theirs agreement) (all []difference) {
 }
 
 // conflict returns why this job manager may not join the one at an address because of its settings, or nil.
-func (ours agreement) conflict(address string, theirs agreement) error {
+func (ours peerInfo) conflict(address string, theirs peerInfo) error {
 	all := ours.differences(theirs)
-	moves := slices.ContainsFunc(all, func(d difference) bool { return d.moves })
-	if len(all) == 0 || !moves && ours.SettingsVersion > theirs.SettingsVersion {
+	movesData := slices.ContainsFunc(all, func(d difference) bool { return d.movesData })
+	if len(all) == 0 || !movesData && ours.SettingsVersion > theirs.SettingsVersion {
 		return nil
 	}
 	var flags, texts []string
@@ -68,25 +68,25 @@ func (ours agreement) conflict(address string, theirs agreement) error {
 		flags, texts = append(flags, d.flag), append(texts, d.text)
 	}
 	slices.Sort(flags)
-	cure := fmt.Sprintf("to change settings on purpose, restart one job manager after the other with the new ones and --settings-version %d", theirs.SettingsVersion+1)
-	if moves {
-		cure = "to move the checkpoints or the lake on purpose, stop all job managers first"
+	advice := fmt.Sprintf("to change settings on purpose, restart one job manager after the other with the new ones and --settings-version %d", theirs.SettingsVersion+1)
+	if movesData {
+		advice = "to move the checkpoints or the lake on purpose, stop all job managers first"
 	} else if ours.SettingsVersion < theirs.SettingsVersion {
-		cure = fmt.Sprintf("the other one has the newer --settings-version %d", theirs.SettingsVersion)
+		advice = fmt.Sprintf("the other one has the newer --settings-version %d", theirs.SettingsVersion)
 	}
 	return fmt.Errorf("this job manager has other shared settings than the one at %s: %s: give all of them the same %s; %s",
-		address, strings.Join(texts, "; "), strings.Join(slices.Compact(flags), " and "), cure)
+		address, strings.Join(texts, "; "), strings.Join(slices.Compact(flags), " and "), advice)
 }
 
 // mayConnect decides whether a job manager that has just started may take part in elections, given what others of its
 // cluster said, by address. It may if one that already takes part has compatible settings and none has conflicting
 // ones. While all are starting, a majority of the voters must have exactly its settings. An error is a conflict.
-func (ours agreement) mayConnect(others map[string]agreement, voters []string) (bool, error) {
-	vouched, alike := false, map[string]bool{ours.Node: true}
+func (ours peerInfo) mayConnect(others map[string]peerInfo, voters []string) (bool, error) {
+	hasCompatiblePeer, sameSettings := false, map[string]bool{ours.Node: true}
 	for _, address := range slices.Sorted(maps.Keys(others)) {
 		theirs := others[address]
 		if theirs.Starting {
-			alike[theirs.Node] = len(ours.differences(theirs)) == 0
+			sameSettings[theirs.Node] = len(ours.differences(theirs)) == 0
 			continue
 		}
 		err := ours.conflict(address, theirs)
@@ -94,20 +94,20 @@ func (ours agreement) mayConnect(others map[string]agreement, voters []string) (
 		if err != nil && !unchecked {
 			return false, err
 		}
-		vouched = vouched || err == nil
+		hasCompatiblePeer = hasCompatiblePeer || err == nil
 	}
 	agree := 0
 	for _, node := range voters {
-		if alike[node] {
+		if sameSettings[node] {
 			agree++
 		}
 	}
-	return vouched || 2*agree > len(voters), nil
+	return hasCompatiblePeer || 2*agree > len(voters), nil
 }
 
-// mayFollow returns why a job manager that is running may not stay under a new leader, or nil. The leader's settings
+// checkMayFollow returns why a job manager that is running may not stay under a new leader, or nil. The leader's settings
 // win, because a majority has elected it. That does not hold for an older weir, which is elected without a comparison.
-func (ours agreement) mayFollow(address string, leader agreement) error {
+func (ours peerInfo) checkMayFollow(address string, leader peerInfo) error {
 	if leader.Node == "" || leader.conflict(address, ours) == nil {
 		return nil
 	}

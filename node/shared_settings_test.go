@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-func settingsOf(node string, version uint, pairs ...string) agreement {
-	a := agreement{Node: node, SettingsVersion: version, Checkpoints: "s3://b/cp", Lease: time.Second, Settings: map[string]string{"lake.root": "s3://b/lake"}}
+func settingsOf(node string, version uint, pairs ...string) peerInfo {
+	a := peerInfo{Node: node, SettingsVersion: version, Checkpoints: "s3://b/cp", Lease: time.Second, Settings: map[string]string{"lake.root": "s3://b/lake"}}
 	for _, pair := range pairs {
 		key, value, _ := strings.Cut(pair, "=")
 		a.Settings[key] = value
@@ -20,7 +20,7 @@ func TestSettingsConflict(t *testing.T) {
 	many := settingsOf("a", 1, kafkaSetting+"=hunter2:9092")
 	many.Checkpoints, many.Lease, many.Signers = "s3://c/cp?secret_key=hunter2", time.Minute, []string{"key"}
 	for _, tt := range []struct {
-		ours agreement
+		ours peerInfo
 		want string
 	}{
 		{settingsOf("a", 1), ""},
@@ -42,10 +42,10 @@ func TestSettingsConflict(t *testing.T) {
 
 // A job manager takes part if a running one agrees with it, or a majority of those that are starting.
 func TestMayConnect(t *testing.T) {
-	starting := func(a agreement) agreement { a.Starting = true; return a }
-	older := func(leader string, a agreement) agreement { a.Node, a.Leader = "", leader; return a }
+	starting := func(a peerInfo) peerInfo { a.Starting = true; return a }
+	older := func(leader string, a peerInfo) peerInfo { a.Node, a.Leader = "", leader; return a }
 	same, other := settingsOf("b", 1), settingsOf("c", 1, "x=y")
-	type answers = map[string]agreement
+	type answers = map[string]peerInfo
 	for name, tt := range map[string]struct {
 		others answers
 		want   string
@@ -76,7 +76,7 @@ func TestMayConnect(t *testing.T) {
 // A running job manager stays under a leader that is ahead of or behind it in a change, and under no other that differs.
 func TestMayFollow(t *testing.T) {
 	for _, tt := range []struct {
-		leader agreement
+		leader peerInfo
 		stays  bool
 	}{
 		{settingsOf("b", 1), true},
@@ -86,7 +86,7 @@ func TestMayFollow(t *testing.T) {
 		{settingsOf("b", 1, "x=y"), false},
 		{settingsOf("b", 2, "lake.root=/elsewhere"), false},
 	} {
-		if err := settingsOf("a", 1).mayFollow("b", tt.leader); (err == nil) != tt.stays {
+		if err := settingsOf("a", 1).checkMayFollow("b", tt.leader); (err == nil) != tt.stays {
 			t.Errorf("under %+v: %v", tt.leader, err)
 		}
 	}

@@ -49,7 +49,7 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	if old == nil {
 		s, err = c.firstSubmission(ctx, r)
 	} else {
-		s, err = c.submission(ctx, r, old)
+		s, err = c.buildSubmission(ctx, r, old)
 	}
 	if err == nil {
 		err = c.erasures.CheckFree(context.WithoutCancel(ctx), s.Pipeline) // ctx limits only the wait for slots
@@ -123,9 +123,9 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	return c.Queries.PreviewUpgrade(ctx, s, old.ID)
 }
 
-// check asks the drivers whether they take the connectors of a submission, in a job with a
+// checkConnectors asks the drivers whether they take the connectors of a submission, in a job with a
 // checkpoint every so often.
-func (c *Cluster) check(s *jobmanager.Submission, every time.Duration, bounded bool) error {
+func (c *Cluster) checkConnectors(s *jobmanager.Submission, every time.Duration, bounded bool) error {
 	drivers := jobfile.DriversOf(c.opts.connectors())
 	settings, err := c.settings.Revealed(s.Settings)
 	if err != nil {
@@ -147,8 +147,8 @@ func (c *Cluster) check(s *jobmanager.Submission, every time.Duration, bounded b
 	return c.opts.Secrets.HideError(errors.Join(errs...))
 }
 
-// submission opens the pack of a request, which takes the place of old where that is given.
-func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
+// buildSubmission opens the pack of a request, which takes the place of old where that is given.
+func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
 	kind, restore, interval := "", r.Restore, r.Options.Checkpoint.Interval
 	s = jobmanager.Submission{Request: jobmanager.Request(r), Pipeline: dataflow.Pipeline(cmp.Or(r.Name, r.Pack))}
 	s.Restore, _ = c.Savepoints.RestoreKey(r.Restore)
@@ -169,7 +169,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		kind = m.Kind
 		s.PackHash, s.Pipeline = m.Sum, c.pipelineOf(cmp.Or(r.Name, m.Name))
 		if old == nil {
-			old = c.older(ctx, &s)
+			old = c.replacedJob(ctx, &s)
 		}
 	}
 	s.Consumes = c.datasets.Consumes
@@ -190,10 +190,10 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if s.Places, err = c.datasets.PlacesOf(ctx, s.Renamed); err != nil {
 		return s, err
 	}
-	var again *queries.Rereads
+	var rereads *queries.Rereads
 	if kind == pack.KindSQL {
 		before := s.Options.Checkpoint.Interval
-		if again, err = c.Queries.PlanUpgrade(ctx, &s, restore, interval); err != nil {
+		if rereads, err = c.Queries.PlanUpgrade(ctx, &s, restore, interval); err != nil {
 			return s, err
 		}
 		now := s.Options.Checkpoint.Interval
@@ -202,9 +202,9 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		}
 	}
 	if err := c.packs.Describe(ctx, &s); err != nil {
-		return s, inherited(err, old, given)
+		return s, explainInheritedParameter(err, old, given)
 	}
-	if err := c.check(&s, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
+	if err := c.checkConnectors(&s, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
 		return s, err
 	}
 	if err := c.systems.prepareDatabases(ctx, &s); err != nil {
@@ -220,7 +220,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if err := c.Access.MayResume(ctx, &s, restore, startOf); err != nil {
 		return s, err
 	}
-	return s, again.Check(ctx, &s)
+	return s, rereads.Check(ctx, &s)
 }
 
 // submit records the job of a request, after it has copied in a savepoint from outside the cluster's store, or state

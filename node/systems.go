@@ -39,7 +39,7 @@ const systemTimeout = 20 * time.Second
 // CheckSystems asks the databases and servers that the job of a request reads and writes. It changes nothing. The
 // caller needs the same rights and signatures as to run the job.
 func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Systems, err error) {
-	s, err := c.submission(ctx, RunRequest{Pack: r.Pack, Name: r.Name, Params: r.Params, Settings: r.Settings,
+	s, err := c.buildSubmission(ctx, RunRequest{Pack: r.Pack, Name: r.Name, Params: r.Params, Settings: r.Settings,
 		Options: r.Options, Fresh: true}, nil)
 	if err != nil {
 		return out, err

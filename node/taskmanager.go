@@ -67,10 +67,10 @@ type TaskManagerOptions struct {
 
 	Health *health.Status // follows the readiness of this task manager; may be nil
 
-	command func(pack string) ([]string, error) // as in Options
-	speaks  control.Versions                    // likewise
+	command   func(pack string) ([]string, error) // as in Options
+	protocols control.Versions                    // likewise
 
-	allJobs int64 // replaces memtune.ForJobs in tests
+	totalJobMemory int64 // replaces memtune.ForJobs in tests
 }
 
 // RunTaskManager runs subtasks for a job manager until ctx is done, or it has left. When the job
@@ -84,58 +84,58 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 		o.Secrets = secret.New("")
 		o.Log = slog.New(o.Secrets.Handler(o.Log.Handler()))
 	}
-	o.JobLogs, o.Log = recorded(o.JobLogs, o.Log, o.Secrets)
-	ingress, _, err := ingressOf(o.Labels)
+	o.JobLogs, o.Log = withJobLogs(o.JobLogs, o.Log, o.Secrets)
+	ingress, _, err := parseIngressLabel(o.Labels)
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return err
 	}
-	var in entrance
+	var in ingressRole
 	defer in.close()
 	rows, err := exchange.Listen(exchange.Options{Name: o.name(), Listen: o.Rows, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log})
 	if err != nil {
 		return err
 	}
 	known := strings.Split(o.JobManager, ",")
-	var stored directory
-	others, err := gossip.Start(gossip.Options{Port: rows.Port(), Keys: o.Keys, Seeds: func() []string { return slices.Concat(known, stored.addresses()) }, Load: machineLoad})
+	var directory addressDirectory
+	gossiper, err := gossip.Start(gossip.Options{Port: rows.Port(), Keys: o.Keys, Seeds: func() []string { return slices.Concat(known, directory.addresses()) }, Load: machineLoad})
 	if err != nil {
 		return errors.Join(err, rows.Close())
 	}
 	ctx, end := context.WithCancel(ctx)
 	var m *remote.Membership
-	var now atomic.Pointer[agent]
-	api := o.toAPI(func() string { return m.Leader() }, others.JobManagers, known)
+	var current atomic.Pointer[agent]
+	api := o.apiTransport(func() string { return m.Leader() }, gossiper.JobManagers, known)
 	m = remote.NewMembership(remote.JoinOptions{
-		JobManagers: known, Discover: func() []string { return slices.Concat(others.JobManagers(), stored.addresses()) }, Log: o.Log,
+		JobManagers: known, Discover: func() []string { return slices.Concat(gossiper.JobManagers(), directory.addresses()) }, Log: o.Log,
 		Dial:   o.dial,
-		Member: remote.Member{Name: o.name(), Slots: cmp.Or(o.Slots, 6), Rows: rows.Address(), Build: o.Build, Version: o.Version, Speaks: speaks(o.speaks)},
+		Member: remote.Member{Name: o.name(), Slots: cmp.Or(o.Slots, 6), Rows: rows.Address(), Build: o.Build, Version: o.Version, Speaks: supportedProtocols(o.protocols)},
 		Begin: func(node string, config []byte, mark string) (remote.Worker, error) {
-			var s shared
+			var s sharedConfig
 			if err := json.Unmarshal(config, &s); err != nil {
 				return nil, fmt.Errorf("the job manager's configuration: %w", err)
 			}
 			s.Mark = cmp.Or(mark, s.Mark)
-			j, err := o.begin(ctx, node, s, rows, m, peer.Gateway(api))
+			j, err := o.startSession(ctx, node, s, rows, m, peer.Gateway(api))
 			if err != nil {
 				return nil, err
 			}
-			if id, ok := strings.CutPrefix(s.Mark, sharedMark+"-"); ok {
-				stored.locate(o.Secrets, s.Checkpoints, id)
+			if id, ok := strings.CutPrefix(s.Mark, markerKey+"-"); ok {
+				directory.setLocation(o.Secrets, s.Checkpoints, id)
 			}
-			in.follow(&o, s.Settings)
-			now.Store(j.agent)
+			in.start(&o, s.Settings)
+			current.Store(j.agent)
 			return j, nil
 		},
 	})
 	status := cmp.Or(o.Health, new(health.Status))
 	status.Follow(func() health.State {
-		return taskManagerView{joined: now.Load() != nil, connected: m.Leader() != "", ingress: ingress, listening: in.listening.Load()}.readiness()
+		return taskManagerView{joined: current.Load() != nil, connected: m.Leader() != "", ingress: ingress, listening: in.listening.Load()}.readiness()
 	})
 	var running sync.WaitGroup
-	running.Go(func() { stored.watch(ctx, m.Leader) })
+	running.Go(func() { directory.watch(ctx, m.Leader) })
 	running.Go(func() {
 		defer end()
 		err = m.Run(ctx)
@@ -143,31 +143,31 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	select {
 	case <-o.Leave:
 		status.Stop()
-		o.handOver(ctx, now.Load(), api)
+		o.drain(ctx, current.Load(), api)
 	case <-ctx.Done():
 	}
 	end()
 	running.Wait()
-	return errors.Join(err, others.Close(), rows.Close())
+	return errors.Join(err, gossiper.Close(), rows.Close())
 }
 
 func (o TaskManagerOptions) name() string { return cmp.Or(o.Name, fmt.Sprint("tm-", os.Getpid())) }
 
 func (o TaskManagerOptions) dial(ctx context.Context, address string) (net.Conn, error) {
-	c, err := cluster.DialAs(ctx, o.Keys, o.name(), address, taskManagers)
-	if refused(err) {
+	c, err := cluster.DialAs(ctx, o.Keys, o.name(), address, controlKind)
+	if isRefused(err) {
 		return nil, &remote.RefusedError{Reason: err.Error()}
 	}
 	return c, err
 }
 
-// begin starts what runs subtasks for a cluster.
-func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, rows *exchange.Hub, up control.Link, asked http.Handler) (*joined, error) {
+// startSession starts what runs subtasks for a cluster.
+func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sharedConfig, rows *exchange.Hub, up control.Link, taskAPI http.Handler) (*session, error) {
 	store, err := openStore(ctx, o.Secrets, s.Checkpoints)
 	if err != nil {
 		return nil, fmt.Errorf("the cluster's checkpoints: %w", err)
 	}
-	if err := seeMark(ctx, store, s.Mark, "task manager", s.Checkpoints); err != nil {
+	if err := checkMarker(ctx, store, s.Mark, "task manager", s.Checkpoints); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
 	rows.SetHeartbeatTimeout(s.Lease / 2)
@@ -178,33 +178,33 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 		Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own),
 	}}
 	jobs.FetchFrom(ctx, store)
-	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser,
-		allJobs: o.allJobs, limits: limits, leased: s.Lease, UnpackAirflow: o.UnpackAirflow}, node, store, jobs, rows, up)
+	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, taskAPI: taskAPI, taskUser: o.TaskUser,
+		totalJobMemory: o.totalJobMemory, limits: limits, workerLease: s.Lease, UnpackAirflow: o.UnpackAirflow}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
 	pruning := background.Every(packs.PruneEvery, func(context.Context, int) { // the store has a copy of each pack
-		if err := jobs.Prune(a.hosted.packs(), clock.Wall().Now()); err != nil {
+		if err := jobs.Prune(a.attempts.packsInUse(), clock.Wall().Now()); err != nil {
 			o.Log.Warn("unused packs were not removed", "err", err)
 		}
 	})
-	return &joined{a, store, o.Log, pruning, o.JobLogs.Start(joblog.Destination{Store: store, Node: o.name()})}, nil
+	return &session{a, store, o.Log, pruning, o.JobLogs.Start(joblog.Destination{Store: store, Node: o.name()})}, nil
 }
 
-// joined is the agent of a task manager.
-type joined struct {
+// session is the agent of a task manager.
+type session struct {
 	*agent
 	store objstore.Store
 	log   *slog.Logger
 
-	endPruning, endRecording func()
+	stopPruning, stopRecording func()
 }
 
 // End implements remote.Worker.
-func (j joined) End() {
-	j.endPruning()
+func (j session) End() {
+	j.stopPruning()
 	err := j.agent.Close()
-	j.endRecording()
+	j.stopRecording()
 	if err = errors.Join(err, j.store.Close()); err != nil {
 		j.log.Warn("subtasks did not stop cleanly", "err", err)
 	}

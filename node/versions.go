@@ -16,59 +16,59 @@ import (
 
 // Processes of one cluster may be neighbouring builds of weir: docs/rfc/20261223-rolling-upgrade.md.
 
-// speaks returns what a process says that it speaks: told, if a test told it something.
-func speaks(told control.Versions) control.Versions {
+// supportedProtocols returns what a process says that it speaks: told, if a test told it something.
+func supportedProtocols(override control.Versions) control.Versions {
 	var env control.Versions
 	env.Least, env.Most = failpoint.Speaks()
-	return cmp.Or(told, env, control.Speaks())
+	return cmp.Or(override, env, control.Speaks())
 }
 
-// meets refuses to be in one cluster with the job manager that said theirs.
-func (j *JobManager) meets(address string, theirs agreement) error {
-	if err := j.speaks.Meet("this job manager", "the one at "+address, theirs.Speaks.OrFirst()); err != nil {
+// checkProtocols refuses to be in one cluster with the job manager that said theirs.
+func (j *JobManager) checkProtocols(address string, theirs peerInfo) error {
+	if err := j.protocols.Meet("this job manager", "the one at "+address, theirs.Speaks.OrFirst()); err != nil {
 		return err
 	}
-	return knows("this job manager", j.speaks, theirs.Level)
+	return checkLogLevel("this job manager", j.protocols, theirs.Level)
 }
 
-// knows refuses a job manager that would not understand the log.
-func knows(who string, v control.Versions, level int) error {
+// checkLogLevel refuses a job manager that would not understand the log.
+func checkLogLevel(who string, v control.Versions, level int) error {
 	if v.Most < level {
 		return fmt.Errorf("%s knows the cluster's log up to version %d, and it may have entries of version %d by now: start the newer weir there that the others run", who, v.Most, level)
 	}
 	return nil
 }
 
-// tell lets users see, through the leader at an address, why this job manager cannot join. It reports whether that has
+// reportOwnRefusal lets users see, through the leader at an address, why this job manager cannot join. It reports whether that has
 // worked; the log here has the reason in any case.
-func (j *JobManager) tell(address string, why error) bool {
-	ctx, cancel := context.WithTimeout(j.ctx, askWithin)
+func (j *JobManager) reportOwnRefusal(address string, why error) bool {
+	ctx, cancel := context.WithTimeout(j.ctx, requestTimeout)
 	defer cancel()
 	return j.peers.Report(ctx, address, jobmanager.Refusal{Name: j.Address(), Reason: why.Error()}) == nil
 }
 
-// raise lets the log have what is new as soon as every job manager knows it.
-func (j *JobManager) raise() {
-	for clock.Rest(j.ctx, announceEvery) == nil {
-		if j.Leads() != nil && j.state.level.Now() < j.speaks.Most {
-			_ = j.raiseOnce() // one that does not answer may come back as an older weir
+// runLevelRaiser lets the log have what is new as soon as every job manager knows it.
+func (j *JobManager) runLevelRaiser() {
+	for clock.Rest(j.ctx, announceInterval) == nil {
+		if j.Leads() != nil && j.state.level.Now() < j.protocols.Most {
+			_ = j.raiseLevel() // one that does not answer may come back as an older weir
 		}
 	}
 }
 
-func (j *JobManager) raiseOnce() error {
+func (j *JobManager) raiseLevel() error {
 	j.standbys.mu.Lock() // nobody is let in meanwhile
 	defer j.standbys.mu.Unlock()
 	all, err := j.log.Voters()
 	if err != nil {
 		return err
 	}
-	to := j.speaks.Most
+	to := j.protocols.Most
 	for _, v := range all {
 		if v.Node == j.log.Self().Node {
 			continue
 		}
-		var theirs agreement
+		var theirs peerInfo
 		if err := j.peers.Describe(j.ctx, v.Address, &theirs); err != nil {
 			return err
 		}
@@ -84,9 +84,9 @@ func (j *JobManager) raiseOnce() error {
 	return nil
 }
 
-// shareKept shares what this job manager kept for the jobs that it took when it was older.
-func (j *JobManager) shareKept() {
-	err := j.withStore(j.ctx, func(s objstore.Store) error { return packs.ShareWeirs(j.ctx, s, j.opts.plugins()) })
+// uploadExecutables shares what this job manager kept for the jobs that it took when it was older.
+func (j *JobManager) uploadExecutables() {
+	err := j.withStore(j.ctx, func(s objstore.Store) error { return packs.ShareWeirs(j.ctx, s, j.opts.pluginDir()) })
 	if err != nil && j.ctx.Err() == nil {
 		j.opts.Log.Warn("jobs that an older weir runs may find no task manager that has it", "err", err)
 	}

@@ -50,7 +50,7 @@ func TestNeighbouringVersions(t *testing.T) {
 	for i := range c.all {
 		c.again(i, next)
 		at, _ := c.leader()
-		if err := c.all[at].raiseOnce(); err == nil && i < 2 && c.all[at].state.level.Now() != now {
+		if err := c.all[at].raiseLevel(); err == nil && i < 2 && c.all[at].state.level.Now() != now {
 			t.Errorf("with %d of 3 upgraded the log is at %s", i+1, levels())
 		}
 	}
@@ -84,7 +84,7 @@ func TestNeighbouringVersions(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		done <- RunTaskManager(ctx, TaskManagerOptions{JobManager: c.all[0].Address(), Name: "older", Dir: t.TempDir(), Keys: c.keys, Log: testLog(t), speaks: control.Versions{Least: 1, Most: 1}})
+		done <- RunTaskManager(ctx, TaskManagerOptions{JobManager: c.all[0].Address(), Name: "older", Dir: t.TempDir(), Keys: c.keys, Log: testLog(t), protocols: control.Versions{Least: 1, Most: 1}})
 	}()
 	testenv.Eventually(t, "an older task manager joins", func() bool { _, lead := c.leader(); return len(lead.Jobs.Nodes()) == 1 })
 	cancel()

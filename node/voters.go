@@ -25,10 +25,10 @@ const apiKind = "api"
 // newPeers returns what serves other nodes, and calls other job managers.
 func (j *JobManager) newPeers() *peer.Server {
 	return peer.New(peer.JobManager{
-		Address: j.Address(), MaxBodyBytes: MaxPackBytes, API: j.leadingAPI, Mark: j.putMark, Admit: j.consider, Refused: j.noteRefusal,
+		Address: j.Address(), MaxBodyBytes: MaxPackBytes, API: j.leadingAPI, Mark: j.putMarker, Admit: j.handleApplicant, Refused: j.recordRefusal,
 		Dial:     func(ctx context.Context, address string) (net.Conn, error) { return j.port.Dial(ctx, address, apiKind) },
 		Leader:   func() string { return j.log.Leader() }, // the log is opened later
-		Describe: func() any { return j.agreement() },
+		Describe: func() any { return j.describeSelf() },
 	})
 }
 
@@ -37,15 +37,15 @@ func (j *JobManager) ServeHTTP(w http.ResponseWriter, r *http.Request) { j.peers
 
 // leadingAPI returns the REST API once it is certain that this job manager still leads, and otherwise nil.
 func (j *JobManager) leadingAPI() (h http.Handler, left func() bool) {
-	o := j.office.Load()
+	o := j.leadership.Load()
 	if o == nil || !failpoint.Off(failpoint.Verify) && (j.log.Verify() != nil || j.log.Term() != uint64(o.Jobs.Term())) {
 		return nil, nil // another one may have been elected while this process stood still
 	}
-	return o.api, func() bool { return j.office.Load() != o }
+	return o.api, func() bool { return j.leadership.Load() != o }
 }
 
-// agreement is what job managers of one cluster have in common.
-type agreement struct {
+// peerInfo is what job managers of one cluster have in common.
+type peerInfo struct {
 	Cluster     string            `json:"cluster"`
 	Build       string            `json:"build"` // older ones want the same
 	Checkpoints string            `json:"checkpoints"`
@@ -68,14 +68,14 @@ type agreement struct {
 	SettingsVersion uint   `json:"settings_version,omitempty"`
 }
 
-// settings returns the part of the agreement that comes from the options.
-func (j *JobManager) settings() agreement {
+// configuredInfo returns the part of the agreement that comes from the options.
+func (j *JobManager) configuredInfo() peerInfo {
 	o := &j.opts
-	return agreement{Build: o.Build, Checkpoints: o.Checkpoints, Settings: o.Settings, Lease: o.Lease, Speaks: j.speaks, Signers: o.Signers, Version: o.Version, SettingsVersion: o.SettingsVersion}
+	return peerInfo{Build: o.Build, Checkpoints: o.Checkpoints, Settings: o.Settings, Lease: o.Lease, Speaks: j.protocols, Signers: o.Signers, Version: o.Version, SettingsVersion: o.SettingsVersion}
 }
 
-func (j *JobManager) agreement() agreement {
-	a := j.settings()
+func (j *JobManager) describeSelf() peerInfo {
+	a := j.configuredInfo()
 	a.Cluster, a.Node, a.Starting = j.log.Self().Cluster, j.log.Self().Node, !j.log.Connected()
 	a.Now, a.Leader, a.Level, a.Members = clock.Wall().Now(), j.log.Leader(), j.state.level.Now(), map[string]string{}
 	all, _ := j.log.Voters() // none if the log is closed
@@ -85,21 +85,21 @@ func (j *JobManager) agreement() agreement {
 	return a
 }
 
-// consider admits a job manager, or tells users why not.
-func (j *JobManager) consider(a peer.Applicant) error {
+// handleApplicant admits a job manager, or tells users why not.
+func (j *JobManager) handleApplicant(a peer.Applicant) error {
 	if j.Leads() == nil {
 		return peer.ErrFollower
 	}
 	err := j.admit(a)
 	if err == nil {
-		j.refused(a.Address, "")
+		j.reportRefusal(a.Address, "")
 	} else if !errors.Is(err, cluster.ErrNotLeader) {
-		j.refused(a.Address, err.Error())
+		j.reportRefusal(a.Address, err.Error())
 	}
 	return err
 }
 
-func (j *JobManager) noteRefusal(who jobmanager.Refusal) error {
+func (j *JobManager) recordRefusal(who jobmanager.Refusal) error {
 	c := j.Leads()
 	if c == nil {
 		return peer.ErrFollower
@@ -108,10 +108,10 @@ func (j *JobManager) noteRefusal(who jobmanager.Refusal) error {
 	return nil
 }
 
-// refused tells users of a process that may not connect, through the job manager that leads.
-func (j *JobManager) refused(name, reason string) {
+// reportRefusal tells users of a process that may not connect, through the job manager that leads.
+func (j *JobManager) reportRefusal(name, reason string) {
 	select {
-	case <-j.begun:
+	case <-j.initialized:
 	default:
 		return
 	}
@@ -125,12 +125,12 @@ func (j *JobManager) refused(name, reason string) {
 
 // standbys are those who follow the log without a vote, with the time of their last word.
 type standbys struct {
-	mu    sync.Mutex               // held while one is let in
-	heard map[string]time.Duration // monotonic
+	mu       sync.Mutex               // held while one is let in
+	lastSeen map[string]time.Duration // monotonic
 }
 
-// announceEvery is how often a job manager says that it keeps up, until it votes.
-const announceEvery = time.Second
+// announceInterval is how often a job manager says that it keeps up, until it votes.
+const announceInterval = time.Second
 
 // admit lets a job manager follow, and vote when there are enough who would.
 func (j *JobManager) admit(a peer.Applicant) error {
@@ -140,7 +140,7 @@ func (j *JobManager) admit(a peer.Applicant) error {
 	if a.Cluster != "" && a.Cluster != j.log.Self().Cluster { // it asks at an address that has changed hands
 		return fmt.Errorf("the job manager at %s has the folder of another cluster", a.Address)
 	}
-	if err := knows("the job manager at "+a.Address, a.Speaks.OrFirst(), j.state.level.Now()); err != nil {
+	if err := checkLogLevel("the job manager at "+a.Address, a.Speaks.OrFirst(), j.state.level.Now()); err != nil {
 		return err
 	}
 	if err := j.log.Admit(a.Node, a.Address); err != nil || !a.KeepsUp {
@@ -150,12 +150,12 @@ func (j *JobManager) admit(a peer.Applicant) error {
 	if err != nil {
 		return err
 	}
-	if s.heard == nil {
-		s.heard = map[string]time.Duration{}
+	if s.lastSeen == nil {
+		s.lastSeen = map[string]time.Duration{}
 	}
 	now := clock.Wall().Monotonic()
-	s.heard[a.Node] = now
-	for _, v := range cluster.Votes(all, func(node string) bool { at, ok := s.heard[node]; return ok && now-at < 5*announceEvery }) {
+	s.lastSeen[a.Node] = now
+	for _, v := range cluster.Votes(all, func(node string) bool { at, ok := s.lastSeen[node]; return ok && now-at < 5*announceInterval }) {
 		if err := j.log.Promote(v.Node, v.Address); err != nil {
 			return err
 		}
@@ -167,24 +167,24 @@ func (j *JobManager) admit(a peer.Applicant) error {
 // announce tells the cluster where this job manager is, at each start and until it has a vote
 // there. It goes on only if it can speak with the one that leads.
 func (j *JobManager) announce() {
-	self, said, met, told := j.log.Self().Node, "", false, false
+	self, lastWarning, checked, announced := j.log.Self().Node, "", false, false
 	for j.ctx.Err() == nil {
 		all, err := j.log.Voters()
-		votes := err == nil && slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Node == self && v.Address == j.Address() && !v.Standby })
-		if votes && (met && told || len(all) == 1 || j.Leads() != nil) {
+		isVoter := err == nil && slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Node == self && v.Address == j.Address() && !v.Standby })
+		if isVoter && (checked && announced || len(all) == 1 || j.Leads() != nil) {
 			return
 		}
 		known := j.candidates()
 		leader := j.log.Leader()
 		if leader != "" {
 			known = append([]string{leader}, known...)
-			var theirs agreement
-			if leader != j.Address() && !met && j.peers.Describe(j.ctx, leader, &theirs) == nil {
-				met = true
-				no := j.meets(leader, theirs)
-				if no != nil {
-					j.tell(leader, no)
-					j.fail(no)
+			var theirs peerInfo
+			if leader != j.Address() && !checked && j.peers.Describe(j.ctx, leader, &theirs) == nil {
+				checked = true
+				mismatch := j.checkProtocols(leader, theirs)
+				if mismatch != nil {
+					j.reportOwnRefusal(leader, mismatch)
+					j.fail(mismatch)
 					return
 				}
 			}
@@ -193,43 +193,43 @@ func (j *JobManager) announce() {
 			if address == j.Address() {
 				continue
 			}
-			err = j.peers.Apply(j.ctx, address, peer.Applicant{Node: self, Address: j.Address(), KeepsUp: j.log.KeepsUp(), Speaks: j.speaks, Cluster: j.log.Self().Cluster})
-			told = err == nil
-			if told {
+			err = j.peers.Apply(j.ctx, address, peer.Applicant{Node: self, Address: j.Address(), KeepsUp: j.log.KeepsUp(), Speaks: j.protocols, Cluster: j.log.Self().Cluster})
+			announced = err == nil
+			if announced {
 				break
 			}
 		}
-		if err != nil && err.Error() != said && !votes && j.ctx.Err() == nil {
-			said = err.Error()
+		if err != nil && err.Error() != lastWarning && !isVoter && j.ctx.Err() == nil {
+			lastWarning = err.Error()
 			j.opts.Log.Warn("this job manager is not let into the cluster yet", "err", err)
 		}
-		_ = clock.Rest(j.ctx, announceEvery)
+		_ = clock.Rest(j.ctx, announceInterval)
 	}
 }
 
-// versionWithin is how long a job manager has to say its version.
-const versionWithin = time.Second
+// versionTimeout is how long a job manager has to say its version.
+const versionTimeout = time.Second
 
 // JobManagers returns all job managers of the cluster, with the versions of those that answer.
 func (j *JobManager) JobManagers() ([]cluster.Voter, error) {
 	all, err := j.log.Voters()
-	ctx, cancel := context.WithTimeout(j.ctx, versionWithin)
+	ctx, cancel := context.WithTimeout(j.ctx, versionTimeout)
 	defer cancel()
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for i := range all {
 		switch v := &all[i]; {
 		case v.Address == j.Address():
 			v.Version = j.opts.Version
 		case !v.Missing:
-			asked.Go(func() {
-				var theirs agreement
+			wg.Go(func() {
+				var theirs peerInfo
 				if j.peers.Describe(ctx, v.Address, &theirs) == nil {
 					v.Version = theirs.Version
 				}
 			})
 		}
 	}
-	asked.Wait()
+	wg.Wait()
 	return all, err
 }
 
@@ -250,7 +250,7 @@ func (j *JobManager) RemoveJobManager(name string) error {
 	if err := j.log.Remove(all[i].Node); err != nil {
 		return err
 	}
-	if err := j.directory.forget(context.Background(), all[i].Node); err != nil { // j.ctx ends if this one was removed
+	if err := j.directory.remove(context.Background(), all[i].Node); err != nil { // j.ctx ends if this one was removed
 		j.opts.Log.Warn("the address of a removed job manager stays in the checkpoint store", "id", all[i].Node, "err", err)
 	}
 	return nil

@@ -96,12 +96,12 @@ func TestOwnJobManagerIsAsked(t *testing.T) {
 	}
 	defer j.Close()
 	for leader, want := range map[string]*JobManager{own.all[0].Address(): own.all[0], "": j} {
-		api := TaskManagerOptions{Keys: own.keys}.toAPI(func() string { return leader }, func() []string { return []string{j.Address()} }, own.addresses())
+		api := TaskManagerOptions{Keys: own.keys}.apiTransport(func() string { return leader }, func() []string { return []string{j.Address()} }, own.addresses())
 		resp, err := (&http.Client{Transport: api}).Get("http://cluster/cluster")
 		if err != nil {
 			t.Fatal(err)
 		}
-		var said agreement
+		var said peerInfo
 		if err := errors.Join(json.NewDecoder(resp.Body).Decode(&said), resp.Body.Close()); err != nil || said.Cluster != want.log.Self().Cluster {
 			t.Errorf("working for %q it asked cluster %s: %v", leader, said.Cluster, err)
 		}

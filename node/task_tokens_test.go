@@ -17,7 +17,7 @@ func TestTaskPassesOutliveTheSecret(t *testing.T) {
 	secrets := []string{"old"}
 	current := func() []string { return secrets }
 	keeper := &token.Keeper{Book: new(token.Book), Secret: "old", Secrets: current, Runs: func(string) bool { return true }}
-	node := newTaskPasses(current)
+	node := newTaskTokens(current)
 	api := node.renewing(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, err := keeper.Who(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")); err == nil {
 			io.WriteString(w, "accepted")
@@ -32,7 +32,7 @@ func TestTaskPassesOutliveTheSecret(t *testing.T) {
 	pass, elsewhere := keeper.Pass("", "here"), keeper.Pass("", "elsewhere")
 	forged := (&token.Keeper{Secret: "guessed"}).Pass("", "here")
 	for _, said := range []string{pass, forged} {
-		node.begin(control.RunTask{To: control.To{Job: "task"}, Env: map[string]string{"WEIR_TOKEN": said}})
+		node.register(control.RunTask{To: control.To{Job: "task"}, Env: map[string]string{"WEIR_TOKEN": said}})
 	}
 	for _, secrets = range [][]string{{"old", "new"}, {"new", "old"}, {"new"}} {
 		both := len(secrets) == 2
@@ -42,7 +42,7 @@ func TestTaskPassesOutliveTheSecret(t *testing.T) {
 			}
 		}
 	}
-	if node.end("task"); accepted(pass) {
+	if node.unregister("task"); accepted(pass) {
 		t.Error("the token of a task that has ended is still renewed")
 	}
 }

@@ -22,8 +22,8 @@ import (
 // token, whether they run here or on task managers that joined.
 func (c *Cluster) Serve(h http.Handler) { c.api.Store(&h) }
 
-// asked answers the processes of tasks.
-func (c *Cluster) asked(w http.ResponseWriter, r *http.Request) {
+// serveTaskRequest answers the processes of tasks.
+func (c *Cluster) serveTaskRequest(w http.ResponseWriter, r *http.Request) {
 	h := c.api.Load()
 	if h == nil {
 		api.Errorf(api.Unavailable, "this cluster answers no requests: start it with --listen").Write(w)
@@ -32,15 +32,15 @@ func (c *Cluster) asked(w http.ResponseWriter, r *http.Request) {
 	(*h).ServeHTTP(w, r)
 }
 
-// answerTasks answers those of task managers that joined, until the port is closed.
-func (c *Cluster) answerTasks() {
-	s := conns.HTTP(http.HandlerFunc(c.asked))
+// serveRemoteTasks answers those of task managers that joined, until the port is closed.
+func (c *Cluster) serveRemoteTasks() {
+	s := conns.HTTP(http.HandlerFunc(c.serveTaskRequest))
 	_ = s.Serve(c.port.Take(apiKind))
 }
 
-// toAPI is how a task manager reaches what users ask: through the job manager that it works for, else any that is known.
+// apiTransport is how a task manager reaches what users ask: through the job manager that it works for, else any that is known.
 // Another one may stand still, or be of another cluster by now.
-func (o TaskManagerOptions) toAPI(leader func() string, others func() []string, known []string) http.RoundTripper {
+func (o TaskManagerOptions) apiTransport(leader func() string, others func() []string, known []string) http.RoundTripper {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var errs []error
 		for _, address := range slices.Concat(strings.Fields(leader()), others(), known) {
@@ -55,8 +55,8 @@ func (o TaskManagerOptions) toAPI(leader func() string, others func() []string, 
 	return &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute}
 }
 
-// keeper is who gives out tokens by a log, to tasks too.
-func keeper(tokens *token.Book, log token.Log, secret string, secrets func() []string, runs *book.Book) *token.Keeper {
+// newTokenKeeper is who gives out tokens by a log, to tasks too.
+func newTokenKeeper(tokens *token.Book, log token.Log, secret string, secrets func() []string, runs *book.Book) *token.Keeper {
 	return &token.Keeper{Book: tokens, Log: log, Secret: secret, Secrets: secrets, Runs: func(task string) (is bool) {
 		var of book.Of
 		if json.Unmarshal([]byte(task), &of) == nil {
@@ -66,8 +66,8 @@ func keeper(tokens *token.Book, log token.Log, secret string, secrets func() []s
 	}}
 }
 
-// passes returns the token of a try, by which it may what its submitter may.
-func passes(k *token.Keeper) func(by string, of book.Of) string {
+// taskTokenIssuer returns the token of a try, by which it may what its submitter may.
+func taskTokenIssuer(k *token.Keeper) func(by string, of book.Of) string {
 	return func(by string, of book.Of) string {
 		text, err := json.Marshal(of)
 		if err != nil {
@@ -77,8 +77,8 @@ func passes(k *token.Keeper) func(by string, of book.Of) string {
 	}
 }
 
-// mayRun returns why the tasks that somebody submitted are not to run any more.
-func mayRun(k *token.Keeper) func(by string) error {
+// submitterCheck returns why the tasks that somebody submitted are not to run any more.
+func submitterCheck(k *token.Keeper) func(by string) error {
 	return func(by string) error {
 		who, err := k.Rights(by)
 		if err == nil && !who.Role.Allows(token.Submitter) {

@@ -52,9 +52,9 @@ func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, er
 	return differs, err
 }
 
-// older returns the live job of a submission's pipeline if that runs an older version of the
+// replacedJob returns the live job of a submission's pipeline if that runs an older version of the
 // same code, else nil.
-func (c *Cluster) older(ctx context.Context, s *jobmanager.Submission) *fsm.Job {
+func (c *Cluster) replacedJob(ctx context.Context, s *jobmanager.Submission) *fsm.Job {
 	old := c.Jobs.Live(s.Pipeline)
 	if old == nil || s.Restore != "" || len(s.State) > 0 || c.Queries.SameCode(ctx, s.PackHash, old.PackHash) ||
 		!c.packs.Replaces(old.Pack, s.Pack) {
@@ -63,8 +63,8 @@ func (c *Cluster) older(ctx context.Context, s *jobmanager.Submission) *fsm.Job 
 	return old
 }
 
-// inherited adds to the refusal of a parameter that it comes from the version before, if it does.
-func inherited(refusal error, old *fsm.Job, given map[string]string) error {
+// explainInheritedParameter adds to the refusal of a parameter that it comes from the version before, if it does.
+func explainInheritedParameter(refusal error, old *fsm.Job, given map[string]string) error {
 	if old == nil {
 		return refusal
 	}

@@ -21,22 +21,22 @@ func openStore(ctx context.Context, secrets *secret.Store, location string) (obj
 	return builtin.Openers().Open(ctx, location)
 }
 
-// markOf returns the object by which nodes know the store of a cluster from a folder of the same name on their own
+// markerKeyOf returns the object by which nodes know the store of a cluster from a folder of the same name on their own
 // machine, which an earlier cluster may have left.
-func markOf(log *cluster.Log) string {
+func markerKeyOf(log *cluster.Log) string {
 	id := log.Self().Cluster
 	if id != "" {
-		return sharedMark + "-" + id
+		return markerKey + "-" + id
 	}
-	return sharedMark
+	return markerKey
 }
 
-func putMark(ctx context.Context, store objstore.Store, mark string) error {
+func putMarker(ctx context.Context, store objstore.Store, mark string) error {
 	return store.Put(ctx, mark, strings.NewReader("a cluster of several processes keeps its checkpoints here\n"), -1)
 }
 
-// seeMark refuses a process, called who, whose store at a location is not the cluster's.
-func seeMark(ctx context.Context, store objstore.Store, mark, who, location string) error {
+// checkMarker refuses a process, called who, whose store at a location is not the cluster's.
+func checkMarker(ctx context.Context, store objstore.Store, mark, who, location string) error {
 	if _, err := store.Stat(ctx, mark); err != nil {
 		return fmt.Errorf("this %s does not see the cluster's checkpoints in %s: give the job managers --checkpoints that every node reaches, such as s3://bucket/path: %w", who, objstore.Redact(location), err)
 	}
@@ -52,18 +52,18 @@ func (j *JobManager) withStore(ctx context.Context, f func(objstore.Store) error
 	return errors.Join(f(store), store.Close())
 }
 
-// putMark writes the mark for a job manager that wants to join, and returns its name.
-func (j *JobManager) putMark(ctx context.Context) (string, error) {
-	mark := markOf(j.log)
-	return mark, j.withStore(ctx, func(s objstore.Store) error { return putMark(ctx, s, mark) })
+// putMarker writes the mark for a job manager that wants to join, and returns its name.
+func (j *JobManager) putMarker(ctx context.Context) (string, error) {
+	mark := markerKeyOf(j.log)
+	return mark, j.withStore(ctx, func(s objstore.Store) error { return putMarker(ctx, s, mark) })
 }
 
-// sharesStore refuses to join a job manager whose checkpoints this one would not find when it led.
-func (j *JobManager) sharesStore(ctx context.Context, address string) error {
+// checkSharedStore refuses to join a job manager whose checkpoints this one would not find when it led.
+func (j *JobManager) checkSharedStore(ctx context.Context, address string) error {
 	mark, err := j.peers.Mark(ctx, address)
 	if err != nil { // an older weir, or the store is away
 		j.opts.Log.Warn("it is not known whether this job manager sees the cluster's checkpoints", "err", err)
 		return nil
 	}
-	return j.withStore(ctx, func(s objstore.Store) error { return seeMark(ctx, s, mark, "job manager", j.opts.Checkpoints) })
+	return j.withStore(ctx, func(s objstore.Store) error { return checkMarker(ctx, s, mark, "job manager", j.opts.Checkpoints) })
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// state is what a cluster's log decides.
-type state struct {
+// raftState is what a cluster's log decides.
+type raftState struct {
 	machines  *cluster.Machines // all of the following
 	jobs      *jobmanager.Replica
 	tokens    *token.Book
@@ -20,9 +20,9 @@ type state struct {
 	schedules *book.Book
 }
 
-// newState returns that of a process that knows entries up to a version.
-func newState(known int) *state {
-	s := &state{jobs: jobmanager.NewReplica(), tokens: new(token.Book), level: cluster.NewLevel(known), schedules: book.New()}
+// newRaftState returns that of a process that knows entries up to a version.
+func newRaftState(known int) *raftState {
+	s := &raftState{jobs: jobmanager.NewReplica(), tokens: new(token.Book), level: cluster.NewLevel(known), schedules: book.New()}
 	s.machines = cluster.NewMachines(s.jobs)
 	s.machines.Add(token.Machine, s.tokens)
 	s.machines.Add(cluster.LevelMachine, s.level)
@@ -34,7 +34,7 @@ func newState(known int) *state {
 // Tokens returns who keeps the users' tokens. secret is the cluster's own; without one nobody
 // is asked for anything.
 func (c *Cluster) Tokens(secret string) *token.Keeper {
-	k := keeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
+	k := newTokenKeeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
 	k.Upgraded = func() error {
 		return c.versions.RequireLevel(context.Background(), control.Identities, "rotate tokens or use single sign-on")
 	}
@@ -43,7 +43,7 @@ func (c *Cluster) Tokens(secret string) *token.Keeper {
 
 // Tokens is as that of Cluster, on a job manager that need not lead. It is only for reading.
 func (j *JobManager) Tokens(secret string) *token.Keeper {
-	return keeper(j.state.tokens, j.log, secret, j.opts.ClusterSecrets, j.state.schedules)
+	return newTokenKeeper(j.state.tokens, j.log, secret, j.opts.ClusterSecrets, j.state.schedules)
 }
 
 // submitterOf returns the current identity of whoever is recorded as the submitter of a DAG.

@@ -43,7 +43,7 @@ func (s *Scheduler) ClearRun(ctx context.Context, dag string, request book.Clear
 		if err != nil {
 			return nil, fmt.Errorf("read the SQL of task %s: %w", task, err)
 		}
-		if onlyReplaces(string(script), dialects[task]) {
+		if isIdempotentScript(string(script), dialects[task]) {
 			request.Repeatable = append(request.Repeatable, task)
 		}
 	}
@@ -70,13 +70,13 @@ func (s *Scheduler) changeTasks(run string, command book.Command, dry bool) (_ [
 	return append([]string{}, tasks...), err
 }
 
-// onlyReplaces reports whether all statements of a script can be repeated.
-func onlyReplaces(script string, d syntax.Dialect) bool {
-	return !slices.ContainsFunc(syntax.Split(script, d), func(span syntax.Span) bool { return !repeatable(span.Of(script), d) })
+// isIdempotentScript reports whether all statements of a script can be repeated.
+func isIdempotentScript(script string, d syntax.Dialect) bool {
+	return !slices.ContainsFunc(syntax.Split(script, d), func(span syntax.Span) bool { return !isIdempotent(span.Of(script), d) })
 }
 
-// repeatable reports whether a statement is known to add nothing when it runs again.
-func repeatable(text string, d syntax.Dialect) bool {
+// isIdempotent reports whether a statement is known to add nothing when it runs again.
+func isIdempotent(text string, d syntax.Dialect) bool {
 	statement, err := syntax.Parse(text, d)
 	if err != nil {
 		return false

@@ -81,9 +81,9 @@ func TestRefusalsHaveNoKeys(t *testing.T) {
 	const at = "s3://bucket/x?secret_key=canary"
 	_, outside := driver.Locate("../t", at)
 	elsewhere := func(theirs, ours string) string {
-		return agreement{Checkpoints: ours}.conflict("jm1:6123", agreement{Checkpoints: theirs}).Error()
+		return peerInfo{Checkpoints: ours}.conflict("jm1:6123", peerInfo{Checkpoints: theirs}).Error()
 	}
-	for _, text := range []string{elsewhere(at, at+"2"), elsewhere(at, "/data"), elsewhere("/data", at), outside.Error(), seeMark(t.Context(), objstore.NewMem(nil), "m", "node", at).Error()} {
+	for _, text := range []string{elsewhere(at, at+"2"), elsewhere(at, "/data"), elsewhere("/data", at), outside.Error(), checkMarker(t.Context(), objstore.NewMem(nil), "m", "node", at).Error()} {
 		if strings.Contains(text, "canary") || !strings.Contains(text, "s3://bucket/x") {
 			t.Error(text)
 		}

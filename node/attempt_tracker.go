@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// hosted knows which attempts a node runs, and with which packs. It tells the recorder of job logs, and it is the
+// attemptTracker knows which attempts a node runs, and with which packs. It tells the recorder of job logs, and it is the
 // taskmanager.Loader of this process, so that it sees whose code runs here.
-type hosted struct {
+type attemptTracker struct {
 	loader *packs.Loader
 	logs   *joblog.Recorder
 
@@ -21,15 +21,15 @@ type hosted struct {
 	goCode   map[string]bool       // of each pack that was loaded here, whether it is a Go job
 }
 
-func newHosted(l *packs.Loader, logs *joblog.Recorder) *hosted {
-	return &hosted{loader: l, logs: logs, attempts: map[control.To]string{}, goCode: map[string]bool{}}
+func newAttemptTracker(l *packs.Loader, logs *joblog.Recorder) *attemptTracker {
+	return &attemptTracker{loader: l, logs: logs, attempts: map[control.To]string{}, goCode: map[string]bool{}}
 }
 
-func (h *hosted) prepare(d control.Deploy) {
+func (h *attemptTracker) prepare(d control.Deploy) {
 	h.logs.Describe(d.Job, joblog.Job{Folder: d.Log, Pipeline: d.Pipeline})
 }
 
-func (h *hosted) deploy(d control.Deploy) {
+func (h *attemptTracker) deploy(d control.Deploy) {
 	h.prepare(d)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -42,8 +42,8 @@ func (h *hosted) deploy(d control.Deploy) {
 	h.logs.InProcess(d.Job, h.goCode[d.Pack])
 }
 
-// stopped forgets an attempt. An older one may still run, if this one only had a head start on it.
-func (h *hosted) stopped(to control.To) {
+// remove forgets an attempt. An older one may still run, if this one only had a head start on it.
+func (h *attemptTracker) remove(to control.To) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.attempts, control.To{Job: to.Job, Attempt: to.Attempt})
@@ -55,8 +55,8 @@ func (h *hosted) stopped(to control.To) {
 	h.logs.Running(to.Job, false)
 }
 
-// packs returns the checksums of the packs that are in use.
-func (h *hosted) packs() map[string]bool {
+// packsInUse returns the checksums of the packs that are in use.
+func (h *attemptTracker) packsInUse() map[string]bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	used := map[string]bool{}
@@ -67,7 +67,7 @@ func (h *hosted) packs() map[string]bool {
 }
 
 // Load implements taskmanager.Loader.
-func (h *hosted) Load(name string, params map[string]string) (spi.Job, error) {
+func (h *attemptTracker) Load(name string, params map[string]string) (spi.Job, error) {
 	h.mu.Lock()
 	isGo, known := h.goCode[name]
 	h.mu.Unlock()

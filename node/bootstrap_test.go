@@ -60,7 +60,7 @@ func TestFirstLosesItsFolder(t *testing.T) {
 	defer func() { c.close() }()
 	list, cluster := c.addresses(), c.all[0].log.Self().Cluster
 	testenv.Eventually(t, "the store names all", func() bool {
-		lines, _ := os.ReadFile(filepath.Join(c.dir, "checkpoints", sharedManagers))
+		lines, _ := os.ReadFile(filepath.Join(c.dir, "checkpoints", jobManagersKey))
 		return len(strings.Fields(string(lines))) == 3
 	})
 	c.lose(0, "0")
@@ -77,7 +77,7 @@ func TestFirstLosesItsFolder(t *testing.T) {
 	c.join = list
 	c.refuses("0", "say weir nodes remove node-1 and start it again")
 	testenv.Eventually(t, "its name is taken out", func() bool { at, _ := c.leader(); return c.all[at].RemoveJobManager("node-1") == nil })
-	testenv.Eventually(t, "all know it", func() bool { return len(c.all[0].others())+len(c.all[1].others()) == 2 })
+	testenv.Eventually(t, "all know it", func() bool { return len(c.all[0].otherAddresses())+len(c.all[1].otherAddresses()) == 2 })
 	j, err := c.start("0", "")
 	if err != nil {
 		t.Fatal(err)
