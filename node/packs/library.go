@@ -15,13 +15,19 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file is the leader's side of the shared packs: it uploads them to the checkpoint store, and keeps the cleanup
-// from deleting one between its upload and the log entry that names it.
+// This file is the leader's side of packs, the files with the code of jobs. It uploads them to the checkpoint store,
+// from which other nodes fetch them, like Flink's BLOB server.
+//
+// The garbage collector deletes stored files that nothing refers to. Two rules protect a file between its upload and
+// the Raft log entry that refers to it:
+//   - In this process, the uploader holds BlockCleanup, and the collector runs only inside TryCleanup.
+//   - Another cluster on the same store cannot see that lock. So no file is deleted before it is KeptFor old, and an
+//     upload rewrites a copy that has reached half of that age.
 
 const (
 	// Folder is where the checkpoint store has the packs of a cluster.
 	Folder = "cluster/packs/"
-	// KeptFor is the least time for which a shared file stays after it was written, even if nothing names it.
+	// KeptFor is the minimum time for which a shared file stays after it was written, even if nothing refers to it.
 	KeptFor = 24 * time.Hour
 )
 
@@ -31,7 +37,7 @@ type Library struct {
 	Store       objstore.Store
 	Distributed bool // task managers of other processes may join
 
-	// uses is read-locked from the upload of a shared file until the log names it, and locked by a cleanup.
+	// uses is read-locked from the upload of a shared file until the log refers to it, and locked by a cleanup.
 	uses sync.RWMutex
 }
 
@@ -55,13 +61,15 @@ func (l *Library) Fetch(ctx context.Context, name string) (string, error) {
 	return l.fetch(ctx, l.Store, name)
 }
 
-// Publish is Share for a pack that a job is about to run. It first keeps the executable of weir that the pack needs.
+// Publish is Share for a pack that a job is about to run. It first saves a copy of the weir executable if the pack
+// needs it. kept is a path that Keep has returned.
 func (l *Library) Publish(ctx context.Context, kept string) error {
 	return errors.Join(l.Code.KeepHost(kept), l.Share(ctx, kept))
 }
 
-// Share puts a kept pack, and the weir that it was built for, where every task manager finds them. A single process
-// shares only flows and SQL jobs, for a recovery: they are small, and the state of an SQL job needs its plan.
+// Share uploads a pack, and the weir executables that plugins were built for, to the checkpoint store. A cluster of one
+// process uploads only flows and SQL jobs, for disaster recovery: they are small, and the state of an SQL job cannot be
+// restored without its plan.
 func (l *Library) Share(ctx context.Context, kept string) error {
 	if l.Linked[kept] != nil {
 		return nil
@@ -83,20 +91,19 @@ func (l *Library) Share(ctx context.Context, kept string) error {
 	return errors.Join(err, ShareWeirs(ctx, l.Store, l.Code.Dir))
 }
 
-// PutByChecksum stores an object whose key is the checksum of its content, unless it is there.
-// It looks first, because a server that refuses a second copy may reset the connection while
-// the body is still being sent, and then its answer is lost.
-//
-// An old copy is written again. Otherwise another cluster on this store could delete it before anything names it.
+// PutByChecksum stores an object whose key is the checksum of its content, unless a recent copy exists.
 func PutByChecksum(ctx context.Context, store objstore.Store, key string, body io.Reader, size int64) error {
+	// Check first, because a server that refuses a second copy may reset the connection while the body is still being
+	// sent, and then its answer is lost.
 	if info, err := store.Stat(ctx, key); err == nil {
 		if clock.Wall().Now().Sub(info.ModTime) < KeptFor/2 {
 			return nil
 		}
+		// Rewriting resets the age. Otherwise another cluster could delete the copy before anything refers to it.
 		return store.Put(ctx, key, body, size)
 	}
 	err := store.PutIfAbsent(ctx, key, body, size)
-	if errors.Is(err, objstore.ErrAmbiguous) {
+	if errors.Is(err, objstore.ErrAmbiguous) { // the outcome is unknown, but any object with this key is the right one
 		_, again := store.Stat(ctx, key)
 		if again == nil {
 			return nil
@@ -108,11 +115,11 @@ func PutByChecksum(ctx context.Context, store objstore.Store, key string, body i
 	return err
 }
 
-// WeirsFolder is where the store has executables of weir, by checksum: each runs the plugins
-// that were built for it, also on task managers that are newer.
+// WeirsFolder is where the store has weir executables, by checksum. A Go plugin loads only into the executable that it
+// was built for, so a newer task manager runs an older plugin with one of these.
 const WeirsFolder = "cluster/weir/"
 
-// ShareWeirs puts the executables that are kept in a folder where every node finds them.
+// ShareWeirs uploads the weir executables that are kept in a local folder to WeirsFolder.
 func ShareWeirs(ctx context.Context, store objstore.Store, dir string) error {
 	kept, err := pack.KeptWeirs(dir)
 	for sum, exe := range kept {
@@ -125,7 +132,8 @@ func ShareWeirs(ctx context.Context, store objstore.Store, dir string) error {
 	return err
 }
 
-// executableFetcher returns what brings an executable of weir from the store, for pack.Loader.
+// executableFetcher returns the function by which a pack.Loader downloads a weir executable. That function returns nil
+// without an error if the store has none with the checksum.
 func executableFetcher(store objstore.Store) func(sum string) (io.ReadCloser, error) {
 	return func(sum string) (io.ReadCloser, error) {
 		r, _, err := store.Get(context.Background(), WeirsFolder+sum)

@@ -17,9 +17,12 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file finds and opens the code of a job on one node. A job is either linked into the program and known by its
-// name, or it is a pack. The local file CHECKSUM.wj always has the code with that checksum: a copy that is damaged is
-// replaced or refused, and never run.
+// This file finds and opens the code of a job on one node, like Flink's BLOB cache. A job is either linked into the
+// program and known by its name, or it is a pack, a file with its code.
+//
+// A pack is stored as CHECKSUM.wj, and the Raft log records that checksum. Keep and fetch verify a copy before they
+// return it, and replace or refuse a damaged one. So whoever can write to the checkpoint store cannot make a node run
+// other code.
 
 // Build is a job's build function.
 type Build func(*stream.Graph) error
@@ -46,7 +49,7 @@ func (l *Loader) localPath(name string) string {
 	return filepath.Join(l.Dir, "packs", filepath.Base(name))
 }
 
-// Find returns the path of a pack.
+// Find returns the local path of a pack. After FetchFrom, it downloads a pack that is missing.
 func (l *Loader) Find(name string) (string, error) {
 	if l.remote == nil {
 		return l.existingPath(name), nil
@@ -54,7 +57,8 @@ func (l *Loader) Find(name string) (string, error) {
 	return l.remote(name)
 }
 
-// existingPath returns where a pack lies that may have been recorded before its folder was moved.
+// existingPath returns path, or the pack's place in the current data folder if path does not exist. The data folder may
+// have been moved since the path was recorded.
 func (l *Loader) existingPath(path string) string {
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
 		return l.localPath(path)
@@ -62,8 +66,8 @@ func (l *Loader) existingPath(path string) string {
 	return path
 }
 
-// Command returns the command of the process that a job needs for itself, nil for
-// what Load takes.
+// Command returns the command that starts the process of a job. It returns nil if Load can build the job in this
+// process.
 func (l *Loader) Command(name string) ([]string, error) {
 	if l.Linked[name] != nil {
 		return nil, nil
@@ -101,8 +105,8 @@ func (l *Loader) IsText(name string) bool {
 	return err != nil || m.IsText()
 }
 
-// Replaces reports whether the second pack holds other code of the job in the first, or the
-// first is one that this weir cannot load.
+// Replaces reports whether the second pack is an upgrade of the first. Both must be built from the same package, and
+// either their code differs or this program cannot load the first.
 func (l *Loader) Replaces(first, second string) bool {
 	first, err := l.Find(first)
 	if err != nil {
@@ -116,7 +120,8 @@ func (l *Loader) Replaces(first, second string) bool {
 	return old.Kind != now.Kind || !maps.Equal(old.Code, now.Code) || !l.Code.Loads(first, old)
 }
 
-// Describe builds the job of a submission, and notes its graph.
+// Describe builds the job of a submission, in a separate process if the job needs one. It sets the graph of the
+// submission, and the function that checks whether the job can restore some state.
 func (l *Loader) Describe(ctx context.Context, s *jobmanager.Submission) error {
 	command, err := l.Command(s.Pack)
 	if err != nil {
@@ -143,7 +148,8 @@ func (l *Loader) Describe(ctx context.Context, s *jobmanager.Submission) error {
 	return err
 }
 
-// Keep copies a pack to where restarts find it. A copy there that is damaged is replaced.
+// Keep copies a pack with the checksum sum into the data folder, where restarts find it, and returns the new path. An
+// existing copy is replaced if it is damaged.
 func (l *Loader) Keep(path, sum string) (string, error) {
 	l.pruner.markUsed(sum)
 	kept := l.localPath(sum + pack.Suffix)
@@ -161,8 +167,8 @@ func (l *Loader) Keep(path, sum string) (string, error) {
 	return kept, api.Wrap(api.Internal, pack.WriteWhole(kept, src, 0o600))
 }
 
-// fetch returns the copy here of a pack that a job manager keeps. It has the code whose checksum is its name, which
-// the log has decided on: whoever can write to the store cannot make a node run other code.
+// fetch returns the path of a verified local copy of a pack, which it downloads if necessary. Only the base name of
+// kept matters, because the path may be that of another machine.
 func (l *Loader) fetch(ctx context.Context, store objstore.Store, kept string) (string, error) {
 	name := filepath.Base(kept)
 	local, sum := l.localPath(name), ChecksumOf(name)
@@ -183,8 +189,7 @@ func (l *Loader) fetch(ctx context.Context, store objstore.Store, kept string) (
 	return local, nil
 }
 
-// Relocate returns where a pack lies that Keep returned, though the data folder may have
-// another path now.
+// Relocate returns the current path of a pack that Keep returned earlier, in case the data folder has been moved.
 func (l *Loader) Relocate(kept string) string {
 	local := l.localPath(kept)
 	if _, err := os.Stat(local); err != nil {

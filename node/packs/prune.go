@@ -18,29 +18,29 @@ import (
 // chosen. On a running node, a pack is deleted only if two passes in a row did not need it and nobody asked for it in
 // between, so a pack that is about to be opened stays.
 
-// UploadPattern is how packs in the folder packs are called that were uploaded and
-// not run yet (as for os.CreateTemp). They are removed after a day, and at a start.
+// UploadPattern is the name, as for os.CreateTemp, of packs that were uploaded and have not run yet. They are removed
+// after a day, and at a start.
 const UploadPattern = "upload-*" + pack.Suffix
 
 // PruneEvery is how often a node calls Prune.
 const PruneEvery = 5 * time.Minute
 
-// packFileName is the name of a kept pack or of its unpacked code: a checksum and what
-// kind of file it is.
+// packFileName matches the name of a pack, of its unpacked code or of a weir executable: a checksum and a suffix.
 var packFileName = regexp.MustCompile(`^([0-9a-f]{64})(\.wj|\.so|\.exe|\.host|\.weir)$`)
 
 // ChecksumOf returns the checksum of the pack that is kept under a path or a key.
 func ChecksumOf(kept string) string { return strings.TrimSuffix(filepath.Base(kept), pack.Suffix) }
 
-// PruneAtStart removes kept packs and unpacked code that no job names, and files that
-// a former process left half-done. It touches no name that is not weir's own, and
-// runs before a pack is opened; the lock on the Raft log keeps other processes out.
+// PruneAtStart removes the packs and unpacked code whose checksums are not in named, and the temporary files of an
+// earlier process. It must run before any pack is opened. The lock on the Raft log keeps other processes out.
 func PruneAtStart(dir string, named map[string]bool) error {
 	return removePacks(dir, named, func(fs.FileInfo) bool { return true })
 }
 
-// removePacks is PruneAtStart for those of the files that are due.
+// removePacks removes the files that no pack in named needs, if due also returns true for them.
 func removePacks(dir string, named map[string]bool, due func(fs.FileInfo) bool) error {
+	// A plugin needs its host, the weir executable that it was built for. If the pack does not say which that is,
+	// pack.Needed decides from the unpacked files.
 	hosts, unknown := map[string]bool{}, map[string]bool{}
 	for sum := range named {
 		if m, err := pack.Peek(filepath.Join(dir, "packs", sum+pack.Suffix)); err == nil && m.Host != "" {
@@ -70,19 +70,20 @@ func removePacks(dir string, named map[string]bool, due func(fs.FileInfo) bool) 
 	return errors.Join(errs...)
 }
 
-// Prune removes the local packs that are not named, by checksum, and were not needed at the last call either.
+// Prune removes the local packs whose checksums are not in named and that were not needed at the last call either. It
+// may add entries to named.
 func (l *Loader) Prune(named map[string]bool, now time.Time) error {
 	return l.pruner.pass(l.Dir, named, now)
 }
 
-// A pruner removes packs from the folder of a node that runs, and may be opening one. The zero value is ready.
+// A pruner removes packs from the folder of a running node, which may be opening one. The zero value is ready.
 type pruner struct {
 	mu     sync.Mutex      // held during a pass
 	used   map[string]bool // checksums of the packs that were asked for since the last pass
 	unused map[string]bool // names of the files that the last pass did not need
 }
 
-// markUsed keeps a pack that is about to be fetched or opened, for at least the time between two passes.
+// markUsed protects a pack that is about to be fetched or opened, for at least the time between two passes.
 func (p *pruner) markUsed(sum string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
