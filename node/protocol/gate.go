@@ -12,20 +12,28 @@ import (
 	"github.com/weirstream/weir/internal/control/remote"
 )
 
+// This file decides whether a feature may be used during a rolling upgrade. Each feature has the protocol version that
+// introduced it. A feature that adds entries to the Raft log needs the log's level, the newest version that all job
+// managers support, to be at least that. A feature that task managers execute also needs every task manager that has
+// joined to support it.
+//
+// The level only grows, so a check of it stays true. A check of the task managers covers only those that have joined at
+// that moment.
+
 // pollEvery is how often Await reads the level.
 const pollEvery = 100 * time.Millisecond
 
-// A Gate refuses a feature while the cluster has a node that is too old for it. In its errors, the parameter do
-// completes "cannot ...".
+// A Gate refuses a feature while the cluster has a node that is too old for it. The parameter do of its methods is a
+// verb phrase for the error message, such as "mark tasks".
 type Gate struct {
-	Level   func() int             // of the Raft log
+	Level   func() int             // returns the level of the Raft log
 	Members func() []remote.Member // the task managers that have joined
 	// Patience is how long a new leader may take to raise the level.
 	Patience time.Duration
 }
 
-// Await gives a cluster that has just started the time to raise its log to a level. If an older job manager
-// prevents that, it returns all the same, and the command that needs the level is refused.
+// Await waits for at most Patience until the log has reached a level, because a cluster that has just started needs a
+// moment to raise it. The caller must check the level afterwards.
 func (g Gate) Await(ctx context.Context, level int) {
 	for range g.Patience / pollEvery {
 		if g.Level() >= level || clock.Sleep(ctx, clock.Wall(), pollEvery) != nil {
@@ -76,7 +84,8 @@ func (g Gate) Common() int {
 	return version
 }
 
-// DropLayouts removes from a graph the parts of state layouts that older job managers could not record.
+// DropLayouts removes the descriptions of state layouts from a graph, as far as older job managers could not record
+// them. The layouts came with version control.Recovery, and their SQL keys with control.SQLKeys.
 func (g Gate) DropLayouts(ctx context.Context, graph *dataflow.Graph) {
 	if !slices.ContainsFunc(graph.Operators, func(op dataflow.Operator) bool { return op.Layout != nil }) {
 		return
@@ -90,7 +99,7 @@ func (g Gate) DropLayouts(ctx context.Context, graph *dataflow.Graph) {
 		case g.Level() < control.Recovery:
 			op.Layout = nil
 		case op.Layout != nil:
-			op.Layout = new(*op.Layout)
+			op.Layout = new(*op.Layout) // a copy, so that other holders of the layout are not affected
 			op.Layout.SQLKey = nil
 		}
 	}
