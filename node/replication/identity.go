@@ -17,7 +17,7 @@ import (
 )
 
 // This file adds the identity of the cluster to the settings of each deployment that reads a database. Two clusters
-// that run the same file must not share a replication slot or a server id.
+// that run the same job must not share a PostgreSQL replication slot or a MySQL server id.
 //
 //	cluster.id             is empty in a cluster of one process, and is new after a recovery
 //	cluster.store          stands for the checkpoint store, and so outlasts a recovery and weir dev --fresh
@@ -26,7 +26,7 @@ import (
 // An Identity has the settings that tell one cluster from another.
 type Identity map[string]string
 
-// NewIdentity returns that of a cluster with an id and the location of a checkpoint store.
+// NewIdentity returns the identity of a cluster, given its id and the location of its checkpoint store.
 func NewIdentity(cluster, store string) Identity {
 	return Identity{"cluster.id": cluster, "cluster.store": storeID(store)}
 }
@@ -53,8 +53,9 @@ func ReadsDatabase(op dataflow.Operator) bool {
 func storeID(location string) string {
 	options, _ := objstore.PublicOptions(location)
 	at, server := datasets.Normalize(datasets.WithoutAccess(location)), options.Get("endpoint")+options.Get("account")
+	// The same local path on two machines means two stores.
 	if !strings.Contains(at, "://") {
-		server, _ = os.Hostname() // without one, the path alone identifies the folder
+		server, _ = os.Hostname() // without a host name, the path alone identifies the folder
 	}
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(server+" "+at)))
 }

@@ -19,14 +19,17 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file drops the replication slots that running jobs have given up with the user's consent. A slot is dropped only
-// after the job has committed a checkpoint of its current version, and while it has no pinned checkpoint. Before that,
-// a restore could still need the slot.
+// This file drops the replication slots that running jobs have given up with the user's consent, for example by taking
+// a new snapshot. An unused slot makes its database retain its log without limit. One goroutine on the leader polls the
+// jobs, and asks the source drivers to drop such slots.
+//
+// A slot is dropped only after the job has committed a checkpoint of its current version, and while it has no pinned
+// checkpoint. Before that, a restore could still need the slot. A failed attempt is retried.
 
 const (
 	releaseTimeout = 20 * time.Second // for the databases of one version of a job
 	pollInterval   = time.Second
-	retryPolls     = 30 // looks until a release that has failed is repeated
+	retryPolls     = 30 // a failed release is retried after this many polls
 )
 
 // A slotReleaser is a source driver whose server retains its log for each source.
@@ -60,11 +63,11 @@ type slotCleaner struct {
 	pipelines map[dataflow.Pipeline]*pipelineSlots
 }
 
-// A pipelineSlots is a pipeline that reads a database, or did.
+// pipelineSlots is the state for a pipeline that reads a database, or did so earlier.
 type pipelineSlots struct {
-	last     *fsm.Job
+	last     *fsm.Job       // the newest version of the job that was seen
 	pending  []*fsm.Job     // the versions whose databases may have unused slots
-	examined dataflow.Epoch // the checkpoint at which they were last tried
+	examined dataflow.Epoch // the committed checkpoint at the last try
 }
 
 // ReleaseSlots drops unused slots in the background until stop is called.
@@ -83,11 +86,14 @@ func ReleaseSlots(o Options) (stop func()) {
 	})
 }
 
+// sameVersion reports whether two jobs have the same code, settings and parameters.
 func sameVersion(a, b *fsm.Job) bool {
 	return a != nil && b != nil && a.PackHash == b.PackHash && maps.Equal(a.Settings, b.Settings) &&
 		maps.Equal(a.Params, b.Params)
 }
 
+// checkPipeline drops the unused slots of one pipeline, if that is safe now. Without retry, it tries at most once per
+// committed checkpoint.
 func (s slotCleaner) checkPipeline(ctx context.Context, status jobmanager.Status, retry bool) {
 	j, u := s.Jobs.Live(status.Pipeline), s.pipelines[status.Pipeline]
 	if j == nil || j.ID != status.ID || u == nil && !slices.ContainsFunc(j.Graph.Operators, ReadsDatabase) {
@@ -97,6 +103,7 @@ func (s slotCleaner) checkPipeline(ctx context.Context, status jobmanager.Status
 		u = &pipelineSlots{last: j, pending: []*fsm.Job{j}}
 		s.pipelines[j.Pipeline] = u
 	}
+	// The old version may have read a database that the new one does not, so both are examined.
 	if !sameVersion(u.last, j) {
 		u.last, u.pending, u.examined = j, append(u.pending, u.last, j), 0
 	}
@@ -111,6 +118,7 @@ func (s slotCleaner) checkPipeline(ctx context.Context, status jobmanager.Status
 	u.pending = slices.DeleteFunc(slices.Compact(u.pending), func(version *fsm.Job) bool {
 		err := s.release(ctx, version, j)
 		if err != nil && !errors.Is(err, errVersionChanged) && ctx.Err() == nil {
+			// The largest epoch postpones the next try until the periodic retry.
 			u.examined = ^dataflow.Epoch(0)
 			s.Datasets.Log.Warn("unused replication slots were not dropped; this is retried",
 				"job", j.ID, "err", s.Datasets.Secrets.HideError(err))
@@ -137,7 +145,7 @@ func (s slotCleaner) releasedSources(ctx context.Context, j *fsm.Job) (names []s
 	return append(names, former...), err
 }
 
-// release drops the released slots in the databases of a version that the live job does not read.
+// release drops the slots that the live job has given up, in the databases that one of its versions reads.
 func (s slotCleaner) release(ctx context.Context, version, live *fsm.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
@@ -145,6 +153,7 @@ func (s slotCleaner) release(ctx context.Context, version, live *fsm.Job) error 
 	if err != nil || former == nil {
 		return err
 	}
+	// The driver asks which sources are in use. If the job was upgraded meanwhile, the answer would be outdated.
 	current := func() ([]spi.Env, error) {
 		if !sameVersion(live, s.Jobs.Live(live.Pipeline)) {
 			return nil, errVersionChanged
