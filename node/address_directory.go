@@ -13,17 +13,22 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 )
 
-// addressesPrefix is where each job manager writes its address when it starts, as CLUSTER/NODE. Unlike sharedManagers,
-// this needs no leader, so the nodes of a cluster find each other even if all addresses have changed.
+// This file lets nodes find the job managers through the checkpoint store. Each job manager writes its address there
+// when it starts, and a node reads all addresses while it knows no leader. This needs no leader, so the nodes of a
+// cluster find each other even if all their addresses have changed. Flink uses ZooKeeper or Kubernetes for this.
+//
+// The addresses are only hints. They may be outdated, and a failure of the store never stops a node.
+
+// addressesPrefix is the folder of the addresses, which has an object CLUSTER/NODE for each job manager.
 const addressesPrefix = "cluster/addresses/"
 
 const (
 	directoryPollInterval = time.Second
-	maxAddresses          = 100 // that are read
+	maxAddresses          = 100 // the most that are read
 )
 
-// A addressDirectory has the addresses that the job managers of one cluster have written to the checkpoint store. They are
-// hints. It is safe for concurrent use, and its zero value knows no cluster.
+// An addressDirectory has the addresses that the job managers of one cluster have written to the checkpoint store. It
+// is safe for concurrent use, and does nothing before setLocation is called.
 type addressDirectory struct {
 	location atomic.Pointer[directoryLocation]
 	found    atomic.Pointer[[]string]
@@ -35,12 +40,12 @@ type directoryLocation struct {
 	prefix      string
 }
 
-// setLocation says where the addresses of a cluster are.
+// setLocation sets the checkpoint store and the id of the cluster.
 func (d *addressDirectory) setLocation(secrets *secret.Store, checkpoints, cluster string) {
 	d.location.Store(&directoryLocation{secrets, checkpoints, addressesPrefix + cluster + "/"})
 }
 
-// addresses returns those that were read last. It never waits for the store.
+// addresses returns the addresses that were read last. It never waits for the store.
 func (d *addressDirectory) addresses() []string {
 	found := d.found.Load()
 	if found != nil {
@@ -49,6 +54,7 @@ func (d *addressDirectory) addresses() []string {
 	return nil
 }
 
+// withStore opens the checkpoint store for one call of f. It does nothing if the location is not known yet.
 func (d *addressDirectory) withStore(ctx context.Context, f func(ctx context.Context, s objstore.Store, prefix string) error) error {
 	location := d.location.Load()
 	if location == nil {
@@ -69,7 +75,8 @@ func (d *addressDirectory) publish(ctx context.Context, node, address string) {
 		return s.Put(ctx, prefix+node, strings.NewReader(address+"\n"), -1)
 	}
 	write := func() error { return d.withStore(ctx, put) }
-	_ = retry.Every(requestTimeout).Do(ctx, clock.Wall(), retry.Always, write) // checkpoints report a store that fails
+	// The error is not logged, because checkpoints already report a store that fails.
+	_ = retry.Every(requestTimeout).Do(ctx, clock.Wall(), retry.Always, write)
 }
 
 // remove deletes the address of a node.
@@ -77,11 +84,11 @@ func (d *addressDirectory) remove(ctx context.Context, node string) error {
 	return d.withStore(ctx, func(ctx context.Context, s objstore.Store, prefix string) error { return s.Delete(ctx, prefix+node) })
 }
 
-// watch reads the addresses for as long as this node knows no leader, until ctx is done.
+// watch polls the addresses whenever this node knows no leader, until ctx is done.
 func (d *addressDirectory) watch(ctx context.Context, leader func() string) {
 	for clock.Rest(ctx, directoryPollInterval) == nil {
 		if leader() == "" {
-			_ = d.withStore(ctx, d.read) // there are other ways to find the job managers, and this one is tried again
+			_ = d.withStore(ctx, d.read) // the next poll retries, and there are other ways to find the job managers
 		}
 	}
 }

@@ -27,15 +27,26 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// An agent runs subtasks, in this process and in worker processes of its own. It is the
-// control.Link down to all of them.
+// This file has the agent, the part of a node that executes what the job manager deploys. It corresponds to Flink's
+// TaskExecutor. A task manager process has one, and so does a job manager with slots of its own.
+//
+//	job manager <-> agent <-> the taskmanager.Manager in this process
+//	                      <-> worker processes, for jobs that need a process of their own
+//	                      <-> the processes of DAG tasks
+//
+// Every control message passes through the agent, which keeps three invariants:
+//   - A message from the leader of an outdated term is dropped (fencing).
+//   - References to secrets are resolved here, so the job manager does not have to send their values.
+//   - The values of secrets are removed from the reasons, reports and samples that go to the job manager.
+
+// An agent runs subtasks in this process and in its worker processes. It is the control.Link to all of them.
 type agent struct {
 	*process.Workers
 	tm                   *taskmanager.Manager
 	tasks                *process.Tasks
-	cancelFormerDeletion func() bool // what the one before tm left
-	formerStateDir       string      // the folder of that
-	up                   control.Link
+	cancelFormerDeletion func() bool  // stops the timer that deletes formerStateDir
+	formerStateDir       string       // the local state of the previous task manager, whose files may be reused
+	up                   control.Link // to the job manager
 
 	airflow  *supervisor.Supervisor
 	attempts *attemptTracker
@@ -43,17 +54,17 @@ type agent struct {
 
 	mu     sync.Mutex
 	ledger attempt.Ledger // guarded by mu
-	closed bool           // likewise
+	closed bool           // guarded by mu
 
 	secrets        *secret.Store
 	resolver       *secretResolver
-	unshareSecrets func() // ends secrets.Share
+	unshareSecrets func() // undoes secrets.Share
 	taskTokens     *taskTokens
-	dir            string // of all that it keeps
+	dir            string // the data folder of the node
 }
 
-// startAgent starts one in opts.Dir. node names it in the cluster, in the names of objects
-// that it writes too; rows carries the rows of other task managers, nil if there are none.
+// startAgent starts an agent in opts.Dir. node is its name in the cluster, which is also part of the names of the
+// objects that it writes. rows is the network exchange with other task managers, or nil if there are none.
 func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loader, rows *exchange.Hub, up control.Link) (*agent, error) {
 	if opts.command == nil {
 		opts.command = jobs.Command
@@ -70,6 +81,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 		return nil, err
 	}
 	settings["node.task_user"] = opts.taskUser
+	// Worker processes exchange rows with other nodes through this node's hub.
 	var relayRows func(control.To, *net.UnixConn)
 	if rows != nil {
 		relayRows = func(to control.To, c *net.UnixConn) { rows.RelayFor(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
@@ -79,6 +91,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 		return nil, err
 	}
 	state := filepath.Join(opts.Dir, "state")
+	// A new task manager wipes its state folder, so the old one is moved away first.
 	former, cancelDeletion, err := process.SetAside(state)
 	if err != nil {
 		a.Workers.Close()
@@ -98,7 +111,8 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	a.Attach(a.tm)
 	a.unshareSecrets = a.secrets.Share()
 	lake := settings["lake.root"]
-	if err := makeAbsolute(&lake); err != nil { // processes run elsewhere
+	// The processes of tasks have other working directories.
+	if err := makeAbsolute(&lake); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
 	if a.airflow, err = supervisor.New(supervisor.Options{
@@ -115,19 +129,20 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	return a, nil
 }
 
-// Send implements control.Link.
+// Send implements control.Link. It receives the messages of the job manager.
 func (a *agent) Send(m control.Message) {
 	a.mu.Lock()
 	m = a.ledger.Down(m)
 	a.mu.Unlock()
 	var err error
 	switch m := m.(type) {
-	case nil:
+	case nil: // the ledger has dropped a message of an outdated term
 	case control.FlushLog:
 		go a.flushLog(m)
 	case control.Deploy:
 		a.attempts.deploy(m)
 		if m, err = a.resolver.resolve(m); err != nil {
+			// Unfit means that the failure is specific to this node. Another one may have the secret.
 			upstreamLink{a}.Send(control.Failed{To: m.To, Reason: err.Error(), Unfit: true})
 			return
 		}
@@ -150,7 +165,7 @@ func (a *agent) Send(m control.Message) {
 	}
 }
 
-// flushLog answers when the lines of a job are in the store.
+// flushLog uploads the buffered log lines of a job to the checkpoint store, and then replies.
 func (a *agent) flushLog(m control.FlushLog) {
 	ctx, cancel := context.WithTimeout(context.Background(), diagnostics.FlushWithin)
 	defer cancel()
@@ -161,7 +176,7 @@ func (a *agent) flushLog(m control.FlushLog) {
 	upstreamLink{a}.Send(answer)
 }
 
-// upstreamLink is the way to the job manager.
+// upstreamLink carries messages from the subtasks and tasks of an agent to the job manager.
 type upstreamLink struct{ a *agent }
 
 func (u upstreamLink) Send(m control.Message) {
@@ -175,7 +190,7 @@ func (u upstreamLink) Send(m control.Message) {
 	u.a.up.Send(m)
 }
 
-// Running says what runs here, to a job manager that did not deploy it.
+// Running returns the messages that describe the attempts on this node, so that a new leader can adopt them.
 func (a *agent) Running() []control.Message {
 	a.mu.Lock()
 	defer a.mu.Unlock()

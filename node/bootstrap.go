@@ -18,21 +18,34 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// A job manager with an empty folder joins a cluster or begins one. The folder may be empty because it was lost, and
-// two clusters with one checkpoint store would run the same pipelines. So none begins where another may be at work.
+// This file decides what a job manager with an empty data folder does: it joins an existing cluster, or it bootstraps a
+// new one. The folder may be empty because its disk was lost, and two clusters on one checkpoint store would run the
+// same pipelines twice. So a job manager must not bootstrap while another cluster may be using the store.
+//
+//  1. If --join starts with another address, it joins. All job managers may be given the same list, and only the first
+//     one in it may bootstrap.
+//  2. If another job manager in the list belongs to a cluster, it joins.
+//  3. Otherwise it waits until it knows that no cluster has used the store, or that all the others have empty folders
+//     too. It fails after joinTimeout. It skips this step if --join names no others.
+//  4. It bootstraps, unless a job manager that is listed in the store answers and still uses that store.
+//
+// Before it joins, it checks that it could lead that cluster: the clocks, protocol versions, settings and checkpoint
+// store must match.
 
 const (
-	// bootstrapKind is what a port takes while its job manager has no log yet.
+	// bootstrapKind is a kind of connection that the port accepts only while its job manager has no Raft log.
 	bootstrapKind = "new"
-	// jobManagersKey is the object that has the addresses of all job managers, a line each.
+	// jobManagersKey is the object in the checkpoint store with the addresses of all job managers, one per line.
 	jobManagersKey = "cluster/jobmanagers"
 
-	requestTimeout    = 5 * time.Second // for a job manager or the store, of which no answer is needed
+	requestTimeout    = 5 * time.Second // for a request to a job manager or the store that may stay unanswered
 	joinRetryInterval = 200 * time.Millisecond
 )
 
-// joinOrBootstrap is cluster.LogOptions.Join.
+// joinOrBootstrap implements cluster.LogOptions.Join. It returns the id of the cluster to join, or "" to bootstrap a
+// new one.
 func (j *JobManager) joinOrBootstrap(ctx context.Context) (cluster string, err error) {
+	// Accepting these connections tells other job managers that this one has no log. See allBootstrapping.
 	l := j.port.Take(bootstrapKind)
 	defer l.Close()
 	go func() {
@@ -41,7 +54,7 @@ func (j *JobManager) joinOrBootstrap(ctx context.Context) (cluster string, err e
 		}
 	}()
 	join := j.opts.Join
-	if len(join) > 0 && join[0] != j.Address() { // who is first in the list that all have begins
+	if len(join) > 0 && join[0] != j.Address() { // only the first in the list may bootstrap
 		return j.negotiateJoin(ctx)
 	}
 	others := j.withoutSelf(j.opts.Join)
@@ -71,15 +84,16 @@ func (j *JobManager) withoutSelf(all []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(a string) bool { return a == j.Address() })
 }
 
-// describeReachable returns what those at the addresses say that belong to a cluster.
+// describeReachable returns the descriptions of the job managers at the addresses that belong to a cluster.
 func (j *JobManager) describeReachable(ctx context.Context, addresses []string) map[string]peerInfo {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	answers, _ := j.describeAll(ctx, addresses) // one that does not answer is not known to belong to any
+	answers, _ := j.describeAll(ctx, addresses) // one that does not answer is not known to belong to a cluster
 	return answers
 }
 
-// describeAll returns the answers of the job managers at the addresses, and why others gave none.
+// describeAll asks the job managers at the addresses concurrently to describe themselves. It returns the answers by
+// address, and the errors of the other requests.
 func (j *JobManager) describeAll(ctx context.Context, addresses []string) (_ map[string]peerInfo, unanswered error) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -100,7 +114,7 @@ func (j *JobManager) describeAll(ctx context.Context, addresses []string) (_ map
 	return answers, unanswered
 }
 
-// allBootstrapping reports whether all at the addresses say that they have no log either.
+// allBootstrapping reports whether all job managers at the addresses are reachable and have no Raft log either.
 func (j *JobManager) allBootstrapping(ctx context.Context, addresses []string) bool {
 	return !slices.ContainsFunc(addresses, func(address string) bool {
 		c, err := j.port.Dial(ctx, address, bootstrapKind)
@@ -111,7 +125,8 @@ func (j *JobManager) allBootstrapping(ctx context.Context, addresses []string) b
 	})
 }
 
-// isStoreUnused reports whether the checkpoint store says that no cluster has had it.
+// isStoreUnused reports whether it is certain that no distributed cluster has used the checkpoint store. It returns
+// false if the store fails.
 func (j *JobManager) isStoreUnused(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -121,12 +136,13 @@ func (j *JobManager) isStoreUnused(ctx context.Context) bool {
 	}), objstore.ErrNotFound)
 }
 
-// checkNoLiveCluster refuses to begin a cluster if a job manager that the checkpoint store names has that still.
+// checkNoLiveCluster returns an error if a job manager that is listed in the checkpoint store still uses that store.
 func (j *JobManager) checkNoLiveCluster(ctx context.Context) error {
 	storeCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var lines []byte
-	_ = j.withStore(storeCtx, func(s objstore.Store) error { // a store that is away stops no start: it is waited for later
+	// An unavailable store does not prevent the start. The job manager waits for it later.
+	_ = j.withStore(storeCtx, func(s objstore.Store) error {
 		r, _, err := s.Get(storeCtx, jobManagersKey)
 		if err != nil {
 			return err
@@ -142,29 +158,29 @@ func (j *JobManager) checkNoLiveCluster(ctx context.Context) error {
 				j.opts.Dir, address, objstore.Redact(j.opts.Checkpoints))
 		}
 	}
-	return ctx.Err() // an interrupted start has not waited for their answers
+	return ctx.Err() // an interrupted check has not waited for the answers, so it proves nothing
 }
 
-// publishJobManagers keeps sharedManagers up to date while this job manager leads.
+// publishJobManagers keeps the object jobManagersKey up to date while this job manager leads.
 func (j *JobManager) publishJobManagers() {
 	for published := ""; clock.Rest(j.ctx, announceInterval) == nil; {
 		all, err := j.log.Voters()
 		if j.Leads() == nil || err != nil {
-			published = ""
+			published = "" // another leader may overwrite the object
 			continue
 		}
 		lines := strings.Join(addresses(all), "\n") + "\n"
 		if lines != published && j.withStore(j.ctx, func(s objstore.Store) error { return s.Put(j.ctx, jobManagersKey, strings.NewReader(lines), -1) }) == nil {
-			published = lines // else its checkpoints say what is wrong with the store
+			published = lines // a failed write is retried, and checkpoints report what is wrong with the store
 		}
 	}
 }
 
-// joinTimeout is how long those who are to be joined may be starting still.
+// joinTimeout is how long a new job manager waits for the ones in --join, which may still be starting.
 const joinTimeout = time.Minute
 
-// negotiateJoin asks the cluster that is to be joined who it is, and refuses to join one that would
-// not go on in the same way when this job manager led it.
+// negotiateJoin returns the id of the cluster that --join names. It returns an error if that cluster would behave
+// differently with this job manager as its leader.
 func (j *JobManager) negotiateJoin(ctx context.Context) (cluster string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
@@ -185,6 +201,7 @@ func (j *JobManager) negotiateJoin(ctx context.Context) (cluster string, err err
 			errs = append(errs, describeErr)
 		}
 		roundErr := errors.Join(errs...)
+		// After the timeout, the errors of the previous round say more than "deadline exceeded".
 		if ctx.Err() == nil || err == nil {
 			err = roundErr
 		}
@@ -194,11 +211,12 @@ func (j *JobManager) negotiateJoin(ctx context.Context) (cluster string, err err
 	}
 }
 
+// isRefused reports whether another node has rejected a connection, as opposed to being unreachable.
 func isRefused(err error) bool {
 	return errors.As(err, new(*cluster.RefusedError))
 }
 
-// checkCompatible says why a job manager with an empty folder cannot join the one at an address.
+// checkCompatible returns why a job manager with an empty folder cannot join the one at an address, or nil.
 func (j *JobManager) checkCompatible(address string, theirs peerInfo) error {
 	o := &j.opts
 	skew := remote.ClocksApart(theirs.Now, clock.Wall().Now())
@@ -207,7 +225,8 @@ func (j *JobManager) checkCompatible(address string, theirs peerInfo) error {
 		return fmt.Errorf("the clock of the job manager at %s is %s the one here: set both by the same time server (NTP)", address, skew)
 	case j.checkProtocols(address, theirs) != nil:
 		return j.checkProtocols(address, theirs)
-	case theirs.Members[j.Address()] != "": // it would vote in that one's name, without what that one has promised
+	// It would vote in the name of that member, without the Raft state that records its earlier votes and entries.
+	case theirs.Members[j.Address()] != "":
 		return fmt.Errorf("%s is the address of job manager %s, but the folder %s is empty: give it its folder; if that is lost, say weir nodes remove %[2]s and start it again", j.Address(), theirs.Members[j.Address()], o.Dir)
 	}
 	return j.configuredInfo().conflict(address, theirs)

@@ -50,62 +50,70 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// This file has the options of a node, and Cluster, which holds the parts of a leader. Start runs a whole cluster in
-// one process. leader.go builds the parts, and submission.go has the requests for jobs.
+// This file has the options of a node, and Cluster, which holds the components of the leading job manager for one Raft
+// term. A Cluster is comparable to Flink's Dispatcher and ResourceManager together. leader.go builds the components,
+// and submission.go handles requests for jobs.
+//
+// Start runs a whole cluster in one process, like Flink's MiniCluster. With several job managers, jobmanager.go creates
+// a new Cluster after each election. Closing a Cluster never cancels a job: the next leader resumes it.
 
-// Options configures a Cluster. A zero field means its default.
+// Options configures a Cluster. A zero field means its default, which the comments give after a semicolon.
 type Options struct {
 	Dir          string            // for the Raft log, packs and local state; required
 	Checkpoints  string            // folder or URL; Dir/checkpoints
 	Lake         string            // folder or URL of tables; Dir/lake
-	Slots        int               // 6; negative: none here, for task managers that join
-	StateBudget  int64             // bytes for all keyed subtasks, also those in worker processes of static packs; DefaultStateBudget
-	KeepJobs     int               // jobs that are over to remember, the newest; 50; negative: all
-	KeepDropped  time.Duration     // after which files of tables that were dropped are deleted; 30 days
-	KeepRuns     time.Duration     // for which ended runs of DAGs stay in the run history; 90 days
-	KeepRunBytes int64             // of the run history with its logs; 10 GiB
+	Slots        int               // of this process; 6. Negative means none
+	StateBudget  int64             // bytes for all keyed state, also in workers; DefaultStateBudget
+	KeepJobs     int               // how many ended jobs are remembered; 50. Negative means all
+	KeepDropped  time.Duration     // how long the files of dropped tables are retained; 30 days
+	KeepRuns     time.Duration     // how long ended DAG runs stay in the run history; 90 days
+	KeepRunBytes int64             // the size limit of the run history with its logs; 10 GiB
 	Settings     map[string]string // named connections
 	Jobs         map[string]Build  // jobs linked into this process, by name
-	Connectors   *spec.Registry    // of jobs that run in this process; Weir's own
-	Apart        []string          // command that runs RunPlugin(FILE, ARGUMENTS), for plugins that this process cannot open beside others; may be nil
-	Log          *slog.Logger
-	Signers      []string      // keys, as weir key new prints them, one of which must have signed a pack; none: any pack runs
-	Secrets      *secret.Store // what parameters and settings name as secret:NAME and env:NAME; files of /run/secrets
+	Connectors   *spec.Registry    // for jobs that run in this process; the built-in ones
+	// Apart is the command that calls RunPlugin(FILE, ARGUMENTS) in a separate process. It runs the plugins that this
+	// process cannot open together with others. It may be nil.
+	Apart []string
+	Log   *slog.Logger
+	// Signers are the trusted public keys, as weir key new prints them. One of them must have signed a pack. Without
+	// any, every pack may run.
+	Signers []string
+	Secrets *secret.Store // resolves secret:NAME and env:NAME in parameters and settings; reads /run/secrets
 
-	JobLogs *joblog.Recorder // that Log already writes to; nil: one is put in front of Log
+	JobLogs *joblog.Recorder // the recorder that Log already writes to; a new one that wraps Log
 
-	Secret string // of the cluster, whose users have tokens; "": nobody is asked who he is
+	Secret string // the cluster secret. If it is empty, users are not authenticated
 	// ClusterSecrets returns the secrets that are accepted in place of Secret while it is rotated. The first is the one
 	// to use. It is nil if Secret never changes.
 	ClusterSecrets func() []string
 
-	CheckpointInterval time.Duration // of jobs that do not say; 10s
+	CheckpointInterval time.Duration // for jobs that set none; 10s
 
-	// TaskManagers is the address where task managers of other processes join
-	// (RunTaskManager); empty: none do.
+	// TaskManagers is the address at which task managers of other processes join (see RunTaskManager). If it is empty,
+	// none can join.
 	TaskManagers string
-	Lease        time.Duration // after which one that is silent is lost, and stops what it runs; 8s
-	StayPut      bool          // running jobs do not spread over those that join
+	Lease        time.Duration // a task manager that is silent for this long is lost, and stops its subtasks; 8s
+	StayPut      bool          // do not rebalance running jobs onto task managers that join
 	Build        string        // checksum of this binary
 	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
 	ViewClock func() time.Time
-	Version   string // of this binary, for people
+	Version   string // the version of this binary, for display
 
 	// UnpackAirflow is Unpack of the optional package schedule/airflow/sdk, without which tasks that need Airflow's SDK
 	// fail. The command weir and package local set it.
 	UnpackAirflow func(dir string) error
 
-	// Held reports whether the job of a pipeline, which the last cluster in Dir left live, waits for
-	// Jobs.Continue or for a newer pack; nil: all go on at once.
+	// Held reports whether a job that was live when the last cluster in Dir stopped must wait for Jobs.Continue or for
+	// a newer pack. If it is nil, all jobs resume at once.
 	Held func(dataflow.Pipeline) bool
 
-	command     func(pack string) ([]string, error) // of a job's process, for tests; the pack says
-	batchRows   int                                 // for tests; 0: as taskmanager.Options has it
-	protocols   control.Versions                    // for tests; 0: as control.Speaks has it
-	limits      process.Limits                      // likewise
-	workerLease time.Duration                       // of a task manager's workers; 0: they need none beside their job manager
-	taskUser    string                              // as TaskManagerOptions has it
-	taskAPI     http.Handler                        // answers the processes of tasks
+	command     func(pack string) ([]string, error) // replaces packs.Loader.Command in tests
+	batchRows   int                                 // replaces the default of taskmanager.Options in tests
+	protocols   control.Versions                    // replaces control.Speaks in tests
+	limits      process.Limits                      // the memory and CPUs that one job may use
+	workerLease time.Duration                       // the lease of worker processes; 0 on a job manager
+	taskUser    string                              // see TaskManagerOptions.TaskUser
+	taskAPI     http.Handler                        // serves the REST requests of DAG tasks
 
 	totalJobMemory int64 // replaces memtune.ForJobs in tests
 }
@@ -123,7 +131,7 @@ const (
 // A Cluster is the leader of a cluster for one term. With Start, that is a whole cluster in one process.
 type Cluster struct {
 	Jobs  *jobmanager.Manager
-	Audit *audit.Log // of the lake
+	Audit *audit.Log // the audit log of the lake
 
 	Access         *access.Guard
 	Diagnostics    *diagnostics.Service
@@ -134,23 +142,23 @@ type Cluster struct {
 	Scheduler      *Scheduler
 
 	opts     Options
-	ownedLog *cluster.Log    // nil if it is not this one's to close
-	port     *cluster.Port   // likewise
-	raft     *cluster.Log    // the Raft log, whoever closes it
-	gossip   *gossip.Gossip  // nil if there is none
+	ownedLog *cluster.Log    // the Raft log if Close must close it; nil under a JobManager
+	port     *cluster.Port   // nil under a JobManager, and if no task manager may join
+	raft     *cluster.Log    // the Raft log, whoever owns it
+	gossip   *gossip.Gossip  // nil unless under a JobManager
 	agent    *agent          // nil if no subtasks run here
-	rows     *exchange.Hub   // nil if they do, but none elsewhere
-	members  *remote.Members // nil if nobody may join
-	store    objstore.Store
+	rows     *exchange.Hub   // the network exchange; nil unless subtasks run both here and elsewhere
+	members  *remote.Members // the task managers; nil if none may join
+	store    objstore.Store  // the checkpoint store
 	tokens   *token.Book
-	book     *book.Book
-	api      atomic.Pointer[http.Handler] // for tasks; nil: they cannot ask
+	book     *book.Book                   // the replicated state of DAGs and their runs
+	api      atomic.Pointer[http.Handler] // the REST API for DAG tasks; nil until Serve is called
 
 	versions protocol.Gate
 	packs    *packs.Library
 	datasets *datasets.Resolver
 	settings *projects.Settings
-	history  *archive.Archive  // of the runs that have left book
+	history  *archive.Archive  // the DAG runs that have been moved out of book
 	backups  *recovery.Backups // of tokens, DAGs and ended jobs
 	monitor  *monitor.Monitor
 	erasures *erasures.Coordinator
@@ -160,16 +168,16 @@ type Cluster struct {
 
 	// These end the background work. A rebuild may be waiting for a handover, so it ends after the job manager.
 	stopBeforeJobs, stopAfterJobs []func()
-	stopRecording                 func() // of job logs; nil if that has not begun
+	stopRecording                 func() // stops the recording of job logs; nil if that has not begun
 }
 
-// Start brings a cluster up and resumes the jobs that were not over.
+// Start starts a cluster with a single job manager, and resumes the jobs that had not ended.
 func Start(ctx context.Context, opts Options) (c *Cluster, err error) {
 	if opts, err = opts.withDefaults(); err != nil {
 		return nil, err
 	}
 	c = newCluster(opts)
-	started := c // what a return of nil does not forget
+	started := c // "return nil, err" overwrites c before the deferred Close
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, started.Close())
@@ -196,7 +204,7 @@ func Start(ctx context.Context, opts Options) (c *Cluster, err error) {
 	return c, nil
 }
 
-// withDefaults fills in what is not given and makes the folder.
+// withDefaults validates the options, fills in the defaults and creates the data folder.
 func (o Options) withDefaults() (_ Options, err error) {
 	if o.Dir == "" {
 		return o, errors.New("Options.Dir is empty")
@@ -232,13 +240,14 @@ func (o Options) withDefaults() (_ Options, err error) {
 	settings := map[string]string{"lake.root": o.Lake}
 	maps.Copy(settings, o.Settings)
 	o.Settings = settings
-	if o.Lake, err = o.Secrets.Reveal(o.Lake); err != nil { // others are told the setting, which keeps the names
+	// Only o.Lake gets the values of secrets. The setting is sent to other nodes, so it keeps the references.
+	if o.Lake, err = o.Secrets.Reveal(o.Lake); err != nil {
 		return o, fmt.Errorf("lake: %w", err)
 	}
 	return o, nil
 }
 
-// connectors returns Connectors, or else Weir's own.
+// connectors returns Connectors, or else the built-in ones.
 func (o Options) connectors() *spec.Registry {
 	if o.Connectors != nil {
 		return o.Connectors
@@ -246,11 +255,12 @@ func (o Options) connectors() *spec.Registry {
 	return builtin.Connectors()
 }
 
+// newCluster returns a Cluster that can only load packs. buildLeader adds the other components.
 func newCluster(opts Options) *Cluster {
 	distributed := opts.TaskManagers != ""
 	loader := &packs.Loader{Linked: opts.Jobs, Dir: opts.Dir, Code: pack.Loader{
 		Dir: opts.pluginDir(), Apart: opts.Apart,
-		Alone: distributed, // the job manager of a cluster leaves users' code to other processes
+		Alone: distributed, // the job manager of a distributed cluster runs users' code only in other processes
 		Text:  jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings)),
 	}}
 	return &Cluster{opts: opts, packs: &packs.Library{Loader: loader, Distributed: distributed}}
@@ -258,8 +268,8 @@ func newCluster(opts Options) *Cluster {
 
 func (o *Options) pluginDir() string { return filepath.Join(o.Dir, "plugins") }
 
-// Close stops everything without ending jobs: as after a kill, the next Start
-// resumes them from their last complete epoch.
+// Close stops everything without ending jobs. As after a crash, the next Start resumes them from their last complete
+// checkpoint. Close also works on a Cluster whose start has failed halfway.
 func (c *Cluster) Close() error {
 	errs := []error{c.indexes.close()}
 	if c.backups != nil {
@@ -289,6 +299,7 @@ func (c *Cluster) Close() error {
 	if c.agent != nil {
 		errs = append(errs, c.agent.Close())
 	}
+	// The recording ends after the subtasks, which still log, and before the store, to which it writes.
 	if c.stopRecording != nil {
 		c.stopRecording()
 	}
@@ -305,23 +316,23 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-// Settings are the named connections and where the lake is; secrets have their names.
+// Settings returns the named connections and the location of the lake. References to secrets are not resolved.
 func (c *Cluster) Settings() map[string]string { return c.opts.Settings }
 
-// Lake returns where the tables are, with the values of secrets: it is to be opened, not shown.
+// Lake returns the location of the tables. It may contain the values of secrets, so it must not be displayed.
 func (c *Cluster) Lake() (string, error) { return c.opts.Secrets.Reveal(c.opts.Settings["lake.root"]) }
 
-// Schedules returns what runs DAGs while this job manager leads; nil before Resume.
+// Schedules returns the runner of DAGs. It is nil until the job manager leads.
 func (c *Cluster) Schedules() *runner.Runner { return c.Scheduler.runner.Load() }
 
-// Book returns what is known of DAGs.
+// Book returns the replicated state of DAGs and their runs.
 func (c *Cluster) Book() *book.Book { return c.book }
 
-// Suspend stops every job with a checkpoint, from which the next Start resumes it;
-// retention gives it up when the job has newer ones.
+// Suspend stops every job with a checkpoint, from which the next Start resumes it. That checkpoint is subject to
+// retention, unlike a savepoint.
 func (c *Cluster) Suspend(ctx context.Context) error { return c.Jobs.Suspend(ctx) }
 
-// Wait waits until no job is live, and returns their last infos.
+// Wait polls the jobs at an interval until all have ended. It passes each result to seen, which may be nil.
 func (c *Cluster) Wait(ctx context.Context, every time.Duration, seen func([]jobmanager.Info)) error {
 	t := time.NewTicker(every)
 	defer t.Stop()
@@ -354,13 +365,13 @@ func (c *Cluster) Log() *slog.Logger { return c.opts.Log }
 // RequiresSignatures reports whether the cluster runs only signed packs.
 func (c *Cluster) RequiresSignatures() bool { return len(c.opts.Signers) > 0 }
 
-// sortDir holds the rows of tables while they are sorted.
+// sortDir returns the folder for the rows of tables while they are sorted.
 func (o *Options) sortDir() string { return filepath.Join(o.Dir, "sort") }
 
-// State returns what reads the keyed state in the checkpoints of the cluster's jobs.
+// State returns the reader of the keyed state in the checkpoints of the cluster's jobs.
 func (c *Cluster) State() savepoints.StateTables { return c.Savepoints.Tables() }
 
-// withJobLogs returns the recorder of job logs and a logger that writes to it. It makes one if none is given.
+// withJobLogs returns the recorder of job logs and a logger that writes to it. It creates one if none is given.
 func withJobLogs(given *joblog.Recorder, log *slog.Logger, secrets *secret.Store) (*joblog.Recorder, *slog.Logger) {
 	if given != nil {
 		return given, log

@@ -20,13 +20,19 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// Code returns the source files of the definition with a hash. It leaves out the DAG's other files, which may be data
-// or credentials.
+// This file collects the source code of a DAG for display, like Airflow's "Code" view. The code is the file that
+// defined the DAG, which comes from a project or from a bundle (the archive of a DAG folder), and the scripts that its
+// tasks run.
 //
-// A task's env and HTTP request may have passwords as plain text, and so may any program. A file that can have them
-// is shown only to an admin, to whoever submitted this version, and to those who can get it among a project's files.
+// A reader must not learn a password that they could not read anyway. A task's env, its HTTP request and any program
+// may contain one as plain text. So such values are masked in the definition. A file that may contain them is shown
+// only to an admin, to the submitter of that version, and to users who can download it among a project's files. SQL
+// files are shown to every reader.
+
+// Code returns the source files of the DAG definition with a hash, as far as who may see them. It leaves out the DAG's
+// other files, which may be data or credentials. def is used if the cluster no longer has that definition.
 func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def schedule.DAG) (api.DAGCode, error) {
-	var submitted int64 // if it is the newest definition
+	var submitted int64 // the time of the submission; 0 unless this is the newest definition
 	inUse, seesAll := false, who.Role.Allows(token.Admin)
 	f.s.book.Look(func(state *book.State) {
 		kept := state.Definitions[hash]
@@ -47,7 +53,7 @@ func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def
 	}
 	scripts, err1 := f.scripts(ctx, &def)
 	main, err2 := f.projectFile(ctx, def.Name, submitted)
-	seesMain := main.Text != "" && who.Role.Allows(token.Submitter)
+	seesMain := main.Text != "" && who.Role.Allows(token.Submitter) // a submitter can download a project's files
 	if err2 == nil && main.Text == "" {
 		main, err2 = f.bundleFile(ctx, &def)
 	}
@@ -63,8 +69,10 @@ func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def
 		}
 	}
 	switch ext := path.Ext(main.Name); {
-	case def.Airflow && len(scripts) > 0: // the tasks of the stand-in run the defining file
+	// The tasks of such a DAG run the defining file, so it is already among the scripts.
+	case def.Airflow && len(scripts) > 0:
 	case main.Text != "":
+		// A YAML file has no more than the definition, so it is safe if nothing had to be masked there.
 		add(main, seesMain || !hasValues && (ext == ".yaml" || ext == ".yml"))
 	default:
 		code.Notes = []string{"The cluster does not have the file that defined this version. " +
@@ -83,8 +91,8 @@ func (f DAGFolders) Code(ctx context.Context, who token.Caller, hash string, def
 // onlyReferences matches a value such as ${run:day} or Bearer ${secret:api}.
 var onlyReferences = regexp.MustCompile(`^(Bearer |Basic )?(\$\{\w+(:\w[\w.-]*\??)?\})*$`)
 
-// redactDefinition returns a definition without its files and its plain-text env values, which include the requests of
-// http tasks. It reports whether it had such values.
+// redactDefinition returns a definition without its files, the logins in its URLs and its plain-text env values, which
+// include the requests of http tasks. It reports whether it had such logins or values.
 func redactDefinition(def schedule.DAG) (_ schedule.DAG, had bool) {
 	def.Files, def.Bundle = nil, "" // whoever knows a bundle's hash can submit a DAG that reads it
 	def.Tasks = slices.Clone(def.Tasks)
@@ -110,7 +118,7 @@ func redactDefinition(def schedule.DAG) (_ schedule.DAG, had bool) {
 
 var scriptExtensions = []string{".sql", ".py", ".sh"}
 
-// scripts returns the shipped source files that the commands of tasks name.
+// scripts returns the submitted source files that the commands of tasks name.
 func (f DAGFolders) scripts(ctx context.Context, def *schedule.DAG) (all []api.DAGFile, err error) {
 	for _, t := range def.Tasks {
 		if t.Process == nil {
@@ -155,14 +163,16 @@ func (f DAGFolders) bundleFile(ctx context.Context, def *schedule.DAG) (api.DAGF
 	return api.DAGFile{Name: name, Text: string(text)}, err
 }
 
-// projectFile returns the file of a DAG from the apply that submitted it at a time. Without one, the file has no text.
+// projectFile returns the file of a DAG from the project apply that submitted it at the given time. Without such an
+// apply, the file has no text.
 func (f DAGFolders) projectFile(ctx context.Context, dag string, submitted int64) (api.DAGFile, error) {
 	projects, err := f.s.settings.Store.All(ctx)
 	for _, p := range projects {
 		i := slices.IndexFunc(p.Resources, func(r api.Resource) bool {
 			return r.Kind == api.DAGResource && r.Name == dag && r.Submitted.UnixMicro() == submitted
 		})
-		if i >= 0 && p.Files != "" && p.State == api.Applied && !p.Partial { // or the file may not be the one that runs
+		// After an incomplete apply, the stored file may not be the one that runs.
+		if i >= 0 && p.Files != "" && p.State == api.Applied && !p.Partial {
 			stored, err := f.s.settings.Store.Files(ctx, p.Name, p.Files)
 			name := p.Resources[i].File
 			return api.DAGFile{Name: name, Text: string(stored.Files[name].Content)}, err

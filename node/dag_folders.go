@@ -21,13 +21,20 @@ import (
 	"github.com/weirstream/weir/schedule/runner"
 )
 
+// This file supports the submission of a whole folder of DAGs. The client uploads the folder as a bundle, an archive
+// that is named by its hash, and then submits each DAG with that hash.
+//
+// The garbage collector deletes a bundle that no DAG uses once it is packs.KeptFor old. A DAG must never refer to a
+// deleted bundle. So an unused bundle that is close to that age counts as missing, and the client uploads it again.
+
 // DAGFolders stores the bundles of DAGs, and retires the DAGs whose files are gone.
 type DAGFolders struct{ s *Scheduler }
 
 // DAGFolders returns the operations for folders of DAGs.
 func (s *Scheduler) DAGFolders() DAGFolders { return DAGFolders{s} }
 
-// checkSupported answers as an older job manager does, for as long as the cluster has one.
+// checkSupported fails until all job managers support DAG folders. It returns api.NoRoute, as an older job manager
+// does, so clients see one behaviour during a rolling upgrade.
 func (f DAGFolders) checkSupported(ctx context.Context) error {
 	f.s.versions.Await(ctx, control.Airflow)
 	if f.s.versions.Level() < control.Airflow {
@@ -36,6 +43,7 @@ func (f DAGFolders) checkSupported(ctx context.Context) error {
 	return nil
 }
 
+// bundleKey returns the key of a bundle in the checkpoint store.
 func (f DAGFolders) bundleKey(ctx context.Context, hash string) (string, error) {
 	if err := bundle.CheckHash(hash); err != nil {
 		return "", api.Wrap(api.InvalidRequest, err)
@@ -45,6 +53,7 @@ func (f DAGFolders) bundleKey(ctx context.Context, hash string) (string, error) 
 
 // HasBundle reports whether a bundle is stored, and will stay long enough for a DAG to be submitted with it.
 func (f DAGFolders) HasBundle(ctx context.Context, hash string) (has bool, err error) {
+	// Only nodes with slots can run tasks. If there are any, at least one must support bundles.
 	nodes := slices.DeleteFunc(f.s.taskNodes(), func(n runner.Node) bool { return n.Places == 0 })
 	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n runner.Node) bool { return !n.NoBundles }) {
 		return false, api.Errorf(api.NoRoute, "no task manager knows DAG folders yet: upgrade the task managers")
@@ -82,12 +91,13 @@ func (f DAGFolders) PutBundle(ctx context.Context, hash string, archive io.Reade
 	if err != nil {
 		return err
 	}
+	// The upload is spooled to a file, because it must be verified before it is stored under its hash.
 	spool, err := os.CreateTemp(f.s.opts.Dir, "bundle-*")
 	if err != nil {
 		return api.Wrap(api.Internal, err)
 	}
 	defer spool.Close()
-	if err := os.Remove(spool.Name()); err != nil { // so that a crash leaves nothing
+	if err := os.Remove(spool.Name()); err != nil { // unlinked at once, so that a crash leaves no file
 		return api.Wrap(api.Internal, err)
 	}
 	size, err := io.Copy(spool, archive)

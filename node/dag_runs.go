@@ -12,7 +12,11 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// ClearRun lets tasks of a DAG's run start again, and returns their names. Those whose committed writes are out of
+// This file changes the tasks of an existing DAG run, like "clear" and "mark" in Airflow. Package schedule/book applies
+// the change. This file adds what the book cannot find out without I/O: which SQL tasks are idempotent. A statement
+// counts as idempotent only if it is known to be, so one that cannot be parsed does not.
+
+// ClearRun makes tasks of a DAG's run start again, and returns their names. Tasks whose committed writes are out of
 // date get new idempotency keys. With dry, it changes nothing.
 func (s *Scheduler) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
 	if request.Reset {
@@ -25,7 +29,7 @@ func (s *Scheduler) ClearRun(ctx context.Context, dag string, request book.Clear
 	s.book.Look(func(state *book.State) {
 		d := state.DAGs[dag]
 		if d == nil {
-			return // the command is refused
+			return // the book will reject the command
 		}
 		def := state.Definitions[d.Definition]
 		for _, t := range def.Tasks {
@@ -59,6 +63,8 @@ func (s *Scheduler) MarkTasks(ctx context.Context, request book.Mark, dry bool) 
 	return s.changeTasks(request.Run, book.Command{Mark: &request}, dry)
 }
 
+// changeTasks executes a command, or previews it if dry is set, and returns the names of the affected tasks. The list
+// is never nil.
 func (s *Scheduler) changeTasks(run string, command book.Command, dry bool) (_ []string, err error) {
 	var answer any
 	if dry {
@@ -70,7 +76,7 @@ func (s *Scheduler) changeTasks(run string, command book.Command, dry bool) (_ [
 	return append([]string{}, tasks...), err
 }
 
-// isIdempotentScript reports whether all statements of a script can be repeated.
+// isIdempotentScript reports whether all statements of a script are idempotent.
 func isIdempotentScript(script string, d syntax.Dialect) bool {
 	return !slices.ContainsFunc(syntax.Split(script, d), func(span syntax.Span) bool { return !isIdempotent(span.Of(script), d) })
 }

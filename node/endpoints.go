@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// This file reads from the plan of a flow or an SQL job what the job touches, so that package access can check grants
-// without depending on the query engine.
+// This file finds out from the plan of a flow or an SQL job what the job touches: its inputs, outputs, lookups and
+// external programs. Package access checks the user's grants against that list, and so does not have to depend on the
+// query engine. The list must be complete, because a job runs with the access rights of its node. A Go job has no plan.
 
 // packPlans implements access.Plans.
 type packPlans struct {
@@ -23,6 +24,7 @@ type packPlans struct {
 
 func (packPlans) IsPlanned(g *dataflow.Graph) bool { return steps.IsFile(g) }
 
+// Endpoints returns what the job in a pack reads, writes and executes. It returns nothing for a Go job.
 func (pp packPlans) Endpoints(path string, params map[string]string) (all access.Endpoints, err error) {
 	connectors := pp.connectors()
 	p, err := planOfPack(connectors, path, params)
@@ -38,7 +40,7 @@ func (pp packPlans) Endpoints(path string, params map[string]string) (all access
 		scan, _ := n.Op.(plan.Scan)
 		if script.Command != nil || scan.Source.Name == execsource.Kind {
 			all.Programs = append(all.Programs, n.Name)
-		} else if script.Folder != "" { // which a module can read
+		} else if script.Folder != "" { // a script's module can read the files in that folder
 			ends.LookupFiles = append(ends.LookupFiles, script.Folder)
 		}
 	}

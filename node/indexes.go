@@ -8,17 +8,20 @@ import (
 	"github.com/weirstream/weir/sql/index"
 )
 
+// This file opens the indexes from which the leader answers the REST API's key lookups in tables. They are opened at
+// the first lookup, so a cluster without lookups pays nothing. They are never reopened after the Cluster is closed.
+
 // lookupCacheBytes is small, because serving is not the main work of a job manager.
 const lookupCacheBytes = 64 << 20
 
-// lazyIndexes cost a cluster nothing before its first lookup.
+// lazyIndexes holds the index set once it has been opened.
 type lazyIndexes struct {
 	mu     sync.Mutex
 	set    *index.Set
 	closed bool
 }
 
-// Indexes returns those that answer the lookups of the REST API.
+// Indexes returns the indexes for the lookups of the REST API, and opens them if necessary.
 func (c *Cluster) Indexes(ctx context.Context) (*index.Set, error) {
 	x := &c.indexes
 	x.mu.Lock()

@@ -16,11 +16,20 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// ingressLabel is that of nodes that take webhooks for all jobs that want it. It may say where:
+// This file has the ingress role, which accepts webhooks for jobs even while those jobs do not run or the cluster has
+// no leader. Package connectors/http/driver does the listening, and calls a webhook endpoint a Door.
+//
+//	leader (webhookPublisher) -> list of webhooks in the lake -> task managers with the label ingress (ingressRole)
+//
+// The list goes through the lake and not through the control connection, so an ingress node does not depend on a
+// leader. A cluster of one process is its own ingress node.
+
+// ingressLabel marks the nodes that accept webhooks for all jobs that ask for it. It may have an address:
 // ingress=HOST:PORT.
 const ingressLabel = "ingress"
 
-// parseIngressLabel returns whether labels let a node take webhooks, and the address where, "" where jobs say.
+// parseIngressLabel reports whether labels make a node an ingress node, and returns the address to listen on. If that
+// is "", the jobs choose the address.
 func parseIngressLabel(labels []string) (is bool, address string, err error) {
 	for _, l := range labels {
 		name, at, _ := strings.Cut(l, "=")
@@ -32,7 +41,7 @@ func parseIngressLabel(labels []string) (is bool, address string, err error) {
 	return is, address, nil
 }
 
-// startIngress runs an http.Ingress until end is called.
+// startIngress runs an http.Ingress in the background until stop is called.
 func startIngress(in *http.Ingress, settings map[string]string, secrets *secret.Store) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -53,15 +62,16 @@ func startIngress(in *http.Ingress, settings map[string]string, secrets *secret.
 	}
 }
 
-// An ingressRole takes webhooks on a task manager from when it first knows the lake until it ends,
-// whether there is a job manager or not.
+// An ingressRole accepts webhooks on a task manager. It starts when the node first learns where the lake is, and
+// continues until the node stops, with or without a leader.
 type ingressRole struct {
 	lake      string
 	stop      func()
 	listening atomic.Bool // it has tried to open every webhook once
 }
 
-// start begins to take webhooks for the cluster with these settings.
+// start begins to accept webhooks for the cluster with these settings, if the node has the label. When it is called
+// again, it restarts the ingress only if the lake has changed.
 func (e *ingressRole) start(o *TaskManagerOptions, settings map[string]string) {
 	is, address, err := parseIngressLabel(o.Labels)
 	if !is || err != nil || e.stop != nil && e.lake == settings["lake.root"] {
@@ -80,7 +90,8 @@ func (e *ingressRole) close() {
 
 const (
 	webhookPollInterval = time.Second
-	webhookResyncPolls  = 60 // times, after which all are looked at: another job manager may have led meanwhile
+	// After this many polls the whole list is checked again, because another leader may have changed it.
+	webhookResyncPolls = 60
 )
 
 // jobLister is what a webhookPublisher needs of the job manager.
@@ -96,9 +107,8 @@ type webhookPublisher struct {
 	opts Options
 }
 
-// start lets nodes know what jobs want them to listen for, until end is called. A job that is
-// over keeps its doors unless it was cancelled: the next one of its pipeline goes on. here tells that
-// this process is the node.
+// start keeps the list of webhooks up to date until stop is called. With listenHere, this process also accepts the
+// webhooks, as soon as any job has one.
 func (w webhookPublisher) start(listenHere bool) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -116,7 +126,7 @@ func (w webhookPublisher) start(listenHere bool) (stop func()) {
 				webhooks, used = w.wantedWebhooks()
 			}
 			if !used || !w.jobs.Leads() {
-				continue // most lakes need not be asked
+				continue // most clusters have no webhooks, and need not access the lake
 			}
 			if n%webhookResyncPolls == 0 {
 				published = nil
@@ -137,6 +147,7 @@ func (w webhookPublisher) start(listenHere bool) (stop func()) {
 	}
 }
 
+// publish makes the list in the lake equal to webhooks. published is the result of the previous call, or nil.
 func (w webhookPublisher) publish(
 	ctx context.Context, webhooks []http.Door, published map[string]string,
 ) (map[string]string, error) {
@@ -147,7 +158,8 @@ func (w webhookPublisher) publish(
 	return http.PublishDoors(ctx, builtin.Openers(), lake, webhooks, published)
 }
 
-// wantedWebhooks returns those that are to be open, and whether any job has or had one.
+// wantedWebhooks returns the webhooks of the newest job of each pipeline, and whether any job has or had one. A job
+// that has ended keeps its webhooks unless it was cancelled, because the pipeline's next job continues from there.
 func (w webhookPublisher) wantedWebhooks() (all []http.Door, used bool) {
 	newest := map[dataflow.Pipeline][]http.Door{}
 	for _, j := range w.jobs.Jobs() {

@@ -22,8 +22,13 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// RunPlugin makes this process, for the job of a plugin, what the executable of a
-// static pack is for its own: weir asks it what is in it, or runs it as a worker.
+// This file is the entry point of a process that contains the code of a single job. A node starts such a process with
+// one of three commands: to describe the job's graph, to check that the job can restore some state, or to run its
+// subtasks as a worker. A worker has a task manager of its own, which its node's agent controls. This keeps the job's
+// code, its crashes and its memory out of the node's process.
+
+// RunPlugin opens the job in a Go plugin and executes the node's command in args. The process then behaves like the
+// executable of a statically linked pack.
 func RunPlugin(file string, args []string) error {
 	job, err := pack.OpenPlugin(file)
 	if err != nil {
@@ -37,7 +42,8 @@ func RunJob(build Build, args []string) error {
 	return runJob(jobOf(build), args)
 }
 
-// AnswerWeir does what weir asks of the process of a job, and reports whether args were such a request.
+// AnswerWeir executes the command that a node passes to the process of a job, and reports whether args were such a
+// command.
 func AnswerWeir(build Build, args []string) (asked bool, err error) {
 	return handleJobCommand(jobOf(build), args)
 }
@@ -54,7 +60,7 @@ func runJob(job func(map[string]string) (spi.Job, error), args []string) error {
 	return err
 }
 
-// handleJobCommand does what weir asks of the process of a job, if args are such a question.
+// handleJobCommand implements AnswerWeir.
 func handleJobCommand(job func(map[string]string) (spi.Job, error), args []string) (asked bool, err error) {
 	if len(args) == 0 {
 		return false, nil
@@ -80,7 +86,9 @@ func handleJobCommand(job func(map[string]string) (spi.Job, error), args []strin
 
 // startWorker starts the task manager of a worker process.
 func startWorker(job func(map[string]string) (spi.Job, error), c process.Config, rows *net.UnixConn, up control.Link) (process.Agent, error) {
-	memtune.TuneWorker(c.StateBudget, c.Memory) // one that is prepared hears of its share only when its first rows flow
+	// A worker that is started in advance learns its share of the state budget only when its first rows flow. Until
+	// then the configured budget applies.
+	memtune.TuneWorker(c.StateBudget, c.Memory)
 	secrets := secret.New(c.Settings[secretsSetting])
 	secrets.Share() // for the life of the process
 	secrets.Adopt(c.Settings)
@@ -103,16 +111,17 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 	return a, nil
 }
 
-// A workerAgent is a task manager that has its process and its store for itself.
+// A workerAgent is the task manager of a worker process, together with the resources that it owns.
 type workerAgent struct {
 	*taskmanager.Manager
 	store   io.Closer
 	secrets *secret.Store
-	memory  int64         // as process.Config has it
-	rows    *exchange.Hub // nil: the job runs on this node alone
+	memory  int64         // see process.Config.Memory
+	rows    *exchange.Hub // nil if the job runs on this node alone
 }
 
-// Send learns the secrets of a job before its subtasks start.
+// Send passes a message to the task manager. It registers the secrets of a deployment first, so that they are known
+// before any subtask starts.
 func (a workerAgent) Send(m control.Message) {
 	if d, ok := m.(control.Deploy); ok {
 		a.secrets.Adopt(d.Settings)
@@ -120,7 +129,7 @@ func (a workerAgent) Send(m control.Message) {
 	a.Manager.Send(m)
 }
 
-// SetStateBudget tunes the collector as well.
+// SetStateBudget also tunes Go's garbage collector for the new budget.
 func (a workerAgent) SetStateBudget(bytes int64) {
 	memtune.TuneWorker(bytes, a.memory)
 	a.Manager.SetStateBudget(bytes)

@@ -11,6 +11,9 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
+// This file answers the job manager's questions about the code of a job when a user skips a record or replays dead
+// letters. The job manager itself opens no packs and knows no connectors.
+
 // jobRuntime implements jobmanager.Runtime.
 type jobRuntime struct {
 	*datasets.Resolver // for Source
@@ -18,10 +21,12 @@ type jobRuntime struct {
 	versions           protocol.Gate
 }
 
+// Settings returns the connection settings of a job that has some of its own, with the values of secrets.
 func (r jobRuntime) Settings(own map[string]string) (map[string]string, error) {
 	return r.Revealed(own)
 }
 
+// Flow returns the text of the flow or SQL job in the pack of a job, or nil for a Go job.
 func (r jobRuntime) Flow(ctx context.Context, j *fsm.Job) ([]byte, error) {
 	path, err := r.packs.PathOf(ctx, j)
 	if err != nil || path == "" {
@@ -35,6 +40,7 @@ func (r jobRuntime) Flow(ctx context.Context, j *fsm.Job) ([]byte, error) {
 	return text, err
 }
 
+// Current returns an error if a task manager or the job's worker is too old to skip or replay records.
 func (r jobRuntime) Current(ctx context.Context, j *fsm.Job, version int) error {
 	if err := r.versions.RequireTaskManagers(version, "skip or replay records"); err != nil {
 		return err
@@ -43,6 +49,7 @@ func (r jobRuntime) Current(ctx context.Context, j *fsm.Job, version int) error 
 	if err != nil || path == "" {
 		return err
 	}
+	// Only a job with a process of its own can run another version of Weir than its task manager.
 	command, err := r.packs.Command(path)
 	if err != nil || command == nil {
 		return err

@@ -22,22 +22,32 @@ import (
 	"github.com/weirstream/weir/node/peer"
 )
 
-// JobManagerOptions configures a job manager in a process of its own. Options.Dir and
-// Options.TaskManagers are required; the latter is where all other processes of the cluster
-// reach it.
+// This file has the life cycle of a job manager process in a highly available cluster. The job managers replicate their
+// decisions with Raft, which replaces the ZooKeeper or Kubernetes services of Flink. One of them leads. The others
+// apply the log, and forward the requests of users and redirect task managers to the leader.
+//
+//	follower -> elected: becomeLeader builds a Cluster -> jobs resumed: the leadership is published -> follower
+//
+// A Cluster belongs to exactly one Raft term. It is closed when that term ends, even if this job manager wins the next
+// election too, because another leader may have decided something in between. Users and task managers see a Cluster
+// only once its job manager has taken over the jobs.
+//
+// bootstrap.go, peers.go, voters.go and versions.go have the membership protocol.
+
+// JobManagerOptions configures a job manager in a process of its own. Options.Dir and Options.TaskManagers are
+// required. The latter is the cluster port, at which all other nodes reach it.
 type JobManagerOptions struct {
 	Options
-	Advertise string   // host or host:port by which others reach it; as it listens
-	Join      []string // job managers of the cluster to join, one is enough; none: it begins one, or goes on
+	Advertise string   // the host or host:port by which others reach it; by default the listen address
+	Join      []string // job managers of the cluster to join, of which one is enough; none to bootstrap or restart
 	Keys      *cluster.Keys
 	// SettingsVersion lets this job manager join with other shared settings than those that have a lower one.
 	SettingsVersion uint
-	// API makes what users speak to while this job manager leads.
+	// API creates the REST API of a Cluster, once per term in which this job manager leads.
 	API func(*Cluster) http.Handler
 }
 
-// A JobManager is one of several that agree on what the cluster does. One of them leads, the
-// others know all that it decided and pass on to it what users ask them.
+// A JobManager is one replica of the cluster's control plane, as leader or follower.
 type JobManager struct {
 	opts           JobManagerOptions
 	protocols      control.Versions
@@ -47,16 +57,16 @@ type JobManager struct {
 	stop           context.CancelFunc
 	ctx            context.Context
 	wg             sync.WaitGroup
-	initialized    chan struct{} // closed when all above is there
-	leaderLoopDone chan struct{} // closed when it governs no more
+	initialized    chan struct{} // closed when all fields above are set
+	leaderLoopDone chan struct{} // closed when runLeaderLoop has returned
 
 	removed  chan struct{}
 	failed   chan error
-	peerHTTP *http.Server // for the other job managers
+	peerHTTP *http.Server // serves other nodes on the cluster port
 	gossip   *gossip.Gossip
 	peers    *peer.Server
 
-	leadership atomic.Pointer[leadership] // nil while another one leads, or none
+	leadership atomic.Pointer[leadership] // nil unless this job manager leads
 	standbys   standbys
 
 	directory addressDirectory
@@ -68,20 +78,20 @@ type leadership struct {
 	api http.Handler
 }
 
-// StartJobManager joins a cluster or begins one.
+// StartJobManager starts a job manager, which joins a cluster or bootstraps one.
 func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, err error) {
 	if o.Options, err = o.Options.withDefaults(); err != nil {
 		return nil, err
 	}
 	o.Secret, o.ClusterSecrets = o.Keys.Secret(), o.Keys.Secrets
-	if _, err := o.marshalSharedConfig(); err != nil { // makes folders absolute
+	if _, err := o.marshalSharedConfig(); err != nil { // called because it makes the folders absolute
 		return nil, err
 	}
 	j = &JobManager{opts: o, protocols: supportedProtocols(o.protocols)}
 	j.state = newRaftState(j.protocols.Most)
 	j.initialized, j.leaderLoopDone, j.removed, j.failed = make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	j.ctx, j.stop = context.WithCancel(context.Background())
-	started := j
+	started := j // "return nil, err" overwrites j before the deferred Close
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, started.Close())
@@ -91,6 +101,8 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 		return nil, err
 	}
 	j.peers = j.newPeers()
+	// The replica stays isolated until connectToPeers has compared the settings. The election timeout is a fraction of
+	// the lease, so that task managers can find a new leader before they stop their subtasks.
 	log := cluster.LogOptions{Dir: filepath.Join(o.Dir, "raft"), Port: j.port, ElectionAfter: max(o.Lease/8, 500*time.Millisecond), Logger: o.Log, Isolated: true}
 	log.Join = func() (string, error) { return j.joinOrBootstrap(ctx) }
 	if j.log, err = cluster.OpenReplica(log, j.state.machines); err != nil {
@@ -120,8 +132,8 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 	return j, nil
 }
 
-// RecoverJobManager makes the job manager whose data is in dir the only one of its cluster,
-// which lost more than half of them for good. Its next start leads.
+// RecoverJobManager makes the job manager whose data is in dir the only member of its cluster. It is for a cluster that
+// has lost its majority permanently. The job manager leads at its next start.
 func RecoverJobManager(dir string) error {
 	return cluster.Recover(filepath.Join(dir, "raft"), newRaftState(control.Speaks().Most).machines)
 }
@@ -129,7 +141,7 @@ func RecoverJobManager(dir string) error {
 // Address is where the other processes of the cluster reach this one.
 func (j *JobManager) Address() string { return j.port.Address() }
 
-// Leads returns the cluster as this job manager leads it, nil while it does not.
+// Leads returns the Cluster while this job manager leads, and otherwise nil.
 func (j *JobManager) Leads() *Cluster {
 	o := j.leadership.Load()
 	if o != nil {
@@ -153,9 +165,10 @@ func (j *JobManager) Leader() string { return j.log.Leader() }
 // Removed is closed when the others have removed this job manager.
 func (j *JobManager) Removed() <-chan struct{} { return j.removed }
 
-// Failed tells why this job manager cannot go on in its cluster: it is to be closed.
+// Failed delivers the reason why this job manager cannot continue in its cluster. The caller must then close it.
 func (j *JobManager) Failed() <-chan error { return j.failed }
 
+// fail reports a fatal error through Failed. It drops the error if an earlier one has not been received yet.
 func (j *JobManager) fail(err error) {
 	select {
 	case j.failed <- err:
@@ -182,24 +195,24 @@ func addresses(all []cluster.Voter) (out []string) {
 	return out
 }
 
-// Alone reports whether jobs stop when this job manager does.
+// Alone reports whether this is the only job manager, so that jobs stop when it does.
 func (j *JobManager) Alone() bool { return len(j.otherAddresses()) == 0 }
 
-// acceptTaskManager lets a task manager join, or tells it where to.
+// acceptTaskManager lets a task manager join, or redirects it to the leader.
 func (j *JobManager) acceptTaskManager(c net.Conn) {
 	o := j.leadership.Load()
 	if o != nil {
 		o.members.Take(c)
 		return
 	}
-	_ = remote.Refer(c, j.log.Leader()) // it asks again
+	_ = remote.Refer(c, j.log.Leader()) // if this fails, the task manager connects again
 }
 
-// leaderPollInterval is how often it is looked who leads, besides when Raft tells.
+// leaderPollInterval is how often leadership is checked, in addition to Raft's notifications.
 const leaderPollInterval = 100 * time.Millisecond
 
-// runLeaderLoop takes the office when this job manager is elected, and leaves it when another
-// is, or when it was elected anew: in between somebody else may have decided.
+// runLeaderLoop builds a Cluster when this job manager is elected, and closes it when the term ends. It returns when
+// the job manager is closed, is removed from the cluster, or cannot apply the log.
 func (j *JobManager) runLeaderLoop() {
 	var c *Cluster
 	resumed := make(chan struct{}, 8)
@@ -215,7 +228,9 @@ func (j *JobManager) runLeaderLoop() {
 	defer stepDown()
 	tick := time.NewTimer(leaderPollInterval)
 	defer tick.Stop()
-	for wasMember := false; j.ctx.Err() == nil; { // in the cluster: before it is told so, the log of a new one says it is not
+	// A new job manager is missing from its own log until its admission has been replicated. So absence means removal
+	// only after it has been a member.
+	for wasMember := false; j.ctx.Err() == nil; {
 		if all, err := j.log.Voters(); err == nil {
 			isMember := slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Node == j.log.Self().Node })
 			if wasMember && !isMember {
@@ -237,7 +252,8 @@ func (j *JobManager) runLeaderLoop() {
 		if c == nil && leads {
 			c = j.becomeLeader()
 			if c != nil {
-				go func(jobs *jobmanager.Manager) { // until it is closed
+				// Resume may block, and this loop must keep watching the term. Closing the Cluster ends it.
+				go func(jobs *jobmanager.Manager) {
 					jobs.Resume()
 					resumed <- struct{}{}
 				}(c.Jobs)
@@ -248,7 +264,8 @@ func (j *JobManager) runLeaderLoop() {
 			j.leadership.Store(&leadership{c, j.opts.API(c)})
 		}
 		tick.Reset(leaderPollInterval)
-		if j.leadership.Load() != nil { // the log tells when that ends
+		// Raft notifies a leader when its term ends, so an established leader polls less often.
+		if j.leadership.Load() != nil {
 			tick.Reset(clock.InStep(clock.Wall(), announceInterval))
 		}
 		select {
@@ -260,18 +277,20 @@ func (j *JobManager) runLeaderLoop() {
 	}
 }
 
-// becomeLeader makes the cluster that this job manager leads. It returns nil if that failed; the
-// next try follows.
+// becomeLeader builds the Cluster for the term that this job manager has won. It returns nil if that fails, and the
+// caller tries again.
 func (j *JobManager) becomeLeader() *Cluster {
 	ctx, cancel := context.WithTimeout(j.ctx, 10*time.Second)
 	defer cancel()
-	if err := j.log.Lead(ctx); err != nil {
+	if err := j.log.Lead(ctx); err != nil { // waits until all earlier entries are applied
 		return nil
 	}
-	if err := j.log.Admit(j.log.Self().Node, j.Address()); err != nil { // it may have moved
+	if err := j.log.Admit(j.log.Self().Node, j.Address()); err != nil { // its address may have changed
 		j.opts.Log.Warn("the others are not told where this job manager is", "err", err)
 	}
-	if j.Alone() { // a new cluster writes journals from its first job on
+	// A single job manager raises the log's protocol level at once, so that a new cluster writes journals from its
+	// first job on.
+	if j.Alone() {
 		if err := j.raiseLevel(); err != nil {
 			return nil
 		}
@@ -280,15 +299,15 @@ func (j *JobManager) becomeLeader() *Cluster {
 	c.gossip = j.gossip
 	if err := c.buildLeader(ctx, j.state, j.log, j.otherAddresses); err != nil {
 		j.opts.Log.Error("this job manager was elected and cannot lead", "err", errors.Join(err, c.Close()))
-		_ = clock.Sleep(j.ctx, clock.Wall(), time.Second)
+		_ = clock.Sleep(j.ctx, clock.Wall(), time.Second) // backs off before the next try
 		return nil
 	}
 	j.opts.Log.Info("this job manager leads", "term", c.Jobs.Term())
 	return c
 }
 
-// Close leaves the cluster to the other job managers. If there are none, its jobs go on
-// until their task managers have missed it for a lease, and the next start resumes them.
+// Close stops this job manager, and transfers leadership if there are others. If there are none, jobs continue until
+// the leases of their task managers expire, and the next start resumes them.
 func (j *JobManager) Close() error {
 	var errs []error
 	c := j.Leads()
@@ -300,7 +319,7 @@ func (j *JobManager) Close() error {
 	}
 	j.stop()
 	if j.peerHTTP != nil {
-		<-j.leaderLoopDone
+		<-j.leaderLoopDone // the Cluster is closed before the log and the port that it uses
 		errs = append(errs, j.peerHTTP.Close())
 	}
 	if j.gossip != nil {

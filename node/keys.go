@@ -7,8 +7,11 @@ import (
 	"github.com/weirstream/weir/cluster"
 )
 
-// NodeKeys says which keys this job manager uses and, if it leads, each task manager. With all, it also asks the other
-// job managers. It returns nothing for a cluster without keys.
+// This file collects the status of the keys with which the nodes of a cluster authenticate each other, so that an
+// operator can follow a key rotation. A node that does not answer is listed with its error.
+
+// NodeKeys returns the keys that this job manager uses and, if it leads, those of each task manager. With all, it also
+// asks the other job managers. It returns nothing for a cluster without keys.
 func (j *JobManager) NodeKeys(ctx context.Context, all bool) []cluster.NodeKeys {
 	if j.opts.Keys == nil {
 		return nil
@@ -17,8 +20,8 @@ func (j *JobManager) NodeKeys(ctx context.Context, all bool) []cluster.NodeKeys 
 	defer cancel()
 	self := j.log.Self().Node
 	nodes := []cluster.NodeKeys{{Node: self, Role: cluster.JobManagerRole, KeyStatus: j.opts.Keys.Status()}}
-	addrs := []string{j.Address()}
-	voters, _ := j.log.Voters() // none if the log is closed
+	addrs := []string{j.Address()} // addrs[i] is the address of nodes[i]
+	voters, _ := j.log.Voters()    // none if the log is closed
 	for _, v := range voters {
 		if all && v.Node != self {
 			nodes, addrs = append(nodes, cluster.NodeKeys{Node: v.Node, Role: cluster.JobManagerRole}), append(addrs, v.Address)
@@ -31,7 +34,7 @@ func (j *JobManager) NodeKeys(ctx context.Context, all bool) []cluster.NodeKeys 
 		}
 	}
 	var wg sync.WaitGroup
-	for i := 1; i < len(nodes); i++ {
+	for i := 1; i < len(nodes); i++ { // node 0 is this one
 		wg.Go(func() {
 			var err error
 			nodes[i].KeyStatus, err = j.port.KeysAt(ctx, addrs[i])

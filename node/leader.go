@@ -38,26 +38,28 @@ import (
 	"github.com/weirstream/weir/taskmanager/exchange"
 )
 
-// This file builds a Cluster when its job manager is elected: it creates the parts of a leader for that one term, and
-// connects them to each other and to the task managers. No part knows the Cluster. Each gets the small interfaces and
-// the functions that it declares.
+// This file builds a Cluster when its job manager is elected. It creates the components of a leader for that one Raft
+// term, and connects them to each other and to the task managers. No component knows the Cluster. Each gets only the
+// small interfaces and the functions that it declares.
 //
-// The parts are built in the order in which they depend on each other. The erasure coordinator comes late, and earlier
-// parts reach it through closures. That is safe because no request is served, and the job manager decides nothing,
-// before lead has returned.
+// The components are built in the order in which they depend on each other. The erasure coordinator comes late, and
+// earlier components reach it through closures. That is safe because no request is served, and the job manager decides
+// nothing, before buildLeader has returned.
 
-// buildLeader makes the job manager of the term in which this node was elected. It decides
-// nothing before Jobs.Resume. others returns where all job managers are, nil if there is one.
+// buildLeader creates the components for the term in which this node was elected. They decide nothing before
+// Jobs.Resume. others returns the addresses of the other job managers, and is nil in a cluster that cannot have any.
 func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *cluster.Log, others func() []string) (err error) {
 	opts := c.opts
 	c.tokens, c.book, c.raft = replicated.tokens, replicated.schedules, log
 	c.versions = protocol.Gate{Level: replicated.level.Now, Members: c.memberList, Patience: 3 * announceInterval}
+	// No other job manager can read this log, so the newest protocol level is usable at once.
 	if others == nil {
 		c.versions.Level = replicated.level.Known
 	}
 	if err := c.openStores(ctx); err != nil {
 		return err
 	}
+	// The job manager and the task managers each need a link to the other, so both are connected later.
 	up, down := new(lateLink), new(lateLink)
 	distributed := opts.TaskManagers != ""
 	if !distributed || opts.Slots > 0 {
@@ -98,6 +100,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 	c.buildJobServices()
 	c.cleanup = newCollector(c)
 
+	// Leftovers of earlier runs only waste disk space, so a failure to delete them is not fatal.
 	if err := c.cleanup.PruneAtStart(); err != nil {
 		opts.Log.Warn("packs that no job names stay", "error", err)
 	}
@@ -111,7 +114,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 	return nil
 }
 
-// openStores opens the checkpoint store, and builds the parts that need no job manager.
+// openStores opens the checkpoint store, and builds the components that need no job manager.
 func (c *Cluster) openStores(ctx context.Context) error {
 	opts := c.opts
 	lake, _ := c.Lake() // a secret that has gone since the start must not keep this node from leading
@@ -141,7 +144,8 @@ func (c *Cluster) openStores(ctx context.Context) error {
 	return nil
 }
 
-// buildOperations builds the parts that must exist before a task manager can send anything, and what those need.
+// buildOperations builds the components that must exist before a task manager can send anything, and their
+// dependencies.
 func (c *Cluster) buildOperations(down control.Link) {
 	opts, name := c.opts, "local"
 	var members func() []remote.Member
@@ -170,7 +174,7 @@ func (c *Cluster) buildOperations(down control.Link) {
 	c.backups = newBackups(c)
 }
 
-// buildJobServices builds the parts that plan, check and change jobs.
+// buildJobServices builds the components that plan, check and change jobs.
 func (c *Cluster) buildJobServices() {
 	opts := c.opts
 	c.Savepoints = savepoints.New(savepoints.Options{
@@ -214,6 +218,7 @@ func erasureOptions(c *Cluster) erasures.Options {
 	return o
 }
 
+// leaderStore returns the checkpoint store for deletions, which first verify that this job manager still leads.
 func leaderStore(c *Cluster) cleanup.Store {
 	return cleanup.Store{Store: c.store, Leads: c.raft.Verify, Lease: c.opts.Lease}
 }
@@ -249,7 +254,7 @@ func newBackups(c *Cluster) *recovery.Backups {
 	})
 }
 
-// startScheduling lets DAGs run. The job manager must lead.
+// startScheduling starts the DAG runner and the other background work that requires an established leader.
 func (c *Cluster) startScheduling() {
 	c.backups.Start()
 	c.monitor.Start()
@@ -260,10 +265,12 @@ func (c *Cluster) startScheduling() {
 			jobs: c.Jobs, packs: c.packs, settings: c.settings, versions: c.versions, log: c.opts.Log,
 			idle: newIdleDetector(), submitter: c.submitterOf, buildSubmission: c.buildSubmission,
 		},
+		// The task manager inside an earlier leader has stopped with that leader's term.
 		Dead: func(node string) bool { return strings.HasPrefix(node, localNodePrefix) }, Lease: c.opts.Lease, Log: c.opts.Log,
 		Tell: c.monitor.AlertOfDAG, May: submitterCheck(users), Pass: taskTokenIssuer(users), Signers: c.opts.dagSigners(),
 		Archive: c.history, MayUpgrade: func() bool { return c.versions.Level() >= control.RunHistory },
 		Append: func(entry []byte) (any, error) {
+			// An older job manager would stop at an entry that it does not know.
 			if c.versions.Level() < control.Schedules {
 				return nil, fmt.Errorf("not all job managers know schedules yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
 			}
@@ -278,7 +285,7 @@ func (c *Cluster) startScheduling() {
 	c.erasures.Start()
 }
 
-// routeUpstream routes each message of a task manager to the part that it is for.
+// routeUpstream returns a function that routes each message of a task manager to the component that it is for.
 func routeUpstream(jobs control.Link, d *diagnostics.Service, s *Scheduler) func(control.Message) {
 	return func(m control.Message) {
 		switch m := m.(type) {
@@ -295,7 +302,7 @@ func routeUpstream(jobs control.Link, d *diagnostics.Service, s *Scheduler) func
 	}
 }
 
-// A lateLink is a control.Link whose receiver is known later than its sender. It drops messages until then.
+// A lateLink is a control.Link whose receiver is created after its sender. It drops messages until connect is called.
 type lateLink struct {
 	to atomic.Pointer[func(control.Message)]
 }

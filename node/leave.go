@@ -15,17 +15,22 @@ import (
 	"github.com/weirstream/weir/node/peer"
 )
 
-// drainPollInterval is how often a task manager that leaves looks whether it is empty.
+// This file shuts a task manager down gracefully. The task manager asks the leader to drain it, through the same REST
+// route that users have, and waits until its jobs have moved to other nodes. The wait also ends if all remaining jobs
+// are unable to move. Those restart from their last checkpoint, so a failed drain loses no data.
+
+// drainPollInterval is how often a draining task manager checks whether it is empty.
 const drainPollInterval = 200 * time.Millisecond
 
-// A drainer is a task manager that drains itself, by the API that users have for that.
+// A drainer moves the jobs away from its own task manager.
 type drainer struct {
 	agent  *agent
 	api    http.RoundTripper
-	secret func() string
+	secret func() string // returns the cluster secret, which authorizes the requests
 }
 
-// drain returns when no job runs on a task manager any more, but those that cannot leave it.
+// drain returns when the only jobs that are left on a task manager are those that cannot move. The agent is nil if the
+// task manager has never joined.
 func (o TaskManagerOptions) drain(ctx context.Context, a *agent, api http.RoundTripper) {
 	if a == nil || len(a.Running()) == 0 {
 		return
@@ -36,7 +41,8 @@ func (o TaskManagerOptions) drain(ctx context.Context, a *agent, api http.RoundT
 	}
 }
 
-// run has the node drained, and waits. It outlasts an election, but not its lease: nothing runs then.
+// run requests the drain and waits. It keeps trying during an election. If no leader appears within the lease, the
+// node's attempts stop, which also ends the wait.
 func (l drainer) run(ctx context.Context) error {
 	for drained := false; len(l.agent.Running()) > 0; {
 		var err error
@@ -55,7 +61,7 @@ func (l drainer) run(ctx context.Context) error {
 	return nil
 }
 
-// checkStuckJobs returns why the jobs that are still here cannot leave, nil while one of them may.
+// checkStuckJobs returns why the remaining jobs cannot move. It returns nil as long as one of them still may.
 func (l drainer) checkStuckJobs(ctx context.Context) error {
 	var why []error
 	for _, m := range l.agent.Running() {
@@ -63,13 +69,14 @@ func (l drainer) checkStuckJobs(ctx context.Context) error {
 		if _, err := l.call(ctx, "GET", "/jobs/"+string(m.Target().Job), &j); err != nil || j.Stays == "" {
 			return err
 		}
-		cause, _, _ := strings.Cut(j.Stays, "; ") // what follows is advice for a node that lives on
+		cause, _, _ := strings.Cut(j.Stays, "; ") // the rest is advice for a node that keeps running
 		why = append(why, fmt.Errorf("%s: %s", j.Pipeline, cause))
 	}
 	return errors.Join(why...)
 }
 
-// call reports whether a job manager has done something. The error is its refusal; without either none has answered.
+// call sends a REST request and decodes the response into answer. It returns true on success, and an error if the
+// request was rejected. With neither, no job manager has answered, and the caller should retry.
 func (l drainer) call(ctx context.Context, method, path string, answer any) (done bool, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -91,17 +98,18 @@ func (l drainer) call(ctx context.Context, method, path string, answer any) (don
 		Errors []string
 		Code   string
 	}
-	_ = json.NewDecoder(resp.Body).Decode(&body) // the status says enough
+	_ = json.NewDecoder(resp.Body).Decode(&body) // without a body, the status is the message
 	text := cmp.Or(strings.Join(body.Errors, "; "), resp.Status)
 	unknownNode := body.Code == "not_found" && method == http.MethodPost || body.Code == "" && releasedUnknownNode(text)
-	if resp.StatusCode >= http.StatusInternalServerError || unknownNode { // it has yet to find the one that was elected
+	// After an election, the new leader does not know this task manager until it has reconnected.
+	if resp.StatusCode >= http.StatusInternalServerError || unknownNode {
 		return false, nil
 	}
 	return false, errors.New(text)
 }
 
-// releasedUnknownNode reads the refusal of a released job manager, which sends no code. The sentence is that of
-// programs that already exist, so it must not follow today's wording.
+// releasedUnknownNode recognizes the "unknown task manager" error of an older release, which sends no error code. The
+// text is that of released binaries, so it must not be changed along with the current message.
 func releasedUnknownNode(reason string) bool {
 	return strings.HasPrefix(reason, "there is no task manager")
 }

@@ -8,8 +8,10 @@ import (
 	"strings"
 )
 
-// machineLoad returns how many processes wait for each processor of this machine, in quarters;
-// 0 where that is not known.
+// This file measures the CPU load of a machine. Task managers gossip it, and the job manager reads it from there.
+
+// machineLoad returns the load average of the last minute per processor, rounded to a multiple of 0.25. It returns 0 if
+// the system has no /proc/loadavg.
 func machineLoad() float64 {
 	b, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
@@ -23,7 +25,7 @@ func machineLoad() float64 {
 	return math.Round(4*load/float64(runtime.NumCPU())) / 4
 }
 
-// loads returns how busy task managers say that they are, by address.
+// loads returns the loads that task managers have gossiped, by address.
 func (c *Cluster) loads() map[string]float64 {
 	if c.gossip == nil {
 		return nil

@@ -8,11 +8,17 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 )
 
-// firstSubmission is submission for a request that names no job to replace. If the pipeline's last job has
-// ended, the new job keeps the parameters that it was given: otherwise it would resume from that job's state
-// with other tables or topics. A parameter that the new code no longer has is dropped.
+// This file carries the parameters of a pipeline's last job over to its next one. The new job resumes from the state of
+// the old one, so with other parameters it would continue that state with other tables or topics.
+//
+// A parameter in the request wins over a kept one. A kept parameter is dropped if the request forgets it or is Fresh,
+// or if the new code no longer has it.
+
+// firstSubmission is buildSubmission for a request that names no job to replace. If the pipeline's last job has ended,
+// it adds the parameters of that job.
 func (c *Cluster) firstSubmission(ctx context.Context, r RunRequest) (jobmanager.Submission, error) {
-	plain, plainErr := c.buildSubmission(ctx, r, nil) // it may fail for lack of a kept parameter
+	// The first try finds out the pipeline and the declared parameters. It may fail for lack of a kept parameter.
+	plain, plainErr := c.buildSubmission(ctx, r, nil)
 	kept := c.keptParameters(ctx, plain.Pipeline, r)
 	if len(kept) == 0 || plain.Replaces != "" {
 		return plain, plainErr
@@ -27,6 +33,7 @@ func (c *Cluster) firstSubmission(ctx context.Context, r RunRequest) (jobmanager
 	if err == nil || plainErr != nil {
 		return s, err
 	}
+	// The job builds without the kept parameters but not with them, so drop those that it does not declare.
 	maps.DeleteFunc(kept, func(name, _ string) bool {
 		_, declared := plain.Graph.Params[name]
 		return !declared
@@ -34,7 +41,7 @@ func (c *Cluster) firstSubmission(ctx context.Context, r RunRequest) (jobmanager
 	return with(kept)
 }
 
-// keptParameters returns those of the pipeline's last job that a request neither gives nor forgets.
+// keptParameters returns the parameters of the pipeline's last job that a request neither sets nor forgets.
 func (c *Cluster) keptParameters(ctx context.Context, pipeline dataflow.Pipeline, r RunRequest) map[string]string {
 	if r.Fresh {
 		return nil
@@ -49,10 +56,10 @@ func (c *Cluster) keptParameters(ctx context.Context, pipeline dataflow.Pipeline
 	return kept
 }
 
-// lastParameters returns those of a pipeline's last job, unless it is live here. With takeOver, that job
-// may be another cluster's.
+// lastParameters returns the parameters of a pipeline's last job, unless that job is live here. With takeOver, it may
+// be a job of another cluster.
 func (c *Cluster) lastParameters(ctx context.Context, pipeline dataflow.Pipeline, takeOver bool) map[string]string {
-	if takeOver { // the submission fails too if the journal cannot be read
+	if takeOver { // the error can be ignored, because the submission fails too if the journal cannot be read
 		h, _ := c.Jobs.Journals().Pipeline(pipeline).History(ctx)
 		if h != nil && !h.Own && h.Job != nil {
 			return h.Job.Params

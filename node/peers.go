@@ -10,16 +10,26 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+// This file finds the other job managers, and keeps one with the wrong settings out of Raft elections. Any job manager
+// may become the leader, and all jobs would then run with its settings.
+//
+// A job manager therefore starts with its Raft replica isolated, and connects it only after a comparison with its peers
+// has succeeded. From then on it compares its settings with those of each new leader, and fails at a conflict.
+// shared_settings.go has the rules of both comparisons.
+//
+// Addresses may change at any restart. They come from the Raft configuration, --join, the checkpoint store and gossip,
+// and Raft is given a new one only after the node there has named this cluster.
+
 const (
 	// peerTimeout is how long the search for other job managers waits for one that may be gone.
 	peerTimeout = 2 * time.Second
 	// reportTimeout is how long a job manager with other settings waits for a leader that can show the reason to users.
 	reportTimeout = 10 * time.Second
-	// warnAfter is how long a job manager waits for the others before it logs that.
+	// warnAfter is how long a job manager waits for the others before it logs a warning.
 	warnAfter = 5 * time.Second
 )
 
-// seeds returns the addresses at which other job managers may be, without what gossip says.
+// seeds returns the addresses at which other job managers may be, except those from gossip, which starts from these.
 func (j *JobManager) seeds() []string {
 	return j.distinct(j.otherAddresses(), j.opts.Join, j.directory.addresses())
 }
@@ -27,14 +37,15 @@ func (j *JobManager) seeds() []string {
 // candidates returns all addresses at which other job managers may be.
 func (j *JobManager) candidates() []string { return j.distinct(j.seeds(), j.gossip.JobManagers()) }
 
+// distinct merges lists of addresses, without duplicates and without this job manager's own.
 func (j *JobManager) distinct(lists ...[]string) []string {
 	all := j.withoutSelf(slices.Concat(lists...))
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-// findPeers asks who is at each of the candidates, and tells the log. It returns the other job managers of this cluster
-// by address, and why some candidates gave no answer.
+// findPeers asks who is at each candidate address, and passes the addresses of members to the Raft log. It returns the
+// other job managers of this cluster by address, and why some candidates gave no answer.
 func (j *JobManager) findPeers() (map[string]peerInfo, error) {
 	ctx, cancel := context.WithTimeout(j.ctx, peerTimeout)
 	defer cancel()
@@ -42,15 +53,15 @@ func (j *JobManager) findPeers() (map[string]peerInfo, error) {
 	self := j.log.Self()
 	maps.DeleteFunc(answers, func(_ string, a peerInfo) bool { return a.Cluster != self.Cluster || a.Node == self.Node })
 	for address, a := range answers {
-		if a.Node != "" {
+		if a.Node != "" { // an older release does not send its id
 			j.log.Found(a.Node, address)
 		}
 	}
 	return answers, err
 }
 
-// connectToPeers connects the log to the other job managers if the settings agree, and keeps it connected. It ends the job
-// manager if they do not.
+// connectToPeers connects the Raft replica to the other job managers if the settings agree, and keeps it connected. It
+// fails the job manager if they do not.
 func (j *JobManager) connectToPeers() {
 	err := j.awaitMatchingSettings()
 	if err == nil && j.ctx.Err() == nil {
@@ -63,7 +74,8 @@ func (j *JobManager) connectToPeers() {
 	}
 }
 
-// awaitMatchingSettings returns when this job manager may take part in elections, with an error if it never may.
+// awaitMatchingSettings blocks until this job manager may take part in elections, or is closed. It returns an error if
+// the settings conflict.
 func (j *JobManager) awaitMatchingSettings() error {
 	began, warned := clock.Wall().Monotonic(), false
 	for {
@@ -78,12 +90,13 @@ func (j *JobManager) awaitMatchingSettings() error {
 			}
 		}
 		ours := j.describeSelf()
-		if slices.Equal(voters, []string{ours.Node}) { // it alone decides what the settings are
+		if slices.Equal(voters, []string{ours.Node}) { // the only voter decides what the settings are
 			return nil
 		}
 		others, unanswered := j.findPeers()
 		may, conflict := ours.mayConnect(others, voters)
 		waited := clock.Wall().Monotonic() - began
+		// A conflict is fatal, but it is first reported to a leader if possible, so that users can see it.
 		if may || conflict != nil && (j.reportToAnyLeader(others, conflict) || waited > reportTimeout) {
 			return conflict
 		}
@@ -105,7 +118,7 @@ func (j *JobManager) awaitMatchingSettings() error {
 	}
 }
 
-// reportToAnyLeader reports whether the leader of some job managers has heard why this one cannot join.
+// reportToAnyLeader tells the leader of any of the others why this job manager cannot join, and reports success.
 func (j *JobManager) reportToAnyLeader(others map[string]peerInfo, why error) bool {
 	for _, a := range others {
 		if a.Leader != "" && j.reportOwnRefusal(a.Leader, why) {
@@ -118,10 +131,11 @@ func (j *JobManager) reportToAnyLeader(others map[string]peerInfo, why error) bo
 // followLeaders looks for job managers that have moved while there is no leader, and compares its settings with those
 // of each new leader.
 func (j *JobManager) followLeaders() error {
+	// compared is the last term whose leader has passed the comparison.
 	for compared := uint64(0); clock.Rest(j.ctx, announceInterval) == nil; {
 		leader, term := j.log.Leader(), j.log.Term()
 		if leader == "" {
-			_, _ = j.findPeers() // Raft logs whom it cannot reach
+			_, _ = j.findPeers() // Raft already logs the peers that it cannot reach
 			continue
 		}
 		if leader == j.Address() || term == compared {

@@ -14,15 +14,18 @@ import (
 	"github.com/weirstream/weir/project/bill"
 )
 
-// Projects returns the records of the cluster's projects. New ones go through PutProject.
+// This file gives the REST API access to the leader's components for projects, monitoring and erasures. It only
+// delegates, and combines their answers in the status of a project.
+
+// Projects returns the records of the cluster's projects. New records are written through ProjectService.
 func (c *Cluster) Projects() *projects.Store { return c.settings.Store }
 
-// ConnectKafka connects to the brokers that some settings give a connection.
+// ConnectKafka connects to the brokers of a named connection in settings.
 func (c *Cluster) ConnectKafka(ctx context.Context, settings map[string]string, name string) (*kgo.Client, error) {
 	return c.monitor.ConnectKafka(ctx, settings, name)
 }
 
-// ProjectStatus says what is broken in a project. It does not count dead letters.
+// ProjectStatus returns the problems and the cost of a project. It does not count dead letters.
 func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.ProjectStatus, error) {
 	s, err := c.monitor.ProjectStatus(ctx, p)
 	c.Queries.NoteTimeFilters(ctx, p, s.Datasets)
@@ -43,7 +46,7 @@ func (c *Cluster) Billing() api.Billing {
 // Overview returns the steps of the cluster's jobs and the lineage of its datasets.
 func (c *Cluster) Overview() *monitor.Overview { return c.monitor.Overview() }
 
-// Trends returns the figures of the cluster's pipelines over time. Close saves what is added to them.
+// Trends returns the metrics of the cluster's pipelines over time. Close saves what is added to them.
 func (c *Cluster) Trends() *trends.Recorder { return c.monitor.Trends() }
 
 // Erasures returns the coordinator of the cluster's erasures.

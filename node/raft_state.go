@@ -11,16 +11,20 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// raftState is what a cluster's log decides.
+// This file assembles the state machines that the Raft log replicates: jobs, tokens, DAGs and the protocol level. Every
+// job manager has them and keeps them across terms, so a follower can authenticate users, and a new leader starts with
+// the current state. The file also gives access to the tokens in that state.
+
+// raftState is the result of applying a cluster's Raft log.
 type raftState struct {
-	machines  *cluster.Machines // all of the following
+	machines  *cluster.Machines // dispatches each entry to its state machine
 	jobs      *jobmanager.Replica
 	tokens    *token.Book
 	level     *cluster.Level
 	schedules *book.Book
 }
 
-// newRaftState returns that of a process that knows entries up to a version.
+// newRaftState returns the empty state of a process that understands entries up to the protocol version known.
 func newRaftState(known int) *raftState {
 	s := &raftState{jobs: jobmanager.NewReplica(), tokens: new(token.Book), level: cluster.NewLevel(known), schedules: book.New()}
 	s.machines = cluster.NewMachines(s.jobs)
@@ -31,8 +35,8 @@ func newRaftState(known int) *raftState {
 	return s
 }
 
-// Tokens returns who keeps the users' tokens. secret is the cluster's own; without one nobody
-// is asked for anything.
+// Tokens returns the keeper of the users' tokens. secret is the cluster secret. If it is empty, users are not
+// authenticated.
 func (c *Cluster) Tokens(secret string) *token.Keeper {
 	k := newTokenKeeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
 	k.Upgraded = func() error {
@@ -41,7 +45,7 @@ func (c *Cluster) Tokens(secret string) *token.Keeper {
 	return k
 }
 
-// Tokens is as that of Cluster, on a job manager that need not lead. It is only for reading.
+// Tokens is like Cluster.Tokens, but also works on a follower. The result is only for reading.
 func (j *JobManager) Tokens(secret string) *token.Keeper {
 	return newTokenKeeper(j.state.tokens, j.log, secret, j.opts.ClusterSecrets, j.state.schedules)
 }

@@ -7,8 +7,13 @@ import (
 	"github.com/weirstream/weir/internal/health"
 )
 
-// Readiness says whether this job manager can answer users and stand in for another one. A rolling update may stop
-// the next job manager once this one is ready.
+// This file computes the readiness of job managers and task managers, as a Kubernetes readiness probe reports it. A
+// rolling update stops the next node as soon as the previous one is ready. So a job manager is ready only if it could
+// replace another one: it knows a leader, has caught up with the Raft log, and is not waiting to become a voter.
+//
+// The decisions are pure functions of small views, so that tests can cover them without a cluster.
+
+// Readiness reports whether this job manager can answer users and replace another one.
 func (j *JobManager) Readiness() health.State {
 	members, err := j.log.Voters()
 	if err != nil {
@@ -17,7 +22,7 @@ func (j *JobManager) Readiness() health.State {
 	return replicaView{self: j.log.Self().Node, members: members, applied: j.log.KeepsUp(), hasJobs: j.Leads() != nil}.readiness()
 }
 
-// A replicaView is what a job manager knows of its own place in the cluster.
+// A replicaView is what a job manager knows about its own role in the cluster.
 type replicaView struct {
 	self    string
 	members []cluster.Voter
@@ -41,7 +46,7 @@ func (v replicaView) readiness() health.State {
 	return health.Ready
 }
 
-// A taskManagerView is what a task manager knows of its own place in the cluster.
+// A taskManagerView is what a task manager knows about its own role in the cluster.
 type taskManagerView struct {
 	joined    bool // a leader has accepted it at least once
 	connected bool // it is connected to a leader now

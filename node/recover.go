@@ -8,6 +8,8 @@ import (
 	"github.com/weirstream/weir/node/recovery"
 )
 
+// This file is the entry point of disaster recovery. Package recovery does the work.
+
 // Recover takes over the pipelines, DAGs and tokens of another cluster from the checkpoint store. If that cluster still
 // runs, it can no longer commit. After an error, Recover may be called again and does what is left.
 func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.Recovery, err error) {

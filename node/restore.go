@@ -10,6 +10,11 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
+// This file restarts a pipeline whose last job has ended, without the user having to supply its code again. The new job
+// has the pack, parameters and options of the last one. It starts from a savepoint if the request names one, and
+// otherwise from the pipeline's last checkpoint. If the checkpoints have been deleted, it is refused and does not
+// silently start from scratch.
+
 // Restore runs the last version of a pipeline again, from the pack that the cluster has kept. The job is named by its
 // id or its pipeline.
 func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreRequest) (dataflow.JobID, error) {
@@ -33,9 +38,11 @@ func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreReques
 	if err != nil {
 		return "", api.Wrap(api.Internal, err)
 	}
+	// A fixed parallelism in the request turns autoscaling off, unless the request asks for both.
 	if req.Parallelism != 0 || req.Autoscale != nil {
 		last.Options.Autoscale = req.Autoscale
 	}
+	// kept is empty for a job that is linked into this program, and last.Pack is then its name.
 	return c.Run(ctx, RunRequest{
 		Pack: cmp.Or(kept, last.Pack), Name: string(last.Pipeline), Params: last.Params, Options: last.Options,
 		Parallelism: cmp.Or(req.Parallelism, last.Parallelism()), Bounded: c.datasets.InputsEnd(&last.Graph),

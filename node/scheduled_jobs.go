@@ -22,9 +22,11 @@ import (
 	"github.com/weirstream/weir/schedule/runner"
 )
 
-// This file runs the tasks of DAGs that are jobs. Each try marks its job, so that a new leader finds the job again and
-// does not submit it twice. The job of a task is suspended when it has read all that its sources have, and the task's
-// next run resumes it from there.
+// This file runs the DAG tasks that are streaming jobs. Each try of a task tags its job with a unique mark, so that a
+// new leader finds the job again and does not submit it twice.
+//
+// Unless the task is endless, its job is suspended with a checkpoint when it has read all that its sources have. The
+// task's next run resumes from that checkpoint, so each run processes only new data, like Spark's Trigger.AvailableNow.
 
 // taskJobManager is what the tasks of DAGs need of the job manager.
 type taskJobManager interface {
@@ -47,6 +49,7 @@ type scheduledJobs struct {
 	buildSubmission func(ctx context.Context, r RunRequest, old *fsm.Job) (jobmanager.Submission, error)
 }
 
+// find returns the job with a mark, or nil.
 func (s scheduledJobs) find(mark string) *jobmanager.Info {
 	for _, j := range s.jobs.Jobs() {
 		if j.Mark == mark {
@@ -56,7 +59,8 @@ func (s scheduledJobs) find(mark string) *jobmanager.Info {
 	return nil
 }
 
-// Submit implements runner.Jobs.
+// Submit implements runner.Jobs. It submits the job with the current rights of the user by, unless a job with the mark
+// already exists.
 func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j schedule.Job) error {
 	if s.find(mark) != nil {
 		return nil
@@ -90,10 +94,11 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	return err
 }
 
-// State implements runner.Jobs. A job that has read what there is ends for now: the next run of
-// its task goes on there.
+// State implements runner.Jobs. It reports whether the job has ended, and with which error. It first suspends a job
+// that has become idle.
 func (s scheduledJobs) State(ctx context.Context, mark string, endless bool) (over bool, err error) {
 	j := s.find(mark)
+	// A job that is rebuilding a table still has work to do, even if its sources have no lag.
 	if j != nil && !endless && sqljob.Rebuilding(&j.Plan.Graph) == nil && !j.Unsettled() &&
 		s.idle.isIdle(j, clock.Wall().Monotonic()) {
 		if err := s.jobs.Rest(ctx, j.ID); err != nil && ctx.Err() == nil {
@@ -122,23 +127,23 @@ func (s scheduledJobs) Cancel(ctx context.Context, mark string) {
 	}
 }
 
-// An idleDetector knows how many rows the sources of jobs had read when nothing waited.
+// An idleDetector finds the jobs that have read all available input. It compares successive polls.
 type idleDetector struct {
 	mu    sync.Mutex
-	rows  map[dataflow.JobID]int64
-	since map[dataflow.JobID]time.Duration // when it was the same first
+	rows  map[dataflow.JobID]int64         // the rows read at the last poll, for jobs that had no lag then
+	since map[dataflow.JobID]time.Duration // when that count was first seen
 }
 
 func newIdleDetector() *idleDetector {
 	return &idleDetector{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}
 }
 
-// watermarkWait is how long windows of a job that has read all there is may wait for a split that has
-// nothing, such as an empty partition: flows go on without it after a minute.
+// watermarkWait is how long the windows of an idle job may wait for the watermark of a split without data, such as an
+// empty partition. It is longer than the minute after which flows ignore such a split.
 const watermarkWait = 90 * time.Second
 
-// isIdle tells whether a job has read all there is, as it had when it was asked before, and its windows
-// wait for nobody.
+// isIdle reports whether a job had no lag at this call and the previous one, and has read no row in between. A job
+// whose windows still wait for a first watermark is idle only after watermarkWait.
 func (i *idleDetector) isIdle(j *jobmanager.Info, now time.Duration) bool {
 	rows, idle, awaitsWatermark := int64(0), j.Phase == fsm.Running, false
 	for _, op := range j.Plan.Graph.Operators {
@@ -146,9 +151,11 @@ func (i *idleDetector) isIdle(j *jobmanager.Info, now time.Duration) bool {
 			continue
 		}
 		at := slices.IndexFunc(j.Operators, func(o jobmanager.OperatorInfo) bool { return o.Operator == op.Name })
+		// A source of constant rows that has ended never reports a lag.
 		if at >= 0 && sqljob.EmittedConstants(&op, j.Operators[at].Watermark) {
 			continue
 		}
+		// NextRound is the part of the lag that the source may read only after a later checkpoint.
 		if at < 0 || !j.Operators[at].LagKnown || j.Operators[at].Lag > j.Hints.NextRound[op.Name] {
 			idle = false
 			break

@@ -59,14 +59,16 @@ type Scheduler struct {
 	runner atomic.Pointer[runner.Runner] // nil until the job manager leads
 }
 
-// localNodeName is what the task manager of this process is called in its one life: the log outlives it.
+// localNodeName returns the name under which the Raft log records tasks that run in this process. It contains the term,
+// so that a later leader does not take those tasks for its own.
 func (s *Scheduler) localNodeName() string {
 	return fmt.Sprintf("%s%d", localNodePrefix, s.jobs.Term())
 }
 
+// localNodePrefix starts the names that localNodeName returns. It is stored in the Raft log, so it must not change.
 const localNodePrefix = "job manager in term "
 
-// taskNodes returns where the processes of tasks can run.
+// taskNodes returns the nodes on which the processes of tasks can run, with their numbers of slots.
 func (s *Scheduler) taskNodes() (all []runner.Node) {
 	if s.members == nil {
 		return []runner.Node{{Name: s.localNodeName(), Places: s.opts.Slots}}
@@ -77,9 +79,9 @@ func (s *Scheduler) taskNodes() (all []runner.Node) {
 	}
 	for _, m := range s.members() {
 		if drained[m.Node] {
-			m.Slots = 0 // what runs there ends, and nothing follows
+			m.Slots = 0 // running tasks finish there, and no new ones start
 		}
-		if m.Node == "" {
+		if m.Node == "" { // the leader's own slots
 			all = append(all, runner.Node{Name: s.localNodeName(), Places: m.Slots})
 		} else if m.Speaks.Most >= control.Schedules {
 			all = append(all, runner.Node{Name: m.Node, Places: m.Slots, NoBundles: m.Speaks.Most < control.Airflow})
@@ -88,7 +90,7 @@ func (s *Scheduler) taskNodes() (all []runner.Node) {
 	return all
 }
 
-// Processes returns how many of scheduled tasks run on each task manager; "" is that of this process.
+// Processes returns the number of running task processes on each task manager. The key "" is this process.
 func (s *Scheduler) Processes() (out map[string]int) {
 	s.book.Look(func(state *book.State) { out = runner.Processes(state) })
 	out[""] = out[s.localNodeName()]
@@ -98,6 +100,7 @@ func (s *Scheduler) Processes() (out map[string]int) {
 // taskLink implements runner.Tasks.
 type taskLink struct{ s *Scheduler }
 
+// to returns the address of a task process in control messages, where the key of the process serves as a job id.
 func (l taskLink) to(node string, p runner.Process) control.To {
 	if node == l.s.localNodeName() {
 		node = ""
@@ -115,7 +118,7 @@ func (l taskLink) Forget(node string, p runner.Process) {
 	l.s.down.Send(control.EndTask{To: l.to(node, p)})
 }
 
-// SubmitDAG adds a DAG, or replaces the one of its name. Its files and packs are kept first.
+// SubmitDAG adds a DAG, or replaces the one with its name. by is the user whose rights its tasks get.
 func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) error {
 	if err := verifyDAG(&d, s.opts.dagSigners()); err != nil {
 		return err
@@ -160,6 +163,7 @@ func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) er
 	if err != nil {
 		return err
 	}
+	// The files go to the checkpoint store, and the Raft log gets only their hashes.
 	for name, text := range d.Files {
 		sum := sha256.Sum256([]byte(text))
 		hash := hex.EncodeToString(sum[:])
@@ -168,7 +172,7 @@ func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) er
 		}
 		d.Files[name] = hash
 	}
-	defer s.packs.BlockCleanup()()
+	defer s.packs.BlockCleanup()() // until the log refers to the packs
 	for i := range d.Tasks {
 		j := d.Tasks[i].Job
 		if j != nil && s.opts.Jobs[j.Pack] == nil {
@@ -195,7 +199,8 @@ func (s *Scheduler) StartRun(ctx context.Context, begin *book.Begin) (string, er
 	return id, err
 }
 
-// storeTaskPack keeps the pack of a task's job, and refuses one that could not run.
+// storeTaskPack verifies the pack of a task's job, and stores it locally and for other nodes. It returns the local
+// path.
 func (s *Scheduler) storeTaskPack(ctx context.Context, j *schedule.Job) (string, error) {
 	m, err := pack.Open(j.Pack)
 	if err != nil {
@@ -211,7 +216,8 @@ func (s *Scheduler) storeTaskPack(ctx context.Context, j *schedule.Job) (string,
 	return kept, s.packs.Publish(ctx, kept)
 }
 
-// TaskLog writes what the tries of a task printed, from a place on, and returns where it ended.
+// TaskLog copies the log chunks of a task's tries to w, starting behind the key after. It returns the last key that it
+// has copied, from which the next call can continue.
 func (s *Scheduler) TaskLog(ctx context.Context, folder string, after string, w io.Writer) (last string, err error) {
 	last = after
 	for info, err := range objstore.All(ctx, s.store, folder+"/", after) {
@@ -220,7 +226,7 @@ func (s *Scheduler) TaskLog(ctx context.Context, folder string, after string, w 
 		}
 		b, err := objstore.ReadAll(ctx, s.store, info.Key)
 		if errors.Is(err, objstore.ErrNotFound) {
-			continue // the end of a long log has moved on
+			continue // a chunk of a long log was deleted after it was listed
 		}
 		if err != nil {
 			return last, err

@@ -16,6 +16,16 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 )
 
+// This file keeps the values of secrets on the nodes that use them. The job manager stores and sends the references
+// to them, such as secret:NAME.
+//
+//   - Inbound, secretResolver replaces the references in a deployment with their current values. It also adds bindings
+//     to the settings, which record the reference that each value came from. That is how a worker process learns which
+//     values are secret and where to read them again after a rotation.
+//   - Outbound, mapMessageTexts and agent.sanitize remove the values from the human-readable texts of messages.
+//
+// Other goroutines may hold the same message, so both directions copy what they change.
+
 // The settings by which a node tells its worker processes where secrets come from.
 const (
 	secretsSetting     = "node.secrets"
@@ -45,12 +55,12 @@ func newSecretResolver(opts Options) (*secretResolver, error) {
 	return r, nil
 }
 
-// resolve returns a Deploy with the current values of its secrets, and with their bindings in its settings. Others have
-// the message too, so what changes is copied.
+// resolve returns a copy of a Deploy with the current values of its secrets, and with their bindings in its settings.
 func (r *secretResolver) resolve(d control.Deploy) (_ control.Deploy, err error) {
 	if d.Settings, err = r.resolveConnections(d.Settings); err != nil {
 		return d, err
 	}
+	// A parameter that was not given may refer to a secret in the value that the graph records.
 	params := map[string]string{}
 	for name, text := range d.Plan.Graph.Params {
 		if secret.Refers(text) {
@@ -101,6 +111,7 @@ func (r *secretResolver) resolveOptions(op dataflow.Operator, settings map[strin
 	options := maps.Clone(op.Connector.Options)
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		text := options[name]
+		// The sink would write the resolved text to its output, and so leak the secret.
 		if secret.Refers(text) && r.isVerbatim(op, name) && !failpoint.Off(failpoint.Secrets) {
 			continue
 		}
@@ -121,7 +132,7 @@ func isFailover(op dataflow.Operator) bool {
 	return strings.HasPrefix(op.Connector.Kind, failover.KindPrefix)
 }
 
-// isVerbatim reports whether an option is text that a sink stores.
+// isVerbatim reports whether an option is text that a sink stores as it is.
 func (r *secretResolver) isVerbatim(op dataflow.Operator, name string) bool {
 	if !isFailover(op) {
 		sink := r.connectors.SinkOfKind(op.Connector.Kind)
@@ -143,13 +154,13 @@ func (l redactingLink) Send(m control.Message) { l.Link.Send(mapMessageTexts(m, 
 // flowSettings returns a copy of the settings for flows, whose steps open the lake by themselves.
 func flowSettings(s *secret.Store, all map[string]string) map[string]string {
 	all = maps.Clone(all)
-	if lake, err := s.Reveal(all["lake.root"]); err == nil { // else no agent starts
+	if lake, err := s.Reveal(all["lake.root"]); err == nil { // the same error keeps the agent from starting
 		all["lake.root"] = lake
 	}
 	return all
 }
 
-// mapMessageTexts passes what a message has for people to read through say.
+// mapMessageTexts returns a message whose human-readable texts have been passed through rewrite.
 func mapMessageTexts(m control.Message, rewrite func(string) string) control.Message {
 	switch m := m.(type) {
 	case control.Failed:
@@ -189,7 +200,8 @@ func mapMessageTexts(m control.Message, rewrite func(string) string) control.Mes
 			s := &m.Samples[i]
 			s.Rows = slices.Clone(s.Rows)
 			for n, row := range s.Rows {
-				s.Rows[n] = truncateRow(rewrite(row)) // in this order: half a secret would be found by nobody
+				// Redact before truncating, because a secret that is cut in half would not be recognized.
+				s.Rows[n] = truncateRow(rewrite(row))
 			}
 		}
 		return m
@@ -207,8 +219,8 @@ func truncateRow(row string) string {
 	return strings.ToValidUTF8(row[:maxSampleRowBytes], "") + " …"
 }
 
-// sanitize makes a text one that can be read far from this node: without secrets, and with the name
-// of the node where that is what it is about.
+// sanitize removes secrets from a text that leaves this node. If the text says that the local disk is full, it adds the
+// name of the node, which the reader could not tell otherwise.
 func (a *agent) sanitize(text string) string {
 	if text == "" { // as most texts of a report are
 		return ""

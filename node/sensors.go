@@ -28,7 +28,7 @@ type sensors struct {
 	settings *projects.Settings
 }
 
-// Table implements runner.Look.
+// Table implements runner.Look. It returns the newest version of a table and its time, or -1 if there is no table.
 func (l sensors) Table(ctx context.Context, name string) (int64, time.Time, error) {
 	names, err := catalog.Open(ctx, l.lake, clock.Wall())
 	if err != nil {
@@ -60,7 +60,7 @@ func (l sensors) Table(ctx context.Context, name string) (int64, time.Time, erro
 	return s.Version(), s.Timestamp(), nil
 }
 
-// Topic implements runner.Look.
+// Topic implements runner.Look. It returns the end of a topic, which it reads with the connections of a DAG.
 func (l sensors) Topic(ctx context.Context, dag, name string) (end int64, err error) {
 	settings, err := l.settings.ConnectionsOfDAG(ctx, dag)
 	if err == nil {
@@ -84,7 +84,8 @@ func splitPattern(pattern string) (dir, rest string) {
 	return dir, pattern[len(dir):]
 }
 
-// File implements runner.Look.
+// File implements runner.Look. It returns the modification time of the newest matching file, or zero if there is none.
+// A relative pattern is relative to the lake.
 func (l sensors) File(ctx context.Context, pattern string) (newest time.Time, err error) {
 	lake := l.lake
 	if strings.Contains(pattern, "://") || filepath.IsAbs(pattern) {

@@ -10,14 +10,18 @@ import (
 	"github.com/weirstream/weir/node/datasets"
 )
 
-// Any job manager may become the leader, and jobs then run with its settings. So all must have the same, except while
-// an operator changes them one job manager at a time, which a higher settings version announces.
+// This file has the rules by which job managers compare their settings. It does no I/O, and peers.go applies the rules.
+//
+// Any job manager may become the leader, and jobs then run with its settings. So all must have the same, with one
+// exception for rolling changes: a job manager with a higher --settings-version may join those with a lower one. That
+// exception never covers a move of the checkpoints or the lake, because successive leaders would then write to
+// different places.
 
-// A difference is a shared setting in which two job managers differ. Values of settings may be secrets, so it has none.
+// A difference is a shared setting in which two job managers differ. Its text contains no value that may be a secret.
 type difference struct {
 	flag      string
 	text      string
-	movesData bool // data would go to another place, which two leaders must never disagree on
+	movesData bool // the location differs, and not only its options or credentials
 }
 
 const kafkaSetting = "connections.kafka.default.bootstrap.servers"
@@ -78,9 +82,9 @@ func (ours peerInfo) conflict(address string, theirs peerInfo) error {
 		address, strings.Join(texts, "; "), strings.Join(slices.Compact(flags), " and "), advice)
 }
 
-// mayConnect decides whether a job manager that has just started may take part in elections, given what others of its
-// cluster said, by address. It may if one that already takes part has compatible settings and none has conflicting
-// ones. While all are starting, a majority of the voters must have exactly its settings. An error is a conflict.
+// mayConnect decides whether a job manager that has just started may take part in elections, given the descriptions of
+// its peers by address. It may if a peer that already takes part has compatible settings and none has conflicting ones.
+// While all are starting, a majority of the voters must have exactly its settings. An error is a conflict.
 func (ours peerInfo) mayConnect(others map[string]peerInfo, voters []string) (bool, error) {
 	hasCompatiblePeer, sameSettings := false, map[string]bool{ours.Node: true}
 	for _, address := range slices.Sorted(maps.Keys(others)) {
@@ -90,7 +94,8 @@ func (ours peerInfo) mayConnect(others map[string]peerInfo, voters []string) (bo
 			continue
 		}
 		err := ours.conflict(address, theirs)
-		unchecked := theirs.Node == "" && theirs.Leader != address // a follower with an older weir may be the wrong one
+		// An older release sends no id and compares no settings. Unless it leads, its own may be the wrong ones.
+		unchecked := theirs.Node == "" && theirs.Leader != address
 		if err != nil && !unchecked {
 			return false, err
 		}
@@ -105,9 +110,10 @@ func (ours peerInfo) mayConnect(others map[string]peerInfo, voters []string) (bo
 	return hasCompatiblePeer || 2*agree > len(voters), nil
 }
 
-// checkMayFollow returns why a job manager that is running may not stay under a new leader, or nil. The leader's settings
-// win, because a majority has elected it. That does not hold for an older weir, which is elected without a comparison.
+// checkMayFollow returns why a running job manager may not stay under a new leader, or nil. The leader's settings win,
+// because a majority has elected it. That does not hold for an older release, which is elected without a comparison.
 func (ours peerInfo) checkMayFollow(address string, leader peerInfo) error {
+	// If the leader may join this job manager, a rolling change is under way and this one is yet to be restarted.
 	if leader.Node == "" || leader.conflict(address, ours) == nil {
 		return nil
 	}

@@ -7,10 +7,17 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// dagSignatures is the setting by which a cluster with signers also refuses unsigned DAGs. It is no flag, so that it can
-// be given to older job managers before an upgrade.
+// This file checks the signatures of DAGs, whose tasks can run any code. A cluster with --signers accepts DAGs that one
+// of those keys has signed. It also accepts unsigned ones, unless the setting dags.require_signature is true.
+//
+// A signature is verified once, at submission, and only the name of its key is stored, in DAG.SignedBy. The scheduler
+// trusts that name, and compares it with the current signers before it starts the process of a task.
+
+// dagSignatures is the setting by which a cluster with signers also refuses unsigned DAGs. It is not a flag, so that it
+// can be given to older job managers before an upgrade.
 const dagSignatures = "dags.require_signature"
 
+// checkDAGSignatures validates the setting, and warns if there are signers but it is not set.
 func (o *Options) checkDAGSignatures() error {
 	switch value := o.Settings[dagSignatures]; {
 	case value != "" && value != "true" && value != "false":

@@ -8,8 +8,11 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// ErrStore matches the failures of the cluster's own checkpoint store. It tells them from those of a location that a
-// user has named, which come from the same drivers.
+// This file wraps the cluster's checkpoint store so that its failures can be recognized. A location that a user has
+// named fails with the same errors from the same drivers, but that is the user's problem and not the cluster's. The
+// wrapper changes neither the text of an error nor what else it matches.
+
+// ErrStore matches the failures of the cluster's own checkpoint store.
 var ErrStore = errors.New("the checkpoint store failed")
 
 // taggingStore is a store whose failures match ErrStore.
@@ -21,7 +24,7 @@ func (e storeError) Unwrap() error { return e.error }
 
 func (storeError) Is(target error) bool { return target == ErrStore }
 
-// tagStoreError marks an error unless it is an answer of a store that works.
+// tagStoreError makes an error match ErrStore, unless it is a normal answer of a working store, such as "not found".
 func tagStoreError(err error) error {
 	if err == nil || errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrExists) || errors.Is(err, objstore.ErrKey) {
 		return err

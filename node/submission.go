@@ -18,20 +18,26 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file takes a request for a job to the job manager. submission opens the pack, has the parts of the leader plan
-// and check the job, and changes nothing but the stored packs. run then submits it. A pack is in the checkpoint store
-// before the log names it, and the cleanup is blocked in between.
+// This file takes a request to run a job to the job manager, like Flink's Dispatcher.submitJob. The code of the job is
+// in a pack, which corresponds to a JAR. There are two phases:
+//
+//  1. buildSubmission opens the pack, builds the job's graph, and checks signatures, connectors and the user's rights.
+//     It changes nothing but the stored packs, so previews use it too.
+//  2. run publishes the pack and submits the job, which records it in the Raft log.
+//
+// A pack that other nodes need is in the checkpoint store before the log refers to it, and garbage collection is
+// blocked in between.
 
 // A RunRequest asks for a job.
 type RunRequest jobmanager.Request
 
-// Run submits a job. The pack is copied, so its file may go. Unless the request is Fresh, the job keeps
+// Run submits a job. The pack is copied, so the caller may delete its file. Unless the request is Fresh, the job keeps
 // the parameters that the last job of its pipeline was given.
 func (c *Cluster) Run(ctx context.Context, r RunRequest) (dataflow.JobID, error) {
 	return c.run(ctx, r, nil)
 }
 
-// run submits a job, in place of old where that is given.
+// run submits a job. If old is not nil, the job replaces it.
 func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ dataflow.JobID, err error) {
 	planning := c.lockFor(r)
 	if planning != nil {
@@ -39,6 +45,7 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		defer planning.Unlock()
 	}
 	if old != nil {
+		// Some upgrades are planned from the last checkpoint, so the old job must not take another in between.
 		release, err := c.Queries.HoldCarrying(ctx, old.Pipeline)
 		defer release()
 		if err != nil {
@@ -66,7 +73,7 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	if err != nil {
 		return "", err
 	}
-	c.versions.DropLayouts(ctx, &s.Graph)
+	c.versions.DropLayouts(ctx, &s.Graph) // older job managers could not record them
 	defer c.packs.BlockCleanup()()
 	if s.PackHash != "" {
 		if err := c.packs.Publish(ctx, s.Pack); err != nil {
@@ -86,9 +93,9 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	return id, err
 }
 
-// Preview says what would become of the state of a job, named by its id or pipeline, if it
-// went on with the pack of a request. It starts nothing. If the request has the same name, the pipeline needs neither
-// a job nor a checkpoint.
+// Preview reports what would happen to the state of a job if it were upgraded to the pack of a request. It starts
+// nothing. against is the id or the pipeline of the job. If the request has the same name, the pipeline needs neither a
+// job nor a checkpoint.
 func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*jobmanager.Preview, error) {
 	old, err := c.Jobs.Job(against)
 	named := r.Name == against
@@ -107,6 +114,7 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 		return c.Queries.PreviewFreshStart(ctx, jobmanager.Request(r), why)
 	}
 	s, err := c.plannedSubmission(ctx, r)
+	// If the plans were compared, the refusal is part of the preview and not an error.
 	if err != nil && (s.Nodes != nil || s.Changes != nil) {
 		return &jobmanager.Preview{
 			Job: old.ID, Refused: err.Error(), Changes: s.Changes, Nodes: s.Nodes, Readers: s.Readers,
@@ -123,8 +131,8 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	return c.Queries.PreviewUpgrade(ctx, s, old.ID)
 }
 
-// checkConnectors asks the drivers whether they take the connectors of a submission, in a job with a
-// checkpoint every so often.
+// checkConnectors asks the drivers whether they accept the connectors of a submission. every is the checkpoint interval
+// of the job.
 func (c *Cluster) checkConnectors(s *jobmanager.Submission, every time.Duration, bounded bool) error {
 	drivers := jobfile.DriversOf(c.opts.connectors())
 	settings, err := c.settings.Revealed(s.Settings)
@@ -136,7 +144,7 @@ func (c *Cluster) checkConnectors(s *jobmanager.Submission, every time.Duration,
 		if op.Connector == nil {
 			continue
 		}
-		if !op.Connector.Own { // a connector of the job is asked by the worker that loads the job
+		if !op.Connector.Own { // a connector in the job's own code is checked by the worker that loads it
 			d := jobfile.Deployment{Settings: settings, CheckpointInterval: every, Bounded: bounded}
 			if err := drivers.Admit(op, d); err != nil {
 				errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))
@@ -147,12 +155,14 @@ func (c *Cluster) checkConnectors(s *jobmanager.Submission, every time.Duration,
 	return c.opts.Secrets.HideError(errors.Join(errs...))
 }
 
-// buildSubmission opens the pack of a request, which takes the place of old where that is given.
+// buildSubmission opens the pack of a request, and plans and checks its job. old is the job to replace. If it is nil
+// and the pipeline runs another version of the same code, that job is replaced. After an error, the submission has what
+// was known up to then.
 func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
 	kind, restore, interval := "", r.Restore, r.Options.Checkpoint.Interval
 	s = jobmanager.Submission{Request: jobmanager.Request(r), Pipeline: dataflow.Pipeline(cmp.Or(r.Name, r.Pack))}
 	s.Restore, _ = c.Savepoints.RestoreKey(r.Restore)
-	if c.opts.Jobs[r.Pack] == nil {
+	if c.opts.Jobs[r.Pack] == nil { // not linked into this program
 		m, err := pack.Open(r.Pack)
 		if err != nil {
 			return s, err
@@ -173,6 +183,7 @@ func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Jo
 		}
 	}
 	s.Consumes = c.datasets.Consumes
+	// Inherit merges the old job's values in, so the request's own are saved first.
 	given, settings := r.Params, r.Settings
 	if old != nil {
 		if err := queries.Inherit(&s, old); err != nil {
@@ -185,7 +196,8 @@ func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Jo
 	}
 	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)
 	if (kind == pack.KindFlow || kind == pack.KindSQL) && s.Options.Checkpoint.CommitTimeout == 0 {
-		s.Options.Checkpoint.CommitTimeout = -1 // nobody watches over it: it waits until its sinks are back
+		// Flows and SQL jobs run unattended, so they wait for an unavailable sink without a limit.
+		s.Options.Checkpoint.CommitTimeout = -1
 	}
 	if s.Places, err = c.datasets.PlacesOf(ctx, s.Renamed); err != nil {
 		return s, err
@@ -197,7 +209,7 @@ func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Jo
 			return s, err
 		}
 		now := s.Options.Checkpoint.Interval
-		if now != before { // by a freshness goal
+		if now != before { // the planner has derived an interval from a freshness goal
 			r.Options.Checkpoint.Interval = now
 		}
 	}
@@ -223,8 +235,8 @@ func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Jo
 	return s, rereads.Check(ctx, &s)
 }
 
-// submit records the job of a request, after it has copied in a savepoint from outside the cluster's store, or state
-// from tables.
+// submit records the job of a request in the Raft log. It first imports a savepoint from outside the cluster's store,
+// or state from tables, if the request names any.
 func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submission) (id dataflow.JobID, err error) {
 	_, external := c.Savepoints.RestoreKey(r.Restore)
 	if !external {
@@ -237,10 +249,12 @@ func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submiss
 	return id, err
 }
 
-// submitFrom is submit with the savepoint from outside the store, which may be nil.
+// submitFrom implements submit. from is the savepoint from outside the store, or nil.
 func (c *Cluster) submitFrom(
 	ctx context.Context, s jobmanager.Submission, from *checkpoint.Source,
 ) (dataflow.JobID, error) {
+	// A restore must not bring back the data of people who were erased after the savepoint. If it would, erased is a
+	// copy without them.
 	erased, err := c.erasures.Restorable(ctx, s, from)
 	if err == nil && from == nil && len(s.State) > 0 {
 		from, err = c.Jobs.StartOf(ctx, s)
@@ -258,7 +272,8 @@ func (c *Cluster) submitFrom(
 	return c.Jobs.SubmitFrom(ctx, s, jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: from.CopyFiles})
 }
 
-// lockFor returns the pipeline lock that a request must hold, or nil.
+// lockFor returns the pipeline lock that a request must hold, or nil. The next plan of an SQL job is derived from its
+// current one, which must not change before the submission. The same holds for any job that is rebuilding tables.
 func (c *Cluster) lockFor(req RunRequest) *sync.Mutex {
 	pipeline, isSQL := dataflow.Pipeline(cmp.Or(req.Name, req.Pack)), false
 	if m, err := pack.Peek(req.Pack); err == nil {
@@ -271,7 +286,7 @@ func (c *Cluster) lockFor(req RunRequest) *sync.Mutex {
 	return c.Rebuilds.Lock(pipeline)
 }
 
-// pipelineOf returns the pipeline of a job that a project has renamed, and any other name as it is.
+// pipelineOf returns the pipeline of a job that a project has renamed. It returns any other name as it is.
 func (c *Cluster) pipelineOf(name string) dataflow.Pipeline {
 	if j, err := c.Jobs.Job(name); err == nil && j.Alias == name {
 		return j.Pipeline
@@ -283,7 +298,7 @@ func (c *Cluster) pipelineOf(name string) dataflow.Pipeline {
 func (c *Cluster) checkPython(ctx context.Context, path string) error {
 	const do = "run Python functions"
 	if c.versions.Level() >= control.Projects && c.versions.Require(ctx, control.Projects, do) == nil {
-		return nil // a large job takes long to open
+		return nil // avoids opening the pack, which is slow for a large job
 	}
 	d, _ := jobfile.OpenPackToRun(c.opts.connectors(), path) // describing the job reports a pack that cannot be opened
 	if d == nil || len(d.Functions()) == 0 {

@@ -30,13 +30,16 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file asks the databases and servers of a job before it runs: whether they can be reached, which columns their
-// tables have, and whether a change data capture source can continue from the job's last checkpoint.
+// This file checks the external systems of a job before it runs: whether its databases and servers can be reached,
+// which columns their tables have, and whether a change data capture (CDC) source can continue from the job's last
+// checkpoint. The checks change nothing in those systems, and the problem of one system does not hide the others.
+//
+// The file also prepares the CDC sources of every submission (prepareDatabases).
 
-// systemTimeout is how long the outside systems of a job have to answer.
+// systemTimeout is how long the external systems of a job have to answer, all together.
 const systemTimeout = 20 * time.Second
 
-// CheckSystems asks the databases and servers that the job of a request reads and writes. It changes nothing. The
+// CheckSystems checks the databases and servers that the job of a request reads and writes. It changes nothing. The
 // caller needs the same rights and signatures as to run the job.
 func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Systems, err error) {
 	s, err := c.buildSubmission(ctx, RunRequest{Pack: r.Pack, Name: r.Name, Params: r.Params, Settings: r.Settings,
@@ -59,7 +62,7 @@ type storedPlans interface {
 	LastCheckpoint(context.Context, dataflow.JobID) (*checkpoint.Manifest, error)
 }
 
-// A systemChecker examines the outside systems of submissions.
+// A systemChecker examines the external systems of submissions.
 type systemChecker struct {
 	jobs     lastJobs
 	plans    storedPlans
@@ -86,7 +89,9 @@ func (c systemChecker) check(ctx context.Context, s jobmanager.Submission) (out 
 			system.NeedsSnapshot = c.datasets.Secrets.HideError(gap).Error()
 		} else if err != nil {
 			system.Error = strings.TrimSuffix(c.datasets.Secrets.HideError(err).Error(), ": "+spi.ErrStop.Error())
-			_, unreached := errors.AsType[net.Error](err) // the task managers may be in another network
+			// The job may still work if it retries a failing sink, or if the task managers are in a network from which
+			// the system can be reached.
+			_, unreached := errors.AsType[net.Error](err)
 			system.Tolerated = retries && op.Kind == dataflow.KindSink || unreached && c.remote
 		}
 		if asked {
@@ -96,7 +101,9 @@ func (c systemChecker) check(ctx context.Context, s jobmanager.Submission) (out 
 	return out, nil
 }
 
-// unwrapSinks gives the sinks with retries or dead letters their own connectors. One with a failover may be down.
+// unwrapSinks replaces each sink that is wrapped for retries or dead letters with its inner connector, so that it can
+// be checked. It leaves out a sink with a failover, which is allowed to be down. It reports whether the job retries
+// failed writes.
 func (c systemChecker) unwrapSinks(s *jobmanager.Submission) (retries bool, err error) {
 	p, err := planOfPack(c.datasets.Connectors(), s.Pack, s.Params)
 	if p == nil {
@@ -110,6 +117,7 @@ func (c systemChecker) unwrapSinks(s *jobmanager.Submission) (retries bool, err 
 	s.Graph.Operators = slices.Clone(s.Graph.Operators)
 	for _, out := range ends.Outputs {
 		op := s.Graph.Operator(dataflow.OperatorID(out.Name))
+		// A sink with a failover has two outputs with the same name.
 		if op != nil && targets[out.Name] == 1 && !out.Sink.InJob {
 			op.Connector = &dataflow.Connector{Kind: out.Sink.Kind, Options: out.Options}
 		}
@@ -117,7 +125,7 @@ func (c systemChecker) unwrapSinks(s *jobmanager.Submission) (retries bool, err 
 	return p.Errors.Retry.Times > 0, err
 }
 
-// checkSystem asks the system of one connector, if its driver can.
+// checkSystem checks the system of one connector, and reports whether that was possible.
 func (c systemChecker) checkSystem(
 	ctx context.Context, s *jobmanager.Submission, op dataflow.Operator, to *api.System,
 ) (asked bool, err error) {
@@ -126,7 +134,7 @@ func (c systemChecker) checkSystem(
 		driver = c.datasets.Connectors().SinkDrivers()[op.Connector.Kind]
 	}
 	env, err := c.datasets.Env(s, op.Name)
-	if err != nil { // only the task managers may have its secrets
+	if err != nil { // its secrets may exist only on the task managers
 		return false, nil
 	}
 	switch driver := driver.(type) {
@@ -150,6 +158,7 @@ func (c systemChecker) checkSystem(
 
 // failedAtTruncate reports whether a job has failed because the table of a source was truncated.
 func failedAtTruncate(reason, source string) bool {
+	// The name in the message must end after source, so that "orders" does not match "orders_old".
 	operator := regexp.MustCompile(`"` + regexp.QuoteMeta(source) + `[^\pL\pN_]`)
 	return strings.Contains(reason, scan.Truncated) && operator.MatchString(reason)
 }
@@ -176,7 +185,7 @@ func (c systemChecker) checkPositions(ctx context.Context, driver spec.ChangeCap
 		}
 		if failedAtTruncate(info.Reason, string(op.Name)) {
 			job, _ := c.plans.Open(ctx, last.PackHash)
-			if job != nil { // a flow cannot replace its rows
+			if job != nil { // only an SQL job can replace its rows with a new snapshot, and a flow cannot
 				return spec.HistoryGap{Cause: scan.Truncated}
 			}
 		}
@@ -189,8 +198,8 @@ func (c systemChecker) checkPositions(ctx context.Context, driver spec.ChangeCap
 	return nil
 }
 
-// prepareDatabases tells the sources that a submission names to take a new snapshot, and refuses two that would share
-// a replication slot.
+// prepareDatabases makes the sources in s.Resnapshot take a new snapshot. It refuses two sources that would share a
+// replication slot.
 func (c systemChecker) prepareDatabases(ctx context.Context, s *jobmanager.Submission) error {
 	slots := map[[3]string]dataflow.OperatorID{}
 	for i, op := range s.Graph.Operators {
@@ -213,7 +222,7 @@ func (c systemChecker) prepareDatabases(ctx context.Context, s *jobmanager.Submi
 		}
 		source := *op.Connector
 		source.Options = maps.Clone(o)
-		source.Options[spec.SnapshotOption] = rand.Text()
+		source.Options[spec.SnapshotOption] = rand.Text() // a new value requests a new snapshot
 		s.Graph.Operators = slices.Clone(s.Graph.Operators)
 		s.Graph.Operators[i].Connector = &source
 	}

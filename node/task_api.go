@@ -18,11 +18,17 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// Serve lets the processes of scheduled tasks ask the cluster through an API, each with its own
-// token, whether they run here or on task managers that joined.
+// This file lets the processes of DAG tasks call the cluster's REST API. Each try of a task gets a token with the
+// current rights of the user who submitted the DAG. The token is valid only while that try runs. A task sends its
+// requests to its own node, and a task manager forwards them over the cluster port:
+//
+//	task process -> task manager -> cluster port of a job manager -> REST API
+
+// Serve sets the REST API that the processes of DAG tasks call, each with its own token. It applies to tasks in this
+// process and on remote task managers.
 func (c *Cluster) Serve(h http.Handler) { c.api.Store(&h) }
 
-// serveTaskRequest answers the processes of tasks.
+// serveTaskRequest passes the request of a task to the handler that was given to Serve.
 func (c *Cluster) serveTaskRequest(w http.ResponseWriter, r *http.Request) {
 	h := c.api.Load()
 	if h == nil {
@@ -32,17 +38,19 @@ func (c *Cluster) serveTaskRequest(w http.ResponseWriter, r *http.Request) {
 	(*h).ServeHTTP(w, r)
 }
 
-// serveRemoteTasks answers those of task managers that joined, until the port is closed.
+// serveRemoteTasks serves the requests that remote task managers forward, until the port is closed.
 func (c *Cluster) serveRemoteTasks() {
 	s := conns.HTTP(http.HandlerFunc(c.serveTaskRequest))
 	_ = s.Serve(c.port.Take(apiKind))
 }
 
-// apiTransport is how a task manager reaches what users ask: through the job manager that it works for, else any that is known.
-// Another one may stand still, or be of another cluster by now.
+// apiTransport returns the transport by which a task manager reaches the REST API. It dials its own leader first,
+// because any other job manager may hang, or may belong to another cluster by now. Then it tries the addresses from
+// gossip (others) and from the options (known).
 func (o TaskManagerOptions) apiTransport(leader func() string, others func() []string, known []string) http.RoundTripper {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var errs []error
+		// strings.Fields turns an unknown leader, which is "", into no address.
 		for _, address := range slices.Concat(strings.Fields(leader()), others(), known) {
 			c, err := cluster.Dial(ctx, o.Keys, address, apiKind)
 			if err == nil {
@@ -55,7 +63,8 @@ func (o TaskManagerOptions) apiTransport(leader func() string, others func() []s
 	return &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute}
 }
 
-// newTokenKeeper is who gives out tokens by a log, to tasks too.
+// newTokenKeeper returns a keeper of the tokens in a Raft log. It looks up in runs whether the try that a task token
+// was issued for is still running.
 func newTokenKeeper(tokens *token.Book, log token.Log, secret string, secrets func() []string, runs *book.Book) *token.Keeper {
 	return &token.Keeper{Book: tokens, Log: log, Secret: secret, Secrets: secrets, Runs: func(task string) (is bool) {
 		var of book.Of
@@ -66,18 +75,18 @@ func newTokenKeeper(tokens *token.Book, log token.Log, secret string, secrets fu
 	}}
 }
 
-// taskTokenIssuer returns the token of a try, by which it may what its submitter may.
+// taskTokenIssuer returns a function that issues the token of a task's try, with the rights of the submitter by.
 func taskTokenIssuer(k *token.Keeper) func(by string, of book.Of) string {
 	return func(by string, of book.Of) string {
 		text, err := json.Marshal(of)
 		if err != nil {
-			panic(err) // texts and numbers
+			panic(err) // cannot happen: book.Of has only strings and numbers
 		}
 		return k.Pass(by, string(text))
 	}
 }
 
-// submitterCheck returns why the tasks that somebody submitted are not to run any more.
+// submitterCheck returns a function that fails if a user has lost the right to run the tasks that they submitted.
 func submitterCheck(k *token.Keeper) func(by string) error {
 	return func(by string) error {
 		who, err := k.Rights(by)

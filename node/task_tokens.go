@@ -11,19 +11,24 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// taskTokens keeps the tokens of the tasks on one node valid through a rotation of the cluster secret. A task has its
-// token in its environment for good, so the node replaces it in each request by one that is made with the current
-// secret. It does that only for tokens that were authentic when their task arrived.
+// This file keeps the tokens of running DAG tasks valid during a rotation of the cluster secret. A task gets its token
+// in an environment variable, which cannot be changed later. So its node replaces the token in each request with one
+// that is made with the current secret.
+//
+// A token is renewed only if it was authentic when its task arrived, and only until that task ends. Any other request
+// passes unchanged.
+
+// taskTokens has the tokens of the tasks that run on one node.
 type taskTokens struct {
 	keeper *token.Keeper
 
 	mu  sync.Mutex
-	all map[string]taskToken // by token
+	all map[string]taskToken // by the original token
 }
 
 type taskToken struct {
 	task    dataflow.JobID
-	current func() string
+	current func() string // returns the token for the current secret
 }
 
 // newTaskTokens takes Options.ClusterSecrets, which may be nil.
@@ -35,6 +40,7 @@ func newTaskTokens(secrets func() []string) *taskTokens {
 	return p
 }
 
+// register remembers the token of a task that is about to start, if the token is authentic.
 func (p *taskTokens) register(m control.RunTask) {
 	original := m.Env["WEIR_TOKEN"]
 	current := p.keeper.Renewal(original)
@@ -55,7 +61,7 @@ func (p *taskTokens) unregister(task dataflow.JobID) {
 	maps.DeleteFunc(p.all, func(_ string, entry taskToken) bool { return entry.task == task })
 }
 
-// renewing returns api with the tokens of tasks replaced; nil if api is.
+// renewing wraps api so that the tokens of tasks are replaced. It returns nil if api is nil.
 func (p *taskTokens) renewing(api http.Handler) http.Handler {
 	if api == nil {
 		return nil

@@ -36,31 +36,39 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// TaskManagerOptions configures a task manager in a process of its own. JobManager and
-// Dir are required.
-type TaskManagerOptions struct {
-	JobManager  string           // host:port of any member of the cluster, as Options.TaskManagers or Rows says; more behind commas
-	Name        string           // of this one, unique in the cluster; the process id
-	Dir         string           // for packs and local state
-	Slots       int              // 6
-	StateBudget int64            // 512 MiB
-	JobMemory   int64            // bytes that the process of a job may have; no limit
-	JobCPUs     int              // processors that it may use at a time; all
-	Rows        string           // where it takes the rows of others, as --rows says; a free port of 127.0.0.1
-	Advertise   string           // host or host:port by which they reach that; as it listens
-	Keys        *cluster.Keys    // of the cluster; nil: it has none
-	Build       string           // checksum of this binary
-	Version     string           // of this binary, for people
-	Jobs        map[string]Build // jobs linked into this process, by name
-	Apart       []string         // as in Options; with it each plugin has a process of its own
-	TaskUser    string           // of the machine, as whom the processes of scheduled tasks run; this process's own
-	Log         *slog.Logger     // discards
-	Secrets     *secret.Store    // as in Options
-	JobLogs     *joblog.Recorder // likewise
-	Labels      []string         // ingress, or ingress=HOST:PORT: takes webhooks also of jobs that do not run
+// This file runs a task manager process, like Flink's TaskManagerRunner. The process finds the leader through the
+// configured addresses, gossip and the checkpoint store, registers, and receives the cluster's configuration. It then
+// starts a session, whose agent (agent.go) runs the subtasks.
+//
+// A session starts only if the node sees the cluster's checkpoint store. It survives a change of leader within the
+// lease. When the lease expires, the session ends and its subtasks stop, because the leader may restart them elsewhere.
+// The network exchange, gossip and the ingress role belong to the process and outlive sessions.
 
-	// Leave is closed when it is to hand its jobs over to other task managers, and end; nil: never. Its job managers
-	// must serve the REST API.
+// TaskManagerOptions configures a task manager in a process of its own. JobManager and Dir are required. The comments
+// give defaults after a semicolon.
+type TaskManagerOptions struct {
+	JobManager  string           // host:port of any job manager or task manager; several are separated by commas
+	Name        string           // unique in the cluster; derived from the process id
+	Dir         string           // for packs and local state
+	Slots       int              // how many slots it offers; 6
+	StateBudget int64            // bytes for all keyed state; 512 MiB
+	JobMemory   int64            // bytes that one job may use; no limit
+	JobCPUs     int              // processors that one job may use at a time; all
+	Rows        string           // the listen address of the network exchange (--rows); a free port of 127.0.0.1
+	Advertise   string           // the host or host:port by which others reach Rows; the listen address
+	Keys        *cluster.Keys    // the cluster's keys; none
+	Build       string           // checksum of this binary
+	Version     string           // the version of this binary, for display
+	Jobs        map[string]Build // jobs linked into this process, by name
+	Apart       []string         // as in Options. If it is set, each plugin has a process of its own
+	TaskUser    string           // the operating system user who runs DAG tasks; that of this process
+	Log         *slog.Logger     // by default, the log is discarded
+	Secrets     *secret.Store    // as in Options
+	JobLogs     *joblog.Recorder // as in Options
+	Labels      []string         // ingress or ingress=HOST:PORT accepts webhooks, also for jobs that do not run
+
+	// Closing Leave makes the task manager hand its jobs over to others and then stop. That requires job managers that
+	// serve the REST API. Leave may be nil.
 	Leave <-chan struct{}
 
 	UnpackAirflow func(dir string) error // as in Options
@@ -68,13 +76,13 @@ type TaskManagerOptions struct {
 	Health *health.Status // follows the readiness of this task manager; may be nil
 
 	command   func(pack string) ([]string, error) // as in Options
-	protocols control.Versions                    // likewise
+	protocols control.Versions                    // as in Options
 
 	totalJobMemory int64 // replaces memtune.ForJobs in tests
 }
 
-// RunTaskManager runs subtasks for a job manager until ctx is done, or it has left. When the job
-// manager is gone it stops them and waits for the next one.
+// RunTaskManager runs subtasks until ctx is done or the task manager has left (see Leave). If the cluster has no leader
+// for a whole lease, it stops the subtasks and waits for the next leader.
 func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	if o.JobManager == "" || o.Dir == "" {
 		return errors.New("a task manager needs the address of its job manager, and a folder")
@@ -106,7 +114,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	}
 	ctx, end := context.WithCancel(ctx)
 	var m *remote.Membership
-	var current atomic.Pointer[agent]
+	var current atomic.Pointer[agent] // the agent of the newest session
 	api := o.apiTransport(func() string { return m.Leader() }, gossiper.JobManagers, known)
 	m = remote.NewMembership(remote.JoinOptions{
 		JobManagers: known, Discover: func() []string { return slices.Concat(gossiper.JobManagers(), directory.addresses()) }, Log: o.Log,
@@ -117,11 +125,12 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 			if err := json.Unmarshal(config, &s); err != nil {
 				return nil, fmt.Errorf("the job manager's configuration: %w", err)
 			}
-			s.Mark = cmp.Or(mark, s.Mark)
+			s.Mark = cmp.Or(mark, s.Mark) // an older leader sends no marker with a cluster id
 			j, err := o.startSession(ctx, node, s, rows, m, peer.Gateway(api))
 			if err != nil {
 				return nil, err
 			}
+			// The cluster's id, which the address directory needs, is the end of the marker's key.
 			if id, ok := strings.CutPrefix(s.Mark, markerKey+"-"); ok {
 				directory.setLocation(o.Secrets, s.Checkpoints, id)
 			}
@@ -153,6 +162,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 
 func (o TaskManagerOptions) name() string { return cmp.Or(o.Name, fmt.Sprint("tm-", os.Getpid())) }
 
+// dial opens a control connection to a job manager.
 func (o TaskManagerOptions) dial(ctx context.Context, address string) (net.Conn, error) {
 	c, err := cluster.DialAs(ctx, o.Keys, o.name(), address, controlKind)
 	if isRefused(err) {
@@ -161,7 +171,7 @@ func (o TaskManagerOptions) dial(ctx context.Context, address string) (net.Conn,
 	return c, err
 }
 
-// startSession starts what runs subtasks for a cluster.
+// startSession opens the checkpoint store and starts the agent, with the configuration that the leader has sent.
 func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sharedConfig, rows *exchange.Hub, up control.Link, taskAPI http.Handler) (*session, error) {
 	store, err := openStore(ctx, o.Secrets, s.Checkpoints)
 	if err != nil {
@@ -183,7 +193,8 @@ func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sha
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	pruning := background.Every(packs.PruneEvery, func(context.Context, int) { // the store has a copy of each pack
+	// A pack that is deleted here can be fetched again from the checkpoint store.
+	pruning := background.Every(packs.PruneEvery, func(context.Context, int) {
 		if err := jobs.Prune(a.attempts.packsInUse(), clock.Wall().Now()); err != nil {
 			o.Log.Warn("unused packs were not removed", "err", err)
 		}
@@ -191,7 +202,7 @@ func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sha
 	return &session{a, store, o.Log, pruning, o.JobLogs.Start(joblog.Destination{Store: store, Node: o.name()})}, nil
 }
 
-// session is the agent of a task manager.
+// A session is the agent of a task manager that has joined a cluster, with the resources that end together with it.
 type session struct {
 	*agent
 	store objstore.Store

@@ -12,8 +12,12 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// Upgrade lets a live job, named by its id or pipeline, go on with the pack of a request. What
-// that does not say stays as it was.
+// This file upgrades a running job to new code, parameters or settings. In Flink, that takes a stop with a savepoint
+// and a new submission. Here it is one request, and the job keeps its pipeline and continues from its own state. So an
+// upgrade never names other state to start from. submission.go builds and submits the new version.
+
+// Upgrade makes a live job, named by its id or pipeline, continue with the pack of a request. Whatever the request does
+// not set stays as it was.
 func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (dataflow.JobID, error) {
 	i, err := c.Jobs.Job(job)
 	if err != nil {
@@ -21,7 +25,7 @@ func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (datafl
 	}
 	old := c.Jobs.Live(i.Pipeline)
 	last := c.Jobs.Last(i.Pipeline)
-	if c.Queries.MayUpgradeFailed(ctx, last) {
+	if c.Queries.MayUpgradeFailed(ctx, last) { // a failed SQL job resumes as a new job
 		old = last
 	}
 	switch {
@@ -34,8 +38,8 @@ func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (datafl
 	return c.run(ctx, r, old)
 }
 
-// Renew lets a live job, which has the code of a request, go on with the parameters and settings of that, and
-// reports whether they say anything new.
+// Renew upgrades a live job that already has the code of a request, if the request has other parameters or settings. It
+// reports whether it has.
 func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, error) {
 	i, err := c.Jobs.Job(job)
 	if err != nil {
@@ -52,8 +56,8 @@ func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, er
 	return differs, err
 }
 
-// replacedJob returns the live job of a submission's pipeline if that runs an older version of the
-// same code, else nil.
+// replacedJob returns the live job of a submission's pipeline if that runs another version of the same code, which
+// makes the submission an upgrade. Otherwise it returns nil.
 func (c *Cluster) replacedJob(ctx context.Context, s *jobmanager.Submission) *fsm.Job {
 	old := c.Jobs.Live(s.Pipeline)
 	if old == nil || s.Restore != "" || len(s.State) > 0 || c.Queries.SameCode(ctx, s.PackHash, old.PackHash) ||
@@ -63,7 +67,8 @@ func (c *Cluster) replacedJob(ctx context.Context, s *jobmanager.Submission) *fs
 	return old
 }
 
-// explainInheritedParameter adds to the refusal of a parameter that it comes from the version before, if it does.
+// explainInheritedParameter adds advice to an "unknown parameter" error if the parameter was inherited from the
+// previous version of the job, and not given in the request.
 func explainInheritedParameter(refusal error, old *fsm.Job, given map[string]string) error {
 	if old == nil {
 		return refusal

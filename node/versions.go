@@ -14,16 +14,25 @@ import (
 	"github.com/weirstream/weir/node/packs"
 )
 
-// Processes of one cluster may be neighbouring builds of weir: docs/rfc/20261223-rolling-upgrade.md.
+// This file is the job manager's part of rolling upgrades, during which the nodes of a cluster run neighbouring
+// releases. docs/rfc/20261223-rolling-upgrade.md has the design.
+//
+// Each binary supports a range of protocol versions. The Raft log has a level, which is the newest version whose
+// entries it may contain. Every job manager must understand that level, and two rules ensure it:
+//   - The leader raises the level only to a version that every member has reported. It never lowers it.
+//   - A job manager whose newest version is below the level is not admitted.
+//
+// Both rules run under the same lock, so no older job manager is admitted while the level is being raised.
 
-// supportedProtocols returns what a process says that it speaks: told, if a test told it something.
+// supportedProtocols returns the protocol versions that this process announces. Tests replace them through override or
+// a failpoint.
 func supportedProtocols(override control.Versions) control.Versions {
 	var env control.Versions
 	env.Least, env.Most = failpoint.Speaks()
 	return cmp.Or(override, env, control.Speaks())
 }
 
-// checkProtocols refuses to be in one cluster with the job manager that said theirs.
+// checkProtocols returns an error if this job manager cannot work with the one at an address, or cannot read its log.
 func (j *JobManager) checkProtocols(address string, theirs peerInfo) error {
 	if err := j.protocols.Meet("this job manager", "the one at "+address, theirs.Speaks.OrFirst()); err != nil {
 		return err
@@ -31,7 +40,7 @@ func (j *JobManager) checkProtocols(address string, theirs peerInfo) error {
 	return checkLogLevel("this job manager", j.protocols, theirs.Level)
 }
 
-// checkLogLevel refuses a job manager that would not understand the log.
+// checkLogLevel returns an error if a job manager with the versions v would not understand a log at some level.
 func checkLogLevel(who string, v control.Versions, level int) error {
 	if v.Most < level {
 		return fmt.Errorf("%s knows the cluster's log up to version %d, and it may have entries of version %d by now: start the newer weir there that the others run", who, v.Most, level)
@@ -39,25 +48,27 @@ func checkLogLevel(who string, v control.Versions, level int) error {
 	return nil
 }
 
-// reportOwnRefusal lets users see, through the leader at an address, why this job manager cannot join. It reports whether that has
-// worked; the log here has the reason in any case.
+// reportOwnRefusal tells the leader at an address why this job manager cannot join, so that users can see it there. It
+// reports whether that has worked. The local log has the reason in any case.
 func (j *JobManager) reportOwnRefusal(address string, why error) bool {
 	ctx, cancel := context.WithTimeout(j.ctx, requestTimeout)
 	defer cancel()
 	return j.peers.Report(ctx, address, jobmanager.Refusal{Name: j.Address(), Reason: why.Error()}) == nil
 }
 
-// runLevelRaiser lets the log have what is new as soon as every job manager knows it.
+// runLevelRaiser keeps trying to raise the log's level while this job manager leads and supports a newer one.
 func (j *JobManager) runLevelRaiser() {
 	for clock.Rest(j.ctx, announceInterval) == nil {
 		if j.Leads() != nil && j.state.level.Now() < j.protocols.Most {
-			_ = j.raiseLevel() // one that does not answer may come back as an older weir
+			_ = j.raiseLevel() // retried at the next tick
 		}
 	}
 }
 
+// raiseLevel raises the level to the newest version that all job managers support. It fails if one does not answer,
+// because that one may come back with an older release.
 func (j *JobManager) raiseLevel() error {
-	j.standbys.mu.Lock() // nobody is let in meanwhile
+	j.standbys.mu.Lock() // blocks admit
 	defer j.standbys.mu.Unlock()
 	all, err := j.log.Voters()
 	if err != nil {
@@ -84,7 +95,8 @@ func (j *JobManager) raiseLevel() error {
 	return nil
 }
 
-// uploadExecutables shares what this job manager kept for the jobs that it took when it was older.
+// uploadExecutables copies the weir executables that this node has kept to the checkpoint store. The plugins of jobs
+// that were submitted before an upgrade need the executable that they were built for.
 func (j *JobManager) uploadExecutables() {
 	err := j.withStore(j.ctx, func(s objstore.Store) error { return packs.ShareWeirs(j.ctx, s, j.opts.pluginDir()) })
 	if err != nil && j.ctx.Err() == nil {

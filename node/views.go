@@ -17,18 +17,23 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// This file tells the job manager about the materialized views of jobs: which table each view writes, and which tables
+// it reads. Package jobmanager/rounds needs that to keep a view consistent when one table reaches it on several paths
+// (a diamond). The job manager knows no connectors, so their options are interpreted here.
+
 // lakeViews implements jobmanager.Views.
 type lakeViews struct{ *datasets.Resolver }
 
+// Describe returns the views that a graph writes. It lists only the sources that read whole table versions.
 func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
-	followed := map[string]string{}
+	followed := map[string]string{}  // table locations, by the name of the source
 	for _, op := range g.Operators { // sources come before their sinks
 		if op.Connector == nil || op.Connector.Own {
 			continue
 		}
 		o := op.Connector.Options
 		if op.Connector.Kind == delta.Kind && readsWholeVersions(o) {
-			followed[string(op.Name)] = l.TablePlace(o[view.TableOption]) // which the Delta source calls the same
+			followed[string(op.Name)] = l.TablePlace(o[view.TableOption]) // the Delta source has the same option
 		}
 		var d view.Declaration
 		if op.Connector.Kind != view.Kind || json.Unmarshal([]byte(o[view.DeclarationOption]), &d) != nil {
@@ -49,12 +54,13 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 	return views
 }
 
-// readsWholeVersions reports whether a Delta source with some stored options follows its table without an end, and
-// has a whole version at each checkpoint.
+// readsWholeVersions reports whether a Delta source with these stored options follows its table without an end, and has
+// read a whole table version at each checkpoint.
 func readsWholeVersions(o map[string]string) bool {
 	return o[spec.FollowOption] != "" && o["once"] != "true" && o["max_files"] == "" && o["max_bytes"] == ""
 }
 
+// Stored reads the progress report in the newest version of the view that a sink writes.
 func (l lakeViews) Stored(
 	ctx context.Context, j *fsm.Job, sink dataflow.OperatorID, of []dataflow.CommitHandle,
 ) (*progress.Report, error) {

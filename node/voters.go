@@ -19,10 +19,21 @@ import (
 	"github.com/weirstream/weir/node/peer"
 )
 
-// apiKind is what a node asks of a job manager's port to speak HTTP with it.
+// This file manages the membership of the job managers' Raft group, and answers the requests that they send to each
+// other. Package node/peer has the HTTP routes.
+//
+//	new job manager                 leader
+//	announce: applies         ->    admit: adds it as a standby, which replicates the log without a vote
+//	announce: has caught up   ->    admit: promotes it, if cluster.Votes says so
+//
+// Only a standby that has recently reported that it has caught up is promoted, so a new voter does not stall the
+// quorum. Promotions keep the number of voters odd, so the second of two job managers stays a standby. A job manager of
+// another cluster, or one that is too old for the log, is never admitted.
+
+// apiKind is the kind of connection that a node requests at a job manager's cluster port to speak HTTP with it.
 const apiKind = "api"
 
-// newPeers returns what serves other nodes, and calls other job managers.
+// newPeers returns the component that serves other nodes and calls other job managers.
 func (j *JobManager) newPeers() *peer.Server {
 	return peer.New(peer.JobManager{
 		Address: j.Address(), MaxBodyBytes: MaxPackBytes, API: j.leadingAPI, Mark: j.putMarker, Admit: j.handleApplicant, Refused: j.recordRefusal,
@@ -35,40 +46,41 @@ func (j *JobManager) newPeers() *peer.Server {
 // ServeHTTP serves a user's request, which it forwards unless this job manager leads.
 func (j *JobManager) ServeHTTP(w http.ResponseWriter, r *http.Request) { j.peers.ServeUser(w, r) }
 
-// leadingAPI returns the REST API once it is certain that this job manager still leads, and otherwise nil.
+// leadingAPI returns the REST API after a majority has confirmed that this job manager still leads, and otherwise nil.
+// left reports whether that leadership has ended since.
 func (j *JobManager) leadingAPI() (h http.Handler, left func() bool) {
 	o := j.leadership.Load()
 	if o == nil || !failpoint.Off(failpoint.Verify) && (j.log.Verify() != nil || j.log.Term() != uint64(o.Jobs.Term())) {
-		return nil, nil // another one may have been elected while this process stood still
+		return nil, nil // another one may have been elected while this process was paused
 	}
 	return o.api, func() bool { return j.leadership.Load() != o }
 }
 
-// peerInfo is what job managers of one cluster have in common.
+// peerInfo is how a job manager describes itself to the others: its identity, versions and shared settings.
 type peerInfo struct {
 	Cluster     string            `json:"cluster"`
-	Build       string            `json:"build"` // older ones want the same
+	Build       string            `json:"build"` // older releases require the same build
 	Checkpoints string            `json:"checkpoints"`
 	Settings    map[string]string `json:"settings"`
 	Lease       time.Duration     `json:"lease"`
 	Now         time.Time         `json:"now,omitzero"`
-	Leader      string            `json:"leader,omitempty"` // its address, as far as is known
+	Leader      string            `json:"leader,omitempty"` // the address of the leader, if known
 
-	Speaks control.Versions `json:"speaks,omitzero"`
-	Level  int              `json:"level,omitempty"` // of the log
+	Speaks control.Versions `json:"speaks,omitzero"` // the protocol versions that it supports
+	Level  int              `json:"level,omitempty"` // the protocol level of its log
 
 	Signers []string `json:"signers,omitempty"`
 	Version string   `json:"version,omitempty"`
 
 	Members map[string]string `json:"members,omitempty"` // names of job managers, by address
 
-	// An older weir says none of these.
+	// Older releases send none of these.
 	Node            string `json:"id,omitempty"`
-	Starting        bool   `json:"starting,omitempty"` // it takes no part in elections yet, and its settings may be wrong
+	Starting        bool   `json:"starting,omitempty"` // it is not in elections yet, and its settings may be wrong
 	SettingsVersion uint   `json:"settings_version,omitempty"`
 }
 
-// configuredInfo returns the part of the agreement that comes from the options.
+// configuredInfo returns the part of the peerInfo that comes from the options.
 func (j *JobManager) configuredInfo() peerInfo {
 	o := &j.opts
 	return peerInfo{Build: o.Build, Checkpoints: o.Checkpoints, Settings: o.Settings, Lease: o.Lease, Speaks: j.protocols, Signers: o.Signers, Version: o.Version, SettingsVersion: o.SettingsVersion}
@@ -85,20 +97,21 @@ func (j *JobManager) describeSelf() peerInfo {
 	return a
 }
 
-// handleApplicant admits a job manager, or tells users why not.
+// handleApplicant admits a job manager, or records for users why it was refused.
 func (j *JobManager) handleApplicant(a peer.Applicant) error {
 	if j.Leads() == nil {
 		return peer.ErrFollower
 	}
 	err := j.admit(a)
 	if err == nil {
-		j.reportRefusal(a.Address, "")
+		j.reportRefusal(a.Address, "") // clears an earlier refusal
 	} else if !errors.Is(err, cluster.ErrNotLeader) {
 		j.reportRefusal(a.Address, err.Error())
 	}
 	return err
 }
 
+// recordRefusal lets the leader show users a refusal that another job manager has reported.
 func (j *JobManager) recordRefusal(who jobmanager.Refusal) error {
 	c := j.Leads()
 	if c == nil {
@@ -108,9 +121,10 @@ func (j *JobManager) recordRefusal(who jobmanager.Refusal) error {
 	return nil
 }
 
-// reportRefusal tells users of a process that may not connect, through the job manager that leads.
+// reportRefusal lets users see why a node may not connect. A follower passes the reason to the leader.
 func (j *JobManager) reportRefusal(name, reason string) {
 	select {
+	// The port is open, and may refuse a node, before the log exists.
 	case <-j.initialized:
 	default:
 		return
@@ -119,25 +133,27 @@ func (j *JobManager) reportRefusal(name, reason string) {
 	if c != nil {
 		c.Jobs.Refused(name, reason)
 	} else if j.log.Leader() != "" {
-		_ = j.peers.Report(j.ctx, j.log.Leader(), jobmanager.Refusal{Name: name, Reason: reason}) // the log here has it
+		_ = j.peers.Report(j.ctx, j.log.Leader(), jobmanager.Refusal{Name: name, Reason: reason}) // best effort
 	}
 }
 
-// standbys are those who follow the log without a vote, with the time of their last word.
+// standbys tracks the job managers that replicate the log without a vote.
 type standbys struct {
-	mu       sync.Mutex               // held while one is let in
-	lastSeen map[string]time.Duration // monotonic
+	mu       sync.Mutex               // held during an admission, and while the level is raised
+	lastSeen map[string]time.Duration // when each last reported that it has caught up, in monotonic time
 }
 
-// announceInterval is how often a job manager says that it keeps up, until it votes.
+// announceInterval is how often a job manager applies to the leader until it is a voter. The other membership loops
+// poll at the same rate.
 const announceInterval = time.Second
 
-// admit lets a job manager follow, and vote when there are enough who would.
+// admit adds a job manager as a standby, or updates its address. It then promotes the standbys that are due.
 func (j *JobManager) admit(a peer.Applicant) error {
 	s := &j.standbys
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a.Cluster != "" && a.Cluster != j.log.Self().Cluster { // it asks at an address that has changed hands
+	// The applicant may have reached an address that a member of its own cluster used to have.
+	if a.Cluster != "" && a.Cluster != j.log.Self().Cluster {
 		return fmt.Errorf("the job manager at %s has the folder of another cluster", a.Address)
 	}
 	if err := checkLogLevel("the job manager at "+a.Address, a.Speaks.OrFirst(), j.state.level.Now()); err != nil {
@@ -155,6 +171,7 @@ func (j *JobManager) admit(a peer.Applicant) error {
 	}
 	now := clock.Wall().Monotonic()
 	s.lastSeen[a.Node] = now
+	// A standby that has missed five announcements may be down, and gets no vote.
 	for _, v := range cluster.Votes(all, func(node string) bool { at, ok := s.lastSeen[node]; return ok && now-at < 5*announceInterval }) {
 		if err := j.log.Promote(v.Node, v.Address); err != nil {
 			return err
@@ -164,13 +181,14 @@ func (j *JobManager) admit(a peer.Applicant) error {
 	return nil
 }
 
-// announce tells the cluster where this job manager is, at each start and until it has a vote
-// there. It goes on only if it can speak with the one that leads.
+// announce tells the leader this job manager's address at each start, and repeats that until it is a voter with that
+// address. It fails the job manager if its protocol versions do not match the leader's.
 func (j *JobManager) announce() {
 	self, lastWarning, checked, announced := j.log.Self().Node, "", false, false
 	for j.ctx.Err() == nil {
 		all, err := j.log.Voters()
 		isVoter := err == nil && slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Node == self && v.Address == j.Address() && !v.Standby })
+		// Even a voter applies once after a restart, so that the leader checks its versions.
 		if isVoter && (checked && announced || len(all) == 1 || j.Leads() != nil) {
 			return
 		}
@@ -207,7 +225,7 @@ func (j *JobManager) announce() {
 	}
 }
 
-// versionTimeout is how long a job manager has to say its version.
+// versionTimeout is how long JobManagers waits for the versions of the others.
 const versionTimeout = time.Second
 
 // JobManagers returns all job managers of the cluster, with the versions of those that answer.
@@ -233,8 +251,8 @@ func (j *JobManager) JobManagers() ([]cluster.Voter, error) {
 	return all, err
 }
 
-// RemoveJobManager takes one out of the cluster, by its name or address. Only the
-// one that leads can, and only if a majority of the remaining ones answers.
+// RemoveJobManager removes a job manager from the cluster, by its name or address. It works only on the leader, and
+// only if a majority of the remaining job managers answers.
 func (j *JobManager) RemoveJobManager(name string) error {
 	all, err := j.log.Voters()
 	if err != nil {
@@ -250,7 +268,8 @@ func (j *JobManager) RemoveJobManager(name string) error {
 	if err := j.log.Remove(all[i].Node); err != nil {
 		return err
 	}
-	if err := j.directory.remove(context.Background(), all[i].Node); err != nil { // j.ctx ends if this one was removed
+	// j.ctx cannot be used, because it ends if this job manager has removed itself.
+	if err := j.directory.remove(context.Background(), all[i].Node); err != nil {
 		j.opts.Log.Warn("the address of a removed job manager stays in the checkpoint store", "id", all[i].Node, "err", err)
 	}
 	return nil
