@@ -84,7 +84,9 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	// Worker processes exchange rows with other nodes through this node's hub.
 	var relayRows func(control.To, *net.UnixConn)
 	if rows != nil {
-		relayRows = func(to control.To, c *net.UnixConn) { rows.RelayFor(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c) }
+		relayRows = func(to control.To, c *net.UnixConn) {
+			rows.RelayFor(exchange.Key{Job: to.Job, Attempt: to.Attempt}, c)
+		}
 	}
 	if a.Workers, err = process.New(process.Options{Node: node, Rows: relayRows, Sealed: rows != nil && rows.Sealed(), Dir: filepath.Join(opts.Dir, "workers"), Checkpoints: opts.Checkpoints, Settings: settings,
 		StateBudget: opts.StateBudget, Limits: opts.limits, Lease: opts.workerLease, Up: upstreamLink{a}, Command: opts.command, Log: opts.Log}); err != nil {

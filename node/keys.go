@@ -24,13 +24,15 @@ func (j *JobManager) NodeKeys(ctx context.Context, all bool) []cluster.NodeKeys 
 	voters, _ := j.log.Voters()    // none if the log is closed
 	for _, v := range voters {
 		if all && v.Node != self {
-			nodes, addrs = append(nodes, cluster.NodeKeys{Node: v.Node, Role: cluster.JobManagerRole}), append(addrs, v.Address)
+			nodes = append(nodes, cluster.NodeKeys{Node: v.Node, Role: cluster.JobManagerRole})
+			addrs = append(addrs, v.Address)
 		}
 	}
 	c := j.Leads()
 	if c != nil {
 		for _, m := range c.members.List() {
-			nodes, addrs = append(nodes, cluster.NodeKeys{Node: m.Name, Role: cluster.TaskManagerRole}), append(addrs, m.Rows)
+			nodes = append(nodes, cluster.NodeKeys{Node: m.Name, Role: cluster.TaskManagerRole})
+			addrs = append(addrs, m.Rows)
 		}
 	}
 	var wg sync.WaitGroup

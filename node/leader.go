@@ -266,8 +266,9 @@ func (c *Cluster) startScheduling() {
 			idle: newIdleDetector(), submitter: c.submitterOf, buildSubmission: c.buildSubmission,
 		},
 		// The task manager inside an earlier leader has stopped with that leader's term.
-		Dead: func(node string) bool { return strings.HasPrefix(node, localNodePrefix) }, Lease: c.opts.Lease, Log: c.opts.Log,
-		Tell: c.monitor.AlertOfDAG, May: submitterCheck(users), Pass: taskTokenIssuer(users), Signers: c.opts.dagSigners(),
+		Dead: func(node string) bool { return strings.HasPrefix(node, localNodePrefix) },
+		Tell: c.monitor.AlertOfDAG, May: submitterCheck(users), Pass: taskTokenIssuer(users),
+		Signers: c.opts.dagSigners(), Lease: c.opts.Lease, Log: c.opts.Log,
 		Archive: c.history, MayUpgrade: func() bool { return c.versions.Level() >= control.RunHistory },
 		Append: func(entry []byte) (any, error) {
 			// An older job manager would stop at an entry that it does not know.

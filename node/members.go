@@ -45,9 +45,11 @@ func (c *Cluster) openMembers(ctx context.Context, up control.Link, mark string,
 		return err
 	}
 	c.packs.FetchFrom(context.Background(), c.store)
-	o := remote.MembersOptions{Term: c.Jobs.Term(), Speaks: supportedProtocols(c.opts.protocols), Lease: c.opts.Lease, Up: up, Config: config, Mark: mark, Log: c.opts.Log, Others: others, Refused: c.Jobs.Refused, Changed: func(all []remote.Member) {
-		c.Jobs.SetNodes(c.nodesOf(all))
-	}}
+	o := remote.MembersOptions{
+		Term: c.Jobs.Term(), Speaks: supportedProtocols(c.opts.protocols), Lease: c.opts.Lease, Up: up,
+		Config: config, Mark: mark, Log: c.opts.Log, Others: others, Refused: c.Jobs.Refused,
+		Changed: func(all []remote.Member) { c.Jobs.SetNodes(c.nodesOf(all)) },
+	}
 	// If nothing listens at its address, a task manager has exited, and its worker processes have died with it.
 	o.Ended = func(ctx context.Context, m remote.Member) bool { return cluster.Vacant(ctx, m.Rows) }
 	if c.opts.Slots > 0 { // the leader's own slots count as one more task manager

@@ -188,7 +188,8 @@ func mapMessageTexts(m control.Message, rewrite func(string) string) control.Mes
 		m.Operators = slices.Clone(m.Operators)
 		for i := range m.Operators {
 			op := &m.Operators[i]
-			op.HeldBy, op.HotKey, op.Outside = secret.WithoutLogin(rewrite(op.HeldBy)), rewrite(op.HotKey), rewrite(op.Outside)
+			op.HeldBy = secret.WithoutLogin(rewrite(op.HeldBy))
+			op.HotKey, op.Outside = rewrite(op.HotKey), rewrite(op.Outside)
 			counts := make(map[string]int64, len(op.Counts))
 			for name, n := range op.Counts {
 				counts[rewrite(name)] += n

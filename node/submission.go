@@ -158,7 +158,9 @@ func (c *Cluster) checkConnectors(s *jobmanager.Submission, every time.Duration,
 // buildSubmission opens the pack of a request, and plans and checks its job. old is the job to replace. If it is nil
 // and the pipeline runs another version of the same code, that job is replaced. After an error, the submission has what
 // was known up to then.
-func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
+func (c *Cluster) buildSubmission(
+	ctx context.Context, r RunRequest, old *fsm.Job,
+) (s jobmanager.Submission, err error) {
 	kind, restore, interval := "", r.Restore, r.Options.Checkpoint.Interval
 	s = jobmanager.Submission{Request: jobmanager.Request(r), Pipeline: dataflow.Pipeline(cmp.Or(r.Name, r.Pack))}
 	s.Restore, _ = c.Savepoints.RestoreKey(r.Restore)
@@ -216,7 +218,8 @@ func (c *Cluster) buildSubmission(ctx context.Context, r RunRequest, old *fsm.Jo
 	if err := c.packs.Describe(ctx, &s); err != nil {
 		return s, explainInheritedParameter(err, old, given)
 	}
-	if err := c.checkConnectors(&s, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
+	every := cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval)
+	if err := c.checkConnectors(&s, every, r.Bounded); err != nil {
 		return s, err
 	}
 	if err := c.systems.prepareDatabases(ctx, &s); err != nil {

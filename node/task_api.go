@@ -47,7 +47,9 @@ func (c *Cluster) serveRemoteTasks() {
 // apiTransport returns the transport by which a task manager reaches the REST API. It dials its own leader first,
 // because any other job manager may hang, or may belong to another cluster by now. Then it tries the addresses from
 // gossip (others) and from the options (known).
-func (o TaskManagerOptions) apiTransport(leader func() string, others func() []string, known []string) http.RoundTripper {
+func (o TaskManagerOptions) apiTransport(
+	leader func() string, others func() []string, known []string,
+) http.RoundTripper {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var errs []error
 		// strings.Fields turns an unknown leader, which is "", into no address.

@@ -188,8 +188,12 @@ func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sha
 		Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own),
 	}}
 	jobs.FetchFrom(ctx, store)
-	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, taskAPI: taskAPI, taskUser: o.TaskUser,
-		totalJobMemory: o.totalJobMemory, limits: limits, workerLease: s.Lease, UnpackAirflow: o.UnpackAirflow}, node, store, jobs, rows, up)
+	a, err := startAgent(Options{
+		Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings,
+		StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets,
+		ClusterSecrets: o.Keys.Secrets, command: o.command, taskAPI: taskAPI, taskUser: o.TaskUser,
+		totalJobMemory: o.totalJobMemory, limits: limits, workerLease: s.Lease, UnpackAirflow: o.UnpackAirflow,
+	}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
