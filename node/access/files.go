@@ -25,9 +25,9 @@ import (
 // a closed table, the checkpoints or a secret as plain files. Every location is first resolved to the place that it
 // really leads to, through links, escapes and wildcards. A location that cannot be resolved is refused.
 
-// allowedFiles is the setting with the folders and URLs that everybody's jobs may use while the lake is strict. It
+// allowedFilesSetting is the setting with the folders and URLs that everybody's jobs may use while the lake is strict. It
 // lists what is open, because a job manager does not know where task managers and brokers keep their data.
-const allowedFiles = "files.allow"
+const allowedFilesSetting = "files.allow"
 
 // FileRules say which files outside the lake the jobs of users may name. Jobs open them with the node's own access.
 type FileRules struct {
@@ -39,14 +39,14 @@ type FileRules struct {
 // NewFileRules returns the rules of a cluster with some settings, its data folder, its folder of secrets and its
 // checkpoint store.
 func NewFileRules(settings map[string]string, dir, secrets, checkpoints string) FileRules {
-	return FileRules{allowedPlaces(settings), []string{dir, secrets, datasets.Normalize(checkpoints)}, secrets}
+	return FileRules{allowedLocations(settings), []string{dir, secrets, datasets.Normalize(checkpoints)}, secrets}
 }
 
-func allowedPlaces(settings map[string]string) (all []string) {
-	for place := range strings.SplitSeq(settings[allowedFiles], ",") {
-		place = strings.TrimSpace(place)
-		if place != "" {
-			all = append(all, place)
+func allowedLocations(settings map[string]string) (all []string) {
+	for location := range strings.SplitSeq(settings[allowedFilesSetting], ",") {
+		location = strings.TrimSpace(location)
+		if location != "" {
+			all = append(all, location)
 		}
 	}
 	return all
@@ -54,10 +54,10 @@ func allowedPlaces(settings map[string]string) (all []string) {
 
 // CheckSettings returns an error if the setting with the allowed files is malformed.
 func CheckSettings(settings map[string]string) error {
-	for _, place := range allowedPlaces(settings) {
-		if !isURL(place) && !filepath.IsAbs(place) || strings.ContainsAny(place, wildcards) {
+	for _, location := range allowedLocations(settings) {
+		if !isURL(location) && !filepath.IsAbs(location) || strings.ContainsAny(location, wildcards) {
 			return fmt.Errorf("the setting %s has %q: want absolute folders or URLs, without wildcards, options or "+
-				"secrets, and with commas between them", allowedFiles, secret.WithoutLogin(place))
+				"secrets, and with commas between them", allowedFilesSetting, secret.WithoutLogin(location))
 		}
 	}
 	return nil
@@ -92,8 +92,8 @@ func splitLocation(location string) (store, name string) {
 	return scheme + "://" + host, "/" + name
 }
 
-// realPlace returns where a location leads, with a final slash, so that what contains it is a prefix.
-func realPlace(location string) string {
+// canonicalPath returns where a location leads, with a final slash, so that what contains it is a prefix.
+func canonicalPath(location string) string {
 	store, name := splitLocation(location)
 	if store == "" {
 		name = followLinks(name)
@@ -114,11 +114,11 @@ func followLinks(name string) string {
 	return filepath.Join(followLinks(filepath.Dir(name)), filepath.Base(name))
 }
 
-// reachOf returns the realPlace that contains all that a pattern can match.
-func reachOf(pattern string) (string, error) {
+// patternRoot returns the realPlace that contains all that a pattern can match.
+func patternRoot(pattern string) (string, error) {
 	store, name := splitLocation(pattern)
-	climbs := slices.Contains(strings.Split(strings.ReplaceAll(name, `\`, ""), "/"), "..")
-	if climbs || !path.IsAbs(name) || secret.Refers(name) || store != "" && strings.Contains(pattern, "#") {
+	hasDotDot := slices.Contains(strings.Split(strings.ReplaceAll(name, `\`, ""), "/"), "..")
+	if hasDotDot || !path.IsAbs(name) || secret.Refers(name) || store != "" && strings.Contains(pattern, "#") {
 		return "", api.Errorf(api.Forbidden, "the job manager cannot tell where that leads: "+
 			"write an absolute path or a URL, without .. or #, and without secrets that only task managers have")
 	}
@@ -126,79 +126,79 @@ func reachOf(pattern string) (string, error) {
 	if i >= 0 {
 		name = path.Dir(name[:i] + "x")
 	}
-	return realPlace(store + name), nil
+	return canonicalPath(store + name), nil
 }
 
-// mayFiles decides on a path or a pattern.
-func (p *Permit) mayFiles(pattern string, need catalog.Right) error {
+// checkFiles decides on a path or a pattern.
+func (p *Permit) checkFiles(pattern string, need catalog.Right) error {
 	scheme, _, _ := strings.Cut(pattern, "://")
 	hasLogin := isURL(pattern) && slices.Contains([]string{"sftp", "ftp", "ftps"}, scheme)
 	if !p.rights.Strict() || hasLogin {
 		return nil
 	}
-	place, err := reachOf(pattern)
+	root, err := patternRoot(pattern)
 	if err != nil {
 		return err
 	}
-	return p.mayPlace(place, need, map[string]bool{})
+	return p.checkPath(root, need, map[string]bool{})
 }
 
-// mayPlace decides on a realPlace, and on the links in it. seen has those that are decided.
-func (p *Permit) mayPlace(place string, need catalog.Right, seen map[string]bool) error {
-	if seen[place] {
+// checkPath decides on a realPlace, and on the links in it. seen has those that are decided.
+func (p *Permit) checkPath(target string, need catalog.Right, seen map[string]bool) error {
+	if seen[target] {
 		return nil
 	}
-	seen[place] = true
-	rest, inLake := strings.CutPrefix(place, realPlace(string(p.lake)))
+	seen[target] = true
+	rest, inLake := strings.CutPrefix(target, canonicalPath(string(p.lake)))
 	top, _, _ := strings.Cut(rest, "/")
-	contains := func(folder string) bool { return strings.HasPrefix(place, realPlace(folder)) }
+	contains := func(folder string) bool { return strings.HasPrefix(target, canonicalPath(folder)) }
 	switch {
-	case p.isOwn(place), inLake && strings.IndexAny(top, "_.") == 0:
-		return errOwnFiles()
+	case p.overlapsClusterFiles(target), inLake && strings.IndexAny(top, "_.") == 0:
+		return errClusterFiles()
 	case inLake && p.rights.Databases[catalog.Top(top)] == nil: // it may be a table of the default database
 		return p.rights.May(p.who, catalog.Default, need)
 	case inLake:
 		return p.rights.May(p.who, top, need)
 	case !slices.ContainsFunc(p.files.Allowed, contains):
 		return api.Errorf(api.Forbidden, "this cluster has grants, so files outside its lake are closed to all but "+
-			"admins: an admin can open a folder or a URL with the cluster setting %s", allowedFiles)
-	case isURL(place) || p.inspects:
+			"admins: an admin can open a folder or a URL with the cluster setting %s", allowedFilesSetting)
+	case isURL(target) || p.skipLinkScan:
 		return nil
 	}
 	// What is missing or unreadable here has no links that this node could follow.
-	return filepath.WalkDir(filepath.Clean(place), func(name string, entry fs.DirEntry, unreadable error) error {
-		if unreadable != nil || entry.Type() != fs.ModeSymlink {
+	return filepath.WalkDir(filepath.Clean(target), func(name string, entry fs.DirEntry, walkErr error) error {
+		if walkErr != nil || entry.Type() != fs.ModeSymlink {
 			return nil
 		}
 		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
 			return api.Errorf(api.Forbidden, "the link %s is broken, and may come to lead anywhere: remove it", name)
 		}
-		if err := p.mayPlace(realPlace(name), need, seen); err != nil {
+		if err := p.checkPath(canonicalPath(name), need, seen); err != nil {
 			return fmt.Errorf("the link %s: %w", name, err)
 		}
 		return nil
 	})
 }
 
-func errOwnFiles() error {
+func errClusterFiles() error {
 	return api.Errorf(api.Forbidden, "that includes the cluster's own files, which only an admin may use: "+
 		"name a table, or another folder")
 }
 
-// isOwn reports whether a realPlace contains the whole lake, or overlaps the cluster's other files.
-func (p *Permit) isOwn(place string) bool {
-	lake := realPlace(string(p.lake))
-	return strings.HasPrefix(lake, place) || slices.ContainsFunc(p.files.Own, func(own string) bool {
-		own = realPlace(own)
-		if strings.HasPrefix(place, lake) && strings.HasPrefix(lake, own) { // as the default lake is in --dir
+// overlapsClusterFiles reports whether a realPlace contains the whole lake, or overlaps the cluster's other files.
+func (p *Permit) overlapsClusterFiles(target string) bool {
+	lake := canonicalPath(string(p.lake))
+	return strings.HasPrefix(lake, target) || slices.ContainsFunc(p.files.Own, func(own string) bool {
+		own = canonicalPath(own)
+		if strings.HasPrefix(target, lake) && strings.HasPrefix(lake, own) { // as the default lake is in --dir
 			return false
 		}
-		return strings.HasPrefix(place, own) || strings.HasPrefix(own, place)
+		return strings.HasPrefix(target, own) || strings.HasPrefix(own, target)
 	})
 }
 
-// mayAliased decides on what the location of a table in the lake leads to, by a link or by the escapes of a URL.
-func (p *Permit) mayAliased(ctx context.Context, table string, need catalog.Right) error {
+// checkTableTarget decides on what the location of a table in the lake leads to, by a link or by the escapes of a URL.
+func (p *Permit) checkTableTarget(ctx context.Context, table string, need catalog.Right) error {
 	if driver.IsName(table) {
 		table = path.Join(datasets.SplitTable(table)...)
 	}
@@ -206,31 +206,31 @@ func (p *Permit) mayAliased(ctx context.Context, table string, need catalog.Righ
 	if err != nil {
 		return err
 	}
-	if _, err := reachOf(location); err != nil {
+	if _, err := patternRoot(location); err != nil {
 		return err
 	}
-	place := realPlace(location)
-	if p.isOwn(place) {
-		return errOwnFiles()
+	target := canonicalPath(location)
+	if p.overlapsClusterFiles(target) {
+		return errClusterFiles()
 	}
-	rest, inLake := strings.CutPrefix(place, realPlace(string(p.lake)))
+	rest, inLake := strings.CutPrefix(target, canonicalPath(string(p.lake)))
 	if !inLake { // whoever keeps the lake has moved the table to another disk
 		return nil
 	}
-	return p.mayTable(catalog.Unobserved(ctx), datasets.SplitTable(strings.TrimSuffix(rest, "/")), need)
+	return p.checkTable(catalog.Unobserved(ctx), datasets.SplitTable(strings.TrimSuffix(rest, "/")), need)
 }
 
-// mayAnyFile decides on a part of a job that does not name the files that it opens.
-func (p *Permit) mayAnyFile(what string) error {
+// checkAnyFileAccess decides on a part of a job that does not name the files that it opens.
+func (p *Permit) checkAnyFileAccess(what string) error {
 	if !p.rights.Strict() || slices.Contains(p.files.Allowed, "/") {
 		return nil
 	}
 	return api.Errorf(api.Forbidden, "%s can open any file of a node, and this cluster has grants: "+
-		"ask an admin to submit the job, or to add / to the cluster setting %s", what, allowedFiles)
+		"ask an admin to submit the job, or to add / to the cluster setting %s", what, allowedFilesSetting)
 }
 
-// tidied returns what a source of files changes when it has read one.
-func tidied(options map[string]string) (all []spec.Dataset) {
+// modifiedByFileSource returns what a source of files changes when it has read one.
+func modifiedByFileSource(options map[string]string) (all []spec.Dataset) {
 	if cmp.Or(options["after"], "keep") != "keep" {
 		all = append(all, spec.Dataset{Kind: spec.Files, Name: options["path"]})
 	}
@@ -254,9 +254,9 @@ func (r FileRules) secretsByPath(text string) (refs []string) {
 		if _, err := os.Stat(word); err != nil && !filepath.IsAbs(word) { // it may be any text, even a password
 			continue
 		}
-		place := realPlace(word)
-		if strings.HasPrefix(place, realPlace(r.Secrets)) {
-			refs = append(refs, "secret:"+path.Base(place))
+		target := canonicalPath(word)
+		if strings.HasPrefix(target, canonicalPath(r.Secrets)) {
+			refs = append(refs, "secret:"+path.Base(target))
 		}
 	}
 	return refs

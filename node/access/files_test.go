@@ -34,8 +34,8 @@ func TestPermitOnBuckets(t *testing.T) {
 		}
 	}
 	for list, valid := range map[string]bool{"": true, "/a, s3://b/c": true, "in": false, "/a/*": false} {
-		if err := CheckSettings(map[string]string{allowedFiles: list}); valid != (err == nil) {
-			t.Errorf("%s=%s: %v", allowedFiles, list, err)
+		if err := CheckSettings(map[string]string{allowedFilesSetting: list}); valid != (err == nil) {
+			t.Errorf("%s=%s: %v", allowedFilesSetting, list, err)
 		}
 	}
 }

@@ -90,8 +90,8 @@ func (g *Guard) LakeAccess(ctx context.Context) LakeAccess {
 
 // A grantCache saves the requests that opening the catalog for each Permit would cost.
 type grantCache struct {
-	names atomic.Pointer[catalog.Catalog]
-	last  atomic.Pointer[catalog.Rights]
+	catalog    atomic.Pointer[catalog.Catalog]
+	lastRights atomic.Pointer[catalog.Rights]
 }
 
 func (cache *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err error) {
@@ -100,18 +100,18 @@ func (cache *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, e
 	if a.Admin {
 		return p, nil
 	}
-	p.names = cache.names.Load()
-	if p.names == nil {
-		if p.names, err = catalog.Open(context.WithoutCancel(ctx), a.Lake, clock.Wall()); err != nil {
+	p.catalog = cache.catalog.Load()
+	if p.catalog == nil {
+		if p.catalog, err = catalog.Open(context.WithoutCancel(ctx), a.Lake, clock.Wall()); err != nil {
 			return nil, api.Wrap(api.Internal, err)
 		}
 	}
-	if p.rights, err = p.names.Rights(ctx); err != nil {
-		cache.names.Store(nil) // its keys may have been rotated
+	if p.rights, err = p.catalog.Rights(ctx); err != nil {
+		cache.catalog.Store(nil) // its keys may have been rotated
 		return nil, api.Wrap(api.Internal, err)
 	}
-	cache.names.Store(p.names)
-	cache.last.Store(p.rights)
+	cache.catalog.Store(p.catalog)
+	cache.lastRights.Store(p.rights)
 	return p, nil
 }
 
@@ -156,16 +156,16 @@ func (g *Guard) MayWriteFolder(ctx context.Context, folder string) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	return p.ownsStream(folder) || p.mayFiles(folder, catalog.Modify) == nil, nil
+	return p.ownsStream(folder) || p.checkFiles(folder, catalog.Modify) == nil, nil
 }
 
 // MayUseTable is Permit.May for a table and the caller of ctx.
-func (g *Guard) MayUseTable(ctx context.Context, table, does string, need catalog.Right) error {
+func (g *Guard) MayUseTable(ctx context.Context, table, action string, need catalog.Right) error {
 	p, err := g.Permit(ctx)
 	if err != nil {
 		return err
 	}
-	return p.May(ctx, does, spec.Dataset{Kind: spec.LakeTable, Name: table}, need)
+	return p.May(ctx, action, spec.Dataset{Kind: spec.LakeTable, Name: table}, need)
 }
 
 // kafkaKinds returns the connectors whose sources read Kafka topics. Their sinks have the same kinds.

@@ -57,18 +57,18 @@ func (g *Guard) MayResume(
 // checkInputGrants calls check unless the caller of ctx may read everything.
 func (g *Guard) checkInputGrants(ctx context.Context, check func(inputGrants) error) error {
 	p, err := g.Permit(ctx)
-	if err != nil || p.readsAll() {
+	if err != nil || p.mayReadAll() {
 		return err
 	}
 	return g.opts.Secrets.HideError(check(inputGrants{guard: g, permit: p}))
 }
 
-func (p *Permit) readsAll() bool {
+func (p *Permit) mayReadAll() bool {
 	return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true}) == nil
 }
 
-// quotesTimeout keeps a lake that is down from blocking the list of jobs.
-const quotesTimeout = 3 * time.Second
+// quoteCheckTimeout keeps a lake that is down from blocking the list of jobs.
+const quoteCheckTimeout = 3 * time.Second
 
 // AnyResource asks MayQuote about a text that may quote any job, DAG or table.
 const AnyResource api.ResourceKind = "any"
@@ -77,10 +77,10 @@ const AnyResource api.ResourceKind = "any"
 // which can quote rows. While the lake is down, errors matter most, so the last known grants apply then.
 func (g *Guard) MayQuote(ctx context.Context) func(kind api.ResourceKind, name string) error {
 	permit := sync.OnceValues(func() (*Permit, error) {
-		ctx, cancel := context.WithTimeout(ctx, quotesTimeout)
+		ctx, cancel := context.WithTimeout(ctx, quoteCheckTimeout)
 		defer cancel()
 		p, err := g.Permit(ctx)
-		last := g.grants.last.Load()
+		last := g.grants.lastRights.Load()
 		if err != nil && last != nil {
 			who := g.LakeAccess(ctx).Person
 			return &Permit{lake: datasets.Lake(g.opts.Lake), who: who, files: g.opts.Files, rights: last}, nil
@@ -90,7 +90,7 @@ func (g *Guard) MayQuote(ctx context.Context) func(kind api.ResourceKind, name s
 	return func(kind api.ResourceKind, name string) error {
 		p, err := permit()
 		switch {
-		case err != nil || !p.rights.Strict() || p.readsAll():
+		case err != nil || !p.rights.Strict() || p.mayReadAll():
 			return err
 		case kind == AnyResource:
 			return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true})
@@ -150,7 +150,7 @@ func (in inputGrants) checkJob(ctx context.Context, job string) error {
 }
 
 func (in inputGrants) check(ctx context.Context, v jobVersion) error {
-	inputs, err := in.lookedUp(ctx, v)
+	inputs, err := in.lookupTables(ctx, v)
 	if err != nil && !in.packOptional {
 		return api.Errorf(api.Forbidden, "the lookup tables of job %s are unknown (%v), so its data is shown only to "+
 			"users who may read every database: ask an admin", v.pipeline, err)
@@ -161,17 +161,17 @@ func (in inputGrants) check(ctx context.Context, v jobVersion) error {
 		}
 	}
 	permit := *in.permit
-	permit.inspects = true
+	permit.skipLinkScan = true
 	var errs []error
-	does := fmt.Sprintf("job %s has data from", v.pipeline)
+	action := fmt.Sprintf("job %s has data from", v.pipeline)
 	for _, d := range inputs {
-		errs = append(errs, in.guard.may(ctx, &permit, does, d, catalog.Select))
+		errs = append(errs, in.guard.checkDataset(ctx, &permit, action, d, catalog.Select))
 	}
 	return errors.Join(errs...)
 }
 
-// lookedUp returns what a flow or an SQL job reads without a source. Only its pack names that.
-func (in inputGrants) lookedUp(ctx context.Context, v jobVersion) ([]spec.Dataset, error) {
+// lookupTables returns what a flow or an SQL job reads without a source. Only its pack names that.
+func (in inputGrants) lookupTables(ctx context.Context, v jobVersion) ([]spec.Dataset, error) {
 	if v.packHash == "" || !in.guard.opts.Plans.IsPlanned(v.graph) {
 		return nil, nil
 	}
@@ -183,15 +183,15 @@ func (in inputGrants) lookedUp(ctx context.Context, v jobVersion) ([]spec.Datase
 	if err != nil {
 		return nil, err
 	}
-	ends, err := in.guard.opts.Plans.Endpoints(path, v.params)
+	endpoints, err := in.guard.opts.Plans.Endpoints(path, v.params)
 	if err != nil {
 		return nil, err
 	}
 	if cache.added.Add(1)%maxLookupCache == 0 {
 		cache.Clear()
 	}
-	cache.Store(key, slices.Clip(ends.LookedUp))
-	return ends.LookedUp, nil
+	cache.Store(key, slices.Clip(endpoints.LookedUp))
+	return endpoints.LookedUp, nil
 }
 
 // A lookupCache has the results of lookedUp, so that a list of jobs does not plan each of them again.

@@ -24,15 +24,15 @@ import (
 // A Permit translates what jobs and requests name into objects of the catalog, and asks catalog.Rights.Decide about
 // them for one person. It has the grants of the moment at which it was made, and is safe for concurrent use.
 type Permit struct {
-	lake   datasets.Lake
-	who    catalog.Person
-	names  *catalog.Catalog // nil for an admin
-	rights *catalog.Rights  // empty for an admin
-	files  FileRules
+	lake    datasets.Lake
+	who     catalog.Person
+	catalog *catalog.Catalog // nil for an admin
+	rights  *catalog.Rights  // empty for an admin
+	files   FileRules
 
 	kafkaKinds []string // as in LakeAccess
 
-	inspects bool // it is asked about a job that was admitted earlier, so folders are not searched for links again
+	skipLinkScan bool // it is asked about a job that was admitted earlier, so folders are not searched for links again
 }
 
 // Permit reads the grants.
@@ -49,7 +49,7 @@ func (p *Permit) decide(ctx context.Context, on catalog.Object, need catalog.Rig
 }
 
 // May returns why the person lacks a right on a dataset, or nil. The error begins with does.
-func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need catalog.Right) (err error) {
+func (p *Permit) May(ctx context.Context, action string, d spec.Dataset, need catalog.Right) (err error) {
 	name := secret.WithoutLogin(d.Name)
 	switch d.Kind {
 	case spec.LakeTable:
@@ -58,23 +58,23 @@ func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need cata
 		}
 		table := p.lake.Folders(d.Name)
 		if len(table) == 0 {
-			err = p.mayFiles(d.Name, need)
+			err = p.checkFiles(d.Name, need)
 			break
 		}
-		name, err = strings.Join(table, "."), p.mayTable(ctx, table, need)
+		name, err = strings.Join(table, "."), p.checkTable(ctx, table, need)
 		if err == nil && p.rights.Strict() {
-			err = p.mayAliased(ctx, d.Name, need)
+			err = p.checkTableTarget(ctx, d.Name, need)
 		}
 	case spec.Topic:
-		err = p.mayTopics(ctx, d.Name, need)
+		err = p.checkTopics(ctx, d.Name, need)
 	case spec.TopicPattern: // which may come to match any topic
 		err = p.decide(ctx, catalog.OnTopic("*"), need)
 	case spec.Files:
-		err = p.mayFiles(d.Name, need)
+		err = p.checkFiles(d.Name, need)
 	default: // other systems have logins of their own
 	}
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", does, name, err)
+		return fmt.Errorf("%s %s: %w", action, name, err)
 	}
 	return nil
 }
@@ -84,11 +84,11 @@ func (p *Permit) ownsStream(location string) bool {
 	if !catalog.InStreamFolder(p.who, strings.Join(p.lake.Folders(location), "/")) || strings.Contains(location, "{") {
 		return false
 	}
-	place, err := reachOf(location)
-	return err == nil && catalog.InStreamFolder(p.who, strings.TrimPrefix(place, realPlace(string(p.lake))))
+	root, err := patternRoot(location)
+	return err == nil && catalog.InStreamFolder(p.who, strings.TrimPrefix(root, canonicalPath(string(p.lake))))
 }
 
-func (p *Permit) mayTable(ctx context.Context, table []string, need catalog.Right) error {
+func (p *Permit) checkTable(ctx context.Context, table []string, need catalog.Right) error {
 	database, name := catalog.Default, table[len(table)-1]
 	if len(table) > 1 {
 		database = strings.Join(table[:len(table)-1], ".")
@@ -101,7 +101,7 @@ func (p *Permit) mayTable(ctx context.Context, table []string, need catalog.Righ
 		return err
 	}
 	// A job makes a folder in the very letters that it names, beside one in others.
-	e, err := p.names.Table(ctx, database, name)
+	e, err := p.catalog.Table(ctx, database, name)
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Database != database {
 		return p.rights.May(p.who, database, catalog.Create)
 	}
@@ -110,7 +110,7 @@ func (p *Permit) mayTable(ctx context.Context, table []string, need catalog.Righ
 
 var plainTopic = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-func (p *Permit) mayTopics(ctx context.Context, list string, need catalog.Right) (err error) {
+func (p *Permit) checkTopics(ctx context.Context, list string, need catalog.Right) (err error) {
 	for topic := range strings.SplitSeq(list, ",") {
 		topic = strings.TrimSpace(topic)
 		if !plainTopic.MatchString(topic) { // such as a secret that only task managers have

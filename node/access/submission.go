@@ -28,52 +28,52 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 		return err
 	}
 	connectors := g.opts.Connectors()
-	var ends Endpoints
+	var endpoints Endpoints
 	if s.PackHash != "" { // or else the job is linked into this program
-		if ends, err = g.opts.Plans.Endpoints(s.Pack, s.Params); err != nil {
+		if endpoints, err = g.opts.Plans.Endpoints(s.Pack, s.Params); err != nil {
 			return err
 		}
 	}
-	if err := g.mayResolve(ctx, p, s, ends); err != nil { // first, because a secret can name a dataset
+	if err := g.checkSecrets(ctx, p, s, endpoints); err != nil { // first, because a secret can name a dataset
 		return err
 	}
 	var checks datasets.Checks
-	may := func(does string, d spec.Dataset, need catalog.Right) {
-		checks.Add(func() error { return g.may(ctx, p, does, d, need) })
+	addCheck := func(action string, d spec.Dataset, need catalog.Right) {
+		checks.Add(func() error { return g.checkDataset(ctx, p, action, d, need) })
 	}
-	for _, name := range ends.Programs {
-		checks.Add(func() error { return p.mayAnyFile(fmt.Sprintf("the program of %q", name)) })
+	for _, name := range endpoints.Programs {
+		checks.Add(func() error { return p.checkAnyFileAccess(fmt.Sprintf("the program of %q", name)) })
 	}
-	writes := ends.Writes
-	for _, in := range ends.Inputs {
+	writes := endpoints.Writes
+	for _, in := range endpoints.Inputs {
 		if in.Kind == files.Kind {
-			writes = append(writes, tidied(in.Options)...)
+			writes = append(writes, modifiedByFileSource(in.Options)...)
 		}
 		if in.WholeFiles && s.Graph.Operator(dataflow.LetterReplayed) != nil { // the dead letters name the files
-			checks.Add(func() error { return p.mayAnyFile("a replay of whole files") })
+			checks.Add(func() error { return p.checkAnyFileAccess("a replay of whole files") })
 		}
 	}
 	for _, op := range s.Graph.Operators {
 		for _, d := range connectors.Datasets(op) {
 			if op.Kind == dataflow.KindSink {
-				may(fmt.Sprintf("operator %q writes", op.Name), d, catalog.Modify)
+				addCheck(fmt.Sprintf("operator %q writes", op.Name), d, catalog.Modify)
 				writes = slices.DeleteFunc(writes, func(other spec.Dataset) bool { return other == d })
 			} else {
-				may(fmt.Sprintf("operator %q reads", op.Name), d, catalog.Select)
+				addCheck(fmt.Sprintf("operator %q reads", op.Name), d, catalog.Select)
 			}
 		}
 	}
 	for _, d := range writes {
-		may("the flow writes", d, catalog.Modify)
+		addCheck("the flow writes", d, catalog.Modify)
 	}
-	for _, d := range ends.LookedUp {
-		may("the flow looks into", d, catalog.Select)
+	for _, d := range endpoints.LookedUp {
+		addCheck("the flow looks into", d, catalog.Select)
 	}
 	return checks.Run()
 }
 
-// mayResolve checks the grants on the secrets that the nodes would resolve for a job.
-func (g *Guard) mayResolve(ctx context.Context, p *Permit, s *jobmanager.Submission, ends Endpoints) error {
+// checkSecrets checks the grants on the secrets that the nodes would resolve for a job.
+func (g *Guard) checkSecrets(ctx context.Context, p *Permit, s *jobmanager.Submission, endpoints Endpoints) error {
 	params := map[string]string{}
 	maps.Copy(params, s.Graph.Params)
 	maps.Copy(params, s.Params)
@@ -84,20 +84,20 @@ func (g *Guard) mayResolve(ctx context.Context, p *Permit, s *jobmanager.Submiss
 			errs = append(errs, p.MayConnect(ctx, op.Connector.Kind, op.Connector.Options, settings))
 		}
 	}
-	for _, out := range ends.Outputs {
+	for _, out := range endpoints.Outputs {
 		errs = append(errs, p.MayConnect(ctx, out.Kind, out.Options, settings))
 	}
 	return cmp.Or(errs...)
 }
 
-// may is Permit.May for a name that can refer to secrets. Only task managers may have the keys in a URL, and those do
+// checkDataset is Permit.May for a name that can refer to secrets. Only task managers may have the keys in a URL, and those do
 // not change which table it is.
-func (g *Guard) may(ctx context.Context, p *Permit, does string, d spec.Dataset, need catalog.Right) error {
+func (g *Guard) checkDataset(ctx context.Context, p *Permit, action string, d spec.Dataset, need catalog.Right) error {
 	if !secret.Refers(d.Name) {
-		return p.May(ctx, does, d, need)
+		return p.May(ctx, action, d, need)
 	}
 	if name, err := g.opts.Secrets.Reveal(d.Name); err == nil {
 		d.Name = name
 	}
-	return g.opts.Secrets.HideError(p.May(catalog.Unobserved(ctx), does, d, need)) // an event would have the value
+	return g.opts.Secrets.HideError(p.May(catalog.Unobserved(ctx), action, d, need)) // an event would have the value
 }

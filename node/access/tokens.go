@@ -25,33 +25,33 @@ func (g *Guard) CreateToken(
 ) (secret, warning string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, grantsTimeout)
 	defer cancel()
-	permit, unread := g.grants.permit(ctx, LakeAccess{Lake: g.LakeAccess(ctx).Lake}) // that of an admin has no grants
+	permit, lakeErr := g.grants.permit(ctx, LakeAccess{Lake: g.LakeAccess(ctx).Lake}) // that of an admin has no grants
 	secret, err = k.Create(name, role, lifetime)
 	if err != nil {
 		return "", "", err
 	}
-	var facts []string
-	if unread != nil {
-		facts = append(facts, fmt.Sprintf("does not inherit the grants of any earlier %s, and the lake did not tell "+
-			"whether there are some (%v)", name, g.opts.Secrets.HideError(unread)))
-	} else if lost := grantsOfNamesakes(permit.rights, catalog.Person{Name: name, ID: k.IDs()[name]}); lost != nil {
-		facts = append(facts, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
+	var notes []string
+	if lakeErr != nil {
+		notes = append(notes, fmt.Sprintf("does not inherit the grants of any earlier %s, and the lake did not tell "+
+			"whether there are some (%v)", name, g.opts.Secrets.HideError(lakeErr)))
+	} else if lost := grantsOfEarlierHolders(permit.rights, catalog.Person{Name: name, ID: k.IDs()[name]}); lost != nil {
+		notes = append(notes, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
 			name, strings.Join(lost, ", ")))
 	}
 	dags := g.dagsOf(token.Token{Name: name})
 	if dags != nil {
-		facts = append(facts, fmt.Sprintf("takes over the DAGs of the earlier %s (%s)", name, strings.Join(dags, ", ")))
+		notes = append(notes, fmt.Sprintf("takes over the DAGs of the earlier %s (%s)", name, strings.Join(dags, ", ")))
 	}
-	if facts != nil {
+	if notes != nil {
 		warning = fmt.Sprintf("this token %s; to replace a token and keep its grants, use weir token rotate %s in place "+
-			"of revoke and create", strings.Join(facts, "; it "), name)
+			"of revoke and create", strings.Join(notes, "; it "), name)
 		g.opts.Log.Warn("a token may have reused a name", "warning", warning) // older clients do not show it
 	}
 	return secret, warning, nil
 }
 
-// grantsOfNamesakes returns the objects that other holders of a person's name own or have grants on.
-func grantsOfNamesakes(r *catalog.Rights, p catalog.Person) (objects []string) {
+// grantsOfEarlierHolders returns the objects that other holders of a person's name own or have grants on.
+func grantsOfEarlierHolders(r *catalog.Rights, p catalog.Person) (objects []string) {
 	isNamesake := func(grantee string) bool { return grantee != p.Grantee() && catalog.GranteeName(grantee) == p.Name }
 	check := func(on catalog.Object, g *catalog.Grants) {
 		if isNamesake(g.Owner) || slices.ContainsFunc(slices.Collect(maps.Keys(g.To)), isNamesake) {
