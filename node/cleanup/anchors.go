@@ -26,8 +26,8 @@ const (
 	anchorsFolder = "cluster/anchors/"
 	// anchorGrace is for a folder that was moved aside, or whose disk is not mounted.
 	anchorGrace = 7 * 24 * time.Hour
-	// anchorPatience bounds a look at a folder, whose store this node may not reach.
-	anchorPatience = 5 * time.Second
+	// anchorCheckTimeout bounds a look at a folder, whose store this node may not reach.
+	anchorCheckTimeout = 5 * time.Second
 )
 
 // An anchor is stored under the name of its pipeline.
@@ -55,7 +55,7 @@ type Anchors struct {
 }
 
 func (a Anchors) exists(ctx context.Context, folder string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, anchorPatience)
+	ctx, cancel := context.WithTimeout(ctx, anchorCheckTimeout)
 	defer cancel()
 	store, err := cloud.Open(ctx, catalog.Reach(secret.CurrentLocation(a.Lake), folder))
 	if err != nil {
@@ -95,7 +95,7 @@ func (a Anchors) Expire(ctx context.Context, now time.Time) (failed error) {
 	}
 	for info, err := range objstore.All(ctx, a.Store, anchorsFolder, "") {
 		if err == nil {
-			err = a.check(ctx, info.Key, now)
+			err = a.expireOne(ctx, info.Key, now)
 		}
 		if !errors.Is(err, fsm.ErrNotOwner) { // another cluster shares the store
 			failed = errors.Join(failed, err)
@@ -104,7 +104,7 @@ func (a Anchors) Expire(ctx context.Context, now time.Time) (failed error) {
 	return failed
 }
 
-func (a Anchors) check(ctx context.Context, key string, now time.Time) error {
+func (a Anchors) expireOne(ctx context.Context, key string, now time.Time) error {
 	pipeline := dataflow.Pipeline(path.Base(key))
 	if a.Jobs.Live(pipeline) != nil {
 		return nil

@@ -32,11 +32,11 @@ const (
 	// Every is the time between two cleanups of the checkpoint store.
 	Every = time.Hour
 
-	// logsFor is how long the log of a job stays after its last line, if this cluster does not list the job. Another
+	// logRetention is how long the log of a job stays after its last line, if this cluster does not list the job. Another
 	// cluster on the same store may.
-	logsFor = 7 * 24 * time.Hour
+	logRetention = 7 * 24 * time.Hour
 
-	keepDropped = 30 * 24 * time.Hour
+	defaultKeepDropped = 30 * 24 * time.Hour
 )
 
 // Jobs is what a Collector needs of the job manager.
@@ -99,15 +99,15 @@ func (c *Collector) PruneAtStart() error {
 
 // Start cleans up in the background until stop is called.
 func (c *Collector) Start() (stop func()) {
-	const passes = int(Every / packs.PruneEvery)
+	const ticksPerCleanup = int(Every / packs.PruneEvery)
 	return background.Every(packs.PruneEvery, func(ctx context.Context, n int) {
 		now := clock.Wall().Now()
-		err := c.Packs.TryCleanup(func() error { return c.prune(ctx, now) })
-		if n%passes == 1 { // also in a process that never runs for long
-			err = errors.Join(err, c.expireLogs(ctx, now.Add(-logsFor)), c.Anchors.Expire(ctx, now))
+		err := c.Packs.TryCleanup(func() error { return c.pruneLocalPacks(ctx, now) })
+		if n%ticksPerCleanup == 1 { // also in a process that never runs for long
+			err = errors.Join(err, c.expireLogs(ctx, now.Add(-logRetention)), c.Anchors.Expire(ctx, now))
 		}
 		before := now.Add(-packs.KeptFor)
-		if n%passes == 0 {
+		if n%ticksPerCleanup == 0 {
 			err = errors.Join(err, c.collectShared(ctx, before), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
 		}
 		if err != nil && ctx.Err() == nil {
@@ -134,8 +134,8 @@ func (c *Collector) neededPacks(ctx context.Context) (map[string]bool, error) {
 	return needed, nil
 }
 
-// prune removes the packs that are no longer needed from the folder of this job manager.
-func (c *Collector) prune(ctx context.Context, now time.Time) error {
+// pruneLocalPacks removes the packs that are no longer needed from the folder of this job manager.
+func (c *Collector) pruneLocalPacks(ctx context.Context, now time.Time) error {
 	needed, err := c.neededPacks(ctx)
 	if err != nil {
 		return err
@@ -162,12 +162,12 @@ func (c *Collector) collectPacks(ctx context.Context, before time.Time) error {
 	if err != nil {
 		return err
 	}
-	stored, _, err := c.storedUses(ctx)
+	stored, _, err := c.storedReferences(ctx)
 	if err != nil {
 		return err
 	}
 	maps.Copy(needed, stored)
-	hosts := map[string]bool{}
+	executables := map[string]bool{}
 	for info, err := range objstore.All(ctx, c.Store, packs.Folder, "") {
 		if err != nil {
 			return err
@@ -178,18 +178,18 @@ func (c *Collector) collectPacks(ctx context.Context, before time.Time) error {
 			}
 			continue
 		}
-		kept, err := c.Packs.Fetch(ctx, info.Key)
+		localPath, err := c.Packs.Fetch(ctx, info.Key)
 		if err != nil {
 			return err
 		}
-		host, err := c.Packs.Code.Host(kept)
+		executable, err := c.Packs.Code.Host(localPath)
 		if err != nil {
 			return err
 		}
-		hosts[host] = true
+		executables[executable] = true
 	}
 	for info, err := range objstore.All(ctx, c.Store, packs.WeirsFolder, "") {
-		if err == nil && !hosts[path.Base(info.Key)] && info.ModTime.Before(before) {
+		if err == nil && !executables[path.Base(info.Key)] && info.ModTime.Before(before) {
 			err = c.Store.DeleteAsLeader(ctx, info.Key)
 		}
 		if err != nil {
@@ -204,12 +204,12 @@ func (c *Collector) collectPacks(ctx context.Context, before time.Time) error {
 func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error {
 	// A run is in the history before it leaves the state, and a cleared one stays there, so this order misses none.
 	files, bundles, logs := map[string]bool{}, map[string]bool{}, map[string]bool{}
-	_, others, err := c.storedUses(ctx)
+	_, others, err := c.storedReferences(ctx)
 	if err != nil {
 		return err
 	}
-	for _, of := range append(others, c.DAGs) {
-		of.Look(func(s *book.State) {
+	for _, dags := range append(others, c.DAGs) {
+		dags.Look(func(s *book.State) {
 			for _, r := range s.Runs {
 				logs[archive.RefOf(s, r, "").Logs()] = true
 			}
@@ -235,17 +235,17 @@ func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error
 		if err != nil {
 			return err
 		}
-		named := true // the history expires its own objects
+		referenced := true // the history expires its own objects
 		hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles)
 		if isFile {
-			named = files[hash]
+			referenced = files[hash]
 		} else if hash, isBundle := strings.CutPrefix(info.Key, bundle.Prefix); isBundle {
-			named = bundles[hash]
+			referenced = bundles[hash]
 		} else if log, isLog := strings.CutPrefix(info.Key, archive.LogFolders); isLog {
 			parts := strings.SplitAfter(log, "/")
-			named = len(parts) > 2 && logs[archive.LogFolders+parts[0]+parts[1]]
+			referenced = len(parts) > 2 && logs[archive.LogFolders+parts[0]+parts[1]]
 		}
-		if !named && info.ModTime.Before(before) {
+		if !referenced && info.ModTime.Before(before) {
 			if err := c.Store.DeleteAsLeader(ctx, info.Key); err != nil {
 				return err
 			}
@@ -259,19 +259,19 @@ func (c *Collector) emptyTrash(ctx context.Context) error {
 	if c.Store.Leads() != nil {
 		return nil
 	}
-	names, err := catalog.Open(ctx, c.Lake, clock.Wall())
+	cat, err := catalog.Open(ctx, c.Lake, clock.Wall())
 	if err != nil {
 		return err
 	}
-	return errors.Join(names.EmptyTrash(ctx, cmp.Or(c.KeepDropped, keepDropped)), names.ExpireStreams(ctx))
+	return errors.Join(cat.EmptyTrash(ctx, cmp.Or(c.KeepDropped, defaultKeepDropped)), cat.ExpireStreams(ctx))
 }
 
 // schedulesFolder has all that is kept for schedules beside the log.
 const schedulesFolder = "schedules/"
 
-// storedUses returns the packs that journals name, and the schedules in the backups of other clusters.
+// storedReferences returns the packs that journals name, and the schedules in the backups of other clusters.
 // A recovery needs what they refer to, even if this cluster's log knows nothing of it.
-func (c *Collector) storedUses(ctx context.Context) (needed map[string]bool, others []*book.Book, err error) {
+func (c *Collector) storedReferences(ctx context.Context) (needed map[string]bool, others []*book.Book, err error) {
 	needed, err = c.Jobs.StoredPacks(ctx)
 	if err != nil {
 		return nil, nil, err
