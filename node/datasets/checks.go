@@ -14,10 +14,10 @@ func (c *Checks) Add(check func() error) { *c = append(*c, check) }
 
 // Run runs the checks concurrently, and returns their errors in order.
 func (c Checks) Run() error {
-	const atOnce = 16
+	const maxConcurrent = 16
 	errs := make([]error, len(c))
 	var g errgroup.Group
-	g.SetLimit(atOnce)
+	g.SetLimit(maxConcurrent)
 	for i, check := range c {
 		g.Go(func() error { errs[i] = check(); return nil })
 	}

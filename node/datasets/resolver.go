@@ -49,10 +49,10 @@ func (r *Resolver) Env(s *jobmanager.Submission, name dataflow.OperatorID) (env 
 	}
 	env.Connector.Options, err = r.Secrets.RevealAll(env.Connector.Options)
 	isTable := env.Connector.Kind == delta.Kind || env.Connector.Kind == view.Kind
-	now := r.ValueFor(s.Places, env.Connector.Options[view.TableOption])
-	if now != "" && isTable {
+	storedName := r.ValueFor(s.Places, env.Connector.Options[view.TableOption])
+	if storedName != "" && isTable {
 		env.Connector.Options = maps.Clone(env.Connector.Options)
-		env.Connector.Options[view.TableOption] = now
+		env.Connector.Options[view.TableOption] = storedName
 	}
 	return env, err
 }
@@ -78,15 +78,15 @@ func (r *Resolver) Consumes(op dataflow.Operator) bool {
 	}
 	for _, s := range r.Connectors().Sources() {
 		if cmp.Or(s.Kind, s.Name) == op.Connector.Kind {
-			again, knows := s.Driver.(spi.Rereadable)
-			return !s.Replayable || knows && !again.Rereadable(*op.Connector)
+			rereadable, ok := s.Driver.(spi.Rereadable)
+			return !s.Replayable || ok && !rereadable.Rereadable(*op.Connector)
 		}
 	}
 	return false
 }
 
-// releaseWithin bounds how long a cancel or a sweep waits for the job's inputs.
-const releaseWithin = 10 * time.Second
+// releaseTimeout bounds how long a cancel or a sweep waits for the job's inputs.
+const releaseTimeout = 10 * time.Second
 
 // A releaser is a source driver whose input keeps data for a job until it is told that the job is gone.
 type releaser interface {
@@ -95,7 +95,7 @@ type releaser interface {
 
 // ReleaseInputs tells the inputs of the sources in a job's graph that these cannot resume.
 func (r *Resolver) ReleaseInputs(ctx context.Context, j *fsm.Job) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()
 	drivers := r.Connectors().SourceDrivers()
 	var sources sync.WaitGroup

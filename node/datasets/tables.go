@@ -25,26 +25,26 @@ import (
 type Lake string
 
 // Normalize returns a folder as an absolute path, and a URL without options, so that equal locations compare equal.
-func Normalize(at string) string {
-	at, _, _ = strings.Cut(at, "?") // options
-	at = strings.TrimPrefix(at, "file://")
-	if strings.Contains(at, "://") {
-		return strings.TrimSuffix(at, "/")
+func Normalize(location string) string {
+	location, _, _ = strings.Cut(location, "?") // options
+	location = strings.TrimPrefix(location, "file://")
+	if strings.Contains(location, "://") {
+		return strings.TrimSuffix(location, "/")
 	}
-	if abs, err := filepath.Abs(at); err == nil {
-		at = abs
+	if abs, err := filepath.Abs(location); err == nil {
+		location = abs
 	}
-	return filepath.ToSlash(at)
+	return filepath.ToSlash(location)
 }
 
 // Folders returns the folders of a table below the lake that a job names by a path, a URL or as SQL does; none
 // for one elsewhere.
 func (l Lake) Folders(path string) []string {
-	at, err := driver.Locate(path, string(l))
+	location, err := driver.Locate(path, string(l))
 	if err != nil {
 		return nil // its connector says so
 	}
-	rest, below := strings.CutPrefix(Normalize(at), Normalize(string(l))+"/")
+	rest, below := strings.CutPrefix(Normalize(location), Normalize(string(l))+"/")
 	if !below {
 		return nil
 	}
@@ -68,12 +68,12 @@ func (r *Resolver) SameTable(a, b string) bool { return r.TablePlace(a) == r.Tab
 
 // TablePlace returns a text that is equal for all names and paths of a table.
 func (r *Resolver) TablePlace(table string) string {
-	at, _ := driver.Locate(view.WithoutQuery(table), string(r.Root)) // its connector reports a path that is wrong
+	location, _ := driver.Locate(view.WithoutQuery(table), string(r.Root)) // its connector reports a path that is wrong
 	folders := r.Root.Folders(table)
 	if len(folders) > 0 {
-		at = strings.ToLower(filepath.Join(folders...))
+		location = strings.ToLower(filepath.Join(folders...))
 	}
-	return at
+	return location
 }
 
 // TableOf returns the path of the table that a Delta sink or a view writes, or "" for another operator.
@@ -108,17 +108,17 @@ func (r *Resolver) ValueFor(byTable map[string]string, table string) string {
 // PlacesOf returns jobmanager.Submission.Places. A preview comes before the tables have moved.
 func (r *Resolver) PlacesOf(ctx context.Context, renamed map[string]string) (map[string]string, error) {
 	places := map[string]string{}
-	for former, now := range renamed {
+	for former, current := range renamed {
 		store, err := r.StoreOfTable(ctx, former)
 		if err != nil {
 			return nil, err
 		}
 		if store != nil {
-			places[now] = former
+			places[current] = former
 		}
 	}
-	for former, now := range renamed {
-		places[former] = cmp.Or(places[now], now)
+	for former, current := range renamed {
+		places[former] = cmp.Or(places[current], current)
 	}
 	return places, nil
 }
@@ -130,20 +130,20 @@ func (r *Resolver) StoreOfTable(ctx context.Context, table string) (deltalake.St
 	if !ok || err != nil {
 		return nil, err
 	}
-	names, err := catalog.Open(ctx, lake, clock.Wall())
+	cat, err := catalog.Open(ctx, lake, clock.Wall())
 	if err != nil {
 		return nil, err
 	}
-	folder, found, moving, err := names.FindFolder(ctx, catalog.Folder{Database: database, Name: name})
+	folder, found, moving, err := cat.FindFolder(ctx, catalog.Folder{Database: database, Name: name})
 	if !found || err != nil {
 		return nil, err
 	}
 	if moving {
-		if holder, err := names.Holder(ctx, folder); holder != folder || err != nil {
+		if holder, err := cat.Holder(ctx, folder); holder != folder || err != nil {
 			return nil, err
 		}
 	}
-	return names.Store(folder), nil
+	return cat.Store(folder), nil
 }
 
 // WithoutAccess returns a location without the credentials and options by which it is reached.
