@@ -26,8 +26,8 @@ import (
 
 const (
 	// FlushWithin is the time that a node has to store its buffered lines.
-	FlushWithin   = 3 * time.Second
-	profileWithin = 30 * time.Second // on top of the duration of a CPU profile
+	FlushWithin    = 3 * time.Second
+	profileTimeout = 30 * time.Second // on top of the duration of a CPU profile
 )
 
 // Jobs is what a Service needs of the job manager.
@@ -54,12 +54,12 @@ type Service struct {
 
 	mu      sync.Mutex
 	lastID  int64
-	waiting map[int64]chan control.Diagnosis
+	pending map[int64]chan control.Diagnosis
 }
 
 // New returns a Service.
 func New(o Options) *Service {
-	return &Service{opts: o, lastID: int64(o.Jobs.Term()) << 32, waiting: map[int64]chan control.Diagnosis{}}
+	return &Service{opts: o, lastID: int64(o.Jobs.Term()) << 32, pending: map[int64]chan control.Diagnosis{}}
 }
 
 // Record begins to store what this process logs about jobs.
@@ -79,7 +79,7 @@ func (d *Service) Deliver(answer control.Diagnosis) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	select {
-	case d.waiting[answer.ID] <- answer:
+	case d.pending[answer.ID] <- answer:
 	default: // nobody waits any more
 	}
 }
@@ -108,24 +108,24 @@ func (d *Service) AddLogFolder(m control.Message) control.Message {
 	return m
 }
 
-// ask sends a question with a new ID, and waits for the answer until ctx is done.
-func (d *Service) ask(
-	ctx context.Context, question func(id int64) control.Message,
+// request sends a question with a new ID, and waits for the answer until ctx is done.
+func (d *Service) request(
+	ctx context.Context, newRequest func(id int64) control.Message,
 ) (_ control.Diagnosis, answered bool) {
-	came := make(chan control.Diagnosis, 1)
+	reply := make(chan control.Diagnosis, 1)
 	d.mu.Lock()
 	d.lastID++
 	id := d.lastID
-	d.waiting[id] = came
+	d.pending[id] = reply
 	d.mu.Unlock()
 	defer func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		delete(d.waiting, id)
+		delete(d.pending, id)
 	}()
-	d.opts.TaskManagers.Send(question(id))
+	d.opts.TaskManagers.Send(newRequest(id))
 	select {
-	case answer := <-came:
+	case answer := <-reply:
 		return answer, true
 	case <-ctx.Done():
 		return control.Diagnosis{}, false
@@ -146,8 +146,8 @@ func (d *Service) members() []remote.Member {
 	return all
 }
 
-// nameOf returns the name of a task manager that is given by its id, as weir nodes shows it, and any other text as it is.
-func nameOf(members []remote.Member, node string) string {
+// nodeName returns the name of a task manager that is given by its id, as weir nodes shows it, and any other text as it is.
+func nodeName(members []remote.Member, node string) string {
 	for _, m := range members {
 		if node != "" && m.Node == node {
 			return m.Name
@@ -156,7 +156,7 @@ func nameOf(members []remote.Member, node string) string {
 	return node
 }
 
-func (d *Service) to(i jobmanager.Info, m remote.Member) control.To {
+func (d *Service) addressOf(i jobmanager.Info, m remote.Member) control.To {
 	return control.To{Job: i.ID, Attempt: i.Attempt, Node: m.Node, Term: d.opts.Jobs.Term()}
 }
 
@@ -167,17 +167,17 @@ func (d *Service) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query)
 	if !slices.ContainsFunc(members, func(m remote.Member) bool { return m.Node == "" }) {
 		members = append(members, remote.Member{Name: d.opts.Node})
 	}
-	q.Node = nameOf(members, q.Node)
+	q.Node = nodeName(members, q.Node)
 	var known []string
-	var asking sync.WaitGroup
+	var requests sync.WaitGroup
 	warnings := make([]string, len(members))
 	for n, m := range members {
 		known = append(known, m.Name)
 		if q.Matches(m.Name) {
-			asking.Go(func() { warnings[n] = d.flush(ctx, d.to(i, m), m, folder) })
+			requests.Go(func() { warnings[n] = d.flushNode(ctx, d.addressOf(i, m), m, folder) })
 		}
 	}
-	asking.Wait()
+	requests.Wait()
 	page, err := joblog.Read(ctx, d.opts.Store, folder, q)
 	if err != nil {
 		return page, nil, d.opts.Secrets.HideError(fmt.Errorf("read the log of %s from the checkpoint store: %w", i.ID, err))
@@ -192,31 +192,31 @@ func (d *Service) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query)
 
 // JobLogHas reports whether the checkpoint store has lines of a job's log that a query selects. It asks no node.
 func (d *Service) JobLogHas(ctx context.Context, i jobmanager.Info, q joblog.Query) (bool, error) {
-	q.Node = nameOf(d.members(), q.Node)
+	q.Node = nodeName(d.members(), q.Node)
 	page, err := joblog.Read(ctx, d.opts.Store, joblog.Folder(i.ID, i.Submitted), q)
 	return len(page.Lines) > 0, d.opts.Secrets.HideError(err)
 }
 
-// flush lets a node store its buffered lines. It returns a warning if that was not done.
-func (d *Service) flush(ctx context.Context, to control.To, m remote.Member, folder string) (warning string) {
+// flushNode lets a node store its buffered lines. It returns a warning if that was not done.
+func (d *Service) flushNode(ctx context.Context, to control.To, m remote.Member, folder string) (warning string) {
 	ctx, cancel := context.WithTimeout(ctx, FlushWithin)
 	defer cancel()
-	const unstored = "node %q could not write to the checkpoint store, so its newest lines are missing"
+	const writeFailed = "node %q could not write to the checkpoint store, so its newest lines are missing"
 	if m.Node == "" {
 		if d.opts.Logs.Flush(ctx, to.Job, folder) != nil {
-			return fmt.Sprintf(unstored, m.Name)
+			return fmt.Sprintf(writeFailed, m.Name)
 		}
 		return ""
 	}
 	if m.Speaks.Most < control.Recovery {
 		return fmt.Sprintf("node %q runs an older weir, which keeps the output of jobs only in its own log", m.Name)
 	}
-	answer, answered := d.ask(ctx, func(id int64) control.Message { return control.FlushLog{To: to, ID: id, Folder: folder} })
+	answer, answered := d.request(ctx, func(id int64) control.Message { return control.FlushLog{To: to, ID: id, Folder: folder} })
 	switch {
 	case !answered:
 		return fmt.Sprintf("node %q did not answer within %v, so its newest lines may be missing", m.Name, FlushWithin)
 	case answer.Error != "":
-		return fmt.Sprintf(unstored, m.Name)
+		return fmt.Sprintf(writeFailed, m.Name)
 	}
 	return ""
 }
@@ -224,7 +224,7 @@ func (d *Service) flush(ctx context.Context, to control.To, m remote.Member, fol
 // Profile returns the profiles of each node that runs a job.
 func (d *Service) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileRequest) (api.Profiles, error) {
 	hosts := d.members()
-	r.Node = nameOf(hosts, r.Node)
+	r.Node = nodeName(hosts, r.Node)
 	if len(hosts) != 1 || hosts[0].Node != "" { // else the job has no Shares
 		hosts = slices.DeleteFunc(hosts, func(m remote.Member) bool {
 			return !slices.ContainsFunc(i.Shares, func(s job.Share) bool { return s.Node == m.Node && s.Subtasks > 0 })
@@ -241,27 +241,27 @@ func (d *Service) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileR
 	if len(hosts) == 0 {
 		return api.Profiles{}, api.Errorf(api.InvalidRequest, "there is no such node as %q among those that run job %s: choose one of %s", r.Node, i.ID, strings.Join(names, ", "))
 	}
-	var asking sync.WaitGroup
+	var requests sync.WaitGroup
 	all := make([]api.NodeProfiles, len(hosts))
 	for n, m := range hosts {
-		asking.Go(func() { all[n] = d.profile(ctx, d.to(i, m), m, r) })
+		requests.Go(func() { all[n] = d.profileNode(ctx, d.addressOf(i, m), m, r) })
 	}
-	asking.Wait()
+	requests.Wait()
 	return api.Profiles{Job: i.ID, Pipeline: i.Pipeline, Nodes: all}, nil
 }
 
-func (d *Service) profile(ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest) api.NodeProfiles {
+func (d *Service) profileNode(ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest) api.NodeProfiles {
 	if m.Speaks.Most < control.Recovery {
 		return api.NodeProfiles{Node: m.Name, Error: "it runs an older weir, which cannot take profiles: upgrade the task manager"}
 	}
-	within := r.Duration + profileWithin
-	ctx, cancel := context.WithTimeout(ctx, within)
+	timeout := r.Duration + profileTimeout
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	answer, answered := d.ask(ctx, func(id int64) control.Message {
+	answer, answered := d.request(ctx, func(id int64) control.Message {
 		return control.TakeProfiles{To: to, ID: id, Kinds: r.Kinds, Duration: r.Duration}
 	})
 	if !answered {
-		answer.Error = fmt.Sprintf("it did not answer within %v", within)
+		answer.Error = fmt.Sprintf("it did not answer within %v", timeout)
 	}
 	return api.NodeProfiles{Node: m.Name, Profiles: answer.Profiles, Shared: answer.Shared, Error: answer.Error}
 }
