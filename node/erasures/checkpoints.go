@@ -28,7 +28,7 @@ import (
 func (e JobEraser) Purge(
 	ctx context.Context, p dataflow.Pipeline, r *erasure.Record,
 ) ([]model.Unreached, error) {
-	lake, err := e.open(ctx, "")
+	lake, err := e.openLakeFolder(ctx, "")
 	if err == nil {
 		err = unstageValues(ctx, lake, r)
 	}
@@ -56,14 +56,14 @@ func (e JobEraser) Purge(
 	if err != nil {
 		return nil, err
 	}
-	left := done.Unreached
+	unreached := done.Unreached
 	add := func(kind, name, reason, cure string) {
-		left = append(left, model.Unreached{Kind: kind, Name: name, Reason: reason, Cure: cure})
+		unreached = append(unreached, model.Unreached{Kind: kind, Name: name, Reason: reason, Cure: cure})
 	}
 	add("cache", "task managers",
 		"each keeps the local files of a job that was killed or has moved for an hour, and while it is down", "")
 	for _, ref := range savepoints {
-		left = append(left, keptSavepoint(p, ref))
+		unreached = append(unreached, unreachedSavepoint(p, ref))
 	}
 	for _, folder := range others {
 		add("files", folder, "this cluster cannot delete that checkpoint", "delete it if no job needs it")
@@ -77,13 +77,13 @@ func (e JobEraser) Purge(
 				"erase again when its sink has taken it, or delete it if that was removed")
 		}
 	}
-	return left, e.Jobs.TidyImports(ctx, r.Began)
+	return unreached, e.Jobs.TidyImports(ctx, r.Began)
 }
 
 // dropLocalState restarts a job with keyed state once more, because a task manager keeps the files of an attempt until
 // the next one ends. It first waits for a checkpoint, by which sinks have deleted their abandoned objects.
 func (e JobEraser) dropLocalState(ctx context.Context, p dataflow.Pipeline) error {
-	j, err := e.running(ctx, p)
+	j, err := e.awaitRunning(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -100,9 +100,9 @@ func hasKeyedOperator(j *fsm.Job) bool {
 	return j != nil && slices.ContainsFunc(j.Graph.Operators, func(op dataflow.Operator) bool { return op.Keyed })
 }
 
-// since returns the erasures that a checkpoint has missed. One that has yet to erase the restored job does not count,
+// missedErasures returns the erasures that a checkpoint has missed. One that has yet to erase the restored job does not count,
 // because the job's views still have the rows that its state refers to.
-func (JobEraser) since(l *erasure.Ledger, m *checkpoint.Manifest, restored dataflow.Pipeline) []*erasure.Record {
+func (JobEraser) missedErasures(l *erasure.Ledger, m *checkpoint.Manifest, restored dataflow.Pipeline) []*erasure.Record {
 	pending := func(s model.ErasureStep) bool {
 		return s.Action == model.EraseState && s.Job == string(restored) && s.Done.IsZero()
 	}
@@ -115,8 +115,8 @@ func (JobEraser) since(l *erasure.Ledger, m *checkpoint.Manifest, restored dataf
 	})
 }
 
-// unrestorable returns what an erasure has done that no copy of an earlier checkpoint can make up for, or "".
-func (e JobEraser) unrestorable(m *checkpoint.Manifest, reach identity.Reach, r *erasure.Record) string {
+// whyUnrestorable returns what an erasure has done that no copy of an earlier checkpoint can make up for, or "".
+func (e JobEraser) whyUnrestorable(m *checkpoint.Manifest, reach identity.Reach, r *erasure.Record) string {
 	needsDeletes := slices.ContainsFunc(reach.States, func(s identity.State) bool { return !s.Drop })
 	for _, s := range r.Steps {
 		switch {
@@ -130,14 +130,14 @@ func (e JobEraser) unrestorable(m *checkpoint.Manifest, reach identity.Reach, r 
 	return ""
 }
 
-// restorable implements Coordinator.Restorable.
-func (e JobEraser) restorable(
+// prepareRestore implements Coordinator.Restorable.
+func (e JobEraser) prepareRestore(
 	ctx context.Context, s jobmanager.Submission, from *checkpoint.Source,
 ) (*jobmanager.Import, error) {
 	if s.Restore == "" || !e.HasLake {
 		return nil, nil
 	}
-	lake, err := e.open(ctx, "")
+	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func (e JobEraser) restorable(
 			return nil, err
 		}
 	}
-	missed := e.since(l, from.Manifest, s.Pipeline)
+	missed := e.missedErasures(l, from.Manifest, s.Pipeline)
 	var columns []model.IdentityColumn
 	var changed []string
 	for _, r := range missed {
@@ -162,7 +162,7 @@ func (e JobEraser) restorable(
 		return nil, err
 	}
 	for _, r := range missed {
-		why := e.unrestorable(from.Manifest, reach, r)
+		why := e.whyUnrestorable(from.Manifest, reach, r)
 		if why != "" {
 			return nil, api.Errorf(api.InvalidRequest, "the savepoint may have the people of erasure %d, which has %s: "+
 				"restore a later one, or start with --fresh", r.ID, why)
@@ -185,7 +185,7 @@ func (e JobEraser) restorable(
 	return &jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: state.Copy}, nil
 }
 
-func keptSavepoint(p dataflow.Pipeline, ref checkpoint.Ref) model.Unreached {
+func unreachedSavepoint(p dataflow.Pipeline, ref checkpoint.Ref) model.Unreached {
 	return model.Unreached{Kind: "savepoint", Name: ref.Key,
 		Reason: "it is from before the erasure, and the job may fall back to it if all later checkpoints are damaged",
 		Cure:   fmt.Sprintf("run weir savepoint %s --dispose %d, and delete its copies", p, ref.Epoch)}

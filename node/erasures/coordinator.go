@@ -26,20 +26,20 @@ import (
 
 // A Coordinator runs the erasures of a cluster, one at a time.
 type Coordinator struct {
-	opts    *Options
-	wake    chan struct{}
-	driving sync.WaitGroup
-	// admitting is held from the check that no erasure of a project is active until one is, or the project has changed.
-	admitting sync.Mutex
-	// waiting has the pipelines that were left suspended, and may have to be let go.
-	waiting sync.Map
+	opts   *Options
+	wake   chan struct{}
+	runner sync.WaitGroup
+	// admitMu is held from the check that no erasure of a project is active until one is, or the project has changed.
+	admitMu sync.Mutex
+	// toRecheck has the pipelines that were left suspended, and may have to be let go.
+	toRecheck sync.Map
 }
 
 // New returns a Coordinator. It runs no erasure before Start.
 func New(o Options) *Coordinator { return &Coordinator{opts: &o, wake: make(chan struct{}, 1)} }
 
 func (e *Coordinator) lake(ctx context.Context) (deltalake.Store, error) {
-	return JobEraser{e.opts}.open(ctx, "")
+	return JobEraser{e.opts}.openLakeFolder(ctx, "")
 }
 
 // Ledger reads the erasures of the lake. It makes no request unless a project has had identities.
@@ -79,8 +79,8 @@ func runningError(r *erasure.Record) error {
 
 // WhileIdle calls f, unless an erasure of a project is active. None becomes so meanwhile.
 func (e *Coordinator) WhileIdle(ctx context.Context, project string, f func() error) error {
-	e.admitting.Lock()
-	defer e.admitting.Unlock()
+	e.admitMu.Lock()
+	defer e.admitMu.Unlock()
 	records, err := e.records(ctx, project)
 	if err != nil {
 		return err
@@ -92,8 +92,8 @@ func (e *Coordinator) WhileIdle(ctx context.Context, project string, f func() er
 	return f()
 }
 
-// erasable returns the record of a project that runs as it says. A revision of 0 stands for any.
-func (e *Coordinator) erasable(ctx context.Context, project string, revision int64) (*api.Project, error) {
+// erasableProject returns the record of a project that runs as it says. A revision of 0 stands for any.
+func (e *Coordinator) erasableProject(ctx context.Context, project string, revision int64) (*api.Project, error) {
 	p, err := e.opts.Projects.Get(ctx, project)
 	switch {
 	case err != nil:
@@ -109,7 +109,7 @@ func (e *Coordinator) erasable(ctx context.Context, project string, revision int
 
 // Begin plans an erasure, and starts it unless that is a dry run.
 func (e *Coordinator) Begin(ctx context.Context, project, by string, req api.ErasureRequest) (api.Erasure, error) {
-	p, err := e.erasable(ctx, project, req.Revision)
+	p, err := e.erasableProject(ctx, project, req.Revision)
 	if err != nil {
 		return api.Erasure{}, err
 	}
@@ -118,19 +118,19 @@ func (e *Coordinator) Begin(ctx context.Context, project, by string, req api.Era
 		return plan, err
 	}
 	err = e.WhileIdle(ctx, project, func() error {
-		if _, err := e.erasable(ctx, project, p.Revision); err != nil {
+		if _, err := e.erasableProject(ctx, project, p.Revision); err != nil {
 			return err
 		}
 		defer e.Wake()
 		plan.By, plan.Began = by, clock.Wall().Now().UTC()
-		plan.ID, err = e.store(context.WithoutCancel(ctx), plan, req.Values)
+		plan.ID, err = e.storeErasure(context.WithoutCancel(ctx), plan, req.Values)
 		return err
 	})
 	return plan, err
 }
 
-// store records an erasure. It replaces a blocked one of the same people, whose plan may be out of date.
-func (e *Coordinator) store(ctx context.Context, plan api.Erasure, values map[string][]string) (int64, error) {
+// storeErasure records an erasure. It replaces a blocked one of the same people, whose plan may be out of date.
+func (e *Coordinator) storeErasure(ctx context.Context, plan api.Erasure, values map[string][]string) (int64, error) {
 	lake, err := e.lake(ctx)
 	if err != nil {
 		return 0, err
@@ -147,7 +147,7 @@ func (e *Coordinator) store(ctx context.Context, plan api.Erasure, values map[st
 		if err := r.Save(ctx, lake); err != nil {
 			return 0, err
 		}
-		return e.store(ctx, plan, values)
+		return e.storeErasure(ctx, plan, values)
 	}
 	if slices.ContainsFunc(r.Steps, func(s api.ErasureStep) bool { return s.Way == model.ByValues }) {
 		err = JobEraser{e.opts}.stageValues(ctx, r.ID, values)
@@ -171,16 +171,16 @@ func (e *Coordinator) Resume(ctx context.Context, project string, id int64) (api
 	if erase.Active(r) || !r.Finished.IsZero() {
 		return r.Erasure, nil
 	}
-	p, err := e.erasable(ctx, project, 0)
+	p, err := e.erasableProject(ctx, project, 0)
 	if err != nil {
 		return r.Erasure, err
 	}
-	outgrown := newErasureFacts(e.opts).outgrown(ctx, p, r)
+	outdated := newErasureFacts(e.opts).isPlanOutdated(ctx, p, r)
 	err = e.WhileIdle(ctx, project, func() error {
-		if _, err := e.erasable(ctx, project, p.Revision); err != nil {
+		if _, err := e.erasableProject(ctx, project, p.Revision); err != nil {
 			return err
 		}
-		if outgrown {
+		if outdated {
 			r.Report(api.Unreached{Kind: "project", Name: project, Reason: "it was applied after the plan was made",
 				Cure: "erase again if it has new outputs"})
 		}
@@ -194,8 +194,8 @@ func (e *Coordinator) Resume(ctx context.Context, project string, id int64) (api
 	return r.Erasure, err
 }
 
-// holder returns the erasure that holds the job of a pipeline, or nil.
-func (e *Coordinator) holder(ctx context.Context, p dataflow.Pipeline) (*erasure.Record, error) {
+// holdingErasure returns the erasure that holds the job of a pipeline, or nil.
+func (e *Coordinator) holdingErasure(ctx context.Context, p dataflow.Pipeline) (*erasure.Record, error) {
 	l, err := e.Ledger(ctx)
 	if err != nil {
 		return nil, e.opts.Secrets.HideError(err)
@@ -210,7 +210,7 @@ func (e *Coordinator) holder(ctx context.Context, p dataflow.Pipeline) (*erasure
 
 // CheckFree returns an error if an erasure holds the job of a pipeline, or if that is not known.
 func (e *Coordinator) CheckFree(ctx context.Context, p dataflow.Pipeline) error {
-	r, err := e.holder(ctx, p)
+	r, err := e.holdingErasure(ctx, p)
 	if r != nil {
 		return runningError(r)
 	}
@@ -219,7 +219,7 @@ func (e *Coordinator) CheckFree(ctx context.Context, p dataflow.Pipeline) error 
 
 // CheckCancel is like CheckFree, but lets a job be cancelled whose erasure fails or cannot be read.
 func (e *Coordinator) CheckCancel(ctx context.Context, p dataflow.Pipeline) error {
-	r, _ := e.holder(ctx, p)
+	r, _ := e.holdingErasure(ctx, p)
 	if r != nil && r.Error == "" {
 		return runningError(r)
 	}
@@ -230,7 +230,7 @@ func (e *Coordinator) CheckCancel(ctx context.Context, p dataflow.Pipeline) erro
 func (e *Coordinator) KeepsSuspended(ctx context.Context, p dataflow.Pipeline) bool {
 	err := e.CheckFree(ctx, p)
 	if err != nil && !errors.Is(err, api.Conflict) {
-		e.waiting.Store(p, true)
+		e.toRecheck.Store(p, true)
 		e.Wake()
 	}
 	return err != nil || e.opts.Projects.WaitsForApply(ctx, p)
@@ -245,14 +245,14 @@ func (e *Coordinator) Wake() {
 }
 
 // Wait returns when the goroutine of Start has ended.
-func (e *Coordinator) Wait() { e.driving.Wait() }
+func (e *Coordinator) Wait() { e.runner.Wait() }
 
 // Start drives the active erasures for as long as the job manager leads.
 func (e *Coordinator) Start() {
-	e.driving.Go(func() {
+	e.runner.Go(func() {
 		_ = e.opts.Jobs.WhileLeading(context.Background(), func(ctx context.Context) error { // it ends only with the term
 			for pause := time.Second; ctx.Err() == nil; {
-				if err := e.driveAll(ctx); err != nil && ctx.Err() == nil {
+				if err := e.runActive(ctx); err != nil && ctx.Err() == nil {
 					e.opts.Log.Warn("erasures are retried", "err", err)
 					_ = clock.Sleep(ctx, clock.Wall(), pause) // the loop checks the context
 					pause = min(2*pause, time.Minute)
@@ -269,15 +269,15 @@ func (e *Coordinator) Start() {
 	})
 }
 
-func (e *Coordinator) driveAll(ctx context.Context) error {
-	e.admitting.Lock() // the values of a new erasure are staged first
+func (e *Coordinator) runActive(ctx context.Context) error {
+	e.admitMu.Lock() // the values of a new erasure are staged first
 	l, err := e.Ledger(ctx)
-	e.admitting.Unlock()
+	e.admitMu.Unlock()
 	if err != nil {
 		return err
 	}
-	for key := range e.waiting.Range {
-		e.waiting.Delete(key)
+	for key := range e.toRecheck.Range {
+		e.toRecheck.Delete(key)
 		live := e.opts.Jobs.Live(key.(dataflow.Pipeline))
 		if live != nil && !e.KeepsSuspended(ctx, live.Pipeline) {
 			e.opts.Jobs.Continue(live.ID)
@@ -327,5 +327,5 @@ func (e *Coordinator) Problems(ctx context.Context, p *api.Project) (all []api.P
 func (e *Coordinator) Restorable(
 	ctx context.Context, s jobmanager.Submission, from *checkpoint.Source,
 ) (*jobmanager.Import, error) {
-	return JobEraser{e.opts}.restorable(ctx, s, from)
+	return JobEraser{e.opts}.prepareRestore(ctx, s, from)
 }

@@ -88,7 +88,7 @@ func TestUnreadableLedgerHoldsJobs(t *testing.T) {
 	if !e.KeepsSuspended(t.Context(), "other") || e.CheckCancel(t.Context(), "other") != nil {
 		t.Error("the job is let go, or cannot be cancelled")
 	}
-	if _, noted := e.waiting.Load(dataflow.Pipeline("other")); !noted || len(e.wake) != 1 {
+	if _, noted := e.toRecheck.Load(dataflow.Pipeline("other")); !noted || len(e.wake) != 1 {
 		t.Error("nothing will let the job go when the lake is back")
 	}
 }

@@ -55,7 +55,7 @@ func (f erasureFacts) Trace(
 	ctx context.Context, job string, known []api.IdentityColumn, changed []string,
 ) (identity.Reach, error) {
 	reach, err := JobEraser{f.Options}.trace(ctx, dataflow.Pipeline(job), known, changed)
-	if err != nil || !f.finished(job) {
+	if err != nil || !f.isFinished(job) {
 		return reach, err
 	}
 	for i := range reach.Outputs { // it will never retract a row
@@ -73,15 +73,15 @@ func (f erasureFacts) Trace(
 }
 
 func (f erasureFacts) Dropped(ctx context.Context) (map[string][]string, error) {
-	names, err := f.Datasets.Catalog(ctx)
+	cat, err := f.Datasets.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return names.Dropped(ctx)
+	return cat.Dropped(ctx)
 }
 
-// finished reports whether a job has read all its input, and so cannot resume.
-func (f erasureFacts) finished(job string) bool {
+// isFinished reports whether a job has read all its input, and so cannot resume.
+func (f erasureFacts) isFinished(job string) bool {
 	p := dataflow.Pipeline(job)
 	return f.Jobs.Live(p) == nil && f.Jobs.Drained(p)
 }
@@ -120,12 +120,12 @@ func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureR
 	if err != nil {
 		return plan, err
 	}
-	err = f.reportStores(&plan)
+	err = f.reportExternalCopies(&plan)
 	return plan, err
 }
 
-// outgrown reports whether an apply may have added places that an erasure does not know.
-func (f erasureFacts) outgrown(ctx context.Context, p *api.Project, r *erasure.Record) bool {
+// isPlanOutdated reports whether an apply may have added places that an erasure does not know.
+func (f erasureFacts) isPlanOutdated(ctx context.Context, p *api.Project, r *erasure.Record) bool {
 	if !p.At.After(r.Began) {
 		return false
 	}
@@ -146,7 +146,7 @@ func (f erasureFacts) reportSavepoints(plan *api.Erasure) error {
 		}
 		for _, e := range info.Epochs {
 			if e.Kind == checkpoint.Savepoint {
-				plan.Report(keptSavepoint(j.Pipeline, e.Ref))
+				plan.Report(unreachedSavepoint(j.Pipeline, e.Ref))
 			}
 		}
 	}
@@ -157,14 +157,14 @@ func (f erasureFacts) reportSavepoints(plan *api.Erasure) error {
 func (f erasureFacts) markStopped(plan *api.Erasure) {
 	for i, s := range plan.Steps {
 		p := dataflow.Pipeline(s.Job)
-		if s.Action == model.EraseState && f.Jobs.Live(p) == nil && !f.finished(s.Job) {
-			plan.Steps[i].Blocked = stoppedJob(p).Error()
+		if s.Action == model.EraseState && f.Jobs.Live(p) == nil && !f.isFinished(s.Job) {
+			plan.Steps[i].Blocked = errJobStopped(p).Error()
 		}
 	}
 }
 
-// reportStores names the copies of a plan's tables that buckets and SQL servers may have.
-func (f erasureFacts) reportStores(plan *api.Erasure) error {
+// reportExternalCopies names the copies of a plan's tables that buckets and SQL servers may have.
+func (f erasureFacts) reportExternalCopies(plan *api.Erasure) error {
 	root, err := f.Datasets.Lake()
 	if err != nil {
 		return err

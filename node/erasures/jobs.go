@@ -41,9 +41,9 @@ func blockedBy(format string, args ...any) error { return blockedError{fmt.Sprin
 
 // How long an erasure waits for a job to run, and to do its part.
 const (
-	erasedJobStarts = time.Minute
-	erasedJobWorks  = 10 * time.Minute
-	erasedJobPoll   = 200 * time.Millisecond
+	jobStartTimeout = time.Minute
+	jobWorkTimeout  = 10 * time.Minute
+	jobPollInterval = 200 * time.Millisecond
 )
 
 // An erasedState is the stored proof that a job's checkpoint was replaced.
@@ -69,8 +69,8 @@ func erasedStatePath(r *erasure.Record, p dataflow.Pipeline) string {
 
 func outboxFolder(p dataflow.Pipeline) string { return "_outbox/" + url.PathEscape(string(p)) + "/" }
 
-// open returns the store of a folder of the lake, or with "" of its root.
-func (e JobEraser) open(ctx context.Context, folder string) (deltalake.Store, error) {
+// openLakeFolder returns the store of a folder of the lake, or with "" of its root.
+func (e JobEraser) openLakeFolder(ctx context.Context, folder string) (deltalake.Store, error) {
 	at, err := e.Datasets.Lake()
 	if err == nil && folder != "" {
 		at, err = driver.Locate(folder, at)
@@ -81,22 +81,22 @@ func (e JobEraser) open(ctx context.Context, folder string) (deltalake.Store, er
 	return cloud.Open(ctx, at)
 }
 
-func stoppedJob(p dataflow.Pipeline) error {
+func errJobStopped(p dataflow.Pipeline) error {
 	return blockedBy("the job %s is stopped: start it with weir restore %[1]s", p)
 }
 
-// running waits for a job that is about to run.
-func (e JobEraser) running(ctx context.Context, p dataflow.Pipeline) (*fsm.Job, error) {
-	for waited := time.Duration(0); ; waited += erasedJobPoll {
+// awaitRunning waits for a job that is about to run.
+func (e JobEraser) awaitRunning(ctx context.Context, p dataflow.Pipeline) (*fsm.Job, error) {
+	for waited := time.Duration(0); ; waited += jobPollInterval {
 		switch j := e.Jobs.Live(p); {
 		case j == nil:
-			return nil, stoppedJob(p)
+			return nil, errJobStopped(p)
 		case j.Phase == fsm.Running:
 			return j, nil
-		case waited > erasedJobStarts:
+		case waited > jobStartTimeout:
 			return nil, blockedBy("the job %s is %s: weir why %[1]s says what it needs to run", p, j.Phase)
 		}
-		if err := clock.Sleep(ctx, clock.Wall(), erasedJobPoll); err != nil {
+		if err := clock.Sleep(ctx, clock.Wall(), jobPollInterval); err != nil {
 			return nil, err
 		}
 	}
@@ -104,9 +104,9 @@ func (e JobEraser) running(ctx context.Context, p dataflow.Pipeline) (*fsm.Job, 
 
 // awaitRead asks for checkpoints until a committed one is past some versions, by dataset.
 func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions map[string]int64) error {
-	limited, cancel := context.WithTimeout(ctx, erasedJobWorks)
+	limited, cancel := context.WithTimeout(ctx, jobWorkTimeout)
 	defer cancel()
-	for pause := time.Duration(0); clock.Sleep(limited, clock.Wall(), pause) == nil; pause += erasedJobPoll {
+	for pause := time.Duration(0); clock.Sleep(limited, clock.Wall(), pause) == nil; pause += jobPollInterval {
 		from, err := e.Jobs.Source(ctx, p, 0)
 		if err == nil && e.hasRead(from.Manifest, versions) {
 			held := e.Jobs.Live(p)
@@ -114,7 +114,7 @@ func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions 
 				return nil
 			}
 		}
-		j, err := e.running(ctx, p)
+		j, err := e.awaitRunning(ctx, p)
 		if err != nil {
 			return err
 		}
@@ -125,7 +125,7 @@ func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions 
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return blockedBy("the job %s has not committed the erasure's deletes within %v: see weir why %[1]s", p, erasedJobWorks)
+	return blockedBy("the job %s has not committed the erasure's deletes within %v: see weir why %[1]s", p, jobWorkTimeout)
 }
 
 func (e JobEraser) hasRead(m *checkpoint.Manifest, versions map[string]int64) bool {
@@ -143,10 +143,10 @@ func (e JobEraser) hasRead(m *checkpoint.Manifest, versions map[string]int64) bo
 
 // Hold suspends a job at a checkpoint whose output is all delivered. After a blockedError the job is not held.
 func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoch, error) {
-	lake, err := e.open(ctx, "")
+	lake, err := e.openLakeFolder(ctx, "")
 	j := e.Jobs.Live(p)
 	if err == nil && (j == nil || j.Phase != fsm.Suspended) {
-		j, err = e.running(ctx, p)
+		j, err = e.awaitRunning(ctx, p)
 	}
 	if err == nil {
 		err = e.Jobs.Hold(ctx, j.ID)
@@ -164,7 +164,7 @@ func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoc
 	from, err := e.Jobs.Rewriter(p).AtRest(ctx)
 	if queued || errors.Is(err, jobmanager.ErrNotAtRest) {
 		e.Jobs.Continue(j.ID)
-		if _, err := e.running(ctx, p); err != nil {
+		if _, err := e.awaitRunning(ctx, p); err != nil {
 			return 0, err
 		}
 		const undelivered = "the job %s has output that is not delivered yet: weir why %[1]s names the sink"
@@ -183,14 +183,14 @@ func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoc
 func (e JobEraser) Resume(
 	ctx context.Context, p dataflow.Pipeline, l *erasure.Ledger, r *erasure.Record,
 ) (keys int64, err error) {
-	if done, err := e.resumed(ctx, p, r); done || err != nil {
+	if done, err := e.resumeIfReplaced(ctx, p, r); done || err != nil {
 		return 0, err
 	}
-	lake, err := e.open(ctx, "")
+	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
 		return 0, err
 	}
-	h, err := e.held(ctx, p, l, r)
+	h, err := e.openHeldJob(ctx, p, l, r)
 	if err == nil {
 		err = clearOutbox(ctx, lake, p)
 	}
@@ -269,9 +269,9 @@ func (e JobEraser) skipCorrected(ctx context.Context, j *fsm.Job, m erasure.Matc
 	return []model.Unreached{{Kind: "job", Name: string(j.Pipeline), Reason: reason}}, nil
 }
 
-// resumed reports whether the newest state step has replaced the job's checkpoint. If so, it lets the job continue.
-func (e JobEraser) resumed(ctx context.Context, p dataflow.Pipeline, r *erasure.Record) (bool, error) {
-	lake, err := e.open(ctx, "")
+// resumeIfReplaced reports whether the newest state step has replaced the job's checkpoint. If so, it lets the job continue.
+func (e JobEraser) resumeIfReplaced(ctx context.Context, p dataflow.Pipeline, r *erasure.Record) (bool, error) {
+	lake, err := e.openLakeFolder(ctx, "")
 	if err == nil {
 		_, err = lake.Stat(ctx, erasedStatePath(r, p))
 	}

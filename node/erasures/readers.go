@@ -15,9 +15,9 @@ import (
 // that it needs. The note of a source that no longer exists would keep the erased rows for ever, so it is deleted, but
 // only if the source is known to be gone.
 
-// releaseRetired deletes the notes of those readers of a table that a rebuild, a merge or a change has taken out of
+// releaseRetiredReaders deletes the notes of those readers of a table that a rebuild, a merge or a change has taken out of
 // their jobs. Such a note never advances. It serves only savepoints and going back, which end at an erasure.
-func (e JobEraser) releaseRetired(ctx context.Context, store deltalake.Store, table string, readers []string) error {
+func (e JobEraser) releaseRetiredReaders(ctx context.Context, store deltalake.Store, table string, readers []string) error {
 	for _, reader := range readers {
 		if !isRetired(reader, table, e.resumableOperators(ctx, reader)) {
 			continue

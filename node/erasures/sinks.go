@@ -37,7 +37,7 @@ const stagedValues = "values.json"
 
 // stageValues stores the values of an erasure for the outputs that have NeedsValues.
 func (e JobEraser) stageValues(ctx context.Context, id int64, values map[string][]string) error {
-	lake, err := e.open(ctx, "")
+	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func deleteBelow(ctx context.Context, lake deltalake.Store, folder string) error
 func (e JobEraser) DeleteFromSink(
 	ctx context.Context, p dataflow.Pipeline, l *erasure.Ledger, r *erasure.Record, dataset string,
 ) (deleted int64, err error) {
-	h, err := e.held(ctx, p, l, r)
+	h, err := e.openHeldJob(ctx, p, l, r)
 	if err != nil {
 		return 0, err
 	}
@@ -102,8 +102,8 @@ func (e JobEraser) DeleteFromSink(
 
 // keysInState returns the people's keys in an operator. It stores them, because a job whose sink is down resumes
 // without them.
-func (e JobEraser) keysInState(ctx context.Context, id int64, h restingJob, operator string) ([]string, error) {
-	lake, err := e.open(ctx, "")
+func (e JobEraser) keysInState(ctx context.Context, id int64, h heldJob, operator string) ([]string, error) {
+	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +141,7 @@ func (e JobEraser) keysInState(ctx context.Context, id int64, h restingJob, oper
 
 // stagedKeys returns the erased values as the binary keys of a sink whose key is one identity column.
 func (e JobEraser) stagedKeys(ctx context.Context, id int64, o identity.Output) (keys []string, err error) {
-	lake, err := e.open(ctx, "")
+	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -185,17 +185,17 @@ func rowsOfKeys(sink *plan.Node, keys []string) (*column.Batch, error) {
 }
 
 // sendDeletes runs a job that reads the keys from a temporary table, so that no pack has them.
-func (e JobEraser) sendDeletes(ctx context.Context, of *fsm.Job, id int64, sink *plan.Node, keys []string) (err error) {
-	name := dataflow.Pipeline(fmt.Sprintf("%s-erasure-%d", of.Pipeline, id))
-	if err := e.removeDeleter(ctx, name); err != nil { // that of a former leader
+func (e JobEraser) sendDeletes(ctx context.Context, owner *fsm.Job, id int64, sink *plan.Node, keys []string) (err error) {
+	name := dataflow.Pipeline(fmt.Sprintf("%s-erasure-%d", owner.Pipeline, id))
+	if err := e.removeDeleteJob(ctx, name); err != nil { // that of a former leader
 		return err
 	}
 	folder := fmt.Sprintf("%skeys-%d", erasureScratch(id), clock.Wall().Now().UnixNano())
-	table, err := e.open(ctx, folder)
+	table, err := e.openLakeFolder(ctx, folder)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, e.removeDeleter(ctx, name), deleteBelow(ctx, table, "")) }()
+	defer func() { err = errors.Join(err, e.removeDeleteJob(ctx, name), deleteBelow(ctx, table, "")) }()
 	rows, err := rowsOfKeys(sink, keys)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func (e JobEraser) sendDeletes(ctx context.Context, of *fsm.Job, id int64, sink 
 	if _, err := deltalake.CreateFrom(ctx, table, create, deltalake.Batches(rows), deltalake.WriteOptions{}); err != nil {
 		return err
 	}
-	s := jobmanager.Submission{Pipeline: name, Request: jobmanager.Request{Fresh: true, Settings: of.Settings}}
+	s := jobmanager.Submission{Pipeline: name, Request: jobmanager.Request{Fresh: true, Settings: owner.Settings}}
 	job, err := sqljob.Deletes(e.Datasets.Connectors(), string(name), sink, folder)
 	if err == nil {
 		err = e.SetPlan(ctx, &s, job, checkpoint.DefaultInterval, true)
@@ -212,20 +212,20 @@ func (e JobEraser) sendDeletes(ctx context.Context, of *fsm.Job, id int64, sink 
 	if err == nil {
 		_, err = e.Jobs.Submit(ctx, s)
 	}
-	for waited := time.Duration(0); err == nil; waited += erasedJobPoll {
+	for waited := time.Duration(0); err == nil; waited += jobPollInterval {
 		switch j := e.Jobs.Last(name); {
 		case j != nil && j.Phase == fsm.Finished && e.Jobs.Drained(name):
 			return nil
-		case j == nil, j.Phase.Terminal(), j.Restarts > 2, waited > erasedJobWorks:
-			return blockedBy("the sink %s of the job %s does not take deletes: see weir info %s", sink.Name, of.Pipeline, name)
+		case j == nil, j.Phase.Terminal(), j.Restarts > 2, waited > jobWorkTimeout:
+			return blockedBy("the sink %s of the job %s does not take deletes: see weir info %s", sink.Name, owner.Pipeline, name)
 		}
-		err = clock.Sleep(ctx, clock.Wall(), erasedJobPoll)
+		err = clock.Sleep(ctx, clock.Wall(), jobPollInterval)
 	}
 	return err
 }
 
-// removeDeleter ends the job of sendDeletes, and deletes its checkpoints and its outbox.
-func (e JobEraser) removeDeleter(ctx context.Context, name dataflow.Pipeline) error {
+// removeDeleteJob ends the job of sendDeletes, and deletes its checkpoints and its outbox.
+func (e JobEraser) removeDeleteJob(ctx context.Context, name dataflow.Pipeline) error {
 	j := e.Jobs.Last(name)
 	if j == nil {
 		return nil
@@ -236,7 +236,7 @@ func (e JobEraser) removeDeleter(ctx context.Context, name dataflow.Pipeline) er
 	if _, _, err := e.Jobs.Rewriter(name).DeleteBefore(ctx, math.MaxInt64); err != nil {
 		return err
 	}
-	lake, err := e.open(ctx, "")
+	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
 		return err
 	}

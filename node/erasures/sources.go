@@ -25,15 +25,15 @@ import (
 // input files. So an erasure notes where each such input ends now, which is called its cut, and sources drop the
 // people's records before that position. A source that cannot do so is reported.
 
-var errNoCut = errors.New("only kafka and files sources can drop erased records")
+var errCannotFilter = errors.New("only kafka and files sources can drop erased records")
 
-// A cutter is the driver of a source that drops the records of erased people.
-type cutter interface {
+// A erasureFilterer is the driver of a source that drops the records of erased people.
+type erasureFilterer interface {
 	Cut(context.Context, spi.Env) (erasure.Cut, error)
 }
 
-// cutOf returns where a topic or a folder ends now. j reads it, or writes the topic.
-func (e JobEraser) cutOf(ctx context.Context, j *fsm.Job, dataset api.Dataset) (erasure.Cut, error) {
+// endPositionOf returns where a topic or a folder ends now. j reads it, or writes the topic.
+func (e JobEraser) endPositionOf(ctx context.Context, j *fsm.Job, dataset api.Dataset) (erasure.Cut, error) {
 	connectors := e.Datasets.Connectors()
 	reaches := func(d api.Dataset) bool {
 		return d == dataset ||
@@ -52,11 +52,11 @@ func (e JobEraser) cutOf(ctx context.Context, j *fsm.Job, dataset api.Dataset) (
 		} else if op.Kind != dataflow.KindSource {
 			continue
 		}
-		if driver, ok := connectors.SourceDrivers()[env.Connector.Kind].(cutter); ok {
+		if driver, ok := connectors.SourceDrivers()[env.Connector.Kind].(erasureFilterer); ok {
 			return driver.Cut(ctx, env)
 		}
 	}
-	return erasure.Cut{}, fmt.Errorf("%s in the job %s: %w", dataset, j.Pipeline, errNoCut)
+	return erasure.Cut{}, fmt.Errorf("%s in the job %s: %w", dataset, j.Pipeline, errCannotFilter)
 }
 
 // sourceOfTopic returns a source that reaches a topic as another source or a sink reaches its own.
@@ -100,8 +100,8 @@ func (e JobEraser) unfilteredSources(
 }
 
 func (e JobEraser) whyUnfiltered(scan plan.Scan, identity string) string {
-	_, cuts := e.Datasets.Connectors().Source(scan.Source.Name).Driver.(cutter)
-	if !cuts {
+	_, canFilter := e.Datasets.Connectors().Source(scan.Source.Name).Driver.(erasureFilterer)
+	if !canFilter {
 		return "the connector " + scan.Source.Name + " cannot drop erased records"
 	}
 	top, _, _ := strings.Cut(identity, ".")

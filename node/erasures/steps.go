@@ -31,8 +31,8 @@ import (
 const (
 	stepTries     = 12               // over 17 s
 	holdTries     = 4                // each restarts the job
-	tasksPatience = time.Hour        // for the tasks that write a table
-	notesPatience = 20 * time.Second // for readers to note what they have read
+	taskTimeout   = time.Hour        // for the tasks that write a table
+	readerTimeout = 20 * time.Second // for readers to note what they have read
 )
 
 // erasureSteps is the erase.Cluster of one erasure.
@@ -57,7 +57,7 @@ func pollUntil(ctx context.Context, check func(waited time.Duration) (done bool,
 }
 
 func (x erasureSteps) Do(ctx context.Context, s *api.ErasureStep) error {
-	return retryStep(ctx, stepTries, func() error { return x.try(ctx, s) })
+	return retryStep(ctx, stepTries, func() error { return x.doOnce(ctx, s) })
 }
 
 // retryStep repeats a call after errors that may pass, such as a declined checkpoint.
@@ -72,16 +72,16 @@ func retryStep(ctx context.Context, tries int, call func() error) error {
 	})
 }
 
-// asTraced returns the record with only the columns that the plan of a job was made with. On a cycle, more would drop
+// recordAsTraced returns the record with only the columns that the plan of a job was made with. On a cycle, more would drop
 // keys whose rows stay in its views.
-func (x erasureSteps) asTraced(p dataflow.Pipeline) *erasure.Record {
+func (x erasureSteps) recordAsTraced(p dataflow.Pipeline) *erasure.Record {
 	r := *x.record
 	r.Columns = newestStateStep(x.record, p).Known
 	return &r
 }
 
-// checkUnwritten refuses to edit a view behind the back of a job that has taken it up since the plan was made.
-func (x erasureSteps) checkUnwritten(s *api.ErasureStep) error {
+// checkNoOtherWriter refuses to edit a view behind the back of a job that has taken it up since the plan was made.
+func (x erasureSteps) checkNoOtherWriter(s *api.ErasureStep) error {
 	isView := func(op *dataflow.Operator) bool { return op.Connector.Kind == view.Kind }
 	for _, j := range x.Jobs.Jobs() {
 		writes := slices.ContainsFunc(x.Datasets.WritersOf(&j.Plan.Graph, s.Dataset), isView)
@@ -92,30 +92,30 @@ func (x erasureSteps) checkUnwritten(s *api.ErasureStep) error {
 	return nil
 }
 
-func (x erasureSteps) try(ctx context.Context, s *api.ErasureStep) (err error) {
+func (x erasureSteps) doOnce(ctx context.Context, s *api.ErasureStep) (err error) {
 	jobs, p := JobEraser{x.Options}, dataflow.Pipeline(s.Job)
 	switch s.Action {
 	case model.EraseFilter:
-		return x.filter(ctx, s)
+		return x.recordSourceCut(ctx, s)
 	case model.EraseRows:
-		if err := errors.Join(x.awaitTasks(ctx, s.Dataset), x.checkUnwritten(s)); err != nil {
+		if err := errors.Join(x.awaitTasks(ctx, s.Dataset), x.checkNoOtherWriter(s)); err != nil {
 			return err
 		}
 		return x.Delete(ctx, x.ledger, x.record, s)
 	case model.EraseRebuild:
 		return x.rebuild(ctx, s)
 	case model.EraseSink:
-		s.Rows, err = jobs.DeleteFromSink(ctx, p, x.ledger, x.asTraced(p), s.Dataset)
+		s.Rows, err = jobs.DeleteFromSink(ctx, p, x.ledger, x.recordAsTraced(p), s.Dataset)
 		return err
 	case model.EraseCheckpoints:
-		if x.finished(s.Job) && newestStateStep(x.record, p).Epoch == 0 {
+		if x.isFinished(s.Job) && newestStateStep(x.record, p).Epoch == 0 {
 			return nil // the plan has reported them
 		}
 		left, err := jobs.Purge(ctx, p, x.record)
 		x.record.Report(left...)
 		return err
 	case model.EraseHistory:
-		if err := x.cutHistory(ctx, s); err != nil {
+		if err := x.deleteHistory(ctx, s); err != nil {
 			return err
 		}
 		return x.purgeServers(ctx)
@@ -128,13 +128,13 @@ func (x erasureSteps) try(ctx context.Context, s *api.ErasureStep) (err error) {
 	}
 }
 
-func (x erasureSteps) filter(ctx context.Context, s *api.ErasureStep) error {
+func (x erasureSteps) recordSourceCut(ctx context.Context, s *api.ErasureStep) error {
 	j := x.Jobs.Last(dataflow.Pipeline(s.Job))
 	if j == nil {
 		return blockedBy("the cluster has no job %s: run weir apply", s.Job)
 	}
-	cut, err := JobEraser{x.Options}.cutOf(ctx, j, lineage.Parse(s.Dataset))
-	if errors.Is(err, errNoCut) {
+	cut, err := JobEraser{x.Options}.endPositionOf(ctx, j, lineage.Parse(s.Dataset))
+	if errors.Is(err, errCannotFilter) {
 		x.record.Report(api.Unreached{Kind: "source", Name: s.Dataset, Cure: "delete the records there",
 			Reason: "its connector cannot drop erased records, so a backlog or a rebuild brings the people back"})
 		return nil
@@ -169,7 +169,7 @@ func (x erasureSteps) awaitTasks(ctx context.Context, table string) error {
 				}
 			}
 		})
-		if busy != "" && waited > tasksPatience {
+		if busy != "" && waited > taskTimeout {
 			return false, blockedBy("the task %s is still writing it: let it end, or cancel its run", busy)
 		}
 		return busy == "", nil
@@ -227,13 +227,13 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 	})
 }
 
-func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error {
+func (x erasureSteps) deleteHistory(ctx context.Context, s *api.ErasureStep) error {
 	if s.Version == 0 {
 		if err := x.Seal(ctx, x.ledger, x.record, s); err != nil || s.Version == 0 {
 			return err
 		}
 	}
-	x.announce(ctx, s.Dataset)
+	x.announceCommits(ctx, s.Dataset)
 	for _, j := range x.Jobs.Jobs() {
 		reads := func(op dataflow.Operator) bool {
 			return op.Kind == dataflow.KindSource &&
@@ -249,7 +249,7 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 	if err != nil {
 		return err
 	}
-	orphansBefore := x.writersRested(ctx, s.Dataset)
+	orphansBefore := x.orphanCutoff(ctx, s.Dataset)
 	switch s.Way {
 	case model.SparingOrphans:
 		orphansBefore = time.Time{}
@@ -261,9 +261,9 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
 		behind, err := driver.CutHistory(ctx, store, s.Version, orphansBefore)
 		if err == nil {
-			err = JobEraser{x.Options}.releaseRetired(ctx, store, s.Dataset, behind)
+			err = JobEraser{x.Options}.releaseRetiredReaders(ctx, store, s.Dataset, behind)
 		}
-		if err == nil && behind != nil && waited > notesPatience {
+		if err == nil && behind != nil && waited > readerTimeout {
 			err = blockedBy("its earlier versions are needed by %s: let that run until it has caught up, or delete "+
 				"its folder in the table's %s if it will never run again", strings.Join(behind, " and "), driver.ReadersDir)
 		}
@@ -271,9 +271,9 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 	})
 }
 
-// announce tells the readers of a table of the erasure's commits. Without that, or after an error, they find them by
+// announceCommits tells the readers of a table of the erasure's commits. Without that, or after an error, they find them by
 // a poll, which in an object store takes up to a minute.
-func (x erasureSteps) announce(ctx context.Context, table string) {
+func (x erasureSteps) announceCommits(ctx context.Context, table string) {
 	root, _ := x.Datasets.Lake() // the ledger was read from it
 	store, err := x.Tables(ctx, table)
 	if err != nil {
@@ -288,10 +288,10 @@ func (x erasureSteps) announce(ctx context.Context, table string) {
 	}
 }
 
-// writersRested returns a time before which the jobs that write a table have committed or abandoned all their files.
+// orphanCutoff returns a time before which the jobs that write a table have committed or abandoned all their files.
 // The later it is, the more of what killed attempts have left is deleted.
-func (x erasureSteps) writersRested(ctx context.Context, table string) time.Time {
-	var rested []time.Time
+func (x erasureSteps) orphanCutoff(ctx context.Context, table string) time.Time {
+	var suspendedAt []time.Time
 	for _, j := range x.Jobs.Jobs() {
 		if x.Datasets.WritersOf(&j.Plan.Graph, table) == nil {
 			continue
@@ -300,23 +300,23 @@ func (x erasureSteps) writersRested(ctx context.Context, table string) time.Time
 		if err != nil {
 			return x.record.Began
 		}
-		rested = append(rested, proof.Modified)
+		suspendedAt = append(suspendedAt, proof.Modified)
 	}
-	if rested == nil {
+	if suspendedAt == nil {
 		return x.record.Began
 	}
-	return slices.MinFunc(rested, time.Time.Compare)
+	return slices.MinFunc(suspendedAt, time.Time.Compare)
 }
 
 func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
-	if x.finished(s.Job) {
+	if x.isFinished(s.Job) {
 		return nil
 	}
 	versions := map[string]int64{}
 	for _, input := range x.record.Steps {
 		if input.Action == model.EraseRows && input.Version > 0 && slices.Contains(s.Reads, input.Dataset) {
 			versions[input.Dataset] = input.Version
-			x.announce(ctx, input.Dataset)
+			x.announceCommits(ctx, input.Dataset)
 		}
 	}
 	return JobEraser{x.Options}.awaitRead(ctx, dataflow.Pipeline(s.Job), versions)
@@ -335,7 +335,7 @@ func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
 	if err == nil && sum != s.Trace {
 		err = errors.New("it has changed since the plan was made: run weir erase with the same values again")
 	}
-	if err != nil || x.finished(s.Job) {
+	if err != nil || x.isFinished(s.Job) {
 		return err
 	}
 	return retryStep(ctx, holdTries, func() error {
@@ -349,14 +349,14 @@ func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
 
 func (x erasureSteps) Resume(ctx context.Context, s *api.ErasureStep) (err error) {
 	p := dataflow.Pipeline(s.Job)
-	if !x.finished(s.Job) {
-		s.Rows, err = JobEraser{x.Options}.Resume(ctx, p, x.ledger, x.asTraced(p))
+	if !x.isFinished(s.Job) {
+		s.Rows, err = JobEraser{x.Options}.Resume(ctx, p, x.ledger, x.recordAsTraced(p))
 	}
 	return err
 }
 
 func (x erasureSteps) Resumed(ctx context.Context, s *api.ErasureStep) (bool, error) {
-	return JobEraser{x.Options}.resumed(ctx, dataflow.Pipeline(s.Job), x.record)
+	return JobEraser{x.Options}.resumeIfReplaced(ctx, dataflow.Pipeline(s.Job), x.record)
 }
 
 func (x erasureSteps) Release(job string) {
@@ -370,9 +370,9 @@ func (x erasureSteps) Live(job string) bool { return x.Jobs.Live(dataflow.Pipeli
 
 // purgeServers tells all servers to drop their copies of the files that an erasure has deleted.
 func (x erasureSteps) purgeServers(ctx context.Context) error {
-	names, err := x.Datasets.Catalog(ctx)
+	cat, err := x.Datasets.Catalog(ctx)
 	if err != nil {
 		return err
 	}
-	return names.AnnounceErasure(ctx)
+	return cat.AnnounceErasure(ctx)
 }

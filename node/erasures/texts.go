@@ -26,7 +26,7 @@ func (x erasureSteps) purgeTexts(ctx context.Context, s *api.ErasureStep) (int64
 		x.ForgetApplyErrors()
 		return x.purgeLogs(ctx)
 	default:
-		return x.purgeLetterFiles(ctx, s)
+		return x.purgeDeadLetterFiles(ctx, s)
 	}
 }
 
@@ -39,11 +39,11 @@ func (x erasureSteps) purgeLogs(ctx context.Context) (int64, error) {
 			others[joblog.Folder(j.ID, j.Submitted)] = true
 			continue
 		}
-		_, silent, err := x.JobLog(ctx, j, joblog.Query{Tail: 1}) // which makes the nodes store their lines
+		_, warnings, err := x.JobLog(ctx, j, joblog.Query{Tail: 1}) // which makes the nodes store their lines
 		if err != nil {
 			return 0, err
 		}
-		for _, why := range silent {
+		for _, why := range warnings {
 			x.record.Report(api.Unreached{Kind: "log", Name: string(j.Pipeline), Reason: why, Cure: "erase again"})
 		}
 	}
@@ -55,8 +55,8 @@ type lineDropper interface {
 	DropLines(_ context.Context, _ spi.Env, drop func(line []byte) bool) (count int64, left []string, _ error)
 }
 
-// purgeLetterFiles rewrites the files of a dead-letter queue, as far as the job manager sees them.
-func (x erasureSteps) purgeLetterFiles(ctx context.Context, s *api.ErasureStep) (int64, error) {
+// purgeDeadLetterFiles rewrites the files of a dead-letter queue, as far as the job manager sees them.
+func (x erasureSteps) purgeDeadLetterFiles(ctx context.Context, s *api.ErasureStep) (int64, error) {
 	report := func(reasons ...string) {
 		for _, reason := range reasons {
 			x.record.Report(api.Unreached{Kind: lineage.FilesDataset, Name: s.Dataset, Reason: reason,

@@ -41,7 +41,7 @@ func (e JobEraser) traceJob(
 ) (reach identity.Reach, err error) {
 	p, err := e.planOf(ctx, j)
 	if err != nil || p == nil {
-		return e.traceCode(j, known, changed), err
+		return e.traceGoJob(j, known, changed), err
 	}
 	ends, err := lineage.OfEndpoints(p, e.Datasets.Connectors())
 	if err != nil {
@@ -89,8 +89,8 @@ func (e JobEraser) planOf(ctx context.Context, j *fsm.Job) (*plan.Plan, error) {
 	return d.Plan(d.Parameters(j.Params))
 }
 
-// traceCode is for a Go job, of which only the declared columns of its outputs are known.
-func (e JobEraser) traceCode(j *fsm.Job, known []model.IdentityColumn, changed []string) (reach identity.Reach) {
+// traceGoJob is for a Go job, of which only the declared columns of its outputs are known.
+func (e JobEraser) traceGoJob(j *fsm.Job, known []model.IdentityColumn, changed []string) (reach identity.Reach) {
 	personal := false
 	for _, op := range j.Graph.Operators {
 		for _, d := range lineage.OfOperator(op, e.Datasets.Connectors()) {
@@ -117,16 +117,16 @@ func (e JobEraser) traceCode(j *fsm.Job, known []model.IdentityColumn, changed [
 	return reach
 }
 
-// A restingJob is a job that an erasure holds.
-type restingJob struct {
+// A heldJob is a job that an erasure holds.
+type heldJob struct {
 	job   *fsm.Job
 	reach identity.Reach
 	state *statetable.Eraser
 }
 
-func (e JobEraser) held(
+func (e JobEraser) openHeldJob(
 	ctx context.Context, p dataflow.Pipeline, l *erasure.Ledger, r *erasure.Record,
-) (h restingJob, err error) {
+) (h heldJob, err error) {
 	h.job = e.Jobs.Live(p)
 	if h.job == nil {
 		return h, jobmanager.ErrNotAtRest
