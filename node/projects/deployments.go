@@ -18,8 +18,8 @@ const (
 	reportVersion = 1
 	// maxReportBytes and keptRevisions bound what the plans of a project take in the store.
 	maxReportBytes = 2 << 20
-	// silenceLimit is the time without a report after which an apply counts as interrupted.
-	silenceLimit = 3 * api.DeploymentHeartbeat
+	// reportTimeout is the time without a report after which an apply counts as interrupted.
+	reportTimeout = 3 * api.DeploymentHeartbeat
 )
 
 func reportFolder(project string) string { return "project-plans/" + project + "/" }
@@ -31,12 +31,12 @@ func reportKey(project string, revision int64) string {
 // Deployments keeps the plans and the progress that applies report. They are only shown: no decision depends on them.
 type Deployments struct {
 	records *Store
-	writing sync.Mutex // held while a report is checked and stored
+	writeMu sync.Mutex // held while a report is checked and stored
 	written atomic.Int64
 
-	tallies sync.Map // of tally by key
-	// causes has the errors of the steps, as a []string by key. They may quote rows, so they are not stored.
-	causes sync.Map
+	summaries sync.Map // of tally by key
+	// stepErrors has the errors of the steps, as a []string by key. They may quote rows, so they are not stored.
+	stepErrors sync.Map
 }
 
 // A storedReport is a report as it is stored. It is zero for a revision that has none.
@@ -65,15 +65,15 @@ func (r storedReport) encode() ([]byte, error) {
 	return text, err
 }
 
-// A tally is what a list needs of a report.
-type tally struct {
+// A reportSummary is what a list needs of a report.
+type reportSummary struct {
 	steps, done, failed int
 	final               bool
 	at                  time.Time
 }
 
-func (r *storedReport) tally() tally {
-	t := tally{steps: len(r.Report.Steps), final: r.Report.Final, at: r.At}
+func (r *storedReport) summary() reportSummary {
+	t := reportSummary{steps: len(r.Report.Steps), final: r.Report.Final, at: r.At}
 	for _, s := range r.Report.Steps {
 		switch s.State {
 		case api.StepDone:
@@ -89,7 +89,7 @@ func (r *storedReport) tally() tally {
 func (d *Deployments) Written() int64 { return d.written.Load() }
 
 // ForgetErrors drops the errors of all steps.
-func (d *Deployments) ForgetErrors() { d.causes.Clear() }
+func (d *Deployments) ForgetErrors() { d.stepErrors.Clear() }
 
 func (d *Deployments) read(ctx context.Context, key string) (r storedReport, err error) {
 	var text []byte
@@ -109,16 +109,16 @@ func (d *Deployments) read(ctx context.Context, key string) (r storedReport, err
 	return r, nil
 }
 
-func (d *Deployments) tallyOf(ctx context.Context, key string) (tally, error) {
-	t, known := d.tallies.Load(key)
+func (d *Deployments) summaryOf(ctx context.Context, key string) (reportSummary, error) {
+	t, known := d.summaries.Load(key)
 	if !known {
 		r, err := d.read(ctx, key)
 		if err != nil {
-			return tally{}, err
+			return reportSummary{}, err
 		}
-		t, _ = d.tallies.LoadOrStore(key, r.tally()) // a report may have come meanwhile
+		t, _ = d.summaries.LoadOrStore(key, r.summary()) // a report may have come meanwhile
 	}
-	return t.(tally), nil
+	return t.(reportSummary), nil
 }
 
 // prune deletes the reports up to a revision. It lists them, because an earlier release deletes only their records.
@@ -143,11 +143,11 @@ func (d *Deployments) prune(ctx context.Context, project string, last int64) err
 }
 
 func (d *Deployments) forget(key string) {
-	d.tallies.Delete(key)
-	d.causes.Delete(key)
+	d.summaries.Delete(key)
+	d.stepErrors.Delete(key)
 }
 
-func noDeployment(project string, revision int64) error {
+func errNoDeployment(project string, revision int64) error {
 	return api.Errorf(api.NotFound, "the project %.80q has no apply with revision %d: "+
 		"weir status --history lists the revisions", project, revision)
 }
@@ -155,12 +155,12 @@ func noDeployment(project string, revision int64) error {
 // checkReporter refuses all but the token that has begun an apply with a revision.
 func (d *Deployments) checkReporter(ctx context.Context, project string, revision int64, by string) error {
 	if !plainName.MatchString(project) {
-		return notFound(project)
+		return errNoProject(project)
 	}
 	r, err := d.records.revision(ctx, project, revision)
 	switch {
 	case errors.Is(err, objstore.ErrNotFound), err == nil && r.State != api.Applying:
-		return noDeployment(project, revision)
+		return errNoDeployment(project, revision)
 	case err == nil && r.By != by:
 		return api.Errorf(api.Forbidden, "%s has begun this apply, so only that token may report its progress", r.By)
 	}
@@ -179,16 +179,16 @@ func (d *Deployments) Report(
 	if err := d.checkReporter(ctx, project, revision, by); err != nil {
 		return err
 	}
-	d.writing.Lock()
-	defer d.writing.Unlock()
+	d.writeMu.Lock()
+	defer d.writeMu.Unlock()
 	key, opts := reportKey(project, revision), d.records.opts
-	if before, err := d.tallyOf(ctx, key); err != nil || before.final { // a request that timed out may arrive late
+	if before, err := d.summaryOf(ctx, key); err != nil || before.final { // a request that timed out may arrive late
 		return err
 	}
 	report.Steps = slices.Clone(report.Steps)
-	causes := make([]string, len(report.Steps))
+	stepErrors := make([]string, len(report.Steps))
 	for i := range report.Steps {
-		causes[i], report.Steps[i].Error = report.Steps[i].Error, ""
+		stepErrors[i], report.Steps[i].Error = report.Steps[i].Error, ""
 	}
 	stored := storedReport{reportVersion, opts.Clock.Now().UTC(), report}
 	text, err := stored.encode()
@@ -202,8 +202,8 @@ func (d *Deployments) Report(
 	if err != nil {
 		return api.Wrap(api.Internal, err)
 	}
-	d.causes.Store(key, causes)
-	d.tallies.Store(key, stored.tally())
+	d.stepErrors.Store(key, stepErrors)
+	d.summaries.Store(key, stored.summary())
 	d.written.Add(1)
 	return nil
 }
@@ -227,7 +227,7 @@ func (d *Deployments) List(ctx context.Context, project string) ([]api.Deploymen
 			open = nil
 			continue
 		}
-		t, err := d.tallyOf(ctx, reportKey(project, r.Revision))
+		t, err := d.summaryOf(ctx, reportKey(project, r.Revision))
 		if err != nil {
 			return nil, err
 		}
@@ -240,7 +240,7 @@ func (d *Deployments) List(ctx context.Context, project string) ([]api.Deploymen
 		}
 		all = append(all, api.Deployment{First: r, Last: r, State: r.State, Steps: t.steps, Done: t.done, Failed: t.failed})
 		open = &all[len(all)-1]
-		if t.final || t.steps > 0 && d.records.opts.Clock.Now().Sub(t.at) > silenceLimit {
+		if t.final || t.steps > 0 && d.records.opts.Clock.Now().Sub(t.at) > reportTimeout {
 			open.State = api.Interrupted // unless a result follows
 		}
 	}
@@ -258,7 +258,7 @@ func (d *Deployments) Get(ctx context.Context, project string, revision int64) (
 		return x.First.Revision <= revision && revision <= x.Last.Revision
 	})
 	if i < 0 {
-		return api.Deployment{}, noDeployment(project, revision)
+		return api.Deployment{}, errNoDeployment(project, revision)
 	}
 	found, key := all[i], reportKey(project, all[i].First.Revision)
 	stored, err := d.read(ctx, key)
@@ -266,10 +266,10 @@ func (d *Deployments) Get(ctx context.Context, project string, revision int64) (
 		return found, err
 	}
 	found.Report = &stored.Report
-	kept, _ := d.causes.Load(key)
-	causes, _ := kept.([]string)
-	for i := range min(len(causes), len(stored.Report.Steps)) {
-		stored.Report.Steps[i].Error = causes[i]
+	kept, _ := d.stepErrors.Load(key)
+	stepErrors, _ := kept.([]string)
+	for i := range min(len(stepErrors), len(stored.Report.Steps)) {
+		stored.Report.Steps[i].Error = stepErrors[i]
 	}
 	return found, nil
 }

@@ -56,7 +56,7 @@ func TestDeploymentsFollowRecordsAndReports(t *testing.T) {
 	report(t, s, 4, api.StepRunning, false)
 	putState(t, s, 5, api.Applying)
 	want("4-5 applying 0/1, ")
-	s.opts.Clock = clock.NewFake(noon.Add(silenceLimit + time.Second))
+	s.opts.Clock = clock.NewFake(noon.Add(reportTimeout + time.Second))
 	want("4-5 interrupted 0/1, ")
 	report(t, s, 4, api.StepRunning, false)
 	want("4-5 applying 0/1, ")

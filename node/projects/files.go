@@ -50,8 +50,8 @@ func (s *Store) PutFiles(ctx context.Context, project string, files api.ProjectF
 }
 
 func (s *Store) sweepFiles(ctx context.Context, project string) error {
-	now, err := s.cached(ctx)
-	if err != nil || now.byName[project] == nil || now.byName[project].Revision <= keptRevisions {
+	current, err := s.cached(ctx)
+	if err != nil || current.byName[project] == nil || current.byName[project].Revision <= keptRevisions {
 		return err // no record has been deleted yet
 	}
 	kept, err := s.History(ctx, project)

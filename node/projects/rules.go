@@ -75,15 +75,15 @@ func claims(p *api.Project) iter.Seq[claim] {
 	}
 }
 
-// admit returns why p cannot be the next record of its project, or nil.
-func (r *records) admit(p *api.Project) error {
+// checkNext returns why p cannot be the next record of its project, or nil.
+func (r *records) checkNext(p *api.Project) error {
 	old := cmp.Or(r.byName[p.Name], &api.Project{})
-	free := len(old.Resources) == 0
+	isEmpty := len(old.Resources) == 0
 	switch {
-	case !free && old.Environment != p.Environment:
+	case !isEmpty && old.Environment != p.Environment:
 		return api.Errorf(api.Refused, "this cluster runs the environment %s of project %s, not %s: give each environment a cluster of its own, or first remove all resources of the project here",
 			old.Environment, p.Name, p.Environment)
-	case p.Revision != old.Revision && !(free && p.Revision == 0):
+	case p.Revision != old.Revision && !(isEmpty && p.Revision == 0):
 		return api.Errorf(api.Conflict, "project %s is at revision %d, not %d%s: run the command again", p.Name, old.Revision, p.Revision, changedBy(old))
 	}
 	for c := range claims(p) {

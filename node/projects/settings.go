@@ -67,9 +67,9 @@ func (s *Settings) Kafka(ctx context.Context) map[string]string {
 	return control.MergeSettings(settings, control.SettingsUnder(s.Cluster, kafka))
 }
 
-// added returns the settings of those connections and channels that the cluster does not have, or nil for none. It
+// additions returns the settings of those connections and channels that the cluster does not have, or nil for none. It
 // refuses other keys, and any that would change a connection or a channel of the cluster.
-func (s *Settings) added(given map[string]string) (own map[string]string, err error) {
+func (s *Settings) additions(given map[string]string) (own map[string]string, err error) {
 	cluster, taken := s.Cluster, map[string]bool{}
 	for key := range cluster {
 		taken[control.SettingGroup(key)] = true
@@ -95,7 +95,7 @@ func (s *Settings) added(given map[string]string) (own map[string]string, err er
 // Admit is added for the caller of ctx. A setting can send any secret of the cluster to any server. Where code must be
 // signed to do that, it takes an admin to introduce a connection or a channel, and others may then repeat it.
 func (s *Settings) Admit(ctx context.Context, given map[string]string) (map[string]string, error) {
-	own, err := s.added(given)
+	own, err := s.additions(given)
 	who, known := token.CallerOf(ctx)
 	if err != nil || own == nil || !s.SignedOnly || !known || who.Role.Allows(token.Admin) {
 		return own, err
@@ -151,7 +151,7 @@ func (s *Settings) AdmitForJob(ctx context.Context, given map[string]string) (ma
 
 // Differ reports whether the settings of a request would change the connections that a job has.
 func (s *Settings) Differ(given, has map[string]string) bool {
-	own, err := s.added(withoutChannels(given))
+	own, err := s.additions(withoutChannels(given))
 	return given != nil && (err != nil || !maps.Equal(own, has))
 }
 

@@ -27,20 +27,20 @@ import (
 )
 
 const (
-	folder        = "projects/"
+	recordsFolder = "projects/"
 	formatVersion = 2
 	// keptRevisions is how many records of each project stay in the store.
 	keptRevisions = 100
 )
 
-// An object is a record as it is stored.
-type object struct {
+// An storedRecord is a record as it is stored.
+type storedRecord struct {
 	Version int         `json:"version"`
 	Record  api.Project `json:"record"`
 }
 
 func keyOf(name string, revision int64) string {
-	return fmt.Sprintf("%s%s/%020d.json", folder, name, revision)
+	return fmt.Sprintf("%s%s/%020d.json", recordsFolder, name, revision)
 }
 
 // Options configures a Store. All fields are required.
@@ -71,7 +71,7 @@ type records struct {
 	aliases map[string]string // of renamed jobs, by pipeline
 }
 
-func index(byName map[string]*api.Project) *records {
+func indexRecords(byName map[string]*api.Project) *records {
 	r := &records{byName, map[claim]*api.Project{}, map[string]string{}}
 	for _, p := range byName {
 		for c := range claims(p) {
@@ -103,7 +103,7 @@ func (s *Store) list(ctx context.Context, prefix string) (map[string][]int64, er
 		if err != nil {
 			return nil, err
 		}
-		name, file, _ := strings.Cut(strings.TrimPrefix(info.Key, folder), "/")
+		name, file, _ := strings.Cut(strings.TrimPrefix(info.Key, recordsFolder), "/")
 		if revision, err := strconv.ParseInt(strings.TrimSuffix(file, ".json"), 10, 64); err == nil && info.Key == keyOf(name, revision) {
 			all[name] = append(all[name], revision)
 		}
@@ -121,7 +121,7 @@ func (s *Store) read(ctx context.Context, name string, revision int64) (*api.Pro
 	if err != nil {
 		return nil, err
 	}
-	var o object
+	var o storedRecord
 	err = json.Unmarshal(text, &o)
 	switch {
 	case o.Version > formatVersion:
@@ -134,7 +134,7 @@ func (s *Store) read(ctx context.Context, name string, revision int64) (*api.Pro
 
 // refresh reads the records that it does not have yet, and returns all revisions too. s.mu is held.
 func (s *Store) refresh(ctx context.Context) (*records, map[string][]int64, error) {
-	listed, err := s.list(ctx, folder)
+	listed, err := s.list(ctx, recordsFolder)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -147,25 +147,25 @@ func (s *Store) refresh(ctx context.Context) (*records, map[string][]int64, erro
 			return nil, nil, err
 		}
 	}
-	now := index(byName)
-	s.newest.Store(now)
-	return now, listed, nil
+	current := indexRecords(byName)
+	s.newest.Store(current)
+	return current, listed, nil
 }
 
 func (s *Store) cached(ctx context.Context) (*records, error) {
-	if now := s.newest.Load(); now != nil {
-		return now, nil
+	if current := s.newest.Load(); current != nil {
+		return current, nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, _, err := s.refresh(ctx)
-	return now, err
+	current, _, err := s.refresh(ctx)
+	return current, err
 }
 
 // AliasOf returns the name to which a project has renamed a job, if the records are in memory, or "".
 func (s *Store) AliasOf(pipeline string) string {
-	if now := s.newest.Load(); now != nil {
-		return now.aliases[pipeline]
+	if current := s.newest.Load(); current != nil {
+		return current.aliases[pipeline]
 	}
 	return ""
 }
@@ -175,12 +175,12 @@ func (s *Store) Loaded() bool { return s.newest.Load() != nil }
 
 // All returns the newest record of each project that has resources, in the order of their names.
 func (s *Store) All(ctx context.Context) (all []*api.Project, err error) {
-	now, err := s.cached(ctx)
+	current, err := s.cached(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(now.byName)) {
-		if p := now.byName[name]; len(p.Resources) > 0 {
+	for _, name := range slices.Sorted(maps.Keys(current.byName)) {
+		if p := current.byName[name]; len(p.Resources) > 0 {
 			all = append(all, p)
 		}
 	}
@@ -189,11 +189,11 @@ func (s *Store) All(ctx context.Context) (all []*api.Project, err error) {
 
 // MayErase reports whether the lake may have erasures: a project has had identities, or the records cannot be read.
 func (s *Store) MayErase(ctx context.Context) bool {
-	now, err := s.cached(ctx)
+	current, err := s.cached(ctx)
 	if err != nil {
 		return true
 	}
-	for _, p := range now.byName {
+	for _, p := range current.byName {
 		if p.Erases {
 			return true
 		}
@@ -201,30 +201,30 @@ func (s *Store) MayErase(ctx context.Context) bool {
 	return false
 }
 
-func notFound(name string) error {
+func errNoProject(name string) error {
 	return api.Errorf(api.NotFound, "the cluster has no project %q: deploy it with weir apply, "+
 		"or choose another cluster with --env", name)
 }
 
 // Get returns the newest record of a project that has resources.
 func (s *Store) Get(ctx context.Context, name string) (*api.Project, error) {
-	now, err := s.cached(ctx)
+	current, err := s.cached(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if p := now.byName[name]; p != nil && len(p.Resources) > 0 {
+	if p := current.byName[name]; p != nil && len(p.Resources) > 0 {
 		return p, nil
 	}
-	return nil, notFound(name)
+	return nil, errNoProject(name)
 }
 
 // SettingsOfDAG returns the settings of the project that owns a DAG, or nil if none does.
 func (s *Store) SettingsOfDAG(ctx context.Context, dag string) (map[string]string, error) {
-	now, err := s.cached(ctx)
+	current, err := s.cached(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if p := now.owners[claim{api.DAGResource, dag}]; p != nil {
+	if p := current.owners[claim{api.DAGResource, dag}]; p != nil {
 		return p.Settings, nil
 	}
 	return nil, nil
@@ -238,11 +238,11 @@ func (s *Store) Put(ctx context.Context, p api.Project) (*api.Project, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, listed, err := s.refresh(ctx) // the leader before may have written after this one had read
+	current, listed, err := s.refresh(ctx) // the leader before may have written after this one had read
 	if err != nil {
 		return nil, err
 	}
-	old := now.byName[p.Name]
+	old := current.byName[p.Name]
 	p.Erases = p.Erases || len(p.Identities) > 0
 	if old != nil && old.Erases && !p.Erases { // the client does not know the fields
 		p.Identities, p.Erases = old.Identities, true
@@ -250,7 +250,7 @@ func (s *Store) Put(ctx context.Context, p api.Project) (*api.Project, error) {
 	if old != nil && (p.Revision == old.Revision-1 || p.Revision == 0) && sameContent(*old, p) {
 		return old, nil
 	}
-	if err := now.admit(&p); err != nil {
+	if err := current.checkNext(&p); err != nil {
 		return nil, err
 	}
 	p.At, p.Revision = s.opts.Clock.Now().UTC(), 1
@@ -261,9 +261,9 @@ func (s *Store) Put(ctx context.Context, p api.Project) (*api.Project, error) {
 		s.newest.Store(nil)
 		return nil, err
 	}
-	byName := maps.Clone(now.byName)
+	byName := maps.Clone(current.byName)
 	byName[p.Name] = &p
-	s.newest.Store(index(byName))
+	s.newest.Store(indexRecords(byName))
 	s.written.Add(1)
 	s.prune(ctx, &p, listed[p.Name])
 	return &p, nil
@@ -282,7 +282,7 @@ func (s *Store) write(ctx context.Context, p *api.Project) error {
 	if p.Erases { // an older leader would ignore the erasures
 		version = 2
 	}
-	text, err := json.Marshal(object{version, *p})
+	text, err := json.Marshal(storedRecord{version, *p})
 	if err != nil {
 		return err
 	}
@@ -318,9 +318,9 @@ func (s *Store) prune(ctx context.Context, p *api.Project, revisions []int64) {
 // History describes the records of a project, newest first. It also knows a project that no longer has resources.
 func (s *Store) History(ctx context.Context, name string) (all []api.ProjectRevision, err error) {
 	if !plainName.MatchString(name) {
-		return nil, notFound(name)
+		return nil, errNoProject(name)
 	}
-	listed, err := s.list(ctx, folder+name+"/")
+	listed, err := s.list(ctx, recordsFolder+name+"/")
 	if err != nil {
 		return nil, err
 	}
@@ -335,7 +335,7 @@ func (s *Store) History(ctx context.Context, name string) (all []api.ProjectRevi
 		all = append(all, r)
 	}
 	if len(all) == 0 {
-		return nil, notFound(name)
+		return nil, errNoProject(name)
 	}
 	return all, nil
 }
