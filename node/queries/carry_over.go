@@ -36,8 +36,8 @@ func (q *Planner) HoldCarrying(ctx context.Context, p dataflow.Pipeline) (releas
 	return func() { q.Jobs.Continue(live.ID) }, err
 }
 
-// withStateOf returns the job and the graph whose state a checkpoint, which may be nil, has for a carrying job.
-func (q *Planner) withStateOf(
+// jobOfState returns the job and the graph whose state a checkpoint, which may be nil, has for a carrying job.
+func (q *Planner) jobOfState(
 	ctx context.Context, carrying *sqljob.Job, graph dataflow.Graph, from *checkpoint.Manifest,
 ) (*sqljob.Job, dataflow.Graph, error) {
 	job := carrying
@@ -60,8 +60,8 @@ func (s *rebuilder) finishCarry(ctx context.Context) (stepResult, error) {
 	waits := slices.ContainsFunc(s.job.Graph.Operators, func(op dataflow.Operator) bool {
 		return sqljob.IsCarrying(&op) && progress.IsStaged(s.info.Sinks[op.Name])
 	})
-	if s.at == nil || waits {
-		return s.wait(), nil
+	if s.latest == nil || waits {
+		return s.waitOrCheckpoint(), nil
 	}
 	return needsCheckpoint, s.upgrade(ctx, func(sub *jobmanager.Submission) error {
 		return s.q.replan(ctx, sub, (*sqljob.Job).Carried)

@@ -40,8 +40,8 @@ func (q *Planner) OperatorsOf(g *dataflow.Graph, names []string) (all []dataflow
 	return all
 }
 
-// A follower is a source driver whose table can change so that a reader cannot continue.
-type follower interface {
+// A followChecker is a source driver whose table can change so that a reader cannot continue.
+type followChecker interface {
 	// CanFollow reports whether a reader with some positions can get to the table's newest version.
 	CanFollow(ctx context.Context, env spi.Env, read []dataflow.SplitState) (bool, error)
 }
@@ -59,7 +59,7 @@ func (q *Planner) stuckSources(
 		if op == nil || op.Connector == nil {
 			return false, nil
 		}
-		driver, ok := q.Datasets.Source(op.Connector.Kind).(follower)
+		driver, ok := q.Datasets.Source(op.Connector.Kind).(followChecker)
 		env, err := q.Datasets.Env(before, op.Name)
 		if !ok || err != nil {
 			return false, err

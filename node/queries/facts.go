@@ -31,7 +31,7 @@ func (q *Planner) facts(
 	return sqljob.Facts{
 		Failing:     broken != nil,
 		Broken:      broken,
-		Inputs:      (&Rereads{q: q, from: from}).examiner(ctx, *s, next),
+		Inputs:      (&Rereads{q: q, from: from}).inputExaminer(ctx, *s, next),
 		Force:       s.SkipState,
 		LoseHistory: s.LoseHistory,
 		Tables:      s.Inputs,
@@ -42,7 +42,7 @@ func (q *Planner) facts(
 		Planned:     s.Ways,
 		SameTable:   q.Datasets.SameTable,
 		OlderNodes:  !q.Versions.Allows(ctx, control.Changes),
-		Shows:       func(sink string) (bool, error) { return q.shows(ctx, *s, from, dataflow.OperatorID(sink)) },
+		Shows:       func(sink string) (bool, error) { return q.tableShowsSink(ctx, *s, from, dataflow.OperatorID(sink)) },
 		Lost: func(scan sqljob.Reread) string {
 			old := *s
 			old.Graph = *before
@@ -62,8 +62,8 @@ func (q *Planner) facts(
 	}
 }
 
-// shows is sqljob.Facts.Shows.
-func (q *Planner) shows(
+// tableShowsSink is sqljob.Facts.Shows.
+func (q *Planner) tableShowsSink(
 	ctx context.Context, s jobmanager.Submission, from *checkpoint.Manifest, sink dataflow.OperatorID,
 ) (bool, error) {
 	views, ok := q.Datasets.Connectors().SinkDrivers()[view.Kind].(interface {
@@ -86,12 +86,12 @@ func (q *Planner) shows(
 	return false, nil
 }
 
-// examiner returns sqljob.Facts.Inputs for the scans of a job. It examines a scan once, however many outputs read it,
+// inputExaminer returns sqljob.Facts.Inputs for the scans of a job. It examines a scan once, however many outputs read it,
 // and only if the submitter may run the job.
-func (r *Rereads) examiner(
+func (r *Rereads) inputExaminer(
 	ctx context.Context, s jobmanager.Submission, job *sqljob.Job,
 ) func([]sqljob.Reread) ([]sqljob.Input, error) {
-	describe := sync.OnceValue(func() error {
+	authorize := sync.OnceValue(func() error {
 		alone, err := job.Alone()
 		if err != nil {
 			return err
@@ -100,7 +100,7 @@ func (r *Rereads) examiner(
 	})
 	answers := map[sqljob.Reread]func() (sqljob.Input, error){}
 	return func(scans []sqljob.Reread) ([]sqljob.Input, error) {
-		if err := describe(); err != nil {
+		if err := authorize(); err != nil {
 			return nil, err
 		}
 		inputs := make([]sqljob.Input, len(scans))

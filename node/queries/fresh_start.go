@@ -38,12 +38,12 @@ func (q *Planner) PreviewFreshStart(
 	}
 	p := &jobmanager.Preview{Refused: "the job can only start with --fresh, because " + why + spec.FreshLoses}
 	p.Restart = &model.FreshStart{Why: why}
-	last, again, before := q.Jobs.Last(s.Pipeline), &Rereads{q: q}, &s.Graph
+	last, rereads, before := q.Jobs.Last(s.Pipeline), &Rereads{q: q}, &s.Graph
 	if last != nil {
 		p.Job, before = last.ID, &last.Graph
 	}
 	if last != nil && q.Jobs.Drained(s.Pipeline) { // any other checkpoint lacks some of what was read
-		if again.from, err = q.LastCheckpoint(ctx, last.ID); err != nil {
+		if rereads.from, err = q.LastCheckpoint(ctx, last.ID); err != nil {
 			return nil, err
 		}
 	}
@@ -52,9 +52,9 @@ func (q *Planner) PreviewFreshStart(
 		if op.Kind != dataflow.KindSource {
 			continue
 		}
-		twin := q.twinOf(op, before)
+		twin := q.previousSourceOf(op, before)
 		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
-		in, err := again.examine(ctx, &s, scan)
+		in, err := rereads.examine(ctx, &s, scan)
 		if err != nil && (last != nil || !slices.Contains(pending, op.Name)) { // else it is probably new
 			return nil, q.Secrets.HideError(err)
 		}

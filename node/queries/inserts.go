@@ -62,7 +62,7 @@ func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission)
 		s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, q.Jobs.Numbering(s.Pipeline).Epoch)
 		last := q.Jobs.Last(s.Pipeline)
 		if last != nil {
-			rebuild{q: q, last: last}.noteWatermarks(ctx, s)
+			rebuild{q: q, last: last}.setOldWatermarks(ctx, s)
 		}
 	}
 	return nil
@@ -71,8 +71,8 @@ func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission)
 // lacksWindows reports whether the staged query of an INSERT has yet to reach the watermark that its sink had.
 func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.CommitHandle) bool {
 	sink, old := dataflow.OperatorID(op.Connector.Options[spec.WatermarkOfOption]), dataflow.MaxTime
-	if s.before != nil { // the old query may always be ahead at the same checkpoint
-		for _, part := range s.before.Parts {
+	if s.previous != nil { // the old query may always be ahead at the same checkpoint
+		for _, part := range s.previous.Parts {
 			if st, ok := part.Operators[sink]; ok {
 				old = min(old, st.Watermark)
 			}
@@ -81,9 +81,9 @@ func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.Commi
 	return sink != "" && driver.AwaitsWatermark(handles, old)
 }
 
-// outputsBeside returns the views and INSERTs that write the tables, if the job is an SQL job that cannot start from
+// inPlaceOutputs returns the views and INSERTs that write the tables, if the job is an SQL job that cannot start from
 // scratch, because it also writes outside the lake. Otherwise it returns nil.
-func (r rebuild) outputsBeside(ctx context.Context, s *jobmanager.Submission) (names []string, err error) {
+func (r rebuild) inPlaceOutputs(ctx context.Context, s *jobmanager.Submission) (names []string, err error) {
 	outside := slices.ContainsFunc(s.Graph.Operators, func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSink && op.Connector != nil && datasets.TableOf(&op) == "" && !model.IsQueue(&op)
 	})
@@ -119,7 +119,7 @@ func (r rebuild) outputsBeside(ctx context.Context, s *jobmanager.Submission) (n
 
 // mustRestart reports whether the job cannot rebuild anything beside its old outputs.
 func (r rebuild) mustRestart(s *jobmanager.Submission) bool {
-	return r.q.Datasets.InputsEnd(&s.Graph) || !r.live() && r.q.Jobs.Drained(s.Pipeline)
+	return r.q.Datasets.InputsEnd(&s.Graph) || !r.isLive() && r.q.Jobs.Drained(s.Pipeline)
 }
 
 // facts returns those for a rebuild beside the old outputs. An earlier step may have replaced any table that they read.

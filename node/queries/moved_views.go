@@ -97,7 +97,7 @@ func (q *Planner) checkReplacement(
 	if writer == string(s.Pipeline) {
 		change.Why = "the job no longer has its state"
 	}
-	gap, err := q.gapOf(ctx, s, sink, change.Name, map[string]bool{})
+	gap, err := q.findHistoryGap(ctx, s, sink, change.Name, map[string]bool{})
 	if err != nil || gap == "" {
 		return err
 	}
@@ -114,9 +114,9 @@ func (q *Planner) checkReplacement(
 		change.Name, change.Why, gap)
 }
 
-// gapOf says which records that a stored view reflects the sources of a sink would not get, or returns "". It follows
+// findHistoryGap says which records that a stored view reflects the sources of a sink would not get, or returns "". It follows
 // the views that the stored one has read, because the new query may read their inputs instead.
-func (q *Planner) gapOf(
+func (q *Planner) findHistoryGap(
 	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, table string, seen map[string]bool,
 ) (gap string, err error) {
 	seen[table] = true
@@ -124,7 +124,7 @@ func (q *Planner) gapOf(
 	for _, in := range inputs {
 		sources := sqljob.SourcesReading(s.Graph.Operator(sink), in.Connector, in.Datasets)
 		if sources == nil && in.Connector == delta.Kind && len(in.Datasets) == 1 && !seen[in.Datasets[0]] {
-			if gap, err = q.gapOf(ctx, s, sink, in.Datasets[0], seen); gap != "" || err != nil {
+			if gap, err = q.findHistoryGap(ctx, s, sink, in.Datasets[0], seen); gap != "" || err != nil {
 				return gap, err
 			}
 		}

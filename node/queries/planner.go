@@ -106,8 +106,8 @@ func (q *Planner) Open(ctx context.Context, sum string) (*sqljob.Job, error) {
 	return job, err
 }
 
-// keep makes a job the pack of a submission.
-func (q *Planner) keep(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+// storePack makes a job the pack of a submission.
+func (q *Planner) storePack(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	if s.PackHash == pack.Sum(job.Text()) {
 		return nil
 	}
@@ -127,9 +127,9 @@ func (q *Planner) keep(ctx context.Context, s *jobmanager.Submission, job *sqljo
 	return q.Packs.Share(ctx, s.Pack)
 }
 
-// start is keep for a job without state. It writes the tables of its pipeline's last job, so it keeps that one's
+// planFreshStart is keep for a job without state. It writes the tables of its pipeline's last job, so it keeps that one's
 // version of the dialect.
-func (q *Planner) start(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	var previous *sqljob.Job
 	last := q.Jobs.Last(s.Pipeline)
 	if last != nil {
@@ -143,7 +143,7 @@ func (q *Planner) start(ctx context.Context, s *jobmanager.Submission, job *sqlj
 		}
 		job = marked
 	}
-	return q.keep(ctx, s, q.tuner.optimizeNew(ctx, *s, job, nil))
+	return q.storePack(ctx, s, q.tuner.optimizeNew(ctx, *s, job, nil))
 }
 
 // SameCode reports whether two packs are equal, but for what start has added to them.
@@ -177,16 +177,16 @@ func (q *Planner) PlanUpgrade(
 		next, err = next.With(ctx, s.Params, lake)
 	}
 	if err == nil {
-		next, err = q.settleTimeFilters(ctx, next, lake)
+		next, err = q.resolveTimeFilters(ctx, next, lake)
 	}
 	if err == nil && interval == 0 {
-		err = q.tuner.followGoals(ctx, s, next)
+		err = q.tuner.applyFreshnessGoals(ctx, s, next)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if s.Fresh {
-		return nil, q.start(ctx, s, next)
+		return nil, q.planFreshStart(ctx, s, next)
 	}
 	from, err := q.StartOf(ctx, s, restore)
 	if err != nil {
@@ -200,7 +200,7 @@ func (q *Planner) PlanUpgrade(
 	case from != nil:
 		sum, graph = from.Pack, from.Plan.Graph
 	default:
-		return nil, q.start(ctx, s, next)
+		return nil, q.planFreshStart(ctx, s, next)
 	}
 	previous, err := q.Open(ctx, sum)
 	if err != nil && restore == "" && !s.TakeOver && !s.SkipState {
@@ -210,11 +210,11 @@ func (q *Planner) PlanUpgrade(
 		if next, err = next.Restoring(&graph, s.SkipState); err != nil {
 			return nil, err
 		}
-		return nil, q.keep(ctx, s, next)
+		return nil, q.storePack(ctx, s, next)
 	}
 	carrying := previous.Carrying()
 	if carrying {
-		if previous, graph, err = q.withStateOf(ctx, previous, graph, from); err != nil {
+		if previous, graph, err = q.jobOfState(ctx, previous, graph, from); err != nil {
 			return nil, err
 		}
 	}
@@ -230,7 +230,7 @@ func (q *Planner) PlanUpgrade(
 		return nil, err
 	}
 	s.SkipState = s.SkipState || u.Drops || s.DropsStale || carrying
-	return &Rereads{q: q, from: from}, q.keep(ctx, s, q.tuner.optimizeNew(ctx, *s, u.Job, previous))
+	return &Rereads{q: q, from: from}, q.storePack(ctx, s, q.tuner.optimizeNew(ctx, *s, u.Job, previous))
 }
 
 // appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.

@@ -24,17 +24,17 @@ import (
 // otherWriter returns another pipeline whose job writes a table, or "". With ended, jobs that are over count too.
 func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 	for _, j := range r.q.Jobs.Jobs() {
-		counts := j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal())
-		if counts && r.q.Datasets.WritersOf(&j.Plan.Graph, table) != nil {
+		include := j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal())
+		if include && r.q.Datasets.WritersOf(&j.Plan.Graph, table) != nil {
 			return j.Pipeline
 		}
 	}
 	return ""
 }
 
-// keepsLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is no Delta table or
+// keepsDeadLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is no Delta table or
 // has the letters of other jobs. It gets the job's letters again, as when a view is rebuilt.
-func (r rebuild) keepsLetters(op *dataflow.Operator) bool {
+func (r rebuild) keepsDeadLetters(op *dataflow.Operator) bool {
 	table := datasets.TableOf(op)
 	return model.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
 }
@@ -44,7 +44,7 @@ func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *
 	q, table := r.q, datasets.TableOf(op)
 	isNamed := func(named string) bool { return q.Datasets.SameTable(named, table) }
 	switch {
-	case r.keepsLetters(op):
+	case r.keepsDeadLetters(op):
 		return nil
 	case table == "":
 		return fmt.Errorf("its %s sink %q is not a Delta table, and would get all rows twice: move that output to a job of its own", op.Connector.Kind, op.Name)
@@ -78,7 +78,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 	if from != nil {
 		before = &from.Plan.Graph
 	}
-	again := &Rereads{q: r.q, from: from}
+	rereads := &Rereads{q: r.q, from: from}
 	results := slices.DeleteFunc(slices.Clone(r.Tables), func(table string) bool {
 		return slices.ContainsFunc(r.q.Datasets.WritersOf(&s.Graph, table), model.IsQueue)
 	})
@@ -88,18 +88,18 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		if op.Kind != dataflow.KindSource {
 			continue
 		}
-		twin := r.q.twinOf(op, before)
+		twin := r.q.previousSourceOf(op, before)
 		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
 		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)
 		if job != nil {
 			scan.ByKey = !job.NeedsHistory(scan.Scan)
 		}
 		inputs.Add(func() error {
-			if err := again.checkReplay(ctx, s, scan, results...); err != nil {
+			if err := rereads.checkReplay(ctx, s, scan, results...); err != nil {
 				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",
 					s.Pipeline, scan.Table, err)
 			}
-			return again.checkConsent(ctx, s, scan, results...)
+			return rereads.checkConsent(ctx, s, scan, results...)
 		})
 	}
 	return inputs.Run()
@@ -124,8 +124,8 @@ func (q *Planner) LastCheckpoint(ctx context.Context, id dataflow.JobID) (*check
 	return at.Manifest, nil
 }
 
-// twinOf returns the source of an earlier graph that has read the input of another one, or "" if that input is new.
-func (q *Planner) twinOf(source dataflow.Operator, before *dataflow.Graph) string {
+// previousSourceOf returns the source of an earlier graph that has read the input of another one, or "" if that input is new.
+func (q *Planner) previousSourceOf(source dataflow.Operator, before *dataflow.Graph) string {
 	connectors := q.Datasets.Connectors()
 	twin := ""
 	for _, was := range before.Operators {
@@ -144,8 +144,8 @@ func (q *Planner) twinOf(source dataflow.Operator, before *dataflow.Graph) strin
 
 // checkWorkers refuses a Go job whose own process is too old to replace the rows of a table.
 func (r rebuild) checkWorkers(ctx context.Context, s jobmanager.Submission) error {
-	apart, err := r.q.Packs.Command(s.Pack)
-	if err != nil || apart == nil || r.Upgrade != nil || r.last.Phase != fsm.Running {
+	workerCommand, err := r.q.Packs.Command(s.Pack)
+	if err != nil || workerCommand == nil || r.Upgrade != nil || r.last.Phase != fsm.Running {
 		return err
 	}
 	r.startReplacing(&s.Graph, 0)

@@ -23,16 +23,16 @@ import (
 // and the side that depends on it is taken out of the plan.
 
 const (
-	// repairAfter is the number of restarts in a row after which a failure is not taken to be transient.
-	repairAfter = 3
-	// reviveWithin keeps a new leader from starting jobs that failed long ago.
-	reviveWithin = time.Hour
+	// restartsBeforeRepair is the number of restarts in a row after which a failure is not taken to be transient.
+	restartsBeforeRepair = 3
+	// autoResumeWindow keeps a new leader from starting jobs that failed long ago.
+	autoResumeWindow = time.Hour
 )
 
-// mayRevive reports whether a job that has ended may be resumed without a user.
-func mayRevive(j *fsm.Job) bool {
+// mayAutoResume reports whether a job that has ended may be resumed without a user.
+func mayAutoResume(j *fsm.Job) bool {
 	return j.Phase == fsm.Failed && !j.UntilIdle && j.Options.Lease == 0 && !j.Drain &&
-		clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < reviveWithin
+		clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < autoResumeWindow
 }
 
 // repair takes the staged outputs out of a job that keeps failing, or else the old queries that fail.
@@ -96,9 +96,9 @@ func (q *Planner) brokenViews(p dataflow.Pipeline, from *checkpoint.Manifest) []
 	return blame.Views
 }
 
-// leaveOutOld takes the old queries out of a submission that the nodes have refused because of them, as when a column
+// dropOldQueries takes the old queries out of a submission that the nodes have refused because of them, as when a column
 // of their table is gone. It reports whether there were any.
-func (q *Planner) leaveOutOld(ctx context.Context, s *jobmanager.Submission, refusal string) bool {
+func (q *Planner) dropOldQueries(ctx context.Context, s *jobmanager.Submission, refusal string) bool {
 	old, before := sqljob.BlameFor(&s.Graph, refusal).Old, s.PackHash
 	if old == nil {
 		return false
@@ -122,7 +122,7 @@ func (q *Planner) SubmitUpgrade(ctx context.Context, s jobmanager.Submission) (d
 		last := q.Jobs.Last(s.Pipeline)
 		if last != nil && last.ID == s.Replaces && q.MayUpgradeFailed(ctx, last) { // it has failed meanwhile
 			s.Replaces = ""
-		} else if !q.leaveOutOld(ctx, &s, err.Error()) {
+		} else if !q.dropOldQueries(ctx, &s, err.Error()) {
 			return id, err
 		}
 	}
@@ -134,7 +134,7 @@ func (q *Planner) PreviewUpgrade(
 ) (*jobmanager.Preview, error) {
 	for {
 		p, err := q.Jobs.Preview(ctx, s, id)
-		if err != nil || !q.leaveOutOld(ctx, &s, p.Refused) {
+		if err != nil || !q.dropOldQueries(ctx, &s, p.Refused) {
 			return p, err
 		}
 	}
@@ -150,8 +150,8 @@ func (q *Planner) MayUpgradeFailed(ctx context.Context, j *fsm.Job) bool {
 	return err == nil && job != nil && (!j.Elsewhere() || info.Own() != nil)
 }
 
-// prepareUpgrade completes the submission of an SQL job that takes over state, once its graph is known.
-func (q *Planner) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
+// completeUpgrade completes the submission of an SQL job that takes over state, once its graph is known.
+func (q *Planner) completeUpgrade(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
 	last := q.Jobs.Last(s.Pipeline)
 	changed := last == nil || last.MergesSources || last.PackHash != s.PackHash
 	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && q.Versions.Allows(ctx, control.Changes)

@@ -58,12 +58,12 @@ func (b *Rebuilds) Rebuild(
 		if r.last == nil {
 			return started, api.Errorf(api.NotFound, "the cluster no longer has a job of %s: run it first", info.Pipeline)
 		}
-		version, err := r.version(ctx)
+		version, err := r.baseSubmission(ctx)
 		if err != nil {
 			return started, err
 		}
 		started.Readers, started.Ends = q.appendReaders(req.Tables), q.Datasets.InputsEnd(&version.Graph)
-		s, err := r.submission(ctx, version)
+		s, err := r.plan(ctx, version)
 		if err == nil && s != nil {
 			err = q.History.CheckOnlyCopies(ctx, s)
 		}
@@ -79,7 +79,7 @@ func (b *Rebuilds) Rebuild(
 		} else {
 			q.Jobs.Continue(r.last.ID) // it may have waited for this step
 		}
-		if err == nil || !r.live() || try == rebuildTries || clock.Sleep(ctx, clock.Wall(), rebuildsEvery) != nil {
+		if err == nil || !r.isLive() || try == rebuildTries || clock.Sleep(ctx, clock.Wall(), watchInterval) != nil {
 			return started, q.Secrets.HideError(err)
 		}
 	}
@@ -96,16 +96,16 @@ type rebuild struct {
 	last *fsm.Job
 }
 
-func (r rebuild) live() bool { return !r.last.Phase.Terminal() }
+func (r rebuild) isLive() bool { return !r.last.Phase.Terminal() }
 
-// submission returns the checked job that rebuilds the tables with a version, or nil if the last job does that already.
-func (r rebuild) submission(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
-	outputs, err := r.outputsBeside(ctx, &s)
+// plan returns the checked job that rebuilds the tables with a version, or nil if the last job does that already.
+func (r rebuild) plan(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+	outputs, err := r.inPlaceOutputs(ctx, &s)
 	if err != nil {
 		return nil, err
 	}
 	if outputs != nil {
-		return r.beside(ctx, s, outputs)
+		return r.planInPlace(ctx, s, outputs)
 	}
 	sinks, err := r.sinks(&s.Graph)
 	if err != nil {
@@ -113,16 +113,16 @@ func (r rebuild) submission(ctx context.Context, s jobmanager.Submission) (*jobm
 	}
 	isTable := func(op *dataflow.Operator) bool { return op.Connector.Kind != view.Kind }
 	if slices.ContainsFunc(sinks, isTable) || r.mustRestart(&s) {
-		return r.fromScratch(ctx, s)
+		return r.planFromScratch(ctx, s)
 	}
 	for _, op := range sinks {
 		outputs = append(outputs, op.Connector.Options[view.TableOption])
 	}
-	return r.beside(ctx, s, outputs)
+	return r.planInPlace(ctx, s, outputs)
 }
 
-// version returns the submission of the code that is to run, without state.
-func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err error) {
+// baseSubmission returns the submission of the code that is to run, without state.
+func (r rebuild) baseSubmission(ctx context.Context) (s jobmanager.Submission, err error) {
 	switch {
 	case r.Upgrade == nil:
 		s, err = r.q.continuation(ctx, r.last)
@@ -158,8 +158,8 @@ func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) 
 	return all, nil
 }
 
-// beside turns a submission without state into one that rebuilds some views and INSERTs and keeps all other state.
-func (r rebuild) beside(
+// planInPlace turns a submission without state into one that rebuilds some views and INSERTs and keeps all other state.
+func (r rebuild) planInPlace(
 	ctx context.Context, s jobmanager.Submission, outputs []string,
 ) (*jobmanager.Submission, error) {
 	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
@@ -168,7 +168,7 @@ func (r rebuild) beside(
 	}
 	s.Fresh = false
 	sum := r.last.PackHash
-	if r.live() {
+	if r.isLive() {
 		s.Replaces = r.last.ID
 	} else if from != nil {
 		sum = from.Pack
@@ -189,7 +189,7 @@ func (r rebuild) beside(
 		return nil, err
 	}
 	u, err := next.Rebuild(previous, r.ID, outputs, r.facts(ctx, &s, next, previous, from))
-	if err != nil || r.live() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
+	if err != nil || r.isLive() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
 		return nil, err
 	}
 	s.Changes = u.Changes
@@ -201,12 +201,12 @@ func (r rebuild) beside(
 	return &s, errors.Join(r.q.MayTouch(ctx, &s), (&Rereads{r.q, u.Rereads, from}).Check(ctx, &s))
 }
 
-// fromScratch checks that a submission without state replaces all that the job has written, and marks it as this rebuild.
-func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+// planFromScratch checks that a submission without state replaces all that the job has written, and marks it as this rebuild.
+func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
 	s.Mark = "rebuild " + r.ID
 	same := r.Upgrade == nil || r.q.SameCode(ctx, s.PackHash, r.last.PackHash) &&
 		maps.Equal(s.Params, r.last.Params) && maps.Equal(s.Settings, r.last.Settings)
-	if r.last.Request == s.Mark && same && (r.live() || r.q.Jobs.Drained(s.Pipeline)) {
+	if r.last.Request == s.Mark && same && (r.isLive() || r.q.Jobs.Drained(s.Pipeline)) {
 		return nil, nil
 	}
 	if sqljob.Rebuilding(&s.Graph) != nil { // without state, the old views have nothing to run on with
@@ -219,7 +219,7 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 	}
 	job, _ := r.q.Open(ctx, s.PackHash)
 	if job != nil {
-		if err := r.q.start(ctx, &s, job); err != nil {
+		if err := r.q.planFreshStart(ctx, &s, job); err != nil {
 			return nil, err
 		}
 		if err := r.q.Packs.Describe(ctx, &s); err != nil { // without state, it may have got other operators
@@ -259,13 +259,13 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 		return q.SubmitUpgrade(ctx, s)
 	}
 	// The last checkpoint stays until the new job has its own. A job that cannot take one is cancelled.
-	if r.live() && q.Jobs.Rest(ctx, r.last.ID) != nil && q.Jobs.Live(s.Pipeline) != nil {
+	if r.isLive() && q.Jobs.Rest(ctx, r.last.ID) != nil && q.Jobs.Live(s.Pipeline) != nil {
 		if err := q.Jobs.Cancel(ctx, r.last.ID); err != nil {
 			return "", err
 		}
 	}
 	r.startReplacing(&s.Graph, q.Jobs.Numbering(s.Pipeline).Epoch)
-	r.noteWatermarks(ctx, &s)
+	r.setOldWatermarks(ctx, &s)
 	id, err := q.Jobs.Submit(ctx, s)
 	if err != nil {
 		return "", fmt.Errorf("%s is stopped, and its rebuild did not start: %w", s.Pipeline, err)
@@ -277,17 +277,17 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
 	g.Operators = slices.Clone(g.Operators)
 	for i, op := range g.Operators {
-		if op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == delta.Kind && !r.keepsLetters(&op) {
+		if op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == delta.Kind && !r.keepsDeadLetters(&op) {
 			g.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
 		}
 	}
 }
 
-// noteWatermarks tells the sinks that replace rows which watermark these have, unless an older weir may run them.
-func (r rebuild) noteWatermarks(ctx context.Context, s *jobmanager.Submission) {
-	apart, _ := r.q.Packs.Command(s.Pack)
+// setOldWatermarks tells the sinks that replace rows which watermark these have, unless an older weir may run them.
+func (r rebuild) setOldWatermarks(ctx context.Context, s *jobmanager.Submission) {
+	workerCommand, _ := r.q.Packs.Command(s.Pack)
 	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
-	if err != nil || from == nil || apart != nil || !r.q.Versions.Allows(ctx, control.Changes) {
+	if err != nil || from == nil || workerCommand != nil || !r.q.Versions.Allows(ctx, control.Changes) {
 		return
 	}
 	for _, op := range s.Graph.Operators {

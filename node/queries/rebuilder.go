@@ -20,8 +20,8 @@ import (
 // checkpoint proves that the step is due, and only while it holds the pipeline's lock.
 
 const (
-	superviseEvery = 100 * time.Millisecond
-	superviseAgain = 2 * time.Second // after an error, and while only a merge is left
+	stepInterval     = 100 * time.Millisecond
+	slowStepInterval = 2 * time.Second // after an error, and while only a merge is left
 )
 
 // A rebuilder takes one job through the steps of a rebuild. Each step is an upgrade, which follows from the job's
@@ -37,14 +37,14 @@ type rebuilder struct {
 	job  *fsm.Job
 	info jobmanager.Info
 
-	pack string      // for which next was planned
-	next *sqljob.Job // the job without its old outputs
+	nextFor string      // for which next was planned
+	next    *sqljob.Job // the job without its old outputs
 
-	at, before *checkpoint.Manifest // the last two committed checkpoints of the job's graph that were read, or nil
-	examined   dataflow.Epoch
-	examinedAt time.Duration
-	failures   sqljob.FailureCount
-	alignment  alignment
+	latest, previous *checkpoint.Manifest // the last two committed checkpoints of the job's graph that were read, or nil
+	examined         dataflow.Epoch
+	examinedAt       time.Duration
+	failures         sqljob.FailureCount
+	alignment        alignment
 }
 
 // HasStepsLeft reports whether a job, which may be nil, may have a step left.
@@ -53,7 +53,7 @@ func HasStepsLeft(j *fsm.Job) bool {
 	case j == nil:
 		return false
 	case j.Phase.Terminal():
-		return views != nil && mayRevive(j)
+		return views != nil && mayAutoResume(j)
 	default:
 		return tables || views != nil || model.Aligning(&j.Graph) || j.MergesSources && !j.UntilIdle && readsTwice(&j.Graph)
 	}
@@ -62,7 +62,7 @@ func HasStepsLeft(j *fsm.Job) bool {
 func (b *Rebuilds) supervise(ctx context.Context, p dataflow.Pipeline, id dataflow.JobID) {
 	s, planning := &rebuilder{q: b.q}, b.Lock(p)
 	for pause := time.Duration(0); clock.Sleep(ctx, clock.Wall(), pause) == nil; {
-		pause = superviseEvery
+		pause = stepInterval
 		if !planning.TryLock() { // a user is upgrading the job
 			continue
 		}
@@ -72,13 +72,13 @@ func (b *Rebuilds) supervise(ctx context.Context, p dataflow.Pipeline, id datafl
 		switch {
 		case err != nil && ctx.Err() == nil:
 			b.q.Log.Warn("a rebuild was not finished; this is retried", "job", id, "err", err)
-			pause = superviseAgain
+			pause = slowStepInterval
 		case result == mergesLater:
-			pause = superviseAgain
+			pause = slowStepInterval
 		case result == stepsDone:
 			return
 		case result == needsCheckpoint:
-			wait, cancel := context.WithTimeout(ctx, superviseAgain) // a job that fails may never answer
+			wait, cancel := context.WithTimeout(ctx, slowStepInterval) // a job that fails may never answer
 			_, _ = b.q.Jobs.Checkpoint(wait, id, false)
 			cancel()
 		}
@@ -104,7 +104,7 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 		return keepsWaiting, err
 	}
 	tables, views := Rebuilding(s.job)
-	if views != nil && (s.failures.Observe(&s.info) >= repairAfter || s.job.Phase == fsm.Failed) {
+	if views != nil && (s.failures.Observe(&s.info) >= restartsBeforeRepair || s.job.Phase == fsm.Failed) {
 		return s.repair(ctx)
 	}
 	if s.job.Phase != fsm.Running {
@@ -115,7 +115,7 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	}
 	if tables { // they come first, because their sinks do not wait for the leader
 		if done, err := s.caughtUp(isReplacing, progress.Staged); !done {
-			return s.wait(), err
+			return s.waitOrCheckpoint(), err
 		}
 		return keepsWaiting, s.upgrade(ctx, func(*jobmanager.Submission) error { return nil })
 	}
@@ -129,15 +129,15 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 		return s.merge(ctx, views)
 	}
 	if views != nil {
-		if done, err := s.caughtUp(sqljob.IsStaged, progress.AwaitsWatermark); !done || s.gaining() {
-			return s.wait(), err
+		if done, err := s.caughtUp(sqljob.IsStaged, progress.AwaitsWatermark); !done || s.isClosingGap() {
+			return s.waitOrCheckpoint(), err
 		}
 	}
-	groups := s.toAlign()
-	switch near := s.near(groups); {
-	case near != nil:
-		return needsCheckpoint, s.align(ctx, near)
-	case views != nil && len(groups) > 0 && s.examined < s.alignment.first+alignCheckpoints:
+	groups := s.groupsToAlign()
+	switch ready := s.readyToAlign(groups); {
+	case ready != nil:
+		return needsCheckpoint, s.align(ctx, ready)
+	case views != nil && len(groups) > 0 && s.examined < s.alignment.firstEpoch+alignCheckpoints:
 		return needsCheckpoint, nil
 	case views != nil:
 		return needsCheckpoint, s.publish(ctx, s.next, views) // the old views are no longer updated
@@ -152,9 +152,9 @@ func isReplacing(op *dataflow.Operator) bool {
 	return ok
 }
 
-// wait asks for a checkpoint if the job has skipped one: the next step may depend only on time.
-func (s *rebuilder) wait() stepResult {
-	if s.info.Idle() && clock.Wall().Monotonic()-s.examinedAt > superviseAgain {
+// waitOrCheckpoint asks for a checkpoint if the job has skipped one: the next step may depend only on time.
+func (s *rebuilder) waitOrCheckpoint() stepResult {
+	if s.info.Idle() && clock.Wall().Monotonic()-s.examinedAt > slowStepInterval {
 		return needsCheckpoint
 	}
 	return keepsWaiting
@@ -173,10 +173,10 @@ func (s *rebuilder) readCheckpoint(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.at, s.before = from.Manifest, s.at
+		s.latest, s.previous = from.Manifest, s.latest
 		s.examined, s.examinedAt = newest, clock.Wall().Monotonic()
 	}
-	for _, m := range []**checkpoint.Manifest{&s.at, &s.before} {
+	for _, m := range []**checkpoint.Manifest{&s.latest, &s.previous} {
 		if *m != nil && ((*m).Pack != s.job.PackHash || model.Aligning(&(*m).Plan.Graph) != model.Aligning(&s.job.Graph)) {
 			*m = nil
 		}
@@ -185,10 +185,10 @@ func (s *rebuilder) readCheckpoint(ctx context.Context) error {
 }
 
 func (s *rebuilder) planNext(ctx context.Context, staged bool) (err error) {
-	if s.next != nil && s.pack == s.job.PackHash {
+	if s.next != nil && s.nextFor == s.job.PackHash {
 		return nil
 	}
-	s.pack = ""
+	s.nextFor = ""
 	s.next, err = s.q.Open(ctx, s.job.PackHash)
 	if err == nil && s.next == nil {
 		err = errors.New("it has staged views, but is not an SQL job")
@@ -197,20 +197,20 @@ func (s *rebuilder) planNext(ctx context.Context, staged bool) (err error) {
 		s.next, err = s.next.Published()
 	}
 	if err == nil {
-		s.pack, s.alignment = s.job.PackHash, alignment{}
+		s.nextFor, s.alignment = s.job.PackHash, alignment{}
 	}
 	return err
 }
 
 // caughtUp reports whether the sources of some sinks have read their backlog, and the last commit of each had another
 // result than one that says that it is not ready.
-func (s *rebuilder) caughtUp(counts func(*dataflow.Operator) bool, notReady string) (bool, error) {
-	if s.at == nil {
+func (s *rebuilder) caughtUp(include func(*dataflow.Operator) bool, notReady string) (bool, error) {
+	if s.latest == nil {
 		return false, nil
 	}
-	handles := checkpoint.HandlesOf(s.at.Parts)
+	handles := checkpoint.HandlesOf(s.latest.Parts)
 	for _, op := range s.job.Graph.Operators {
-		if !counts(&op) {
+		if !include(&op) {
 			continue
 		}
 		result, known := s.info.Sinks[op.Name]

@@ -17,8 +17,8 @@ import (
 // This file has Rebuilds, which watches the cluster's jobs and runs one rebuilder for each job that has a step left. It
 // also has the lock that orders all changes of one pipeline's plan.
 
-// rebuildsEvery is the usual time from a change of the log to a look at the jobs that rebuild views.
-const rebuildsEvery = 250 * time.Millisecond
+// watchInterval is the usual time from a change of the log to a look at the jobs that rebuild views.
+const watchInterval = 250 * time.Millisecond
 
 // Rebuilds gives each job that rebuilds tables, or has sources to merge, a rebuilder.
 type Rebuilds struct {
@@ -47,7 +47,7 @@ func (b *Rebuilds) Start() (stop func()) {
 	var rebuilders sync.WaitGroup
 	var supervised sync.Map // by job
 	var examined map[jobmanager.Status]bool
-	stopWatching := background.Every(rebuildsEvery, func(ctx context.Context, _ int) {
+	stopWatching := background.Every(watchInterval, func(ctx context.Context, _ int) {
 		before := examined
 		revision, examined = q.Jobs.Revision(), map[jobmanager.Status]bool{}
 		for _, s := range q.Jobs.Statuses() {

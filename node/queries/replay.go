@@ -122,7 +122,7 @@ func (r *Rereads) Check(ctx context.Context, s *jobmanager.Submission) error {
 			return r.checkConsent(ctx, s, scan, scan.Output)
 		})
 	}
-	return r.q.Secrets.HideError(errors.Join(scans.Run(), r.q.prepareUpgrade(ctx, s, r.from)))
+	return r.q.Secrets.HideError(errors.Join(scans.Run(), r.q.completeUpgrade(ctx, s, r.from)))
 }
 
 func (r *Rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) error {

@@ -27,22 +27,22 @@ import (
 
 const (
 	// Held sources are released after alignFor, or when they have not moved for alignStuck.
-	alignFor, alignStuck = 30 * time.Second, 5 * time.Second
+	alignTimeout, alignStallTimeout = 30 * time.Second, 5 * time.Second
 	// The pause before the next try doubles from alignAgain to alignAgainMost.
-	alignAgain, alignAgainMost = 10 * time.Second, time.Hour
+	minAlignBackoff, maxAlignBackoff = 10 * time.Second, time.Hour
 	// alignCheckpoints is how many checkpoints staged outputs wait for their sources to come near the others.
 	alignCheckpoints = 3
 )
 
 // An alignment has the times of a rebuilder's tries to merge sources.
 type alignment struct {
-	began, moved   time.Duration // of the current try; 0 before its first checkpoint
-	tried          bool          // to merge, in the current try
-	retryAt, pause time.Duration
+	began, moved     time.Duration // of the current try; 0 before its first checkpoint
+	mergeTried       bool          // to merge, in the current try
+	retryAt, backoff time.Duration
 
-	recent   *checkpoint.Manifest // one that was the newest at recentAt, or nil
-	recentAt time.Duration
-	first    dataflow.Epoch // at which near was first asked
+	recent     *checkpoint.Manifest // one that was the newest at recentAt, or nil
+	recentAt   time.Duration
+	firstEpoch dataflow.Epoch // at which near was first asked
 }
 
 // readsTwice reports whether a graph has sources of one table in several generations.
@@ -68,13 +68,13 @@ func offsetsAt(m *checkpoint.Manifest, source dataflow.OperatorID) offsets.Offse
 	return offsets.In(m.Parts, m.Plan.Graph.Operator(source))
 }
 
-// twins returns each source of some staged sinks together with each other source of its input, which comes second.
-func (s *rebuilder) twins(counts func(sink *dataflow.Operator) bool) (pairs [][]dataflow.OperatorID) {
+// sourcePairs returns each source of some staged sinks together with each other source of its input, which comes second.
+func (s *rebuilder) sourcePairs(include func(sink *dataflow.Operator) bool) (pairs [][]dataflow.OperatorID) {
 	var sinks, sources []dataflow.OperatorID
 	for _, op := range s.job.Graph.Operators {
 		if op.Kind == dataflow.KindSource {
 			sources = append(sources, op.Name)
-		} else if counts(&op) {
+		} else if include(&op) {
 			sinks = append(sinks, op.Name)
 		}
 	}
@@ -89,13 +89,13 @@ func (s *rebuilder) twins(counts func(sink *dataflow.Operator) bool) (pairs [][]
 	return pairs
 }
 
-// gaining reports whether a source of a staged output is far behind an older one of its table, and is closing the gap.
+// isClosingGap reports whether a source of a staged output is far behind an older one of its table, and is closing the gap.
 // The old view is updated meanwhile, so that it stands still only briefly before it is replaced.
-func (s *rebuilder) gaining() bool {
-	return slices.ContainsFunc(s.twins(sqljob.IsStaged), func(pair []dataflow.OperatorID) bool {
-		now, oldBefore := offsetsAt(s.at, pair[0]), offsetsAt(s.before, pair[1])
-		gap, gapBefore := now.Behind(offsetsAt(s.at, pair[1])), offsetsAt(s.before, pair[0]).Behind(oldBefore)
-		return gap > 0 && (s.before == nil || !now.Reached(oldBefore) && gap < gapBefore)
+func (s *rebuilder) isClosingGap() bool {
+	return slices.ContainsFunc(s.sourcePairs(sqljob.IsStaged), func(pair []dataflow.OperatorID) bool {
+		now, oldBefore := offsetsAt(s.latest, pair[0]), offsetsAt(s.previous, pair[1])
+		gap, gapBefore := now.Behind(offsetsAt(s.latest, pair[1])), offsetsAt(s.previous, pair[0]).Behind(oldBefore)
+		return gap > 0 && (s.previous == nil || !now.Reached(oldBefore) && gap < gapBefore)
 	})
 }
 
@@ -105,9 +105,9 @@ func (s *rebuilder) sameInput(a, b dataflow.OperatorID) bool {
 		slices.Equal(connectors.Datasets(*g.Operator(a)), connectors.Datasets(*g.Operator(b)))
 }
 
-// toAlign returns the groups of sources that are left to merge when the old outputs are gone. It adds those of a staged
+// groupsToAlign returns the groups of sources that are left to merge when the old outputs are gone. It adds those of a staged
 // INSERT and of its old query, because its sink cannot wait for the old positions as that of a view does.
-func (s *rebuilder) toAlign() (groups [][]dataflow.OperatorID) {
+func (s *rebuilder) groupsToAlign() (groups [][]dataflow.OperatorID) {
 	if !s.job.MergesSources {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (s *rebuilder) toAlign() (groups [][]dataflow.OperatorID) {
 			spec.Ends(s.q.Datasets.Source(op.Connector.Kind), *op.Connector)
 	}
 	isInsert := func(op *dataflow.Operator) bool { return sqljob.IsStaged(op) && op.Connector.Kind != view.Kind }
-	for _, group := range slices.Concat(s.next.Mergeable(), s.twins(isInsert)) {
+	for _, group := range slices.Concat(s.next.Mergeable(), s.sourcePairs(isInsert)) {
 		if slices.ContainsFunc(group, cannotAlign) {
 			continue
 		}
@@ -131,10 +131,10 @@ func (s *rebuilder) toAlign() (groups [][]dataflow.OperatorID) {
 	return groups
 }
 
-// reached reports whether each source of a group has read all that the others had read at a checkpoint.
-func (s *rebuilder) reached(group []dataflow.OperatorID, m *checkpoint.Manifest) bool {
+// allReached reports whether each source of a group has read all that the others had read at a checkpoint.
+func (s *rebuilder) allReached(group []dataflow.OperatorID, m *checkpoint.Manifest) bool {
 	for _, source := range group {
-		now := offsetsAt(s.at, source)
+		now := offsetsAt(s.latest, source)
 		if slices.ContainsFunc(group, func(other dataflow.OperatorID) bool { return !now.Reached(offsetsAt(m, other)) }) {
 			return false
 		}
@@ -142,27 +142,27 @@ func (s *rebuilder) reached(group []dataflow.OperatorID, m *checkpoint.Manifest)
 	return true
 }
 
-// near returns the groups that would be held only briefly, because each source has read all that the others had read
+// readyToAlign returns the groups that would be held only briefly, because each source has read all that the others had read
 // recently. The last checkpoint would not do for that: one reader may always be a little later than another.
-func (s *rebuilder) near(groups [][]dataflow.OperatorID) (near [][]dataflow.OperatorID) {
+func (s *rebuilder) readyToAlign(groups [][]dataflow.OperatorID) (ready [][]dataflow.OperatorID) {
 	a, now := &s.alignment, clock.Wall().Monotonic()
-	a.first = cmp.Or(a.first, s.examined)
+	a.firstEpoch = cmp.Or(a.firstEpoch, s.examined)
 	for _, group := range groups {
-		if now >= a.retryAt && (s.reached(group, s.at) || s.reached(group, s.before) || s.reached(group, a.recent)) {
-			near = append(near, group)
+		if now >= a.retryAt && (s.allReached(group, s.latest) || s.allReached(group, s.previous) || s.allReached(group, a.recent)) {
+			ready = append(ready, group)
 		}
 	}
-	if a.recent == nil || now-a.recentAt > alignFor {
-		a.recent, a.recentAt = s.at, now
+	if a.recent == nil || now-a.recentAt > alignTimeout {
+		a.recent, a.recentAt = s.latest, now
 	}
-	return near
+	return ready
 }
 
 // align holds some groups of sources. All other sources of tables are held too, or they would leave a diamond's round.
 func (s *rebuilder) align(ctx context.Context, groups [][]dataflow.OperatorID) error {
 	a := &s.alignment
-	a.pause = min(max(alignAgain, 2*a.pause), alignAgainMost)
-	a.began, a.tried, a.retryAt = 0, false, clock.Wall().Monotonic()+a.pause
+	a.backoff = min(max(minAlignBackoff, 2*a.backoff), maxAlignBackoff)
+	a.began, a.mergeTried, a.retryAt = 0, false, clock.Wall().Monotonic()+a.backoff
 	return s.upgrade(ctx, func(sub *jobmanager.Submission) error {
 		for i, op := range sub.Graph.Operators {
 			if op.Kind == dataflow.KindSource && op.Connector.Options[spec.FollowOption] != "" {
@@ -180,7 +180,7 @@ func (s *rebuilder) align(ctx context.Context, groups [][]dataflow.OperatorID) e
 
 // merge ends an alignment when all groups have equal positions, or else when the time is up.
 func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, error) {
-	if s.at == nil {
+	if s.latest == nil {
 		return needsCheckpoint, nil
 	}
 	a, unequal := &s.alignment, false
@@ -191,16 +191,16 @@ func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, erro
 	for _, op := range s.job.Graph.Operators {
 		switch {
 		case len(op.AlignWith) < 2:
-		case s.reached(op.AlignWith, s.at):
+		case s.allReached(op.AlignWith, s.latest):
 			aligned[op.Name] = true
 		default:
 			unequal = true
-			if !maps.Equal(offsetsAt(s.at, op.Name), offsetsAt(s.before, op.Name)) {
+			if !maps.Equal(offsetsAt(s.latest, op.Name), offsetsAt(s.previous, op.Name)) {
 				a.moved = s.examinedAt
 			}
 		}
 	}
-	if unequal && s.examinedAt-a.began < alignFor && s.examinedAt-a.moved < alignStuck {
+	if unequal && s.examinedAt-a.began < alignTimeout && s.examinedAt-a.moved < alignStallTimeout {
 		return needsCheckpoint, nil
 	}
 	if unequal {
@@ -208,12 +208,12 @@ func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, erro
 	}
 	equal := slices.DeleteFunc(s.next.Mergeable(), func(group []dataflow.OperatorID) bool {
 		return slices.ContainsFunc(group, func(name dataflow.OperatorID) bool { return !aligned[name] }) ||
-			!s.reached(group, s.at)
+			!s.allReached(group, s.latest)
 	})
-	if len(equal) == 0 || a.tried { // whatever stands in the way, the sources must not stay held
+	if len(equal) == 0 || a.mergeTried { // whatever stands in the way, the sources must not stay held
 		return needsCheckpoint, s.publish(ctx, s.next, views)
 	}
-	a.tried = true
+	a.mergeTried = true
 	next, err := s.next.Merged(equal)
 	if err != nil {
 		return keepsWaiting, err

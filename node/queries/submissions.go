@@ -41,12 +41,12 @@ func Inherit(s *jobmanager.Submission, old *fsm.Job) error {
 	if s.Parallelism == 0 { // a number turns autoscaling off
 		s.Parallelism, s.Options.Autoscale = old.Parallelism(), cmp.Or(s.Options.Autoscale, old.Options.Autoscale)
 	}
-	s.Options = unsaid(s.Options, old.Options)
+	s.Options = inheritOptions(s.Options, old.Options)
 	return nil
 }
 
-// unsaid takes from old what now leaves at its default.
-func unsaid(now, old fsm.Options) fsm.Options {
+// inheritOptions takes from old what now leaves at its default.
+func inheritOptions(now, old fsm.Options) fsm.Options {
 	n, o := &now.Checkpoint, &old.Checkpoint
 	n.Interval, n.Timeout = cmp.Or(n.Interval, o.Interval), cmp.Or(n.Timeout, o.Timeout)
 	n.MinPause, n.Tolerable = cmp.Or(n.MinPause, o.MinPause), cmp.Or(n.Tolerable, o.Tolerable)
@@ -102,7 +102,7 @@ func (q *Planner) replan(
 func (q *Planner) SetPlan(
 	ctx context.Context, s *jobmanager.Submission, job *sqljob.Job, interval time.Duration, bounded bool,
 ) error {
-	if err := q.keep(ctx, s, job); err != nil {
+	if err := q.storePack(ctx, s, job); err != nil {
 		return err
 	}
 	if err := q.Packs.Describe(ctx, s); err != nil {

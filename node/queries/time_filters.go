@@ -17,8 +17,8 @@ import (
 // This file handles views with a condition on now(). Rows normally leave such a view as time passes. A view that an
 // older release has built keeps its frozen condition, and the status of its job and its project says so.
 
-// settleTimeFilters returns a submitted job with the time filters that its existing views and this cluster allow.
-func (q *Planner) settleTimeFilters(ctx context.Context, job *sqljob.Job, lake sqljob.Lake) (*sqljob.Job, error) {
+// resolveTimeFilters returns a submitted job with the time filters that its existing views and this cluster allow.
+func (q *Planner) resolveTimeFilters(ctx context.Context, job *sqljob.Job, lake sqljob.Lake) (*sqljob.Job, error) {
 	if !job.FollowsClock() {
 		return job, nil
 	}
@@ -31,17 +31,17 @@ func (q *Planner) settleTimeFilters(ctx context.Context, job *sqljob.Job, lake s
 }
 
 // timeFilterNotes returns a note for each view of a job whose rows do not leave as time passes. The job may be nil.
-func (q *Planner) timeFilterNotes(ctx context.Context, of *fsm.Job) map[api.Dataset]string {
-	if of == nil || !of.Phase.Terminal() && !sqljob.MayHaveFrozenViews(&of.Graph) ||
-		of.Phase.Terminal() && !of.Graph.HasClock() {
+func (q *Planner) timeFilterNotes(ctx context.Context, j *fsm.Job) map[api.Dataset]string {
+	if j == nil || !j.Phase.Terminal() && !sqljob.MayHaveFrozenViews(&j.Graph) ||
+		j.Phase.Terminal() && !j.Graph.HasClock() {
 		return nil
 	}
-	job, _ := q.Open(ctx, of.PackHash) // a status must also be shown while the store is down
+	job, _ := q.Open(ctx, j.PackHash) // a status must also be shown while the store is down
 	if job == nil {
 		return nil
 	}
 	views, note := job.FrozenViews(), streaming.FrozenFilterNote
-	if of.Phase.Terminal() {
+	if j.Phase.Terminal() {
 		views, note = job.ClockedViews(), sqljob.StoppedClockNote
 	}
 	notes := map[api.Dataset]string{}

@@ -35,9 +35,9 @@ type tuner struct {
 	defaultInterval time.Duration // between the checkpoints of a job without goals
 }
 
-// followGoals sets the checkpoint interval of an SQL job, whose request names none, from the freshness goals of its
+// applyFreshnessGoals sets the checkpoint interval of an SQL job, whose request names none, from the freshness goals of its
 // views. An upgrade that leaves the goals alone keeps the interval, which a project or a user may have chosen.
-func (t tuner) followGoals(ctx context.Context, s *jobmanager.Submission, next *sqljob.Job) error {
+func (t tuner) applyFreshnessGoals(ctx context.Context, s *jobmanager.Submission, next *sqljob.Job) error {
 	interval := &s.Options.Checkpoint.Interval
 	live := t.live(s.Pipeline)
 	if live != nil {

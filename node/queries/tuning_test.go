@@ -50,7 +50,7 @@ func TestIntervalFollowsGoals(t *testing.T) {
 		tuner := tuner{plans: runningPlan{job: jobWithGoal(t, tt.before)}, live: live.Live, defaultInterval: byDefault}
 		var s jobmanager.Submission
 		s.Options.Checkpoint.Interval = chosen
-		err := tuner.followGoals(t.Context(), &s, jobWithGoal(t, tt.after))
+		err := tuner.applyFreshnessGoals(t.Context(), &s, jobWithGoal(t, tt.after))
 		if got := s.Options.Checkpoint.Interval; err != nil || got != tt.want {
 			t.Errorf("from %q to %q: got %v, %v; want %v", tt.before, tt.after, got, err, tt.want)
 		}
