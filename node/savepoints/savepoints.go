@@ -71,12 +71,12 @@ func New(o Options) *Service { return &Service{o} }
 // The job manager reads and writes such a location with its own files, credentials and secrets. That is therefore
 // open only to those who can run any code in the cluster anyway.
 func (s *Service) withLocation(ctx context.Context, location string, f func(location string) error) error {
-	needs := token.Submitter
+	requiredRole := token.Submitter
 	if s.opts.SignedOnly {
-		needs = token.Admin
+		requiredRole = token.Admin
 	}
-	if asker, ok := token.CallerOf(ctx); ok && !asker.Role.Allows(needs) {
-		return api.Errorf(api.Forbidden, "%s has the role %s, and a location outside the checkpoint store needs the role %s: ask an admin of the cluster for a token that has it", asker.Name, asker.Role, needs)
+	if caller, ok := token.CallerOf(ctx); ok && !caller.Role.Allows(requiredRole) {
+		return api.Errorf(api.Forbidden, "%s has the role %s, and a location outside the checkpoint store needs the role %s: ask an admin of the cluster for a token that has it", caller.Name, caller.Role, requiredRole)
 	}
 	if err := s.opts.Access.MayRefer(ctx, map[string]string{"": location}); err != nil {
 		return err
@@ -91,9 +91,9 @@ func (s *Service) withLocation(ctx context.Context, location string, f func(loca
 	return s.opts.Secrets.HideError(savepoint.HideCredentials(revealed, f(revealed)))
 }
 
-// ownKey returns the key that a location has in the cluster's checkpoint store. It returns false for a location
+// checkpointStoreKey returns the key that a location has in the cluster's checkpoint store. It returns false for a location
 // elsewhere, such as a bucket of the same name at another endpoint.
-func (s *Service) ownKey(location string) (string, bool) {
+func (s *Service) checkpointStoreKey(location string) (string, bool) {
 	if filepath.IsAbs(location) {
 		location = filepath.Clean(location)
 	}
@@ -111,8 +111,8 @@ func endpointOf(location string) string {
 // RestoreKey returns what a Submission has for the Restore of a request: a key of the cluster's store, or else the
 // location without its credentials. External reports the latter.
 func (s *Service) RestoreKey(location string) (key string, external bool) {
-	key, own := s.ownKey(location)
-	if own && (key == location || !strings.HasPrefix(key, savepointsFolder)) && !secret.Refers(location) {
+	key, inStore := s.checkpointStoreKey(location)
+	if inStore && (key == location || !strings.HasPrefix(key, savepointsFolder)) && !secret.Refers(location) {
 		return key, false
 	}
 	return savepoint.Public(location), true
@@ -121,8 +121,8 @@ func (s *Service) RestoreKey(location string) (key string, external bool) {
 // withTarget is withLocation for the folder of a new savepoint.
 func (s *Service) withTarget(ctx context.Context, location string, f func(location string) error) error {
 	return s.withLocation(ctx, location, func(location string) error {
-		key, own := s.ownKey(location)
-		if own && !strings.HasPrefix(key, savepointsFolder) {
+		key, inStore := s.checkpointStoreKey(location)
+		if inStore && !strings.HasPrefix(key, savepointsFolder) {
 			return fmt.Errorf("%s is inside the cluster's checkpoint store: name a folder elsewhere, or below its %s", savepoint.Public(location), savepointsFolder)
 		}
 		return f(location)
@@ -144,7 +144,7 @@ func (s *Service) CopySavepoint(
 			if err := s.opts.Jobs.AwaitCommit(ctx, pipeline, epoch); err != nil {
 				return err
 			}
-			from, err := s.ownCheckpoint(ctx, pipeline, epoch)
+			from, err := s.readCheckpoint(ctx, pipeline, epoch)
 			if err != nil {
 				return err
 			}
@@ -155,9 +155,9 @@ func (s *Service) CopySavepoint(
 	return committed, err
 }
 
-// ownCheckpoint is Manager.Source for a caller who may read the checkpoint's state. If the cluster has the checkpoint
+// readCheckpoint is Manager.Source for a caller who may read the checkpoint's state. If the cluster has the checkpoint
 // and cannot read it, that is its own fault.
-func (s *Service) ownCheckpoint(
+func (s *Service) readCheckpoint(
 	ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch,
 ) (*checkpoint.Source, error) {
 	from, err := s.opts.Jobs.Source(ctx, pipeline, epoch)

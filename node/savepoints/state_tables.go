@@ -31,23 +31,23 @@ type StateTables struct{ s *Service }
 // Tables returns the operations on state as tables.
 func (s *Service) Tables() StateTables { return StateTables{s} }
 
-// source returns a checkpoint of a job or a pipeline; epoch 0 is its newest.
-func (t StateTables) source(ctx context.Context, job string, epoch dataflow.Epoch) (*checkpoint.Source, error) {
+// findCheckpoint returns a checkpoint of a job or a pipeline; epoch 0 is its newest.
+func (t StateTables) findCheckpoint(ctx context.Context, job string, epoch dataflow.Epoch) (*checkpoint.Source, error) {
 	i, err := t.s.opts.Jobs.Job(job)
 	switch {
 	case err != nil || string(i.Pipeline) == job: // a pipeline outlives its jobs
-		return t.s.ownCheckpoint(ctx, dataflow.Pipeline(job), epoch)
+		return t.s.readCheckpoint(ctx, dataflow.Pipeline(job), epoch)
 	case epoch == 0 && len(i.Epochs) == 0:
 		return nil, api.Errorf(api.NotFound, "no checkpoint of %s is kept", job)
 	case epoch == 0:
 		epoch = i.Epochs[len(i.Epochs)-1].Epoch
 	}
-	return t.s.ownCheckpoint(ctx, i.Pipeline, epoch)
+	return t.s.readCheckpoint(ctx, i.Pipeline, epoch)
 }
 
 // List describes the operators with keyed state in a checkpoint of a job.
 func (t StateTables) List(ctx context.Context, job string, r api.StateRequest) (*api.StateListing, error) {
-	from, err := t.source(ctx, job, r.Checkpoint)
+	from, err := t.findCheckpoint(ctx, job, r.Checkpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (t StateTables) List(ctx context.Context, job string, r api.StateRequest) (
 
 // Get returns the state of one key.
 func (t StateTables) Get(ctx context.Context, job string, r api.StateRequest) (*api.KeyState, error) {
-	from, err := t.source(ctx, job, r.Checkpoint)
+	from, err := t.findCheckpoint(ctx, job, r.Checkpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (t StateTables) Get(ctx context.Context, job string, r api.StateRequest) (*
 
 // Export writes the state of an operator to a new table.
 func (t StateTables) Export(ctx context.Context, job string, r api.StateRequest) (done *api.StateExport, err error) {
-	from, err := t.source(ctx, job, r.Checkpoint)
+	from, err := t.findCheckpoint(ctx, job, r.Checkpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +81,10 @@ func (t StateTables) Export(ctx context.Context, job string, r api.StateRequest)
 // withTable calls f with the store of a table, which is named as for the Delta connector. A table outside the lake
 // needs the role that withLocation asks for, and one inside it needs the grant.
 func (t StateTables) withTable(
-	ctx context.Context, table, does string, need catalog.Right, f func(deltalake.Store) error,
+	ctx context.Context, table, action string, need catalog.Right, f func(deltalake.Store) error,
 ) error {
 	use := func(table string) error {
-		if err := t.s.opts.Access.MayUseTable(ctx, table, does, need); err != nil {
+		if err := t.s.opts.Access.MayUseTable(ctx, table, action, need); err != nil {
 			return err
 		}
 		at, err := driver.Find(ctx, cloud.Open, table, t.s.opts.Lake)
@@ -99,7 +99,7 @@ func (t StateTables) withTable(
 	}
 	switch {
 	case table == "" || table == ".":
-		return fmt.Errorf("%s a table, but none is named", does)
+		return fmt.Errorf("%s a table, but none is named", action)
 	case savepoint.IsURL(table) || filepath.IsAbs(table) || secret.Refers(table):
 		return t.s.withLocation(ctx, table, use)
 	}
