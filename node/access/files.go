@@ -21,23 +21,30 @@ import (
 	"github.com/weirstream/weir/node/datasets"
 )
 
-// This file decides which files and URLs a user's job may name while the lake has grants. Without it, a job could read
-// a closed table, the checkpoints or a secret as plain files. Every location is first resolved to the place that it
-// really leads to, through links, escapes and wildcards. A location that cannot be resolved is refused.
+// This file decides which files and URLs the job of a user may name. A job opens files with the credentials of its
+// node, so without these checks it could read a restricted table, a checkpoint or a secret as a plain file. The checks
+// apply only to a strict lake, which has grants on single objects or from projects (catalog.Rights.Strict).
+//
+// Invariant: access is decided on the canonical path, after symbolic links, URL escapes and wildcards are resolved, and
+// never on the text that the user wrote. A location that cannot be resolved is refused. For a canonical path:
+//
+//   - The cluster's own files and the lake's internal folders are refused.
+//   - A path inside the lake needs the right on its database.
+//   - Any other path must be inside a location that the setting files.allow lists.
 
-// allowedFilesSetting is the setting with the folders and URLs that everybody's jobs may use while the lake is strict. It
-// lists what is open, because a job manager does not know where task managers and brokers keep their data.
+// allowedFilesSetting lists the folders and URLs that the jobs of all users may use in a strict lake. It is an
+// allowlist, because a job manager does not know where task managers and brokers keep their data.
 const allowedFilesSetting = "files.allow"
 
 // FileRules say which files outside the lake the jobs of users may name. Jobs open them with the node's own access.
 type FileRules struct {
-	Allowed []string // folders and URLs
-	Own     []string // those of the cluster, which stay closed within Allowed
-	Secrets string   // their folder
+	Allowed []string // folders and URLs that jobs may use
+	Own     []string // the cluster's own locations, which are refused even inside Allowed
+	Secrets string   // the folder that holds the secrets
 }
 
-// NewFileRules returns the rules of a cluster with some settings, its data folder, its folder of secrets and its
-// checkpoint store.
+// NewFileRules returns the rules for a cluster, given its settings and the locations of its data folder, its secrets
+// and its checkpoint store.
 func NewFileRules(settings map[string]string, dir, secrets, checkpoints string) FileRules {
 	return FileRules{allowedLocations(settings), []string{dir, secrets, datasets.Normalize(checkpoints)}, secrets}
 }
@@ -63,12 +70,13 @@ func CheckSettings(settings map[string]string) error {
 	return nil
 }
 
-// wildcards begin the part of a path that a pattern or a template fills in.
+// wildcards are the characters that start the variable part of a glob pattern or a path template.
 const wildcards = `*?[{%\`
 
 func isURL(location string) bool { return strings.Contains(location, "://") }
 
-// splitLocation returns the store of a location, which is "" for this machine, and the path in it.
+// splitLocation splits a location into its store (scheme://host, or "" for the local file system) and its path. It
+// drops the credentials, the query and the fragment of a URL, and unescapes the path.
 func splitLocation(location string) (store, name string) {
 	scheme, rest, ok := strings.Cut(location, "://")
 	if !ok {
@@ -80,7 +88,8 @@ func splitLocation(location string) (store, name string) {
 	if plain, err := url.PathUnescape(name); err == nil {
 		name = plain
 	}
-	if login, after, ok := strings.Cut(host, "@"); ok && strings.Contains(login, ":") { // or else Azure's container
+	// A name without a password stays, because in Azure's URLs it is the container.
+	if login, after, ok := strings.Cut(host, "@"); ok && strings.Contains(login, ":") {
 		host = after
 	}
 	switch scheme = strings.ToLower(scheme); scheme {
@@ -92,7 +101,8 @@ func splitLocation(location string) (store, name string) {
 	return scheme + "://" + host, "/" + name
 }
 
-// canonicalPath returns where a location leads, with a final slash, so that what contains it is a prefix.
+// canonicalPath returns the cleaned location with local symbolic links resolved. The result ends in a slash, so that "a
+// contains b" is a prefix test, and /data/a/ is not taken to contain /data/ab/.
 func canonicalPath(location string) string {
 	store, name := splitLocation(location)
 	if store == "" {
@@ -101,10 +111,10 @@ func canonicalPath(location string) string {
 	return store + strings.TrimSuffix(path.Clean(name), "/") + "/"
 }
 
-// followLinks resolves the part of a path that exists.
+// followLinks resolves the symbolic links in the longest prefix of a path that exists, and appends the rest.
 func followLinks(name string) string {
 	if !filepath.IsAbs(name) {
-		dir, _ := os.Getwd() // without one, no relative path can be opened
+		dir, _ := os.Getwd() // on an error, no relative path can be opened anyway
 		name = dir + "/" + name
 	}
 	if resolved, err := filepath.EvalSymlinks(name); err == nil {
@@ -114,7 +124,8 @@ func followLinks(name string) string {
 	return filepath.Join(followLinks(filepath.Dir(name)), filepath.Base(name))
 }
 
-// patternRoot returns the realPlace that contains all that a pattern can match.
+// patternRoot returns the canonical path that contains everything a pattern can match. For /in/2024-*/x.csv that is
+// /in/. It refuses a pattern whose target the job manager cannot determine.
 func patternRoot(pattern string) (string, error) {
 	store, name := splitLocation(pattern)
 	hasDotDot := slices.Contains(strings.Split(strings.ReplaceAll(name, `\`, ""), "/"), "..")
@@ -124,14 +135,16 @@ func patternRoot(pattern string) (string, error) {
 	}
 	i := strings.IndexAny(name, wildcards)
 	if i >= 0 {
+		// The "x" stands for the wildcard, so that Dir drops exactly the element that contains it.
 		name = path.Dir(name[:i] + "x")
 	}
 	return canonicalPath(store + name), nil
 }
 
-// checkFiles decides on a path or a pattern.
+// checkFiles returns an error unless the user has a right on all files that a path or a pattern can match.
 func (p *Permit) checkFiles(pattern string, need catalog.Right) error {
 	scheme, _, _ := strings.Cut(pattern, "://")
+	// A file server has logins of its own, so the grants do not cover it.
 	hasLogin := isURL(pattern) && slices.Contains([]string{"sftp", "ftp", "ftps"}, scheme)
 	if !p.rights.Strict() || hasLogin {
 		return nil
@@ -143,7 +156,8 @@ func (p *Permit) checkFiles(pattern string, need catalog.Right) error {
 	return p.checkPath(root, need, map[string]bool{})
 }
 
-// checkPath decides on a realPlace, and on the links in it. seen has those that are decided.
+// checkPath checks a right on a canonical path and on the targets of all symbolic links below it. seen holds the paths
+// that were already visited, which ends cycles of links.
 func (p *Permit) checkPath(target string, need catalog.Right, seen map[string]bool) error {
 	if seen[target] {
 		return nil
@@ -154,6 +168,7 @@ func (p *Permit) checkPath(target string, need catalog.Right, seen map[string]bo
 	contains := func(folder string) bool { return strings.HasPrefix(target, canonicalPath(folder)) }
 	switch {
 	case p.overlapsClusterFiles(target), inLake && strings.IndexAny(top, "_.") == 0:
+		// The lake's internal folders, such as _trash, start with "_" or ".", and hold rows of any database.
 		return errClusterFiles()
 	case inLake && p.rights.Databases[catalog.Top(top)] == nil: // it may be a table of the default database
 		return p.rights.May(p.who, catalog.Default, need)
@@ -165,7 +180,8 @@ func (p *Permit) checkPath(target string, need catalog.Right, seen map[string]bo
 	case isURL(target) || p.skipLinkScan:
 		return nil
 	}
-	// What is missing or unreadable here has no links that this node could follow.
+	// A link inside an allowed folder could lead out of it, so each target is checked too. Entries that are missing or
+	// unreadable are skipped, because this node could not follow links in them either.
 	return filepath.WalkDir(filepath.Clean(target), func(name string, entry fs.DirEntry, walkErr error) error {
 		if walkErr != nil || entry.Type() != fs.ModeSymlink {
 			return nil
@@ -185,19 +201,22 @@ func errClusterFiles() error {
 		"name a table, or another folder")
 }
 
-// overlapsClusterFiles reports whether a realPlace contains the whole lake, or overlaps the cluster's other files.
+// overlapsClusterFiles reports whether a canonical path contains the whole lake, or overlaps one of FileRules.Own.
 func (p *Permit) overlapsClusterFiles(target string) bool {
 	lake := canonicalPath(string(p.lake))
 	return strings.HasPrefix(lake, target) || slices.ContainsFunc(p.files.Own, func(own string) bool {
 		own = canonicalPath(own)
-		if strings.HasPrefix(target, lake) && strings.HasPrefix(lake, own) { // as the default lake is in --dir
+		// The lake may lie inside a folder of the cluster, as the default lake does in --dir. That does not make its
+		// tables the cluster's own files.
+		if strings.HasPrefix(target, lake) && strings.HasPrefix(lake, own) {
 			return false
 		}
 		return strings.HasPrefix(target, own) || strings.HasPrefix(own, target)
 	})
 }
 
-// checkTableTarget decides on what the location of a table in the lake leads to, by a link or by the escapes of a URL.
+// checkTableTarget checks a right on the table that a name in the lake really leads to. Through a symbolic link or the
+// escapes of a URL, that can be another table than the name suggests.
 func (p *Permit) checkTableTarget(ctx context.Context, table string, need catalog.Right) error {
 	if driver.IsName(table) {
 		table = path.Join(datasets.SplitTable(table)...)
@@ -214,13 +233,14 @@ func (p *Permit) checkTableTarget(ctx context.Context, table string, need catalo
 		return errClusterFiles()
 	}
 	rest, inLake := strings.CutPrefix(target, canonicalPath(string(p.lake)))
-	if !inLake { // whoever keeps the lake has moved the table to another disk
+	if !inLake { // the lake's administrator has moved the table to another disk
 		return nil
 	}
 	return p.checkTable(catalog.Unobserved(ctx), datasets.SplitTable(strings.TrimSuffix(rest, "/")), need)
 }
 
-// checkAnyFileAccess decides on a part of a job that does not name the files that it opens.
+// checkAnyFileAccess checks a part of a job that can open any file, such as an external program. In a strict lake, that
+// is allowed only if files.allow contains "/". what describes the part for the error.
 func (p *Permit) checkAnyFileAccess(what string) error {
 	if !p.rights.Strict() || slices.Contains(p.files.Allowed, "/") {
 		return nil
@@ -229,7 +249,8 @@ func (p *Permit) checkAnyFileAccess(what string) error {
 		"ask an admin to submit the job, or to add / to the cluster setting %s", what, allowedFilesSetting)
 }
 
-// modifiedByFileSource returns what a source of files changes when it has read one.
+// modifiedByFileSource returns the locations that a file source writes: its input, if it deletes or moves the files
+// that it has read, and the folder that it moves them to.
 func modifiedByFileSource(options map[string]string) (all []spec.Dataset) {
 	if cmp.Or(options["after"], "keep") != "keep" {
 		all = append(all, spec.Dataset{Kind: spec.Files, Name: options["path"]})
@@ -242,7 +263,8 @@ func modifiedByFileSource(options map[string]string) (all []spec.Dataset) {
 	return all
 }
 
-// secretsByPath returns the secrets whose files a text names, as the option for a private key or a keytab does.
+// secretsByPath returns a reference for each secret whose file a text names by path, as the option for a private key or
+// a keytab does. Naming the file then needs the same grant as referring to the secret.
 func (r FileRules) secretsByPath(text string) (refs []string) {
 	if plain, err := url.PathUnescape(text); err == nil {
 		text = plain
@@ -251,7 +273,8 @@ func (r FileRules) secretsByPath(text string) (refs []string) {
 		if !strings.Contains(word, "/") || len(word) > maxPath {
 			continue
 		}
-		if _, err := os.Stat(word); err != nil && !filepath.IsAbs(word) { // it may be any text, even a password
+		// A relative path that does not exist may be any text, even a password.
+		if _, err := os.Stat(word); err != nil && !filepath.IsAbs(word) {
 			continue
 		}
 		target := canonicalPath(word)

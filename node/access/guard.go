@@ -19,8 +19,12 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// This file has the Guard, which makes a Permit for the caller of a request. The other files add its checks of whole
-// jobs.
+// This file defines the Guard, which checks the catalog's grants for the caller of a request to the leading job
+// manager. The Guard builds a Permit from the caller's identity and the current grants, and the Permit decides.
+// submission.go and inspection.go add the checks of whole jobs.
+//
+// The grants are read again for each Permit, and a failure to read them denies the request. Only Guard.MayQuote falls
+// back to older grants. An admin, or a context without a caller, is allowed everything without a read.
 
 // Jobs is what a Guard needs of the job manager.
 type Jobs interface {
@@ -31,7 +35,7 @@ type Jobs interface {
 // Plans tells a Guard what the pack of a flow or an SQL job reads and writes. The job's graph is not enough: it names
 // neither lookup tables nor a sink that has a failover or retries.
 type Plans interface {
-	// Endpoints returns those of the pack at a path, or none if it has a Go job.
+	// Endpoints returns the endpoints of the pack (the packaged job) at a path. They are empty for a Go job.
 	Endpoints(path string, params map[string]string) (Endpoints, error)
 	// Fetch returns the local path of a pack that the cluster has kept under a name.
 	Fetch(ctx context.Context, name string) (string, error)
@@ -39,10 +43,10 @@ type Plans interface {
 	IsPlanned(*dataflow.Graph) bool
 }
 
-// Endpoints are all that a flow or an SQL job touches outside itself.
+// Endpoints lists everything outside itself that a flow or an SQL job reads, writes or runs.
 type Endpoints struct {
 	Inputs           []Input
-	Outputs          []dataflow.Connector // with the dead-letter queues
+	Outputs          []dataflow.Connector // including the dead-letter queues
 	Writes, LookedUp []spec.Dataset
 	Programs         []string // the names of the steps and sources that start a program
 }
@@ -55,9 +59,9 @@ type Input struct {
 
 // Options configures a Guard.
 type Options struct {
-	Lake       string // with the values of secrets
+	Lake       string // the lake's location, with secrets resolved
 	Files      FileRules
-	Settings   map[string]string // of the cluster, with references to secrets
+	Settings   map[string]string // the cluster's settings, with secrets unresolved
 	Connectors func() *spec.Registry
 	Secrets    *secret.Store
 	Log        *slog.Logger
@@ -80,7 +84,7 @@ type Guard struct {
 // NewGuard returns a Guard. It does not read the lake yet.
 func NewGuard(o Options) *Guard { return &Guard{opts: o, kafkaKinds: kafkaKinds(o.Connectors())} }
 
-// LakeAccess returns that of the caller of ctx.
+// LakeAccess describes the caller of ctx as a user of the lake. A context without a caller counts as an admin.
 func (g *Guard) LakeAccess(ctx context.Context) LakeAccess {
 	who, known := token.CallerOf(ctx)
 	reader := catalog.Person{Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: !known || who.Role.Allows(token.Admin)}
@@ -88,12 +92,14 @@ func (g *Guard) LakeAccess(ctx context.Context) LakeAccess {
 	return LakeAccess{Lake: lake, Person: reader, Files: g.opts.Files, KafkaKinds: g.kafkaKinds}
 }
 
-// A grantCache saves the requests that opening the catalog for each Permit would cost.
+// A grantCache keeps the catalog open between Permits, because opening it costs several requests. It also keeps the
+// grants that were read last, for Guard.MayQuote.
 type grantCache struct {
 	catalog    atomic.Pointer[catalog.Catalog]
 	lastRights atomic.Pointer[catalog.Rights]
 }
 
+// permit reads the current grants and returns the Permit of a user. An admin gets empty grants, which allow everything.
 func (cache *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err error) {
 	p := &Permit{lake: datasets.Lake(a.Lake), who: a.Person, files: a.Files, rights: new(catalog.Rights)}
 	p.kafkaKinds = a.KafkaKinds
@@ -102,12 +108,14 @@ func (cache *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, e
 	}
 	p.catalog = cache.catalog.Load()
 	if p.catalog == nil {
+		// The catalog is cached, so it must outlive this request.
 		if p.catalog, err = catalog.Open(context.WithoutCancel(ctx), a.Lake, clock.Wall()); err != nil {
 			return nil, api.Wrap(api.Internal, err)
 		}
 	}
 	if p.rights, err = p.catalog.Rights(ctx); err != nil {
-		cache.catalog.Store(nil) // its keys may have been rotated
+		// The credentials of the lake may have been rotated, so the next call opens the catalog again.
+		cache.catalog.Store(nil)
 		return nil, api.Wrap(api.Internal, err)
 	}
 	cache.catalog.Store(p.catalog)
@@ -115,7 +123,7 @@ func (cache *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, e
 	return p, nil
 }
 
-// Permit returns that of the caller of ctx.
+// Permit returns the Permit of the caller of ctx.
 func (g *Guard) Permit(ctx context.Context) (*Permit, error) {
 	p, err := g.grants.permit(ctx, g.LakeAccess(ctx))
 	if err != nil {
@@ -136,7 +144,7 @@ func (g *Guard) MayRefer(ctx context.Context, values ...map[string]string) error
 	return p.MayRefer(ctx, values...)
 }
 
-// MayUseTopic returns why the caller of ctx lacks a right on a topic, or nil.
+// MayUseTopic returns an error unless the caller of ctx has a right on a topic.
 func (g *Guard) MayUseTopic(ctx context.Context, topic string, need catalog.Right) error {
 	p, err := g.Permit(ctx)
 	if err != nil {
@@ -145,7 +153,7 @@ func (g *Guard) MayUseTopic(ctx context.Context, topic string, need catalog.Righ
 	return p.decide(ctx, catalog.OnTopic(topic), need)
 }
 
-// MayRead returns why the caller of ctx may not read the table that a job names by path, or nil.
+// MayRead returns an error unless the caller of ctx may read the table at a path.
 func (g *Guard) MayRead(ctx context.Context, path string) error {
 	return g.LakeAccess(ctx).MayRead(ctx, path)
 }

@@ -21,10 +21,13 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file guards the data inside a job: its state, its sample rows, and its errors, which can quote rows. A user may
-// see these only with the right to read every input of that job.
+// This file protects the data inside a job: its state, its sample rows, and its errors, which can quote rows.
+//
+// Invariant: a user sees such data only if they may read every input of the job that produced it. For a checkpoint that
+// is the job that wrote it, and not the pipeline's current job, which may have other inputs. The same check applies to
+// restoring a checkpoint, because the new job could output the state.
 
-// MayInspect returns why the caller of ctx may not see the rows and keys inside a job, or nil. That needs the select
+// MayInspect returns an error unless the caller of ctx may see the rows and keys inside a job. That needs the select
 // privilege on every table and topic that the job reads. The job is named by its id or its pipeline.
 func (g *Guard) MayInspect(ctx context.Context, job string) error {
 	return g.checkInputGrants(ctx, func(in inputGrants) error { return in.checkJob(ctx, job) })
@@ -41,8 +44,9 @@ func (g *Guard) MayResume(
 	ctx context.Context, s *jobmanager.Submission, restore string, startOf func() (*checkpoint.Manifest, error),
 ) error {
 	return g.checkInputGrants(ctx, func(in inputGrants) error {
-		in.packOptional = true // a savepoint from another cluster comes without it
+		in.packOptional = true // a savepoint from another cluster comes without its pack
 		j := g.opts.Jobs.Live(s.Pipeline)
+		// An upgrade takes over the state of the live job.
 		if j != nil && !s.Fresh && restore == "" {
 			return in.check(ctx, jobVersion{j.Pipeline, &j.Graph, j.PackHash, j.Params})
 		}
@@ -67,14 +71,15 @@ func (p *Permit) mayReadAll() bool {
 	return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true}) == nil
 }
 
-// quoteCheckTimeout keeps a lake that is down from blocking the list of jobs.
+// quoteCheckTimeout bounds the read of the grants in MayQuote, so that an unreachable lake does not block the job list.
 const quoteCheckTimeout = 3 * time.Second
 
 // AnyResource asks MayQuote about a text that may quote any job, DAG or table.
 const AnyResource api.ResourceKind = "any"
 
-// MayQuote returns a function that says why the caller of ctx may not see the errors and the output of a job or a DAG,
-// which can quote rows. While the lake is down, errors matter most, so the last known grants apply then.
+// MayQuote returns a check that fails unless the caller of ctx may see the errors and the output of a job or a DAG,
+// which can quote rows. The check reads the grants at most once. If the lake is unreachable, it uses the last known
+// grants, because users need to see errors most during an outage.
 func (g *Guard) MayQuote(ctx context.Context) func(kind api.ResourceKind, name string) error {
 	permit := sync.OnceValues(func() (*Permit, error) {
 		ctx, cancel := context.WithTimeout(ctx, quoteCheckTimeout)
@@ -94,14 +99,16 @@ func (g *Guard) MayQuote(ctx context.Context) func(kind api.ResourceKind, name s
 			return err
 		case kind == AnyResource:
 			return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true})
-		case kind == api.DAGResource: // nobody knows what a task reads, but it has only its submitter's grants
+		case kind == api.DAGResource:
+			// The inputs of a task are unknown, but it can read at most what its submitter can.
 			return p.rights.MayReadAllOf(p.who, g.submitterOf(ctx, name))
 		}
 		return g.opts.Secrets.HideError(inputGrants{guard: g, permit: p}.checkJob(catalog.Unobserved(ctx), name))
 	}
 }
 
-// submitterOf returns whose grants the tasks of a DAG have. If that is no longer known, they may have had any.
+// submitterOf returns the user with whose grants the tasks of a DAG run. If that user is unknown, it assumes an admin,
+// which is the strictest choice for MayQuote.
 func (g *Guard) submitterOf(ctx context.Context, dag string) catalog.Person {
 	var by string
 	g.opts.DAGs.Look(func(s *book.State) {
@@ -121,10 +128,10 @@ func (g *Guard) submitterOf(ctx context.Context, dag string) catalog.Person {
 type inputGrants struct {
 	guard        *Guard
 	permit       *Permit
-	packOptional bool // if a job's pack is gone, only its sources are checked
+	packOptional bool // if the job's pack is gone, check only its sources instead of failing
 }
 
-// A jobVersion has what determines the inputs of a job.
+// A jobVersion holds the properties of a job that determine its inputs.
 type jobVersion struct {
 	pipeline dataflow.Pipeline
 	graph    *dataflow.Graph
@@ -149,6 +156,7 @@ func (in inputGrants) checkJob(ctx context.Context, job string) error {
 	return in.check(ctx, jobVersion{j.Pipeline, &j.Plan.Graph, j.Pack, j.Params})
 }
 
+// check returns an error for each source or lookup table of a job that the user may not read.
 func (in inputGrants) check(ctx context.Context, v jobVersion) error {
 	inputs, err := in.lookupTables(ctx, v)
 	if err != nil && !in.packOptional {
@@ -170,7 +178,8 @@ func (in inputGrants) check(ctx context.Context, v jobVersion) error {
 	return errors.Join(errs...)
 }
 
-// lookupTables returns what a flow or an SQL job reads without a source. Only its pack names that.
+// lookupTables returns the datasets that a flow or an SQL job reads without a source operator. They do not appear in
+// the graph, so the job's pack has to be planned again.
 func (in inputGrants) lookupTables(ctx context.Context, v jobVersion) ([]spec.Dataset, error) {
 	if v.packHash == "" || !in.guard.opts.Plans.IsPlanned(v.graph) {
 		return nil, nil
@@ -187,14 +196,16 @@ func (in inputGrants) lookupTables(ctx context.Context, v jobVersion) ([]spec.Da
 	if err != nil {
 		return nil, err
 	}
+	// Clearing the whole cache now and then bounds its size.
 	if cache.added.Add(1)%maxLookupCache == 0 {
 		cache.Clear()
 	}
+	// Clip makes callers that append copy the shared slice.
 	cache.Store(key, slices.Clip(endpoints.LookedUp))
 	return endpoints.LookedUp, nil
 }
 
-// A lookupCache has the results of lookedUp, so that a list of jobs does not plan each of them again.
+// A lookupCache holds the results of lookupTables, so that listing jobs does not plan each of them again.
 type lookupCache struct {
 	sync.Map
 	added atomic.Int64

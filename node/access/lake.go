@@ -12,19 +12,20 @@ import (
 	"github.com/weirstream/weir/sql/udf"
 )
 
-// This file has LakeAccess, a plain description of a reader that can be sent to a helper process. That process reads
-// the grants itself, for example when it previews a flow or runs a query.
+// This file defines LakeAccess, which identifies a user of the lake with plain data, so that it can be sent to a child
+// process. That process reads the grants itself, for example when it previews a flow or runs a query. A table or a
+// function is handed to the SQL planner only after the user's right to read it has been checked.
 
-// A LakeAccess says which tables somebody may read. It can be passed to another process.
+// A LakeAccess holds all that is needed to decide which tables a user may read.
 type LakeAccess struct {
-	Lake           string // with the values of secrets
+	Lake           string // the lake's location, with secrets resolved
 	catalog.Person        // the reader
 	OnlyLake       bool   // tables at other paths and URLs are refused
 	Files          FileRules
 	KafkaKinds     []string // the connectors that use Kafka connections, such as the one for Flume's channels
 }
 
-// MayRead returns why the table that a job names by path may not be read, or nil.
+// MayRead returns an error unless the user may read the table at a path.
 func (a LakeAccess) MayRead(ctx context.Context, path string) error {
 	if a.OnlyLake && !isPlainName(path) {
 		return fmt.Errorf("%s is not the name of a table in the cluster's lake, and no other table can be read here", path)
@@ -32,7 +33,7 @@ func (a LakeAccess) MayRead(ctx context.Context, path string) error {
 	return a.MayReadDataset(ctx, spec.Dataset{Kind: spec.LakeTable, Name: path})
 }
 
-// MayReadDataset returns why the grants do not allow reading a dataset, or nil.
+// MayReadDataset returns an error unless the user may read a dataset.
 func (a LakeAccess) MayReadDataset(ctx context.Context, d spec.Dataset) error {
 	p, err := a.Permit(ctx)
 	if err != nil {
@@ -41,13 +42,13 @@ func (a LakeAccess) MayReadDataset(ctx context.Context, d spec.Dataset) error {
 	return p.May(ctx, "this reads", d, catalog.Select)
 }
 
-// isPlainName reports whether a path can only mean the table of the lake that the grants take it for. The lake's own
-// folders, such as _trash, hold rows of any database.
+// isPlainName reports whether a path is an ordinary table name, which cannot lead out of the lake or to another table.
+// It also rejects the lake's internal folders, such as _trash, which hold rows of any database.
 func isPlainName(path string) bool {
 	return fs.ValidPath(path) && !strings.ContainsAny(path, `:?#%\`) && !strings.ContainsAny(path[:1], "_.")
 }
 
-// Tables returns what finds the tables of an SQL job with next, if they may be read.
+// Tables wraps the table resolver of an SQL job, so that it returns only tables and functions that the user may read.
 func (a LakeAccess) Tables(ctx context.Context, next streaming.Lake) streaming.Lake {
 	return readableTables{a, ctx, next}
 }

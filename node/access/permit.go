@@ -21,8 +21,8 @@ import (
 // This file maps the datasets and secrets that a job names to objects of the catalog, and checks one user's rights on
 // them. Where a name could stand for several objects, such as a topic pattern, the user needs the right on all of them.
 
-// A Permit translates what jobs and requests name into objects of the catalog, and asks catalog.Rights.Decide about
-// them for one person. It has the grants of the moment at which it was made, and is safe for concurrent use.
+// A Permit checks the rights of one user. It holds a snapshot of the grants from the time when it was made, and is safe
+// for concurrent use.
 type Permit struct {
 	lake    datasets.Lake
 	who     catalog.Person
@@ -32,15 +32,16 @@ type Permit struct {
 
 	kafkaKinds []string // as in LakeAccess
 
-	skipLinkScan bool // it is asked about a job that was admitted earlier, so folders are not searched for links again
+	// skipLinkScan is set for a job that was admitted earlier. Its folders are not searched for symbolic links again.
+	skipLinkScan bool
 }
 
-// Permit reads the grants.
+// Permit reads the current grants and returns the user's Permit.
 func (a LakeAccess) Permit(ctx context.Context) (*Permit, error) {
 	return new(grantCache).permit(ctx, a)
 }
 
-// decide also reports a read to the observer of ctx.
+// decide checks a right on an object of the catalog. It also reports a read to the catalog's observer in ctx.
 func (p *Permit) decide(ctx context.Context, on catalog.Object, need catalog.Right) error {
 	if need == catalog.Select || need == catalog.Usage {
 		return p.rights.Read(ctx, p.who, on)
@@ -48,7 +49,8 @@ func (p *Permit) decide(ctx context.Context, on catalog.Object, need catalog.Rig
 	return p.rights.Decide(p.who, on, need)
 }
 
-// May returns why the person lacks a right on a dataset, or nil. The error begins with does.
+// May returns an error unless the user has a right on a dataset. The error begins with action, such as "the flow
+// writes".
 func (p *Permit) May(ctx context.Context, action string, d spec.Dataset, need catalog.Right) (err error) {
 	name := secret.WithoutLogin(d.Name)
 	switch d.Kind {
@@ -57,6 +59,7 @@ func (p *Permit) May(ctx context.Context, action string, d spec.Dataset, need ca
 			break
 		}
 		table := p.lake.Folders(d.Name)
+		// A table outside the lake has no grants of its own, and is checked as files.
 		if len(table) == 0 {
 			err = p.checkFiles(d.Name, need)
 			break
@@ -67,7 +70,7 @@ func (p *Permit) May(ctx context.Context, action string, d spec.Dataset, need ca
 		}
 	case spec.Topic:
 		err = p.checkTopics(ctx, d.Name, need)
-	case spec.TopicPattern: // which may come to match any topic
+	case spec.TopicPattern: // a pattern may later match any topic
 		err = p.decide(ctx, catalog.OnTopic("*"), need)
 	case spec.Files:
 		err = p.checkFiles(d.Name, need)
@@ -79,7 +82,8 @@ func (p *Permit) May(ctx context.Context, action string, d spec.Dataset, need ca
 	return nil
 }
 
-// ownsStream reports whether a location is in the temporary folder of one of the person's own streams.
+// ownsStream reports whether a location is in the temporary folder of one of the user's own streams. Both the location
+// as written and its canonical path must be.
 func (p *Permit) ownsStream(location string) bool {
 	if !catalog.InStreamFolder(p.who, strings.Join(p.lake.Folders(location), "/")) || strings.Contains(location, "{") {
 		return false
@@ -88,11 +92,13 @@ func (p *Permit) ownsStream(location string) bool {
 	return err == nil && catalog.InStreamFolder(p.who, strings.TrimPrefix(root, canonicalPath(string(p.lake))))
 }
 
+// checkTable checks a right on a table of the lake, which is given by its folders.
 func (p *Permit) checkTable(ctx context.Context, table []string, need catalog.Right) error {
 	database, name := catalog.Default, table[len(table)-1]
 	if len(table) > 1 {
 		database = strings.Join(table[:len(table)-1], ".")
 	}
+	// A template in place of the database could expand to a restricted one.
 	if strings.Contains(catalog.Top(database), "{") && len(p.rights.Databases) > 0 {
 		return errors.New("some databases here are open to some alone, so say which one it is, as in bronze.{table}")
 	}
@@ -100,7 +106,8 @@ func (p *Permit) checkTable(ctx context.Context, table []string, need catalog.Ri
 	if err != nil || need != catalog.Modify || !p.rights.Binds(database) {
 		return err
 	}
-	// A job makes a folder in the very letters that it names, beside one in others.
+	// Writing a table that does not exist creates it, which needs the create right. The same holds if the database is
+	// spelled in another case, because the job then creates a second folder with that spelling.
 	e, err := p.catalog.Table(ctx, database, name)
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Database != database {
 		return p.rights.May(p.who, database, catalog.Create)
@@ -113,7 +120,9 @@ var plainTopic = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 func (p *Permit) checkTopics(ctx context.Context, list string, need catalog.Right) (err error) {
 	for topic := range strings.SplitSeq(list, ",") {
 		topic = strings.TrimSpace(topic)
-		if !plainTopic.MatchString(topic) { // such as a secret that only task managers have
+		// The real name is unknown, for example because only task managers have its secret. So the user needs the right
+		// on all topics.
+		if !plainTopic.MatchString(topic) {
 			topic = "*"
 		}
 		err = cmp.Or(err, p.decide(ctx, catalog.OnTopic(topic), need))
@@ -121,7 +130,7 @@ func (p *Permit) checkTopics(ctx context.Context, list string, need catalog.Righ
 	return err
 }
 
-// MayRefer returns why the person may not use a secret or a variable to which one of the values refers, or nil.
+// MayRefer returns an error unless the user may use every secret and variable that the values refer to.
 func (p *Permit) MayRefer(ctx context.Context, values ...map[string]string) (err error) {
 	for _, ref := range p.files.referencesIn(values) {
 		err = cmp.Or(err, p.decide(ctx, catalog.OnSecret(ref), catalog.Usage))
@@ -144,6 +153,7 @@ func (r FileRules) referencesIn(values []map[string]string) (refs []string) {
 func (p *Permit) MayConnect(ctx context.Context, kind string, options, settings map[string]string) error {
 	prefix := "connections.kafka."
 	name := options[spec.ConnectionOption]
+	// If the connection's name is itself a reference, it could be any Kafka connection, so all of them are checked.
 	if !secret.Refers(name) {
 		prefix += cmp.Or(name, "default") + "."
 	}

@@ -17,11 +17,13 @@ import (
 	"github.com/weirstream/weir/node/datasets"
 )
 
-// This file checks a job before it starts: its submitter needs the right to read each input, to write each output, and
-// to use each secret that the job refers to.
+// This file authorizes a job submission. The submitter needs the right to read each input, to write each output, and to
+// use each secret that the job refers to. The job later runs with the credentials of its nodes, so everything that it
+// can touch has to be checked here, before it starts. That includes what its graph does not show: lookup tables,
+// wrapped sinks, external programs, and the files that a source moves or deletes.
 
-// MayTouch refuses a job unless the caller of ctx has the grants for its inputs, outputs and secrets. Who starts one
-// within this process has the lake's files anyway.
+// MayTouch refuses a job unless the caller of ctx has the grants for its inputs, outputs and secrets. It allows
+// everything to an admin, to this process itself, and in a lake without grants.
 func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 	p, err := g.Permit(ctx)
 	if err != nil || len(p.rights.Databases)+len(p.rights.Objects) == 0 {
@@ -29,12 +31,13 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 	}
 	connectors := g.opts.Connectors()
 	var endpoints Endpoints
-	if s.PackHash != "" { // or else the job is linked into this program
+	if s.PackHash != "" { // a job without a pack is linked into this program
 		if endpoints, err = g.opts.Plans.Endpoints(s.Pack, s.Params); err != nil {
 			return err
 		}
 	}
-	if err := g.checkSecrets(ctx, p, s, endpoints); err != nil { // first, because a secret can name a dataset
+	// Secrets come first, because the checks below resolve the secrets in the names of datasets.
+	if err := g.checkSecrets(ctx, p, s, endpoints); err != nil {
 		return err
 	}
 	var checks datasets.Checks
@@ -49,7 +52,8 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 		if in.Kind == files.Kind {
 			writes = append(writes, modifiedByFileSource(in.Options)...)
 		}
-		if in.WholeFiles && s.Graph.Operator(dataflow.LetterReplayed) != nil { // the dead letters name the files
+		// A replay of dead letters opens whichever files the letters name.
+		if in.WholeFiles && s.Graph.Operator(dataflow.LetterReplayed) != nil {
 			checks.Add(func() error { return p.checkAnyFileAccess("a replay of whole files") })
 		}
 	}
@@ -57,6 +61,7 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 		for _, d := range connectors.Datasets(op) {
 			if op.Kind == dataflow.KindSink {
 				addCheck(fmt.Sprintf("operator %q writes", op.Name), d, catalog.Modify)
+				// This output is checked now, so the loop over writes must not report it again.
 				writes = slices.DeleteFunc(writes, func(other spec.Dataset) bool { return other == d })
 			} else {
 				addCheck(fmt.Sprintf("operator %q reads", op.Name), d, catalog.Select)
@@ -90,8 +95,8 @@ func (g *Guard) checkSecrets(ctx context.Context, p *Permit, s *jobmanager.Submi
 	return cmp.Or(errs...)
 }
 
-// checkDataset is Permit.May for a name that can refer to secrets. Only task managers may have the keys in a URL, and those do
-// not change which table it is.
+// checkDataset is Permit.May for a dataset whose name may refer to secrets. If this node cannot resolve them, the name
+// is checked as written: the credentials in a URL may exist only on task managers, and do not change which table it is.
 func (g *Guard) checkDataset(ctx context.Context, p *Permit, action string, d spec.Dataset, need catalog.Right) error {
 	if !secret.Refers(d.Name) {
 		return p.May(ctx, action, d, need)
@@ -99,5 +104,6 @@ func (g *Guard) checkDataset(ctx context.Context, p *Permit, action string, d sp
 	if name, err := g.opts.Secrets.Reveal(d.Name); err == nil {
 		d.Name = name
 	}
-	return g.opts.Secrets.HideError(p.May(catalog.Unobserved(ctx), action, d, need)) // an event would have the value
+	// The check is unobserved, because its event would contain the value of the secret.
+	return g.opts.Secrets.HideError(p.May(catalog.Unobserved(ctx), action, d, need))
 }

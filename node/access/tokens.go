@@ -13,10 +13,11 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// This file warns when a new token reuses the name of a revoked one. Grants belong to a token's id and are not
-// inherited, while the DAGs that were submitted under the name pass to the new token.
+// This file creates an access token, and warns if the token reuses the name of a revoked one. Grants belong to a
+// token's id, so the new token does not inherit them. DAGs belong to the name, so it does take those over. The warning
+// never prevents the creation, even if the lake is unreachable.
 
-// grantsTimeout bounds the wait for the lake, without which a token can be created too.
+// grantsTimeout bounds the read of the grants. After it, the token is created with a less specific warning.
 const grantsTimeout = 5 * time.Second
 
 // CreateToken is Keeper.Create with a warning if an earlier holder of the name has left grants or DAGs.
@@ -25,7 +26,8 @@ func (g *Guard) CreateToken(
 ) (secret, warning string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, grantsTimeout)
 	defer cancel()
-	permit, lakeErr := g.grants.permit(ctx, LakeAccess{Lake: g.LakeAccess(ctx).Lake}) // that of an admin has no grants
+	// The Permit is for an anonymous user, because an admin's Permit does not load the grants.
+	permit, lakeErr := g.grants.permit(ctx, LakeAccess{Lake: g.LakeAccess(ctx).Lake})
 	secret, err = k.Create(name, role, lifetime)
 	if err != nil {
 		return "", "", err
@@ -45,12 +47,12 @@ func (g *Guard) CreateToken(
 	if notes != nil {
 		warning = fmt.Sprintf("this token %s; to replace a token and keep its grants, use weir token rotate %s in place "+
 			"of revoke and create", strings.Join(notes, "; it "), name)
-		g.opts.Log.Warn("a token may have reused a name", "warning", warning) // older clients do not show it
+		g.opts.Log.Warn("a token may have reused a name", "warning", warning) // older clients do not show the warning
 	}
 	return secret, warning, nil
 }
 
-// grantsOfEarlierHolders returns the objects that other holders of a person's name own or have grants on.
+// grantsOfEarlierHolders returns the objects that other tokens with the same name as p own or have grants on.
 func grantsOfEarlierHolders(r *catalog.Rights, p catalog.Person) (objects []string) {
 	isNamesake := func(grantee string) bool { return grantee != p.Grantee() && catalog.GranteeName(grantee) == p.Name }
 	check := func(on catalog.Object, g *catalog.Grants) {
@@ -68,6 +70,7 @@ func grantsOfEarlierHolders(r *catalog.Rights, p catalog.Person) (objects []stri
 	return slices.Compact(objects)
 }
 
+// dagsOf returns the sorted names of the DAGs whose submitter is a token.
 func (g *Guard) dagsOf(t token.Token) (dags []string) {
 	g.opts.DAGs.Look(func(s *book.State) {
 		for dag, d := range s.DAGs {
