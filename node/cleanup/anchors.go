@@ -17,20 +17,23 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// This file deletes the checkpoints of PySpark streams that their users have abandoned. Only the checkpoint location of
-// such a stream, a folder that is called its anchor, knows the name of its pipeline. Once a user has deleted the
-// anchor, nothing can resume the pipeline. Its checkpoints are deleted only if this cluster has seen the anchor before,
-// and has then missed it for anchorGrace. See model.Request.Anchor.
+// This file deletes the checkpoints of abandoned PySpark streams. A Spark user resets a stream by deleting its
+// checkpointLocation folder, but Weir keeps the real checkpoints in its own store. That folder, which is called the
+// pipeline's anchor, is the only link from the stream to its pipeline. Once it is gone, nothing can resume the
+// pipeline. See model.Request.Anchor.
+//
+// Invariant: checkpoints are deleted only if this cluster has seen the anchor before, the anchor has since been missing
+// for anchorGrace, and the pipeline has no live job. An error while looking for the anchor does not count as missing.
 
 const (
 	anchorsFolder = "cluster/anchors/"
-	// anchorGrace is for a folder that was moved aside, or whose disk is not mounted.
+	// anchorGrace allows for a folder that was moved temporarily, or whose disk is not mounted.
 	anchorGrace = 7 * 24 * time.Hour
-	// anchorCheckTimeout bounds a look at a folder, whose store this node may not reach.
+	// anchorCheckTimeout bounds the check of one folder, whose store may be unreachable from this node.
 	anchorCheckTimeout = 5 * time.Second
 )
 
-// An anchor is stored under the name of its pipeline.
+// An anchor is the record of one anchor folder. It is stored in anchorsFolder under the name of its pipeline.
 type anchor struct {
 	Folder       string    `json:"folder"`
 	MissingSince time.Time `json:"missing_since,omitzero"`
@@ -72,7 +75,8 @@ func (a Anchors) put(ctx context.Context, key string, record anchor) error {
 	return objstore.PutBytes(ctx, a.Store, key, text)
 }
 
-// Note stores the anchor of a pipeline if this node sees the folder. Otherwise its absence would prove nothing.
+// Note records the anchor of a pipeline, if the caller may write the folder and this node can see it. Otherwise it
+// removes any earlier record, because a later absence of the folder would prove nothing.
 func (a Anchors) Note(ctx context.Context, pipeline dataflow.Pipeline, folder string) error {
 	allowed, err := a.MayWrite(ctx, folder)
 	if err != nil {
@@ -97,13 +101,14 @@ func (a Anchors) Expire(ctx context.Context, now time.Time) (failed error) {
 		if err == nil {
 			err = a.expireOne(ctx, info.Key, now)
 		}
-		if !errors.Is(err, fsm.ErrNotOwner) { // another cluster shares the store
+		if !errors.Is(err, fsm.ErrNotOwner) { // ErrNotOwner: another cluster on the same store owns the pipeline
 			failed = errors.Join(failed, err)
 		}
 	}
 	return failed
 }
 
+// expireOne updates one anchor record, and deletes the pipeline's checkpoints if its grace period is over.
 func (a Anchors) expireOne(ctx context.Context, key string, now time.Time) error {
 	pipeline := dataflow.Pipeline(path.Base(key))
 	if a.Jobs.Live(pipeline) != nil {
@@ -121,6 +126,7 @@ func (a Anchors) expireOne(ctx context.Context, key string, now time.Time) error
 	case err != nil, exists && record.MissingSince.IsZero():
 		return err
 	case exists:
+		// The folder is back, so the grace period is reset.
 		return a.put(ctx, key, anchor{Folder: record.Folder})
 	case record.MissingSince.IsZero():
 		return a.put(ctx, key, anchor{record.Folder, now})
@@ -128,7 +134,9 @@ func (a Anchors) expireOne(ctx context.Context, key string, now time.Time) error
 		return nil
 	}
 	last := a.Jobs.Last(pipeline)
-	if last == nil || last.Options.Lease != 0 { // or else a user has taken it over
+	// The job of a stream has a lease. A job without one means that a user has taken the pipeline over, so only the
+	// anchor record is deleted.
+	if last == nil || last.Options.Lease != 0 {
 		if err := a.DeleteCheckpoints(ctx, pipeline); err != nil {
 			return err
 		}

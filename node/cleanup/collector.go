@@ -23,17 +23,22 @@ import (
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
-// This file is the garbage collector of the files that the nodes of a cluster share. It first marks what the log, the
-// journals and the backups of other clusters name, and then deletes the rest. Three rules keep it from deleting a file
-// that is needed. It deletes nothing if a mark fails. It deletes no file that is younger than packs.KeptFor, and none
-// while a submission is in progress. And it verifies its leadership before each delete.
+// This file is the mark-and-sweep garbage collector of the files that the nodes of a cluster share, such as packs
+// (packaged job code) and the files and logs of DAGs. It marks everything that the Raft log, the journals of pipelines
+// and the backups of other clusters refer to, and then deletes the rest.
+//
+// These rules keep the sweep of packs and DAG files from deleting a file that is needed:
+//
+//   - It deletes nothing if the mark phase fails.
+//   - It deletes no file that is younger than packs.KeptFor, and none while a submission is in progress.
+//   - It verifies its leadership before each delete, because a new leader may have started to use the file.
 
 const (
 	// Every is the time between two cleanups of the checkpoint store.
 	Every = time.Hour
 
-	// logRetention is how long the log of a job stays after its last line, if this cluster does not list the job. Another
-	// cluster on the same store may.
+	// logRetention is how long the log of a job that this cluster does not list is kept after its last line. Another
+	// cluster on the same store may still list the job.
 	logRetention = 7 * 24 * time.Hour
 
 	defaultKeepDropped = 30 * 24 * time.Hour
@@ -58,10 +63,11 @@ type History interface {
 type Store struct {
 	objstore.Store
 	Leads func() error  // verifies that this job manager still leads
-	Lease time.Duration // of the cluster
+	Lease time.Duration // the cluster's lease duration
 }
 
-// DeleteAsLeader deletes an object, as long as no other job manager can have found a use for it.
+// DeleteAsLeader deletes an object after it has verified the leadership. The check and the delete share a deadline of
+// half a lease, so that the delete ends before another job manager can lead and start to use the object.
 func (s Store) DeleteAsLeader(ctx context.Context, key string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Lease/2)
 	defer cancel()
@@ -81,8 +87,8 @@ type Collector struct {
 	Anchors Anchors
 	Log     *slog.Logger
 
-	Lake        string        // with the values of secrets
-	KeepDropped time.Duration // for which the files of dropped tables stay; 30 days
+	Lake        string        // the lake's location, with secrets resolved
+	KeepDropped time.Duration // how long the files of dropped tables are kept; 0 means 30 days
 
 	// OtherSchedules returns the DAGs in the backups of other clusters that use the same store.
 	OtherSchedules func(context.Context) ([]*book.Book, error)
@@ -90,7 +96,7 @@ type Collector struct {
 	Running func() map[string]bool
 }
 
-// PruneAtStart removes the local packs that no job and no DAG names. No pack may have been opened yet.
+// PruneAtStart removes the local packs that no job and no DAG refers to. It must run before any pack is opened.
 func (c *Collector) PruneAtStart() error {
 	named := c.Jobs.Packs()
 	maps.Copy(named, scheduledPacks(c.DAGs))
@@ -103,7 +109,8 @@ func (c *Collector) Start() (stop func()) {
 	return background.Every(packs.PruneEvery, func(ctx context.Context, n int) {
 		now := clock.Wall().Now()
 		err := c.Packs.TryCleanup(func() error { return c.pruneLocalPacks(ctx, now) })
-		if n%ticksPerCleanup == 1 { // also in a process that never runs for long
+		// This starts at the first tick, so that it also happens in a process that never runs for long.
+		if n%ticksPerCleanup == 1 {
 			err = errors.Join(err, c.expireLogs(ctx, now.Add(-logRetention)), c.Anchors.Expire(ctx, now))
 		}
 		before := now.Add(-packs.KeptFor)
@@ -134,7 +141,7 @@ func (c *Collector) neededPacks(ctx context.Context) (map[string]bool, error) {
 	return needed, nil
 }
 
-// pruneLocalPacks removes the packs that are no longer needed from the folder of this job manager.
+// pruneLocalPacks removes the packs that are no longer needed from the local folder of this job manager.
 func (c *Collector) pruneLocalPacks(ctx context.Context, now time.Time) error {
 	needed, err := c.neededPacks(ctx)
 	if err != nil {
@@ -146,7 +153,7 @@ func (c *Collector) pruneLocalPacks(ctx context.Context, now time.Time) error {
 	return c.Packs.Prune(needed, now)
 }
 
-// expireLogs deletes the logs of forgotten jobs whose last line was written before a time.
+// expireLogs deletes the logs of jobs that the cluster no longer lists, if their last line is older than before.
 func (c *Collector) expireLogs(ctx context.Context, before time.Time) error {
 	listed := map[string]bool{}
 	for _, j := range c.Jobs.Jobs() {
@@ -155,8 +162,8 @@ func (c *Collector) expireLogs(ctx context.Context, before time.Time) error {
 	return joblog.Expire(ctx, c.Store, listed, before)
 }
 
-// collectPacks deletes shared packs and executables that nobody names and that were put before a time.
-// What cannot be found out keeps everything.
+// collectPacks deletes the unreferenced shared packs that are older than before, and then the weir executables that no
+// remaining pack needs. It stops at the first error, because the set of needed files would be incomplete.
 func (c *Collector) collectPacks(ctx context.Context, before time.Time) error {
 	needed, err := c.neededPacks(ctx)
 	if err != nil {
@@ -199,10 +206,11 @@ func (c *Collector) collectPacks(ctx context.Context, before time.Time) error {
 	return nil
 }
 
-// CollectDAGFiles deletes what tasks of forgotten runs printed, and files and bundles that no DAG has any more,
-// if they were put there before a time. No DAG may be submitted meanwhile.
+// CollectDAGFiles deletes the task logs of forgotten runs, and the files and bundles that no DAG refers to, if they are
+// older than before. No DAG may be submitted meanwhile.
 func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error {
-	// A run is in the history before it leaves the state, and a cleared one stays there, so this order misses none.
+	// The scheduler's state is read before the history. A run enters the history before it leaves the state, and a
+	// cleared run stays in the history, so this order misses no run.
 	files, bundles, logs := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	_, others, err := c.storedReferences(ctx)
 	if err != nil {
@@ -214,14 +222,15 @@ func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error
 				logs[archive.RefOf(s, r, "").Logs()] = true
 			}
 			for _, d := range s.Definitions {
-				bundles[d.Bundle] = true // an archived run needs none: clearing it gives it the newest definition
+				// The bundles of archived runs are not needed: a run that is cleared gets the newest definition.
+				bundles[d.Bundle] = true
 				for _, hash := range d.Files {
 					files[hash] = true
 				}
 			}
 		})
 	}
-	if len(others) > 0 { // they may have archived runs since the index was built
+	if len(others) > 0 { // other clusters may have archived runs since the history was loaded
 		if err := c.History.Reload(ctx); err != nil {
 			return err
 		}
@@ -235,7 +244,7 @@ func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error
 		if err != nil {
 			return err
 		}
-		referenced := true // the history expires its own objects
+		referenced := true // any other object belongs to the history, which expires it
 		hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles)
 		if isFile {
 			referenced = files[hash]
@@ -254,7 +263,8 @@ func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error
 	return nil
 }
 
-// emptyTrash deletes the files of tables that were dropped long ago and of killed streams, if this job manager leads.
+// emptyTrash deletes the files of tables that were dropped more than KeepDropped ago, and the temporary folders of
+// killed streams. Only the leader does so.
 func (c *Collector) emptyTrash(ctx context.Context) error {
 	if c.Store.Leads() != nil {
 		return nil
@@ -266,11 +276,11 @@ func (c *Collector) emptyTrash(ctx context.Context) error {
 	return errors.Join(cat.EmptyTrash(ctx, cmp.Or(c.KeepDropped, defaultKeepDropped)), cat.ExpireStreams(ctx))
 }
 
-// schedulesFolder has all that is kept for schedules beside the log.
+// schedulesFolder holds everything that the scheduler stores outside the Raft log.
 const schedulesFolder = "schedules/"
 
-// storedReferences returns the packs that journals name, and the schedules in the backups of other clusters.
-// A recovery needs what they refer to, even if this cluster's log knows nothing of it.
+// storedReferences returns the packs that journals and the backups of other clusters refer to, and the DAGs in those
+// backups. A disaster recovery needs their files, even if this cluster's Raft log does not mention them.
 func (c *Collector) storedReferences(ctx context.Context) (needed map[string]bool, others []*book.Book, err error) {
 	needed, err = c.Jobs.StoredPacks(ctx)
 	if err != nil {
