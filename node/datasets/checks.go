@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Checks are checks of a job's inputs or outputs, each of which may take several round trips.
+// Checks is a batch of independent checks of a job's inputs or outputs. Each may take several network round trips, so
+// they run concurrently. A failed check does not stop the others, and the user sees all errors at once.
 type Checks []func() error
 
 // Add adds a check without running it.

@@ -19,15 +19,19 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file gives the job manager access to the drivers of a job's sources and sinks. An environment that it returns
-// has the values of secrets, so the caller must hide those in any error that it shows.
+// This file lets the job manager query the connector drivers of a job's sources and sinks without running the job. It
+// builds the environment (spi.Env) that a driver needs, tells whether sources are bounded or replayable, and releases
+// the inputs of a job that is gone.
+//
+// An environment contains resolved secrets, so the caller must redact any error with Secrets.HideError before showing
+// it.
 
 // A Resolver knows the lake and the connectors of a cluster.
 type Resolver struct {
-	Root       Lake                   // as it was when the node started
+	Root       Lake                   // the lake's location when the node started
 	Lake       func() (string, error) // returns the lake with the current values of its secrets
 	Connectors func() *spec.Registry
-	// Revealed returns the cluster's settings merged with those of a job, with the values of secrets.
+	// Revealed returns the cluster's settings merged with a job's own, with secrets resolved.
 	Revealed func(own map[string]string) (map[string]string, error)
 	Secrets  *secret.Store
 	Log      *slog.Logger
@@ -36,7 +40,7 @@ type Resolver struct {
 // Source returns the source driver of a kind, or nil.
 func (r *Resolver) Source(kind string) spi.SourceDriver { return r.Connectors().SourceDrivers()[kind] }
 
-// Env returns what the job manager gives the driver of a source or a sink that it asks about a submission.
+// Env returns the environment in which the job manager calls the driver of a source or a sink of a submission.
 func (r *Resolver) Env(s *jobmanager.Submission, name dataflow.OperatorID) (env spi.Env, err error) {
 	env = spi.Env{Pipeline: s.Pipeline, Operator: name, Parallelism: 1, Log: r.Log, Connector: *s.Graph.Operator(name).Connector}
 	if env.Settings, err = r.Revealed(s.Settings); err != nil {
@@ -45,10 +49,12 @@ func (r *Resolver) Env(s *jobmanager.Submission, name dataflow.OperatorID) (env 
 	text := env.Connector.Options[view.DeclarationOption]
 	if env.Connector.Kind == view.Kind {
 		env.Connector.Options = maps.Clone(env.Connector.Options)
-		env.Connector.Options[view.DeclarationOption] = secret.Literal(text) // a view's definition keeps its references
+		// A view's definition is escaped, so that RevealAll leaves the references to secrets in it unresolved.
+		env.Connector.Options[view.DeclarationOption] = secret.Literal(text)
 	}
 	env.Connector.Options, err = r.Secrets.RevealAll(env.Connector.Options)
 	isTable := env.Connector.Kind == delta.Kind || env.Connector.Kind == view.Kind
+	// The table of a renamed view may still be stored under its other name.
 	storedName := r.ValueFor(s.Places, env.Connector.Options[view.TableOption])
 	if storedName != "" && isTable {
 		env.Connector.Options = maps.Clone(env.Connector.Options)
@@ -64,14 +70,15 @@ func (r *Resolver) EnvOf(j *fsm.Job, g *dataflow.Graph, name dataflow.OperatorID
 	return r.Env(&s, name)
 }
 
-// InputsEnd reports whether all sources of a graph end by themselves.
+// InputsEnd reports whether all sources of a graph are bounded.
 func (r *Resolver) InputsEnd(g *dataflow.Graph) bool {
 	return !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSource && !spec.Ends(r.Source(op.Connector.Kind), *op.Connector)
 	})
 }
 
-// Consumes reports whether an operator is a source that cannot read the input of a complete checkpoint again.
+// Consumes reports whether an operator is a non-replayable source, which cannot read the input of a complete checkpoint
+// again.
 func (r *Resolver) Consumes(op dataflow.Operator) bool {
 	if op.Kind != dataflow.KindSource || op.Connector == nil {
 		return false
@@ -85,7 +92,7 @@ func (r *Resolver) Consumes(op dataflow.Operator) bool {
 	return false
 }
 
-// releaseTimeout bounds how long a cancel or a sweep waits for the job's inputs.
+// releaseTimeout bounds how long the cancellation or the cleanup of a job waits for ReleaseInputs.
 const releaseTimeout = 10 * time.Second
 
 // A releaser is a source driver whose input keeps data for a job until it is told that the job is gone.
@@ -93,7 +100,8 @@ type releaser interface {
 	Release(ctx context.Context, env spi.Env) error
 }
 
-// ReleaseInputs tells the inputs of the sources in a job's graph that these cannot resume.
+// ReleaseInputs notifies the inputs of a job that it will never resume, so that they can drop the data that they retain
+// for it. It continues if ctx is cancelled, and only logs failures.
 func (r *Resolver) ReleaseInputs(ctx context.Context, j *fsm.Job) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()

@@ -37,12 +37,12 @@ func Normalize(location string) string {
 	return filepath.ToSlash(location)
 }
 
-// Folders returns the folders of a table below the lake that a job names by a path, a URL or as SQL does; none
-// for one elsewhere.
+// Folders returns the path elements of a table relative to the lake, or nil if the table is outside the lake. The table
+// may be given as a path, a URL or an SQL name.
 func (l Lake) Folders(path string) []string {
 	location, err := driver.Locate(path, string(l))
 	if err != nil {
-		return nil // its connector says so
+		return nil // the connector reports the invalid path
 	}
 	rest, below := strings.CutPrefix(Normalize(location), Normalize(string(l))+"/")
 	if !below {
@@ -51,7 +51,8 @@ func (l Lake) Folders(path string) []string {
 	return SplitTable(rest)
 }
 
-// SplitTable splits the path of a table below the lake.
+// SplitTable splits "gold/orders" or "gold.orders" into its elements. It drops the default database, which may also be
+// called "main".
 func SplitTable(rest string) []string {
 	parts := strings.FieldsFunc(rest, func(r rune) bool { return r == '/' })
 	if len(parts) == 1 {
@@ -66,9 +67,9 @@ func SplitTable(rest string) []string {
 // SameTable reports whether two names, paths or URLs mean the same table.
 func (r *Resolver) SameTable(a, b string) bool { return r.TablePlace(a) == r.TablePlace(b) }
 
-// TablePlace returns a text that is equal for all names and paths of a table.
+// TablePlace returns a canonical key for a table, which is the same for all of its names and paths.
 func (r *Resolver) TablePlace(table string) string {
-	location, _ := driver.Locate(view.WithoutQuery(table), string(r.Root)) // its connector reports a path that is wrong
+	location, _ := driver.Locate(view.WithoutQuery(table), string(r.Root)) // the connector reports an invalid path
 	folders := r.Root.Folders(table)
 	if len(folders) > 0 {
 		location = strings.ToLower(filepath.Join(folders...))
@@ -81,7 +82,7 @@ func TableOf(op *dataflow.Operator) string {
 	if op.Kind != dataflow.KindSink || op.Connector == nil || op.Connector.Kind != delta.Kind && op.Connector.Kind != view.Kind {
 		return ""
 	}
-	return view.WithoutQuery(op.Connector.Options[view.TableOption]) // which the Delta sink calls the same
+	return view.WithoutQuery(op.Connector.Options[view.TableOption]) // the Delta sink's option has the same name
 }
 
 // WritersOf returns the Delta sinks and the views of a graph that write a table.
@@ -105,7 +106,8 @@ func (r *Resolver) ValueFor(byTable map[string]string, table string) string {
 	return ""
 }
 
-// PlacesOf returns jobmanager.Submission.Places. A preview comes before the tables have moved.
+// PlacesOf computes jobmanager.Submission.Places: for the former and the current name of each renamed view, the name
+// under which its table is stored right now. That is the former name during a preview, which precedes the move.
 func (r *Resolver) PlacesOf(ctx context.Context, renamed map[string]string) (map[string]string, error) {
 	places := map[string]string{}
 	for former, current := range renamed {
@@ -123,7 +125,8 @@ func (r *Resolver) PlacesOf(ctx context.Context, renamed map[string]string) (map
 	return places, nil
 }
 
-// StoreOfTable returns the folder of a table of the lake, or nil if there is no such table or it has moved on.
+// StoreOfTable returns the store of a table of the lake, or nil if the table does not exist or was moved to another
+// name.
 func (r *Resolver) StoreOfTable(ctx context.Context, table string) (deltalake.Store, error) {
 	database, name, ok := tablename.Split(table)
 	lake, err := r.Lake()
