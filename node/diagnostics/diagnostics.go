@@ -20,14 +20,17 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// This file asks task managers questions over the control link, which only carries one-way messages. Each question has
-// a new id, and its answer has the same one. Ids begin with the leader's term, so a late answer to an earlier leader
-// matches nothing. A node that does not answer in time is named in a warning, and does not fail the request.
+// This file collects the logs and profiles of a job from its task managers. The control link carries only one-way
+// messages, so the Service builds request and response on top of it: each request has a new id, which the response
+// repeats.
+//
+// The upper 32 bits of an id are the leader's term, so a late response to an earlier leader matches no request. A node
+// that does not respond in time is named in the result, and does not fail the whole call.
 
 const (
 	// FlushWithin is the time that a node has to store its buffered lines.
 	FlushWithin    = 3 * time.Second
-	profileTimeout = 30 * time.Second // on top of the duration of a CPU profile
+	profileTimeout = 30 * time.Second // added to the duration of a CPU profile
 )
 
 // Jobs is what a Service needs of the job manager.
@@ -62,7 +65,7 @@ func New(o Options) *Service {
 	return &Service{opts: o, lastID: int64(o.Jobs.Term()) << 32, pending: map[int64]chan control.Diagnosis{}}
 }
 
-// Record begins to store what this process logs about jobs.
+// Record starts to write this process's log lines about jobs to the checkpoint store, until stop is called.
 func (d *Service) Record() (stop func()) {
 	locate := func(id dataflow.JobID) joblog.Job {
 		i, err := d.opts.Jobs.Job(string(id))
@@ -74,18 +77,18 @@ func (d *Service) Record() (stop func()) {
 	return d.opts.Logs.Start(joblog.Destination{Store: d.opts.Store, Node: d.opts.Node, Locate: locate})
 }
 
-// Deliver hands the answer of a task manager to whoever waits for it.
+// Deliver passes the response of a task manager to the request that waits for it. It never blocks.
 func (d *Service) Deliver(answer control.Diagnosis) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	select {
 	case d.pending[answer.ID] <- answer:
-	default: // nobody waits any more
+	default: // the request has timed out, so its channel is nil, or it already has a response
 	}
 }
 
-// AddLogFolder tells task managers with each deployment where the log of the job is. It returns any other message as
-// it is.
+// AddLogFolder adds the job's log folder to a Deploy or Prepare message for a task manager. It returns any other
+// message unchanged.
 func (d *Service) AddLogFolder(m control.Message) control.Message {
 	folder := func(m control.Deploy) string {
 		j := d.opts.Jobs.Live(m.Pipeline)
@@ -96,6 +99,7 @@ func (d *Service) AddLogFolder(m control.Message) control.Message {
 	}
 	switch m := m.(type) {
 	case control.Deploy:
+		// A standby attempt does not yet change the attempt number in this process's log lines.
 		if m.Beside == nil {
 			d.opts.Logs.Describe(m.Job, joblog.Job{Attempt: m.Attempt})
 		}
@@ -108,7 +112,7 @@ func (d *Service) AddLogFolder(m control.Message) control.Message {
 	return m
 }
 
-// request sends a question with a new ID, and waits for the answer until ctx is done.
+// request sends a message with a new id, and waits for the response until ctx is done.
 func (d *Service) request(
 	ctx context.Context, newRequest func(id int64) control.Message,
 ) (_ control.Diagnosis, answered bool) {
@@ -132,7 +136,7 @@ func (d *Service) request(
 	}
 }
 
-// members returns the task managers. That of this process has no Node.
+// members returns the task managers. The one in this process has an empty Node.
 func (d *Service) members() []remote.Member {
 	all := []remote.Member{{}}
 	if d.opts.Members != nil {
@@ -146,7 +150,7 @@ func (d *Service) members() []remote.Member {
 	return all
 }
 
-// nodeName returns the name of a task manager that is given by its id, as weir nodes shows it, and any other text as it is.
+// nodeName translates the id of a task manager to the name that weir nodes shows. It returns any other text unchanged.
 func nodeName(members []remote.Member, node string) string {
 	for _, m := range members {
 		if node != "" && m.Node == node {
@@ -160,10 +164,12 @@ func (d *Service) addressOf(i jobmanager.Info, m remote.Member) control.To {
 	return control.To{Job: i.ID, Attempt: i.Attempt, Node: m.Node, Term: d.opts.Jobs.Term()}
 }
 
-// JobLog returns lines of a job's log. Each warning names a node whose lines may be missing, and is shown to viewers.
-// It asks every task manager, because one that the job has just left has lines too.
+// JobLog returns lines of a job's log, after the nodes have flushed their buffered lines. It also returns a warning for
+// each node whose lines may be missing. It asks every task manager, because one that the job has just left has lines
+// too.
 func (d *Service) JobLog(ctx context.Context, i jobmanager.Info, q joblog.Query) (joblog.Page, []string, error) {
 	folder, members := joblog.Folder(i.ID, i.Submitted), d.members()
+	// The job manager logs about the job too, even if it runs no task manager.
 	if !slices.ContainsFunc(members, func(m remote.Member) bool { return m.Node == "" }) {
 		members = append(members, remote.Member{Name: d.opts.Node})
 	}
@@ -197,7 +203,8 @@ func (d *Service) JobLogHas(ctx context.Context, i jobmanager.Info, q joblog.Que
 	return len(page.Lines) > 0, d.opts.Secrets.HideError(err)
 }
 
-// flushNode lets a node store its buffered lines. It returns a warning if that was not done.
+// flushNode asks a node to write its buffered lines to the store, and returns a warning if that fails. The warning
+// omits the cause, because users with the viewer role see it.
 func (d *Service) flushNode(ctx context.Context, to control.To, m remote.Member, folder string) (warning string) {
 	ctx, cancel := context.WithTimeout(ctx, FlushWithin)
 	defer cancel()
@@ -225,7 +232,7 @@ func (d *Service) flushNode(ctx context.Context, to control.To, m remote.Member,
 func (d *Service) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileRequest) (api.Profiles, error) {
 	hosts := d.members()
 	r.Node = nodeName(hosts, r.Node)
-	if len(hosts) != 1 || hosts[0].Node != "" { // else the job has no Shares
+	if len(hosts) != 1 || hosts[0].Node != "" { // a job that runs only in this process has no Shares
 		hosts = slices.DeleteFunc(hosts, func(m remote.Member) bool {
 			return !slices.ContainsFunc(i.Shares, func(s job.Share) bool { return s.Node == m.Node && s.Subtasks > 0 })
 		})
