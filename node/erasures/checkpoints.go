@@ -20,11 +20,16 @@ import (
 	"github.com/weirstream/weir/sql/identity"
 )
 
-// This file deletes the checkpoints that a job took before an erasure. Savepoints belong to users, so they stay and are
-// reported. When one is restored later, the people who were erased since are removed from it first, or the restore is
-// refused.
+// This file removes erased people from checkpoints. An erasure deletes the data of some people from a project, as the
+// GDPR requires. Once it has rewritten a job's state, Purge deletes the job's earlier checkpoints. Savepoints belong to
+// users, so they stay and are reported as unreached.
+//
+// Invariant: restoring an old savepoint does not silently bring people back. prepareRestore finds the erasures that the
+// savepoint has missed, and removes those people from a copy of it. If that is not enough, it refuses the restore. For
+// state that it cannot examine, it logs a warning.
 
-// Purge deletes the checkpoints from before Resume, and returns what stays.
+// Purge deletes the checkpoints of a pipeline that precede the one written by Resume, and the local copies of their
+// state. It returns the places that may still hold the people's data.
 func (e JobEraser) Purge(
 	ctx context.Context, p dataflow.Pipeline, r *erasure.Record,
 ) ([]model.Unreached, error) {
@@ -47,7 +52,7 @@ func (e JobEraser) Purge(
 		err = e.dropLocalState(ctx, p)
 	}
 	if err == nil && e.FormerState != "" {
-		err = os.RemoveAll(e.FormerState) // a job that has yet to start reads the store instead
+		err = os.RemoveAll(e.FormerState) // a job that has not started yet restores from the store instead
 	}
 	if err != nil {
 		return nil, err
@@ -80,8 +85,9 @@ func (e JobEraser) Purge(
 	return unreached, e.Jobs.TidyImports(ctx, r.Began)
 }
 
-// dropLocalState restarts a job with keyed state once more, because a task manager keeps the files of an attempt until
-// the next one ends. It first waits for a checkpoint, by which sinks have deleted their abandoned objects.
+// dropLocalState restarts a job with keyed state once more, because a task manager keeps the local files of an attempt
+// until the next attempt ends. It first waits for a checkpoint, by which time sinks have deleted their abandoned
+// objects.
 func (e JobEraser) dropLocalState(ctx context.Context, p dataflow.Pipeline) error {
 	j, err := e.awaitRunning(ctx, p)
 	if err != nil {
@@ -100,8 +106,8 @@ func hasKeyedOperator(j *fsm.Job) bool {
 	return j != nil && slices.ContainsFunc(j.Graph.Operators, func(op dataflow.Operator) bool { return op.Keyed })
 }
 
-// missedErasures returns the erasures that a checkpoint has missed. One that has yet to erase the restored job does not count,
-// because the job's views still have the rows that its state refers to.
+// missedErasures returns the erasures that a checkpoint does not reflect. An erasure whose state step for the restored
+// job is still to come does not count, because the job's views still have the rows that its state refers to.
 func (JobEraser) missedErasures(l *erasure.Ledger, m *checkpoint.Manifest, restored dataflow.Pipeline) []*erasure.Record {
 	pending := func(s model.ErasureStep) bool {
 		return s.Action == model.EraseState && s.Job == string(restored) && s.Done.IsZero()
@@ -115,8 +121,10 @@ func (JobEraser) missedErasures(l *erasure.Ledger, m *checkpoint.Manifest, resto
 	})
 }
 
-// whyUnrestorable returns what an erasure has done that no copy of an earlier checkpoint can make up for, or "".
+// whyUnrestorable returns the effect of an erasure that rules out restoring an earlier checkpoint, even with the
+// people's keys removed. It returns "" if there is none.
 func (e JobEraser) whyUnrestorable(m *checkpoint.Manifest, reach identity.Reach, r *erasure.Record) string {
+	// State that cannot be dropped by key loses the people only when the job reads the deletes of their rows.
 	needsDeletes := slices.ContainsFunc(reach.States, func(s identity.State) bool { return !s.Drop })
 	for _, s := range r.Steps {
 		switch {

@@ -20,18 +20,27 @@ import (
 	"github.com/weirstream/weir/project/erase"
 )
 
-// This file has the Coordinator, which accepts erasures, runs them in the background, and tells the rest of the leader
-// which jobs and projects they hold. A project has at most one active erasure, and its record does not change while
-// that runs.
+// This file defines the Coordinator, which accepts erasures (requests to delete the data of some people from a project)
+// and runs them in the background on the leading job manager. Each erasure is a record in the lake's ledger, with a
+// list of steps. An erasure is active until it finishes or is blocked by an error that needs a user.
+//
+// Invariants:
+//
+//   - A project has at most one active erasure, and the project's record does not change while it has one. admitMu and
+//     WhileIdle enforce both.
+//   - An erasure holds a job while the job's views may not match its state. Such a job stays suspended and cannot be
+//     upgraded (CheckFree, KeepsSuspended). If the ledger cannot be read, the job counts as held.
 
 // A Coordinator runs the erasures of a cluster, one at a time.
 type Coordinator struct {
 	opts   *Options
 	wake   chan struct{}
 	runner sync.WaitGroup
-	// admitMu is held from the check that no erasure of a project is active until one is, or the project has changed.
+	// admitMu is held from the check that a project has no active erasure until the new erasure, or the project's new
+	// record, is stored.
 	admitMu sync.Mutex
-	// toRecheck has the pipelines that were left suspended, and may have to be let go.
+	// toRecheck holds the pipelines that were kept suspended only because the ledger was unreadable. runActive resumes
+	// them once it can read that no erasure holds them.
 	toRecheck sync.Map
 }
 
@@ -77,7 +86,7 @@ func runningError(r *erasure.Record) error {
 		r.ID, r.Project)
 }
 
-// WhileIdle calls f, unless an erasure of a project is active. None becomes so meanwhile.
+// WhileIdle calls f, or fails if the project has an active erasure. No erasure can become active while f runs.
 func (e *Coordinator) WhileIdle(ctx context.Context, project string, f func() error) error {
 	e.admitMu.Lock()
 	defer e.admitMu.Unlock()
@@ -92,7 +101,8 @@ func (e *Coordinator) WhileIdle(ctx context.Context, project string, f func() er
 	return f()
 }
 
-// erasableProject returns the record of a project that runs as it says. A revision of 0 stands for any.
+// erasableProject returns the record of a project if an erasure may start: the project is at the given revision (0
+// matches any), no apply or rebuild is unfinished, and all nodes support erasures.
 func (e *Coordinator) erasableProject(ctx context.Context, project string, revision int64) (*api.Project, error) {
 	p, err := e.opts.Projects.Get(ctx, project)
 	switch {
@@ -118,6 +128,7 @@ func (e *Coordinator) Begin(ctx context.Context, project, by string, req api.Era
 		return plan, err
 	}
 	err = e.WhileIdle(ctx, project, func() error {
+		// Planning ran without the lock, so the project may have changed since.
 		if _, err := e.erasableProject(ctx, project, p.Revision); err != nil {
 			return err
 		}
@@ -129,7 +140,8 @@ func (e *Coordinator) Begin(ctx context.Context, project, by string, req api.Era
 	return plan, err
 }
 
-// storeErasure records an erasure. It replaces a blocked one of the same people, whose plan may be out of date.
+// storeErasure adds an erasure to the ledger and returns its id. It supersedes a blocked erasure of the same people,
+// whose plan may be out of date.
 func (e *Coordinator) storeErasure(ctx context.Context, plan api.Erasure, values map[string][]string) (int64, error) {
 	lake, err := e.lake(ctx)
 	if err != nil {
@@ -139,6 +151,7 @@ func (e *Coordinator) storeErasure(ctx context.Context, plan api.Erasure, values
 	if err != nil {
 		return 0, err
 	}
+	// Begin has returned an earlier, blocked erasure of the same people. Once that is closed, Begin creates a new one.
 	if r.Error != "" {
 		if err := deleteBelow(ctx, lake, erasureScratch(r.ID)); err != nil {
 			return 0, err
@@ -188,6 +201,7 @@ func (e *Coordinator) Resume(ctx context.Context, project string, id int64) (api
 		if err != nil {
 			return err
 		}
+		// Clearing the error makes the erasure active again.
 		r.Error = ""
 		return r.Save(ctx, lake)
 	})
@@ -217,7 +231,7 @@ func (e *Coordinator) CheckFree(ctx context.Context, p dataflow.Pipeline) error 
 	return err
 }
 
-// CheckCancel is like CheckFree, but lets a job be cancelled whose erasure fails or cannot be read.
+// CheckCancel is like CheckFree, but allows a job to be cancelled if its erasure is blocked or cannot be read.
 func (e *Coordinator) CheckCancel(ctx context.Context, p dataflow.Pipeline) error {
 	r, _ := e.holdingErasure(ctx, p)
 	if r != nil && r.Error == "" {
@@ -226,9 +240,10 @@ func (e *Coordinator) CheckCancel(ctx context.Context, p dataflow.Pipeline) erro
 	return nil
 }
 
-// KeepsSuspended reports whether the suspended job of a pipeline must stay so.
+// KeepsSuspended reports whether a suspended job must stay suspended, for an erasure or for a project's apply.
 func (e *Coordinator) KeepsSuspended(ctx context.Context, p dataflow.Pipeline) bool {
 	err := e.CheckFree(ctx, p)
+	// The ledger is unreadable. The job stays suspended to be safe, and is checked again later.
 	if err != nil && !errors.Is(err, api.Conflict) {
 		e.toRecheck.Store(p, true)
 		e.Wake()
@@ -247,10 +262,10 @@ func (e *Coordinator) Wake() {
 // Wait returns when the goroutine of Start has ended.
 func (e *Coordinator) Wait() { e.runner.Wait() }
 
-// Start drives the active erasures for as long as the job manager leads.
+// Start runs the active erasures in the background for as long as the job manager leads. It retries with backoff.
 func (e *Coordinator) Start() {
 	e.runner.Go(func() {
-		_ = e.opts.Jobs.WhileLeading(context.Background(), func(ctx context.Context) error { // it ends only with the term
+		_ = e.opts.Jobs.WhileLeading(context.Background(), func(ctx context.Context) error { // ends with the term
 			for pause := time.Second; ctx.Err() == nil; {
 				if err := e.runActive(ctx); err != nil && ctx.Err() == nil {
 					e.opts.Log.Warn("erasures are retried", "err", err)
@@ -269,8 +284,10 @@ func (e *Coordinator) Start() {
 	})
 }
 
+// runActive runs each active erasure until it finishes or is blocked.
 func (e *Coordinator) runActive(ctx context.Context) error {
-	e.admitMu.Lock() // the values of a new erasure are staged first
+	// The lock hides a new erasure until Begin has also staged its values.
+	e.admitMu.Lock()
 	l, err := e.Ledger(ctx)
 	e.admitMu.Unlock()
 	if err != nil {
@@ -286,7 +303,8 @@ func (e *Coordinator) runActive(ctx context.Context) error {
 	var errs []error
 	for _, r := range l.Records {
 		hasJobs := slices.ContainsFunc(r.Steps, func(s api.ErasureStep) bool { return s.Job != "" })
-		if !erase.Active(r) || hasJobs && len(e.opts.Jobs.Statuses()) == 0 { // this cluster has yet to recover them
+		// A cluster without any job has yet to recover the jobs that the erasure needs.
+		if !erase.Active(r) || hasJobs && len(e.opts.Jobs.Statuses()) == 0 {
 			continue
 		}
 		lake, err := e.lake(ctx)

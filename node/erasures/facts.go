@@ -22,10 +22,13 @@ import (
 	"github.com/weirstream/weir/sql/identity"
 )
 
-// This file plans an erasure. It gives package erase the facts about the cluster's jobs and tables, and adds to the
-// plan what the erasure will not reach, such as savepoints and the old versions of objects in a bucket.
+// This file plans an erasure, which deletes the data of some people from a project. It supplies the planner in package
+// erase with facts about the cluster's jobs and tables. Planning changes nothing in the cluster.
+//
+// A plan must not promise more than the erasure can do. So this file adds each place that may keep the people's data,
+// such as savepoints and old object versions in a bucket, as "unreached", with a reason and a remedy.
 
-// erasureFacts are the erase.Facts of a cluster.
+// erasureFacts implements erase.Facts for a cluster.
 type erasureFacts struct {
 	erase.Tables
 	*Options
@@ -51,6 +54,7 @@ func newErasureFacts(o *Options) erasureFacts {
 	}}
 }
 
+// Trace implements erase.Facts. It returns the state and the outputs of a job that the people's data reaches.
 func (f erasureFacts) Trace(
 	ctx context.Context, job string, known []api.IdentityColumn, changed []string,
 ) (identity.Reach, error) {
@@ -58,7 +62,8 @@ func (f erasureFacts) Trace(
 	if err != nil || !f.isFinished(job) {
 		return reach, err
 	}
-	for i := range reach.Outputs { // it will never retract a row
+	// A finished job will never retract a row. So its outputs must be edited directly, which needs an identity column.
+	for i := range reach.Outputs {
 		switch o := &reach.Outputs[i]; {
 		case o.Way == identity.Anonymous || o.Way == identity.Stuck:
 		case len(o.Columns) > 0:
@@ -72,6 +77,7 @@ func (f erasureFacts) Trace(
 	return reach, nil
 }
 
+// Dropped implements erase.Facts. It returns the dropped tables that are still in the trash.
 func (f erasureFacts) Dropped(ctx context.Context) (map[string][]string, error) {
 	cat, err := f.Datasets.Catalog(ctx)
 	if err != nil {
@@ -86,6 +92,7 @@ func (f erasureFacts) isFinished(job string) bool {
 	return f.Jobs.Live(p) == nil && f.Jobs.Drained(p)
 }
 
+// CheckRebuild implements erase.Facts. It returns an error unless the views of a running job can be rebuilt.
 func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views, later []string) error {
 	if f.Jobs.Live(dataflow.Pipeline(job)) == nil {
 		return fmt.Errorf("the job %s does not run", job)
@@ -93,7 +100,8 @@ func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views, later
 	return f.checkReplacement(ctx, job, views, later)
 }
 
-// checkReplacement is CheckRebuild for a job that need not run.
+// checkReplacement tries the rebuild as a dry run. It also fails if replacing the rows would break an append-only
+// reader, unless that reader's job is in later, and so is rebuilt afterwards anyway.
 func (f erasureFacts) checkReplacement(ctx context.Context, job string, views, later []string) error {
 	started, err := f.Rebuilds.Rebuild(ctx, job, api.RebuildRequest{ID: "erasure", Tables: views, DryRun: true})
 	for _, r := range started.Readers {
@@ -104,7 +112,7 @@ func (f erasureFacts) checkReplacement(ctx context.Context, job string, views, l
 	return err
 }
 
-// plan returns the checked plan of a request. That of a dry run has the numbers of rows.
+// plan returns the checked plan for a request. The plan of a dry run also has row counts.
 func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureRequest) (plan api.Erasure, err error) {
 	if err := erase.CheckValues(p.Identities, req.Values); err != nil {
 		return plan, api.Wrap(api.InvalidRequest, err)
@@ -124,7 +132,7 @@ func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureR
 	return plan, err
 }
 
-// isPlanOutdated reports whether an apply may have added places that an erasure does not know.
+// isPlanOutdated reports whether an apply since the start of an erasure may have added outputs that its plan lacks.
 func (f erasureFacts) isPlanOutdated(ctx context.Context, p *api.Project, r *erasure.Record) bool {
 	if !p.At.After(r.Began) {
 		return false
@@ -133,7 +141,8 @@ func (f erasureFacts) isPlanOutdated(ctx context.Context, p *api.Project, r *era
 	return err != nil || !erase.Covers(&r.Erasure, &now)
 }
 
-// reportSavepoints names those that a plan would leave. An erasure itself reports those that it finds at its end.
+// reportSavepoints adds the savepoints that would survive to the plan of a dry run. A real erasure reports them in
+// Purge instead.
 func (f erasureFacts) reportSavepoints(plan *api.Erasure) error {
 	for _, s := range plan.Steps {
 		j := f.Jobs.Last(dataflow.Pipeline(s.Job))
@@ -153,7 +162,7 @@ func (f erasureFacts) reportSavepoints(plan *api.Erasure) error {
 	return nil
 }
 
-// markStopped says which steps of a plan would be blocked by a stopped job.
+// markStopped marks the steps of a plan that a stopped job would block.
 func (f erasureFacts) markStopped(plan *api.Erasure) {
 	for i, s := range plan.Steps {
 		p := dataflow.Pipeline(s.Job)
@@ -163,13 +172,14 @@ func (f erasureFacts) markStopped(plan *api.Erasure) {
 	}
 }
 
-// reportExternalCopies names the copies of a plan's tables that buckets and SQL servers may have.
+// reportExternalCopies adds the copies that an erasure cannot delete: old object versions in buckets, and the caches of
+// SQL servers.
 func (f erasureFacts) reportExternalCopies(plan *api.Erasure) error {
 	root, err := f.Datasets.Lake()
 	if err != nil {
 		return err
 	}
-	checkpoints, _ := f.Secrets.Reveal(f.Checkpoints) // that succeeded when the store was opened
+	checkpoints, _ := f.Secrets.Reveal(f.Checkpoints) // it was already resolved to open the store
 	places := map[string]string{"the lake": root, "the checkpoint store": checkpoints}
 	for _, s := range plan.Steps {
 		if s.Action == model.EraseHistory || s.Action == model.EraseTexts {

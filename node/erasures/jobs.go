@@ -25,9 +25,14 @@ import (
 	"github.com/weirstream/weir/project/lineage"
 )
 
-// This file erases people from the state of one job. The job is suspended at a checkpoint whose output is all
-// delivered, that checkpoint is replaced by a copy without the people's keys, and the job continues from the copy. An
-// object in the lake then records the replacement, so a step that is repeated after a crash knows that it is done.
+// This file erases people from the keyed state of one job, as a step of an erasure (a GDPR deletion):
+//
+//   - Hold suspends the job at a checkpoint whose output is fully delivered, so that no row of the people is in flight.
+//   - Resume replaces that checkpoint with a copy that lacks the people's keys.
+//   - Resume then writes an erasedState marker to the lake, and lets the job continue from the copy.
+//
+// The marker is written after the replacement and before the job continues. So a step that is repeated after a crash
+// either finds the marker and only resumes the job, or finds the job still suspended and replaces the checkpoint again.
 
 // A JobEraser does the steps of an erasure that concern one job. Each can be repeated after a crash.
 type JobEraser struct{ *Options }
@@ -39,14 +44,14 @@ func (e blockedError) Error() string { return e.why }
 
 func blockedBy(format string, args ...any) error { return blockedError{fmt.Sprintf(format, args...)} }
 
-// How long an erasure waits for a job to run, and to do its part.
+// An erasure waits up to jobStartTimeout for a job to run, and up to jobWorkTimeout for it to process the deletes.
 const (
 	jobStartTimeout = time.Minute
 	jobWorkTimeout  = 10 * time.Minute
 	jobPollInterval = 200 * time.Millisecond
 )
 
-// An erasedState is the stored proof that a job's checkpoint was replaced.
+// An erasedState is the marker in the lake that proves that a job's checkpoint was replaced.
 type erasedState struct {
 	Epoch     dataflow.Epoch    `json:"epoch"`
 	Unreached []model.Unreached `json:"unreached,omitempty"`
@@ -62,14 +67,17 @@ func newestStateStep(r *erasure.Record, p dataflow.Pipeline) (step model.Erasure
 	return step
 }
 
+// erasedStatePath returns the path of the marker. It includes the start time of the step, because one erasure can have
+// several state steps for a job.
 func erasedStatePath(r *erasure.Record, p dataflow.Pipeline) string {
 	began := newestStateStep(r, p).Began.UnixMicro()
 	return fmt.Sprintf("%sjobs/%d/%s/%d.json", erasure.Dir, r.ID, url.PathEscape(string(p)), began)
 }
 
+// outboxFolder returns the folder of the lake in which the sinks of a pipeline keep rows that are not delivered yet.
 func outboxFolder(p dataflow.Pipeline) string { return "_outbox/" + url.PathEscape(string(p)) + "/" }
 
-// openLakeFolder returns the store of a folder of the lake, or with "" of its root.
+// openLakeFolder returns the store of a folder of the lake. The folder "" is the lake's root.
 func (e JobEraser) openLakeFolder(ctx context.Context, folder string) (deltalake.Store, error) {
 	at, err := e.Datasets.Lake()
 	if err == nil && folder != "" {
@@ -85,7 +93,8 @@ func errJobStopped(p dataflow.Pipeline) error {
 	return blockedBy("the job %s is stopped: start it with weir restore %[1]s", p)
 }
 
-// awaitRunning waits for a job that is about to run.
+// awaitRunning waits until the job of a pipeline runs. It returns a blockedError if the job is stopped or does not
+// start.
 func (e JobEraser) awaitRunning(ctx context.Context, p dataflow.Pipeline) (*fsm.Job, error) {
 	for waited := time.Duration(0); ; waited += jobPollInterval {
 		switch j := e.Jobs.Live(p); {
@@ -102,13 +111,14 @@ func (e JobEraser) awaitRunning(ctx context.Context, p dataflow.Pipeline) (*fsm.
 	}
 }
 
-// awaitRead asks for checkpoints until a committed one is past some versions, by dataset.
+// awaitRead triggers checkpoints until a committed one shows that the job has read the given version of each table.
 func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions map[string]int64) error {
 	limited, cancel := context.WithTimeout(ctx, jobWorkTimeout)
 	defer cancel()
 	for pause := time.Duration(0); clock.Sleep(limited, clock.Wall(), pause) == nil; pause += jobPollInterval {
 		from, err := e.Jobs.Source(ctx, p, 0)
 		if err == nil && e.hasRead(from.Manifest, versions) {
+			// A suspended job cannot take another checkpoint, so its last one has to do.
 			held := e.Jobs.Live(p)
 			if from.Committed || held != nil && held.Phase == fsm.Suspended {
 				return nil
@@ -118,7 +128,7 @@ func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions 
 		if err != nil {
 			return err
 		}
-		if ref, err := e.Jobs.Checkpoint(limited, j.ID, false); err == nil { // the next round repeats a failed one
+		if ref, err := e.Jobs.Checkpoint(limited, j.ID, false); err == nil { // the loop retries a failure
 			_ = e.Jobs.AwaitCommit(limited, p, ref.Epoch)
 		}
 	}
@@ -128,6 +138,7 @@ func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions 
 	return blockedBy("the job %s has not committed the erasure's deletes within %v: see weir why %[1]s", p, jobWorkTimeout)
 }
 
+// hasRead reports whether, at a checkpoint, every unfinished source subtask had passed the given version of its table.
 func (e JobEraser) hasRead(m *checkpoint.Manifest, versions map[string]int64) bool {
 	for _, op := range m.Plan.Graph.Operators {
 		for _, d := range lineage.OfOperator(op, e.Datasets.Connectors()) {
@@ -154,6 +165,7 @@ func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoc
 	if err != nil {
 		return 0, err
 	}
+	// A .note object in the outbox stands for a batch that is queued for a sink.
 	queued := false
 	for info, err := range lake.List(ctx, outboxFolder(p), "") {
 		if err != nil {
@@ -163,6 +175,7 @@ func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoc
 	}
 	from, err := e.Jobs.Rewriter(p).AtRest(ctx)
 	if queued || errors.Is(err, jobmanager.ErrNotAtRest) {
+		// The job has to run to deliver its output.
 		e.Jobs.Continue(j.ID)
 		if _, err := e.awaitRunning(ctx, p); err != nil {
 			return 0, err
@@ -171,7 +184,8 @@ func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoc
 		if queued {
 			return 0, blockedBy(undelivered, p)
 		}
-		return 0, fmt.Errorf(undelivered, p) // a kill may have interrupted the commit, so it is worth another try
+		// This is not a blockedError, so it is retried: a crash may merely have interrupted the commit.
+		return 0, fmt.Errorf(undelivered, p)
 	}
 	if err != nil {
 		return 0, err
@@ -179,7 +193,8 @@ func (e JobEraser) Hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoc
 	return from.Manifest.Epoch, nil
 }
 
-// Resume continues a held job from a copy of its checkpoint that lacks the people.
+// Resume replaces the checkpoint of a held job with a copy that lacks the people, and continues the job. It returns the
+// number of keys that it dropped.
 func (e JobEraser) Resume(
 	ctx context.Context, p dataflow.Pipeline, l *erasure.Ledger, r *erasure.Record,
 ) (keys int64, err error) {
@@ -223,8 +238,8 @@ func (e JobEraser) Resume(
 	return h.state.Dropped, nil
 }
 
-// clearOutbox deletes the abandoned rows of a job at rest, also those of sinks that it no longer has. Only a mirror's
-// rows may still be needed then.
+// clearOutbox deletes the abandoned rows in the outbox of a held job, including those of sinks that the job no longer
+// has. All output is delivered at that point, so only the rows for a mirror sink may still be needed.
 func clearOutbox(ctx context.Context, lake deltalake.Store, p dataflow.Pipeline) error {
 	for info, err := range lake.List(ctx, outboxFolder(p), "") {
 		mirrored := path.Ext(info.Path) == ".rows" && path.Ext(path.Dir(info.Path)) != ".standby"
@@ -242,7 +257,8 @@ func hasOutboxRows(object string) bool {
 	return slices.Contains([]string{".json", ".rows", ".refused"}, path.Ext(object))
 }
 
-// skipCorrected removes the people's corrected records from a job, and reports what the cluster's log has of them.
+// skipCorrected makes a job skip the people's records that users had corrected by hand. It reports the job as unreached
+// if the Raft log, which cannot be edited, may mention the people.
 func (e JobEraser) skipCorrected(ctx context.Context, j *fsm.Job, m erasure.Matcher) ([]model.Unreached, error) {
 	var letters []string
 	logged := slices.ContainsFunc(j.Failures, func(f fsm.Failure) bool { return m.Mentions([]byte(f.Reason)) })
@@ -251,7 +267,8 @@ func (e JobEraser) skipCorrected(ctx context.Context, j *fsm.Job, m erasure.Matc
 		if erased {
 			letters = append(letters, o.Letter)
 		}
-		logged = logged || m.Mentions([]byte(o.Record)) || o.Letter != "" && o.Record == "" // blanked before a crash
+		// An empty record with a dead letter was blanked by an earlier try of this step, before a crash.
+		logged = logged || m.Mentions([]byte(o.Record)) || o.Letter != "" && o.Record == ""
 	}
 	if j.Replay != nil {
 		mentions := func(l dataflow.Letter) bool { return m.Mentions([]byte(l.Record)) }
@@ -269,7 +286,8 @@ func (e JobEraser) skipCorrected(ctx context.Context, j *fsm.Job, m erasure.Matc
 	return []model.Unreached{{Kind: "job", Name: string(j.Pipeline), Reason: reason}}, nil
 }
 
-// resumeIfReplaced reports whether the newest state step has replaced the job's checkpoint. If so, it lets the job continue.
+// resumeIfReplaced reports whether the newest state step has already replaced the job's checkpoint. If so, it lets the
+// job continue.
 func (e JobEraser) resumeIfReplaced(ctx context.Context, p dataflow.Pipeline, r *erasure.Record) (bool, error) {
 	lake, err := e.openLakeFolder(ctx, "")
 	if err == nil {

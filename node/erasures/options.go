@@ -21,7 +21,8 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// This file declares what an erasure needs from the other parts of a leader.
+// This file declares what the erasure Coordinator, which deletes the data of people from a project, needs from the
+// other parts of the leading job manager. The interfaces are narrow so that tests can run it without a cluster.
 
 // Jobs is what an erasure needs of the job manager.
 type Jobs interface {

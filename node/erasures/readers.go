@@ -11,12 +11,15 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 )
 
-// This file unblocks the deletion of a table's history. Each reader of a table leaves a note with the oldest version
-// that it needs. The note of a source that no longer exists would keep the erased rows for ever, so it is deleted, but
-// only if the source is known to be gone.
+// This file unblocks the deletion of a table's history during an erasure (a GDPR deletion). Each source that reads a
+// table leaves a note in it with the oldest version that it needs, and that version is retained. The note of a source
+// that no longer exists would retain the erased rows for ever, so it is deleted here.
+//
+// Invariant: a note is deleted only if its source is known to be gone from both the last job and the newest checkpoint
+// of one of this cluster's pipelines. In any doubt the note stays.
 
-// releaseRetiredReaders deletes the notes of those readers of a table that a rebuild, a merge or a change has taken out of
-// their jobs. Such a note never advances. It serves only savepoints and going back, which end at an erasure.
+// releaseRetiredReaders deletes the notes of the readers that a rebuild, a source merge or an upgrade has removed from
+// their jobs. Such a note never advances. It only serves restores of older versions, which an erasure rules out.
 func (e JobEraser) releaseRetiredReaders(ctx context.Context, store deltalake.Store, table string, readers []string) error {
 	for _, reader := range readers {
 		if !isRetired(reader, table, e.resumableOperators(ctx, reader)) {
@@ -29,8 +32,8 @@ func (e JobEraser) releaseRetiredReaders(ctx context.Context, store deltalake.St
 	return nil
 }
 
-// resumableOperators returns those of the last job and of the newest checkpoint, for each pipeline that a reader may
-// belong to. It returns nil if they are not known.
+// resumableOperators returns the operators of the last job and of the newest checkpoint, for each pipeline that a
+// reader may belong to. It returns nil if a checkpoint cannot be read.
 func (e JobEraser) resumableOperators(ctx context.Context, reader string) map[dataflow.Pipeline][]dataflow.Operator {
 	operators := map[dataflow.Pipeline][]dataflow.Operator{}
 	for _, j := range slices.Backward(e.Jobs.Jobs()) {
@@ -46,8 +49,9 @@ func (e JobEraser) resumableOperators(ctx context.Context, reader string) map[da
 	return operators
 }
 
-// isRetired reports whether a reader, which is PIPELINE.SOURCE or PIPELINE.SOURCE@GENERATION, is a former source of one
-// of some pipelines. SOURCE must be a known name, because gold.eu.in may be of another cluster's pipeline gold.eu.
+// isRetired reports whether a reader is a former source of one of the pipelines. A reader is named PIPELINE.SOURCE or
+// PIPELINE.SOURCE@GENERATION. SOURCE must be the table's name or a current operator's base name, because names are
+// ambiguous: gold.eu.in need not belong to the pipeline gold, but may belong to gold.eu in another cluster.
 func isRetired(reader, table string, operators map[dataflow.Pipeline][]dataflow.Operator) bool {
 	stem := optimize.BaseName(reader)
 	known := false

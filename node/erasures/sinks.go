@@ -26,16 +26,20 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// This file deletes the people's rows from a keyed sink outside the lake. It finds their keys in the job's state or in
-// the erasure's values, and runs a short job that sends a delete for each key. Plain keys and values are stored only in
-// a scratch folder of the lake, which is deleted afterwards.
+// This file deletes the rows of erased people from a keyed sink outside the lake, such as a database table. It finds
+// their keys in the job's state or in the values of the erasure request. It then runs a short bounded job with the same
+// sink, which sends a delete for each key. The original job is suspended meanwhile.
+//
+// The keys and values are personal data themselves. They are stored in plain text only in a scratch folder of the lake,
+// which is deleted once all sinks have their deletes, and never in a pack or in the Raft log.
 
 // erasureScratch returns the folder of the lake in which an erasure keeps plain values until sinks have deleted them.
 func erasureScratch(id int64) string { return fmt.Sprintf("%swork/%d/", erasure.Dir, id) }
 
 const stagedValues = "values.json"
 
-// stageValues stores the values of an erasure for the outputs that have NeedsValues.
+// stageValues stores the values of an erasure in its scratch folder, for the outputs that have NeedsValues. The ledger
+// itself has only their hashes.
 func (e JobEraser) stageValues(ctx context.Context, id int64, values map[string][]string) error {
 	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
@@ -51,7 +55,7 @@ func (e JobEraser) stageValues(ctx context.Context, id int64, values map[string]
 	return err
 }
 
-// unstageValues deletes them, unless a sink has yet to get its deletes.
+// unstageValues deletes the scratch folder of an erasure, unless a sink has yet to get its deletes.
 func unstageValues(ctx context.Context, lake deltalake.Store, r *erasure.Record) error {
 	if slices.ContainsFunc(r.Steps, func(s model.ErasureStep) bool { return s.Action == model.EraseSink && s.Done.IsZero() }) {
 		return nil
@@ -100,8 +104,8 @@ func (e JobEraser) DeleteFromSink(
 	return deleted, nil
 }
 
-// keysInState returns the people's keys in an operator. It stores them, because a job whose sink is down resumes
-// without them.
+// keysInState returns the people's keys in the state of an operator, together with those that earlier tries found. It
+// stores the keys, because if the sink is down, the job resumes with erased state and a later try could not find them.
 func (e JobEraser) keysInState(ctx context.Context, id int64, h heldJob, operator string) ([]string, error) {
 	lake, err := e.openLakeFolder(ctx, "")
 	if err != nil {
@@ -157,6 +161,7 @@ func (e JobEraser) stagedKeys(ctx context.Context, id int64, o identity.Output) 
 	for _, c := range o.Columns {
 		for _, value := range values[c.Identity] {
 			v := column.NewVector(key.Type)
+			// A value that does not survive the conversion to the key's type unchanged cannot be a key of this sink.
 			if strings.EqualFold(c.Column, key.Name) && v.AppendScalar(column.TextOf(value)) &&
 				column.ScalarAt(v, 0).Text() == value {
 				keys = append(keys, string(v.AppendSortKey(nil, 0, column.Order{})))
@@ -166,7 +171,7 @@ func (e JobEraser) stagedKeys(ctx context.Context, id int64, o identity.Output) 
 	return keys, nil
 }
 
-// rowsOfKeys returns rows of a sink that have nothing but their keys.
+// rowsOfKeys returns one row of a sink for each key, with NULL in all other columns.
 func rowsOfKeys(sink *plan.Node, keys []string) (*column.Batch, error) {
 	b := column.NewBatch(sqljob.DeletesSchema(sink))
 	columns, err := sink.Indexes(sink.Inputs[0].Key)
@@ -184,10 +189,11 @@ func rowsOfKeys(sink *plan.Node, keys []string) (*column.Batch, error) {
 	return b, err
 }
 
-// sendDeletes runs a job that reads the keys from a temporary table, so that no pack has them.
+// sendDeletes runs a job that sends the deletes to a sink, and waits for it. The job reads the keys from a temporary
+// table, so that they do not end up in its pack.
 func (e JobEraser) sendDeletes(ctx context.Context, owner *fsm.Job, id int64, sink *plan.Node, keys []string) (err error) {
 	name := dataflow.Pipeline(fmt.Sprintf("%s-erasure-%d", owner.Pipeline, id))
-	if err := e.removeDeleteJob(ctx, name); err != nil { // that of a former leader
+	if err := e.removeDeleteJob(ctx, name); err != nil { // a former leader may have left one
 		return err
 	}
 	folder := fmt.Sprintf("%skeys-%d", erasureScratch(id), clock.Wall().Now().UnixNano())
@@ -224,7 +230,7 @@ func (e JobEraser) sendDeletes(ctx context.Context, owner *fsm.Job, id int64, si
 	return err
 }
 
-// removeDeleteJob ends the job of sendDeletes, and deletes its checkpoints and its outbox.
+// removeDeleteJob cancels the job of sendDeletes, and deletes its checkpoints and its outbox.
 func (e JobEraser) removeDeleteJob(ctx context.Context, name dataflow.Pipeline) error {
 	j := e.Jobs.Last(name)
 	if j == nil {

@@ -21,18 +21,21 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file keeps erased people from coming back through a source. Weir cannot delete records from a topic or from
-// input files. So an erasure notes where each such input ends now, which is called its cut, and sources drop the
-// people's records before that position. A source that cannot do so is reported.
+// This file keeps the people of an erasure (a GDPR deletion) from coming back through a source. Weir cannot delete
+// records from a topic or from input files, and a backlog or a rebuild would read them again. So the erasure records
+// the current end position of each such input (an erasure.Cut). Sources drop the people's records before that position,
+// and pass later ones. A source that cannot filter in this way is reported as unreached.
 
 var errCannotFilter = errors.New("only kafka and files sources can drop erased records")
 
-// A erasureFilterer is the driver of a source that drops the records of erased people.
+// An erasureFilterer is a source driver that can drop the records of erased people. Cut returns its input's end
+// position.
 type erasureFilterer interface {
 	Cut(context.Context, spi.Env) (erasure.Cut, error)
 }
 
-// endPositionOf returns where a topic or a folder ends now. j reads it, or writes the topic.
+// endPositionOf returns the current end position of a topic or a folder. The job j reads the dataset, or writes it if
+// it is a topic, and provides the connection.
 func (e JobEraser) endPositionOf(ctx context.Context, j *fsm.Job, dataset api.Dataset) (erasure.Cut, error) {
 	connectors := e.Datasets.Connectors()
 	reaches := func(d api.Dataset) bool {
@@ -59,7 +62,7 @@ func (e JobEraser) endPositionOf(ctx context.Context, j *fsm.Job, dataset api.Da
 	return erasure.Cut{}, fmt.Errorf("%s in the job %s: %w", dataset, j.Pipeline, errCannotFilter)
 }
 
-// sourceOfTopic returns a source that reaches a topic as another source or a sink reaches its own.
+// sourceOfTopic returns a Kafka source for a topic that has only the connection options of another source or sink.
 func sourceOfTopic(other dataflow.Connector, topic string) dataflow.Connector {
 	options := maps.Clone(other.Options)
 	maps.DeleteFunc(options, func(name, _ string) bool {
@@ -99,6 +102,7 @@ func (e JobEraser) unfilteredSources(
 	return all
 }
 
+// whyUnfiltered returns why a scan cannot recognize the people's records by an identity column, or "" if it can.
 func (e JobEraser) whyUnfiltered(scan plan.Scan, identity string) string {
 	_, canFilter := e.Datasets.Connectors().Source(scan.Source.Name).Driver.(erasureFilterer)
 	if !canFilter {

@@ -24,18 +24,21 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// This file carries out the steps of one erasure, in the order in which erase.Driver calls for them. A step is retried
-// after an error that may pass. A blockedError ends it until a user acts. The history of a table is deleted only after
-// the live jobs that read the table have committed its deletes.
+// This file carries out the steps of one erasure, which deletes the data of some people from a project. erase.Driver
+// decides their order and stores the progress. Each step is idempotent, and is retried after a transient error. A
+// blockedError is not retried, and stops the step until a user acts.
+//
+// Invariant: the history of a table is deleted only after all live jobs that read the table have committed its deletes.
+// Otherwise they could never retract the people's rows from their own outputs.
 
 const (
-	stepTries     = 12               // over 17 s
-	holdTries     = 4                // each restarts the job
-	taskTimeout   = time.Hour        // for the tasks that write a table
-	readerTimeout = 20 * time.Second // for readers to note what they have read
+	stepTries     = 12               // about 17 s with the backoff of pollUntil
+	holdTries     = 4                // few, because each try restarts the job
+	taskTimeout   = time.Hour        // for the DAG tasks that write a table
+	readerTimeout = 20 * time.Second // for the readers of a table to record their progress in it
 )
 
-// erasureSteps is the erase.Cluster of one erasure.
+// erasureSteps implements erase.Cluster for one erasure.
 type erasureSteps struct {
 	erasureFacts
 	lake   deltalake.Store
@@ -60,7 +63,7 @@ func (x erasureSteps) Do(ctx context.Context, s *api.ErasureStep) error {
 	return retryStep(ctx, stepTries, func() error { return x.doOnce(ctx, s) })
 }
 
-// retryStep repeats a call after errors that may pass, such as a declined checkpoint.
+// retryStep calls a function up to tries times, until it succeeds or returns a blockedError.
 func retryStep(ctx context.Context, tries int, call func() error) error {
 	return pollUntil(ctx, func(time.Duration) (bool, error) {
 		err := call()
@@ -72,15 +75,16 @@ func retryStep(ctx context.Context, tries int, call func() error) error {
 	})
 }
 
-// recordAsTraced returns the record with only the columns that the plan of a job was made with. On a cycle, more would drop
-// keys whose rows stay in its views.
+// recordAsTraced returns the record with only the identity columns that were known when a job's step was planned. If
+// the job is on a cycle of the lineage, further columns would drop keys whose rows stay in its views.
 func (x erasureSteps) recordAsTraced(p dataflow.Pipeline) *erasure.Record {
 	r := *x.record
 	r.Columns = newestStateStep(x.record, p).Known
 	return &r
 }
 
-// checkNoOtherWriter refuses to edit a view behind the back of a job that has taken it up since the plan was made.
+// checkNoOtherWriter refuses to edit a view that another job has started to write since the plan was made. That job's
+// state would no longer match the view.
 func (x erasureSteps) checkNoOtherWriter(s *api.ErasureStep) error {
 	isView := func(op *dataflow.Operator) bool { return op.Connector.Kind == view.Kind }
 	for _, j := range x.Jobs.Jobs() {
@@ -92,6 +96,7 @@ func (x erasureSteps) checkNoOtherWriter(s *api.ErasureStep) error {
 	return nil
 }
 
+// doOnce makes one try of a step. The steps that hold and resume a job have methods of their own.
 func (x erasureSteps) doOnce(ctx context.Context, s *api.ErasureStep) (err error) {
 	jobs, p := JobEraser{x.Options}, dataflow.Pipeline(s.Job)
 	switch s.Action {
@@ -109,7 +114,7 @@ func (x erasureSteps) doOnce(ctx context.Context, s *api.ErasureStep) (err error
 		return err
 	case model.EraseCheckpoints:
 		if x.isFinished(s.Job) && newestStateStep(x.record, p).Epoch == 0 {
-			return nil // the plan has reported them
+			return nil // the plan has already reported this job's checkpoints as unreached
 		}
 		left, err := jobs.Purge(ctx, p, x.record)
 		x.record.Report(left...)
@@ -128,6 +133,7 @@ func (x erasureSteps) doOnce(ctx context.Context, s *api.ErasureStep) (err error
 	}
 }
 
+// recordSourceCut records the end position of an input, before which sources drop the people's records.
 func (x erasureSteps) recordSourceCut(ctx context.Context, s *api.ErasureStep) error {
 	j := x.Jobs.Last(dataflow.Pipeline(s.Job))
 	if j == nil {
@@ -149,7 +155,8 @@ func (x erasureSteps) recordSourceCut(ctx context.Context, s *api.ErasureStep) e
 	return nil
 }
 
-// awaitTasks waits for the tries that are writing a table, because they may have read the people.
+// awaitTasks waits for the running DAG tasks that write a table, because they may have read the people's rows. It does
+// not wait for tasks that start later.
 func (x erasureSteps) awaitTasks(ctx context.Context, table string) error {
 	p, err := x.Projects.Get(ctx, x.record.Project)
 	if err != nil {
@@ -176,8 +183,8 @@ func (x erasureSteps) awaitTasks(ctx context.Context, table string) error {
 	})
 }
 
-// rebuild computes all such views of a job again, so that they share nodes as before. It waits until the old nodes have
-// left the job's plan.
+// rebuild recomputes the views of a job from which the people cannot be deleted directly. It rebuilds them together, so
+// that they share operators as before, and waits until the old operators and their state have left the job.
 func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 	p := dataflow.Pipeline(s.Job)
 	at := 0
@@ -185,26 +192,29 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 		at++
 	}
 	views, later := erase.RebuildAt(x.record.Steps, at)
+	// The rebuild of an earlier step has included this view.
 	if views == nil {
 		return nil
 	}
 	check := x.CheckRebuild
 	j := x.Jobs.Last(p)
-	if j != nil && j.Phase == fsm.Failed { // as it may when its input is replaced
+	if j != nil && j.Phase == fsm.Failed { // a job may fail when its input is replaced
 		check = x.checkReplacement
 	}
 	_, staged := queries.Rebuilding(x.Jobs.Live(p))
+	// A rebuild that is already under way is not checked again.
 	if staged == nil {
 		if err := check(ctx, s.Job, views, later); err != nil {
 			return fmt.Errorf("it cannot be rebuilt: %w", err)
 		}
 	}
+	// The id is the same for each try, so a repeated step does not start a second rebuild.
 	id := fmt.Sprintf("erasure-%d-%d", x.record.ID, at)
 	started, err := x.Rebuilds.Rebuild(ctx, s.Job, api.RebuildRequest{ID: id, Tables: views})
 	if err != nil {
 		return err
 	}
-	restarts := math.MaxInt // the fewest that the job has had meanwhile
+	restarts := math.MaxInt // the lowest restart count seen while waiting
 	return pollUntil(ctx, func(time.Duration) (bool, error) {
 		j := x.Jobs.Last(p)
 		if j != nil {
@@ -221,13 +231,17 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 		case j.Restarts >= restarts+stepTries:
 			return false, blockedBy("its job keeps failing: weir why %s names the cause", s.Job)
 		case j.Phase == fsm.Running && !started.Ends:
-			_, _ = x.Jobs.Checkpoint(ctx, j.ID, false) // if it fails, another follows
+			// The rebuild advances at checkpoints, so this speeds it up. If the checkpoint fails, the next poll
+			// triggers another.
+			_, _ = x.Jobs.Checkpoint(ctx, j.ID, false)
 		}
 		return false, nil
 	})
 }
 
+// deleteHistory deletes the versions of a table that still contain the people's rows.
 func (x erasureSteps) deleteHistory(ctx context.Context, s *api.ErasureStep) error {
+	// Seal sets the version before which the history is deleted. It leaves 0 if the table does not exist.
 	if s.Version == 0 {
 		if err := x.Seal(ctx, x.ledger, x.record, s); err != nil || s.Version == 0 {
 			return err
@@ -250,10 +264,13 @@ func (x erasureSteps) deleteHistory(ctx context.Context, s *api.ErasureStep) err
 		return err
 	}
 	orphansBefore := x.orphanCutoff(ctx, s.Dataset)
+	// Orphans are data files that no version refers to.
 	switch s.Way {
 	case model.SparingOrphans:
+		// Other writers share the table, and may still commit their files.
 		orphansBefore = time.Time{}
 	case model.InTrash:
+		// The table was dropped, so its readers are not waited for.
 		if err := deleteBelow(ctx, store, driver.ReadersDir); err != nil {
 			return err
 		}
@@ -271,10 +288,10 @@ func (x erasureSteps) deleteHistory(ctx context.Context, s *api.ErasureStep) err
 	})
 }
 
-// announceCommits tells the readers of a table of the erasure's commits. Without that, or after an error, they find them by
-// a poll, which in an object store takes up to a minute.
+// announceCommits notifies the readers of a table of the erasure's commits. It is only an optimization, so it ignores
+// errors: the readers also find the commits by polling, which takes up to a minute in an object store.
 func (x erasureSteps) announceCommits(ctx context.Context, table string) {
-	root, _ := x.Datasets.Lake() // the ledger was read from it
+	root, _ := x.Datasets.Lake() // this succeeded when the ledger was read
 	store, err := x.Tables(ctx, table)
 	if err != nil {
 		return
@@ -288,15 +305,16 @@ func (x erasureSteps) announceCommits(ctx context.Context, table string) {
 	}
 }
 
-// orphanCutoff returns a time before which the jobs that write a table have committed or abandoned all their files.
-// The later it is, the more of what killed attempts have left is deleted.
+// orphanCutoff returns a time such that the jobs that write a table have committed or abandoned all older files. A
+// later time deletes more of the files that killed attempts have left. It falls back to the start of the erasure.
 func (x erasureSteps) orphanCutoff(ctx context.Context, table string) time.Time {
 	var suspendedAt []time.Time
 	for _, j := range x.Jobs.Jobs() {
 		if x.Datasets.WritersOf(&j.Plan.Graph, table) == nil {
 			continue
 		}
-		proof, err := x.lake.Stat(ctx, erasedStatePath(x.record, j.Pipeline)) // it is written while the job is held
+		// The marker was written while the job was suspended with all its output committed.
+		proof, err := x.lake.Stat(ctx, erasedStatePath(x.record, j.Pipeline))
 		if err != nil {
 			return x.record.Began
 		}
@@ -308,6 +326,7 @@ func (x erasureSteps) orphanCutoff(ctx context.Context, table string) time.Time 
 	return slices.MinFunc(suspendedAt, time.Time.Compare)
 }
 
+// CatchUp waits until a job has read and committed the erasure's deletes in its input tables.
 func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
 	if x.isFinished(s.Job) {
 		return nil
@@ -322,9 +341,11 @@ func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
 	return JobEraser{x.Options}.awaitRead(ctx, dataflow.Pipeline(s.Job), versions)
 }
 
+// Hold suspends a job for its state step. It fails if the job is rebuilding or has changed since the plan was made.
 func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
 	p := dataflow.Pipeline(s.Job)
-	planning := x.Rebuilds.Lock(p) // an upgrade that has passed CheckFree ends first
+	// The lock waits for an upgrade that had passed CheckFree before the erasure claimed the job.
+	planning := x.Rebuilds.Lock(p)
 	planning.Lock()
 	defer planning.Unlock()
 	tables, views := queries.Rebuilding(x.Jobs.Live(p))
@@ -347,6 +368,7 @@ func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
 	})
 }
 
+// Resume removes the people from the state of a held job, and lets the job continue.
 func (x erasureSteps) Resume(ctx context.Context, s *api.ErasureStep) (err error) {
 	p := dataflow.Pipeline(s.Job)
 	if !x.isFinished(s.Job) {

@@ -15,9 +15,11 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file removes mentions of the erased people from free text: the history of queries, the logs of jobs, and the
-// files of dead letters.
+// This file is the step of an erasure (a GDPR deletion) that removes mentions of the erased people from free text: the
+// query history, the logs of jobs, and dead-letter files. Such text has no identity column, so it is searched for the
+// people's values. Each place that cannot be rewritten is reported in the erasure's record as unreached.
 
+// purgeTexts purges the text that a step names, and returns the number of entries that matched.
 func (x erasureSteps) purgeTexts(ctx context.Context, s *api.ErasureStep) (int64, error) {
 	switch s.Dataset {
 	case erase.QueryHistory:
@@ -30,7 +32,8 @@ func (x erasureSteps) purgeTexts(ctx context.Context, s *api.ErasureStep) (int64
 	}
 }
 
-// purgeLogs purges those of the erasure's jobs, of replays, and of jobs that the cluster has forgotten.
+// purgeLogs purges the logs of the erasure's jobs, of dead-letter replays, and of jobs that the cluster has forgotten.
+// It leaves the logs of all other jobs alone.
 func (x erasureSteps) purgeLogs(ctx context.Context) (int64, error) {
 	others := map[string]bool{}
 	for _, j := range x.Jobs.Jobs() {
@@ -39,7 +42,8 @@ func (x erasureSteps) purgeLogs(ctx context.Context) (int64, error) {
 			others[joblog.Folder(j.ID, j.Submitted)] = true
 			continue
 		}
-		_, warnings, err := x.JobLog(ctx, j, joblog.Query{Tail: 1}) // which makes the nodes store their lines
+		// Reading the log makes the nodes flush their buffered lines, so that the purge sees them.
+		_, warnings, err := x.JobLog(ctx, j, joblog.Query{Tail: 1})
 		if err != nil {
 			return 0, err
 		}
@@ -55,7 +59,7 @@ type lineDropper interface {
 	DropLines(_ context.Context, _ spi.Env, drop func(line []byte) bool) (count int64, left []string, _ error)
 }
 
-// purgeDeadLetterFiles rewrites the files of a dead-letter queue, as far as the job manager sees them.
+// purgeDeadLetterFiles rewrites those files of a dead-letter queue that the job manager can reach.
 func (x erasureSteps) purgeDeadLetterFiles(ctx context.Context, s *api.ErasureStep) (int64, error) {
 	report := func(reasons ...string) {
 		for _, reason := range reasons {

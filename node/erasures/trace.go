@@ -22,8 +22,12 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file follows the columns that identify a person through the plan of a job, to find the states and the outputs
-// that have the person's data. A Go job has no plan, so its state is reported as not reached.
+// This file traces personal data through a job for an erasure (a GDPR deletion). Starting from the input columns that
+// identify a person, it follows the job's plan to find the operator states and the outputs that hold the person's data.
+// The result is an identity.Reach. The file also builds the statetable.Eraser that removes the keys from those states.
+//
+// Whatever cannot be traced is reported as unreached, and never assumed to be clean. A Go job has no plan to follow, so
+// if it touches personal data, all of its state is reported.
 
 // trace is identity.Trace for the last job of a pipeline.
 func (e JobEraser) trace(
@@ -56,6 +60,7 @@ func (e JobEraser) traceJob(
 		},
 	}, known, changed)
 	reach.Unreached = append(reach.Unreached, e.unfilteredSources(j.Pipeline, p, ends, known)...)
+	// Only the sources of tables, topics and files are covered. Any other source may have records in its own state.
 	for _, op := range j.Graph.Operators {
 		unfiltered := func(c model.IdentityColumn) bool {
 			d := lineage.Parse(c.Dataset)
@@ -73,7 +78,7 @@ func (e JobEraser) traceJob(
 	return reach, nil
 }
 
-// planOf returns nil for a Go job.
+// planOf returns the logical plan of a flow or an SQL job, or nil for a Go job.
 func (e JobEraser) planOf(ctx context.Context, j *fsm.Job) (*plan.Plan, error) {
 	if j.PackHash == "" {
 		return nil, nil
@@ -89,7 +94,7 @@ func (e JobEraser) planOf(ctx context.Context, j *fsm.Job) (*plan.Plan, error) {
 	return d.Plan(d.Parameters(j.Params))
 }
 
-// traceGoJob is for a Go job, of which only the declared columns of its outputs are known.
+// traceGoJob traces a Go job, of which only the declared identity columns of its datasets are known.
 func (e JobEraser) traceGoJob(j *fsm.Job, known []model.IdentityColumn, changed []string) (reach identity.Reach) {
 	personal := false
 	for _, op := range j.Graph.Operators {
@@ -117,13 +122,14 @@ func (e JobEraser) traceGoJob(j *fsm.Job, known []model.IdentityColumn, changed 
 	return reach
 }
 
-// A heldJob is a job that an erasure holds.
+// A heldJob is a job that an erasure has suspended, with the eraser for its checkpoint.
 type heldJob struct {
 	job   *fsm.Job
 	reach identity.Reach
 	state *statetable.Eraser
 }
 
+// openHeldJob traces a suspended job and opens the checkpoint from which it would resume.
 func (e JobEraser) openHeldJob(
 	ctx context.Context, p dataflow.Pipeline, l *erasure.Ledger, r *erasure.Record,
 ) (h heldJob, err error) {
@@ -141,6 +147,7 @@ func (e JobEraser) openHeldJob(
 	return h, err
 }
 
+// stateEraser returns an Eraser that copies a checkpoint without the people of the given erasures.
 func (e JobEraser) stateEraser(
 	from *checkpoint.Source, reach identity.Reach, l *erasure.Ledger, records ...*erasure.Record,
 ) (*statetable.Eraser, error) {
