@@ -14,6 +14,16 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
+// This file records the progress of applies, which are runs of weir apply that deploy a project. The client carries out
+// the steps, and reports its plan and their states. The leader stores the newest report of each apply in the checkpoint
+// store, and derives the deployment history from these reports and the project's records.
+//
+// Invariants:
+//
+//   - Reports are only displayed. No decision depends on them.
+//   - Only the token that began an apply may report on it, and a final report is never overwritten.
+//   - The errors of steps may quote rows, so they are kept only in memory.
+
 const (
 	reportVersion = 1
 	// maxReportBytes and keptRevisions bound what the plans of a project take in the store.
@@ -28,14 +38,14 @@ func reportKey(project string, revision int64) string {
 	return fmt.Sprintf("%s%020d.json", reportFolder(project), revision)
 }
 
-// Deployments keeps the plans and the progress that applies report. They are only shown: no decision depends on them.
+// Deployments keeps the plans and the progress that applies report.
 type Deployments struct {
 	records *Store
 	writeMu sync.Mutex // held while a report is checked and stored
 	written atomic.Int64
 
-	summaries sync.Map // of tally by key
-	// stepErrors has the errors of the steps, as a []string by key. They may quote rows, so they are not stored.
+	summaries sync.Map // of reportSummary, by report key
+	// stepErrors holds the errors of a report's steps as a []string, by report key.
 	stepErrors sync.Map
 }
 
@@ -46,7 +56,7 @@ type storedReport struct {
 	Report  api.DeploymentReport `json:"report"`
 }
 
-// encode leaves out the details of the datasets if the report is too large with them.
+// encode returns the report as JSON. It omits the details of the datasets if the report is too large with them.
 func (r storedReport) encode() ([]byte, error) {
 	text, err := json.Marshal(r)
 	if err != nil || len(text) <= maxReportBytes {
@@ -65,7 +75,7 @@ func (r storedReport) encode() ([]byte, error) {
 	return text, err
 }
 
-// A reportSummary is what a list needs of a report.
+// A reportSummary holds what List needs of a report.
 type reportSummary struct {
 	steps, done, failed int
 	final               bool
@@ -91,6 +101,7 @@ func (d *Deployments) Written() int64 { return d.written.Load() }
 // ForgetErrors drops the errors of all steps.
 func (d *Deployments) ForgetErrors() { d.stepErrors.Clear() }
 
+// read returns a stored report, or the zero report if there is none.
 func (d *Deployments) read(ctx context.Context, key string) (r storedReport, err error) {
 	var text []byte
 	err = objstore.Backoff{}.Do(ctx, func() (err error) {
@@ -116,12 +127,13 @@ func (d *Deployments) summaryOf(ctx context.Context, key string) (reportSummary,
 		if err != nil {
 			return reportSummary{}, err
 		}
-		t, _ = d.summaries.LoadOrStore(key, r.summary()) // a report may have come meanwhile
+		t, _ = d.summaries.LoadOrStore(key, r.summary()) // Report may have stored a newer one meanwhile
 	}
 	return t.(reportSummary), nil
 }
 
-// prune deletes the reports up to a revision. It lists them, because an earlier release deletes only their records.
+// prune deletes a project's reports up to the revision last. It lists the folder, because older releases delete project
+// records without their reports.
 func (d *Deployments) prune(ctx context.Context, project string, last int64) error {
 	if last < 1 {
 		return nil
@@ -152,7 +164,7 @@ func errNoDeployment(project string, revision int64) error {
 		"weir status --history lists the revisions", project, revision)
 }
 
-// checkReporter refuses all but the token that has begun an apply with a revision.
+// checkReporter returns an error unless a revision began an apply, and the token by wrote it.
 func (d *Deployments) checkReporter(ctx context.Context, project string, revision int64, by string) error {
 	if !plainName.MatchString(project) {
 		return errNoProject(project)
@@ -182,6 +194,7 @@ func (d *Deployments) Report(
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
 	key, opts := reportKey(project, revision), d.records.opts
+	// A request that timed out may arrive after the final report, and is then ignored.
 	if before, err := d.summaryOf(ctx, key); err != nil || before.final { // a request that timed out may arrive late
 		return err
 	}
@@ -210,15 +223,15 @@ func (d *Deployments) Report(
 
 // List returns the applies of a project without their reports, newest first.
 //
-// An apply writes one or more records with the state Applying, and then one with its result. Any further record with
-// a result is that of a rebuild.
+// An apply writes one or more records with the state Applying, and then one with its result. Any further record with a
+// result comes from a rebuild.
 func (d *Deployments) List(ctx context.Context, project string) ([]api.Deployment, error) {
 	history, err := d.records.History(ctx, project)
 	if err != nil {
 		return nil, err
 	}
 	all := []api.Deployment{}
-	var open *api.Deployment // the last of all, while it has no result
+	var open *api.Deployment // the last element of all, while it has no result
 	for _, r := range slices.Backward(history) {
 		if r.State != api.Applying {
 			if open != nil {
@@ -232,6 +245,8 @@ func (d *Deployments) List(ctx context.Context, project string) ([]api.Deploymen
 			return nil, err
 		}
 		if open != nil {
+			// A further record of the same apply has no report of its own. Any other record starts a new apply, so the
+			// open one has ended without a result.
 			if f := open.First; t.steps == 0 && f.Files == r.Files && f.Commit == r.Commit && f.User == r.User {
 				open.Last = r
 				continue
@@ -241,7 +256,7 @@ func (d *Deployments) List(ctx context.Context, project string) ([]api.Deploymen
 		all = append(all, api.Deployment{First: r, Last: r, State: r.State, Steps: t.steps, Done: t.done, Failed: t.failed})
 		open = &all[len(all)-1]
 		if t.final || t.steps > 0 && d.records.opts.Clock.Now().Sub(t.at) > reportTimeout {
-			open.State = api.Interrupted // unless a result follows
+			open.State = api.Interrupted // a later record with a result overrides this
 		}
 	}
 	slices.Reverse(all)

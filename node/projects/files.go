@@ -14,14 +14,22 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// filesGrace is how long files stay without a record. An apply stores them just before its first record.
+// This file stores the source files of each apply (deployment) of a project in the checkpoint store, so that a user can
+// get them back or apply them again. The files of one apply are one JSON object that is named by its SHA-256, and a
+// read verifies that hash.
+//
+// Invariant: an object is deleted only if no retained record of the project refers to it and it is older than
+// filesGrace.
+
+// filesGrace is how long unreferenced files are kept. An apply stores its files just before its first record.
 const filesGrace = time.Hour
 
 func filesKey(project, hash string) string { return "project-files/" + project + "/" + hash }
 
 func hashOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 
-// PutFiles stores the files of an apply under their hash, and deletes those whose records are gone.
+// PutFiles stores the files of an apply and returns their hash. It also deletes files that no record refers to any
+// more.
 func (s *Store) PutFiles(ctx context.Context, project string, files api.ProjectFiles) (hash string, err error) {
 	if !plainName.MatchString(project) {
 		return "", api.Errorf(api.InvalidRequest, "%.80q cannot name a project", project)
@@ -44,11 +52,13 @@ func (s *Store) PutFiles(ctx context.Context, project string, files api.ProjectF
 		s.opts.Log.Warn("old files of a project stay until the next apply", "project", project, "err", err)
 	}
 	hash = hashOf(text)
+	// Existing files are written again, which restarts their grace period.
 	return hash, objstore.Backoff{}.Do(ctx, func() error { // also if they exist, which renews their grace
 		return objstore.PutBytes(ctx, s.opts.Objects, filesKey(project, hash), text)
 	})
 }
 
+// sweepFiles deletes the unreferenced files of a project whose grace period is over.
 func (s *Store) sweepFiles(ctx context.Context, project string) error {
 	current, err := s.cached(ctx)
 	if err != nil || current.byName[project] == nil || current.byName[project].Revision <= keptRevisions {

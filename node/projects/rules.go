@@ -11,10 +11,17 @@ import (
 	"github.com/weirstream/weir/api"
 )
 
+// This file decides whether a record of a project may be stored. validate checks the record by itself, and checkNext
+// checks it against the cluster's other records. Together they keep these invariants:
+//
+//   - A topic, table, job or DAG belongs to at most one project.
+//   - A cluster runs only one environment of a project at a time.
+//   - A record is based on the project's newest revision, so that concurrent applies do not overwrite each other.
+
 // plainName matches the names of projects and environments.
 var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 
-// validate refuses a record that is wrong whatever the cluster has.
+// validate refuses a record that is malformed, regardless of the cluster's state.
 func validate(p *api.Project) error {
 	invalid := func(format string, args ...any) error { return api.Errorf(api.InvalidRequest, format, args...) }
 	for _, name := range []string{p.Name, p.Environment} {
@@ -46,7 +53,7 @@ func validate(p *api.Project) error {
 	return nil
 }
 
-// A claim is something that only one project can own.
+// A claim identifies a resource that only one project can own.
 type claim struct {
 	kind api.ResourceKind
 	name string
@@ -54,7 +61,7 @@ type claim struct {
 
 func claimOf(kind api.ResourceKind, name string) claim {
 	if kind == api.TableResource {
-		name = strings.TrimPrefix(strings.ToLower(name), "default.") // as the catalog compares them
+		name = strings.TrimPrefix(strings.ToLower(name), "default.") // normalized as the catalog does
 	}
 	return claim{kind, name}
 }
@@ -75,9 +82,11 @@ func claims(p *api.Project) iter.Seq[claim] {
 	}
 }
 
-// checkNext returns why p cannot be the next record of its project, or nil.
+// checkNext returns an error unless p can be the next record of its project. p.Revision is the revision that p is based
+// on.
 func (r *records) checkNext(p *api.Project) error {
 	old := cmp.Or(r.byName[p.Name], &api.Project{})
+	// A project without resources looks absent to clients, so it may start again from revision 0, in any environment.
 	isEmpty := len(old.Resources) == 0
 	switch {
 	case !isEmpty && old.Environment != p.Environment:

@@ -15,8 +15,11 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file has the requests about projects that involve more than the Store: they check the caller's grants on
-// secrets, the versions of the nodes and running erasures, or they suspend jobs while an apply changes their inputs.
+// This file defines the Service, which handles the requests that change a project (a set of jobs, DAGs, tables and
+// topics that is deployed together). It adds the checks that the Store cannot make. A record is stored only if the
+// caller may use its secrets, all nodes support its features, and no erasure of the project is active.
+//
+// The Service also suspends the jobs that cannot follow a change of their input tables, before that change is made.
 
 // Jobs is what a Service needs of the job manager.
 type Jobs interface {
@@ -51,8 +54,8 @@ type Service struct{ opts ServiceOptions }
 // NewService returns a Service.
 func NewService(o ServiceOptions) *Service { return &Service{o} }
 
-// SettingsWith returns the cluster's settings with the connections that a request brings, if its caller may use those.
-// Secrets remain references.
+// SettingsWith returns the cluster's settings merged with the connections in a request, if the caller may use those.
+// Secrets stay unresolved.
 func (s *Service) SettingsWith(ctx context.Context, given map[string]string) (map[string]string, error) {
 	if err := s.opts.Access.MayRefer(ctx, given); err != nil {
 		return nil, err
@@ -61,12 +64,13 @@ func (s *Service) SettingsWith(ctx context.Context, given map[string]string) (ma
 	return control.MergeSettings(s.opts.Cluster, own), err
 }
 
-// SettleConnections leaves in a submission the connections that its job keeps. If its request gives none, they are
-// those of the pipeline's last job.
+// SettleConnections sets the job's own connections in a submission. If the request gives none, the job inherits those
+// of the pipeline's last job.
 func (s *Service) SettleConnections(
 	ctx context.Context, sub *jobmanager.Submission, given map[string]string,
 ) (err error) {
 	if given == nil {
+		// Job also matches job ids, so the pipeline of the result is compared.
 		if last, err := s.opts.Jobs.Job(string(sub.Pipeline)); err == nil && last.Pipeline == sub.Pipeline {
 			sub.Settings = last.Settings
 		}
@@ -96,7 +100,7 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 	return stored, err
 }
 
-// CheckDeclaresGrants refuses the grants of a project while an older node, which could not read them, is left.
+// CheckDeclaresGrants refuses a project with grants while the cluster has a node that is too old to enforce them.
 func (s *Service) CheckDeclaresGrants(ctx context.Context) error {
 	return s.opts.Versions.Require(ctx, control.ProjectGrants, "enforce the grants of a project")
 }
@@ -109,7 +113,8 @@ func (s *Service) PutProjectFiles(ctx context.Context, project string, files api
 	return s.opts.Settings.Store.PutFiles(ctx, project, files)
 }
 
-// ProjectFiles returns stored files. With signed, one of the cluster's signers must have signed them, if it has any.
+// ProjectFiles returns the stored files of an apply. If signed is set and the cluster has signers, one of them must
+// have signed the files. The client sets it when it is about to sign them again.
 func (s *Service) ProjectFiles(ctx context.Context, project, hash string, signed bool) (api.ProjectFiles, error) {
 	f, err := s.opts.Settings.Store.Files(ctx, project, hash)
 	if err != nil || !signed || len(s.opts.Signers) == 0 {

@@ -14,6 +14,12 @@ import (
 	"github.com/weirstream/weir/schedule/alert"
 )
 
+// This file combines the connections and alert channels of projects and jobs with those of the cluster. The settings of
+// one connection or channel share a key prefix, such as connections.kafka.prod., and form a group.
+//
+// Invariant: a project or a job can add whole groups, but can never change or extend a group of the cluster. Otherwise
+// it could send the cluster's credentials to another server.
+
 // Settings decides which connections and alert channels projects and jobs may have in addition to the cluster's.
 // Its fields do not change.
 type Settings struct {
@@ -45,8 +51,8 @@ func (s *Settings) PutProject(ctx context.Context, p api.Project) (*api.Project,
 	return s.Store.Put(ctx, p)
 }
 
-// Kafka returns the Kafka connections through which people read topics: those of the cluster, and those of its
-// projects unless two define one name differently. Secrets remain references.
+// Kafka returns the Kafka connections through which users read topics: those of the cluster and of its projects. A name
+// that two projects define differently is left out. Secrets stay unresolved.
 func (s *Settings) Kafka(ctx context.Context) map[string]string {
 	const kafka = "connections.kafka."
 	all, err := s.Store.All(ctx)
@@ -67,8 +73,8 @@ func (s *Settings) Kafka(ctx context.Context) map[string]string {
 	return control.MergeSettings(settings, control.SettingsUnder(s.Cluster, kafka))
 }
 
-// additions returns the settings of those connections and channels that the cluster does not have, or nil for none. It
-// refuses other keys, and any that would change a connection or a channel of the cluster.
+// additions returns the given settings whose groups the cluster does not have, or nil if there are none. It refuses a
+// key outside any group, and one that would change a group of the cluster.
 func (s *Settings) additions(given map[string]string) (own map[string]string, err error) {
 	cluster, taken := s.Cluster, map[string]bool{}
 	for key := range cluster {
@@ -83,6 +89,7 @@ func (s *Settings) additions(given map[string]string) (own map[string]string, er
 		case taken[group] && (!has || value != given[key]):
 			return nil, api.Errorf(api.Refused, "the setting %s would change %s, which the cluster has: use the cluster's by leaving yours out, or give yours another name", key, strings.TrimSuffix(group, "."))
 		case taken[group]:
+			// The setting repeats the cluster's own value.
 		case own == nil:
 			own = map[string]string{key: given[key]}
 		default:
@@ -92,8 +99,10 @@ func (s *Settings) additions(given map[string]string) (own map[string]string, er
 	return own, nil
 }
 
-// Admit is added for the caller of ctx. A setting can send any secret of the cluster to any server. Where code must be
-// signed to do that, it takes an admin to introduce a connection or a channel, and others may then repeat it.
+// Admit returns the settings that given adds to the cluster's, if the caller of ctx may add them.
+//
+// A connection or a channel can send any secret of the cluster to any server, which would bypass the rule that only
+// signed code runs. So in such a cluster only an admin may introduce one. Other users may then repeat it unchanged.
 func (s *Settings) Admit(ctx context.Context, given map[string]string) (map[string]string, error) {
 	own, err := s.additions(given)
 	who, known := token.CallerOf(ctx)
@@ -115,7 +124,7 @@ func (s *Settings) Admit(ctx context.Context, given map[string]string) (map[stri
 	return own, nil
 }
 
-// Revealed returns the cluster's settings and some more, with the values of their secrets.
+// Revealed returns the cluster's settings merged with own, with secrets resolved.
 func (s *Settings) Revealed(own map[string]string) (map[string]string, error) {
 	return s.Secrets.RevealAll(control.MergeSettings(s.Cluster, own))
 }
@@ -155,7 +164,8 @@ func (s *Settings) Differ(given, has map[string]string) bool {
 	return given != nil && (err != nil || !maps.Equal(own, has))
 }
 
-// withoutChannels lets a job be given all settings of its project. It has no use for the alert channels.
+// withoutChannels removes the alert channels, which a job does not use, so that a job can be given all settings of its
+// project.
 func withoutChannels(settings map[string]string) map[string]string {
 	settings = maps.Clone(settings)
 	maps.DeleteFunc(settings, func(key, _ string) bool { return strings.HasPrefix(control.SettingGroup(key), "alerts.") })

@@ -1,8 +1,10 @@
-// Package projects keeps the records of a cluster's projects in its checkpoint store. docs/internals/format/project.md describes
-// the objects. Settings combines the connections and alert channels of projects with the cluster's.
+// Package projects keeps the records of a cluster's projects in its checkpoint store. A project is a set of jobs, DAGs,
+// tables and topics that weir apply deploys together. docs/internals/format/project.md describes the stored objects.
+// Settings combines the connections and alert channels of projects with the cluster's.
 //
 // Concurrency: a Store may be used from any goroutine. The records that it returns are shared, and must not be changed.
-// Durability: a record is in the checkpoint store when Put returns. The Raft log has nothing of it.
+//
+// Durability: a record is in the checkpoint store when Put returns. Records are not in the Raft log.
 package projects
 
 import (
@@ -26,6 +28,13 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
+// This file defines the Store. Each revision of a project is one immutable object, projects/NAME/REVISION.json, and the
+// highest revision is the current record. Readers use an in-memory snapshot of the current records.
+//
+// Invariant: each revision is written at most once, with a put-if-absent. So of two job managers that both believe they
+// lead, only one can store the next revision. Put lists the store first instead of trusting its snapshot, and a failed
+// write discards the snapshot, because the write may have succeeded.
+
 const (
 	recordsFolder = "projects/"
 	formatVersion = 2
@@ -33,7 +42,7 @@ const (
 	keptRevisions = 100
 )
 
-// An storedRecord is a record as it is stored.
+// A storedRecord is the JSON format of a record.
 type storedRecord struct {
 	Version int         `json:"version"`
 	Record  api.Project `json:"record"`
@@ -61,14 +70,14 @@ type Store struct {
 	newest atomic.Pointer[records] // nil until the store has been read, and after a write whose outcome is unknown
 	mu     sync.Mutex              // held while newest is read from the store or replaced
 
-	revisions sync.Map // of api.ProjectRevision by key; an object never changes
+	revisions sync.Map // of api.ProjectRevision, by key; objects never change, so entries stay valid
 }
 
-// records are the newest of each project, also of those without resources. They do not change once they are shared.
+// records is an immutable snapshot of the newest record of each project, including projects without resources.
 type records struct {
 	byName  map[string]*api.Project
 	owners  map[claim]*api.Project
-	aliases map[string]string // of renamed jobs, by pipeline
+	aliases map[string]string // the new names of renamed jobs, by pipeline
 }
 
 func indexRecords(byName map[string]*api.Project) *records {
@@ -132,7 +141,8 @@ func (s *Store) read(ctx context.Context, name string, revision int64) (*api.Pro
 	return &o.Record, nil
 }
 
-// refresh reads the records that it does not have yet, and returns all revisions too. s.mu is held.
+// refresh lists the store, reads the records that are newer than the snapshot, and replaces the snapshot. It also
+// returns the revisions of each project. The caller holds s.mu.
 func (s *Store) refresh(ctx context.Context) (*records, map[string][]int64, error) {
 	listed, err := s.list(ctx, recordsFolder)
 	if err != nil {
@@ -152,6 +162,7 @@ func (s *Store) refresh(ctx context.Context) (*records, map[string][]int64, erro
 	return current, listed, nil
 }
 
+// cached returns the snapshot, and loads it first if there is none.
 func (s *Store) cached(ctx context.Context) (*records, error) {
 	if current := s.newest.Load(); current != nil {
 		return current, nil
@@ -230,23 +241,25 @@ func (s *Store) SettingsOfDAG(ctx context.Context, dag string) (map[string]strin
 	return nil, nil
 }
 
-// Put stores the record that follows p.Revision. If the newest record is what the same request has stored, it returns
-// that one.
+// Put stores p as the record that follows the revision p.Revision. It is idempotent: if the newest record came from the
+// same request, Put returns that record.
 func (s *Store) Put(ctx context.Context, p api.Project) (*api.Project, error) {
 	if err := validate(&p); err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	current, listed, err := s.refresh(ctx) // the leader before may have written after this one had read
+	current, listed, err := s.refresh(ctx) // the previous leader may have written since the last read
 	if err != nil {
 		return nil, err
 	}
 	old := current.byName[p.Name]
 	p.Erases = p.Erases || len(p.Identities) > 0
-	if old != nil && old.Erases && !p.Erases { // the client does not know the fields
+	// Erases is never cleared. A record without it may come from an older client that does not know these fields.
+	if old != nil && old.Erases && !p.Erases {
 		p.Identities, p.Erases = old.Identities, true
 	}
+	// This is a retry of a request whose response was lost.
 	if old != nil && (p.Revision == old.Revision-1 || p.Revision == 0) && sameContent(*old, p) {
 		return old, nil
 	}
@@ -279,7 +292,8 @@ func sameContent(a, b api.Project) bool {
 
 func (s *Store) write(ctx context.Context, p *api.Project) error {
 	version := 1
-	if p.Erases { // an older leader would ignore the erasures
+	// Version 2 is used only where it is needed. An older leader refuses it, instead of ignoring the erasures.
+	if p.Erases {
 		version = 2
 	}
 	text, err := json.Marshal(storedRecord{version, *p})
@@ -290,13 +304,13 @@ func (s *Store) write(ctx context.Context, p *api.Project) error {
 		return api.Wrap(api.Unavailable, err)
 	}
 	err = objstore.Backoff{}.PutOnce(ctx, s.opts.Objects, keyOf(p.Name, p.Revision), text)
-	if errors.Is(err, objstore.ErrExists) { // it may be the same request, which the leader before got too
+	if errors.Is(err, objstore.ErrExists) { // the previous leader may have got the same request
 		return api.Errorf(api.Unavailable, "another job manager has just stored revision %d of project %s: send the request again", p.Revision, p.Name)
 	}
 	return err
 }
 
-// prune deletes those of a project's revisions that its newest record has made too old.
+// prune deletes the records and reports of a project that are older than the newest keptRevisions. It only logs errors.
 func (s *Store) prune(ctx context.Context, p *api.Project, revisions []int64) {
 	if err := s.Deployments.prune(ctx, p.Name, p.Revision-keptRevisions); err != nil {
 		s.opts.Log.Warn("old plans of a project stay until the next apply", "project", p.Name, "err", err)
@@ -355,9 +369,9 @@ func (s *Store) revision(ctx context.Context, name string, revision int64) (api.
 	return r, nil
 }
 
-// WaitsForApply reports whether a project's record says that the job of a pipeline waits for its step.
+// WaitsForApply reports whether a project's record says that a job must stay suspended until an apply upgrades it.
 func (s *Store) WaitsForApply(ctx context.Context, p dataflow.Pipeline) bool {
-	all, _ := s.All(ctx) // if they cannot be read, the job runs
+	all, _ := s.All(ctx) // if the records cannot be read, the job may run
 	for _, project := range all {
 		if project.Waits(string(p)) {
 			return true
