@@ -13,10 +13,12 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file helps a job whose input tables change in a project's apply. It finds the tables that a submission changes
-// at once, and the sources that can no longer follow their tables.
+// This file supports an apply (the deployment of a project) that changes tables which other jobs read. It finds the
+// tables that a submission changes as soon as it starts, so that their readers can be suspended first. It also finds
+// the sources that can no longer continue from their checkpointed positions. It changes nothing itself.
 
-// ChangedAtOnce returns the tables that a submission may change when it starts. A staged view changes later.
+// ChangedAtOnce returns the tables that a submission may change as soon as it starts. It omits staged views, which are
+// rebuilt in the background and change only when they are published.
 func ChangedAtOnce(s *jobmanager.Submission) (tables []string) {
 	staged := map[string]bool{}
 	for _, op := range s.Graph.Operators {
@@ -28,7 +30,7 @@ func ChangedAtOnce(s *jobmanager.Submission) (tables []string) {
 	return slices.DeleteFunc(tables, func(table string) bool { return staged[table] })
 }
 
-// OperatorsOf returns the sources and sinks of some datasets.
+// OperatorsOf returns the sources and sinks of a graph that read or write one of the named datasets.
 func (q *Planner) OperatorsOf(g *dataflow.Graph, names []string) (all []dataflow.OperatorID) {
 	for _, op := range g.Operators {
 		for _, d := range lineage.OfOperator(op, q.Datasets.Connectors()) {
@@ -40,13 +42,14 @@ func (q *Planner) OperatorsOf(g *dataflow.Graph, names []string) (all []dataflow
 	return all
 }
 
-// A followChecker is a source driver whose table can change so that a reader cannot continue.
+// A followChecker is a source driver whose table can change in such a way that a reader cannot continue.
 type followChecker interface {
 	// CanFollow reports whether a reader with some positions can get to the table's newest version.
 	CanFollow(ctx context.Context, env spi.Env, read []dataflow.SplitState) (bool, error)
 }
 
-// stuckSources returns sqljob.Facts.Stuck for a checkpoint, which may be nil.
+// stuckSources returns the function for sqljob.Facts.Stuck, which reports whether a source cannot get from its position
+// in a checkpoint to the newest version of its table. It returns nil if there is no checkpoint.
 func (q *Planner) stuckSources(
 	ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest,
 ) func(source string) (bool, error) {

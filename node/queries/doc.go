@@ -9,8 +9,12 @@
 //   - A HistoryGuard refuses to replace rows that cannot be computed again, and pins what a user gives up.
 //   - Rebuilds starts the rebuilds that users ask for, and takes every job that rebuilds through its remaining steps.
 //
-// Concurrency: all three may be used from any goroutine. Whoever derives the next plan of a job from its current one
-// holds the pipeline's lock, Rebuilds.Lock, until that plan is submitted.
+// An output is staged while its new query runs beside the old one and readers still see the old rows. It is published
+// when it has caught up and replaces them. A view has continued if it kept its rows across a change of its query. A
+// pack is the packaged code of a job, named by its checksum.
+//
+// Concurrency: all three types may be used from any goroutine. Whoever derives the next plan of a job from its current
+// one holds the pipeline's lock, Rebuilds.Lock, until that plan is submitted.
 //
 // Durability: none of its own. Each step follows from the job's graph and checkpoints, so the next leader continues.
 package queries

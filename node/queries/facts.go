@@ -18,12 +18,14 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file answers the questions that sqljob asks while it plans an upgrade: which views fail, how far the sources
-// have read, and what a second reader of each input would get. Most answers need I/O, so they are functions that run
-// only when they are asked. No input is examined before the submitter's grants on it are checked.
+// This file gathers the facts from which package sqljob decides how to upgrade an SQL job: which views fail, how far
+// the sources have read, and what a new reader of each input would get. Most facts need I/O, so they are passed as
+// functions and computed only on demand. Nothing here changes the running job.
+//
+// Invariant: an input of the new version is examined only after the submitter's grants for that version are checked.
 
-// facts returns what the planner needs to know to upgrade the pipeline of a submission to the job next. before is its
-// graph so far, and from the checkpoint that it would restore, or nil.
+// facts returns what sqljob needs to know to upgrade a pipeline to the job next. before is the pipeline's current
+// graph, and from is the checkpoint that the submission would restore, or nil.
 func (q *Planner) facts(
 	ctx context.Context, s *jobmanager.Submission, next *sqljob.Job, before *dataflow.Graph, from *checkpoint.Manifest,
 ) sqljob.Facts {
@@ -62,7 +64,8 @@ func (q *Planner) facts(
 	}
 }
 
-// tableShowsSink is sqljob.Facts.Shows.
+// tableShowsSink implements sqljob.Facts.Shows. It reports whether the table of a view has the rows of this sink, and
+// not those of an earlier build.
 func (q *Planner) tableShowsSink(
 	ctx context.Context, s jobmanager.Submission, from *checkpoint.Manifest, sink dataflow.OperatorID,
 ) (bool, error) {
@@ -86,8 +89,8 @@ func (q *Planner) tableShowsSink(
 	return false, nil
 }
 
-// inputExaminer returns sqljob.Facts.Inputs for the scans of a job. It examines a scan once, however many outputs read it,
-// and only if the submitter may run the job.
+// inputExaminer returns the function for sqljob.Facts.Inputs. That function examines each scan once, however many
+// outputs read it, and only if the submitter may run the job.
 func (r *Rereads) inputExaminer(
 	ctx context.Context, s jobmanager.Submission, job *sqljob.Job,
 ) func([]sqljob.Reread) ([]sqljob.Input, error) {
@@ -106,6 +109,7 @@ func (r *Rereads) inputExaminer(
 		inputs := make([]sqljob.Input, len(scans))
 		var checks datasets.Checks
 		for i, scan := range scans {
+			// Without the output in the key, all outputs of a scan share one result.
 			scan.Output = ""
 			if answers[scan] == nil {
 				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examineForOutput(ctx, &s, scan) })
@@ -121,7 +125,8 @@ func (r *Rereads) inputExaminer(
 	}
 }
 
-// examineForOutput is examine, for which only the records count that the old version of the output has read.
+// examineForOutput is like examine, but counts records as missing only if the old version of the output has read them.
+// Records that were gone before it started are reported in Input.Unread instead.
 func (r *Rereads) examineForOutput(
 	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread,
 ) (sqljob.Input, error) {
@@ -146,7 +151,7 @@ type inputSizer interface {
 	InputSize(ctx context.Context, env spi.Env) (spec.InputSize, error)
 }
 
-// examine finds out what a new reader of a scan would get.
+// examine returns what a new reader of a scan would get: the size of the input, and which records it would miss.
 func (r *Rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (sqljob.Input, error) {
 	var in sqljob.Input
 	env, err := r.q.Datasets.Env(s, dataflow.OperatorID(scan.Scan))
@@ -184,12 +189,12 @@ func rereadable(source any, c dataflow.Connector) bool {
 	return ok && again.Rereadable(c)
 }
 
-// examineSnapshot says what a second reader of a database gets. A snapshot has all that a query needs of a table with a
-// key, unless the query depends on the table's earlier versions.
+// examineSnapshot is examine for a change data capture source, whose new reader starts with a snapshot. A snapshot is
+// as good as a replay if the query depends only on the newest row of each key.
 func examineSnapshot(
 	ctx context.Context, s *jobmanager.Submission, source spec.ChangeCapturer, env spi.Env, scan sqljob.Reread,
 ) (in sqljob.Input, err error) {
-	if !slices.Contains(s.Resnapshot, scan.Table) { // or else the first reader ends
+	if !slices.Contains(s.Resnapshot, scan.Table) { // with a resnapshot, the new reader replaces the old one
 		err = source.CheckSnapshot(ctx, env)
 	}
 	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {

@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 )
 
-// This file previews a job that cannot resume, such as one that was drained. The preview says what each source would
-// read after a start from scratch, and which records it would not get again.
+// This file previews the start from scratch of a job that has no state to resume from, such as one that was drained.
+// The preview says what each source would read, and which records are no longer available to it. It starts no job, and
+// it is always marked as refused, because the user has to confirm such a start with --fresh.
 
 // WhyStateless returns why a pipeline that has run cannot resume, or "".
 func (q *Planner) WhyStateless(p dataflow.Pipeline) string {
@@ -42,7 +43,8 @@ func (q *Planner) PreviewFreshStart(
 	if last != nil {
 		p.Job, before = last.ID, &last.Graph
 	}
-	if last != nil && q.Jobs.Drained(s.Pipeline) { // any other checkpoint lacks some of what was read
+	// Only the last checkpoint of a drained job has the positions of all that was read.
+	if last != nil && q.Jobs.Drained(s.Pipeline) {
 		if rereads.from, err = q.LastCheckpoint(ctx, last.ID); err != nil {
 			return nil, err
 		}
@@ -55,7 +57,8 @@ func (q *Planner) PreviewFreshStart(
 		twin := q.previousSourceOf(op, before)
 		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
 		in, err := rereads.examine(ctx, &s, scan)
-		if err != nil && (last != nil || !slices.Contains(pending, op.Name)) { // else it is probably new
+		// If the job is new and the same apply has yet to change this input, the input probably does not exist yet.
+		if err != nil && (last != nil || !slices.Contains(pending, op.Name)) {
 			return nil, q.Secrets.HideError(err)
 		}
 		in.Input = scan.Table

@@ -19,9 +19,12 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file protects rows that cannot be computed again. A view that has continued across a change of its query may be
-// the only copy of its older rows. Replacing them needs the user's consent, and then the old versions are pinned for a
-// while, so that the user can go back.
+// This file protects rows that cannot be computed again. A materialized view can keep its rows across a change of its
+// query (it has "continued"), and may then be the only copy of the older rows.
+//
+// Invariant: a submission replaces the rows of such a view only if the user names it with --lose-history. Before it
+// does, the last committed checkpoint and the table versions of that time are pinned for api.PinLasts, so that the user
+// can roll back.
 
 // checkpointPinner is what a HistoryGuard needs of the job manager.
 type checkpointPinner interface {
@@ -37,7 +40,7 @@ type HistoryGuard struct {
 	versions protocol.Gate
 }
 
-// A historyKeeper is the sink driver of views.
+// A historyKeeper is the sink driver of materialized views.
 type historyKeeper interface {
 	IsOnlyCopy(context.Context, spi.Env) (bool, error)
 	Pin(context.Context, spi.Env, []dataflow.CommitHandle) error
@@ -48,7 +51,7 @@ func (h HistoryGuard) mayLoseHistory(s *jobmanager.Submission, table string) boo
 	return slices.ContainsFunc(s.LoseHistory, func(named string) bool { return h.datasets.SameTable(named, table) })
 }
 
-// eachView calls f concurrently for some sinks of a submission, as far as they are those of views.
+// eachView calls f concurrently for each of the given operators that is the sink of a view.
 func (h HistoryGuard) eachView(
 	s *jobmanager.Submission, sinks []dataflow.Operator, f func(historyKeeper, spi.Env) error,
 ) error {
@@ -69,14 +72,17 @@ func (h HistoryGuard) eachView(
 	return h.datasets.Secrets.HideError(views.Run())
 }
 
-// newBuilds returns the sinks of a submission that start to replace their tables, by whether it names these.
+// newBuilds returns the sinks of a submission that start to replace their tables. named are those whose tables the user
+// has listed in --lose-history.
 func (h HistoryGuard) newBuilds(s *jobmanager.Submission) (named, others []dataflow.Operator) {
 	last := h.jobs.Last(s.Pipeline)
 	resumes := last != nil && !s.Fresh && !h.jobs.LostCheckpoints(s.Pipeline)
 	for _, op := range s.Graph.Operators {
 		switch table := datasets.TableOf(&op); {
 		case table == "", s.Restore != "", s.TakeOver && !s.Fresh:
+			// The operator writes no table, or the job restores earlier state.
 		case resumes && last.Graph.Operator(op.Name) != nil, !s.Fresh && sqljob.IsContinued(&op):
+			// The sink resumes with its state, or continues from an earlier query.
 		case h.mayLoseHistory(s, table):
 			named = append(named, op)
 		default:
@@ -86,8 +92,8 @@ func (h HistoryGuard) newBuilds(s *jobmanager.Submission) (named, others []dataf
 	return named, others
 }
 
-// CheckOnlyCopies refuses to replace the rows of a view that has continued, unless the submission names it. The table
-// itself says so, because its job and its sources may no longer know.
+// CheckOnlyCopies refuses to replace the rows of a view that has continued, unless the user has agreed. It asks the
+// table itself, because the job and its sources may no longer know.
 func (h HistoryGuard) CheckOnlyCopies(ctx context.Context, s *jobmanager.Submission) error {
 	_, others := h.newBuilds(s)
 	return h.eachView(s, others, func(keeper historyKeeper, env spi.Env) error {
@@ -100,8 +106,8 @@ func (h HistoryGuard) CheckOnlyCopies(ctx context.Context, s *jobmanager.Submiss
 	})
 }
 
-// Pin keeps what a submission gives up: the newest committed checkpoint, and the versions that all
-// views of that checkpoint had then. A job that restores the checkpoint brings these back.
+// Pin retains what a submission gives up, if it loses any history: the newest committed checkpoint, and the versions
+// that all views had at that checkpoint. Restoring the checkpoint then brings those versions back.
 func (h HistoryGuard) Pin(ctx context.Context, s *jobmanager.Submission) error {
 	named, _ := h.newBuilds(s)
 	if named == nil && !slices.ContainsFunc(s.Changes, func(change jobmanager.OutputChange) bool {
@@ -111,6 +117,8 @@ func (h HistoryGuard) Pin(ctx context.Context, s *jobmanager.Submission) error {
 	}
 	var handles map[dataflow.OperatorID][]dataflow.CommitHandle
 	pin := func(keeper historyKeeper, env spi.Env) error { return keeper.Pin(ctx, env, handles[env.Operator]) }
+	// The tables are pinned first without handles. That also works when there is no checkpoint, or when older nodes
+	// cannot pin one.
 	if err := h.eachView(s, named, pin); err != nil || !h.versions.Allows(ctx, control.Changes) {
 		return err
 	}

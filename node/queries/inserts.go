@@ -22,11 +22,15 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 )
 
-// This file lets the INSERT statements of an SQL job replace the rows of their tables when their queries change. It
-// also decides when a job must rebuild them beside its other outputs, because it writes outside the lake and cannot
-// start from scratch.
+// This file handles the INSERT statements of an SQL job whose tables have to be computed again, for example because a
+// query has changed. It switches their Delta sinks to replacing the table's rows instead of appending, so that no row
+// is duplicated. A sink may do so only if it is the table's only writer.
+//
+// The file also decides how to rebuild such a table. A job that also writes outside the lake cannot start from scratch,
+// because those sinks would get every row twice. It rebuilds in place: the new query runs beside the other outputs.
 
-// versionsRead returns sqljob.Facts.VersionRead for a checkpoint, which may be nil.
+// versionsRead returns the function for sqljob.Facts.VersionRead, which gives the table version that a source had
+// reached at a checkpoint. It returns nil if there is no checkpoint.
 func versionsRead(from *checkpoint.Manifest) func(source string) *int64 {
 	if from == nil {
 		return nil
@@ -36,7 +40,8 @@ func versionsRead(from *checkpoint.Manifest) func(source string) *int64 {
 	}
 }
 
-// mayReplace is sqljob.Facts.MayReplace for the job with the graph before.
+// mayReplace implements sqljob.Facts.MayReplace. It reports whether a sink of the previous graph could replace all rows
+// of its table.
 func (q *Planner) mayReplace(ctx context.Context, s jobmanager.Submission, before *dataflow.Graph, sink string) bool {
 	s.Graph = *before
 	op := s.Graph.Operator(dataflow.OperatorID(sink))
@@ -47,7 +52,7 @@ func (q *Planner) mayReplace(ctx context.Context, s jobmanager.Submission, befor
 	return r.checkOutput(ctx, &s, op) == nil
 }
 
-// replaceInserted lets the Delta sinks replace their tables' rows for which the planner has decided so.
+// replaceInserted switches a Delta sink to replacing its table's rows if the submission's Changes call for that.
 func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission) error {
 	for i, op := range s.Graph.Operators {
 		replaces := slices.ContainsFunc(s.Changes, func(change model.OutputChange) bool {
@@ -68,10 +73,12 @@ func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission)
 	return nil
 }
 
-// lacksWindows reports whether the staged query of an INSERT has yet to reach the watermark that its sink had.
+// lacksWindows reports whether the new query of an INSERT has yet to reach the watermark of the old query's sink.
+// Publishing it earlier would remove windows that the table already shows.
 func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.CommitHandle) bool {
 	sink, old := dataflow.OperatorID(op.Connector.Options[spec.WatermarkOfOption]), dataflow.MaxTime
-	if s.previous != nil { // the old query may always be ahead at the same checkpoint
+	// The comparison is with the previous checkpoint, because at the same one the old query might always be ahead.
+	if s.previous != nil {
 		for _, part := range s.previous.Parts {
 			if st, ok := part.Operators[sink]; ok {
 				old = min(old, st.Watermark)
@@ -81,8 +88,8 @@ func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.Commi
 	return sink != "" && driver.AwaitsWatermark(handles, old)
 }
 
-// inPlaceOutputs returns the views and INSERTs that write the tables, if the job is an SQL job that cannot start from
-// scratch, because it also writes outside the lake. Otherwise it returns nil.
+// inPlaceOutputs returns the views and INSERTs that write the requested tables, if the job is an SQL job that has to
+// rebuild them in place because it also writes outside the lake. Otherwise it returns nil.
 func (r rebuild) inPlaceOutputs(ctx context.Context, s *jobmanager.Submission) (names []string, err error) {
 	outside := slices.ContainsFunc(s.Graph.Operators, func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSink && op.Connector != nil && datasets.TableOf(&op) == "" && !model.IsQueue(&op)
@@ -94,7 +101,7 @@ func (r rebuild) inPlaceOutputs(ctx context.Context, s *jobmanager.Submission) (
 	if job == nil {
 		return nil, err
 	}
-	stored, _ := job.Plan(nil) // that of an SQL job cannot fail
+	stored, _ := job.Plan(nil) // this cannot fail for an SQL job
 	ends, err := lineage.OfEndpoints(stored, job.Connectors())
 	for _, table := range r.Tables {
 		found := false
@@ -117,12 +124,13 @@ func (r rebuild) inPlaceOutputs(ctx context.Context, s *jobmanager.Submission) (
 	return names, err
 }
 
-// mustRestart reports whether the job cannot rebuild anything beside its old outputs.
+// mustRestart reports whether the job cannot rebuild in place, because its inputs are bounded or it was drained.
 func (r rebuild) mustRestart(s *jobmanager.Submission) bool {
 	return r.q.Datasets.InputsEnd(&s.Graph) || !r.isLive() && r.q.Jobs.Drained(s.Pipeline)
 }
 
-// facts returns those for a rebuild beside the old outputs. An earlier step may have replaced any table that they read.
+// facts returns the sqljob.Facts for a rebuild in place. It marks every input table as possibly changed, because an
+// earlier step of the apply may have replaced any of them.
 func (r rebuild) facts(
 	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job, from *checkpoint.Manifest,
 ) sqljob.Facts {

@@ -21,12 +21,15 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 )
 
-// This file handles views that are renamed, or that move from one job to another. The new job has no state for such a
-// view and must rebuild it. The view's table records the positions that its rows reflect, and these show whether the
-// inputs can still be replayed.
+// This file handles materialized views that are renamed, or that move from one SQL job to another. A renamed view keeps
+// its state. A moved view has no state in its new job, which must rebuild it from its inputs.
+//
+// Invariant: a move loses no rows unless the user agrees with --lose-history. The old job's checkpoints are not needed
+// to check that: the view's table stores the source positions that its rows reflect, and these show whether the inputs
+// can still be replayed.
 
-// alignNames returns two versions of a job with the same names for the same tables. A job that resumes forgets its
-// state of the views that another job has written since.
+// alignNames returns the next and the previous version of a job, changed so that both use the same name for each
+// renamed table. If a stopped job resumes, it also drops the state of the views that another job has written since.
 func (q *Planner) alignNames(
 	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job,
 ) (_, _ *sqljob.Job, err error) {
@@ -50,10 +53,11 @@ func (q *Planner) alignNames(
 }
 
 // CheckMoved examines the views of a submission that replace the rows of another job, or those of a removed view. It
-// corrects their records, and refuses to lose history without consent.
+// corrects their entries in s.Changes, and refuses to lose history without consent.
 func (q *Planner) CheckMoved(ctx context.Context, s *jobmanager.Submission) error {
 	writers := map[string]string{}
 	maps.Copy(writers, s.Moved)
+	// A view that looks new may find a table that a removed view has left.
 	for _, change := range s.Changes {
 		if !change.View || change.Way != model.WayCreate || q.Datasets.ValueFor(s.Moved, change.Name) != "" {
 			continue
@@ -86,6 +90,8 @@ func (q *Planner) CheckMoved(ctx context.Context, s *jobmanager.Submission) erro
 	return q.Secrets.HideError(errors.Join(errs...))
 }
 
+// checkReplacement classifies the change of one moved view as a rebuild or as a loss of history. It returns an error
+// for a loss that the user has not agreed to. writer is the pipeline that wrote the view before.
 func (q *Planner) checkReplacement(
 	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, writer string, change *model.OutputChange,
 ) error {
@@ -103,6 +109,7 @@ func (q *Planner) checkReplacement(
 	}
 	change.Way = model.WayLoseHistory
 	change.Loses = append(change.Loses, "the rows of the records that are gone, because "+gap)
+	// The user has confirmed a plan in which this view lost nothing.
 	if planned, ok := s.Ways[change.Name]; ok && change.Way.Worse(planned) {
 		return fmt.Errorf("%s would now lose history, because %s: run the command again", change.Name, gap)
 	}
@@ -114,8 +121,9 @@ func (q *Planner) checkReplacement(
 		change.Name, change.Why, gap)
 }
 
-// findHistoryGap says which records that a stored view reflects the sources of a sink would not get, or returns "". It follows
-// the views that the stored one has read, because the new query may read their inputs instead.
+// findHistoryGap describes the records that a stored view reflects and that the sources of a sink could not read again.
+// It returns "" if there are none. It recurses into the views that the stored view has read, because the new query may
+// read their inputs directly.
 func (q *Planner) findHistoryGap(
 	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, table string, seen map[string]bool,
 ) (gap string, err error) {
@@ -139,7 +147,7 @@ func (q *Planner) findHistoryGap(
 	return "", err
 }
 
-// manifestOf returns a checkpoint that has only the positions of an input.
+// manifestOf wraps the stored positions of an input in a synthetic checkpoint, which is the form that Rereads needs.
 func manifestOf(in stored.Input) *checkpoint.Manifest {
 	var state dataflow.OpState
 	for _, split := range in.Splits {
@@ -150,7 +158,8 @@ func manifestOf(in stored.Input) *checkpoint.Manifest {
 	return &checkpoint.Manifest{Parts: []dataflow.Part{{Operators: operators}}}
 }
 
-// hasOwnHistory is sqljob.Facts.HasOwnHistory for a job with a graph. A view over that job's views has none.
+// hasOwnHistory implements sqljob.Facts.HasOwnHistory. It reports whether a view that moves into the job with the graph
+// g may reflect records that the job's state has not seen. A view that reads only that job's own outputs cannot.
 func (q *Planner) hasOwnHistory(ctx context.Context, s *jobmanager.Submission, g *dataflow.Graph, table string) bool {
 	writer := q.Datasets.ValueFor(s.Moved, table)
 	if writer == "" || writer == string(s.Pipeline) {

@@ -26,9 +26,12 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file has the Planner, and its main task: to choose the plan that a submitted SQL job runs. That depends on the
-// plan whose state the job takes over, so the pack that runs may be made here from both versions. A job whose state is
-// restored always gets a plan that was derived from the plan of that state.
+// This file defines the Planner, which chooses the plan that a submitted SQL job runs. The SQL text alone does not
+// determine that plan: an upgrade keeps the operators whose state is still valid, and may run old and new queries side
+// by side. So the Planner derives a new pack (the packaged job) from the submitted and the previous version.
+//
+// Invariant: a job that restores state runs a plan that was derived from the plan that wrote the state. If that plan is
+// not available, as for the savepoint of another cluster, the checkpoint's graph takes its place.
 
 // Jobs is what this package needs of the job manager.
 type Jobs interface {
@@ -63,10 +66,10 @@ type Options struct {
 	Versions protocol.Gate
 	Secrets  *secret.Store
 	Log      *slog.Logger
-	// CheckpointInterval is that of jobs that name none.
+	// CheckpointInterval is the default for jobs that set none.
 	CheckpointInterval time.Duration
 
-	// NewSubmission opens and checks the pack of a request, which takes the place of old unless that is nil.
+	// NewSubmission opens and checks the pack of a request. old is the job that it upgrades, or nil.
 	NewSubmission func(ctx context.Context, r jobmanager.Request, old *fsm.Job) (jobmanager.Submission, error)
 	// CheckConnectors asks the drivers whether they accept the connectors of a submission.
 	CheckConnectors func(s *jobmanager.Submission, interval time.Duration, bounded bool) error
@@ -92,7 +95,7 @@ func NewPlanner(o Options) *Planner {
 	return q
 }
 
-// Open returns the SQL job in a pack that is kept here or in the store, or nil if the pack holds another kind of job.
+// Open returns the SQL job in the pack with a checksum, or nil if the pack holds another kind of job.
 func (q *Planner) Open(ctx context.Context, sum string) (*sqljob.Job, error) {
 	if sum == "" {
 		return nil, nil
@@ -106,7 +109,7 @@ func (q *Planner) Open(ctx context.Context, sum string) (*sqljob.Job, error) {
 	return job, err
 }
 
-// storePack makes a job the pack of a submission.
+// storePack packs a job, stores the pack locally and in the shared store, and makes the submission refer to it.
 func (q *Planner) storePack(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	if s.PackHash == pack.Sum(job.Text()) {
 		return nil
@@ -127,8 +130,8 @@ func (q *Planner) storePack(ctx context.Context, s *jobmanager.Submission, job *
 	return q.Packs.Share(ctx, s.Pack)
 }
 
-// planFreshStart is keep for a job without state. It writes the tables of its pipeline's last job, so it keeps that one's
-// version of the dialect.
+// planFreshStart sets the pack of a job that starts without state. The job writes the same tables as its pipeline's
+// last job, so it keeps that job's version of the SQL dialect.
 func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	var previous *sqljob.Job
 	last := q.Jobs.Last(s.Pipeline)
@@ -136,6 +139,7 @@ func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, 
 		previous, _ = q.Open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
 	}
 	job = job.InVersionOf(previous)
+	// The plan records the epoch of this start, because the pipeline may have dead letters from before it.
 	if (job.MarksStarts() || previous.MarksStarts()) && q.Versions.Allows(ctx, control.Changes) {
 		marked, err := job.StartingAfter(q.Jobs.Numbering(s.Pipeline).Epoch)
 		if err != nil {
@@ -146,7 +150,8 @@ func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, 
 	return q.storePack(ctx, s, q.tuner.optimizeNew(ctx, *s, job, nil))
 }
 
-// SameCode reports whether two packs are equal, but for what start has added to them.
+// SameCode reports whether two packs are equal, apart from what planFreshStart has added. A pack that cannot be opened
+// counts as different.
 func (q *Planner) SameCode(ctx context.Context, submitted, running string) bool {
 	if submitted == running {
 		return true
@@ -192,6 +197,7 @@ func (q *Planner) PlanUpgrade(
 	if err != nil {
 		return nil, err
 	}
+	// Find the version whose state the job takes over.
 	var sum string
 	var graph dataflow.Graph
 	switch live := q.Jobs.Live(s.Pipeline); {
@@ -203,6 +209,7 @@ func (q *Planner) PlanUpgrade(
 		return nil, q.planFreshStart(ctx, s, next)
 	}
 	previous, err := q.Open(ctx, sum)
+	// The previous pack may be missing only if the state comes from elsewhere, or if the user accepts losing state.
 	if err != nil && restore == "" && !s.TakeOver && !s.SkipState {
 		return nil, fmt.Errorf("the plan of the previous version of %s: %w", s.Pipeline, err)
 	}
@@ -222,6 +229,7 @@ func (q *Planner) PlanUpgrade(
 		return nil, err
 	}
 	u, err := next.Upgrade(previous, q.facts(ctx, s, next.InVersionOf(previous), &graph, from))
+	// The decisions are recorded even if Upgrade has refused.
 	for _, f := range u.Fates {
 		s.Nodes = append(s.Nodes, jobmanager.NodeFate(f))
 	}
@@ -233,7 +241,8 @@ func (q *Planner) PlanUpgrade(
 	return &Rereads{q: q, from: from}, q.storePack(ctx, s, q.tuner.optimizeNew(ctx, *s, u.Job, previous))
 }
 
-// appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.
+// appendReaders returns the append-only sources of live jobs that read one of the tables. They cannot continue when the
+// table's rows are replaced.
 func (q *Planner) appendReaders(tables []string) (all []jobmanager.Reader) {
 	for _, job := range q.Jobs.Jobs() {
 		for _, op := range job.Plan.Graph.Operators {

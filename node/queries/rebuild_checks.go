@@ -18,10 +18,14 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 )
 
-// This file refuses to start a job from scratch if that would harm its outputs. Each sink must be able to replace its
-// rows, and must be the only writer of its table. Each source must still have the records that the job has read.
+// This file checks whether a job may start from scratch to rebuild its tables. Such a job reads all its input again, so
+// it must neither duplicate nor lose rows:
+//
+//   - Each sink must be able to replace the rows of its table, and must be that table's only writer. Dead-letter queues
+//     are exempt.
+//   - Each source must still have the records that the job has read, unless the user accepts the loss.
 
-// otherWriter returns another pipeline whose job writes a table, or "". With ended, jobs that are over count too.
+// otherWriter returns another pipeline whose job writes a table, or "". If ended is set, terminated jobs count too.
 func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 	for _, j := range r.q.Jobs.Jobs() {
 		include := j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal())
@@ -32,14 +36,14 @@ func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 	return ""
 }
 
-// keepsDeadLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is no Delta table or
-// has the letters of other jobs. It gets the job's letters again, as when a view is rebuilt.
+// keepsDeadLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is not a Delta
+// table or is shared with other jobs. It gets the job's dead letters a second time, as when a view is rebuilt.
 func (r rebuild) keepsDeadLetters(op *dataflow.Operator) bool {
 	table := datasets.TableOf(op)
 	return model.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
 }
 
-// checkOutput returns why a sink stands in the way of starting its job from scratch, or nil.
+// checkOutput returns an error if a sink prevents its job from starting from scratch.
 func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *dataflow.Operator) error {
 	q, table := r.q, datasets.TableOf(op)
 	isNamed := func(named string) bool { return q.Datasets.SameTable(named, table) }
@@ -90,6 +94,8 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		}
 		twin := r.q.previousSourceOf(op, before)
 		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
+		// A snapshot is as good as a replay if only the newest record of each key matters. An SQL job knows that for
+		// each scan. For other jobs it holds if all sinks upsert.
 		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)
 		if job != nil {
 			scan.ByKey = !job.NeedsHistory(scan.Scan)
@@ -124,7 +130,8 @@ func (q *Planner) LastCheckpoint(ctx context.Context, id dataflow.JobID) (*check
 	return at.Manifest, nil
 }
 
-// previousSourceOf returns the source of an earlier graph that has read the input of another one, or "" if that input is new.
+// previousSourceOf returns the source of an earlier graph that has read the same input as source, or "" if the input is
+// new. It prefers a source of the same name.
 func (q *Planner) previousSourceOf(source dataflow.Operator, before *dataflow.Graph) string {
 	connectors := q.Datasets.Connectors()
 	twin := ""
@@ -136,13 +143,14 @@ func (q *Planner) previousSourceOf(source dataflow.Operator, before *dataflow.Gr
 			twin = string(was.Name)
 		}
 	}
-	if twin == "" && before.Operator(source.Name) != nil { // it reads more or fewer topics or paths
+	if twin == "" && before.Operator(source.Name) != nil { // the same source, with other topics or paths
 		twin = string(source.Name)
 	}
 	return twin
 }
 
-// checkWorkers refuses a Go job whose own process is too old to replace the rows of a table.
+// checkWorkers refuses a Go job whose worker process was built by a weir that cannot replace the rows of a table. It
+// finds out by previewing the replacing graph in the running process.
 func (r rebuild) checkWorkers(ctx context.Context, s jobmanager.Submission) error {
 	workerCommand, err := r.q.Packs.Command(s.Pack)
 	if err != nil || workerCommand == nil || r.Upgrade != nil || r.last.Phase != fsm.Running {

@@ -18,34 +18,41 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file keeps a job running when a part of it fails during a rebuild. The old query of a view and its rebuild run
-// in one job, so either could keep the other, and the job's other outputs, from running. The failure names an operator,
-// and the side that depends on it is taken out of the plan.
+// This file keeps an SQL job running when a part of it fails during a rebuild. The old query of a view and its new
+// (staged) query run in the same job, so a failure of either stops the other, and all other outputs too.
+//
+// The failure names an operator, and the side that depends on that operator is removed from the plan. If it is a new
+// query, the rebuild is abandoned and the old views stay. If it is an old query, its view is no longer updated until
+// the new one replaces it. In both cases the other outputs keep their state.
 
 const (
-	// restartsBeforeRepair is the number of restarts in a row after which a failure is not taken to be transient.
+	// restartsBeforeRepair is the number of consecutive restarts after which a failure no longer counts as transient.
 	restartsBeforeRepair = 3
 	// autoResumeWindow keeps a new leader from starting jobs that failed long ago.
 	autoResumeWindow = time.Hour
 )
 
-// mayAutoResume reports whether a job that has ended may be resumed without a user.
+// mayAutoResume reports whether a failed job may be resumed without a user. It must have failed recently, and must be
+// meant to run indefinitely: not until it is idle, not under a client's lease, and not draining.
 func mayAutoResume(j *fsm.Job) bool {
 	return j.Phase == fsm.Failed && !j.UntilIdle && j.Options.Lease == 0 && !j.Drain &&
 		clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < autoResumeWindow
 }
 
-// repair takes the staged outputs out of a job that keeps failing, or else the old queries that fail.
+// repair upgrades a job that keeps failing to a plan without the failing side: its staged outputs, or its old queries.
 func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	if s.job.Phase.Terminal() {
 		result = stepsDone
 	}
 	defer func() {
-		if err == nil { // otherwise the retry would wait for further restarts, whose delays grow
+		// After an error the count is kept. Otherwise the retry would wait for further restarts, whose delays grow.
+		if err == nil {
 			s.failures = sqljob.FailureCount{}
 		}
 	}()
 	blame := sqljob.BlameFor(&s.job.Graph, s.job.Reason)
+	// A job that started from scratch or from a savepoint and failed before its first checkpoint has nothing to resume
+	// from.
 	if !blame.Curable() || s.job.Phase.Terminal() && s.job.Elsewhere() && s.info.Own() == nil {
 		return result, nil
 	}
@@ -81,8 +88,8 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	})
 }
 
-// brokenViews returns the views on which the last job of a pipeline has failed since its last checkpoint, which may be
-// nil. A failure that a staged output shares is not held against the old ones.
+// brokenViews returns the views on which the last job of a pipeline has failed since the checkpoint from, which may be
+// nil. A failure that also affects a staged output does not count against the old views.
 func (q *Planner) brokenViews(p dataflow.Pipeline, from *checkpoint.Manifest) []string {
 	j := q.Jobs.Last(p)
 	if j == nil || len(j.Failures) == 0 {
@@ -96,8 +103,8 @@ func (q *Planner) brokenViews(p dataflow.Pipeline, from *checkpoint.Manifest) []
 	return blame.Views
 }
 
-// dropOldQueries takes the old queries out of a submission that the nodes have refused because of them, as when a column
-// of their table is gone. It reports whether there were any.
+// dropOldQueries removes the old queries from a submission that task managers have refused because of them, for example
+// because a column of their input is gone. It reports whether the plan has changed.
 func (q *Planner) dropOldQueries(ctx context.Context, s *jobmanager.Submission, refusal string) bool {
 	old, before := sqljob.BlameFor(&s.Graph, refusal).Old, s.PackHash
 	if old == nil {
@@ -112,7 +119,8 @@ func (q *Planner) dropOldQueries(ctx context.Context, s *jobmanager.Submission, 
 		s.PackHash != before
 }
 
-// SubmitUpgrade is Jobs.Submit for a job that may stage views, in place of one that may be failing.
+// SubmitUpgrade submits an upgrade that may stage views. It retries if the job that it replaces has just failed, or if
+// dropping an old query may cure the refusal. Each retry removes one such cause, so the loop ends.
 func (q *Planner) SubmitUpgrade(ctx context.Context, s jobmanager.Submission) (dataflow.JobID, error) {
 	for {
 		id, err := q.Jobs.Submit(ctx, s)
@@ -120,6 +128,7 @@ func (q *Planner) SubmitUpgrade(ctx context.Context, s jobmanager.Submission) (d
 			return id, nil
 		}
 		last := q.Jobs.Last(s.Pipeline)
+		// The job has failed meanwhile, so it is resumed instead of replaced.
 		if last != nil && last.ID == s.Replaces && q.MayUpgradeFailed(ctx, last) { // it has failed meanwhile
 			s.Replaces = ""
 		} else if !q.dropOldQueries(ctx, &s, err.Error()) {
@@ -128,7 +137,7 @@ func (q *Planner) SubmitUpgrade(ctx context.Context, s jobmanager.Submission) (d
 	}
 }
 
-// PreviewUpgrade is Jobs.Preview for what submitUpgrade would do.
+// PreviewUpgrade previews what SubmitUpgrade would do.
 func (q *Planner) PreviewUpgrade(
 	ctx context.Context, s jobmanager.Submission, id dataflow.JobID,
 ) (*jobmanager.Preview, error) {
@@ -150,27 +159,31 @@ func (q *Planner) MayUpgradeFailed(ctx context.Context, j *fsm.Job) bool {
 	return err == nil && job != nil && (!j.Elsewhere() || info.Own() != nil)
 }
 
-// completeUpgrade completes the submission of an SQL job that takes over state, once its graph is known.
+// completeUpgrade sets the remaining flags in the submission of an SQL job that takes over state. It needs the
+// submission's graph.
 func (q *Planner) completeUpgrade(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
 	last := q.Jobs.Last(s.Pipeline)
 	changed := last == nil || last.MergesSources || last.PackHash != s.PackHash
 	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && q.Versions.Allows(ctx, control.Changes)
 	if s.Replaces != "" && last != nil && from != nil && from.Pack != last.PackHash {
-		s.SkipState = s.SkipState || last.SkipState // that state was given up by the upgrade before
+		// The job has no checkpoint of its own plan yet, so from still has the state that the previous upgrade gave up.
+		s.SkipState = s.SkipState || last.SkipState
 	}
 	s.RecomputesRemoved = s.Replaces != "" && last != nil && sqljob.RecomputesRemoved(&last.Graph, &s.Graph)
-	recomputes := s.RecomputesRemoved // the job's first checkpoint may complete meanwhile
+	// Without a checkpoint the live graph decides, because the job's first checkpoint may complete meanwhile.
+	recomputes := s.RecomputesRemoved
 	if from != nil {
 		recomputes = sqljob.RecomputesRemoved(&from.Plan.Graph, &s.Graph)
 	}
 	if recomputes && s.Restore == "" {
-		s.LoseOutput = true // a query that fails may never commit its last checkpoint
+		s.LoseOutput = true // a failing query may never commit its last checkpoint
 	}
 	isStaged := func(op dataflow.Operator) bool { return sqljob.IsStaged(&op) }
 	if !slices.ContainsFunc(s.Graph.Operators, isStaged) || !q.Datasets.InputsEnd(&s.Graph) {
 		return nil
 	}
-	// The job would end before the leader could publish its views, so they replace the old rows by themselves.
+	// A bounded job would end before the leader could publish its staged views. So they are published in the plan now,
+	// and replace the old rows by themselves.
 	if err := q.withoutOldViews(ctx, s); err != nil || !slices.ContainsFunc(s.Graph.Operators, isStaged) {
 		return err
 	}

@@ -23,15 +23,18 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// This file starts a rebuild that a user or an erasure has asked for. Views are rebuilt beside the old ones, in the
-// same job. Any other table needs a job that starts from scratch and replaces its rows. Repeating a request with the
-// same id does not start a second rebuild.
-
-// Rebuild lets the job of a pipeline compute some of its tables again, and returns when that has started. A
-// rebuilder finishes it.
+// This file starts a rebuild, which computes some tables of a job again from its inputs, for a user or an erasure.
+// There are two ways:
 //
-// Views get new nodes beside those of the job, whose other outputs keep their state. For any other table the job starts
-// from scratch, with Delta sinks that replace the rows of their tables.
+//   - In place: new operators run beside the old ones in the same job, whose other outputs keep their state. This is
+//     the way for materialized views, and for the INSERTs of a job that also writes outside the lake.
+//   - From scratch: the job restarts without state, and its Delta sinks replace the rows of their tables.
+//
+// The checks of inputs and outputs run before the old job is touched, under the pipeline's lock. A request is
+// idempotent: repeating it with the same id does not start a second rebuild.
+
+// Rebuild starts to compute some tables of a pipeline's job again, and returns once that has started. A rebuilder
+// finishes it in the background.
 func (b *Rebuilds) Rebuild(
 	ctx context.Context, pipeline string, req api.RebuildRequest,
 ) (started api.RebuildStarted, err error) {
@@ -52,7 +55,7 @@ func (b *Rebuilds) Rebuild(
 	if err := b.checkFree(ctx, info.Pipeline); err != nil {
 		return started, err
 	}
-	ctx = context.WithoutCancel(ctx) // a client that leaves must not leave the job stopped
+	ctx = context.WithoutCancel(ctx) // a client that disconnects must not leave the job stopped
 	for try := 1; ; try++ {
 		r := rebuild{RebuildRequest: req, q: q, last: q.Jobs.Last(info.Pipeline)}
 		if r.last == nil {
@@ -77,7 +80,8 @@ func (b *Rebuilds) Rebuild(
 				return err
 			})
 		} else {
-			q.Jobs.Continue(r.last.ID) // it may have waited for this step
+			// The job is already doing this rebuild, but may have been suspended to wait for this step of an apply.
+			q.Jobs.Continue(r.last.ID)
 		}
 		if err == nil || !r.isLive() || try == rebuildTries || clock.Sleep(ctx, clock.Wall(), watchInterval) != nil {
 			return started, q.Secrets.HideError(err)
@@ -85,11 +89,11 @@ func (b *Rebuilds) Rebuild(
 	}
 }
 
-// rebuildTries is how often a rebuild tries to take the place of a live job. One that reads the appends of a table which
-// was just replaced may fail at that very moment.
+// rebuildTries limits the tries to replace a live job. An append-only reader of a table that was just replaced may fail
+// at that very moment.
 const rebuildTries = 4
 
-// A rebuild is a request to rebuild, with the newest job of its pipeline.
+// A rebuild is one try of a rebuild request, against the newest job of its pipeline.
 type rebuild struct {
 	api.RebuildRequest
 	q    *Planner
@@ -98,7 +102,8 @@ type rebuild struct {
 
 func (r rebuild) isLive() bool { return !r.last.Phase.Terminal() }
 
-// plan returns the checked job that rebuilds the tables with a version, or nil if the last job does that already.
+// plan chooses the way to rebuild, and returns the checked submission. It returns nil if the last job is already doing
+// this rebuild. s is the result of baseSubmission.
 func (r rebuild) plan(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
 	outputs, err := r.inPlaceOutputs(ctx, &s)
 	if err != nil {
@@ -121,7 +126,8 @@ func (r rebuild) plan(ctx context.Context, s jobmanager.Submission) (*jobmanager
 	return r.planInPlace(ctx, s, outputs)
 }
 
-// baseSubmission returns the submission of the code that is to run, without state.
+// baseSubmission returns a submission without state for the code that is to run: the last job's, or the new version in
+// the request.
 func (r rebuild) baseSubmission(ctx context.Context) (s jobmanager.Submission, err error) {
 	switch {
 	case r.Upgrade == nil:
@@ -131,6 +137,7 @@ func (r rebuild) baseSubmission(ctx context.Context) (s jobmanager.Submission, e
 	default:
 		req := jobmanager.Request(*r.Upgrade)
 		req.Name, req.Fresh = string(r.last.Pipeline), true
+		// An earlier try of this rebuild may already have removed the parameters, and forgetting one twice is an error.
 		req.Forget = slices.DeleteFunc(slices.Clone(req.Forget), func(name string) bool { // this rebuild may have done it
 			_, given := r.last.Params[name]
 			return !given
@@ -159,6 +166,7 @@ func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) 
 }
 
 // planInPlace turns a submission without state into one that rebuilds some views and INSERTs and keeps all other state.
+// It returns nil if the live job already runs that plan.
 func (r rebuild) planInPlace(
 	ctx context.Context, s jobmanager.Submission, outputs []string,
 ) (*jobmanager.Submission, error) {
@@ -201,7 +209,8 @@ func (r rebuild) planInPlace(
 	return &s, errors.Join(r.q.MayTouch(ctx, &s), (&Rereads{r.q, u.Rereads, from}).Check(ctx, &s))
 }
 
-// planFromScratch checks that a submission without state replaces all that the job has written, and marks it as this rebuild.
+// planFromScratch checks that a submission without state replaces all that the job has written, and gives it the
+// rebuild's idempotency key. It returns nil if the last job already has that key and the same code.
 func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
 	s.Mark = "rebuild " + r.ID
 	same := r.Upgrade == nil || r.q.SameCode(ctx, s.PackHash, r.last.PackHash) &&
@@ -209,7 +218,7 @@ func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (
 	if r.last.Request == s.Mark && same && (r.isLive() || r.q.Jobs.Drained(s.Pipeline)) {
 		return nil, nil
 	}
-	if sqljob.Rebuilding(&s.Graph) != nil { // without state, the old views have nothing to run on with
+	if sqljob.Rebuilding(&s.Graph) != nil { // without state, the old queries of staged views cannot run
 		if err := r.q.withoutOldViews(ctx, &s); err != nil {
 			return nil, err
 		}
@@ -222,6 +231,7 @@ func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (
 		if err := r.q.planFreshStart(ctx, &s, job); err != nil {
 			return nil, err
 		}
+		// The plan for a start without state may have other operators, so the graph is derived again.
 		if err := r.q.Packs.Describe(ctx, &s); err != nil { // without state, it may have got other operators
 			return nil, err
 		}
@@ -239,13 +249,14 @@ func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (
 	return &s, errors.Join(r.q.MayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))
 }
 
-// submit starts the job of a submission.
+// submit pins the history that the rebuild gives up, and then starts the job of a submission.
 func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.JobID, error) {
 	q := r.q
 	if err := q.History.Pin(ctx, &s); err != nil {
 		return "", err
 	}
 	q.Versions.DropLayouts(ctx, &s.Graph)
+	// The garbage collector must not delete the pack before the new job refers to it.
 	defer q.Packs.BlockCleanup()()
 	if s.PackHash != "" {
 		if err := q.Packs.Publish(ctx, s.Pack); err != nil {
@@ -258,7 +269,8 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 		}
 		return q.SubmitUpgrade(ctx, s)
 	}
-	// The last checkpoint stays until the new job has its own. A job that cannot take one is cancelled.
+	// The old job is stopped with a checkpoint, which is kept until the new job has its own. A job that cannot take one
+	// is cancelled.
 	if r.isLive() && q.Jobs.Rest(ctx, r.last.ID) != nil && q.Jobs.Live(s.Pipeline) != nil {
 		if err := q.Jobs.Cancel(ctx, r.last.ID); err != nil {
 			return "", err
@@ -273,7 +285,7 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 	return id, nil
 }
 
-// startReplacing lets the Delta sinks of a graph replace the rows that the epochs up to one have written.
+// startReplacing switches the Delta sinks of a graph to replacing the rows that epochs up to after have written.
 func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
 	g.Operators = slices.Clone(g.Operators)
 	for i, op := range g.Operators {
@@ -283,7 +295,8 @@ func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
 	}
 }
 
-// setOldWatermarks tells the sinks that replace rows which watermark these have, unless an older weir may run them.
+// setOldWatermarks passes each replacing sink the watermark of the rows that it replaces, so that it does not replace
+// them before it has the same windows. It does nothing if an older weir may run the sink.
 func (r rebuild) setOldWatermarks(ctx context.Context, s *jobmanager.Submission) {
 	workerCommand, _ := r.q.Packs.Command(s.Pack)
 	from, err := r.q.LastCheckpoint(ctx, r.last.ID)

@@ -16,31 +16,37 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// This file has the rebuilder, the loop that finishes the rebuild of one job. It takes a step only when a committed
-// checkpoint proves that the step is due, and only while it holds the pipeline's lock.
+// This file defines the rebuilder, the loop on the leader that finishes the rebuild of one job. A rebuild computes
+// tables again while readers still see the old rows. Its outputs are "staged" until they have caught up, and are then
+// "published". Each step is an upgrade of the job:
+//
+//   - Delta sinks that have replaced the rows of their tables become ordinary ones.
+//   - When the staged outputs have caught up, their sources are aligned with the other sources of the same inputs.
+//   - The old outputs are removed, and sources with equal positions are merged.
+//
+// Invariants: an output is published only when a committed checkpoint of the current plan shows that it has caught up.
+// A step is taken only under the pipeline's lock. Steps follow from the job's stored graph and checkpoints, so a new
+// leader continues where the old one stopped.
+//
+// rebuild_failures.go has the steps for a job that fails, and source_merge.go explains the merge.
 
 const (
 	stepInterval     = 100 * time.Millisecond
 	slowStepInterval = 2 * time.Second // after an error, and while only a merge is left
 )
 
-// A rebuilder takes one job through the steps of a rebuild. Each step is an upgrade, which follows from the job's
-// stored graph and its newest committed checkpoint:
-//
-//   - Delta sinks that have replaced the rows of their tables become ordinary ones.
-//   - When the staged outputs have caught up, their sources are aligned with those of the same inputs.
-//   - The old outputs are removed, and sources with equal positions are merged.
-//
-// rebuild_failures.go has the steps for a job that fails, and source_merge.go explains the merge.
+// A rebuilder takes one job through the steps of a rebuild. One goroutine owns it.
 type rebuilder struct {
 	q    *Planner
 	job  *fsm.Job
 	info jobmanager.Info
 
-	nextFor string      // for which next was planned
+	nextFor string      // the checksum of the pack from which next was derived
 	next    *sqljob.Job // the job without its old outputs
 
-	latest, previous *checkpoint.Manifest // the last two committed checkpoints of the job's graph that were read, or nil
+	// latest and previous are the last two committed checkpoints that were read. Each is nil unless the job's current
+	// plan wrote it.
+	latest, previous *checkpoint.Manifest
 	examined         dataflow.Epoch
 	examinedAt       time.Duration
 	failures         sqljob.FailureCount
@@ -59,6 +65,7 @@ func HasStepsLeft(j *fsm.Job) bool {
 	}
 }
 
+// supervise runs a rebuilder for a job until the job has no step left or ctx ends.
 func (b *Rebuilds) supervise(ctx context.Context, p dataflow.Pipeline, id dataflow.JobID) {
 	s, planning := &rebuilder{q: b.q}, b.Lock(p)
 	for pause := time.Duration(0); clock.Sleep(ctx, clock.Wall(), pause) == nil; {
@@ -78,7 +85,7 @@ func (b *Rebuilds) supervise(ctx context.Context, p dataflow.Pipeline, id datafl
 		case result == stepsDone:
 			return
 		case result == needsCheckpoint:
-			wait, cancel := context.WithTimeout(ctx, slowStepInterval) // a job that fails may never answer
+			wait, cancel := context.WithTimeout(ctx, slowStepInterval) // a failing job may never answer
 			_, _ = b.q.Jobs.Checkpoint(wait, id, false)
 			cancel()
 		}
@@ -89,13 +96,17 @@ func (b *Rebuilds) supervise(ctx context.Context, p dataflow.Pipeline, id datafl
 type stepResult int
 
 const (
+	// keepsWaiting looks again after stepInterval.
 	keepsWaiting stepResult = iota
+	// mergesLater looks again after slowStepInterval, because only a merge of sources is left.
 	mergesLater
+	// needsCheckpoint triggers a checkpoint, which the next step depends on.
 	needsCheckpoint
+	// stepsDone ends the rebuilder.
 	stepsDone
 )
 
-// step takes the step that is due, if there is one. The pipeline's planning lock is held.
+// step takes the step that is due, if there is one. The caller holds the pipeline's lock.
 func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	if !HasStepsLeft(s.job) {
 		return stepsDone, nil
@@ -113,10 +124,12 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	if err := s.readCheckpoint(ctx); err != nil {
 		return keepsWaiting, err
 	}
-	if tables { // they come first, because their sinks do not wait for the leader
+	// Replacing sinks come first, because they do not wait for the leader.
+	if tables {
 		if done, err := s.caughtUp(isReplacing, progress.Staged); !done {
 			return s.waitOrCheckpoint(), err
 		}
+		// The continuation of a job already has ordinary sinks, so there is nothing else to change.
 		return keepsWaiting, s.upgrade(ctx, func(*jobmanager.Submission) error { return nil })
 	}
 	if isCarrying(s.job) {
@@ -138,9 +151,11 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	case ready != nil:
 		return needsCheckpoint, s.align(ctx, ready)
 	case views != nil && len(groups) > 0 && s.examined < s.alignment.firstEpoch+alignCheckpoints:
+		// The staged views wait a few checkpoints for their sources to come close enough for a merge.
 		return needsCheckpoint, nil
 	case views != nil:
-		return needsCheckpoint, s.publish(ctx, s.next, views) // the old views are no longer updated
+		// The views are published without a merge, because the old ones are no longer updated.
+		return needsCheckpoint, s.publish(ctx, s.next, views)
 	case len(groups) == 0:
 		return stepsDone, nil
 	}
@@ -152,7 +167,8 @@ func isReplacing(op *dataflow.Operator) bool {
 	return ok
 }
 
-// waitOrCheckpoint asks for a checkpoint if the job has skipped one: the next step may depend only on time.
+// waitOrCheckpoint asks for a checkpoint if the job is idle and skips them, because the next step may depend only on
+// the passing of time.
 func (s *rebuilder) waitOrCheckpoint() stepResult {
 	if s.info.Idle() && clock.Wall().Monotonic()-s.examinedAt > slowStepInterval {
 		return needsCheckpoint
@@ -160,7 +176,7 @@ func (s *rebuilder) waitOrCheckpoint() stepResult {
 	return keepsWaiting
 }
 
-// readCheckpoint brings at and before up to date.
+// readCheckpoint updates latest and previous from the job's newest committed checkpoint.
 func (s *rebuilder) readCheckpoint(ctx context.Context) error {
 	var newest dataflow.Epoch
 	for _, e := range s.info.Own() {
@@ -176,6 +192,8 @@ func (s *rebuilder) readCheckpoint(ctx context.Context) error {
 		s.latest, s.previous = from.Manifest, s.latest
 		s.examined, s.examinedAt = newest, clock.Wall().Monotonic()
 	}
+	// A checkpoint from before the last upgrade says nothing about the current plan. Starting or ending an alignment is
+	// an upgrade that keeps the pack.
 	for _, m := range []**checkpoint.Manifest{&s.latest, &s.previous} {
 		if *m != nil && ((*m).Pack != s.job.PackHash || model.Aligning(&(*m).Plan.Graph) != model.Aligning(&s.job.Graph)) {
 			*m = nil
@@ -184,6 +202,7 @@ func (s *rebuilder) readCheckpoint(ctx context.Context) error {
 	return nil
 }
 
+// planNext sets next, unless it is already derived from the job's current pack. A new pack resets the alignment.
 func (s *rebuilder) planNext(ctx context.Context, staged bool) (err error) {
 	if s.next != nil && s.nextFor == s.job.PackHash {
 		return nil
@@ -202,8 +221,8 @@ func (s *rebuilder) planNext(ctx context.Context, staged bool) (err error) {
 	return err
 }
 
-// caughtUp reports whether the sources of some sinks have read their backlog, and the last commit of each had another
-// result than one that says that it is not ready.
+// caughtUp reports whether all sinks that include selects are ready to be published: their sources have read their
+// backlog, and the result of their last commit is known and is neither notReady nor AwaitsWatermark.
 func (s *rebuilder) caughtUp(include func(*dataflow.Operator) bool, notReady string) (bool, error) {
 	if s.latest == nil {
 		return false, nil
@@ -235,7 +254,7 @@ func (s *rebuilder) publish(ctx context.Context, next *sqljob.Job, views []strin
 	return err
 }
 
-// upgrade submits the continuation of the job with a change.
+// upgrade resubmits the job as it runs now, after change has edited the submission.
 func (s *rebuilder) upgrade(ctx context.Context, change func(*jobmanager.Submission) error) error {
 	defer s.q.Packs.BlockCleanup()()
 	sub, err := s.q.continuation(ctx, s.job)
@@ -245,6 +264,7 @@ func (s *rebuilder) upgrade(ctx context.Context, change func(*jobmanager.Submiss
 	if err != nil {
 		return err
 	}
+	// A new plan drops operators on purpose, so their state need not be restored.
 	sub.SkipState = sub.PackHash != s.job.PackHash
 	_, err = s.q.Jobs.Submit(ctx, sub)
 	return err

@@ -14,10 +14,14 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// This file has Rebuilds, which watches the cluster's jobs and runs one rebuilder for each job that has a step left. It
-// also has the lock that orders all changes of one pipeline's plan.
+// This file defines Rebuilds, which watches the cluster's jobs on the leader. It runs a rebuilder goroutine for each
+// job that is computing tables again or has duplicate sources to merge, and at most one per job. It keeps no durable
+// state, so a new leader finds the unfinished rebuilds from the jobs' graphs.
+//
+// Rebuilds also owns the lock of each pipeline, which serializes all changes of that pipeline's plan. Without it, a
+// step of a rebuild could overwrite a user's concurrent upgrade.
 
-// watchInterval is the usual time from a change of the log to a look at the jobs that rebuild views.
+// watchInterval is the shortest time between two scans of the cluster's jobs.
 const watchInterval = 250 * time.Millisecond
 
 // Rebuilds gives each job that rebuilds tables, or has sources to merge, a rebuilder.
@@ -28,13 +32,13 @@ type Rebuilds struct {
 	checkFree func(context.Context, dataflow.Pipeline) error
 }
 
-// NewRebuilds returns the Rebuilds of a leader. It finishes none before Start.
+// NewRebuilds returns the Rebuilds of a leader. No rebuilder runs before Start.
 func NewRebuilds(q *Planner, checkFree func(context.Context, dataflow.Pipeline) error) *Rebuilds {
 	return &Rebuilds{q: q, checkFree: checkFree}
 }
 
-// Lock returns the lock that is held from where the next plan of an SQL job is derived from its current one until
-// it is submitted. So it is for any job that rebuilds tables.
+// Lock returns the lock of a pipeline. A caller that derives the next plan of an SQL job, or of any job that rebuilds
+// tables, holds it from reading the current plan until the next one is submitted.
 func (b *Rebuilds) Lock(p dataflow.Pipeline) *sync.Mutex {
 	lock, _ := b.locks.LoadOrStore(p, new(sync.Mutex))
 	return lock.(*sync.Mutex)
@@ -46,17 +50,22 @@ func (b *Rebuilds) Start() (stop func()) {
 	var revision uint64
 	var rebuilders sync.WaitGroup
 	var supervised sync.Map // by job
+	// examined holds the statuses that were already checked for steps, so that a job is checked again only after a
+	// change.
 	var examined map[jobmanager.Status]bool
 	stopWatching := background.Every(watchInterval, func(ctx context.Context, _ int) {
 		before := examined
 		revision, examined = q.Jobs.Revision(), map[jobmanager.Status]bool{}
 		for _, s := range q.Jobs.Statuses() {
-			s.Checkpoint, s.Committed = 0, 0 // a new plan comes with a new attempt
+			// Checkpoints do not count as a change, because a new plan always comes with a new attempt.
+			s.Checkpoint, s.Committed = 0, 0
 			_, busy := supervised.Load(s.ID)
 			if busy {
 				examined[s] = before[s]
 				if !before[s] {
-					revision = 0 // its rebuilder may be about to return
+					// The job has changed, and its rebuilder may return without having seen that. Revision 0 makes the
+					// next scan come without waiting for another change.
+					revision = 0
 				}
 				continue
 			}
@@ -78,7 +87,7 @@ func (b *Rebuilds) Start() (stop func()) {
 	}
 }
 
-// job returns the newest job of a pipeline if that has an id, and otherwise nil.
+// job returns the newest job of a pipeline if it has the given id, and otherwise nil.
 func (b *Rebuilds) job(p dataflow.Pipeline, id dataflow.JobID) *fsm.Job {
 	j := b.q.Jobs.Live(p)
 	if j == nil {
@@ -90,8 +99,8 @@ func (b *Rebuilds) job(p dataflow.Pipeline, id dataflow.JobID) *fsm.Job {
 	return j
 }
 
-// Rebuilding reports whether a job, which may be nil, has sinks that replace the rows of tables, and returns its staged
-// views.
+// Rebuilding describes the rebuild that a job, which may be nil, is doing. tables reports whether it has Delta sinks
+// that replace the rows of their tables. views are its staged views.
 func Rebuilding(j *fsm.Job) (tables bool, views []string) {
 	if j == nil {
 		return false, nil
@@ -99,13 +108,13 @@ func Rebuilding(j *fsm.Job) (tables bool, views []string) {
 	return driver.Replaces(&j.Graph), sqljob.Rebuilding(&j.Graph)
 }
 
-// ChangeViews calls change, which may rename views and hand them to other jobs, while no other such call runs.
-// liveWriter returns the live job that writes a table, or "".
+// ChangeViews calls change, which may rename views and move them to other jobs. Such calls run one at a time. change
+// gets a function that returns the pipeline of the live job that writes a table, or "".
 func (b *Rebuilds) ChangeViews(ctx context.Context, change func(liveWriter func(string) string) error) error {
 	if err := b.q.Versions.Require(ctx, control.Changes, "rename or move views and jobs"); err != nil {
 		return err
 	}
-	lock := b.Lock("") // no pipeline has that name
+	lock := b.Lock("") // no pipeline has the empty name
 	lock.Lock()
 	defer lock.Unlock()
 	return change(func(table string) string {

@@ -16,9 +16,11 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file checks that a source can be replayed, which means that a new reader gets all records that the old one had.
-// If some are gone, a table that is computed again loses their rows for good. That is refused unless the user names the
-// table with --lose-history.
+// This file checks that the inputs of a job can be replayed before a table is computed again from them. A new reader
+// must get every record that the old reader has read, which the source's driver judges from the checkpointed positions.
+//
+// Invariant: if records are gone, for example through retention, the rebuild is refused unless the user names each
+// affected table with --lose-history. A non-replayable source is refused in any case.
 
 // A lossFinder is a source driver whose input can be read again with fewer records than it had.
 type lossFinder interface {
@@ -27,7 +29,7 @@ type lossFinder interface {
 	LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error)
 }
 
-// checkReplay is checkScan that accepts a gap in the history if the submission names all tables that would lose rows.
+// checkReplay is like checkScan, but accepts a gap in the history if the user has agreed to it for all of the tables.
 func (r *Rereads) checkReplay(
 	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
 ) error {
@@ -35,6 +37,7 @@ func (r *Rereads) checkReplay(
 	switch {
 	case !errors.As(err, new(spec.HistoryGap)), len(tables) == 0:
 	case !rereadable(r.q.Datasets.Source(source.Connector.Kind), *source.Connector):
+		// Consent does not help, because the source cannot have a second reader at all.
 	case slices.ContainsFunc(tables, func(table string) bool { return !r.q.History.mayLoseHistory(s, table) }):
 		err = fmt.Errorf("%w; --lose-history %s gives up the rows of those records", err, strings.Join(tables, ","))
 	default:
@@ -76,7 +79,7 @@ func (r *Rereads) lostHistory(ctx context.Context, s *jobmanager.Submission, sca
 	return source.LostHistory(ctx, env, read, scan.ByKey)
 }
 
-// positions returns how far a source of the previous version has read. env is that of its successor.
+// positions returns how far a source of the previous version has read. env belongs to the source that replaces it.
 func (r *Rereads) positions(ctx context.Context, env spi.Env, source string) (read []dataflow.SplitState, err error) {
 	if r.from != nil {
 		return Positions(r.from, dataflow.OperatorID(source)), nil
@@ -99,15 +102,15 @@ type historyChecker interface {
 	CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error
 }
 
-// Rereads are the scans of an upgraded job that start at the beginning.
+// Rereads holds the scans of an upgraded job that start again at the beginning of their inputs, and checks them.
 type Rereads struct {
 	q     *Planner
 	scans []sqljob.Reread
 	from  *checkpoint.Manifest // nil if the job has no checkpoint
 }
 
-// Check refuses a submission, whose graph is known by now, if one of the scans would miss rows. Otherwise it
-// completes it.
+// Check refuses a submission if one of the scans would miss rows, and sets its remaining upgrade flags. The submission
+// must have its graph by now. A nil Rereads accepts everything.
 func (r *Rereads) Check(ctx context.Context, s *jobmanager.Submission) error {
 	if r == nil {
 		return nil
@@ -125,6 +128,8 @@ func (r *Rereads) Check(ctx context.Context, s *jobmanager.Submission) error {
 	return r.q.Secrets.HideError(errors.Join(scans.Run(), r.q.completeUpgrade(ctx, s, r.from)))
 }
 
+// checkScan returns a spec.HistoryGap if a new reader of a scan would miss records that scan.Twin, the previous plan's
+// scan of the same input, has read. An input that is new to the job always passes.
 func (r *Rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) error {
 	if scan.Twin == "" {
 		return nil

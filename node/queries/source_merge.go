@@ -18,34 +18,41 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 )
 
-// This file merges the sources that read the same input after a rebuild, so that the job reads each input once.
+// This file merges duplicate sources after a rebuild. A view that is rebuilt beside the old one gets sources of its
+// own, which start at the beginning. Once they have caught up, the job would read each input twice for ever.
 //
-// Sources of the same input are merged in two upgrades. The first sets dataflow.Operator.AlignWith, so that each reads
-// up to the latest of their restored positions and stops. That limit is the same after every restart, because none of
-// them passes it. So once a checkpoint has them at equal positions, all later ones do, and the second upgrade can give
-// the consumers of all to one of them. Any other upgrade releases them.
+// Invariant: sources are merged only at exactly equal positions, so no consumer misses or repeats a record. That takes
+// two upgrades of the job:
+//
+//   - align sets dataflow.Operator.AlignWith. Each source of a group then reads up to the latest of the group's
+//     restored positions, and pauses. That limit is the same after every restart, because no source passes it. So once
+//     a checkpoint has the sources at equal positions, all later ones do.
+//   - merge connects the consumers of all these sources to one of them, and removes the others.
+//
+// Paused sources delay the job's output, so an alignment starts only when the sources are close, and it times out. Any
+// other upgrade also releases them.
 
 const (
-	// Held sources are released after alignFor, or when they have not moved for alignStuck.
+	// Aligning sources are released after alignTimeout, or when they have not advanced for alignStallTimeout.
 	alignTimeout, alignStallTimeout = 30 * time.Second, 5 * time.Second
-	// The pause before the next try doubles from alignAgain to alignAgainMost.
+	// The backoff between two alignments doubles within these bounds.
 	minAlignBackoff, maxAlignBackoff = 10 * time.Second, time.Hour
-	// alignCheckpoints is how many checkpoints staged outputs wait for their sources to come near the others.
+	// alignCheckpoints is how many checkpoints the publication of staged outputs waits for an alignment to start.
 	alignCheckpoints = 3
 )
 
-// An alignment has the times of a rebuilder's tries to merge sources.
+// An alignment is the state of a rebuilder's tries to merge sources. Its times are of the monotonic clock.
 type alignment struct {
-	began, moved     time.Duration // of the current try; 0 before its first checkpoint
-	mergeTried       bool          // to merge, in the current try
+	began, moved     time.Duration // when the current try had its first checkpoint (0 before), and last advanced
+	mergeTried       bool          // the current try has already submitted a merge
 	retryAt, backoff time.Duration
 
-	recent     *checkpoint.Manifest // one that was the newest at recentAt, or nil
+	recent     *checkpoint.Manifest // an older checkpoint for readyToAlign, renewed after alignTimeout, or nil
 	recentAt   time.Duration
-	firstEpoch dataflow.Epoch // at which near was first asked
+	firstEpoch dataflow.Epoch // the newest checkpoint at the first call of readyToAlign
 }
 
-// readsTwice reports whether a graph has sources of one table in several generations.
+// readsTwice reports whether a graph has several sources of one table, of a kind whose positions can be compared.
 func readsTwice(g *dataflow.Graph) bool {
 	seen := map[string]bool{}
 	for _, op := range g.Operators {
@@ -60,7 +67,7 @@ func readsTwice(g *dataflow.Graph) bool {
 	return false
 }
 
-// offsetsAt returns those of a source at a checkpoint, which may be nil.
+// offsetsAt returns the positions of a source at a checkpoint, or nil if m is nil.
 func offsetsAt(m *checkpoint.Manifest, source dataflow.OperatorID) offsets.Offsets {
 	if m == nil {
 		return nil
@@ -68,7 +75,8 @@ func offsetsAt(m *checkpoint.Manifest, source dataflow.OperatorID) offsets.Offse
 	return offsets.In(m.Parts, m.Plan.Graph.Operator(source))
 }
 
-// sourcePairs returns each source of some staged sinks together with each other source of its input, which comes second.
+// sourcePairs returns pairs {new, old} of sources with the same input. new feeds a sink that include selects, and old
+// does not.
 func (s *rebuilder) sourcePairs(include func(sink *dataflow.Operator) bool) (pairs [][]dataflow.OperatorID) {
 	var sinks, sources []dataflow.OperatorID
 	for _, op := range s.job.Graph.Operators {
@@ -89,8 +97,8 @@ func (s *rebuilder) sourcePairs(include func(sink *dataflow.Operator) bool) (pai
 	return pairs
 }
 
-// isClosingGap reports whether a source of a staged output is far behind an older one of its table, and is closing the gap.
-// The old view is updated meanwhile, so that it stands still only briefly before it is replaced.
+// isClosingGap reports whether a source of a staged output is far behind an older source of its table, and is catching
+// up. Publication waits meanwhile and the old view is still updated, so that readers see only a brief standstill.
 func (s *rebuilder) isClosingGap() bool {
 	return slices.ContainsFunc(s.sourcePairs(sqljob.IsStaged), func(pair []dataflow.OperatorID) bool {
 		now, oldBefore := offsetsAt(s.latest, pair[0]), offsetsAt(s.previous, pair[1])
@@ -105,8 +113,8 @@ func (s *rebuilder) sameInput(a, b dataflow.OperatorID) bool {
 		slices.Equal(connectors.Datasets(*g.Operator(a)), connectors.Datasets(*g.Operator(b)))
 }
 
-// groupsToAlign returns the groups of sources that are left to merge when the old outputs are gone. It adds those of a staged
-// INSERT and of its old query, because its sink cannot wait for the old positions as that of a view does.
+// groupsToAlign returns the groups of sources that can be merged once the old outputs are gone. It adds the sources of
+// each staged INSERT and of its old query, because unlike a view's sink, its sink cannot wait for the old positions.
 func (s *rebuilder) groupsToAlign() (groups [][]dataflow.OperatorID) {
 	if !s.job.MergesSources {
 		return nil
@@ -131,7 +139,8 @@ func (s *rebuilder) groupsToAlign() (groups [][]dataflow.OperatorID) {
 	return groups
 }
 
-// allReached reports whether each source of a group has read all that the others had read at a checkpoint.
+// allReached reports whether, at the latest checkpoint, each source of a group has read all that any of them had read
+// at the checkpoint m.
 func (s *rebuilder) allReached(group []dataflow.OperatorID, m *checkpoint.Manifest) bool {
 	for _, source := range group {
 		now := offsetsAt(s.latest, source)
@@ -142,8 +151,8 @@ func (s *rebuilder) allReached(group []dataflow.OperatorID, m *checkpoint.Manife
 	return true
 }
 
-// readyToAlign returns the groups that would be held only briefly, because each source has read all that the others had read
-// recently. The last checkpoint would not do for that: one reader may always be a little later than another.
+// readyToAlign returns the groups that would pause only briefly, because each source has read all that the others had
+// read recently. The latest checkpoint alone is not enough, because one reader may always be slightly behind another.
 func (s *rebuilder) readyToAlign(groups [][]dataflow.OperatorID) (ready [][]dataflow.OperatorID) {
 	a, now := &s.alignment, clock.Wall().Monotonic()
 	a.firstEpoch = cmp.Or(a.firstEpoch, s.examined)
@@ -158,7 +167,8 @@ func (s *rebuilder) readyToAlign(groups [][]dataflow.OperatorID) (ready [][]data
 	return ready
 }
 
-// align holds some groups of sources. All other sources of tables are held too, or they would leave a diamond's round.
+// align upgrades the job so that the groups of sources align. All other sources that follow a table version by version
+// are paused too. Otherwise they would run ahead, and a view over several of them would mix versions.
 func (s *rebuilder) align(ctx context.Context, groups [][]dataflow.OperatorID) error {
 	a := &s.alignment
 	a.backoff = min(max(minAlignBackoff, 2*a.backoff), maxAlignBackoff)
@@ -178,7 +188,8 @@ func (s *rebuilder) align(ctx context.Context, groups [][]dataflow.OperatorID) e
 	})
 }
 
-// merge ends an alignment when all groups have equal positions, or else when the time is up.
+// merge ends an alignment when all groups have equal positions, or when it times out. It merges the groups that are
+// equal, and publishes the staged views in the same upgrade.
 func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, error) {
 	if s.latest == nil {
 		return needsCheckpoint, nil
@@ -210,7 +221,9 @@ func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, erro
 		return slices.ContainsFunc(group, func(name dataflow.OperatorID) bool { return !aligned[name] }) ||
 			!s.allReached(group, s.latest)
 	})
-	if len(equal) == 0 || a.mergeTried { // whatever stands in the way, the sources must not stay held
+	// There is nothing to merge, or the merge has failed before. The sources must not stay paused, so they are
+	// released.
+	if len(equal) == 0 || a.mergeTried {
 		return needsCheckpoint, s.publish(ctx, s.next, views)
 	}
 	a.mergeTried = true

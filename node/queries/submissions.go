@@ -16,10 +16,14 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// This file derives the submission of a job's next version from the job that runs. Each step of a rebuild is such an
-// upgrade. Whatever a step does not change stays as it was.
+// This file derives the submission of a job's next version from the job that runs, for a user's upgrade and for each
+// step of a rebuild. It also swaps the plan of such a submission.
+//
+// Invariant: whatever an upgrade does not set is inherited from the old job: parameters, settings, parallelism and
+// options. A Delta sink that is still replacing its table's rows must continue to do so after an upgrade, or it would
+// append its input to the old rows (KeepReplacing).
 
-// Inherit lets a submission take over from a job. What it does not say stays as it was.
+// Inherit makes a submission the successor of a job, and fills in what the submission leaves unset from that job.
 func Inherit(s *jobmanager.Submission, old *fsm.Job) error {
 	if !old.Phase.Terminal() {
 		s.Replaces = old.ID
@@ -38,14 +42,14 @@ func Inherit(s *jobmanager.Submission, old *fsm.Job) error {
 	if s.Settings == nil {
 		s.Settings = old.Settings
 	}
-	if s.Parallelism == 0 { // a number turns autoscaling off
+	if s.Parallelism == 0 { // an explicit parallelism turns autoscaling off
 		s.Parallelism, s.Options.Autoscale = old.Parallelism(), cmp.Or(s.Options.Autoscale, old.Options.Autoscale)
 	}
 	s.Options = inheritOptions(s.Options, old.Options)
 	return nil
 }
 
-// inheritOptions takes from old what now leaves at its default.
+// inheritOptions returns now, with its unset options taken from old.
 func inheritOptions(now, old fsm.Options) fsm.Options {
 	n, o := &now.Checkpoint, &old.Checkpoint
 	n.Interval, n.Timeout = cmp.Or(n.Interval, o.Interval), cmp.Or(n.Timeout, o.Timeout)
@@ -58,8 +62,8 @@ func inheritOptions(now, old fsm.Options) fsm.Options {
 	return now
 }
 
-// continuation returns the submission that replaces a job by the same one, whose Delta sinks only add to their tables,
-// and whose sources are not held.
+// continuation returns a submission that runs the same job again, without the temporary modes of a rebuild: its Delta
+// sinks append, and its sources are not aligning.
 func (q *Planner) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Submission, err error) {
 	s.Pipeline, s.Pack, s.PackHash, s.Settings, s.Together = j.Pipeline, j.Pack, j.PackHash, j.Settings, j.Together
 	if j.PackHash != "" {
@@ -111,7 +115,8 @@ func (q *Planner) SetPlan(
 	return q.CheckConnectors(s, interval, bounded)
 }
 
-// withPlan gives the submission of an SQL job another plan.
+// withPlan is SetPlan with the submission's own checkpoint interval. It also drops the state layouts that older nodes
+// would not understand.
 func (q *Planner) withPlan(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	if err := q.SetPlan(ctx, s, job, s.Options.Checkpoint.Interval, false); err != nil {
 		return err
@@ -120,8 +125,8 @@ func (q *Planner) withPlan(ctx context.Context, s *jobmanager.Submission, job *s
 	return nil
 }
 
-// KeepReplacing lets the Delta sinks of a submission continue the rebuild that the state which it takes over is in.
-// Otherwise they would add the rest of their input to the old rows.
+// KeepReplacing keeps the Delta sinks of a submission replacing their tables' rows if they did so in the job whose
+// state it takes over. Otherwise they would append the rest of their input to the old rows.
 func (q *Planner) KeepReplacing(ctx context.Context, s *jobmanager.Submission, restore string) error {
 	if err := q.replaceInserted(ctx, s); err != nil {
 		return err
@@ -153,7 +158,9 @@ func (q *Planner) graphBefore(ctx context.Context, s *jobmanager.Submission, res
 	if live != nil {
 		return &live.Graph, nil
 	}
-	if s.TakeOver && restore == "" { // the submission fails too if the journal cannot be read
+	// The job is taken over from another cluster, whose graph is in the pipeline's journal. An error is ignored here,
+	// because it fails the submission later.
+	if s.TakeOver && restore == "" {
 		h, _ := q.Jobs.Journals().Pipeline(s.Pipeline).History(ctx)
 		if h != nil && !h.Own && h.Job != nil {
 			return &h.Job.Graph, nil
@@ -166,7 +173,7 @@ func (q *Planner) graphBefore(ctx context.Context, s *jobmanager.Submission, res
 	return &from.Plan.Graph, nil
 }
 
-// authorizePlan gives a submission another plan, and returns an error unless the caller of ctx may run that.
+// authorizePlan gives a submission another plan, and returns an error unless the caller of ctx may run that plan.
 func (q *Planner) authorizePlan(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	if err := q.withPlan(ctx, s, job); err != nil {
 		return err

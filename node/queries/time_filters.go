@@ -14,10 +14,15 @@ import (
 	"github.com/weirstream/weir/sql/streaming"
 )
 
-// This file handles views with a condition on now(). Rows normally leave such a view as time passes. A view that an
-// older release has built keeps its frozen condition, and the status of its job and its project says so.
+// This file handles materialized views with a temporal filter, such as WHERE ts > now() - INTERVAL 1 HOUR. Rows
+// normally leave such a view as time passes. Older releases did not retract them, and such a filter is called frozen.
+//
+// A view that was built with a frozen filter keeps it by default. While the cluster has older nodes, a job gets frozen
+// filters too, or is refused if that is not possible. The status of the job and of its project has a note for each view
+// whose rows do not expire, because its filter is frozen or its job has finished.
 
-// resolveTimeFilters returns a submitted job with the time filters that its existing views and this cluster allow.
+// resolveTimeFilters freezes the time filters of a submitted job's existing views where they were frozen before. It
+// fails if a filter still follows the clock and some node is too old for that.
 func (q *Planner) resolveTimeFilters(ctx context.Context, job *sqljob.Job, lake sqljob.Lake) (*sqljob.Job, error) {
 	if !job.FollowsClock() {
 		return job, nil
@@ -69,7 +74,7 @@ func (q *Planner) TimeFilterNotes(ctx context.Context, p dataflow.Pipeline, id d
 	return slices.Sorted(maps.Values(q.timeFilterNotes(ctx, job)))
 }
 
-// NoteTimeFilters adds those notes to the datasets of a project's status.
+// NoteTimeFilters adds the notes of TimeFilterNotes to the datasets of a project's status.
 func (q *Planner) NoteTimeFilters(ctx context.Context, p *api.Project, datasets []api.DatasetStatus) {
 	notes := map[api.Dataset]string{}
 	for _, r := range p.Resources {

@@ -17,8 +17,11 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// This file has the tuner, which chooses the checkpoint interval of an SQL job, the order of its joins and the layout
-// of its aggregates. None of these choices changes the job's rows. Nodes that already have state are left as they are.
+// This file defines the tuner, which makes the performance choices for a submitted SQL job: its checkpoint interval,
+// the order of its joins, and the state layout of its aggregates.
+//
+// Invariants: no choice changes the job's results, so a failed optimization is only logged. Operators that already have
+// state are left as they are, so that their state can still be restored.
 
 // plans is what a tuner needs of the Planner.
 type plans interface {
@@ -35,17 +38,20 @@ type tuner struct {
 	defaultInterval time.Duration // between the checkpoints of a job without goals
 }
 
-// applyFreshnessGoals sets the checkpoint interval of an SQL job, whose request names none, from the freshness goals of its
-// views. An upgrade that leaves the goals alone keeps the interval, which a project or a user may have chosen.
+// applyFreshnessGoals derives the checkpoint interval of an SQL job from the freshness goals of its views. It is called
+// if the request sets no interval. An upgrade that does not change the goals keeps the interval, which a project or a
+// user may have chosen.
 func (t tuner) applyFreshnessGoals(ctx context.Context, s *jobmanager.Submission, next *sqljob.Job) error {
 	interval := &s.Options.Checkpoint.Interval
 	live := t.live(s.Pipeline)
 	if live != nil {
-		previous, err := t.plans.Open(ctx, live.PackHash) // PlanUpgrade decides whether the job can do without it
+		// If the previous pack cannot be opened, PlanUpgrade decides whether that is an error.
+		previous, err := t.plans.Open(ctx, live.PackHash)
 		if err != nil || previous != nil && maps.Equal(previous.Freshness, next.Freshness) {
 			return nil
 		}
 		if previous != nil {
+			// The goals have changed, so the old interval must not be inherited, even if no goal is left.
 			*interval = t.defaultInterval
 		}
 	}
@@ -60,9 +66,9 @@ func (t tuner) applyFreshnessGoals(ctx context.Context, s *jobmanager.Submission
 	return err
 }
 
-// optimizeNew chooses how the nodes run that start without state. The job has the same rows without that.
+// optimizeNew optimizes the operators of a job that previous does not have, which start without state.
 func (t tuner) optimizeNew(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
-	if len(s.State) > 0 { // it is for the operators of the submitted plan
+	if len(s.State) > 0 { // bootstrapped state is meant for the operators of the submitted plan
 		return job
 	}
 	job = t.orderJoins(ctx, s, job, previous)
@@ -77,8 +83,8 @@ func (t tuner) optimizeNew(ctx context.Context, s jobmanager.Submission, job, pr
 	return grouped
 }
 
-// orderJoins is Job.OrderJoins with the statistics of the lake, which are read only if the submitter may run the job.
-// The written order has the same rows, so an error is only logged.
+// orderJoins is Job.OrderJoins with the table statistics of the lake, which are read only if the submitter may run the
+// job. After an error, the joins keep the order of the SQL text.
 func (t tuner) orderJoins(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
 	root := sync.OnceValues(func() (string, error) {
 		if err := t.versions.Require(ctx, control.JoinOrders, "reorder joins"); err != nil {
