@@ -21,8 +21,12 @@ import (
 )
 
 // This file reads and writes savepoints at paths and URLs that users name. The job manager does that with its own
-// credentials, so each location is checked first, and no error shows a credential. A user may write only to the folder
-// savepoints/ of the cluster's checkpoint store, and so cannot overwrite a checkpoint.
+// credentials, so these rules hold:
+//
+//   - The caller's role and grants are checked before a location is opened (withLocation).
+//   - No error shows a secret or a credential.
+//   - Inside the cluster's checkpoint store, a user may write only below savepoints/, and so cannot overwrite a
+//     checkpoint.
 
 // savepointsFolder is the one folder of the checkpoint store that users may write savepoint folders to.
 const savepointsFolder = "savepoints/"
@@ -51,7 +55,7 @@ type Access interface {
 // Options configures a Service.
 type Options struct {
 	Checkpoints string // the location of the cluster's checkpoint store
-	Lake        string // with the values of secrets
+	Lake        string // the lake's location, with secrets resolved
 	SortDir     string // holds the rows of tables while they are sorted
 	SignedOnly  bool   // the cluster runs only signed packs
 	Stores      objstore.Openers
@@ -66,10 +70,11 @@ type Service struct{ opts Options }
 // New returns a Service.
 func New(o Options) *Service { return &Service{o} }
 
-// withLocation calls f with a path or URL that a user gave, after it has put in the values of secrets.
+// withLocation authorizes a path or URL that a user gave, resolves its secrets, and calls f with the result. It redacts
+// the error of f.
 //
-// The job manager reads and writes such a location with its own files, credentials and secrets. That is therefore
-// open only to those who can run any code in the cluster anyway.
+// The job manager accesses the location with its own files and credentials. So the caller needs a role that could run
+// arbitrary code in the cluster anyway: submitter, or admin if only signed packs run.
 func (s *Service) withLocation(ctx context.Context, location string, f func(location string) error) error {
 	requiredRole := token.Submitter
 	if s.opts.SignedOnly {
@@ -91,8 +96,8 @@ func (s *Service) withLocation(ctx context.Context, location string, f func(loca
 	return s.opts.Secrets.HideError(savepoint.HideCredentials(revealed, f(revealed)))
 }
 
-// checkpointStoreKey returns the key that a location has in the cluster's checkpoint store. It returns false for a location
-// elsewhere, such as a bucket of the same name at another endpoint.
+// checkpointStoreKey returns the key that a location has in the cluster's checkpoint store. It returns false for a
+// location elsewhere, such as a bucket of the same name at another endpoint.
 func (s *Service) checkpointStoreKey(location string) (string, bool) {
 	if filepath.IsAbs(location) {
 		location = filepath.Clean(location)
@@ -108,8 +113,9 @@ func endpointOf(location string) string {
 	return options.Get("endpoint")
 }
 
-// RestoreKey returns what a Submission has for the Restore of a request: a key of the cluster's store, or else the
-// location without its credentials. External reports the latter.
+// RestoreKey converts the restore location of a request to the value of Submission.Restore. For a checkpoint in the
+// cluster's store, that is its key. For anything else, including a savepoint folder that is named by its full location,
+// it is the location without credentials, and external is true.
 func (s *Service) RestoreKey(location string) (key string, external bool) {
 	key, inStore := s.checkpointStoreKey(location)
 	if inStore && (key == location || !strings.HasPrefix(key, savepointsFolder)) && !secret.Refers(location) {
@@ -155,8 +161,8 @@ func (s *Service) CopySavepoint(
 	return committed, err
 }
 
-// readCheckpoint is Manager.Source for a caller who may read the checkpoint's state. If the cluster has the checkpoint
-// and cannot read it, that is its own fault.
+// readCheckpoint opens a checkpoint in the cluster's store, and checks that the caller may read its state. A checkpoint
+// that exists but cannot be read is an internal error, not the user's.
 func (s *Service) readCheckpoint(
 	ctx context.Context, pipeline dataflow.Pipeline, epoch dataflow.Epoch,
 ) (*checkpoint.Source, error) {
@@ -200,5 +206,6 @@ func (s *Service) StartOf(
 	if from, err := s.opts.Jobs.StartOf(ctx, *sub); err == nil && from != nil {
 		return from.Manifest, nil
 	}
-	return nil, nil // the job manager reports an error, with its cure, when it looks for the same checkpoint
+	// The error is dropped here. The job manager looks for the same checkpoint later, and reports a more helpful one.
+	return nil, nil
 }

@@ -22,8 +22,11 @@ import (
 	"github.com/weirstream/weir/node/statetable"
 )
 
-// This file serves the command weir state, and starts jobs with state from tables. It finds the checkpoint, checks the
-// caller's grants and opens the tables. Package statetable converts the rows.
+// This file serves the command weir state, which reads keyed state as tables, and starts jobs with state from tables.
+// Flink's counterpart is the State Processor API. This file finds the checkpoint and opens the tables, and package
+// statetable converts the rows.
+//
+// Invariant: no state is read and no table is opened before the caller's grants on it are checked.
 
 // StateTables reads the keyed state of a cluster's jobs, and starts jobs with state from tables.
 type StateTables struct{ s *Service }
@@ -31,11 +34,12 @@ type StateTables struct{ s *Service }
 // Tables returns the operations on state as tables.
 func (s *Service) Tables() StateTables { return StateTables{s} }
 
-// findCheckpoint returns a checkpoint of a job or a pipeline; epoch 0 is its newest.
+// findCheckpoint opens a checkpoint of a job or a pipeline, if the caller may read it. Epoch 0 means the newest.
 func (t StateTables) findCheckpoint(ctx context.Context, job string, epoch dataflow.Epoch) (*checkpoint.Source, error) {
 	i, err := t.s.opts.Jobs.Job(job)
 	switch {
-	case err != nil || string(i.Pipeline) == job: // a pipeline outlives its jobs
+	case err != nil || string(i.Pipeline) == job:
+		// The name is taken as a pipeline, whose checkpoints can outlive all of its jobs.
 		return t.s.readCheckpoint(ctx, dataflow.Pipeline(job), epoch)
 	case epoch == 0 && len(i.Epochs) == 0:
 		return nil, api.Errorf(api.NotFound, "no checkpoint of %s is kept", job)
@@ -78,8 +82,8 @@ func (t StateTables) Export(ctx context.Context, job string, r api.StateRequest)
 	return done, err
 }
 
-// withTable calls f with the store of a table, which is named as for the Delta connector. A table outside the lake
-// needs the role that withLocation asks for, and one inside it needs the grant.
+// withTable authorizes a table, which is named as for the Delta connector, and calls f with its store. A table that is
+// given by an absolute path, a URL or a secret also needs the role that withLocation requires.
 func (t StateTables) withTable(
 	ctx context.Context, table, action string, need catalog.Right, f func(deltalake.Store) error,
 ) error {
@@ -106,7 +110,8 @@ func (t StateTables) withTable(
 	return t.s.opts.Secrets.HideError(savepoint.HideCredentials(t.s.opts.Lake, use(table)))
 }
 
-// Submit records a job that starts with state from tables. The rest of its state is that of base, which may be nil.
+// Submit submits a job whose operators in s.State are bootstrapped from tables. The other operators get their state
+// from base, which may be nil.
 func (t StateTables) Submit(
 	ctx context.Context, s jobmanager.Submission, base *checkpoint.Source,
 ) (id dataflow.JobID, err error) {
@@ -133,7 +138,8 @@ func (t StateTables) Submit(
 	return id, err
 }
 
-// withTables opens the tables that are not in opened yet, each within the withTable of the one before, and calls f.
+// withTables adds a snapshot of each table to opened, and then calls f. It recurses instead of looping, so that f runs
+// inside every withTable call, each of which redacts its own table's credentials from the error.
 func (t StateTables) withTables(
 	ctx context.Context, tables map[dataflow.OperatorID]string, opened map[dataflow.OperatorID]*deltalake.Snapshot, f func() error,
 ) error {
