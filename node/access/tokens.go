@@ -32,11 +32,14 @@ func (g *Guard) CreateToken(
 	if err != nil {
 		return "", "", err
 	}
-	var notes []string
+	var notes, lost []string
 	if lakeErr != nil {
 		notes = append(notes, fmt.Sprintf("does not inherit the grants of any earlier %s, and the lake did not tell "+
 			"whether there are some (%v)", name, g.opts.Secrets.HideError(lakeErr)))
-	} else if lost := grantsOfEarlierHolders(permit.rights, catalog.Person{Name: name, ID: k.IDs()[name]}); lost != nil {
+	} else {
+		lost = grantsOfEarlierHolders(permit.rights, catalog.Person{Name: name, ID: k.IDs()[name]})
+	}
+	if lost != nil {
 		notes = append(notes, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
 			name, strings.Join(lost, ", ")))
 	}

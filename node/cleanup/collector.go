@@ -248,9 +248,9 @@ func (c *Collector) CollectDAGFiles(ctx context.Context, before time.Time) error
 		hash, isFile := strings.CutPrefix(info.Key, process.TaskFiles)
 		if isFile {
 			referenced = files[hash]
-		} else if hash, isBundle := strings.CutPrefix(info.Key, bundle.Prefix); isBundle {
+		} else if hash, ok := strings.CutPrefix(info.Key, bundle.Prefix); ok {
 			referenced = bundles[hash]
-		} else if log, isLog := strings.CutPrefix(info.Key, archive.LogFolders); isLog {
+		} else if log, ok := strings.CutPrefix(info.Key, archive.LogFolders); ok {
 			parts := strings.SplitAfter(log, "/")
 			referenced = len(parts) > 2 && logs[archive.LogFolders+parts[0]+parts[1]]
 		}

@@ -218,7 +218,9 @@ func (d *Service) flushNode(ctx context.Context, to control.To, m remote.Member,
 	if m.Speaks.Most < control.Recovery {
 		return fmt.Sprintf("node %q runs an older weir, which keeps the output of jobs only in its own log", m.Name)
 	}
-	answer, answered := d.request(ctx, func(id int64) control.Message { return control.FlushLog{To: to, ID: id, Folder: folder} })
+	answer, answered := d.request(ctx, func(id int64) control.Message {
+		return control.FlushLog{To: to, ID: id, Folder: folder}
+	})
 	switch {
 	case !answered:
 		return fmt.Sprintf("node %q did not answer within %v, so its newest lines may be missing", m.Name, FlushWithin)
@@ -257,7 +259,9 @@ func (d *Service) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileR
 	return api.Profiles{Job: i.ID, Pipeline: i.Pipeline, Nodes: all}, nil
 }
 
-func (d *Service) profileNode(ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest) api.NodeProfiles {
+func (d *Service) profileNode(
+	ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest,
+) api.NodeProfiles {
 	if m.Speaks.Most < control.Recovery {
 		return api.NodeProfiles{Node: m.Name, Error: "it runs an older weir, which cannot take profiles: upgrade the task manager"}
 	}

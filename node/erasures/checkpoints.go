@@ -108,7 +108,9 @@ func hasKeyedOperator(j *fsm.Job) bool {
 
 // missedErasures returns the erasures that a checkpoint does not reflect. An erasure whose state step for the restored
 // job is still to come does not count, because the job's views still have the rows that its state refers to.
-func (JobEraser) missedErasures(l *erasure.Ledger, m *checkpoint.Manifest, restored dataflow.Pipeline) []*erasure.Record {
+func (JobEraser) missedErasures(
+	l *erasure.Ledger, m *checkpoint.Manifest, restored dataflow.Pipeline,
+) []*erasure.Record {
 	pending := func(s model.ErasureStep) bool {
 		return s.Action == model.EraseState && s.Job == string(restored) && s.Done.IsZero()
 	}

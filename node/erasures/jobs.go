@@ -135,7 +135,8 @@ func (e JobEraser) awaitRead(ctx context.Context, p dataflow.Pipeline, versions 
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return blockedBy("the job %s has not committed the erasure's deletes within %v: see weir why %[1]s", p, jobWorkTimeout)
+	return blockedBy("the job %s has not committed the erasure's deletes within %v: see weir why %[1]s",
+		p, jobWorkTimeout)
 }
 
 // hasRead reports whether, at a checkpoint, every unfinished source subtask had passed the given version of its table.

@@ -20,7 +20,9 @@ import (
 
 // releaseRetiredReaders deletes the notes of the readers that a rebuild, a source merge or an upgrade has removed from
 // their jobs. Such a note never advances. It only serves restores of older versions, which an erasure rules out.
-func (e JobEraser) releaseRetiredReaders(ctx context.Context, store deltalake.Store, table string, readers []string) error {
+func (e JobEraser) releaseRetiredReaders(
+	ctx context.Context, store deltalake.Store, table string, readers []string,
+) error {
 	for _, reader := range readers {
 		if !isRetired(reader, table, e.resumableOperators(ctx, reader)) {
 			continue

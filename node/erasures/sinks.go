@@ -191,7 +191,9 @@ func rowsOfKeys(sink *plan.Node, keys []string) (*column.Batch, error) {
 
 // sendDeletes runs a job that sends the deletes to a sink, and waits for it. The job reads the keys from a temporary
 // table, so that they do not end up in its pack.
-func (e JobEraser) sendDeletes(ctx context.Context, owner *fsm.Job, id int64, sink *plan.Node, keys []string) (err error) {
+func (e JobEraser) sendDeletes(
+	ctx context.Context, owner *fsm.Job, id int64, sink *plan.Node, keys []string,
+) (err error) {
 	name := dataflow.Pipeline(fmt.Sprintf("%s-erasure-%d", owner.Pipeline, id))
 	if err := e.removeDeleteJob(ctx, name); err != nil { // a former leader may have left one
 		return err
@@ -223,7 +225,8 @@ func (e JobEraser) sendDeletes(ctx context.Context, owner *fsm.Job, id int64, si
 		case j != nil && j.Phase == fsm.Finished && e.Jobs.Drained(name):
 			return nil
 		case j == nil, j.Phase.Terminal(), j.Restarts > 2, waited > jobWorkTimeout:
-			return blockedBy("the sink %s of the job %s does not take deletes: see weir info %s", sink.Name, owner.Pipeline, name)
+			return blockedBy("the sink %s of the job %s does not take deletes: see weir info %s",
+				sink.Name, owner.Pipeline, name)
 		}
 		err = clock.Sleep(ctx, clock.Wall(), jobPollInterval)
 	}

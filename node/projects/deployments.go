@@ -247,7 +247,8 @@ func (d *Deployments) List(ctx context.Context, project string) ([]api.Deploymen
 		if open != nil {
 			// A further record of the same apply has no report of its own. Any other record starts a new apply, so the
 			// open one has ended without a result.
-			if f := open.First; t.steps == 0 && f.Files == r.Files && f.Commit == r.Commit && f.User == r.User {
+			f := open.First
+			if t.steps == 0 && f.Files == r.Files && f.Commit == r.Commit && f.User == r.User {
 				open.Last = r
 				continue
 			}

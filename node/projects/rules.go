@@ -96,7 +96,8 @@ func (r *records) checkNext(p *api.Project) error {
 		return api.Errorf(api.Conflict, "project %s is at revision %d, not %d%s: run the command again", p.Name, old.Revision, p.Revision, changedBy(old))
 	}
 	for c := range claims(p) {
-		if owner := r.owners[c]; owner != nil && owner.Name != p.Name {
+		owner := r.owners[c]
+		if owner != nil && owner.Name != p.Name {
 			return api.Errorf(api.Refused, "%s %s belongs to project %s: give it another name, or remove it from that project first",
 				c.kind, strings.TrimPrefix(c.name, "topic:"), owner.Name)
 		}

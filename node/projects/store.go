@@ -164,7 +164,8 @@ func (s *Store) refresh(ctx context.Context) (*records, map[string][]int64, erro
 
 // cached returns the snapshot, and loads it first if there is none.
 func (s *Store) cached(ctx context.Context) (*records, error) {
-	if current := s.newest.Load(); current != nil {
+	current := s.newest.Load()
+	if current != nil {
 		return current, nil
 	}
 	s.mu.Lock()
@@ -175,7 +176,8 @@ func (s *Store) cached(ctx context.Context) (*records, error) {
 
 // AliasOf returns the name to which a project has renamed a job, if the records are in memory, or "".
 func (s *Store) AliasOf(pipeline string) string {
-	if current := s.newest.Load(); current != nil {
+	current := s.newest.Load()
+	if current != nil {
 		return current.aliases[pipeline]
 	}
 	return ""
@@ -191,7 +193,8 @@ func (s *Store) All(ctx context.Context) (all []*api.Project, err error) {
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(current.byName)) {
-		if p := current.byName[name]; len(p.Resources) > 0 {
+		p := current.byName[name]
+		if len(p.Resources) > 0 {
 			all = append(all, p)
 		}
 	}
@@ -223,7 +226,8 @@ func (s *Store) Get(ctx context.Context, name string) (*api.Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p := current.byName[name]; p != nil && len(p.Resources) > 0 {
+	p := current.byName[name]
+	if p != nil && len(p.Resources) > 0 {
 		return p, nil
 	}
 	return nil, errNoProject(name)
@@ -235,7 +239,8 @@ func (s *Store) SettingsOfDAG(ctx context.Context, dag string) (map[string]strin
 	if err != nil {
 		return nil, err
 	}
-	if p := current.owners[claim{api.DAGResource, dag}]; p != nil {
+	p := current.owners[claim{api.DAGResource, dag}]
+	if p != nil {
 		return p.Settings, nil
 	}
 	return nil, nil

@@ -44,7 +44,9 @@ func (q *Planner) facts(
 		Planned:     s.Ways,
 		SameTable:   q.Datasets.SameTable,
 		OlderNodes:  !q.Versions.Allows(ctx, control.Changes),
-		Shows:       func(sink string) (bool, error) { return q.tableShowsSink(ctx, *s, from, dataflow.OperatorID(sink)) },
+		Shows: func(sink string) (bool, error) {
+			return q.tableShowsSink(ctx, *s, from, dataflow.OperatorID(sink))
+		},
 		Lost: func(scan sqljob.Reread) string {
 			old := *s
 			old.Graph = *before

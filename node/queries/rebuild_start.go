@@ -289,7 +289,8 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
 	g.Operators = slices.Clone(g.Operators)
 	for i, op := range g.Operators {
-		if op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == delta.Kind && !r.keepsDeadLetters(&op) {
+		if op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == delta.Kind &&
+			!r.keepsDeadLetters(&op) {
 			g.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
 		}
 	}

@@ -157,7 +157,8 @@ func (s *rebuilder) readyToAlign(groups [][]dataflow.OperatorID) (ready [][]data
 	a, now := &s.alignment, clock.Wall().Monotonic()
 	a.firstEpoch = cmp.Or(a.firstEpoch, s.examined)
 	for _, group := range groups {
-		if now >= a.retryAt && (s.allReached(group, s.latest) || s.allReached(group, s.previous) || s.allReached(group, a.recent)) {
+		if now >= a.retryAt &&
+			(s.allReached(group, s.latest) || s.allReached(group, s.previous) || s.allReached(group, a.recent)) {
 			ready = append(ready, group)
 		}
 	}

@@ -81,7 +81,8 @@ func (s *Service) withLocation(ctx context.Context, location string, f func(loca
 		requiredRole = token.Admin
 	}
 	if caller, ok := token.CallerOf(ctx); ok && !caller.Role.Allows(requiredRole) {
-		return api.Errorf(api.Forbidden, "%s has the role %s, and a location outside the checkpoint store needs the role %s: ask an admin of the cluster for a token that has it", caller.Name, caller.Role, requiredRole)
+		return api.Errorf(api.Forbidden, "%s has the role %s, and a location outside the checkpoint store needs "+
+			"the role %s: ask an admin of the cluster for a token that has it", caller.Name, caller.Role, requiredRole)
 	}
 	if err := s.opts.Access.MayRefer(ctx, map[string]string{"": location}); err != nil {
 		return err
