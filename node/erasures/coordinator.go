@@ -22,7 +22,7 @@ import (
 
 // This file defines the Coordinator, which accepts erasures (requests to delete the data of some people from a project)
 // and runs them in the background on the leading job manager. Each erasure is a record in the lake's ledger, with a
-// list of steps. An erasure is active until it finishes or is blocked by an error that needs a user.
+// list of steps. An unfinished erasure is active, unless it is blocked by an error and holds no job.
 //
 // Invariants:
 //

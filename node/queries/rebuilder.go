@@ -47,8 +47,8 @@ type rebuilder struct {
 	// latest and previous are the last two committed checkpoints that were read. Each is nil unless the job's current
 	// plan wrote it.
 	latest, previous *checkpoint.Manifest
-	examined         dataflow.Epoch
-	examinedAt       time.Duration
+	examined         dataflow.Epoch // the newest checkpoint that was read
+	examinedAt       time.Duration  // when it was read, by the monotonic clock
 	failures         sqljob.FailureCount
 	alignment        alignment
 }
