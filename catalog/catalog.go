@@ -31,8 +31,8 @@ import (
 	"github.com/weirstream/weir/catalog/functionfile"
 	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -117,7 +117,7 @@ func (v *View) Text() string {
 
 // Open opens the catalog of the lake at a path or a URI.
 func Open(ctx context.Context, lake string, now clock.Clock) (*Catalog, error) {
-	store, err := cloud.Open(ctx, lake)
+	store, err := urlstore.Open(ctx, lake)
 	if err != nil {
 		return nil, fmt.Errorf("catalog: %w", err)
 	}

@@ -6,6 +6,8 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow/flowjob"
+	_ "github.com/weirstream/weir/flow/nifi"              // registers an optional part
+	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 	"github.com/weirstream/weir/sql/plan"
 )
 

@@ -3,6 +3,8 @@ package local
 import (
 	"context"
 
+	_ "github.com/weirstream/weir/flow/nifi"              // registers an optional part
+	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/taskmanager/pack/goplugin"

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/node/projects"
@@ -45,7 +45,7 @@ func (l sensors) Table(ctx context.Context, name string) (int64, time.Time, erro
 	if err != nil {
 		return 0, time.Time{}, err
 	}
-	store, err := cloud.Open(ctx, catalog.Reach(l.lake, e.Location))
+	store, err := urlstore.Open(ctx, catalog.Reach(l.lake, e.Location))
 	if err != nil {
 		return 0, time.Time{}, err
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -182,7 +182,7 @@ func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sha
 	}
 	rows.SetHeartbeatTimeout(s.Lease / 2)
 	own := flowSettings(o.Secrets, s.Settings)
-	own[flow.UserSetting] = o.TaskUser
+	own[flowjob.UserSetting] = o.TaskUser
 	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}
 	jobs := &packs.Loader{Linked: o.Jobs, Dir: o.Dir, Code: pack.Loader{
 		Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own),

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/secret/viewscript"
@@ -102,7 +102,7 @@ func (s *server) jobSource(r *http.Request) (source api.JobSource, err error) {
 		}
 		return source, nil
 	}
-	return api.JobSource{File: d.Pipeline() + ".yaml", Text: string(flow.Written(stored)), Params: d.Given(job.Params)}, nil
+	return api.JobSource{File: d.Pipeline() + ".yaml", Text: string(flowjob.Written(stored)), Params: d.Given(job.Params)}, nil
 }
 
 // withProjectParams adds the parameters of the workspace to those of a request.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -92,9 +92,9 @@ func (s *server) examine(d jobfile.Definition, in api.CompileRequest) (out api.C
 		}
 	}
 	slices.SortFunc(out.Reads, api.Dataset.Compare)
-	out.Reads, out.Verdict = slices.Compact(out.Reads), flow.Verdict(parts)
+	out.Reads, out.Verdict = slices.Compact(out.Reads), flowjob.Verdict(parts)
 	warnings := []error{d.Warnings()}
-	if f, ok := d.(*flow.Flow); ok { // the tests of an SQL job are in another file
+	if f, ok := d.(*flowjob.Flow); ok { // the tests of an SQL job are in another file
 		_, inTests := f.Cases()
 		warnings = append(warnings, inTests)
 	}

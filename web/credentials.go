@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/sqljob"
@@ -91,7 +91,7 @@ func (s *server) maskedFile(stored []byte) []byte {
 	if stored == nil || sqljob.IsStored(stored) {
 		return secret.MaskJSON(stored, func(value string) bool { return slices.Contains(s.credentialParameters(), value) })
 	}
-	written := flow.Written(stored)
+	written := flowjob.Written(stored)
 	return append([]byte(secret.Mask(string(written))), stored[len(written):]...)
 }
 

@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/node"
@@ -206,12 +206,12 @@ func (c ownCluster) Table(ctx context.Context, path string) (*deltalake.Table, e
 		err = c.s.cluster.Access.MayRead(ctx, path)
 	}
 	if err == nil {
-		path, err = driver.Find(ctx, cloud.Open, path, root)
+		path, err = driver.Find(ctx, urlstore.Open, path, root)
 	}
 	if err != nil {
 		return nil, err
 	}
-	store, err := cloud.Open(ctx, path)
+	store, err := urlstore.Open(ctx, path)
 	if err != nil {
 		return nil, err
 	}

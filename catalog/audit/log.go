@@ -16,7 +16,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 )
@@ -59,7 +59,7 @@ type read struct {
 // New returns the log of a lake. Failed writes are reported to log.
 func New(lake string, now clock.Clock, log *slog.Logger) *Log {
 	open := func(ctx context.Context) (deltalake.Store, error) {
-		return cloud.Open(ctx, secret.CurrentLocation(lake))
+		return urlstore.Open(ctx, secret.CurrentLocation(lake))
 	}
 	return NewIn(open, now, log)
 }

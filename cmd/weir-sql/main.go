@@ -23,7 +23,9 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	_ "github.com/weirstream/weir/flow/nifi" // registers an optional part
 	"github.com/weirstream/weir/internal/clock"
+	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"

@@ -31,7 +31,9 @@ import (
 	"github.com/weirstream/weir/cmd/weir/records"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/cmd/weir/topic"
+	_ "github.com/weirstream/weir/flow/nifi" // registers an optional part
 	"github.com/weirstream/weir/internal/failpoint"
+	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 )
 

@@ -12,8 +12,8 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/tablestore"
-	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/deltalake/urlstore"
+	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 )
 
 // Open returns the store whose root is the table at uri:
@@ -29,5 +29,5 @@ import (
 // from the environment that AWS's, Google's and Azure's own tools read, where the
 // query has none. It makes no request. Other schemes are refused by name.
 func Open(ctx context.Context, uri string) (deltalake.Store, error) {
-	return tablestore.Open(ctx, stores.Openers(), uri)
+	return urlstore.Open(ctx, uri)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/flow/nifi"
+	"github.com/weirstream/weir/flow/extension"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/syntax"
 )
@@ -121,7 +121,7 @@ func (d *demand) visit(x syntax.Expr, optional bool) {
 			d.field(n.Name[0].Name, optional)
 		case *syntax.Call:
 			switch name := callName(n); {
-			case name == nifi.Record && len(n.Args) == 0:
+			case name == extension.RecordFunction && len(n.Args) == 0:
 				d.all()
 			case name == "optional" && len(n.Args) == 1:
 				d.visit(n.Args[0], true)

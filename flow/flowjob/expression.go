@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/flow/nifi"
+	"github.com/weirstream/weir/flow/extension"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -151,7 +151,7 @@ func (c *compiler) resolveNames(e *expression, in *shape) syntax.Expr {
 	return syntax.Replace(e.tree, func(n syntax.Node) syntax.Node {
 		x, isColumn := n.(*syntax.Column)
 		switch call := bareCall(n); {
-		case call == nifi.Record:
+		case call == extension.RecordFunction:
 			return &syntax.Call{Span: n.Pos(), Name: syntax.NewName(call), Args: recordArguments(in)}
 		case provenanceColumns[call] != "":
 			if !in.has(provenanceColumns[call]) {
@@ -176,7 +176,7 @@ func recordArguments(in *shape) (args []syntax.Expr) {
 	for _, f := range in.node.Schema.Fields {
 		label := f.Name
 		if label == plan.Rest && in.isValue() {
-			label = nifi.WholeValue
+			label = extension.WholeValue
 		} else if label != plan.Rest && strings.HasPrefix(label, plan.Rest) {
 			continue // provenance
 		}

@@ -6,7 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weirstream/weir/flow/nifi"
+	"github.com/weirstream/weir/flow/extension"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
@@ -38,7 +38,7 @@ func (f *Flow) findFunctions(o Options) error {
 		f.attach(functionsFile, text)
 	}
 	f.python = new(udf.Runtime)
-	f.scope.Functions = f.used.Bind(nifi.Functions(), f.python)
+	f.scope.Functions = f.used.Bind(extension.Functions(), f.python)
 	return nil
 }
 

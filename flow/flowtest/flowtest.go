@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/panictest"
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream/spi"
@@ -253,25 +254,5 @@ var rowType = reflect.TypeFor[flow.Row]()
 // Start returns a harness outside of a Go test. Where that would fail the test, it panics with the message,
 // or with a *streamtest.OperatorError.
 func Start(ctx context.Context, job spi.Job, options ...streamtest.Option) *streamtest.Harness {
-	return streamtest.Run(fatal{ctx: ctx}, job, options...)
+	return streamtest.Run(panictest.New(ctx), job, options...)
 }
-
-// fatal lets the harness of streamtest end a test where there is none.
-type fatal struct {
-	testing.TB
-	ctx context.Context
-}
-
-func (f fatal) Context() context.Context { return f.ctx }
-
-func (fatal) Fatalf(format string, args ...any) {
-	if format == "%v" {
-		panic(args[0])
-	}
-	panic(fmt.Sprintf(format, args...))
-}
-
-func (fatal) Helper()                           {}
-func (fatal) Fatal(args ...any)                 { panic(fmt.Sprint(args...)) }
-func (fatal) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
-func (fatal) Logf(string, ...any)               {}

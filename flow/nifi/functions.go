@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/flow/extension"
 	"github.com/weirstream/weir/flow/nifi/el"
 	"github.com/weirstream/weir/internal/regex"
 )
@@ -26,6 +27,8 @@ type call struct {
 	pairs    map[string]string // the names and values after args, without those that are null
 	volatile bool
 }
+
+func init() { extension.Register(Functions) }
 
 // Functions returns the functions, which a flow declares in its dialect.Scope beside those written in Python.
 func Functions() expr.Functions {
@@ -49,7 +52,7 @@ func Functions() expr.Functions {
 		}
 		all[d.name] = f
 	}
-	all[Record] = &expr.Function{Most: maxArguments, Type: text, Nulls: true, Nested: true, Row: recordJSON}
+	all[extension.RecordFunction] = &expr.Function{Most: maxArguments, Type: text, Nulls: true, Nested: true, Row: recordJSON}
 	return all
 }
 

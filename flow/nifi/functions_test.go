@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/flow/extension"
 	"github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/formats/record"
 )
@@ -19,7 +20,7 @@ func TestVolatileValuesAndLimits(t *testing.T) {
 		`^\w{8}-\w{4}-4\w{3}-[89ab]\w{3}-\w{12}$`: {"nifi_el_volatile", "UUID()"},
 
 		`^\d{13}$`:           {"nifi_el_volatile", "now():toNumber()"},
-		`:19999999.90}`:      {nifi.Record, record.Rest, `"n":19999999.90`},
+		`:19999999.90}`:      {extension.RecordFunction, record.Rest, `"n":19999999.90`},
 		`^[0-6]$`:            {"nifi_el_volatile", "random():mod(7)"},
 		"add _volatile":      {"nifi_el", "now()"},
 		"has no value":       {"nifi_el", "a", "a"},

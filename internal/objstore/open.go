@@ -20,6 +20,15 @@ type Opener func(ctx context.Context, u *url.URL) (Store, error)
 //	objstore.Openers{"s3": s3.Open}
 type Openers map[string]Opener
 
+// optional has the drivers of optional parts, which register themselves in the programs that link them.
+var optional = Openers{}
+
+// Register adds the driver of an optional part. It may be called only while packages are initialized.
+func Register(scheme string, open Opener) { optional[scheme] = open }
+
+// Registered returns the drivers that Register has added. The map belongs to the caller.
+func Registered() Openers { return maps.Clone(optional) }
+
 // Open opens the store that location names:
 //
 //	/path, path, file:///path   a folder, made if it is absent

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -60,7 +60,7 @@ type Anchors struct {
 func (a Anchors) exists(ctx context.Context, folder string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, anchorCheckTimeout)
 	defer cancel()
-	store, err := cloud.Open(ctx, catalog.Reach(secret.CurrentLocation(a.Lake), folder))
+	store, err := urlstore.Open(ctx, catalog.Reach(secret.CurrentLocation(a.Lake), folder))
 	if err != nil {
 		return false, err
 	}

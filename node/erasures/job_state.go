@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
@@ -86,7 +86,7 @@ func (e JobEraser) openLakeFolder(ctx context.Context, folder string) (deltalake
 	if err != nil {
 		return nil, err
 	}
-	return cloud.Open(ctx, at)
+	return urlstore.Open(ctx, at)
 }
 
 func errJobStopped(p dataflow.Pipeline) error {

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/erase"
@@ -46,11 +46,11 @@ func newErasureFacts(o *Options) erasureFacts {
 				return store, err
 			}
 		}
-		at, err := driver.Find(ctx, cloud.Open, table, root)
+		at, err := driver.Find(ctx, urlstore.Open, table, root)
 		if err != nil {
 			return nil, err
 		}
-		return cloud.Open(ctx, catalog.Reach(root, at))
+		return urlstore.Open(ctx, catalog.Reach(root, at))
 	}}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/node/access"
@@ -46,7 +46,7 @@ func Compile(ctx context.Context, req api.FollowRequest, p Project, reader acces
 		Connectors: builtin.Connectors(), Tables: tables,
 		Dialect: req.Dialect, Session: p.Session, Params: req.Params, Library: library,
 	})
-	if faults, ok := errors.AsType[flow.Faults](err); ok {
+	if faults, ok := errors.AsType[flowjob.Faults](err); ok {
 		e := &api.Error{Code: api.InvalidSource, Message: faults[0].Text, Position: &api.Position{Line: faults[0].Line, Column: faults[0].Column}}
 		if tables.denied != nil && len(faults) == 1 {
 			e.Code = api.Forbidden

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -110,7 +110,7 @@ func (t *Tables) list(ctx context.Context) error {
 			}
 			if old := t.tables[e.Location]; old != nil && old.name == name {
 				found[e.Location] = old
-			} else if store, err := cloud.Open(ctx, catalog.Reach(t.Lake, e.Location)); err == nil {
+			} else if store, err := urlstore.Open(ctx, catalog.Reach(t.Lake, e.Location)); err == nil {
 				found[e.Location] = &table{name: name, store: store}
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -69,7 +69,7 @@ func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *
 	if err != nil {
 		return err
 	}
-	return driver.CheckReplacing(ctx, cloud.Open, env)
+	return driver.CheckReplacing(ctx, urlstore.Open, env)
 }
 
 // checkInputs refuses a submission if one of its sources cannot give it all the rows that the pipeline has read.

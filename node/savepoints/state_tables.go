@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/statetable"
@@ -91,11 +91,11 @@ func (t StateTables) withTable(
 		if err := t.s.opts.Access.MayUseTable(ctx, table, action, need); err != nil {
 			return err
 		}
-		at, err := driver.Find(ctx, cloud.Open, table, t.s.opts.Lake)
+		at, err := driver.Find(ctx, urlstore.Open, table, t.s.opts.Lake)
 		if err != nil {
 			return err
 		}
-		store, err := cloud.Open(ctx, at)
+		store, err := urlstore.Open(ctx, at)
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/index"
 )
@@ -184,7 +184,7 @@ func (l *Lake) store(ctx context.Context, location string) (deltalake.Store, err
 	if !local {
 		at = catalog.Reach(l.root, at)
 	}
-	return cloud.Open(ctx, at)
+	return urlstore.Open(ctx, at)
 }
 
 // snapshot reads a version of a table, or the newest for nil.

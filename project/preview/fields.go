@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/stream/spi"
@@ -22,7 +22,7 @@ func rowsOf[T any](b spi.Batch) []T {
 
 // fieldsOfBatch returns the fields of the records that a driver has made.
 func fieldsOfBatch(in *spec.Input, b spi.Batch) (fields []api.Column) {
-	if rows := rowsOf[flow.Row](b); rows != nil {
+	if rows := rowsOf[flowjob.Row](b); rows != nil {
 		for _, f := range rows[0].Batch.Schema.Fields {
 			fields = append(fields, declared(f.Name, f.Type.String(), f.Nullable))
 		}

@@ -17,9 +17,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/flow/flowtest"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/panictest"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/plan"
@@ -29,7 +29,7 @@ import (
 
 // Options are the surroundings of a preview.
 type Options struct {
-	flow.Options
+	flowjob.Options
 	Settings map[string]string // the named connections and lake.root, with the values of their secrets
 	Secrets  *secret.Store
 	// MayRead returns why a dataset must not be read.
@@ -49,7 +49,7 @@ const DefaultLimit = 20
 // A run is one preview.
 type run struct {
 	Options
-	draft  *flow.Draft
+	draft  *flowjob.Draft
 	limit  int
 	stages []api.PreviewStage // one for each of the draft's
 }
@@ -58,7 +58,7 @@ type run struct {
 func Run(ctx context.Context, req api.FlowPreviewRequest, o Options) api.FlowPreview {
 	r := &run{Options: o, limit: cmp.Or(req.Limit, DefaultLimit), stages: []api.PreviewStage{}}
 	admit := func(op plan.Op, python bool) error { return r.admit(ctx, op, python) }
-	r.draft = flow.ParseDraft(flow.DraftOptions{Options: o.Options, Params: req.Params, Reveal: r.reveal, Admit: admit}, req.File, []byte(req.Text))
+	r.draft = flowjob.ParseDraft(flowjob.DraftOptions{Options: o.Options, Params: req.Params, Reveal: r.reveal, Admit: admit}, req.File, []byte(req.Text))
 	for _, s := range r.draft.Stages {
 		r.stages = append(r.stages, emptyStage(s))
 	}
@@ -114,7 +114,7 @@ func (r *run) admit(ctx context.Context, op plan.Op, python bool) error {
 func (r *run) fill(ctx context.Context) error {
 	lake, live := r.Settings["lake.root"], map[string]bool{}
 	for _, s := range r.draft.Stages {
-		live[s.Name] = s.Role == flow.SourceRole
+		live[s.Name] = s.Role == flowjob.SourceRole
 	}
 	job, err := r.draft.Job(lake, live, nil)
 	if err != nil {
@@ -150,7 +150,7 @@ func (r *run) execute(ctx context.Context, job spi.Job, samples []sample) (h *st
 			err = fmt.Errorf("%v", p)
 		}
 	}()
-	h = flowtest.Start(ctx, job, streamtest.StartAt(clock.Wall().Now()))
+	h = streamtest.Run(panictest.New(ctx), job, streamtest.StartAt(clock.Wall().Now()))
 	for i, s := range samples {
 		if s.records != nil {
 			h.PushBatch(r.stages[i].Name, s.records)
@@ -168,7 +168,7 @@ func (r *run) blame(ctx context.Context, err error) error {
 	if !ok {
 		return err
 	}
-	i := slices.IndexFunc(r.draft.Stages, func(s flow.Stage) bool { return strings.HasPrefix(string(failure.Operator)+" ", s.Name+" ") })
+	i := slices.IndexFunc(r.draft.Stages, func(s flowjob.Stage) bool { return strings.HasPrefix(string(failure.Operator)+" ", s.Name+" ") })
 	switch {
 	case i < 0:
 		return failure.Err

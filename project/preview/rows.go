@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream/streamtest"
 )
@@ -19,7 +19,7 @@ const (
 	maxBytes = 8 << 20 // of all stages, which get equal shares
 )
 
-func emptyStage(s flow.Stage) api.PreviewStage {
+func emptyStage(s flowjob.Stage) api.PreviewStage {
 	stage := api.PreviewStage{Role: string(s.Role), Index: s.Index, Name: s.Name, Rows: []json.RawMessage{}}
 	if s.Refused != nil {
 		stage.Note = fmt.Sprintf("The preview ends before this step: %v.", s.Refused)
@@ -31,9 +31,9 @@ func addNote(s *api.PreviewStage, note string) { s.Note = strings.TrimSpace(s.No
 
 // collect gives the stages their rows and their dead letters.
 func (r *run) collect(h *streamtest.Harness) {
-	var letters []flow.Row
-	if graph := h.Job().Graph(); graph.Operator(dataflow.OperatorID(flow.Refused)) != nil {
-		letters = streamtest.Rows[flow.Row](h, flow.Refused)
+	var letters []flowjob.Row
+	if graph := h.Job().Graph(); graph.Operator(dataflow.OperatorID(flowjob.Refused)) != nil {
+		letters = streamtest.Rows[flowjob.Row](h, flowjob.Refused)
 	}
 	for i, of := range r.draft.Stages {
 		stage := &r.stages[i]
@@ -43,16 +43,16 @@ func (r *run) collect(h *streamtest.Harness) {
 				stage.Rejected = append(stage.Rejected, api.RejectedRecord{Record: value("record"), Reason: value("reason")})
 			}
 		}
-		var rows []flow.Row
+		var rows []flowjob.Row
 		for _, operator := range of.Outputs {
-			rows = append(rows, streamtest.Rows[flow.Row](h, operator)...)
+			rows = append(rows, streamtest.Rows[flowjob.Row](h, operator)...)
 		}
 		show(stage, rows, maxBytes/len(r.stages))
 	}
 }
 
 // show gives a stage the rows, and leaves it the rejected records, that fit into some bytes.
-func show(stage *api.PreviewStage, rows []flow.Row, room int) {
+func show(stage *api.PreviewStage, rows []flowjob.Row, room int) {
 	for _, row := range rows[:min(len(rows), maxRows)] {
 		text := objectOf(row)
 		if len(text) > room {
@@ -76,7 +76,7 @@ func show(stage *api.PreviewStage, rows []flow.Row, room int) {
 var byteEscape = regexp.MustCompile(`\\\\|\\(x)`)
 
 // objectOf returns a row as a JSON object. One that is a single value, such as an array, becomes the field value.
-func objectOf(row flow.Row) json.RawMessage {
+func objectOf(row flowjob.Row) json.RawMessage {
 	text := []byte(exec.RowText(row))
 	if !json.Valid(text) {
 		text = byteEscape.ReplaceAll(text, []byte(`\\$1`))

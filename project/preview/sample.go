@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/cloud"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/deltalake/urlstore"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/replay"
@@ -42,7 +42,7 @@ type sample struct {
 func (r *run) sampleAll(ctx context.Context, job spi.Job) []sample {
 	ctx, cancel := context.WithTimeout(ctx, r.readTimeout())
 	defer cancel()
-	sources := slices.DeleteFunc(slices.Clone(r.draft.Stages), func(s flow.Stage) bool { return s.Role != flow.SourceRole })
+	sources := slices.DeleteFunc(slices.Clone(r.draft.Stages), func(s flowjob.Stage) bool { return s.Role != flowjob.SourceRole })
 	samples := make([]sample, len(sources))
 	var wg sync.WaitGroup
 	for i, s := range sources {
@@ -53,7 +53,7 @@ func (r *run) sampleAll(ctx context.Context, job spi.Job) []sample {
 }
 
 // sample reads a source. If that gives nothing, it takes the records of the flow's tests.
-func (r *run) sample(ctx context.Context, job spi.Job, stage flow.Stage) sample {
+func (r *run) sample(ctx context.Context, job spi.Job, stage flowjob.Stage) sample {
 	s, err := r.read(ctx, job, stage)
 	if s.records != nil && s.records.Len()+len(s.rejected) > 0 {
 		s.note, s.fields = "These are "+stage.Input.Source.Preview.Doc+".", fieldsOfBatch(stage.Input, s.records)
@@ -75,7 +75,7 @@ func (r *run) sample(ctx context.Context, job spi.Job, stage flow.Stage) sample 
 }
 
 // read returns some records of a source. With an error, it may return those before it.
-func (r *run) read(ctx context.Context, job spi.Job, stage flow.Stage) (sample, error) {
+func (r *run) read(ctx context.Context, job spi.Job, stage flowjob.Stage) (sample, error) {
 	graph, source := job.Graph(), stage.Input.Source
 	op := *graph.Operator(dataflow.OperatorID(stage.Name))
 	connector, err := r.connectorOf(ctx, stage.Input, *op.Connector)
@@ -108,7 +108,7 @@ func (r *run) loadErasures(ctx context.Context) (*erasure.Ledger, error) {
 	if root == "" {
 		return new(erasure.Ledger), nil
 	}
-	lake, err := cloud.Open(ctx, root)
+	lake, err := urlstore.Open(ctx, root)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/sql/connect/frames"
@@ -178,7 +178,7 @@ func (q *streamingQuery) locate(r *request, client ClusterClient, o *lifecycle.O
 		return err
 	}
 	// The store outlives the request.
-	store, err := cloud.Open(context.WithoutCancel(r.ctx), catalog.Reach(r.server.SQL.Lake, at))
+	store, err := urlstore.Open(context.WithoutCancel(r.ctx), catalog.Reach(r.server.SQL.Lake, at))
 	if err != nil {
 		return err
 	}

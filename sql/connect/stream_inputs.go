@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/wire"
@@ -48,7 +48,7 @@ func (s staticInput) store(r *request) error {
 		return err
 	}
 	defer rows.Close()
-	store, err := cloud.Open(r.ctx, catalog.Reach(r.server.SQL.Lake, s.location))
+	store, err := urlstore.Open(r.ctx, catalog.Reach(r.server.SQL.Lake, s.location))
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 )
 
 // errUnusable says that the local copy is of no use until the table changes.
@@ -76,7 +76,7 @@ func (s *source) resolve(ctx context.Context) error {
 	s.spelled, s.location, s.table = at, location, nil
 	store := s.names.Store(at)
 	if location != "" {
-		if store, err = cloud.Open(ctx, catalog.Reach(s.lake, strings.TrimPrefix(location, "file:"))); err != nil {
+		if store, err = urlstore.Open(ctx, catalog.Reach(s.lake, strings.TrimPrefix(location, "file:"))); err != nil {
 			return err
 		}
 	}

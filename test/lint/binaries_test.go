@@ -11,9 +11,9 @@ import (
 var heavyBinaries = map[string]int{
 	"plugin":                         0, // the linker keeps and exports every symbol
 	"github.com/duckdb/duckdb-go/v2": 4,
-	"github.com/aws/aws-sdk-go-v2/service/s3": 20,
+	"github.com/aws/aws-sdk-go-v2/service/s3": 27,
 	"github.com/pingcap/tidb/pkg/parser":      8,
-	module + "/sql/exec":                      18,
+	module + "/sql/exec":                      20,
 	module + "/node":                          6,
 }
 

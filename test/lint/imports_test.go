@@ -96,6 +96,33 @@ func TestJobClosure(t *testing.T) {
 	report(t, "a job's closure is std, "+names(base)+" and declarations. Cure: move what needs more into connectors/X/driver, or out of stream", bad)
 }
 
+// No core package depends on an optional part, not even through other packages.
+func TestCoreLinksNoOptionalPart(t *testing.T) {
+	report(t, "only programs and some public packages link optional parts. Cure: let the program pass the part in",
+		optionalFaults(mustPackages(t)))
+
+	linking := func(dir string) *pkg { return &pkg{ImportPath: module + "/" + dir, Deps: within("flow/nifi/el")} }
+	got := optionalFaults([]*pkg{linking("flow/flowjob"), linking("flow"), linking("flow/from"), linking("cmd/weir")})
+	if len(got) != 1 || got[0] != "flow/flowjob depends on flow/nifi/el" {
+		t.Errorf("the planted import is reported as %q", got)
+	}
+}
+
+func optionalFaults(pkgs []*pkg) (bad []string) {
+	for _, p := range pkgs {
+		isProgram := layerOf(p.dir()) == len(layers)-1
+		if isProgram || matches(optionalParts, p.ImportPath) || matches(optionalUsers, p.ImportPath) {
+			continue
+		}
+		for _, d := range p.Deps {
+			if matches(optionalParts, d) {
+				bad = append(bad, fmt.Sprintf("%s depends on %s", p.dir(), short(d)))
+			}
+		}
+	}
+	return bad
+}
+
 // The rules notice what they should.
 func TestImportFaults(t *testing.T) {
 	for _, tt := range []struct {

@@ -67,6 +67,7 @@ var restrictions = []restriction{
 	{path: "deltalake", never: within("dataflow", "stream", "internal/objstore")},
 	{path: "deltalake/tablestore"},
 	{path: "deltalake/cloud"},
+	{path: "deltalake/urlstore"},
 	{path: "deltalake/column", only: append(within("deltalake/internal/plainjson"), "github.com/parquet-go/parquet-go/variant")},
 	{path: "deltalake/column/spark", only: append(within("deltalake/column"), "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},
 	{path: "deltalake/expr", only: within("deltalake/column", "deltalake/column/spark", "internal/syntax")},
@@ -101,7 +102,7 @@ var restrictions = []restriction{
 		"internal/progress")},
 	{path: "jobmanager/journal", only: append(within("dataflow", "checkpoint", "internal/objstore", "internal/failpoint", "jobmanager/fsm"), "golang.org/x/sync/semaphore")},
 	{path: "local", only: within("node", "checkpoint", "dataflow", "internal/duration", "internal/model", "jobmanager", "jobmanager/fsm", "internal/memtune", "taskmanager/pack/goplugin",
-		"api", "catalog", "catalog/audit", "cluster", "cluster/token", "internal/joblog", "node/access", "schedule", "schedule/book", "schedule/airflow/sdk")},
+		"api", "catalog", "catalog/audit", "cluster", "cluster/token", "internal/joblog", "node/access", "flow/nifi", "internal/objstore/hdfs", "schedule", "schedule/book", "schedule/airflow/sdk")},
 	{path: "node/access", never: within("=node", "sql/exec", "project/sqljob", "project/jobfile")},
 	{path: "node/cleanup", never: within("=node", "sql/exec", "project/sqljob", "project/jobfile")},
 	{path: "node/datasets", never: within("=node", "sql/exec", "project/sqljob", "project/jobfile")},
@@ -183,7 +184,16 @@ var clockUsers = map[string]string{
 }
 
 // initUsers are files that may have an init function, and why.
-var initUsers = map[string]string{}
+var initUsers = map[string]string{
+	"flow/nifi/functions.go":         "an optional part registers itself",
+	"internal/objstore/hdfs/hdfs.go": "likewise",
+}
+
+// optionalParts serve few users, and get only fixes. No core package depends on them.
+var optionalParts = within("flow/nifi", "flow/from", "schedule/airflow", "internal/objstore/hdfs", "catalog/hms", "cmd/weir/dev")
+
+// optionalUsers are the public packages that may link optional parts, as the layer of programs may.
+var optionalUsers = within("deltalake/cloud", "=flow", "flow/flowtest", "local")
 
 // within makes import paths of folders of this module, keeping a leading =.
 func within(folders ...string) []string {

@@ -20,6 +20,7 @@ import (
 
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/dataflow"
+	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 )

@@ -33,6 +33,9 @@ type Store struct {
 	keepFolders bool
 }
 
+// HDFS needs no probe of conditional writes, because it creates an object by a rename.
+func init() { objstore.Register("hdfs", Open) }
+
 // Open opens the folder that u names: hdfs://NAMENODE:PORT/path, hdfs://NAMESERVICE/path or hdfs:///path, with the
 // options conf_dir, user, keytab and principal. It makes no request.
 func Open(_ context.Context, u *url.URL) (objstore.Store, error) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/result"
@@ -107,7 +107,7 @@ func (x *Executor) parquetFolder(
 	if err != nil {
 		return "", nil, err
 	}
-	store, err := cloud.Open(ctx, at)
+	store, err := urlstore.Open(ctx, at)
 	return at, store, err
 }
 

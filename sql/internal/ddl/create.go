@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -121,7 +121,7 @@ func (to *destination) locate(ctx context.Context, f *stmt.Fragment, n *syntax.C
 		}
 	}
 	to.table, to.location, to.stays = there, at, to.stays || there != nil && n.IfNotExists
-	to.store, err = cloud.Open(ctx, at)
+	to.store, err = urlstore.Open(ctx, at)
 	return err
 }
 

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/internal/landing"
@@ -154,7 +154,7 @@ func (e *Reader) search(ctx context.Context, at string) (*FileList, error) {
 	}
 	open := func(root string) (deltalake.Store, error) {
 		e.lake.WarnOfURL(root + options)
-		return cloud.Open(ctx, catalog.Reach(e.lake.URI(), root+options))
+		return urlstore.Open(ctx, catalog.Reach(e.lake.URI(), root+options))
 	}
 	if folder, name := path.Split(at); pattern == "" && !strings.HasSuffix(folder, "//") && !localpath.IsFolder(at) {
 		store, err := open(folder)

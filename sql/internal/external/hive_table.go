@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/hive"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/sql/duckscan"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/localpath"
@@ -122,7 +122,7 @@ func (o opener) open(ctx context.Context, location string, text bool) (f folder,
 	bucket := strings.Join(parts[:3], "")
 	if o.stores[bucket] == nil {
 		uri, _ := o.e.lake.Reach(bucket + o.options)
-		o.stores[bucket], err = cloud.Open(ctx, uri)
+		o.stores[bucket], err = urlstore.Open(ctx, uri)
 	}
 	f.store, f.prefix = o.stores[bucket], parts[3]
 	return f, err

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -164,7 +164,7 @@ type Input struct {
 
 // Erasures loads the erasures of the lake.
 func (l *Loader) Erasures(ctx context.Context) (*erasure.Ledger, error) {
-	store, err := cloud.Open(ctx, l.lake.URI())
+	store, err := urlstore.Open(ctx, l.lake.URI())
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
@@ -94,7 +94,7 @@ func Open(ctx context.Context, l *lake.Lake, who string, now clock.Clock) (*Jour
 		return j, nil
 	}
 	var err error
-	if j.store, err = cloud.Open(ctx, l.URI()); err != nil {
+	if j.store, err = urlstore.Open(ctx, l.URI()); err != nil {
 		return nil, err
 	}
 	j.close, j.ended = make(chan struct{}), make(chan struct{})
@@ -287,7 +287,7 @@ func (j *Journal) Close() {
 // Rows returns the history of all sessions, as far as who asks may see it, the newest first.
 // Each value is a constant in DuckDB's SQL.
 func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(Statement) bool) (rows [][]string, err error) {
-	store, err := cloud.Open(ctx, l.URI())
+	store, err := urlstore.Open(ctx, l.URI())
 	if err != nil {
 		return nil, err
 	}
@@ -356,7 +356,7 @@ func literal(text string) string {
 
 // Cancel asks the session that runs a statement to stop it.
 func (j *Journal) Cancel(ctx context.Context, l *lake.Lake, id string) error {
-	store, err := cloud.Open(ctx, l.URI())
+	store, err := urlstore.Open(ctx, l.URI())
 	if err != nil {
 		return err
 	}

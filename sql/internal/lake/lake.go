@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/internal/coldef"
@@ -211,7 +211,7 @@ func (l *Lake) OpenAt(ctx context.Context, at string) (*deltalake.Table, error) 
 
 // StoreAt returns the store in which a statement creates a table. In a transaction its commits are staged.
 func (l *Lake) StoreAt(ctx context.Context, at string) (deltalake.Store, error) {
-	store, err := cloud.Open(ctx, at)
+	store, err := urlstore.Open(ctx, at)
 	if err != nil || !l.Tx.Open() {
 		return store, err
 	}
@@ -240,7 +240,7 @@ func (l *Lake) openCommitted(ctx context.Context, at, key string) (*deltalake.Ta
 			return nil, err
 		}
 	}
-	store, err := cloud.Open(ctx, at)
+	store, err := urlstore.Open(ctx, at)
 	if err != nil {
 		return nil, err
 	}

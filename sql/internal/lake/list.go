@@ -14,8 +14,8 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/deltalake/urlstore"
 )
 
 // List returns the names of all tables that who asks may see, in order.
@@ -103,7 +103,7 @@ func (l *Lake) listFolders(context.Context) (names []string, err error) {
 
 // listObjects is List for an object store. It searches the folders of each level concurrently.
 func (l *Lake) listObjects(ctx context.Context) (names []string, err error) {
-	store, err := cloud.Open(ctx, l.URI())
+	store, err := urlstore.Open(ctx, l.URI())
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +217,7 @@ func (l *Lake) Head(ctx context.Context, name string) (t Table, schema *deltalak
 		return t, nil, err
 	}
 	read := func(at string) error {
-		store, err := cloud.Open(ctx, at)
+		store, err := urlstore.Open(ctx, at)
 		if err != nil {
 			return err
 		}

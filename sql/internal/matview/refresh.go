@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/internal/syntax"
@@ -114,7 +114,7 @@ func (r *refresh) open(ctx context.Context, n *syntax.RefreshView) error {
 		err = r.m.lake.May(ctx, r.path, need)
 	}
 	if err == nil {
-		r.store, err = cloud.Open(ctx, at)
+		r.store, err = urlstore.Open(ctx, at)
 	}
 	if err != nil {
 		return err
