@@ -250,8 +250,9 @@ func (l *Loader) open(path string, m *Manifest) (func(map[string]string) (spi.Jo
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if f := l.opened[m.Sum]; f != nil {
-		return f, nil
+	cached := l.opened[m.Sum]
+	if cached != nil {
+		return cached, nil
 	}
 	if m.Kind == KindStatic {
 		return nil, fmt.Errorf("pack %s is static: it runs in a process of its own, not in this one", path)
