@@ -19,5 +19,5 @@
 //
 // The schemas of state and of exchanged rows have the Go names of structs and of their exported fields, but not their
 // packages. Such a type may move, but neither it nor those fields may be renamed. If another package needs one, it gets
-// an exported alias. Each is marked as stored, and the TestStoredSchemas of its package fails if it changes.
+// an exported alias. Each is marked as stored, and a test named TestStoredSchemas fails if it changes.
 package exec

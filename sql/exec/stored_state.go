@@ -25,7 +25,7 @@ func lowerInherit(n *plan.Node, in []Rows) Rows {
 }
 
 // LeafWidths returns the size in bytes of a leaf entry's payload, for each tree that a node keeps in the state named
-// "pages". The size is 0 for a tree whose rows are never retracted.
+// "pages". For a join, the size is 0 for an input whose rows are never retracted.
 func LeafWidths(p *plan.Plan, n *plan.Node) []int {
 	switch op := n.Op.(type) {
 	case plan.During, plan.Stamp:

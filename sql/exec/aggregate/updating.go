@@ -26,10 +26,11 @@ import (
 //	+(a, 2)                         -U(a, 6), +U(a, 8)
 //	-(a, 5), -(a, 1), -(a, 2)       -D(a, 8)
 //
-// When a group first changes, the operator "holds" its key and remembers its result. The runtime calls Release after at
-// most 200 ms (later for a lazy aggregate), and always before a checkpoint. Release emits the difference between the
-// remembered and the current result. Emitted rows are not stored. That works because the state of a group that is not
-// held always yields exactly the row that was last emitted for it.
+// When a group first changes, the operator "holds" its key and remembers its result. The runtime calls Release 200 ms
+// after the first key was held (later for a lazy aggregate, earlier if many are held), and always before a checkpoint.
+// Release emits the difference between the remembered and the current result. Emitted rows are not stored. That works
+// because the state of a group that is not held yields exactly the row that was last emitted for it. The exception is a
+// group that the TTL has freed: its last row is never retracted.
 //
 // A retraction may overtake its insertion, so counts are signed, and a group has a result only while its row count is
 // positive. With a TTL such a retraction is dropped instead, because its row may have expired.

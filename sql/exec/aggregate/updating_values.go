@@ -18,8 +18,9 @@ import (
 // uses a MapView for that. These calls are those with DISTINCT and, if the input has retractions, all that are not
 // plain sums. For example, max must find the next value when the largest is retracted.
 //
-// The values of one argument are a B-tree for each group, sorted by their binary keys. Calls that differ only in
-// function and filter share a tree, and each has its own counter in every entry:
+// The values of one argument are a B-tree for each group, sorted by their binary keys. Calls with the same argument
+// share a tree, except that a min or a max shares only with those that also have its filter (see assignSet). Each call
+// has its own counter in every entry:
 //
 //	| counter of call 0 | counter of call 1 | ... | binary key of the value |
 //

@@ -17,7 +17,7 @@ import (
 // Invariants:
 //
 //	- A separator is greater than all keys in the children before it, and not greater than any key in its own
-//	  child. The separator of a page's first entry is ignored.
+//	  child. The separator of a page's first entry is ignored. An Unordered tree has no separators.
 //	- All leaves are at the same depth.
 //	- No page below the root is empty. Underfull pages are not merged; a page is deleted with its last entry.
 //

@@ -25,8 +25,8 @@ import (
 //
 // Here a batch is what lies between two checkpoints. A filter or a projection that reads the clock buffers its rows
 // until the checkpoint, so the buffer is never part of the state. The first such operator to emit a row fixes the time
-// for all of them. A batch beyond maxHeldBytes, which is usually a backlog of old rows, gets its time when it has grown
-// that large. Rows that come from windows are not buffered (see followsWatermark).
+// for all of them in its process. A batch beyond maxHeldBytes, which is usually a backlog of old rows, gets its time
+// when it has grown that large. Rows that come from windows are not buffered (see followsWatermark).
 
 // maxHeldBytes limits the rows that one subtask buffers.
 const maxHeldBytes = 16 << 20
@@ -50,7 +50,7 @@ func (t *batchTimes) timeAfter(epoch uint64) int64 {
 	return t.byEpoch[epoch]
 }
 
-// reset is called when an attempt ends, because the next one may repeat its first epoch.
+// reset is called when a subtask closes, because the next attempt may repeat an epoch.
 func (t *batchTimes) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// This file implements the lookup join with a table of a database, like Flink's asynchronous JDBC lookup:
+// This file implements the lookup join with a table of a database, like Flink's JDBC lookup but asynchronous:
 //
 //	SELECT ... FROM orders o JOIN customers FOR SYSTEM_TIME AS OF o.proc_time c ON c.id = o.customer
 //

@@ -113,8 +113,8 @@ func AddRegular(b *operator.Builder, n *plan.Node, op plan.Join, in []Rows) (Row
 	if residual == nil || op.Kind != plan.InnerJoin {
 		return addRegularOperator(b, n, op, m, bounds, in, residual), nil
 	}
-	// An inner join leaves its residual condition to a filter behind it. A filter over columns is cheaper than a test
-	// of each pair, and it follows the job's error policy.
+	// An inner join leaves its residual condition to a filter behind it. There, an error in the condition follows the
+	// job's error policy.
 	all := addRegularOperator(b, n, op, m, bounds, in, nil)
 	holds := func(run record.Run) ([]int32, error) { return residual.Program.Rows(run.Pick(residual.Reads)) }
 	// Pairs that are replayed from state (seed.go) must pass the filter too. The rows of a single side must not.

@@ -29,7 +29,8 @@ import (
 // or disappears when the row's number of matches moves between 0 and 1. Normally that number is the row count of the
 // other side. If the rows of a key can differ in it, each entry has a counter of its own.
 //
-// A retraction may overtake its insertion. The entry then has a negative number of copies, and matches nothing.
+// A retraction may overtake its insertion. The entry then has a negative number of copies, and matches nothing. With a
+// TTL, such a retraction is dropped instead.
 
 // A regularJoin is a compiled plan.Join, which all its subtasks share.
 type regularJoin struct {

@@ -14,11 +14,12 @@ import (
 )
 
 // This file has what interval, temporal and lookup joins share. All three keep their rows in timed trees (package
-// btree), which the watermark frees.
+// btree). The watermark frees the rows, except for the table of a lookup join and rows without an expiry.
 //
 // An operator before the shuffle packs each row with its key and two times (timedInput), in the form in which the join
-// stores it. At is the row's own time, and Until is the watermark at which it expires or becomes due. The types that
-// cross the shuffle must not change, because two releases exchange them during a rolling upgrade.
+// stores it. At is the row's own time, and Until is the watermark at which it expires or becomes due. The right inputs
+// of temporal and lookup joins use other types. The types that cross the shuffle must not change, because two releases
+// exchange them during a rolling upgrade.
 
 // A timedJoin is the compiled part that the three joins have in common.
 type timedJoin struct {

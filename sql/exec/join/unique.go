@@ -13,7 +13,8 @@ import (
 // (plan.Join.Unique), because its table declares a key with RELY.
 //
 // Once that row has arrived, the rows of the other input can get no further partner, so the join frees them. A second
-// row with the same key would miss those partners. It therefore fails the job, instead of giving a wrong result.
+// row with the same key would miss those partners. It therefore fails the job, instead of giving a wrong result. That
+// is detected only while the first row is in state, not after it has expired.
 
 // duplicateKeyError returns the error for a second row with the same key in the unique input.
 func (s *joinSide) duplicateKeyError(row column.Packed) error {

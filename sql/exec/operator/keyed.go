@@ -15,7 +15,7 @@ import (
 
 // This file has helpers for the keyed operators of a plan: emitting batches, handing state over in an upgrade, and
 // state TTL. Aggregates, joins and top-n without windows are built on stream.ProcessKeyed. They get rows as columns,
-// with the binary key as the last column, and emit columns.
+// with the binary key as the last column, and emit columns. An aggregate may get partial sums instead.
 //
 // They share one rule. A retraction may overtake its own insertion, so they count rows with signed numbers, and a row
 // exists while its count is positive. With a TTL, a retraction that finds no row is dropped instead, because its row

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// This file takes an upsert stream (plan.Upsert), such as change data capture, through nodes that filter or route
-// rows. Such a stream has no before-images, so a filter cannot tell whether an earlier version of a row has passed it.
+// This file takes an upsert stream (plan.Upsert), such as change data capture, through nodes that filter or route rows.
+// Such a stream need not have before-images, so a filter cannot tell whether an earlier version of a row has passed it.
 // If an update no longer matches, the sink must still delete that earlier version. So the change is passed on with the
 // mark Row.Excluded:
 //

@@ -28,7 +28,8 @@ import (
 //
 // Changes are handled in mini-batches. The first change to a partition copies its result and holds it
 // (stream.Keys.Hold). Release, which runs before each checkpoint at the latest, emits the difference between that copy
-// and the new result, retractions first. So the emitted changes then add up to the current result.
+// and the new result, retractions first. So the emitted changes then add up to the current result, except that the rows
+// of a partition that the TTL has freed are never retracted.
 
 // addChangingTopN adds the operators of a top-n without windows.
 func addChangingTopN(b *operator.Builder, n *plan.Node, k *ranking, rows Rows, partition []int) Rows {

@@ -19,8 +19,8 @@ import (
 //
 // The sink's key need not be unique in the result, and after a shuffle a retraction may arrive after the row that
 // replaces it, or even before the row that it retracts. So the operator keeps all live rows ("versions") of each key
-// with their counts. Invariant: the sink has the most recently added version whose count is positive, or no row if
-// there is none.
+// with their counts. Invariant: the sink has the most recently added version whose count is positive. If there is none,
+// the sink has no row for the key, except one whose state has expired or that an earlier query wrote.
 //
 //	input   versions   output
 //	+a      a          upsert a

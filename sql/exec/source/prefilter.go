@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// This file pushes a filter down into a source, so that the source can drop records before it has decoded all their
-// columns:
+// This file pushes a filter down into a source, so that the source can drop JSON records before it copies the strings
+// that the filter does not read. The source still checks every field:
 //
 //	SELECT * FROM events WHERE kind = 'click'
 //
@@ -24,7 +24,7 @@ func (b *Builder) prefilter(s source) *scan.Prefilter {
 		return nil
 	}
 	consumers := operator.ReadersOf(b.Plan, s.node)
-	// Nothing else may need the dropped records: no other consumer, no changelog, and no computed event time.
+	// Nothing else may need the dropped records: no other consumer, no changelog, and no computed time column.
 	if len(consumers) != 1 || s.node.Mode != plan.Append || s.Time != nil && s.Time.Value != nil {
 		return nil
 	}

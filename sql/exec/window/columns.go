@@ -17,10 +17,11 @@ import (
 //
 //	SELECT * FROM TABLE(HOP(TABLE sales, DESCRIPTOR(ts), INTERVAL '5' MINUTES, INTERVAL '10' MINUTES))
 //
-//	(ts 10:07)  =>  (ts 10:07, 10:00, 10:10), (ts 10:07, 10:05, 10:15)
+//	(ts 10:07)  =>  (ts 10:07, 10:05, 10:15), (ts 10:07, 10:00, 10:10)
 //
-// The output depends only on the row, and keeps its change kind. So a retraction gets the same windows as its
-// insertion. A row whose time is null is in no window, and is dropped. SESSION needs state, and is in sessions.go.
+// The copies keep the row's change kind. Unless the time is processing time, the windows depend only on the row, so a
+// retraction gets the same windows as its insertion. A row whose time is null is in no window, and is dropped. SESSION
+// needs state, and is in sessions.go.
 
 // AddColumns adds the operators of a plan.Windows, which append the window's start and end to each row.
 func AddColumns(b *operator.Builder, n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {

@@ -96,8 +96,8 @@ func (d *dueResult) OnTimer(ctx stream.Context[operator.PackedChange], _ string,
 	many := slices.ContainsFunc(d.Rows, func(v operator.CountedRow) bool { return v.Count > operator.FewRows })
 	operator.InPortionsIf(ctx, many, func() {
 		for _, v := range d.Rows {
-			// A count is negative if a row that was already emitted has been retracted. That retraction was buffered
-			// because a rescale set the watermark back.
+			// A count is negative if a row that was already emitted has been retracted. Such a retraction can be
+			// buffered if a rescale has set the watermark back.
 			for range -v.Count {
 				ctx.Emit(operator.PackedChange{Kind: stream.Delete, Row: v.Row})
 			}

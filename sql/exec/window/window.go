@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// This file has the Assigner, which maps a window of the plan to a window of package stream. The window aggregates,
-// joins and top-n share it.
+// This file has the Assigner, which maps a window of the plan to a window of package stream. The window aggregates and
+// the window top-n share it. The window join needs only Assigned and IsOpen.
 //
 // There are two time scales. SQL defines windows on the values of a time column. The runtime closes them by event time
 // and the watermark. If the column may lag behind the watermark, the event time of a row is the column's value plus
