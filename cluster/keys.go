@@ -21,7 +21,7 @@ import (
 // each is optional on the loopback interface:
 //
 //   - The cluster secret is a shared password. It is also the administrator's credential, so the handshake between
-//     processes sends only a hash that is derived from it. Each other use, such as gossip, derives its own key.
+//     processes sends only a hash that is derived from it. Gossip derives a key of its own.
 //   - Certificates give mutual TLS. A peer is trusted if the cluster's own authority has signed its certificate. Host
 //     names are not checked, so a process may change its address.
 //

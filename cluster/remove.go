@@ -13,10 +13,10 @@ import (
 
 // This file removes a job manager from the Raft cluster.
 //
-// The invariant is that a removal never leaves the cluster without a quorum: a majority of the remaining voters must
-// have answered a heartbeat that was sent for this check. For example, if one of three voters is down, only that one
-// can be removed. Raft does not check this itself. It would switch to the new configuration at once, and could then
-// commit nothing, not even the entry that would undo the change.
+// A node is removed only if the rest has a quorum at that moment: a majority of the remaining voters must have answered
+// a heartbeat that was sent for this check. For example, if one of three voters is down, only that one can be removed.
+// Raft does not check this itself. It would switch to the new configuration at once, and could then commit nothing, not
+// even the entry that would undo the change.
 
 // A MajorityError reports that a node was not removed, because the remaining voters could not elect a leader.
 type MajorityError struct {

@@ -25,7 +25,8 @@ import (
 // times, because whatever one of them uses is accepted in the step before and in the step after.
 //
 // The steps can only be taken in this order. The files themselves show which one is next, and an interrupted step can
-// be repeated.
+// be repeated. But a Switch that stops between a certificate and its key leaves a mismatched pair, which needs a
+// renewal.
 
 // A Step is one of the three steps of a rotation.
 type Step string

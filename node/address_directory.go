@@ -17,7 +17,7 @@ import (
 // when it starts, and a node reads all addresses while it knows no leader. This needs no leader, so the nodes of a
 // cluster find each other even if all their addresses have changed. Flink uses ZooKeeper or Kubernetes for this.
 //
-// The addresses are only hints. They may be outdated, and a failure of the store never stops a node.
+// The addresses are only hints. They may be outdated, and a failure to read or write them never stops a node.
 
 // addressesPrefix is the folder of the addresses, which has an object CLUSTER/NODE for each job manager.
 const addressesPrefix = "cluster/addresses/"

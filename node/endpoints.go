@@ -14,7 +14,8 @@ import (
 
 // This file finds out from the plan of a flow or an SQL job what the job touches: its inputs, outputs, lookups and
 // external programs. Package access checks the user's grants against that list, and so does not have to depend on the
-// query engine. The list must be complete, because a job runs with the access rights of its node. A Go job has no plan.
+// query engine. The list must be complete, because a job runs with the access rights of its node. A Go job has no plan,
+// so only its graph can be checked.
 
 // packPlans implements access.Plans.
 type packPlans struct {

@@ -3,8 +3,9 @@ package token
 import "slices"
 
 // This file merges the tokens of a backup into those of a running cluster, for a restore that keeps the existing
-// tokens. The running cluster wins every conflict: none of its tokens or reserved names is replaced, and names and IDs
-// stay unique. A session that was logged out on either side stays logged out.
+// tokens. No token of the running cluster is replaced, and names and IDs stay unique. A token of the backup is added
+// even if the running cluster has revoked it, or has reserved its name for another user. A session that was logged out
+// on either side stays logged out.
 
 // Names returns the names of all tokens, sorted.
 func (b *Book) Names() (names []string) {

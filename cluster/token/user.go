@@ -16,9 +16,9 @@ import (
 //
 // Invariants:
 //   - The ID identifies a user, and their name may change.
-//   - A name stays with the first user who had it, even after a rename or a revocation, until an admin releases it.
-//     Views filter rows by name and projects grant rights by name, but the provider may give an email address to
-//     somebody else, or let anybody enter it.
+//   - No other user can log in under a name that a user has had, even after a rename or a revocation, until an admin
+//     releases it. Views filter rows by name and projects grant rights by name, but the provider may give an email
+//     address to somebody else, or let anybody enter it.
 //   - A user cannot take the name of an access token.
 
 const userPrefix = "user:"

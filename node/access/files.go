@@ -23,7 +23,8 @@ import (
 
 // This file decides which files and URLs the job of a user may name. A job opens files with the credentials of its
 // node, so without these checks it could read a restricted table, a checkpoint or a secret as a plain file. The checks
-// apply only to a strict lake, which has grants on single objects or from projects (catalog.Rights.Strict).
+// apply only to a strict lake, which has grants on single objects or from projects (catalog.Rights.Strict). They do not
+// cover FTP and SFTP servers.
 //
 // Invariant: access is decided on the canonical path, after symbolic links, URL escapes and wildcards are resolved, and
 // never on the text that the user wrote. A location that cannot be resolved is refused. For a canonical path:

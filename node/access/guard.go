@@ -23,8 +23,9 @@ import (
 // manager. The Guard builds a Permit from the caller's identity and the current grants, and the Permit decides.
 // submission.go and inspection.go add the checks of whole jobs.
 //
-// The grants are read again for each Permit, and a failure to read them denies the request. Only Guard.MayQuote falls
-// back to older grants. An admin, or a context without a caller, is allowed everything without a read.
+// Each Permit asks the catalog for the current grants, and a failure to get them denies the request. Only
+// Guard.MayQuote falls back to older grants. An admin, or a context without a caller, is allowed everything without a
+// read.
 
 // Jobs is what a Guard needs of the job manager.
 type Jobs interface {

@@ -18,9 +18,10 @@ import (
 )
 
 // This file authorizes a job submission. The submitter needs the right to read each input, to write each output, and to
-// use each secret that the job refers to. The job later runs with the credentials of its nodes, so everything that it
-// can touch has to be checked here, before it starts. That includes what its graph does not show: lookup tables,
-// wrapped sinks, external programs, and the files that a source moves or deletes.
+// use each secret that the job refers to. The job later runs with the credentials of its nodes, so the checks are made
+// here, before it starts. For a flow or an SQL job they include what its graph does not show: lookup tables, wrapped
+// sinks, external programs, and the files that a source moves or deletes. For a Go job only the graph and the secrets
+// that it names are checked, and not what its code opens by itself.
 
 // MayTouch refuses a job unless the caller of ctx has the grants for its inputs, outputs and secrets. It allows
 // everything to an admin, to this process itself, and in a lake without grants.

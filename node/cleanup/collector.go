@@ -30,7 +30,7 @@ import (
 // These rules keep the sweep of packs and DAG files from deleting a file that is needed:
 //
 //   - It deletes nothing if the mark phase fails.
-//   - It deletes no file that is younger than packs.KeptFor, and none while a submission is in progress.
+//   - It deletes no file that is younger than packs.KeptFor, and none while a submission holds Library.BlockCleanup.
 //   - It verifies its leadership before each delete, because a new leader may have started to use the file.
 
 const (
@@ -67,7 +67,8 @@ type Store struct {
 }
 
 // DeleteAsLeader deletes an object after it has verified the leadership. The check and the delete share a deadline of
-// half a lease, so that the delete ends before another job manager can lead and start to use the object.
+// half a lease, which limits how stale the check can be when the delete is sent. It is not a fence: another job manager
+// can be elected sooner.
 func (s Store) DeleteAsLeader(ctx context.Context, key string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Lease/2)
 	defer cancel()

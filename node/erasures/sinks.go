@@ -30,8 +30,9 @@ import (
 // their keys in the job's state or in the values of the erasure request. It then runs a short bounded job with the same
 // sink, which sends a delete for each key. The original job is suspended meanwhile.
 //
-// The keys and values are personal data themselves. They are stored in plain text only in a scratch folder of the lake,
-// which is deleted once all sinks have their deletes, and never in a pack or in the Raft log.
+// The keys and values are personal data themselves. They are kept in a scratch folder of the lake, which Purge deletes
+// once all sinks have their deletes, and never in a pack or in the Raft log. The bounded job may copy them to its
+// checkpoints and its outbox, so those are deleted when it ends.
 
 // erasureScratch returns the folder of the lake in which an erasure keeps plain values until sinks have deleted them.
 func erasureScratch(id int64) string { return fmt.Sprintf("%swork/%d/", erasure.Dir, id) }

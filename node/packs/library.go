@@ -18,7 +18,7 @@ import (
 // This file is the leader's side of packs, the files with the code of jobs. It uploads them to the checkpoint store,
 // from which other nodes fetch them, like Flink's BLOB server.
 //
-// The garbage collector deletes stored files that nothing refers to. Two rules protect a file between its upload and
+// The garbage collector deletes stored files that nothing refers to. Two rules protect a pack between its upload and
 // the Raft log entry that refers to it:
 //   - In this process, the uploader holds BlockCleanup, and the collector runs only inside TryCleanup.
 //   - Another cluster on the same store cannot see that lock. So no file is deleted before it is KeptFor old, and an

@@ -21,8 +21,8 @@ import (
 // program and known by its name, or it is a pack, a file with its code.
 //
 // A pack is stored as CHECKSUM.wj, and the Raft log records that checksum. Keep and fetch verify a copy before they
-// return it, and replace or refuse a damaged one. So whoever can write to the checkpoint store cannot make a node run
-// other code.
+// return it, and replace or refuse a damaged one. So whoever can write to the checkpoint store cannot substitute other
+// code for a pack.
 
 // Build is a job's build function.
 type Build func(*stream.Graph) error

@@ -195,7 +195,7 @@ func (d *Deployments) Report(
 	defer d.writeMu.Unlock()
 	key, opts := reportKey(project, revision), d.records.opts
 	// A request that timed out may arrive after the final report, and is then ignored.
-	if before, err := d.summaryOf(ctx, key); err != nil || before.final { // a request that timed out may arrive late
+	if before, err := d.summaryOf(ctx, key); err != nil || before.final {
 		return err
 	}
 	report.Steps = slices.Clone(report.Steps)

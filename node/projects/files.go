@@ -53,7 +53,7 @@ func (s *Store) PutFiles(ctx context.Context, project string, files api.ProjectF
 	}
 	hash = hashOf(text)
 	// Existing files are written again, which restarts their grace period.
-	return hash, objstore.Backoff{}.Do(ctx, func() error { // also if they exist, which renews their grace
+	return hash, objstore.Backoff{}.Do(ctx, func() error {
 		return objstore.PutBytes(ctx, s.opts.Objects, filesKey(project, hash), text)
 	})
 }

@@ -13,8 +13,8 @@
 // when it has caught up and replaces them. A view has continued if it kept its rows across a change of its query. A
 // pack is the packaged code of a job, named by its checksum.
 //
-// Concurrency: all three types may be used from any goroutine. Whoever derives the next plan of a job from its current
-// one holds the pipeline's lock, Rebuilds.Lock, until that plan is submitted.
+// Concurrency: all three types may be used from any goroutine. Whoever derives the next plan of an SQL job from its
+// current one holds the pipeline's lock, Rebuilds.Lock, until that plan is submitted.
 //
 // Durability: none of its own. Each step follows from the job's graph and checkpoints, so the next leader continues.
 package queries

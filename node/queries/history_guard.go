@@ -22,9 +22,9 @@ import (
 // This file protects rows that cannot be computed again. A materialized view can keep its rows across a change of its
 // query (it has "continued"), and may then be the only copy of the older rows.
 //
-// Invariant: a submission replaces the rows of such a view only if the user names it with --lose-history. Before it
-// does, the last committed checkpoint and the table versions of that time are pinned for api.PinLasts, so that the user
-// can roll back.
+// Invariant: a submission builds such a view again only if the user names it with --lose-history. A restore of earlier
+// state is not checked here. The old rows are pinned first. If all nodes support it, so is the last committed
+// checkpoint, for api.PinLasts, so that the user can roll back.
 
 // checkpointPinner is what a HistoryGuard needs of the job manager.
 type checkpointPinner interface {
@@ -117,8 +117,8 @@ func (h HistoryGuard) Pin(ctx context.Context, s *jobmanager.Submission) error {
 	}
 	var handles map[dataflow.OperatorID][]dataflow.CommitHandle
 	pin := func(keeper historyKeeper, env spi.Env) error { return keeper.Pin(ctx, env, handles[env.Operator]) }
-	// The tables are pinned first without handles. That also works when there is no checkpoint, or when older nodes
-	// cannot pin one.
+	// Without handles, this pins the newest version of each view that is replaced. It is the only pin if there is no
+	// committed checkpoint, or if older nodes cannot pin one.
 	if err := h.eachView(s, named, pin); err != nil || !h.versions.Allows(ctx, control.Changes) {
 		return err
 	}
@@ -126,6 +126,7 @@ func (h HistoryGuard) Pin(ctx context.Context, s *jobmanager.Submission) error {
 	if at == nil {
 		return err
 	}
+	// With handles, the second pass pins the version that matches the checkpoint, in every view of that checkpoint.
 	old := *s
 	old.Graph, handles = at.Manifest.Plan.Graph, checkpoint.HandlesOf(at.Manifest.Parts)
 	return h.eachView(&old, old.Graph.Operators, pin)

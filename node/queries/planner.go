@@ -139,7 +139,8 @@ func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, 
 		previous, _ = q.Open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
 	}
 	job = job.InVersionOf(previous)
-	// The plan records the epoch of this start, because the pipeline may have dead letters from before it.
+	// Dead letters from before this start must not be replayed into the new views, which may have accepted those
+	// records. So the plan records the pipeline's epoch, and the ids of its own dead letters contain it.
 	if (job.MarksStarts() || previous.MarksStarts()) && q.Versions.Allows(ctx, control.Changes) {
 		marked, err := job.StartingAfter(q.Jobs.Numbering(s.Pipeline).Epoch)
 		if err != nil {

@@ -129,7 +129,7 @@ func (q *Planner) SubmitUpgrade(ctx context.Context, s jobmanager.Submission) (d
 		}
 		last := q.Jobs.Last(s.Pipeline)
 		// The job has failed meanwhile, so it is resumed instead of replaced.
-		if last != nil && last.ID == s.Replaces && q.MayUpgradeFailed(ctx, last) { // it has failed meanwhile
+		if last != nil && last.ID == s.Replaces && q.MayUpgradeFailed(ctx, last) {
 			s.Replaces = ""
 		} else if !q.dropOldQueries(ctx, &s, err.Error()) {
 			return id, err

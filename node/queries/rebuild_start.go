@@ -30,8 +30,8 @@ import (
 //     the way for materialized views, and for the INSERTs of a job that also writes outside the lake.
 //   - From scratch: the job restarts without state, and its Delta sinks replace the rows of their tables.
 //
-// The checks of inputs and outputs run before the old job is touched, under the pipeline's lock. A request is
-// idempotent: repeating it with the same id does not start a second rebuild.
+// The checks of inputs and outputs run before the old job is touched, under the pipeline's lock. Repeating a request
+// with the same id does not start a second rebuild, unless the job has been stopped or changed since.
 
 // Rebuild starts to compute some tables of a pipeline's job again, and returns once that has started. A rebuilder
 // finishes it in the background.
@@ -138,7 +138,7 @@ func (r rebuild) baseSubmission(ctx context.Context) (s jobmanager.Submission, e
 		req := jobmanager.Request(*r.Upgrade)
 		req.Name, req.Fresh = string(r.last.Pipeline), true
 		// An earlier try of this rebuild may already have removed the parameters, and forgetting one twice is an error.
-		req.Forget = slices.DeleteFunc(slices.Clone(req.Forget), func(name string) bool { // this rebuild may have done it
+		req.Forget = slices.DeleteFunc(slices.Clone(req.Forget), func(name string) bool {
 			_, given := r.last.Params[name]
 			return !given
 		})
@@ -232,7 +232,7 @@ func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (
 			return nil, err
 		}
 		// The plan for a start without state may have other operators, so the graph is derived again.
-		if err := r.q.Packs.Describe(ctx, &s); err != nil { // without state, it may have got other operators
+		if err := r.q.Packs.Describe(ctx, &s); err != nil {
 			return nil, err
 		}
 	}

@@ -24,9 +24,9 @@ import (
 //   - When the staged outputs have caught up, their sources are aligned with the other sources of the same inputs.
 //   - The old outputs are removed, and sources with equal positions are merged.
 //
-// Invariants: an output is published only when a committed checkpoint of the current plan shows that it has caught up.
-// A step is taken only under the pipeline's lock. Steps follow from the job's stored graph and checkpoints, so a new
-// leader continues where the old one stopped.
+// Invariants: a staged output is aligned or published only after a committed checkpoint has shown that it has caught
+// up. A step is taken only under the pipeline's lock. Steps follow from the job's stored graph and checkpoints, so a
+// new leader continues where the old one stopped.
 //
 // rebuild_failures.go has the steps for a job that fails, and source_merge.go explains the merge.
 
@@ -154,7 +154,7 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 		// The staged views wait a few checkpoints for their sources to come close enough for a merge.
 		return needsCheckpoint, nil
 	case views != nil:
-		// The views are published without a merge, because the old ones are no longer updated.
+		// There is nothing to align, or that wait is over, so the views are published without a merge.
 		return needsCheckpoint, s.publish(ctx, s.next, views)
 	case len(groups) == 0:
 		return stepsDone, nil

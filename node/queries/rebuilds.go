@@ -18,8 +18,8 @@ import (
 // job that is computing tables again or has duplicate sources to merge, and at most one per job. It keeps no durable
 // state, so a new leader finds the unfinished rebuilds from the jobs' graphs.
 //
-// Rebuilds also owns the lock of each pipeline, which serializes all changes of that pipeline's plan. Without it, a
-// step of a rebuild could overwrite a user's concurrent upgrade.
+// Rebuilds also owns the lock of each pipeline, which serializes the changes of an SQL job, and of any job that is
+// rebuilding tables. Without it, a step of a rebuild could overwrite a user's concurrent upgrade.
 
 // watchInterval is the shortest time between two scans of the cluster's jobs.
 const watchInterval = 250 * time.Millisecond

@@ -20,7 +20,8 @@ import (
 // must get every record that the old reader has read, which the source's driver judges from the checkpointed positions.
 //
 // Invariant: if records are gone, for example through retention, the rebuild is refused unless the user names each
-// affected table with --lose-history. A non-replayable source is refused in any case.
+// affected table with --lose-history. Consent does not help with a non-replayable source, which is refused unless it
+// can take a new snapshot and only the newest row of each key matters.
 
 // A lossFinder is a source driver whose input can be read again with fewer records than it had.
 type lossFinder interface {

@@ -168,8 +168,9 @@ func (s *rebuilder) readyToAlign(groups [][]dataflow.OperatorID) (ready [][]data
 	return ready
 }
 
-// align upgrades the job so that the groups of sources align. All other sources that follow a table version by version
-// are paused too. Otherwise they would run ahead, and a view over several of them would mix versions.
+// align upgrades the job so that the groups of sources align. Each other source that follows a Delta table is aligned
+// with itself, which pauses it at its restored position. Otherwise it would leave the round of the paused sources: the
+// table versions that all paths to a view must read together (package jobmanager/rounds).
 func (s *rebuilder) align(ctx context.Context, groups [][]dataflow.OperatorID) error {
 	a := &s.alignment
 	a.backoff = min(max(minAlignBackoff, 2*a.backoff), maxAlignBackoff)

@@ -20,8 +20,8 @@ import (
 // This file defines the tuner, which makes the performance choices for a submitted SQL job: its checkpoint interval,
 // the order of its joins, and the state layout of its aggregates.
 //
-// Invariants: no choice changes the job's results, so a failed optimization is only logged. Operators that already have
-// state are left as they are, so that their state can still be restored.
+// Invariants: the order of joins and the state layout do not change the job's results, so a failure to optimize them is
+// only logged. Operators that already have state are left as they are, so that their state can still be restored.
 
 // plans is what a tuner needs of the Planner.
 type plans interface {

@@ -23,8 +23,8 @@ import (
 // a new snapshot. An unused slot makes its database retain its log without limit. One goroutine on the leader polls the
 // jobs, and asks the source drivers to drop such slots.
 //
-// A slot is dropped only after the job has committed a checkpoint of its current version, and while it has no pinned
-// checkpoint. Before that, a restore could still need the slot. A failed attempt is retried.
+// A slot is dropped only after the job has committed a checkpoint with its current pack (its code), and while it has no
+// pinned checkpoint. Before that, a restore could still need the slot. A failed attempt is retried.
 
 const (
 	releaseTimeout = 20 * time.Second // for the databases of one version of a job

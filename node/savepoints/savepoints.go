@@ -23,10 +23,9 @@ import (
 // This file reads and writes savepoints at paths and URLs that users name. The job manager does that with its own
 // credentials, so these rules hold:
 //
-//   - The caller's role and grants are checked before a location is opened (withLocation).
+//   - The caller's role, and their grants on the secrets in a location, are checked before it is opened (withLocation).
 //   - No error shows a secret or a credential.
-//   - Inside the cluster's checkpoint store, a user may write only below savepoints/, and so cannot overwrite a
-//     checkpoint.
+//   - Inside the cluster's checkpoint store, a savepoint may be written only below savepoints/ (withTarget).
 
 // savepointsFolder is the one folder of the checkpoint store that users may write savepoint folders to.
 const savepointsFolder = "savepoints/"
