@@ -31,7 +31,7 @@ import (
 //   - Commit is emitted only after the epoch's Completed event, for one epoch at a time, oldest first.
 //   - NotifyFinished is emitted only after the epoch's FinishRecorded event.
 //   - Every Request gets exactly one Answer.
-//   - Late and duplicate events are ignored.
+//   - Late and duplicate messages of subtasks and sinks are ignored.
 
 // maxStats is the number of epochs whose statistics are kept.
 const maxStats = 64

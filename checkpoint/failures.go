@@ -17,7 +17,7 @@ import (
 // attempt would begin with the same commit.
 //
 // Invariants:
-//   - A commit that is only slow never fails a job.
+//   - The commit timeout never applies to a commit that is only slow.
 //   - No prepared output is given up. The next run of the job commits it first.
 
 // blockedByCommits reports whether the job's progress waits for the oldest unfinished epoch. That is so if too many

@@ -177,7 +177,7 @@ func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, erro
 	if errors.Is(err, objstore.ErrNotFound) {
 		marker, err = objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, m.Epoch))
 	}
-	// The periodic checkpoints of a job that may skip checkpoints have no markers at all.
+	// The periodic checkpoints of a job that may skip checkpoints normally have no markers at all.
 	if errors.Is(err, objstore.ErrNotFound) {
 		var hash string
 		hash, _, err = o.lookUpJournal(ctx, m)

@@ -7,8 +7,9 @@
 //
 // Start with manager.go, submit.go and driver.go.
 //
-// Concurrency: Manager's methods may be called from any goroutine. Each live job has one goroutine that owns its
-// job.Driver, and two more for blocking calls: one for the Raft log, and one for the object store.
+// Concurrency: Manager's methods may be called from any goroutine. Each live job that is not suspended has one
+// goroutine that owns its job.Driver, and two more for blocking calls: one for the Raft log, and one for the object
+// store.
 //
 // Durability: a change is in the Raft log when its method returns.
 package jobmanager

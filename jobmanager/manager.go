@@ -317,8 +317,8 @@ func (m *Manager) driver(id dataflow.JobID) (*driver, error) {
 	return d, nil
 }
 
-// Cancel stops a job at once. Its own checkpoints are dropped unless it retains them. Those of earlier jobs of its
-// pipeline stay, even the one that it resumed from.
+// Cancel stops a job without a savepoint. Its own checkpoints are dropped, unless it retains them or they may have
+// unpublished output (job/cancel.go). Those of earlier jobs of its pipeline stay, even the one that it resumed from.
 func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 	m.wakeIfAwaiting(id)
 	_, err := m.askDriver(ctx, id, func(id int) job.Event { return job.Cancel{ID: id} })

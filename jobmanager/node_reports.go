@@ -63,7 +63,7 @@ func (v *statusView) mergedReports(at time.Time) (now, before control.Report) {
 		if r.At.After(to.At) {
 			to.At = r.At
 		}
-		if len(v.reports) == 1 { // a stored report never changes, so it needs no copy
+		if len(v.reports) == 1 { // there is nothing to merge, so the stored slices are shared
 			to.Operators, to.Edges = r.Operators, r.Edges
 			return
 		}

@@ -27,8 +27,8 @@ import (
 // then checks periodically that it still owns them. A submission claims its pipeline's journal first.
 //
 // Invariants:
-//   - A job gets a driver only after this leader has claimed the journal. If the store is unavailable, the job waits.
-//     If another cluster owns the pipeline, the job fails.
+//   - A new leader resumes a job on its own only after it has claimed the journal. If the store is unavailable, the job
+//     waits. If another cluster owns the pipeline, the job fails.
 //   - A pipeline is taken from another cluster only at a user's request, and only if the submission is otherwise valid.
 
 const (

@@ -16,7 +16,7 @@ import (
 // staging area, which replaces the old rows once the job has caught up.
 //
 // Only the sources upstream of the staged sinks count. The percentage is done / (done + lag), and the time left is that
-// of the slowest source. No time is shown unless the lag of every such source is shrinking.
+// of the slowest source. No time is shown unless the lag of every such source is shrinking or zero.
 
 // rebuildProgress returns Info.Rebuild, or nil if the job rebuilds nothing. i.Sinks and i.Operators must be filled in.
 func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress {

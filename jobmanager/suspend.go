@@ -13,8 +13,9 @@ import (
 // checkpoint, but has no driver and runs no subtasks.
 //
 // Some suspended jobs await an upgrade or an erasure (Options.Waits), and must not run as they are. A new leader does
-// not resume such a job, and a stop ends it at its existing checkpoint. It gets a driver only where it cannot end
-// without one: for a cancel, a drain, or output that is still to be committed.
+// not resume such a job, and a stop ends it at its existing checkpoint. It gets a driver where it cannot end without
+// one: for a cancel, a drain, or a stop without a committed checkpoint. Continue itself does not check whether a job
+// awaits anything.
 
 // Rest ends a job with a checkpoint from which the next job of its pipeline resumes. Unlike the savepoint of Stop, that
 // checkpoint is subject to retention.
@@ -44,7 +45,7 @@ func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 	return nil
 }
 
-// Continue resumes a suspended job. It does nothing to other jobs.
+// Continue gives a driver to a live job that has none, which resumes a suspended job.
 func (m *Manager) Continue(id dataflow.JobID) {
 	j := m.machine.job(id)
 	if j != nil && !j.Phase.Terminal() {

@@ -23,7 +23,8 @@ import (
 //     local recovery.
 
 // Files returns the chain as of the newest WriteEpoch, in the order in which Restore needs it: the tables of a rebase
-// from level 6 to level 0, and then the epoch files, oldest first.
+// from level 6 to level 0, and then the epoch files, oldest first. After a rescale, that order holds within the files
+// of each former subtask.
 //
 // A file without an Object must be uploaded from Local, and reported to Uploaded, before a manifest may list it. The
 // files stay on disk until SetComplete is called for a later epoch. Any goroutine may call Files, but not during

@@ -20,8 +20,8 @@ import (
 //	final       a b c d              Extend adds d, Placed
 //
 // Invariant: Extend succeeds only if the later checkpoint merely appends files to the store's chain. Otherwise it
-// changes nothing, and the caller restores a new store. Hold makes it succeed, by suspending the old store's merges and
-// rebases. Ahead, Warm and Touch only make the first reads faster.
+// changes nothing, and the caller restores a new store. A Hold keeps the chain append-only while it lasts, by
+// suspending the old store's merges and rebases. Ahead, Warm and Touch only make the first reads faster.
 
 // Extend advances a store that was restored, and not written since, to a later checkpoint of the same subtasks. It
 // restores those of files that the store lacks, and looks for local copies in dirs. ok is false, and nothing has

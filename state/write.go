@@ -19,7 +19,7 @@ import (
 //	frozen rows --merge--> one sorted file --ingest--> Pebble, which serves reads
 //	                                       --append--> the chain, which the checkpoint lists and uploads
 //
-// One file serves both purposes, so no memtable is flushed and no row is written twice.
+// One file serves both purposes, so no memtable is flushed, and the checkpoint needs no copy of its own.
 //
 // Invariants:
 //   - An epoch is atomic. All its files are ingested in one step, and a failure leaves neither rows nor files behind.

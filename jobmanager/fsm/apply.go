@@ -53,7 +53,8 @@ func (m *Machine) ApplyBytes(b []byte) Result {
 	return m.Apply(c)
 }
 
-// Apply changes the state by one command. A refused command changes nothing.
+// Apply changes the state by one command. A refused command changes nothing, except that SetSchemas keeps the schemas
+// that it has recorded before the state that it refuses.
 func (m *Machine) Apply(c Command) Result {
 	if c.Term != 0 && c.Term < m.s.Term {
 		return Result{Err: fmt.Errorf("a job manager of term %d leads, this is of term %d: %w", m.s.Term, c.Term, ErrStale)}

@@ -176,7 +176,7 @@ func (p *Pipeline) Recorded(e dataflow.Epoch) bool {
 	return e <= p.Epoch && !slices.ContainsFunc(p.Foreign, func(f Epochs) bool { return f.From <= e && e <= f.To })
 }
 
-// Latest returns the newest completed epoch, nil if there is none.
+// Latest returns the newest kept checkpoint, or nil. It is older than Completed if that one was dropped.
 func (p *Pipeline) Latest() *EpochRecord {
 	if len(p.Epochs) == 0 {
 		return nil

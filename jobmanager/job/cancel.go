@@ -12,9 +12,10 @@ import (
 // This file is the part of the stopper (stop.go) that cancels a job. A cancel takes no savepoint, and normally deletes
 // the job's checkpoints.
 //
-// Invariant: a cancel does not delete a checkpoint whose output is unpublished. Sources delete or acknowledge their
-// input when a checkpoint is complete, so that output could not be produced again. The cancel therefore gives the sinks
-// up to cancelGrace to publish. If they cannot, the checkpoints stay for the pipeline's next job.
+// Invariant: a cancel does not delete a checkpoint whose output is unpublished, unless the newest one is Final, from
+// which no job resumes. Some sources delete or acknowledge their input when a checkpoint is complete, so that output
+// could not be produced again. The cancel therefore gives the sinks up to cancelGrace to publish. If they cannot, the
+// checkpoints stay for the pipeline's next job.
 //
 // The simulation turns this off with failpoint.Publish, to check that it would detect the loss.
 

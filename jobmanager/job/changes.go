@@ -16,8 +16,8 @@ import (
 // Operators and states are matched by name, and the fields of a state by its Avro schema. The functions are pure.
 //
 // Invariant: a restore never reinterprets or drops state silently.
-//   - A change that would give state another meaning is always refused: the number of key groups, or an operator's
-//     key type, windows, join bounds, connector or all of its topics.
+//   - A change that would give state another meaning is refused regardless of consent: the number of key groups, or an
+//     operator's key type, windows, join bounds, connector or all of its topics.
 //   - Removing an operator with state, a state or a field needs the user's consent (--allow-non-restored-state).
 //   - Additions are allowed, and so is renaming a field if its old name is an alias.
 

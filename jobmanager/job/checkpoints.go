@@ -29,7 +29,7 @@ import (
 //     at or after visible output;
 //   - writers are told that an epoch is finished only after the journal has that, so no recovery commits a
 //     transaction again that a sink has forgotten;
-//   - the coordinator gets events only while the attempt is running.
+//   - except for Stopped, the coordinator gets events only while the attempt is running.
 
 type checkpoints struct {
 	*env
@@ -322,7 +322,7 @@ func (c *checkpoints) persistAndStep(ref checkpoint.Ref, finished bool, allows c
 	c.journal.persistWithRetry(why, func() {
 		switch {
 		case ref.Kind == checkpoint.Periodic && allows.Has(control.AllowSkip):
-			// A job that may skip checkpoints saves the marker. A restore by path finds the epoch in the journal.
+			// A job that may skip checkpoints writes no marker. A restore by path finds the epoch in the journal.
 			c.step(ev)
 		case ref.Kind == checkpoint.Periodic, ref.Kind == checkpoint.OnDemand && c.handover.awaitsCheckpoint():
 			// No user waits for this epoch's path, and commits or a handover would be delayed by the marker.

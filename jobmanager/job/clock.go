@@ -12,7 +12,7 @@ import (
 // the last 24 hours. All subtasks then add and retract rows by the same time, whatever their own clocks say.
 //
 // Invariants:
-//   - the time never decreases under one leader;
+//   - the time never decreases under one Driver;
 //   - no checkpoint completes with parts of different times, except for subtasks whose clock is final.
 //
 // Subtasks never set their time back. So a new leader whose clock is behind gets a part with a later time, declines

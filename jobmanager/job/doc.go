@@ -9,9 +9,10 @@
 // # Terms
 //
 // An attempt is one execution of the job's plan, and an epoch is one try at a checkpoint. An epoch is complete when the
-// Raft log has its manifest, and finished when the sinks have committed its output. A pipeline is the history of
-// checkpoints that successive jobs of one name share, and its journal is a copy of that history in the checkpoint
-// store. A handover replaces a running attempt with one that has other code, another plan or other nodes.
+// Raft log and the journal have the hash of its manifest, and finished when the sinks have committed its output. A
+// pipeline is the history of checkpoints that successive jobs of one name share, and its journal is a copy of that
+// history in the checkpoint store. A handover replaces a running attempt with one that has other code, another plan or
+// other nodes.
 //
 // # State machines
 //

@@ -25,7 +25,7 @@ import (
 //	finalizing  pending.finalizing     the last checkpoint is committed, and the deployment ends the attempt
 //
 // Without a standby attempt, finalizing follows preparing. A last checkpoint that fails is retried. A handover is
-// aborted when a node refuses it, or after Times.Ready unless it is finalizing.
+// aborted when a node refuses it and cannot be replaced, or after Times.Ready unless it is finalizing.
 //
 // Invariants:
 //   - at most one handover is pending;

@@ -14,8 +14,9 @@ import (
 // checkpoint store. The Raft log may be lost, or replaced by an older copy, and the journal survives that. A write to
 // the journal also proves that this cluster still owns the pipeline, so it fences a cluster that has lost it.
 //
-// Invariant: a decision that the outside world can see takes effect only after the journal has it. Each Purpose names
-// one such decision.
+// Invariant: a decision that sinks can see, or that deletes objects, takes effect only after the journal has it. Each
+// Purpose names one such decision. BeforeReply is weaker: the end of a job is reported even if that write fails, and
+// the job manager then retries it.
 //
 // Every write is a request that costs money, so one is saved where that is safe: the fact that a view's epoch is
 // finished waits for the next checkpoint's entry. Until then a recovery would commit the epoch again, so its writers

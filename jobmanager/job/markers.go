@@ -3,10 +3,10 @@ package job
 import "github.com/weirstream/weir/checkpoint"
 
 // A marker is a small object next to a manifest. It says that the epoch is complete, or also that its output is
-// committed. Only a restore by path reads it, for example in another cluster that has no access to this Raft log.
+// committed. It is for readers without this Raft log, such as a restore by path in another cluster.
 //
-// Invariant: a marker is written only after the Raft log has the same fact. A missing marker costs only the restore
-// by path, so a failed write is logged and not retried.
+// Invariant: a marker is written only after the Raft log has the same fact. A restore by path falls back to the journal
+// if the marker is missing, so a failed write is logged and not retried.
 
 // writeMarker writes one marker. then may be nil, and is also called after a failure.
 func writeMarker(e *env, ref checkpoint.Ref, finished bool, then func()) {

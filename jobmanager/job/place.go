@@ -29,7 +29,7 @@ type Node struct {
 	First   string // the first name of its process, if it has rejoined under another name since
 	Slots   int
 	Drained bool // it is being decommissioned, and gets no new subtasks
-	Busy    bool // according to gossip; other nodes are preferred if they suffice
+	Busy    bool // according to gossip; it comes after the others in the round-robin
 	Version string
 	Foreign bool    // it runs a different build of Weir than the job manager
 	Address string  // where other task managers reach it

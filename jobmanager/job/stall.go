@@ -16,8 +16,8 @@ import (
 // ends as if it had failed, and the next one starts from the last completed checkpoint. Consent is needed because
 // external calls and at-least-once output are repeated.
 //
-// Invariant: the checkpoint is never skipped without consent, nor if a sink that the upgrade removes or moves needs it
-// to publish its rows.
+// Invariant: a stall never makes a handover skip its checkpoint without consent, nor if a sink that the upgrade removes
+// or moves needs it to publish its rows.
 
 // StallAfter is the default of Times.Stall.
 const StallAfter = 30 * time.Second

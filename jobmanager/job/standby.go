@@ -22,7 +22,8 @@ import (
 //  4. When that checkpoint is committed and the old attempt has stopped, the deployment promotes the standby.
 //
 // Invariants:
-//   - a standby opens no sink before it is promoted, so it can be cancelled at any time without a visible effect;
+//   - a standby opens no sink before it is promoted, so cancelling it never affects the output. If state has already
+//     moved to it, the job restarts (successors.go);
 //   - it is promoted only if the checkpoint to restore is exactly the one whose parts it was forwarded;
 //   - the number of a cancelled standby is never used again.
 

@@ -201,7 +201,8 @@ func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report
 	b.markChanged(id)
 }
 
-// maxTaken is how many checkpoints of a job can lack a result: one that is pending, and three that await their commit.
+// maxTaken is how many checkpoints of a job can lack a result: one that is pending, and three that await their commit,
+// which is the default of checkpoint.Options.MaxUnfinished.
 const maxTaken = 4
 
 // Open returns the targets for the next epoch of a running attempt, or nil if rounds govern none of its sources. A
