@@ -145,8 +145,7 @@ type Options struct {
 	// ShouldLinger reports whether sources should linger: wait a few milliseconds when they have new rows, and then
 	// read a larger batch. Any goroutine may call it. nil means never.
 	ShouldLinger func() bool
-	// CPUContended reports CPU contention, which means that threads are waiting for a processor. Any goroutine may call
-	// it. nil means never.
+	// CPUContended reports whether threads are waiting for a processor. Any goroutine may call it. nil means never.
 	CPUContended func() bool
 
 	// OpenStore opens a subtask's store and restores it from parts. It is called in the background, for chains with

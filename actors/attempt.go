@@ -192,7 +192,7 @@ func (a *Attempt) Start() { a.broadcast(orderStart, 0) }
 // waiting for a barrier. The others wait for the barrier on their inputs.
 //
 // Complete must have been called for the newest complete epoch, and again if that message may have been lost. Otherwise
-// the subtasks list that epoch's prepared output once more, and it is committed twice.
+// the subtasks list that epoch's prepared output once more, and it may be committed twice.
 func (a *Attempt) Trigger(e dataflow.Epoch) { a.broadcast(orderTrigger, e) }
 
 // Flush tells the subtasks, before the Trigger of an epoch, what sinks that buffer rows must flush at its barrier.
@@ -238,8 +238,8 @@ func (a *Attempt) Complete(e dataflow.Epoch) {
 func (a *Attempt) Finished(e dataflow.Epoch) { a.broadcast(orderFinish, e) }
 
 // Commit commits the prepared output of an epoch. handles has the output of all subtasks, by sink. Each of those sinks
-// whose committer runs here answers with Events.Committed, even if its list is empty. A call may be repeated, but the
-// epochs of one sink must come in order.
+// whose committer runs here answers with Events.Committed, even if its list is empty. A committer that is not open yet,
+// or whose attempt has failed, does not answer. A call may be repeated, but the epochs of one sink must come in order.
 func (a *Attempt) Commit(e dataflow.Epoch, handles map[dataflow.OperatorID][]dataflow.CommitHandle) {
 	for sink, c := range a.committers {
 		if h, ok := handles[sink]; ok {

@@ -28,8 +28,8 @@ import (
 // ErrMoved is the failure of a subtask that has handed its operator over, but whose attempt was to continue after all.
 var ErrMoved = subtask.ErrMoved
 
-// A HandedOver is a handed-over operator: the runner that a keyed subtask has given up at the barrier of Move, and a
-// reference to that subtask's store.
+// A HandedOver holds the runner that a keyed subtask has given up at the barrier of Move, and a reference to that
+// subtask's store.
 type HandedOver struct {
 	epoch   dataflow.Epoch
 	state   *subtask.HandedOver

@@ -32,7 +32,8 @@ import (
 // Invariants:
 //   - A new attempt starts only after the older attempts of its job in this process have stopped reading and writing
 //     external systems. Two at once would fence each other's sink transactions. The exception is a standby attempt
-//     (standby.go), which runs beside its predecessor but opens no sink until that has ended.
+//     (standby.go), which runs beside its predecessor but opens no sink until that has ended. Code that has not
+//     returned after stopTimeout is not waited for.
 //   - Send never waits for an attempt. It only puts the message into the attempt's inbox.
 //   - Local state is a cache. The next attempt of a job hard-links files from the folders of the previous one, like
 //     Flink's local recovery, and downloads what is missing.
@@ -68,8 +69,8 @@ type Options struct {
 	Memory jobmem.Limits
 	// Exchange carries rows to and from other task managers. It is nil if this one runs all subtasks.
 	Exchange *exchange.Hub
-	// CPUContended reports whether there is CPU contention now, that is, whether threads are waiting for a processor.
-	// It is consulted only around a handover (linger.go). If it is nil, there is never contention.
+	// CPUContended reports whether threads are now waiting for a processor. It is consulted only around a handover
+	// (linger.go). If it is nil, there is never contention.
 	CPUContended func() bool
 	// OnHandover is notified that a handover is near, so that CPU time will be scarce for the given duration. It must
 	// not block, and may be nil.

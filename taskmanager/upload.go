@@ -17,7 +17,7 @@ import (
 
 // This file uploads checkpoint files, which corresponds to the asynchronous phase of a Flink checkpoint. The new state
 // files that all subtasks of an attempt in this process have written for one epoch (checkpoint id) are concatenated
-// into one object. A checkpoint thus costs one write request per process, however many files it has.
+// into one object. A checkpoint thus costs at most one new data object per process, however many files it has.
 //
 // Invariants:
 //   - One upload runs at a time, which the attempt's state machine ensures.

@@ -8,8 +8,8 @@
 //
 // Invariants:
 //   - Items are received in the order in which they were sent. A gap or a duplicate is an error.
-//   - The rows in transit plus the queued rows never exceed the credit granted. The exceptions are one row that is
-//     larger than the byte credit, and the first window of a sender that started with Legacy.
+//   - The rows in transit plus the queued rows never exceed the credit granted. The exception is the first window of a
+//     sender that started with Legacy. Bytes are only estimated, so the credit in bytes may be overdrawn.
 //   - A receiver that has consumed its queue always grants credit again, so a channel cannot deadlock.
 //
 // Concurrency: a Sender and a Receiver are each used only by their own subtask. This package starts no goroutine and
@@ -116,7 +116,7 @@ type Sender struct {
 	attempt dataflow.Attempt
 	seq     uint64
 	rows    int64 // credit left
-	bytes   int64 // credit left; may be overdrawn once, by one row
+	bytes   int64 // credit left; may be overdrawn, because sizes are estimates
 	window  int64 // rows of credit after the last grant
 	timer   int64 // the last Credit.Timer
 	time    int64 // the highest Credit.Time

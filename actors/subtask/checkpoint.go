@@ -24,7 +24,8 @@ import (
 //	Complete           all parts are in a manifest, so sinks may commit
 //	Finished           all sinks have committed
 //
-// An epoch can be aborted or declined at any step before Complete. The job then keeps running.
+// An epoch can be aborted or declined at any step before Complete. The job then keeps running, unless an operator was
+// already handed over (move.go).
 //
 // Invariants:
 //   - A snapshot is taken only while no row is queued in the chain, so it holds exactly the effect of the rows before
@@ -32,7 +33,8 @@ import (
 //   - At most one snapshot is pending. A barrier that finds the snapshot of an earlier epoch pending is declined.
 //   - An acknowledgement lists every file of the store, and every commit handle that no complete epoch is known to
 //     contain. The state and output of an aborted epoch thus become part of the next one, and nothing is lost.
-//   - An acknowledgement never repeats a handle of a complete epoch, which would commit that output twice.
+//   - An acknowledgement never repeats a handle of an epoch that is known to be complete, which could commit that
+//     output twice.
 
 // epochState is the checkpoint state of a Machine.
 type epochState struct {
@@ -96,7 +98,7 @@ const prepareTries = 3
 // can. Any other subtask waits for the barrier, or for its inputs to end.
 //
 // The caller must first have called Complete for the newest complete epoch. Otherwise the ack would repeat handles of
-// that epoch, and they would be committed twice.
+// that epoch, and they could be committed twice.
 func (m *Machine) Trigger(e dataflow.Epoch) {
 	if e <= m.lastSnapshot {
 		return

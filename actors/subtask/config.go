@@ -191,8 +191,8 @@ type Config struct {
 	// is called like the methods of Effects, and may be nil if Probe is never called.
 	Probed func(id control.ProbeID, changed bool)
 
-	// CPUContended reports CPU contention: threads are waiting for a processor. After a handover, cache warming yields
-	// to them. nil means that there never is any.
+	// CPUContended reports whether threads are waiting for a processor. After a handover, cache warming yields to them.
+	// nil means never.
 	CPUContended func() bool
 
 	// Window is the initial credit of every channel, and must be the same in all subtasks. The default is

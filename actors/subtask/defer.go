@@ -19,7 +19,7 @@ import (
 //
 // Invariants:
 //   - Deferred rows are part of no checkpoint, so all of them are processed before a barrier or the end of input.
-//   - A subtask whose changes between two barriers fit into memory never defers a row.
+//   - A subtask that has never spilled defers no row.
 
 const (
 	// Rows are deferred if a sample of sampledRows rows has at least one rewrite for every rowsPerRewrite rows. A

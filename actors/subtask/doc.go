@@ -14,10 +14,11 @@
 //   - The end of time is the watermark dataflow.MaxTime, which follows the last row.
 //
 // Invariants:
-//   - New input enters the chain only while no earlier row is queued inside it, so rows, watermarks and barriers keep
-//     their order.
+//   - New input enters the chain only while no earlier row is queued inside it, so nothing overtakes a queued row. A
+//     barrier may overtake a watermark whose timers are still firing.
 //   - A barrier leaves after every row that preceded it on any input, and the snapshot holds exactly the effect of
-//     those rows.
+//     those rows. Rows that wait for asynchronous calls are the exception: the snapshot stores them, and their results
+//     follow the barrier.
 //   - An acknowledgement carries every file and commit handle that was made since the last epoch that this subtask
 //     knows to be complete.
 //   - The rows in the open batch of an output channel never exceed the credit of that channel.

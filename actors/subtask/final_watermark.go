@@ -12,7 +12,8 @@ import (
 // stays idle. Windows close as they would at the end of input, but the job does not end.
 //
 // Invariant: the final watermark passes a subtask only if no input can deliver another row. An input that is merely
-// idle holds it back, although such an input holds back no ordinary watermark.
+// idle holds back no ordinary watermark. It does hold back the final one, unless another subtask of its source is final
+// (see inputsAreFinal).
 
 // idleForever is the special watermark with which a final source announces its idleness. It is not a point in time.
 const idleForever = dataflow.MinTime + 1

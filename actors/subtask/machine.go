@@ -28,7 +28,7 @@ import (
 //
 // Invariants:
 //   - Steps 3 to 7 run only while no row is queued inside the chain. No barrier or watermark therefore overtakes a
-//     row, and a snapshot holds exactly the effect of the rows before its barrier.
+//     queued row, and a snapshot holds exactly the effect of the rows before its barrier.
 //   - The first error is final. The Machine then does no more work, and the job restores a checkpoint.
 
 // A Machine is the state of one subtask. Its first operator is called the head. Only one goroutine may use a Machine

@@ -35,7 +35,7 @@ type HandoverReport struct {
 	HandedOver *HandedOver   // nil if its operator cannot be handed over
 }
 
-// A HandedOver is an operator in a handover: a runner with its in-memory state, on its way to the successor.
+// A HandedOver is a runner with its in-memory state, on its way from an old subtask to the successor.
 type HandedOver struct {
 	runner  spi.Mover
 	frozen  spi.Frozen         // its state that is being written for the final checkpoint; nil: none

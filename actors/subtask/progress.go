@@ -105,7 +105,7 @@ func (s *source) isCaughtUp() (is bool) {
 	return is || ok && r.PastBacklog()
 }
 
-// hasBacklog returns Stats.Backlog. It leaves caughtUp alone, so that no checkpoint depends on when it is called.
+// hasBacklog returns Stats.Backlog. It leaves caughtUp alone, so that no progress report depends on when it is called.
 func (s *source) hasBacklog() bool {
 	s.pastBacklog = s.pastBacklog || s.caughtUp || s.m.phase >= running && s.isCaughtUp()
 	return !s.pastBacklog

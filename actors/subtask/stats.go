@@ -7,9 +7,9 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file collects the metrics of one subtask for the job's status and the web console: row counts, watermarks,
-// queue lengths, memory, and what the subtask is waiting for. The result is a copy of the state between two turns.
-// Collecting it moves no row, and no checkpoint depends on when it is collected.
+// This file collects the metrics of one subtask for the job's status and the web console: row counts, watermarks, queue
+// lengths, memory, and what the subtask is waiting for. The result is a copy of the state between two turns. Collecting
+// it moves no row.
 
 // Stats are the metrics of a subtask. Counters start when its Machine is created.
 type Stats struct {

@@ -8,8 +8,9 @@ import (
 // This file merges the answers to a checkpoint probe. Before a periodic checkpoint, the job manager asks whether
 // anything has changed since the last one, and skips the checkpoint if nothing has.
 //
-// A node sends at most one answer per probe: "changed" as soon as one subtask says so, or "unchanged" when all its
-// subtasks have. Answers to older probes are ignored. A lost answer is safe, because the checkpoint is then taken.
+// A node answers "changed" as soon as one subtask says so, or "unchanged" when all its subtasks have. One "changed" may
+// follow an "unchanged", if rows then have to wait for a checkpoint (subtask.Config.Probed). Answers to older probes
+// are ignored. A lost answer is safe, because the checkpoint is then taken.
 
 // Probed is the answer of one subtask to a control.Probe.
 type Probed struct {

@@ -33,7 +33,8 @@ import (
 //   - The frames that a link sends arrive in order, or the attempt fails. Nothing is retransmitted.
 //   - Every message carries the Key of its attempt. Frames for an attempt that has no Wire here are dropped, so an old
 //     attempt cannot disturb a new one.
-//   - A lost connection fails every attempt that has subtasks at its other end.
+//   - A lost shared connection fails every attempt that has subtasks at its other end. A direct one fails only its own
+//     attempt.
 //   - Sending never blocks. The queues are bounded by the credit-based flow control of package actors.
 
 // Options configures a Hub. A zero field means its default.
@@ -265,7 +266,7 @@ func (w *Wire) peerAt(address string) (p Peer, ok bool) {
 	return p, false
 }
 
-// Close unregisters the attempt and closes its outgoing connections. Later frames for it are dropped.
+// Close unregisters the attempt and closes its outgoing direct connections. Later frames for it are dropped.
 func (w *Wire) Close() {
 	w.cancel()
 	w.h.mu.Lock()

@@ -42,9 +42,9 @@ type Manifest struct {
 	Name    string         `json:"name"`           // default pipeline
 	Package string         `json:"package"`        // import path of the job
 	Go      string         `json:"go"`             // toolchain
-	Sum     string         `json:"sum"`            // SHA-256 of job.so or job, hex
+	Sum     string         `json:"sum"`            // SHA-256 of the code or the text, hex
 	Host    string         `json:"host,omitempty"` // SHA-256 of the weir that a plugin was built for
-	Graph   dataflow.Graph `json:"graph"`          // as built without parameters
+	Graph   dataflow.Graph `json:"graph"`          // as built with BuildOptions.Params
 	Modules []string       `json:"modules"`        // path@version of what the plugin is linked with
 
 	Code map[string]string `json:"code"` // checksum of the sources of each package outside the standard library

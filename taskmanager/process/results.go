@@ -12,8 +12,8 @@ import (
 // This file keeps secrets out of task results. The result of a scheduled task, like an XCom in Airflow, is stored in
 // the cluster, shown to users and passed to downstream tasks.
 //
-// Invariant: a known secret leaves the node only as a placeholder. hideAnswer replaces secrets when a task ends, and
-// input resolves the placeholders for the downstream task that reads the result.
+// Invariant: with TaskOptions.Results, a known secret in a result leaves the node only as a placeholder. hideAnswer
+// replaces secrets when a task ends, and input resolves the placeholders for the downstream task that reads the result.
 
 // ResultSecrets keeps secrets out of the results that a cluster stores and shows, and puts them back for the
 // tasks that read those results. A *secret.Store implements it.

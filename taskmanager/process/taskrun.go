@@ -17,7 +17,7 @@ import (
 // This file runs the command of a scheduled task, together with all processes that it starts, and copies their output.
 //
 // Invariants:
-//   - When run returns, no process of the task's group is left, so a retry never overlaps with the previous try.
+//   - When run returns, the task's process group has been killed. A process that has left the group may survive.
 //   - A timeout sends SIGTERM and kills after a grace period. A cancellation kills at once, because the task may then
 //     start on another node.
 //   - All output of the group is copied, but a process that has left the group and still holds the pipe cannot delay

@@ -37,7 +37,7 @@ import (
 //   - Secrets are masked in the log, the failure reason and the result before they leave the node.
 //   - No outcome is reported for a task that was killed because the node shuts down.
 
-// TaskOptions configures Tasks. All are required but Env, Hide, Results, Weir, User and API.
+// TaskOptions configures Tasks. Dir, Store, Up, Reveal, Hide and Log are required.
 type TaskOptions struct {
 	Dir    string                                             // for the tasks' temporary folders; emptied at the start
 	Store  objstore.Store                                     // has the tasks' files, and receives their logs
