@@ -88,7 +88,9 @@ func (c *committer) Receive(ctx actor.Context) {
 		maintainer, ok := c.connector.(spi.Maintainer)
 		if ok && msg.epoch > c.completed {
 			c.completed = msg.epoch
-			maintainer.Completed(msg.epoch)
+			if err := guard(func() error { maintainer.Completed(msg.epoch); return nil }); err != nil {
+				escalate(ctx, operatorError(c.sink, err))
+			}
 		}
 	case commitOutcome:
 		if msg.err != nil {

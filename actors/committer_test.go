@@ -23,9 +23,17 @@ func startIdle(t *testing.T, table *fake.Table) *boss {
 		if err := errors.Join(b.a.Stop(context.Background()), rt.Close()); err != nil {
 			t.Error(err)
 		}
+		checkCommittersClosed(t, table)
 	})
 	synctest.Wait()
 	return b
+}
+
+func checkCommittersClosed(t *testing.T, table *fake.Table) {
+	t.Helper()
+	if n := table.Committers.Load(); n != 0 {
+		t.Errorf("%d committers are open after Stop", n)
+	}
 }
 
 func requestCommit(b *boss, e dataflow.Epoch) {

@@ -233,6 +233,7 @@ func (sub *subtaskActor) openSinkOps(
 	_ = g.Wait() // errs has the errors, and the first in the order of the chain is returned
 	for _, o := range opened {
 		conns.writers = append(conns.writers, o.writers...)
+		conns.committers = append(conns.committers, o.committers...)
 	}
 	for _, sequence := range sequences {
 		var writers []spi.Writer
@@ -405,9 +406,12 @@ func (sub *subtaskActor) openSink(
 		c.Sink.Idlers = append(c.Sink.Idlers, idler)
 	}
 	conns.committers = append(conns.committers, connector)
+	// The committer may refuse to continue from the restored epoch. Its actor gets it only if it does not.
+	if err := connector.Check(ctx, restored); err != nil {
+		return err
+	}
 	a.committers[op.Name].send(committerOpened{connector, restored})
-	// The committer may refuse to continue from the restored epoch.
-	return connector.Check(ctx, restored)
+	return nil
 }
 
 // A fencedWriter takes no rows once its attempt is stopped. User code that was stuck at that time may return later and

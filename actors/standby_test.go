@@ -26,6 +26,7 @@ func TestHeadStart(t *testing.T) {
 			emit(r, at)
 		}}
 	}
+	defer checkCommittersClosed(t, s.table)
 	old := s.start(t, rt, 1, 0, nil)
 	old.a.(*actors.Attempt).Leave(1)
 	old.a.Trigger(1)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -27,6 +28,8 @@ type Table struct {
 	Full func() bool
 	// Refuse, if set, may fail a Prepare. The rows then stay buffered for the next one.
 	Refuse func() error
+	// Committers counts those that are open.
+	Committers atomic.Int64
 
 	mu    sync.Mutex
 	epoch dataflow.Epoch // the newest committed epoch
@@ -58,6 +61,7 @@ func (t *Table) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]
 
 // OpenCommitter returns a committer that calls Table.Commit.
 func (t *Table) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+	t.Committers.Add(1)
 	return committer{t}, nil
 }
 
@@ -65,7 +69,10 @@ type committer struct{ t *Table }
 
 func (c committer) Check(ctx context.Context, restored dataflow.Epoch) error { return nil }
 
-func (c committer) Close() error { return nil }
+func (c committer) Close() error {
+	c.t.Committers.Add(-1)
+	return nil
+}
 
 // Commit makes handles visible, once per epoch.
 func (c committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
