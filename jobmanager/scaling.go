@@ -66,12 +66,12 @@ func (m *Manager) TaskManagersNeeded() int {
 		d.status.mu.Lock()
 		widest = max(widest, d.status.scaling.Slots)
 		report, _ := d.status.mergedReports(now)
-		d.status.mu.Unlock()
-		for _, o := range report.Operators {
+		for _, o := range report.Operators { // the report may share its slices with the status
 			if o.Operator == o.Subtask.Chain { // the head of a chain stands for its subtask
 				busy += o.Busy
 			}
 		}
+		d.status.mu.Unlock()
 	}
 	nodes, slots := 0, 0
 	for _, n := range m.Nodes() {
