@@ -20,7 +20,7 @@ import (
 // or resumes a child, as protoactor's default strategy would: that child would have lost the rows that it held. Only
 // the job manager can recover, by restoring the whole region from a checkpoint.
 //
-// Invariant: at most one failure is reported for each subtask, and none once Halt or Stop has returned.
+// Invariant: at most one failure is reported for each subtask, and none once Halt or Stop has succeeded.
 
 // A supervisor is the parent actor of an attempt's subtasks and committers, and their supervision strategy.
 type supervisor struct {

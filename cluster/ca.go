@@ -43,7 +43,7 @@ type Authority struct {
 	key  *ecdsa.PrivateKey
 }
 
-// The lifetimes of certificates. The root certificate lasts longer than those that it signs.
+// The lifetimes of certificates.
 const (
 	authorityYears   = 20
 	certificateYears = 5
@@ -200,10 +200,10 @@ func (a *Authority) Renew(name string, hosts []string, now time.Time) error {
 	return a.sign(replaceFile, name, hosts, now)
 }
 
-// checkName rejects names that would collide with the authority's own files or lie outside its folder.
+// checkName rejects the name of the root certificate, and names whose files would lie outside the authority's folder.
 func checkName(name string) error {
 	if name == "ca" || name == "" || name != filepath.Base(name) {
-		return fmt.Errorf("a process cannot be called %q here, for files are: give it another name", name)
+		return fmt.Errorf("a process cannot be called %q here, because its files are named after it: give it another name", name)
 	}
 	return nil
 }

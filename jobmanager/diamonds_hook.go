@@ -7,13 +7,19 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// This file hooks one job's driver into the rounds of the cluster, in which jobs that share input tables checkpoint at
-// agreed table versions (diamonds.go, package rounds). The job's state machine knows nothing of other jobs. So after
-// each of its steps, the hook passes the positions of sources and the results of views on to the shared board, and
-// fills the board's decisions into the step's effects before they are carried out.
+// This file connects one job's driver to the protocol that keeps materialized views consistent across jobs.
+//
+// A diamond is a view that depends on one table through several paths. For example, orders feeds the views paid and
+// shipped, and a third view joins those two. It is consistent only if both inputs stem from the same version of orders.
+// The jobs therefore checkpoint in rounds: a shared board (diamonds.go, package rounds) gives each checkpoint a target
+// version for each source, and the source reads exactly up to it before the barrier.
+//
+// The job's state machine knows nothing of other jobs. So after each of its steps, this hook passes the positions of
+// sources and the results of views on to the board, and fills the board's decisions into the step's effects before they
+// are carried out.
 //
 // Invariants:
-//   - All nodes of an attempt are deployed with the same targets, which are the versions that sources may read up to.
+//   - All nodes that one step deploys get the same targets.
 //   - The targets of a checkpoint are in the Raft command that opens its epoch, so a new leader can repeat them.
 //   - Reports count only if they come from the running attempt, and from a node that it still runs on.
 

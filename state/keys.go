@@ -19,9 +19,9 @@ import (
 //	01 05 00       01 05
 //	01 05          01 04 ff ff ... ff  (keyBelowPad times ff)
 //
-// Invariant: keyAfter(keyBelow(k)) is k, unless k ends with keyBelowPad bytes ff and a 00. The end must be exact. An
-// earlier one would let deleted rows reappear, and a later one would hide or expose the row at k. The encoding is
-// stored in checkpoints, so it must not change.
+// Invariant: keyAfter(keyBelow(k)) is k, unless k is empty or ends with keyBelowPad bytes ff and a 00. The end must be
+// exact. An earlier one would let deleted rows reappear, and a later one would hide or expose the row at k. The
+// encoding is stored in checkpoints, so it must not change.
 
 // groupsOf returns the key groups that the keys in [from, to] belong to.
 func groupsOf(from, to []byte) dataflow.KeyGroups {

@@ -18,8 +18,9 @@ import (
 // each connector that implements spi.Prober looks at the topic, table or server that it would open. A wrong address is
 // thus refused while the old version still runs.
 //
-// Each connector is probed once in the cluster, by the node that is to run its subtask 0. Probes run concurrently, each
-// with its own timeout. These probes are unrelated to control.Probe, which is part of checkpointing.
+// Each connector is probed once in the cluster, by the node that is to run its subtask 0. Each probe has its own
+// timeout. Built-in connectors are probed concurrently, and a job's own one at a time. These probes are unrelated to
+// control.Probe, which is part of checkpointing.
 
 const (
 	probeTimeout        = 15 * time.Second // for each connector

@@ -31,7 +31,7 @@ import (
 //     Record, so a former owner commits no further checkpoint.
 
 // An Owner keeps the journal of one pipeline for a leader. If a method finds that another cluster owns the pipeline,
-// its error is a *History.
+// its error is a *History, or fsm.ErrNotOwner if that cannot be read.
 type Owner struct {
 	name dataflow.Pipeline
 
