@@ -163,7 +163,8 @@ func TestEase(t *testing.T) {
 			b.give(0, rows(make([]int64, 50)...))
 			b.m.Measure(int64(4 * time.Second))
 		}
-		if !h.Settled() || !h.Settled() {
+		first, second := h.Settled(), h.Settled()
+		if !first || !second {
 			t.Errorf("the %s is over: state is still read ahead with pauses", end)
 		}
 	}

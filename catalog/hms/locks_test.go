@@ -32,7 +32,7 @@ func TestNewerCalls(t *testing.T) {
 			t.Errorf("%s %v answers %v, want field %d", tt.name, tt.args, got, tt.answer)
 		}
 	}
-	ask := Struct{1: Struct{1: hive.List{thrift.STRUCT, []any{Struct{1: int32(3), 2: int32(2), 3: "gold", 4: "t"}}}}}
+	ask := Struct{1: Struct{1: hive.List{Elem: thrift.STRUCT, Items: []any{Struct{1: int32(3), 2: int32(2), 3: "gold", 4: "t"}}}}}
 	first, second := c.call("lock", ask).Child(0), c.call("lock", ask).Child(0)
 	if first[2] != lockAcquired || second[2] != lockWaiting {
 		t.Errorf("two locks: %v, %v", first, second)
