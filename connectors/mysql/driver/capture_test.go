@@ -208,7 +208,11 @@ func TestOldPosition(t *testing.T) {
 		x := d.open(position(at), "tables", "a", "unlogged_changes", "ignore")
 		d.want(x.Rows(2), "insert id=1", "insert h=3 id=2")
 		x.Close()
-		d.stops(d.open(position("3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"), "tables", "a"), "the rows of a", "--fresh")
+		cause := "the rows of a would differ"
+		if d.c.flavor != mysql.MySQLFlavor { // MariaDB cannot even parse a position of MySQL
+			cause = "of table a does not belong to this kind of server"
+		}
+		d.stops(d.open(position("3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"), "tables", "a"), cause, "--fresh")
 	})
 }
 
