@@ -87,6 +87,7 @@ func TestCopyIntoChangesNoValueSilently(t *testing.T) {
 		case err != nil, c.outcome == "refused", strings.Contains(out.lines[0], "warning") != (c.outcome == "warned"):
 			t.Errorf("%s as %s was not %s: %q, %v", c.value, c.kind, c.outcome, out.lines, err)
 		default:
+			t.Log(out.lines) // its count of rows tells a failed load from a failed read
 			answers(t, s, stored, c.want)
 		}
 	}
