@@ -20,8 +20,9 @@ type Versions struct {
 // since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds,
 // since 16 a changed output can be derived, continued or renamed, since 17 an SQL job may have join orders,
 // an aggregate may keep the row ids of its view, and a graph describes the keys of SQL operators,
-// since 18 tokens and users have IDs, and sessions can be ended, since 19 a job may have a lease and micro-batches.
-func Speaks() Versions { return Versions{1, MicroBatches} }
+// since 18 tokens and users have IDs, and sessions can be ended, since 19 a job may have a lease and micro-batches,
+// since 20 datasets have a coverage, topics have archives, and the leader runs applies.
+func Speaks() Versions { return Versions{1, Coverage} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -46,6 +47,9 @@ const (
 	ProjectGrants  = 18
 	Erasures       = 18
 	MicroBatches   = 19
+	Coverage       = 20
+	Archives       = 20
+	Applies        = 20
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

@@ -1,6 +1,10 @@
 package model
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/coverage"
+)
 
 // A Way is how an output of a job gets from its old query to its new one. docs/reference/changes.md describes them.
 type Way string
@@ -44,6 +48,8 @@ type OutputChange struct {
 	Rewrites []string `json:"rewrites,omitempty"`
 	// Notes are further consequences, which need no consent.
 	Notes []string `json:"notes,omitempty"`
+	// Exceptions are those that the change adds to the coverage of the output.
+	Exceptions []coverage.Exception `json:"exceptions,omitempty"`
 	// Partial names the columns that get no values from earlier records.
 	Partial []string `json:"partial,omitempty"`
 	// Pinned says that the old rows and their state are kept for a time.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -154,6 +155,12 @@ func (p *planner) take(way model.Way, why string) { p.change.Way, p.change.Why =
 // note records a consequence for the output that is being placed, which needs no consent.
 func (p *planner) note(format string, args ...any) {
 	p.change.Notes = append(p.change.Notes, fmt.Sprintf(format, args...))
+}
+
+// except records that the output being placed will differ from its query: in some columns, or without any in its rows.
+func (p *planner) except(cause coverage.Cause, columns []string, format string, args ...any) {
+	e := coverage.Exception{Cause: cause, Columns: columns, Reason: fmt.Sprintf(format, args...)}
+	p.change.Exceptions = append(p.change.Exceptions, e)
 }
 
 // refuseUnlessForced records a loss of the output that is being placed, which needs consent.

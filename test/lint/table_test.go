@@ -87,6 +87,7 @@ var restrictions = []restriction{
 	{path: "formats/record", only: within("dataflow", "deltalake/column"), never: io},
 	{path: "internal/control", only: within("dataflow", "internal/progress")},
 	{path: "internal/control/remote", only: within("dataflow", "internal/clock", "internal/control", "internal/failpoint", "internal/queue", "internal/retry")},
+	{path: "internal/coverage", only: []string{}, never: io},
 	{path: "internal/duration", only: []string{}, never: io},
 	{path: "internal/jsonscan", only: []string{"golang.org/x/text/encoding/charmap"}, never: io},
 	{path: "internal/keywalk", only: []string{}},
