@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/model"
 )
 
@@ -20,6 +21,10 @@ type (
 	Preview = model.Preview
 	// An OutputChange says what an upgrade does with one view or INSERT.
 	OutputChange = model.OutputChange
+	// A Coverage says how far a dataset equals its query over all of its input.
+	Coverage = coverage.Coverage
+	// A CoverageException is a way in which a dataset may differ from its query.
+	CoverageException = coverage.Exception
 	// An OutputVersion is the query of an output with its columns.
 	OutputVersion = model.OutputVersion
 	// An OutputColumn is a column of an output.

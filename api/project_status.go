@@ -94,6 +94,8 @@ type DatasetStatus struct {
 
 	Unknown string `json:"unknown,omitempty" doc:"Why a figure could not be read."`
 	Note    string `json:"note,omitempty" doc:"What its owner should decide, although nothing is broken."`
+
+	Coverage *Coverage `json:"coverage,omitempty" doc:"Whether it equals its query. Only for tables of SQL jobs and flows."`
 }
 
 // ProjectStatus says what is broken in a project, and how fresh its datasets are.

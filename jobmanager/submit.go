@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -46,8 +47,10 @@ type Submission struct {
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
 	Readers     []Reader       // likewise
 	Changes     []OutputChange // likewise
-	staged      *stagedImport  // what Restore names, if SubmitFrom has copied it in
-	tookOver    bool           // the pipeline is known from its journal alone
+	// Exceptions has, by table, those that the submission adds to the coverage and that Changes does not have.
+	Exceptions map[string][]coverage.Exception
+	staged     *stagedImport // what Restore names, if SubmitFrom has copied it in
+	tookOver   bool          // the pipeline is known from its journal alone
 
 	Abandoned     string // as in fsm.Job
 	MergesSources bool   // likewise

@@ -29,6 +29,7 @@ func (c *Cluster) ConnectKafka(ctx context.Context, settings map[string]string, 
 func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.ProjectStatus, error) {
 	s, err := c.monitor.ProjectStatus(ctx, p)
 	c.Queries.NoteTimeFilters(ctx, p, s.Datasets)
+	c.Queries.NoteCoverage(ctx, p, s.Datasets)
 	s.Problems = append(s.Problems, c.erasures.Problems(ctx, p)...)
 	s.Cost = bill.OfProjects(c.Billing(), c.Jobs.Jobs(), p)
 	return s, err

@@ -65,6 +65,9 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		err = c.Queries.KeepReplacing(ctx, &s, r.Restore)
 	}
 	if err == nil {
+		err = c.Queries.Cover(ctx, &s, r.Restore)
+	}
+	if err == nil {
 		err = c.Queries.History.CheckOnlyCopies(ctx, &s)
 	}
 	if err == nil {
@@ -128,7 +131,16 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 		return nil, err
 	}
 	s.Unprobed = c.Queries.OperatorsOf(&s.Graph, r.Pending)
-	return c.Queries.PreviewUpgrade(ctx, s, old.ID)
+	if s.Changes == nil { // the planner has not compared the plans, as for a flow
+		if err := c.Queries.Cover(ctx, &s, r.Restore); err != nil {
+			return nil, err
+		}
+	}
+	p, err := c.Queries.PreviewUpgrade(ctx, s, old.ID)
+	if p != nil {
+		p.Exceptions = s.Exceptions
+	}
+	return p, err
 }
 
 // checkConnectors asks the drivers whether they accept the connectors of a submission. every is the checkpoint interval

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 )
@@ -24,21 +25,21 @@ func (p *Plan) isOutgrown(j *Job, applied string) bool {
 		return false
 	}
 	next := j.Definition.(*sqljob.Job)
-	return next.Outgrows(previous) || slices.ContainsFunc(previous.TableReads(), func(r sqljob.TableRead) bool {
+	return next.Outgrows(previous) || slices.ContainsFunc(previous.TableReads(), func(r change.TableRead) bool {
 		return r.LostColumn(p.planned(lineage.Table(r.Table)), next.TableReads()) != ""
 	})
 }
 
 // planned describes a table as it is after the steps so far.
 func (p *Plan) planned(d api.Dataset) api.InputChange {
-	change := api.InputChange{Table: d.Name, Replaced: p.replaced[d]}
+	in := api.InputChange{Table: d.Name, Replaced: p.replaced[d]}
 	if t, _ := (&tableFinder{loader: p.project.loader}).Table(d.Name); t != nil { // else nothing new depends on it
-		change.Columns = map[string]string{}
+		in.Columns = map[string]string{}
 		for _, f := range t.Schema.Fields {
-			change.Columns[strings.ToLower(f.Name)] = f.Type.String()
+			in.Columns[strings.ToLower(f.Name)] = f.Type.String()
 		}
 	}
-	return change
+	return in
 }
 
 // earlierWaits returns the changes that a job has been waiting for since an apply that did not get to its step.
@@ -148,7 +149,7 @@ func (p *Plan) upgradeFollows(s *Step) bool {
 	if !isSQL || p.older || s.job.ends(p.project.connectors) {
 		return false
 	}
-	return !slices.ContainsFunc(next.TableReads(), func(r sqljob.TableRead) bool {
+	return !slices.ContainsFunc(next.TableReads(), func(r change.TableRead) bool {
 		return p.replaced[lineage.Table(r.Table)] && !r.Lookup && r.Follow == 0
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -337,7 +338,7 @@ func (p *Plan) preview(ctx context.Context, s *Step) error {
 			s.Loses = append(s.Loses, lostReader(r))
 		}
 	}
-	rebuilds := slices.ContainsFunc(answer.Nodes, func(n model.NodeFate) bool { return n.Fate == sqljob.Rebuilt })
+	rebuilds := slices.ContainsFunc(answer.Nodes, func(n model.NodeFate) bool { return n.Fate == change.Rebuilt })
 	rebuilds = rebuilds && answer.Changes == nil // an older cluster has only the nodes
 	s.request.Ways = waysOf(answer)
 	for _, c := range answer.Changes {
@@ -395,7 +396,7 @@ func losses(answer api.Preview, cause string) (all []string) {
 func lostState(answer api.Preview, cause string) string {
 	var lost []string
 	for _, n := range answer.Nodes {
-		if n.Fate == sqljob.Dropped || n.Fate == sqljob.Empty {
+		if n.Fate == change.Dropped || n.Fate == change.Empty {
 			lost = append(lost, fmt.Sprintf("%s (%s)", n.Node, n.Why))
 		}
 	}

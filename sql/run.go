@@ -205,6 +205,9 @@ func (s *Session) description(ctx context.Context, f *stmt.Fragment, n *syntax.D
 		if f.Verb == "SHOW" && f.Toks[1].Is("indexes") && errors.As(err, new(*NoTableError)) {
 			return f.ErrorAt(n.Span, "SHOW INDEXES needs a table, as in SHOW INDEXES IN gold.prices")
 		}
+		if err == nil && len(n.Name) > 0 {
+			s.describer.WarnOfExceptions(ctx, f.Table(n.Name))
+		}
 		return err
 	case "EXTENDED":
 		return s.describer.Extended(ctx, f.Table(n.Name), out)

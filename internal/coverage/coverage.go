@@ -6,7 +6,11 @@
 // Concurrency: all values are plain data. Durability: docs/internals/format/coverage.md describes the stored form.
 package coverage
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // A Cause is the kind of an exception. The values are stored.
 type Cause string
@@ -31,6 +35,41 @@ type Exception struct {
 	Since time.Time `json:"since,omitzero"`
 	// Reason is a clause that can follow "because".
 	Reason string `json:"reason"`
+	// Epoch is the last checkpoint of the job before the change. It tells two exceptions with the same reason apart.
+	Epoch uint64 `json:"epoch,omitempty"`
 	// From is the upstream dataset from which the exception is inherited, or empty.
 	From string `json:"from,omitempty"`
+}
+
+// String returns a sentence such as "refunds: exact only for input since 2027-01-04 10:12:07 UTC, because ...".
+func (e Exception) String() string {
+	what, when, from := "all rows", "from this change on", ""
+	if e.Columns != nil {
+		what = strings.Join(e.Columns, ", ")
+	}
+	if !e.Since.IsZero() {
+		when = "since " + e.Since.UTC().Format("2006-01-02 15:04:05 UTC")
+	}
+	if e.From != "" {
+		from = " (inherited from " + e.From + ")"
+	}
+	return fmt.Sprintf("%s: exact only for input %s, because %s%s", what, when, e.Reason, from)
+}
+
+// A State sums a Coverage up.
+type State string
+
+// The states. Exact needs a proof, so a dataset with exceptions is Limited even if more about it is unknown.
+const (
+	Exact   State = "exact"
+	Limited State = "limited"
+	Unknown State = "unknown"
+)
+
+// A Coverage says how far a dataset equals its query over all of its input.
+type Coverage struct {
+	State      State       `json:"state" enum:"exact,limited,unknown"`
+	Exceptions []Exception `json:"exceptions,omitempty"`
+	// Unknown says why the dataset may differ in other ways too, or is empty.
+	Unknown string `json:"unknown,omitempty"`
 }

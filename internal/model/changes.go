@@ -50,6 +50,8 @@ type OutputChange struct {
 	Notes []string `json:"notes,omitempty"`
 	// Exceptions are those that the change adds to the coverage of the output.
 	Exceptions []coverage.Exception `json:"exceptions,omitempty"`
+	// Coverage is that of the output after the change, without what it inherits from the tables of other jobs.
+	Coverage *coverage.Coverage `json:"coverage,omitempty"`
 	// Partial names the columns that get no values from earlier records.
 	Partial []string `json:"partial,omitempty"`
 	// Pinned says that the old rows and their state are kept for a time.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/coverage"
 )
 
 // A Refusal is a process that could not join the cluster.
@@ -28,6 +29,8 @@ type Preview struct {
 	Changes []OutputChange `json:"changes,omitempty"`
 	Nodes   []NodeFate     `json:"nodes,omitempty"`
 	Readers []Reader       `json:"append_only_readers,omitempty"`
+	// Exceptions has, by table, those that the change of a flow adds to the coverage.
+	Exceptions map[string][]coverage.Exception `json:"exceptions,omitempty"`
 }
 
 // A FreshStart says why a job must start without state, and what it would read.

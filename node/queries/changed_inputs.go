@@ -48,7 +48,7 @@ type followChecker interface {
 	CanFollow(ctx context.Context, env spi.Env, read []dataflow.SplitState) (bool, error)
 }
 
-// stuckSources returns the function for sqljob.Facts.Stuck, which reports whether a source cannot get from its position
+// stuckSources returns the function for change.Observer.Stuck, which reports whether a source cannot get from its position
 // in a checkpoint to the newest version of its table. It returns nil if there is no checkpoint.
 func (q *Planner) stuckSources(
 	ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest,

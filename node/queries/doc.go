@@ -1,7 +1,7 @@
 // Package queries changes the running jobs of a cluster without losing or duplicating the rows of their tables.
 //
 // Flink can upgrade an SQL job only if its plan stays the same. Weir compares the old and the new plan, and for each
-// view keeps the state, converts it, or builds the view again beside the old one. Package project/sqljob makes that
+// view keeps the state, converts it, or builds the view again beside the old one. Package project/change makes that
 // decision from facts. This package gathers the facts from checkpoints, tables and sources, and carries the decision
 // out:
 //

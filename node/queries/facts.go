@@ -13,52 +13,54 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file gathers the facts from which package sqljob decides how to upgrade an SQL job: which views fail, how far
-// the sources have read, and what a new reader of each input would get. Most facts need I/O, so they are passed as
-// functions and computed only on demand. Nothing here changes the running job.
+// This file gathers the facts from which package change decides how to upgrade an SQL job: which views fail, how far
+// the sources have read, and what a new reader of each input would get. Those that need I/O are found by an observer,
+// and only if the decision depends on them. Nothing here changes the running job.
 //
 // Invariant: an input of the new version is examined only after the submitter's grants for that version are checked.
 
-// facts returns what sqljob needs to know to upgrade a pipeline to the job next. before is the pipeline's current
+// facts returns what the planner needs to know to upgrade a pipeline to the job next. before is the pipeline's current
 // graph, and from is the checkpoint that the submission would restore, or nil.
 func (q *Planner) facts(
 	ctx context.Context, s *jobmanager.Submission, next *sqljob.Job, before *dataflow.Graph, from *checkpoint.Manifest,
-) sqljob.Facts {
-	broken := q.brokenViews(s.Pipeline, from)
-	return sqljob.Facts{
-		Failing:     broken != nil,
-		Broken:      broken,
-		Inputs:      (&Rereads{q: q, from: from}).inputExaminer(ctx, *s, next),
-		Force:       s.SkipState,
-		LoseHistory: s.LoseHistory,
-		Tables:      s.Inputs,
-		Stuck:       q.stuckSources(ctx, s, from),
-		Resnapshot:  s.Resnapshot,
-		VersionRead: versionsRead(from),
-		MayReplace:  func(sink string) bool { return q.mayReplace(ctx, *s, before, sink) },
-		Planned:     s.Ways,
-		SameTable:   q.Datasets.SameTable,
-		OlderNodes:  !q.Versions.Allows(ctx, control.Changes),
+) change.Facts {
+	broken, rereads := q.brokenViews(s.Pipeline, from), &Rereads{q: q, from: from}
+	observer := change.Observer{
+		Input:         rereads.inputExaminer(ctx, *s, next),
+		Stuck:         q.stuckSources(ctx, s, from),
+		MayReplace:    func(sink string) bool { return q.mayReplace(ctx, *s, before, sink) },
+		HasOwnHistory: func(view string) bool { return q.hasOwnHistory(ctx, s, before, view) },
 		Shows: func(sink string) (bool, error) {
 			return q.tableShowsSink(ctx, *s, from, dataflow.OperatorID(sink))
 		},
-		Lost: func(scan sqljob.Reread) string {
+		Lost: func(scan change.Reread) string {
 			old := *s
 			old.Graph = *before
-			in, err := (&Rereads{q: q, from: from}).examineForOutput(ctx, &old, scan)
+			in, err := rereads.examineForOutput(ctx, &old, scan)
 			if err != nil { // an input that is no longer needed may well have been deleted
 				return "it cannot be read any more"
 			}
 			return in.Missing
 		},
-		HasOwnHistory: func(view string) bool {
-			return q.hasOwnHistory(ctx, s, before, view)
-		},
+	}
+	return change.Facts{
+		Observer:    observer,
+		Failing:     broken != nil,
+		Broken:      broken,
+		Force:       s.SkipState,
+		LoseHistory: s.LoseHistory,
+		Tables:      s.Inputs,
+		Resnapshot:  s.Resnapshot,
+		VersionRead: versionsRead(from),
+		Planned:     s.Ways,
+		SameTable:   q.Datasets.SameTable,
+		OlderNodes:  !q.Versions.Allows(ctx, control.Changes),
+		Coverage:    coverageBySink(before),
 		Ends: func(scan string) bool {
 			op := before.Operator(dataflow.OperatorID(scan))
 			return op != nil && spec.Ends(q.Datasets.Source(op.Connector.Kind), *op.Connector)
@@ -66,7 +68,7 @@ func (q *Planner) facts(
 	}
 }
 
-// tableShowsSink implements sqljob.Facts.Shows. It reports whether the table of a view has the rows of this sink, and
+// tableShowsSink implements change.Observer.Shows. It reports whether the table of a view has the rows of this sink, and
 // not those of an earlier build.
 func (q *Planner) tableShowsSink(
 	ctx context.Context, s jobmanager.Submission, from *checkpoint.Manifest, sink dataflow.OperatorID,
@@ -91,11 +93,11 @@ func (q *Planner) tableShowsSink(
 	return false, nil
 }
 
-// inputExaminer returns the function for sqljob.Facts.Inputs. That function examines each scan once, however many
-// outputs read it, and only if the submitter may run the job.
+// inputExaminer returns the function for change.Observer.Input. That function examines a scan only if the submitter may
+// run the job.
 func (r *Rereads) inputExaminer(
 	ctx context.Context, s jobmanager.Submission, job *sqljob.Job,
-) func([]sqljob.Reread) ([]sqljob.Input, error) {
+) func(change.Reread) (change.Input, error) {
 	authorize := sync.OnceValue(func() error {
 		alone, err := job.Alone()
 		if err != nil {
@@ -103,35 +105,23 @@ func (r *Rereads) inputExaminer(
 		}
 		return r.q.authorizePlan(ctx, &s, alone)
 	})
-	answers := map[sqljob.Reread]func() (sqljob.Input, error){}
-	return func(scans []sqljob.Reread) ([]sqljob.Input, error) {
+	return func(scan change.Reread) (change.Input, error) {
 		if err := authorize(); err != nil {
-			return nil, err
+			return change.Input{}, err
 		}
-		inputs := make([]sqljob.Input, len(scans))
-		var checks datasets.Checks
-		for i, scan := range scans {
-			// Without the output in the key, all outputs of a scan share one result.
-			scan.Output = ""
-			if answers[scan] == nil {
-				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examineForOutput(ctx, &s, scan) })
-			}
-			checks.Add(func() (err error) {
-				if inputs[i], err = answers[scan](); err != nil {
-					return fmt.Errorf("%s: %w; try again when it can be reached", scan.Table, err)
-				}
-				return nil
-			})
+		in, err := r.examineForOutput(ctx, &s, scan)
+		if err != nil {
+			err = fmt.Errorf("%s: %w; try again when it can be reached", scan.Table, err)
 		}
-		return inputs, r.q.Secrets.HideError(checks.Run())
+		return in, r.q.Secrets.HideError(err)
 	}
 }
 
 // examineForOutput is like examine, but counts records as missing only if the old version of the output has read them.
 // Records that were gone before it started are reported in Input.Unread instead.
 func (r *Rereads) examineForOutput(
-	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread,
-) (sqljob.Input, error) {
+	ctx context.Context, s *jobmanager.Submission, scan change.Reread,
+) (change.Input, error) {
 	in, err := r.examine(ctx, s, scan)
 	if err != nil || in.Missing == "" || scan.Replaces == "" {
 		return in, err
@@ -154,8 +144,8 @@ type inputSizer interface {
 }
 
 // examine returns what a new reader of a scan would get: the size of the input, and which records it would miss.
-func (r *Rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (sqljob.Input, error) {
-	var in sqljob.Input
+func (r *Rereads) examine(ctx context.Context, s *jobmanager.Submission, scan change.Reread) (change.Input, error) {
+	var in change.Input
 	env, err := r.q.Datasets.Env(s, dataflow.OperatorID(scan.Scan))
 	if err != nil {
 		return in, err
@@ -177,7 +167,8 @@ func (r *Rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sq
 		in.Missing = r.q.Secrets.HideError(errors.New(in.Missing)).Error()
 	}
 	if sizer, ok := source.(inputSizer); ok && err == nil {
-		size, _ := sizer.InputSize(ctx, env) // an input that is new to the job need not exist yet
+		size, failure := sizer.InputSize(ctx, env) // an input that is new to the job need not exist yet
+		in.Unexamined = failure != nil && r.q.readsTopics(*s.Graph.Operator(env.Operator))
 		in.Records, in.Bytes, in.Files, in.AtEnd = size.Records, size.Bytes, size.Files, size.AtEnd
 		if size.Expired {
 			in.Unread = "retention has deleted its oldest records"
@@ -194,15 +185,15 @@ func rereadable(source any, c dataflow.Connector) bool {
 // examineSnapshot is examine for a change data capture source, whose new reader starts with a snapshot. A snapshot is
 // as good as a replay if the query depends only on the newest row of each key.
 func examineSnapshot(
-	ctx context.Context, s *jobmanager.Submission, source spec.ChangeCapturer, env spi.Env, scan sqljob.Reread,
-) (in sqljob.Input, err error) {
+	ctx context.Context, s *jobmanager.Submission, source spec.ChangeCapturer, env spi.Env, scan change.Reread,
+) (in change.Input, err error) {
 	if !slices.Contains(s.Resnapshot, scan.Table) { // with a resnapshot, the new reader replaces the old one
 		err = source.CheckSnapshot(ctx, env)
 	}
 	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
 		in.Missing, in.Exclusive, err = gap.Cause, true, nil
 	} else if !scan.ByKey {
-		in.Missing = "a new snapshot has only the current version of each row"
+		in.Missing, in.Snapshot = "a new snapshot has only the current version of each row", true
 	}
 	return in, err
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 )
 
@@ -55,7 +55,7 @@ func (q *Planner) PreviewFreshStart(
 			continue
 		}
 		twin := q.previousSourceOf(op, before)
-		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
+		scan := change.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
 		in, err := rereads.examine(ctx, &s, scan)
 		// If the job is new and the same apply has yet to change this input, the input probably does not exist yet.
 		if err != nil && (last != nil || !slices.Contains(pending, op.Name)) {

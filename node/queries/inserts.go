@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/optimize"
@@ -29,7 +30,7 @@ import (
 // The file also decides how to rebuild such a table. A job that also writes outside the lake cannot start from scratch,
 // because those sinks would get every row twice. It rebuilds in place: the new query runs beside the other outputs.
 
-// versionsRead returns the function for sqljob.Facts.VersionRead, which gives the table version that a source had
+// versionsRead returns the function for change.Facts.VersionRead, which gives the table version that a source had
 // reached at a checkpoint. It returns nil if there is no checkpoint.
 func versionsRead(from *checkpoint.Manifest) func(source string) *int64 {
 	if from == nil {
@@ -40,7 +41,7 @@ func versionsRead(from *checkpoint.Manifest) func(source string) *int64 {
 	}
 }
 
-// mayReplace implements sqljob.Facts.MayReplace. It reports whether a sink of the previous graph could replace all rows
+// mayReplace implements change.Observer.MayReplace. It reports whether a sink of the previous graph could replace all rows
 // of its table.
 func (q *Planner) mayReplace(ctx context.Context, s jobmanager.Submission, before *dataflow.Graph, sink string) bool {
 	s.Graph = *before
@@ -55,8 +56,8 @@ func (q *Planner) mayReplace(ctx context.Context, s jobmanager.Submission, befor
 // replaceInserted switches a Delta sink to replacing its table's rows if the submission's Changes call for that.
 func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission) error {
 	for i, op := range s.Graph.Operators {
-		replaces := slices.ContainsFunc(s.Changes, func(change model.OutputChange) bool {
-			return change.ReplacesRows && !change.View && change.Name == optimize.BaseName(string(op.Name))
+		replaces := slices.ContainsFunc(s.Changes, func(c model.OutputChange) bool {
+			return c.ReplacesRows && !c.View && c.Name == optimize.BaseName(string(op.Name))
 		})
 		if !replaces || op.Kind != dataflow.KindSink {
 			continue
@@ -129,11 +130,11 @@ func (r rebuild) mustRestart(s *jobmanager.Submission) bool {
 	return r.q.Datasets.InputsEnd(&s.Graph) || !r.isLive() && r.q.Jobs.Drained(s.Pipeline)
 }
 
-// facts returns the sqljob.Facts for a rebuild in place. It marks every input table as possibly changed, because an
+// facts returns the change.Facts for a rebuild in place. It marks every input table as possibly changed, because an
 // earlier step of the apply may have replaced any of them.
 func (r rebuild) facts(
 	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job, from *checkpoint.Manifest,
-) sqljob.Facts {
+) change.Facts {
 	facts := r.q.facts(ctx, s, next.InVersionOf(previous), &r.last.Graph, from)
 	for _, read := range previous.TableReads() {
 		facts.Tables = append(slices.Clip(facts.Tables), model.InputChange{Table: read.Table})

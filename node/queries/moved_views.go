@@ -15,8 +15,10 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/optimize"
 )
@@ -58,12 +60,12 @@ func (q *Planner) CheckMoved(ctx context.Context, s *jobmanager.Submission) erro
 	writers := map[string]string{}
 	maps.Copy(writers, s.Moved)
 	// A view that looks new may find a table that a removed view has left.
-	for _, change := range s.Changes {
-		if !change.View || change.Way != model.WayCreate || q.Datasets.ValueFor(s.Moved, change.Name) != "" {
+	for _, c := range s.Changes {
+		if !c.View || c.Way != model.WayCreate || q.Datasets.ValueFor(s.Moved, c.Name) != "" {
 			continue
 		}
-		if inputs, err := q.storedInputs(ctx, s, change.Name); inputs != nil || err != nil {
-			writers[change.Name] = string(s.Pipeline)
+		if inputs, err := q.storedInputs(ctx, s, c.Name); inputs != nil || err != nil {
+			writers[c.Name] = string(s.Pipeline)
 		}
 	}
 	if len(writers) == 0 {
@@ -82,9 +84,9 @@ func (q *Planner) CheckMoved(ctx context.Context, s *jobmanager.Submission) erro
 			i, s.Readers = len(s.Changes), append(s.Readers, q.appendReaders([]string{name})...)
 			s.Changes = append(s.Changes, model.OutputChange{Name: name, View: true, After: new(model.OutputVersion)})
 		}
-		change := &s.Changes[i]
-		if change.Before == nil {
-			errs = append(errs, q.checkReplacement(ctx, s, sinks[0].Name, writers[name], change))
+		c := &s.Changes[i]
+		if c.Before == nil {
+			errs = append(errs, q.checkReplacement(ctx, s, sinks[0].Name, writers[name], c))
 		}
 	}
 	return q.Secrets.HideError(errors.Join(errs...))
@@ -93,32 +95,34 @@ func (q *Planner) CheckMoved(ctx context.Context, s *jobmanager.Submission) erro
 // checkReplacement classifies the change of one moved view as a rebuild or as a loss of history. It returns an error
 // for a loss that the user has not agreed to. writer is the pipeline that wrote the view before.
 func (q *Planner) checkReplacement(
-	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, writer string, change *model.OutputChange,
+	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, writer string, c *model.OutputChange,
 ) error {
-	change.ReplacesRows = true
-	if change.Way == model.WayDerive {
+	c.ReplacesRows = true
+	if c.Way == model.WayDerive {
 		return nil
 	}
-	change.Way, change.Why, change.Notes = model.WayRebuild, "it moves here from the job "+writer, nil
+	c.Way, c.Why, c.Notes = model.WayRebuild, "it moves here from the job "+writer, nil
 	if writer == string(s.Pipeline) {
-		change.Why = "the job no longer has its state"
+		c.Why = "the job no longer has its state"
 	}
-	gap, err := q.findHistoryGap(ctx, s, sink, change.Name, map[string]bool{})
+	gap, err := q.findHistoryGap(ctx, s, sink, c.Name, map[string]bool{})
 	if err != nil || gap == "" {
 		return err
 	}
-	change.Way = model.WayLoseHistory
-	change.Loses = append(change.Loses, "the rows of the records that are gone, because "+gap)
+	c.Way = model.WayLoseHistory
+	c.Loses = append(c.Loses, "the rows of the records that are gone, because "+gap)
+	c.Exceptions = []coverage.Exception{{Cause: coverage.MissingInput, Reason: gap}}
+	c.Coverage = new(coverage.Record{Exceptions: c.Exceptions}.Coverage())
 	// The user has confirmed a plan in which this view lost nothing.
-	if planned, ok := s.Ways[change.Name]; ok && change.Way.Worse(planned) {
-		return fmt.Errorf("%s would now lose history, because %s: run the command again", change.Name, gap)
+	if planned, ok := s.Ways[c.Name]; ok && c.Way.Worse(planned) {
+		return fmt.Errorf("%s would now lose history, because %s: run the command again", c.Name, gap)
 	}
-	if q.History.mayLoseHistory(s, change.Name) {
+	if q.History.mayLoseHistory(s, c.Name) {
 		return nil
 	}
 	return fmt.Errorf("%s must be rebuilt because %s, and would lose rows for good because %s: "+
 		"leave it as it is and give the new result another name, or accept the loss with --lose-history %[1]s",
-		change.Name, change.Why, gap)
+		c.Name, c.Why, gap)
 }
 
 // findHistoryGap describes the records that a stored view reflects and that the sources of a sink could not read again.
@@ -137,7 +141,7 @@ func (q *Planner) findHistoryGap(
 			}
 		}
 		for _, source := range sources {
-			scan := sqljob.Reread{Scan: source, Table: optimize.BaseName(source), Twin: in.Name, Replaces: in.Name}
+			scan := change.Reread{Scan: source, Table: optimize.BaseName(source), Twin: in.Name, Replaces: in.Name}
 			found, err := (&Rereads{q: q, from: manifestOf(in)}).examine(ctx, s, scan)
 			if found.Missing != "" || err != nil {
 				return scan.Table + " cannot be replayed: " + found.Missing, err
@@ -158,7 +162,7 @@ func manifestOf(in stored.Input) *checkpoint.Manifest {
 	return &checkpoint.Manifest{Parts: []dataflow.Part{{Operators: operators}}}
 }
 
-// hasOwnHistory implements sqljob.Facts.HasOwnHistory. It reports whether a view that moves into the job with the graph
+// hasOwnHistory implements change.Observer.HasOwnHistory. It reports whether a view that moves into the job with the graph
 // g may reflect records that the job's state has not seen. A view that reads only that job's own outputs cannot.
 func (q *Planner) hasOwnHistory(ctx context.Context, s *jobmanager.Submission, g *dataflow.Graph, table string) bool {
 	writer := q.Datasets.ValueFor(s.Moved, table)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -86,6 +87,8 @@ type Planner struct {
 	Options
 	History HistoryGuard
 	tuner   tuner
+	// coverage has a storedCoverage for each table of which a status has asked.
+	coverage sync.Map
 }
 
 // NewPlanner returns a Planner.
@@ -97,6 +100,13 @@ func NewPlanner(o Options) *Planner {
 
 // Open returns the SQL job in the pack with a checksum, or nil if the pack holds another kind of job.
 func (q *Planner) Open(ctx context.Context, sum string) (*sqljob.Job, error) {
+	d, err := q.definition(ctx, sum)
+	job, _ := d.(*sqljob.Job)
+	return job, err
+}
+
+// definition returns the SQL job or the flow in the pack with a checksum, or nil if the pack holds a Go job.
+func (q *Planner) definition(ctx context.Context, sum string) (jobfile.Definition, error) {
 	if sum == "" {
 		return nil, nil
 	}
@@ -104,9 +114,7 @@ func (q *Planner) Open(ctx context.Context, sum string) (*sqljob.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := jobfile.OpenPack(q.Datasets.Connectors(), path)
-	job, _ := d.(*sqljob.Job)
-	return job, err
+	return jobfile.OpenPack(q.Datasets.Connectors(), path)
 }
 
 // storePack packs a job, stores the pack locally and in the shared store, and makes the submission refer to it.

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
-	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 )
 
@@ -93,7 +93,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 			continue
 		}
 		twin := r.q.previousSourceOf(op, before)
-		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
+		scan := change.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
 		// A snapshot is as good as a replay if only the newest record of each key matters. An SQL job knows that for
 		// each scan. For other jobs it holds if all sinks upsert.
 		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)

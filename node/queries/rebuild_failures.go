@@ -116,7 +116,7 @@ func (q *Planner) dropOldQueries(ctx context.Context, s *jobmanager.Submission, 
 	}
 	s.SkipState = true
 	return job != nil && err == nil && q.withPlan(ctx, s, job) == nil && q.KeepReplacing(ctx, s, "") == nil &&
-		s.PackHash != before
+		q.Cover(ctx, s, "") == nil && s.PackHash != before
 }
 
 // SubmitUpgrade submits an upgrade that may stage views. It retries if the job that it replaces has just failed, or if

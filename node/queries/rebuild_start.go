@@ -264,7 +264,7 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 		}
 	}
 	if !s.Fresh {
-		if err := q.KeepReplacing(ctx, &s, ""); err != nil {
+		if err := errors.Join(q.KeepReplacing(ctx, &s, ""), q.Cover(ctx, &s, "")); err != nil {
 			return "", err
 		}
 		return q.SubmitUpgrade(ctx, s)
@@ -278,7 +278,11 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 	}
 	r.startReplacing(&s.Graph, q.Jobs.Numbering(s.Pipeline).Epoch)
 	r.setOldWatermarks(ctx, &s)
-	id, err := q.Jobs.Submit(ctx, s)
+	var id dataflow.JobID
+	err := q.Cover(ctx, &s, "")
+	if err == nil {
+		id, err = q.Jobs.Submit(ctx, s)
+	}
 	if err != nil {
 		return "", fmt.Errorf("%s is stopped, and its rebuild did not start: %w", s.Pipeline, err)
 	}

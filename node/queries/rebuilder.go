@@ -254,12 +254,15 @@ func (s *rebuilder) publish(ctx context.Context, next *sqljob.Job, views []strin
 	return err
 }
 
-// upgrade resubmits the job as it runs now, after change has edited the submission.
-func (s *rebuilder) upgrade(ctx context.Context, change func(*jobmanager.Submission) error) error {
+// upgrade resubmits the job as it runs now, after edit has changed the submission.
+func (s *rebuilder) upgrade(ctx context.Context, edit func(*jobmanager.Submission) error) error {
 	defer s.q.Packs.BlockCleanup()()
 	sub, err := s.q.continuation(ctx, s.job)
 	if err == nil {
-		err = change(&sub)
+		err = edit(&sub)
+	}
+	if err == nil {
+		err = s.q.Cover(ctx, &sub, "")
 	}
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/datasets"
-	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -32,7 +32,7 @@ type lossFinder interface {
 
 // checkReplay is like checkScan, but accepts a gap in the history if the user has agreed to it for all of the tables.
 func (r *Rereads) checkReplay(
-	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
+	ctx context.Context, s *jobmanager.Submission, scan change.Reread, tables ...string,
 ) error {
 	err, source := r.checkScan(ctx, s, scan), s.Graph.Operator(dataflow.OperatorID(scan.Scan))
 	switch {
@@ -50,7 +50,7 @@ func (r *Rereads) checkReplay(
 // checkConsent refuses to rebuild tables from a scan that would not get all their records again, unless the submission
 // names each of them. They may be the only copy.
 func (r *Rereads) checkConsent(
-	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
+	ctx context.Context, s *jobmanager.Submission, scan change.Reread, tables ...string,
 ) error {
 	consented := func(table string) bool { return r.q.History.mayLoseHistory(s, table) }
 	tables = slices.DeleteFunc(slices.Clone(tables), consented)
@@ -67,7 +67,7 @@ func (r *Rereads) checkConsent(
 }
 
 // lostHistory describes the records that the replaced scan has read and the new one would not get, or returns "".
-func (r *Rereads) lostHistory(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (string, error) {
+func (r *Rereads) lostHistory(ctx context.Context, s *jobmanager.Submission, scan change.Reread) (string, error) {
 	env, err := r.q.Datasets.Env(s, dataflow.OperatorID(scan.Scan))
 	source, ok := r.q.Datasets.Source(env.Connector.Kind).(lossFinder)
 	if err != nil || !ok || scan.Replaces == "" {
@@ -106,7 +106,7 @@ type historyChecker interface {
 // Rereads holds the scans of an upgraded job that start again at the beginning of their inputs, and checks them.
 type Rereads struct {
 	q     *Planner
-	scans []sqljob.Reread
+	scans []change.Reread
 	from  *checkpoint.Manifest // nil if the job has no checkpoint
 }
 
@@ -131,7 +131,7 @@ func (r *Rereads) Check(ctx context.Context, s *jobmanager.Submission) error {
 
 // checkScan returns a spec.HistoryGap if a new reader of a scan would miss records that scan.Twin, the previous plan's
 // scan of the same input, has read. An input that is new to the job always passes.
-func (r *Rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) error {
+func (r *Rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan change.Reread) error {
 	if scan.Twin == "" {
 		return nil
 	}

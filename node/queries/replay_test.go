@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -46,7 +46,7 @@ func TestReplayNeedsAllRecordsOrConsent(t *testing.T) {
 	} {
 		q := plannerOf(fakeJobs{}, 1, spec.Spec{Name: "topic", Source: &spec.Source{Driver: tt.topic}})
 		r := Rereads{q: q, from: new(checkpoint.Manifest)}
-		scan := sqljob.Reread{Scan: "in@2", Table: "in", Twin: "in", Replaces: "in"}
+		scan := change.Reread{Scan: "in@2", Table: "in", Twin: "in", Replaces: "in"}
 		var s jobmanager.Submission
 		s.Graph.Operators = []dataflow.Operator{
 			{Name: "in@2", Kind: dataflow.KindSource, Connector: &dataflow.Connector{Kind: "topic"}},

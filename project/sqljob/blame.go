@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 )
 
@@ -61,7 +62,7 @@ func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
 			b.Staged = true
 		} else if op.Kind == dataflow.KindSink && op.Connector != nil && !model.IsQueue(&op) {
 			table := optimize.BaseName(string(op.Name))
-			if _, isView := declarationOf(&op); isView {
+			if _, isView := change.DeclarationOf(&op); isView {
 				table = view.WithoutQuery(op.Connector.Options[view.TableOption])
 			}
 			b.Views = append(b.Views, table)

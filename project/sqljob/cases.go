@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
@@ -58,15 +59,15 @@ func (j *Job) Cases() ([]flowjob.Case, error) {
 	var scans []string
 	inputs, outputs := flowjob.Ends{Kind: "input table"}, flowjob.Ends{Kind: "view or output table"}
 	for _, n := range j.plan.Nodes {
-		if isScan(n) {
+		if change.IsScan(n) {
 			scans = append(scans, n.Name)
 			inputs.Names = append(inputs.Names, n.Name, streaming.TableOfScan(n.Name))
 		}
 	}
 	slices.Sort(inputs.Names)
 	inputs.Names = slices.Compact(inputs.Names)
-	for _, o := range outputsOf(j.plan) {
-		outputs.Names = append(outputs.Names, o.table)
+	for _, o := range change.OutputsOf(j.plan) {
+		outputs.Names = append(outputs.Names, o.Table)
 	}
 	cases, err := flowjob.ReadCases(r.File, tests, inputs, outputs)
 	for i := range cases {
@@ -139,7 +140,7 @@ func (j *Job) Marks() []string { return nil }
 
 // TestJob makes the job for tests. In place of each sink, an operator with the name of its table gets the changes.
 func (j *Job) TestJob(params map[string]string) (spi.Job, error) {
-	outputs, results := outputsOf(j.plan), []*plan.Node{}
+	outputs, results := change.OutputsOf(j.plan), []*plan.Node{}
 	for _, o := range outputs {
 		result := o.Inputs[0]
 		if result.Mode == plan.Upsert && len(result.Inputs) == 1 { // it has dropped the retractions for the sink
@@ -150,12 +151,12 @@ func (j *Job) TestJob(params map[string]string) (spi.Job, error) {
 	return stream.Build(params, func(g *stream.Graph) error {
 		options := j.lowering()
 		options.Test = true
-		rows, err := exec.Build(g, only(j.plan, results...), options)
+		rows, err := exec.Build(g, change.Only(j.plan, results...), options)
 		if err != nil {
 			return err
 		}
 		for i, o := range outputs {
-			stream.Discard(stream.Map(rows[results[i]], o.table, func(r exec.Row) exec.Row { return r }), o.table+" end")
+			stream.Discard(stream.Map(rows[results[i]], o.Table, func(r exec.Row) exec.Row { return r }), o.Table+" end")
 		}
 		return nil
 	})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/project/change"
 )
 
 func TestMixingTwoExpressionsNeedsConsent(t *testing.T) {
@@ -28,7 +30,7 @@ func TestMixingTwoExpressionsNeedsConsent(t *testing.T) {
 		{"x AS a FROM e", "FROM e", "FROM e" + union, "continue"},
 	} {
 		text := strings.ReplaceAll(continuedTables, "@t", "INT") + "CREATE MATERIALIZED VIEW v AS SELECT " + c.query
-		u, err := compile(t, strings.ReplaceAll(text, c.old, c.now)).Upgrade(compile(t, text), Facts{Inputs: afterRetention})
+		u, err := compile(t, strings.ReplaceAll(text, c.old, c.now)).Upgrade(compile(t, text), change.Facts{Observer: expiredInputs})
 		mixes := strings.Contains(fmt.Sprint(err), "the column a of v mixes")
 		if c.want == "mixes" && !mixes || c.want != "mixes" && (err != nil || waysOf(u) != c.want) {
 			t.Errorf("%s with %s: got %s, %v; want %s", c.query, c.now, waysOf(u), err, c.want)

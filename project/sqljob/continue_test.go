@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/stream/streamtest"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -103,7 +104,7 @@ func checkContinuations(t *testing.T, r *rand.Rand) {
 			record := fmt.Appendf(nil, `{"k":%d,"id":%d,"x":%d,"y":%d,"z":%d,"w":%d,"ts":"2026-01-01 00:00:%02d"}`,
 				r.IntN(4), r.IntN(4), r.IntN(4), r.IntN(3), r.IntN(3), r.IntN(4), second)
 			for _, n := range j.plan.Nodes {
-				if isScan(n) {
+				if change.IsScan(n) {
 					streamtest.PushAll(h, n.Name, [][]byte{record})
 				}
 			}
@@ -113,7 +114,7 @@ func checkContinuations(t *testing.T, r *rand.Rand) {
 	feed(job)
 	for range 4 {
 		next := version()
-		u, err := next.Upgrade(job, Facts{Inputs: afterRetention, Force: true})
+		u, err := next.Upgrade(job, change.Facts{Observer: expiredInputs, Force: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -141,7 +142,7 @@ func checkContinuations(t *testing.T, r *rand.Rand) {
 				t.Fatalf("%s is retracted, and was never there", row)
 			}
 		}
-		again, err := compile(t, next.SQL+"-- again").Upgrade(job, Facts{Inputs: afterRetention})
+		again, err := compile(t, next.SQL+"-- again").Upgrade(job, change.Facts{Observer: expiredInputs})
 		if err != nil || strings.Trim(waysOf(again), "kep ") != "" || summary(again.Fates) != "" {
 			t.Fatalf("the same queries take %q with %q, %v", waysOf(again), summary(again.Fates), err)
 		}
@@ -152,7 +153,7 @@ func TestAContinuedViewStaysTheOnlyCopy(t *testing.T) {
 	version := func(columns string) *Job {
 		return compile(t, tables+"CREATE MATERIALIZED VIEW v AS SELECT "+columns+" FROM orders")
 	}
-	u, err := version("id, uid").Upgrade(version("id"), Facts{Inputs: afterRetention})
+	u, err := version("id, uid").Upgrade(version("id"), change.Facts{Observer: expiredInputs})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,18 +164,18 @@ func TestAContinuedViewStaysTheOnlyCopy(t *testing.T) {
 	for _, c := range []struct {
 		previous              *Job
 		columns, way, refusal string
-		facts                 Facts
+		facts                 change.Facts
 	}{
-		{version("id, uid"), "id, uid, note", "rebuild", "", Facts{}},
-		{continued, "id, uid, note", "continue", "", Facts{}},
-		{continued, "id, note", "continue", "uid is dropped", Facts{}},
-		{continued, "id, uid, CAST(id AS INT) * 2 + 0.5 AS z", "derive", "", Facts{}},
-		{continued, "id, uid * 100 AS uid", "continue", "uid of v mixes", Facts{}},
-		{continued, "id, uid AS was, uid * 100 AS uid", "derive", "", Facts{}},
-		{continued, "id", "derive", "uid is dropped", Facts{}},
-		{continued, "id, note", "lose_history", "", Facts{LoseHistory: []string{"v"}}},
-		{continued, "id, uid, note", "continue", "all nodes", Facts{OlderNodes: true}},
-		{u.Job, "id, uid, note", "continue", "not committed yet", Facts{}},
+		{version("id, uid"), "id, uid, note", "rebuild", "", change.Facts{}},
+		{continued, "id, uid, note", "continue", "", change.Facts{}},
+		{continued, "id, note", "continue", "uid is dropped", change.Facts{}},
+		{continued, "id, uid, CAST(id AS INT) * 2 + 0.5 AS z", "derive", "", change.Facts{}},
+		{continued, "id, uid * 100 AS uid", "continue", "uid of v mixes", change.Facts{}},
+		{continued, "id, uid AS was, uid * 100 AS uid", "derive", "", change.Facts{}},
+		{continued, "id", "derive", "uid is dropped", change.Facts{}},
+		{continued, "id, note", "lose_history", "", change.Facts{LoseHistory: []string{"v"}}},
+		{continued, "id, uid, note", "continue", "all nodes", change.Facts{OlderNodes: true}},
+		{u.Job, "id, uid, note", "continue", "not committed yet", change.Facts{}},
 	} {
 		got, err := version(c.columns).Upgrade(c.previous, c.facts)
 		if waysOf(got) != c.way || (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
@@ -194,7 +195,7 @@ func TestAnAddedColumnIsNullInEarlierRecords(t *testing.T) {
 	} {
 		text = strings.ReplaceAll(continuedTables, "@t", "INT") + text
 		old, next := compile(t, fmt.Sprintf(text, "")), compile(t, fmt.Sprintf(text, ", y"))
-		u, err := next.Upgrade(old, Facts{Inputs: afterRetention})
+		u, err := next.Upgrade(old, change.Facts{Observer: expiredInputs})
 		if err != nil {
 			t.Fatal(text, err)
 		}
@@ -219,8 +220,8 @@ func TestAnAddedColumnIsNullInEarlierRecords(t *testing.T) {
 		}
 		g := describedGraph(t, settled)
 		restored, err := next.Restoring(&g, false)
-		if err != nil || continuationOf(&outputsOf(restored.plan)[0]) == nil ||
-			!slices.Equal(reusedFates(restored.plan), reusedFates(settled.plan)) {
+		if err != nil || change.ContinuationOf(&change.OutputsOf(restored.plan)[0]) == nil ||
+			!slices.Equal(change.ReusedFates(restored.plan), change.ReusedFates(settled.plan)) {
 			t.Errorf("%s\nis not restored with its state: %v", text, err)
 		}
 	}
@@ -239,8 +240,8 @@ func TestADroppedTotalComesBackWhole(t *testing.T) {
 		streamtest.PushAll(h, "e", records)
 		streamtest.PushAll(scratch, "e", records)
 	}
-	change := func(next *Job, way string, settle func(*Job) (*Job, error)) {
-		u, err := next.Upgrade(job, Facts{Inputs: afterRetention, Force: way == "continue"}) // its type is narrower
+	edit := func(next *Job, way string, settle func(*Job) (*Job, error)) {
+		u, err := next.Upgrade(job, change.Facts{Observer: expiredInputs, Force: way == "continue"}) // its type is narrower
 		if err != nil || waysOf(u) != way || u.Changes[0].Partial != nil {
 			t.Fatalf("got %+v, %v; want %s without partial columns", u.Changes, err, way)
 		}
@@ -253,8 +254,8 @@ func TestADroppedTotalComesBackWhole(t *testing.T) {
 		feed()
 	}
 	feed()
-	change(version("DOUBLE", ""), "derive", (*Job).Published)
-	change(last, "continue", (*Job).Carried)
+	edit(version("DOUBLE", ""), "derive", (*Job).Published)
+	edit(last, "continue", (*Job).Carried)
 	if got, want := rowsOfViews(h, job), rowsOfViews(scratch, last); len(got) != 1 || !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -290,7 +291,7 @@ func TestTheOnlyCopyOfARemovedFlowStays(t *testing.T) {
 	for _, columns := range []string{"id", "sum(id) AS s"} {
 		old := compile(t, fmt.Sprintf(text, columns, "UNION ALL SELECT user_id FROM users"))
 		for lost, want := range map[string]string{"": "rebuild", "7 are deleted": "continue"} {
-			u, err := compile(t, fmt.Sprintf(text, columns, "")).Upgrade(old, Facts{Lost: func(Reread) string { return lost }})
+			u, err := compile(t, fmt.Sprintf(text, columns, "")).Upgrade(old, change.Facts{Observer: change.Observer{Lost: func(change.Reread) string { return lost }}})
 			if err != nil || waysOf(u) != want || lost != "" && u.Changes[0].Reads != nil {
 				t.Errorf("%s: got %+v, %v; want %s", columns, u.Changes, err, want)
 			}
@@ -318,7 +319,7 @@ func TestNarrowingStateNeedsConsent(t *testing.T) {
 			text := strings.NewReplacer("x @t", "x "+x, "@t", "INT").Replace(continuedTables)
 			return compile(t, text+"CREATE MATERIALIZED VIEW v AS SELECT "+query)
 		}
-		job, facts := version(c.query, c.from), Facts{Inputs: afterRetention}
+		job, facts := version(c.query, c.from), change.Facts{Observer: expiredInputs}
 		if c.between != "" {
 			u, err := version(c.between, c.from).Upgrade(job, facts)
 			job = mustIn(t)(mustIn(t)(u.Job, err).Published())

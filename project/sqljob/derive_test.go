@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -76,12 +78,12 @@ func testJobOf(t *testing.T, j *Job) spi.Job {
 func rowsOfViews(h *streamtest.Harness, j *Job) map[string]int {
 	h.Checkpoint()
 	counts := map[string]int{}
-	for _, o := range outputsOf(j.plan) {
+	for _, o := range change.OutputsOf(j.plan) {
 		for _, r := range streamtest.Rows[exec.Row](h, o.Name) {
 			if r.Gone() {
-				counts[o.table+r.String()]--
+				counts[o.Table+r.String()]--
 			} else {
-				counts[o.table+r.String()]++
+				counts[o.Table+r.String()]++
 			}
 		}
 	}
@@ -141,7 +143,7 @@ func checkDerivations(t *testing.T, seed uint64, ways map[model.Way]int) {
 		}
 		h.Upgrade(testJobOf(t, u.Job))
 		disturb()
-		if job, err = u.Job.Published(); err != nil || slices.ContainsFunc(job.plan.Nodes, isSeed) {
+		if job, err = u.Job.Published(); err != nil || slices.ContainsFunc(job.plan.Nodes, isSeedNode) {
 			t.Fatalf("it is not published without its seeds: %v\n%s", err, u.Job.plan.Explain())
 		}
 		if !maps.Equal(job.Queries(), next.Queries()) {
@@ -159,4 +161,10 @@ func checkDerivations(t *testing.T, seed uint64, ways map[model.Way]int) {
 			t.Fatalf("%s\n got %.1000s\nwant %.1000s", next.SQL, fmt.Sprint(got), fmt.Sprint(want))
 		}
 	}
+}
+
+func isSeedNode(n *plan.Node) bool {
+	_, ofState := n.Op.(plan.Seed)
+	_, ofRows := n.Op.(plan.ViewSeed)
+	return ofState || ofRows
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -19,20 +20,20 @@ func (j *Job) Explain(map[string]string) (parts []flowjob.Part, err error) {
 	if err != nil {
 		return nil, err
 	}
-	outputs := outputsOf(j.running())
+	outputs := change.OutputsOf(j.running())
 	for _, in := range ends.Inputs {
 		part := flowjob.Part{Name: in.Name, Kind: in.Source.Name, Does: "reads " + in.Source.Doc, Once: in.Source.ExactlyOnce, Why: in.Source.Guarantee}
-		reached := fedBy(j.running(), j.entry(in.Name))
+		reached := change.FedBy(j.running(), j.entry(in.Name))
 		for _, o := range outputs {
 			if slices.Contains(reached, o.Node) {
-				part.To = append(part.To, o.table)
+				part.To = append(part.To, o.Table)
 			}
 		}
 		parts = append(parts, part)
 	}
 	for _, o := range outputs {
-		if o.view {
-			parts = append(parts, flowjob.Part{Name: o.table, Kind: "view", Does: "is a Delta table with the rows of its query", Once: true, Why: "each checkpoint commits one version of the table"})
+		if o.View {
+			parts = append(parts, flowjob.Part{Name: o.Table, Kind: "view", Does: "is a Delta table with the rows of its query", Once: true, Why: "each checkpoint commits one version of the table"})
 		}
 	}
 	for _, out := range ends.Outputs {

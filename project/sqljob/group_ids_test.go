@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/project/change"
 )
 
 // idsOf says where each view of a job has its row ids.
 func idsOf(t *testing.T, j *Job) string {
 	g := describedGraph(t, j)
 	var all []string
-	for _, o := range outputsOf(j.plan) {
+	for _, o := range change.OutputsOf(j.plan) {
 		switch from := g.Operator(g.Edges[g.In(dataflow.OperatorID(o.Name))[0]].From); {
 		case strings.HasSuffix(string(from.Name), " rejects"):
 			all = append(all, "groups")
@@ -51,17 +52,17 @@ func TestWhichViewsGetGroupIDs(t *testing.T) {
 func TestGroupIDsFollowEdits(t *testing.T) {
 	must := mustIn(t)
 	previous := must(compile(t, groupedView).WithGroupIDs(nil))
-	expired := Facts{Inputs: afterRetention, Force: true}
+	expired := change.Facts{Observer: expiredInputs, Force: true}
 	for _, c := range []struct {
 		old, now           string
-		facts              Facts
+		facts              change.Facts
 		way, during, after string
 	}{
-		{"", "", Facts{}, "keep", "groups", "groups"},
-		{"", "SET 'table.exec.state.ttl' = '1 d';", Facts{}, "keep", "groups", "groups"},
-		{"BY uid", "BY uid HAVING sum(amount) > 1", Facts{}, "derive", "apart groups", "apart"},
-		{"AS s,", "AS total,", Facts{}, "derive", "apart groups", "apart"},
-		{"sum(amount)", "max(amount)", Facts{}, "rebuild", "groups groups", "groups"},
+		{"", "", change.Facts{}, "keep", "groups", "groups"},
+		{"", "SET 'table.exec.state.ttl' = '1 d';", change.Facts{}, "keep", "groups", "groups"},
+		{"BY uid", "BY uid HAVING sum(amount) > 1", change.Facts{}, "derive", "apart groups", "apart"},
+		{"AS s,", "AS total,", change.Facts{}, "derive", "apart groups", "apart"},
+		{"sum(amount)", "max(amount)", change.Facts{}, "rebuild", "groups groups", "groups"},
 		{"AS s,", "AS s, max(id) AS m,", expired, "continue", "groups", "groups"},
 		{"BY uid", "BY uid HAVING max(id) > 1", expired, "continue", "inherited", "apart"},
 	} {

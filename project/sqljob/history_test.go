@@ -3,6 +3,8 @@ package sqljob
 import (
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/project/change"
 )
 
 // A snapshot or a compacted topic rebuilds only the views that depend on nothing but the current rows.
@@ -17,14 +19,11 @@ func TestViewsOfHistoryAreNotRebuiltFromCurrentRows(t *testing.T) {
 			"CREATE TABLE keyless (x INT, y INT)" + debezium
 		view = "CREATE MATERIALIZED VIEW v AS SELECT "
 	)
-	compacted := func(scans []Reread) ([]Input, error) {
-		all := make([]Input, len(scans))
-		for i, scan := range scans {
-			if scan.Table != "e" && !scan.ByKey {
-				all[i].Missing = "it is compacted"
-			}
+	compacted := func(scan change.Reread) (in change.Input, _ error) {
+		if scan.Table != "e" && !scan.ByKey {
+			in.Missing = "it is compacted"
 		}
-		return all, nil
+		return in, nil
 	}
 	for _, c := range []struct{ name, text, want string }{
 		{"current rows", view + "id, @ FROM c", "rebuild"},
@@ -39,7 +38,7 @@ func TestViewsOfHistoryAreNotRebuiltFromCurrentRows(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			version := func(column string) *Job { return compile(t, inputs+strings.Replace(c.text, "@", column, 1)) }
-			u, err := version("y").Upgrade(version("x"), Facts{Inputs: compacted, Force: true})
+			u, err := version("y").Upgrade(version("x"), change.Facts{Observer: change.Observer{Input: compacted}, Force: true})
 			if err != nil || waysOf(u) != c.want {
 				t.Fatalf("got %q, %v; want %q", waysOf(u), err, c.want)
 			}

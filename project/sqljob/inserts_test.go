@@ -5,13 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/plan"
 )
 
 func phasesOf(j *Job) string {
 	names := []string{"switched", "staging", "clearing", "replacing", "inheriting", "recalling"}
 	var all []string
-	for _, o := range outputsOf(j.plan) {
+	for _, o := range change.OutputsOf(j.plan) {
 		all = append(all, names[plan.SwitchOf(o.Node).Phase])
 	}
 	return strings.Join(all, "+")
@@ -25,28 +26,23 @@ func TestPhasesOfAKeyedInsert(t *testing.T) {
 		sums = "INSERT INTO o SELECT uid, sum(amount) FROM orders WHERE id > 0 GROUP BY uid;"
 		last = "INSERT INTO o SELECT uid, amount FROM orders WHERE id > 0;"
 	)
-	gap := func(scans []Reread) ([]Input, error) {
-		inputs := make([]Input, len(scans))
-		inputs[0].Missing = "retention"
-		return inputs, nil
-	}
 	for _, c := range []struct {
 		name, query, old, now string
-		facts                 Facts
+		facts                 change.Facts
 		want                  string
 	}{
-		{"filter", sums, "> 0", "> 1", Facts{}, "rebuild 0: staging+switched replacing"},
-		{"expression", sums, "sum(amount)", "sum(amount) + 1", Facts{}, "derive 0: staging+switched replacing"},
-		{"failing", sums, "> 0", "> 1", Facts{Broken: []string{"o"}}, "rebuild 0: staging replacing"},
-		{"key", sums, "KEY (k)", "KEY (v)", Facts{}, "derive 1: staging+switched clearing replacing"},
-		{"topic", sums, "= 'o'", "= 'p'", Facts{}, "derive 0: staging replacing"},
-		{"no state", last, "> 0", "> 1", Facts{}, "rebuild 0: recalling+staging+switched replacing"},
-		{"no state, same keys", last, "uid, amount", "uid, id", Facts{}, "rebuild 0: staging+switched replacing"},
-		{"no state, failing", last, "> 0", "> 1", Facts{Broken: []string{"o"}}, "rebuild 1: staging replacing"},
-		{"no replay", last, "> 0", "> 1", Facts{Inputs: gap}, "continue 1: inheriting"},
-		{"lost history", sums, "> 0", "> 1", Facts{Inputs: gap, LoseHistory: []string{"o"}},
+		{"filter", sums, "> 0", "> 1", change.Facts{}, "rebuild 0: staging+switched replacing"},
+		{"expression", sums, "sum(amount)", "sum(amount) + 1", change.Facts{}, "derive 0: staging+switched replacing"},
+		{"failing", sums, "> 0", "> 1", change.Facts{Broken: []string{"o"}}, "rebuild 0: staging replacing"},
+		{"key", sums, "KEY (k)", "KEY (v)", change.Facts{}, "derive 1: staging+switched clearing replacing"},
+		{"topic", sums, "= 'o'", "= 'p'", change.Facts{}, "derive 0: staging replacing"},
+		{"no state", last, "> 0", "> 1", change.Facts{}, "rebuild 0: recalling+staging+switched replacing"},
+		{"no state, same keys", last, "uid, amount", "uid, id", change.Facts{}, "rebuild 0: staging+switched replacing"},
+		{"no state, failing", last, "> 0", "> 1", change.Facts{Broken: []string{"o"}}, "rebuild 1: staging replacing"},
+		{"no replay", last, "> 0", "> 1", change.Facts{Observer: expiredInputs}, "continue 1: inheriting"},
+		{"lost history", sums, "> 0", "> 1", change.Facts{Observer: expiredInputs, LoseHistory: []string{"o"}},
 			"lose_history 1: staging+switched replacing"},
-		{"older nodes", last, "> 0", "> 1", Facts{OlderNodes: true}, "continue 1:"},
+		{"older nodes", last, "> 0", "> 1", change.Facts{OlderNodes: true}, "continue 1:"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			text := tables + strings.Replace(sink+c.query, c.old, c.now, 1)

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
-	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -71,7 +71,7 @@ type header struct {
 	// Readers has the name of the source operator of each scan that shares that of another generation.
 	Readers map[string]string `json:"readers,omitempty"`
 	// JoinOrders run in place of some joins of the plan.
-	JoinOrders joinOrders `json:"join_orders,omitempty"`
+	JoinOrders change.JoinOrders `json:"join_orders,omitempty"`
 	// Abandoned says that the plan lacks the last change of the text's views, because their new nodes kept failing.
 	Abandoned bool `json:"abandoned,omitempty"`
 	// Released names the sources whose replication slots may be dropped once the job no longer reads them.
@@ -135,10 +135,10 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 		j.target, err = plan.Decode(s.Target, callable)
 	}
 	if err == nil && j.Readers != nil {
-		j.merged, err = j.mergeScans()
+		j.merged, err = change.MergeScans(j.plan, j.Readers)
 	}
 	if err == nil && j.JoinOrders != nil {
-		j.merged, err = j.JoinOrders.applyTo(j.running(), callable)
+		j.merged, err = j.JoinOrders.ApplyTo(j.running(), callable)
 	}
 	if err == nil && s.Version1 != nil && bothVersions {
 		s.DialectVersion = 0
@@ -166,7 +166,7 @@ func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (_ *Job, er
 	h.Version = storedVersion
 	h.forgetFunctions(plans[0])
 	h.forgetReaders(plans[0])
-	h.JoinOrders = h.JoinOrders.within(plans[0])
+	h.JoinOrders = h.JoinOrders.Within(plans[0])
 	encoded := make([][]byte, len(plans))
 	for i, p := range plans {
 		if p == nil {
@@ -207,7 +207,7 @@ func (j *Job) SameSubmission(other *Job) bool {
 	for i, job := range []*Job{j, other} {
 		h := job.header
 		h.StartedAfter, h.JoinOrders = 0, nil
-		plain, err := store(job.connectors, h, copyPlan(job.plan, func(n *plan.Node) { setGroupIDs(n, false) }), job.target)
+		plain, err := store(job.connectors, h, copyPlan(job.plan, func(n *plan.Node) { change.SetGroupIDs(n, false) }), job.target)
 		if err != nil {
 			return false
 		}
@@ -267,7 +267,7 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 		return nil, fmt.Errorf("%s has nothing to run: add CREATE MATERIALIZED VIEW or INSERT INTO", j.File)
 	}
 	o := j.lowering()
-	o.JoinOrders = j.JoinOrders.byView(j.plan)
+	o.JoinOrders = j.JoinOrders.ByView(j.plan)
 	if j.plan.Errors.Action == plan.DeadLetter && j.Replay == nil {
 		o.Entries, o.LetterTags = exec.Entries{}, j.letterTags()
 	}
@@ -289,63 +289,4 @@ func (j *Job) lowering() exec.Options {
 		Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay,
 		Functions: j.allFunctions(), Python: j.python, TTLToggled: j.TTLToggled, MicroBatches: j.MicroBatches,
 	}
-}
-
-// An output is a node that writes a table.
-type output struct {
-	*plan.Node
-	table        string // as the SQL names it
-	view, staged bool
-}
-
-func outputsOf(p *plan.Plan) (all []output) {
-	for _, n := range p.Nodes {
-		switch op := n.Op.(type) {
-		case plan.Materialize:
-			all = append(all, output{n, op.Table, true, op.Staged})
-		case plan.Write:
-			all = append(all, output{Node: n, table: optimize.BaseName(n.Name), staged: !plan.SwitchOf(n).Phase.Writes()})
-		}
-	}
-	return all
-}
-
-// only returns a plan with the nodes that some nodes need, and no others. Those that are not in p come last.
-func only(p *plan.Plan, wanted ...*plan.Node) *plan.Plan {
-	needed := map[*plan.Node]bool{}
-	var reached []*plan.Node
-	var visit func(nodes []*plan.Node)
-	visit = func(nodes []*plan.Node) {
-		for _, n := range nodes {
-			if !needed[n] {
-				visit(n.Inputs)
-				needed[n], reached = true, append(reached, n)
-			}
-		}
-	}
-	visit(wanted)
-	part := *p
-	part.Nodes = nil
-	for _, n := range slices.Concat(p.Nodes, reached) {
-		if needed[n] {
-			needed[n], part.Nodes = false, append(part.Nodes, n)
-		}
-	}
-	return &part
-}
-
-// fedBy returns the nodes of a plan that get rows from one, which is the first of them.
-func fedBy(p *plan.Plan, from *plan.Node) (all []*plan.Node) {
-	reached := map[*plan.Node]bool{}
-	for _, n := range p.Nodes {
-		if n == from || slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return reached[in] }) {
-			all, reached[n] = append(all, n), true
-		}
-	}
-	return all
-}
-
-func isScan(n *plan.Node) bool {
-	_, ok := n.Op.(plan.Scan)
-	return ok
 }

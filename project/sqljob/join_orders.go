@@ -1,12 +1,10 @@
 package sqljob
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
@@ -17,115 +15,6 @@ import (
 //
 // Only views whose inputs are all followed Delta tables get one. Those can always be read again, so the state of such a
 // join is never the only copy of any history.
-
-// A joinOrder is the stored form of an optimize.JoinOrder.
-type joinOrder struct {
-	Joins []string        `json:"joins"`
-	Plan  json.RawMessage `json:"plan"`
-}
-
-type joinOrders []joinOrder
-
-// replace reports whether a node runs in another order, so that no operator has its state.
-func (all joinOrders) replace(node string) bool {
-	return slices.ContainsFunc(all, func(o joinOrder) bool { return slices.Contains(o.Joins, node) })
-}
-
-// hide reports whether not even its result is computed.
-func (all joinOrders) hide(node string) bool {
-	return all.replace(node) && !slices.ContainsFunc(all, func(o joinOrder) bool { return o.endsWith(node) })
-}
-
-func (o joinOrder) endsWith(node string) bool {
-	return len(o.Joins) > 0 && o.Joins[len(o.Joins)-1] == node
-}
-
-// within returns those whose results a plan has.
-func (all joinOrders) within(p *plan.Plan) joinOrders {
-	return slices.DeleteFunc(slices.Clone(all), func(o joinOrder) bool {
-		return !slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool { return o.endsWith(n.Name) })
-	})
-}
-
-// hideRowsOf reports whether a node, if it were in a generation, would need a result that is not computed.
-func (all joinOrders) hideRowsOf(top *plan.Node, generation int) bool {
-	hidden := map[*plan.Node]bool{}
-	for _, n := range only(new(plan.Plan), top).Nodes {
-		name := inGeneration(n.Name, generation)
-		readsHidden := slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return hidden[in] })
-		hidden[n] = all.hide(name) || readsHidden && !all.replace(name)
-	}
-	return hidden[top]
-}
-
-// checkDroppedOrders refuses a plan that keeps a join without its order, because that join would start empty.
-func (p *planner) checkDroppedOrders(logical *plan.Plan) {
-	kept := p.JoinOrders.within(logical)
-	for _, n := range logical.Nodes {
-		if p.JoinOrders.replace(n.Name) && !kept.replace(n.Name) {
-			p.refuse("%s has no state, because its view runs the joins in another order: change that view first", n.Name)
-		}
-	}
-}
-
-// nameOf returns the name under which they replace a node in whichever generation, or "".
-func (all joinOrders) nameOf(n *plan.Node) string {
-	for _, o := range all {
-		for _, name := range o.Joins {
-			if optimize.BaseName(name) == optimize.BaseName(n.Name) {
-				return name
-			}
-		}
-	}
-	return ""
-}
-
-// applyTo returns a plan as it runs with the orders.
-func (all joinOrders) applyTo(p *plan.Plan, functions expr.Functions) (*plan.Plan, error) {
-	var orders []optimize.JoinOrder
-	for _, o := range all {
-		decoded, err := plan.Decode(o.Plan, functions)
-		if err != nil {
-			return nil, err
-		}
-		orders = append(orders, optimize.JoinOrder{Joins: o.Joins, Plan: decoded})
-	}
-	return optimize.Reorder(p, orders)
-}
-
-// byView returns exec.Options.JoinOrders for a plan.
-func (all joinOrders) byView(p *plan.Plan) map[string]json.RawMessage {
-	if len(all) == 0 {
-		return nil
-	}
-	texts := map[string]json.RawMessage{}
-	for _, o := range outputsOf(p) {
-		if own := all.within(only(p, o.Node)); len(own) > 0 {
-			texts[o.Name], _ = json.Marshal(own) // they were read from JSON
-		}
-	}
-	return texts
-}
-
-// joinOrdersOf returns those that the sink of a view declares. It may be another operator, or nil.
-func joinOrdersOf(sink *dataflow.Operator) (all joinOrders) {
-	if d, _ := declarationOf(sink); json.Unmarshal(d.JoinOrders, &all) != nil {
-		return nil // then no state is found for a reordered join
-	}
-	return all
-}
-
-// joinOrdersIn returns those of all views of a graph, each once.
-func joinOrdersIn(g *dataflow.Graph) (all joinOrders) {
-	for i := range g.Operators {
-		for _, o := range joinOrdersOf(&g.Operators[i]) {
-			if !slices.ContainsFunc(o.Joins, all.replace) {
-				all = append(all, o)
-			}
-		}
-	}
-	return all
-}
 
 // Statistics returns those of some columns of a Delta table, or the zero value.
 type Statistics func(table string, columns []string) optimize.Statistics
@@ -140,9 +29,9 @@ func (j *Job) OrderJoins(previous *Job, statistics Statistics) (*Job, error) {
 	if previous != nil {
 		kept = append(kept, previous.plan.Nodes...)
 	}
-	for _, o := range outputsOf(j.plan) {
-		nodes := only(j.plan, o.Node).Nodes
-		if !o.view || continuationOf(&o) != nil || slices.ContainsFunc(nodes, mayLoseRecords) {
+	for _, o := range change.OutputsOf(j.plan) {
+		nodes := change.Only(j.plan, o.Node).Nodes
+		if !o.View || change.ContinuationOf(&o) != nil || slices.ContainsFunc(nodes, mayLoseRecords) {
 			kept = append(kept, nodes...)
 		}
 	}
@@ -150,10 +39,10 @@ func (j *Job) OrderJoins(previous *Job, statistics Statistics) (*Job, error) {
 	for _, n := range kept {
 		fixed[n.Name] = true
 	}
-	free := func(n *plan.Node) bool { return !fixed[n.Name] && !j.JoinOrders.replace(n.Name) }
+	free := func(n *plan.Node) bool { return !fixed[n.Name] && !j.JoinOrders.Replace(n.Name) }
 	orders, err := optimize.OrderJoins(j.plan, free, func(n *plan.Node) optimize.Statistics {
 		scan, _ := n.Op.(plan.Scan)
-		return statistics(lakeTableOf(scan), n.Names())
+		return statistics(change.LakeTableOf(scan), n.Names())
 	})
 	if err != nil || orders == nil {
 		return j, err
@@ -164,7 +53,7 @@ func (j *Job) OrderJoins(previous *Job, statistics Statistics) (*Job, error) {
 		if err != nil {
 			return nil, err
 		}
-		h.JoinOrders = append(slices.Clip(h.JoinOrders), joinOrder{o.Joins, encoded})
+		h.JoinOrders = append(slices.Clip(h.JoinOrders), change.JoinOrder{Joins: o.Joins, Plan: encoded})
 	}
 	ordered, err := store(j.connectors, h, j.plan, j.target)
 	if err != nil {

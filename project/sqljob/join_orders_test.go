@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -116,7 +117,7 @@ func TestARebuildTakesThePresentStatistics(t *testing.T) {
 		statistics Statistics
 		orders     int
 	}{{"grown", manySales, 1}, {"shrunk", fewSales, 0}} {
-		u, err := j.Rebuild(j, c.id, []string{"v"}, Facts{})
+		u, err := j.Rebuild(j, c.id, []string{"v"}, change.Facts{})
 		j = must(must(must(u.Job, err).OrderJoins(j, c.statistics)).Published())
 		if len(j.JoinOrders) != c.orders || len(runningJoins(t, j)) != 2 {
 			t.Errorf("%s:\n%s", c.id, j.running().Explain())

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
@@ -36,9 +37,9 @@ const (
 
 // MarksStarts reports whether the pipeline of a job, which may be nil, may have letters that lead to views.
 func (j *Job) MarksStarts() bool {
-	isView := func(o output) bool { return o.view }
+	isView := func(o change.Output) bool { return o.View }
 	return j != nil &&
-		(j.StartedAfter > 0 || j.plan.Errors.Action == plan.DeadLetter && slices.ContainsFunc(outputsOf(j.plan), isView))
+		(j.StartedAfter > 0 || j.plan.Errors.Action == plan.DeadLetter && slices.ContainsFunc(change.OutputsOf(j.plan), isView))
 }
 
 // StartingAfter returns the job for a start without state, in a pipeline that has reached an epoch.
@@ -63,7 +64,7 @@ func startOf(letter flowjob.Refusal) dataflow.Epoch {
 func (j *Job) generationsByReader() map[string][]string {
 	all := map[string][]string{}
 	for _, n := range j.plan.Nodes {
-		if isScan(n) {
+		if change.IsScan(n) {
 			reader := j.ReaderOf(n.Name)
 			all[reader] = append(all[reader], strconv.Itoa(optimize.GenerationOf(n.Name)))
 		}
@@ -96,8 +97,8 @@ func generationsOf(letter flowjob.Refusal) []string {
 
 // FeedsViews reports whether some generation of a step leads to a view.
 func (j *Job) FeedsViews(step string) bool {
-	return slices.ContainsFunc(outputsOf(j.running()), func(o output) bool {
-		return o.view && slices.ContainsFunc(only(j.running(), o.Node).Nodes, func(n *plan.Node) bool {
+	return slices.ContainsFunc(change.OutputsOf(j.running()), func(o change.Output) bool {
+		return o.View && slices.ContainsFunc(change.Only(j.running(), o.Node).Nodes, func(n *plan.Node) bool {
 			return optimize.BaseName(n.Name) == optimize.BaseName(step)
 		})
 	})
@@ -240,7 +241,7 @@ func patchOf(n *plan.Node, original, corrected string) (string, error) {
 
 // fieldOf returns the field of the source's records that a column of a node passes on unchanged, or "".
 func fieldOf(n *plan.Node, name string) string {
-	for ; !isScan(n); n = n.Inputs[0] {
+	for ; !change.IsScan(n); n = n.Inputs[0] {
 		if op, ok := n.Op.(plan.Project); ok {
 			value := op.Columns[n.Schema.Index(name)].Value
 			if value.Op != "col" || len(value.Name) != 1 {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -35,7 +36,7 @@ func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*exec.Step, er
 			s.Detail = "" // it only repeats the connector or the table
 		}
 		// A node that the optimizer has moved has the position of a table. During a rebuild, some are of the old text.
-		moved := len(n.Inputs) > 0 && slices.ContainsFunc(j.plan.Nodes, func(o *plan.Node) bool { return isScan(o) && o.Pos == n.Pos })
+		moved := len(n.Inputs) > 0 && slices.ContainsFunc(j.plan.Nodes, func(o *plan.Node) bool { return change.IsScan(o) && o.Pos == n.Pos })
 		if !moved && j.target == nil {
 			s.Line = (&syntax.Error{Pos: n.Pos}).In(j.SQL).Line
 		}

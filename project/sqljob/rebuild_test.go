@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/change"
 )
 
 func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
@@ -20,7 +21,7 @@ func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
 		{"b", []string{"counts"}, "rebuilt aggregate@2 counts@2 orders@2; retired aggregate@1 counts@1 orders@1"},
 		{"c", []string{"counts", "totals"}, "rebuilt aggregate@3 aggregate@4 counts@3 join@4 orders@3 orders@4 totals@4 users@4; retired aggregate aggregate@2 counts@2 join orders@2 totals users"},
 	} {
-		u, err := j.Rebuild(j, c.id, c.views, Facts{})
+		u, err := j.Rebuild(j, c.id, c.views, change.Facts{})
 		if got := summary(u.Fates); err != nil || got != c.want || len(u.Replaced) != len(c.views) {
 			t.Fatalf("%s: got %q, %v, %v\nwant %q", c.id, got, u.Replaced, err, c.want)
 		}
@@ -29,17 +30,17 @@ func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range stateOf(j, "counts") {
-			if !slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Node == name && f.Fate == Rebuilt }) {
+			if !slices.ContainsFunc(u.Fates, func(f change.Fate) bool { return f.Node == name && f.Fate == change.Rebuilt }) {
 				t.Errorf("%s: the published view has the old node %s", c.id, name)
 			}
 		}
 		for _, previous := range []*Job{u.Job, j} {
-			if again, err := compile(t, j.SQL).Rebuild(previous, c.id, c.views, Facts{}); err != nil || again.Job != previous {
+			if again, err := compile(t, j.SQL).Rebuild(previous, c.id, c.views, change.Facts{}); err != nil || again.Job != previous {
 				t.Errorf("%s: the same rebuild starts again: %v, %v", c.id, again.Fates, err)
 			}
 		}
 	}
-	if _, err := j.Rebuild(j, "d", []string{"copies"}, Facts{}); err == nil ||
+	if _, err := j.Rebuild(j, "d", []string{"copies"}, change.Facts{}); err == nil ||
 		!strings.Contains(err.Error(), "write all rows again") {
 		t.Errorf("rebuilding an INSERT: %v", err)
 	}

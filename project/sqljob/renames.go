@@ -5,11 +5,9 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
-	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -18,55 +16,11 @@ import (
 // names. Following then gives the scans of the next version the names that they have in the previous one, because the
 // names of all state above a scan derive from that.
 
-// succeeds reports whether an output of the new plan is a version of one of the previous plan.
-func (p *planner) succeeds(o, was output) bool {
-	return was.view == o.view && was.table == o.table || p.isRenamedSink(o, was)
-}
-
-// remove decides about a visible output of the previous plan that has no successor.
-func (p *planner) remove(was output) {
-	p.begin(nil, &was)
-	p.take(model.WayRemove, "the job no longer writes it")
-	p.refuseUnlessForced("the job no longer writes %s, so its state would be dropped", was.table)
-}
-
-// renamedUpstream returns, by the columns of a new node, those of an old node that are computed in the same way from
-// columns that their tables have renamed since. A name that a table still has is not taken as renamed.
-func (p *planner) renamedUpstream(n, was *plan.Node) map[string]string {
-	if !slices.ContainsFunc(p.facts.Tables, func(t model.InputChange) bool { return t.Renamed != nil }) {
-		return nil
-	}
-	asWritten, asRenamed := origins{}, origins{}
-	for _, r := range slices.Concat(tableReads(p.previous.plan), tableReads(p.next)) {
-		change, _ := p.facts.changeOf(r.Table)
-		var written, renamed []string
-		for _, name := range r.node.Names() {
-			name = strings.ToLower(name)
-			written = append(written, optimize.Hash(r.Table, name))
-			if change.Columns[name] == "" {
-				name = cmp.Or(change.Renamed[name], name)
-			}
-			renamed = append(renamed, optimize.Hash(r.Table, name))
-		}
-		asWritten[r.node], asRenamed[r.node] = written, renamed
-	}
-	from := map[string]string{}
-	for _, name := range n.Names() {
-		for _, old := range was.Names() {
-			if asRenamed.column(n, name) == asRenamed.column(was, old) &&
-				asWritten.column(n, name) != asWritten.column(was, old) && (from[name] == "" || old == name) {
-				from[name] = old
-			}
-		}
-	}
-	return from
-}
-
 // Views returns the names of the job's materialized views, as its SQL has them.
 func (j *Job) Views() (names []string) {
-	for _, o := range outputsOf(j.ownPlan()) {
-		if o.view {
-			names = append(names, o.table)
+	for _, o := range change.OutputsOf(j.ownPlan()) {
+		if o.View {
+			names = append(names, o.Table)
 		}
 	}
 	return names
@@ -76,9 +30,9 @@ func (j *Job) Views() (names []string) {
 // of the columns below a view, because one that was kept or derived runs on nodes with those of an earlier text.
 func (j *Job) Queries() map[string]string {
 	all, values := map[string]string{}, optimize.Values(j.ownPlan().Nodes)
-	for _, o := range outputsOf(j.ownPlan()) {
-		if o.view {
-			all[o.table] = values[o.Node].All
+	for _, o := range change.OutputsOf(j.ownPlan()) {
+		if o.View {
+			all[o.Table] = values[o.Node].All
 		}
 	}
 	return all
@@ -96,14 +50,14 @@ func (j *Job) WithTables(rename func(table string) string, lost func(view string
 	rewrite := func(p *plan.Plan) *plan.Plan {
 		p = copyPlan(p, func(n *plan.Node) { n.Op = withTable(n.Op, renamed) })
 		var kept []*plan.Node
-		for _, o := range outputsOf(p) {
-			if o.view && lost(o.table) {
+		for _, o := range change.OutputsOf(p) {
+			if o.View && lost(o.Table) {
 				changed = true
 			} else {
 				kept = append(kept, o.Node)
 			}
 		}
-		return only(p, kept...)
+		return change.Only(p, kept...)
 	}
 	other := *j
 	other.plan = rewrite(j.plan)
@@ -134,21 +88,13 @@ func withTable(op plan.Op, rename func(string) string) plan.Op {
 		}
 		return op
 	case plan.Scan:
-		if table := lakeTableOf(op); table != "" {
+		if table := change.LakeTableOf(op); table != "" {
 			op.Source.Options = maps.Clone(op.Source.Options)
 			op.Source.Options["table"] = []string{rename(table)}
 		}
 		return op
 	}
 	return op
-}
-
-// lakeTableOf returns the Delta table that a scan reads, or "".
-func lakeTableOf(op plan.Scan) string {
-	if table := op.Source.Options["table"]; op.Source.Name == delta.Kind && len(table) == 1 {
-		return table[0]
-	}
-	return ""
 }
 
 // copyPlan returns a copy of a plan whose nodes edit has changed in ways that leave their rows as they are.
@@ -214,15 +160,15 @@ func (j *Job) identityOf(scan *plan.Node, next *plan.Plan) (name string, dataset
 			continue
 		}
 		base := optimize.BaseName(n.Name)
-		if table := lakeTableOf(now); base == storedName(scan) && table != "" && table == lakeTableOf(was) {
+		if table := change.LakeTableOf(now); base == storedName(scan) && table != "" && table == change.LakeTableOf(was) {
 			return base, was.Datasets
 		}
 		stays := slices.ContainsFunc(next.Nodes, func(n *plan.Node) bool {
-			return n.Name != scan.Name && isScan(n) && storedName(n) == base
+			return n.Name != scan.Name && change.IsScan(n) && storedName(n) == base
 		})
 		switch {
 		case base == storedName(scan) && !j.isAlias(base, scan):
-			if lakeTableOf(now) != lakeTableOf(was) && optimize.SameInput(was, now) { // a new table has the old name
+			if change.LakeTableOf(now) != change.LakeTableOf(was) && optimize.SameInput(was, now) { // a new table has the old name
 				return base, append(slices.Clip(now.Datasets), "new")
 			}
 			return base, now.Datasets
@@ -241,16 +187,6 @@ func (j *Job) identityOf(scan *plan.Node, next *plan.Plan) (name string, dataset
 	return name, now.Datasets
 }
 
-// nameInText returns the name that the text has for a scan of the plan.
-func (h *header) nameInText(scan string) string {
-	for own, stored := range h.Aliases {
-		if stored == scan {
-			return own
-		}
-	}
-	return scan
-}
-
 // isAlias reports whether j uses a name for another table than that of a scan.
 func (j *Job) isAlias(name string, scan *plan.Node) bool {
 	for own, stored := range j.Aliases {
@@ -264,7 +200,7 @@ func (j *Job) isAlias(name string, scan *plan.Node) bool {
 // hasTwin reports whether a plan reads the input of a scan in the same way under another name too.
 func hasTwin(p *plan.Plan, scan *plan.Node) bool {
 	return slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool {
-		return n.Name != scan.Name && isScan(n) && differOnlyInName(n.Op.(plan.Scan), scan.Op.(plan.Scan))
+		return n.Name != scan.Name && change.IsScan(n) && differOnlyInName(n.Op.(plan.Scan), scan.Op.(plan.Scan))
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/change"
 )
 
 // Through any series of names, the reader of a table keeps all its state.
@@ -102,7 +103,7 @@ func TestColumnsRenamedUpstream(t *testing.T) {
 		for _, renamed := range []map[string]string{{"price": "cost"}, nil} {
 			in := model.InputChange{Table: "prices", Columns: map[string]string{"item": "long", "cost": "long"}}
 			in.Renamed = renamed
-			u, err := next.Upgrade(before, Facts{Inputs: afterRetention, Force: true, Tables: []model.InputChange{in}})
+			u, err := next.Upgrade(before, change.Facts{Observer: expiredInputs, Force: true, Tables: []model.InputChange{in}})
 			if err != nil {
 				t.Fatal(err)
 			}

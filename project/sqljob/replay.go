@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -79,26 +80,26 @@ func (j *Job) obstacle(step string) string {
 		return "they are lines of a file or addresses, and not rows: " + resend
 	case at == nil:
 		return "the job no longer has that node: " + resend
-	case at.Name != step && isScan(at):
+	case at.Name != step && change.IsScan(at):
 		return "they were read a second time for a part of the job: name the job, and not its file, or " + resend
 	}
-	reached := fedBy(j.running(), at)
-	for _, o := range outputsOf(j.running()) {
-		if o.view && slices.Contains(reached, o.Node) {
+	reached := change.FedBy(j.running(), at)
+	for _, o := range change.OutputsOf(j.running()) {
+		if o.View && slices.Contains(reached, o.Node) {
 			return fmt.Sprintf("they would reach the view %s, which only the running job may write: replay them "+
-				"when it runs and is not rebuilding, or %s", o.table, resend)
+				"when it runs and is not rebuilding, or %s", o.Table, resend)
 		}
 	}
 	for _, n := range reached {
 		switch {
-		case !isScan(n) && n.State().Keeps != "":
+		case !change.IsScan(n) && n.State().Keeps != "":
 			return fmt.Sprintf("they would pass %q without the state of the running job: %s", n.Name, resend)
 		case n.Mode != plan.Append:
 			return oldChange
 		}
 	}
-	for _, n := range only(j.running(), reached...).Nodes {
-		if !isScan(n) && n.State().Keeps != "" {
+	for _, n := range change.Only(j.running(), reached...).Nodes {
+		if !change.IsScan(n) && n.State().Keeps != "" {
 			return fmt.Sprintf("a replay would also run %q a second time: %s", n.Name, resend)
 		}
 	}
@@ -119,12 +120,12 @@ func (j *Job) Again(all []flowjob.Refusal) ([]byte, error) {
 			return nil, fmt.Errorf("%s has no node %q", j.File, r.Step)
 		}
 		if h.Replay[i].Step = at.Name; !reached[at] {
-			for _, n := range fedBy(j.running(), at) {
+			for _, n := range change.FedBy(j.running(), at) {
 				reached[n] = true
 			}
 		}
 	}
-	replay, err := store(j.connectors, h, only(j.running(), slices.Collect(maps.Keys(reached))...))
+	replay, err := store(j.connectors, h, change.Only(j.running(), slices.Collect(maps.Keys(reached))...))
 	if err != nil {
 		return nil, err
 	}

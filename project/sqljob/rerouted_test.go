@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/project/change"
 )
 
 // When its input view leaves or joins the job, an output gets its old records again. They do not silently count twice
@@ -19,15 +21,13 @@ func TestAnOutputCannotContinueOnAMovedInput(t *testing.T) {
 		rows, counts = "SELECT uid, id AS n FROM e", "SELECT uid, count(*) AS n FROM e GROUP BY uid"
 		union        = " UNION ALL SELECT user_id, user_id FROM users"
 	)
-	facts := Facts{Force: true, Inputs: func(scans []Reread) ([]Input, error) {
-		inputs, err := afterRetention(scans)
-		for i, scan := range scans {
-			if scan.Table == "e" {
-				inputs[i].Missing = ""
-			}
+	facts := change.Facts{Force: true}
+	facts.Observer.Input = func(scan change.Reread) (change.Input, error) {
+		if scan.Table == "e" {
+			return change.Input{}, nil
 		}
-		return inputs, err
-	}}
+		return afterRetention(scan)
+	}
 	for _, c := range []struct{ name, from, to, output, way, says string }{
 		{"aggregate", inside, outside, view + counts, "lose_history", "--lose-history v"},
 		{"rows", inside, outside, view + rows, "lose_history", "--lose-history v"},

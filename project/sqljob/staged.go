@@ -1,7 +1,6 @@
 package sqljob
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -9,12 +8,13 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 )
 
 // IsStaged reports whether an operator is the sink of a view that is being rebuilt, or stands for a plan.Switch.
 func IsStaged(op *dataflow.Operator) bool {
-	d, isView := declarationOf(op)
+	d, isView := change.DeclarationOf(op)
 	return isView && d.Staged || switchOption(op, spec.SwitchOption) != ""
 }
 
@@ -24,13 +24,6 @@ func switchOption(op *dataflow.Operator, name string) string {
 		return ""
 	}
 	return op.Connector.Options[name]
-}
-
-// declarationOf returns the view whose sink an operator is. op may be nil.
-func declarationOf(op *dataflow.Operator) (d view.Declaration, isView bool) {
-	isView = op != nil && op.Connector != nil && op.Connector.Kind == view.Kind &&
-		json.Unmarshal([]byte(op.Connector.Options[view.DeclarationOption]), &d) == nil
-	return d, isView
 }
 
 // Rebuilding returns the views and the tables of INSERTs that a job with a graph is rebuilding.
@@ -55,7 +48,7 @@ func RecomputesRemoved(was, now *dataflow.Graph) (some bool) {
 			continue
 		}
 		some = old.Connector.Kind == view.Kind && slices.ContainsFunc(now.Operators, func(op dataflow.Operator) bool {
-			d, _ := declarationOf(&op)
+			d, _ := change.DeclarationOf(&op)
 			return d.Staged && d.Carry == nil &&
 				op.Connector.Options[view.TableOption] == old.Connector.Options[view.TableOption]
 		})
@@ -81,7 +74,7 @@ func Unpublished(j *model.Info) (views []string) {
 
 // SourcesReading returns the sources of the sink of a view that read any of some datasets with a connector.
 func SourcesReading(sink *dataflow.Operator, connector string, datasets []string) (names []string) {
-	d, _ := declarationOf(sink)
+	d, _ := change.DeclarationOf(sink)
 	for name, s := range d.Sources {
 		shares := slices.ContainsFunc(s.Datasets, func(one string) bool { return slices.Contains(datasets, one) })
 		if s.Connector == connector && (shares || len(datasets) == 0) {

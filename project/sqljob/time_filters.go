@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/regex"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
@@ -139,9 +140,9 @@ func (j *Job) ClockedViews() (views []string) {
 	if !j.FollowsClock() {
 		return nil
 	}
-	for _, o := range outputsOf(j.plan) {
-		if o.view && followsClock(only(j.plan, o.Node)) {
-			views = append(views, o.table)
+	for _, o := range change.OutputsOf(j.plan) {
+		if o.View && followsClock(change.Only(j.plan, o.Node)) {
+			views = append(views, o.Table)
 		}
 	}
 	return views
@@ -214,18 +215,18 @@ func mayBeFrozen(definition string) bool {
 // MayHaveFrozenViews reports whether FrozenViews is worth opening the job of a graph.
 func MayHaveFrozenViews(g *dataflow.Graph) bool {
 	return slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool {
-		d, _ := declarationOf(&op)
+		d, _ := change.DeclarationOf(&op)
 		return mayBeFrozen(d.Definition)
 	})
 }
 
 // FrozenViews returns the materialized views of the stored plan that keep a frozen filter for want of consent.
 func (j *Job) FrozenViews() (views []string) {
-	var candidates []output
+	var candidates []change.Output
 	streamingTables := map[string]*plan.Node{} // by their statements
-	for _, o := range outputsOf(j.plan) {
+	for _, o := range change.OutputsOf(j.plan) {
 		op, _ := o.Op.(plan.Materialize)
-		if o.staged || !mayBeFrozen(op.Definition) {
+		if o.Staged || !mayBeFrozen(op.Definition) {
 			continue
 		}
 		if statement := streamingTableOf(op.Definition); statement != "" {
@@ -238,11 +239,11 @@ func (j *Job) FrozenViews() (views []string) {
 		var read []*plan.Node // the filters of a streaming table are meant to test each row once
 		for statement, n := range streamingTables {
 			if strings.Contains(o.Op.(plan.Materialize).Definition, statement) {
-				read = append(read, only(j.plan, n).Nodes...)
+				read = append(read, change.Only(j.plan, n).Nodes...)
 			}
 		}
 		if optimize.NewClockUses(func(n *plan.Node) bool { return slices.Contains(read, n) }).Filters(o.Node) != nil {
-			views = append(views, o.table)
+			views = append(views, o.Table)
 		}
 	}
 	return views

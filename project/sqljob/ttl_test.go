@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
@@ -22,7 +23,7 @@ func TestKeyedSourcesKeepTheirStateWhenTheTTLChanges(t *testing.T) {
 			if rows := rowsOfViews(h, job); len(rows) != 1 {
 				t.Fatalf("after update %d, the view has %v", z, rows)
 			}
-			u, err := versions[z%2].Upgrade(job, Facts{Inputs: afterRetention})
+			u, err := versions[z%2].Upgrade(job, change.Facts{Observer: expiredInputs})
 			if err != nil || waysOf(u) != "keep" {
 				t.Fatalf("got %q, %v", waysOf(u), err)
 			}

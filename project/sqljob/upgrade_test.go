@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -19,9 +20,9 @@ const (
 
 // stateOf returns the names of the stateful nodes below a view.
 func stateOf(j *Job, view string) (names []string) {
-	for _, o := range outputsOf(j.plan) {
-		for _, n := range only(j.plan, o.Node).Nodes {
-			if o.table == view && n.State().Keeps != "" {
+	for _, o := range change.OutputsOf(j.plan) {
+		for _, n := range change.Only(j.plan, o.Node).Nodes {
+			if o.Table == view && n.State().Keeps != "" {
 				names = append(names, n.Name)
 			}
 		}
@@ -69,9 +70,9 @@ func TestNamesComeFromMeaning(t *testing.T) {
 var hash = regexp.MustCompile(`(_orders|_users)?_[0-9a-f]{12}`)
 
 // summary returns the nodes of each fate other than Reused, without their hashes.
-func summary(fates []Fate) string {
+func summary(fates []change.Fate) string {
 	var parts []string
-	for _, fate := range []string{Rebuilt, Retired, Empty, Dropped} {
+	for _, fate := range []string{change.Rebuilt, change.Retired, change.Empty, change.Dropped} {
 		var nodes []string
 		for _, f := range fates {
 			if f.Fate == fate {
@@ -137,11 +138,11 @@ func TestUpgrades(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if len(outputsOf(published.plan)) != len(outputsOf(after.plan)) || published.target != nil {
+			if len(change.OutputsOf(published.plan)) != len(change.OutputsOf(after.plan)) || published.target != nil {
 				t.Errorf("old or staged views are left:\n%s", published.plan.Explain())
 			}
 			for _, n := range published.plan.Nodes {
-				if was := u.Job.entry(n.Name); n.State().Keeps != "" && !isScan(n) && (was == nil || kept(was) != kept(n)) {
+				if was := u.Job.entry(n.Name); n.State().Keeps != "" && !change.IsScan(n) && (was == nil || kept(was) != kept(n)) {
 					t.Errorf("%s has no state to continue from", n.Name)
 				}
 			}

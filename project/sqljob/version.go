@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
@@ -99,9 +100,9 @@ func chooseVersion(
 	return chosen, other
 }
 
-func staysOnVersion1(o *output) string {
+func staysOnVersion1(o *change.Output) string {
 	return fmt.Sprintf("the job stays on version 1 of the dialect spark, in which %s may have other types or values: %s",
-		o.table, leaveVersion1)
+		o.Table, leaveVersion1)
 }
 
 // versionOfTables returns the version in which the existing outputs of a file were made, or 0 if they do not tell. old
@@ -141,9 +142,9 @@ func hasColumns(s, of *column.Schema) bool {
 }
 
 // firstDifference returns the first output of a plan that another plan of the same file computes differently, or nil.
-func firstDifference(p, other *plan.Plan) *output {
-	meanings, others := optimize.Meanings(slices.Concat(p.Nodes, other.Nodes)), outputsOf(other)
-	for i, o := range outputsOf(p) {
+func firstDifference(p, other *plan.Plan) *change.Output {
+	meanings, others := optimize.Meanings(slices.Concat(p.Nodes, other.Nodes)), change.OutputsOf(other)
+	for i, o := range change.OutputsOf(p) {
 		if meanings[o.Node].All != meanings[others[i].Node].All {
 			return &o
 		}
@@ -175,7 +176,7 @@ func (j *Job) inVersionOfGraph(g *dataflow.Graph) *Job {
 	}
 	names, version2 := map[string]bool{}, cmp.Or(j.version2, j)
 	for _, op := range g.Operators {
-		if d, isView := declarationOf(&op); isView && streaming.VersionOf(d.Definition) == streaming.Version2 {
+		if d, isView := change.DeclarationOf(&op); isView && streaming.VersionOf(d.Definition) == streaming.Version2 {
 			return version2
 		} else if isView {
 			return j.version1

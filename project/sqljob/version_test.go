@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -106,7 +107,7 @@ func TestUpgradesKeepTheVersion(t *testing.T) {
 			t.Errorf("%s: the fates are %v", c.name, u.Fates)
 		}
 	}
-	if u, err := current.Rebuild(released, "1", []string{"ranked"}, Facts{}); err != nil || u.Job.DialectVersion != 0 {
+	if u, err := current.Rebuild(released, "1", []string{"ranked"}, change.Facts{}); err != nil || u.Job.DialectVersion != 0 {
 		t.Errorf("a rebuild leaves version 1: %v", err)
 	}
 }

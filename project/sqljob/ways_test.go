@@ -3,16 +3,18 @@ package sqljob
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/change"
 )
 
-func afterRetention(scans []Reread) ([]Input, error) {
-	return slices.Repeat([]Input{{InputRead: model.InputRead{Records: 3, Missing: "7 are deleted"}}}, len(scans)), nil
+func afterRetention(change.Reread) (change.Input, error) {
+	return change.Input{InputRead: model.InputRead{Records: 3, Missing: "7 are deleted"}}, nil
 }
+
+var expiredInputs = change.Observer{Input: afterRetention}
 
 func waysOf(u Upgrade) string {
 	var all []string
@@ -32,10 +34,10 @@ func TestTheCheapestRightWayIsTaken(t *testing.T) {
 		ttl   = "SET 'table.exec.state.ttl' = '1 d';"
 		sum   = ", sum(amount) AS total"
 	)
-	expired := Facts{Inputs: afterRetention, Force: true}
+	expired := change.Facts{Observer: expiredInputs, Force: true}
 	for _, c := range []struct {
 		name, before, old, now, want string
-		facts                        Facts
+		facts                        change.Facts
 	}{
 		{"comment", stats, "FROM", "-- why\n from", "keep", expired},
 		{"table alias", stats, "FROM orders", "FROM orders AS o", "keep", expired},
@@ -55,18 +57,18 @@ func TestTheCheapestRightWayIsTaken(t *testing.T) {
 		{"changed view on stored rows", log + onLog, "sum(twice)", "max(twice)", "keep derive", expired},
 		{"new view", stats, stats, stats + log, "keep create", expired},
 		{"new insert", stats, stats, stats + copies, "keep create", expired},
-		{"new aggregate", stats, "sum(", "max(", "rebuild", Facts{}},
+		{"new aggregate", stats, "sum(", "max(", "rebuild", change.Facts{}},
 		{"new aggregate after retention", stats, "sum(", "max(", "continue", expired},
-		{"consent", stats, "sum(", "max(", "lose_history", Facts{Inputs: afterRetention, LoseHistory: []string{"s"}}},
-		{"pruned column", totals, "sum(amount)", "sum(id)", "rebuild", Facts{}},
-		{"order of arrival", totals, "sum(amount)", "listagg(CAST(amount AS STRING), ',')", "rebuild", Facts{}},
-		{"outer join", strings.Replace(totals, "JOIN", "LEFT JOIN", 1), "sum(", "max(", "rebuild", Facts{}},
-		{"TTL", ttl + stats, "> 5", "> 1", "rebuild", Facts{}},
-		{"dropped aggregate of a failing job", stats, sum, "", "rebuild", Facts{Failing: true}},
+		{"consent", stats, "sum(", "max(", "lose_history", change.Facts{Observer: expiredInputs, LoseHistory: []string{"s"}}},
+		{"pruned column", totals, "sum(amount)", "sum(id)", "rebuild", change.Facts{}},
+		{"order of arrival", totals, "sum(amount)", "listagg(CAST(amount AS STRING), ',')", "rebuild", change.Facts{}},
+		{"outer join", strings.Replace(totals, "JOIN", "LEFT JOIN", 1), "sum(", "max(", "rebuild", change.Facts{}},
+		{"TTL", ttl + stats, "> 5", "> 1", "rebuild", change.Facts{}},
+		{"dropped aggregate of a failing job", stats, sum, "", "rebuild", change.Facts{Failing: true}},
 		{"dropped aggregate that can fail", strings.Replace(stats, "(amount)", "(9 % id)", 1),
-			", sum(9 % id) AS total", "", "rebuild", Facts{}},
-		{"ended input", stats, "> 5", "> 1", "rebuild", Facts{Ends: func(string) bool { return true }}},
-		{"older nodes", stats, "> 5", "> 1", "rebuild", Facts{OlderNodes: true}},
+			", sum(9 % id) AS total", "", "rebuild", change.Facts{}},
+		{"ended input", stats, "> 5", "> 1", "rebuild", change.Facts{Ends: func(string) bool { return true }}},
+		{"older nodes", stats, "> 5", "> 1", "rebuild", change.Facts{OlderNodes: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			next := compile(t, strings.ReplaceAll(tables+c.before, c.old, c.now))
@@ -93,7 +95,7 @@ func TestTheCheapestRightWayIsTaken(t *testing.T) {
 func TestOnlyAnEditedQueryIsSaidToHaveChanged(t *testing.T) {
 	const views = "CREATE MATERIALIZED VIEW a AS SELECT uid FROM orders WHERE id > 1;\n" +
 		"CREATE MATERIALIZED VIEW b AS SELECT count(*) AS n FROM a;"
-	u, err := compile(t, tables+strings.Replace(views, "> 1", "< 100", 1)).Upgrade(compile(t, tables+views), Facts{})
+	u, err := compile(t, tables+strings.Replace(views, "> 1", "< 100", 1)).Upgrade(compile(t, tables+views), change.Facts{})
 	for _, want := range []string{"the query of a has changed", "setting of b has changed"} {
 		if got := fmt.Sprint(u.Changes); err != nil || !strings.Contains(got, want) {
 			t.Errorf("got %s, %v; want %q", got, err, want)
@@ -113,9 +115,9 @@ func TestStateThatHasExpiredIsNotDerivedFrom(t *testing.T) {
 
 func TestWaysThatAreRefused(t *testing.T) {
 	before, next := compile(t, tables+counts), compile(t, tables+strings.Replace(counts, "count(*)", "max(id)", 1))
-	for want, facts := range map[string]Facts{
-		"no broker": {Force: true, Inputs: func([]Reread) ([]Input, error) { return nil, errors.New("no broker") }},
-		"new plan":  {Force: true, Inputs: afterRetention, Planned: map[string]model.Way{"counts": model.WayRebuild}},
+	for want, facts := range map[string]change.Facts{
+		"no broker": {Force: true, Observer: change.Observer{Input: func(change.Reread) (change.Input, error) { return change.Input{}, errors.New("no broker") }}},
+		"new plan":  {Force: true, Observer: expiredInputs, Planned: map[string]model.Way{"counts": model.WayRebuild}},
 	} {
 		if u, err := next.Upgrade(before, facts); u.Job != nil || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -128,7 +130,7 @@ func TestTheRecordOfAChange(t *testing.T) {
 CREATE MATERIALIZED VIEW sales AS SELECT %s, price, now() AS seen
 FROM (SELECT *, PROCTIME() AS p FROM orders) AS o JOIN prices FOR SYSTEM_TIME AS OF o.p ON id = item;`
 	next := compile(t, tables+fmt.Sprintf(view, "id AS sale, note, amount + 1 AS amount")+copies)
-	facts := Facts{Inputs: afterRetention, LoseHistory: []string{"sales"}}
+	facts := change.Facts{Observer: expiredInputs, LoseHistory: []string{"sales"}}
 	u, err := next.Upgrade(compile(t, tables+fmt.Sprintf(view, "id, amount")), facts)
 	if err != nil {
 		t.Fatal(err)
@@ -157,8 +159,8 @@ func TestANewStartIsReadIfTheInputReplays(t *testing.T) {
 		if u, err := next.After(before, false); err != nil || waysOf(u) != "rebuild" {
 			t.Errorf("got %q, %v", waysOf(u), err)
 		}
-		u, err := next.Upgrade(before, Facts{Inputs: afterRetention})
-		if err != nil || waysOf(u) != "derive" || !strings.Contains(fmt.Sprint(u.Changes), "start of orders has no effect") {
+		u, err := next.Upgrade(before, change.Facts{Observer: expiredInputs})
+		if err != nil || waysOf(u) != "derive" || !strings.Contains(fmt.Sprint(u.Changes), "takes effect only in a rebuild") {
 			t.Errorf("after retention: %v, %v", u.Changes, err)
 		}
 	}
@@ -171,11 +173,11 @@ func TestOtherSourceTables(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if u, err := next.Upgrade(before, Facts{Inputs: afterRetention}); err != nil || waysOf(u) != "keep" {
+	if u, err := next.Upgrade(before, change.Facts{Observer: expiredInputs}); err != nil || waysOf(u) != "keep" {
 		t.Errorf("another name: %v, %v", u.Changes, err)
 	}
 	next = compile(t, strings.Replace(tables, "= 'orders'", "= 'south'", 1)+counts)
-	u, err := next.Upgrade(before, Facts{Lost: func(Reread) string { return "7 are deleted" }})
+	u, err := next.Upgrade(before, change.Facts{Observer: change.Observer{Lost: func(change.Reread) string { return "7 are deleted" }}})
 	if err != nil || !strings.Contains(fmt.Sprint(u.Changes), "former input orders: 7 are deleted") ||
 		!u.Changes[0].Pinned {
 		t.Errorf("another topic: %v, %v", u.Changes, err)

@@ -116,6 +116,7 @@ var restrictions = []restriction{
 	{path: "node/savepoints", never: within("=node", "sql/exec", "project/sqljob", "project/jobfile")},
 	{path: "project/browse", never: engine},
 	{path: "project/freshness", only: within("api", "internal/model"), never: io},
+	{path: "project/change", never: append(append(within("project", "api"), engine...), io...)},
 	{path: "project/config", only: append(within("dataflow", "internal/model", "internal/sourcefile", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
 	{path: "project/jobfile", never: engine},
 	{path: "project/lineage", never: engine},

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
@@ -81,7 +82,7 @@ func printPlan(w io.Writer, p *jobmanager.Preview) {
 // printNodes prints the preview of an SQL job.
 func printNodes(w io.Writer, p *jobmanager.Preview) {
 	(&review.Page{W: w}).Datasets(p.Changes)
-	changes := slices.ContainsFunc(p.Nodes, func(n jobmanager.NodeFate) bool { return n.Fate != sqljob.Reused })
+	changes := slices.ContainsFunc(p.Nodes, func(n jobmanager.NodeFate) bool { return n.Fate != change.Reused })
 	if p.Changes == nil && !changes {
 		fmt.Fprintln(w, "unchanged: all outputs keep their state")
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/jobfile"
+	planner "github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
@@ -234,7 +235,7 @@ func (x *change) fail(err error) {
 func (x *change) describe(s *project.FolderStep) {
 	x.Preview = s.Preview
 	loses := func(f job.Fate) bool { return f.Fate == job.Dropped || len(f.Dropped) > 0 }
-	rebuilds := func(f jobmanager.NodeFate) bool { return f.Fate == sqljob.Rebuilt }
+	rebuilds := func(f jobmanager.NodeFate) bool { return f.Fate == planner.Rebuilt }
 	switch {
 	case s.Action == project.Start:
 		x.Does, x.Why = "start", "it is not running"

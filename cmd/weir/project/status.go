@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -253,6 +254,7 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 			fmt.Fprintf(w, "Note: %s\n", d.Note)
 		}
 	}
+	printCoverage(w, s.Datasets)
 	if len(s.RemovedViews) > 0 {
 		fmt.Fprintf(w, "Removed views, which are no longer updated: %s\n", someNames(s.RemovedViews))
 	}
@@ -307,5 +309,22 @@ func timeAgo(at, now time.Time) string {
 		return fmt.Sprintf("%dh ago", d/time.Hour)
 	default:
 		return fmt.Sprintf("%dd ago", d/(24*time.Hour))
+	}
+}
+
+// printCoverage names each dataset that is not known to equal its query.
+func printCoverage(w io.Writer, datasets []api.DatasetStatus) {
+	unknown := map[string][]string{}
+	for _, d := range datasets {
+		c := cmp.Or(d.Coverage, new(api.Coverage))
+		for _, e := range c.Exceptions {
+			fmt.Fprintf(w, "Exception in %s, %s\n", d.Dataset, e)
+		}
+		if c.Unknown != "" {
+			unknown[c.Unknown] = append(unknown[c.Unknown], d.Dataset.String())
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(unknown)) {
+		fmt.Fprintf(w, "Unknown coverage, because %s: %s\n", why, someNames(unknown[why]))
 	}
 }

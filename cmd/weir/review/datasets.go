@@ -1,6 +1,7 @@
 package review
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,12 +37,25 @@ func (p *Page) datasets(level int, all []api.OutputChange) {
 		p.notes("needs consent", c.Loses...)
 		p.notes("rewrites history", c.Rewrites...)
 		p.notes("note", c.Notes...)
+		p.coverage(c)
 		p.block("diff", sqlDiff(c, shown))
 	}
 }
 
+// coverage writes the exceptions that an output has after a change, and marks those that the change adds.
+func (p *Page) coverage(c api.OutputChange) {
+	for _, e := range c.Exceptions {
+		p.notes("new exception", e.String())
+	}
+	for _, e := range cmp.Or(c.Coverage, new(api.Coverage)).Exceptions {
+		if e.Epoch != 0 {
+			p.notes("keeps the exception", cmp.Or(strings.Join(e.Columns, ", "), "all rows")+": "+e.Reason)
+		}
+	}
+}
+
 func isUnchanged(c api.OutputChange) bool {
-	return c.Way == api.WayKeep && len(c.Loses)+len(c.Rewrites)+len(c.Notes) == 0 &&
+	return c.Way == api.WayKeep && len(c.Loses)+len(c.Rewrites)+len(c.Notes)+len(c.Exceptions) == 0 &&
 		c.RenamedFrom+columnChanges(c)+sqlDiff(c, map[string]bool{}) == ""
 }
 

@@ -99,6 +99,9 @@ func (p *Page) summary(r Report) {
 				marks = []string{"rewrites history"}
 			}
 		}
+		if slices.ContainsFunc(s.Datasets, func(c api.OutputChange) bool { return c.Exceptions != nil }) {
+			marks = append(marks, "new exception")
+		}
 		if s.Refused != "" {
 			marks = append(marks, "refused")
 		} else if s.Loses != nil {

@@ -57,8 +57,16 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	return c, nil
 }
 
-// Check refuses to go on from an epoch that the table is ahead of.
+// Check implements spi.Committer. It also stores the sink's coverage.
 func (c *committer) Check(ctx context.Context, restored dataflow.Epoch) error {
+	if err := c.checkEpoch(ctx, restored); err != nil {
+		return err
+	}
+	return c.storeCoverage(ctx, c.table.Latest())
+}
+
+// checkEpoch refuses to go on from an epoch that the table is ahead of.
+func (c *committer) checkEpoch(ctx context.Context, restored dataflow.Epoch) error {
 	snap, err := c.table.Refresh(ctx)
 	if err != nil {
 		return explain(c.cfg, err)

@@ -137,7 +137,7 @@ func (r *replacer) Check(ctx context.Context, restored dataflow.Epoch) error {
 	if err := r.openStaging(ctx); err != nil {
 		return explain(r.main.cfg, err)
 	}
-	return r.staged.Check(ctx, restored)
+	return r.staged.checkEpoch(ctx, restored)
 }
 
 func (r *replacer) stages() bool { return r.main.cfg.stages(r.main.table, r.main.env) }
@@ -239,6 +239,11 @@ func (r *replacer) replace(ctx context.Context, epoch dataflow.Epoch) (int64, er
 		Operation: "WRITE", Parameters: map[string]string{"mode": "Overwrite", "queryId": string(c.env.Pipeline), "epochId": fmt.Sprint(epoch)},
 		AppID: c.app, AppVersion: int64(epoch), Base: old, ReadAll: true,
 	}
+	metadata := *old.Metadata()
+	metadata.Configuration = withCoverage(metadata.Configuration, c.env, true)
+	if !maps.Equal(metadata.Configuration, old.Metadata().Configuration) {
+		tx.Metadata = &metadata
+	}
 	for _, a := range old.Files() {
 		tx.Removes = append(tx.Removes, a.Removal(time.UnixMicro(c.env.Now()), true))
 	}
@@ -262,6 +267,9 @@ func (r *replacer) replace(ctx context.Context, epoch dataflow.Epoch) (int64, er
 	failpoint.Hit(failpoint.DeltaAfterPut, failpoint.Int("epoch", int64(epoch)))
 	Announce(ctx, c.env.Operator, c.cfg.location, c.table)
 	c.mine, r.staged = epoch, nil
+	if tx.Metadata != nil {
+		c.spec = done.Snapshot.FileSpec()
+	}
 	c.upkeep.log.Committed()
 	r.stagingLogs().DiscardLog(r.tasks, c.cfg.path.String())
 	return done.Version, nil

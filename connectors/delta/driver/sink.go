@@ -102,9 +102,9 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 		}
 	}
 	t, err := deltalake.Create(ctx, store, deltalake.CreateOptions{
-		Schema: rowtype.TableSchema(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
-		IfNotExists: true,
-		Table:       deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget, DeferUpkeep: !forget},
+		Schema: rowtype.TableSchema(cols), PartitionColumns: cfg.partitionBy, Name: cfg.name, Description: cfg.description,
+		Properties: withCoverage(cfg.properties, env, false), IfNotExists: true,
+		Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget, DeferUpkeep: !forget},
 	})
 	if err != nil {
 		return nil, explain(cfg, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -126,6 +127,7 @@ var sinkOptions = []spec.Option{
 	{Name: "in_order", Type: spec.Boolean, Internal: true}, // the last row of a key wins
 	{Name: "columns", Internal: true, Verbatim: true},      // the schema of rows that have no Go type
 	{Name: replaceOption, Type: spec.Integer, Internal: true},
+	{Name: coverage.Option, Verbatim: true, Internal: true},
 	{Name: watermarkOption, Type: spec.Text, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Internal: true},
 	option.BadRecords,

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/internal/secret/viewscript"
@@ -250,6 +251,10 @@ func (c *committer) redefine(l *log, tx *transaction) error {
 	declared := c.creation()
 	if exposed := c.exposed(l); exposed != "" {
 		declared.Properties[viewscript.ExposedProperty] = exposed
+	}
+	if c.coverage != "" {
+		before := l.snap.Metadata().Configuration[coverage.Property]
+		declared.Properties[coverage.Property] = coverage.Stamp(c.coverage, before, c.now())
 	}
 	m, protocol, err := l.snap.Redefinition(declared)
 	if err != nil {

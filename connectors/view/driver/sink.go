@@ -30,6 +30,7 @@ import (
 	"github.com/weirstream/weir/deltalake/tablestore"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/stream/spi"
@@ -49,6 +50,7 @@ func Spec(stores objstore.Openers) spec.Spec {
 var options = []spec.Option{
 	{Name: "table", Stored: view.TableOption, Required: true, Dataset: spec.LakeTable, Doc: "The view's table."},
 	{Name: view.DeclarationOption, Required: true, Verbatim: true, Internal: true},
+	{Name: coverage.Option, Verbatim: true, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Required: true, Internal: true},
 }
 
@@ -73,6 +75,7 @@ type target struct {
 	store deltalake.Store
 	spec  *deltalake.FileSpec
 
+	coverage  string        // as declared; empty if the job was started by an earlier release
 	location  string        // of store
 	retention time.Duration // of replaced files
 }
@@ -82,7 +85,7 @@ func readDeclaration(c dataflow.Connector, settings map[string]string) (*target,
 	if err != nil {
 		return nil, err
 	}
-	t := &target{path: o.Text(view.TableOption)}
+	t := &target{path: o.Text(view.TableOption), coverage: o.Text(coverage.Option)}
 	if err := json.Unmarshal([]byte(o.Text(view.DeclarationOption)), &t.Declaration); err != nil || t.Schema == nil {
 		return nil, t.explain(fmt.Errorf("its declaration is damaged: %w", cmp.Or(err, errors.New("it has no columns"))))
 	}

@@ -110,6 +110,7 @@ func (d *Describer) Extended(ctx context.Context, path []string, out result.Outp
 		about = [][2]string{{"Name", name}, {"Type", "TABLE"}, {"Provider", "delta"}, {"Location", at}, {"Comment", snap.Metadata().Description},
 			{"Created Time", time.UnixMilli(snap.Metadata().CreatedTime).UTC().Format(time.RFC3339)}, {"Partition Columns", strings.Join(snap.Metadata().PartitionColumns, ", ")},
 			{"Clustering Columns", strings.Join(snap.ClusteringColumns(), ", ")}, {"Version", fmt.Sprint(snap.Version())}, {"Files", fmt.Sprint(snap.NumFiles())}, {"Bytes", fmt.Sprint(snap.SizeBytes())}}
+		about = append(about, d.coverageRows(ctx, path)...)
 		for _, p := range lake.Properties(snap) {
 			about = append(about, [2]string{"Property " + p[0], p[1]})
 		}

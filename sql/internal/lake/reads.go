@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/coverage"
 )
 
 // reads are the parts of tables that the running statement has read, apart from older versions that it asked for.
@@ -48,7 +49,7 @@ var ownProperties = []string{"delta.columnMapping.maxColumnId", "delta.rowTracki
 func Properties(snap *deltalake.Snapshot) (pairs [][2]string) {
 	all := snap.Metadata().Configuration
 	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if !slices.Contains(ownProperties, key) {
+		if !slices.Contains(ownProperties, key) && !coverage.IsProperty(key) {
 			pairs = append(pairs, [2]string{key, all[key]})
 		}
 	}

@@ -1,0 +1,23 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// NeedsHistory reports whether a plan would have other results from a snapshot of a scan's table, or from its topic
+// after compaction, than from all its changes.
+func NeedsHistory(p *plan.Plan, scan *plan.Node) bool {
+	op := scan.Op.(plan.Scan)
+	paired := op.Retracts && op.Format != nil // without a key, an update retracts the row of an earlier record
+	if scan.Mode == plan.Append || paired || op.Retracts && op.Columns.Index(deltalake.ChangeType) >= 0 {
+		return true
+	}
+	fed := FedBy(p, scan)
+	return slices.ContainsFunc(fed, func(n *plan.Node) bool {
+		_, temporal := n.Op.(plan.TemporalJoin)
+		return temporal && slices.Contains(fed, n.Inputs[1])
+	})
+}

@@ -1,0 +1,144 @@
+package change
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// This file decides whether the state of the previous plan is fit for a derivation.
+
+// reusable returns an old node, which has the rows of a new one, as it would run in the place of that. It returns nil
+// if its state lacks rows, or if it cannot run on.
+func (p *planner) reusable(was, n *plan.Node) *plan.Node {
+	previous, self := p.previous.Plan, []Output{{Node: was}}
+	expires := previous.TTL > 0 && previous.StateOf(was).Expires
+	if expires || slices.Contains(p.previous.Partial, was.Name) || p.cannotRestore(self[0]) || p.replacedInput(self) != "" {
+		return nil
+	}
+	if p.JoinOrders.hide(was.Name) {
+		return nil
+	}
+	runs := slices.ContainsFunc(Only(previous, was).Nodes, func(below *plan.Node) bool {
+		return IsScan(below) && (p.facts.Ends == nil || !p.facts.Ends(p.previous.readerOf(below.Name)))
+	})
+	old, err := optimize.Trim(was, false)
+	if err != nil || !runs || p.readsStaleColumn(old) || p.mayRejectMore(old, n) || p.lostColumnBelow(old) != "" {
+		return nil
+	}
+	return old
+}
+
+// mustReplay reports whether an output reads its inputs in a new way that the state of some old outputs does not reflect,
+// and can be computed again from them. If it cannot, that state is used all the same, with an exception.
+func (p *planner) mustReplay(o Output, old ...*plan.Node) bool {
+	return compareInputs(o.Node, old...) != inputChange{} && p.replayOf(o).gap == ""
+}
+
+// mustReparse reports whether the rows of an output whose query has not changed are out of date, because its records now
+// give other rows, and can be computed again. A new start alone is no reason: it applies only to a new reader.
+func (p *planner) mustReparse(o, was Output) bool {
+	if p.facts.CaughtUp || p.MicroBatches || compareInputs(o.Node, was.Node).rows == "" {
+		return false
+	}
+	r := p.replayOf(o)
+	r.rememberGap(&was)
+	return r.gap == ""
+}
+
+// readsStaleColumn reports whether trimmed old nodes read a column that now has another type, or that its database
+// table may no longer have.
+func (p *planner) readsStaleColumn(old *plan.Node) bool {
+	for _, n := range Only(p.next, old).Nodes {
+		scan, ok := n.Op.(plan.Scan)
+		twin := p.twinAmong(p.next.Nodes, p.stored[n.Name])
+		if !ok || twin == nil {
+			continue
+		}
+		declared := twin.Op.(plan.Scan).Declared
+		for _, f := range scan.Columns.Fields {
+			was, now := column.FieldIndex(scan.Declared, f.Name), column.FieldIndex(declared, f.Name)
+			retyped := was >= 0 && now >= 0 && !declared[now].Type.Equal(scan.Declared[was].Type)
+			if retyped || was >= 0 && now < 0 && scan.Format == nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayRejectMore reports whether trimmed old nodes compute something that a new node does not need, such as a dropped
+// aggregate, and that may fail on a record which the new query accepts.
+func (p *planner) mayRejectMore(old, n *plan.Node) bool {
+	needed := map[string]bool{}
+	for _, below := range Only(p.next, n).Nodes {
+		for _, value := range p.values[below].Columns() {
+			needed[value] = true
+		}
+	}
+	nodes := Only(p.next, old).Nodes
+	values := optimize.Values(nodes)
+	for _, below := range nodes {
+		for i, value := range values[below].Columns() {
+			if needed[value] {
+				continue
+			}
+			rejects := p.facts.Failing
+			switch op := below.Op.(type) {
+			case plan.Scan:
+				rejects = rejects || p.previous.Plan.Errors.Action != plan.Fail
+			case plan.Project:
+				rejects = rejects || mayFail(op.Columns[i].Value)
+			case plan.Aggregate:
+				call := i + len(op.Calls) - len(below.Schema.Fields)
+				rejects = rejects || call >= 0 && slices.ContainsFunc(plan.Exprs(op.Calls[call]), mayFail)
+			}
+			if rejects {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayFail reports whether an expression can fail for another reason than an overflow.
+func mayFail(e *expr.Expr) bool {
+	safe := []string{"col", "and", "or", "not", "isnull", "case", "=", "!=", "<", "<=", ">", ">=", "+", "-", "*", "neg"}
+	return len(plan.Reads(e)) > 0 && (!slices.Contains(safe, e.Op) || slices.ContainsFunc(e.Args, mayFail))
+}
+
+// partialState returns Past.Partial for the plan that was laid out.
+func (p *planner) partialState(logical *plan.Plan) (names []string) {
+	if p.facts.OlderNodes {
+		return nil
+	}
+	continued := map[*plan.Node]bool{}
+	for _, o := range OutputsOf(logical) {
+		if !slices.ContainsFunc(p.changes, func(c *model.OutputChange) bool {
+			return c.Name == o.Table && c.Way == model.WayContinue
+		}) {
+			continue
+		}
+		top := o.Inputs[0] // a view that retracts equals the result of its last state
+		for len(top.Inputs) == 1 && top.State().Keeps == "" {
+			top = top.Inputs[0]
+		}
+		for _, n := range Only(logical, o.Node).Nodes {
+			continued[n] = continued[n] || n != top || !o.View || o.Mode == plan.Append
+		}
+	}
+	previous, values := p.previous.Plan, optimize.Values(logical.Nodes)
+	for _, n := range logical.Nodes {
+		was := p.stored[n.Name]
+		expired := was != nil && previous.TTL > 0 && logical.TTL == 0 && previous.StateOf(was).Expires
+		changed := continued[n] && values[n].All != p.values[was].All
+		if n.RetainsResult() && (expired || changed || slices.Contains(p.previous.Partial, n.Name)) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
