@@ -15,7 +15,7 @@ import (
 )
 
 // begin starts the record of an output. now is nil if it is removed, and was if it is new.
-func (p *planner) begin(now, was *Output) {
+func (p *planReport) begin(now, was *Output) {
 	c := new(model.OutputChange)
 	if was != nil {
 		c.Name, c.View, c.Before = was.Table, was.View, p.previous.versionOf(*was)
@@ -62,7 +62,7 @@ func statementAt(text string, offset int) string {
 
 // predecessors returns for each column of an output the column of its old version that it succeeds, or "". That is the
 // one which is computed in the same way, or else the one with its name, unless that was renamed.
-func (p *planner) predecessors(now, was Output) []string {
+func (p *planPair) predecessors(now, was Output) []string {
 	n, old := queryOf(now), queryOf(was)
 	from := make([]string, len(n.Schema.Fields))
 	upstream := p.renamedUpstream(n, old)
@@ -83,7 +83,7 @@ func (p *planner) predecessors(now, was Output) []string {
 }
 
 // noteRewrites records why the rows of an output may differ from those that it had, if some nodes compute them again.
-func (p *planner) noteRewrites(nodes []*plan.Node) {
+func (p *planReport) noteRewrites(nodes []*plan.Node) {
 	c := p.change
 	for _, n := range nodes {
 		if why := p.rewrittenBy(n); why != "" && c.Before != nil && !slices.Contains(c.Rewrites, why) {
@@ -93,7 +93,7 @@ func (p *planner) noteRewrites(nodes []*plan.Node) {
 }
 
 // noteLeftInputs warns if a view is replaced that no longer reads an input which has lost records.
-func (p *planner) noteLeftInputs(o, old Output) {
+func (p *planReport) noteLeftInputs(o, old Output) {
 	now := Only(p.next, o.Node).Nodes
 	for _, n := range Only(p.previous.Plan, old.Node).Nodes {
 		if !IsScan(n) || n.Mode != plan.Append || scanAmong(now, n) != nil {
@@ -111,7 +111,7 @@ func (p *planner) noteLeftInputs(o, old Output) {
 }
 
 // rewrittenBy returns why a node gives old records other results when it gets them again, or "".
-func (p *planner) rewrittenBy(n *plan.Node) string {
+func (p *planPair) rewrittenBy(n *plan.Node) string {
 	const arrival = "old records get the current time in place of their time of arrival"
 	switch op := n.Op.(type) {
 	case plan.LookupTable:
@@ -163,7 +163,7 @@ func (p *planner) records() (all []model.OutputChange) {
 
 // renamedUpstream returns, by the columns of a new node, those of an old node that are computed in the same way from
 // columns that their tables have renamed since. A name that a table still has is not taken as renamed.
-func (p *planner) renamedUpstream(n, was *plan.Node) map[string]string {
+func (p *planPair) renamedUpstream(n, was *plan.Node) map[string]string {
 	if !slices.ContainsFunc(p.facts.Tables, func(t model.InputChange) bool { return t.Renamed != nil }) {
 		return nil
 	}

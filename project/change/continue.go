@@ -55,7 +55,7 @@ func (r *replay) rememberGap(old *Output) {
 
 // addRemovedFlows adds to a replay the gap of a flow, or of a branch of a UNION, that a view no longer has. A view that
 // reads a new table instead is taken to find those rows there.
-func (p *planner) addRemovedFlows(r *replay, o Output, old *Output) {
+func (p *planPair) addRemovedFlows(r *replay, o Output, old *Output) {
 	tables := tablesOf(o.Node)
 	if old == nil || p.facts.OlderNodes || shared(tables, tablesOf(old.Node)) < len(tables) {
 		return
@@ -83,7 +83,7 @@ func (p *planner) addRemovedFlows(r *replay, o Output, old *Output) {
 }
 
 // notePin says what is kept of a view that loses rows, columns or state.
-func (p *planner) notePin(o Output) {
+func (p *planReport) notePin(o Output) {
 	p.change.Pinned = true
 	p.note("its old rows and their state are pinned for a week: read them with SELECT * FROM %s VERSION AS OF n, "+
 		"where n is a version that DESCRIBE HISTORY %[1]s lists before this change; weir info %s shows the checkpoint "+

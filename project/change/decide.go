@@ -93,20 +93,36 @@ func Decide(next, previous *Version, facts Facts) Decision {
 	return d
 }
 
-// A planner makes one Decision. Its Version is the next one, with the Past that the Decision will have.
-type planner struct {
+// A planPair is two versions of a job with the facts. It answers questions about them, and decides nothing. Its Version
+// is the next one, with the Past of the previous one.
+type planPair struct {
 	Version
 	next     *plan.Plan
 	previous *Version
 	facts    Facts
 	open     []Question
 	stuck    map[string]string // as stuckScans returns them
-	// again has the views that are computed again although their queries have not changed, each with its new generation.
-	again map[string]int
 
 	meanings map[*plan.Node]optimize.Meaning // of the nodes of both plans
 	values   map[*plan.Node]optimize.Meaning // likewise, whatever their columns are called
 	stored   map[string]*plan.Node           // of the previous plan, by name
+}
+
+// A planReport collects what users are told about the outputs: their ways, losses, exceptions and refusals.
+type planReport struct {
+	*planPair
+	refusals []error
+	changes  []*model.OutputChange
+	change   *model.OutputChange // of the output that is being placed
+	carried  *carried            // likewise, if it continues with other nodes
+}
+
+// A planner chooses the way of each output, and places its nodes in the plan that will run.
+type planner struct {
+	*planReport
+	Past // of that plan
+	// again has the views that are computed again although their queries have not changed, each with its new generation.
+	again map[string]int
 
 	outputs   []placement
 	started   map[string]string     // the outputs that start from the beginning, with the reason
@@ -114,19 +130,15 @@ type planner struct {
 	continued map[string]bool       // the outputs that go on at the old positions
 	inherits  map[string]*plan.Node // see withInherits
 	retired   map[*plan.Node]bool
-	refusals  []error
-	changes   []*model.OutputChange
-	change    *model.OutputChange // of the output that is being placed
-	carried   *carried            // likewise, if it continues with other nodes
 }
 
 func newPlanner(next, previous *Version, facts Facts) *planner {
+	pair := &planPair{Version: *next, next: next.Plan, previous: new(*previous), facts: facts, stored: map[string]*plan.Node{}}
+	pair.Past = previous.Past
 	p := &planner{
-		Version: *next, next: next.Plan, previous: new(*previous), facts: facts,
-		stored: map[string]*plan.Node{}, started: map[string]string{}, retired: map[*plan.Node]bool{},
-		continued: map[string]bool{}, derived: map[string]bool{},
+		planReport: &planReport{planPair: pair}, Past: previous.Past, started: map[string]string{},
+		retired: map[*plan.Node]bool{}, continued: map[string]bool{}, derived: map[string]bool{},
 	}
-	p.Past = previous.Past
 	p.previous.Plan, p.inherits = WithoutInherits(previous.Plan)
 	for _, n := range p.previous.Plan.Nodes {
 		p.stored[n.Name] = n
@@ -218,7 +230,7 @@ func (p *planner) retire(old Output) {
 func generationOf(o Output) int { return optimize.GenerationOf(o.Inputs[0].Name) }
 
 // missing returns a node below an output of the new plan for which a generation has no state, or nil.
-func (p *planner) missing(o Output, generation int) *plan.Node {
+func (p *planPair) missing(o Output, generation int) *plan.Node {
 	for _, n := range Only(p.next, o.Inputs[0]).Nodes {
 		was := p.stored[inGeneration(n.Name, generation)]
 		if n.State().Keeps != "" && (was == nil || p.meanings[was].Rows != p.meanings[n].Rows) {
@@ -229,7 +241,7 @@ func (p *planner) missing(o Output, generation int) *plan.Node {
 }
 
 // hasStateOf reports whether the nodes of an output can take the place of those of its old version.
-func (p *planner) hasStateOf(o, was Output) bool {
+func (p *planPair) hasStateOf(o, was Output) bool {
 	generation, before := generationOf(was), Only(p.previous.Plan, was.Node).Nodes
 	seeding := !p.facts.CaughtUp && slices.ContainsFunc(before, isSeed)
 	foreign := slices.ContainsFunc(Only(p.next, o.Inputs[0]).Nodes, func(n *plan.Node) bool {
@@ -239,7 +251,7 @@ func (p *planner) hasStateOf(o, was Output) bool {
 }
 
 // trimmed returns the input of an old output without what only other outputs needed.
-func (p *planner) trimmed(was Output) *plan.Node {
+func (p *planPair) trimmed(was Output) *plan.Node {
 	n, err := optimize.Trim(was.Inputs[0], p.facts.CaughtUp)
 	if err != nil {
 		return was.Inputs[0] // which has the same rows
@@ -271,7 +283,7 @@ func (p *planner) start(o Output, why string) {
 }
 
 // twinAmong returns the scan among some nodes that has the rows of another scan, or nil.
-func (p *planner) twinAmong(nodes []*plan.Node, scan *plan.Node) *plan.Node {
+func (p *planPair) twinAmong(nodes []*plan.Node, scan *plan.Node) *plan.Node {
 	for _, n := range nodes {
 		if IsScan(n) && p.meanings[n].Rows == p.meanings[scan].Rows {
 			return n
@@ -299,7 +311,7 @@ func (p *planner) newOptions() map[*plan.Node]plan.Scan {
 }
 
 // rereads returns the scans of an output of a plan.
-func (p *planner) rereads(logical *plan.Plan, o Output) (all []Reread) {
+func (p *planPair) rereads(logical *plan.Plan, o Output) (all []Reread) {
 	own := Only(logical, o.Node)
 	for _, n := range own.Nodes {
 		if !IsScan(n) {
@@ -319,7 +331,7 @@ func (p *planner) rereads(logical *plan.Plan, o Output) (all []Reread) {
 }
 
 // replacedScan returns the scan with the same input, or else the same name, below the old version of an output.
-func (p *planner) replacedScan(o Output, scan *plan.Node) (name string) {
+func (p *planPair) replacedScan(o Output, scan *plan.Node) (name string) {
 	now := scan.Op.(plan.Scan)
 	for _, old := range OutputsOf(p.previous.Plan) {
 		if old.Staged || !p.succeeds(o, old) {

@@ -60,7 +60,7 @@ func (p *planner) derive(o Output, old *Output, tables bool) bool {
 }
 
 // inheritedBelow returns what a derived view must remember of the continued views whose state it shares, or nil.
-func (p *planner) inheritedBelow(input *plan.Node) (memory *plan.Continuation) {
+func (p *planPair) inheritedBelow(input *plan.Node) (memory *plan.Continuation) {
 	nodes := Only(p.next, input).Nodes
 	for _, o := range OutputsOf(p.previous.Plan) {
 		c := ContinuationOf(&o)
@@ -75,14 +75,14 @@ func (p *planner) inheritedBelow(input *plan.Node) (memory *plan.Continuation) {
 }
 
 // readsView reports whether the query of a new output reads a view that the previous plan has.
-func (p *planner) readsView(o, was Output) bool {
+func (p *planPair) readsView(o, was Output) bool {
 	reads := func(now Output) bool { return now.Table == was.Table && builtOn(o, now) }
 	return slices.ContainsFunc(OutputsOf(p.next), reads)
 }
 
 // donors returns the outputs that a new version of an old one, which may be nil, can be derived from. Another view of
 // the same input may know less of its history, so it counts only if the old query was built on it.
-func (p *planner) donors(old *Output) (all []Output) {
+func (p *planPair) donors(old *Output) (all []Output) {
 	var own []*plan.Node
 	if old != nil {
 		all, own = append(all, *old), Only(p.previous.Plan, old.Node).Nodes
@@ -200,7 +200,7 @@ func (d *derivation) shows(view Output) bool {
 }
 
 // columnsFrom returns the projection that makes the rows of a new node of those of an old one, if there is one.
-func (p *planner) columnsFrom(was, n *plan.Node) (columns plan.Project, ok bool) {
+func (p *planPair) columnsFrom(was, n *plan.Node) (columns plan.Project, ok bool) {
 	if p.values[was].Rows != p.values[n].Rows || was.Mode != n.Mode {
 		return columns, false
 	}
@@ -216,7 +216,7 @@ func (p *planner) columnsFrom(was, n *plan.Node) (columns plan.Project, ok bool)
 
 // sameColumn returns the column of an old node that is computed like column i of a new one, or "". It prefers the one
 // with the same name.
-func (p *planner) sameColumn(n *plan.Node, i int, was *plan.Node) (name string) {
+func (p *planPair) sameColumn(n *plan.Node, i int, was *plan.Node) (name string) {
 	f, value := n.Schema.Fields[i], p.values[n].Columns()[i]
 	for k, old := range was.Schema.Fields {
 		if p.values[was].Columns()[k] == value && old.Type.Equal(f.Type) && (name == "" || old.Name == f.Name) {
@@ -291,7 +291,7 @@ func ignoresOrder(n *plan.Node) bool {
 }
 
 // hasSeed reports whether an output of the previous plan is being derived.
-func (p *planner) hasSeed(was Output) bool {
+func (p *planPair) hasSeed(was Output) bool {
 	return slices.ContainsFunc(Only(p.previous.Plan, was.Node).Nodes, isSeed)
 }
 

@@ -73,14 +73,14 @@ func (p *planner) deriveFromRows(o Output, old *Output, r replay) bool {
 }
 
 // dropsValues reports whether an old view has a column that its new version does not compute.
-func (p *planner) dropsValues(o, old Output) bool {
+func (p *planPair) dropsValues(o, old Output) bool {
 	was := p.values[old.Inputs[0]].Columns()
 	return shared(was, p.values[o.Inputs[0]].Columns()) < len(was)
 }
 
 // overStored returns an expression over the columns of a new node as one over those of an old node with the same rows,
 // or nil.
-func (p *planner) overStored(e *expr.Expr, n, was *plan.Node) *expr.Expr {
+func (p *planPair) overStored(e *expr.Expr, n, was *plan.Node) *expr.Expr {
 	if e.Op != "col" || len(e.Name) > 1 {
 		if whole, err := n.With(plan.Project{Columns: []plan.Column{{Name: "value", Value: e}}}, n); err == nil {
 			p.values[whole] = optimize.Values(Only(p.next, whole).Nodes)[whole]
@@ -103,7 +103,7 @@ func (p *planner) overStored(e *expr.Expr, n, was *plan.Node) *expr.Expr {
 	return plan.Formatted(&mapped)
 }
 
-func (p *planner) storedColumn(name string, n, was *plan.Node) *expr.Expr {
+func (p *planPair) storedColumn(name string, n, was *plan.Node) *expr.Expr {
 	if from := p.sameColumn(n, n.Schema.Index(name), was); from != "" {
 		return plan.Col(from)
 	}

@@ -29,14 +29,14 @@ type carried struct {
 }
 
 // except records that the output being placed will differ from its query: in some columns, or without any in its rows.
-func (p *planner) except(cause coverage.Cause, columns []string, format string, args ...any) {
+func (p *planReport) except(cause coverage.Cause, columns []string, format string, args ...any) {
 	e := coverage.Exception{Cause: cause, Columns: columns, Reason: fmt.Sprintf(format, args...)}
 	p.change.Exceptions = append(p.change.Exceptions, e)
 }
 
 // cover sets the coverage of the output that has just been placed. old is the version that it succeeds, or nil. replaces
 // says that none of the old rows stay if it is computed again.
-func (p *planner) cover(o Output, old *Output, replaces bool) {
+func (p *planReport) cover(o Output, old *Output, replaces bool) {
 	if p.facts.CaughtUp {
 		return
 	}
@@ -73,7 +73,7 @@ func (p *planner) cover(o Output, old *Output, replaces bool) {
 }
 
 // recordOf returns the coverage of an output of the previous plan.
-func (p *planner) recordOf(was Output) coverage.Record {
+func (p *planPair) recordOf(was Output) coverage.Record {
 	r, ok := p.facts.Coverage[cmp.Or(plan.SwitchOf(was.Node).Sink, was.Name)]
 	switch {
 	case !ok:
@@ -94,7 +94,7 @@ func WhyUnprovable(p *plan.Plan, output *plan.Node) string {
 }
 
 // exceptGap applies rule 1, and returns why it cannot tell, or "".
-func (p *planner) exceptGap(o Output) (unknown string) {
+func (p *planReport) exceptGap(o Output) (unknown string) {
 	r := p.replayOf(o)
 	switch {
 	case r.snapshot:
@@ -106,7 +106,7 @@ func (p *planner) exceptGap(o Output) (unknown string) {
 }
 
 // exceptInputChange applies the condition of rule 2.
-func (p *planner) exceptInputChange(in inputChange) {
+func (p *planReport) exceptInputChange(in inputChange) {
 	switch {
 	case in.rows != "" && p.change.Way == model.WayKeep:
 		p.take(model.WayContinue, in.rows+", and its old rows cannot be computed again")
@@ -119,7 +119,7 @@ func (p *planner) exceptInputChange(in inputChange) {
 }
 
 // deriveRecord adds the coverage of a donor to that of an output which is derived from it.
-func (p *planner) deriveRecord(r *coverage.Record, o, donor Output) {
+func (p *planPair) deriveRecord(r *coverage.Record, o, donor Output) {
 	from, n, was := p.recordOf(donor), queryOf(o), queryOf(donor)
 	r.Unknown = cmp.Or(r.Unknown, from.Unknown)
 	for _, e := range from.Exceptions {
@@ -135,7 +135,7 @@ func (p *planner) deriveRecord(r *coverage.Record, o, donor Output) {
 }
 
 // exceptUnproved applies rule 3.
-func (p *planner) exceptUnproved(o, old Output) {
+func (p *planReport) exceptUnproved(o, old Output) {
 	n, was, k := queryOf(o), queryOf(old), cmp.Or(p.carried, &carried{rows: p.change.Loses == nil})
 	sameTarget := o.View || p.targetOf(o).samePlace(p.targetOf(old))
 	if p.values[n].Rows != p.values[was].Rows || !k.rows || !sameTarget {

@@ -85,7 +85,7 @@ type replay struct {
 
 // replayOf asks about the inputs of an output of the new plan. If there is no answer, it refuses the upgrade and
 // reports no gap, so that an input which cannot be reached is never a reason to continue.
-func (p *planner) replayOf(o Output) (r replay) {
+func (p *planReport) replayOf(o Output) (r replay) {
 	for _, scan := range p.rereads(p.next, o) {
 		scan.Output = "" // so that the outputs of a scan share one question
 		answer := p.ask(Question{Kind: WhatIsLeft, Scan: scan})

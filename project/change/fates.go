@@ -19,6 +19,7 @@ const (
 // A Fate says what an upgrade does with the state of a node, and why.
 type Fate struct{ Node, Fate, Why string }
 
+// ReusedFates returns the fates of the stateful nodes of a plan that stays as it is.
 func ReusedFates(p *plan.Plan) (all []Fate) {
 	for _, n := range p.Nodes {
 		if n.State().Keeps != "" {

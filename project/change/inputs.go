@@ -23,6 +23,7 @@ type TableRead struct {
 	node *plan.Node
 }
 
+// TableReads returns how a plan reads Delta tables.
 func TableReads(p *plan.Plan) (all []TableRead) {
 	for _, n := range p.Nodes {
 		switch op := n.Op.(type) {
@@ -68,7 +69,7 @@ func (f Facts) changeOf(table string) (model.InputChange, bool) {
 }
 
 // stuckScans returns the scans of the previous plan that cannot follow their tables to the new rows, each with its table.
-func (p *planner) stuckScans() (map[string]string, error) {
+func (p *planPair) stuckScans() (map[string]string, error) {
 	all := map[string]string{}
 	for _, r := range TableReads(p.previous.Plan) {
 		change, named := p.facts.changeOf(r.Table)
@@ -116,12 +117,12 @@ func (f Facts) lostColumn(old, next *plan.Plan) string {
 }
 
 // lostColumnBelow is Facts.lostColumn for an old node.
-func (p *planner) lostColumnBelow(n *plan.Node) string {
+func (p *planPair) lostColumnBelow(n *plan.Node) string {
 	return p.facts.lostColumn(Only(p.previous.Plan, n), p.next)
 }
 
 // replacedInput returns a table that some outputs of the previous plan cannot follow to its new rows, or "".
-func (p *planner) replacedInput(outputs []Output) (table string) {
+func (p *planPair) replacedInput(outputs []Output) (table string) {
 	for _, o := range outputs {
 		for _, n := range Only(p.previous.Plan, o.Node).Nodes {
 			table = cmp.Or(table, p.stuck[n.Name])
@@ -131,7 +132,7 @@ func (p *planner) replacedInput(outputs []Output) (table string) {
 }
 
 // unfitInput returns why the nodes of some outputs of the previous plan cannot read the new columns of a table, or "".
-func (p *planner) unfitInput(outputs []Output) (why string) {
+func (p *planPair) unfitInput(outputs []Output) (why string) {
 	for _, o := range outputs {
 		why = cmp.Or(why, p.lostColumnBelow(o.Node))
 	}

@@ -331,7 +331,7 @@ func (in *insert) continueAsView(place func(now Output, old *Output)) {
 }
 
 // hasViews reports whether the previous plan has a view, which may go on reading a table with its old types.
-func (p *planner) hasViews() bool {
+func (p *planPair) hasViews() bool {
 	return slices.ContainsFunc(OutputsOf(p.previous.Plan), func(o Output) bool { return o.View })
 }
 

@@ -106,7 +106,7 @@ func (o Observer) answer(q Question) (a Answer) {
 	return a
 }
 
-func (p *planner) ask(q Question) Answer {
+func (p *planPair) ask(q Question) Answer {
 	a, known := p.facts.Answers[q]
 	if !known && !slices.Contains(p.open, q) {
 		p.open = append(p.open, q)
@@ -115,7 +115,7 @@ func (p *planner) ask(q Question) Answer {
 }
 
 // lostOf returns which records that a scan of the previous plan has read are gone, or "".
-func (p *planner) lostOf(scan *plan.Node) string {
+func (p *planPair) lostOf(scan *plan.Node) string {
 	reader := p.previous.readerOf(scan.Name)
 	read := Reread{Scan: reader, Table: optimize.BaseName(scan.Name), Twin: reader, Replaces: reader}
 	return p.ask(Question{Kind: WhatIsLost, Scan: read}).Lost

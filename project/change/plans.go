@@ -10,13 +10,14 @@ import (
 
 // This file has the walks over a plan that the planner and a stored job share.
 
-// An output is a node that writes a table.
+// An Output is a node that writes a table.
 type Output struct {
 	*plan.Node
 	Table        string // as the SQL names it
 	View, Staged bool
 }
 
+// OutputsOf returns the views and the sinks of a plan.
 func OutputsOf(p *plan.Plan) (all []Output) {
 	for _, n := range p.Nodes {
 		switch op := n.Op.(type) {
@@ -64,6 +65,7 @@ func FedBy(p *plan.Plan, from *plan.Node) (all []*plan.Node) {
 	return all
 }
 
+// IsScan reports whether a node reads a source.
 func IsScan(n *plan.Node) bool {
 	_, ok := n.Op.(plan.Scan)
 	return ok

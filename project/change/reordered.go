@@ -12,7 +12,7 @@ import (
 
 // A job may run some joins in another order than its plan has them. The rules must not count on the state of those.
 
-// A joinOrder is the stored form of an optimize.JoinOrder.
+// A JoinOrder is the stored form of an optimize.JoinOrder.
 type JoinOrder struct {
 	Joins []string        `json:"joins"`
 	Plan  json.RawMessage `json:"plan"`

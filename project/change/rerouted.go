@@ -11,7 +11,7 @@ import (
 // reroutedInputs returns the new inputs of an output that are taken to have the records of those that it has left,
 // because one of them is a table of the lake. That is so if a view below it moves out of the job or into it. A position
 // in the old input says nothing about the new one. old may be nil.
-func (p *planner) reroutedInputs(o Output, old *Output) (tables []string) {
+func (p *planPair) reroutedInputs(o Output, old *Output) (tables []string) {
 	if old == nil {
 		return nil
 	}
@@ -26,7 +26,7 @@ func (p *planner) reroutedInputs(o Output, old *Output) (tables []string) {
 }
 
 // scansNotIn returns the scans of an output whose tables another does not read, under any name.
-func (p *planner) scansNotIn(o, other Output) []*plan.Node {
+func (p *planPair) scansNotIn(o, other Output) []*plan.Node {
 	nodes, tables := Only(p.next, other.Node).Nodes, tablesOf(other.Node)
 	return slices.DeleteFunc(Only(p.next, o.Node).Nodes, func(n *plan.Node) bool {
 		return !IsScan(n) || scanAmong(nodes, n) != nil || slices.Contains(tables, optimize.BaseName(n.Name))

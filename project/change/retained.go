@@ -14,7 +14,7 @@ import (
 
 // reusable returns an old node, which has the rows of a new one, as it would run in the place of that. It returns nil
 // if its state lacks rows, or if it cannot run on.
-func (p *planner) reusable(was, n *plan.Node) *plan.Node {
+func (p *planPair) reusable(was, n *plan.Node) *plan.Node {
 	previous, self := p.previous.Plan, []Output{{Node: was}}
 	expires := previous.TTL > 0 && previous.StateOf(was).Expires
 	if expires || slices.Contains(p.previous.Partial, was.Name) || p.cannotRestore(self[0]) || p.replacedInput(self) != "" {
@@ -35,13 +35,13 @@ func (p *planner) reusable(was, n *plan.Node) *plan.Node {
 
 // mustReplay reports whether an output reads its inputs in a new way that the state of some old outputs does not reflect,
 // and can be computed again from them. If it cannot, that state is used all the same, with an exception.
-func (p *planner) mustReplay(o Output, old ...*plan.Node) bool {
+func (p *planReport) mustReplay(o Output, old ...*plan.Node) bool {
 	return compareInputs(o.Node, old...) != inputChange{} && p.replayOf(o).gap == ""
 }
 
 // mustReparse reports whether the rows of an output whose query has not changed are out of date, because its records now
 // give other rows, and can be computed again. A new start alone is no reason: it applies only to a new reader.
-func (p *planner) mustReparse(o, was Output) bool {
+func (p *planReport) mustReparse(o, was Output) bool {
 	if p.facts.CaughtUp || p.MicroBatches || compareInputs(o.Node, was.Node).rows == "" {
 		return false
 	}
@@ -52,7 +52,7 @@ func (p *planner) mustReparse(o, was Output) bool {
 
 // readsStaleColumn reports whether trimmed old nodes read a column that now has another type, or that its database
 // table may no longer have.
-func (p *planner) readsStaleColumn(old *plan.Node) bool {
+func (p *planPair) readsStaleColumn(old *plan.Node) bool {
 	for _, n := range Only(p.next, old).Nodes {
 		scan, ok := n.Op.(plan.Scan)
 		twin := p.twinAmong(p.next.Nodes, p.stored[n.Name])
@@ -73,7 +73,7 @@ func (p *planner) readsStaleColumn(old *plan.Node) bool {
 
 // mayRejectMore reports whether trimmed old nodes compute something that a new node does not need, such as a dropped
 // aggregate, and that may fail on a record which the new query accepts.
-func (p *planner) mayRejectMore(old, n *plan.Node) bool {
+func (p *planPair) mayRejectMore(old, n *plan.Node) bool {
 	needed := map[string]bool{}
 	for _, below := range Only(p.next, n).Nodes {
 		for _, value := range p.values[below].Columns() {
@@ -112,7 +112,7 @@ func mayFail(e *expr.Expr) bool {
 }
 
 // partialState returns Past.Partial for the plan that was laid out.
-func (p *planner) partialState(logical *plan.Plan) (names []string) {
+func (p *planReport) partialState(logical *plan.Plan) (names []string) {
 	if p.facts.OlderNodes {
 		return nil
 	}

@@ -20,7 +20,7 @@ type target struct {
 	spec *spec.Sink
 }
 
-func (p *planner) targetOf(o Output) target {
+func (p *planPair) targetOf(o Output) target {
 	op, in := o.Op.(plan.Write), o.Inputs[0]
 	keys := plan.FormerKeys{Name: in.Name, Columns: in.Schema, Sink: op.Sink, Format: op.Format, KeyFormat: op.KeyFormat}
 	keys.Timed = p.previous.Plan.TTL > 0
@@ -29,7 +29,7 @@ func (p *planner) targetOf(o Output) target {
 }
 
 // isRenamedSink reports whether an INSERT writes the target of an old one whose table the file no longer has.
-func (p *planner) isRenamedSink(o, was Output) bool {
+func (p *planPair) isRenamedSink(o, was Output) bool {
 	if o.View || was.View {
 		return false
 	}

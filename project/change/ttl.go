@@ -10,10 +10,10 @@ import (
 // A keyed source never uses the time, so it keeps the layout that it began with.
 
 // togglesTTL reports whether the upgrade adds or removes the TTL.
-func (p *planner) togglesTTL() bool { return (p.next.TTL > 0) != (p.previous.Plan.TTL > 0) }
+func (p *planPair) togglesTTL() bool { return (p.next.TTL > 0) != (p.previous.Plan.TTL > 0) }
 
 // cannotRestore reports whether it does, and an output of the previous plan has a join.
-func (p *planner) cannotRestore(was Output) bool {
+func (p *planPair) cannotRestore(was Output) bool {
 	return p.togglesTTL() && slices.ContainsFunc(Only(p.previous.Plan, was.Node).Nodes, func(n *plan.Node) bool {
 		_, joins := n.Op.(plan.Join)
 		return joins

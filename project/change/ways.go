@@ -71,7 +71,7 @@ func (p *planner) place(o Output, was []Output) {
 }
 
 // sameRows reports whether an output has the rows of an old one, whose nodes can run on.
-func (p *planner) sameRows(o, was Output) bool {
+func (p *planPair) sameRows(o, was Output) bool {
 	if p.meanings[was.Node].All == p.meanings[o.Node].All && p.hasStateOf(o, was) {
 		return true
 	}
@@ -166,33 +166,33 @@ func (p *planner) recompute(o Output, old *Output, why string, usable bool) {
 }
 
 // take records the way of the output that is being placed. The last call counts.
-func (p *planner) take(way model.Way, why string) { p.change.Way, p.change.Why = way, why }
+func (p *planReport) take(way model.Way, why string) { p.change.Way, p.change.Why = way, why }
 
 // note records a consequence for the output that is being placed, which needs no consent.
-func (p *planner) note(format string, args ...any) {
+func (p *planReport) note(format string, args ...any) {
 	p.change.Notes = append(p.change.Notes, fmt.Sprintf(format, args...))
 }
 
 // refuseUnlessForced records a loss of the output that is being placed, which needs consent.
-func (p *planner) refuseUnlessForced(format string, args ...any) {
+func (p *planReport) refuseUnlessForced(format string, args ...any) {
 	loss := fmt.Sprintf(format, args...)
 	if p.change.Loses = append(p.change.Loses, loss); !p.facts.Force {
 		p.refuse("%s: --allow-non-restored-state accepts that", loss)
 	}
 }
 
-func (p *planner) refuse(format string, args ...any) {
+func (p *planReport) refuse(format string, args ...any) {
 	p.refusals = append(p.refusals, fmt.Errorf(format, args...))
 }
 
 // sameStatement reports whether an output's own statement is known, and was not edited.
-func (p *planner) sameStatement(now, was Output) bool {
+func (p *planPair) sameStatement(now, was Output) bool {
 	text := statementAt(p.SQL, now.Pos)
 	return text != "" && text == statementAt(p.previous.SQL, was.Pos)
 }
 
 // succeeds reports whether an output of the new plan is a version of one of the previous plan.
-func (p *planner) succeeds(o, was Output) bool {
+func (p *planPair) succeeds(o, was Output) bool {
 	return was.View == o.View && was.Table == o.Table || p.isRenamedSink(o, was)
 }
 

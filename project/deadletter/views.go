@@ -19,7 +19,7 @@ func (q *Queue) replayIntoViews(
 	ctx context.Context, some []flowjob.Refusal,
 ) (sent, others []flowjob.Refusal, stay []string, err error) {
 	code, isSQL := q.flow.(*sqljob.Job)
-	if !isSQL || !slices.ContainsFunc(some, func(x flowjob.Refusal) bool { return code.FeedsViews(x.Step) }) {
+	if !isSQL || !slices.ContainsFunc(some, func(x flowjob.Refusal) bool { return code.LetterRoutes().FeedsViews(x.Step) }) {
 		return nil, some, nil, nil
 	}
 	j, code, err := q.runningJob(ctx, code)
@@ -35,10 +35,10 @@ func (q *Queue) replayIntoViews(
 	left := map[[2]string]int{} // by step and reason
 	for _, x := range some {
 		id := records[x.ID]
-		if !code.FeedsViews(x.Step) {
+		if !code.LetterRoutes().FeedsViews(x.Step) {
 			others = append(others, x)
 		} else if copies[id] != nil {
-			letters, overrides, err := code.Reenter(&j.Plan.Graph, copies[id], x.Record)
+			letters, overrides, err := code.LetterRoutes().Reenter(&j.Plan.Graph, copies[id], x.Record)
 			if err != nil {
 				left[[2]string{x.Step, err.Error()}]++
 				continue

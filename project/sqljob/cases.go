@@ -136,7 +136,7 @@ func recordsByScan(scans []string, given map[string][][]byte) map[string][][]byt
 }
 
 // Marks returns no columns: a test names all that a view has.
-func (j *Job) Marks() []string { return nil }
+func (h *header) Marks() []string { return nil }
 
 // TestJob makes the job for tests. In place of each sink, an operator with the name of its table gets the changes.
 func (j *Job) TestJob(params map[string]string) (spi.Job, error) {

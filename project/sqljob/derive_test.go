@@ -116,7 +116,7 @@ func checkDerivations(t *testing.T, seed uint64, ways map[model.Way]int) {
 				input[table] = append(input[table], fmt.Appendf(nil, `{"k":%d,"id":%d,"x":%s,"y":%d,"z":%d,"w":%d}`,
 					r.IntN(keys), r.IntN(keys), []string{"null", "0", "1", "3"}[r.IntN(4)], r.IntN(3), r.IntN(4), r.IntN(5)))
 			}
-			if job.entry(table) != nil {
+			if job.LetterRoutes().entry(table) != nil {
 				streamtest.PushAll(h, table, input[table][first:])
 			}
 		}

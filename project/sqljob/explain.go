@@ -23,7 +23,7 @@ func (j *Job) Explain(map[string]string) (parts []flowjob.Part, err error) {
 	outputs := change.OutputsOf(j.running())
 	for _, in := range ends.Inputs {
 		part := flowjob.Part{Name: in.Name, Kind: in.Source.Name, Does: "reads " + in.Source.Doc, Once: in.Source.ExactlyOnce, Why: in.Source.Guarantee}
-		reached := change.FedBy(j.running(), j.entry(in.Name))
+		reached := change.FedBy(j.running(), j.LetterRoutes().entry(in.Name))
 		for _, o := range outputs {
 			if slices.Contains(reached, o.Node) {
 				part.To = append(part.To, o.Table)

@@ -8,7 +8,7 @@ import (
 )
 
 // Functions returns the Python functions of the job's text.
-func (j *Job) Functions() udf.Bundle { return j.Used }
+func (h *header) Functions() udf.Bundle { return h.Used }
 
 // Python returns the runtime of the job's functions.
 func (j *Job) Python() *udf.Runtime { return j.python }

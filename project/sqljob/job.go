@@ -217,10 +217,10 @@ func (j *Job) SameSubmission(other *Job) bool {
 }
 
 // Source returns the SQL as its author wrote it.
-func (j *Job) Source() []byte { return []byte(j.SQL) }
+func (h *header) Source() []byte { return []byte(h.SQL) }
 
 // Pipeline returns the job's name.
-func (j *Job) Pipeline() string { return j.Name }
+func (h *header) Pipeline() string { return h.Name }
 
 // Connectors returns the connectors that the job was compiled with.
 func (j *Job) Connectors() *spec.Registry { return j.connectors }
@@ -234,9 +234,9 @@ func (j *Job) Code() string {
 }
 
 // Given returns those of some parameters that the job has.
-func (j *Job) Given(params map[string]string) map[string]string {
+func (h *header) Given(params map[string]string) map[string]string {
 	own := map[string]string{}
-	for name := range j.Params {
+	for name := range h.Params {
 		if value, ok := params[name]; ok {
 			own[name] = value
 		}
@@ -245,10 +245,10 @@ func (j *Job) Given(params map[string]string) map[string]string {
 }
 
 // Parameters returns the values of all the job's parameters: those given, and otherwise those of its plan.
-func (j *Job) Parameters(given map[string]string) map[string]string {
+func (h *header) Parameters(given map[string]string) map[string]string {
 	all := map[string]string{}
-	maps.Copy(all, j.Params)
-	maps.Copy(all, j.Given(given))
+	maps.Copy(all, h.Params)
+	maps.Copy(all, h.Given(given))
 	return all
 }
 
@@ -269,7 +269,7 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 	o := j.lowering()
 	o.JoinOrders = j.JoinOrders.ByView(j.plan)
 	if j.plan.Errors.Action == plan.DeadLetter && j.Replay == nil {
-		o.Entries, o.LetterTags = exec.Entries{}, j.letterTags()
+		o.Entries, o.LetterTags = exec.Entries{}, j.LetterRoutes().letterTags()
 	}
 	job, err := stream.Build(params, func(g *stream.Graph) error {
 		for _, name := range slices.Sorted(maps.Keys(j.Params)) {

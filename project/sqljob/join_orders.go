@@ -70,11 +70,11 @@ func mayLoseRecords(n *plan.Node) bool {
 }
 
 // keepsWrittenOrder reads the text, because releases accepted the setting and stored nothing for it.
-func (j *Job) keepsWrittenOrder() bool {
-	if !strings.Contains(j.SQL, streaming.ReorderSetting) {
+func (h *header) keepsWrittenOrder() bool {
+	if !strings.Contains(h.SQL, streaming.ReorderSetting) {
 		return false
 	}
-	return slices.ContainsFunc(settingsIn(j.SQL, streaming.ReorderSetting), func(value string) bool {
+	return slices.ContainsFunc(settingsIn(h.SQL, streaming.ReorderSetting), func(value string) bool {
 		return strings.EqualFold(value, "false")
 	})
 }

@@ -35,6 +35,19 @@ const (
 	oldChange = "an old change would undo later updates and deletes of its row: update the rows at the source"
 )
 
+// LetterRoutes finds the nodes of a job at which its dead letters enter again.
+type LetterRoutes struct {
+	*header
+	// written is the stored plan, running the one with the names of the job's operators, and target is as in Job.
+	written, running, target *plan.Plan
+	connectors               *spec.Registry
+}
+
+// LetterRoutes returns those of the job.
+func (j *Job) LetterRoutes() *LetterRoutes {
+	return &LetterRoutes{&j.header, j.plan, j.running(), j.target, j.connectors}
+}
+
 // MarksStarts reports whether the pipeline of a job, which may be nil, may have letters that lead to views.
 func (j *Job) MarksStarts() bool {
 	isView := func(o change.Output) bool { return o.View }
@@ -61,11 +74,11 @@ func startOf(letter flowjob.Refusal) dataflow.Epoch {
 }
 
 // generationsByReader returns the generations of the scans that each source serves.
-func (j *Job) generationsByReader() map[string][]string {
+func (route *LetterRoutes) generationsByReader() map[string][]string {
 	all := map[string][]string{}
-	for _, n := range j.plan.Nodes {
+	for _, n := range route.written.Nodes {
 		if change.IsScan(n) {
-			reader := j.ReaderOf(n.Name)
+			reader := route.ReaderOf(n.Name)
 			all[reader] = append(all[reader], strconv.Itoa(optimize.GenerationOf(n.Name)))
 		}
 	}
@@ -73,14 +86,14 @@ func (j *Job) generationsByReader() map[string][]string {
 }
 
 // letterTags returns exec.Options.LetterTags.
-func (j *Job) letterTags() map[string]string {
+func (route *LetterRoutes) letterTags() map[string]string {
 	tags := map[string]string{}
-	if j.StartedAfter > 0 {
-		for _, n := range j.running().Nodes {
-			tags[n.Name] = fmt.Sprintf("%s%d", startMark, j.StartedAfter)
+	if route.StartedAfter > 0 {
+		for _, n := range route.running.Nodes {
+			tags[n.Name] = fmt.Sprintf("%s%d", startMark, route.StartedAfter)
 		}
 	}
-	for reader, generations := range j.generationsByReader() {
+	for reader, generations := range route.generationsByReader() {
 		if !slices.Equal(generations, generationsOf(flowjob.Refusal{Step: reader})) {
 			tags[reader] += tagMark + strings.Join(generations, tagMark)
 		}
@@ -96,9 +109,9 @@ func generationsOf(letter flowjob.Refusal) []string {
 }
 
 // FeedsViews reports whether some generation of a step leads to a view.
-func (j *Job) FeedsViews(step string) bool {
-	return slices.ContainsFunc(change.OutputsOf(j.running()), func(o change.Output) bool {
-		return o.View && slices.ContainsFunc(change.Only(j.running(), o.Node).Nodes, func(n *plan.Node) bool {
+func (route *LetterRoutes) FeedsViews(step string) bool {
+	return slices.ContainsFunc(change.OutputsOf(route.running), func(o change.Output) bool {
+		return o.View && slices.ContainsFunc(change.Only(route.running, o.Node).Nodes, func(n *plan.Node) bool {
 			return optimize.BaseName(n.Name) == optimize.BaseName(step)
 		})
 	})
@@ -107,11 +120,11 @@ func (j *Job) FeedsViews(step string) bool {
 // Reenter returns what replays one record in the running job, which has the graph g. copies are the pending letters
 // that generations of one step have written for it, and text is the record, which may be corrected. An error says why
 // they stay pending.
-func (j *Job) Reenter(
+func (route *LetterRoutes) Reenter(
 	g *dataflow.Graph, copies []flowjob.Refusal, text string,
 ) (letters []dataflow.Letter, overrides []dataflow.Override, err error) {
 	first := copies[0]
-	nodes, entries, err := j.entriesFor(copies)
+	nodes, entries, err := route.entriesFor(copies)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -126,7 +139,7 @@ func (j *Job) Reenter(
 	if scan.Mode != plan.Append {
 		return nil, nil, errors.New(oldChange)
 	}
-	in, err := j.connectors.Source(op.Source.Name).Open(op.Source.Options, op.Declared)
+	in, err := route.connectors.Source(op.Source.Name).Open(op.Source.Options, op.Declared)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -136,7 +149,7 @@ func (j *Job) Reenter(
 	if scan == nodes[0] && (readsMetadata || op.KeyFormat != nil || op.Events) {
 		return nil, nil, errors.New("the job reads keys or metadata, which a dead letter does not keep: " + resend)
 	}
-	source := g.Operator(dataflow.OperatorID(j.ReaderOf(scan.Name)))
+	source := g.Operator(dataflow.OperatorID(route.ReaderOf(scan.Name)))
 	if source == nil {
 		return nil, nil, errors.New("the job has just been upgraded: replay them again, or " + resend)
 	}
@@ -166,22 +179,22 @@ func (j *Job) Reenter(
 }
 
 // entriesFor returns the nodes that lack the record of some letters, and the operators at which it re-enters.
-func (j *Job) entriesFor(copies []flowjob.Refusal) (nodes []*plan.Node, entries []dataflow.OperatorID, err error) {
+func (route *LetterRoutes) entriesFor(copies []flowjob.Refusal) (nodes []*plan.Node, entries []dataflow.OperatorID, err error) {
 	var lacking []string
 	for _, c := range copies {
-		if startOf(c) == j.StartedAfter {
+		if startOf(c) == route.StartedAfter {
 			lacking = append(lacking, generationsOf(c)...)
 		}
 	}
 	has := func(generation string) bool { return !slices.Contains(lacking, generation) }
 	mixed := false
-	for _, n := range j.plan.Nodes {
+	for _, n := range route.written.Nodes {
 		if optimize.BaseName(n.Name) != optimize.BaseName(copies[0].Step) ||
 			has(strconv.Itoa(optimize.GenerationOf(n.Name))) {
 			continue
 		}
-		at := j.ReaderOf(n.Name)
-		mixed = mixed || slices.ContainsFunc(j.generationsByReader()[at], has)
+		at := route.ReaderOf(n.Name)
+		mixed = mixed || slices.ContainsFunc(route.generationsByReader()[at], has)
 		if !slices.Contains(entries, dataflow.OperatorID(at)) {
 			nodes, entries = append(nodes, n), append(entries, dataflow.OperatorID(at))
 		}

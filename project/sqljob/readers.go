@@ -13,7 +13,7 @@ import (
 // This file has the sources that several generations of a job share. MergeScans explains them.
 
 // ReaderOf returns the name of the source operator of a scan.
-func (j *Job) ReaderOf(scan string) string { return cmp.Or(j.Readers[scan], scan) }
+func (h *header) ReaderOf(scan string) string { return cmp.Or(h.Readers[scan], scan) }
 
 // running returns the plan whose nodes have the names of the job's operators.
 func (j *Job) running() *plan.Plan { return cmp.Or(j.merged, j.plan) }

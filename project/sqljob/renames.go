@@ -188,8 +188,8 @@ func (j *Job) identityOf(scan *plan.Node, next *plan.Plan) (name string, dataset
 }
 
 // isAlias reports whether j uses a name for another table than that of a scan.
-func (j *Job) isAlias(name string, scan *plan.Node) bool {
-	for own, stored := range j.Aliases {
+func (h *header) isAlias(name string, scan *plan.Node) bool {
+	for own, stored := range h.Aliases {
 		if stored == name && own != scan.Name {
 			return true
 		}

@@ -46,7 +46,7 @@ func (j *Job) Back(_ map[string]string, all []flowjob.Refusal, apart bool) (can 
 		by[r.Step] = append(by[r.Step], r)
 	}
 	for _, step := range slices.Sorted(maps.Keys(by)) {
-		if why := j.obstacle(step); why != "" {
+		if why := j.LetterRoutes().obstacle(step); why != "" {
 			stay = append(stay, StayPending(step, len(by[step]), why))
 			continue
 		}
@@ -63,18 +63,18 @@ func StayPending(step string, count int, why string) string {
 
 // entry returns the node at which the dead letters of a step are replayed, or nil. The node may be of another
 // generation, because the job that is replayed into may have been compiled from its file.
-func (j *Job) entry(step string) *plan.Node {
+func (route *LetterRoutes) entry(step string) *plan.Node {
 	for _, name := range []string{step, optimize.BaseName(step)} {
-		if i := slices.IndexFunc(j.running().Nodes, func(n *plan.Node) bool { return n.Name == name }); i >= 0 {
-			return j.running().Nodes[i]
+		if i := slices.IndexFunc(route.running.Nodes, func(n *plan.Node) bool { return n.Name == name }); i >= 0 {
+			return route.running.Nodes[i]
 		}
 	}
 	return nil
 }
 
 // obstacle says why the dead letters of a step cannot be replayed and what to do instead, or returns "".
-func (j *Job) obstacle(step string) string {
-	at := j.entry(step)
+func (route *LetterRoutes) obstacle(step string) string {
+	at := route.entry(step)
 	switch {
 	case strings.HasSuffix(step, exec.LinesSuffix) || strings.HasSuffix(step, exec.PollSuffix):
 		return "they are lines of a file or addresses, and not rows: " + resend
@@ -83,8 +83,8 @@ func (j *Job) obstacle(step string) string {
 	case at.Name != step && change.IsScan(at):
 		return "they were read a second time for a part of the job: name the job, and not its file, or " + resend
 	}
-	reached := change.FedBy(j.running(), at)
-	for _, o := range change.OutputsOf(j.running()) {
+	reached := change.FedBy(route.running, at)
+	for _, o := range change.OutputsOf(route.running) {
 		if o.View && slices.Contains(reached, o.Node) {
 			return fmt.Sprintf("they would reach the view %s, which only the running job may write: replay them "+
 				"when it runs and is not rebuilding, or %s", o.Table, resend)
@@ -98,7 +98,7 @@ func (j *Job) obstacle(step string) string {
 			return oldChange
 		}
 	}
-	for _, n := range change.Only(j.running(), reached...).Nodes {
+	for _, n := range change.Only(route.running, reached...).Nodes {
 		if !change.IsScan(n) && n.State().Keeps != "" {
 			return fmt.Sprintf("a replay would also run %q a second time: %s", n.Name, resend)
 		}
@@ -115,7 +115,7 @@ func (j *Job) Again(all []flowjob.Refusal) ([]byte, error) {
 		if r.Reason == flowjob.Done {
 			continue
 		}
-		at := j.entry(r.Step)
+		at := j.LetterRoutes().entry(r.Step)
 		if at == nil {
 			return nil, fmt.Errorf("%s has no node %q", j.File, r.Step)
 		}

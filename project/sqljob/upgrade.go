@@ -83,19 +83,19 @@ func (j *Job) takeOver(h header, previous *Job, facts change.Facts) (Upgrade, er
 }
 
 // versionWith returns what the planner needs to know of the job, with one of its plans.
-func (j *Job) versionWith(p *plan.Plan) *change.Version {
+func (h *header) versionWith(p *plan.Plan) *change.Version {
 	return &change.Version{
-		Name: j.Name, SQL: j.SQL, MicroBatches: j.MicroBatches, Aliases: j.Aliases, Plan: p,
+		Name: h.Name, SQL: h.SQL, MicroBatches: h.MicroBatches, Aliases: h.Aliases, Plan: p,
 		Past: change.Past{
-			Generation: j.Generation, Partial: j.Partial, TTLToggled: j.TTLToggled,
-			Readers: j.Readers, JoinOrders: j.JoinOrders, Released: j.Released,
+			Generation: h.Generation, Partial: h.Partial, TTLToggled: h.TTLToggled,
+			Readers: h.Readers, JoinOrders: h.JoinOrders, Released: h.Released,
 		},
 	}
 }
 
-func (j *Job) sameText(other *Job) bool {
-	return j.SQL == other.SQL && j.Language == other.Language && j.Used.Equal(other.Used) &&
-		maps.Equal(j.Routines, other.Routines) && maps.Equal(j.Params, other.Params) && !other.Abandoned
+func (h *header) sameText(other *Job) bool {
+	return h.SQL == other.SQL && h.Language == other.Language && h.Used.Equal(other.Used) &&
+		maps.Equal(h.Routines, other.Routines) && maps.Equal(h.Params, other.Params) && !other.Abandoned
 }
 
 // ownPlan returns the plan of the job's text.
