@@ -44,6 +44,7 @@ type Table struct {
 	Bytes       int64             `json:"bytes"`
 	Rows        *int64            `json:"rows,omitempty" doc:"It is missing if some files have no statistics."`
 	Properties  map[string]string `json:"properties,omitempty"`
+	Coverage    *Coverage         `json:"coverage,omitempty" doc:"Whether its newest version equals the query that computes it."`
 }
 
 // TableHistoryParams are the parameters of TableHistory.

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -96,14 +97,15 @@ func (q *Planner) coverageOf(ctx context.Context, table string, options []string
 		return nil, err
 	}
 	properties, isView := head.Metadata.Configuration, head.Protocol.IsView()
-	known = storedCoverage{record: coverage.Stored(properties, isView), declared: declared, settled: declared != "", read: now}
+	known = storedCoverage{declared: declared, settled: declared != "", read: now}
+	known.record = stored.CoverageOf(head.Protocol, head.Metadata)
 	for _, option := range options {
 		r := coverage.Parse(option)
 		if !isView && r.IsPlain() { // the table does not store it, but may still have the record that it replaces
 			known.settled = known.settled && known.record == nil
 			continue
 		}
-		has := func(stored string) bool { return coverage.Stamp(option, stored, now) == stored }
+		has := func(value string) bool { return coverage.Stamp(option, value, now) == value }
 		known.settled = known.settled && slices.ContainsFunc(slices.Collect(maps.Values(properties)), has)
 	}
 	for _, option := range options {

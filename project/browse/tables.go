@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +18,9 @@ import (
 	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/urlstore"
+	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/sql/index"
 )
 
@@ -233,8 +236,41 @@ func (l *Lake) Table(ctx context.Context, database, name string, version *int64)
 		return api.Table{}, err
 	}
 	i := s.Info()
-	return api.Table{Database: e.Database, Name: name, Columns: columnsOf(s.Schema()), PartitionBy: i.PartitionColumns, ClusterBy: i.ClusterBy,
-		Version: i.Version, Time: s.Timestamp().UTC(), Files: i.Files, Bytes: i.Bytes, Rows: i.Rows, Properties: i.Properties}, nil
+	t := api.Table{
+		Database: e.Database, Name: name, Columns: columnsOf(s.Schema()), PartitionBy: i.PartitionColumns,
+		ClusterBy: i.ClusterBy, Version: i.Version, Time: s.Timestamp().UTC(), Files: i.Files, Bytes: i.Bytes, Rows: i.Rows,
+		Properties: maps.Clone(i.Properties),
+	}
+	maps.DeleteFunc(t.Properties, func(name, _ string) bool { return coverage.IsProperty(name) })
+	if version == nil { // an older version would inherit from other versions of its inputs
+		t.Coverage = l.coverageOf(ctx, s)
+	}
+	return t, nil
+}
+
+// coverageOf returns how far the newest version of a table equals its query, or nil if no job's query computes it.
+func (l *Lake) coverageOf(ctx context.Context, own *deltalake.Snapshot) *api.Coverage {
+	resolver := coverage.Resolver{Read: func(table string) (*coverage.Record, error) {
+		if table == "" {
+			return view.CoverageOf(own.Protocol(), own.Metadata()), nil
+		}
+		database, name, inLake := tablename.Split(table)
+		if !inLake {
+			return nil, nil
+		}
+		store, err := l.Find(ctx, database, name)
+		var head *deltalake.Head
+		if err == nil {
+			head, err = deltalake.ReadHead(ctx, store, deltalake.TableOptions{})
+		}
+		if errors.Is(orNotFound(err), api.NotFound) {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		return view.CoverageOf(head.Protocol, head.Metadata), nil
+	}}
+	return resolver.Of("")
 }
 
 // maxHistoryDepth is how far behind the newest commit a page of the history may begin.

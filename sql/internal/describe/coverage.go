@@ -33,10 +33,7 @@ func (d *Describer) coverageOf(ctx context.Context, path []string) *coverage.Cov
 		} else if err != nil {
 			return nil, err
 		}
-		snap := t.Latest()
-		// A view with a schedule is computed in full by a task, and has no record of its inputs.
-		_, byJob := snap.Domain(view.Domain)
-		return coverage.Stored(snap.Metadata().Configuration, snap.Protocol().IsView() && byJob), nil
+		return view.CoverageOf(t.Latest().Protocol(), t.Latest().Metadata()), nil
 	}}
 	return resolver.Of(name)
 }

@@ -194,6 +194,7 @@ test("a table has its SQL, column lineage, checks, freshness and cost @long", as
   await expect(tab(page, "Checks")).toHaveText("Checks 1");
   await inspect(page, "table-checks");
 
+  await expect(page.getByRole("main")).toContainText(/Coverage\s*exact/);
   await tab(page, "Freshness and cost").click();
   await expect(table(page, "Freshness")).toContainText(/silver.orders.*meets 20 s.*bronze.orders.*topic:orders/s);
   const cost = page.getByRole("region", { name: "Cost" });

@@ -16,6 +16,7 @@ import { linkTo } from "../sql/names";
 import { Checks } from "./Checks";
 import { Columns } from "./Columns";
 import { Cost } from "./Cost";
+import { CoverageNotices } from "./Coverage";
 import { Behind, Freshness } from "./Freshness";
 import { Rebuild } from "./Rebuild";
 import { Trouble, Usage, useDataset } from "./Usage";
@@ -113,6 +114,7 @@ export default function TablePage(name: TableName): ReactNode {
       <Load query={shown}>
         {(table) => (
           <>
+            <CoverageNotices coverage={table.coverage} />
             {!table.view && (
               <Facts
                 large
@@ -121,6 +123,7 @@ export default function TablePage(name: TableName): ReactNode {
                   ["Size", bytes(table.bytes)],
                   ["Files", count(table.files)],
                   ["Committed", dateTime(table.time)],
+                  !!table.coverage && ["Coverage", table.coverage.state],
                   !chosen && !!dataset?.jobs && ["Freshness", <Behind dataset={dataset} />],
                 ]}
               />

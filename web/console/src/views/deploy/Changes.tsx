@@ -3,6 +3,7 @@ import type { Schema } from "../../api/client";
 import { plural } from "../../format";
 import { Badge } from "../../ui/Badge";
 import { Notice } from "../../ui/States";
+import { describeException } from "../data/Coverage";
 
 type Change = NonNullable<Schema["JobmanagerPreview"]["changes"]>[number];
 
@@ -30,7 +31,7 @@ function only(script: string, other: string): string {
 const amount = (n: number | undefined, unit: string): string => (n ? `, ${plural(n, unit)}` : "");
 
 function OneChange({ change }: { change: Change }): ReactNode {
-  const { name, way, why, before, after, reads, loses, rewrites, notes } = change;
+  const { name, way, why, before, after, reads, loses, rewrites, notes, exceptions } = change;
   const columns = columnChanges(change).join(", ");
   return (
     <section className="stack" aria-label={`Change of ${name}`}>
@@ -46,6 +47,7 @@ function OneChange({ change }: { change: Change }): ReactNode {
       ))}
       {loses && <Notice tone="warn">Needs consent: {loses.join("; ")}.</Notice>}
       {rewrites && <Notice tone="warn">Rewrites history: {rewrites.join("; ")}.</Notice>}
+      {exceptions && <Notice tone="warn">New exception. {exceptions.map(describeException).join(" ")}</Notice>}
       {notes && <p>Note: {notes.join("; ")}.</p>}
       {before && after && before.sql !== after.sql && (
         <details>

@@ -1,0 +1,112 @@
+package jobs
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+// coverage waits until the status has these coverages for some tables of the database s, each as its state and the
+// columns of its exceptions. It returns the exceptions of the first.
+func (p *numbersProject) coverage(want string, tables ...string) (first []api.CoverageException) {
+	p.Helper()
+	testenv.Within(p, testenv.Patience, "the coverage", func() error {
+		out, _ := p.Try("", "status", "-o", "json", "--env", "prod")
+		var status struct{ Projects [1]api.ProjectStatus }
+		if err := json.Unmarshal([]byte(out), &status); err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		var got []string
+		for i, table := range tables {
+			for _, d := range status.Projects[0].Datasets {
+				if d.Dataset.Name != "s."+table || d.Coverage == nil {
+					continue
+				}
+				got = append(got, string(d.Coverage.State))
+				for _, e := range d.Coverage.Exceptions {
+					got[len(got)-1] += fmt.Sprint(e.Columns)
+				}
+				if i == 0 {
+					first = d.Coverage.Exceptions
+				}
+			}
+		}
+		if strings.Join(got, " ") != want {
+			return fmt.Errorf("got %v, want %s", got, want)
+		}
+		return nil
+	})
+	return first
+}
+
+func TestCoverageIsStoredInheritedAndCleared(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	totals := func(more string) {
+		p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v"+more+" FROM n")
+	}
+	totals("")
+	p.Write("b.sql", `CREATE MATERIALIZED VIEW s.copy AS SELECT * FROM s.sum;
+CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * v AS v FROM s.sum`)
+	p.prod("apply")
+	p.send(`{"v": 1}`, `{"v": 5}`)
+	p.sums("6 6 12", "sum", "copy", "twice")
+	p.coverage("exact exact exact", "sum", "copy", "twice")
+	p.expire()
+
+	totals(", count(*) AS records")
+	if plan := p.prod("apply", "--yes"); !strings.Contains(plan, "new exception: records: exact only") {
+		t.Errorf("the plan does not name the exception:\n%s", plan)
+	}
+	first := p.coverage("limited[records] limited[records] exact", "sum", "copy", "twice")
+	described := p.prod("sql", "-o", "csv", "DESCRIBE EXTENDED s.copy")
+	if !strings.Contains(described, "Coverage,limited") || !strings.Contains(described, "inherited from s.sum") {
+		t.Errorf("DESCRIBE EXTENDED has no exception:\n%s", described)
+	}
+
+	// The time of the exception outlasts the cluster and a later change, and its column is followed through a rename.
+	p.cluster.Kill()
+	p.start()
+	totals(", count(*) AS seen")
+	p.prod("apply", "--yes")
+	later := p.coverage("limited[seen] limited[seen] exact", "sum", "copy", "twice")
+	if first[0].Since.IsZero() || !later[0].Since.Equal(first[0].Since) {
+		t.Errorf("the exception %v has become %v", first, later)
+	}
+
+	p.send(`{"v": 2}`)
+	p.sums("8", "sum")
+	p.prod("rebuild", "s.sum", "--yes", "--lose-history", "s.sum")
+	p.sums("2 4", "sum", "twice")
+	p.coverage("limited[] limited[] limited[]", "sum", "copy", "twice")
+
+	p.Write("a.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(id) AS v FROM range(4)")
+	p.prod("apply", "--yes")
+	p.sums("6 12", "sum", "twice")
+	p.coverage("exact exact exact", "sum", "copy", "twice")
+}
+
+func TestAChangedFlowHasAnExceptionUntilItIsRebuilt(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Write("copy.yaml", numbersFlow)
+	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM s.copy")
+	p.prod("apply")
+	p.send(`{"v": 1}`)
+	p.sums("1 1", "copy", "sum")
+	p.coverage("exact exact", "copy", "sum")
+
+	p.Write("copy.yaml", strings.Replace(numbersFlow, "[v]", "{v: v * 10}", 1))
+	p.prod("apply")
+	p.send(`{"v": 2}`)
+	p.sums("21 21", "copy", "sum")
+	p.coverage("limited[v] limited[v]", "copy", "sum")
+
+	p.prod("rebuild", "s.copy", "--yes")
+	p.sums("30 30", "copy", "sum")
+	p.coverage("exact exact", "copy", "sum")
+}
