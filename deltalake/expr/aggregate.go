@@ -68,9 +68,9 @@ type Slot struct {
 	Real, Error float64
 }
 
-// A Tail is the part of the state whose size varies. Functions that are Fixed have none.
+// A Tail is the part of the state whose size varies. Functions that are Fixed need none, but see Spills.
 type Tail struct {
-	Text   string           // the minimum or maximum of strings; of nested values, its key
+	Text   string           // the minimum or maximum of strings; of nested values, its key; what a sum has spilled
 	Values map[string]int64 // how often each value is there: a string as it is, anything else as its key
 
 	order *valueHeap `state:"-"` // built when it is first needed
@@ -147,7 +147,7 @@ func (a *Aggregate) update(s *Slot, t *Tail, v *column.Vector, i int, sign int64
 		return nil
 	}
 	if a.Fixed() {
-		return a.fold(s, v, i, sign)
+		return a.fold(s, t, v, i, sign)
 	}
 	if a.custom != nil {
 		return a.custom.update(s, t, v, i, sign)
@@ -165,13 +165,13 @@ func (a *Aggregate) update(s *Slot, t *Tail, v *column.Vector, i int, sign int64
 			t.Text = string(value)
 		}
 	case t.count(string(value), sign):
-		return a.fold(s, v, i, sign)
+		return a.fold(s, t, v, i, sign)
 	}
 	return nil
 }
 
 // fold updates the slot for a value that is not null.
-func (a *Aggregate) fold(s *Slot, v *column.Vector, i int, sign int64) error {
+func (a *Aggregate) fold(s *Slot, t *Tail, v *column.Vector, i int, sign int64) error {
 	switch a.method {
 	case exactSum:
 		x := exactValue(v, i)
@@ -182,7 +182,7 @@ func (a *Aggregate) fold(s *Slot, v *column.Vector, i int, sign int64) error {
 			return err
 		}
 	case realSum:
-		s.addReal(realValue(v, i), sign)
+		a.addReal(s, t, realValue(v, i), sign)
 	case exactExtreme:
 		a.keepExact(s, exactValue(v, i))
 	case realExtreme:
@@ -190,6 +190,9 @@ func (a *Aggregate) fold(s *Slot, v *column.Vector, i int, sign int64) error {
 	}
 	if s.Count += sign; s.Count == 0 {
 		*s = Slot{} // without what rounding has left
+		if a.method == realSum && t != nil {
+			t.Text = ""
+		}
 	}
 	return nil
 }
@@ -231,37 +234,6 @@ func (a *Aggregate) addExact(s *Slot, x column.Decimal) error {
 	return nil
 }
 
-// addReal adds with Knuth's two-sum, which also yields the rounding error.
-func (s *Slot) addReal(x float64, sign int64) {
-	if x-x != 0 { // not finite
-		if x != math.Inf(-1) {
-			s.Int += sign
-		}
-		if x != math.Inf(1) {
-			s.Carry += sign
-		}
-		return
-	}
-	x *= float64(sign)
-	sum := s.Real + x
-	part := sum - s.Real
-	if lost := (s.Real - (sum - part)) + (x - part); !math.IsNaN(lost) {
-		s.Error += lost
-	}
-	s.Real = sum
-}
-
-func (s *Slot) realSum() float64 {
-	sum := s.Real + s.Error
-	if s.Int > 0 {
-		sum += math.Inf(1)
-	}
-	if s.Carry > 0 {
-		sum += math.Inf(-1)
-	}
-	return sum
-}
-
 func (a *Aggregate) keepExact(s *Slot, x column.Decimal) {
 	if s.Count == 0 || (x.Cmp(s.exact()) > 0) == a.largest {
 		s.setExact(x)
@@ -286,6 +258,8 @@ func (a *Aggregate) Merge(s *Slot, t *Tail, other *Slot, otherTail *Tail) error 
 		return a.mergeValues(s, t, otherTail.Values)
 	case a.method == textExtreme && (s.Count == 0 || (otherTail.Text > t.Text) == a.largest):
 		t.Text = otherTail.Text
+	case a.method == realSum:
+		return a.MergeSignedWith(s, t, other, otherTail)
 	}
 	return a.MergeFixed(s, other)
 }
@@ -301,8 +275,7 @@ func (a *Aggregate) MergeFixed(s, other *Slot) error {
 			return err
 		}
 	case realSum:
-		s.addReal(other.Real, 1)
-		s.Int, s.Carry, s.Error = s.Int+other.Int, s.Carry+other.Carry, s.Error+other.Error
+		a.mergeReal(s, nil, other, nil)
 	case exactExtreme:
 		a.keepExact(s, other.exact())
 	case realExtreme:
@@ -325,7 +298,7 @@ func (a *Aggregate) mergeValues(s *Slot, t *Tail, values map[string]int64) error
 		if err := appendStored(v, value); err != nil {
 			return err
 		}
-		if err := a.fold(s, v, i, 1); err != nil {
+		if err := a.fold(s, t, v, i, 1); err != nil {
 			return err
 		}
 	}
@@ -356,9 +329,9 @@ func (a *Aggregate) Result(to *column.Vector, s *Slot, t *Tail) error {
 	case a.method == textExtreme:
 		return appendStored(to, t.Text)
 	case a.method == realSum && a.Function == "avg":
-		to.AppendDouble(s.realSum() / float64(s.Count))
+		to.AppendDouble(s.realSum(t) / float64(s.Count))
 	case a.method == realSum:
-		to.AppendDouble(s.realSum())
+		to.AppendDouble(s.realSum(t))
 	case to.Type.Kind == column.KindDouble:
 		to.AppendDouble(s.Real)
 	case to.Type.Kind == column.KindFloat:
@@ -403,7 +376,7 @@ func (a *Aggregate) Partial(s *Slot, t *Tail) column.Scalar {
 	case a.method == exactSum:
 		return column.Scalar{Kind: column.DecimalScalar, Decimal: s.exact(), Scale: a.Argument.Scale}
 	case a.method == realSum:
-		return column.Scalar{Kind: column.FloatScalar, Real: s.realSum()}
+		return column.Scalar{Kind: column.FloatScalar, Real: s.realSum(t)}
 	}
 	v := column.NewVector(a.Type)
 	if a.Result(v, s, t) != nil {

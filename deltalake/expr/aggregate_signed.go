@@ -10,6 +10,11 @@ func (a *Aggregate) Linear() bool {
 
 // AddSigned adds row i of v if sign is 1, and retracts it if sign is -1. The function must be Linear.
 func (a *Aggregate) AddSigned(s *Slot, v *column.Vector, i int, sign int64) error {
+	return a.AddSignedWith(s, nil, v, i, sign)
+}
+
+// AddSignedWith is AddSigned with the tail of a function that Spills. The tail may be nil.
+func (a *Aggregate) AddSignedWith(s *Slot, t *Tail, v *column.Vector, i int, sign int64) error {
 	if v.Null(i) {
 		return nil
 	}
@@ -22,27 +27,31 @@ func (a *Aggregate) AddSigned(s *Slot, v *column.Vector, i int, sign int64) erro
 		}
 		return a.addExact(s, x)
 	case realSum:
-		s.addReal(realValue(v, i), sign)
+		a.addReal(s, t, realValue(v, i), sign)
 	}
 	return nil
 }
 
 // MergeSigned adds another slot, whose count may be zero or negative. The function must be Linear.
-func (a *Aggregate) MergeSigned(s, other *Slot) error {
+func (a *Aggregate) MergeSigned(s, other *Slot) error { return a.MergeSignedWith(s, nil, other, nil) }
+
+// MergeSignedWith is MergeSigned with the tails of a function that Spills. They may be nil.
+func (a *Aggregate) MergeSignedWith(s *Slot, t *Tail, other *Slot, otherTail *Tail) error {
 	s.Count += other.Count
 	switch a.method {
 	case exactSum:
 		return a.addExact(s, other.exact())
 	case realSum:
-		s.addReal(other.Real, 1)
-		s.Int, s.Carry, s.Error = s.Int+other.Int, s.Carry+other.Carry, s.Error+other.Error
+		a.mergeReal(s, t, other, otherTail)
 	}
 	return nil
 }
 
 // Cancelled reports whether the additions and retractions in the slot of a Linear function have cancelled out. A
 // floating-point sum that has overflowed cannot tell, and counts as zero.
-func (s *Slot) Cancelled() bool {
-	sum := s.Real + s.Error
-	return s.Count == 0 && s.Int == 0 && s.Carry == 0 && (sum == 0 || sum-sum != 0)
+func (s *Slot) Cancelled() bool { return s.CancelledWith(nil) }
+
+// CancelledWith is Cancelled with the tail of a function that Spills. The tail may be nil.
+func (s *Slot) CancelledWith(t *Tail) bool {
+	return s.Count == 0 && s.Int == 0 && s.Carry == 0 && (s.overflowed() || s.finiteSum(t) == 0)
 }

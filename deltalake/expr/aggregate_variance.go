@@ -22,9 +22,8 @@ type expansion []float64
 func (e expansion) plus(x float64) expansion {
 	kept := e[:0]
 	for _, term := range e {
-		sum := x + term
-		part := sum - x
-		if lost := (x - (sum - part)) + (term - part); lost != 0 {
+		sum, lost := twoSum(x, term)
+		if lost != 0 {
 			kept = append(kept, lost)
 		}
 		x = sum

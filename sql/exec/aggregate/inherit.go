@@ -234,14 +234,14 @@ func (g *inheritingGrouper) addEntry(s *groupState, old *fold, k int, r *accumul
 		s.Slots[k], s.Tails[k] = slot, tail
 		return err
 	case f.Argument.Equal(old.Argument):
-		return f.merge(&s.Slots[k], &slot)
+		return f.merge(&s.Slots[k], s.tail(k), &slot, &tail)
 	default:
 		// The argument's type has changed, so the partial result is converted.
 		var converted expr.Slot
 		if slot.Count > 0 && !f.Resume(&converted, nil, slot.Count, old.Partial(&slot, &tail)) {
 			return errInheritedType
 		}
-		return f.merge(&s.Slots[k], &converted)
+		return f.merge(&s.Slots[k], s.tail(k), &converted, nil)
 	}
 }
 

@@ -178,9 +178,9 @@ func (g *grouper) holdGroup(keys groupKeys, i int) (*groupState, error) {
 			slots++
 		}
 		s.Slots, s.Values = make([]expr.Slot, slots), make([]btree.Tree, len(g.sets))
-		if g.needsTails {
-			s.Tails = make([]expr.Tail, len(g.calls))
-		}
+	}
+	if g.needsTails && len(s.Tails) == 0 { // also in a group of an earlier release, whose sums had none
+		s.Tails = make([]expr.Tail, len(g.calls))
 	}
 	row, err := g.appendResult(s)
 	g.before = append(g.before, row)
@@ -298,7 +298,7 @@ func (g *grouper) isEmpty(s *groupState) bool {
 		return s.Rows == 0
 	}
 	for k := range g.folds {
-		if s.Slots[k].Count != 0 || g.folds[k].linear && !s.Slots[k].Cancelled() {
+		if s.Slots[k].Count != 0 || g.folds[k].linear && !s.Slots[k].CancelledWith(s.tail(k)) {
 			return false
 		}
 	}

@@ -43,7 +43,7 @@ func (u *updating) addFold(k int) (err error) {
 	if f.distinct || u.retracts && !f.linear {
 		u.assignSet(k, &f)
 	}
-	u.folds, u.needsTails = append(u.folds, f), u.needsTails || !f.extreme && !f.Fixed()
+	u.folds, u.needsTails = append(u.folds, f), u.needsTails || !f.extreme && !f.Fixed() || f.Spills()
 	return nil
 }
 
@@ -51,7 +51,7 @@ func (u *updating) addFold(k int) (err error) {
 func (f *fold) update(s *expr.Slot, t *expr.Tail, v *column.Vector, i int, sign int64) error {
 	switch {
 	case f.linear:
-		return f.AddSigned(s, v, i, sign)
+		return f.AddSignedWith(s, t, v, i, sign)
 	case sign < 0:
 		return f.Retract(s, t, v, i)
 	}
@@ -59,9 +59,9 @@ func (f *fold) update(s *expr.Slot, t *expr.Tail, v *column.Vector, i int, sign 
 }
 
 // merge adds the slot of a partial to s.
-func (f *fold) merge(s, other *expr.Slot) error {
+func (f *fold) merge(s *expr.Slot, t *expr.Tail, other *expr.Slot, otherTail *expr.Tail) error {
 	if f.linear {
-		return f.MergeSigned(s, other)
+		return f.MergeSignedWith(s, t, other, otherTail)
 	}
 	return f.MergeFixed(s, other)
 }
@@ -72,6 +72,7 @@ type foldBatch struct {
 	rows         []foldRow
 	accumulators []accumulator
 	slots        []expr.Slot // the memory of all accumulators; only setGroups uses it
+	tails        []expr.Tail // likewise
 }
 
 // A foldRun is a range of foldBatch.rows that share a column batch. It starts where the previous run ends.
@@ -102,12 +103,16 @@ func (b *foldBatch) add(r *Row, sign int64, accumulator int) {
 }
 
 // setGroups fills b with all rows of a batch, as additions. Each group of g gets an empty accumulator.
-func (b *foldBatch) setGroups(batch *column.Batch, g *rowkey.Grouping, calls int) {
+func (b *foldBatch) setGroups(batch *column.Batch, g *rowkey.Grouping, calls int, tails bool) {
 	b.reset()
 	b.slots = rowkey.Zeroed(b.slots, calls*len(g.FirstRows))
 	b.accumulators = rowkey.Zeroed(b.accumulators, len(g.FirstRows))
+	b.tails = rowkey.Zeroed(b.tails, len(b.slots)*int(oneIf(tails)))
 	for i := range b.accumulators {
 		b.accumulators[i].slots = b.slots[i*calls : (i+1)*calls]
+		if tails {
+			b.accumulators[i].tails = b.tails[i*calls : (i+1)*calls]
+		}
 	}
 	b.runs, b.rows = append(b.runs, foldRun{batch, batch.Len}), slices.Grow(b.rows, batch.Len)[:batch.Len]
 	for i, group := range g.GroupOf {

@@ -51,7 +51,7 @@ func (u *updating) addPreAggregation(values Rows) stream.Keyed[string, partial] 
 		g, b := rowkey.GroupRows(in, keys), foldBatches.Get().(*foldBatch)
 		defer g.Release()
 		defer foldBatches.Put(b)
-		b.setGroups(in, g, calls)
+		b.setGroups(in, g, calls, u.needsTails)
 		counts := g.BlankWords()
 		for i, group := range g.GroupOf {
 			if rows[i].Gone() {
@@ -67,10 +67,27 @@ func (u *updating) addPreAggregation(values Rows) stream.Keyed[string, partial] 
 		var p operator.RowPacker
 		for i, first := range g.FirstRows {
 			out.For(int(first))
-			out.Emit(partial{p.Key(rows[first], keys), counts[i], slots[i*calls : (i+1)*calls]})
+			key := p.Key(rows[first], keys)
+			out.Emit(partial{key, counts[i], slots[i*calls : (i+1)*calls]})
+			emitSpilled(out, key, b.accumulators[i].tails)
 		}
 		return nil
 	}), func(p partial) string { return p.Key })
+}
+
+// emitSpilled emits what the floating-point sums of a group have spilled. A partial has no tails, so each term becomes
+// a further partial without rows.
+func emitSpilled(out stream.Emitter[partial], key string, tails []expr.Tail) {
+	for k := range tails {
+		if tails[k].Text == "" {
+			continue
+		}
+		for term := range tails[k].SpilledTerms() {
+			slots := make([]expr.Slot, len(tails))
+			slots[k].Real = term
+			out.Emit(partial{Key: key, Slots: slots})
+		}
+	}
 }
 
 // A partialGrouper is a grouper whose input is partials.
@@ -89,7 +106,7 @@ func (g partialGrouper) Process(keys groupKeys, _ int, partials []partial) error
 		}
 		s.Rows += p.Rows
 		for k := range p.Slots {
-			if err := g.folds[k].merge(&s.Slots[k], &p.Slots[k]); err != nil {
+			if err := g.folds[k].merge(&s.Slots[k], s.tail(k), &p.Slots[k], nil); err != nil {
 				return g.calls[k].wrapErr(err)
 			}
 		}

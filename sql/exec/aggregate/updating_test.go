@@ -134,3 +134,28 @@ func TestTheRowIDOfAGroupIsItsLastSlot(t *testing.T) {
 		t.Errorf("%+v is stored as %+v", id, s)
 	}
 }
+
+// Huge doubles come and go, within one batch and over several, and with and without partials.
+func TestSumOfDoublesKeepsNoTrace(t *testing.T) {
+	for _, others := range [][]plan.Call{nil, {plantest.MaxOfV}} {
+		p := newPlan(t)
+		p.Batched = true
+		x := p.Expr("cast(case av when 1 then '1e16' when 2 then '1e33' when 3 then '3.3e24' when 4 then '1.7e308' " +
+			"else '0.25' end as double)")
+		calls := append(others, plan.Call{Name: "total", Function: "sum", Argument: x})
+		totals := p.Node("totals", plan.Aggregate{Keys: []string{"ak"}, Calls: calls}, p.Input("a", true))
+		quarters := p.Expr("case when total < 100 then cast(total * 4 as long) else -1 end")
+		p.Node("select", plan.Project{Columns: []plan.Column{{Name: "quarters", Value: quarters}}}, totals)
+		f, small := p.Feeder(streamtest.EvictAlways()), fact{}
+		huge := []fact{{V: 1}, {V: 2}, {V: 3}, {V: 4}, {V: 4}}
+		var gone []fact
+		for _, row := range huge {
+			gone = append(gone, plantest.Gone(row))
+		}
+		f.Step("a", slices.Concat([]fact{small}, huge, []fact{small}), "+-1")
+		f.Step("a", gone, "--1", "+2")
+		f.Step("a", slices.Concat(huge, []fact{small}, gone), "-2", "+3")
+		f.Step("a", slices.Repeat([]fact{plantest.Gone(small)}, 3), "-3")
+		f.WantState("totals", 0)
+	}
+}

@@ -100,7 +100,7 @@ func addPartials[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) st
 		}
 		g := w.window.GroupBySlice(in, keys, s.times, watermark)
 		defer g.Release()
-		s.setGroups(in, g, calls)
+		s.setGroups(in, g, calls, false)
 		for k := range w.calls {
 			f := fold{Aggregate: w.calls[k].Aggregate}
 			operator.Must(w.calls[k].wrapErr(f.column(s.accumulators, s.rows, k, in.Columns[len(keys)+k], false)))
