@@ -123,7 +123,7 @@ func (t *task) sendEdge(e outEdge, b spi.Batch) {
 	}
 	room, out := make([]int, len(e.to.tasks)), make([]spi.Batch, len(e.to.tasks))
 	for i := range out {
-		room[i], out[i] = b.Len(), r.NewBatch(0)
+		room[i], out[i] = b.Len()*(1+len(e.owner)), r.NewBatch(0) // a wildcard has a copy for each key group
 	}
 	if k := r.Route(b, 0, e.owner, room, out); k != b.Len() {
 		t.h.t.Fatalf("streamtest: the router of edge %d took %d of %d rows", e.edge, k, b.Len())

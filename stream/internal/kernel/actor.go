@@ -49,7 +49,8 @@ type Core struct {
 type Run struct {
 	Core
 	portions
-	out *Port
+	out  *Port
+	sent int // counts the calls of flush that had rows
 }
 
 // Emit appends a row to the main output with the time of what is being handled.
@@ -178,6 +179,8 @@ type actors struct {
 
 	seeds *seeding                // nil: it has none
 	visit func(part string) error // emits a seed's rows for the keys ids
+
+	expansion *expansion // of the wildcard that is the next input row; nil until it begins
 }
 
 // NewActors makes the runner of one subtask.
@@ -272,6 +275,7 @@ func (x *actors) Doing() string {
 func (r *Run) room() int { return r.out.limit(r.host, r.Sides) }
 
 func (r *Run) flush() {
+	r.sent += min(r.out.len(), 1)
 	r.out.Flush(r.host)
 	r.Sides.Flush(r.host)
 }

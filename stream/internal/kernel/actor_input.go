@@ -34,13 +34,25 @@ func (x *actors) step(p *ActorInput, batch spi.Batch, from int) (int, error) {
 		return p.Rules.step(&x.Core, batch, from)
 	}
 	in := viewOf(batch, p.Keys.rows)
+	end := p.Keys.nextWildcard(in, from)
+	if end > from || end == in.len() {
+		return x.stepRows(p, in, from, end)
+	}
+	if consumed, err := x.expand(p, in, from); !consumed {
+		return 0, err
+	}
+	return 1, nil
+}
+
+// stepRows takes the rows [from, end) as far as there is room, and returns how many it has consumed.
+func (x *actors) stepRows(p *ActorInput, in rowView, from, end int) (int, error) {
 	i := from
-	for i < in.len() {
+	for i < end {
 		room := x.room() - x.out.len()
 		if room <= 0 {
 			break
 		}
-		n := min(in.len()-i, x.miss.block(&x.table), max(16, 2*room))
+		n := min(end-i, x.miss.block(&x.table), max(16, 2*room))
 		if x.spec.Bundle != nil {
 			n = min(n, (room+1)/2) // a key's result is taken back, and told anew
 		}
@@ -128,8 +140,8 @@ func (x *actors) foresee(p *ActorInput, next spi.Batch) {
 	}
 	in := viewOf(next, p.Keys.rows)
 	var ids [blockRows]uint32
-	for i := 0; i < in.len(); i += blockRows {
-		x.find(p, in, i, ids[:min(blockRows, in.len()-i)])
+	for i, end := 0, p.Keys.nextWildcard(in, 0); i < end; i += blockRows {
+		x.find(p, in, i, ids[:min(blockRows, end-i)])
 	}
 }
 

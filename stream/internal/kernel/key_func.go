@@ -15,6 +15,7 @@ type KeyFunc struct {
 	rows      RowType
 	extract   func(keys unsafe.Pointer, rows array, n int) // sets n keys to those of the rows
 	normalize func(keys unsafe.Pointer, n int)             // nil: keys have one representation
+	wildcard  *wildcard                                    // nil: the edge has none
 	// scatter appends row i to dests[to[i]].
 	scatter func(dests []dest, rows unsafe.Pointer, times []int64, hashes []uint32, to []int32)
 }

@@ -23,6 +23,8 @@ type hashRouter struct {
 	hashes []uint32
 	to     []int32
 	dests  []dest
+
+	copies int // that were sent of the wildcard that is the next row
 }
 
 // A dest is what one receiver gets of one Route.
@@ -49,6 +51,14 @@ func (r *hashRouter) Key(b spi.Batch, i int) string {
 
 // Route implements spi.Router.
 func (r *hashRouter) Route(batch spi.Batch, from int, owner []int32, room []int, out []spi.Batch) int {
+	if r.keys.wildcard != nil {
+		return r.routeWithWildcards(batch, from, owner, room, out)
+	}
+	return r.routeRows(batch, from, owner, room, out)
+}
+
+// routeRows is Route up to the next wildcard.
+func (r *hashRouter) routeRows(batch spi.Batch, from int, owner []int32, room []int, out []spi.Batch) int {
 	in := viewOf(batch, r.keys.rows)
 	r.resolve(in, from, owner)
 	hashes, to := r.hashes[from-r.first:], r.to[from-r.first:]
@@ -57,9 +67,9 @@ func (r *hashRouter) Route(batch spi.Batch, from int, owner []int32, room []int,
 		dests[i] = dest{room: room[i]}
 	}
 	n := 0
-	for _, t := range to {
+	for i, t := range to {
 		d := &dests[t]
-		if d.n >= d.room {
+		if d.n >= d.room || r.keys.isWildcard(in, from+i) {
 			break
 		}
 		d.n++
