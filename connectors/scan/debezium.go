@@ -55,11 +55,14 @@ func (s *Scan) debeziumColumns(schema *column.Schema) (*debezium.Columns, avro.D
 func (d *decoder[T]) truncation(to *column.Batch) error {
 	const cause = "the table was truncated, and the job has not kept the keys of its rows: "
 	switch s := d.scan; {
-	case s.Positions:
+	case s.Positions, s.Capture != nil && s.Capture.Truncates:
 		return d.part(allColumns, true).json.Read([]byte("{}"), to)
 	case s.Events:
 		return errors.New("the table was truncated or is copied again, and no change names the rows that it lost: " +
 			"skip this record to keep them, or start from scratch with weir run --fresh" + spec.FreshLoses)
+	case s.Capture != nil:
+		return errors.New(Truncated + ", which a temporal join or a continued view cannot follow: " +
+			"run weir apply, or " + spec.NewSnapshot)
 	case s.readsEvents():
 		return errors.New(cause + "give the table a PRIMARY KEY and the format's option 'apply-truncates' = 'true'")
 	case s.Input.Debezium:

@@ -50,6 +50,9 @@ type Scan struct {
 	Events bool
 	// Positions appends PositionField to the rows of Debezium's events. A truncation is then a delete without values.
 	Positions bool
+	// Capture, unless it is nil, is passed to the source. If it has Truncates, a truncation is an excluded delete without
+	// values.
+	Capture *spec.Capture
 	// Envelopes gives rows the key and the headers of their records.
 	Envelopes bool
 	// CatchUp gives the source the spi.CatchUpHook.
@@ -131,6 +134,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	}
 	for _, name := range s.avroMetadata() {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.MetadataHook + name, Elem: reflect.TypeFor[T]()})
+	}
+	if s.Capture != nil {
+		source.Hooks = append(source.Hooks, s.Capture.Hook(reflect.TypeFor[T]()))
 	}
 	if s.TimeColumn != nil {
 		source.Hooks = append(source.Hooks, spec.TimeColumnHook(reflect.TypeFor[T](), *s.TimeColumn))
@@ -264,6 +270,7 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 					continue
 				}
 				kind := f.kind.of(&records[first+i])
+				truncates := kind == spec.Truncate && s.Capture != nil
 				if d.changes != nil {
 					kind = d.changes[row].kind
 				} else if kind == spec.Truncate {
@@ -273,7 +280,7 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 					kind = dataflow.Insert
 				}
 				out.Emit(record.Row{
-					Batch: d.batch, At: int32(row), Change: kind, Excluded: tombstones && kind == dataflow.Delete,
+					Batch: d.batch, At: int32(row), Change: kind, Excluded: truncates || tombstones && kind == dataflow.Delete,
 					From: at(origins, first+i), Envelope: at(envelopes, first+i),
 				})
 			}

@@ -24,6 +24,7 @@ func (r *Reader) Moved(to string, at Moment) error {
 			return err
 		}
 	}
+	r.replacing = r.replacing && r.At.Until != ""
 	return r.Hand(at.Micros, "log "+to, false)
 }
 

@@ -62,6 +62,9 @@ func (r *Reader) Copy(ctx context.Context) error {
 
 // table copies one, from where an earlier copy of it ended.
 func (r *Reader) table(ctx context.Context, s Session, rel *Relation, seen string) error {
+	if err := r.CheckColumns(rel.Table); err != nil {
+		return err
+	}
 	at := Moment{Micros: r.Env.Now()}
 	mine := func(p Part) bool { return p.Table == rel.Name }
 	id, known := r.At.Tables[rel.Name]
@@ -113,7 +116,7 @@ func (r *Reader) begin(rel *Relation, at Moment, known bool) error {
 		if !known {
 			return nil
 		}
-		kind = Empty
+		kind, r.replacing = Empty, r.Follows()
 		for i := range values {
 			values[i].Absent = true
 		}

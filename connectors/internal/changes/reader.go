@@ -146,6 +146,11 @@ type Reader struct {
 	Rows      Rows
 	Keeps     bool // rows are for a sink that keeps tables as they are
 
+	capture spec.Capture
+	// replacing says that a new snapshot is replacing the rows of a query. No checkpoint comes until it is a state that
+	// the database had, so the query's readers never see a part of it.
+	replacing bool
+
 	left   map[*Relation]string // tables that cannot be followed now, and why
 	leaves outside.State        // the same, for people
 	aside  Session              // for what the log does not tell; nil: not needed yet
@@ -161,6 +166,9 @@ func NewReader(who string, server Server, o Options, env spi.Env, restored []dat
 	r.Rows.Many = r.Keeps || len(o.Tables) > 1
 	var err error
 	if r.At, err = PlaceOf(restored); err != nil {
+		return nil, err
+	}
+	if r.capture, err = spec.CaptureOf(env); err != nil {
 		return nil, err
 	}
 	if id := env.Connector.Options[spec.SnapshotOption]; id != "" && id != r.At.Snapshot {
@@ -182,6 +190,9 @@ func (r *Reader) Look(ctx context.Context, s Session) error {
 		if id, known := r.At.Tables[name]; known && errors.As(err, new(MissingError)) {
 			r.missing(name, id)
 			continue
+		}
+		if err == nil {
+			err = r.CheckColumns(rel.Table)
 		}
 		if err != nil {
 			return err
@@ -239,7 +250,8 @@ func (r *Reader) again(ctx context.Context, try func(ctx context.Context) error)
 	for {
 		before := r.At.At
 		err := try(ctx)
-		if err == nil || ctx.Err() != nil || r.torn || errors.Is(err, ErrReplaced) || errors.Is(err, spi.ErrStop) || r.Server.Lasting(err) {
+		ends := errors.Is(err, ErrReplaced) || errors.Is(err, spi.ErrStop) || errors.As(err, new(missingColumn))
+		if err == nil || ctx.Err() != nil || r.torn || ends || r.Server.Lasting(err) {
 			r.Here() // an earlier outage is no longer the cause
 			return err
 		}
@@ -273,7 +285,7 @@ func (r *Reader) Aside(ctx context.Context) (Session, error) {
 
 // Hand hands on what was gathered. more tells that what follows belongs to it; else reading goes on at r.At.
 func (r *Reader) Hand(micros int64, where string, more bool) error {
-	kinds := r.Rows.kinds
+	kinds, more := r.Rows.kinds, more || r.replacing
 	all, next := r.Rows.Take(), r.At
 	next.Catalog = nil
 	for i, b := range all {

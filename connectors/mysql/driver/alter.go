@@ -71,6 +71,18 @@ func (a *alteration) options(all []*ast.TableOption) (why string) {
 	return why
 }
 
+// renamed returns a reason if a column that a query reads loses its name, or "".
+func renamed(clauses []*ast.AlterTableSpec, reads func(column string) bool) string {
+	for _, c := range clauses {
+		old := c.OldColumnName
+		keepsName := c.Tp == ast.AlterTableChangeColumn && c.NewColumns[0].Name.Name.L == old.Name.L
+		if old != nil && !keepsName && reads(old.Name.O) {
+			return fmt.Sprintf("column %s was renamed or dropped", old.Name)
+		}
+	}
+	return ""
+}
+
 // forMirror returns a reason that only a mirror has.
 func (a *alteration) forMirror(format string, args ...any) string {
 	if !a.mirror {

@@ -166,7 +166,7 @@ func (r *reader) cascade(tables []tableName, parent tableName) error {
 
 // warnsOfCascades reports whether a possible cascade is only reported. The log does not say whether a parent row had
 // children, so a stop would also hit every flow whose application deletes the children first.
-func (r *reader) warnsOfCascades() bool { return r.cfg.unlogged == "" && !r.Keeps }
+func (r *reader) warnsOfCascades() bool { return r.cfg.unlogged == "" && !r.Follows() }
 
 // warnOfCascade counts a possible cascade, and logs it at most once an hour for each table.
 func (r *reader) warnOfCascade(rel *changes.Relation, why string) error {

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -32,13 +33,13 @@ func (r *reader) unlogged(rel *changes.Relation, why string) error {
 	return nil
 }
 
-// policy returns the value of unlogged_changes. A new snapshot is invisible in a mirror, whereas other consumers would get
-// every row again.
+// policy returns the value of unlogged_changes. A new snapshot is invisible in a mirror or a view, whereas other
+// consumers would get every row again.
 func (r *reader) policy() string {
 	switch {
 	case r.cfg.unlogged != "":
 		return r.cfg.unlogged
-	case r.Keeps:
+	case r.Follows():
 		return mysqlspec.TakeSnapshot
 	}
 	return mysqlspec.StopFlow
@@ -146,7 +147,7 @@ func (r *reader) alter(s statement, clauses []*ast.AlterTableSpec, rel *changes.
 		own = &schema{Columns: map[string]columnType{}}
 	}
 	a := &alteration{schema: own, mirror: r.Keeps, strict: s.mode&(tidb.ModeStrictAllTables|tidb.ModeStrictTransTables) != 0}
-	why := a.apply(clauses)
+	why := cmp.Or(a.apply(clauses), renamed(clauses, r.Reads))
 	// A schema that was read without a snapshot does not tell which dropped columns a mirror still has.
 	if why == "" && (own != r.schemas[rel.Name] && len(a.added)+len(a.Dropped) > 0 || own.AsOf != "" && len(a.added) > 0) {
 		why = a.forMirror("its columns were changed while their earlier definitions were not known")

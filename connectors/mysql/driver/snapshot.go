@@ -95,7 +95,10 @@ func (s logServer) Freeze(ctx context.Context, c changes.Session, logged bool) (
 	r := s.r
 	var exact []string
 	for _, def := range r.copying {
-		if _, again := r.At.Tables[def.Name]; !r.Keeps && (again || !r.FromNow) && !slices.Contains(exact, def.SQL) {
+		_, again := r.At.Tables[def.Name]
+		// Changes that are applied twice do no harm by key, if nobody sees the rows before the log has passed the snapshot.
+		hidden := r.Keeps || r.Replacing(def.Name)
+		if !hidden && (again || !r.FromNow) && !slices.Contains(exact, def.SQL) {
 			exact = append(exact, def.SQL)
 		}
 	}

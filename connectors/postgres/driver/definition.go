@@ -219,6 +219,19 @@ func (t *definition) numbered(number int) *attribute {
 	return nil
 }
 
+// table returns the columns that the log has.
+func (t *definition) table(name string) *changes.Table {
+	table := &changes.Table{Name: name}
+	for _, a := range t.Columns {
+		if !a.Generated {
+			c := a.column()
+			c.Key = slices.Contains(t.key(), a.Name)
+			table.Columns = append(table.Columns, c)
+		}
+	}
+	return table
+}
+
 // column returns the attribute as a column of rows. It has no Fill if a mirror would misread it.
 func (a *attribute) column() changes.Column {
 	c := changes.Column{Name: a.Name}

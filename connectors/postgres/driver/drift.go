@@ -14,8 +14,9 @@ import (
 // does not show, or "". Where the catalog leaves a doubt, they return a reason.
 type drift struct {
 	was, now  *definition
-	columns   bool   // the consumer keeps rows by key and column name, so those matter too
-	truncated string // the last transaction whose TRUNCATE of the table was in the log, if that explains new files
+	columns   bool                     // the consumer keeps rows by key and column name, so those matter too
+	reads     func(column string) bool // a query reads the column by its name; nil if there is no query
+	truncated string                   // the last transaction whose TRUNCATE of the table was in the log, if that explains new files
 }
 
 func (d drift) reason(ctx context.Context, c *session) (string, error) {
@@ -48,6 +49,10 @@ func (d drift) definitions() string {
 	}
 	for _, a := range d.was.Columns {
 		now := d.now.numbered(a.Number)
+		if d.reads != nil && d.reads(a.Name) && (now == nil || now.Name != a.Name || now.Generated != a.Generated ||
+			!sameValues(a.Base, a.BaseModifier, now)) {
+			return "column " + a.Name + " was renamed, dropped or retyped"
+		}
 		if now != nil && !a.Generated && slices.ContainsFunc(a.Labels, func(l string) bool { return !slices.Contains(now.Labels, l) }) {
 			return "an enum label or a composite type in column " + a.Name + " was altered"
 		}

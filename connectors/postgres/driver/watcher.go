@@ -83,7 +83,7 @@ func (w *watcher) copied(rel *changes.Relation) bool { return w.r.At.Tables[rel.
 
 // exact reports whether a table's changes are applied by key and column name, and so are useless after these change.
 // Otherwise they are records, which are delivered up to the change.
-func (w *watcher) exact(rel *changes.Relation) bool { return w.r.Keeps || w.r.Resumed(rel) }
+func (w *watcher) exact(rel *changes.Relation) bool { return w.r.Follows() || w.r.Resumed(rel) }
 
 // poll reads the catalog if that is due. It is called between transactions, and returns changes.ErrReplaced if a table
 // needs a snapshot.
@@ -170,18 +170,10 @@ func (w *watcher) pollTable(ctx context.Context, c *session, rel *changes.Relati
 
 // announce tells a mirror of new columns, which it would otherwise get with the table's next change.
 func (w *watcher) announce(rel *changes.Relation, t *definition) error {
-	table := &changes.Table{Name: rel.Name}
-	for _, a := range t.Columns {
-		if !a.Generated {
-			c := a.column()
-			c.Key = slices.Contains(t.key(), a.Name)
-			table.Columns = append(table.Columns, c)
-		}
-	}
 	if err := w.save(); err != nil {
 		return err
 	}
-	return w.r.Altered(table)
+	return w.r.Altered(t.table(rel.Name))
 }
 
 // inspect compares a table's definition with the stored one. It stores the new one, or returns why the table needs a snapshot.
@@ -201,7 +193,7 @@ func (w *watcher) inspect(ctx context.Context, c *session, rel *changes.Relation
 			return "", err
 		}
 	}
-	d := drift{was: was, now: now, columns: w.exact(rel)}
+	d := drift{was: was, now: now, columns: w.r.Keeps || w.r.Resumed(rel), reads: w.r.Reads}
 	if !d.columns {
 		d.truncated = w.truncated[rel.Name]
 	}
@@ -209,6 +201,9 @@ func (w *watcher) inspect(ctx context.Context, c *session, rel *changes.Relation
 		return why, err
 	}
 	if why != "" {
+		if err := w.r.CheckColumns(now.table(rel.Name)); err != nil {
+			return "", err
+		}
 		w.r.Env.Log.Warn(who+": rows may have changed without change records, and start: now takes no snapshot", "table", rel.Name, "reason", why)
 	}
 	merged := d.merged()

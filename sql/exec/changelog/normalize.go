@@ -2,7 +2,6 @@ package changelog
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
@@ -23,6 +22,8 @@ import (
 //
 // Every retraction equals the row that was last emitted for its key. That is why this state is exempt from the TTL.
 //
+// The truncation of a captured table arrives as one excluded delete, and deletes every key.
+//
 // After an upgrade, the operator may also get the stored rows of its predecessor, in any order with its input. Such an
 // inherited row is older than any change from the input, so it counts only if the key has no state yet.
 
@@ -32,18 +33,33 @@ type Row = record.Row
 // Rows is a stream of rows.
 type Rows = stream.Stream[Row]
 
-// rejectNullKeys adds a filter that rejects the rows with a null in their primary key.
-func rejectNullKeys(b *operator.Builder, n *plan.Node, key []int, rows Rows) Rows {
-	return b.Filter(rows, n.Name+" key", nil, func(run record.Run) ([]int32, error) {
+// rejectNullKeys adds a filter that rejects the rows with a null in their primary key, other than truncations.
+func rejectNullKeys(b *operator.Builder, n *plan.Node, key []int, rows Rows, truncates bool) Rows {
+	check := func(r Row) error {
 		for _, c := range key {
-			v := run.Batch.Columns[c]
-			if v.Valid != nil && slices.ContainsFunc(run.At, func(at int32) bool { return !v.Valid[at] }) {
-				return nil, fmt.Errorf("the column %s of the primary key is null; a delete has only the key of its topic or database table, which the primary key must be", n.Schema.Fields[c].Name)
+			if r.Batch.Columns[c].Null(int(r.At)) && !(truncates && r.Excluded) {
+				return fmt.Errorf("the column %s of the primary key is null; a delete has only the key of its topic or "+
+					"database table, which the primary key must be", n.Schema.Fields[c].Name)
 			}
 		}
-		return column.AllRows(len(run.At)), nil
+		return nil
+	}
+	b.AddTrialStep(func(r Row) ([]Row, error) { return []Row{r}, check(r) })
+	return b.ProcessRuns(rows, n.Name+" key", func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		own := rows[from : from+len(run.At)]
+		for _, r := range own {
+			if err := check(r); err != nil {
+				return err
+			}
+		}
+		copy(out.Extend(from, len(own)), own)
+		return nil
 	})
 }
+
+// truncation stands for a delete of every key. Its row is damaged on purpose: a task manager of an earlier release takes
+// it for an insert, and must fail instead of keeping its keys.
+var truncation = operator.KeyChange{Steady: "truncation", Row: "\x00"}
 
 // AddNormalize adds the operators of a plan.Normalize.
 func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Rows) (Rows, error) {
@@ -52,8 +68,12 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 		return rows, err
 	}
 	layout := column.NewLayout(n.Schema)
-	rows = rejectNullKeys(b, n, key, rows)
+	truncates := b.Truncating[operator.BelowProjections(n.Inputs[0])]
+	rows = rejectNullKeys(b, n, key, rows, truncates)
 	packed := operator.Pack(rows, n.Name+" packed", func(p *operator.RowPacker, r Row) (operator.KeyChange, bool) {
+		if truncates && r.Excluded {
+			return truncation, true
+		}
 		c := operator.KeyChange{Key: p.Key(r, key), Gone: r.Gone()}
 		if !c.Gone {
 			c.Row = p.Row(r, layout)
@@ -69,7 +89,12 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 	}
 	row := stream.NewValue[column.Packed]("row", b.SourceTTL())
 	warn := b.TTLWarner(n)
-	changes := stream.Actors(stream.KeyBy(packed, operator.KeyOfKeyChange), n.Name, func() *normalizer {
+	keyed := stream.KeyBy(packed, operator.KeyOfKeyChange)
+	if truncates {
+		keyed = stream.WithWildcard(keyed, func(c *operator.KeyChange) bool { return c.Steady == truncation.Steady },
+			func(key string) operator.KeyChange { return operator.KeyChange{Key: key, Gone: true} })
+	}
+	changes := stream.Actors(keyed, n.Name, func() *normalizer {
 		warn()
 		return &normalizer{row: row, inherits: inherits}
 	}, row)

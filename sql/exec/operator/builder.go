@@ -48,6 +48,8 @@ type Builder struct {
 	Lazy  map[*plan.Node]bool // see lazyNodes
 	bulk  map[*plan.Node]bool // see bulkNodes
 
+	Truncating map[*plan.Node]bool // the scans whose rows may be truncations, for plan.Normalize
+
 	Purposes []Purpose  // one for each operator so far; see Claim
 	Current  *plan.Node // the node that is being lowered
 
@@ -69,7 +71,8 @@ func NewBuilder(g *stream.Graph, p *plan.Plan, c Config) *Builder {
 	b := &Builder{
 		Config: c, Graph: g, Plan: p, TTL: p.TTL, Rows: map[*plan.Node]Rows{}, shifts: map[string]timeShift{},
 		Seeds: map[*plan.Node]func(*plan.Node) Rows{}, Lazy: lazyNodes(p), bulk: bulkNodes(p),
-		Action: p.Errors.Action, Retry: p.Errors.Retry, SQL: p.Errors.SQL, Provenance: c.Samples,
+		Truncating: map[*plan.Node]bool{},
+		Action:     p.Errors.Action, Retry: p.Errors.Retry, SQL: p.Errors.SQL, Provenance: c.Samples,
 		mayLackTime: c.Replays,
 		dropped:     NewReporter(c.Pipeline, droppedMessage), LateReporter: NewReporter(c.Pipeline, lateRowsMessage),
 	}

@@ -37,6 +37,15 @@ func (b *Builder) sourceReader(s source, in *spec.Input) *scan.Scan {
 	}
 	reader.Zone = s.Zone
 	reader.Positions = b.appliesTruncates(s)
+	if b.SQL && !b.Replays && len(in.Captured) == 1 && !s.readsDebezium() {
+		reader.Capture = &spec.Capture{ByKey: s.Changes, Truncates: s.Changes && operator.OnlyNormalized(b.Plan, s.node)}
+		for _, f := range s.Columns.Fields {
+			if !s.isMetadata(f.Name) && !slices.Contains(in.ChangeFields, f.Name) {
+				reader.Capture.Columns = append(reader.Capture.Columns, f.Name)
+			}
+		}
+		b.Truncating[s.node] = reader.Capture.Truncates
+	}
 	return reader
 }
 
