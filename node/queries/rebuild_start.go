@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 )
@@ -196,6 +197,8 @@ func (r rebuild) planInPlace(
 	if next, previous, err = r.q.alignNames(ctx, &s, next, previous); err != nil {
 		return nil, err
 	}
+	running, _ := previous.Plan(nil) // this cannot fail for an SQL job
+	s.Resnapshot = slices.Concat(s.Resnapshot, change.NamedSlots(running, outputs))
 	u, err := next.Rebuild(previous, r.ID, outputs, r.facts(ctx, &s, next, previous, from))
 	if err != nil || r.isLive() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
 		return nil, err

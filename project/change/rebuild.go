@@ -36,7 +36,8 @@ func (p *planner) planRebuilds() error {
 func (p *planner) rebuild(o Output, generation int, old *Output) {
 	at := placed(o, generation, true)
 	p.outputs, p.started[at.name] = append(p.outputs, at), o.Table+" is rebuilt"
-	if old != nil && !slices.ContainsFunc(Only(p.previous.Plan, old.Node).Nodes, readsAppends) {
+	if old != nil && p.replacedInput([]Output{*old}) == "" &&
+		!slices.ContainsFunc(Only(p.previous.Plan, old.Node).Nodes, readsAppends) {
 		p.runBeside(old)
 	}
 }

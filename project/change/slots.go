@@ -43,11 +43,9 @@ func (p *planner) releaseSlots(logical *plan.Plan) {
 		i := slices.IndexFunc(p.changes, func(c *model.OutputChange) bool { return c.Name == was.Table })
 		p.change = p.changes[max(i, 0)]
 		for _, name := range slotReaders(p.previous.Plan, was.Node) {
-			switch table := optimize.BaseName(name); {
+			switch {
 			case slices.Contains(needed, name) || slices.Contains(p.Released, name):
-			case p.again != nil:
-				p.refuse("%s needs all rows of %s again, but its postgres source does not keep its records for a "+
-					"second reader: store them in a table first, and read that", was.Table, table)
+			case p.again != nil: // the user has asked for a new snapshot, which has a slot of its own
 			default:
 				p.refuseUnlessForced("the replication slot of the source %q is dropped after the change, so older "+
 					"savepoints cannot be restored; an abandoned change drops its own new slot instead", name)
@@ -55,4 +53,20 @@ func (p *planner) releaseSlots(logical *plan.Plan) {
 		}
 	}
 	p.Released = releasedSlots(p.Released, p.previous.Plan, needed)
+}
+
+// NamedSlots returns the tables that some outputs read by key, from a snapshot on, through a slot that the user has
+// named. Such a slot has one reader, so a rebuild of those outputs must replace it (Facts.Resnapshot).
+func NamedSlots(p *plan.Plan, outputs []string) (tables []string) {
+	for _, o := range OutputsOf(p) {
+		for _, n := range Only(p, o.Node).Nodes {
+			scan, _ := n.Op.(plan.Scan)
+			options := scan.Source.Options
+			named := scan.Source.Name == postgres.Kind && options["slot"] != nil && !slices.Contains(options["start"], "now")
+			if named && slices.Contains(outputs, o.Table) && !NeedsHistory(p, n) {
+				tables = append(tables, optimize.BaseName(n.Name))
+			}
+		}
+	}
+	return tables
 }

@@ -138,6 +138,7 @@ func testProjectsOn(t *testing.T, create func(*testing.T) testDatabase, retype s
 			t.Errorf("an apply without the database gives %v: %s", err, out)
 		}
 	})
+	t.Run("captured view", func(t *testing.T) { testViewFollows(t, create(t), retype) })
 	t.Run("captured table", func(t *testing.T) {
 		p, db, other := start(t)
 		view, sink := p.table("all"), p.table("o")
