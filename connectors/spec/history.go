@@ -1,5 +1,14 @@
 package spec
 
+import "github.com/weirstream/weir/dataflow"
+
+// An EarlierRead is what a source had read at a checkpoint.
+type EarlierRead struct {
+	Connector dataflow.Connector
+	Positions []dataflow.SplitState
+	Micros    int64 // the time of the checkpoint
+}
+
 // A HistoryGap is the error of a source that has examined its input, and found that a new reader would miss records. Any
 // other error leaves that open.
 type HistoryGap struct {

@@ -103,6 +103,12 @@ type historyChecker interface {
 	CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error
 }
 
+// A readChecker is a source driver that needs more than positions to recognize what was read.
+type readChecker interface {
+	// CheckRead returns a spec.HistoryGap unless the input provably still has what an earlier reader has read.
+	CheckRead(ctx context.Context, env spi.Env, earlier spec.EarlierRead) error
+}
+
 // Rereads holds the scans of an upgraded job that start again at the beginning of their inputs, and checks them.
 type Rereads struct {
 	q     *Planner
@@ -141,12 +147,23 @@ func (r *Rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 	}
 	source := r.q.Datasets.Source(env.Connector.Kind)
 	if database, ok := source.(spec.ChangeCapturer); ok && scan.Output != "" && scan.ByKey {
+		if slices.Contains(s.Resnapshot, scan.Table) { // the new reader replaces the old one
+			return nil
+		}
 		return database.CheckSnapshot(ctx, env)
 	}
 	if !rereadable(source, env.Connector) {
 		return spec.HistoryGap{
 			Cause: fmt.Sprintf("its %s source does not keep its records for a second reader", env.Connector.Kind),
 			Cure:  "store them in a table first, and read that",
+		}
+	}
+	if checker, ok := source.(readChecker); ok && r.from != nil {
+		if was := r.from.Plan.Graph.Operator(dataflow.OperatorID(scan.Twin)); was != nil && was.Connector != nil {
+			earlier := spec.EarlierRead{Connector: *was.Connector, Positions: Positions(r.from, was.Name), Micros: r.from.TimeMicros}
+			if err := checker.CheckRead(ctx, env, earlier); err != nil {
+				return err
+			}
 		}
 	}
 	history, ok := source.(historyChecker)

@@ -3,8 +3,10 @@ package driver
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -12,13 +14,84 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// CheckHistory returns why a new reader would miss rows that an earlier one has read, or nil. A start at a version
-// that was cleaned up is refused when the reader is opened.
+// CheckHistory returns why a new reader would miss rows that an earlier one has read, or nil.
 func (Source) CheckHistory(_ context.Context, env spi.Env, _ []dataflow.SplitState) error {
 	if env.Connector.Options["start"] == "now" {
 		return spec.HistoryGap{
 			Cause: "its start is now, so a new reader skips the rows that were read",
 			Cure:  "start at the beginning, at a version or at a time",
+		}
+	}
+	return nil
+}
+
+// CheckRead returns a spec.HistoryGap unless a new reader gets the rows that an earlier one has appended: the table must
+// be the same one, and a start at a version or a time needs the commits and the files from there on.
+func (s Source) CheckRead(ctx context.Context, env spi.Env, earlier spec.EarlierRead) error {
+	cfg, err := readReading(env.Connector, env.Settings)
+	if err != nil {
+		return err
+	}
+	var at place
+	for _, st := range earlier.Positions {
+		if st.Split == commits && json.Unmarshal(st.Position, &at) != nil {
+			return fmt.Errorf("%s: restored state of split %q is damaged: %q", readWho, st.Split, st.Position)
+		}
+	}
+	was, err := readReading(earlier.Connector, env.Settings)
+	// Neither another input nor the current rows of a table depend on what was read.
+	if err != nil || was.location != cfg.location || at.Table == "" || at.Retract || at.Static || at.Shared != "" {
+		return nil
+	}
+	store, err := s.openStore(ctx, cfg, env.Settings)
+	if err != nil {
+		return err
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{Engine: "weir", ForgetRemoved: true})
+	if err != nil {
+		return err
+	}
+	if t.Latest().Metadata().ID != at.Table {
+		return spec.HistoryGap{Cause: fmt.Sprintf("the table %q was dropped and created again after it was read", cfg.path)}
+	}
+	start, err := cfg.from(ctx, t)
+	if err == nil && !start.Initial {
+		err = checkCommits(ctx, cfg, t, start.Version, min(at.Version, t.Latest().Version()))
+	}
+	if gone, ok := errors.AsType[*deltalake.VersionError](err); ok {
+		return spec.HistoryGap{Cause: fmt.Sprintf("the table %q has lost commits that were read: %v", cfg.path, gone)}
+	}
+	return err
+}
+
+// checkCommits returns an error unless the log has some versions, and the files that they added are still there.
+func checkCommits(ctx context.Context, cfg *reading, t *deltalake.Table, next, last int64) error {
+	live, on := map[string]bool{}, deltalake.SkipChanges
+	for _, f := range t.Latest().Files() {
+		live[f.Path] = true
+	}
+	if cfg.changes != "skip" {
+		on = deltalake.AppendsOnly
+	}
+	for follower := t.NewFollower(next); next <= last; {
+		c, err := follower.Read(ctx, last)
+		if err != nil || c.End <= next {
+			return err
+		}
+		for ; next < c.End; next++ {
+			added, _ := c.Added(next, on) // only RefuseChanges fails
+			for _, f := range slices.DeleteFunc(slices.Clone(added), func(f *deltalake.AddFile) bool { return live[f.Path] }) {
+				store, path, err := t.Locate(f)
+				if err == nil {
+					_, err = store.Stat(ctx, path)
+				}
+				if errors.Is(err, deltalake.ErrNotFound) {
+					return spec.HistoryGap{Cause: fmt.Sprintf("VACUUM has deleted files of version %d of the table %q", next, cfg.path)}
+				}
+				if err != nil {
+					return err
+				}
+			}
 		}
 	}
 	return nil
@@ -73,7 +146,7 @@ func isRebuild(h *deltalake.HistoryEntry) bool {
 }
 
 // lostChanges describes the first commit from a version on that removes rows, if a new reader starts with a snapshot.
-// Erasures, compaction and the exempt versions do not count.
+// Erasures, compaction and the exempt versions do not count. Earlier commits are unknown, so they may have.
 func lostChanges(
 	ctx context.Context, cfg *reading, store deltalake.Store, next int64, exempt map[int64]bool,
 ) (string, error) {
@@ -84,6 +157,7 @@ func lostChanges(
 	if start, err := cfg.from(ctx, t); err != nil || !start.Initial {
 		return "", err
 	}
+	first := next
 	for last := t.Latest().Version(); next <= last; {
 		c, err := t.NewFollower(next).Read(ctx, last)
 		if err != nil || c.End <= next {
@@ -95,6 +169,10 @@ func lostChanges(
 					"start_version", next, cfg.path), nil
 			}
 		}
+	}
+	if first > 0 && t.Latest().Metadata().Configuration["delta.appendOnly"] != "true" {
+		return fmt.Sprintf("any rows that were deleted from the table %q before version %d, which cannot be checked",
+			cfg.path, first), nil
 	}
 	return "", nil
 }

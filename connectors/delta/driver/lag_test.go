@@ -2,6 +2,8 @@ package driver
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"iter"
 	"strings"
@@ -9,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
@@ -187,5 +191,48 @@ func TestRemovedRowsAreLostHistoryUnlessRebuilt(t *testing.T) {
 				t.Errorf("got %q, want a loss: %v", got, tt.lost)
 			}
 		})
+	}
+}
+
+func TestOnlyTheTableThatWasReadCanBeReplayed(t *testing.T) {
+	s := newStage(t)
+	table := s.lake(nil)
+	s.add(table, items(0, 9))
+	s.add(table, items(9, 12))
+	check := func(at place, options ...string) string {
+		e := env[item](s, 0, 1, options...)
+		read := []dataflow.SplitState{{Split: commits, Position: must(json.Marshal(at))}}
+		err := Source{}.CheckRead(t.Context(), e, spec.EarlierRead{Connector: e.Connector, Positions: read})
+		gap, isGap := errors.AsType[spec.HistoryGap](err)
+		if err != nil && !isGap {
+			t.Fatal(err)
+		}
+		return gap.Cause
+	}
+	want := func(got, cause string) {
+		t.Helper()
+		if (got == "") != (cause == "") || !strings.Contains(got, cause) {
+			t.Errorf("got %q, want %q", got, cause)
+		}
+	}
+	at := place{Table: table.Latest().Metadata().ID, Version: 3}
+	want(check(place{Table: "another", Version: 3}), "created again")
+	want(check(place{Table: "another", Version: 3, Retract: true}), "")
+	must(table.Optimize(t.Context(), deltalake.OptimizeOptions{}))
+	want(check(at, "start_version", "0"), "")
+	must(table.Vacuum(t.Context(), deltalake.VacuumOptions{Force: true, None: true}))
+	want(check(at, "start_version", "0"), "VACUUM")
+	want(check(at), "")
+}
+
+func TestCommitsThatCannotBeSearchedMayHaveDeletes(t *testing.T) {
+	s := newStage(t)
+	table := s.lake(nil)
+	s.add(table, items(0, 9))
+	must(table.Delete(t.Context(), must(deltalake.ParseExpr("id < 4"))))
+	s.add(table, items(9, 12))
+	cfg := must(readReading(env[item](s, 0, 1, "changes", "skip").Connector, env[item](s, 0, 1).Settings))
+	if got := must(lostChanges(t.Context(), cfg, table.Store(), 3, nil)); !strings.Contains(got, "before version 3") {
+		t.Errorf("got %q", got)
 	}
 }

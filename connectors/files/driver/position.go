@@ -32,6 +32,8 @@ type position struct {
 	// Listed and Tag are from the stamp of a file that is kept.
 	Listed int64  `json:"listed,omitempty"`
 	Tag    uint32 `json:"tag,omitempty"`
+	// Resent says that the file was overwritten, so it no longer has the records that were read.
+	Resent bool `json:"resent,omitempty"`
 	// The file, whatever its name is.
 	File uint64 `json:"file,omitempty"`
 	Born int64  `json:"born,omitempty"`
@@ -89,7 +91,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		}
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, raw: !p.Text, fromRaw: !p.Text, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
 		s.ended, s.damaged = s.before, p.Damaged && !again
-		s.stamp = stamp{p.Size, p.Listed, p.Tag}
+		s.stamp, s.overwritten = stamp{p.Size, p.Listed, p.Tag}, p.Resent
 		s.undecoded = r.decodes && !p.Decoded && p.Next > 0
 		if s.undecoded && !done && r.form.Encoding != "" {
 			r.env.Log.Warn("files source: an older release began this file without applying the option encoding, and its rest is read the same way", "path", path)
@@ -131,7 +133,10 @@ func (s *split) position(more, goes, byRows bool, pass int64) []byte {
 	if s.damaged && goes {
 		text += `,"damaged":true`
 	}
-	if more && !goes && s.stamp.size == s.size {
+	if s.overwritten && !goes {
+		text += `,"resent":true`
+	}
+	if !goes && s.stamp.size == s.size {
 		text += fmt.Sprintf(`,"listed":%d,"tag":%d`, s.stamp.mod, s.stamp.tag)
 	}
 	if s.decoded {

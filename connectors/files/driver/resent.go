@@ -54,7 +54,7 @@ func (r *reader) compareStamp(s *split, now stamp, replaced bool) {
 
 // reportResent counts and logs a file that was overwritten after it was read. The caller holds mu.
 func (r *reader) reportResent(s *split) {
-	s.resent = true
+	s.resent, s.overwritten = true, true
 	outcome := "is read again from its start"
 	if r.after == afterKeep {
 		outcome = "is not read again: send new content under a new name, or set after"

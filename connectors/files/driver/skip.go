@@ -24,18 +24,30 @@ func (s Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, er
 }
 
 // list returns the files that a new reader would find.
-func (s Source) list(ctx context.Context, env spi.Env) ([]*split, error) {
+func (s Source) list(ctx context.Context, env spi.Env) (files []*split, err error) {
+	err = s.withListing(ctx, env, func(_ *reader, found []*split) error {
+		files = found
+		return nil
+	})
+	return files, err
+}
+
+// withListing calls use with those files, and with a reader that can open them.
+func (s Source) withListing(ctx context.Context, env spi.Env, use func(*reader, []*split) error) error {
 	o, err := option.Read(sourceWho, sourceOptions, env.Connector.Options, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r := &reader{env: env, named: o.Named(), watch: o.Span("watch_interval")}
 	if r.disk, r.path, err = s.placeOf(o); err != nil {
-		return nil, err
+		return err
 	}
 	r.pattern = r.whole(r.path)
 	found, err := r.search(ctx, skipList{})
-	return found, errors.Join(err, r.closePlace())
+	if err == nil {
+		err = use(r, found)
+	}
+	return errors.Join(err, r.closePlace())
 }
 
 // Passed implements spi.Skipper.

@@ -297,6 +297,8 @@ type split struct {
 	rest     time.Duration // with pending: how long the file must keep its size before its end counts
 	resent   bool          // it was reported as overwritten
 	vanished bool          // it was reported as removed while pending
+
+	overwritten bool // as resent, but also before a restore
 }
 
 // A reader is the spi.Reader of one subtask.
