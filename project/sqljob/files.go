@@ -30,6 +30,9 @@ func SampleFiles(ctx context.Context, connectors *spec.Registry, dir string) str
 		}
 		options := f.Options()
 		options["path"] = f.Path
+		if f.OnlyFolders {
+			f.Format = driver.OnlyFolders
+		}
 		found, err := driver.Source{Stores: connectors.LakeStores()}.Infer(ctx, f.Format, options)
 		return streaming.FileSample(found), err
 	}

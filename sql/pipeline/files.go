@@ -231,7 +231,7 @@ func (d *declarer) declare(name string, files syntax.Node, reader syntax.Stateme
 	if missing := d.errorIn(files); missing != nil {
 		return missing
 	}
-	table, err := d.columnsOf(c, name)
+	table, err := d.columnsOf(c, name, files)
 	if invalid, ok := errors.AsType[*syntax.Error](err); ok {
 		return errorAt(at.From, invalid.Code, "in the columns of these files, %s", invalid.Message)
 	}
@@ -280,20 +280,36 @@ func isReadOnce(at syntax.Span, statement syntax.Statement) (once bool) {
 //
 // Inferred columns must not change when other files arrive, because running jobs and their readers were planned with
 // them. So they come from the definition of an existing view, for as long as the call has the same checksum.
-func (d *declarer) columnsOf(c *fileCall, name string) (*syntax.DeclareTable, error) {
+func (d *declarer) columnsOf(c *fileCall, name string, at syntax.Node) (*syntax.DeclareTable, error) {
 	sample := Sample{Format: c.Format}
-	if c.Format != "text" && (c.schema == nil || c.Format == "") {
+	samples := c.Format != "text" && (c.schema == nil || c.Format == "")
+	if samples || c.schema != nil && c.partitions == nil {
 		stored, err := d.storedTable(name, c.checksum())
 		if stored != nil || err != nil {
 			return stored, err
 		}
-		if sample, err = d.Infer(c.Files); err != nil {
+		if !samples {
+			sample.Partitions = d.declaredPartitions(c, at)
+		} else if sample, err = d.Infer(c.Files); err != nil {
 			return nil, err
 		}
 	}
 	statement, err := syntax.Parse(c.declaration(name, sample), syntax.Spark)
 	table, _ := statement.(*syntax.DeclareTable)
 	return table, err
+}
+
+// declaredPartitions returns the columns of a call's schema that are in the names of folders. Such a call needs no
+// files yet, so it is only noted if none can be listed.
+func (d *declarer) declaredPartitions(c *fileCall, at syntax.Node) []*syntax.ColumnDef {
+	files := c.Files
+	files.OnlyFolders = true
+	sample, err := d.Infer(files)
+	if err != nil {
+		d.note(at, "no column is taken from folders such as day=1, because none could be listed: "+
+			"name such columns in partitionColumns, or set that option to ''")
+	}
+	return slices.DeleteFunc(sample.Partitions, func(def *syntax.ColumnDef) bool { return indexOf(c.schema, def.Name.Name) < 0 })
 }
 
 // checksum identifies the options that decide the columns. It is stored, so its text never changes.

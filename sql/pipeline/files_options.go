@@ -17,6 +17,8 @@ import (
 type Files struct {
 	Path   string // as the connector files takes it
 	Format string // empty if the names of the files are to show it
+	// OnlyFolders asks for the partition columns alone, for which no file is opened.
+	OnlyFolders bool
 
 	names, encoding string
 

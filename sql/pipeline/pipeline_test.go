@@ -41,6 +41,9 @@ func sampleOf(columns, definition string) Schemas {
 			if strings.HasPrefix(f.Path, "days") {
 				s.Partitions, _ = syntax.ParseColumns("day DATE", syntax.Spark)
 			}
+			if f.OnlyFolders {
+				return s, nil
+			}
 			s.Format = f.Format
 			s.Columns, err = syntax.ParseColumns(columns, syntax.Spark)
 			return s, err
@@ -246,5 +249,28 @@ func TestTruncatedText(t *testing.T) {
 		f := &File{Name: "a.sql", Text: text[:n]}
 		Link([]*File{f}, params, inLake)
 		rewritten(t, f.Text)
+	}
+}
+
+func TestSchemaTakesItsPartitionColumnsFromFolders(t *testing.T) {
+	declare := func(path, schema, definition string) (string, int) {
+		s := Read("CREATE LIVE TABLE t AS SELECT * FROM read_files('"+path+"', format => 'json', schema => '"+schema+"')",
+			nil, inLake)
+		return printAll(s.DeclareSources(s.Statements, sampleOf("a INT", definition))), len(s.Notes)
+	}
+	found, _ := declare("days", "a INT, day STRING", "")
+	expect(t, found, "day=([^/]*)/")
+	if without, _ := declare("days", "a INT", ""); strings.Contains(without, "day=") {
+		t.Errorf("a column is added to the schema: %s", without)
+	}
+	if _, notes := declare("missing", "a INT, day STRING", ""); notes != 1 {
+		t.Errorf("got %d notes for a folder without files", notes)
+	}
+	released := strings.NewReplacer("days", "other")
+	stored, _ := declare("other", "a INT, day STRING", "")
+	checksum := regexp.MustCompile(`read_files \w+`)
+	stored = checksum.ReplaceAllString(stored, checksum.FindString(found))
+	if again, _ := declare("days", "a INT, day STRING", stored); released.Replace(again) != stored {
+		t.Errorf("the stored definition changed to\n%s", again)
 	}
 }

@@ -35,6 +35,9 @@ type Inferred struct {
 	Partitions []column.Field // from folders such as day=2026-03-01
 }
 
+// OnlyFolders is the format for which Infer finds only the partition columns, and opens no file.
+const OnlyFolders = "folders"
+
 // Infer samples the files that a source with some stored options would read. format is json, csv, parquet or avro, or
 // empty if the names of the files are to show it. Bad records are left to the job.
 func (s Source) Infer(ctx context.Context, format string, options map[string]string) (out Inferred, err error) {
@@ -63,6 +66,9 @@ func (s Source) Infer(ctx context.Context, format string, options map[string]str
 	out = Inferred{Format: cmp.Or(format, formatOf(files)), Partitions: partitionsOf(r.pattern, files)}
 	if out.Format == "" {
 		return out, fmt.Errorf("the names of the files in %s do not show one format", r.pattern)
+	}
+	if format == OnlyFolders {
+		return out, nil
 	}
 	r.content = out.Format
 	out.Columns, err = r.sampleColumns(ctx, files)
