@@ -129,8 +129,8 @@ func KeyBy[T any, K comparable](s Stream[T], key func(T) K) Keyed[K, T] {
 }
 
 // WithWildcard returns the rows of k for an operator of Actors, among which some stand for all keys. In the place of a
-// row for which is returns true, each key that has state gets rowOf(key), once or twice, and no checkpoint comes between
-// them. The actor must not use InPortions for those rows.
+// row for which is returns true, each key that has state gets rowOf(key), once or twice, and no checkpoint comes
+// between them. The actor must not use InPortions for those rows.
 func WithWildcard[K comparable, T any](k Keyed[K, T], is func(*T) bool, rowOf func(K) T) Keyed[K, T] {
 	k.edge = k.edge.clone()
 	k.edge.keys = kernel.WithWildcard(k.edge.keys, is, rowOf)

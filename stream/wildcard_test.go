@@ -31,8 +31,10 @@ func TestWildcardReachesAllKeys(t *testing.T) {
 		stream.Write(stream.Actors(keyed, "keys", func() *presence { return new(presence) }), "out", stream.Sink{Kind: "out"})
 		return nil
 	}
-	for seed, options := range [][]streamtest.Option{nil, {streamtest.EvictAlways()}, {streamtest.Parallelism(3), streamtest.Room(2)},
-		{streamtest.KeyGroups(4), streamtest.EvictAlways()}, {streamtest.Hard(1)}} {
+	for seed, options := range [][]streamtest.Option{
+		nil, {streamtest.EvictAlways()}, {streamtest.Parallelism(3), streamtest.Room(2)},
+		{streamtest.KeyGroups(4), streamtest.EvictAlways()}, {streamtest.Hard(1)},
+	} {
 		rng, h := rand.New(rand.NewPCG(uint64(seed), 1)), streamtest.New(t, build, nil, options...)
 		want := map[int]int{}
 		for round := range 8 {

@@ -7,8 +7,8 @@ import (
 )
 
 // This file has the floating-point sum. Its finite values add up to Slot.Real + Slot.Error, which have twice the digits
-// of a double. That is not enough if values are retracted, because what was rounded away beside a large value is missing
-// once that value is gone:
+// of a double. That is not enough if values are retracted, because what was rounded away beside a large value is
+// missing once that value is gone:
 //
 //	+1e33, +1e16, +0.1, -1e33, -1e16  =>  0
 //

@@ -34,7 +34,8 @@ func (e missingColumn) Error() string {
 // CheckColumns returns an error if a query would get nulls in place of a column that a table lacks.
 func (r *Reader) CheckColumns(t *Table) error {
 	for _, name := range r.capture.Columns {
-		if r.capture.ByKey && !slices.ContainsFunc(t.Columns, func(c Column) bool { return strings.EqualFold(name, c.Name) }) {
+		named := func(c Column) bool { return strings.EqualFold(name, c.Name) }
+		if r.capture.ByKey && !slices.ContainsFunc(t.Columns, named) {
 			return missingColumn{t.Name, name}
 		}
 	}

@@ -14,9 +14,10 @@ import (
 // does not show, or "". Where the catalog leaves a doubt, they return a reason.
 type drift struct {
 	was, now  *definition
-	columns   bool                     // the consumer keeps rows by key and column name, so those matter too
-	reads     func(column string) bool // a query reads the column by its name; nil if there is no query
-	truncated string                   // the last transaction whose TRUNCATE of the table was in the log, if that explains new files
+	columns   bool   // the consumer keeps rows by key and column name, so those matter too
+	truncated string // the last transaction whose TRUNCATE of the table was in the log, if that explains new files
+
+	reads func(column string) bool // a query reads the column by its name; nil if there is no query
 }
 
 func (d drift) reason(ctx context.Context, c *session) (string, error) {

@@ -57,8 +57,8 @@ func rejectNullKeys(b *operator.Builder, n *plan.Node, key []int, rows Rows, tru
 	})
 }
 
-// truncation stands for a delete of every key. Its row is damaged on purpose: a task manager of an earlier release takes
-// it for an insert, and must fail instead of keeping its keys.
+// truncation stands for a delete of every key. Its row is damaged on purpose: a task manager of an earlier release
+// takes it for an insert, and must fail instead of keeping its keys.
 var truncation = operator.KeyChange{Steady: "truncation", Row: "\x00"}
 
 // AddNormalize adds the operators of a plan.Normalize.
