@@ -102,3 +102,39 @@ func TestConnectorsThatUseKafka(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// The table of an archive is closed with its topic, and nobody fills it who could not write those records to the topic.
+func TestRightsOfArchives(t *testing.T) {
+	lake := t.TempDir()
+	names, err := catalog.Open(t.Context(), lake, clock.Wall())
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = names.Grant(t.Context(), catalog.Person{Name: "root", Admin: true},
+		catalog.Change{On: catalog.OnTopic("orders"), Rights: []catalog.Right{catalog.Select}, Grantees: []string{"anna"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	guard := access.NewGuard(access.Options{
+		Lake: lake, Connectors: builtin.Connectors, Plans: packPlans{connectors: builtin.Connectors},
+		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": "kafka:9092"},
+	})
+	for _, tt := range []struct {
+		user, kind string
+		options    map[string]string
+		want       string
+	}{
+		{"anna", "kafka_archive", map[string]string{"topics": "orders"}, ""},
+		{"anna", "kafka_archive", map[string]string{"topics": "orders", "connection": "own"}, "lacks MODIFY"},
+		{"bob", "kafka_archive", map[string]string{"topics": "orders"}, "lacks SELECT"},
+		{"bob", delta.Kind, map[string]string{"path": "_archive/orders"}, "only an admin"},
+		{"bob", delta.Kind, map[string]string{"path": lake + "/_archive/orders"}, "only an admin"},
+	} {
+		source := dataflow.Operator{Kind: dataflow.KindSource, Connector: &dataflow.Connector{Kind: tt.kind, Options: tt.options}}
+		ctx := token.WithCaller(t.Context(), token.Caller{Name: tt.user, Role: token.Submitter})
+		err := guard.MayTouch(ctx, &jobmanager.Submission{Graph: dataflow.Graph{Operators: []dataflow.Operator{source}}})
+		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s %s %v: %v, want %q", tt.user, tt.kind, tt.options, err, tt.want)
+		}
+	}
+}

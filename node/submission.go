@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -233,6 +235,11 @@ func (c *Cluster) buildSubmission(
 	every := cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval)
 	if err := c.checkConnectors(&s, every, r.Bounded); err != nil {
 		return s, err
+	}
+	if slices.ContainsFunc(s.Graph.Operators, access.WritesArchives) { // an older node would not read them in a rebuild
+		if err := c.versions.Require(ctx, control.Archives, "archive topics"); err != nil {
+			return s, err
+		}
 	}
 	if err := c.systems.prepareDatabases(ctx, &s); err != nil {
 		return s, err

@@ -117,6 +117,7 @@ func loadWith(
 		l.faults = append(l.faults, l.Broken...)
 	}
 	if len(l.faults) == 0 { // or the checks would report what follows from those mistakes
+		l.addArchives()
 		l.finishDAGs()
 		l.checkTasks()
 		l.readIndexes()
@@ -309,7 +310,7 @@ func (l *loader) configureJobs() {
 
 // connectionsIn returns the settings of the connections that a job uses.
 func (j *Job) connectionsIn(settings map[string]string) map[string]string {
-	uses := map[string]bool{}
+	uses := map[string]bool{j.archives: true}
 	for _, d := range datasetsOf(j.Outputs) {
 		uses[cmp.Or(d.Connection, "default")] = uses[cmp.Or(d.Connection, "default")] || d.Kind != api.TableDataset
 	}

@@ -51,7 +51,7 @@ type Project struct {
 
 	// Warnings are about what is valid but may not be meant, such as a file that is skipped.
 	Warnings yamlfile.Faults
-	// Notes name the SQL of tasks that could not be checked.
+	// Notes name the SQL of tasks that could not be checked, and the inputs without an archive.
 	Notes yamlfile.Faults
 	// Broken are the Airflow files that cannot be read. A plan leaves their earlier DAGs as they are.
 	Broken yamlfile.Faults
@@ -92,6 +92,7 @@ type Job struct {
 	settings map[string]string // of the connections that it uses
 	after    []*Job            // those whose outputs it reads
 	inTask   bool              // a DAG runs it
+	archives string            // the Kafka connection whose topics it archives, if it is generated for that
 	byGoal   bool              // a freshness goal has set its checkpoint interval
 
 	refusedOver []api.Dataset // the project's tables that it reads, if it could not be compiled
@@ -152,7 +153,9 @@ func (p *Project) Has(path string) bool {
 func (p *Project) FilesBelow(dir string) (paths []string) {
 	var all []string
 	for _, j := range p.Jobs {
-		all = append(all, j.Path)
+		if j.archives == "" {
+			all = append(all, j.Path)
+		}
 	}
 	all = append(all, slices.Sorted(maps.Keys(p.byPath))...)
 	for _, d := range p.DAGs {

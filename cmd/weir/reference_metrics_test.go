@@ -15,6 +15,8 @@ var operatorCounters = []entry{
 	{"unparsed_records_total", "records that a table with `ignore-parse-errors` skipped."},
 	{"expectation_violations_total", "rows that do not meet an `EXPECT` constraint of a view."},
 	{"reloads_failed_total", "times that a lookup table could not be loaded again, so that its old rows stayed in use."},
+	{"archive_records_written_total", "records that were committed to the archives of topics."},
+	{"archive_records_read_total", "records that a Kafka source took from the archive of its topic."},
 	{"erased_records_total", "records that a source dropped because of `weir erase`."},
 	{"skipped_records_total", "records that a source skipped because of `weir errors skip`."},
 	{"late_records_dropped_total", "late rows that a window or a pattern dropped."},

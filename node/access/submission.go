@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/kafka/archive"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
@@ -67,6 +68,10 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 			} else {
 				addCheck(fmt.Sprintf("operator %q reads", op.Name), d, catalog.Select)
 			}
+			// Brokers of the job's own choice could put any records into the archive, and so into every replay.
+			if WritesArchives(op) && g.isForeign(d.Connection) {
+				addCheck(fmt.Sprintf("operator %q has its own connection, and writes the archive of", op.Name), d, catalog.Modify)
+			}
 		}
 	}
 	for _, d := range writes {
@@ -76,6 +81,16 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 		addCheck("the flow looks into", d, catalog.Select)
 	}
 	return checks.Run()
+}
+
+// WritesArchives reports whether an operator is the source that writes the archives of topics.
+func WritesArchives(op dataflow.Operator) bool {
+	return op.Connector != nil && op.Connector.Kind == archive.Kind
+}
+
+// isForeign reports whether the cluster has no Kafka connection of a name, so that a job may bring one.
+func (g *Guard) isForeign(connection string) bool {
+	return len(control.SettingsUnder(g.opts.Settings, "connections.kafka."+connection+".")) == 0
 }
 
 // checkSecrets checks the grants on the secrets that the nodes would resolve for a job.

@@ -36,7 +36,7 @@ var optionEffects = map[Effect]string{
 		max_record_bytes max_request_bytes max_records max_files max_bytes buffer_bytes quota durable compression
 		after move_to suffix acknowledge status echo methods subpaths allow_empty protocol
 		every cron time_zone missed pages incremental parameters body content_type only_changed command folder env
-		rows_per_second number_of_rows splits`,
+		rows_per_second number_of_rows splits retention commit_interval`,
 	MovesRange: `start start_timestamp start_offsets start_version start_time end end_timestamp end_offsets`,
 	ChangesRows: `format key_format schema reader_schema envelope primary_key encodings tombstones null_keys changes
 		names except repeat separator quote escape skip_lines decimal dates header extra_columns rescued_column

@@ -42,6 +42,8 @@ type Config struct {
 	Language schedule.Language
 	// Freshness is the goal of all outputs of its jobs, or 0.
 	Freshness time.Duration
+	// Archive is that of the topics which do not set their own.
+	Archive *Archive
 
 	Topics   []Topic
 	Tables   []Table
@@ -80,6 +82,13 @@ type Topic struct {
 	Config               map[string]string
 	Sample               Pinned // a file with one record per line, which weir dev writes to the empty topic
 	SampleKey            string // the field that is their key
+	Archive              *Archive
+}
+
+// An Archive says whether the raw records of topics are kept in the lake. It is nil where the file does not say.
+type Archive struct {
+	On        bool
+	Retention time.Duration // 0 for forever
 }
 
 // A Table is a table of the lake.

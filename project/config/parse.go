@@ -66,6 +66,7 @@ func (r *reader) root(root *yaml.Node) {
 		"topics":      r.each("topics", func(key, n *yaml.Node) { c.Topics = append(c.Topics, r.topic(key, n)) }),
 		"tables":      r.each("tables", func(key, n *yaml.Node) { c.Tables = append(c.Tables, r.table(key, n, true)) }),
 		"freshness":   r.duration(&c.Freshness),
+		"archive":     r.archive(&c.Archive),
 		"external":    r.external,
 		"jobs":        r.jobs(c.Jobs),
 		"alerts":      r.list(r.alert),
@@ -140,10 +141,21 @@ func (r *reader) topic(key, n *yaml.Node) Topic {
 			}
 		},
 		"config":     r.texts("config", "", t.Config),
+		"archive":    r.archive(&t.Archive),
 		"sample":     r.local(&t.Sample),
 		"sample_key": r.text(&t.SampleKey),
 	})
 	return t
+}
+
+func (r *reader) archive(to **Archive) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		retention, err := schedule.Span(n.Value)
+		if err != nil && !slices.Contains([]string{"true", "false", "forever"}, n.Value) {
+			r.At(n, "archive is true, false, or for how long records are kept, such as 365d")
+		}
+		*to = &Archive{On: n.Value != "false", Retention: retention}
+	}
 }
 
 func (r *reader) table(key, n *yaml.Node, owned bool) Table {

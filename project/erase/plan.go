@@ -209,6 +209,9 @@ func (p *planner) planSource(d api.Dataset) {
 	}
 	i := slices.IndexFunc(users, func(w lineage.Writer) bool { return w.Resource.Kind == api.JobResource })
 	u := api.Unreached{Kind: d.Kind, Name: name, Cure: "delete the records there, or let them expire"}
+	if d.Kind == api.TopicDataset && at.way != model.Anonymous {
+		p.reportArchive(d)
+	}
 	switch hasCut := d.Kind == api.TopicDataset || d.Kind == lineage.FilesDataset; {
 	case hasCut && i >= 0 && p.personal(name):
 		at.last = p.add(api.ErasureStep{Action: model.EraseFilter, Dataset: name, Job: users[i].Resource.Name}, at.writers)
@@ -239,6 +242,7 @@ func (p *planner) planLetters(d api.Dataset) {
 		if d.Kind != api.TopicDataset {
 			return
 		}
+		p.reportArchive(d)
 		s.Action, s.Job = model.EraseFilter, p.Steps[at.writers[0]].Job
 	}
 	at.last, at.missed = p.add(s, at.writers), true // its readers have no column to go by

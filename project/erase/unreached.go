@@ -1,12 +1,14 @@
 package erase
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/kafka/archive"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -30,6 +32,17 @@ func (p *planner) isGone(d api.Dataset) bool {
 	}
 	schema, _, err := p.facts.Schema(p.ctx, d.Name)
 	return schema == nil && err == nil
+}
+
+// reportArchive names the archive of a topic, if it has one. Sources filter its records as they do those of the topic.
+func (p *planner) reportArchive(topic api.Dataset) {
+	folder := archive.Path(topic.Name)
+	schema, _, err := p.facts.Schema(p.ctx, folder)
+	if p.err = cmp.Or(p.err, err); schema != nil {
+		p.Report(api.Unreached{Kind: "archive", Name: folder,
+			Reason: fmt.Sprintf("it keeps the records of %s after the topic has deleted them", topic),
+			Cure:   "give the archive a retention, or delete its folder and do without replays of older records"})
+	}
 }
 
 // reportReaders names the readers of a dataset in other projects. If the people may stay in it, so they may in the

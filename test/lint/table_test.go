@@ -56,6 +56,7 @@ var restrictions = []restriction{
 	{path: "connectors/builtin"},
 	{path: "connectors/failover"},
 	{path: "connectors/internal"},
+	{path: "connectors/kafka/archive"},
 	{path: "connectors/kafka/fetch"},
 	{path: "connectors/mysql/mysqlspec"},
 	{path: "connectors/scan", never: io},

@@ -25,7 +25,7 @@ import (
 func New(stores objstore.Openers, mysql spec.Spec) *spec.Registry {
 	logs := new(socket.Logs)
 	return spec.NewRegistry(
-		kafka.Spec(),
+		kafka.SpecWithArchives(stores),
 		delta.Spec(stores),
 		files.Spec(stores),
 		tail.Spec(),
@@ -38,6 +38,7 @@ func New(stores objstore.Openers, mysql spec.Spec) *spec.Registry {
 		mqtt.Spec(stores),
 		flume.Spec(stores, logs),
 		flume.KafkaSpec(),
+		kafka.ArchiveSpec(stores),
 		http.OpenSearchSpec(stores),
 		postgres.Spec(stores),
 		mysql,

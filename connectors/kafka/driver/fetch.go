@@ -57,6 +57,9 @@ func (r *reader) take(fs kgo.Fetches) (more bool) {
 				if err != nil {
 					err = r.fetchError(t.Topic, p.Partition, err)
 				}
+				if r.healFromArchive(t.Topic, &p, err) {
+					continue
+				}
 				if len(p.Records) > 0 {
 					c, other := r.chunkOf(&t, &p)
 					err = cmp.Or(err, other)
@@ -77,12 +80,7 @@ func (r *reader) take(fs kgo.Fetches) (more bool) {
 	r.mu.Lock()
 	was := len(r.queue)
 	for _, c := range chunks {
-		if c.split.queued++; c.split.held {
-			c.split.parked = append(c.split.parked, c)
-			continue
-		}
-		r.queue = append(r.queue, c)
-		r.buffered += c.bytes
+		r.enqueue(c)
 	}
 	wake := was == 0 && len(r.queue) > 0 || fatal != nil
 	if fatal != nil && r.failure == nil {
@@ -95,13 +93,28 @@ func (r *reader) take(fs kgo.Fetches) (more bool) {
 	return fatal == nil
 }
 
+// enqueue adds a chunk to the queue, or parks it; mu is held.
+func (r *reader) enqueue(c chunk) {
+	c.split.fetched = c.recs[len(c.recs)-1].Offset + 1
+	if c.split.queued++; c.split.held {
+		c.split.parked = append(c.split.parked, c)
+		return
+	}
+	r.queue = append(r.queue, c)
+	r.buffered += c.bytes
+}
+
+func sizeOf(recs []*kgo.Record) (bytes int64) {
+	for _, rec := range recs {
+		bytes += int64(len(rec.Value) + len(rec.Key) + 64)
+	}
+	return bytes
+}
+
 // chunkOf makes a chunk of fetched records; it has no split if they are of none of
 // ours.
 func (r *reader) chunkOf(t *kgo.FetchTopic, p *kgo.FetchPartition) (chunk, error) {
-	bytes := int64(0)
-	for _, rec := range p.Records {
-		bytes += int64(len(rec.Value) + len(rec.Key) + 64)
-	}
+	bytes := sizeOf(p.Records)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i, ok := r.numbers[splitID(t.Topic, p.Partition)]
@@ -178,7 +191,7 @@ func (r *reader) dropHead() {
 	r.buffered -= r.head.bytes
 	r.head.split.queued--
 	if before >= r.cfg.buffer && r.buffered < r.cfg.buffer {
-		r.space.Signal()
+		r.space.Broadcast()
 	}
 	if r.head.split.ended() {
 		r.mu.Unlock()

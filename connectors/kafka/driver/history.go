@@ -7,19 +7,29 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// probeHistory is probe for questions that the archives of the topics help to answer.
+func (s Source) probeHistory(env spi.Env) (*reader, error) {
+	r, err := probe(env)
+	if err == nil {
+		r.admin, r.archives = kadm.NewClient(r.client), s.archivesOf(env, r.cfg)
+		r.idleClient = func() *kgo.Client { return r.client }
+	}
+	return r, err
+}
+
 // CheckHistory returns why a new reader would miss records that an earlier one has read, or nil. read are the positions
 // of that reader. The records before a start that names offsets or a time are left to LostHistory.
-func (Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error {
-	r, err := probe(env)
+func (s Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error {
+	r, err := s.probeHistory(env)
 	if err != nil {
 		return err
 	}
@@ -36,7 +46,6 @@ func (Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.Spl
 	if err != nil {
 		return fmt.Errorf("kafka source: %w", err)
 	}
-	r.admin = kadm.NewClient(r.client)
 	ask := asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
 	var unread error
 	for _, st := range read {
@@ -70,8 +79,8 @@ func (a *asker) checkKept(s *split, read position) error {
 		return err
 	}
 	return spec.HistoryGap{
-		Cause: fmt.Sprintf("%s no longer reaches back to its start, because the records before offset %d were deleted",
-			s.id, oldest),
+		Cause: fmt.Sprintf("%s no longer reaches back to its start, because the records before offset %d were deleted%s",
+			s.id, oldest, a.describeArchive(s)),
 		Cure: "to do without them, start at a later timestamp or at specific offsets; " +
 			"a table that has their rows loses them, which needs --lose-history",
 		Unread: read.First != nil && *read.First >= oldest,
@@ -80,8 +89,8 @@ func (a *asker) checkKept(s *split, read position) error {
 
 // LostHistory describes records that an earlier reader has read and a new one would not get, or returns "". byKey says
 // that only the newest record of each key matters.
-func (Source) LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error) {
-	r, err := probe(env)
+func (s Source) LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error) {
+	r, err := s.probeHistory(env)
 	if err != nil {
 		return "", err
 	}
@@ -92,9 +101,8 @@ func (Source) LostHistory(ctx context.Context, env spi.Env, read []dataflow.Spli
 	if err != nil {
 		return "", fmt.Errorf("kafka source: %w", err)
 	}
-	r.admin = kadm.NewClient(r.client)
 	ask := asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
-	used := map[string]bool{}
+	compacted := ""
 	for _, st := range read {
 		p, err := positionOf(st)
 		if err != nil {
@@ -105,15 +113,17 @@ func (Source) LostHistory(ctx context.Context, env spi.Env, read []dataflow.Spli
 		if !stillRead || p.First != nil && *p.First >= p.Next {
 			continue
 		}
-		used[topic] = true
-		if lost, err := ask.skipped(newSplit(topic, int(partition), now.id), p); lost != "" || err != nil {
+		s := newSplit(topic, int(partition), now.id)
+		if lost, err := ask.skipped(s, p); lost != "" || err != nil {
 			return lost, err
 		}
+		if compacted == "" {
+			if compacted, err = ask.lostToCompaction(s, p, byKey); err != nil {
+				return "", err
+			}
+		}
 	}
-	if byKey || len(used) == 0 {
-		return "", nil
-	}
-	return ask.compacted(slices.Sorted(maps.Keys(used))), nil
+	return compacted, nil
 }
 
 // skipped describes the records of a partition that were read up to a position and lie before the reader's start. If
@@ -124,7 +134,8 @@ func (a *asker) skipped(s *split, p position) (string, error) {
 		if err != nil || oldest == 0 {
 			return "", err
 		}
-		return fmt.Sprintf("the records of %s before offset %d, which were deleted", s.id, oldest), nil
+		return fmt.Sprintf("the records of %s before offset %d, which were deleted%s", s.id, oldest,
+			a.describeArchive(s)), nil
 	}
 	start, err := a.r.startOf(a, s, a.r.cfg.start)
 	if err != nil || start <= *p.First {
@@ -133,22 +144,9 @@ func (a *asker) skipped(s *split, p position) (string, error) {
 	return fmt.Sprintf("the offsets %d to %d of %s, which are before its start", *p.First, min(start, p.Next)-1, s.id), nil
 }
 
-// compacted describes what compaction takes from one of some topics, or returns "".
-func (a *asker) compacted(topics []string) string {
-	described, _ := a.r.admin.DescribeTopicConfigs(a.ctx, topics...) // a reader need not have the right to ask
-	for _, topic := range described {
-		for _, c := range topic.Configs {
-			if c.Key == "cleanup.policy" && strings.Contains(c.MaybeValue(), "compact") {
-				return fmt.Sprintf("the records that compaction has removed from the topic %q", topic.Name)
-			}
-		}
-	}
-	return ""
-}
-
 // InputSize returns the number of offsets between the start of a new reader and the ends of the partitions.
-func (Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, err error) {
-	r, err := probe(env)
+func (s Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, err error) {
+	r, err := s.probeHistory(env)
 	if err != nil {
 		return size, err
 	}
@@ -162,7 +160,6 @@ func (Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, 
 	if err != nil {
 		return size, err
 	}
-	r.admin = kadm.NewClient(r.client)
 	ask := &asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
 	for name, topic := range topics {
 		for partition := range topic.partitions {

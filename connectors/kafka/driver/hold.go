@@ -24,7 +24,7 @@ func (r *reader) Hold(splits []bool) {
 		}
 	}
 	if r.buffered < r.cfg.buffer {
-		r.space.Signal()
+		r.space.Broadcast()
 	}
 	r.mu.Unlock()
 	r.client.PauseFetchPartitions(stop)

@@ -39,6 +39,10 @@ type split struct {
 	queued int           // guarded by reader.mu: chunks that were not handed out whole
 	held   bool          // left unread: see hold.go
 	parked []chunk       // its chunks meanwhile
+
+	// Guarded by reader.mu: see archive_read.go.
+	fetched   int64 // offset after the last record that was queued
+	replaying bool  // it is fed from the archive, and not by the client
 }
 
 func newSplit(topic string, partition int, made topicID) *split {

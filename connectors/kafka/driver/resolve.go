@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/connectors/kafka/archive"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/retry"
@@ -161,7 +162,11 @@ func (r *reader) start(ctx context.Context, restored []dataflow.SplitState) erro
 	if err := r.resolveRetrying(ctx, open, restored == nil); err != nil {
 		return err
 	}
-	r.addSplits(append(splits, fresh...))
+	splits = append(splits, fresh...)
+	if err := r.chooseFeeds(ctx, splits); err != nil {
+		return err
+	}
+	r.addSplits(splits)
 	return nil
 }
 
@@ -193,11 +198,7 @@ func (r *reader) resolveRetrying(ctx context.Context, splits []*split, first boo
 type finalError struct{ error }
 
 func (r *reader) resolve(ctx context.Context, splits []*split, first bool) error {
-	topics := map[string]bool{}
-	for _, s := range splits {
-		topics[s.topic] = true
-	}
-	ask := asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
+	ask := r.askerOf(ctx, splits)
 	start := r.cfg.start
 	if !first {
 		start = "earliest"
@@ -205,7 +206,7 @@ func (r *reader) resolve(ctx context.Context, splits []*split, first bool) error
 	for _, s := range splits {
 		next, err := s.next, error(nil)
 		if !s.begun {
-			next, err = r.startOf(&ask, s, start)
+			next, err = r.startOf(ask, s, start)
 			s.first = new(next)
 		}
 		if err != nil {
@@ -281,6 +282,18 @@ type asker struct {
 	topics []string
 	lists  map[string]kadm.ListedOffsets
 	group  kadm.OffsetResponses
+
+	versions  map[string]*archive.Version // by topic
+	compacted map[string]bool             // by topic
+}
+
+// askerOf returns an asker about the topics of some splits.
+func (r *reader) askerOf(ctx context.Context, splits []*split) *asker {
+	topics := map[string]bool{}
+	for _, s := range splits {
+		topics[s.topic] = true
+	}
+	return &asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
 }
 
 func (a *asker) list(kind string, s *split, ask func() (kadm.ListedOffsets, error)) (int64, error) {
@@ -305,7 +318,8 @@ func (a *asker) list(kind string, s *split, ask func() (kadm.ListedOffsets, erro
 	return o.Offset, nil
 }
 
-func (a *asker) earliest(s *split) (int64, error) {
+// logStart is the first offset that the topic has.
+func (a *asker) logStart(s *split) (int64, error) {
 	return a.list("earliest", s, func() (kadm.ListedOffsets, error) { return a.r.admin.ListStartOffsets(a.ctx, a.topics...) })
 }
 
@@ -320,9 +334,9 @@ func (a *asker) latest(s *split) (int64, error) {
 	})
 }
 
-// after is the offset of the first record at or after t, the end if there is none.
+// afterInTopic is the offset of the first record at or after t, the end if there is none.
 // Records have milliseconds: those of the one that t is in came before it.
-func (a *asker) after(s *split, t time.Time) (int64, error) {
+func (a *asker) afterInTopic(s *split, t time.Time) (int64, error) {
 	milli := t.Add(time.Millisecond - 1).UnixMilli()
 	return a.list("timestamp "+strconv.FormatInt(milli, 10), s, func() (kadm.ListedOffsets, error) {
 		return a.r.admin.ListOffsetsAfterMilli(a.ctx, milli, a.topics...)
@@ -365,6 +379,9 @@ func (r *reader) findPartitions() error {
 		return nil
 	}
 	if err := r.resolveRetrying(r.ctx, fresh, false); err != nil {
+		return err
+	}
+	if err := r.chooseFeeds(r.ctx, fresh); err != nil {
 		return err
 	}
 	for _, s := range fresh {

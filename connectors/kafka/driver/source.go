@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/erased"
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -23,6 +24,8 @@ import (
 // Source is the spi.SourceDriver of kind "kafka". The zero value is ready to use.
 type Source struct {
 	Clock clock.Clock // nil: the wall clock
+	// Archives opens the archives of topics in the lake. If it is nil, only the topics are read.
+	Archives tablestore.Opener
 }
 
 // Check refuses a declaration that Open would refuse without asking a broker.
@@ -126,10 +129,18 @@ func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 	if r.client, err = kgo.NewClient(append(append(opts, cfg.fetchOptions()...), kgo.WithHooks(answers{&r.State}))...); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
 	}
-	r.admin = kadm.NewClient(r.client)
+	r.admin, r.archives = kadm.NewClient(r.client), s.archivesOf(env, cfg)
 	r.clock = cmp.Or(r.clock, clock.Wall())
 	r.space = sync.NewCond(&r.mu)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
+	r.idleClient = sync.OnceValue(func() *kgo.Client {
+		client, _ := kgo.NewClient(opts...) // the first one has checked the options
+		r.wg.Go(func() {
+			<-r.ctx.Done()
+			client.Close()
+		})
+		return client
+	})
 	return r, nil
 }
 
@@ -184,6 +195,10 @@ type reader struct {
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup
 
+	archives *archives // nil if only the topics are read
+	// idleClient returns one for single fetches, which would otherwise queue behind the long polls of client.
+	idleClient func() *kgo.Client
+
 	// Owned by the subtask's turn.
 	arena *spi.Arena
 	head  chunk // being decoded; no records: none
@@ -194,13 +209,14 @@ type reader struct {
 
 	// mu guards what the turn shares with the goroutines.
 	mu       sync.Mutex
-	space    *sync.Cond // signalled when buffered falls, and at the end
+	space    *sync.Cond // signalled when buffered or windows fall, when a split is no longer held, and at the end
 	splits   []*split   // grows, never shrinks: the index is the split's number
 	ids      []string
 	numbers  map[string]int // by id
 	queue    []chunk
 	buffered int64 // bytes of queue and head
 	full     bool  // they kept the client from fetching since the last look
+	windows  int   // of archives, that are being loaded
 	failure  error // fatal; the next Poll returns it
 
 	completed chan []dataflow.SplitState // positions for store; nil until the first checkpoint
@@ -222,7 +238,13 @@ func (r *reader) addSplits(fresh []*split) {
 		r.numbers[s.id] = len(r.splits)
 		r.splits = append(r.splits, s)
 		ids = append(ids, s.id)
+		s.fetched = s.next
 		if s.ended() {
+			continue
+		}
+		if s.replaying {
+			s.queued++
+			r.wg.Go(func() { r.replay(s, -1, nil) })
 			continue
 		}
 		if assign[s.topic] == nil {

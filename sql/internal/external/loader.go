@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -197,7 +198,9 @@ func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Sou
 	if err != nil {
 		return nil, err
 	}
-	source.Connectors, source.Settings, source.Reveal = l.systems.Connectors, settings, l.systems.Reveal
+	source.Connectors, source.Reveal = l.systems.Connectors, l.systems.Reveal
+	source.Settings = map[string]string{"lake.root": l.lake.URI()} // which has the archives of topics
+	maps.Copy(source.Settings, settings)
 	source.Warn, source.Erasures = l.systems.Warn, l.Erasures
 	if l.db.Confined || source.Reveal == nil {
 		source.Reveal = func(options map[string]string) (map[string]string, error) { return options, nil }
