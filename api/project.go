@@ -206,6 +206,7 @@ type Rebuild struct {
 	Kind   ResourceKind `json:"kind"`
 	Name   string       `json:"name"`
 	Tables []string     `json:"tables"`
+	Since  time.Time    `json:"since,omitzero" doc:"If it is set, only the rows from this time on are replaced."`
 	Error  string       `json:"error,omitempty" doc:"Why it failed when a job manager last drove it."`
 }
 

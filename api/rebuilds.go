@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
@@ -13,6 +14,7 @@ type RebuildRequest struct {
 	Tables  []string    `json:"tables" required:"true" doc:"Materialized views and Delta tables that the job writes."`
 	Upgrade *JobRequest `json:"upgrade,omitempty" doc:"The version of the job that computes them. The default is its last one."`
 	DryRun  bool        `json:"dry_run,omitempty" doc:"Only check the request. This does not consume an upload."`
+	Since   time.Time   `json:"since,omitzero" doc:"Replace only the rows of the records from this time on."`
 
 	LoseHistory []string `json:"lose_history,omitempty" doc:"The tables that may lose rows whose input is gone."`
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
@@ -178,6 +179,12 @@ func (c *coverer) compareFlows(r *coverage.Record, op *dataflow.Operator, n *pla
 
 // startedRecord returns the coverage of a sink whose job starts without state.
 func (c *coverer) startedRecord(ctx context.Context, op *dataflow.Operator) (r coverage.Record) {
+	column, since := driver.ReplacesSince(op.Connector)
+	if column != "" { // this includes all exceptions that the older rows have had
+		const why = "weir rebuild --since has left the older rows as they were"
+		c.add(&r, op, coverage.Exception{Cause: coverage.PartialRebuild, Since: since, Reason: why})
+		return r
+	}
 	table, before := datasets.TableOf(op), new(dataflow.Graph)
 	last := c.q.Jobs.Last(c.s.Pipeline)
 	if last != nil && c.q.Jobs.Numbering(c.s.Pipeline).Epoch > 0 {

@@ -37,10 +37,11 @@ func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 }
 
 // keepsDeadLetters reports whether a sink is a dead-letter queue whose rows are not replaced, because it is not a Delta
-// table or is shared with other jobs. It gets the job's dead letters a second time, as when a view is rebuilt.
+// table or is shared with other jobs, or because the rebuild is partial.
+// It gets the job's dead letters a second time, as when a view is rebuilt.
 func (r rebuild) keepsDeadLetters(op *dataflow.Operator) bool {
 	table := datasets.TableOf(op)
-	return model.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
+	return model.IsQueue(op) && (table == "" || r.isPartial() || r.otherWriter(table, true) != "")
 }
 
 // checkOutput returns an error if a sink prevents its job from starting from scratch.

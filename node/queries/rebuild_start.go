@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/delta"
@@ -43,6 +44,7 @@ func (b *Rebuilds) Rebuild(
 	if req.ID == "" || len(req.Tables) == 0 {
 		return started, api.Errorf(api.InvalidRequest, "a rebuild needs an id and at least one table")
 	}
+	req.Since = req.Since.UTC().Truncate(time.Millisecond) // as the timestamps of records are
 	info, err := q.Jobs.Job(pipeline)
 	if err != nil {
 		return started, err
@@ -103,9 +105,14 @@ type rebuild struct {
 
 func (r rebuild) isLive() bool { return !r.last.Phase.Terminal() }
 
+func (r rebuild) isPartial() bool { return !r.Since.IsZero() }
+
 // plan chooses the way to rebuild, and returns the checked submission. It returns nil if the last job is already doing
 // this rebuild. s is the result of baseSubmission.
 func (r rebuild) plan(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+	if r.isPartial() {
+		return r.planSince(ctx, s)
+	}
 	outputs, err := r.inPlaceOutputs(ctx, &s)
 	if err != nil {
 		return nil, err
@@ -249,6 +256,9 @@ func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (
 	if err := outputs.Run(); err != nil {
 		return nil, fmt.Errorf("the job %s must start from scratch to rebuild %s, but %w", s.Pipeline, strings.Join(r.Tables, " and "), err)
 	}
+	if r.isPartial() { // planSince checks the input
+		return &s, r.q.MayTouch(ctx, &s)
+	}
 	return &s, errors.Join(r.q.MayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))
 }
 
@@ -277,6 +287,11 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 	if r.isLive() && q.Jobs.Rest(ctx, r.last.ID) != nil && q.Jobs.Live(s.Pipeline) != nil {
 		if err := q.Jobs.Cancel(ctx, r.last.ID); err != nil {
 			return "", err
+		}
+	}
+	if r.isPartial() {
+		if err := r.startSince(ctx, &s); err != nil {
+			return "", fmt.Errorf("%s is stopped, and its rebuild did not start: %w", s.Pipeline, err)
 		}
 	}
 	r.startReplacing(&s.Graph, q.Jobs.Numbering(s.Pipeline).Epoch)

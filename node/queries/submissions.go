@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/delta/driver"
+	topics "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -78,6 +79,9 @@ func (q *Planner) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Su
 		if _, ok := driver.Replacing(&op); ok {
 			s.Graph.Operators[i].Connector = driver.EndReplacing(*op.Connector)
 		}
+		if topics.Repeats(op.Connector) {
+			s.Graph.Operators[i].Connector = topics.EndRepeating(*op.Connector)
+		}
 	}
 	return s, Inherit(&s, j)
 }
@@ -143,6 +147,10 @@ func (q *Planner) KeepReplacing(ctx context.Context, s *jobmanager.Submission, r
 			watermark, known := driver.OldWatermark(was.Connector)
 			if known {
 				driver.SetOldWatermark(s.Graph.Operators[i].Connector, watermark)
+			}
+			column, since := driver.ReplacesSince(was.Connector)
+			if column != "" { // the source has its part in its positions
+				s.Graph.Operators[i].Connector = driver.ReplaceSince(*s.Graph.Operators[i].Connector, column, since)
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/test/rig/cluster"
@@ -160,4 +161,67 @@ func cpuTicks(t testing.TB, p *rig.Process) (ticks float64) {
 		ticks += n
 	}
 	return ticks
+}
+
+// A flow has multiplied by 10 in place of 100. The records are not in the order of their times, and the oldest are gone.
+func TestRebuildSince(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	const source = "source: {kafka: {topic: n, fields: {v: long}, metadata: {at: timestamp}}}\n"
+	p.Write("copy.yaml", "flow: copy\n"+source+"steps: [{where: v > 0}, {select: {v: v * 10, stored: at}}]\n"+
+		"sink: {delta: s.copy}\nerrors: {delta: s.bad}\n")
+	p.Write("plain.yaml", "flow: plain\n"+source+"steps: [{select: [v]}]\nsink: {delta: s.plain}\n")
+	p.Write("total.sql", "CREATE MATERIALIZED VIEW s.total AS SELECT sum(v) AS v FROM STREAM s.copy;")
+	p.Write("sum.sql", numbersTable+sumView)
+	p.Write("insert.sql", `
+CREATE TABLE n (v BIGINT, t TIMESTAMP_LTZ(3) METADATA FROM 'timestamp') WITH ('connector' = 'kafka', 'topic' = 'n');
+CREATE TABLE o (v BIGINT, t TIMESTAMP_LTZ(3)) WITH ('connector' = 'delta', 'table' = 's.inserted');
+INSERT INTO o SELECT v, t FROM n;`)
+	p.prod("apply")
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker))
+	rig.Check(t, err)
+	defer client.Close()
+	base := time.Now().Add(-time.Hour).Truncate(time.Second)
+	at := func(minute int) time.Time { return base.Add(time.Duration(minute) * time.Minute) }
+	send := func(minute, v int) {
+		r := &kgo.Record{Topic: "n", Timestamp: at(minute), Value: fmt.Appendf(nil, `{"v": %d}`, v)}
+		rig.Check(t, client.ProduceSync(t.Context(), r).FirstErr())
+	}
+	since := func(minute int, table string) []string {
+		return []string{"rebuild", table, "--since", at(minute).Format(time.RFC3339), "--yes"}
+	}
+	send(1, 1)
+	p.prod("checkpoint", "copy")
+	p.sums("10 1 1 1", "copy", "plain", "inserted", "sum")
+	p.expire()
+	send(2, 2)
+	send(10, 4) // the first that is repaired
+	send(3, 8)
+	send(11, 16)
+	p.sums("310 310 31", "copy", "total", "inserted")
+	p.Edit("copy.yaml", "v * 10", "v * 100")
+	p.prod("apply", "--yes")
+
+	for want, args := range map[string][]string{
+		"does not reach back to that time":   since(1, "s.copy"),
+		"none of its columns":                since(10, "s.plain"),
+		"rows may depend on older input":     since(10, "s.sum"),
+		"--since yesterday is not a time":    {"rebuild", "s.copy", "--since", "yesterday"},
+		"--lose-history s.copy gives up the": {"rebuild", "s.copy", "--yes"},
+	} {
+		p.Refuses(want, append(args, "--env", "prod")...)
+	}
+	p.prod("stop", "copy")
+	send(4, 32) // which is old, but was not read
+	p.killedAt(failpoint.DeltaBeforePut, since(10, "s.copy")...)
+	p.prod(since(10, "s.copy")...)
+	p.prod(since(10, "s.inserted")...)
+	send(5, 64)
+	want := 10*(1+2+8) + 100*(4+16+32+64)
+	p.sums(fmt.Sprint(want, want, 127), "copy", "total", "inserted")
+	shows(t, p.prod("status", "s.total"), "weir rebuild --since has left the older rows")
+	p.Refuses("--lose-history s.copy", "rebuild", "s.copy", "--yes", "--env", "prod")
+	if got := p.steps("--dry-run"); got != "" {
+		t.Errorf("the plan is %q", got)
+	}
 }

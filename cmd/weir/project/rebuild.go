@@ -6,12 +6,15 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/rebuild/drive"
 )
@@ -19,6 +22,7 @@ import (
 func rebuildCommand(c *client.Conn) *cobra.Command {
 	var dry, yes bool
 	var loseHistory []string
+	var since string
 	cmd := &cobra.Command{
 		Use: "rebuild DATASET | JOB ...", Short: "Recompute tables of a project and all that depend on them",
 		Args: cobra.MinimumNArgs(1),
@@ -27,15 +31,24 @@ their dependents. Each is computed beside the old table, and replaces its rows i
 
 The command checks all steps before it changes anything. It refuses if an input no longer reaches back far
 enough, or if an output is neither a Delta table nor a sink with a key. If it is interrupted, the same command
-finishes the rebuild.`,
+finishes the rebuild.
+
+With --since, a table keeps its older rows, and only the records from that time on are read again. A flow or an
+INSERT must append to the table from Kafka, without state, and a column must have the records' timestamps.`,
 		Example: `  weir rebuild silver.orders --dry-run
-  weir rebuild silver.orders --yes`,
+  weir rebuild silver.orders --yes
+  weir rebuild bronze.orders --since 2026-01-31T12:00:00Z`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, driver := cmd.Context(), deploy.RebuildDriver(c, loseHistory)
+			from, err := parseSince(since)
+			if err != nil {
+				return err
+			}
 			target, err := driver.Find(ctx, args)
 			if err != nil {
 				return client.OrTooOld(err)
 			}
+			target.Since = from
 			plan, err := driver.Plan(ctx, target)
 			if err != nil {
 				return client.OrTooOld(err)
@@ -64,8 +77,25 @@ finishes the rebuild.`,
 	}
 	cmd.Flags().BoolVar(&dry, "dry-run", false, "show and check the plan, and change nothing")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before replacing the rows of the tables")
+	cmd.Flags().StringVar(&since, "since", "",
+		"replace only the rows from this time on, such as 2026-01-31T12:00:00Z, a day in UTC, or an age such as 2d")
 	deploy.AddLoseHistory(cmd, &loseHistory)
 	return cmd
+}
+
+// parseSince returns the time of --since, which is zero without that flag.
+func parseSince(text string) (time.Time, error) {
+	age, err := duration.Parse(text)
+	if err == nil && age > 0 {
+		return clock.Wall().Now().Add(-age), nil
+	}
+	for _, layout := range []string{time.RFC3339Nano, time.DateOnly} {
+		at, err := time.Parse(layout, text)
+		if text == "" || err == nil && at.Unix() > 0 {
+			return at, nil
+		}
+	}
+	return time.Time{}, fmt.Errorf("--since %s is not a time: write 2026-01-31T12:00:00Z, 2026-01-31 or 2d", text)
 }
 
 // warnOfUnneededConsent warns of the names in --lose-history that are not among the tables which may lose any.

@@ -76,21 +76,28 @@ func EndReplacing(c dataflow.Connector) *dataflow.Connector {
 	c.Options = maps.Clone(c.Options)
 	delete(c.Options, replaceOption)
 	delete(c.Options, watermarkOption)
+	delete(c.Options, sinceColumnOption)
+	delete(c.Options, sinceOption)
 	delete(c.Options, spi.ProgressOption)
 	return &c
 }
 
-// CheckReplacing returns why a sink could not replace the rows of its table, or nil. env has no row type.
-func CheckReplacing(ctx context.Context, open tablestore.Opener, env spi.Env) error {
-	s := Sink{Store: open}
+// locateTable returns the declaration of a sink whose env has no row type, and the store of its table.
+func locateTable(ctx context.Context, open tablestore.Opener, env spi.Env) (*config, deltalake.Store, error) {
 	cfg, err := read(env.Connector, env.Settings)
 	if err == nil {
-		cfg.location, err = Find(ctx, s.Store, string(cfg.path), env.Settings["lake.root"])
+		cfg.location, err = Find(ctx, open, string(cfg.path), env.Settings["lake.root"])
 	}
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	store, err := s.store(ctx, cfg)
+	store, err := Sink{Store: open}.store(ctx, cfg)
+	return cfg, store, err
+}
+
+// CheckReplacing returns why a sink could not replace the rows of its table, or nil. env has no row type.
+func CheckReplacing(ctx context.Context, open tablestore.Opener, env spi.Env) error {
+	cfg, store, err := locateTable(ctx, open, env)
 	if err != nil {
 		return err
 	}
@@ -244,7 +251,12 @@ func (r *replacer) replace(ctx context.Context, epoch dataflow.Epoch) (int64, er
 	if !maps.Equal(metadata.Configuration, old.Metadata().Configuration) {
 		tx.Metadata = &metadata
 	}
-	for _, a := range old.Files() {
+	removed, kept, err := r.replacedFiles(ctx, old)
+	if err != nil {
+		return 0, err
+	}
+	tx.Adds = kept
+	for _, a := range removed {
 		tx.Removes = append(tx.Removes, a.Removal(time.UnixMicro(c.env.Now()), true))
 	}
 	for _, a := range staged.Files() {

@@ -128,6 +128,8 @@ var sinkOptions = []spec.Option{
 	{Name: "columns", Internal: true, Verbatim: true},      // the schema of rows that have no Go type
 	{Name: replaceOption, Type: spec.Integer, Internal: true},
 	{Name: coverage.Option, Verbatim: true, Internal: true},
+	{Name: sinceColumnOption, Internal: true, Verbatim: true},
+	{Name: sinceOption, Type: spec.Time, Internal: true},
 	{Name: watermarkOption, Type: spec.Text, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Internal: true},
 	option.BadRecords,

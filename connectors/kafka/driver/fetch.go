@@ -280,7 +280,7 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 		if r.env.Skips.Any() {
 			rec.Value = r.env.Skips.Corrected(c.split.id, rec.Offset, rec.Value)
 		}
-		if r.env.Skips.Any() &&
+		if c.split.repeats.omits(rec) || r.env.Skips.Any() &&
 			r.env.Skip(c.split.id, rec.Offset, rec.Offset, filter.Loggable(c.split.recordAt(rec.Offset), rec.Value)) {
 			keep = false
 		} else if rec.Value == nil || len(rec.Value) > r.cfg.maxRecord || rec.Key == nil && r.cfg.nullKeys == "bad" || rec.Attrs.IsControl() {

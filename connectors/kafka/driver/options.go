@@ -41,6 +41,9 @@ type sourceConfig struct {
 	props      map[string]string
 	formats    recordFormats
 
+	since     time.Time // not zero in a partial rebuild; see since.go
+	sinceRead map[string]int64
+
 	holds bool // splits may be left unread for a while
 }
 
@@ -86,6 +89,10 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	}
 	if s.startOffs, err = parseOffsets(o.Text("start_offsets")); err != nil {
 		fault("option \"start_offsets\": %w", err)
+	}
+	s.since = o.Moment(sinceOption)
+	if s.sinceRead, err = parseOffsets(o.Text(sinceReadOption)); err != nil {
+		fault("option %q: %w", sinceReadOption, err)
 	}
 	if s.endOffs, err = parseOffsets(o.Text("end_offsets")); err != nil {
 		fault("option \"end_offsets\": %w", err)

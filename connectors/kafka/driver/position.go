@@ -30,6 +30,8 @@ type split struct {
 	begun     bool   // next is that of a checkpoint
 	high      int64  // guarded by reader.mu: end of the partition as of the last fetch; -1 unknown
 
+	repeats *repetition // nil unless the reader has started for a partial rebuild
+
 	// Guarded by reader.mu: see supply.go.
 	top    int64         // end of the partition, whoever may read up to there; -1 unknown
 	goal   *int64        // top, when PastBacklog first knew it
@@ -60,6 +62,8 @@ type position struct {
 	Topic  *topicID `json:"topic,omitempty"`  // nil in positions of before
 	Leader *int32   `json:"leader,omitempty"` // leader epoch of the record before Next
 	First  *int64   `json:"first,omitempty"`  // see split.first
+
+	Repeats *repetition `json:"repeats,omitempty"` // nil once Next has passed it
 }
 
 func (s *split) state() dataflow.SplitState {
@@ -69,6 +73,9 @@ func (s *split) state() dataflow.SplitState {
 	}
 	if s.made != (topicID{}) {
 		p.Topic = &s.made
+	}
+	if s.repeats != nil && s.next < s.repeats.Before {
+		p.Repeats = s.repeats
 	}
 	if s.leader >= 0 {
 		p.Leader = &s.leader
@@ -121,7 +128,7 @@ func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicIn
 			return nil, nil, fmt.Errorf("kafka source: partition %d of topic %q is gone: the topic has %d; it was deleted or made anew since the checkpoint", partition, topic, now.partitions)
 		default:
 			s := newSplit(topic, int(partition), now.id)
-			s.next, s.first, s.begun = p.Next, p.First, true
+			s.next, s.first, s.repeats, s.begun = p.Next, p.First, p.Repeats, true
 			if p.End != nil && r.cfg.bounded() {
 				s.end = *p.End
 			}

@@ -205,7 +205,9 @@ func (r *reader) resolve(ctx context.Context, splits []*split, first bool) error
 	}
 	for _, s := range splits {
 		next, err := s.next, error(nil)
-		if !s.begun {
+		if first && !r.cfg.since.IsZero() {
+			next, err = ask.startRepeating(s)
+		} else if !s.begun {
 			next, err = r.startOf(ask, s, start)
 			s.first = new(next)
 		}

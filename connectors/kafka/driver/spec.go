@@ -85,6 +85,8 @@ var sourceOptions = []spec.Option{
 		Doc: "The most records that a subtask reads between two checkpoints."},
 	{Name: "buffer_bytes", Type: spec.Size, Min: 1 << 10, Default: "32MiB", Doc: "How much a subtask fetches ahead."},
 	{Name: "newest", Type: spec.Integer, Min: 1, Internal: true}, // of a preview: it starts about so many records before the end
+	{Name: sinceOption, Type: spec.Time, Internal: true},
+	{Name: sinceReadOption, Internal: true},
 	startupTimeout,
 	clientProperties,
 	option.BadRecords,

@@ -33,6 +33,7 @@ const (
 
 func (d Driver) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) (started api.RebuildStarted, err error) {
 	request := api.RebuildRequest{ID: r.ID, Tables: r.Tables, Upgrade: req, DryRun: dry, LoseHistory: d.LoseHistory}
+	request.Since = r.Since
 	send := func() (err error) {
 		started, err = d.client.RebuildTables(ctx, r.Name, request)
 		return err

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
@@ -63,6 +64,8 @@ func (p *Plan) Description() (lines []string) {
 	for i, s := range p.Steps {
 		how := ""
 		switch tasks := strings.Join(s.Tasks, ", "); {
+		case !s.Since.IsZero():
+			how = fmt.Sprintf(" from %s on, and leaves the older rows as they are", s.Since.UTC().Format(time.RFC3339))
 		case s.Kind != api.DAGResource:
 		case len(s.Runs) == 0:
 			how = " at its next run, because it has no run to repeat"
@@ -94,6 +97,9 @@ func (d Driver) Plan(ctx context.Context, t Target) (*Plan, error) {
 	}
 	// The ids of the steps begin with a digest of the request, by which the same command knows its own.
 	request := fmt.Sprintf("%.4x-", sha256.Sum256(fmt.Append(nil, datasets)))
+	if !t.Since.IsZero() { // without the time, which an age gives anew for each command
+		request = "since-" + request
+	}
 	plan := &Plan{Project: record.Name, record: record}
 	plan.Resumed = slices.ContainsFunc(record.Rebuilds, func(r api.Rebuild) bool { return strings.HasPrefix(r.ID, request) })
 	for _, r := range record.Rebuilds {
@@ -101,6 +107,14 @@ func (d Driver) Plan(ctx context.Context, t Target) (*Plan, error) {
 		plan.Steps = append(plan.Steps, Step{Rebuild: r})
 	}
 	for _, r := range planned.Steps {
+		isNamed := func(table string) bool { return slices.Contains(datasets, lineage.Parse(table)) }
+		if slices.ContainsFunc(r.Tables, isNamed) {
+			r.Since = t.Since
+		}
+		if !r.Since.IsZero() && r.Kind != api.JobResource {
+			return nil, fmt.Errorf("a DAG writes %s, so --since does not apply: use weir dag backfill %s --rerun",
+				r.Tables[0], r.Name)
+		}
 		if r.ID = request + rand.Text(); !plan.Resumed {
 			plan.Steps = append(plan.Steps, Step{Rebuild: r})
 		}
@@ -138,6 +152,7 @@ func (d Driver) planSteps(ctx context.Context, record *api.Project, datasets []a
 // A Target is some datasets of one project that are to be rebuilt.
 type Target struct {
 	Project  api.Project
+	Since    time.Time     // if it is not zero, only the rows from then on are replaced; dependents are rebuilt whole
 	datasets []api.Dataset // sorted
 }
 
