@@ -130,7 +130,8 @@ func TestRightsOfArchives(t *testing.T) {
 		{"bob", delta.Kind, map[string]string{"path": "_archive/orders"}, "only an admin"},
 		{"bob", delta.Kind, map[string]string{"path": lake + "/_archive/orders"}, "only an admin"},
 	} {
-		source := dataflow.Operator{Kind: dataflow.KindSource, Connector: &dataflow.Connector{Kind: tt.kind, Options: tt.options}}
+		connector := &dataflow.Connector{Kind: tt.kind, Options: tt.options}
+		source := dataflow.Operator{Kind: dataflow.KindSource, Connector: connector}
 		ctx := token.WithCaller(t.Context(), token.Caller{Name: tt.user, Role: token.Submitter})
 		err := guard.MayTouch(ctx, &jobmanager.Submission{Graph: dataflow.Graph{Operators: []dataflow.Operator{source}}})
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {

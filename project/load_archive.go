@@ -54,25 +54,22 @@ func (l *loader) addArchives() {
 	for _, connection := range slices.Sorted(maps.Keys(byConnection)) {
 		l.addArchiveJob(connection, byConnection[connection], settings)
 	}
-	l.noteUnarchived(without, "add archive: true")
-	without = nil
+	const cost = "Once records are deleted there, a changed query applies only to new records, " +
+		"and a rebuild loses their rows"
+	if without != nil {
+		l.Unarchived = append(l.Unarchived, fmt.Sprintf("no archive is kept of %s. %s: add archive: true to %s",
+			strings.Join(without, ", "), cost, config.FileName))
+	}
 	for _, d := range slices.SortedFunc(maps.Keys(read), api.Dataset.Compare) {
 		if d.Kind == lineage.PatternDataset {
-			without = append(without, d.String())
+			l.Unarchived = append(l.Unarchived, fmt.Sprintf(
+				"no archive is kept of the topics of %s that %s does not declare. %s", d, config.FileName, cost))
 		}
 	}
-	l.noteUnarchived(without, "declare the matching topics under topics, with archive: true")
 }
 
-func (l *loader) noteUnarchived(inputs []string, cure string) {
-	if inputs != nil {
-		l.Notes = append(l.Notes, l.Config.Fault(config.Position{}, "no archive is kept of %s. Once records are deleted "+
-			"there, a changed query applies only to new records, and a rebuild loses their rows: %s",
-			strings.Join(inputs, ", "), cure))
-	}
-}
-
-// addArchiveJob adds the flow that archives some topics of a connection. It has no outputs, and so is not in the lineage.
+// addArchiveJob adds the flow that archives some topics of a connection. It has no outputs, and so is not in the
+// lineage.
 func (l *loader) addArchiveJob(connection string, topics []api.Dataset, settings map[api.Dataset]*config.Archive) {
 	name := strings.TrimSuffix(l.Config.Name+"-archive-"+connection, "-")
 	lists := map[string][]string{}

@@ -36,12 +36,13 @@ func TestArchives(t *testing.T) {
 			if jobs != tt.jobs {
 				t.Errorf("the jobs are\n%s, want\n%s", jobs, tt.jobs)
 			}
-			if got := fmt.Sprint(p.Notes); (p.Notes == nil) != (tt.note == "") || !strings.Contains(got, tt.note) {
+			if got := fmt.Sprint(p.Unarchived); (p.Unarchived == nil) != (tt.note == "") || !strings.Contains(got, tt.note) {
 				t.Errorf("the notes are %s, want %q", got, tt.note)
 			}
 		})
 	}
-	if _, err := config.Parse(".", []byte("project: shop\narchive: yes")); !strings.Contains(fmt.Sprint(err), "archive is true") {
+	_, err := config.Parse(".", []byte("project: shop\narchive: yes"))
+	if !strings.Contains(fmt.Sprint(err), "archive is true") {
 		t.Errorf("archive: yes gives %v", err)
 	}
 }

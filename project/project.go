@@ -51,8 +51,10 @@ type Project struct {
 
 	// Warnings are about what is valid but may not be meant, such as a file that is skipped.
 	Warnings yamlfile.Faults
-	// Notes name the SQL of tasks that could not be checked, and the inputs without an archive.
+	// Notes name the SQL of tasks that could not be checked.
 	Notes yamlfile.Faults
+	// Unarchived has sentences about the topics that are read, may lose records, and have no archive.
+	Unarchived []string
 	// Broken are the Airflow files that cannot be read. A plan leaves their earlier DAGs as they are.
 	Broken yamlfile.Faults
 

@@ -51,6 +51,8 @@ func pageOf(connector string) string {
 		return "databases.md"
 	case "webhook":
 		return "http.md"
+	case "kafka_archive":
+		return "kafka.md"
 	case "tail", "syslog", "lines", "exec", "flume", "flume_kafka":
 		return "logs.md"
 	}

@@ -22,9 +22,9 @@ import (
 
 // This file starts a partial rebuild, which is a start from scratch that replaces only the rows from a time on.
 //
-// It is exact because each row comes from one Kafka record, and has that record's timestamp in a column. The sink removes
-// the rows in which that column has at least the time. The source repeats the records with those timestamps that the old
-// job has read, and reads all that follow. So each record has its rows once: the old ones or the new ones.
+// It is exact because each row comes from one Kafka record, and has that record's timestamp in a column. The sink
+// removes the rows in which that column has at least the time. The source repeats the records with those timestamps
+// that the old job has read, and reads all that follow. So each record has its rows once: the old ones or the new ones.
 
 // A sinceChecker is a source driver that can repeat its records from a time on.
 type sinceChecker interface {
@@ -166,7 +166,7 @@ func (r rebuild) repeatingSource(
 	}
 	if from == nil || from.Plan.Graph.Operator(source.Name) == nil ||
 		info.Phase.Terminal() && !info.Epochs[len(info.Epochs)-1].Finished {
-		return nil, errors.New("no committed checkpoint says which records its job has read: let the job run until it has one")
+		return nil, errors.New("no committed checkpoint says which records its job has read: let it run until it has one")
 	}
 	return topics.RepeatSince(*source.Connector, r.Since, Positions(from, source.Name))
 }

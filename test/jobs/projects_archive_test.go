@@ -70,7 +70,7 @@ func TestArchiveMakesChangesExactAfterRetention(t *testing.T) {
 	p.applies("create p-archive")
 	archive := p.home.Path("weir-data/lake/_archive/n")
 	for round := range 4 {
-		send(1 + rand.IntN(2000))
+		send(500 * (1 + round))
 		if round%2 == 1 {
 			awaitRows(t, archive, int64(sent))
 			send(100)
@@ -128,8 +128,8 @@ func BenchmarkArchive(b *testing.B) {
 source:
   kafka:
     topic: orders
-    fields: {id: long, user: string, shop: string, product: string, quantity: int, price: "decimal(10,2)", paid: boolean,
-      at: timestamp}
+    fields: {id: long, user: string, shop: string, product: string, quantity: int, price: "decimal(10,2)",
+      paid: boolean, at: timestamp}
 steps: [{select: [id, user, shop, product, quantity, price, paid, at]}]
 sink: {delta: bronze.orders}
 `)
@@ -163,7 +163,8 @@ func cpuTicks(t testing.TB, p *rig.Process) (ticks float64) {
 	return ticks
 }
 
-// A flow has multiplied by 10 in place of 100. The records are not in the order of their times, and the oldest are gone.
+// A flow has multiplied by 10 in place of 100. The records are not in the order of their times, and the oldest are
+// gone.
 func TestRebuildSince(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)

@@ -119,6 +119,7 @@ func (c *checker) check(ctx context.Context, found source.Search) error {
 		for _, note := range l.Notes {
 			c.notes = append(c.notes, note.Error())
 		}
+		c.notes = append(c.notes, l.Unarchived...)
 	}
 	for _, w := range c.watermarks.Warnings() {
 		c.warn(w)

@@ -71,7 +71,9 @@ func CheckReplacingSince(
 }
 
 // replacedFiles returns the files that the replacement removes, and new ones with their rows that stay.
-func (r *replacer) replacedFiles(ctx context.Context, old *deltalake.Snapshot) (removed, kept []*deltalake.AddFile, _ error) {
+func (r *replacer) replacedFiles(
+	ctx context.Context, old *deltalake.Snapshot,
+) (removed, kept []*deltalake.AddFile, _ error) {
 	column, since := ReplacesSince(&r.main.env.Connector)
 	if column == "" {
 		return old.Files(), nil, nil

@@ -114,15 +114,16 @@ func (a *asker) after(s *split, t time.Time) (int64, error) {
 		return offset, err
 	}
 	found, _ := a.archived(s) // needsArchive has loaded it
-	older, err := found.version.Search(a.ctx, s.inArchive(), found.Span, t.Add(time.Millisecond-1).Truncate(time.Millisecond))
+	t = t.Add(time.Millisecond - 1).Truncate(time.Millisecond)
+	older, err := found.version.Search(a.ctx, s.inArchive(), found.Span, t)
 	if older < found.Next {
 		offset = older
 	}
 	return offset, err
 }
 
-// largestTail is by how many offsets the archive of a compacted topic may be behind, which are all fetched to prove that
-// compaction has removed none.
+// largestTail is by how many offsets the archive of a compacted topic may be behind, which are all fetched to prove
+// that compaction has removed none.
 const largestTail = 1 << 20
 
 // needsArchive reports whether a reader at an offset reads on in the archive, up to its end. It does if the archive has

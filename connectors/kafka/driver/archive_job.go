@@ -85,7 +85,8 @@ func (Archiver) read(c dataflow.Connector, settings map[string]string) ([]*topic
 		retention, err := duration.Parse(text)
 		i := slices.Index(topics, topic)
 		if err != nil || retention <= 0 || i < 0 {
-			return nil, fmt.Errorf("%s: the retention %q is not one of its topics with a duration, as in orders=365d", who, entry)
+			return nil, fmt.Errorf("%s: the retention %q is not one of its topics with a duration, as in orders=365d",
+				who, entry)
 		}
 		all[i].retention = retention
 	}
@@ -188,8 +189,8 @@ func (*archiveReader) Snapshot() []dataflow.SplitState { return nil }
 // Completed does nothing.
 func (*archiveReader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
 
-// NeedsCheckpoint implements spi.Idler.
-func (*archiveReader) NeedsCheckpoint() bool { return false }
+// NeedsCheckpoint implements spi.Idler. A job without checkpoints would be shown as one without new input.
+func (r *archiveReader) NeedsCheckpoint() bool { return r.Lag() > 0 }
 
 // Close drops the records that were not committed.
 func (r *archiveReader) Close() error {

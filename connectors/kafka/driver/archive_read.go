@@ -70,8 +70,8 @@ func (r *reader) healFromArchive(topic string, p *kgo.FetchPartition, fetchErr e
 	return true
 }
 
-// replay feeds a split from the archive, and hands it to the client at the archive's end. If the archive has nothing for
-// it, the reader fails with lacking, or else the client goes on at resume, unless that is negative.
+// replay feeds a split from the archive, and hands it to the client at the archive's end. If the archive has nothing
+// for it, the reader fails with lacking, or else the client goes on at resume, unless that is negative.
 func (r *reader) replay(s *split, resume int64, lacking error) {
 	from := s.fetched
 	cursor := &archive.Cursor{Partition: s.inArchive(), Next: from}
@@ -95,8 +95,8 @@ func (r *reader) replay(s *split, resume int64, lacking error) {
 	r.env.Wake()
 }
 
-// readArchive queues records for as long as the split needs the archive, which may grow meanwhile. It returns the leader
-// epoch at which it has stopped, or -1.
+// readArchive queues records for as long as the split needs the archive, which may grow meanwhile. It returns the
+// leader epoch at which it has stopped, or -1.
 func (r *reader) readArchive(s *split, cursor *archive.Cursor) (leader int32, err error) {
 	for leader = -1; s.end < 0 || cursor.Next < s.end; {
 		ask := r.askerOf(r.ctx, []*split{s})

@@ -235,7 +235,8 @@ func (a *archivedTopic) history(r *openReader, byKey bool) string {
 func (a *archivedTopic) historyIs(r *openReader, byKey bool, parts ...string) {
 	a.Helper()
 	got := a.history(r, byKey)
-	if (got == "") != (parts == nil) || slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(got, p) }) {
+	missing := func(part string) bool { return !strings.Contains(got, part) }
+	if (got == "") != (parts == nil) || slices.ContainsFunc(parts, missing) {
 		a.Errorf("the history is %q, want %q", got, parts)
 	}
 }
@@ -268,8 +269,8 @@ func TestArchiveKeepsRecordsAsTheyAre(t *testing.T) {
 	a.historyIs(live, false, "unread=false", "were deleted")
 }
 
-// Archivers of two jobs and any parallelism come and go, while records arrive, files are merged and retention follows the
-// archive. A reader is restored again and again.
+// Archivers of two jobs and any parallelism come and go, while records arrive, files are merged and retention follows
+// the archive. A reader is restored again and again.
 func TestArchiveAndTopicAreReadOnceInOrder(t *testing.T) {
 	a := newArchivedTopic(t, 3, nil)
 	random, total := rand.New(rand.NewPCG(1, 2)), 0
@@ -451,7 +452,9 @@ func TestTimesAreFoundInTheArchive(t *testing.T) {
 			a.expire()
 		}
 	}
-	for _, tt := range []struct{ start, end, from, to int }{{0, 99, 0, 6}, {15, 35, 1, 3}, {30, 55, 1, 5}, {45, 99, 4, 6}} {
+	for _, tt := range []struct{ start, end, from, to int }{
+		{0, 99, 0, 6}, {15, 35, 1, 3}, {30, 55, 1, 5}, {45, 99, 4, 6},
+	} {
 		r := a.open(nil, "start", "timestamp", "start_timestamp", fmt.Sprint(tt.start*1000),
 			"end", "timestamp", "end_timestamp", fmt.Sprint(tt.end*1000))
 		r.read(-1).equals(map[string][]string{"in/0": a.sent["in/0"][tt.from:tt.to]})
@@ -525,7 +528,8 @@ func TestErasedRecordsDoNotComeBackFromTheArchive(t *testing.T) {
 	a.expire()
 	cut, err := a.source.Cut(t.Context(), env)
 	a.must(err)
-	r, err := a.source.Open(erasuretest.Erase(t, deltalake.NewMemoryStore(nil), "topic:in", "user", "u1", cut), env, nil, nil)
+	erased := erasuretest.Erase(t, deltalake.NewMemoryStore(nil), "topic:in", "user", "u1", cut)
+	r, err := a.source.Open(erased, env, nil, nil)
 	a.must(err)
 	defer r.Close()
 	got, _ := drain[event](t, r, w, -1)

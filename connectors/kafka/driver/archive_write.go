@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file copies the partitions that a subtask owns of one topic to its archive. It takes the fetched records from the
-// queue of an ordinary reader, without decoding them. After any error it begins again where the archive ends.
+// This file copies the partitions that a subtask owns of one topic to its archive. It takes the fetched records from
+// the queue of an ordinary reader, without decoding them. After any error it begins again where the archive ends.
 
 // commitBytes is the size of the records at which they are committed before the interval is over.
 const commitBytes = 256 << 20
@@ -142,8 +142,8 @@ func (s *archiveSession) resume(ctx context.Context) ([]*split, error) {
 	return splits, nil
 }
 
-// partOf returns the part of a split that ends at an offset. At first it begins a new span, unless the stored one reaches
-// the start of the split.
+// partOf returns the part of a split that ends at an offset. At first it begins a new span, unless the stored one
+// reaches the start of the split.
 func (s *archiveSession) partOf(sp *split, end int64) (*archive.Part, error) {
 	if s.parts[sp] != nil {
 		return s.parts[sp], nil
@@ -230,8 +230,8 @@ func (s *archiveSession) append(ctx context.Context, c chunk) error {
 	return nil
 }
 
-// lastRemoved returns the offset after the last records that compaction has removed between next and the end of a chunk,
-// or 0. Aborted records leave the same gaps in a chunk, but the topic still has them.
+// lastRemoved returns the offset after the last records that compaction has removed between next and the end of a
+// chunk, or 0. Aborted records leave the same gaps in a chunk, but the topic still has them.
 func (s *archiveSession) lastRemoved(ctx context.Context, c chunk, next int64) (int64, error) {
 	for i := len(c.recs) - 1; i >= 0 && c.recs[i].Offset > next+int64(i); i-- {
 		from, to := next, c.recs[i].Offset

@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// This file lets a new reader take the place of an earlier one for a partial rebuild. Of the records that the earlier one
-// has read, it repeats exactly those from a time on. It reads all others that follow, whatever their times.
+// This file lets a new reader take the place of an earlier one for a partial rebuild. Of the records that the earlier
+// one has read, it repeats exactly those from a time on. It reads all others that follow, whatever their times.
 
 // The stored options of such a reader, which take the place of its start.
 const (
@@ -50,7 +50,8 @@ func RepeatSince(c dataflow.Connector, since time.Time, read []dataflow.SplitSta
 		offsets = append(offsets, fmt.Sprint(st.Split, "=", p.Next))
 	}
 	c.Options = maps.Clone(c.Options)
-	c.Options[sinceOption], c.Options[sinceReadOption] = strconv.FormatInt(since.UnixMilli(), 10), strings.Join(offsets, ",")
+	c.Options[sinceOption] = strconv.FormatInt(since.UnixMilli(), 10)
+	c.Options[sinceReadOption] = strings.Join(offsets, ",")
 	return &c, nil
 }
 
@@ -65,8 +66,8 @@ func EndRepeating(c dataflow.Connector) *dataflow.Connector {
 	return &c
 }
 
-// startRepeating returns where such a reader starts a split. It does not note that offset as the first, because the rows
-// of earlier records stay in the job's table.
+// startRepeating returns where such a reader starts a split. It does not note that offset as the first, because the
+// rows of earlier records stay in the job's table.
 func (a *asker) startRepeating(s *split) (int64, error) {
 	read, ok := a.r.cfg.sinceRead[s.id]
 	if !ok {
