@@ -19,6 +19,8 @@ type Project struct {
 	By     string     `json:"applied_by,omitempty" doc:"The name of the token. The server sets it."`
 	At     time.Time  `json:"applied,omitzero" doc:"The server sets it."`
 
+	Apply string `json:"apply,omitempty" doc:"The id of the apply, if the leader runs it. The server sets it."`
+
 	Files    string `json:"files,omitempty" doc:"The hash of the stored files of the apply."`
 	Partial  bool   `json:"partial,omitempty" doc:"The apply left out some changes of those files."`
 	Restores int64  `json:"restores,omitempty" doc:"The revision to which the apply went back."`
@@ -59,6 +61,9 @@ type Wait struct {
 func (p *Project) Waits(job string) bool {
 	return slices.ContainsFunc(p.Waiting, func(w Wait) bool { return w.Job == job })
 }
+
+// IsBeingApplied reports whether the leader is running an apply of the project.
+func (p *Project) IsBeingApplied() bool { return p.State == Applying && p.Apply != "" }
 
 // ProjectSQL is what a project gives to the statements that are sent to its cluster.
 type ProjectSQL struct {

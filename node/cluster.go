@@ -30,6 +30,7 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/applies"
 	"github.com/weirstream/weir/node/cleanup"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/diagnostics"
@@ -134,6 +135,7 @@ type Cluster struct {
 	Audit *audit.Log // the audit log of the lake
 
 	Access         *access.Guard
+	Applies        *applies.Coordinator
 	Diagnostics    *diagnostics.Service
 	ProjectService *projects.Service
 	Queries        *queries.Planner
@@ -271,6 +273,9 @@ func (o *Options) pluginDir() string { return filepath.Join(o.Dir, "plugins") }
 // Close stops everything without ending jobs. As after a crash, the next Start resumes them from their last complete
 // checkpoint. Close also works on a Cluster whose start has failed halfway.
 func (c *Cluster) Close() error {
+	if c.Applies != nil { // first, so that no step fails because the cluster stops
+		c.Applies.Stop()
+	}
 	errs := []error{c.indexes.close()}
 	if c.backups != nil {
 		c.backups.Close()
@@ -329,8 +334,11 @@ func (c *Cluster) Schedules() *runner.Runner { return c.Scheduler.runner.Load() 
 func (c *Cluster) Book() *book.Book { return c.book }
 
 // Suspend stops every job with a checkpoint, from which the next Start resumes it. That checkpoint is subject to
-// retention, unlike a savepoint.
-func (c *Cluster) Suspend(ctx context.Context) error { return c.Jobs.Suspend(ctx) }
+// retention, unlike a savepoint. The next Start also continues the applies.
+func (c *Cluster) Suspend(ctx context.Context) error {
+	c.Applies.Stop()
+	return c.Jobs.Suspend(ctx)
+}
 
 // Wait polls the jobs at an interval until all have ended. It passes each result to seen, which may be nil.
 func (c *Cluster) Wait(ctx context.Context, every time.Duration, seen func([]jobmanager.Info)) error {

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/applies"
 	"github.com/weirstream/weir/node/cleanup"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/diagnostics"
@@ -109,7 +110,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 	}
 	index.RemoveAbandoned(opts.Dir)
 	slots := replication.Options{Jobs: c.Jobs, Datasets: c.datasets, Identity: identity, Released: c.Queries.Released}
-	c.stopAfterJobs = []func(){c.Rebuilds.Start(), replication.ReleaseSlots(slots), c.erasures.Wait}
+	c.stopAfterJobs = []func(){c.Rebuilds.Start(), replication.ReleaseSlots(slots), c.erasures.Wait, c.Applies.Wait}
 	c.stopBeforeJobs = []func(){c.cleanup.Start(), webhookPublisher{c.Jobs, c.opts}.start(!distributed)}
 	return nil
 }
@@ -187,6 +188,10 @@ func (c *Cluster) buildJobServices() {
 		WhileNoErasure: func(ctx context.Context, project string, f func() error) error {
 			return c.erasures.WhileIdle(ctx, project, f)
 		},
+	})
+	c.Applies = applies.New(applies.Options{
+		Cluster: c.raft.Self().Cluster, Objects: c.store, Records: c.Projects(), Leads: c.raft.Verify,
+		Connectors: opts.connectors(), Log: opts.Log,
 	})
 	c.Queries = queries.NewPlanner(queries.Options{
 		Jobs: c.Jobs, Packs: c.packs, Datasets: c.datasets, Versions: c.versions, Secrets: opts.Secrets, Log: opts.Log,

@@ -2,14 +2,21 @@ package project
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/project/advice"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/project/apply"
 )
+
+// This file hands the steps of a plan to the leader, or to a runner in this process if the cluster is too old for that.
 
 // A Version says whose files are applied.
 type Version struct {
@@ -26,26 +33,8 @@ type Version struct {
 // ErrStepsFailed reports an apply in which some steps say why they failed.
 var ErrStepsFailed = errors.New("not all steps were applied")
 
-// An application is one run of Plan.Apply.
-type application struct {
-	*Plan
-	record    api.Project
-	finished  func(*Step)
-	progress  *reporter
-	stepOf    map[*Job]*Step
-	starting  map[*Step]string // jobs that were submitted and not yet seen to run, with their ids
-	settled   map[*Job]error   // the writers that were waited for
-	impatient bool             // no step is repeated
-	slots     int              // of the cluster when the apply began
-	nodes     []string         // its task managers then
-	disturbed bool             // a node has been lost since
-}
-
 // Apply carries out the plan, whose destructive steps have consent. It calls finished for each step that is done or has
-// failed. A failure stops only the steps that depend on it.
-//
-// Before the first change, the cluster gets a record that has the old and the new resources and the rebuilds to come.
-// So nothing is left without an owner, and no reader of a replaced table is forgotten.
+// failed. A failure stops only the steps that depend on it. If the leader runs the steps, the end of ctx stops none.
 func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error {
 	ctx = api.WithCredentials(ctx) // the record that it reads is stored again
 	if refused := p.Refused(); len(refused) > 0 {
@@ -54,228 +43,150 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	if len(p.Steps) == 0 {
 		return nil
 	}
-	a := p.newApplication(ctx, finished)
-	a.record = p.record()
-	a.doubtOptions()
-	a.record.Commit, a.record.Dirty, a.record.User = v.Commit, v.Dirty, v.User
-	a.record.Files, a.record.Partial, a.record.Restores = v.Files, v.Partial, v.Restores
-	for _, s := range p.Steps {
-		if a.stepOf[s.job] = s; s.disowns() {
-			a.record.Resources = append(a.record.Resources, p.owned[key{s.Kind, s.Name}])
-		}
-	}
-	if err := a.save(ctx, api.Applying); err != nil {
+	h := newHandover(p.cluster, p.ops, p.project, p.Steps)
+	r := &h.request
+	r.Record, r.Applied = p.first, p.applied
+	r.Record.Commit, r.Record.Dirty, r.Record.User = v.Commit, v.Dirty, v.User
+	r.Record.Files, r.Record.Partial, r.Record.Restores = v.Files, v.Partial, v.Restores
+	r.Plan.LeftOut, r.Plan.Warnings, r.Plan.Cost = p.LeftOut, p.Warnings, p.Cost
+	if err := h.addDAGs(ctx); err != nil {
 		return err
 	}
-	return a.reporting(ctx, a.applySteps)
-}
-
-func (a *application) applySteps(ctx context.Context) error {
-	for _, part := range []func(context.Context) error{
-		a.applyGrants, a.remove, a.applyDatasets, a.handOverViews, a.applyJobs, a.retireViews, a.applyIndexes,
-		a.applyDAGs, a.finishRebuilds,
-	} {
-		if err := part(ctx); err != nil {
-			return fmt.Errorf("%w; run the command again to finish the apply", err)
-		}
+	w := apply.Watcher{Say: p.Say, Show: p.Show, Ended: func(r api.StepResult) { finished(p.Steps[r.Step].end(r.Error)) }}
+	end, err := api.ApplyProgress{}, error(api.NoRoute)
+	if p.protocol >= control.Applies {
+		end, err = w.HandOver(ctx, p.cluster, r, func() error { return h.uploadAll(ctx) })
 	}
-	return a.finish(ctx)
-}
-
-func (p *Plan) newApplication(ctx context.Context, finished func(*Step)) *application {
-	nodes, slots, _ := p.taskManagers(ctx) // the next request reports an error
-	return &application{
-		Plan: p, finished: finished, progress: newReporter(p), nodes: nodes, slots: max(slots, 1),
-		stepOf: map[*Job]*Step{}, starting: map[*Step]string{}, settled: map[*Job]error{},
+	if errors.Is(err, api.NoRoute) && ctx.Err() == nil {
+		end, err = h.runHere(ctx, w, p.protocol < control.Changes)
 	}
-}
-
-// doubtOptions gives the jobs whose options change a digest that no files have. After an interruption, it is not known
-// which options they run with.
-func (a *application) doubtOptions() {
-	for _, s := range a.steps(func(s *Step) bool { return s.job != nil && s.submit }) {
-		i := slices.IndexFunc(a.record.Resources, func(r api.Resource) bool { return keyOf(r) == key{s.Kind, s.Name} })
-		r := &a.record.Resources[i]
-		if code, options, _ := strings.Cut(r.Digest, "/"); code != "" && options != s.job.optionsDigest() {
-			if r.Digest = code + "/?"; s.job.byGoal || strings.HasPrefix(options, goalMark) {
-				r.Digest = code + "/" + goalMark + "?"
-			}
-		}
-	}
-}
-
-func (a *application) save(ctx context.Context, state api.ApplyState) error {
-	a.record.State = state
-	return a.retry(ctx, func() error {
-		stored, err := a.cluster.PutProject(ctx, a.record)
-		if err == nil {
-			a.record.Revision = stored.Revision
-		}
+	switch {
+	case err != nil:
 		return err
-	})
-}
-
-// end notes the result of a step. It returns the error if the apply cannot go on.
-func (a *application) end(ctx context.Context, s *Step, err error) error {
-	if isLost(ctx, err) {
-		return fmt.Errorf("%s %s: %w", s.Kind, s.Name, err)
+	case end.State == api.Interrupted:
+		return errors.Join(fmt.Errorf("%s; run the command again to finish the apply%s", end.Error, DescribePaused(end)),
+			ctx.Err())
 	}
-	if s.Done = err == nil; err != nil {
-		s.Failed = advice.For(&a.record, s.Name).Adapt(err.Error())
-		if s.request.Pack != "" {
-			s.Failed = strings.ReplaceAll(s.Failed, s.request.Pack, s.File) // the cluster knows only its own copy
-		}
+	for _, s := range p.steps(func(s *Step) bool { return s.Kind == apply.ProjectKind }) {
+		finished(s.end(""))
 	}
-	a.progress.end(s)
-	a.finished(s)
-	return nil
-}
-
-func (a *application) applyDatasets(ctx context.Context) error {
-	steps := a.steps(func(s *Step) bool {
-		return (s.Kind == api.TopicResource || s.Kind == api.TableResource) && s.Action != Release
-	})
-	if len(steps) == 0 {
-		return nil
-	}
-	requests := []api.DatasetsRequest{a.datasetsRequest(false)}
-	for _, s := range steps {
-		a.progress.begin(s)
-		if s.table != nil {
-			requests = append(requests, api.DatasetsRequest{Tables: []api.TableDefinition{*s.table}})
-		}
-	}
-	refused := map[string]error{}
-	for _, request := range requests {
-		err := a.retry(ctx, func() error {
-			all, err := a.cluster.ApplyDatasets(ctx, request)
-			for _, c := range all.Changes {
-				if c.Refused != "" {
-					refused[c.Dataset.String()] = errors.New(c.Refused)
-				}
-			}
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	for _, s := range steps {
-		if err := a.end(ctx, s, refused[s.Name]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (a *application) remove(ctx context.Context) error {
-	for _, s := range a.steps((*Step).disowns) {
-		a.progress.begin(s)
-		var err error
-		switch {
-		case s.Action == Retire:
-			err = a.retry(ctx, func() error { return a.cluster.RetireDAG(ctx, s.Name) })
-		case s.Kind == api.DAGResource:
-			err = a.retry(ctx, func() error { return a.cluster.RemoveDAG(ctx, s.Name) })
-		case s.live:
-			err = a.stopOrCancel(ctx, a.jobs[s.Name], isFailing(a.jobs[s.Name]))
-		}
-		if errors.Is(err, api.NotFound) {
-			err = nil
-		}
-		if err == nil {
-			err = a.takeOff(ctx, s)
-		}
-		if err := a.end(ctx, s, err); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (a *application) applyDAGs(ctx context.Context) error {
-	for _, s := range a.steps(func(s *Step) bool { return s.dag != nil }) {
-		a.progress.begin(s)
-		err := a.retry(ctx, func() error { return a.ops.SubmitDAG(ctx, s.dag) })
-		if err == nil && s.dag.refresh {
-			err = a.retry(ctx, func() error { // a second refresh does no harm
-				_, err := a.cluster.StartRun(ctx, s.Name, api.RunRequest{})
-				return err
-			})
-		}
-		if err := a.end(ctx, s, err); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// finishRebuilds does those that come last. After a failure, the next would read what is not rebuilt.
-func (a *application) finishRebuilds(ctx context.Context) (err error) {
-	for _, s := range a.steps(func(s *Step) bool { return s.job == nil && s.rebuild != nil }) {
-		if slices.ContainsFunc(a.Steps, func(s *Step) bool { return s.Failed != "" }) {
-			err = a.end(ctx, s, errors.New("it was left out, because an earlier step failed"))
-		} else {
-			a.progress.begin(s)
-			err = a.rebuild(ctx, s)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// finish records what was applied. A resource whose step failed keeps its digest, so that the next plan has that step.
-func (a *application) finish(ctx context.Context) error {
-	var submitted map[string]api.DAG
-	err := a.retry(ctx, func() (err error) {
-		submitted, err = a.submittedDAGs(ctx)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	digests, steps, state := map[key]string{}, map[key]*Step{}, api.Applied
-	for _, j := range a.project.Jobs {
-		digests[key{api.JobResource, j.Name}] = j.digest()
-	}
-	for _, d := range a.project.DAGs {
-		digests[key{api.DAGResource, d.Definition.Name}] = d.digest()
-	}
-	for _, s := range a.Steps {
-		if steps[key{s.Kind, s.Name}] == nil { // and not a late rebuild
-			steps[key{s.Kind, s.Name}] = s
-		}
-		if s.Failed != "" {
-			state = api.ApplyFailed
-		}
-	}
-	kept := []api.Resource{}
-	for _, r := range a.record.Resources {
-		switch s := steps[keyOf(r)]; {
-		case s != nil && s.Failed != "", !a.selects(r.Kind, r.Name):
-		case s != nil && s.disowns():
-			continue
-		case r.Kind == api.DAGResource && digests[keyOf(r)] == "": // its file is broken
-		case r.Kind == api.DAGResource:
-			r.Digest, r.Submitted = digests[keyOf(r)], submitted[r.Name].Submitted
-		default:
-			r.Digest = digests[keyOf(r)]
-		}
-		kept = append(kept, r)
-	}
-	a.record.Resources = kept
-	if err := a.save(ctx, state); err != nil {
-		return err
-	}
-	if s := steps[key{projectKind, a.Project}]; s != nil {
-		s.Done = true
-		a.progress.end(s)
-		a.finished(s)
-	}
-	if state == api.ApplyFailed {
+	if end.State == api.ApplyFailed {
 		return ErrStepsFailed
 	}
 	return nil
+}
+
+// DescribePaused returns a clause about the jobs that an interrupted apply leaves waiting, or "" if there are none.
+func DescribePaused(end api.ApplyProgress) string {
+	if end.Paused == nil {
+		return ""
+	}
+	return "; these jobs are, or will be, suspended or stopped until the next apply: " + strings.Join(end.Paused, ", ")
+}
+
+func (s *Step) end(failure string) *Step {
+	s.Done, s.Failed = failure == "", failure
+	return s
+}
+
+// A handover is the request for some steps, with the code that they need.
+type handover struct {
+	cluster *api.Client
+	ops     Operations
+	project *Project
+	steps   []*Step
+
+	request api.ApplyRequest
+	packs   []packUse // by the position that the request names
+}
+
+type packUse struct {
+	job  *Job
+	step int
+}
+
+func newHandover(cluster *api.Client, ops Operations, project *Project, steps []*Step) *handover {
+	h := &handover{cluster: cluster, ops: ops, project: project, steps: steps}
+	h.request = api.ApplyRequest{ID: rand.Text(), LoseHistory: project.LoseHistory}
+	for i, s := range steps {
+		work := s.work
+		if work.Job != nil && work.Job.Request != nil {
+			work.Job.Request.Pack = h.addPack(s.job, i)
+		}
+		h.request.Work = append(h.request.Work, work)
+		h.request.Plan.Steps = append(h.request.Plan.Steps, api.DeploymentStep{
+			Action: string(s.Action), Kind: s.Kind, Name: s.Name, File: s.File,
+			Details: s.Details, Loses: s.Loses, Datasets: s.Datasets, State: api.StepPending,
+		})
+	}
+	return h
+}
+
+func (h *handover) addPack(j *Job, step int) string {
+	h.packs = append(h.packs, packUse{j, step})
+	return strconv.Itoa(len(h.packs) - 1)
+}
+
+// failStep lets a step fail whose code cannot be sent. It returns the error if the cluster has given no verdict.
+func (h *handover) failStep(ctx context.Context, step int, err error) error {
+	if err == nil || isLost(ctx, err) {
+		return err
+	}
+	h.request.Plan.Steps[step].Error = err.Error()
+	return nil
+}
+
+// addDAGs uploads the bundles of the DAGs, and adds their signed definitions to the request.
+func (h *handover) addDAGs(ctx context.Context) error {
+	for i, s := range h.steps {
+		if s.dag == nil {
+			continue
+		}
+		var def api.DAGDefinition
+		err := h.cluster.AcrossLeaders(ctx, func() (err error) {
+			def, err = h.ops.PrepareDAG(ctx, s.dag)
+			return err
+		})
+		if err := h.failStep(ctx, i, err); err != nil {
+			return err
+		}
+		def.Tasks = slices.Clone(def.Tasks)
+		for k, t := range def.Tasks {
+			if t.Job != nil {
+				def.Tasks[k].Job = new(*t.Job)
+				def.Tasks[k].Job.Pack = h.addPack(s.dag.Jobs[t.Name], i)
+			}
+		}
+		h.request.Work[i].DAG = &def
+	}
+	return nil
+}
+
+func (h *handover) uploadAll(ctx context.Context) error {
+	h.request.Packs = make([]string, len(h.packs))
+	errs := make([]error, len(h.packs))
+	var g errgroup.Group
+	g.SetLimit(apply.RequestsAtOnce)
+	for i, use := range h.packs {
+		g.Go(func() error {
+			h.request.Packs[i], errs[i] = h.ops.Upload(ctx, use.job)
+			return nil
+		})
+	}
+	_ = g.Wait() // none fails
+	for i, use := range h.packs {
+		if err := h.failStep(ctx, use.step, errs[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *handover) runHere(ctx context.Context, w apply.Watcher, older bool) (api.ApplyProgress, error) {
+	upload := func(ctx context.Context, pack string) (string, error) {
+		i, _ := strconv.Atoi(pack) // addPack has made it
+		return h.ops.Upload(ctx, h.packs[i].job)
+	}
+	o := apply.Options{Client: h.cluster, Connectors: h.project.connectors, Upload: upload, Older: older}
+	return w.Run(ctx, &h.request, o)
 }

@@ -1,22 +1,17 @@
 package project
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
-	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/pipeline"
@@ -149,45 +144,14 @@ func (p *Project) withoutMirroredColumns(tables []api.TableDefinition) []api.Tab
 	return tables
 }
 
-// hasColumns reports whether the table of a mirror has the columns of its database.
-func (m *mirror) hasColumns(ctx context.Context, cluster *api.Client, d api.Dataset) (bool, error) {
-	database, name, named := tablename.Split(d.Name)
-	if m == nil || m.columns == nil || m.job.inTask || !named {
-		return true, nil
+// awaited returns the columns that the table of a mirror, which may be nil, must get before its readers start.
+func (m *mirror) awaited(d api.Dataset) (w api.Mirror, ok bool) {
+	if _, _, named := tablename.Split(d.Name); m == nil || m.columns == nil || m.job.inTask || !named {
+		return w, false
 	}
-	t, err := cluster.Table(ctx, database, name, api.TableParams{})
-	if errors.Is(err, api.NotFound) {
-		return false, nil
+	w = api.Mirror{Table: d.Name, Job: m.job.Name}
+	for _, f := range m.columns.Fields {
+		w.Columns = append(w.Columns, api.Column{Name: f.Name, Type: f.Type.String()})
 	}
-	return !slices.ContainsFunc(m.columns.Fields, func(f column.Field) bool {
-		return !slices.ContainsFunc(t.Columns, func(c api.Column) bool {
-			return strings.EqualFold(c.Name, f.Name) && c.Type == f.Type.String()
-		})
-	}), err
-}
-
-// mirrorRestarts is after how many restarts of a mirror an apply no longer waits for it.
-const mirrorRestarts = 5
-
-// await waits until the table of a mirror has the columns of its database.
-func (m *mirror) await(ctx context.Context, cluster *api.Client, d api.Dataset) error {
-	if done, err := m.hasColumns(ctx, cluster, d); done || err != nil {
-		return err
-	}
-	first, err := cluster.Job(ctx, m.job.Name)
-	for j := first; err == nil; j, err = cluster.Job(ctx, m.job.Name) {
-		if j.Phase == fsm.Running {
-			_, _ = cluster.TakeCheckpoint(ctx, m.job.Name) // its interval may be long; if this fails, another follows
-		}
-		if done, err := m.hasColumns(ctx, cluster, d); done || err != nil {
-			return err
-		}
-		if j.Phase.Terminal() || j.Restarts-first.Restarts >= mirrorRestarts {
-			return fmt.Errorf("%s lacks columns of its database, and the job %s is %s: %s", d, m.job.Name, j.Phase, j.Reason)
-		}
-		if err := clock.Sleep(ctx, clock.Wall(), time.Second); err != nil {
-			return err
-		}
-	}
-	return err
+	return w, true
 }

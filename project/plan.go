@@ -8,9 +8,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
@@ -23,20 +25,17 @@ type Action string
 
 // The actions.
 const (
-	Create  Action = "create"
+	Create  Action = apply.Create
 	Change  Action = "change"
 	Start   Action = "start"   // a job that had ended resumes
 	Rebuild Action = "rebuild" // some tables are computed again
 	Rename  Action = "rename"
 	Move    Action = "move" // a view gets another job
-	Remove  Action = "remove"
-	Adopt   Action = "adopt"   // it exists as it should, and the project owns it from now on
-	Release Action = "release" // a topic or a table stays with its data, and the project no longer owns it
-	Retire  Action = "retire"  // a DAG loses its schedule and keeps its history, and the project no longer owns it
+	Remove  Action = apply.Remove
+	Adopt   Action = "adopt"       // it exists as it should, and the project owns it from now on
+	Release Action = apply.Release // a topic or a table stays with its data, and the project no longer owns it
+	Retire  Action = apply.Retire  // a DAG loses its schedule and keeps its history, and the project no longer owns it
 )
-
-// projectKind is the kind of a step that changes only the record.
-const projectKind api.ResourceKind = "project"
 
 // A Step is what an apply does with one resource.
 type Step struct {
@@ -59,7 +58,6 @@ type Step struct {
 	request api.JobRequest
 	rebuild *api.Rebuild
 	submit  bool // the job is started or upgraded with the request
-	sent    bool // the request may have arrived
 	live    bool // a version of the job is running
 	awaits  bool // its views are being rebuilt, or will be after the request
 
@@ -67,22 +65,18 @@ type Step struct {
 	waits []api.Wait           // the changes of tables that the job cannot follow before this step
 
 	losesHistory bool // the rewrite of its table does
-	indexes      *api.IndexChanges
+
+	work api.StepWork // all that the step does, but for the code of its job or its DAG
 }
 
-// Operations are what the commands do to a cluster in several requests. The waiting ones end when their context does.
+// Operations are what needs the command's files and keys.
 type Operations interface {
-	// Upload sends the pack of a job, and returns its name on the cluster.
+	// Upload sends the pack of a job, and returns its name on the cluster. It may be called concurrently.
 	Upload(ctx context.Context, j *Job) (string, error)
-	// SubmitDAG sends a DAG with its jobs.
-	SubmitDAG(ctx context.Context, d *DAG) error
-	// AwaitRunning waits until a new job runs, and cancels one that fails before.
-	AwaitRunning(ctx context.Context, job string) error
-	// AwaitViews waits until the views that a job is rebuilding have replaced the old ones.
-	AwaitViews(ctx context.Context, job string) error
-	// Rebuild computes some tables again and waits until they are replaced. If req is not nil, the job is upgraded in the
-	// same step. With dry, it only returns why it would refuse.
-	Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error
+	// PrepareDAG uploads the bundle of a DAG, and returns its signed definition.
+	PrepareDAG(ctx context.Context, d *DAG) (api.DAGDefinition, error)
+	// CheckRebuild returns why the cluster would refuse to compute some tables again with a new version of their job.
+	CheckRebuild(ctx context.Context, r api.Rebuild, req api.JobRequest) error
 }
 
 // A Plan is the difference between a project and a cluster.
@@ -99,8 +93,13 @@ type Plan struct {
 	Cost      *api.ProjectCost   `json:"cost,omitempty"`
 	Freshness []freshness.Choice `json:"freshness,omitempty"` // as in Project
 
-	// Say reports what an apply waits for. It may be nil.
-	Say func(format string, args ...any) `json:"-"`
+	// Say and Show report what an apply waits for, as in apply.Watcher.
+	Say  func(format string, args ...any)  `json:"-"`
+	Show func(now time.Time, doing string) `json:"-"`
+
+	first    api.Project    // the record with which the apply begins
+	applied  []api.Resource // as in api.ApplyRequest
+	protocol int            // as in api.Projects
 
 	project *Project
 	cluster *api.Client
@@ -157,7 +156,7 @@ func planPart(
 ) (*Plan, error) {
 	for {
 		p, err := planOnce(ctx, project, cluster, ops, only)
-		if err != nil || p.before.State != api.Applying {
+		if err != nil || p.before.State != api.Applying || p.Supersedes() {
 			return p, err
 		}
 		now, err := newestJobs(ctx, cluster)
@@ -203,6 +202,7 @@ func planOnce(
 	p.warnOfPasswords()
 	p.estimateCost()
 	p.adaptAdvice()
+	p.assignWork()
 	return p, nil
 }
 
@@ -223,6 +223,10 @@ func (p *Plan) estimateCost() {
 
 // Refused returns the steps that cannot be done.
 func (p *Plan) Refused() []*Step { return p.steps(func(s *Step) bool { return s.Refused != "" }) }
+
+// Supersedes reports whether the plan was made while the cluster was running another apply of the project. That one
+// has moved on since, so it must be cancelled, and the plan be made again.
+func (p *Plan) Supersedes() bool { return p.before.IsBeingApplied() }
 
 // Destructive returns the steps that need consent.
 func (p *Plan) Destructive() []*Step { return p.steps(func(s *Step) bool { return s.Loses != nil }) }
@@ -249,7 +253,7 @@ func (p *Plan) readRecords(ctx context.Context) error {
 	if p.Environment == config.Dev && !all.Development {
 		return fmt.Errorf("the cluster at %s is not one of weir dev, so it does not get the environment %s: name its environment with --env", p.cluster.Address(), config.Dev)
 	}
-	p.billing, p.older = all.Billing, all.Protocol < control.Changes
+	p.billing, p.protocol, p.older = all.Billing, all.Protocol, all.Protocol < control.Changes
 	others := map[key]string{}
 	for _, record := range all.Projects {
 		if record.Name == p.Project {
@@ -259,6 +263,9 @@ func (p *Plan) readRecords(ctx context.Context) error {
 		for _, r := range record.Resources {
 			others[keyOf(r)] = record.Name
 		}
+	}
+	if p.Supersedes() {
+		p.warn("the cluster is still running the apply by %s, which this one supersedes", cmp.Or(p.before.User, p.before.By))
 	}
 	if len(p.before.Resources) > 0 && p.before.Environment != p.Environment {
 		return fmt.Errorf("the cluster at %s runs the environment %s of %s, and not %s: check the environment's cluster in %s",
@@ -332,6 +339,7 @@ func (p *Plan) planDAGs(ctx context.Context) error {
 	}
 	for _, d := range p.project.DAGs {
 		s := &Step{Action: Change, Kind: api.DAGResource, Name: d.Definition.Name, File: d.File, dag: d, submit: true}
+		s.work.Refresh = d.refresh
 		was, owned := p.owned[key{s.Kind, s.Name}]
 		now, exists := submitted[s.Name]
 		switch {
@@ -393,7 +401,7 @@ func (p *Plan) submittedDAGs(ctx context.Context) (map[string]api.DAG, error) {
 
 // planRecord adds a step for what changes only the record.
 func (p *Plan) planRecord() {
-	s, now := &Step{Action: Change, Kind: projectKind, Name: p.Project, File: config.FileName}, p.record()
+	s, now := &Step{Action: Change, Kind: apply.ProjectKind, Name: p.Project, File: config.FileName}, p.record()
 	if p.before.Revision == 0 {
 		s.Action = Create
 	}

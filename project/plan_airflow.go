@@ -5,6 +5,7 @@ import (
 	"path"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/dagfolder"
 )
 
@@ -41,6 +42,4 @@ func (p *Plan) planMissingDAG(s *Step) {
 }
 
 // disowns reports whether the project no longer owns the resource after the step.
-func (s *Step) disowns() bool {
-	return s.Action == Remove && s.Kind != indexKind || s.Action == Release && s.Kind != viewKind || s.Action == Retire
-}
+func (s *Step) disowns() bool { return apply.Disowns(string(s.Action), s.Kind) }

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 )
@@ -113,14 +114,12 @@ func (p *Plan) twinsOf(j *Job, params map[string]string) (warnings []string) {
 
 // Apply starts or upgrades the jobs of some steps, at the same time. It does not wait for rebuilds.
 func (f *FolderPlan) Apply(ctx context.Context, steps []*FolderStep) error {
-	a := f.plan.newApplication(ctx, func(*Step) {})
-	a.impatient = true
-	for _, do := range []func(context.Context, *Step) error{a.applyJob, a.await} {
-		for _, s := range steps {
-			if err := do(ctx, &s.Step); err != nil {
-				s.Failed = err.Error()
-			}
-		}
+	var all []*Step
+	for _, s := range steps {
+		s.work.Job = jobWork(&s.Step, f.plan.jobs[s.Name])
+		all = append(all, &s.Step)
 	}
-	return ctx.Err()
+	w := apply.Watcher{Ended: func(r api.StepResult) { all[r.Step].end(r.Error) }}
+	_, err := newHandover(f.plan.cluster, f.plan.ops, f.plan.project, all).runHere(ctx, w, false)
+	return cmp.Or(ctx.Err(), err)
 }

@@ -9,11 +9,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/config"
 )
-
-// grantsKind is the kind of the one step for all grants of a project. The catalog keeps them, and not the record.
-const grantsKind api.ResourceKind = "grants"
 
 // planGrants compares the project's grants with the catalog. A plan for a part of the project has them all.
 func (p *Plan) planGrants(ctx context.Context) error {
@@ -28,7 +26,7 @@ func (p *Plan) planGrants(ctx context.Context) error {
 		return nil
 	}
 	all, err := p.cluster.ApplyDatasets(ctx, p.grantsRequest(true))
-	s := &Step{Action: Change, Kind: grantsKind, Name: p.Project, File: config.FileName, Details: all.Grants}
+	s := &Step{Action: Change, Kind: apply.GrantsKind, Name: p.Project, File: config.FileName, Details: all.Grants}
 	switch {
 	case errors.Is(err, api.InvalidRequest):
 		return fmt.Errorf("the cluster is too old for the grants of a project: upgrade it: %w", err)
@@ -41,7 +39,7 @@ func (p *Plan) planGrants(ctx context.Context) error {
 	case len(all.Grants) == 0:
 		return nil
 	}
-	p.add(s)
+	p.add(s).work.Datasets = new(p.grantsRequest(false))
 	return nil
 }
 
@@ -74,20 +72,4 @@ func closing(resources []api.Resource) (all []api.Grant, open []string) {
 
 func (p *Plan) grantsRequest(dryRun bool) api.DatasetsRequest {
 	return api.DatasetsRequest{Grants: &api.ProjectGrants{Project: p.Project, Grants: p.grants}, DryRun: dryRun}
-}
-
-// applyGrants comes first, and its failure ends the apply, so that no row is written to a dataset that is still open.
-func (a *application) applyGrants(ctx context.Context) error {
-	steps := a.steps(func(s *Step) bool { return s.Kind == grantsKind })
-	if len(steps) == 0 {
-		return nil
-	}
-	err := a.retry(ctx, func() error {
-		_, err := a.cluster.ApplyDatasets(ctx, a.grantsRequest(false))
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("the grants were not applied: %w", err)
-	}
-	return a.end(ctx, steps[0], nil)
 }

@@ -9,11 +9,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/lineage"
 )
-
-// indexKind is the kind of a step for an index. That is no resource of the record: the catalog names its project.
-const indexKind api.ResourceKind = "index"
 
 // planIndexes compares the project's indexes with the catalog. An index has no data of its own, so that of a renamed
 // view is removed and created.
@@ -43,11 +41,12 @@ func (p *Plan) planIndexes(ctx context.Context) error {
 		x := stored[name]
 		p.indexed = p.indexed || x.Project == p.Project
 		if x.Project == p.Project && p.selectsIndex(declaredIndex{Index: x}) {
-			p.add(&Step{Action: Remove, Kind: indexKind, Name: name, indexes: &api.IndexChanges{Drop: []api.Index{x}}})
+			s := p.add(&Step{Action: Remove, Kind: apply.IndexKind, Name: name})
+			s.work.Datasets = &api.DatasetsRequest{Indexes: &api.IndexChanges{Drop: []api.Index{x}}}
 		}
 	}
-	for _, s := range p.steps(func(s *Step) bool { return s.Kind == indexKind }) { // for the grants
-		_, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: s.indexes, DryRun: true})
+	for _, s := range p.steps(func(s *Step) bool { return s.Kind == apply.IndexKind }) { // for the grants
+		_, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: s.work.Datasets.Indexes, DryRun: true})
 		if isLost(ctx, err) {
 			return err
 		} else if err != nil {
@@ -59,8 +58,8 @@ func (p *Plan) planIndexes(ctx context.Context) error {
 
 // step returns what makes a stored index, which may be zero, as it is declared. It has no action if nothing is to do.
 func (x declaredIndex) step(was api.Index) *Step {
-	s := &Step{Kind: indexKind, Name: indexName(x.Index), File: x.file}
-	s.indexes = &api.IndexChanges{Put: []api.Index{x.Index}}
+	s := &Step{Kind: apply.IndexKind, Name: indexName(x.Index), File: x.file}
+	s.work.Datasets = &api.DatasetsRequest{Indexes: &api.IndexChanges{Put: []api.Index{x.Index}}}
 	s.Details = appendChange(nil, "columns", strings.Join(was.Columns, ", "), strings.Join(x.Columns, ", "))
 	s.Details = appendChange(s.Details, "max_lag", was.MaxLag, x.MaxLag)
 	switch {
@@ -85,22 +84,4 @@ func (p *Plan) selectsIndex(x declaredIndex) bool {
 	return p.only == nil || slices.ContainsFunc(slices.Concat(p.resources(), p.before.Resources), func(r api.Resource) bool {
 		return p.only[keyOf(r)] && (r.File == x.file || slices.Contains(providedBy(r), table))
 	})
-}
-
-// applyIndexes comes after the jobs, so that an old index serves until its table has the columns of the new one.
-func (a *application) applyIndexes(ctx context.Context) error {
-	failed := slices.ContainsFunc(a.Steps, func(s *Step) bool { return s.Failed != "" })
-	for _, s := range a.steps(func(s *Step) bool { return s.Kind == indexKind }) {
-		err := errors.New("it was left as it is, because an earlier step failed")
-		if !failed || s.Action == Create {
-			err = a.retry(ctx, func() error {
-				_, err := a.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: s.indexes})
-				return err
-			})
-		}
-		if err := a.end(ctx, s, err); err != nil {
-			return err
-		}
-	}
-	return nil
 }

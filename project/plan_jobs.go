@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
@@ -228,14 +229,11 @@ func (j *Job) ends(connectors *spec.Registry) bool {
 	})
 }
 
-// requestsAtOnce is how many requests a plan or an apply makes concurrently.
-const requestsAtOnce = 16
-
 // readDeployed fetches the SQL jobs whose packs are not the project's. Such a pack also depends on the job's past.
 func (p *Plan) readDeployed(ctx context.Context) error {
 	found := make([]*sqljob.Job, len(p.project.Jobs))
 	var g errgroup.Group
-	g.SetLimit(requestsAtOnce)
+	g.SetLimit(apply.RequestsAtOnce)
 	for i, j := range p.project.Jobs {
 		running := p.jobs[j.Name]
 		if running == nil || !jobfile.IsSQL(j.File) || hasPack(running, j) {
@@ -277,9 +275,7 @@ func (p *Plan) hasCode(running *api.Job, j *Job) bool {
 
 // isLost reports whether a request got no verdict, as opposed to a refusal.
 func isLost(ctx context.Context, err error) bool {
-	return err != nil && (ctx.Err() != nil || slices.ContainsFunc(
-		[]api.Code{api.Unavailable, api.Unreachable, api.NoResponse, api.Timeout, api.Internal, api.Unauthenticated},
-		func(code api.Code) bool { return errors.Is(err, code) }))
+	return err != nil && (ctx.Err() != nil || apply.IsLost(err))
 }
 
 // changedParameters names the parameters whose values differ from those that a running job was given.

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/apply"
 )
 
 // A job that restores a pinned checkpoint replaces the rows of its views with its first commit, and the readers of
@@ -42,7 +43,7 @@ func (p *Plan) awaitRestores(ctx context.Context) error {
 }
 
 func (p *Plan) awaitFirstCommit(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, apply.Patience)
 	defer cancel()
 	for {
 		j, err := p.cluster.Job(ctx, name)

@@ -104,7 +104,7 @@ func (p *Plan) tryRebuild(ctx context.Context, s *Step, r api.Rebuild, why strin
 	if err := p.upload(ctx, s); err != nil {
 		return err
 	}
-	if err := p.ops.Rebuild(ctx, r, &s.request, true); err != nil {
+	if err := p.ops.CheckRebuild(ctx, r, s.request); err != nil {
 		return err
 	}
 	p.rebuilds = append(p.rebuilds, r)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -36,7 +37,7 @@ func (p *Plan) selected(ctx context.Context) (*Plan, error) {
 	}
 	for _, s := range p.Steps {
 		same := func(other *Step) bool { return other.Kind == s.Kind && other.Name == s.Name }
-		if !slices.ContainsFunc(part.Steps, same) || s.Kind == projectKind {
+		if !slices.ContainsFunc(part.Steps, same) || s.Kind == apply.ProjectKind {
 			part.LeftOut = append(part.LeftOut, s.Name)
 		}
 	}
@@ -206,11 +207,7 @@ func (p *Plan) lacksNow(ctx context.Context, s *Step, d api.Dataset) (bool, erro
 
 // table describes a table of the lake.
 func (p *Plan) table(ctx context.Context, d api.Dataset) (api.Table, error) {
-	database, name, qualified := strings.Cut(d.Name, ".")
-	if !qualified {
-		database, name = "default", d.Name
-	}
-	return p.cluster.Table(ctx, database, name, api.TableParams{})
+	return apply.Table(ctx, p.cluster, d.Name)
 }
 
 // withUnselected returns the selected ones of some resources, and all others as the record has them.

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/project/lineage"
 )
 
-// datasetsRequest returns the topics and tables that are declared and selected, and have no request of their own.
-func (p *Plan) datasetsRequest(dry bool) api.DatasetsRequest {
-	r := api.DatasetsRequest{Settings: p.project.Settings, DryRun: dry}
+// datasetsRequest returns the dry run for the topics and tables that are declared and selected.
+func (p *Plan) datasetsRequest() api.DatasetsRequest {
+	r := api.DatasetsRequest{Settings: p.project.Settings, DryRun: true}
 	for _, t := range p.project.Topics {
 		if p.selects(api.TopicResource, t.Dataset.String()) {
 			t.Lenient = !p.older
@@ -22,7 +22,7 @@ func (p *Plan) datasetsRequest(dry bool) api.DatasetsRequest {
 		}
 	}
 	for _, t := range p.project.withoutMirroredColumns(p.project.Tables) {
-		if s := p.pending[t.Dataset]; p.selects(api.TableResource, t.Dataset.String()) && (s == nil || s.table == nil) {
+		if p.selects(api.TableResource, t.Dataset.String()) {
 			r.Tables = append(r.Tables, t)
 		}
 	}
@@ -30,13 +30,18 @@ func (p *Plan) datasetsRequest(dry bool) api.DatasetsRequest {
 }
 
 func (p *Plan) planDatasets(ctx context.Context) error {
-	request := p.datasetsRequest(true)
+	request := p.datasetsRequest()
 	if request.Topics == nil && request.Tables == nil {
 		return nil
 	}
 	all, err := p.cluster.ApplyDatasets(ctx, request)
 	for i, c := range all.Changes {
 		s := &Step{Action: Change, Kind: api.ResourceKind(c.Dataset.Kind), Name: c.Dataset.String(), File: config.FileName}
+		if table := i - len(request.Topics); table < 0 {
+			s.work.Datasets = &api.DatasetsRequest{Settings: request.Settings, Topics: request.Topics[i : i+1]}
+		} else {
+			s.work.Datasets = &api.DatasetsRequest{Tables: request.Tables[table : table+1]}
+		}
 		if c.Refused != "" && s.Kind == api.TableResource && !p.older {
 			if c, err = p.previewTable(ctx, s, request.Tables[i-len(request.Topics)]); err != nil {
 				return err
@@ -62,7 +67,7 @@ func (p *Plan) planDatasets(ctx context.Context) error {
 // previewTable asks how a table gets a definition if its rows may be rewritten, and makes that the request of a step.
 func (p *Plan) previewTable(ctx context.Context, s *Step, t api.TableDefinition) (api.DatasetChange, error) {
 	t.Rewrite, t.LoseHistory = true, p.mayLoseHistory(t.Dataset)
-	s.table = &t
+	s.table, s.work.Datasets = &t, &api.DatasetsRequest{Tables: []api.TableDefinition{t}}
 	all, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Tables: []api.TableDefinition{t}, DryRun: true})
 	if err != nil {
 		return api.DatasetChange{}, err

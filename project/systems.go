@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/mysql"
 	"github.com/weirstream/weir/connectors/postgres"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
@@ -67,22 +68,16 @@ func (p *Plan) checkSystems(ctx context.Context, s *Step, differs bool) (snapsho
 // noteMirrors makes pending the mirrors that a job reads and that have yet to get the columns of their databases.
 func (p *Plan) noteMirrors(ctx context.Context, s *Step) error {
 	for _, d := range inputsOf(s.job.Outputs) {
-		has, err := p.project.mirrored[d].hasColumns(ctx, p.cluster, d)
-		if err != nil && !errors.Is(err, api.NoRoute) {
+		m, awaited := p.project.mirrored[d].awaited(d)
+		if !awaited {
+			continue
+		}
+		t, err := p.table(ctx, d)
+		if err != nil && !errors.Is(err, api.NoRoute) && !errors.Is(err, api.NotFound) {
 			return err
 		}
-		if !has {
+		if !apply.HasColumns(t, m) {
 			p.pending[d] = cmp.Or(p.pending[d], s)
-		}
-	}
-	return nil
-}
-
-// awaitMirrors waits until the mirrors that a job reads have those columns.
-func (a *application) awaitMirrors(ctx context.Context, s *Step) error {
-	for _, d := range inputsOf(s.job.Outputs) {
-		if err := a.retry(ctx, func() error { return a.project.mirrored[d].await(ctx, a.cluster, d) }); err != nil {
-			return err
 		}
 	}
 	return nil

@@ -3,19 +3,16 @@ package project
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 )
-
-// viewKind is the kind of a step that renames a view, hands it to another job, or marks it as removed.
-const viewKind api.ResourceKind = "view"
 
 // names is what a plan knows of renames and moves. The record says only where each view belongs. The steps follow from
 // what the lake has, so they are the same after an interruption. Views are listed by tableName.
@@ -219,7 +216,7 @@ func (n *names) placements() []api.ViewPlacement {
 }
 
 func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
-	s := &Step{Kind: viewKind, Name: tableName(v.Name), Refused: is.Refused}
+	s := &Step{Kind: apply.ViewKind, Name: tableName(v.Name), Refused: is.Refused}
 	var stops []string
 	if is.Moving || is.Name != "" && is.Name != v.Name {
 		s.Action = Rename
@@ -251,6 +248,8 @@ func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
 	}
 	if s.Action != "" || s.Refused != "" && v.Job != "" {
 		s.Action, p.names.stops[s.Name] = cmp.Or(s.Action, Change), stops
+		s.work.Datasets, s.work.Stops = &api.DatasetsRequest{Views: []api.ViewPlacement{v}}, slices.Clone(stops)
+		slices.Reverse(s.work.Stops) // readers first
 		if p.add(s); s.Action != Release {
 			p.pending[lineage.Table(s.Name)] = s
 		}
@@ -368,50 +367,4 @@ func (p *Plan) recordNames(r *api.Project) {
 			r.Alerts[i].Jobs = append(r.Alerts[i].Jobs, cmp.Or(r.Pipelines[name], name))
 		}
 	}
-}
-
-// handOverViews renames views and hands them to their new jobs, before any job is changed.
-func (a *application) handOverViews(ctx context.Context) error {
-	return a.applyViews(ctx, func(s *Step) bool { return s.Action != Release })
-}
-
-// retireViews marks the views that no job writes any more.
-func (a *application) retireViews(ctx context.Context) error {
-	return a.applyViews(ctx, func(s *Step) bool { return s.Action == Release })
-}
-
-func (a *application) applyViews(ctx context.Context, due func(*Step) bool) error {
-	for _, s := range a.steps(func(s *Step) bool { return s.Kind == viewKind && due(s) }) {
-		if err := a.end(ctx, s, a.retry(ctx, func() error { return a.applyView(ctx, s) })); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (a *application) applyView(ctx context.Context, s *Step) error {
-	for _, name := range slices.Backward(a.names.stops[s.Name]) { // readers first
-		j, err := a.cluster.Job(ctx, name)
-		if err == nil && !j.Phase.Terminal() {
-			err = a.stop(ctx, &j)
-		}
-		if err != nil && !errors.Is(err, api.NotFound) {
-			return err
-		}
-	}
-	all, err := a.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Views: []api.ViewPlacement{a.names.views[s.Name]}})
-	if err == nil && all.Views[0].Refused != "" {
-		err = errors.New(all.Views[0].Refused)
-	}
-	return err
-}
-
-// failedView returns why the step of a job cannot be done after that of a view has failed, or nil.
-func (a *application) failedView(s *Step) error {
-	for _, v := range a.steps(func(v *Step) bool { return v.Kind == viewKind && v.Failed != "" }) {
-		if a.names.views[v.Name].Job == s.Name || slices.Contains(a.names.stops[v.Name], s.Name) {
-			return fmt.Errorf("it was left out, because the step of the view %s failed", v.Name)
-		}
-	}
-	return nil
 }

@@ -133,6 +133,9 @@ func (a *Audit) record(r *http.Request, serve func(*http.Request) *api.Error) *a
 	who := caller(r)
 	entry := api.AuditEntry{Who: who.Name, Role: api.Role(who.Role), From: r.RemoteAddr, What: r.Method + " " + r.URL.Path, With: map[string]string{}, Status: http.StatusOK}
 	entry.UserID = who.ID
+	if apply, ok := actorOf(r); ok {
+		entry.With["apply"] = apply.ID
+	}
 	lake, by := a.lake.Load(), audit.Actor{Who: who.Name, ID: who.ID, Role: string(who.Role), From: r.RemoteAddr}
 	err := api.Errorf(api.Internal, "the request was aborted; the job manager's log has the cause")
 	defer func() {

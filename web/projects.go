@@ -44,7 +44,7 @@ var (
 		"alerts":      fields{"datasets": datasetFields.filter}.showing("jobs", "to").filter,
 		"waiting":     fields{"table": location}.showing("job").filter,
 		"rebuilds":    fields{"error": masked}.showing("id", "kind", "name", "tables").filter,
-	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied", "files")
+	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied", "files", "apply")
 )
 
 func (s *server) projectOperations() []operation {
@@ -146,13 +146,17 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 	if err := lineage.CheckAlertRules(&p); err != nil {
 		return nil, err
 	}
-	p.By = s.person(r).Name
+	apply, byLeader := actorOf(r)
+	p.By, p.Apply = s.person(r).Name, apply.ID
 	err = s.within(r, time.Minute, func(ctx context.Context) (err error) {
 		stored, err = s.cluster.ProjectService.PutProject(ctx, p)
 		return err
 	})
 	if err == nil {
 		note(r, "revision", strconv.FormatInt(stored.Revision, 10))
+	}
+	if err == nil && !byLeader {
+		err = s.cluster.Applies.Supersede(r.Context(), stored)
 	}
 	return stored, err
 }

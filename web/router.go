@@ -60,10 +60,15 @@ func (rt *router) serve(op *operation, w http.ResponseWriter, r *http.Request) {
 		err.Write(w)
 		return
 	}
+	said := tokenOf(r)
+	authenticate := func() (token.Caller, error) { return rt.keeper.Who(said) }
+	if apply, ok := actorOf(r); ok {
+		authenticate = apply.Who
+	}
 	var who token.Caller
 	if op.role != token.Anyone {
 		var err error
-		if who, err = rt.keeper.Who(tokenOf(r)); err != nil {
+		if who, err = authenticate(); err != nil {
 			rt.audit.stranger(r)
 			w.Header().Set("WWW-Authenticate", challenge(r))
 			api.Errorf(api.Unauthenticated, "%w, and this needs the role %s: pass a token with --token or WEIR_TOKEN, "+
@@ -71,7 +76,7 @@ func (rt *router) serve(op *operation, w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	ctx, end := rt.whileUnchanged(token.WithCaller(r.Context(), who), tokenOf(r), who)
+	ctx, end := rt.whileUnchanged(token.WithCaller(r.Context(), who), authenticate, who)
 	defer end()
 	r = r.WithContext(ctx)
 	run := func(r *http.Request) *api.Error { return op.run(w, r, who) }
@@ -87,12 +92,14 @@ func (rt *router) serve(op *operation, w http.ResponseWriter, r *http.Request) {
 }
 
 // whileUnchanged returns a context that ends soon after a credential stops giving its holder the same role and groups.
-func (rt *router) whileUnchanged(ctx context.Context, said string, who token.Caller) (_ context.Context, end func()) {
+func (rt *router) whileUnchanged(
+	ctx context.Context, authenticate func() (token.Caller, error), who token.Caller,
+) (_ context.Context, end func()) {
 	if who.Role == token.Anyone || rt.keeper.Secret == "" {
 		return ctx, func() {}
 	}
 	return conns.WhileAllowed(ctx, func() error {
-		now, err := rt.keeper.Who(said)
+		now, err := authenticate()
 		if err == nil && (now.Role != who.Role || !slices.Equal(now.Groups, who.Groups)) {
 			return errors.New("your role or your groups have changed: send the request again")
 		}

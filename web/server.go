@@ -85,6 +85,7 @@ func New(c *node.Cluster, o Options) http.Handler {
 		o.Audit.lake.Store(c.Audit)
 	}
 	s.routes = newRouter(s.tokens, o.Audit, s.maskCredentials(s.guardQuotes(s.operations())))
+	c.Applies.Serve(s.tokens, s.clientOfApply)
 	return s.routes
 }
 
@@ -108,7 +109,7 @@ func (s *server) operations() []operation {
 		s.signOnOperations(), s.lineageOperations(), s.stepOperations(),
 		s.authoringOperations(), s.workspaceOperations(),
 		s.changeOperations(), s.projectOperations(),
-		s.deploymentOperations(), dagAPI{s.cluster}.folderOperations())
+		s.deploymentOperations(), s.applyOperations(), dagAPI{s.cluster}.folderOperations())
 }
 
 // processOperations are those that every job manager answers for itself.

@@ -35,9 +35,19 @@ func (dir uploads) add(_ *http.Request, body io.Reader) (api.Upload, error) {
 	return api.Upload{}, unreadable(err)
 }
 
+func isUpload(pack string) bool {
+	matches, _ := filepath.Match(node.UploadPattern, filepath.Base(pack))
+	return matches
+}
+
+// has reports whether a pack is named like an upload to this folder.
+func (dir uploads) has(pack string) bool {
+	return isUpload(pack) && filepath.Dir(pack) == filepath.Clean(string(dir))
+}
+
 // remove removes a pack if it is an upload. The cluster keeps its own copy under the pack's checksum.
 func (dir uploads) remove(pack string) {
-	if ours, _ := filepath.Match(node.UploadPattern, filepath.Base(pack)); ours && filepath.Dir(pack) == filepath.Clean(string(dir)) {
+	if dir.has(pack) {
 		_ = os.Remove(pack) // the next start removes what is left
 	}
 }

@@ -65,6 +65,10 @@ func (k *Keeper) authenticatePass(credential string) (Caller, error) {
 	if !ok {
 		return Caller{}, errors.New("this is the token of no task of this cluster")
 	}
+	return k.holderOfPass(p)
+}
+
+func (k *Keeper) holderOfPass(p pass) (Caller, error) {
 	if k.Runs == nil || !k.Runs(p.Task) {
 		return Caller{}, errors.New("the task with this token has ended")
 	}

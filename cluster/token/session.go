@@ -58,9 +58,14 @@ func (k *Keeper) newSession(hash string) (string, error) {
 // authenticateSession verifies a session and returns its owner.
 func (k *Keeper) authenticateSession(credential string) (Caller, error) {
 	var s session
-	switch {
-	case !k.verify(sessionPurpose, strings.TrimPrefix(credential, sessionPrefix), &s):
+	if !k.verify(sessionPurpose, strings.TrimPrefix(credential, sessionPrefix), &s) {
 		return Caller{}, errors.New("this session is not of this cluster")
+	}
+	return k.holderOfSession(s)
+}
+
+func (k *Keeper) holderOfSession(s session) (Caller, error) {
+	switch {
 	case k.now().UnixMicro() >= s.Expires:
 		return Caller{}, errors.New("this session has expired")
 	case k.Book.isLoggedOut(s):

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -148,14 +149,25 @@ func (r graphRig) has(name, want string) {
 	})
 }
 
-// interrupted runs an apply that is interrupted just before it sends a request.
-func (r graphRig) interrupted(path string) {
-	r.Helper()
+// interceptSteps is intercept for a leader that does not run applies, so that the command sends the steps' requests.
+func (r graphRig) interceptSteps(f interceptor) {
 	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
-		if req.URL.Path == path {
+		if req.URL.Path != "/applies" {
+			return f(w, req)
+		}
+		api.Errorf(api.NoRoute, "there is no such route").Write(w)
+		return true
+	})
+}
+
+// interrupted runs an apply whose command is interrupted just before it sends one of some requests.
+func (r graphRig) interrupted(paths ...string) {
+	r.Helper()
+	r.interceptSteps(func(w http.ResponseWriter, req *http.Request) bool {
+		if slices.Contains(paths, req.URL.Path) {
 			http.Error(w, `{"code": "internal", "errors": ["interrupted"]}`, http.StatusInternalServerError)
 		}
-		return req.URL.Path == path
+		return slices.Contains(paths, req.URL.Path)
 	})
 	r.rejects("interrupted")
 	r.interceptor.Store(nil)
@@ -234,7 +246,7 @@ func TestGraphAfterAnInterruption(t *testing.T) {
 	r.applies("a b c")
 	r.has("b", "n:30")
 	r.define("a", "SELECT v + id AS v FROM src")
-	r.interrupted("/jobs/b/upgrade")
+	r.interrupted("/jobs/b/upgrade", "/jobs/c/upgrade")
 	r.start()
 	r.declare("")
 	r.eventually("the writer runs again", func() bool { return r.Jobs.Last("a").Phase == fsm.Running })
@@ -258,7 +270,7 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	var seen sync.Map
-	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
+	r.interceptSteps(func(w http.ResponseWriter, req *http.Request) bool {
 		path := req.URL.Path
 		if _, again := seen.LoadOrStore(path, true); !again && (path == "/jobs/a/plan" || path == "/jobs/a/upgrade") {
 			http.Error(w, `{"code": "refused", "errors": ["task manager tm-1 is lost"]}`, http.StatusUnprocessableEntity)
@@ -287,6 +299,50 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 		if strings.Contains(string(op.Name), "@2") {
 			t.Errorf("b was rebuilt twice: it has %s", op.Name)
 		}
+	}
+}
+
+// An apply is stuck at a job that gets no slots, while the reader b is suspended. A cancel says so, and a new apply
+// leads out with or without one.
+func TestGraphCancelsAndSupersedes(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	t.Parallel()
+	for _, cancels := range []bool{true, false} {
+		t.Run(fmt.Sprint("cancels=", cancels), func(t *testing.T) {
+			r := newGraphRig(t)
+			r.define("a", "SELECT v FROM src")
+			r.define("b", "SELECT sum(v) AS n FROM a")
+			r.applies("a b")
+			r.has("b", "n:30")
+			r.define("a", "SELECT v + id AS v FROM src")
+			r.define("wide", "SELECT v FROM a")
+			r.define("b", "SELECT sum(v) AS n FROM (SELECT v FROM a UNION ALL SELECT v FROM wide)")
+			r.declare("jobs: {wide: {parallelism: 64}}")
+			stuck := make(chan error, 1)
+			go func() {
+				_, err := r.try(r.apply("--yes")...)
+				stuck <- err
+			}()
+			r.eventually("wide waits for slots", func() bool { return r.Jobs.Last("wide") != nil })
+			if out := r.output(r.apply("--dry-run")...); !strings.Contains(out, "is still running the apply") {
+				t.Errorf("the plan does not mention the running apply: %s", out)
+			}
+			if cancels {
+				if out := r.output(r.apply("--cancel")...); !strings.Contains(out, "until the next apply: b") {
+					t.Errorf("the cancel does not name the suspended job: %s", out)
+				}
+			}
+			r.must(os.Remove(r.path("p/wide.sql")))
+			r.define("b", "SELECT max(v) AS n FROM a")
+			r.declare("")
+			r.steps("--yes")
+			if err := <-stuck; err == nil || !strings.Contains(err.Error(), "has cancelled or superseded the apply") {
+				t.Errorf("the first command ends with %v", err)
+			}
+			r.add(1)
+			r.has("b", "n:33")
+			r.applies("")
+		})
 	}
 }
 

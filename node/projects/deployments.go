@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 )
 
-// This file records the progress of applies, which are runs of weir apply that deploy a project. The client carries out
-// the steps, and reports its plan and their states. The leader stores the newest report of each apply in the checkpoint
+// This file records the progress of applies, which are runs of weir apply that deploy a project. Whoever carries out
+// the steps reports the plan and their states. The leader stores the newest report of each apply in the checkpoint
 // store, and derives the deployment history from these reports and the project's records.
 //
 // Invariants:

@@ -100,6 +100,11 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 	return stored, err
 }
 
+// CheckRunsApplies refuses to take over an apply while the next leader may be too old to continue it.
+func (s *Service) CheckRunsApplies(ctx context.Context) error {
+	return s.opts.Versions.RequireLevel(ctx, control.Applies, "run applies")
+}
+
 // CheckDeclaresGrants refuses a project with grants while the cluster has a node that is too old to enforce them.
 func (s *Service) CheckDeclaresGrants(ctx context.Context) error {
 	return s.opts.Versions.Require(ctx, control.ProjectGrants, "enforce the grants of a project")

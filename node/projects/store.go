@@ -201,6 +201,15 @@ func (s *Store) All(ctx context.Context) (all []*api.Project, err error) {
 	return all, nil
 }
 
+// Newest returns the newest record of each project by name, also of those without resources. The map is shared.
+func (s *Store) Newest(ctx context.Context) (map[string]*api.Project, error) {
+	current, err := s.cached(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return current.byName, nil
+}
+
 // MayErase reports whether the lake may have erasures: a project has had identities, or the records cannot be read.
 func (s *Store) MayErase(ctx context.Context) bool {
 	current, err := s.cached(ctx)

@@ -21,6 +21,9 @@ import (
 // plainName matches the names of projects and environments.
 var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 
+// IsName reports whether a text can name a project.
+func IsName(text string) bool { return plainName.MatchString(text) }
+
 // validate refuses a record that is malformed, regardless of the cluster's state.
 func validate(p *api.Project) error {
 	invalid := func(format string, args ...any) error { return api.Errorf(api.InvalidRequest, format, args...) }

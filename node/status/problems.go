@@ -71,6 +71,9 @@ func (in *inspection) apply() {
 	case api.Applied:
 	case api.Applying:
 		unfinished.Summary = "the apply by " + who + " is still running, or was interrupted"
+		if in.IsBeingApplied() {
+			unfinished.Summary, unfinished.Help = "the cluster is still running the apply by "+who, "status --history"
+		}
 		in.add(unfinished)
 	default:
 		unfinished.Summary = fmt.Sprintf("the apply by %s has %s", who, in.State)

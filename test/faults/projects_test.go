@@ -66,12 +66,8 @@ func (s *site) save() {
 
 // try runs a command in the project's folder. If it still runs after some time, it or the leader is killed.
 func (s *site) try(killAfter time.Duration, args ...string) (said string, killed bool, err error) {
-	var addresses []string
-	for _, m := range s.managers {
-		addresses = append(addresses, m.rest())
-	}
 	leader := s.leader()
-	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.w.bin, "weir"), append(args, "--env", "test", "--job-manager", strings.Join(addresses, ","))...)
+	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.w.bin, "weir"), append(args, "--env", "test", "--job-manager", strings.Join(s.addresses(), ","))...)
 	cmd.Dir = s.dir
 	client := rig.Start(s.t, cmd)
 	var kill <-chan time.Time

@@ -19,14 +19,16 @@ import (
 )
 
 // applyThrough applies the project through a proxy. intercept gets the first request whose path has a suffix, and
-// reports whether it has responded.
+// reports whether it has responded. The proxy has no route for applies, so the command sends the requests of the steps.
 func (p *sinkProject) applyThrough(
 	ctx context.Context, suffix string, intercept func(http.ResponseWriter, *http.Request) bool,
 ) ([]byte, error) {
 	var seen atomic.Bool
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: p.cluster.address})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !strings.HasSuffix(r.URL.Path, suffix) || seen.Swap(true) || !intercept(w, r) {
+		if r.URL.Path == "/applies" {
+			api.Errorf(api.NoRoute, "there is no such route").Write(w)
+		} else if !strings.HasSuffix(r.URL.Path, suffix) || seen.Swap(true) || !intercept(w, r) {
 			proxy.ServeHTTP(w, r)
 		}
 	}))

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow"
@@ -31,18 +32,15 @@ func SignDAG(d *schedule.DAG, keyFile string) error {
 	return err
 }
 
-// sendDAG submits a DAG. It warns if the DAG runs unsigned code on a cluster that requires signed packs.
-func sendDAG(ctx context.Context, c *client.Conn, d schedule.DAG) error {
-	err := c.API.SubmitDAG(ctx, d)
-	runsCode := slices.ContainsFunc(d.Tasks, func(t schedule.Task) bool { return t.Process != nil })
-	if err != nil || d.SignedBy != "" || !runsCode {
-		return err
+// warnOfUnsigned warns if a DAG runs unsigned code on a cluster that requires signed packs.
+func warnOfUnsigned(ctx context.Context, c *client.Conn, d schedule.DAG) {
+	if d.SignedBy != "" || !slices.ContainsFunc(d.Tasks, func(t schedule.Task) bool { return t.Process != nil }) {
+		return
 	}
 	if me, err := c.API.Me(ctx, api.MeParams{}); err == nil && me.SignedPacks {
 		c.Progress.Linef("warning: DAG %s is not signed, although the cluster has --signers: submit it with --sign KEY. "+
 			"The cluster setting dags.require_signature=true refuses unsigned DAGs", d.Name)
 	}
-	return nil
 }
 
 // ReadDAGs returns the DAGs of a file and their bundle. It reads no Airflow file that the project has already read.
@@ -90,7 +88,7 @@ func shipBundle(ctx context.Context, c *client.Conn, d *schedule.DAG, b *bundle.
 // SubmitDAG uploads what a DAG needs, and then the DAG. Paths in it begin at dir.
 func (s *Session) SubmitDAG(ctx context.Context, said io.Writer, d *schedule.DAG, b *bundle.Bundle, dir, keyFile string) error {
 	if own := s.project.DAG(d.Name); own != nil {
-		return projectOperations{c: s.conn, keyFile: keyFile}.SubmitDAG(ctx, own)
+		return projectOperations{c: s.conn, keyFile: keyFile}.submitDAG(ctx, own)
 	}
 	if err := shipBundle(ctx, s.conn, d, b); err != nil {
 		return err
@@ -98,17 +96,13 @@ func (s *Session) SubmitDAG(ctx context.Context, said io.Writer, d *schedule.DAG
 	if err := SignDAG(d, keyFile); err != nil {
 		return err
 	}
-	for _, t := range d.Tasks {
-		if t.Job == nil {
-			continue
-		}
-		kept, err := s.upload(ctx, said, source.JobPath(dir, t.Job), keyFile)
-		if err != nil {
-			return fmt.Errorf("task %s: %w", t.Name, err)
-		}
-		t.Job.Pack = kept
+	err := apply.SubmitDAG(ctx, s.conn.API, *d, func(t schedule.Task) (string, error) {
+		return s.upload(ctx, said, source.JobPath(dir, t.Job), keyFile)
+	})
+	if err == nil {
+		warnOfUnsigned(ctx, s.conn, *d)
 	}
-	return sendDAG(ctx, s.conn, *d)
+	return err
 }
 
 // upload builds a pack where a folder or a flow is named, and uploads it.

@@ -1,26 +1,19 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/jobfile"
-	"github.com/weirstream/weir/project/sqljob"
 )
 
 // Submit builds and uploads the job at a path, starts it, and returns its id.
@@ -115,53 +108,7 @@ func WholePath(name string) string {
 	return name
 }
 
-// settles is how long a new job must run for its start to have gone well: the first records
-// are looked at when it does.
-const settles = 500 * time.Millisecond
-
-// AwaitRunning waits until a new job runs. One that fails before is cancelled, so
-// that a mistake leaves nothing behind that restarts for ever; the checkpoints of
-// earlier jobs that it would have resumed stay. One with a checkpoint of its own has run.
-func AwaitRunning(ctx context.Context, c *client.Conn, id string) (j jobmanager.Info, err error) {
-	began, ran := time.Now(), time.Time{}
-	for {
-		if j, err = c.Job(ctx, id); err != nil {
-			return j, err
-		}
-		if sqljob.BlameFor(&j.Plan.Graph, j.Reason).Curable() { // the leader takes the failing side out of the job
-			if err := AwaitViews(ctx, c, id); err != nil {
-				return j, err
-			}
-			return c.Job(ctx, string(j.Pipeline))
-		}
-		phase := j.Phase
-		if phase == fsm.Running && j.Restarts > 0 && j.Trouble != "" { // a region of it
-			phase = fsm.Restarting
-		}
-		switch phase {
-		case fsm.Running:
-			if ran.IsZero() {
-				ran = time.Now()
-			}
-			if time.Since(ran) > settles || len(j.Own()) > 0 {
-				return j, nil
-			}
-		case fsm.Finished, fsm.Stopping:
-			return j, nil
-		case fsm.Failed, fsm.Canceled:
-			return j, fmt.Errorf("%s: %s", id, cmp.Or(j.Reason, "it was cancelled"))
-		case fsm.Restarting:
-			if len(j.Own()) > 0 {
-				return j, nil
-			}
-			_, err := c.API.CancelJob(ctx, id)
-			return j, errors.Join(fmt.Errorf("%s did not start and was cancelled: %s", id, j.Reason), err)
-		}
-		if now := time.Now(); now.Sub(began) > cli.WaitedFor {
-			c.Progress.Show(now, fmt.Sprintf("%4.0fs  %s is %s %s", now.Sub(began).Seconds(), id, j.Phase, cmp.Or(j.Progress, j.Reason)))
-		}
-		if err := clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond); err != nil {
-			return j, err
-		}
-	}
+// AwaitRunning waits until a new job runs, and cancels one that fails before.
+func AwaitRunning(ctx context.Context, c *client.Conn, id string) (jobmanager.Info, error) {
+	return RebuildDriver(c, nil).AwaitRunning(ctx, id)
 }

@@ -18,9 +18,11 @@ import (
 	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/rebuild/drive"
+	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -34,9 +36,32 @@ func PlanProject(ctx context.Context, c *client.Conn, p *project.Project, keyFil
 		return err
 	})
 	if err == nil {
-		plan.Say = c.Progress.Linef
+		plan.Say, plan.Show = c.Progress.Linef, c.Progress.Show
 	}
 	return plan, client.OrTooOld(err)
+}
+
+// Supersede cancels the apply of a project that the cluster may be running, so that the next plan stays true.
+func Supersede(ctx context.Context, c *client.Conn, name string) error {
+	_, err := CancelApply(ctx, c, name)
+	if errors.Is(err, api.NotFound) || errors.Is(err, api.NoRoute) {
+		return nil
+	}
+	return err
+}
+
+// CancelApply ends the apply of a project that the cluster is running.
+func CancelApply(ctx context.Context, c *client.Conn, name string) (end api.ApplyProgress, err error) {
+	if err := c.Reach(ctx); err != nil {
+		return end, err
+	}
+	err = c.During("waiting for the requests of the running apply", func() error {
+		return c.API.AcrossLeaders(ctx, func() (err error) {
+			end, err = c.API.CancelApply(ctx, name)
+			return err
+		})
+	})
+	return end, err
 }
 
 // PlanFolder returns the steps for the jobs of a folder that is not a project, which are given by their files.
@@ -134,36 +159,26 @@ func (o projectOperations) Upload(ctx context.Context, j *project.Job) (string, 
 	return uploadPack(ctx, o.c, path)
 }
 
-func (o projectOperations) SubmitDAG(ctx context.Context, d *project.DAG) (err error) {
+func (o projectOperations) PrepareDAG(ctx context.Context, d *project.DAG) (api.DAGDefinition, error) {
 	def := d.Definition
 	def.Tasks, def.Files = slices.Clone(def.Tasks), maps.Clone(def.Files)
 	if err := shipBundle(ctx, o.c, &def, d.Bundle); err != nil {
+		return def, err
+	}
+	err := SignDAG(&def, o.keyFile)
+	warnOfUnsigned(ctx, o.c, def)
+	return def, err
+}
+
+func (o projectOperations) CheckRebuild(ctx context.Context, r api.Rebuild, req api.JobRequest) error {
+	return client.OrTooOld(RebuildDriver(o.c, o.loseHistory).Rebuild(ctx, r, &req, true))
+}
+
+// submitDAG sends one DAG of a project with its jobs.
+func (o projectOperations) submitDAG(ctx context.Context, d *project.DAG) error {
+	def, err := o.PrepareDAG(ctx, d)
+	if err != nil {
 		return err
 	}
-	if err := SignDAG(&def, o.keyFile); err != nil {
-		return err
-	}
-	for i, t := range def.Tasks {
-		if t.Job == nil {
-			continue
-		}
-		def.Tasks[i].Job = new(*t.Job)
-		if def.Tasks[i].Job.Pack, err = o.Upload(ctx, d.Jobs[t.Name]); err != nil {
-			return fmt.Errorf("task %s: %w", t.Name, err)
-		}
-	}
-	return sendDAG(ctx, o.c, def)
-}
-
-func (o projectOperations) AwaitRunning(ctx context.Context, job string) error {
-	_, err := AwaitRunning(ctx, o.c, job)
-	return err
-}
-
-func (o projectOperations) AwaitViews(ctx context.Context, job string) error {
-	return AwaitViews(ctx, o.c, job)
-}
-
-func (o projectOperations) Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error {
-	return client.OrTooOld(RebuildDriver(o.c, o.loseHistory).Rebuild(ctx, r, req, dry))
+	return apply.SubmitDAG(ctx, o.c.API, def, func(t schedule.Task) (string, error) { return o.Upload(ctx, d.Jobs[t.Name]) })
 }

@@ -202,6 +202,9 @@ func (r *reloader) apply(ctx context.Context) error {
 			fmt.Fprintf(r.out, "warning: %v\n", w)
 		}
 	}
+	if err := deploy.Supersede(ctx, r.conn, c.Name); err != nil { // an earlier weir dev may have left an apply
+		return err
+	}
 	plan, err := deploy.PlanProject(ctx, r.conn, p, "")
 	if err != nil {
 		return err

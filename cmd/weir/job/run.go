@@ -156,7 +156,7 @@ func reportStart(ctx context.Context, c *client.Conn, j *jobmanager.Info, req *j
 	for _, n := range j.Notes {
 		c.Progress.Linef("%s %s", j.ID, n)
 	}
-	deploy.SayRebuilding(c, j)
+	deploy.RebuildDriver(c, nil).SayRebuilding(j)
 	if when := firstOutput(j); when != "" {
 		c.Progress.Linef("%s", when)
 	}

@@ -53,7 +53,7 @@ command waits until the views have changed, but that also continues without it.`
 				err = session.Reschedule(cmd.Context(), args[1], string(made.Job))
 			}
 			if err == nil && !detach {
-				err = deploy.AwaitViews(cmd.Context(), c, string(made.Job))
+				err = deploy.RebuildDriver(c, nil).AwaitViews(cmd.Context(), string(made.Job))
 			}
 			if err != nil {
 				return err

@@ -48,8 +48,10 @@ func applyCommand(c *client.Conn) *cobra.Command {
 		Use: "apply [DIR] [-- KEY=VALUE ...]", Short: "Deploy a project, or the flows and SQL jobs in a folder",
 		Long: `Compares a project with what its cluster runs, shows the plan, and applies it in the order of the
 dependencies. DIR is the project's folder, by default the one that the current folder is in. --env
-names the environment. A step that loses state or stops a job needs consent. An apply that was
-interrupted is finished by running it again.
+names the environment. A step that loses state or stops a job needs consent.
+
+The cluster carries out the plan, and the command only watches, so the apply goes on if the command
+or the leader is killed. --cancel ends it, and a new apply supersedes it.
 
 In a folder that is not a project, it starts the flows and SQL jobs that are not running, and upgrades
 those that have changed. One that is invalid, would lose state or fails to start does not affect the
@@ -74,7 +76,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 			if err != nil {
 				return err
 			}
-			if cfg != nil || o.revision != "" {
+			if cfg != nil || o.revision != "" || o.cancel {
 				o.params, o.fromLastCheckpoint = params, req.FromLastCheckpoint
 				return o.run(cmd, c, cfg)
 			}

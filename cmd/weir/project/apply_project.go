@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/author"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
@@ -25,7 +27,11 @@ import (
 type applyOptions struct {
 	params   map[string]string
 	dry, yes bool
-	keyFile  string
+	cancel   bool
+
+	superseded bool // this command has cancelled a running apply
+
+	keyFile string
 
 	selection          []string
 	loseHistory        []string
@@ -41,13 +47,18 @@ func (o *applyOptions) addReviewFlags(cmd *cobra.Command, c *client.Conn) {
 	f.BoolVar(&o.diff, "diff", false, "with --dry-run, compute the changed views in batch, and show how their rows differ")
 	f.StringVar(&o.revision, "revision", "",
 		"go back to the stored files of an earlier apply: previous, or a number from weir status --history")
-	f.StringVar(&o.project, "project", "", "with --revision, the name of the project, instead of that of the folder")
+	f.StringVar(&o.project, "project", "", "with --revision or --cancel, the name of the project, instead of that of the folder")
+	f.BoolVar(&o.cancel, "cancel", false, "end the apply that the cluster is running, and undo nothing")
 	cli.AddFormatWith(cmd, &c.Format, review.Markdown, "a pull request")
 }
 
 // run applies a project or one of its revisions. cfg may be nil for the latter.
 func (o applyOptions) run(cmd *cobra.Command, c *client.Conn, cfg *config.Config) (err error) {
 	switch {
+	case o.cancel && (o.dry || o.revision != "" || o.selection != nil):
+		return errors.New("--cancel ends the whole apply that is running: remove --dry-run, --revision and --select")
+	case o.cancel:
+		err = cancelApply(cmd, c, cfg, o.project)
 	case o.diff && !o.dry:
 		return errors.New("--diff shows the rows before anything is deployed: add --dry-run")
 	case o.revision == "":
@@ -64,7 +75,10 @@ func (o applyOptions) run(cmd *cobra.Command, c *client.Conn, cfg *config.Config
 func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Config, error) {
 	top, found := config.Locate(cmp.Or(dir, "."))
 	switch flags := cmd.Flags(); {
-	case (flags.Changed("project") || flags.Changed("revision")) && cmd.Flag("revision").Value.String() == "":
+	case flags.Changed("cancel") && !found:
+		return nil, nil
+	case !flags.Changed("cancel") && (flags.Changed("project") || flags.Changed("revision")) &&
+		cmd.Flag("revision").Value.String() == "":
 		return nil, errors.New("say which apply to go back to: give --revision previous, or --revision and a number")
 	case !found && flags.Changed("revision"):
 		return nil, nil
@@ -91,6 +105,31 @@ func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Conf
 	return config.Read(top)
 }
 
+// cancelApply is weir apply --cancel. checkout is the project around the command, or nil.
+func cancelApply(cmd *cobra.Command, c *client.Conn, checkout *config.Config, name string) error {
+	name, err := projectName(checkout, name)
+	if err != nil {
+		return err
+	}
+	end, err := deploy.CancelApply(cmd.Context(), c, name)
+	if err == nil && end.State != api.Interrupted {
+		return fmt.Errorf("the apply of %s has just ended by itself: weir status shows its result", name)
+	}
+	return c.Done(client.OrTooOld(err), "cancelled the apply of %s: its finished steps stay, and rebuilds that have "+
+		"begun go on%s", name, project.DescribePaused(end))
+}
+
+// projectName returns the value of --project, or else the name of a checkout, which may be nil.
+func projectName(checkout *config.Config, name string) (string, error) {
+	if checkout != nil {
+		name = cmp.Or(name, checkout.Name)
+	}
+	if name == "" {
+		return "", errors.New("this folder is not in a project: name it with --project, and its cluster with --job-manager")
+	}
+	return name, nil
+}
+
 // applyProject is weir apply for a project.
 func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o applyOptions) error {
 	memtune.TuneCommand()
@@ -113,9 +152,28 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 	}
 	p.LoseHistory, p.FromLastCheckpoint = o.loseHistory, o.fromLastCheckpoint
 	p.Select = o.selection
+	return applyLoaded(cmd, c, p, o, report)
+}
+
+// applyLoaded plans a project, shows the plan, and applies it. The plan of a project whose apply is still running is
+// only a forecast. If it would be applied, that apply is cancelled, and the plan is made and shown again.
+func applyLoaded(cmd *cobra.Command, c *client.Conn, p *project.Project, o applyOptions, report review.Report) error {
+	ctx := cmd.Context()
 	plan, err := deploy.PlanProject(ctx, c, p, o.keyFile)
 	if err != nil {
 		return err
+	}
+	supersede := func() error {
+		if err := deploy.Supersede(ctx, c, plan.Project); err != nil {
+			return err
+		}
+		c.Progress.Linef("the running apply of %s has ended, and this one takes its place", plan.Project)
+		o.superseded = true
+		return applyLoaded(cmd, c, p, o, report)
+	}
+	forecast := plan.Supersedes() && !o.superseded
+	if forecast && !o.dry && len(plan.Refused()) == 0 && (o.yes || len(plan.Destructive()) == 0) {
+		return supersede()
 	}
 	if o.restored != nil {
 		plan.WarnOfPins(o.restored.ProjectRevision)
@@ -139,8 +197,13 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 	case o.dry:
 	case len(plan.Destructive()) > 0 && !o.yes && !cli.Consents(cmd):
 		err = errors.New("nothing was changed, because the plan loses something: read it, and give --yes to apply it")
+	case forecast:
+		return supersede()
 	default:
 		err = deploy.Apply(ctx, c, p, plan, o.keyFile, o.restored)
+	}
+	if err != nil && o.superseded && !slices.ContainsFunc(plan.Steps, func(s *project.Step) bool { return s.Done }) {
+		err = fmt.Errorf("%w; the earlier apply stays unfinished, and weir status shows the jobs that it has suspended", err)
 	}
 	if p.Broken != nil {
 		err = errors.Join(err, fmt.Errorf("these Airflow files are left out, and their DAGs stay as they were:\n%s", p.Broken.Error()))

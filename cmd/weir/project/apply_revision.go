@@ -1,8 +1,6 @@
 package project
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -17,12 +15,10 @@ import (
 
 // applyRevision is weir apply --revision. checkout is the project around the command, or nil.
 func applyRevision(cmd *cobra.Command, c *client.Conn, checkout *config.Config, o applyOptions) error {
-	ctx, name := cmd.Context(), o.project
-	if checkout != nil {
-		name = cmp.Or(name, checkout.Name)
-	}
-	if name == "" {
-		return errors.New("this folder is not in a project: name it with --project, and its cluster with --job-manager")
+	ctx := cmd.Context()
+	name, err := projectName(checkout, o.project)
+	if err != nil {
+		return err
 	}
 	if err := c.Reach(ctx); err != nil {
 		return err

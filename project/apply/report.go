@@ -1,4 +1,4 @@
-package project
+package apply
 
 import (
 	"context"
@@ -21,51 +21,34 @@ const (
 // A reporter tells the cluster the plan and the progress of an apply, for the web console. It sends them in the
 // background, so no step waits for a report or fails with it.
 type reporter struct {
-	index map[*Step]int
-	began map[*Step]time.Duration // used only by the apply's goroutine
-
 	mu      sync.Mutex // guards all below
 	report  api.DeploymentReport
+	began   map[int]time.Duration
 	changed bool // since the last snapshot
 }
 
-func newReporter(p *Plan) *reporter {
-	r := &reporter{index: map[*Step]int{}, began: map[*Step]time.Duration{}, changed: true}
-	r.report = api.DeploymentReport{LeftOut: p.LeftOut, Warnings: p.Warnings, Cost: p.Cost}
-	for i, s := range p.Steps {
-		r.index[s] = i
-		r.report.Steps = append(r.report.Steps, api.DeploymentStep{
-			Action: string(s.Action), Kind: s.Kind, Name: s.Name, File: s.File,
-			Details: s.Details, Loses: s.Loses, Datasets: s.Datasets, State: api.StepPending,
-		})
-	}
-	return r
+func newReporter(plan api.DeploymentReport) *reporter {
+	plan.Steps = slices.Clone(plan.Steps)
+	return &reporter{report: plan, began: map[int]time.Duration{}, changed: true}
 }
 
-func (r *reporter) update(s *Step, change func(*api.DeploymentStep)) {
+func (r *reporter) begin(i int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if i, planned := r.index[s]; planned {
-		change(&r.report.Steps[i])
-		r.changed = true
+	r.began[i], r.report.Steps[i].State, r.changed = clock.Wall().Monotonic(), api.StepRunning, true
+}
+
+func (r *reporter) end(i int, failure string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	step := &r.report.Steps[i]
+	step.State, step.Error, r.changed = api.StepDone, failure, true
+	if failure != "" {
+		step.State = api.StepFailed
 	}
-}
-
-func (r *reporter) begin(s *Step) {
-	r.began[s] = clock.Wall().Monotonic()
-	r.update(s, func(step *api.DeploymentStep) { step.State = api.StepRunning })
-}
-
-func (r *reporter) end(s *Step) {
-	r.update(s, func(step *api.DeploymentStep) {
-		step.State, step.Error = api.StepDone, s.Failed
-		if s.Failed != "" {
-			step.State = api.StepFailed
-		}
-		if began, timed := r.began[s]; timed {
-			step.Elapsed = clock.Wall().Monotonic() - began
-		}
-	})
+	if began, timed := r.began[i]; timed {
+		step.Elapsed = clock.Wall().Monotonic() - began
+	}
 }
 
 // await names the job that has to catch up, or none.
@@ -119,17 +102,22 @@ func (r *reporter) start(
 	}
 }
 
-// reporting runs the steps of an apply that has just stored its first record, and reports their progress.
-func (a *application) reporting(ctx context.Context, steps func(context.Context) error) error {
-	revision := a.record.Revision
-	stop := a.progress.start(ctx, func(ctx context.Context, r api.DeploymentReport) error {
-		return a.cluster.ReportDeployment(ctx, a.Project, revision, r)
+// reporting runs the steps of an apply, and reports their progress.
+func (a *Runner) reporting(ctx context.Context, steps func() error) error {
+	project := a.request.Record.Name
+	if project == "" {
+		return steps()
+	}
+	journal, _ := a.journal.snapshot()
+	stop := a.reporter.start(ctx, func(request context.Context, r api.DeploymentReport) error {
+		r.Final = r.Final && !errors.Is(context.Cause(ctx), ErrHandedOver)
+		return a.Client.ReportDeployment(request, project, journal.Revision, r)
 	})
-	err := steps(ctx)
-	if isLost(ctx, err) {
+	err := steps()
+	if ctx.Err() != nil || IsLost(err) {
 		_ = stop(hastyTimeout) // the cluster also notices that the reports have stopped
 	} else if unsent := stop(reportTimeout); unsent != nil {
-		a.say("warning: the web console will not show all steps of this apply: %v", unsent)
+		a.journal.say("warning: the web console will not show all steps of this apply: %v", unsent)
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package project
+package apply
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 
 func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		step, began := new(Step), clock.Wall().Monotonic()
-		r := newReporter(&Plan{Steps: []*Step{step}})
+		began := clock.Wall().Monotonic()
+		r := newReporter(api.DeploymentReport{Steps: []api.DeploymentStep{{State: api.StepPending}}})
 		ctx, interrupt := context.WithCancel(t.Context())
 		var got []string
 		stop := r.start(ctx, func(ctx context.Context, report api.DeploymentReport) error {
@@ -27,10 +27,9 @@ func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
 			return ctx.Err()
 		})
 		<-clock.After(clock.Wall(), 9*time.Second)
-		r.begin(step)
+		r.begin(0)
 		<-clock.After(clock.Wall(), 70*time.Second)
-		step.Failed = "no slot"
-		r.end(step)
+		r.end(0, "no slot")
 		interrupt()
 		want := []string{
 			"0s pending false", "2s pending false", "10s running false", "1m8s running false", "1m19s failed true",
@@ -44,14 +43,14 @@ func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
 func TestReporterGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := func(context.Context, api.DeploymentReport) error { return api.NoRoute }
-		if err := newReporter(new(Plan)).start(t.Context(), old)(hastyTimeout); err != nil {
+		if err := newReporter(api.DeploymentReport{}).start(t.Context(), old)(hastyTimeout); err != nil {
 			t.Errorf("an older cluster: %v", err)
 		}
 		frozen := func(ctx context.Context, _ api.DeploymentReport) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		if err := newReporter(new(Plan)).start(t.Context(), frozen)(hastyTimeout); !errors.Is(err, context.Canceled) {
+		if err := newReporter(api.DeploymentReport{}).start(t.Context(), frozen)(hastyTimeout); !errors.Is(err, context.Canceled) {
 			t.Errorf("a frozen cluster: %v", err)
 		}
 	})
