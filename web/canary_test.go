@@ -53,7 +53,7 @@ var (
 		CreateAssetEvent Pools SetPool MarkDeadLettersDone Why Profile Overview Config JobStatus
 		JobPlan JobConfig Checkpoints UploadPack RestoreJob RebuildTables CancelJob Flow SkipRecord
 		ReplayLetters Projects Project ProjectHistory PutProject PutProjectFiles ProjectFiles
-		Deployments ReportDeployment
+		Deployments ReportDeployment StartApply ApplyProgress CancelApply
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
 		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics WriteMessage Workspace

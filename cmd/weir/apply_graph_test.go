@@ -302,8 +302,8 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 	}
 }
 
-// An apply is stuck at a job that gets no slots, while the reader b is suspended. A cancel says so, and a new apply
-// leads out with or without one.
+// An apply is stuck at a flow that reads one file at each of its rare checkpoints, while the reader b is suspended. A
+// cancel says so, and a new apply leads out with or without one.
 func TestGraphCancelsAndSupersedes(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	t.Parallel()
@@ -312,18 +312,25 @@ func TestGraphCancelsAndSupersedes(t *testing.T) {
 			r := newGraphRig(t)
 			r.define("a", "SELECT v FROM src")
 			r.define("b", "SELECT sum(v) AS n FROM a")
-			r.applies("a b")
-			r.has("b", "n:30")
+			r.flow("v: long", "[v]")
+			r.applies("a b load")
+			for range 8 {
+				r.add(1)
+				r.eventually("a commit", func() bool { return r.view("raw").rows == r.produced })
+			}
 			r.define("a", "SELECT v + id AS v FROM src")
-			r.define("wide", "SELECT v FROM a")
-			r.define("b", "SELECT sum(v) AS n FROM (SELECT v FROM a UNION ALL SELECT v FROM wide)")
-			r.declare("jobs: {wide: {parallelism: 64}}")
+			r.write("p/slow.yaml", "flow: slow\nsource: {delta: {table: raw, max_files: 1, fields: {v: long}}}\n"+
+				"steps: [{select: [v]}]\nsink: {delta: slow}\n")
+			r.define("b", "SELECT sum(v) AS n FROM (SELECT v FROM a UNION ALL SELECT v FROM slow)")
+			r.declare("jobs: {slow: {checkpoint_interval: 1h}}")
 			stuck := make(chan error, 1)
 			go func() {
 				_, err := r.try(r.apply("--yes")...)
 				stuck <- err
 			}()
-			r.eventually("wide waits for slots", func() bool { return r.Jobs.Last("wide") != nil })
+			r.eventually("b waits for slow", func() bool {
+				return r.Jobs.Last("slow") != nil && r.Jobs.Last("b").Phase == fsm.Suspended
+			})
 			if out := r.output(r.apply("--dry-run")...); !strings.Contains(out, "is still running the apply") {
 				t.Errorf("the plan does not mention the running apply: %s", out)
 			}
@@ -332,7 +339,7 @@ func TestGraphCancelsAndSupersedes(t *testing.T) {
 					t.Errorf("the cancel does not name the suspended job: %s", out)
 				}
 			}
-			r.must(os.Remove(r.path("p/wide.sql")))
+			r.must(os.Remove(r.path("p/slow.yaml")))
 			r.define("b", "SELECT max(v) AS n FROM a")
 			r.declare("")
 			r.steps("--yes")
@@ -340,7 +347,7 @@ func TestGraphCancelsAndSupersedes(t *testing.T) {
 				t.Errorf("the first command ends with %v", err)
 			}
 			r.add(1)
-			r.has("b", "n:33")
+			r.has("b", "n:121")
 			r.applies("")
 		})
 	}

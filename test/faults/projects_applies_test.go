@@ -39,11 +39,15 @@ func (s *site) addresses() (all []string) {
 	return all
 }
 
-// record returns that of the project, or none while there is no leader.
-func (s *site) record() api.Project {
+func (s *site) client() *api.Client {
 	client, err := api.NewClient(api.Options{Addresses: s.addresses()})
 	rig.Check(s.t, err)
-	p, _ := client.Project(s.t.Context(), "site")
+	return client
+}
+
+// record returns that of the project, or none while there is no leader.
+func (s *site) record() api.Project {
+	p, _ := s.client().Project(s.t.Context(), "site")
 	return p
 }
 
@@ -84,10 +88,15 @@ func TestWithoutTheLeaderAnApplyStaysHalfDone(t *testing.T) {
 	testenv.Part(t, "projects")
 	for _, older := range []bool{true, false} {
 		t.Run(fmt.Sprint("older=", older), func(t *testing.T) {
-			if older {
-				t.Setenv(failpoint.EnvSpeaks, "1-19")
-			}
 			s := newSite(t, 1)
+			if older {
+				s.start("old", []string{"taskmanager", "--job-manager", s.managers[0].joins, "--name", "old", "--slots", "1",
+					"--dir", t.TempDir()}, failpoint.EnvSpeaks+"=1-19")
+				s.until("the older node has joined", func() bool {
+					all, err := s.client().Projects(t.Context())
+					return err == nil && all.Protocol == 19
+				})
+			}
 			s.firstApply(false)
 			s.change(1).Kill()
 			if !older {
