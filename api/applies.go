@@ -73,7 +73,7 @@ type ApplyProgress struct {
 	Ended  []StepResult `json:"ended,omitempty" doc:"In the order in which they ended."`
 	Notes  []ApplyNote  `json:"notes,omitempty" doc:"The newest ones, oldest first."`
 	Doing  string       `json:"doing,omitempty" doc:"What it has been waiting for the longest."`
-	Paused []string     `json:"paused,omitempty" doc:"The jobs that are, or will be, suspended or stopped until their steps."`
+	Paused []string     `json:"paused,omitempty" doc:"The jobs that it leaves suspended or stopped, now or soon."`
 }
 
 // A StepResult is the outcome of one step.

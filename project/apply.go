@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -43,7 +44,8 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	if len(p.Steps) == 0 {
 		return nil
 	}
-	h := newHandover(p.cluster, p.ops, p.project, p.Steps)
+	h := newHandover(p.via, p.Steps)
+	protocol := p.decided.facts.projects.Protocol
 	r := &h.request
 	r.Record, r.Applied = p.first, p.applied
 	r.Record.Commit, r.Record.Dirty, r.Record.User = v.Commit, v.Dirty, v.User
@@ -54,11 +56,11 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	}
 	w := apply.Watcher{Say: p.Say, Show: p.Show, Ended: func(r api.StepResult) { finished(p.Steps[r.Step].end(r.Error)) }}
 	end, err := api.ApplyProgress{}, error(api.NoRoute)
-	if p.protocol >= control.Applies {
-		end, err = w.HandOver(ctx, p.cluster, r, func() error { return h.uploadAll(ctx) })
+	if protocol >= control.Applies {
+		end, err = w.HandOver(ctx, h.cluster, r, func() error { return h.uploadAll(ctx) })
 	}
 	if errors.Is(err, api.NoRoute) && ctx.Err() == nil {
-		end, err = h.runHere(ctx, w, p.protocol < control.Changes)
+		end, err = h.runHere(ctx, w, protocol < control.Changes)
 	}
 	switch {
 	case err != nil:
@@ -76,6 +78,17 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	return nil
 }
 
+// Apply starts or upgrades the jobs of some steps, at the same time. It does not wait for rebuilds.
+func (f *FolderPlan) Apply(ctx context.Context, steps []*FolderStep) error {
+	var all []*Step
+	for _, s := range steps {
+		all = append(all, &s.Step)
+	}
+	w := apply.Watcher{Ended: func(r api.StepResult) { all[r.Step].end(r.Error) }}
+	_, err := newHandover(f.via, all).runHere(ctx, w, false)
+	return cmp.Or(ctx.Err(), err)
+}
+
 // DescribePaused returns a clause about the jobs that an interrupted apply leaves waiting, or "" if there are none.
 func DescribePaused(end api.ApplyProgress) string {
 	if end.Paused == nil {
@@ -91,10 +104,8 @@ func (s *Step) end(failure string) *Step {
 
 // A handover is the request for some steps, with the code that they need.
 type handover struct {
-	cluster *api.Client
-	ops     Operations
-	project *Project
-	steps   []*Step
+	*observer
+	steps []*Step
 
 	request api.ApplyRequest
 	packs   []packUse // by the position that the request names
@@ -105,9 +116,9 @@ type packUse struct {
 	step int
 }
 
-func newHandover(cluster *api.Client, ops Operations, project *Project, steps []*Step) *handover {
-	h := &handover{cluster: cluster, ops: ops, project: project, steps: steps}
-	h.request = api.ApplyRequest{ID: rand.Text(), LoseHistory: project.LoseHistory}
+func newHandover(via *observer, steps []*Step) *handover {
+	h := &handover{observer: via, steps: steps}
+	h.request = api.ApplyRequest{ID: rand.Text(), LoseHistory: via.project.LoseHistory}
 	for i, s := range steps {
 		work := s.work
 		if work.Job != nil && work.Job.Request != nil {
@@ -129,7 +140,7 @@ func (h *handover) addPack(j *Job, step int) string {
 
 // failStep lets a step fail whose code cannot be sent. It returns the error if the cluster has given no verdict.
 func (h *handover) failStep(ctx context.Context, step int, err error) error {
-	if err == nil || isLost(ctx, err) {
+	if err == nil || ctx.Err() != nil || apply.IsLost(err) {
 		return err
 	}
 	h.request.Plan.Steps[step].Error = err.Error()

@@ -43,7 +43,7 @@ func (l *loader) followGoals() {
 
 // resetInterval gives a job the default interval when no goal sets one any more. It would otherwise keep the last one.
 // applied is the digest of its previous options.
-func (p *Plan) resetInterval(s *Step, applied string) {
+func (p *jobPlanner) resetInterval(s *Step, applied string) {
 	if interval := &s.request.Options.Checkpoint.Interval; *interval == 0 && strings.HasPrefix(applied, goalMark) {
 		*interval = checkpoint.DefaultInterval
 		if p.Environment == config.Dev {

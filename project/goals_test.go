@@ -64,7 +64,7 @@ func TestRemovingAGoalResetsIntervalsAndRebuildsNothing(t *testing.T) {
 	}
 	for i, j := range now.Jobs {
 		s, applied := &Step{request: now.Request(j)}, before.Jobs[i].optionsDigest()
-		new(Plan).resetInterval(s, applied)
+		(&jobPlanner{basis: &basis{Plan: new(Plan)}}).resetInterval(s, applied)
 		if got := s.request.Options.Checkpoint.Interval; got != checkpoint.DefaultInterval || applied == j.optionsDigest() {
 			t.Errorf("%s gets the interval %v, and its options change from %q to %q", j.Name, got, applied, j.optionsDigest())
 		}

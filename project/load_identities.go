@@ -12,48 +12,54 @@ import (
 	"github.com/weirstream/weir/project/lineage"
 )
 
+// An identityTracer follows identity columns through the lineage of a project.
+type identityTracer struct {
+	*loader
+	graph *lineage.Graph
+}
+
 // readIdentities finds the columns that identify people.
 func (l *loader) readIdentities() {
 	if l.Config.Identities == nil || l.hasUnplanned() { // its datasets are not known
 		return
 	}
-	g := lineage.NewGraph(l.Resources())
+	t := &identityTracer{l, lineage.NewGraph(l.Resources())}
 	for _, x := range l.Config.Identities {
-		d, name, err := l.findIdentity(g, x.Column.Value)
+		d, name, err := t.findIdentity(x.Column.Value)
 		if err != nil {
 			l.report(l.Config.Fault(x.Column.Position, "%v", err))
 			return
 		}
 		l.Identities = append(l.Identities, api.IdentityColumn{Identity: x.Name, Dataset: d.String(), Column: name})
 	}
-	g = lineage.NewGraph(l.Resources()) // now with the marks of copies
+	t.graph = lineage.NewGraph(l.Resources()) // now with the marks of copies
 	declared := slices.Clone(l.Identities)
 	for i, c := range declared {
-		if !slices.ContainsFunc(g.Writers(lineage.Parse(c.Dataset)), l.maintainsView) {
+		if !slices.ContainsFunc(t.graph.Writers(lineage.Parse(c.Dataset)), t.maintainsView) {
 			continue
 		}
-		if err := l.addOrigins(g, c, map[api.IdentityColumn]bool{}); err != nil {
+		if err := t.addOrigins(c, map[api.IdentityColumn]bool{}); err != nil {
 			l.report(l.Config.Fault(l.Config.Identities[i].Column.Position, "%v", err))
 			return
 		}
 	}
 	for i, c := range declared {
 		at := l.Config.Identities[i].Column.Position
-		for _, source := range erase.Unfiltered(g, l.Identities, c) {
+		for _, source := range erase.Unfiltered(t.graph, l.Identities, c) {
 			l.Warnings = append(l.Warnings, l.Config.Fault(at, "%s.%s comes from %s, so erased people return "+
 				"with a rebuild: declare \"%[3]s.COLUMN\" too", c.Dataset, c.Column, source))
 		}
 	}
 }
 
-func (l *loader) maintainsView(w lineage.Writer) bool {
+func (l *identityTracer) maintainsView(w lineage.Writer) bool {
 	refreshes := func(d *DAG) bool { return d.refresh && d.Definition.Name == w.Resource.Name }
 	return w.Output.Mode == api.WriteView || w.Resource.Kind == api.DAGResource && slices.ContainsFunc(l.DAGs, refreshes)
 }
 
 // addOrigins gives the identity of a column to all that it is a copy of. The view of a job must have such origins,
 // because it loses rows only together with its inputs.
-func (l *loader) addOrigins(g *lineage.Graph, c api.IdentityColumn, seen map[api.IdentityColumn]bool) error {
+func (l *identityTracer) addOrigins(c api.IdentityColumn, seen map[api.IdentityColumn]bool) error {
 	if seen[c] {
 		return nil
 	}
@@ -61,14 +67,14 @@ func (l *loader) addOrigins(g *lineage.Graph, c api.IdentityColumn, seen map[api
 	if !slices.Contains(l.Identities, c) {
 		l.Identities = append(l.Identities, c)
 	}
-	for _, w := range g.Writers(lineage.Parse(c.Dataset)) {
+	for _, w := range l.graph.Writers(lineage.Parse(c.Dataset)) {
 		from, copied, err := l.originsOf(w, c)
 		switch {
 		case err != nil:
 			return err
 		case copied:
 			for _, origin := range from {
-				if err := l.addOrigins(g, origin, seen); err != nil {
+				if err := l.addOrigins(origin, seen); err != nil {
 					return err
 				}
 			}
@@ -84,7 +90,7 @@ func (l *loader) addOrigins(g *lineage.Graph, c api.IdentityColumn, seen map[api
 	return nil
 }
 
-func (l *loader) originsOf(w lineage.Writer, c api.IdentityColumn) (from []api.IdentityColumn, copied bool, _ error) {
+func (l *identityTracer) originsOf(w lineage.Writer, c api.IdentityColumn) (from []api.IdentityColumn, copied bool, _ error) {
 	for _, j := range l.Jobs {
 		if w.Resource.Kind == api.JobResource && j.Name == w.Resource.Name && j.Definition != nil {
 			p, err := j.Definition.Plan(j.Params)
@@ -99,11 +105,11 @@ func (l *loader) originsOf(w lineage.Writer, c api.IdentityColumn) (from []api.I
 }
 
 // findIdentity splits DATASET.COLUMN. The column may be the path of a struct's field.
-func (l *loader) findIdentity(g *lineage.Graph, text string) (api.Dataset, string, error) {
+func (l *identityTracer) findIdentity(text string) (api.Dataset, string, error) {
 	for dot := strings.LastIndexByte(text, '.'); dot > 0; dot = strings.LastIndexByte(text[:dot], '.') {
 		d, name := lineage.Parse(text[:dot]), text[dot+1:]
 		declared, ok := l.declared[d]
-		if !ok && !slices.Contains(g.Datasets(), d) || name == "" || name == lineage.AnyColumn {
+		if !ok && !slices.Contains(l.graph.Datasets(), d) || name == "" || name == lineage.AnyColumn {
 			continue
 		}
 		schema := declared.schema
@@ -115,7 +121,7 @@ func (l *loader) findIdentity(g *lineage.Graph, text string) (api.Dataset, strin
 			return d, name, err
 		}
 		first, _, _ := strings.Cut(name, ".")
-		if names, open := g.Columns(d); !open && names != nil && !column.ContainsFold(names, first) {
+		if names, open := l.graph.Columns(d); !open && names != nil && !column.ContainsFold(names, first) {
 			l.Warnings = append(l.Warnings, l.Config.Fault(declared.at, "no output has the identity column %s, so its "+
 				"name cannot be checked%s", text, didYouMean(first, names)))
 		}

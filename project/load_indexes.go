@@ -30,7 +30,7 @@ func indexName(x api.Index) string { return tableName(x.Table) + "." + strings.T
 func (l *loader) readIndexes() {
 	for _, s := range l.files[jobFile] {
 		if job, ok := l.byPath[s.Path].Definition.(*sqljob.Job); ok {
-			l.addIndexes(s, job.SQL, job.Compiled.Indexes)
+			indexScript{l, s, job.SQL}.addAll(job.Compiled.Indexes)
 		}
 	}
 	for _, s := range l.files[strayFile] {
@@ -51,27 +51,35 @@ func (l *loader) readIndexes() {
 			continue
 		}
 		l.used[s.Path] = true
+		script := indexScript{l, s, text}
 		for _, e := range mistakes {
-			l.reportIn(s, text, e)
+			script.reportMistake(e)
 		}
-		l.addIndexes(s, text, found)
+		script.addAll(found)
 	}
 }
 
-func (l *loader) reportIn(s source, text string, e *syntax.Error) {
-	e = e.In(text)
-	l.report(yamlfile.Fault{File: s.Path, Line: e.Line, Column: e.Column, Text: e.Message})
+// An indexScript is an SQL file that declares indexes.
+type indexScript struct {
+	*loader
+	from source
+	sql  string
 }
 
-func (l *loader) addIndexes(s source, text string, all []*syntax.CreateIndex) {
+func (l indexScript) reportMistake(e *syntax.Error) {
+	e = e.In(l.sql)
+	l.report(yamlfile.Fault{File: l.from.Path, Line: e.Line, Column: e.Column, Text: e.Message})
+}
+
+func (l indexScript) addAll(all []*syntax.CreateIndex) {
 	for _, n := range all {
-		if err := l.addIndex(s, n); err != nil {
-			l.reportIn(s, text, &syntax.Error{Pos: n.From, Message: err.Error()})
+		if err := l.add(n); err != nil {
+			l.reportMistake(&syntax.Error{Pos: n.From, Message: err.Error()})
 		}
 	}
 }
 
-func (l *loader) addIndex(s source, n *syntax.CreateIndex) error {
+func (l indexScript) add(n *syntax.CreateIndex) error {
 	d := lineage.Table(n.Table.String())
 	database, table, ok := tablename.Split(d.Name)
 	if !ok {
@@ -93,6 +101,6 @@ func (l *loader) addIndex(s source, n *syntax.CreateIndex) error {
 	if i := slices.IndexFunc(l.indexes, func(y declaredIndex) bool { return indexName(y.Index) == indexName(x) }); i >= 0 {
 		return fmt.Errorf("%s also declares the index %s of %s: remove or rename one", l.indexes[i].file, x.Name, d)
 	}
-	l.indexes = append(l.indexes, declaredIndex{x, s.File})
+	l.indexes = append(l.indexes, declaredIndex{x, l.from.File})
 	return nil
 }

@@ -129,21 +129,6 @@ func (l *loader) mirroredTable(d api.Dataset, m *mirror) (*streaming.LakeTable, 
 		d, config.FileName)}
 }
 
-// withoutMirroredColumns returns the definitions of tables without the columns of the mirrors that exist, which only
-// their databases change.
-func (p *Project) withoutMirroredColumns(tables []api.TableDefinition) []api.TableDefinition {
-	tables = slices.Clone(tables)
-	for i, d := range tables {
-		if p.mirrored[d.Dataset] == nil {
-			continue
-		}
-		if t, err := p.loader.options.Lake.Table(d.Dataset.Name); t != nil || err != nil {
-			tables[i].Columns, tables[i].PartitionBy = nil, nil
-		}
-	}
-	return tables
-}
-
 // awaited returns the columns that the table of a mirror, which may be nil, must get before its readers start.
 func (m *mirror) awaited(d api.Dataset) (w api.Mirror, ok bool) {
 	if _, _, named := tablename.Split(d.Name); m == nil || m.columns == nil || m.job.inTask || !named {

@@ -1,16 +1,14 @@
 package project
 
 import (
-	"context"
 	"path"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/apply"
-	"github.com/weirstream/weir/project/dagfolder"
 )
 
-// readDAGSources finds where the cluster's DAGs come from, and which of the project's stay because of a broken file.
-func (p *Plan) readDAGSources(ctx context.Context) (err error) {
+// holdBrokenDAGs finds the DAGs of the project that stay because of a broken file.
+func (p *basis) holdBrokenDAGs() error {
 	broken, defined := map[string]bool{}, map[string]bool{}
 	for _, f := range p.project.Broken {
 		broken[f.File] = true
@@ -23,18 +21,17 @@ func (p *Plan) readDAGSources(ctx context.Context) (err error) {
 			p.held = append(p.held, r)
 		}
 	}
-	p.sources, err = dagfolder.Sources(ctx, p.cluster)
-	return err
+	return nil
 }
 
 // resources returns what the project owns after the apply.
-func (p *Plan) resources() []api.Resource {
+func (p *basis) resources() []api.Resource {
 	return p.withUnselected(append(p.project.Resources(), p.held...))
 }
 
 // planMissingDAG completes the step of a DAG that the project no longer has.
-func (p *Plan) planMissingDAG(s *Step) {
-	if path.Ext(s.File) != ".py" || p.sources == nil {
+func (p *planner) planMissingDAG(s *Step) {
+	if path.Ext(s.File) != ".py" || p.facts.sources == nil {
 		s.Loses = []string{"its runs and their logs are deleted"}
 		return
 	}

@@ -23,7 +23,7 @@ func successorsOf(c api.OutputChange) map[string]string {
 
 // renamedColumns returns api.InputChange.Renamed for a reader of a table. That includes the renames of applies that did
 // not get to the reader's step.
-func (p *Plan) renamedColumns(job string, d api.Dataset) map[string]string {
+func (p *tablePlanner) renamedColumns(job string, d api.Dataset) map[string]string {
 	all := map[string]string{}
 	for _, w := range p.earlierWaits(job) {
 		if w.Table == d.Name {

@@ -13,7 +13,7 @@ import (
 )
 
 // noteOutputs tells the later steps what a step does to the tables of its job.
-func (p *Plan) noteOutputs(s *Step) {
+func (p *tablePlanner) noteOutputs(s *Step) {
 	for _, o := range s.job.Outputs {
 		if o.Dataset.Kind == api.TableDataset && s.Action != Adopt && o.Mode != api.WriteDeadLetters {
 			p.pending[o.Dataset] = cmp.Or(p.pending[o.Dataset], s)
@@ -41,7 +41,7 @@ func (p *Plan) noteOutputs(s *Step) {
 }
 
 // notePartial notes the columns of an output that are computed from partial ones, and tells the later steps of both.
-func (p *Plan) notePartial(j *Job, d api.Dataset, c *api.OutputChange) {
+func (p *tablePlanner) notePartial(j *Job, d api.Dataset, c *api.OutputChange) {
 	for _, o := range j.Outputs {
 		if o.Dataset != d {
 			continue
@@ -79,7 +79,7 @@ func (j *Job) endpoints() (all map[dataflow.OperatorID][]api.Dataset) {
 }
 
 // describeOutputs makes the records of a job for which the cluster has none. The outputs that it had take one way.
-func (p *Plan) describeOutputs(s *Step, way api.Way, why string) {
+func (p *jobPlanner) describeOutputs(s *Step, way api.Way, why string) {
 	was, owned := p.owned[key{s.Kind, s.Name}]
 	s.Datasets = nil
 	for _, o := range s.job.Outputs {

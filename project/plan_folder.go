@@ -2,18 +2,14 @@ package project
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
-	"github.com/weirstream/weir/project/apply"
-	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -28,36 +24,27 @@ type FolderStep struct {
 // and nothing may be lost. Each job stands by itself, and keeps the parameters that it was last given.
 type FolderPlan struct {
 	Steps map[string]*FolderStep // by file
-	plan  *Plan
+	via   *observer
 }
 
-// PlanFolder compares the jobs in some files with a cluster. given has what the command line says of all of them.
-func PlanFolder(
-	ctx context.Context, connectors *spec.Registry, files map[string]jobfile.Definition, given api.JobRequest,
-	cluster *api.Client, ops Operations,
-) (*FolderPlan, error) {
-	ctx = api.WithCredentials(ctx) // to compare parameters
-	p := &Plan{project: &Project{connectors: connectors}, cluster: cluster, ops: ops}
-	for _, file := range slices.Sorted(maps.Keys(files)) {
-		d := files[file]
-		j := &Job{source: source{File: file, Path: file}, Name: d.Pipeline(), Definition: d, Params: d.Given(given.Params)}
-		p.project.Jobs = append(p.project.Jobs, j)
+// decideFolder is decide for the jobs of a folder. It returns their steps by file.
+func decideFolder(project *Project, in *inquiry, given api.JobRequest) map[string]*FolderStep {
+	p, steps := &jobPlanner{basis: &basis{project: project, facts: in}}, map[string]*FolderStep{}
+	_ = p.readDeployed() // the preview of such a job reports what is wrong
+	if len(in.open) > 0 {
+		return nil
 	}
-	if err := p.readJobs(ctx); err != nil {
-		return nil, err
+	for _, j := range project.Jobs {
+		s := p.planFolderJob(j, given)
+		s.work.Job, steps[j.File] = jobWork(&s.Step, in.jobs[j.Name]), s
 	}
-	_ = p.readDeployed(ctx) // the preview of such a job reports what is wrong
-	f := &FolderPlan{Steps: map[string]*FolderStep{}, plan: p}
-	for _, j := range p.project.Jobs {
-		f.Steps[j.File] = p.planFolderJob(ctx, j, given)
-	}
-	return f, ctx.Err()
+	return steps
 }
 
-func (p *Plan) planFolderJob(ctx context.Context, j *Job, given api.JobRequest) *FolderStep {
+func (p *jobPlanner) planFolderJob(j *Job, given api.JobRequest) *FolderStep {
 	s := &FolderStep{Step: Step{Kind: api.JobResource, Name: j.Name, File: j.File, job: j, request: given}}
 	s.Params, s.request.Params, s.request.Forget = map[string]string{}, j.Params, nil
-	last := p.jobs[j.Name]
+	last := p.facts.jobs[j.Name]
 	for name, value := range cmp.Or(last, new(api.Job)).Params {
 		if slices.Contains(given.Forget, name) {
 			s.request.Forget = append(s.request.Forget, name)
@@ -71,7 +58,7 @@ func (p *Plan) planFolderJob(ctx context.Context, j *Job, given api.JobRequest) 
 		s.Action, s.submit = Start, true
 	case !maps.Equal(last.Params, s.Params) || !p.hasCode(last, j):
 		s.request.Parallelism, s.request.Options.Autoscale = 0, nil // they are for jobs that start
-		answer, err := p.ask(ctx, &s.Step)
+		answer, err := p.ask(&s.Step)
 		if err != nil {
 			answer.Refused = err.Error()
 		}
@@ -83,7 +70,7 @@ func (p *Plan) planFolderJob(ctx context.Context, j *Job, given api.JobRequest) 
 }
 
 // twinsOf warns of the live jobs outside the folder that compute an output of a job from the same inputs.
-func (p *Plan) twinsOf(j *Job, params map[string]string) (warnings []string) {
+func (p *jobPlanner) twinsOf(j *Job, params map[string]string) (warnings []string) {
 	built := Job{Definition: j.Definition, Params: j.Definition.Given(params)}
 	ends := func(operators []dataflow.Operator, kind dataflow.OpKind) (all []api.Dataset) {
 		for _, op := range operators {
@@ -95,9 +82,10 @@ func (p *Plan) twinsOf(j *Job, params map[string]string) (warnings []string) {
 		return slices.Compact(all)
 	}
 	own := sync.OnceValue(built.operators)
-	for _, name := range slices.Sorted(maps.Keys(p.jobs)) {
-		other := p.jobs[name].Plan.Graph.Operators
-		if p.jobs[name].Phase.Terminal() || slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == name }) ||
+	for _, name := range slices.Sorted(maps.Keys(p.facts.jobs)) {
+		other := p.facts.jobs[name].Plan.Graph.Operators
+		if p.facts.jobs[name].Phase.Terminal() ||
+			slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == name }) ||
 			!slices.Equal(ends(own(), dataflow.KindSource), ends(other, dataflow.KindSource)) {
 			continue
 		}
@@ -110,16 +98,4 @@ func (p *Plan) twinsOf(j *Job, params map[string]string) (warnings []string) {
 		}
 	}
 	return warnings
-}
-
-// Apply starts or upgrades the jobs of some steps, at the same time. It does not wait for rebuilds.
-func (f *FolderPlan) Apply(ctx context.Context, steps []*FolderStep) error {
-	var all []*Step
-	for _, s := range steps {
-		s.work.Job = jobWork(&s.Step, f.plan.jobs[s.Name])
-		all = append(all, &s.Step)
-	}
-	w := apply.Watcher{Ended: func(r api.StepResult) { all[r.Step].end(r.Error) }}
-	_, err := newHandover(f.plan.cluster, f.plan.ops, f.plan.project, all).runHere(ctx, w, false)
-	return cmp.Or(ctx.Err(), err)
 }

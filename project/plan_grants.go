@@ -1,7 +1,6 @@
 package project
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,7 +13,7 @@ import (
 )
 
 // planGrants compares the project's grants with the catalog. A plan for a part of the project has them all.
-func (p *Plan) planGrants(ctx context.Context) error {
+func (p *planner) planGrants() error {
 	var open []string
 	if p.project.Environment.Closed {
 		p.grants, open = closing(p.project.Resources())
@@ -25,12 +24,13 @@ func (p *Plan) planGrants(ctx context.Context) error {
 	if len(p.grants)+len(open) == 0 && !p.before.Granted {
 		return nil
 	}
-	all, err := p.cluster.ApplyDatasets(ctx, p.grantsRequest(true))
+	request := api.DatasetsRequest{Grants: &api.ProjectGrants{Project: p.Project, Grants: p.grants}}
+	all, err := p.facts.dryRun(request)
 	s := &Step{Action: Change, Kind: apply.GrantsKind, Name: p.Project, File: config.FileName, Details: all.Grants}
 	switch {
 	case errors.Is(err, api.InvalidRequest):
 		return fmt.Errorf("the cluster is too old for the grants of a project: upgrade it: %w", err)
-	case isLost(ctx, err):
+	case isLost(err):
 		return err
 	case err != nil:
 		s.Refused = err.Error()
@@ -39,7 +39,7 @@ func (p *Plan) planGrants(ctx context.Context) error {
 	case len(all.Grants) == 0:
 		return nil
 	}
-	p.add(s).work.Datasets = new(p.grantsRequest(false))
+	p.add(s).work.Datasets = &request
 	return nil
 }
 
@@ -68,8 +68,4 @@ func closing(resources []api.Resource) (all []api.Grant, open []string) {
 	}
 	slices.SortFunc(all, func(a, b api.Grant) int { return strings.Compare(a.On, b.On) })
 	return slices.Compact(all), open
-}
-
-func (p *Plan) grantsRequest(dryRun bool) api.DatasetsRequest {
-	return api.DatasetsRequest{Grants: &api.ProjectGrants{Project: p.Project, Grants: p.grants}, DryRun: dryRun}
 }

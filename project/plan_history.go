@@ -8,18 +8,17 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/lineage"
 )
 
-func (p *Plan) mayLoseHistory(d api.Dataset) bool {
+func (p *basis) mayLoseHistory(d api.Dataset) bool {
 	return slices.ContainsFunc(p.project.LoseHistory, func(name string) bool { return lineage.Table(name) == d })
 }
 
 // checkNamedLosses refuses a name in Project.LoseHistory that is no dataset. One that no step needs gets only a
 // warning, because the command of an interrupted apply must work again.
-func (p *Plan) checkNamedLosses() error {
+func (p *planner) checkNamedLosses() error {
 	if p.project.LoseHistory == nil {
 		return nil
 	}
@@ -38,7 +37,7 @@ func (p *Plan) checkNamedLosses() error {
 }
 
 // namesOfDatasets returns what the project declares, writes or has written, by each name that consent may use.
-func (p *Plan) namesOfDatasets() map[string][]api.Dataset {
+func (p *planner) namesOfDatasets() map[string][]api.Dataset {
 	all := map[string][]api.Dataset{}
 	add := func(name string, d api.Dataset) {
 		name = lineage.Table(name).String()
@@ -80,7 +79,7 @@ func (s *Step) mayLose(d api.Dataset) bool {
 
 // otherWriter describes a job or a DAG whose rows a shared table has beside those of a step's job, or returns "". The
 // cluster protects only the rows of jobs that are running.
-func (p *Plan) otherWriter(s *Step, d api.Dataset) string {
+func (p *basis) otherWriter(s *Step, d api.Dataset) string {
 	if !p.project.loader.declared[d].shared {
 		return ""
 	}
@@ -93,7 +92,7 @@ func (p *Plan) otherWriter(s *Step, d api.Dataset) string {
 }
 
 // guardSharedTables asks for consent to lost history where a job replaces the rows of another writer.
-func (p *Plan) guardSharedTables(s *Step) {
+func (p *jobPlanner) guardSharedTables(s *Step) {
 	for i := range s.Datasets {
 		c := &s.Datasets[i]
 		if c.View || !c.ReplacesRows {
@@ -113,18 +112,20 @@ func (p *Plan) guardSharedTables(s *Step) {
 }
 
 // WarnOfPins says which jobs have lost history since the revision that the plan goes back to, and how to get it back.
-func (p *Plan) WarnOfPins(to api.ProjectRevision) {
+func (p *Plan) WarnOfPins(to api.ProjectRevision) { p.decided.warnOfPins(to) }
+
+func (p *planner) warnOfPins(to api.ProjectRevision) {
 	for _, j := range p.project.Jobs {
-		if p.jobs[j.Name] == nil || !p.selects(api.JobResource, j.Name) {
+		if p.facts.jobs[j.Name] == nil || !p.selects(api.JobResource, j.Name) {
 			continue
 		}
 		renamed := slices.ContainsFunc(datasetsOf(j.Outputs), func(d api.Dataset) bool {
 			return len(p.names.views[d.String()].Formerly) > 0
 		})
-		for _, e := range p.jobs[j.Name].Epochs {
+		for _, e := range p.facts.jobs[j.Name].Epochs {
 			until := time.UnixMicro(e.PinnedUntil).UTC()
 			lost := until.Add(-api.PinLasts)
-			if lost.Before(to.At) || until.Before(clock.Wall().Now()) {
+			if lost.Before(to.At) || until.Before(p.facts.now) {
 				continue
 			}
 			c := advice.Context{Environment: p.Environment, Job: j.Name, File: j.File}

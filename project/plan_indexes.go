@@ -1,7 +1,6 @@
 package project
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,12 +14,12 @@ import (
 
 // planIndexes compares the project's indexes with the catalog. An index has no data of its own, so that of a renamed
 // view is removed and created.
-func (p *Plan) planIndexes(ctx context.Context) error {
+func (p *planner) planIndexes() error {
 	p.indexed = len(p.project.indexes) > 0
 	if !p.indexed && !p.before.Indexed {
 		return nil
 	}
-	all, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: new(api.IndexChanges), DryRun: true})
+	all, err := p.facts.dryRun(api.DatasetsRequest{Indexes: new(api.IndexChanges)})
 	if errors.Is(err, api.InvalidRequest) {
 		return fmt.Errorf("the cluster is too old for indexes: upgrade it, or remove CREATE INDEX: %w", err)
 	} else if err != nil {
@@ -46,10 +45,10 @@ func (p *Plan) planIndexes(ctx context.Context) error {
 		}
 	}
 	for _, s := range p.steps(func(s *Step) bool { return s.Kind == apply.IndexKind }) { // for the grants
-		_, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: s.work.Datasets.Indexes, DryRun: true})
-		if isLost(ctx, err) {
+		switch _, err := p.facts.dryRun(*s.work.Datasets); {
+		case apply.IsLost(err):
 			return err
-		} else if err != nil {
+		case err != nil: // also errOpen, so that all are asked at once
 			s.Refused = err.Error()
 		}
 	}
@@ -79,7 +78,7 @@ func (x declaredIndex) step(was api.Index) *Step {
 }
 
 // selectsIndex reports whether the table or the file of an index is planned.
-func (p *Plan) selectsIndex(x declaredIndex) bool {
+func (p *planner) selectsIndex(x declaredIndex) bool {
 	table := p.names.current(lineage.Table(x.Table))
 	return p.only == nil || slices.ContainsFunc(slices.Concat(p.resources(), p.before.Resources), func(r api.Resource) bool {
 		return p.only[keyOf(r)] && (r.File == x.file || slices.Contains(providedBy(r), table))

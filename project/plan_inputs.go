@@ -2,6 +2,7 @@ package project
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/streaming"
 )
 
 // A job is compiled against the tables as they will be. The functions here tell the cluster about those, and find the
@@ -19,21 +21,21 @@ import (
 
 // isOutgrown reports whether an SQL job with the same text needs a new plan, because its tables have other columns.
 // applied is the digest of its code in the record.
-func (p *Plan) isOutgrown(j *Job, applied string) bool {
+func (p *jobPlanner) isOutgrown(j *Job, applied string) bool {
 	previous := p.deployed[j.Name]
 	if previous == nil || p.older || p.before.State == api.Applied && strings.HasPrefix(j.digest(), applied) {
 		return false
 	}
 	next := j.Definition.(*sqljob.Job)
 	return next.Outgrows(previous) || slices.ContainsFunc(previous.TableReads(), func(r change.TableRead) bool {
-		return r.LostColumn(p.planned(lineage.Table(r.Table)), next.TableReads()) != ""
+		return r.LostColumn(p.tables.planned(lineage.Table(r.Table)), next.TableReads()) != ""
 	})
 }
 
 // planned describes a table as it is after the steps so far.
-func (p *Plan) planned(d api.Dataset) api.InputChange {
+func (p *tablePlanner) planned(d api.Dataset) api.InputChange {
 	in := api.InputChange{Table: d.Name, Replaced: p.replaced[d]}
-	if t, _ := (&tableFinder{loader: p.project.loader}).Table(d.Name); t != nil { // else nothing new depends on it
+	if t := p.input(d); t != nil { // else nothing new depends on it
 		in.Columns = map[string]string{}
 		for _, f := range t.Schema.Fields {
 			in.Columns[strings.ToLower(f.Name)] = f.Type.String()
@@ -42,8 +44,20 @@ func (p *Plan) planned(d api.Dataset) api.InputChange {
 	return in
 }
 
+// input returns a table as SQL jobs are compiled with it, or nil.
+func (p *tablePlanner) input(d api.Dataset) *streaming.LakeTable {
+	files := &tableFinder{loader: p.project.loader}
+	if is := files.stateOf(d); is.mirror == nil && (is.planned != nil || files.declared[d].schema != nil) {
+		t, _ := files.Table(d.Name) // the files have its columns, so nothing is opened
+		return t
+	}
+	t, err := ask[*streaming.LakeTable](p.facts, question{About: aboutInput, Name: d.Name})
+	p.facts.guessing = p.facts.guessing || errors.Is(err, errOpen)
+	return t
+}
+
 // earlierWaits returns the changes that a job has been waiting for since an apply that did not get to its step.
-func (p *Plan) earlierWaits(job string) []api.Wait {
+func (p *basis) earlierWaits(job string) []api.Wait {
 	return slices.DeleteFunc(slices.Clone(p.before.Waiting), func(w api.Wait) bool { return w.Job != job })
 }
 
@@ -51,8 +65,8 @@ func isReplacement(w api.Wait) bool { return w.Replaced }
 
 // followTables notes what the cluster must know about the tables of a job. It reports whether the job needs an upgrade
 // for their sake. differs says that it needs one anyway.
-func (p *Plan) followTables(s *Step, differs bool) bool {
-	last := p.jobs[s.Name]
+func (p *jobPlanner) followTables(s *Step, differs bool) bool {
+	last := p.facts.jobs[s.Name]
 	if p.older {
 		return false
 	}
@@ -60,7 +74,7 @@ func (p *Plan) followTables(s *Step, differs bool) bool {
 		s.waits = p.waitsOf(s, last, differs)
 	}
 	for i, w := range s.waits {
-		s.waits[i].Renamed = p.renamedColumns(s.Name, lineage.Table(w.Table))
+		s.waits[i].Renamed = p.tables.renamedColumns(s.Name, lineage.Table(w.Table))
 		s.Action, s.submit = cmp.Or(s.Action, Change), true
 		if s.live {
 			s.Details = append(s.Details, fmt.Sprintf("it is suspended from the change of %s until this step", w.Table))
@@ -70,7 +84,7 @@ func (p *Plan) followTables(s *Step, differs bool) bool {
 		return false
 	}
 	for _, d := range datasetsOf(s.job.Outputs) {
-		if p.pending[d] != nil {
+		if p.tables.pending[d] != nil {
 			s.request.Pending = append(s.request.Pending, d.String())
 		}
 	}
@@ -88,7 +102,7 @@ func (p *Plan) followTables(s *Step, differs bool) bool {
 }
 
 // describeInputs gives the request of an SQL job the tables that either of its versions reads.
-func (p *Plan) describeInputs(s *Step) {
+func (p *jobPlanner) describeInputs(s *Step) {
 	next, isSQL := s.job.Definition.(*sqljob.Job)
 	if !isSQL {
 		return
@@ -96,17 +110,17 @@ func (p *Plan) describeInputs(s *Step) {
 	seen := map[api.Dataset]bool{}
 	for _, r := range slices.Concat(next.TableReads(), cmp.Or(p.deployed[s.Name], next).TableReads()) {
 		if d := lineage.Table(r.Table); !seen[d] {
-			in := p.planned(d)
-			in.Renamed = p.renamedColumns(s.Name, d)
+			in := p.tables.planned(d)
+			in.Renamed = p.tables.renamedColumns(s.Name, d)
 			seen[d], s.request.Inputs = true, append(s.request.Inputs, in)
 		}
 	}
 }
 
 // waitsOf returns the changes of tables that the cluster's version of a job cannot follow.
-func (p *Plan) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
+func (p *jobPlanner) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
 	all := p.earlierWaits(s.Name)
-	if len(p.pending) == 0 {
+	if len(p.tables.pending) == 0 {
 		return all
 	}
 	wait := func(d api.Dataset, replaced bool) {
@@ -120,22 +134,23 @@ func (p *Plan) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
 	for _, op := range last.Plan.Graph.Operators {
 		for _, d := range lineage.OfOperator(op, p.project.connectors) {
 			d = p.names.current(d)
-			switch step := p.pending[d]; {
+			switch step := p.tables.pending[d]; {
 			case step == nil:
 			case op.Kind != dataflow.KindSource:
-				if step.table != nil && p.replaced[d] {
+				if step.table != nil && p.tables.replaced[d] {
 					wait(d, false)
 				}
-			case p.replaced[d] && !lineage.TakesChanges(op.Connector.Options):
+			case p.tables.replaced[d] && !lineage.TakesChanges(op.Connector.Options):
 				wait(d, true)
-			case p.narrowed[d] && differs && !isSQL:
+			case p.tables.narrowed[d] && differs && !isSQL:
 				wait(d, false)
 			}
 		}
 	}
 	if previous := p.deployed[s.Name]; previous != nil {
 		for _, r := range previous.TableReads() {
-			if d := lineage.Table(r.Table); p.pending[d] != nil && r.LostColumn(p.planned(d), next.TableReads()) != "" {
+			d := lineage.Table(r.Table)
+			if p.tables.pending[d] != nil && r.LostColumn(p.tables.planned(d), next.TableReads()) != "" {
 				wait(d, false)
 			}
 		}
@@ -144,12 +159,12 @@ func (p *Plan) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
 }
 
 // upgradeFollows reports whether the upgrade of a step computes again what cannot follow a replaced table.
-func (p *Plan) upgradeFollows(s *Step) bool {
+func (p *jobPlanner) upgradeFollows(s *Step) bool {
 	next, isSQL := s.job.Definition.(*sqljob.Job)
 	if !isSQL || p.older || s.job.ends(p.project.connectors) {
 		return false
 	}
 	return !slices.ContainsFunc(next.TableReads(), func(r change.TableRead) bool {
-		return p.replaced[lineage.Table(r.Table)] && !r.Lookup && r.Follow == 0
+		return p.tables.replaced[lineage.Table(r.Table)] && !r.Lookup && r.Follow == 0
 	})
 }

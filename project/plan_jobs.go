@@ -1,14 +1,11 @@
 package project
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
@@ -17,7 +14,6 @@ import (
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
-	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
@@ -25,29 +21,45 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-func (p *Plan) planJobs(ctx context.Context) error {
-	if err := p.awaitRestores(ctx); err != nil {
-		return err
-	}
-	if err := p.readDeployed(ctx); err != nil {
-		return err
-	}
-	if err := p.planSharedTables(ctx); err != nil {
-		return err
-	}
+// A jobPlanner plans the steps of jobs.
+type jobPlanner struct {
+	*basis
+	names  *namePlanner
+	tables *tablePlanner
+
+	deployed map[string]*sqljob.Job // the cluster's version of each SQL job whose pack is not the project's
+	rebuilds []api.Rebuild          // as in api.Project
+}
+
+// planJobs plans the jobs in the order of their dependencies. It goes on after a job with an open question, so that the
+// cluster is asked about independent jobs at once.
+func (p *jobPlanner) planJobs() error {
+	undecided := map[api.Dataset]bool{}
 	for _, j := range p.project.Jobs {
 		if !p.selects(api.JobResource, j.Name) {
 			continue
 		}
 		s := &Step{Kind: api.JobResource, Name: j.Name, File: j.File, job: j, request: p.project.Request(j)}
-		if err := p.planJob(ctx, s); err != nil {
+		uses := datasetsOf(slices.Concat(j.Outputs, p.owned[key{s.Kind, s.Name}].Outputs))
+		err := errOpen
+		if !slices.ContainsFunc(uses, func(d api.Dataset) bool { return undecided[d] }) {
+			err = p.planJob(s)
+		}
+		if errors.Is(err, errOpen) || p.facts.guessing {
+			for _, o := range j.Outputs {
+				undecided[o.Dataset] = o.Mode != api.WriteDeadLetters
+			}
+			p.facts.guessing = false
+			continue
+		}
+		if err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
-		p.describeRename(s)
+		p.names.describeRename(s)
 		p.guardSwitchedInputs(s)
 		p.guardSharedTables(s)
 		if s.Action != "" {
-			p.noteOutputs(p.add(s))
+			p.tables.noteOutputs(p.add(s))
 		}
 	}
 	return nil
@@ -55,41 +67,41 @@ func (p *Plan) planJobs(ctx context.Context) error {
 
 // planJob decides what brings one job in line with its file, and with its tables as the earlier steps leave them. It
 // leaves the action empty if nothing is to be done.
-func (p *Plan) planJob(ctx context.Context, s *Step) error {
+func (p *jobPlanner) planJob(s *Step) error {
 	differs := p.chooseAction(s)
 	p.nameTables(s)
-	snapshots, err := p.checkSystems(ctx, s, differs)
+	snapshots, err := p.checkSystems(s, differs)
 	if err != nil {
 		return err
 	}
 	differs = differs || snapshots
 	if !differs {
-		if differs, err = p.followRestores(ctx, s); err != nil {
+		if differs, err = p.followRestores(s); err != nil {
 			return err
 		}
 	}
 	if s.submit {
-		if err := errors.Join(p.noteMirrors(ctx, s), p.planWrittenTables(ctx, s)); err != nil {
+		if err := errors.Join(p.tables.noteMirrors(s), p.tables.planWrittenTables(s)); err != nil {
 			return err
 		}
 	}
 	differs = p.followTables(s, differs) || differs
 	p.describeOptions(s)
-	if err := p.checkBounds(ctx, s); err != nil {
+	if err := p.checkBounds(s); err != nil {
 		return err
 	}
 	p.takeOutputs(s)
 	p.resumeAfterViews(s)
-	if err := p.guardSecondRun(ctx, s); err != nil {
+	if err := p.guardSecondRun(s); err != nil {
 		return err
 	}
 	resumes := s.submit && !s.live && !p.older && (s.Action != Create || p.hasWritten(s.Name))
 	if (differs || resumes) && !s.request.Fresh && s.Refused == "" {
-		if err := p.preview(ctx, s); err != nil {
+		if err := p.preview(s); err != nil {
 			return err
 		}
 	}
-	if err := p.planRebuild(ctx, s); err != nil {
+	if err := p.planRebuild(s); err != nil {
 		return err
 	}
 	p.moveOutputs(s)
@@ -101,17 +113,17 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	case differs && !jobfile.IsSQL(s.File):
 		p.describeOutputs(s, api.WayContinue, "the job continues at its position, and the rows that it has written stay")
 	}
-	return p.previewMoves(ctx, s)
+	return p.previewMoves(s)
 }
 
 // hasWritten reports whether the project has had a job, which may have been removed and forgotten since.
-func (p *Plan) hasWritten(job string) bool {
+func (p *basis) hasWritten(job string) bool {
 	return slices.Contains(slices.Collect(maps.Values(p.before.Writers)), job)
 }
 
 // chooseAction compares a job with the cluster's, and reports whether that has other code or parameters.
-func (p *Plan) chooseAction(s *Step) (differs bool) {
-	j, running := s.job, p.jobs[s.Name]
+func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
+	j, running := s.job, p.facts.jobs[s.Name]
 	was, owned := p.owned[key{s.Kind, s.Name}]
 	code, options, _ := strings.Cut(was.Digest, "/")
 	p.resetInterval(s, options)
@@ -161,7 +173,7 @@ func (p *Plan) chooseAction(s *Step) (differs bool) {
 	if views := p.unfinishedOutputs(running); views != nil && !differs {
 		s.Action, s.awaits = Rebuild, true
 		s.Details = append(s.Details, "it is still rebuilding "+strings.Join(views, ", "))
-		p.noteUnfinished(&running.Plan.Graph)
+		p.tables.noteUnfinished(&running.Plan.Graph)
 	}
 	if s.Action == "" && !owned {
 		s.Action = Adopt
@@ -171,7 +183,7 @@ func (p *Plan) chooseAction(s *Step) (differs bool) {
 
 // unfinishedOutputs returns those whose rows a job has yet to replace. Its graph does not show the last commit of a
 // rebuild, or a start from scratch, for which an interrupted apply may have been waiting.
-func (p *Plan) unfinishedOutputs(j *api.Job) []string {
+func (p *jobPlanner) unfinishedOutputs(j *api.Job) []string {
 	staged := sqljob.Rebuilding(&j.Plan.Graph)
 	if staged != nil || p.before.State != api.Applying || j.Phase.Terminal() || j.Phase == fsm.Suspended {
 		return staged
@@ -183,7 +195,7 @@ func (p *Plan) unfinishedOutputs(j *api.Job) []string {
 }
 
 // noteUnfinished notes the tables whose rows a running job is about to replace.
-func (p *Plan) noteUnfinished(g *dataflow.Graph) {
+func (p *tablePlanner) noteUnfinished(g *dataflow.Graph) {
 	for _, op := range g.Operators {
 		for _, d := range lineage.OfOperator(op, p.project.connectors) {
 			announced := slices.ContainsFunc(p.before.Waiting, func(w api.Wait) bool { return w.Replaced && w.Table == d.Name })
@@ -229,36 +241,22 @@ func (j *Job) ends(connectors *spec.Registry) bool {
 	})
 }
 
-// readDeployed fetches the SQL jobs whose packs are not the project's. Such a pack also depends on the job's past.
-func (p *Plan) readDeployed(ctx context.Context) error {
-	found := make([]*sqljob.Job, len(p.project.Jobs))
-	var g errgroup.Group
-	g.SetLimit(apply.RequestsAtOnce)
-	for i, j := range p.project.Jobs {
-		running := p.jobs[j.Name]
+// readDeployed finds the SQL jobs whose packs are not the project's. Such a pack also depends on the job's past. For
+// another kind of job, the preview says what that means.
+func (p *jobPlanner) readDeployed() (failure error) {
+	p.deployed = map[string]*sqljob.Job{}
+	for _, j := range p.project.Jobs {
+		running := p.facts.jobs[j.Name]
 		if running == nil || !jobfile.IsSQL(j.File) || hasPack(running, j) {
 			continue
 		}
-		g.Go(func() error {
-			stored, err := p.cluster.Flow(ctx, string(running.ID))
-			if !isLost(ctx, err) && !sqljob.IsStored(stored.Text) {
-				return nil // it is another kind of job, and the preview says what that means
-			}
-			if err == nil {
-				found[i], err = sqljob.OpenToRun(p.project.connectors, stored.Text)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", j.File, err)
-			}
-			return nil
-		})
+		var err error
+		p.deployed[j.Name], err = ask[*sqljob.Job](p.facts, question{About: aboutCode, Name: string(running.ID)})
+		if err != nil && failure == nil {
+			failure = fmt.Errorf("%s: %w", j.File, err)
+		}
 	}
-	err := g.Wait()
-	p.deployed = map[string]*sqljob.Job{}
-	for i, j := range p.project.Jobs {
-		p.deployed[j.Name] = found[i]
-	}
-	return err
+	return failure
 }
 
 func hasPack(running *api.Job, j *Job) bool {
@@ -266,16 +264,11 @@ func hasPack(running *api.Job, j *Job) bool {
 }
 
 // hasCode reports whether the cluster's job runs what the user has written.
-func (p *Plan) hasCode(running *api.Job, j *Job) bool {
+func (p *jobPlanner) hasCode(running *api.Job, j *Job) bool {
 	if previous := p.deployed[j.Name]; previous != nil {
 		return jobfile.Same(previous, j.Definition)
 	}
 	return hasPack(running, j) || j.isRenamedFlow(running)
-}
-
-// isLost reports whether a request got no verdict, as opposed to a refusal.
-func isLost(ctx context.Context, err error) bool {
-	return err != nil && (ctx.Err() != nil || apply.IsLost(err))
 }
 
 // changedParameters names the parameters whose values differ from those that a running job was given.
@@ -296,39 +289,34 @@ func changedParameters(j *Job, given map[string]string) (names []string) {
 	return names
 }
 
-// upload comes before each request that names the pack of a step, because the cluster deletes a pack that it has used.
-func (p *Plan) upload(ctx context.Context, s *Step) (err error) {
-	s.request.Pack, err = p.ops.Upload(ctx, s.job)
-	return err
+// question returns one about the request of a step, as that is now.
+func (s *Step) question(about subject) question {
+	return question{About: about, Name: s.Name, Request: new(s.request), job: s.job}
 }
 
-// ask returns what the cluster would do with the request of a step. Its error is only that of a lost request.
-func (p *Plan) ask(ctx context.Context, s *Step) (api.Preview, error) {
-	if err := p.upload(ctx, s); err != nil {
-		return api.Preview{}, err
-	}
-	answer, err := p.cluster.PreviewUpgrade(ctx, s.Name, s.request)
-	if err != nil && !isLost(ctx, err) {
-		answer.Refused, err = strings.ReplaceAll(err.Error(), s.request.Pack, s.File), nil
-	}
-	return answer, err
+// ask returns what the cluster would do with the request of a step. A refusal is no error.
+func (p *jobPlanner) ask(s *Step) (api.Preview, error) { return p.askPreview(s.question(aboutPreview)) }
+
+func (p *jobPlanner) askPreview(q question) (api.Preview, error) {
+	answer, err := ask[api.Preview](p.facts, q)
+	return deepCopy(answer), err
 }
 
 // preview asks the cluster what becomes of the state and the outputs of a job, and what needs consent.
-func (p *Plan) preview(ctx context.Context, s *Step) error {
-	answer, err := p.ask(ctx, s)
+func (p *jobPlanner) preview(s *Step) error {
+	answer, err := p.ask(s)
 	if answer.Restart != nil {
-		return p.restart(ctx, s, answer.Restart)
+		return p.restart(s, answer.Restart)
 	}
 	if answer.Refused != "" {
-		answer, err = p.askWithConsent(ctx, s)
+		answer, err = p.askWithConsent(s)
 	}
 	s.Datasets = answer.Changes
 	if s.Refused = answer.Refused; err != nil || s.Refused != "" {
 		return err
 	}
 	for _, r := range answer.Readers {
-		p.replaced[lineage.Table(r.Table)] = true
+		p.tables.replaced[lineage.Table(r.Table)] = true
 		if _, owned := p.owned[key{s.Kind, string(r.Pipeline)}]; !owned &&
 			!slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == string(r.Pipeline) }) {
 			s.Loses = append(s.Loses, lostReader(r))
@@ -353,14 +341,16 @@ func lostReader(r model.Reader) string {
 }
 
 // askWithConsent asks whether a request that was refused passes if it may lose state, and notes what it loses.
-func (p *Plan) askWithConsent(ctx context.Context, s *Step) (api.Preview, error) {
+func (p *jobPlanner) askWithConsent(s *Step) (api.Preview, error) {
 	s.request.SkipState = true
-	forced, err := p.ask(ctx, s)
+	forced, err := p.ask(s)
 	if err != nil || forced.Refused != "" {
 		return forced, err
 	}
 	s.request.SkipState = false
-	plain, err := p.ask(ctx, s) // the refusal may have had a passing cause, such as a timeout
+	again := s.question(aboutPreview)
+	again.Again = true // the refusal may have had a passing cause, such as a timeout
+	plain, err := p.askPreview(again)
 	if err != nil || plain.Refused == "" {
 		return plain, err
 	}

@@ -2,7 +2,6 @@ package project
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,13 +14,13 @@ import (
 )
 
 // checkBounds refuses a step if the job cannot run at the lower bound of its autoscaling.
-func (p *Plan) checkBounds(ctx context.Context, s *Step) error {
+func (p *jobPlanner) checkBounds(s *Step) error {
 	auto := s.request.Options.Autoscale
 	if !s.submit || s.Refused != "" || auto == nil || auto.Min <= 1 {
 		return nil
 	}
 	keyGroups := dataflow.MaxKeyGroups // those of a job that is no longer listed are not known
-	if last := p.jobs[s.Name]; last != nil {
+	if last := p.facts.jobs[s.Name]; last != nil {
 		keyGroups = last.Plan.KeyGroups
 	} else if s.Action == Create {
 		keyGroups = dataflow.DefaultKeyGroups
@@ -30,17 +29,17 @@ func (p *Plan) checkBounds(ctx context.Context, s *Step) error {
 		s.Refused = err.Error()
 		return nil
 	}
-	cluster, err := p.cluster.Overview(ctx)
-	if err == nil && auto.Min > cluster.SlotsAvailable {
+	slots, err := ask[int](p.facts, question{About: aboutSlots})
+	if err == nil && auto.Min > slots {
 		s.Refused = fmt.Sprintf("parallelism %v needs at least %d slots, and the cluster has %d: "+
-			"reduce the lower bound, or add task managers", auto, auto.Min, cluster.SlotsAvailable)
+			"reduce the lower bound, or add task managers", auto, auto.Min, slots)
 	}
 	return err
 }
 
 // describeOptions adds the goals, options and connections that a step changes to its details.
-func (p *Plan) describeOptions(s *Step) {
-	last := p.jobs[s.Name]
+func (p *jobPlanner) describeOptions(s *Step) {
+	last := p.facts.jobs[s.Name]
 	if !s.submit || last == nil {
 		return
 	}
@@ -89,7 +88,7 @@ func (j *Job) parallelismIn(last *api.Job) string {
 }
 
 // changedGoals describes how the freshness goals of a job's outputs differ from those of the last apply.
-func (p *Plan) changedGoals(j *Job) (details []string) {
+func (p *basis) changedGoals(j *Job) (details []string) {
 	before := map[api.Dataset]time.Duration{}
 	for _, o := range p.owned[key{api.JobResource, j.Name}].Outputs {
 		before[o.Dataset] = o.Freshness

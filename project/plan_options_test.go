@@ -2,8 +2,6 @@ package project
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -17,31 +15,24 @@ import (
 // planChange returns the steps from one end of weir.yaml to another, on a cluster with 4 slots.
 // If before is "new", the project was never applied.
 func planChange(t *testing.T, before, now string) (steps string) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"slots-available": 4}`)
-	}))
-	defer server.Close()
-	client, err := api.NewClient(api.Options{Addresses: []string{server.URL}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &Plan{Project: "shop", cluster: client, owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}}
-	p.pending = map[api.Dataset]*Step{}
+	known := &facts{jobs: map[string]*api.Job{}, answers: map[string]answer{}}
+	known.answers[digestOf(question{About: aboutSlots})] = answer{value: 4}
+	in := &inquiry{facts: known, open: map[string]question{}}
+	p := newPlanner(mustLoad(t, files{config.FileName: projectFile + now}), in, nil)
+	p.Environment = "prod" // dev has another default interval
 	if before != "new" {
-		p.project = mustLoad(t, files{config.FileName: projectFile + before})
-		j, running := p.project.Jobs[0], new(api.Job)
-		running.Phase, running.Pack, running.Options = fsm.Running, j.codeSum(), p.project.Request(j).Options
+		was := newPlanner(mustLoad(t, files{config.FileName: projectFile + before}), in, nil)
+		j, running := was.project.Jobs[0], new(api.Job)
+		running.Phase, running.Pack, running.Options = fsm.Running, j.codeSum(), was.project.Request(j).Options
 		running.Plan.KeyGroups = 16
 		running.Plan.Graph.Operators = []dataflow.Operator{{Parallelism: j.options.Parallelism}}
-		p.jobs[j.Name], p.before = running, p.record()
+		known.jobs[j.Name], p.before = running, was.record()
 		p.before.Writers = nil // so that its tables are not compared
 		p.before.Revision, p.before.State, p.before.Resources[1].Digest = 1, api.Applied, j.digest()
 		p.owned[key{api.JobResource, j.Name}] = p.before.Resources[1]
 	}
-	p.project = mustLoad(t, files{config.FileName: projectFile + now})
-	if err := p.planJobs(t.Context()); err != nil {
-		t.Fatal(err)
+	if err := p.jobs.planJobs(); err != nil || len(in.open) > 0 {
+		t.Fatal(err, in.open)
 	}
 	p.planRecord()
 	for _, s := range p.Steps {

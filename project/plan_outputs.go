@@ -14,7 +14,7 @@ import (
 func isKept(o api.Output) bool { return o.Mode != api.WriteDeadLetters && isOwnable(o.Dataset) }
 
 // formerWriter returns the other job from which that of a step takes over an output, or "".
-func (p *Plan) formerWriter(s *Step, o api.Output) string {
+func (p *basis) formerWriter(s *Step, o api.Output) string {
 	writes := func(r api.Resource) bool {
 		return r.Kind == api.JobResource &&
 			slices.ContainsFunc(r.Outputs, func(was api.Output) bool { return was.Dataset == o.Dataset })
@@ -37,7 +37,7 @@ func (p *Plan) formerWriter(s *Step, o api.Output) string {
 }
 
 // takeOutputs plans for the outputs of a job that another job wrote last.
-func (p *Plan) takeOutputs(s *Step) {
+func (p *jobPlanner) takeOutputs(s *Step) {
 	for _, o := range s.job.Outputs {
 		other := p.formerWriter(s, o)
 		switch _, owned := p.owned[key{api.JobResource, other}]; {
@@ -56,7 +56,7 @@ func (p *Plan) takeOutputs(s *Step) {
 	}
 }
 
-func (p *Plan) stillWrites(name string, d api.Dataset) bool {
+func (p *basis) stillWrites(name string, d api.Dataset) bool {
 	return slices.ContainsFunc(p.project.Jobs, func(j *Job) bool {
 		return j.Name == name && slices.ContainsFunc(j.Outputs, func(o api.Output) bool { return o.Dataset == d })
 	})
@@ -64,7 +64,7 @@ func (p *Plan) stillWrites(name string, d api.Dataset) bool {
 
 // moveOutputs plans for a flow or a Go job that continues at its position with other outputs. An SQL job fills a new
 // output from the start of its inputs.
-func (p *Plan) moveOutputs(s *Step) {
+func (p *jobPlanner) moveOutputs(s *Step) {
 	if !s.submit || s.Action == Create || s.request.Fresh || jobfile.IsSQL(s.File) {
 		return
 	}
@@ -99,7 +99,7 @@ func (p *Plan) moveOutputs(s *Step) {
 }
 
 // resumeInserts asks for consent if a job has an INSERT again that it once had, because it has lost that one's state.
-func (p *Plan) resumeInserts(s *Step) {
+func (p *jobPlanner) resumeInserts(s *Step) {
 	for i, c := range s.Datasets {
 		if c.View || c.Way != api.WayCreate || sqlOf(s.job) == nil {
 			continue

@@ -20,7 +20,7 @@ import (
 var sqlOption = regexp.MustCompile(`'([\w.-]+)'\s*=\s*'((?:[^']|'')*)'`)
 
 // warnOfPasswords names the credentials that the apply stores with its revision.
-func (p *Plan) warnOfPasswords() {
+func (p *planner) warnOfPasswords() {
 	if len(p.Steps) == 0 || p.older || p.Environment == config.Dev || p.project.Config.Restored {
 		return
 	}

@@ -2,8 +2,6 @@ package project
 
 import (
 	"cmp"
-	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,10 +11,10 @@ import (
 )
 
 // runAgain plans a changed job that has finished.
-func (p *Plan) runAgain(s *Step) { p.startFresh(s, "it has finished, and reads its input again") }
+func (p *jobPlanner) runAgain(s *Step) { p.startFresh(s, "it has finished, and reads its input again") }
 
 // startFresh plans a job that starts without state. It replaces its views, and writes all other rows again.
-func (p *Plan) startFresh(s *Step, why string) {
+func (p *jobPlanner) startFresh(s *Step, why string) {
 	s.Action, s.submit, s.awaits, s.request.Fresh, s.request.Forget = Rebuild, true, true, true, nil
 	s.Details, s.request.KeepSkips = append(s.Details, why), !p.older
 	p.describeOutputs(s, api.WayRebuild, why)
@@ -31,15 +29,15 @@ func (p *Plan) startFresh(s *Step, why string) {
 }
 
 // restart plans a job that has no state to resume from. It replaces the rows of its tables if it can.
-func (p *Plan) restart(ctx context.Context, s *Step, from *api.FreshStart) error {
-	if last := p.jobs[s.Name]; last != nil {
+func (p *jobPlanner) restart(s *Step, from *api.FreshStart) error {
+	if last := p.facts.jobs[s.Name]; last != nil {
 		s.Details = slices.DeleteFunc(s.Details, func(d string) bool { return d == resumesAfter(last) })
 	}
 	why := "it starts without state, because " + from.Why
 	if i := slices.IndexFunc(s.job.Outputs, func(o api.Output) bool { return isKept(o) && o.Mode != api.WriteView }); i >= 0 {
 		tables := s.job.rebuiltWith([]string{s.job.Outputs[i].Dataset.String()})
-		err := p.tryRebuild(ctx, s, api.Rebuild{ID: rand.Text(), Kind: s.Kind, Name: s.Name, Tables: tables}, why)
-		if isLost(ctx, err) {
+		err := p.tryRebuild(s, api.Rebuild{ID: p.rebuildID(s), Kind: s.Kind, Name: s.Name, Tables: tables}, why)
+		if isLost(err) {
 			return err
 		}
 		if err == nil {
@@ -55,7 +53,7 @@ func (p *Plan) restart(ctx context.Context, s *Step, from *api.FreshStart) error
 
 // guardSecondRun checks that a finished job which runs again still has the records of its views. A database or a
 // server is read for its present rows, so these are no history.
-func (p *Plan) guardSecondRun(ctx context.Context, s *Step) error {
+func (p *jobPlanner) guardSecondRun(s *Step) error {
 	hasHistory := func(d api.Dataset) bool { return d.Kind == api.TopicDataset || d.Kind == lineage.FilesDataset }
 	replaces := slices.ContainsFunc(s.Datasets, func(c api.OutputChange) bool { return c.ReplacesRows })
 	if p.older || !s.request.Fresh || !replaces || !slices.ContainsFunc(inputsOf(s.job.Outputs), hasHistory) {
@@ -63,7 +61,7 @@ func (p *Plan) guardSecondRun(ctx context.Context, s *Step) error {
 	}
 	resumed := *s
 	resumed.request.Fresh = false
-	answer, err := p.ask(ctx, &resumed)
+	answer, err := p.ask(&resumed)
 	if answer.Restart != nil {
 		p.guardGaps(s, answer.Restart, "it has finished")
 	}
@@ -71,7 +69,7 @@ func (p *Plan) guardSecondRun(ctx context.Context, s *Step) error {
 }
 
 // guardGaps asks for consent to lost history where a start without state replaces rows whose records are gone.
-func (p *Plan) guardGaps(s *Step, from *api.FreshStart, why string) {
+func (p *jobPlanner) guardGaps(s *Step, from *api.FreshStart, why string) {
 	gap := slices.IndexFunc(from.Reads, func(r api.InputRead) bool { return r.Missing != "" })
 	var unnamed []string
 	for i := range s.Datasets {
@@ -93,18 +91,19 @@ func (p *Plan) guardGaps(s *Step, from *api.FreshStart, why string) {
 	}
 }
 
+func (p *jobPlanner) rebuildID(s *Step) string { return digestOf(p.facts.nonce, s.Name) }
+
 // tryRebuild makes a rebuild part of a step, or returns why it is refused.
-func (p *Plan) tryRebuild(ctx context.Context, s *Step, r api.Rebuild, why string) error {
+func (p *jobPlanner) tryRebuild(s *Step, r api.Rebuild, why string) error {
 	for _, name := range r.Tables {
 		d := lineage.Parse(name)
 		if other := p.otherWriter(s, d); other != "" && !p.mayLoseHistory(d) {
 			return fmt.Errorf("%s writes %s too, and its rows would be lost: --lose-history %[2]s accepts that", other, d)
 		}
 	}
-	if err := p.upload(ctx, s); err != nil {
-		return err
-	}
-	if err := p.ops.CheckRebuild(ctx, r, s.request); err != nil {
+	q := s.question(aboutRebuild)
+	q.Rebuild = &r
+	if _, err := ask[any](p.facts, q); err != nil {
 		return err
 	}
 	p.rebuilds = append(p.rebuilds, r)
@@ -124,7 +123,7 @@ func (p *Plan) tryRebuild(ctx context.Context, s *Step, r api.Rebuild, why strin
 // planRebuild lets a job compute again the outputs that it cannot keep up to date, because it reads only the appends of
 // a table that this plan replaces. The upgrade of most SQL jobs does that by itself. It also continues a rebuild that
 // an earlier command began.
-func (p *Plan) planRebuild(ctx context.Context, s *Step) error {
+func (p *jobPlanner) planRebuild(s *Step) error {
 	if s.Refused != "" || s.request.Fresh || s.rebuild != nil {
 		return nil
 	}
@@ -139,16 +138,16 @@ func (p *Plan) planRebuild(ctx context.Context, s *Step) error {
 	why := unfinished(r)
 	outputs, cause := p.cannotFollow(s)
 	if outputs != nil && !p.upgradeFollows(s) {
-		r.ID, r.Tables = rand.Text(), slices.Concat(r.Tables, outputs)
+		r.ID, r.Tables = p.rebuildID(s), slices.Concat(r.Tables, outputs)
 		why = fmt.Sprintf("it reads only the appends of %s, which is replaced", cause)
 	} else if outputs = nil; len(r.Tables) == 0 {
 		return nil
 	}
 	r.Tables = s.job.rebuiltWith(r.Tables)
-	err := p.tryRebuild(ctx, s, r, why)
+	err := p.tryRebuild(s, r, why)
 	isView := func(o api.Output) bool { return o.Mode == api.WriteView }
 	switch {
-	case err == nil || isLost(ctx, err):
+	case err == nil || isLost(err):
 		return err
 	case outputs == nil && (p.upgradeFollows(s) || !slices.ContainsFunc(s.waits, isReplacement)):
 		s.Action, s.Loses = cmp.Or(s.Action, Change), append(s.Loses, fmt.Sprintf("%s, and that is given up: %v", why, err))
@@ -175,8 +174,8 @@ func (j *Job) rebuiltWith(names []string) []string {
 }
 
 // cannotFollow returns the outputs of a job that depend on the appends of a replaced table, and one such table.
-func (p *Plan) cannotFollow(s *Step) (outputs []string, cause api.Dataset) {
-	if len(p.replaced) == 0 || s.Action == Create || s.request.Fresh {
+func (p *jobPlanner) cannotFollow(s *Step) (outputs []string, cause api.Dataset) {
+	if len(p.tables.replaced) == 0 || s.Action == Create || s.request.Fresh {
 		return nil, cause
 	}
 	own, affected := map[api.Dataset]bool{}, map[api.Dataset]bool{}
@@ -188,7 +187,7 @@ func (p *Plan) cannotFollow(s *Step) (outputs []string, cause api.Dataset) {
 		grown = false
 		for _, o := range all {
 			for _, in := range o.Inputs {
-				breaks := in.AppendsOnly && p.replaced[in.Dataset] && !own[in.Dataset]
+				breaks := in.AppendsOnly && p.tables.replaced[in.Dataset] && !own[in.Dataset]
 				if breaks {
 					cause = in.Dataset
 				}

@@ -1,7 +1,7 @@
 package project
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,23 +16,23 @@ import (
 )
 
 // selects reports whether a resource is planned.
-func (p *Plan) selects(kind api.ResourceKind, name string) bool {
+func (p *basis) selects(kind api.ResourceKind, name string) bool {
 	return p.only == nil || p.only[key{kind, name}]
 }
 
 // selected returns the plan for Project.Select. p is that of the whole project.
-func (p *Plan) selected(ctx context.Context) (*Plan, error) {
+func (p *planner) selected() (*Plan, error) {
 	only, known := map[key]bool{}, slices.Concat(p.resources(), p.before.Resources)
 	for _, selector := range p.project.Select {
 		if err := match(selector, known, only); err != nil {
 			return nil, err
 		}
 	}
-	if err := p.checkAlone(ctx, known, only); err != nil {
-		return nil, err
+	if err := p.checkAlone(known, only); err != nil || len(p.facts.open) > 0 {
+		return nil, cmp.Or(err, errOpen)
 	}
-	part, err := planPart(ctx, p.project, p.cluster, p.ops, only)
-	if err != nil {
+	part := newPlanner(p.project, p.facts, only)
+	if err := part.plan(); err != nil {
 		return nil, err
 	}
 	for _, s := range p.Steps {
@@ -41,7 +41,7 @@ func (p *Plan) selected(ctx context.Context) (*Plan, error) {
 			part.LeftOut = append(part.LeftOut, s.Name)
 		}
 	}
-	return part, nil
+	return part.Plan, nil
 }
 
 // providedBy returns the datasets that a resource declares or writes.
@@ -94,7 +94,7 @@ func match(selector string, known []api.Resource, to map[key]bool) error {
 }
 
 // checkAlone refuses a selection whose steps need others, and names one that has them all. It adds those to only.
-func (p *Plan) checkAlone(ctx context.Context, known []api.Resource, only map[key]bool) error {
+func (p *planner) checkAlone(known []api.Resource, only map[key]bool) error {
 	selection, checked := slices.Clone(p.project.Select), map[*Step]bool{}
 	unchecked := func(s *Step) bool { return only[key{s.Kind, s.Name}] && !checked[s] }
 	var reasons []string
@@ -105,7 +105,7 @@ func (p *Plan) checkAlone(ctx context.Context, known []api.Resource, only map[ke
 			if only[key{other.Kind, other.Name}] || other.table != nil && other.table.Written {
 				continue
 			}
-			why, err := p.needs(ctx, s, other)
+			why, err := p.needs(s, other)
 			if err == nil && why != "" {
 				selection, reasons = append(selection, other.Name), append(reasons, why)
 				err = match(other.Name, known, only)
@@ -134,7 +134,7 @@ func outputsOf(s *Step) []api.Output {
 }
 
 // needs returns why one step cannot be applied without another, or "".
-func (p *Plan) needs(ctx context.Context, s, other *Step) (string, error) {
+func (p *planner) needs(s, other *Step) (string, error) {
 	provides := func(s *Step) []api.Dataset {
 		return providedBy(api.Resource{Kind: s.Kind, Name: s.Name, Outputs: outputsOf(s)})
 	}
@@ -167,7 +167,7 @@ func (p *Plan) needs(ctx context.Context, s, other *Step) (string, error) {
 		case d.Kind != api.TableDataset:
 			lacks = declares && other.Action == Create
 		case reads && isOwnable(d):
-			lacks, err = p.lacksNow(ctx, s, d)
+			lacks, err = p.lacksNow(s, d)
 		default:
 			lacks = declares
 		}
@@ -179,8 +179,8 @@ func (p *Plan) needs(ctx context.Context, s, other *Step) (string, error) {
 }
 
 // lacksNow reports whether a table, as the cluster has it, lacks something that a step may read.
-func (p *Plan) lacksNow(ctx context.Context, s *Step, d api.Dataset) (bool, error) {
-	t, err := p.table(ctx, d)
+func (p *planner) lacksNow(s *Step, d api.Dataset) (bool, error) {
+	t, err := p.facts.table(d)
 	if errors.Is(err, api.NotFound) {
 		return true, nil
 	}
@@ -189,7 +189,7 @@ func (p *Plan) lacksNow(ctx context.Context, s *Step, d api.Dataset) (bool, erro
 		now.Columns[strings.ToLower(c.Name)] = c.Type
 	}
 	if s.job == nil || sqlOf(s.job) == nil {
-		for name, planned := range p.planned(d).Columns {
+		for name, planned := range p.tables.planned(d).Columns {
 			if now.Columns[name] != planned {
 				return true, err
 			}
@@ -205,13 +205,8 @@ func (p *Plan) lacksNow(ctx context.Context, s *Step, d api.Dataset) (bool, erro
 	return false, err
 }
 
-// table describes a table of the lake.
-func (p *Plan) table(ctx context.Context, d api.Dataset) (api.Table, error) {
-	return apply.Table(ctx, p.cluster, d.Name)
-}
-
 // withUnselected returns the selected ones of some resources, and all others as the record has them.
-func (p *Plan) withUnselected(now []api.Resource) []api.Resource {
+func (p *basis) withUnselected(now []api.Resource) []api.Resource {
 	if p.only == nil {
 		return now
 	}
@@ -230,7 +225,7 @@ func (p *Plan) withUnselected(now []api.Resource) []api.Resource {
 
 // keepUnselected leaves in a record what belongs to the whole project, or to resources that are not selected. New
 // connections and channels are added, because a selected DAG may use them.
-func (p *Plan) keepUnselected(r *api.Project) {
+func (p *basis) keepUnselected(r *api.Project) {
 	if p.only == nil {
 		return
 	}

@@ -1,7 +1,6 @@
 package project
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -12,16 +11,39 @@ import (
 	"github.com/weirstream/weir/project/lineage"
 )
 
-// datasetsRequest returns the dry run for the topics and tables that are declared and selected.
-func (p *Plan) datasetsRequest() api.DatasetsRequest {
-	r := api.DatasetsRequest{Settings: p.project.Settings, DryRun: true}
+// A tablePlanner plans the steps of topics and tables, and knows what the steps so far do to each dataset.
+type tablePlanner struct {
+	*basis
+	replaced map[api.Dataset]bool   // the tables whose rows this plan replaces
+	narrowed map[api.Dataset]bool   // the tables that lose a column, or in which one gets another type
+	partial  map[api.ColumnRef]bool // the columns that get no values from earlier records
+	pending  map[api.Dataset]*Step  // the first step that may create or change each dataset
+	// successors has what becomes of the columns of each changed table, as successorsOf returns it.
+	successors map[api.Dataset]map[string]string
+}
+
+func newTablePlanner(d *basis) *tablePlanner {
+	return &tablePlanner{
+		basis: d, replaced: map[api.Dataset]bool{}, narrowed: map[api.Dataset]bool{}, partial: map[api.ColumnRef]bool{},
+		pending: map[api.Dataset]*Step{}, successors: map[api.Dataset]map[string]string{},
+	}
+}
+
+// datasetsRequest returns the topics and tables that are declared and selected.
+func (p *tablePlanner) datasetsRequest() api.DatasetsRequest {
+	r := api.DatasetsRequest{Settings: p.project.Settings}
 	for _, t := range p.project.Topics {
 		if p.selects(api.TopicResource, t.Dataset.String()) {
 			t.Lenient = !p.older
 			r.Topics = append(r.Topics, t)
 		}
 	}
-	for _, t := range p.project.withoutMirroredColumns(p.project.Tables) {
+	for _, t := range p.project.Tables {
+		if p.project.mirrored[t.Dataset] != nil {
+			if exists, _ := ask[bool](p.facts, question{About: aboutLake, Name: t.Dataset.Name}); exists {
+				t.Columns, t.PartitionBy = nil, nil // only its database changes them
+			}
+		}
 		if p.selects(api.TableResource, t.Dataset.String()) {
 			r.Tables = append(r.Tables, t)
 		}
@@ -29,12 +51,12 @@ func (p *Plan) datasetsRequest() api.DatasetsRequest {
 	return r
 }
 
-func (p *Plan) planDatasets(ctx context.Context) error {
+func (p *tablePlanner) planDatasets() error {
 	request := p.datasetsRequest()
-	if request.Topics == nil && request.Tables == nil {
+	if request.Topics == nil && request.Tables == nil || len(p.facts.open) > 0 {
 		return nil
 	}
-	all, err := p.cluster.ApplyDatasets(ctx, request)
+	all, err := p.facts.dryRun(request)
 	for i, c := range all.Changes {
 		s := &Step{Action: Change, Kind: api.ResourceKind(c.Dataset.Kind), Name: c.Dataset.String(), File: config.FileName}
 		if table := i - len(request.Topics); table < 0 {
@@ -43,7 +65,7 @@ func (p *Plan) planDatasets(ctx context.Context) error {
 			s.work.Datasets = &api.DatasetsRequest{Tables: request.Tables[table : table+1]}
 		}
 		if c.Refused != "" && s.Kind == api.TableResource && !p.older {
-			if c, err = p.previewTable(ctx, s, request.Tables[i-len(request.Topics)]); err != nil {
+			if c, err = p.previewTable(s, request.Tables[i-len(request.Topics)]); err != nil {
 				return err
 			}
 		}
@@ -65,17 +87,17 @@ func (p *Plan) planDatasets(ctx context.Context) error {
 }
 
 // previewTable asks how a table gets a definition if its rows may be rewritten, and makes that the request of a step.
-func (p *Plan) previewTable(ctx context.Context, s *Step, t api.TableDefinition) (api.DatasetChange, error) {
+func (p *tablePlanner) previewTable(s *Step, t api.TableDefinition) (api.DatasetChange, error) {
 	t.Rewrite, t.LoseHistory = true, p.mayLoseHistory(t.Dataset)
 	s.table, s.work.Datasets = &t, &api.DatasetsRequest{Tables: []api.TableDefinition{t}}
-	all, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Tables: []api.TableDefinition{t}, DryRun: true})
+	all, err := p.facts.dryRun(*s.work.Datasets)
 	if err != nil {
 		return api.DatasetChange{}, err
 	}
 	return all.Changes[0], nil
 }
 
-func (p *Plan) addDataset(s *Step, c api.DatasetChange) {
+func (p *tablePlanner) addDataset(s *Step, c api.DatasetChange) {
 	s.Details, s.Refused, s.losesHistory = c.Alter, c.Refused, c.LosesHistory
 	if c.Loses != "" {
 		s.Loses = []string{c.Loses}
@@ -90,7 +112,7 @@ func (p *Plan) addDataset(s *Step, c api.DatasetChange) {
 }
 
 // planSharedTables plans the tables of several writers. That comes before the jobs, so that a rewrite suspends them all.
-func (p *Plan) planSharedTables(ctx context.Context) error {
+func (p *tablePlanner) planSharedTables() error {
 	writers := map[api.Dataset][]*Job{}
 	for _, j := range p.project.Jobs {
 		for _, d := range p.inferredTables(j, true) {
@@ -101,7 +123,7 @@ func (p *Plan) planSharedTables(ctx context.Context) error {
 		if !slices.ContainsFunc(writers[d], func(j *Job) bool { return p.selects(api.JobResource, j.Name) }) {
 			continue
 		}
-		if err := p.planWrittenTable(ctx, d, writers[d]...); err != nil {
+		if err := p.planWrittenTable(d, writers[d]...); err != nil {
 			return err
 		}
 	}
@@ -109,9 +131,9 @@ func (p *Plan) planSharedTables(ctx context.Context) error {
 }
 
 // planWrittenTables plans the tables that only the job of a step writes.
-func (p *Plan) planWrittenTables(ctx context.Context, s *Step) error {
+func (p *tablePlanner) planWrittenTables(s *Step) error {
 	for _, d := range p.inferredTables(s.job, false) {
-		if err := p.planWrittenTable(ctx, d, s.job); err != nil {
+		if err := p.planWrittenTable(d, s.job); err != nil {
 			return err
 		}
 	}
@@ -120,7 +142,7 @@ func (p *Plan) planWrittenTables(ctx context.Context, s *Step) error {
 
 // inferredTables returns the shared or the other tables of a job that the project has written, and whose columns
 // follow their sinks.
-func (p *Plan) inferredTables(j *Job, shared bool) (all []api.Dataset) {
+func (p *tablePlanner) inferredTables(j *Job, shared bool) (all []api.Dataset) {
 	for _, o := range j.Outputs {
 		d, declared := o.Dataset, p.project.loader.declared[o.Dataset]
 		isPlain := d.Kind == api.TableDataset && isKept(o) && o.Mode != api.WriteView
@@ -133,7 +155,7 @@ func (p *Plan) inferredTables(j *Job, shared bool) (all []api.Dataset) {
 }
 
 // planWrittenTable lets a table take the rows of the new versions of its writers.
-func (p *Plan) planWrittenTable(ctx context.Context, d api.Dataset, writers ...*Job) error {
+func (p *tablePlanner) planWrittenTable(d api.Dataset, writers ...*Job) error {
 	t, partitionings := api.TableDefinition{Dataset: d, Written: true}, map[string]bool{}
 	for _, j := range writers {
 		for _, w := range j.writtenTables() {
@@ -148,8 +170,8 @@ func (p *Plan) planWrittenTable(ctx context.Context, d api.Dataset, writers ...*
 			}
 		}
 		if j.Definition == nil {
-			stored, err := p.table(ctx, d)
-			if isLost(ctx, err) {
+			stored, err := p.facts.table(d)
+			if isLost(err) {
 				return err
 			}
 			t.Columns = append(t.Columns, j.goColumns(d, stored.Columns)...)
@@ -163,7 +185,7 @@ func (p *Plan) planWrittenTable(ctx context.Context, d api.Dataset, writers ...*
 		p.add(s).Refused = "its writers partition it in different ways: give them the same partition_by"
 		return nil
 	}
-	c, err := p.previewTable(ctx, s, t)
+	c, err := p.previewTable(s, t)
 	if c.Alter != nil { // if the table cannot even be compared, the sink decides
 		p.addDataset(s, c)
 	}

@@ -15,7 +15,7 @@ import (
 // they need.
 
 // assignWork completes the steps, and makes the records with which their apply begins and ends.
-func (p *Plan) assignWork() {
+func (p *planner) assignWork() {
 	ofJob := map[*Job]*Step{}
 	for _, s := range p.Steps {
 		ofJob[s.job] = s
@@ -30,7 +30,7 @@ func (p *Plan) assignWork() {
 		if s.Kind != api.JobResource || s.job == nil && !s.disowns() {
 			continue
 		}
-		s.work.Job = jobWork(s, p.jobs[s.Name])
+		s.work.Job = jobWork(s, p.facts.jobs[s.Name])
 		for k, earlier := range p.Steps[:i] {
 			if why, needed := p.need(s, earlier); needed {
 				s.work.Needs = append(s.work.Needs, api.Need{Step: k, Why: why})
@@ -70,7 +70,7 @@ func jobWork(s *Step, last *api.Job) *api.JobWork {
 }
 
 // need reports whether the step of a job must wait for an earlier one. why is set if it cannot be done without that.
-func (p *Plan) need(s, earlier *Step) (why string, needed bool) {
+func (p *planner) need(s, earlier *Step) (why string, needed bool) {
 	was := p.owned[key{earlier.Kind, earlier.Name}].Outputs
 	switch {
 	case earlier.Kind == apply.ViewKind:
@@ -116,10 +116,10 @@ func firstWritten(outputs []api.Output, among []api.Dataset) *api.Dataset {
 }
 
 // awaitInputs names the writers and the mirrors that must be ready before the request of a step is sent.
-func (p *Plan) awaitInputs(s *Step, ofJob map[*Job]*Step) {
+func (p *planner) awaitInputs(s *Step, ofJob map[*Job]*Step) {
 	read := inputsOf(s.job.Outputs)
 	for _, j := range s.job.after {
-		interrupted := p.before.State == api.Applying && p.selects(api.JobResource, j.Name) && p.jobs[j.Name] != nil
+		interrupted := p.before.State == api.Applying && p.selects(api.JobResource, j.Name) && p.facts.jobs[j.Name] != nil
 		writer := api.Upstream{Job: j.Name, Behind: interrupted || p.isRestored(j)}
 		for _, d := range writtenBy(j.Outputs) {
 			if ofJob[j] != nil && d.Kind == api.TableDataset && isOwnable(d) && slices.Contains(read, d) {

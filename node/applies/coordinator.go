@@ -197,7 +197,8 @@ func (c *Coordinator) launch(record *api.Project, stored *storedPlan, from apply
 	err := json.Unmarshal(stored.Plan, &p)
 	unknown := func(e apply.Ended) bool { return e.Step < 0 || e.Step >= len(p.Request.Work) }
 	switch {
-	case err != nil, p.Request.ID != record.Apply, apply.Check(&p.Request) != nil, slices.ContainsFunc(from.Ended, unknown):
+	case err != nil, p.Request.ID != record.Apply, apply.Check(&p.Request) != nil,
+		slices.ContainsFunc(from.Ended, unknown):
 		return api.Errorf(api.Internal, "its plan or its journal in the checkpoint store is damaged")
 	case p.Cluster != c.opts.Cluster:
 		return nil

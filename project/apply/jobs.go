@@ -25,7 +25,7 @@ func (a *Runner) runJob(ctx context.Context, s *step) error {
 	if err := a.awaitInputs(ctx, s); err != nil {
 		return err
 	}
-	a.reporter.begin(s.index)
+	a.reporter.Begin(s.index)
 	switch {
 	case s.Rebuild != nil:
 		return a.rebuild(ctx, s)

@@ -103,7 +103,7 @@ func (a *Runner) finish(ctx context.Context) (api.ApplyState, error) {
 		return true
 	})
 	if s := steps[key{ProjectKind, a.request.Record.Name}]; s != nil && err == nil {
-		a.reporter.end(s.index, "")
+		a.reporter.End(s.index, "")
 	}
 	return state, err
 }

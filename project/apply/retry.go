@@ -42,8 +42,8 @@ func (w *clusterWatch) begin(ctx context.Context) int {
 	return w.slots
 }
 
-// retry repeats a step while there is no leader. Any other failure may follow from the loss of a node too, so after such
-// a loss the step gets two more tries: one at once, and one when the cluster has its slots again.
+// retry repeats a step while there is no leader. Any other failure may follow from the loss of a node too, so after
+// such a loss the step gets two more tries: one at once, and one when the cluster has its slots again.
 func (w *clusterWatch) retry(ctx context.Context, step func() error) error {
 	wall := clock.Wall()
 	for deadline, refusals := time.Duration(0), 0; ; {

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/project/advice"
+	"github.com/weirstream/weir/project/apply/report"
 	"github.com/weirstream/weir/project/rebuild/drive"
 )
 
@@ -130,7 +131,7 @@ type Runner struct {
 	steps    []*step
 	journal  *journal
 	record   *record
-	reporter *reporter
+	reporter *report.Reporter
 	cluster  *clusterWatch
 	driver   drive.Driver
 
@@ -144,7 +145,7 @@ const RequestsAtOnce = 16
 // New returns a Runner that continues from a journal, which is zero at first. current is the project's newest record,
 // which the apply has stored.
 func New(r *api.ApplyRequest, current api.Project, from Journal, o Options) *Runner {
-	a := &Runner{Options: o, request: r, reporter: newReporter(r.Plan), requests: make(chan struct{}, RequestsAtOnce)}
+	a := &Runner{Options: o, request: r, reporter: report.New(r.Plan), requests: make(chan struct{}, RequestsAtOnce)}
 	from.Revision = cmp.Or(from.Revision, current.Revision)
 	a.journal, a.record = newJournal(from, o.Save), &record{client: o.Client, current: current}
 	a.cluster = &clusterWatch{client: o.Client, say: a.journal.say, impatient: r.Record.Name == "", slots: from.Slots}
@@ -158,7 +159,7 @@ func New(r *api.ApplyRequest, current api.Project, from Journal, o Options) *Run
 	for _, result := range from.Results() {
 		s := a.steps[result.Step]
 		s.Error = result.Error
-		a.reporter.end(s.index, s.Error)
+		a.reporter.End(s.index, s.Error)
 		close(s.ended)
 	}
 	return a
@@ -198,6 +199,26 @@ func (a *Runner) Run(ctx context.Context) api.ApplyProgress {
 		p.State, p.Error, p.Paused = api.Interrupted, cmp.Or(context.Cause(ctx), err).Error(), a.paused()
 	}
 	return p
+}
+
+// reporting runs the steps of an apply, and reports their progress.
+func (a *Runner) reporting(ctx context.Context, steps func() error) error {
+	project := a.request.Record.Name
+	if project == "" {
+		return steps()
+	}
+	journal, _ := a.journal.snapshot()
+	stop := a.reporter.Start(ctx, func(request context.Context, r api.DeploymentReport) error {
+		r.Final = r.Final && !errors.Is(context.Cause(ctx), ErrHandedOver)
+		return a.Client.ReportDeployment(request, project, journal.Revision, r)
+	})
+	err := steps()
+	if ctx.Err() != nil || IsLost(err) {
+		_ = stop(report.HastyTimeout) // the cluster also notices that the reports have stopped
+	} else if unsent := stop(report.Timeout); unsent != nil {
+		a.journal.say("warning: the web console will not show all steps of this apply: %v", unsent)
+	}
+	return err
 }
 
 // runStage runs the steps of jobs and topics side by side, as far as their needs allow. Other steps keep their order.
@@ -254,7 +275,7 @@ func (a *Runner) run(ctx context.Context, s *step) error {
 	case now == jobStage:
 		return a.runJob(ctx, s)
 	}
-	a.reporter.begin(s.index)
+	a.reporter.Begin(s.index)
 	switch {
 	case s.stage() == removalStage:
 		return a.remove(ctx, s)
@@ -280,7 +301,7 @@ func (a *Runner) end(ctx context.Context, s *step, err error) error {
 	err = a.commit(ctx, func(j *Journal) { j.Ended = append(j.Ended, Ended{s.index, s.Error != ""}) })
 	if err == nil {
 		a.journal.publish(s.index, s.Error)
-		a.reporter.end(s.index, s.Error)
+		a.reporter.End(s.index, s.Error)
 		close(s.ended)
 	}
 	return err

@@ -53,8 +53,8 @@ func (a *Runner) settle(ctx context.Context, writer api.Upstream) error {
 		return nil
 	}
 	once, _ := a.settled.LoadOrStore(writer.Job, sync.OnceValue(func() error {
-		a.reporter.await(writer.Job)
-		defer a.reporter.await("")
+		a.reporter.Await(writer.Job)
+		defer a.reporter.Await("")
 		return a.cluster.retry(ctx, func() error { return a.catchUp(ctx, writer.Job) })
 	}))
 	return once.(func() error)()

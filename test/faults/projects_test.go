@@ -67,7 +67,8 @@ func (s *site) save() {
 // try runs a command in the project's folder. If it still runs after some time, it or the leader is killed.
 func (s *site) try(killAfter time.Duration, args ...string) (said string, killed bool, err error) {
 	leader := s.leader()
-	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.w.bin, "weir"), append(args, "--env", "test", "--job-manager", strings.Join(s.addresses(), ","))...)
+	where := []string{"--env", "test", "--job-manager", strings.Join(s.addresses(), ",")}
+	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.w.bin, "weir"), append(args, where...)...)
 	cmd.Dir = s.dir
 	client := rig.Start(s.t, cmd)
 	var kill <-chan time.Time

@@ -12,7 +12,7 @@ import (
 // maxMethods limits the types in smallTypeFolders. A type with more has several jobs, and each needs its own state.
 const maxMethods = 60
 
-var smallTypeFolders = []string{"node/", "jobmanager/job/", "sql/exec/", "project/change/", "project/sqljob/"}
+var smallTypeFolders = []string{"node/", "project/", "jobmanager/job/", "sql/exec/"}
 
 func TestMethodsOfAType(t *testing.T) {
 	counts := map[string]int{}

@@ -180,5 +180,6 @@ func (o projectOperations) submitDAG(ctx context.Context, d *project.DAG) error 
 	if err != nil {
 		return err
 	}
-	return apply.SubmitDAG(ctx, o.c.API, def, func(t schedule.Task) (string, error) { return o.Upload(ctx, d.Jobs[t.Name]) })
+	upload := func(t schedule.Task) (string, error) { return o.Upload(ctx, d.Jobs[t.Name]) }
+	return apply.SubmitDAG(ctx, o.c.API, def, upload)
 }

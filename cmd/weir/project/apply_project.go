@@ -47,7 +47,8 @@ func (o *applyOptions) addReviewFlags(cmd *cobra.Command, c *client.Conn) {
 	f.BoolVar(&o.diff, "diff", false, "with --dry-run, compute the changed views in batch, and show how their rows differ")
 	f.StringVar(&o.revision, "revision", "",
 		"go back to the stored files of an earlier apply: previous, or a number from weir status --history")
-	f.StringVar(&o.project, "project", "", "with --revision or --cancel, the name of the project, instead of that of the folder")
+	f.StringVar(&o.project, "project", "",
+		"with --revision or --cancel, the name of the project, instead of that of the folder")
 	f.BoolVar(&o.cancel, "cancel", false, "end the apply that the cluster is running, and undo nothing")
 	cli.AddFormatWith(cmd, &c.Format, review.Markdown, "a pull request")
 }

@@ -1,4 +1,7 @@
-package apply
+// Package report sends the plan and the progress of an apply to the cluster, which keeps them for the web console.
+//
+// Concurrency: a Reporter may be used from any goroutine. Durability: none.
+package report
 
 import (
 	"context"
@@ -12,33 +15,37 @@ import (
 )
 
 const (
-	reportEvery   = 2 * time.Second // at most, because each report is a write to the store and an audit entry
-	reportTimeout = 30 * time.Second
-	// hastyTimeout limits the last report after Ctrl-C or the loss of the cluster.
-	hastyTimeout = 2 * time.Second
+	reportEvery = 2 * time.Second // at most, because each report is a write to the store and an audit entry
+	// Timeout limits each report.
+	Timeout = 30 * time.Second
+	// HastyTimeout limits the last report after Ctrl-C or the loss of the cluster.
+	HastyTimeout = 2 * time.Second
 )
 
-// A reporter tells the cluster the plan and the progress of an apply, for the web console. It sends them in the
+// A Reporter tells the cluster the plan and the progress of an apply, for the web console. It sends them in the
 // background, so no step waits for a report or fails with it.
-type reporter struct {
+type Reporter struct {
 	mu      sync.Mutex // guards all below
 	report  api.DeploymentReport
 	began   map[int]time.Duration
 	changed bool // since the last snapshot
 }
 
-func newReporter(plan api.DeploymentReport) *reporter {
+// New returns the Reporter of a plan.
+func New(plan api.DeploymentReport) *Reporter {
 	plan.Steps = slices.Clone(plan.Steps)
-	return &reporter{report: plan, began: map[int]time.Duration{}, changed: true}
+	return &Reporter{report: plan, began: map[int]time.Duration{}, changed: true}
 }
 
-func (r *reporter) begin(i int) {
+// Begin notes that a step is running.
+func (r *Reporter) Begin(i int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.began[i], r.report.Steps[i].State, r.changed = clock.Wall().Monotonic(), api.StepRunning, true
 }
 
-func (r *reporter) end(i int, failure string) {
+// End notes the end of a step, which is done if failure is empty.
+func (r *Reporter) End(i int, failure string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	step := &r.report.Steps[i]
@@ -51,14 +58,14 @@ func (r *reporter) end(i int, failure string) {
 	}
 }
 
-// await names the job that has to catch up, or none.
-func (r *reporter) await(job string) {
+// Await names the job that has to catch up, or none.
+func (r *Reporter) Await(job string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.report.Awaits, r.changed = job, true
 }
 
-func (r *reporter) snapshot() (report api.DeploymentReport, changed bool) {
+func (r *Reporter) snapshot() (report api.DeploymentReport, changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	report, changed, r.changed = r.report, r.changed, false
@@ -66,9 +73,9 @@ func (r *reporter) snapshot() (report api.DeploymentReport, changed bool) {
 	return report, changed
 }
 
-// start sends reports until stop is called, which sends the final one within a time limit. A cluster that is too old
+// Start sends reports until stop is called, which sends the final one within a time limit. A cluster that is too old
 // to take reports is no error.
-func (r *reporter) start(
+func (r *Reporter) Start(
 	ctx context.Context, send func(context.Context, api.DeploymentReport) error,
 ) (stop func(limit time.Duration) error) {
 	ctx, abort := context.WithCancel(context.WithoutCancel(ctx))
@@ -82,7 +89,7 @@ func (r *reporter) start(
 			report, changed := r.snapshot()
 			report.Final = final
 			if changed || final || err != nil || wall.Monotonic()-sent >= api.DeploymentHeartbeat-reportEvery {
-				request, cancel := context.WithTimeout(ctx, reportTimeout)
+				request, cancel := context.WithTimeout(ctx, Timeout)
 				sent = wall.Monotonic()
 				err = send(request, report)
 				cancel()
@@ -100,24 +107,4 @@ func (r *reporter) start(
 		}
 		return nil
 	}
-}
-
-// reporting runs the steps of an apply, and reports their progress.
-func (a *Runner) reporting(ctx context.Context, steps func() error) error {
-	project := a.request.Record.Name
-	if project == "" {
-		return steps()
-	}
-	journal, _ := a.journal.snapshot()
-	stop := a.reporter.start(ctx, func(request context.Context, r api.DeploymentReport) error {
-		r.Final = r.Final && !errors.Is(context.Cause(ctx), ErrHandedOver)
-		return a.Client.ReportDeployment(request, project, journal.Revision, r)
-	})
-	err := steps()
-	if ctx.Err() != nil || IsLost(err) {
-		_ = stop(hastyTimeout) // the cluster also notices that the reports have stopped
-	} else if unsent := stop(reportTimeout); unsent != nil {
-		a.journal.say("warning: the web console will not show all steps of this apply: %v", unsent)
-	}
-	return err
 }

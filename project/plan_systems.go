@@ -2,7 +2,6 @@ package project
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,19 +19,16 @@ import (
 
 // checkSystems refuses the step of a job whose database or server cannot be reached, and plans a new snapshot for the
 // sources that cannot continue. It reports whether there are any. A job that runs on as it is needs no check.
-func (p *Plan) checkSystems(ctx context.Context, s *Step, differs bool) (snapshots bool, err error) {
-	last := p.jobs[s.Name]
+func (p *jobPlanner) checkSystems(s *Step, differs bool) (snapshots bool, err error) {
+	last := p.facts.jobs[s.Name]
 	outside := slices.ContainsFunc(datasetsOf(s.job.Outputs), func(d api.Dataset) bool {
 		return d.Kind != api.TableDataset && d.Kind != api.TopicDataset && d.Kind != lineage.FilesDataset
 	})
 	if p.older || !outside || !s.submit && (last == nil || last.Reason == "" || last.Phase.Terminal()) {
 		return false, nil
 	}
-	if err := p.upload(ctx, s); err != nil {
-		return false, err
-	}
-	answer, err := p.cluster.CheckSystems(ctx, s.request)
-	if isLost(ctx, err) { // submitting the job reports any other error
+	answer, err := ask[api.Systems](p.facts, s.question(aboutSystems))
+	if err != nil {
 		return false, err
 	}
 	for _, system := range answer.Systems {
@@ -66,13 +62,13 @@ func (p *Plan) checkSystems(ctx context.Context, s *Step, differs bool) (snapsho
 }
 
 // noteMirrors makes pending the mirrors that a job reads and that have yet to get the columns of their databases.
-func (p *Plan) noteMirrors(ctx context.Context, s *Step) error {
+func (p *tablePlanner) noteMirrors(s *Step) error {
 	for _, d := range inputsOf(s.job.Outputs) {
 		m, awaited := p.project.mirrored[d].awaited(d)
 		if !awaited {
 			continue
 		}
-		t, err := p.table(ctx, d)
+		t, err := p.facts.table(d)
 		if err != nil && !errors.Is(err, api.NoRoute) && !errors.Is(err, api.NotFound) {
 			return err
 		}

@@ -2,7 +2,6 @@ package project
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,9 +13,12 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// names is what a plan knows of renames and moves. The record says only where each view belongs. The steps follow from
+// A namePlanner plans renames and moves. The record says only where each view belongs. The steps follow from
 // what the lake has, so they are the same after an interruption. Views are listed by tableName.
-type names struct {
+type namePlanner struct {
+	*basis
+	tables *tablePlanner
+
 	declared  map[string]declaredView
 	views     map[string]api.ViewPlacement // as api.Project.Views
 	stored    map[string]api.StoredView    // of those
@@ -33,44 +35,43 @@ type declaredView struct {
 
 // planNames finds the jobs and views that were renamed, moved or removed. Afterwards the previous record reads as if
 // the views had always had their new names.
-func (p *Plan) planNames(ctx context.Context) error {
-	n := &p.names
-	n.declared, n.views, n.stops = map[string]declaredView{}, map[string]api.ViewPlacement{}, map[string][]string{}
+func (p *namePlanner) planNames() error {
+	p.declared, p.views, p.stops = map[string]declaredView{}, map[string]api.ViewPlacement{}, map[string][]string{}
 	written := map[string]bool{}
-	n.used = map[string]bool{}
+	p.used = map[string]bool{}
 	for _, r := range p.project.Resources() {
 		for _, d := range providedBy(r) {
-			written[d.String()], n.used[d.String()] = true, true
+			written[d.String()], p.used[d.String()] = true, true
 		}
 		for _, d := range datasetsOf(r.Outputs) {
-			n.used[d.String()] = true
+			p.used[d.String()] = true
 		}
 	}
 	for _, j := range p.project.Jobs {
 		if code, ok := j.Definition.(*sqljob.Job); ok {
 			for _, name := range code.Views() {
 				if isOwnable(lineage.Table(name)) {
-					n.declared[tableName(name)] = declaredView{j, name}
+					p.declared[tableName(name)] = declaredView{j, name}
 				}
 			}
 		}
 	}
 	for _, v := range p.before.Views {
-		n.views[tableName(v.Name)] = v
+		p.views[tableName(v.Name)] = v
 	}
 	if p.older {
 		p.assignPipelines(false)
 		return nil
 	}
-	if err := p.renameViews(ctx); err != nil {
+	if err := p.renameViews(); err != nil {
 		return err
 	}
 	p.assignPipelines(true)
-	return p.placeViews(ctx, written)
+	return p.placeViews(written)
 }
 
 // deployedViews returns the views of the previous record, each with its job.
-func (p *Plan) deployedViews() map[string]string {
+func (p *basis) deployedViews() map[string]string {
 	all := map[string]string{}
 	for _, r := range p.owned {
 		for _, o := range r.Outputs {
@@ -83,47 +84,47 @@ func (p *Plan) deployedViews() map[string]string {
 }
 
 // renameViews notes the former names of views.
-func (p *Plan) renameViews(ctx context.Context) error {
-	n, deployed, m := &p.names, p.deployedViews(), matcher{}
+func (p *namePlanner) renameViews() error {
+	deployed, m := p.deployedViews(), matcher{}
 	for _, name := range slices.Sorted(maps.Keys(deployed)) {
-		if !n.used[name] && p.selects(api.JobResource, deployed[name]) {
+		if !p.used[name] && p.selects(api.JobResource, deployed[name]) {
 			m.gone = append(m.gone, name)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(n.declared)) {
-		if deployed[name] == "" && p.selects(api.JobResource, n.declared[name].job.Name) {
+	for _, name := range slices.Sorted(maps.Keys(p.declared)) {
+		if deployed[name] == "" && p.selects(api.JobResource, p.declared[name].job.Name) {
 			m.added = append(m.added, name)
 		}
 	}
-	if err := p.renamedViews(ctx, &m); err != nil {
+	if err := p.renamedViews(&m); err != nil {
 		return err
 	}
 	var renamed []api.ViewPlacement
 	for _, found := range m.pairs {
-		formerly := append([]string{found.former}, n.views[found.former].Formerly...)
-		formerly = slices.DeleteFunc(formerly, func(name string) bool { return n.used[name] })
-		renamed = append(renamed, api.ViewPlacement{Name: n.declared[found.now].spelled, Formerly: formerly})
+		formerly := append([]string{found.former}, p.views[found.former].Formerly...)
+		formerly = slices.DeleteFunc(formerly, func(name string) bool { return p.used[name] })
+		renamed = append(renamed, api.ViewPlacement{Name: p.declared[found.now].spelled, Formerly: formerly})
 	}
-	stored, err := p.storedViews(ctx, renamed)
+	stored, err := p.storedViews(renamed)
 	for i, found := range m.pairs {
 		if err == nil && !stored[i].Taken {
-			delete(n.views, found.former)
-			n.views[found.now] = renamed[i]
+			delete(p.views, found.former)
+			p.views[found.now] = renamed[i]
 			p.renameInRecord(found)
 		}
 	}
 	return err
 }
 
-func (p *Plan) storedViews(ctx context.Context, views []api.ViewPlacement) ([]api.StoredView, error) {
+func (p *namePlanner) storedViews(views []api.ViewPlacement) ([]api.StoredView, error) {
 	if len(views) == 0 {
 		return nil, nil
 	}
-	all, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Views: views, DryRun: true})
+	all, err := p.facts.dryRun(api.DatasetsRequest{Views: views})
 	return all.Views, err
 }
 
-func (p *Plan) renameInRecord(view pair) {
+func (p *namePlanner) renameInRecord(view pair) {
 	rename := func(d *api.Dataset) {
 		if d.String() == view.former {
 			d.Name = view.now
@@ -154,40 +155,40 @@ func (p *Plan) renameInRecord(view pair) {
 }
 
 // placeViews decides the job of each view that needs an entry in the record, and adds the steps that the lake lacks.
-func (p *Plan) placeViews(ctx context.Context, written map[string]bool) error {
-	n, deployed := &p.names, p.deployedViews()
+func (p *namePlanner) placeViews(written map[string]bool) error {
+	deployed := p.deployedViews()
 	selected := func(name string) bool {
-		if now, ok := n.declared[name]; ok {
+		if now, ok := p.declared[name]; ok {
 			return p.selects(api.JobResource, now.job.Name)
 		}
 		return p.selects(api.JobResource, deployed[name])
 	}
 	for name := range p.before.Writers {
-		now, isDeclared := n.declared[name]
+		now, isDeclared := p.declared[name]
 		moved := isDeclared && deployed[name] != now.job.Name
-		if _, known := n.views[name]; !known && selected(name) && (moved || deployed[name] != "" && !written[name]) {
-			n.views[name] = api.ViewPlacement{Name: name}
+		if _, known := p.views[name]; !known && selected(name) && (moved || deployed[name] != "" && !written[name]) {
+			p.views[name] = api.ViewPlacement{Name: name}
 		}
 	}
-	for name, v := range n.views {
+	for name, v := range p.views {
 		if !selected(name) {
 			continue
 		}
 		v.Job = ""
-		v.Formerly = slices.DeleteFunc(slices.Clone(v.Formerly), func(name string) bool { return n.used[name] })
-		if now, ok := n.declared[name]; ok {
+		v.Formerly = slices.DeleteFunc(slices.Clone(v.Formerly), func(name string) bool { return p.used[name] })
+		if now, ok := p.declared[name]; ok {
 			v.Name, v.Job = now.spelled, now.job.Name
 		}
-		if n.views[name] = v; v.Job == "" && written[name] {
-			delete(n.views, name)
+		if p.views[name] = v; v.Job == "" && written[name] {
+			delete(p.views, name)
 		}
 	}
-	views := slices.DeleteFunc(n.placements(), func(v api.ViewPlacement) bool { return !selected(tableName(v.Name)) })
-	stored, err := p.storedViews(ctx, views)
+	views := slices.DeleteFunc(p.placements(), func(v api.ViewPlacement) bool { return !selected(tableName(v.Name)) })
+	stored, err := p.storedViews(views)
 	if err != nil {
 		return err
 	}
-	n.stored = map[string]api.StoredView{}
+	p.stored = map[string]api.StoredView{}
 	for i, v := range views {
 		name, is := tableName(v.Name), stored[i]
 		if is.Taken {
@@ -196,26 +197,26 @@ func (p *Plan) placeViews(ctx context.Context, written map[string]bool) error {
 		_, owned := p.owned[key{api.JobResource, is.Owner}]
 		stranger := is.Owner != "" && is.Owner != v.Job && !owned && !p.hasWritten(is.Owner)
 		if stranger && (is.Name != v.Name || !is.Retired) || is.Owner != v.Job && p.isForeign(is.Owner) {
-			delete(n.views, name)
+			delete(p.views, name)
 			continue
 		}
 		is.Retired = is.Retired || v.Job != "" && deployed[name] == "" // earlier releases set no mark
-		n.views[name], n.stored[name] = v, is
+		p.views[name], p.stored[name] = v, is
 		p.addViewStep(v, is)
 		if settled := is.Name == "" || is.Owner == v.Job && !is.Retired; settled && len(v.Formerly) == 0 {
-			delete(n.views, name)
+			delete(p.views, name)
 		}
 	}
 	return nil
 }
 
-func (n *names) placements() []api.ViewPlacement {
-	return slices.SortedFunc(maps.Values(n.views), func(a, b api.ViewPlacement) int {
+func (p *namePlanner) placements() []api.ViewPlacement {
+	return slices.SortedFunc(maps.Values(p.views), func(a, b api.ViewPlacement) int {
 		return cmp.Compare(a.Name, b.Name)
 	})
 }
 
-func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
+func (p *namePlanner) addViewStep(v api.ViewPlacement, is api.StoredView) {
 	s := &Step{Kind: apply.ViewKind, Name: tableName(v.Name), Refused: is.Refused}
 	var stops []string
 	if is.Moving || is.Name != "" && is.Name != v.Name {
@@ -244,25 +245,25 @@ func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
 		s.Details = append(s.Details, p.adviseRename(s.Name, is.Owner)...)
 	}
 	if v.Job != "" {
-		s.File = p.names.declared[s.Name].job.File
+		s.File = p.declared[s.Name].job.File
 	}
 	if s.Action != "" || s.Refused != "" && v.Job != "" {
-		s.Action, p.names.stops[s.Name] = cmp.Or(s.Action, Change), stops
+		s.Action, p.stops[s.Name] = cmp.Or(s.Action, Change), stops
 		s.work.Datasets, s.work.Stops = &api.DatasetsRequest{Views: []api.ViewPlacement{v}}, slices.Clone(stops)
 		slices.Reverse(s.work.Stops) // readers first
 		if p.add(s); s.Action != Release {
-			p.pending[lineage.Table(s.Name)] = s
+			p.tables.pending[lineage.Table(s.Name)] = s
 		}
 	}
 }
 
 // foreignReaders describes the jobs outside the project that lose a table when it is renamed.
-func (p *Plan) foreignReaders(table string) (loses []string) {
-	for _, name := range slices.Sorted(maps.Keys(p.jobs)) {
+func (p *basis) foreignReaders(table string) (loses []string) {
+	for _, name := range slices.Sorted(maps.Keys(p.facts.jobs)) {
 		if !p.isForeign(name) {
 			continue
 		}
-		outputs := lineage.OfGraph(&p.jobs[name].Plan.Graph, p.project.connectors)
+		outputs := lineage.OfGraph(&p.facts.jobs[name].Plan.Graph, p.project.connectors)
 		if slices.Contains(inputsOf(outputs), lineage.Table(table)) {
 			loses = append(loses, fmt.Sprintf("the job %s reads %s, and fails when that name is gone", name, table))
 		}
@@ -271,7 +272,7 @@ func (p *Plan) foreignReaders(table string) (loses []string) {
 }
 
 // nameTables tells the request of a job which of its tables were renamed, and which views it takes over.
-func (p *Plan) nameTables(s *Step) {
+func (p *jobPlanner) nameTables(s *Step) {
 	all := slices.Concat(s.job.Outputs, p.owned[key{s.Kind, s.Name}].Outputs)
 	renamed, moved := map[string]string{}, map[string]string{}
 	for name, v := range p.names.views {
@@ -303,8 +304,8 @@ func (p *Plan) nameTables(s *Step) {
 }
 
 // current returns a dataset under the name that it has after the apply.
-func (n *names) current(d api.Dataset) api.Dataset {
-	for name, v := range n.views {
+func (p *namePlanner) current(d api.Dataset) api.Dataset {
+	for name, v := range p.views {
 		if slices.Contains(v.Formerly, d.String()) {
 			return lineage.Table(name)
 		}
@@ -314,17 +315,17 @@ func (n *names) current(d api.Dataset) api.Dataset {
 
 // resumeAfterViews lets a job that the step of a view stops resume with the options that an upgrade would keep. A job
 // that an interrupted apply has given a view is waited for.
-func (p *Plan) resumeAfterViews(s *Step) {
+func (p *jobPlanner) resumeAfterViews(s *Step) {
 	for name, writer := range s.request.Moved {
 		if s.live && !s.submit && writer != s.Name && p.names.stored[tableName(name)].Retired {
-			s.Action, s.awaits, p.replaced[lineage.Table(name)] = Rebuild, true, true
+			s.Action, s.awaits, p.tables.replaced[lineage.Table(name)] = Rebuild, true, true
 		}
 	}
 	if !s.live || !slices.Contains(slices.Concat(slices.Collect(maps.Values(p.names.stops))...), s.Name) {
 		return
 	}
 	s.Action, s.submit = cmp.Or(s.Action, Change), true
-	running, wanted := p.jobs[s.Name], s.request.Options
+	running, wanted := p.facts.jobs[s.Name], s.request.Options
 	s.request.Options = running.Options
 	s.request.Options.Checkpoint.Interval = cmp.Or(wanted.Checkpoint.Interval, running.Options.Checkpoint.Interval)
 	if s.request.Parallelism != 0 || wanted.Autoscale != nil {
@@ -336,11 +337,11 @@ func (p *Plan) resumeAfterViews(s *Step) {
 }
 
 // previewMoves asks the cluster what becomes of the views that a job without state takes over.
-func (p *Plan) previewMoves(ctx context.Context, s *Step) error {
+func (p *jobPlanner) previewMoves(s *Step) error {
 	if s.request.Moved == nil || len(s.request.Ways) > 0 || s.Refused != "" || s.Action != Create && !s.request.Fresh {
 		return nil
 	}
-	answer, err := p.ask(ctx, s)
+	answer, err := p.ask(s)
 	s.Refused, s.request.Ways = answer.Refused, waysOf(answer)
 	for _, r := range answer.Readers {
 		if p.isForeign(string(r.Pipeline)) {
@@ -359,8 +360,8 @@ func (p *Plan) previewMoves(ctx context.Context, s *Step) error {
 }
 
 // recordNames adds the renames and moves to a record.
-func (p *Plan) recordNames(r *api.Project) {
-	r.Views, r.Pipelines, r.Alerts = p.names.placements(), p.names.pipelines, slices.Clone(r.Alerts)
+func (p *namePlanner) recordNames(r *api.Project) {
+	r.Views, r.Pipelines, r.Alerts = p.placements(), p.pipelines, slices.Clone(r.Alerts)
 	for i, rule := range r.Alerts {
 		r.Alerts[i].Jobs = nil
 		for _, name := range rule.Jobs {

@@ -20,7 +20,7 @@ func (p *Plan) ChangedViews() (all []viewdiff.View) {
 	}
 	changed := map[api.Dataset]bool{} // the datasets whose present rows may change
 	isChanged := func(in api.Input) bool { return changed[in.Dataset] }
-	for _, j := range p.project.Jobs {
+	for _, j := range p.decided.project.Jobs {
 		s := cmp.Or(steps[j], new(Step))
 		for _, o := range j.Outputs {
 			c := api.OutputChange{Way: api.WayKeep}
@@ -34,7 +34,7 @@ func (p *Plan) ChangedViews() (all []viewdiff.View) {
 			}
 			changed[o.Dataset] = c.ReplacesRows || c.Way != api.WayKeep && c.Way != api.WayContinue
 			v := viewdiff.View{Name: o.Dataset.String(), Definition: j.definitionOf(o.Dataset), Way: c.Way}
-			v.Live, v.Tables = cmp.Or(c.RenamedFrom, v.Name), p.alteredTables(j)
+			v.Live, v.Tables = cmp.Or(c.RenamedFrom, v.Name), p.decided.tables.alteredTables(j)
 			v.FromState, v.FromRows = c.Carries == "state", c.Carries == "rows"
 			if !c.View && o.Dataset.Kind != api.TableDataset && c.Name != "" && c.Name != v.Name {
 				v.Name = c.Name + " (" + v.Name + ")"
@@ -63,7 +63,7 @@ func (p *Plan) ChangedViews() (all []viewdiff.View) {
 }
 
 // alteredTables returns the future columns of those inputs of a job that are no views and that have a step.
-func (p *Plan) alteredTables(j *Job) map[string]*column.Schema {
+func (p *tablePlanner) alteredTables(j *Job) map[string]*column.Schema {
 	all := map[string]*column.Schema{}
 	for _, d := range inputsOf(j.Outputs) {
 		if d.Kind != api.TableDataset || p.pending[d] == nil {

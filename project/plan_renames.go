@@ -2,7 +2,6 @@ package project
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"path"
@@ -55,7 +54,7 @@ func (m *matcher) match(fits func(former, now string) bool) bool {
 func tableName(name string) string { return lineage.Table(name).Name }
 
 // declaresRename reports whether weir.yaml says that a job or a view had another name.
-func (p *Plan) declaresRename(former, now string) bool {
+func (p *basis) declaresRename(former, now string) bool {
 	for name, was := range p.project.Config.Renamed {
 		if tableName(name) == tableName(now) && tableName(was.Value) == tableName(former) {
 			return true
@@ -77,31 +76,32 @@ func (l *loader) checkRenamed() {
 
 // renamedViews pairs the views that have left the project with new ones: as weir.yaml says, as they were called before,
 // or by their queries.
-func (p *Plan) renamedViews(ctx context.Context, m *matcher) (err error) {
+func (p *namePlanner) renamedViews(m *matcher) (err error) {
 	m.match(p.declaresRename)
-	m.match(func(former, now string) bool { return slices.Contains(p.names.views[former].Formerly, now) })
+	m.match(func(former, now string) bool { return slices.Contains(p.views[former].Formerly, now) })
 	stored := map[string]*sqljob.Job{}
 	for _, former := range m.gone {
 		name := p.before.Writers[former]
-		if p.jobs[name] == nil || stored[name] != nil || len(m.added) == 0 {
+		if p.facts.jobs[name] == nil || stored[name] != nil || len(m.added) == 0 {
 			continue
 		}
-		flow, err := p.cluster.Flow(ctx, string(p.jobs[name].ID))
-		if isLost(ctx, err) {
+		q := question{About: aboutQueries, Name: string(p.facts.jobs[name].ID)}
+		job, err := ask[*sqljob.Job](p.facts, q)
+		if isLost(err) {
 			return err
 		}
-		stored[name], _ = sqljob.Open(p.project.connectors, flow.Text) // without a plan, nothing is recognized
+		stored[name] = job // without a plan, nothing is recognized
 	}
 	rename := func(table string) string {
 		if i := slices.IndexFunc(m.pairs, func(x pair) bool { return x.former == tableName(table) }); i >= 0 {
-			return p.names.declared[m.pairs[i].now].spelled
+			return p.declared[m.pairs[i].now].spelled
 		}
 		return table
 	}
 	for more := true; more; { // a view over a renamed one is recognized in the next round
 		same := map[[2]*sqljob.Job][]pair{}
 		more = m.match(func(former, now string) bool {
-			jobs := [2]*sqljob.Job{stored[p.before.Writers[former]], p.names.declared[now].job.Definition.(*sqljob.Job)}
+			jobs := [2]*sqljob.Job{stored[p.before.Writers[former]], p.declared[now].job.Definition.(*sqljob.Job)}
 			if _, compared := same[jobs]; !compared && jobs[0] != nil && err == nil {
 				same[jobs], err = sameQueries(jobs[0].WithTables(rename, func(string) bool { return false }), jobs[1])
 			}
@@ -129,7 +129,7 @@ func sameQueries(previous, next *sqljob.Job) (all []pair, err error) {
 
 // assignPipelines gives each job the name of its pipeline. That never changes, because checkpoints, the transactions of
 // sinks and replication slots are named after it. So a renamed job is only an entry in the project's record.
-func (p *Plan) assignPipelines(recognize bool) {
+func (p *namePlanner) assignPipelines(recognize bool) {
 	byName, pipelines := map[string]*Job{}, map[string]string{}
 	for _, j := range p.project.Jobs {
 		j.nameInFile = cmp.Or(j.nameInFile, j.Name)
@@ -161,8 +161,8 @@ func (p *Plan) assignPipelines(recognize bool) {
 	for _, pipeline := range pipelines {
 		taken[pipeline] = true
 	}
-	p.names.pipelines = map[string]string{}
-	maps.Copy(p.names.pipelines, p.before.Pipelines)
+	p.pipelines = map[string]string{}
+	maps.Copy(p.pipelines, p.before.Pipelines)
 	for _, j := range p.project.Jobs {
 		name := j.nameInFile
 		j.Name = cmp.Or(pipelines[name], p.before.Pipelines[name], name)
@@ -171,15 +171,15 @@ func (p *Plan) assignPipelines(recognize bool) {
 				j.Name = fmt.Sprint(name, "-", n)
 			}
 		}
-		taken[j.Name], p.names.pipelines[name] = true, j.Name
+		taken[j.Name], p.pipelines[name] = true, j.Name
 	}
-	maps.DeleteFunc(p.names.pipelines, func(name, pipeline string) bool { return name == pipeline })
+	maps.DeleteFunc(p.pipelines, func(name, pipeline string) bool { return name == pipeline })
 }
 
 // isForeign reports whether a pipeline runs outside the project.
-func (p *Plan) isForeign(pipeline string) bool {
+func (p *basis) isForeign(pipeline string) bool {
 	_, owned := p.owned[key{api.JobResource, pipeline}]
-	return !owned && p.jobs[pipeline] != nil && !p.jobs[pipeline].Phase.Terminal()
+	return !owned && p.facts.jobs[pipeline] != nil && !p.facts.jobs[pipeline].Phase.Terminal()
 }
 
 // resembles reports whether a job is of the same kind as a former one, and computes an output of it from one of the
@@ -215,7 +215,7 @@ func (j *Job) isRenamedFlow(running *api.Job) bool {
 }
 
 // describeRename says in the step of a job that it has another name now, and which of its views have.
-func (p *Plan) describeRename(s *Step) {
+func (p *namePlanner) describeRename(s *Step) {
 	was, owned := p.owned[key{s.Kind, s.Name}]
 	switch alias := s.job.alias(); {
 	case owned && was.Alias != alias:
@@ -226,7 +226,7 @@ func (p *Plan) describeRename(s *Step) {
 		s.Details = append(s.Details, fmt.Sprintf("after an earlier rename, %s runs as the pipeline %s", alias, s.Name))
 	}
 	for i, change := range s.Datasets {
-		stored := p.names.stored[tableName(change.Name)]
+		stored := p.stored[tableName(change.Name)]
 		if change.View && tableName(stored.Name) != tableName(change.Name) {
 			s.Datasets[i].RenamedFrom = stored.Name
 		}
@@ -234,9 +234,9 @@ func (p *Plan) describeRename(s *Step) {
 }
 
 // adviseRename says how to declare a rename, if the job that loses a view gets a new one.
-func (p *Plan) adviseRename(removed, job string) []string {
-	for _, name := range slices.Sorted(maps.Keys(p.names.declared)) {
-		if p.names.declared[name].job.Name == job && p.before.Writers[name] == "" {
+func (p *namePlanner) adviseRename(removed, job string) []string {
+	for _, name := range slices.Sorted(maps.Keys(p.declared)) {
+		if p.declared[name].job.Name == job && p.before.Writers[name] == "" {
 			return []string{fmt.Sprintf("if it was renamed, add renamed: {%s: %s} to weir.yaml", name, removed)}
 		}
 	}
@@ -245,7 +245,7 @@ func (p *Plan) adviseRename(removed, job string) []string {
 
 // guardSwitchedInputs asks for consent to lost history where a view is rebuilt from a new, incomplete view in place of
 // a removed one. That is what a rename looks like that was not declared.
-func (p *Plan) guardSwitchedInputs(s *Step) {
+func (p *jobPlanner) guardSwitchedInputs(s *Step) {
 	inputs := func(outputs []api.Output, d api.Dataset) []api.Dataset {
 		return inputsOf(slices.DeleteFunc(slices.Clone(outputs), func(o api.Output) bool { return o.Dataset != d }))
 	}
@@ -258,7 +258,7 @@ func (p *Plan) guardSwitchedInputs(s *Step) {
 	for i := range s.Datasets {
 		c, d := &s.Datasets[i], lineage.Table(s.Datasets[i].Name)
 		before, now := inputs(p.owned[key{s.Kind, s.Name}].Outputs, d), inputs(s.job.Outputs, d)
-		from, to := slices.IndexFunc(before, isRemoved), slices.IndexFunc(now, p.startsIncomplete)
+		from, to := slices.IndexFunc(before, isRemoved), slices.IndexFunc(now, p.tables.startsIncomplete)
 		if !c.View || c.Way != api.WayRebuild || from < 0 || to < 0 {
 			continue
 		}
@@ -276,7 +276,7 @@ func (p *Plan) guardSwitchedInputs(s *Step) {
 }
 
 // startsIncomplete reports whether an earlier step creates a view from an input that has lost records.
-func (p *Plan) startsIncomplete(d api.Dataset) bool {
+func (p *tablePlanner) startsIncomplete(d api.Dataset) bool {
 	return p.pending[d] != nil && slices.ContainsFunc(p.pending[d].Datasets, func(c api.OutputChange) bool {
 		return c.Way == api.WayCreate && lineage.Table(c.Name) == d &&
 			slices.ContainsFunc(c.Reads, func(r api.InputRead) bool { return r.Missing != "" })

@@ -20,26 +20,24 @@ const pollEvery = 100 * time.Millisecond
 
 // readJobs lists the jobs once the upgrades of an unfinished apply have ended. Until then a job shows its old code, and
 // the old files would seem to need no step.
-func (p *Plan) readJobs(ctx context.Context) (err error) {
-	for left := apply.Patience; ; left -= 5 * pollEvery {
-		p.jobs, err = newestJobs(ctx, p.cluster)
-		if err != nil || p.before.State != api.Applying {
-			return err
-		}
-		i := slices.IndexFunc(p.before.Resources, func(r api.Resource) bool {
-			j := p.jobs[r.Name]
+func (o *observer) readJobs(ctx context.Context, record api.Project) (map[string]*api.Job, error) {
+	const every = 5 * pollEvery
+	for left := apply.Patience; ; left -= every {
+		jobs, err := newestJobs(ctx, o.cluster)
+		i := slices.IndexFunc(record.Resources, func(r api.Resource) bool {
+			j := jobs[r.Name]
 			return r.Kind == api.JobResource && j != nil && slices.Contains(j.Notes, UpgradeNote)
 		})
-		if i < 0 {
-			return nil
+		if err != nil || record.State != api.Applying || i < 0 {
+			return jobs, err
 		}
 		if left <= 0 {
-			return fmt.Errorf("the cluster is still upgrading the job %s after %v, so nothing was planned: "+
+			return nil, fmt.Errorf("the cluster is still upgrading the job %s after %v, so nothing was planned: "+
 				"see what it waits for with weir why %[1]s, and run the command again when the upgrade has ended",
-				p.before.Resources[i].Name, apply.Patience)
+				record.Resources[i].Name, apply.Patience)
 		}
-		if err := clock.Sleep(ctx, clock.Wall(), 5*pollEvery); err != nil {
-			return err
+		if err := clock.Sleep(ctx, clock.Wall(), every); err != nil {
+			return nil, err
 		}
 	}
 }

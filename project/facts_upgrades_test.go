@@ -46,13 +46,12 @@ func TestPlanAwaitsUpgrades(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p := &Plan{cluster: client}
-			p.before = api.Project{State: tt.state, Resources: []api.Resource{{Kind: api.JobResource, Name: tt.owns}}}
+			record := api.Project{State: tt.state, Resources: []api.Resource{{Kind: api.JobResource, Name: tt.owns}}}
 			var got string
-			if err := p.readJobs(t.Context()); err != nil {
+			if jobs, err := (&observer{cluster: client}).readJobs(t.Context(), record); err != nil {
 				got = err.Error()
 			} else {
-				got = p.jobs["orders"].Pack
+				got = jobs["orders"].Pack
 			}
 			if !strings.HasPrefix(got, tt.want) {
 				t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)

@@ -1,4 +1,4 @@
-package apply
+package report
 
 import (
 	"context"
@@ -16,10 +16,10 @@ import (
 func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := clock.Wall().Monotonic()
-		r := newReporter(api.DeploymentReport{Steps: []api.DeploymentStep{{State: api.StepPending}}})
+		r := New(api.DeploymentReport{Steps: []api.DeploymentStep{{State: api.StepPending}}})
 		ctx, interrupt := context.WithCancel(t.Context())
 		var got []string
-		stop := r.start(ctx, func(ctx context.Context, report api.DeploymentReport) error {
+		stop := r.Start(ctx, func(ctx context.Context, report api.DeploymentReport) error {
 			got = append(got, fmt.Sprintf("%v %s %v", clock.Wall().Monotonic()-began, report.Steps[0].State, report.Final))
 			if len(got) == 1 {
 				return api.Unavailable
@@ -27,14 +27,14 @@ func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
 			return ctx.Err()
 		})
 		<-clock.After(clock.Wall(), 9*time.Second)
-		r.begin(0)
+		r.Begin(0)
 		<-clock.After(clock.Wall(), 70*time.Second)
-		r.end(0, "no slot")
+		r.End(0, "no slot")
 		interrupt()
 		want := []string{
 			"0s pending false", "2s pending false", "10s running false", "1m8s running false", "1m19s failed true",
 		}
-		if err := stop(hastyTimeout); err != nil || !slices.Equal(got, want) {
+		if err := stop(HastyTimeout); err != nil || !slices.Equal(got, want) {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	})
@@ -43,14 +43,14 @@ func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
 func TestReporterGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := func(context.Context, api.DeploymentReport) error { return api.NoRoute }
-		if err := newReporter(api.DeploymentReport{}).start(t.Context(), old)(hastyTimeout); err != nil {
+		if err := New(api.DeploymentReport{}).Start(t.Context(), old)(HastyTimeout); err != nil {
 			t.Errorf("an older cluster: %v", err)
 		}
 		frozen := func(ctx context.Context, _ api.DeploymentReport) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		if err := newReporter(api.DeploymentReport{}).start(t.Context(), frozen)(hastyTimeout); !errors.Is(err, context.Canceled) {
+		if err := New(api.DeploymentReport{}).Start(t.Context(), frozen)(HastyTimeout); !errors.Is(err, context.Canceled) {
 			t.Errorf("a frozen cluster: %v", err)
 		}
 	})

@@ -1,0 +1,142 @@
+package project
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/config"
+)
+
+// A script stands for a cluster that runs one version of a project, and answers the questions of a plan for another.
+type script struct {
+	before   *Project
+	previews map[string]api.Preview // by job; any other keeps its rows
+}
+
+func (s script) facts() *facts {
+	f := &facts{jobs: map[string]*api.Job{}, answers: map[string]answer{}}
+	record := newPlanner(s.before, nil, nil).record()
+	record.Revision, record.State = 1, api.Applied
+	for i, j := range s.before.Jobs {
+		running := new(api.Job)
+		running.ID, running.Phase, running.Pack = dataflow.JobID(j.Name), fsm.Running, j.codeSum()
+		running.Plan.Graph.Operators, f.jobs[j.Name] = j.operators(), running
+		record.Resources[len(s.before.Topics)+i].Digest = j.digest()
+	}
+	f.projects = api.Projects{Projects: []api.Project{record}, Development: true, Protocol: control.Applies}
+	return f
+}
+
+func (s script) answer(q question) any {
+	switch q.About {
+	case aboutCode, aboutQueries:
+		return sqlOf(s.before.Jobs[slices.IndexFunc(s.before.Jobs, func(j *Job) bool { return j.Name == q.Name })])
+	case aboutPreview:
+		return s.previews[q.Name]
+	case aboutDatasets:
+		return api.DatasetChanges{Views: make([]api.StoredView, len(q.Datasets.Views))}
+	}
+	return nil
+}
+
+// decide returns the plan, and the previews that each pass has asked for.
+func (s script) decide(t *testing.T, now *Project) (plan *Plan, asked []string) {
+	f := s.facts()
+	for {
+		in := &inquiry{facts: f, open: map[string]question{}}
+		plan, err := decide(now, in)
+		if len(in.open) == 0 {
+			again, _ := decide(now, in)
+			if err != nil || digestOf(plan, plan.first) != digestOf(again, again.first) {
+				t.Fatalf("the same facts give another plan, or the error %v", err)
+			}
+			return plan, asked
+		}
+		var previews []string
+		for key, q := range in.open {
+			f.answers[key] = answer{value: s.answer(q)}
+			if q.About == aboutPreview {
+				previews = append(previews, q.Name)
+			}
+		}
+		if slices.Sort(previews); previews != nil {
+			asked = append(asked, strings.Join(previews, "+"))
+		}
+	}
+}
+
+func TestDecide(t *testing.T) {
+	const source = "CREATE TABLE src (id BIGINT) WITH ('connector' = 'kafka', 'topic' = 'orders');\n"
+	project := func(queries map[string]string) *Project {
+		all := files{config.FileName: projectFile + "ignore: [flows]\n"}
+		for name, query := range queries {
+			if query != "" {
+				all[name+".sql"] = source + "CREATE MATERIALIZED VIEW " + name + " AS " + query
+			}
+		}
+		return mustLoad(t, all)
+	}
+	type queries = map[string]string
+	before := queries{
+		"a": "SELECT id FROM src", "b": "SELECT max(id) AS n FROM STREAM a", "c": "SELECT 2 * id AS n FROM src",
+	}
+	rebuilt := api.Preview{Changes: []api.OutputChange{
+		{Name: "a", View: true, Way: api.WayRebuild, ReplacesRows: true, After: new(api.OutputVersion)},
+	}}
+	for _, tt := range []struct {
+		name         string
+		edit         queries
+		previews     map[string]api.Preview
+		asked, steps string
+	}{
+		{name: "no change"},
+		{
+			name:  "independent jobs are asked about at once, and need nothing",
+			edit:  queries{"b": "SELECT min(id) AS n FROM STREAM a", "c": "SELECT 3 * id AS n FROM src"},
+			asked: "b+c", steps: "change b, change c",
+		},
+		{
+			name: "a reader of replaced rows is suspended, and asked about after its writer",
+			edit: queries{"a": "SELECT id + 1 AS id FROM src"}, previews: map[string]api.Preview{"a": rebuilt},
+			asked: "a b", steps: "change b after a suspended, rebuild a",
+		},
+		{
+			name: "a refusal is asked about again with consent",
+			edit: queries{"c": "SELECT 3 * id AS n FROM src"}, previews: map[string]api.Preview{"c": {Refused: "no"}},
+			asked: "c c", steps: "change c refused",
+		},
+		{name: "readers are removed first", edit: queries{"a": "", "b": ""}, steps: "remove a after b, remove b"},
+		{name: "a new reader needs no preview", edit: queries{"d": "SELECT id FROM a"}, steps: "create d"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			now := maps.Clone(before)
+			maps.Copy(now, tt.edit)
+			plan, asked := script{project(before), tt.previews}.decide(t, project(now))
+			var steps []string
+			for _, s := range plan.Steps {
+				text := fmt.Sprint(s.Action, " ", s.Name)
+				for _, n := range s.work.Needs {
+					text += " after " + plan.Steps[n.Step].Name
+				}
+				if plan.first.Waits(s.Name) {
+					text += " suspended"
+				}
+				if s.Refused != "" {
+					text += " refused"
+				}
+				steps = append(steps, text)
+			}
+			slices.Sort(steps)
+			if got := strings.Join(steps, ", "); got != tt.steps || strings.Join(asked, " ") != tt.asked {
+				t.Errorf("got %q after asking %q, want %q after %q", got, asked, tt.steps, tt.asked)
+			}
+		})
+	}
+}
