@@ -24,11 +24,11 @@ type StepWork struct {
 	Needs []Need   `json:"needs,omitempty"`
 	Stops []string `json:"stops,omitempty" doc:"The jobs that are stopped first, in this order."`
 
-	Datasets *DatasetsRequest `json:"datasets,omitempty"`
-	Job      *JobWork         `json:"job,omitempty"`
-	DAG      *DAGDefinition   `json:"dag,omitempty"`
-	Refresh  bool             `json:"refresh,omitempty" doc:"The DAG runs once when it has been submitted."`
-	Rebuild  *Rebuild         `json:"rebuild,omitempty"`
+	Define  *DatasetsRequest `json:"define,omitempty" doc:"One topic, table, view or index, or the grants."`
+	Job     *JobWork         `json:"job,omitempty"`
+	DAG     *DAGDefinition   `json:"dag,omitempty"`
+	Refresh bool             `json:"refresh,omitempty" doc:"The DAG runs once when it has been submitted."`
+	Rebuild *Rebuild         `json:"rebuild,omitempty"`
 }
 
 // A Need is an earlier step that must have ended before another begins.

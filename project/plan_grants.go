@@ -39,7 +39,7 @@ func (p *planner) planGrants() error {
 	case len(all.Grants) == 0:
 		return nil
 	}
-	p.add(s).work.Datasets = &request
+	p.add(s).work.Define = &request
 	return nil
 }
 

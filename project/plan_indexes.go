@@ -41,11 +41,11 @@ func (p *planner) planIndexes() error {
 		p.indexed = p.indexed || x.Project == p.Project
 		if x.Project == p.Project && p.selectsIndex(declaredIndex{Index: x}) {
 			s := p.add(&Step{Action: Remove, Kind: apply.IndexKind, Name: name})
-			s.work.Datasets = &api.DatasetsRequest{Indexes: &api.IndexChanges{Drop: []api.Index{x}}}
+			s.work.Define = &api.DatasetsRequest{Indexes: &api.IndexChanges{Drop: []api.Index{x}}}
 		}
 	}
 	for _, s := range p.steps(func(s *Step) bool { return s.Kind == apply.IndexKind }) { // for the grants
-		switch _, err := p.facts.dryRun(*s.work.Datasets); {
+		switch _, err := p.facts.dryRun(*s.work.Define); {
 		case apply.IsLost(err):
 			return err
 		case err != nil: // also errOpen, so that all are asked at once
@@ -58,7 +58,7 @@ func (p *planner) planIndexes() error {
 // step returns what makes a stored index, which may be zero, as it is declared. It has no action if nothing is to do.
 func (x declaredIndex) step(was api.Index) *Step {
 	s := &Step{Kind: apply.IndexKind, Name: indexName(x.Index), File: x.file}
-	s.work.Datasets = &api.DatasetsRequest{Indexes: &api.IndexChanges{Put: []api.Index{x.Index}}}
+	s.work.Define = &api.DatasetsRequest{Indexes: &api.IndexChanges{Put: []api.Index{x.Index}}}
 	s.Details = appendChange(nil, "columns", strings.Join(was.Columns, ", "), strings.Join(x.Columns, ", "))
 	s.Details = appendChange(s.Details, "max_lag", was.MaxLag, x.MaxLag)
 	switch {

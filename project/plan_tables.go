@@ -60,9 +60,9 @@ func (p *tablePlanner) planDatasets() error {
 	for i, c := range all.Changes {
 		s := &Step{Action: Change, Kind: api.ResourceKind(c.Dataset.Kind), Name: c.Dataset.String(), File: config.FileName}
 		if table := i - len(request.Topics); table < 0 {
-			s.work.Datasets = &api.DatasetsRequest{Settings: request.Settings, Topics: request.Topics[i : i+1]}
+			s.work.Define = &api.DatasetsRequest{Settings: request.Settings, Topics: request.Topics[i : i+1]}
 		} else {
-			s.work.Datasets = &api.DatasetsRequest{Tables: request.Tables[table : table+1]}
+			s.work.Define = &api.DatasetsRequest{Tables: request.Tables[table : table+1]}
 		}
 		if c.Refused != "" && s.Kind == api.TableResource && !p.older {
 			if c, err = p.previewTable(s, request.Tables[i-len(request.Topics)]); err != nil {
@@ -89,8 +89,8 @@ func (p *tablePlanner) planDatasets() error {
 // previewTable asks how a table gets a definition if its rows may be rewritten, and makes that the request of a step.
 func (p *tablePlanner) previewTable(s *Step, t api.TableDefinition) (api.DatasetChange, error) {
 	t.Rewrite, t.LoseHistory = true, p.mayLoseHistory(t.Dataset)
-	s.table, s.work.Datasets = &t, &api.DatasetsRequest{Tables: []api.TableDefinition{t}}
-	all, err := p.facts.dryRun(*s.work.Datasets)
+	s.table, s.work.Define = &t, &api.DatasetsRequest{Tables: []api.TableDefinition{t}}
+	all, err := p.facts.dryRun(*s.work.Define)
 	if err != nil {
 		return api.DatasetChange{}, err
 	}

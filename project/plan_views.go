@@ -249,7 +249,7 @@ func (p *namePlanner) addViewStep(v api.ViewPlacement, is api.StoredView) {
 	}
 	if s.Action != "" || s.Refused != "" && v.Job != "" {
 		s.Action, p.stops[s.Name] = cmp.Or(s.Action, Change), stops
-		s.work.Datasets, s.work.Stops = &api.DatasetsRequest{Views: []api.ViewPlacement{v}}, slices.Clone(stops)
+		s.work.Define, s.work.Stops = &api.DatasetsRequest{Views: []api.ViewPlacement{v}}, slices.Clone(stops)
 		slices.Reverse(s.work.Stops) // readers first
 		if p.add(s); s.Action != Release {
 			p.tables.pending[lineage.Table(s.Name)] = s

@@ -106,7 +106,7 @@ func TestApplyActsAsItsUser(t *testing.T) {
 	var audit *Audit
 	c, ctx, r := newConsole(t, node.Options{}, func(o *Options) { audit = o.Audit }), t.Context(), gatedApply()
 	closing := &api.ProjectGrants{Project: "shop", Grants: []api.Grant{{On: "gold"}}}
-	r.Plan.Steps[0].Kind, r.Work[0] = "grants", api.StepWork{Datasets: &api.DatasetsRequest{Grants: closing}}
+	r.Plan.Steps[0].Kind, r.Work[0] = "grants", api.StepWork{Define: &api.DatasetsRequest{Grants: closing}}
 	noError(t, c.submitter.StartApply(ctx, r))
 	if p := awaitApply(t, c.submitter, r.ID); !strings.Contains(p.Error, "neither an admin nor the owner") {
 		t.Errorf("a submitter closes a database: %+v", p)

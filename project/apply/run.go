@@ -82,7 +82,7 @@ func (s *step) stage() stage {
 		return moveStage
 	case s.Kind == IndexKind:
 		return indexStage
-	case s.StepWork.Datasets != nil:
+	case s.Define != nil:
 		return datasetStage
 	case s.Job != nil:
 		return jobStage
@@ -105,7 +105,7 @@ func Check(r *api.ApplyRequest) error {
 		switch {
 		case slices.ContainsFunc(w.Needs, func(n api.Need) bool { return n.Step < 0 || n.Step >= i }):
 			return fmt.Errorf("step %d needs one that does not come before it", i)
-		case ofCatalog && w.Datasets == nil, s.stage() == recordStage && s.Kind != ProjectKind:
+		case ofCatalog && w.Define == nil, s.stage() == recordStage && s.Kind != ProjectKind:
 			return fmt.Errorf("step %d has no work", i)
 		}
 	}

@@ -29,7 +29,7 @@ func (a *Runner) changeDatasets(ctx context.Context, s *step) error {
 		}
 	}
 	defer a.takeTurn()()
-	all, err := a.Client.ApplyDatasets(ctx, *s.StepWork.Datasets)
+	all, err := a.Client.ApplyDatasets(ctx, *s.Define)
 	switch {
 	case len(all.Changes) > 0 && all.Changes[0].Refused != "":
 		return errors.New(all.Changes[0].Refused)

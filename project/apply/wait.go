@@ -47,7 +47,7 @@ func (a *Runner) settle(ctx context.Context, writer api.Upstream) error {
 	creates := func(c api.OutputChange) bool { return c.Way == api.WayCreate && !c.View }
 	started := slices.ContainsFunc(a.steps, func(s *step) bool {
 		return s.Job != nil && s.Name == writer.Job && s.hasEnded() && s.job.sent &&
-			(!s.job.upgraded || slices.ContainsFunc(s.DeploymentStep.Datasets, creates))
+			(!s.job.upgraded || slices.ContainsFunc(s.Datasets, creates))
 	})
 	if a.Older || !started && !writer.Behind {
 		return nil
