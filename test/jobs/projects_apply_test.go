@@ -251,6 +251,17 @@ func largeProject(b *testing.B, address string, n, depth int) folder {
 	return f
 }
 
+// BenchmarkFirstApply deploys 500 resources to an empty cluster.
+func BenchmarkFirstApply(b *testing.B) {
+	for b.Loop() {
+		b.StopTimer()
+		f := largeProject(b, startProduction(b), 500, 2)
+		f.Timeout *= 10
+		b.StartTimer()
+		f.steps()
+	}
+}
+
 // BenchmarkUnchangedPlan runs weir apply --dry-run for 500 resources, against a cluster that runs them.
 func BenchmarkUnchangedPlan(b *testing.B) {
 	f := largeProject(b, startProduction(b), 500, 2)
