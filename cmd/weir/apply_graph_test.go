@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // A graphRig applies a project in the folder p, whose jobs read the topic "in".
@@ -351,6 +352,24 @@ func TestGraphCancelsAndSupersedes(t *testing.T) {
 			r.applies("")
 		})
 	}
+}
+
+// The leader submits the packs as the command has signed them, also that of a DAG's task.
+func TestGraphWithSigners(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	r := newGraphRig(t)
+	r.options.Signers = []string{must(pack.NewKey(r.path("release.key")))}
+	r.start()
+	r.declare("")
+	r.define("a", "SELECT v FROM src")
+	r.flow("id: long", "[id]")
+	r.write("p/night.yaml", "dag: night\ntasks: {load: {job: load.yaml}}\n")
+	r.rejects("is not signed")
+	if jobs := r.Jobs.Jobs(); len(jobs) > 0 {
+		t.Errorf("unsigned code runs: %v", jobs)
+	}
+	r.applies("a night", "--sign", r.path("release.key"))
+	r.has("a", "v:10, v:20")
 }
 
 func TestGraphReportsItsDeployments(t *testing.T) {

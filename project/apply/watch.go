@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/api"
@@ -73,7 +72,7 @@ func (w Watcher) HandOver(
 	})
 	switch {
 	case ctx.Err() != nil && err != nil:
-		err = fmt.Errorf("%w: %w", ctx.Err(), ErrStillRunning)
+		err = ErrStillRunning
 	case isLeaderless(err):
 		err = errors.Join(err, ErrStillRunning)
 	}

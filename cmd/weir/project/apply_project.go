@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -201,7 +202,13 @@ func applyLoaded(cmd *cobra.Command, c *client.Conn, p *project.Project, o apply
 	case forecast:
 		return supersede()
 	default:
-		err = deploy.Apply(ctx, c, p, plan, o.keyFile, o.restored)
+		watching, stop := cli.UntilEnd(ctx)
+		defer stop()
+		err = deploy.Apply(watching, c, p, plan, o.keyFile, o.restored)
+		if err != nil && watching.Err() != nil && ctx.Err() == nil { // Ctrl-C, which may not have ended the apply
+			c.Progress.Linef("%v", err)
+			return cli.ExitError{Code: 128 + int(syscall.SIGINT)}
+		}
 	}
 	if err != nil && o.superseded && !slices.ContainsFunc(plan.Steps, func(s *project.Step) bool { return s.Done }) {
 		err = fmt.Errorf("%w; the earlier apply stays unfinished, and weir status shows the jobs that it has suspended", err)
