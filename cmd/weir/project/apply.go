@@ -21,8 +21,8 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/project"
-	"github.com/weirstream/weir/project/jobfile"
 	planner "github.com/weirstream/weir/project/change"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
