@@ -54,6 +54,8 @@ type Step struct {
 	table *api.TableDefinition // of a table that is not altered together with the declared ones
 	waits []api.Wait           // the changes of tables that the job cannot follow before this step
 
+	exceptions map[string][]api.CoverageException // as in api.Preview
+
 	losesHistory bool // the rewrite of its table does
 
 	work api.StepWork // all that the step does, but for the code of its job or its DAG

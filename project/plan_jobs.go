@@ -311,7 +311,7 @@ func (p *jobPlanner) preview(s *Step) error {
 	if answer.Refused != "" {
 		answer, err = p.askWithConsent(s)
 	}
-	s.Datasets = answer.Changes
+	s.Datasets, s.exceptions = answer.Changes, answer.Exceptions
 	if s.Refused = answer.Refused; err != nil || s.Refused != "" {
 		return err
 	}

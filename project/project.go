@@ -43,6 +43,8 @@ type Project struct {
 
 	// LoseHistory is the consent of api.JobRequest.LoseHistory for all jobs. It comes from the user, not from a file.
 	LoseHistory []string
+	// Accept names the datasets that may get a new exception under config.Config.StrictCoverage. It comes from the user too.
+	Accept []string
 	// FromLastCheckpoint is that of the requests for its jobs.
 	FromLastCheckpoint bool
 	// Select limits a plan to some datasets, jobs, DAGs, files or folders. A + before or after a name adds all that is

@@ -252,7 +252,10 @@ func TestSQLJobCommands(t *testing.T) {
 	r.says("its start is latest", "plan", starting("'scan.startup.mode' = 'latest-offset'"), "--against", "shop", "--allow-non-restored-state")
 	const news = "CREATE TABLE news (n INT) WITH ('connector' = 'kafka', 'topic' = 'letters', 'scan.startup.mode' = 'latest-offset');\n"
 	switched := r.write("shop.sql", queue+checkoutsTable+news+countsView+strings.Replace(totalView, "checkouts", "news", 1))
-	r.says("it gets none of the records that news has now", "plan", switched, "--against", "shop")
+	if _, err := r.try("plan", switched, "--against", "shop"); !strings.Contains(fmt.Sprint(err), "--lose-history gold.total") {
+		t.Errorf("a view is emptied without consent: %v", err)
+	}
+	r.says("it gets none of the records that news has now", "plan", switched, "--against", "shop", "--lose-history", "gold.total")
 	later := starting("'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:10'")
 	r.says("gold.total: continue", "plan", later, "--against", "shop", "--allow-non-restored-state")
 	r.says("is upgraded", "upgrade", "shop", later, "--lose-history", "gold.total")

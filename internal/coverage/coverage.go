@@ -35,7 +35,7 @@ type Exception struct {
 	Since time.Time `json:"since,omitzero"`
 	// Reason is a clause that can follow "because".
 	Reason string `json:"reason"`
-	// Epoch is the last checkpoint of the job before the change. It tells two exceptions with the same reason apart.
+	// Epoch is the first checkpoint of the job after the change. It tells two exceptions with the same reason apart.
 	Epoch uint64 `json:"epoch,omitempty"`
 	// From is the upstream dataset from which the exception is inherited, or empty.
 	From string `json:"from,omitempty"`

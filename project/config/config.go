@@ -42,6 +42,8 @@ type Config struct {
 	Language schedule.Language
 	// Freshness is the goal of all outputs of its jobs, or 0.
 	Freshness time.Duration
+	// StrictCoverage says that an apply must be told to accept each new exception in the coverage of a dataset.
+	StrictCoverage bool
 	// Archive is that of the topics which do not set their own.
 	Archive *Archive
 

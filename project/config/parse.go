@@ -67,6 +67,7 @@ func (r *reader) root(root *yaml.Node) {
 		"tables":      r.each("tables", func(key, n *yaml.Node) { c.Tables = append(c.Tables, r.table(key, n, true)) }),
 		"freshness":   r.duration(&c.Freshness),
 		"archive":     r.archive(&c.Archive),
+		"coverage":    r.coverage,
 		"external":    r.external,
 		"jobs":        r.jobs(c.Jobs),
 		"alerts":      r.list(r.alert),
@@ -146,6 +147,13 @@ func (r *reader) topic(key, n *yaml.Node) Topic {
 		"sample_key": r.text(&t.SampleKey),
 	})
 	return t
+}
+
+func (r *reader) coverage(n *yaml.Node) {
+	r.c.StrictCoverage = n.Value == "strict"
+	if n.Value != "strict" && n.Value != "warn" {
+		r.At(n, "coverage is strict or warn")
+	}
 }
 
 func (r *reader) archive(to **Archive) func(*yaml.Node) {

@@ -110,3 +110,27 @@ func TestAChangedFlowHasAnExceptionUntilItIsRebuilt(t *testing.T) {
 	p.sums("30 30", "copy", "sum")
 	p.coverage("exact exact", "copy", "sum")
 }
+
+func TestStrictCoverageNeedsTheNameOfEachDataset(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "project: p\n", "project: p\ncoverage: strict\n")
+	p.Write("copy.yaml", numbersFlow)
+	p.Write("a.sql", numbersTable+sumView)
+	p.prod("apply")
+	p.send(`{"v": 1}`)
+	p.sums("1 1", "copy", "sum")
+	p.expire()
+
+	p.Write("copy.yaml", strings.Replace(numbersFlow, "[v]", "{v: v * 10}", 1))
+	p.Write("a.sql", numbersTable+strings.Replace(sumView, "FROM n", "FROM n WHERE v > 1", 1))
+	for accepted, want := range map[string]string{"s.sum": "--accept s.copy", "s.copy": "--accept s.sum", "s.cpy": "did you mean"} {
+		out, err := p.Try("", "apply", "--yes", "--accept", accepted, "--env", "prod")
+		if err == nil || !strings.Contains(out+err.Error(), want) {
+			t.Errorf("with %s: got %v, want %q in\n%s", accepted, err, want, out)
+		}
+	}
+	p.coverage("exact exact", "copy", "sum")
+	p.prod("apply", "--accept", "s.sum,s.copy")
+	p.coverage("limited[v] limited[]", "copy", "sum")
+}

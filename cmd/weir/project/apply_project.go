@@ -36,6 +36,7 @@ type applyOptions struct {
 
 	selection          []string
 	loseHistory        []string
+	accept             []string
 	fromLastCheckpoint bool
 
 	diff              bool
@@ -50,6 +51,7 @@ func (o *applyOptions) addReviewFlags(cmd *cobra.Command, c *client.Conn) {
 		"go back to the stored files of an earlier apply: previous, or a number from weir status --history")
 	f.StringVar(&o.project, "project", "",
 		"with --revision or --cancel, the name of the project, instead of that of the folder")
+	f.StringSliceVar(&o.accept, "accept", nil, "datasets that may get a new exception, in a project with coverage: strict")
 	f.BoolVar(&o.cancel, "cancel", false, "end the apply that the cluster is running, and undo nothing")
 	cli.AddFormatWith(cmd, &c.Format, review.Markdown, "a pull request")
 }
@@ -153,7 +155,7 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 		source.PrintWarnings(stderr, p)
 	}
 	p.LoseHistory, p.FromLastCheckpoint = o.loseHistory, o.fromLastCheckpoint
-	p.Select = o.selection
+	p.Select, p.Accept = o.selection, o.accept
 	return applyLoaded(cmd, c, p, o, report)
 }
 

@@ -30,7 +30,7 @@ func TestReference(t *testing.T) {
 			t.Errorf("%s needs a reason for the effect %q", r.Names, r.Effect)
 		}
 		effect := strings.TrimSuffix(string(r.Effect)+": "+r.Reason, ": ")
-		for some := range slices.Chunk(strings.Fields(r.Names), 6) { // so that a row stays readable
+		for some := range slices.Chunk(strings.Fields(r.Names), 4) { // so that a row stays readable
 			names := "`" + strings.Join(some, "`, `") + "`"
 			if r.Methods == Session {
 				fmt.Fprintf(&ofSession, "| %s | %s |\n", names, effect)
