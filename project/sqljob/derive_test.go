@@ -153,7 +153,7 @@ func checkDerivations(t *testing.T, seed uint64, ways map[model.Way]int) {
 		disturb()
 		scratch := streamtest.Run(t, testJobOf(t, next))
 		for _, table := range []string{"e", "u"} {
-			if next.entry(table) != nil {
+			if next.LetterRoutes().entry(table) != nil {
 				streamtest.PushAll(scratch, table, input[table])
 			}
 		}

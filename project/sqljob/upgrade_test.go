@@ -142,7 +142,7 @@ func TestUpgrades(t *testing.T) {
 				t.Errorf("old or staged views are left:\n%s", published.plan.Explain())
 			}
 			for _, n := range published.plan.Nodes {
-				if was := u.Job.entry(n.Name); n.State().Keeps != "" && !change.IsScan(n) && (was == nil || kept(was) != kept(n)) {
+				if was := u.Job.LetterRoutes().entry(n.Name); n.State().Keeps != "" && !change.IsScan(n) && (was == nil || kept(was) != kept(n)) {
 					t.Errorf("%s has no state to continue from", n.Name)
 				}
 			}
@@ -183,7 +183,7 @@ func TestNewOptionsReachKeptNodes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if options := u.Job.entry("users").Op.(plan.Scan).Source.Options; len(options) != 2 {
+	if options := u.Job.LetterRoutes().entry("users").Op.(plan.Scan).Source.Options; len(options) != 2 {
 		t.Errorf("the old view reads with %v", options)
 	}
 }
