@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Source is a scan of a topic or of files.
+// A Source is a scan of a topic, of files or of a database.
 type Source struct {
 	Scan       *plan.Node
 	Connectors *spec.Registry
@@ -31,6 +31,11 @@ type Source struct {
 
 	// Until has the positions of a job, before which reading ends. If it is nil, all that is there now is read.
 	Until []dataflow.SplitState
+	// From, if set, has the positions at which reading begins. The driver fails if the records there are gone.
+	From []dataflow.SplitState
+	// Snapshot must be set for a scan that Captures, whose table is then read as it is now. It gets a function that
+	// reports whether the position of a job is past all changes that the rows have.
+	Snapshot func(passed func([]dataflow.SplitState) bool)
 	// AllowGaps accepts that records before those positions are gone.
 	AllowGaps bool
 	// Overrides are the records that the job has skipped or corrected.
@@ -58,6 +63,11 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 	ends, err := endsOf(s.Until)
 	if err != nil {
 		return err
+	}
+	if s.Snapshot != nil {
+		if err := checkSnapshot(s.Scan.Op.(plan.Scan)); err != nil {
+			return err
+		}
 	}
 	read := func(split string, offset int64) bool { return s.Until == nil || offset < ends[split] }
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
@@ -162,53 +172,58 @@ func Env(job spi.Job, op dataflow.Operator, connectors *spec.Registry) (env spi.
 	return env, err
 }
 
-// open returns a reader that ends.
-func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Reader, err error) {
+// bounded returns the driver of the source, and what makes it open a reader that ends.
+func (s Source) bounded(c *chain) (_ spi.SourceDriver, env spi.Env, err error) {
 	op := *c.source
 	connector := *op.Connector
 	driver := s.Connectors.SourceDrivers()[connector.Kind]
 	bounder, ok := driver.(spi.Bounder)
-	if !ok || !Readable(connector.Kind) {
-		return nil, fmt.Errorf("the connector %s cannot be read in batch", connector.Kind)
+	if !ok || !Readable(connector.Kind) && s.Snapshot == nil {
+		return nil, env, fmt.Errorf("the connector %s cannot be read in batch", connector.Kind)
 	}
 	// A view's definition lacks the credentials that were plain text, so those of the connection apply.
 	connector.Options = maps.Clone(connector.Options)
 	maps.DeleteFunc(connector.Options, func(_, value string) bool { return value == secret.Redacted })
 	if connector.Options, err = s.Reveal(connector.Options); err != nil {
-		return nil, err
+		return nil, env, err
 	}
 	bound, err := bounder.Bound(connector)
 	if err != nil {
-		return nil, err
+		return nil, env, err
 	}
 	connector.Options = maps.Clone(connector.Options)
 	maps.Copy(connector.Options, bound)
+	if s.From != nil { // which only a topic has; its job may skip what is gone
+		connector.Options["auto.offset.reset"] = "none"
+	}
 	for _, effect := range []string{"after", "move_to", "suffix"} {
 		delete(connector.Options, effect)
 	}
 	op.Connector = &connector
-	env, err := Env(c.job, op, s.Connectors)
-	if err != nil {
-		return nil, err
-	}
-	env.Pipeline, env.Settings, env.Wake = "weir-sql", s.Settings, wake
+	env, err = Env(c.job, op, s.Connectors)
+	env.Pipeline, env.Settings = "weir-sql", s.Settings
 	env.Note, env.Skips = s.Warn, env.Skips.With(s.Overrides)
-	if h, ok := driver.(historian); ok && s.Until != nil && !s.AllowGaps {
-		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
-			return nil, err
-		}
-	}
-	return driver.Open(ctx, env, nil, c.stamper)
+	return driver, env, err
 }
 
 func (s Source) poll(ctx context.Context, c *chain, ends map[string]int64) error {
+	driver, env, err := s.bounded(c)
+	if err != nil {
+		return err
+	}
 	woken := make(chan struct{}, 1)
-	reader, err := s.open(ctx, c, func() {
+	env.Wake = func() {
 		select {
 		case woken <- struct{}{}:
 		default:
 		}
-	})
+	}
+	if h, ok := driver.(historian); ok && s.Until != nil && s.From == nil && !s.AllowGaps {
+		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
+			return err
+		}
+	}
+	reader, err := driver.Open(ctx, env, s.From, c.stamper)
 	if err != nil {
 		return err
 	}
@@ -219,6 +234,10 @@ func (s Source) poll(ctx context.Context, c *chain, ends map[string]int64) error
 		case err != nil:
 			return err
 		case moved:
+		case reader.Ended() && s.Snapshot != nil:
+			passed, err := driver.(logReader).LogEnd(ctx, env)
+			s.Snapshot(passed)
+			return err
 		case reader.Ended() && s.AllowGaps:
 			return nil
 		case reader.Ended():

@@ -21,6 +21,14 @@ func PlaceOf(read []dataflow.SplitState) (at Place, err error) {
 	return at, nil
 }
 
+// Passed returns a function that reports whether a position has a whole snapshot and has reached a place in the log.
+func Passed(s Server, place string) func([]dataflow.SplitState) bool {
+	return func(read []dataflow.SplitState) bool {
+		p, err := PlaceOf(read)
+		return err == nil && p.At != "" && p.Until == "" && len(p.Parts) == 0 && s.Reached(p.At, place)
+	}
+}
+
 // restart returns the position from which all tables get a new snapshot, which replaces the rows that were read.
 func (p Place) restart(id string) Place {
 	next := Place{Snapshot: id, Tables: map[string]uint32{}}

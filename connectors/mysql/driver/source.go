@@ -190,3 +190,20 @@ func loggable(ctx context.Context, c *session) error {
 	}
 	return nil
 }
+
+// LogEnd returns a function that reports whether a position is past all that the database has committed by now.
+func (Source) LogEnd(ctx context.Context, env spi.Env) (func([]dataflow.SplitState) bool, error) {
+	cfg, err := read(env)
+	if err != nil {
+		return nil, err
+	}
+	s := &server{cfg: cfg}
+	c, err := s.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	s.flavor = c.flavor
+	end, err := c.executed(ctx)
+	return changes.Passed(logServer{server: s}, end), err
+}

@@ -169,3 +169,13 @@ func (r *reader) completed(at json.RawMessage) {
 		r.durable.Store(uint64(parseLSN(p.At)))
 	}
 }
+
+// LogEnd returns a function that reports whether a position is past all that the database has committed by now.
+func (Source) LogEnd(ctx context.Context, env spi.Env) (func([]dataflow.SplitState) bool, error) {
+	r, err := idleReader(env)
+	if err != nil {
+		return nil, err
+	}
+	end, err := r.server.ask(ctx, `SELECT pg_current_wal_insert_lsn()`)
+	return changes.Passed(r.server, end), err
+}

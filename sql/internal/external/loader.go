@@ -83,7 +83,8 @@ func (l *Loader) settings(ctx context.Context, c plan.Connector) (settings map[s
 	if err := cmp.Or(l.mayReadTopics(ctx, c), l.mayReadFiles(ctx, c)); err != nil {
 		return nil, err
 	}
-	if l.systems.Settings != nil && c.Name == "kafka" && c.Options["properties.bootstrap.servers"] == nil {
+	if l.systems.Settings != nil && c.Name != "files" && c.Options["properties.bootstrap.servers"] == nil &&
+		c.Options["url"] == nil {
 		settings, err = l.systems.Settings(ctx)
 	}
 	if l.db.Confined && len(settings) == 0 && err == nil {
@@ -177,7 +178,7 @@ func (l *Loader) Scan(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState, skip bool,
 	overrides ...dataflow.Override,
 ) (*Input, error) {
-	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until, Overrides: overrides}, skip)
+	return l.Read(ctx, t, replay.Source{Scan: scan, Until: until, Overrides: overrides}, skip)
 }
 
 // ScanRemains is Scan for an input that may have lost some of its records. It skips bad ones.
@@ -185,13 +186,14 @@ func (l *Loader) ScanRemains(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState,
 	overrides ...dataflow.Override,
 ) (*Input, error) {
-	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until, AllowGaps: true, Overrides: overrides}, true)
+	return l.Read(ctx, t, replay.Source{Scan: scan, Until: until, AllowGaps: true, Overrides: overrides}, true)
 }
 
-func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Source, skip bool) (*Input, error) {
+// Read is Scan for any source.
+func (l *Loader) Read(ctx context.Context, t *streaming.Table, source replay.Source, skip bool) (*Input, error) {
 	scan := source.Scan
 	connector := scan.Op.(plan.Scan).Source
-	if !replay.Readable(connector.Name) {
+	if !replay.Readable(connector.Name) && source.Snapshot == nil {
 		return nil, fmt.Errorf("the connector %s cannot be read again from its start: batch queries read kafka, files and Delta tables", connector.Name)
 	}
 	settings, err := l.settings(ctx, connector)
