@@ -80,7 +80,8 @@ func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore s
 			continue
 		}
 		r := c.recordOf(ctx, &op, n)
-		r.Inputs, r.Unknown = change.InputsOf(n), cmp.Or(r.Unknown, change.WhyUnprovable(c.plan, n))
+		// The plan's reason comes first, because weir verify can end that of an earlier release.
+		r.Inputs, r.Unknown = change.InputsOf(n), cmp.Or(change.WhyUnprovable(c.plan, n), r.Unknown)
 		connector := *op.Connector
 		connector.Options = maps.Clone(connector.Options)
 		connector.Options[coverage.Option] = r.String()

@@ -25,7 +25,8 @@ import (
 // until it has what its sinks declare.
 
 const (
-	// coverageEvery is how often a table is read that no job of the project declares a coverage for.
+	// coverageEvery is how often a table is read that no job of the project declares a coverage for, or whose
+	// coverage weir verify can change.
 	coverageEvery = time.Minute
 	coverageReads = 16 // at once
 )
@@ -35,6 +36,7 @@ type storedCoverage struct {
 	record   *coverage.Record
 	declared string // by its sinks at that time
 	settled  bool   // the record has that declaration
+	polled   bool   // it can change without a new declaration
 	read     time.Time
 }
 
@@ -83,7 +85,7 @@ func (q *Planner) coverageOf(ctx context.Context, table string, options []string
 	now, declared := clock.Wall().Now(), strings.Join(options, "")
 	cached, _ := q.coverage.Load(table)
 	known, _ := cached.(storedCoverage)
-	if known.declared == declared && (known.settled || declared == "" && now.Sub(known.read) < coverageEvery) {
+	if known.declared == declared && known.settled && (!known.polled || now.Sub(known.read) < coverageEvery) {
 		return known.record, nil
 	}
 	store, err := q.Datasets.StoreOfTable(ctx, table)
@@ -97,9 +99,15 @@ func (q *Planner) coverageOf(ctx context.Context, table string, options []string
 		return nil, err
 	}
 	properties, isView := head.Metadata.Configuration, head.Protocol.IsView()
-	known = storedCoverage{declared: declared, settled: declared != "", read: now}
-	known.record = stored.CoverageOf(head.Protocol, head.Metadata)
+	polled := declared == "" || stored.NeedsProof(head.Protocol, head.Metadata)
+	known = storedCoverage{declared: declared, settled: true, polled: polled, read: now}
+	if known.record, err = stored.CoverageOf(ctx, store, head.Protocol, head.Metadata); err != nil {
+		return nil, err
+	}
 	for _, option := range options {
+		if declared == "" {
+			break
+		}
 		r := coverage.Parse(option)
 		if !isView && r.IsPlain() { // the table does not store it, but may still have the record that it replaces
 			known.settled = known.settled && known.record == nil

@@ -243,16 +243,16 @@ func (l *Lake) Table(ctx context.Context, database, name string, version *int64)
 	}
 	maps.DeleteFunc(t.Properties, func(name, _ string) bool { return coverage.IsProperty(name) })
 	if version == nil { // an older version would inherit from other versions of its inputs
-		t.Coverage = l.coverageOf(ctx, s)
+		t.Coverage = l.coverageOf(ctx, store, s)
 	}
 	return t, nil
 }
 
 // coverageOf returns how far the newest version of a table equals its query, or nil if no job's query computes it.
-func (l *Lake) coverageOf(ctx context.Context, own *deltalake.Snapshot) *api.Coverage {
+func (l *Lake) coverageOf(ctx context.Context, ownStore deltalake.Store, own *deltalake.Snapshot) *api.Coverage {
 	resolver := coverage.Resolver{Read: func(table string) (*coverage.Record, error) {
 		if table == "" {
-			return view.CoverageOf(own.Protocol(), own.Metadata()), nil
+			return view.CoverageOf(ctx, ownStore, own.Protocol(), own.Metadata())
 		}
 		database, name, inLake := tablename.Split(table)
 		if !inLake {
@@ -268,7 +268,7 @@ func (l *Lake) coverageOf(ctx context.Context, own *deltalake.Snapshot) *api.Cov
 		} else if err != nil {
 			return nil, err
 		}
-		return view.CoverageOf(head.Protocol, head.Metadata), nil
+		return view.CoverageOf(ctx, store, head.Protocol, head.Metadata)
 	}}
 	return resolver.Of("")
 }

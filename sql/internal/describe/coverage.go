@@ -11,11 +11,12 @@ import (
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
-// coverageOf returns how far a table equals its query, or nil if no job's query computes it. A table upstream that the
+// CoverageOf returns how far a table equals its query, or nil if no job's query computes it. A table upstream that the
 // user may not see counts as unknown.
-func (d *Describer) coverageOf(ctx context.Context, path []string) *coverage.Coverage {
+func (d *Describer) CoverageOf(ctx context.Context, path []string) *coverage.Coverage {
 	name := strings.Join(path, ".")
 	resolver := coverage.Resolver{Read: func(table string) (*coverage.Record, error) {
 		at := path
@@ -24,7 +25,7 @@ func (d *Describer) coverageOf(ctx context.Context, path []string) *coverage.Cov
 			if !inLake {
 				return nil, nil
 			}
-			at = []string{database, own}
+			at = stmt.InLake([]string{database, own})
 		}
 		t, err := d.lake.Open(ctx, at)
 		if errors.Is(err, deltalake.ErrNotFound) || errors.As(err, new(*lake.ViewError)) ||
@@ -33,14 +34,14 @@ func (d *Describer) coverageOf(ctx context.Context, path []string) *coverage.Cov
 		} else if err != nil {
 			return nil, err
 		}
-		return view.CoverageOf(t.Latest().Protocol(), t.Latest().Metadata()), nil
+		return view.CoverageOf(ctx, t.Store(), t.Latest().Protocol(), t.Latest().Metadata())
 	}}
 	return resolver.Of(name)
 }
 
 // coverageRows returns the rows of DESCRIBE EXTENDED about the coverage of a table.
 func (d *Describer) coverageRows(ctx context.Context, path []string) (rows [][2]string) {
-	c := d.coverageOf(ctx, path)
+	c := d.CoverageOf(ctx, path)
 	if c == nil {
 		return nil
 	}
@@ -56,7 +57,7 @@ func (d *Describer) coverageRows(ctx context.Context, path []string) (rows [][2]
 
 // WarnOfExceptions follows a plain DESCRIBE, whose rows are only the columns.
 func (d *Describer) WarnOfExceptions(ctx context.Context, path []string) {
-	for _, e := range cmp.Or(d.coverageOf(ctx, path), new(coverage.Coverage)).Exceptions {
+	for _, e := range cmp.Or(d.CoverageOf(ctx, path), new(coverage.Coverage)).Exceptions {
 		if d.lake.Warn != nil {
 			d.lake.Warn("exception in " + strings.Join(path, ".") + ", " + e.String())
 		}
