@@ -37,6 +37,10 @@ type (
 	Statement = journal.Statement
 	// A Verification is the outcome of Session.Verify.
 	Verification = verify.Verification
+	// A FurtherCheck is the outcome of another check of a view that Session.Verify cannot recompute.
+	FurtherCheck = verify.Check
+	// VerifyOptions configures Session.Verify.
+	VerifyOptions = verify.Options
 	// A Verdict says whether a materialized view has the rows of its query.
 	Verdict = verify.Verdict
 

@@ -31,7 +31,7 @@ func (s *Session) assemble() {
 	s.ddl = ddl.New(h, s.lake, s.db, s.printer, s.settings, s.external, s.writer, s.opts.resolve)
 	s.describer = describe.New(h, s.lake)
 	s.refresher = matview.NewRefresher(h, s.lake, s.db, s.loader)
-	s.checker = verify.New(h, s.lake, s.db, s.loader)
+	s.checker = verify.New(h, s.lake, s.db, s.loader, s.opts.Verify)
 }
 
 // A host is a session as its parts see it. It implements the interface that each of them declares, so that those

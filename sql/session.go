@@ -53,6 +53,8 @@ type Options struct {
 	NonANSI bool
 	// External is for the tables with a connector, for topics, and for materialized views.
 	External External
+	// Verify is for Session.Verify.
+	Verify VerifyOptions
 	// Functions are those of a project or a task, and PythonLog gets what Python functions print. Both may be nil.
 	Functions *udf.Library
 	PythonLog *slog.Logger

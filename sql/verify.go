@@ -4,16 +4,27 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/internal/verify"
 	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that
 // differ to out. A negative version is the newest.
-func (s *Session) Verify(ctx context.Context, name string, version int64, out Output) (v Verification, err error) {
+func (s *Session) Verify(ctx context.Context, name string, version int64, out Output) (Verification, error) {
+	return s.verify(ctx, name, version, false, out)
+}
+
+func (s *Session) verify(
+	ctx context.Context, name string, version int64, wasNewest bool, out Output,
+) (v Verification, err error) {
 	err = s.noted(ctx, "weir verify "+name, out, func(ctx context.Context, out Output) (err error) {
 		defer s.python.begin(ctx)()
-		v, err = s.checker.Verify(ctx, name, version, out)
+		v, err = s.checker.Verify(ctx, name, version, wasNewest, out)
+		if err == nil && !v.Superseded {
+			v.Coverage = s.describer.CoverageOf(ctx, stmt.InLake(external.TableName(name).Parts()))
+		}
 		return err
 	})
 	return v, err
@@ -31,8 +42,9 @@ func (s *Session) VerifyAll(ctx context.Context, names []string, out Output, rep
 	if err != nil {
 		return err
 	}
-	for _, at := range all {
-		v, err := s.Verify(ctx, at.Name, at.Version, out)
+	for i, at := range all {
+		isLast := i == len(all)-1 || all[i+1].Name != at.Name // of the versions of its view
+		v, err := s.verify(ctx, at.Name, at.Version, isLast, out)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

@@ -20,8 +20,9 @@ import (
 
 // connections are the flags that say where Kafka is.
 type connections struct {
-	brokers  string
-	settings []string
+	databases bool // those of PostgreSQL and MySQL may be set too
+	brokers   string
+	settings  []string
 }
 
 func (c *connections) addFlags(cmd *cobra.Command) {
@@ -37,7 +38,8 @@ func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql
 	given, hasBrokers := map[string]string{}, false
 	for _, pair := range c.settings {
 		key, value, ok := strings.Cut(pair, "=")
-		if !ok || !strings.HasPrefix(key, "connections.kafka.") {
+		isDatabase := strings.HasPrefix(key, "connections.postgres.") || strings.HasPrefix(key, "connections.mysql.")
+		if !ok || !strings.HasPrefix(key, "connections.kafka.") && !(c.databases && isDatabase) {
 			return sql.External{}, fmt.Errorf("--set %q: want connections.kafka.NAME.PROPERTY=VALUE", key)
 		}
 		given[key] = value

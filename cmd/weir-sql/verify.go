@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +15,8 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql"
 )
 
@@ -24,10 +28,18 @@ type exitStatus int
 
 func (e exitStatus) Error() string { return fmt.Sprint("exit status ", int(e)) }
 
+// How long a view may take to catch up with a snapshot of its database. An idle view records its position once a
+// minute, which is worth the wait only where the outcome decides the exit status.
+const (
+	patience       = 10 * time.Second
+	strictPatience = 90 * time.Second
+)
+
 func verifyCommand() *cobra.Command {
 	var o sql.Options
 	var version int64
-	var kafka connections
+	var strict bool
+	kafka := connections{databases: true}
 	var as cli.Format
 	cmd := &cobra.Command{
 		Use:   "weir verify [VIEW | JOB]",
@@ -41,9 +53,14 @@ Without an argument, it checks all views of the project or the lake, from the fi
 With a job, it checks the views of that job. Both skip the views that no batch query can check, such
 as those with MATCH_RECOGNIZE, and say so. That is a failure only if all are skipped.
 
+Two kinds of skipped views get a further check: a continued view from its change onward, and a view
+of change data capture against a snapshot of its database. Each view's coverage is shown.
+
 The exit status is 0 if all rows are equal, 3 if some differ, otherwise 4 if a view cannot be
-verified, and 1 after any other error.`,
+verified, and 1 after any other error. The further checks count only with --strict. The status is
+then 4 for any view that is not fully checked.`,
 		Example: `  weir verify
+  weir verify --strict
   weir verify gold.revenue
   weir verify gold.revenue --version 120 -o json`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -59,6 +76,11 @@ verified, and 1 after any other error.`,
 			if o.External, err = kafka.external(cmd, cluster); err != nil {
 				return err
 			}
+			o.External.Connectors = builtin.Connectors() // a snapshot of MySQL needs its driver
+			o.Verify = sql.VerifyOptions{Lineage: change.InputsOf, Patience: patience}
+			if strict {
+				o.Verify.Patience = strictPatience
+			}
 			if _, err := findFunctions(cmd, &o); err != nil {
 				return err
 			}
@@ -66,7 +88,7 @@ verified, and 1 after any other error.`,
 			if err != nil {
 				return err
 			}
-			all := &verdicts{w: cmd.OutOrStdout(), asJSON: as == "json", counts: map[sql.Verdict]int{}}
+			all := &verdicts{w: cmd.OutOrStdout(), asJSON: as == "json", strict: strict, counts: map[sql.Verdict]int{}}
 			if len(args) == 0 {
 				err = all.verifyProject(cmd, s)
 			} else {
@@ -80,6 +102,7 @@ verified, and 1 after any other error.`,
 	}
 	f := cmd.Flags()
 	f.Int64Var(&version, "version", 0, "version of the view to verify (default the newest)")
+	f.BoolVar(&strict, "strict", false, "let the further checks, and whatever is not checked, decide the exit status")
 	f.StringVar(&o.Memory, "memory", "", "memory that the computation may use before it spills to disk (default 1GiB)")
 	f.StringVar(&o.Temp, "temp", "", "folder for data that is spilled to disk")
 	f.DurationVar(&o.Timeout, "timeout", 0, "give up after this time, such as 10m")
@@ -126,7 +149,11 @@ func projectViews(cmd *cobra.Command) (names []string, err error) {
 type verdicts struct {
 	w      io.Writer
 	asJSON bool
+	strict bool
 	counts map[sql.Verdict]int
+
+	furtherEqual, furtherDifferent int
+	unchecked                      int // views of which all or a part was not compared
 
 	skipsUnsupported bool // the user has not named the views
 }
@@ -173,8 +200,10 @@ func (all *verdicts) verifyAll(cmd *cobra.Command, s *sql.Session, names []strin
 	if err := s.VerifyAll(cmd.Context(), names, all.rows(), all.add); err != nil || all.asJSON {
 		return err
 	}
-	_, err := fmt.Fprintf(all.w, "%d equal, %d different, %d not verified, %d skipped\n",
-		all.counts[sql.Equal], all.counts[sql.Different], all.counts[sql.Unverifiable], all.counts[skipped])
+	_, err := fmt.Fprintf(all.w, "%d equal, %d different, %d not verified, %d skipped; "+
+		"further checks: %d equal, %d different; %d not fully checked\n",
+		all.counts[sql.Equal], all.counts[sql.Different], all.counts[sql.Unverifiable], all.counts[skipped],
+		all.furtherEqual, all.furtherDifferent, all.unchecked)
 	return err
 }
 
@@ -184,6 +213,18 @@ func (all *verdicts) add(v sql.Verification) error {
 		verdict = skipped
 	}
 	all.counts[verdict]++
+	further := cmp.Or(v.Further, new(sql.FurtherCheck))
+	switch {
+	case further.Verdict == sql.Different:
+		all.furtherDifferent++
+	case further.Verdict == sql.Equal:
+		all.furtherEqual++
+	}
+	// The newest version stands for a view that is skipped.
+	compared := further.Verdict == sql.Equal || further.Verdict == sql.Different
+	if v.Verdict == sql.Unverifiable && (!compared || further.Unchecked != nil) && !(verdict == skipped && v.Superseded) {
+		all.unchecked++
+	}
 	if all.asJSON {
 		return json.NewEncoder(all.w).Encode(v)
 	}
@@ -199,18 +240,43 @@ func (all *verdicts) add(v sql.Verification) error {
 	if v.Reason != "" {
 		text += ": " + v.Reason
 	}
-	if v.Allowed != nil {
-		text += "\nallowed for: " + strings.Join(v.Allowed, "; ")
+	text += line("allowed for", v.Allowed...)
+	if c := v.Further; c != nil {
+		outcome := string(c.Verdict)
+		if c.Verdict == sql.Different {
+			outcome = fmt.Sprintf("%d rows differ", c.Differences)
+		}
+		text += line(c.Kind+" check", outcome+": "+c.Checked+c.Reason) + line("allowed for", c.Allowed...) +
+			line("not checked", c.Unchecked...)
+	}
+	if c := v.Coverage; c != nil {
+		text += line("coverage", string(c.State))
+		for _, e := range c.Exceptions {
+			text += line("exception", e.String())
+		}
+		text += line("unknown because", c.Unknown)
 	}
 	_, err := fmt.Fprintln(all.w, text)
 	return err
 }
 
+// line returns a further line of a verdict, or "" if it has nothing to say.
+func line(label string, items ...string) string {
+	text := strings.Join(items, "; ")
+	if text == "" {
+		return ""
+	}
+	return "\n" + label + ": " + text
+}
+
 // status returns the exit status of the worst verdict.
 func (all *verdicts) status() error {
 	switch {
-	case all.counts[sql.Different] > 0:
+	case all.counts[sql.Different] > 0, all.strict && all.furtherDifferent > 0:
 		return exitStatus(3)
+	case all.strict && all.unchecked > 0:
+		return exitStatus(4)
+	case all.strict:
 	case all.counts[sql.Unverifiable] > 0, all.counts[skipped] > 0 && all.counts[sql.Equal] == 0:
 		return exitStatus(4)
 	}

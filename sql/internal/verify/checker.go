@@ -2,13 +2,16 @@ package verify
 
 import (
 	"context"
+	"time"
 
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/matview"
 	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -24,15 +27,24 @@ type Session interface {
 	Definition(tables streaming.Lake, name, script string) (*matview.Definition, error)
 }
 
+// Options configures a Checker.
+type Options struct {
+	// Lineage returns what the coverage of a view records about its inputs. If it is nil, a pass changes no coverage.
+	Lineage func(view *plan.Node) []coverage.Input
+	// Patience is how long a view that differs from a snapshot of its database may take to catch up with it.
+	Patience time.Duration
+}
+
 // A Checker compares materialized views with their queries.
 type Checker struct {
 	session Session
 	lake    *lake.Lake
 	db      *duck.DB
 	loader  *external.Loader
+	options Options
 }
 
 // New returns the Checker of a session.
-func New(session Session, l *lake.Lake, db *duck.DB, loader *external.Loader) *Checker {
-	return &Checker{session: session, lake: l, db: db, loader: loader}
+func New(session Session, l *lake.Lake, db *duck.DB, loader *external.Loader, o Options) *Checker {
+	return &Checker{session: session, lake: l, db: db, loader: loader, options: o}
 }

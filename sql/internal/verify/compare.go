@@ -55,10 +55,11 @@ func (b *bounds) add(upper, lower int) {
 	b.upper, b.lower = append(b.upper, upper), append(b.lower, lower)
 }
 
-func (v *verifier) compare(ctx context.Context, out result.Output) error {
+// newJudge returns a judge that has the rows of the view.
+func (v *verifier) newJudge(ctx context.Context) (*judge, error) {
 	c := &judge{verifier: v, uncertain: "late"}
 	if err := c.findErasures(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	q, err := v.checker.session.PrepareText(ctx,
 		fmt.Sprintf("SELECT %d AS result, * FROM (FROM %s) AS v(%s)", theView, v.from, c.columns(nil)))
@@ -66,21 +67,47 @@ func (v *verifier) compare(ctx context.Context, out result.Output) error {
 		c.results, err = v.checker.db.CreateTemporary(ctx, "AS "+q.Text)
 	}
 	if err != nil {
-		return cannot("the files of version %d cannot be read, perhaps after a vacuum: %w", v.Version, duck.WithoutLine(err))
+		return nil, unreadable(v.Version, err)
 	}
 	if v.Rows, err = c.number(ctx, "SELECT count(*) FROM "+c.results); err != nil {
-		return err
+		return nil, err
 	}
 	if stamped := v.behavior.Stamped; len(stamped) > 0 {
 		v.Allowed = append(v.Allowed, "any value of "+strings.Join(stamped, ", ")+" (derived from now())")
 	}
-	v.Differences, err = c.search(ctx)
-	if err == nil {
-		err = c.allowErasedRows(ctx)
-	}
-	if err != nil || v.Differences == 0 {
-		v.Verdict = Equal
+	return c, nil
+}
+
+func unreadable(version int64, err error) error {
+	return cannot("the files of version %d cannot be read, perhaps after a vacuum: %w", version, duck.WithoutLine(err))
+}
+
+func (v *verifier) compare(ctx context.Context, out result.Output) error {
+	c, err := v.judged(ctx)
+	if err != nil {
 		return err
+	}
+	return c.conclude(ctx, out)
+}
+
+// judged returns a judge that has counted the rows in which the view differs from its query over the loaded inputs.
+func (v *verifier) judged(ctx context.Context) (*judge, error) {
+	c, err := v.newJudge(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if v.Differences, err = c.search(ctx); err != nil {
+		return nil, err
+	}
+	return c, c.allowErasedRows(ctx)
+}
+
+// conclude sets the verdict, and shows the differences that the last check has found.
+func (c *judge) conclude(ctx context.Context, out result.Output) error {
+	v := c.verifier
+	if v.Differences == 0 {
+		v.Verdict = Equal
+		return nil
 	}
 	items := make([]string, len(v.schema.Fields))
 	for i, f := range v.schema.Fields {
@@ -165,14 +192,7 @@ func (c *judge) search(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	c.plain = first
-	n, err := c.check(ctx, theView, exactlyAs(first), nil, nil)
-	if n > 0 && c.columns(c.isFloat) != "" {
-		exactly := n
-		c.rounded = true
-		if n, err = c.check(ctx, theView, exactlyAs(first), nil, nil); n < exactly {
-			c.Allowed = append(c.Allowed, "floating-point rounding")
-		}
-	}
+	n, err := c.checkPlain(ctx)
 	if n == 0 || err != nil {
 		return 0, err
 	}
@@ -189,6 +209,19 @@ func (c *judge) search(ctx context.Context) (int64, error) {
 		b.Doubt = cmp.Or(b.Doubt, "floating-point numbers within arrays, maps and structs are compared exactly")
 	}
 	return c.searchVariants(ctx, base, first)
+}
+
+// checkPlain compares the view with the plain result, and allows for rounding if it must.
+func (c *judge) checkPlain(ctx context.Context) (int64, error) {
+	n, err := c.check(ctx, theView, exactlyAs(c.plain), nil, nil)
+	if n > 0 && c.columns(c.isFloat) != "" {
+		exactly := n
+		c.rounded = true
+		if n, err = c.check(ctx, theView, exactlyAs(c.plain), nil, nil); n < exactly {
+			c.Allowed = append(c.Allowed, "floating-point rounding")
+		}
+	}
+	return n, err
 }
 
 // searchVariants is search for a view that differs from the result without late rows.

@@ -199,7 +199,7 @@ func (v *verifier) checkConsistency(ctx context.Context, out result.Output) erro
 			return cannot("it records several versions of a table, and has %s", c.unknown[0])
 		}
 	}
-	v.Allowed = append(v.Allowed, distinct(c.unknown)...)
+	v.Allowed, v.lenient = append(v.Allowed, distinct(c.unknown)...), v.lenient || c.unknown != nil
 	return context.Cause(ctx)
 }
 

@@ -89,7 +89,7 @@ func (c *judge) allowErasedRows(ctx context.Context) error {
 		b.Doubt = cmp.Or(b.Doubt, "it counts erased rows, which may have changed any number of its groups")
 	case c.Differences <= 2*groups: // a group is both missing and unexpected
 		c.Allowed = append(c.Allowed, fmt.Sprintf("%d differing rows, as it counts %d erased rows", c.Differences, rows))
-		c.Differences = 0
+		c.Differences, c.lenient = 0, true
 	}
 	return nil
 }

@@ -49,6 +49,7 @@ func atSameVersion(a, b view.Input) bool {
 // A storedVersion is a version of a table, with what it records about its inputs.
 type storedVersion struct {
 	TableVersion
+	store    deltalake.Store
 	snapshot *deltalake.Snapshot
 	newest   int64 // the table's newest version
 
@@ -71,7 +72,7 @@ func (checker *Checker) readVersion(ctx context.Context, at TableVersion) (*stor
 		return nil, err
 	}
 	snap := t.Latest()
-	s := &storedVersion{newest: snap.Version()}
+	s := &storedVersion{store: t.Store(), newest: snap.Version()}
 	if at.id != "" && at.id != snap.Metadata().ID {
 		return nil, cannot("it was replaced by another table")
 	}

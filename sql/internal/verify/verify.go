@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -48,6 +49,23 @@ type Verification struct {
 
 	// Unsupported reports that the view is Unverifiable because of what it is, and not because something went wrong.
 	Unsupported bool `json:"unsupported,omitempty"`
+
+	// Superseded reports that the version is not the newest. Only that has the following fields.
+	Superseded bool               `json:"superseded,omitempty"`
+	Coverage   *coverage.Coverage `json:"coverage,omitempty"`
+	// Further is the outcome of another check of a view that is Unsupported, if there is one for its kind.
+	Further *Check `json:"further,omitempty"`
+}
+
+// A Check is the outcome of a comparison with something else than the query over the recorded input.
+type Check struct {
+	Kind        string   `json:"kind"` // onward or snapshot
+	Verdict     Verdict  `json:"verdict"`
+	Checked     string   `json:"checked,omitempty"`   // what was compared with what
+	Unchecked   []string `json:"unchecked,omitempty"` // what that comparison has left out
+	Differences int64    `json:"differences,omitempty"`
+	Reason      string   `json:"reason,omitempty"` // why it cannot be verified
+	Allowed     []string `json:"allowed,omitempty"`
 }
 
 // An obstacle is a reason why a view cannot be verified.
@@ -63,9 +81,9 @@ func unsupported(format string, args ...any) error {
 }
 
 // Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that
-// differ to out. A negative version is the newest.
+// differ to out. A negative version is the newest. wasNewest says that it was so when the caller chose it.
 func (checker *Checker) Verify(
-	ctx context.Context, name string, version int64, out result.Output,
+	ctx context.Context, name string, version int64, wasNewest bool, out result.Output,
 ) (Verification, error) {
 	v := checker.newVerifier(name, version)
 	err := v.run(ctx, out)
@@ -82,7 +100,34 @@ func (checker *Checker) Verify(
 	} else if err != nil {
 		v.Verdict = Unverifiable
 	}
-	return v.Verification, err
+	if err != nil || v.stored == nil {
+		return v.Verification, err
+	}
+	if v.Superseded = !wasNewest && v.Version < v.stored.newest; v.Superseded {
+		return v.Verification, nil
+	}
+	v.recordProof(ctx)
+	if v.Unsupported && v.View.Node != nil && v.Plan.TTL == 0 && v.behavior.Obstacle == "" {
+		v.Further = v.checkFurther(ctx, out)
+	}
+	return v.Verification, nil
+}
+
+// checkFurther returns nil if there is no further check for the view. No failure of one is an error of Verify, so that
+// those who do not look at the outcome are not affected.
+func (v *verifier) checkFurther(ctx context.Context, out result.Output) *Check {
+	check, compare := &Check{Kind: "onward"}, v.checkOnward
+	if slices.ContainsFunc(v.behavior.Scans, replay.Captures) {
+		check.Kind, compare = "snapshot", v.checkSnapshot
+	} else if !v.info.Continued {
+		return nil
+	}
+	last, err := compare(ctx, check, out)
+	if err != nil {
+		return &Check{Kind: check.Kind, Verdict: Unverifiable, Reason: err.Error()}
+	}
+	check.Verdict, check.Differences, check.Allowed = last.Verdict, last.Differences, last.Allowed
+	return check
 }
 
 // A verifier checks one version of a view.
@@ -102,6 +147,12 @@ type verifier struct {
 	inputs   map[string]*external.Input // by the name of the table
 	followed map[string]TableVersion    // those of inputs that are Delta tables
 	expected string                     // if the view differs, the query's rows as an item of FROM
+	lenient  bool                       // it has accepted rows or inputs that it could not compare
+
+	since *storedVersion // if set, only the input after this version is read
+	// snapshots, unless it is nil, lets databases be read as they are now. It gets a function for each of them, which
+	// reports whether a version of the view reflects all of the snapshot.
+	snapshots []func(*storedVersion) bool
 }
 
 func (checker *Checker) newVerifier(name string, version int64) *verifier {
@@ -187,7 +238,8 @@ func (v *verifier) load(ctx context.Context) error {
 			return cannot("the job reads %s in %d ways, and one position in it is needed", table, len(recorded))
 		}
 		in, err := v.read(ctx, v.Tables[at], scan, recorded[0])
-		if err != nil && external.DeltaName(scan) == nil && !replay.Readable(scan.Op.(plan.Scan).Source.Name) {
+		if err != nil && v.snapshots == nil && external.DeltaName(scan) == nil &&
+			!replay.Readable(scan.Op.(plan.Scan).Source.Name) {
 			return unsupported("%s cannot be read as the job read it: %w", table, err)
 		}
 		if err != nil {
@@ -227,11 +279,18 @@ func (v *verifier) read(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, position view.Input,
 ) (*external.Input, error) {
 	name := external.DeltaName(scan)
+	if v.snapshots != nil && replay.Captures(scan) {
+		return v.readSnapshot(ctx, t, scan)
+	}
 	if name == nil {
 		if n := len(position.Overrides); n > 0 {
 			v.Allowed = append(v.Allowed, fmt.Sprintf("%d skipped or corrected records in %s", n, t.Name))
 		}
-		return v.checker.loader.Scan(ctx, t, scan, splitsOf(position), true, overridesOf(position)...)
+		source := replay.Source{Scan: scan, Until: splitsOf(position), Overrides: overridesOf(position)}
+		if v.since != nil {
+			source.From = splitsOf(v.since.positionsOf(scan)[0]) // it has the same inputs
+		}
+		return v.checker.loader.Read(ctx, t, source, true)
 	}
 	at, whole := versionOf(position)
 	if !whole {
