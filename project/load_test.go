@@ -8,12 +8,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
+	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/starter"
 	"github.com/weirstream/weir/sql/streaming"
 )
+
+// testConnectors spare this test binary the MySQL parser.
+var testConnectors = registry.WithoutMySQLDrivers(stores.Openers())
 
 type files map[string]string
 
@@ -48,7 +52,7 @@ func load(t *testing.T, env string, more files) (*Project, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Load(t.Context(), builtin.Connectors(), c, Options{Environment: env, Lake: emptyLake{}})
+	return Load(t.Context(), testConnectors, c, Options{Environment: env, Lake: emptyLake{}})
 }
 
 func TestLiveIsADatabaseIfAJobWritesIt(t *testing.T) {
@@ -203,7 +207,7 @@ func TestStarterIsValidAndReplacesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := Load(t.Context(), builtin.Connectors(), c, Options{Lake: emptyLake{}}); err != nil || p.Warnings != nil || c.Name != "my_shop" {
+	if p, err := Load(t.Context(), testConnectors, c, Options{Lake: emptyLake{}}); err != nil || p.Warnings != nil || c.Name != "my_shop" {
 		t.Fatalf("%s: %v, %+v", c.Name, err, p)
 	}
 	before, _ := Fingerprint(c)

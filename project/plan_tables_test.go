@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/stream"
@@ -29,7 +28,7 @@ func TestGoJobRetypesOnlyTheColumnsThatItsPackTells(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j := Job{Outputs: lineage.OfGraph(&g, builtin.Connectors())}
+	j := Job{Outputs: lineage.OfGraph(&g, testConnectors)}
 	got := j.goColumns(lineage.Table("b"), []api.Column{{Name: "id", Type: "long"}, {Name: "count"}, {Name: "shop-name"}})
 	if want := []api.Column{{Name: "id", Type: "string"}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -18,8 +18,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/broker"
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/jobfile"
@@ -35,7 +36,8 @@ func noError(t *testing.T, err error) {
 
 func options() preview.Options {
 	return preview.Options{
-		Options: jobfile.Options{ReadFile: jobfile.FilesWithin("")}.ForFlow(builtin.Connectors()), Settings: map[string]string{}, Secrets: secret.New(""), Programs: true,
+		Options:  jobfile.Options{ReadFile: jobfile.FilesWithin("")}.ForFlow(registry.WithoutMySQLDrivers(stores.Openers())),
+		Settings: map[string]string{}, Secrets: secret.New(""), Programs: true,
 		MayRead: func(_ context.Context, d spec.Dataset) error {
 			if d.Kind != spec.LakeTable {
 				return nil

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project/config"
 )
 
@@ -47,7 +46,7 @@ func TestPreviousRevision(t *testing.T) {
 
 func TestSnapshotHasTheSameJobsAndDAGs(t *testing.T) {
 	digests := func(c *config.Config, env string) (all []string, p *Project) {
-		p, err := Load(t.Context(), builtin.Connectors(), c, Options{Environment: env, Lake: emptyLake{}})
+		p, err := Load(t.Context(), testConnectors, c, Options{Environment: env, Lake: emptyLake{}})
 		if err != nil {
 			t.Fatal(err)
 		}
