@@ -23,6 +23,7 @@ func starter(t *testing.T) (f folder, address string) {
 	parent.Weir("init", "shop")
 	f, address = parent.below("shop"), startProduction(t)
 	f.Edit("weir.yaml", "environments:\n", fmt.Sprintf("environments:\n  prod: {cluster: %q, parameters: {least_price: 1}}\n  staging: {cluster: %[1]q, inherit: prod}\n", address))
+	f.Edit("weir.yaml", "coverage: strict", "coverage: warn") // these tests change its flow, and accept that
 	return f, address
 }
 

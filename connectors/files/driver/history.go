@@ -11,6 +11,8 @@ import (
 )
 
 // CheckRead returns a spec.HistoryGap unless each file that was read is provably still there with the same records.
+// For a source that ends, it need only be there: its input is what the files have when it starts, and a rebuild is how
+// users load a replaced file.
 func (s Source) CheckRead(ctx context.Context, env spi.Env, earlier spec.EarlierRead) error {
 	return s.withListing(ctx, env, func(r *reader, found []*split) error {
 		files := make(map[string]*split, len(found))
@@ -25,6 +27,9 @@ func (s Source) CheckRead(ctx context.Context, env spi.Env, earlier spec.Earlier
 			f, file := files[st.Split], "the file "+st.Split+", which was read, "
 			if f == nil {
 				return spec.HistoryGap{Cause: file + "is gone", Cure: "put it back"}
+			}
+			if spec.Ends(s, env.Connector) {
+				continue
 			}
 			same, err := r.hasRecordsOf(f, p, earlier.Micros)
 			if err != nil {

@@ -55,6 +55,10 @@ func TestReplayOfAPositionWithoutAStamp(t *testing.T) {
 	read := []dataflow.SplitState{{Split: dir + "/a", Position: []byte(`{"next":4,"size":4,"line":2,"done":true}`)}}
 	written := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	check(t, os.Chtimes(dir+"/a", written, written))
+	if !canReplay(t, env, read, written.Add(-time.Second)) {
+		t.Error("a source that ends cannot load a replaced file")
+	}
+	env.Connector.Options["watch_interval"] = "1s"
 	if !canReplay(t, env, read, written.Add(time.Second)) || canReplay(t, env, read, written.Add(-time.Second)) {
 		t.Error("the time of the checkpoint does not decide")
 	}
