@@ -53,6 +53,9 @@ func (e Exception) String() string {
 	if e.From != "" {
 		from = " (inherited from " + e.From + ")"
 	}
+	if e.Cause == SkippedCommits { // it lasts
+		return fmt.Sprintf("%s: exact only while the input is only appended to, because %s%s", what, e.Reason, from)
+	}
 	return fmt.Sprintf("%s: exact only for input %s, because %s%s", what, when, e.Reason, from)
 }
 

@@ -2,6 +2,7 @@ package queries
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -52,12 +53,12 @@ type followChecker interface {
 // in a checkpoint to the newest version of its table. It returns nil if there is no checkpoint.
 func (q *Planner) stuckSources(
 	ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest,
-) func(source string) (bool, error) {
+) func(source, changes string) (bool, error) {
 	if from == nil {
 		return nil
 	}
 	before := &jobmanager.Submission{Request: s.Request, Pipeline: s.Pipeline, Graph: from.Plan.Graph, Places: s.Places}
-	return func(source string) (bool, error) {
+	return func(source, changes string) (bool, error) {
 		op := before.Graph.Operator(dataflow.OperatorID(source))
 		if op == nil || op.Connector == nil {
 			return false, nil
@@ -66,6 +67,10 @@ func (q *Planner) stuckSources(
 		env, err := q.Datasets.Env(before, op.Name)
 		if !ok || err != nil {
 			return false, err
+		}
+		if changes != "" {
+			env.Connector.Options = maps.Clone(env.Connector.Options)
+			env.Connector.Options["changes"] = changes
 		}
 		follows, err := driver.CanFollow(ctx, env, Positions(from, op.Name))
 		return !follows, q.Secrets.HideError(err)

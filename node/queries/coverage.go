@@ -80,6 +80,7 @@ func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore s
 			continue
 		}
 		r := c.recordOf(ctx, &op, n)
+		c.add(&r, &op, change.SkippedCommits(n, r)...)
 		// The plan's reason comes first, because weir verify can end that of an earlier release.
 		r.Inputs, r.Unknown = change.InputsOf(n), cmp.Or(change.WhyUnprovable(c.plan, n), r.Unknown)
 		connector := *op.Connector

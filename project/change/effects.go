@@ -60,7 +60,8 @@ func changedOptions(was, now plan.Scan, effect Effect) (names []string) {
 	for _, options := range []map[string][]string{was.Source.Options, now.Source.Options} {
 		for name := range options {
 			own, _ := EffectOf(name)
-			if own == effect && !slices.Equal(was.Source.Options[name], now.Source.Options[name]) {
+			same := slices.Equal(was.Source.Options[name], now.Source.Options[name])
+			if own == effect && !same && !onlySkips(was, now, name) {
 				names = append(names, name)
 			}
 		}

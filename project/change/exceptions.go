@@ -65,6 +65,7 @@ func (p *planReport) cover(o Output, old *Output, replaces bool) {
 		r.Unknown = p.exceptGap(o)
 	}
 	p.exceptInputChange(compareInputs(o.Node, sources...))
+	p.change.Exceptions = append(p.change.Exceptions, SkippedCommits(o.Node, r)...)
 	for _, e := range p.change.Exceptions {
 		r.Add(e)
 	}

@@ -75,7 +75,8 @@ func (p *planPair) stuckScans() (map[string]string, error) {
 		change, named := p.facts.changeOf(r.Table)
 		stuck := change.Replaced && r.Follow == plan.FollowAppends
 		if named && !stuck && !r.Lookup {
-			answer := p.ask(Question{Kind: IsStuck, Name: p.previous.readerOf(r.node.Name)})
+			reader := p.previous.readerOf(r.node.Name)
+			answer := p.ask(Question{Kind: IsStuck, Name: reader, Changes: changesOf(p.successorOf(r.node))})
 			if answer.Err != nil {
 				return nil, fmt.Errorf("the log of %s cannot be read: %w", r.Table, answer.Err)
 			}
@@ -143,8 +144,11 @@ func (p *planPair) unfitInput(outputs []Output) (why string) {
 func Outgrows(next, previous *plan.Plan) bool {
 	before := TableReads(previous)
 	for _, r := range TableReads(next) {
+		alike := func(was TableRead) bool { // a reader of appends that got the option changes later keeps its Follow
+			return was.Follow == r.Follow || was.Follow == plan.FollowAppends && r.Follow == 0 && !r.Lookup
+		}
 		for _, f := range r.Columns {
-			if !slices.ContainsFunc(before, func(was TableRead) bool { return was.Follow == r.Follow && was.has(r.Table, f) }) {
+			if !slices.ContainsFunc(before, func(was TableRead) bool { return alike(was) && was.has(r.Table, f) }) {
 				return true
 			}
 		}

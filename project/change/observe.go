@@ -18,6 +18,8 @@ type Question struct {
 	Kind QuestionKind
 	Scan Reread // of WhatIsLeft and WhatIsLost
 	Name string // of the others
+	// Changes is the option with which the source of IsStuck would go on, or "" for its own.
+	Changes string
 }
 
 // A QuestionKind says which function of an Observer answers a Question.
@@ -49,7 +51,7 @@ type Observer struct {
 	// Lost returns which records that a scan of the previous plan has read are gone, or "".
 	Lost func(Reread) string
 	// Stuck reports whether a source of one of Facts.Tables cannot get from its position to the newest version.
-	Stuck func(source string) (bool, error)
+	Stuck func(source, changes string) (bool, error)
 	// HasOwnHistory reports whether a view that is new to the job has rows of records that its state may not have seen.
 	HasOwnHistory func(view string) bool
 	// Shows reports whether the table of a view's sink in the previous plan has that sink's rows, and not those of an
@@ -93,7 +95,7 @@ func (o Observer) answer(q Question) (a Answer) {
 	case q.Kind == WhatIsLost && o.Lost != nil:
 		a.Lost = o.Lost(q.Scan)
 	case q.Kind == IsStuck && o.Stuck != nil:
-		a.Yes, a.Err = o.Stuck(q.Name)
+		a.Yes, a.Err = o.Stuck(q.Name, q.Changes)
 	case q.Kind == HasOwnHistory && o.HasOwnHistory != nil:
 		a.Yes = o.HasOwnHistory(q.Name)
 	case q.Kind == IsShown && o.Shows != nil:

@@ -130,6 +130,11 @@ func (j *Job) Following(previous *Job) (*Job, error) {
 				h.Aliases[n.Name], op.Datasets, changed = name, datasets, true
 				n.Name, n.Step, n.Op = name, name, op
 			}
+			// A scan with the option changes is compiled without Follow, from which the names of all state derive.
+			if op.Follow == 0 && change.Skips(op) && followsAppends(previous.plan, name, op) {
+				op.Follow, changed = plan.FollowAppends, true
+				n.Op = op
+			}
 		case plan.LookupTable:
 			for _, old := range previous.plan.Nodes {
 				was, ok := old.Op.(plan.LookupTable)
@@ -147,6 +152,14 @@ func (j *Job) Following(previous *Job) (*Job, error) {
 		return nil, err
 	}
 	return store(j.connectors, h, p)
+}
+
+// followsAppends reports whether a plan reads the appends of the table of a scan, version by version and under a name.
+func followsAppends(p *plan.Plan, name string, scan plan.Scan) bool {
+	return slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool {
+		was, _ := n.Op.(plan.Scan)
+		return was.Follow == plan.FollowAppends && optimize.BaseName(n.Name) == name && optimize.SameInput(was, scan)
+	})
 }
 
 // identityOf returns the name and the Datasets under which a scan of the next plan continues one of j.

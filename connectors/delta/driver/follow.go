@@ -196,28 +196,29 @@ func (r *reader) appended(at place, c *deltalake.Commits) error {
 	return refusal
 }
 
+// added returns the files that a reader of appends reads of a commit. Its only error is a *deltalake.ChangedRowsError.
+func (r *reading) added(c *deltalake.Commits, version int64) ([]*deltalake.AddFile, error) {
+	files, _ := c.Added(version, deltalake.AppendsOnly) // that refuses nothing
+	switch {
+	case r.changes == "added":
+		return files, nil
+	case r.changes == "skip", r.changes == "skip_deletes" && len(files) == 0:
+		return c.Added(version, deltalake.SkipChanges)
+	}
+	return c.Added(version, deltalake.RefuseChanges)
+}
+
 // addedFiles returns the files to read of each commit, up to one that it refuses.
 func (r *reader) addedFiles(c *deltalake.Commits) (added [][]*deltalake.AddFile, refusal error) {
-	onChange := deltalake.RefuseChanges
-	switch r.cfg.changes {
-	case "skip":
-		onChange = deltalake.SkipChanges
-	case "added":
-		onChange = deltalake.AppendsOnly
-	}
 	for version := c.First; version < c.End; version++ {
-		files, err := c.Added(version, onChange)
-		if err != nil && r.cfg.changes == "skip_deletes" {
-			if rewritten, _ := c.Added(version, deltalake.AppendsOnly); len(rewritten) == 0 {
-				err = nil
-			}
-		}
+		files, err := r.cfg.added(c, version)
 		if err != nil && spec.HasHook(r.env, spi.MicroBatchHook) {
 			return added, fmt.Errorf("version %d updates or deletes rows, and the stream reads only appends: "+
 				"set the option skipChangeCommits (in SQL, changes = skip), or read the change feed: %w", version, spi.ErrStop)
 		} else if err != nil && r.cfg.follow != "" {
 			return added, fmt.Errorf("version %d updates or deletes rows, and the query reads only appends: "+
 				"read the table without STREAM and without a watermark to follow all changes, "+
+				"skip such commits with the hint /*+ OPTIONS('changes' = 'skip') */, "+
 				"or start the job with weir run --fresh to read its current rows%s: %w", version, spec.FreshLoses, spi.ErrStop)
 		} else if err != nil {
 			return added, fmt.Errorf("version %d changes or removes rows, and this source reads appends only: %s", version,

@@ -17,7 +17,7 @@ import (
 )
 
 // CanFollow reports whether a query's reader with some positions can get to the newest version of its table. It cannot
-// if that is another table, if the log lacks a version, or if it reads only appends and a commit has removed rows.
+// if that is another table, if the log lacks a version, or if it reads only appends and refuses a commit.
 func (s Source) CanFollow(ctx context.Context, env spi.Env, read []dataflow.SplitState) (bool, error) {
 	cfg, err := readReading(env.Connector, env.Settings)
 	i := slices.IndexFunc(read, func(s dataflow.SplitState) bool { return s.Split == commits })
@@ -45,11 +45,11 @@ func (s Source) CanFollow(ctx context.Context, env spi.Env, read []dataflow.Spli
 		if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
 			return false, nil
 		}
-		if err != nil || c.End == c.First || cfg.follow != spec.FollowAppends || cfg.changes != "fail" {
+		if err != nil || c.End == c.First || cfg.follow != spec.FollowAppends {
 			return true, err
 		}
 		for ; next < c.End; next++ {
-			if _, err := c.Added(next, deltalake.RefuseChanges); err != nil {
+			if _, err := cfg.added(c, next); err != nil {
 				return false, nil
 			}
 		}
