@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -156,6 +157,9 @@ func (p *jobPlanner) planRebuild(s *Step) error {
 	default:
 		p.rebuilds = append(p.rebuilds, r) // for the next plan, if this apply is interrupted
 		p.startFresh(s, fmt.Sprintf("%s; it starts without state, because its outputs cannot be replaced: %v", why, err))
+		if outputs != nil {
+			s.Details = append(s.Details, "to write only the new rows instead, give its source the option new_rows_by")
+		}
 	}
 	return nil
 }
@@ -188,6 +192,7 @@ func (p *jobPlanner) cannotFollow(s *Step) (outputs []string, cause api.Dataset)
 		for _, o := range all {
 			for _, in := range o.Inputs {
 				breaks := in.AppendsOnly && p.tables.replaced[in.Dataset] && !own[in.Dataset]
+				breaks = breaks && !s.job.takesNewRows(in.Dataset) // it goes on at the position of the running version
 				if breaks {
 					cause = in.Dataset
 				}
@@ -198,4 +203,18 @@ func (p *jobPlanner) cannotFollow(s *Step) (outputs []string, cause api.Dataset)
 		}
 	}
 	return outputs, cause
+}
+
+// takesNewRows reports whether a job reads a table, and only with the option new_rows_by.
+func (j *Job) takesNewRows(table api.Dataset) bool {
+	if j.Definition == nil {
+		return false
+	}
+	p, err := j.Definition.Plan(j.Params)
+	if err != nil {
+		return false
+	}
+	other := func(r change.TableRead) bool { return r.Lookup || lineage.Table(r.Table) != table }
+	reads := slices.DeleteFunc(change.TableReads(p), other)
+	return len(reads) > 0 && !slices.ContainsFunc(reads, func(r change.TableRead) bool { return !r.TakesNewRows() })
 }

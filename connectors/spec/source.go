@@ -77,6 +77,9 @@ const (
 	FollowChanges = "changes"
 )
 
+// NewRowsOption is the option with which a reader of appends takes only the new rows of a commit that replaces others.
+const NewRowsOption = "new_rows_by"
+
 // MetadataOption is the option that maps columns to the names of a source's Metadata.
 const MetadataOption = "metadata"
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/datasets"
@@ -71,6 +72,7 @@ func (q *Planner) stuckSources(
 		if changes != "" {
 			env.Connector.Options = maps.Clone(env.Connector.Options)
 			env.Connector.Options["changes"] = changes
+			delete(env.Connector.Options, spec.NewRowsOption)
 		}
 		follows, err := driver.CanFollow(ctx, env, Positions(from, op.Name))
 		return !follows, q.Secrets.HideError(err)

@@ -39,7 +39,8 @@ var optionEffects = map[Effect]string{
 		rows_per_second number_of_rows splits retention commit_interval`,
 	MovesRange: `start start_timestamp start_offsets start_version start_time end end_timestamp end_offsets`,
 	ChangesRows: `format key_format schema reader_schema envelope primary_key encodings tombstones null_keys changes
-		names except repeat separator quote escape skip_lines decimal dates header extra_columns rescued_column
+		new_rows_by names except repeat separator quote escape skip_lines decimal dates header
+		extra_columns rescued_column
 		infer_types trim header_names null_value encoding sheet element lists exact as match begins empty delimiter items
 		items_optional zone any field query growing generate text random_size records`,
 }

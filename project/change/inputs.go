@@ -73,7 +73,7 @@ func (p *planPair) stuckScans() (map[string]string, error) {
 	all := map[string]string{}
 	for _, r := range TableReads(p.previous.Plan) {
 		change, named := p.facts.changeOf(r.Table)
-		stuck := change.Replaced && r.Follow == plan.FollowAppends
+		stuck := change.Replaced && r.Follow == plan.FollowAppends && !takesNewRows(p.successorOf(r.node))
 		if named && !stuck && !r.Lookup {
 			reader := p.previous.readerOf(r.node.Name)
 			answer := p.ask(Question{Kind: IsStuck, Name: reader, Changes: changesOf(p.successorOf(r.node))})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -229,6 +230,11 @@ func (in *insert) startAgain(why string) {
 		in.note("its old rows are not updated until they are replaced")
 	} else {
 		in.refuseUnlessForced("INSERT INTO %s would read and write all rows again, because %s", in.now.Table, why)
+		table := in.replacedInput([]Output{*in.old})
+		if table != "" && !strings.HasPrefix(table, snapshotMark) {
+			in.note("to write only the new rows, read %s with the hint /*+ OPTIONS('%s' = 'KEY') */, where KEY lists "+
+				"the columns that identify a row", table, spec.NewRowsOption)
+		}
 	}
 	in.outputs, in.started[at.name] = append(in.outputs, at), why
 }

@@ -22,21 +22,31 @@ func changesOf(op plan.Scan) string {
 	if op.Source.Name != delta.Kind || op.Follow == plan.FollowChanges {
 		return ""
 	}
+	if takesNewRows(op) { // it passes the same commits
+		return "skip"
+	}
 	return cmp.Or(spec.Values(op.Source.Options).Text("changes"), "fail")
 }
+
+func takesNewRows(op plan.Scan) bool { return spec.Values(op.Source.Options).Has(spec.NewRowsOption) }
+
+// TakesNewRows reports whether it is a scan with the option new_rows_by.
+func (r TableRead) TakesNewRows() bool { return !r.Lookup && takesNewRows(r.node.Op.(plan.Scan)) }
 
 // Skips reports whether a scan reads on after a commit that changes rows, without passing the changes on.
 func Skips(op plan.Scan) bool { return !slices.Contains([]string{"", "fail", "feed"}, changesOf(op)) }
 
 // onlySkips reports whether a changed option does no more than choose how a reader of appends passes such commits.
 func onlySkips(was, now plan.Scan, option string) bool {
-	return option == "changes" && Skips(now) && (Skips(was) || changesOf(was) == "fail")
+	chooses := option == "changes" || option == spec.NewRowsOption
+	return chooses && Skips(now) && (Skips(was) || changesOf(was) == "fail")
 }
 
 // successorOf returns the scan with which a scan of the previous plan would go on.
 func (p *planPair) successorOf(was *plan.Node) plan.Scan {
 	for _, n := range p.next.Nodes {
-		if IsScan(n) && optimize.BaseName(n.Name) == optimize.BaseName(was.Name) && scanAmong([]*plan.Node{was}, n) != nil {
+		sameName := optimize.BaseName(n.Name) == optimize.BaseName(was.Name)
+		if IsScan(n) && sameName && scanAmong([]*plan.Node{was}, n) != nil {
 			return n.Op.(plan.Scan)
 		}
 	}

@@ -169,7 +169,9 @@ func (t *tracer) open(n *plan.Node, c plan.Connector, declared []column.Field) *
 	return in
 }
 
-// TakesChanges reports whether a Delta source with some stored options reads updates and deletes.
+// TakesChanges reports whether a Delta source with some stored options reads updates and deletes, or takes only
+// the new rows of such commits. Either way, it goes on when the rows of its table are replaced.
 func TakesChanges(options map[string]string) bool {
-	return options[spec.FollowOption] == spec.FollowChanges || options["changes"] == "feed" || options["rows"] == "static"
+	return options[spec.FollowOption] == spec.FollowChanges || options["changes"] == "feed" ||
+		options["rows"] == "static" || options[spec.NewRowsOption] != ""
 }

@@ -75,7 +75,8 @@ func (p *planner) addView(view api.Dataset) {
 		case o.Mode == api.WriteView && (sameJob || appends):
 			p.addView(o.Dataset)
 		case appends && !sameJob:
-			p.refuse("that would stop the job %s, which writes the appends of %s to %s", w.Resource.Name, view, o.Dataset)
+			p.refuse("that would stop the job %s, which writes the appends of %s to %s: "+newRowsCure,
+				w.Resource.Name, view, o.Dataset)
 		}
 	}
 }
@@ -150,10 +151,14 @@ func (p *planner) secondWriter(table api.Dataset) *api.Resource {
 	return nil
 }
 
+const newRowsCure = "give its source the option new_rows_by with the columns that identify a row, and apply that, " +
+	"so that it takes only new rows"
+
 // CannotFollow returns the refusal for an output outside the lake that a job computes from the appends of a table.
 func CannotFollow(job, output, table string) error {
 	return fmt.Errorf("the job %s computes %s from the appends of %s, so it cannot follow a replacement, and that output is not a Delta table, "+
-		"so it cannot be rebuilt: read the table with its changes, or take that output out of the project first", job, output, table)
+		"so it cannot be rebuilt: "+newRowsCure+"; or read the table with its changes, or take that output out of the "+
+		"project first", job, output, table)
 }
 
 // CheckTask returns why the task of an output cannot run again, or nil.

@@ -75,3 +75,17 @@ func TestAReaderIsRebuiltUnlessItCanSkip(t *testing.T) {
 		}
 	}
 }
+
+func TestASinkOfNewRowsIsKeptWhenItsInputIsReplaced(t *testing.T) {
+	const text, option = "INSERT INTO copies SELECT id FROM STREAM events HINT;", "'new_rows_by' = 'id'"
+	for _, old := range []string{"", option, "'new_rows_by' = 'v'"} {
+		u, err := upgradeOverEvents(t, overEvents(t, text+"-- why", option), overEvents(t, text, old), true)
+		if waysOf(u) != "keep" || err != nil {
+			t.Errorf("from %q: got %q, %v", old, waysOf(u), err)
+		}
+	}
+	u, err := upgradeOverEvents(t, overEvents(t, text, ""), overEvents(t, text, ""), true)
+	if err == nil || !strings.Contains(strings.Join(u.Changes[0].Notes, ""), "new_rows_by") {
+		t.Errorf("without the option: %+v, %v", u.Changes, err)
+	}
+}

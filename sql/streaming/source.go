@@ -219,7 +219,7 @@ func (t *table) projection(w *watermark, stored plan.Project, scan plan.Scan) (p
 }
 
 // followOptions are the options with which a Delta table is read version by version, with its updates and deletes.
-var followOptions = []string{"table", "until_end", "look_interval"}
+var followOptions = []string{"table", "until_end", "look_interval", spec.NewRowsOption}
 
 // chooseChanges decides whether the rows of a scan are only added, are changes by key, or are retracted.
 func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *plan.Scan) {
@@ -228,7 +228,7 @@ func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *p
 		follows = follows && slices.Contains(followOptions, name)
 	}
 	switch debezium := op.Format != nil && op.Format.Name == record.Debezium; {
-	case follows && (how.appends || how.time != nil || t.appendsOnly()):
+	case follows && (how.appends || how.time != nil || t.appendsOnly() || input.Values.Has(spec.NewRowsOption)):
 		op.Follow = plan.FollowAppends
 	case follows:
 		op.Follow = plan.FollowChanges

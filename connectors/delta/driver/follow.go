@@ -210,8 +210,14 @@ func (r *reading) added(c *deltalake.Commits, version int64) ([]*deltalake.AddFi
 
 // addedFiles returns the files to read of each commit, up to one that it refuses.
 func (r *reader) addedFiles(c *deltalake.Commits) (added [][]*deltalake.AddFile, refusal error) {
+	r.newRows = map[*deltalake.AddFile]rowSet{}
 	for version := c.First; version < c.End; version++ {
 		files, err := r.cfg.added(c, version)
+		if err != nil && r.cfg.newRowsBy != nil {
+			if files, err = r.findNewRows(c, version); err != nil {
+				return added, err
+			}
+		}
 		if err != nil && spec.HasHook(r.env, spi.MicroBatchHook) {
 			return added, fmt.Errorf("version %d updates or deletes rows, and the stream reads only appends: "+
 				"set the option skipChangeCommits (in SQL, changes = skip), or read the change feed: %w", version, spi.ErrStop)
@@ -255,7 +261,7 @@ func (r *reader) files(at place, files []*deltalake.AddFile, from *deltalake.Fil
 // file reads the rows of f, which is the next file of from, from at.Row on.
 func (r *reader) file(share int, at place, f *deltalake.AddFile, from *deltalake.FileReader) error {
 	rows := r.from(share, at, f.ModificationTime*1000)
-	rows.of = &weight{1, f.Size}
+	rows.of, rows.only = &weight{1, f.Size}, r.newRows[f]
 	return from.Next(r.ctx, rows.put)
 }
 
@@ -274,7 +280,8 @@ type run struct {
 	skip   int64 // rows that were handed out before
 	micros int64 // their time, unless the job takes one of the rows
 	of     *weight
-	gone   bool // they are rows that go, of a static table or for a query
+	only   rowSet // the rows to queue; nil: all
+	gone   bool   // they are rows that go, of a static table or for a query
 }
 
 func (f *run) put(b *deltalake.Batch) error {
@@ -290,6 +297,13 @@ func (f *run) put(b *deltalake.Batch) error {
 			continue
 		}
 		n := min(pieceRows, b.Len-from)
+		if f.only != nil {
+			n = f.only.run(f.at.Row, n)
+			if !f.only.has(f.at.Row) {
+				f.skip = int64(n)
+				continue
+			}
+		}
 		var rows spi.Batch
 		var err error
 		if f.json != nil {

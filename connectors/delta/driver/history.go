@@ -105,7 +105,7 @@ const searchedCommits = 1000
 // byKey is set.
 func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.SplitState, byKey bool) (string, error) {
 	cfg, err := readReading(env.Connector, env.Settings)
-	if err != nil || cfg.changes == "fail" || cfg.changes == feed && byKey {
+	if err != nil || cfg.stopsAtChanges() || cfg.changes == feed && byKey {
 		return "", err
 	}
 	store, err := s.openStore(ctx, cfg, env.Settings)

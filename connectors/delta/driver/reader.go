@@ -39,6 +39,8 @@ type reader struct {
 	vector []int             // of each in a batch
 	arena  spi.Arena
 	recent [2]*deltalake.Snapshot // of a static table
+	// newRows has the rows to read of the files that the current commits add in place of others.
+	newRows map[*deltalake.AddFile]rowSet
 
 	// Of the turn.
 	agreed string // where the start that was agreed on stands, to be deleted

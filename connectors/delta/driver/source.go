@@ -60,7 +60,8 @@ type reading struct {
 	columns  []string      // that a query reads; nil: all
 	most     weight        // of what is read between two checkpoints; 0: no limit
 
-	fixedPoll bool // every was given, and does not back off
+	newRowsBy []string // the key that tells the new rows of a commit from those that it replaces, or nil
+	fixedPoll bool     // every was given, and does not back off
 }
 
 func readReading(c dataflow.Connector, settings map[string]string) (*reading, error) {
@@ -72,6 +73,9 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 		path: tablePath(o.Text("path")), once: o.Switch("once"), changes: o.Text("changes"), every: o.Span("look_interval"), objects: o.Text("rows") == "json",
 		static: o.Text("rows") == static, refresh: o.Span("refresh"), most: weight{o.Whole("max_files"), o.Size("max_bytes")},
 		from: func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().Start()), nil },
+	}
+	if o.Has(spec.NewRowsOption) {
+		r.newRowsBy = o.List(spec.NewRowsOption)
 	}
 	r.fixedPoll = o.Has("look_interval")
 	if !r.fixedPoll {
@@ -119,6 +123,9 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 	}
 	return r, nil
 }
+
+// stopsAtChanges reports whether a reader of appends fails at every commit that updates or deletes rows.
+func (r *reading) stopsAtChanges() bool { return r.changes == "fail" && r.newRowsBy == nil }
 
 // Check refuses unknown options, wrong types and paths that cannot be resolved.
 func (s Source) Check(c dataflow.Connector, settings map[string]string) error {
@@ -217,6 +224,9 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	r.clock, r.sharedRows = cmp.Or(r.clock, clock.Wall()), cmp.Or(s.sharedRows, sharedRows)
 	r.openedAt, r.openedWith = t.Latest().Version(), t.Latest().Schema()
 	if err := r.fit(t.Latest().Schema().Fields); err != nil && env.Connector.Options[spec.VersionOption] == "" {
+		return fail(err)
+	}
+	if err := checkNewRowsKey(cfg.newRowsBy, t.Latest(), t.Latest()); err != nil {
 		return fail(err)
 	}
 	if cfg.changes == feed && !cfg.once && !strings.EqualFold(t.Latest().Metadata().Configuration["delta.enableChangeDataFeed"], "true") {

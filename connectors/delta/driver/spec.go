@@ -58,6 +58,8 @@ var sourceOptions = []spec.Option{
 	{Name: "start_version", Type: spec.Integer, Doc: "Starts with the commit of this version."},
 	{Name: "start_time", Type: spec.Time, Doc: "Starts with the first commit from this time on."},
 	{Name: "changes", Type: spec.Choice, Choices: []string{"fail", "skip", "skip_deletes", "added", feed}, Default: "fail", Doc: "What to do with a commit that changes rows."},
+	{Name: spec.NewRowsOption, Type: spec.Columns, Doc: "The columns that identify a row. " +
+		"Of a commit that replaces rows, such as a rebuild, only the [new ones](delta.md#new-rows-only) are read."},
 	{Name: "until_end", Stored: "once", Type: spec.Boolean, Default: "false", Doc: "Finishes at the version that was newest at the start."},
 	{Name: "look_interval", Type: spec.Duration, Doc: "How often to look for new commits. " +
 		"Without it, commits of the cluster's jobs are read at once, and polling for others backs off from 1 s."},
@@ -74,6 +76,9 @@ var sourceOptions = []spec.Option{
 func declareSource(in *spec.Input) {
 	in.Encoding, in.Format = spec.ColumnBatches, ""
 	in.Options["rows"] = "json" // all columns, as JSON or as they are, whichever the job's rows take
+	if in.Values.Has(spec.NewRowsOption) && in.Values.Has("changes") {
+		in.Fail("changes", "changes and new_rows_by both say what to do with a commit that changes rows: remove one")
+	}
 	if in.Deletes = in.Values.Text("changes") == feed; in.Deletes {
 		for _, f := range changeFields {
 			in.ChangeFields = append(in.ChangeFields, f.Name)

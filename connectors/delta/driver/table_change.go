@@ -45,7 +45,7 @@ func (s Source) CanFollow(ctx context.Context, env spi.Env, read []dataflow.Spli
 		if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
 			return false, nil
 		}
-		if err != nil || c.End == c.First || cfg.follow != spec.FollowAppends {
+		if err != nil || c.End == c.First || cfg.follow != spec.FollowAppends || cfg.newRowsBy != nil {
 			return true, err
 		}
 		for ; next < c.End; next++ {

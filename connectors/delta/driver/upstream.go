@@ -162,7 +162,7 @@ func (t *tracker) add(c progress.Commit) {
 func (r *reader) trackView(version int64, record *view.Record) {
 	t := &r.tracker
 	t.add(progress.Commit{Version: version, Record: &record.Progress})
-	if t.column == nil || r.cfg.changes != "fail" { // such a source reads on after a rebuild
+	if t.column == nil || !r.cfg.stopsAtChanges() { // such a source reads on after a rebuild
 		return
 	}
 	follows := t.column.Follows(&record.Progress)
