@@ -80,6 +80,9 @@ func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore s
 			continue
 		}
 		r := c.recordOf(ctx, &op, n)
+		if c.takesOver(&op) {
+			c.add(&r, &op, change.LookedUpAgain(n)...)
+		}
 		c.add(&r, &op, change.SkippedCommits(n, r)...)
 		// The plan's reason comes first, because weir verify can end that of an earlier release.
 		r.Inputs, r.Unknown = change.InputsOf(n), cmp.Or(change.WhyUnprovable(c.plan, n), r.Unknown)
@@ -147,6 +150,25 @@ func (c *coverer) recordOf(ctx context.Context, op *dataflow.Operator, n *plan.N
 	return r
 }
 
+// takesOver reports whether a sink computes a table again in a way that the planner does not see as a rebuild: its job
+// starts from scratch, or its view comes from another job.
+func (c *coverer) takesOver(op *dataflow.Operator) bool {
+	table := datasets.TableOf(op)
+	moved := func(o model.OutputChange) bool {
+		return o.Before == nil && o.ReplacesRows && c.q.Datasets.SameTable(o.Name, table)
+	}
+	return slices.ContainsFunc(c.s.Changes, moved) || c.before == nil && c.q.Datasets.WritersOf(c.lastGraph(), table) != nil
+}
+
+// lastGraph returns the graph of the pipeline's last job. It is empty if the pipeline has never taken a checkpoint.
+func (c *coverer) lastGraph() *dataflow.Graph {
+	last := c.q.Jobs.Last(c.s.Pipeline)
+	if last == nil || c.q.Jobs.Numbering(c.s.Pipeline).Epoch == 0 {
+		return new(dataflow.Graph)
+	}
+	return &last.Graph
+}
+
 // dated returns exceptions in which the new ones have the epoch of this change.
 func (c *coverer) dated(all []coverage.Exception) []coverage.Exception {
 	all = slices.Clone(all)
@@ -187,11 +209,7 @@ func (c *coverer) startedRecord(ctx context.Context, op *dataflow.Operator) (r c
 		c.add(&r, op, coverage.Exception{Cause: coverage.PartialRebuild, Since: since, Reason: why})
 		return r
 	}
-	table, before := datasets.TableOf(op), new(dataflow.Graph)
-	last := c.q.Jobs.Last(c.s.Pipeline)
-	if last != nil && c.q.Jobs.Numbering(c.s.Pipeline).Epoch > 0 {
-		before = &last.Graph
-	}
+	table, before := datasets.TableOf(op), c.lastGraph()
 	if op.Connector.Kind != view.Kind && !isReplacing(op) && c.q.Datasets.WritersOf(before, table) != nil {
 		const why = "its job has started from scratch, and the rows that it had written stay"
 		c.add(&r, op, coverage.Exception{Cause: coverage.Continued, Reason: why})

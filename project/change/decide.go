@@ -115,6 +115,8 @@ type planReport struct {
 	changes  []*model.OutputChange
 	change   *model.OutputChange // of the output that is being placed
 	carried  *carried            // likewise, if it continues with other nodes
+	// looksUpAgain says that its old records pass a lookup a second time.
+	looksUpAgain bool
 }
 
 // A planner chooses the way of each output, and places its nodes in the plan that will run.
