@@ -22,7 +22,7 @@ import (
 func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress {
 	var p model.RebuildProgress
 	var sinks []dataflow.OperatorID
-	g := &i.Plan.Graph
+	g, lacksWindows := &i.Plan.Graph, false
 	for k := range g.Operators {
 		op := &g.Operators[k]
 		if model.Stages(op) || progress.IsStaged(i.Sinks[op.Name]) {
@@ -30,6 +30,7 @@ func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.Rebuil
 			table = cmp.Or(table, op.Connector.Options["switches"])
 			sinks, p.Tables = append(sinks, op.Name), slices.Compact(append(p.Tables, table))
 			p.AwaitsWatermark = p.AwaitsWatermark || i.Sinks[op.Name] == progress.AwaitsWatermark
+			lacksWindows = lacksWindows || i.Sinks[op.Name] == progress.LacksWindows
 		}
 	}
 	if sinks == nil || i.Phase.Terminal() {
@@ -66,6 +67,8 @@ func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.Rebuil
 	switch {
 	case p.AwaitsWatermark:
 		p.Text += ", waiting for the idle timeout to close the windows that the old rows have"
+	case lacksWindows:
+		p.Text += ", lacking windows that the old rows have: if a job upstream is stopped, run it"
 	case lag > 0 && shrinks:
 		left = left.Truncate(time.Second) + time.Second
 		p.SecondsLeft = new(int64(left.Seconds()))

@@ -75,7 +75,11 @@ type Report struct {
 const (
 	Staged          = "staged"
 	AwaitsWatermark = "staged until the watermark has caught up"
+	// LacksWindows says that the watermark is behind that of the old rows, and that the idle timeouts have passed.
+	LacksWindows = "staged without the newest windows"
 )
 
 // IsStaged reports whether the result of a commit is one of them.
-func IsStaged(result string) bool { return result == Staged || result == AwaitsWatermark }
+func IsStaged(result string) bool {
+	return result == Staged || result == AwaitsWatermark || result == LacksWindows
+}

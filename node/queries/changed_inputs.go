@@ -6,9 +6,12 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -77,4 +80,47 @@ func (q *Planner) stuckSources(
 		follows, err := driver.CanFollow(ctx, env, Positions(from, op.Name))
 		return !follows, q.Secrets.HideError(err)
 	}
+}
+
+// followsStoppedJob reports whether the rows of a sink come, through any number of tables, from a job that was stopped
+// or has failed, and that can resume.
+func (q *Planner) followsStoppedJob(g *dataflow.Graph, sink dataflow.OperatorID) bool {
+	jobs, seen := map[dataflow.Pipeline]*fsm.Job{}, map[string]bool{}
+	for _, job := range q.Jobs.Jobs() {
+		jobs[job.Pipeline] = q.Jobs.Last(job.Pipeline)
+	}
+	tables := followedTables(g, sink)
+	for i := 0; i < len(tables); i++ {
+		if seen[tables[i]] {
+			continue
+		}
+		seen[tables[i]] = true
+		stopped, runs := false, false // a job that runs may have taken the table over
+		for name, j := range jobs {
+			if j == nil || j.UntilIdle || j.Phase == fsm.Canceled || q.Jobs.Drained(name) ||
+				q.Datasets.InputsEnd(&j.Graph) {
+				continue
+			}
+			for _, writer := range q.Datasets.WritersOf(&j.Graph, tables[i]) {
+				stopped, runs = stopped || j.Phase.Terminal(), runs || !j.Phase.Terminal()
+				tables = append(tables, followedTables(&j.Graph, writer.Name)...)
+			}
+		}
+		if stopped && !runs {
+			return true
+		}
+	}
+	return false
+}
+
+// followedTables returns the tables of the lake whose commits the query of a sink follows.
+func followedTables(g *dataflow.Graph, sink dataflow.OperatorID) (tables []string) {
+	upstream := g.Upstream(sink)
+	for _, op := range g.Operators {
+		reads := op.Kind == dataflow.KindSource && op.Connector != nil && op.Connector.Kind == delta.Kind
+		if reads && upstream[op.Name] {
+			tables = append(tables, view.WithoutQuery(op.Connector.Options[view.TableOption]))
+		}
+	}
+	return tables
 }

@@ -74,10 +74,13 @@ func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission)
 	return nil
 }
 
-// lacksWindows reports whether the new query of an INSERT has yet to reach the watermark of the old query's sink.
-// Publishing it earlier would remove windows that the table already shows.
-func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.CommitHandle) bool {
+// watermarkResult is driver.WatermarkResult for the new query of an INSERT and the sink of its old one. It returns ""
+// for any other sink. Publishing the query too early would remove windows that the table already shows.
+func (s *rebuilder) watermarkResult(op *dataflow.Operator, handles []dataflow.CommitHandle) string {
 	sink, old := dataflow.OperatorID(op.Connector.Options[spec.WatermarkOfOption]), dataflow.MaxTime
+	if sink == "" {
+		return ""
+	}
 	// The comparison is with the previous checkpoint, because at the same one the old query might always be ahead.
 	if s.previous != nil {
 		for _, part := range s.previous.Parts {
@@ -86,7 +89,7 @@ func (s *rebuilder) lacksWindows(op *dataflow.Operator, handles []dataflow.Commi
 			}
 		}
 	}
-	return sink != "" && driver.AwaitsWatermark(handles, old)
+	return driver.WatermarkResult(handles, old)
 }
 
 // inPlaceOutputs returns the views and INSERTs that write the requested tables, if the job is an SQL job that has to

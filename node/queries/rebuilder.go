@@ -1,6 +1,7 @@
 package queries
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -222,7 +223,8 @@ func (s *rebuilder) planNext(ctx context.Context, staged bool) (err error) {
 }
 
 // caughtUp reports whether all sinks that include selects are ready to be published: their sources have read their
-// backlog, and the result of their last commit is known and is neither notReady nor AwaitsWatermark.
+// backlog, and the result of their last commit is known and is neither notReady nor AwaitsWatermark. A sink
+// whose watermark stays behind is ready, unless a stopped job may be the cause.
 func (s *rebuilder) caughtUp(include func(*dataflow.Operator) bool, notReady string) (bool, error) {
 	if s.latest == nil {
 		return false, nil
@@ -236,8 +238,14 @@ func (s *rebuilder) caughtUp(include func(*dataflow.Operator) bool, notReady str
 		if !known || result == notReady || result == progress.AwaitsWatermark {
 			return false, nil
 		}
-		if done, err := driver.CaughtUp(handles[op.Name]); !done || s.lacksWindows(&op, handles[op.Name]) {
+		if done, err := driver.CaughtUp(handles[op.Name]); !done {
 			return false, err
+		}
+		result = cmp.Or(s.watermarkResult(&op, handles[op.Name]), result)
+		// An idle timeout upstream may have closed those windows, and a stopped job is never idle.
+		held := result == progress.LacksWindows && s.q.followsStoppedJob(&s.job.Graph, op.Name)
+		if held || result == progress.AwaitsWatermark {
+			return false, nil
 		}
 	}
 	return true, nil

@@ -300,6 +300,50 @@ func TestARebuildKeepsClosedWindows(t *testing.T) {
 	}
 }
 
+// The second window closes only because the writer is idle, which a stopped job is not. The rebuild gives up on the
+// idle timeouts after a minute.
+func TestARebuildWaitsForAStoppedWriter(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	b := &splitBench{bench: newBench(t, "t", "u")}
+	reader := &rebuildBench{bench: b.bench}
+	b.send(0, 1, "00:30")
+	b.send(1, 1, "00:30")
+	b.produce("u", 0, `|{"v":1,"ts":"2026-01-01 01:30:00"}`)
+	b.produce("u", 0, `|{"v":1,"ts":"2026-01-01 02:30:00"}`)
+	b.produce("u", 1, `|{"v":1,"ts":"2026-01-01 02:30:00"}`)
+	b.startWriter(bronzeView, "SET 'table.exec.source.idle-timeout' = '1 s';")
+	b.awaitCount("bronze", 2)
+	text := func(value string) string {
+		return strings.NewReplacer("TABLE t", "TABLE u", "'t'", "'u'").Replace(timedTopic) +
+			`CREATE MATERIALIZED VIEW hourly AS SELECT sum(` + value + `) AS n FROM (SELECT v, ts FROM u UNION ALL
+			SELECT v, ts FROM STREAM bronze WATERMARK ts DELAY OF INTERVAL 10 MINUTES) GROUP BY window(ts, '1 hour')`
+	}
+	b.cluster.Submit(reader.pack(text("v")))
+	b.awaitCount("hourly", 2)
+	_, err := b.cluster.Jobs.Stop(t.Context(), b.writer, false)
+	rig.Check(t, err)
+	b.cluster.AwaitPhase(b.writer, fsm.Finished)
+
+	reader.upgrade(text("10 * v"))
+	asked := 0
+	b.cluster.Eventually("some checkpoints after the timeouts", func() bool {
+		job := reader.job()
+		if job.Rebuild == nil {
+			t.Fatalf("the view was published with %v", b.rows("hourly"))
+		}
+		if strings.Contains(job.Rebuild.Text, "a job upstream is stopped") {
+			b.cluster.Checkpoint(job.ID)
+			asked++
+		}
+		return asked == 10
+	})
+	same(t, b.rows("hourly"), `{"n": 1}`, `{"n": 2}`)
+	b.cluster.Submit(b.written)
+	b.cluster.Eventually("the end of the rebuild", func() bool { return reader.job().Rebuild == nil })
+	same(t, b.rows("hourly"), `{"n": 10}`, `{"n": 20}`)
+}
+
 func TestAJobWhoseInputsEndIsUpgraded(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	b := newRebuildBench(t, "topic")

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -38,6 +39,12 @@ func CaughtUp(handles []dataflow.CommitHandle) (bool, error) {
 // AwaitsWatermark reports whether a sink has yet to reach the watermark of the rows that it replaces, and may still do
 // so without new input. Until then it lacks windows that those rows have.
 func AwaitsWatermark(handles []dataflow.CommitHandle, old int64) bool {
+	return WatermarkResult(handles, old) == progress.AwaitsWatermark
+}
+
+// WatermarkResult compares the watermark of a sink with that of the old rows. It returns progress.AwaitsWatermark or
+// progress.LacksWindows if it is behind, and otherwise progress.Staged.
+func WatermarkResult(handles []dataflow.CommitHandle, old int64) string {
 	var own []spi.Progress
 	settling := false
 	for _, h := range handles {
@@ -51,7 +58,13 @@ func AwaitsWatermark(handles []dataflow.CommitHandle, old int64) bool {
 		settling = settling || p.Settling
 	}
 	now, _ := sinkWatermark(own)
-	return settling && old != dataflow.MinTime && (now == nil || *now < old)
+	switch {
+	case old == dataflow.MinTime || now != nil && *now >= old:
+		return progress.Staged
+	case settling:
+		return progress.AwaitsWatermark
+	}
+	return progress.LacksWindows
 }
 
 // A StagingStore is the folder of a table, with a staging log in place of the Delta log. Both logs name data files in

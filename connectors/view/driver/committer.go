@@ -38,8 +38,8 @@ type committer struct {
 	restored dataflow.Epoch
 	// positionsDue is when, in microseconds, input positions that have moved without rows are to be committed, or 0.
 	positionsDue atomic.Int64
-	// awaitsWatermark says that only its watermark keeps the staged build from being complete.
-	awaitsWatermark atomic.Bool
+	// stagedResult is the result of the last commit to the staging log, which says what the build still lacks.
+	stagedResult atomic.Value
 
 	busy          chan struct{} // the lock of the rest, and of the logs
 	main, staging *log          // nil: there is none, or it was not opened yet
@@ -84,7 +84,8 @@ func (c *committer) Close() error {
 // NeedsCheckpoint implements spi.Idler.
 func (c *committer) NeedsCheckpoint() bool {
 	due := c.positionsDue.Load()
-	return due != 0 && c.env.Now() >= due || c.awaitsWatermark.Load() || c.tasks.NeedsCheckpoint()
+	awaitsWatermark := c.stagedResult.Load() == progress.AwaitsWatermark
+	return due != 0 && c.env.Now() >= due || awaitsWatermark || c.tasks.NeedsCheckpoint()
 }
 
 // Completed implements spi.Maintainer.
@@ -135,8 +136,8 @@ func (c *committer) commitLocked(ctx context.Context, cp *checkpoint) (result st
 	}
 	if c.staging != nil {
 		c.active, result = c.staging, progress.Staged
-		if c.awaitsWatermark.Load() {
-			result = progress.AwaitsWatermark
+		if last, ok := c.stagedResult.Load().(string); ok {
+			result = last
 		}
 		c.orphans.Schedule(time.Minute) // well before the view that it replaces looks for orphans
 	} else {

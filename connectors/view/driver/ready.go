@@ -11,13 +11,14 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/offsets"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // ready reports whether a staged build is to be published. It replaces rows only when it has read all that they
 // reflect, and has emitted the windows that they have. One that was built beside the old view has reached a round
 // already.
 func (c *committer) ready(ctx context.Context, cp *checkpoint) (_ bool, err error) {
-	c.awaitsWatermark.Store(false)
+	c.stagedResult.Store(progress.Staged)
 	beside := c.staging.record.Staged
 	if cp.partial || cp.unaligned && !beside {
 		return false, nil
@@ -35,9 +36,9 @@ func (c *committer) ready(ctx context.Context, cp *checkpoint) (_ bool, err erro
 	c.oldWatermark = cmp.Or(c.oldWatermark, c.main.record.Watermark)   // an old view that runs may stay ahead
 	followed := c.main.snap.NumFiles() == 0 && cp.progress.Lags != nil // readers of an empty view keep its watermark
 	if c.oldWatermark != nil && (followed || spec.HasHook(c.env, view.EventTimeHook)) {
-		c.awaitsWatermark.Store(delta.AwaitsWatermark(cp.handles, *c.oldWatermark))
+		c.stagedResult.Store(delta.WatermarkResult(cp.handles, *c.oldWatermark))
 	}
-	return !c.Staged && !c.awaitsWatermark.Load(), nil
+	return !c.Staged && c.stagedResult.Load() != progress.AwaitsWatermark, nil
 }
 
 // reachedOldPositions reports whether no source is known to be before the position that the view has in its input.
