@@ -128,6 +128,9 @@ func (s *diamonds) loadGraph() {
 		if len(ops) > 0 && d.graphID != &ops[0] {
 			d = jobViews{&ops[0], s.describe(j, &j.Plan.Graph)}
 		}
+		if j.Phase.Terminal() { // another job may write the table of an INSERT now, so no reader waits for this one
+			d.views = slices.DeleteFunc(slices.Clone(d.views), func(v rounds.View) bool { return v.Insert })
+		}
 		s.described[j.ID] = d
 		switch {
 		case len(d.views) == 0:

@@ -138,7 +138,7 @@ func (e *roundsHook) handleTables(node string, tables *control.Tables) {
 			e.board.SetGate(e.d.id, string(read.Source), read.Gate)
 		}
 		for _, w := range tables.Writes {
-			if w.Progress == nil || w.Progress.Sink != "" { // only the report of a view has no Sink
+			if w.Progress == nil {
 				continue
 			}
 			result := *w.Progress
@@ -148,5 +148,9 @@ func (e *roundsHook) handleTables(node string, tables *control.Tables) {
 			}
 			e.board.SetResult(e.d.id, string(w.Sink), result)
 		}
+		e.board.AddOtherCommits(e.d.id, func(id dataflow.JobID, epoch uint64) bool {
+			j := e.m.machine.job(id)
+			return j != nil && e.isNewest(j.Pipeline, epoch)
+		})
 	})
 }

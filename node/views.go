@@ -10,6 +10,8 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/coverage"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/rounds"
@@ -24,7 +26,7 @@ import (
 // lakeViews implements jobmanager.Views.
 type lakeViews struct{ *datasets.Resolver }
 
-// Describe returns the views that a graph writes. It lists only the sources that read whole table versions.
+// Describe returns the views and INSERTs of a graph. It lists only the sources that read whole table versions.
 func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 	followed := map[string]string{}  // table locations, by the name of the source
 	for _, op := range g.Operators { // sources come before their sinks
@@ -35,23 +37,33 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 		if op.Connector.Kind == delta.Kind && readsWholeVersions(o) {
 			followed[string(op.Name)] = l.TablePlace(o[view.TableOption]) // the Delta source has the same option
 		}
+		v := rounds.View{Sink: string(op.Name), Sources: map[string]string{}, Insert: reportsProgress(&op)}
 		var d view.Declaration
-		if op.Connector.Kind != view.Kind || json.Unmarshal([]byte(o[view.DeclarationOption]), &d) != nil {
+		isView := op.Connector.Kind == view.Kind && json.Unmarshal([]byte(o[view.DeclarationOption]), &d) == nil
+		if !isView && !v.Insert {
 			continue
 		}
-		v := rounds.View{
-			Sink: string(op.Name), Table: l.TablePlace(o[view.TableOption]), Sources: map[string]string{},
-			Staged: d.Staged, Eventual: stored.Eventual(d.Properties),
-		}
-		for name := range d.Sources {
-			table := followed[name]
-			if table != "" {
+		v.Table, v.Staged, v.Eventual = l.TablePlace(o[view.TableOption]), d.Staged, stored.Eventual(d.Properties)
+		upstream := g.Upstream(op.Name)
+		for name, table := range followed {
+			_, declared := d.Sources[name]
+			if table != "" && (declared || v.Insert && upstream[dataflow.OperatorID(name)]) {
 				v.Sources[name] = table
 			}
 		}
-		views = append(views, v)
+		if !v.Insert || len(v.Sources) > 0 {
+			views = append(views, v)
+		}
 	}
 	return views
+}
+
+// reportsProgress reports whether an operator is the Delta sink of a query, and would say after each checkpoint which
+// versions of its inputs its table has. Only the sinks of queries have a coverage.
+func reportsProgress(op *dataflow.Operator) bool {
+	o := op.Connector.Options
+	return op.Connector.Kind == delta.Kind && o[coverage.Option] != "" && o["commit_interval"] == "" &&
+		!model.Stages(op) && !model.IsQueue(op)
 }
 
 // readsWholeVersions reports whether a Delta source with these stored options follows its table without an end, and has
@@ -64,11 +76,15 @@ func readsWholeVersions(o map[string]string) bool {
 func (l lakeViews) Stored(
 	ctx context.Context, j *fsm.Job, sink dataflow.OperatorID, of []dataflow.CommitHandle,
 ) (*progress.Report, error) {
-	reader, ok := l.Connectors().SinkDrivers()[view.Kind].(interface {
+	op := j.Plan.Graph.Operator(sink)
+	if op == nil {
+		return nil, errors.New("the job has no such view any more")
+	}
+	reader, ok := l.Connectors().SinkDrivers()[op.Connector.Kind].(interface {
 		StoredResult(context.Context, spi.Env, []dataflow.CommitHandle) (*progress.Report, error)
 	})
-	if !ok || j.Plan.Graph.Operator(sink) == nil {
-		return nil, errors.New("the job has no such view any more")
+	if !ok {
+		return nil, errors.New("its sink cannot tell its progress")
 	}
 	env, err := l.EnvOf(j, &j.Plan.Graph, sink)
 	if err != nil {

@@ -201,6 +201,30 @@ func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report
 	b.markChanged(id)
 }
 
+// AddOtherCommits extends the results of the INSERTs in the diamonds of a job to the newest versions that their readers
+// have seen. Such a version has the same rows of the INSERT, provided that isNewest holds for the epoch of the result.
+// Otherwise a reader would not get the commits of other writers before the INSERT's next one.
+func (b *Board) AddOtherCommits(id dataflow.JobID, isNewest func(job dataflow.JobID, epoch uint64) bool) {
+	if b.Outside(id) {
+		return
+	}
+	for _, own := range b.jobs[id].units {
+		for _, u := range own.group.units {
+			for _, v := range u.outputs {
+				if !v.Insert {
+					continue
+				}
+				result := u.state.results[v.Sink]
+				newest := u.newestSeen(result.Table)
+				if newest > result.Version && isNewest(u.job, result.Epoch) {
+					result.Version = newest
+					b.SetResult(u.job, v.Sink, result)
+				}
+			}
+		}
+	}
+}
+
 // maxTaken is how many checkpoints of a job can lack a result: one that is pending, and three that await their commit,
 // which is the default of checkpoint.Options.MaxUnfinished.
 const maxTaken = 4

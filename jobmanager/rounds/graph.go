@@ -29,13 +29,16 @@ type Job struct {
 	Final bool
 }
 
-// A View is the sink of a materialized view. A table may have any name that is unique in the cluster.
+// A View is the sink of a materialized view or of an INSERT. A table may have any name that is unique in the cluster.
 type View struct {
 	Sink     string
 	Table    string
 	Sources  map[string]string // by source upstream of it: the table that it follows version by version
 	Staged   bool              // it is being rebuilt, and does not write Table yet
 	Eventual bool              // it has opted out of rounds
+	// Insert says that it is the sink of an INSERT, whose table others may write too. It takes part in the diamonds of
+	// the views that read it, and closes none itself.
+	Insert bool
 }
 
 // A node is a view, a source, a job, or a table that is no view. Edges lead upstream.
@@ -74,7 +77,7 @@ func buildGraph(jobs []Job) (joins []*node) {
 				}
 				n.inputs = append(n.inputs, byName[name])
 			}
-			if len(n.inputs) > 1 && !j.Final {
+			if len(n.inputs) > 1 && !j.Final && !v.Insert {
 				joins = append(joins, n)
 			}
 		}

@@ -101,6 +101,18 @@ func (u *unit) resultsFor(r *round) (map[string]progress.Target, bool) {
 	return all, true
 }
 
+// newestSeen returns the newest version that a running reader downstream of u knows of the table with an id.
+func (u *unit) newestSeen(table string) (newest int64) {
+	for _, reader := range u.downstream {
+		for _, gate := range reader.state.gates {
+			if gate.Limit.Table == table {
+				newest = max(newest, gate.Newest)
+			}
+		}
+	}
+	return newest
+}
+
 // hasPassed reports whether the position or the target of a source of u is known to be beyond its version in a round.
 func (u *unit) hasPassed(r *round) bool {
 	return slices.ContainsFunc(u.sources, func(s source) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -125,6 +126,36 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		AnnounceProgress(ctx, c.env.Operator, c.cfg.location, c.table, snap.Version(), r)
 	}
 	return result, nil
+}
+
+// StoredResult returns the progress of a checkpoint with the newest version of the sink's table. It returns nil unless
+// that version has all rows of the checkpoint, and no later ones of the sink.
+func (s Sink) StoredResult(ctx context.Context, env spi.Env, of []dataflow.CommitHandle) (*progress.Report, error) {
+	cfg, err := read(env.Connector, env.Settings)
+	if err != nil || len(of) == 0 {
+		return nil, err
+	}
+	if cfg.location, err = Find(ctx, s.Store, string(cfg.path), env.Settings["lake.root"]); err != nil {
+		return nil, err
+	}
+	store, err := s.store(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{ForgetRemoved: true})
+	if err != nil {
+		return nil, explain(cfg, err)
+	}
+	committed, _ := t.Latest().TxnVersion(appID(env))
+	epoch := of[len(of)-1].Epoch
+	pending := func(h dataflow.CommitHandle) bool { return h.Seq != spi.ProgressSeq && int64(h.Epoch) > committed }
+	if committed > int64(epoch) || slices.ContainsFunc(of, pending) {
+		return nil, nil
+	}
+	earlier := func(h dataflow.CommitHandle) bool { return h.Epoch != epoch }
+	r, err := ReadProgress(env, epoch, slices.DeleteFunc(slices.Clone(of), earlier))
+	r.Table, r.Version = t.Latest().Metadata().ID, t.Latest().Version()
+	return &r, err
 }
 
 // owesEnd reports whether a record, which may be nil, needs a commit even without rows. Readers would otherwise keep
