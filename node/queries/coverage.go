@@ -80,6 +80,7 @@ func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore s
 			continue
 		}
 		r := c.recordOf(ctx, &op, n)
+		c.add(&r, &op, c.ofMove(&op)...)
 		if c.takesOver(&op) {
 			c.add(&r, &op, change.LookedUpAgain(n)...)
 		}
@@ -157,7 +158,19 @@ func (c *coverer) takesOver(op *dataflow.Operator) bool {
 	moved := func(o model.OutputChange) bool {
 		return o.Before == nil && o.ReplacesRows && c.q.Datasets.SameTable(o.Name, table)
 	}
-	return slices.ContainsFunc(c.s.Changes, moved) || c.before == nil && c.q.Datasets.WritersOf(c.lastGraph(), table) != nil
+	return slices.ContainsFunc(c.s.Changes, moved) ||
+		c.before == nil && c.q.Datasets.WritersOf(c.lastGraph(), table) != nil
+}
+
+// ofMove returns the exception of a sink that writes on in the table of another job, whose state it does not have.
+func (c *coverer) ofMove(op *dataflow.Operator) []coverage.Exception {
+	writer := c.q.Datasets.ValueFor(c.s.Moved, datasets.TableOf(op))
+	resumes := c.before != nil && c.before.Operator(op.Name) != nil
+	if writer == "" || op.Connector.Kind == view.Kind || isReplacing(op) || resumes {
+		return nil
+	}
+	why := "the rows that the job " + writer + " has written stay until weir rebuild, also those of deleted keys"
+	return []coverage.Exception{{Cause: coverage.Continued, Reason: why}}
 }
 
 // lastGraph returns the graph of the pipeline's last job. It is empty if the pipeline has never taken a checkpoint.
