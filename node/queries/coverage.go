@@ -80,6 +80,10 @@ func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore s
 			continue
 		}
 		r := c.recordOf(ctx, &op, n)
+		// Nothing has compared such state with the query. A view refuses that of another query by its fingerprint.
+		if len(s.State) > 0 || restore != "" && s.Nodes == nil && op.Connector.Kind != view.Kind {
+			r.Unknown = "its job was started from state that another plan may have written"
+		}
 		c.add(&r, &op, c.ofMove(&op)...)
 		if c.takesOver(&op) {
 			c.add(&r, &op, change.LookedUpAgain(n)...)

@@ -7,10 +7,11 @@ type Coverage = NonNullable<Schema["Table"]["coverage"]>;
 type Exception = NonNullable<Coverage["exceptions"]>[number];
 
 /** Says where and since when a dataset may differ from its query, in the words of weir status. */
-export function describeException({ columns, since, reason, from }: Exception): string {
-  const when = since ? `since ${dateTime(since)}` : "from this change on";
+export function describeException({ cause, columns, since, reason, from }: Exception): string {
+  const start = since ? `for input since ${dateTime(since)}` : "for input from this change on";
+  const when = cause === "skipped_commits" ? "while the input is only appended to" : start;
   const origin = from ? ` (inherited from ${from})` : "";
-  return `${columns?.join(", ") ?? "All rows"}: exact only for input ${when}, because ${reason}${origin}.`;
+  return `${columns?.join(", ") ?? "All rows"}: exact only ${when}, because ${reason}${origin}.`;
 }
 
 /** The exceptions of a table, and why there may be others. */
