@@ -98,7 +98,7 @@ func TestRightsOfJobs(t *testing.T) {
 // Overriding a Kafka connection needs a grant on its secrets with exactly these connectors.
 func TestConnectorsThatUseKafka(t *testing.T) {
 	got := access.NewGuard(access.Options{Connectors: builtin.Connectors}).LakeAccess(t.Context()).KafkaKinds
-	if want := []string{"flume_kafka", "kafka"}; !slices.Equal(slices.Sorted(slices.Values(got)), want) {
+	if want := []string{"flume_kafka", "kafka", "kafka_archive"}; !slices.Equal(slices.Sorted(slices.Values(got)), want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

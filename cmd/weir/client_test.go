@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +18,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
 	"github.com/weirstream/weir/cmd/weir/target"
@@ -60,7 +62,7 @@ func TestOnlyAJobThatNeverRanIsCancelled(t *testing.T) {
 				}
 			}))
 			defer s.Close()
-			c := &client.Conn{API: web.Client(s.Config.Handler)}
+			c := &client.Conn{API: web.Client(s.Config.Handler), Progress: cli.NewProgress(io.Discard, time.Second)}
 			if _, err := deploy.AwaitRunning(t.Context(), c, "job-000001"); (err != nil) != tt.cancel || cancelled != tt.cancel {
 				t.Errorf("cancelled: %v, %v; want %v", cancelled, err, tt.cancel)
 			}
