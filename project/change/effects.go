@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/optimize"
@@ -142,6 +143,16 @@ func withOptionsOf(was, now plan.Scan, keepRows bool) plan.Scan {
 	return next
 }
 
+// withStart returns a scan of a topic with its default start written out, so that naming the default is no change.
+func withStart(s plan.Scan) plan.Scan {
+	if s.Source.Name == kafka.Kind {
+		options := map[string][]string{"start": {"earliest"}}
+		maps.Copy(options, s.Source.Options)
+		s.Source.Options = options
+	}
+	return s
+}
+
 // An inputChange says how the scans of an output read the same inputs in another way than before. Each field is a
 // clause, or empty.
 type inputChange struct {
@@ -162,7 +173,7 @@ func compareInputs(now *plan.Node, old ...*plan.Node) (c inputChange) {
 			if what != "" {
 				c.rows = what + " of " + table + " has changed"
 			}
-			if changedOptions(was, n.Op.(plan.Scan), MovesRange) != nil {
+			if changedOptions(withStart(was), withStart(n.Op.(plan.Scan)), MovesRange) != nil {
 				c.start = "the start or the end of " + table + " has changed"
 			}
 		}

@@ -88,6 +88,7 @@ func TestExceptionsOfAChange(t *testing.T) {
 		{"moved cell", cities, "city STRING, zip STRING", "zip STRING, city STRING", "rebuild", "continue continued:*"},
 		{"moved cell in a file", files, "f (id INT, city STRING)", "f (city STRING, id INT)", "rebuild", "continue continued:*"},
 		{"required column", cities, "people (id INT", "people (id INT NOT NULL", "rebuild", "continue continued:*"},
+		{"default start", cities, "'csv'", "'csv', 'scan.startup.mode' = 'earliest-offset'", "keep", "keep"},
 		{"start", cities, "'csv'", "'csv', 'scan.startup.mode' = 'latest-offset'", "keep continued:*", "keep continued:*"},
 		{"format below a derivation", perCity, "'csv');" + createView + "city, count(*)", nullLiteral + ");" + createView + "city, count(*) + 1",
 			"rebuild", "derive continued:*"},
