@@ -136,6 +136,13 @@ func withOptionsOf(was, now plan.Scan, keepRows bool) plan.Scan {
 		}
 		return next
 	}
+	next.Optional = make([]bool, len(was.Columns.Fields))
+	for k, f := range was.Columns.Fields {
+		next.Optional[k] = isOptional(was, k)
+		if i := now.Columns.Index(f.Name); i >= 0 {
+			next.Optional[k] = f.Nullable && isOptional(now, i)
+		}
+	}
 	if was.Format != nil && now.Format != nil { // the old nodes still need their own columns
 		next.Format = new(*now.Format)
 		next.Format.Fields, next.Format.Zone = was.Format.Fields, was.Format.Zone

@@ -116,6 +116,24 @@ func TestExceptionsOfAChange(t *testing.T) {
 	}
 }
 
+// The exception of a view that continues promises the new options for new records.
+func TestAViewContinuesWithTheFieldsThatAreNowRequired(t *testing.T) {
+	const text = "CREATE TABLE t (id INT) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'json'%s);" +
+		createView + "id FROM t;"
+	lenient, strict := compile(t, fmt.Sprintf(text, "")), compile(t, fmt.Sprintf(text, ", 'json.fail-on-missing-field' = 'true'"))
+	for before, next := range map[*Job]*Job{lenient: strict, strict: lenient} {
+		u, err := next.Upgrade(before, exactBefore(before, expiredInputs))
+		if got := coverageOf(u); got != "continue continued:*" || err != nil {
+			t.Fatalf("got %q, %v", got, err)
+		}
+		for _, n := range u.Job.plan.Nodes {
+			if scan, ok := n.Op.(plan.Scan); ok && scan.Optional[0] != (next == lenient) {
+				t.Errorf("%s still reads id as before: optional is %v", n.Name, scan.Optional[0])
+			}
+		}
+	}
+}
+
 // An exception follows its columns through later changes, until a rebuild ends it.
 func TestExceptionsAreCarried(t *testing.T) {
 	const query = createView + "uid, count(*) AS n, sum(amount) AS total FROM orders GROUP BY uid;"
