@@ -8,56 +8,57 @@ import (
 	"strings"
 )
 
-const textForm = "upper($)"
-
-// draftColumns returns columns that are written as NAME, NAME:TYPE, s.NAME or NAME=FUNCTION/SOURCE.
+// draftColumns returns columns that are written as NAME:TYPE.
 func draftColumns(list string) (all []draftColumn) {
 	for text := range strings.FieldsSeq(list) {
-		var c draftColumn
-		text, c.joined = strings.CutPrefix(text, "s.")
-		text, c.cast, _ = strings.Cut(text, ":")
-		name, call, isCall := strings.Cut(text, "=")
-		c.id, c.name, c.source = name, name, name
-		if isCall {
-			c.function, c.source, _ = strings.Cut(call, "/")
-		}
-		all = append(all, c)
+		name, cast, _ := strings.Cut(text, ":")
+		all = append(all, draftColumn{id: name, name: name, cast: cast})
 	}
 	return all
 }
 
-// firstDraft returns a project with a flow, a mirror, three layers of views and up to two keyed sinks.
+// firstDraft returns a project with a flow, a mirror, three layers of views and a keyed sink. It has no lookup, whose
+// first records would race with the mirror.
 func firstDraft(r *rand.Rand) *draft {
-	p := &draft{jobs: map[string]draftJob{}}
-	add := func(kind datasetKind, name, job, input, columns string) *dataset {
-		d := &dataset{kind: kind, name: name, job: job, input: input, columns: draftColumns(columns)}
+	p := &draft{
+		jobs: map[string]draftJob{}, options: map[string]string{}, errors: pick(r, "", "", "delta", "drop"),
+		orders: draftColumns("id:BIGINT shop:BIGINT qty:INT price:INT tag:STRING era:BIGINT w:BIGINT"),
+		shops:  draftColumns("shop:BIGINT w:BIGINT staff:INT town:STRING"),
+	}
+	add := func(kind datasetKind, name, job, input, items string) *dataset {
+		d := &dataset{kind: kind, name: name, job: job, input: input, tree: selectOf(strings.Fields(items)...)}
 		d.id = name[strings.Index(name, ".")+1:]
-		p.datasets = append(p.datasets, d)
-		if job != "" {
-			p.jobs[job] = draftJob{job, job, "first"}
-		}
+		p.datasets, p.jobs[job] = append(p.datasets, d), draftJob{job, job, "first"}
 		return d
 	}
-	const plain, totals = "id shop qty price w", "shop n=count/ total=sum/qty w=sum/w"
-	add(topicDataset, "orders", "", "", "id:BIGINT shop:BIGINT qty:INT price:INT tag:STRING w:BIGINT")
-	add(mirrorDataset, "mirror.shops", "", "", "shop:BIGINT region:STRING staff:INT")
-	add(flowDataset, "bronze.landed", "landing", "orders", plain)
-	add(viewDataset, "bronze.events", "bronze", "orders", plain)
-	switch r.IntN(5) {
+	const plain, totals = "id shop qty price w", "shop n=count(*) amount=sum(i.qty) w=sum(i.w)"
+	mirror := add(mirrorDataset, "mirror.shops", "mirror", shopsTopic, "w")
+	mirror.id, mirror.star = "mirror", true
+	add(flowDataset, "bronze.landed", "landing", ordersTopic, plain)
+	add(viewDataset, "bronze.events", "bronze", ordersTopic, plain)
+	switch r.IntN(8) {
 	case 0:
-		add(viewDataset, "bronze.minutes", "bronze", "orders", totals).windowed = true
+		add(viewDataset, "bronze.windows", "bronze", ordersWindow, totals+" window_start")
 	case 1:
-		add(viewDataset, "bronze.located", "bronze", "orders", plain+" s.region").join = pick(r, "JOIN", "LEFT JOIN")
+		located := add(viewDataset, "bronze.located", "bronze", ordersTopic, plain+" town=s.town")
+		located.join, located.partner = pick(r, "JOIN", "LEFT JOIN"), pick(r, "mirror", shopsTopic)
 	case 2:
-		add(sinkDataset, "recent", "bronze", "orders", "id qty w")
+		add(upsertDataset, "bronze.recent", "bronze", ordersTopic, pick(r, "id qty w", totals))
+	case 3:
+		add(appendDataset, "bronze.copies", "copying", ordersTopic, "id qty w")
+	case 4:
+		add(viewDataset, "bronze.stores", "bronze", shopsTopic, "shop staff town w")
 	default:
-		add(viewDataset, "bronze.counts", "bronze", pick(r, "orders", "orders", "events"), totals)
+		add(viewDataset, "bronze.counts", "bronze", pick(r, ordersTopic, ordersTopic, "events"), totals)
 	}
-	sales := add(viewDataset, "silver.sales", "silver", pick(r, "events", "events", "landed"), plain+" s.region")
+	sales := add(viewDataset, "silver.sales", "silver", pick(r, "events", "events", "landed"), plain+" town=s.town")
 	sales.join = pick(r, "", "JOIN", "LEFT JOIN")
-	sales.star = sales.input == "events" && r.IntN(5) == 0
+	if sales.join != "" {
+		sales.partner = "mirror"
+	}
+	sales.star, sales.stream = sales.input == "events" && r.IntN(5) == 0, sales.input == "landed" && r.IntN(2) == 0
 	add(viewDataset, "gold.totals", "gold", "sales", totals)
-	add(sinkDataset, "online", pick(r, "gold", "silver"), "sales", pick(r, totals, "id qty region w"))
+	add(sinkDataset, "online", pick(r, "gold", "silver"), "sales", pick(r, totals, "id qty town w"))
 	p.prune()
 	return p
 }
@@ -70,7 +71,7 @@ type edit struct {
 	back   int  // the number of the edit whose files come back, for the kind go-back
 }
 
-// An editor draws a history. Each kind of edit changes its draft, and reports whether it was applicable.
+// An editor draws a history. Each change works on its draft, and reports whether it was applicable.
 type editor struct {
 	*draft
 	r       *rand.Rand
@@ -79,20 +80,15 @@ type editor struct {
 	back    int
 }
 
+// editKinds has the mutations of queries and sources, and the changes of a project that are in neither.
 var editKinds = []struct {
 	name   string
 	weight int
 	change func(*editor) bool
 }{
-	{"add-column", 4, (*editor).addColumn},
-	{"drop-column", 3, (*editor).dropColumn},
-	{"rename-column", 3, (*editor).renameColumn},
-	{"retype-column", 3, (*editor).retypeColumn},
-	{"expression", 1, (*editor).changeExpression},
-	{"filter", 3, func(e *editor) bool { return e.changeFilter(pick(e.r, e.outputs()...)) }},
-	{"join", 2, (*editor).changeJoin},
-	{"aggregate", 3, (*editor).changeAggregate},
-	{"add-view", 1, (*editor).addView},
+	{"query", 28, (*editor).mutateQueries},
+	{"source", 6, (*editor).mutateSource},
+	{"add-view", 2, (*editor).addView},
 	{"remove-view", 1, (*editor).removeView},
 	{"rename-view", 2, (*editor).renameView},
 	{"rename-job", 1, (*editor).renameJob},
@@ -107,12 +103,14 @@ var editKinds = []struct {
 
 const editsPerHistory = 10
 
-// randomEdits returns the first draft of a seed and its edits. off names kinds that are left out.
-func randomEdits(seed uint64, off []string) []edit {
+// randomEdits returns the first draft of a seed and its edits. off names kinds that are left out, and binds reports
+// whether the queries of a draft are correct.
+func randomEdits(seed uint64, off []string, binds func(*draft) bool) []edit {
 	e := &editor{r: rand.New(rand.NewPCG(seed, 6))}
 	e.draft = firstDraft(e.r)
 	e.datasets = e.where(func(d *dataset) bool { return d.kind != sinkDataset || !slices.Contains(off, "sinks") })
-	e.history = []edit{{kind: "create", draft: e.draft}}
+	retention := !slices.Contains(off, "retention")
+	e.history = []edit{{kind: "create", draft: e.draft, expire: e.r.IntN(10) == 0 && retention}}
 	var kinds []int
 	for i, k := range editKinds {
 		if !slices.Contains(off, k.name) {
@@ -124,15 +122,19 @@ func randomEdits(seed uint64, off []string) []edit {
 		if last.isFailing() {
 			kind.name, kind.change = "fix", (*editor).fix
 		}
+		before := last.draft.clone().files(draftSite{})
 		for range 20 {
 			e.draft = last.draft.clone()
 			if !kind.change(e) {
 				continue
 			}
 			e.prune()
-			if e.isValid() && !maps.Equal(e.files(draftSite{}), last.draft.clone().files(draftSite{})) {
-				expire := e.r.IntN(6) == 0 && !slices.Contains(off, "retention")
-				e.history = append(e.history, edit{kind.name, e.draft, expire, e.back})
+			looksUp := slices.ContainsFunc(e.datasets, func(d *dataset) bool { return d.partner == shopsLookup })
+			if looksUp && slices.Contains(off, "lookups") {
+				continue
+			}
+			if e.isValid() && !maps.Equal(e.files(draftSite{}), before) && binds(e.draft) {
+				e.history = append(e.history, edit{kind.name, e.draft, e.r.IntN(3) == 0 && retention, e.back})
 				break
 			}
 		}
@@ -151,119 +153,67 @@ func (e *editor) someView() *dataset {
 	return pick(e.r, e.where(func(d *dataset) bool { return d.kind == viewDataset })...)
 }
 
-func (e *editor) someColumn() (*dataset, *draftColumn) {
-	d := pick(e.r, e.outputs()...)
-	return d, &d.columns[e.r.IntN(len(d.columns))]
-}
-
-func (e *editor) someForm() string { return pick(e.r, "", "", "($ * 2)", "($ + 1)", textForm) }
-
-// extend adds a column to a dataset, and often to the layers that follow.
-func (e *editor) extend(d *dataset, c draftColumn) {
-	in, source := e.sourceOf(d, c)
-	if d.isGrouped() && e.typeOf(in, *source) != "STRING" {
-		c.function = pick(e.r, "sum", "min", "max")
-	} else if d.isGrouped() && !d.hasFreeKeys() {
-		return
-	}
-	d.columns = slices.Insert(d.columns, 1+e.r.IntN(len(d.columns)), c)
-	for _, reader := range e.readers(d) {
-		if e.r.IntN(4) > 0 {
-			e.extend(reader, draftColumn{id: c.id, name: c.name, source: c.id})
+// mutateQueries makes up to three mutations. It prefers the readers of topics, because retention concerns those.
+func (e *editor) mutateQueries() bool {
+	candidates := slices.Concat(e.datasets[1:], e.where(e.readsTopic)[1:])
+	d := pick(e.r, candidates...)
+	for range 1 + e.r.IntN(3) {
+		// Most mutations do not apply to a given query, and would otherwise take the others with them.
+		before, at := e.clone(), slices.Index(e.datasets, d)
+		if (mutator{e, d}).mutate() {
+			e.prune()
+		} else {
+			e.draft = before
 		}
-	}
-}
-
-func (d *dataset) hasFreeKeys() bool { return d.kind == viewDataset && !d.windowed }
-
-func (e *editor) addColumn() bool {
-	d, name := pick(e.r, e.outputs()...), e.newName("c")
-	c := draftColumn{id: name, name: name, form: e.someForm(), joined: d.join != "" && e.r.IntN(3) == 0}
-	in, _ := e.sourceOf(d, c)
-	c.source = pick(e.r, in.columns...).id
-	e.extend(d, c)
-	return c.source != "w"
-}
-
-func (e *editor) dropColumn() bool {
-	d, c := e.someColumn()
-	dropped := *c
-	d.columns = slices.DeleteFunc(d.columns, func(c draftColumn) bool { return c == dropped })
-	return !dropped.isPinned()
-}
-
-func (e *editor) renameColumn() bool {
-	d, c := e.someColumn()
-	if c.id == "w" || c.isPinned() && d.kind != viewDataset { // a flow would leave keys null in its old rows
-		return false
-	}
-	c.name = e.newName("c")
-	for _, reader := range e.readers(d) {
-		if same := reader.column(c.id); same != nil && reader.kind == viewDataset && e.r.IntN(3) > 0 {
-			same.name = c.name
-		}
+		d = e.datasets[pick(e.r, at, at, 1+e.r.IntN(len(e.datasets)-1))]
 	}
 	return true
 }
 
-func (e *editor) retypeColumn() bool {
-	if e.r.IntN(5) == 0 {
-		e.dataset("orders").column(pick(e.r, "qty", "price")).cast = pick(e.r, "INT", "BIGINT", "DOUBLE")
-		return true
-	}
-	d, c := e.someColumn()
-	was := e.typeOf(d, *c)
-	c.cast = pick(e.r, "INT", "BIGINT", "DOUBLE", "DECIMAL(12,2)", "STRING")
-	return !c.isPinned() && c.cast != was && (c.cast != "STRING" || strings.HasSuffix(was, "INT"))
+// orderOptions are those that mutations turn on and off. The oracle knows what the first two mean.
+var orderOptions = [][2]string{
+	{ignoreParseErrors, "true"}, {failOnMissingField, "true"},
+	{"scan.topic-partition-discovery.interval", "10 s"}, {"scan.startup.mode", "earliest-offset"},
 }
 
-func (e *editor) changeExpression() bool {
-	_, c := e.someColumn()
-	c.form = e.someForm()
-	return !c.isPinned() && c.source != ""
-}
+const ignoreParseErrors, failOnMissingField = "json.ignore-parse-errors", "json.fail-on-missing-field"
 
-func (e *editor) changeFilter(d *dataset) bool {
-	d.filter, d.remainder = pick(e.r, e.dataset(d.input).columns...).id, e.r.IntN(3)
-	if d.filter == "w" {
-		d.filter = ""
+// mutateSource changes an option of the topic orders, a declared column, or the policy for bad records.
+func (e *editor) mutateSource() bool {
+	c := &e.orders[2+e.r.IntN(3)]
+	switch option := pick(e.r, orderOptions...); e.r.IntN(8) {
+	case 0, 1:
+		c.cast = pick(e.r, "INT", "BIGINT", "DOUBLE")
+		return !isText(c.name)
+	case 2:
+		c = &e.orders[len(e.orders)-1]
+		c.required = !c.required
+		return e.errors != ""
+	case 3:
+		was := e.errors
+		e.errors = pick(e.r, "delta", "drop")
+		return was != ""
+	default:
+		if e.options[option[0]] != "" {
+			delete(e.options, option[0])
+		} else {
+			e.options[option[0]] = option[1]
+		}
+		return e.options[ignoreParseErrors] == "" || e.options[failOnMissingField] == ""
 	}
-	return true
-}
-
-func (e *editor) changeJoin() bool {
-	d := pick(e.r, e.where((*dataset).isSQL)...)
-	was := d.join
-	d.join = pick(e.r, "", "JOIN", "LEFT JOIN")
-	if was == "" {
-		name, source := e.newName("c"), pick(e.r, e.dataset("shops").columns...).id
-		e.extend(d, draftColumn{id: name, name: name, source: source, joined: true})
-	}
-	return d.join != was
-}
-
-func (e *editor) changeAggregate() bool {
-	d, c := e.someColumn()
-	switch e.r.IntN(3) {
-	case 0:
-		d.having = pick(e.r, 0, 2, 3, 5)
-		return d.isGrouped() && !d.windowed
-	case 1:
-		name, source := e.newName("c"), pick(e.r, e.dataset(d.input).columns...).id
-		d.columns = append(d.columns, draftColumn{id: name, name: name, source: source})
-		return d.isGrouped() && d.hasFreeKeys() && source != "w"
-	}
-	was := c.function
-	c.function = pick(e.r, "sum", "min", "max")
-	return was != "" && c.source != "" && !c.isPinned() && !d.windowed
 }
 
 func (e *editor) addView() bool {
 	in, id := pick(e.r, e.datasets...), e.newName("v")
 	d := &dataset{kind: viewDataset, id: id, name: "gold." + id, job: e.someView().job, input: in.id}
-	d.columns = draftColumns(pick(e.r, "shop qty total w", "shop n=count/ most=max/qty w=sum/w", "n=count/ w=sum/w"))
+	d.tree = selectOf(strings.Fields(pick(e.r,
+		"shop qty amount w", "shop n=count(*) most=max(i.qty) w=sum(i.w)", "n=count(*) w=sum(i.w)"))...)
+	if in.kind != viewDataset && in.kind != flowDataset {
+		d.input = ordersTopic
+	}
 	e.datasets = append(e.datasets, d)
-	return in.kind != mirrorDataset && in.kind != sinkDataset
+	e.prune()
+	return e.r.IntN(2) == 0 || mutator{e, d}.mutateFrom()
 }
 
 func (e *editor) removeView() bool {
@@ -279,13 +229,13 @@ func (e *editor) renameView() bool {
 	d.name = e.newName(pick(e.r, "silver.v", "gold.v"))
 	if e.r.IntN(2) == 0 {
 		e.renamed[d.name] = was
-		return e.r.IntN(2) == 0 || e.changeFilter(d)
+		return e.r.IntN(2) == 0 || mutator{e, d}.mutate()
 	}
 	return true
 }
 
 func (e *editor) renameJob() bool {
-	id, name := pick(e.r, e.outputs()...).job, e.newName("job")
+	id, name := pick(e.r, e.datasets[1:]...).job, e.newName("job")
 	if e.r.IntN(3) == 0 {
 		e.renamed[name] = e.jobs[id].name
 	}
@@ -294,13 +244,13 @@ func (e *editor) renameJob() bool {
 }
 
 func (e *editor) renameFile() bool {
-	id := pick(e.r, e.outputs()...).job
+	id := pick(e.r, e.datasets[1:]...).job
 	e.jobs[id] = draftJob{e.jobs[id].name, e.newName("more/file"), pick(e.r, "first", "moved")}
 	return true
 }
 
-// canMove reports whether an output may go to another job. A sink that reads the topic could not write all rows again.
-func (d *dataset) canMove() bool { return d.kind == viewDataset || d.isSQL() && d.input != "orders" }
+// canMove reports whether a dataset may go to another job. An INSERT that appends would write its rows again.
+func (d *dataset) canMove() bool { return d.kind > appendDataset }
 
 func (e *editor) split() bool {
 	d, name := pick(e.r, e.where((*dataset).canMove)...), e.newName("job")
@@ -310,11 +260,9 @@ func (e *editor) split() bool {
 }
 
 func (e *editor) merge() bool {
-	from, to := pick(e.r, e.where((*dataset).isSQL)...).job, e.someView().job
+	from, to := pick(e.r, e.where((*dataset).canMove)...).job, e.someView().job
 	for _, d := range e.where(func(d *dataset) bool { return d.job == from }) {
-		if d.job = to; !d.canMove() {
-			return false
-		}
+		d.job = to
 	}
 	return true
 }
@@ -323,37 +271,34 @@ func (e *editor) merge() bool {
 func (e *editor) setTrap(marker int64) bool {
 	d := e.someView()
 	d.trap = marker
-	for in := e.dataset(d.input); in != nil; in = e.dataset(in.input) {
-		if in.isGrouped() {
-			return false
-		}
-	}
-	return len(e.history) < editsPerHistory
+	return e.errors == "" && len(e.history) < editsPerHistory && e.origin(d) != shopsTopic &&
+		!slices.ContainsFunc(e.chain(d)[1:], (*dataset).isGrouped)
 }
 
 func (e *editor) fix() bool {
 	d := e.where(func(d *dataset) bool { return d.trap != 0 })[0]
 	d.trap = 0
-	return e.r.IntN(3) == 0 || e.changeFilter(d)
+	return e.r.IntN(3) == 0 || mutator{e, d}.mutate()
 }
 
-// changeDatabase alters the table shops, and adapts the queries that use it.
+// changeDatabase alters the table shops, and adapts the queries that use it. Its first three columns stay.
 func (e *editor) changeDatabase() bool {
-	shops, name := e.dataset("shops"), e.newName("c")
-	i := 1 + e.r.IntN(len(shops.columns)-1)
-	switch c := &shops.columns[i]; e.r.IntN(4) {
+	i := 3 + e.r.IntN(len(e.shops)-3)
+	switch c := &e.shops[i]; e.r.IntN(4) {
 	case 0:
-		shops.columns = slices.Delete(shops.columns, i, i+1)
-		return len(shops.columns) > 1
+		e.shops = slices.Delete(e.shops, i, i+1)
+		return len(e.shops) > 3
 	case 1:
-		c.name = name
+		was := c.name
+		c.name = e.newName(was[:1])
+		e.renameColumn(shopsTopic, was, c.name)
 	case 2:
 		c.cast = strings.NewReplacer("BIGINT", "DOUBLE", "INT", "BIGINT").Replace(c.cast)
 	default:
-		shops.columns = append(shops.columns, draftColumn{id: name, name: name, cast: pick(e.r, "INT", "STRING")})
+		added := draftColumns(pick(e.r, e.newName("n")+":INT", e.newName("t")+":STRING"))[0]
+		e.shops = append(e.shops, added)
 		for _, d := range e.where(func(d *dataset) bool { return d.join != "" }) {
-			id := e.newName("c")
-			e.extend(d, draftColumn{id: id, name: id, source: name, joined: true})
+			e.addItem(d, e.reference(d, "s."+added.name), e.newName(added.name[:1]))
 		}
 	}
 	return true
@@ -362,7 +307,7 @@ func (e *editor) changeDatabase() bool {
 // goBack returns to one of the last three drafts, if that worked and fits today's database.
 func (e *editor) goBack() bool {
 	e.back = max(0, len(e.history)-pick(e.r, 2, 2, 3, 4))
-	shops, earlier := e.dataset("shops"), e.history[e.back]
+	shops, earlier := e.shops, e.history[e.back]
 	e.draft = earlier.draft.clone()
-	return !earlier.isFailing() && slices.Equal(shops.columns, e.dataset("shops").columns)
+	return !earlier.isFailing() && slices.Equal(shops, e.shops)
 }

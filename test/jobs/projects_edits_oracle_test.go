@@ -1,343 +1,175 @@
 package jobs
 
 import (
-	"cmp"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
-	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/coverage"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/test/rig"
 )
 
-// An editOracle computes in DuckDB what the plans of a history have promised. It knows the drafts, the test's own
-// record of the input, and each plan's records of its datasets. It uses no SQL and no row of Weir's.
-//
-// An output that reads a table is its query over that table. One that reads the topic has a promise, because its rows
-// may come from several queries. Records arrive during an apply, so the test does not know at which of them a new query
-// took over. The oracle keeps a promise for each possible one, until the rows contradict it.
+var errNoCoverage = errors.New("its coverage does not say since when it is exact")
+
+// An editOracle runs the current query of a dataset in DuckDB, over the test's own record of all input. It knows no
+// plan, no earlier query and no row of Weir's. The only thing that it takes from Weir is the coverage.
 type editOracle struct {
 	t    *testing.T
 	duck *oracle
 
-	orders   string // the table that has all records
-	sent     int    // the id of the next record
-	retained int    // the id of the first record that the topic has
-	minute   int    // of the open window
-	shops    string // a query for the rows of the database
+	orders string // the table that has all records that are JSON
+	minute int    // of the open window
+	shops  func(columns []draftColumn) (query string)
 
-	promises map[string][]promise // by the id of the dataset
-	answers  map[string][]string  // by query, since the last record
+	// born has the time before which there was no input with a key, such as id=7 or shop=20.
+	born map[string]time.Time
+	// lookups has, for each dataset with a lookup, the edit since which it has had one.
+	lookups map[string]int
+	answers map[string][]string // by query, since the last record
 }
 
-// A promise describes the rows of an output: each range of records was processed by the query of its time.
-type promise struct {
-	columns []promisedColumn
-	ranges  []promisedRange // the last has the current query
-}
+// firstEra is the key in shops that the records of the first edit look up. Each edit has the next one. Its row has the
+// staff 1, and gets the staff 2 at the end of the following edit, when all those records are processed. So the version
+// that a record meets does not depend on timing, and a rebuild meets another.
+const firstEra = 1000
 
-type promisedColumn struct {
-	draftColumn
-	value    string // over the input; for an aggregate, its argument
-	dataType string
-	dropped  bool // an aggregate that is only in the state
-}
-
-type promisedRange struct {
-	from, to    int
-	where, join string
-	shops       string   // that the rows were joined with; empty if they follow the database
-	values      []string // one for each column
-}
-
-// valueOf returns a column over the ids of its input's columns. Views between it and the topic are inlined.
-func (p *draft) valueOf(d *dataset, c draftColumn) string {
-	in, source := p.sourceOf(d, c)
-	value := `i."` + c.source + `"`
-	switch {
-	case source == nil:
-		return "1"
-	case c.joined:
-		value = `s."` + c.source + `"`
-	case in.kind == viewDataset && p.readsTopic(d):
-		value = p.valueOf(in, *source)
+func newEditOracle(t *testing.T, duck *oracle) *editOracle {
+	o := &editOracle{
+		t: t, duck: duck, orders: "orders_" + rand.Text(), minute: int(graphOrigin.Unix() / 60),
+		born: map[string]time.Time{}, lookups: map[string]int{}, answers: map[string][]string{},
 	}
-	if c.function != "" {
-		return formed(c.form, value)
-	}
-	return castTo(formed(c.form, value), c.cast)
+	duck.exec("CREATE TABLE %s (id BIGINT, shop BIGINT, qty INT, price INT, tag TEXT, era BIGINT, w BIGINT, "+
+		"minute BIGINT, flaw TEXT)", o.orders)
+	t.Cleanup(func() { must(duck.db.Exec("DROP TABLE " + o.orders))(t) })
+	return o
 }
 
-func (p *draft) filterOf(d *dataset) string {
-	where := "true"
-	if in := p.dataset(d.input); in.kind == viewDataset && p.readsTopic(d) {
-		where = p.filterOf(in)
-	}
-	if d.filter != "" {
-		value := p.valueOf(d, draftColumn{source: d.filter})
-		where += fmt.Sprintf(" AND (%s %% 3 <> %d OR i.w > 0)", value, d.remainder)
-	}
-	return where
-}
+// The flaws of a record that is JSON. The oracle's table has a null in the field. It is always w, which every query
+// reads: whether a flaw in an unused column rejects a record depends on the other queries of the job.
+const (
+	unreadableField = "unreadable"
+	missingField    = "missing"
+)
 
-// promiseFrom returns the promise that an output is its query over the records from one on.
-func (p *draft) promiseFrom(d *dataset, from int) (all promise) {
-	r := promisedRange{from: from, to: math.MaxInt, where: p.filterOf(d), join: d.join}
-	for _, c := range d.columns {
-		all.columns = append(all.columns, promisedColumn{c, p.valueOf(d, c), p.typeOf(d, c), false})
-		r.values = append(r.values, p.valueOf(d, c))
-	}
-	all.ranges = []promisedRange{r}
-	return all
-}
-
-func (p promise) current() promisedRange { return p.ranges[len(p.ranges)-1] }
-
-// accept notes what an applied plan has promised. The apply began at the record first, and shops has the database then.
-// It returns an error if an output is to lose records that no consent has covered.
-func (o *editOracle) accept(p *draft, plan *editPlan, first int, shops string) error {
-	earlier := maps.Clone(o.promises)
-	for _, d := range p.outputs() {
-		change, before := plan.changeOf(d), earlier[d.id]
-		for _, donor := range p.outputs() {
-			if slices.Equal(change.DerivedFrom, []string{donor.name}) {
-				before = earlier[donor.id]
+// input returns a query for the rows that a dataset gets from one of its inputs.
+func (o *editOracle) input(p *draft, d *dataset, id string) string {
+	switch id {
+	case shopsTopic:
+		return o.shops(p.shops)
+	case shopsLookup:
+		return fmt.Sprintf("SELECT range AS shop, if(range < %d, 2, 1) AS staff FROM range(%d, %d)",
+			firstEra+o.lookups[d.id]-1, firstEra, firstEra+editsPerHistory+1)
+	case ordersWindow:
+		return fmt.Sprintf("SELECT *, make_timestamp(minute * 60000000) AS window_start, minute AS window_end "+
+			"FROM (%s) WHERE minute < %d", o.input(p, d, ordersTopic), o.minute)
+	case ordersTopic:
+		query := "SELECT * FROM " + o.orders + " WHERE true"
+		if !d.isSQL() || p.options[ignoreParseErrors] == "" {
+			query += " AND flaw <> '" + unreadableField + "'"
+		}
+		if d.isSQL() && p.options[failOnMissingField] != "" {
+			query += " AND flaw <> '" + missingField + "'"
+		}
+		for _, c := range p.orders {
+			if c.required {
+				query += " AND " + c.name + " IS NOT NULL"
 			}
 		}
-		var all []promise
-		switch {
-		case !p.readsTopic(d):
-			all = []promise{p.promiseFrom(d, o.promises[d.input][0].ranges[0].from)}
-		case before == nil || slices.Contains([]string{"create", "rebuild", "lose_history"}, change.Way):
-			all = []promise{p.promiseFrom(d, o.retained)}
-		case change.Way == "continue":
-			for _, old := range before {
-				for cut := first; cut <= o.sent; cut++ {
-					all = append(all, o.continued(d, old, p.promiseFrom(d, cut), change, shops))
+		return query
+	}
+	return o.query(p, p.dataset(id))
+}
+
+// query returns that of a dataset over all input.
+func (o *editOracle) query(p *draft, d *dataset) string {
+	text := syntax.Print(d.statement("the_input", "the_partner"), syntax.DuckDB)
+	if d.partner != "" {
+		text = strings.Replace(text, "the_partner", "("+o.input(p, d, d.partner)+")", 1)
+	}
+	return strings.Replace(text, "the_input", "("+o.input(p, d, d.input)+")", 1)
+}
+
+// binds reports whether DuckDB accepts the queries of a draft.
+func (o *editOracle) binds(p *draft) bool {
+	var all []string
+	for _, d := range p.where(func(d *dataset) bool { return len(p.readers(d)) == 0 }) {
+		all = append(all, "DESCRIBE "+o.query(p, d))
+	}
+	_, err := o.duck.db.ExecContext(o.t.Context(), strings.Join(all, ";"))
+	return err == nil
+}
+
+// A verdict counts the rows of a query by how much of them a comparison has checked.
+type verdict struct{ exact, afterSince, someColumns, excused int }
+
+// compare returns an error if the rows of a dataset differ from its query outside its exceptions.
+//
+// An exception applies to a row unless all input of the row came after its time. The keys of a row tell: nothing
+// combines the records of two shops, and without state nothing combines two records. An exception that applies hides
+// its columns on both sides, or else the whole row. What is left must be equal as a multiset.
+func (o *editOracle) compare(p *draft, d *dataset, got []string, exceptions []coverage.Exception) (verdict, error) {
+	keys := []string{"shop"}
+	if !slices.ContainsFunc(p.chain(d), func(d *dataset) bool { return !d.isStateless() }) {
+		keys = append(keys, "id")
+	}
+	for _, e := range exceptions {
+		if e.Since.IsZero() {
+			return verdict{}, fmt.Errorf("%s: %w: %s", d.name, errNoCoverage, e)
+		}
+		keys = slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(e.Columns, key) })
+	}
+	covered := func(rows []string) (left []string, v verdict) {
+		for _, row := range rows {
+			fields, born := strings.Fields(row), time.Time{}
+			for _, field := range fields {
+				if slices.Contains(keys, nameOfField(field)) && o.born[field].After(born) {
+					born = o.born[field]
 				}
 			}
-		default:
-			for _, old := range before {
-				all = append(all, derived(d, old, p.promiseFrom(d, old.current().from)))
-			}
-		}
-		o.promises[d.id] = all
-		from, old, input := all[0].ranges[0].from, earlier[d.id], o.promises[d.input]
-		followsInput := input != nil && from <= input[0].ranges[0].from // the consent for a view covers its readers
-		if old != nil && from > old[0].ranges[0].from && change.Way != "lose_history" && !followsInput {
-			return fmt.Errorf("%w: %s drops the records before %d", errNoConsent, d.name, from)
-		}
-	}
-	return nil
-}
-
-// keepLeftovers adds the columns that a flow or a sink no longer writes. They stay in the old rows.
-func (p *promise) keepLeftovers(d *dataset, old promise) {
-	for _, c := range old.columns {
-		isSame := func(o promisedColumn) bool { return o.name == c.name }
-		if d.kind != viewDataset && !slices.ContainsFunc(p.columns, isSame) {
-			c.id, c.value = "old "+c.name, "NULL"
-			p.columns, p.ranges[0].values = append(p.columns, c), append(p.ranges[0].values, c.value)
-		}
-	}
-}
-
-// keepDroppedTotals adds the aggregates that a derived view no longer shows. Its state still computes them.
-func (p *promise) keepDroppedTotals(d *dataset, old promise) {
-	for _, c := range old.columns {
-		isSame := func(o promisedColumn) bool { return o.function == c.function && o.value == c.value }
-		if d.kind == viewDataset && !d.windowed && c.function != "" && !slices.ContainsFunc(p.columns, isSame) {
-			c.id = fmt.Sprint("dropped ", len(p.columns))
-			c.name, c.dropped = c.id, true
-			p.columns, p.ranges[0].values = append(p.columns, c), append(p.ranges[0].values, c.value)
-		}
-	}
-}
-
-// derived returns the promise of the ways keep and derive: the new query over what the old one has seen and stored.
-func derived(d *dataset, old, next promise) promise {
-	next.keepLeftovers(d, old)
-	next.keepDroppedTotals(d, old)
-	var ranges []promisedRange
-	for _, r := range old.ranges[:len(old.ranges)-1] {
-		var pairs, values []string
-		for i, c := range old.columns {
-			if c.function == "" {
-				pairs = append(pairs, c.value, r.values[i])
-			}
-		}
-		stored := strings.NewReplacer(pairs...)
-		for _, c := range next.columns {
-			value := stored.Replace(c.value)
-			for i, was := range old.columns {
-				if was.value == c.value && was.function == c.function && (d.kind == viewDataset || was.name == c.name) {
-					value = r.values[i]
+			shown, hidden := d.columns(), false // the table of a flow or an INSERT keeps dropped columns
+			for _, e := range exceptions {
+				if !born.After(e.Since.Add(time.Millisecond)) { // the stored time is truncated
+					shown = slices.DeleteFunc(shown, func(c string) bool { return slices.Contains(e.Columns, c) })
+					hidden = hidden || e.Columns == nil
 				}
 			}
-			values = append(values, value)
-		}
-		if where := next.current().where; where != old.current().where {
-			r.where += " AND true" + stored.Replace(strings.TrimPrefix(
-				strings.TrimPrefix(where, old.current().where), "true"))
-		}
-		if old.current().join != d.join {
-			r.join, r.shops = d.join, ""
-		}
-		r.values = values
-		ranges = append(ranges, r)
-	}
-	next.ranges = append(ranges, next.ranges...)
-	return next
-}
-
-var inputColumn = regexp.MustCompile(`i\."\w+"`)
-
-// continued returns the promise of the way continue: the old rows in the new columns, and then the new query.
-func (o *editOracle) continued(d *dataset, old, next promise, change editChange, shops string) promise {
-	next.keepLeftovers(d, old)
-	var ranges []promisedRange
-	for _, r := range old.ranges {
-		rejoins := change.Carries == "state" && r.join != "" && r.shops == ""
-		var values []string
-		for _, c := range next.columns {
-			value := carried(d, c, change, old.columns, r.values)
-			if rejoins { // the join has kept the columns of the records that it needed
-				value = inputColumn.ReplaceAllStringFunc(c.value, func(name string) string {
-					if strings.Contains(strings.Join(r.values, " "), name) {
-						return name
-					}
-					return "NULL"
-				})
+			switch {
+			case hidden:
+				v.excused++
+				continue
+			case len(shown) < len(d.tree.Items):
+				v.someColumns++
+			case exceptions != nil:
+				v.afterSince++
+			default:
+				v.exact++
 			}
-			values = append(values, value)
+			fields = slices.DeleteFunc(fields, func(f string) bool { return !slices.Contains(shown, nameOfField(f)) })
+			left = append(left, strings.Join(fields, " "))
 		}
-		if rejoins {
-			r.join = d.join
-		} else {
-			r.shops = cmp.Or(r.shops, shops)
-		}
-		if strings.Contains(strings.Join(change.Loses, " "), "open windows") {
-			r.where += fmt.Sprint(" AND i.minute < ", o.minute)
-		}
-		r.to, r.values = min(r.to, next.current().from), values
-		ranges = append(ranges, r)
+		slices.Sort(left)
+		return left, v
 	}
-	next.ranges = append(ranges, next.ranges...)
-	return next
-}
-
-// carried returns what a column has in old rows, or what old records contribute to an aggregate.
-func carried(d *dataset, c promisedColumn, change editChange, old []promisedColumn, values []string) string {
-	from, value := c.name, "NULL"
-	if d.kind == viewDataset {
-		from = change.predecessor(c.name)
-	}
-	for i, was := range old {
-		switch {
-		case was.function != c.function, was.dropped && slices.Contains(change.Partial, c.name):
-		case c.function != "" && was.value == c.value:
-			return values[i]
-		case was.name == from:
-			value = values[i]
-		}
-	}
-	if c.function != "" || d.kind == sinkDataset {
-		return value
-	}
-	return "TRY_CAST(" + value + " AS " + c.dataType + ")"
-}
-
-// contributions returns a query for the rows of a promise before they are grouped.
-func (o *editOracle) contributions(p *draft, d *dataset, of promise) string {
-	input := o.orders
-	if !p.readsTopic(d) {
-		input = "(" + o.query(p, p.dataset(d.input), o.promises[d.input][0], false) + ")"
-	}
-	var parts []string
-	for _, r := range of.ranges {
-		text := "SELECT "
-		for i, c := range of.columns {
-			text += fmt.Sprintf("%s AS %q, ", r.values[i], c.id)
-		}
-		if d.windowed {
-			text += "i.minute"
-		}
-		text += " FROM " + input + " i "
-		if r.join != "" {
-			text += r.join + " (" + cmp.Or(r.shops, o.shops) + ") s ON i.shop = s.shop"
-		}
-		text += " WHERE " + r.where
-		if p.readsTopic(d) {
-			text += fmt.Sprintf(" AND i.id >= %d AND i.id < %d", r.from, r.to)
-		}
-		parts = append(parts, text)
-	}
-	return strings.Join(parts, " UNION ALL ")
-}
-
-// query returns one for the rows of a promise, whose columns have their names or else their ids.
-func (o *editOracle) query(p *draft, d *dataset, of promise, named bool) string {
-	list, rest, keys := "", "", []string{"()"}
-	for _, c := range of.columns {
-		if c.dropped {
-			continue
-		}
-		value, alias := fmt.Sprintf("r.%q", c.id), c.id
-		if c.function == "" {
-			keys = append(keys, value)
-		} else {
-			value = castTo(c.function+"("+value+")", c.cast)
-		}
-		if named {
-			alias = c.name
-		}
-		list += fmt.Sprintf("%s AS %q, ", value, alias)
-	}
-	if d.windowed {
-		list += "make_timestamp(r.minute * 60000000) AS window_start"
-		rest, keys = fmt.Sprint(" WHERE r.minute < ", o.minute), append(keys, "r.minute")
-	}
-	if d.isGrouped() {
-		rest += " GROUP BY " + strings.Join(keys, ", ")
-	}
-	if d.having > 0 {
-		rest += fmt.Sprintf(" HAVING count(r.n) >= %d OR sum(r.w) > 0", d.having)
-	}
-	return "SELECT " + list + " FROM (" + o.contributions(p, d, of) + ") r" + rest
-}
-
-// matching returns the promises of an output that give some rows. If there is none, the error compares the nearest.
-func (o *editOracle) matching(p *draft, d *dataset, got []string) (all []promise, err error) {
-	for _, candidate := range o.promises[d.id] {
-		differs := compareRows(d, got, o.rows(o.query(p, d, candidate, true)))
-		if differs == nil {
-			all = append(all, candidate)
-		} else if err == nil || len(differs.Error()) < len(err.Error()) {
-			err = differs
-		}
-	}
-	if all == nil {
-		return nil, err
-	}
-	if len(all) > 1 && d.join == "" { // no later edit can tell those apart to which the records contribute the same
-		all = slices.CompactFunc(all, func(a, b promise) bool {
-			return slices.Equal(o.rows(o.contributions(p, d, a)), o.rows(o.contributions(p, d, b)))
-		})
-	}
-	return all, nil
-}
-
-func compareRows(d *dataset, got, want []string) error {
+	got, _ = covered(got)
+	want, v := covered(o.rows(o.query(p, d)))
 	if slices.Equal(got, want) {
-		return nil
+		return v, nil
 	}
-	return fmt.Errorf("%s: %w: it has %d rows and should have %d\n%s%s", d.name, errWrongRows, len(got), len(want),
+	return v, fmt.Errorf("%s: %w: outside the exceptions %q it has %d rows and should have %d\n%s%s", d.name,
+		errWrongRows, exceptions, len(got), len(want),
 		linesNotIn("missing: ", want, got), linesNotIn("surplus: ", got, want))
+}
+
+func nameOfField(field string) string {
+	name, _, _ := strings.Cut(field, "=")
+	return name
 }
 
 // linesNotIn returns the difference of two multisets, each on a line with a prefix.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 var errHalfBuilt = errors.New("a reader has seen it empty or half-built")
@@ -17,7 +18,8 @@ var errHalfBuilt = errors.New("a reader has seen it empty or half-built")
 const (
 	poisonMarker = iota // before the apply, after a query that fails at it
 	midMarker           // during the apply
-	lastMarker          // after the apply; the second partition gets the next one
+	freshMarker         // after the apply, in a record and in the row of a new shop
+	lastMarker          // closes the window; the second partition gets the next one
 
 	markersPerEdit = lastMarker + 2
 )
@@ -32,6 +34,7 @@ type tableReader struct {
 	latest  *deltalake.Snapshot
 	rows    []string
 	markers []int64 // of each version since the last check
+	emptied bool    // a version had no rows, after one with markers
 }
 
 // follow is poll for a table that may be getting another name. While the old name can be read, the new one has the same
@@ -98,21 +101,25 @@ func (r *tableReader) read(l *lake, version *deltalake.Snapshot) error {
 			for column, value := range strings.Split(lineAt(batch, i), ",") {
 				row[version.Schema().Fields[column].Name] = value
 			}
-			w, _ := strconv.ParseInt(row["w"], 10, 64) // it is null in the total of no rows, and the mirror has none
+			w, _ := strconv.ParseInt(row["w"], 10, 64) // it is null in the total of no rows
 			rows, markers = append(rows, namedLine(row)), markers+w
 		}
 	}
 	slices.Sort(rows)
+	r.emptied = r.emptied || rows == nil && slices.ContainsFunc(r.markers, func(has int64) bool { return has != 0 })
 	r.latest, r.rows, r.markers = version, rows, append(r.markers, markers)
 	return nil
 }
 
-// check reports a version that lacks a marker which an earlier one had, and which the table is to keep.
+// check reports a version that is empty, or lacks a marker which an earlier one had and the table is to keep.
 // A new table is empty until its first result.
 func (r *tableReader) check(kept int64) error {
+	if r.emptied {
+		return fmt.Errorf("%s: %w: a version has no rows", r.name, errHalfBuilt)
+	}
 	var had int64
 	for i, has := range r.markers {
-		if had&kept&^has != 0 || had != 0 && has == 0 {
+		if had&kept&^has != 0 {
 			return fmt.Errorf("%s: %w: of the markers %x, those at %d are too few", r.name, errHalfBuilt, r.markers, i)
 		}
 		had |= has
@@ -121,27 +128,24 @@ func (r *tableReader) check(kept int64) error {
 	return nil
 }
 
-// checkColumns compares the names of a view's columns, and the types that any table's query names.
+// checkColumns compares the names of a view's columns, and the types that its query names.
 func (r *tableReader) checkColumns(d *dataset) error {
-	types := map[string]string{"INT": "integer", "BIGINT": "long"}
-	var got, want []string
+	if d.kind != viewDataset {
+		return nil
+	}
+	var got []string
 	for _, f := range r.latest.Schema().Fields {
 		got = append(got, f.Name)
-		for _, c := range d.columns {
-			has := f.Type.String()
-			if c.name == f.Name && c.cast != "" && has != types[c.cast] && !strings.EqualFold(has, c.cast) {
-				return fmt.Errorf("%s: the column %s has the type %s, and should have %s", d.name, c.name, has, c.cast)
-			}
+	}
+	if !slices.Equal(got, d.columns()) {
+		return fmt.Errorf("%s has the columns %v, and should have %v", d.name, got, d.columns())
+	}
+	names := strings.NewReplacer("bigint", "long", "int", "integer", " ", "")
+	for i, f := range r.latest.Schema().Fields {
+		cast, ok := d.tree.Items[i].X.(*syntax.Cast)
+		if ok && f.Type.String() != names.Replace(strings.ToLower(sqlOf(cast.Type))) {
+			return fmt.Errorf("%s: the column %s has the type %s, and is %s", d.name, f.Name, f.Type, sqlOf(cast))
 		}
-	}
-	for _, c := range d.columns {
-		want = append(want, c.name)
-	}
-	if d.windowed {
-		want = append(want, "window_start")
-	}
-	if d.kind == viewDataset && !slices.Equal(got, want) {
-		return fmt.Errorf("%s has the columns %v, and should have %v", d.name, got, want)
 	}
 	return nil
 }

@@ -113,13 +113,14 @@ func (c *editCluster) weir(ctx context.Context, args ...string) (out []byte, err
 	return stdout.Bytes(), err
 }
 
-// A shopDatabase has the table shops: in PostgreSQL if WEIR_POSTGRES is set, or else as a topic of Debezium events.
+// A shopDatabase has the table shops: as a topic of Debezium events, and also in PostgreSQL if WEIR_POSTGRES is set.
 type shopDatabase struct {
 	t       *testing.T
 	broker  *cluster.Broker
 	conn    *pgx.Conn
 	columns []draftColumn
 	rows    map[int]map[string]any // by key, and by the ids of the columns
+	events  int
 }
 
 // replicationSlots limits the histories that use PostgreSQL at once.
@@ -159,42 +160,44 @@ func (db *shopDatabase) exec(format string, args ...any) {
 }
 
 // alter gives the table the columns of a draft.
-func (db *shopDatabase) alter(to *dataset) {
-	was := &dataset{columns: db.columns}
-	for _, c := range to.columns {
+func (db *shopDatabase) alter(to []draftColumn) {
+	index := func(all []draftColumn, id string) int {
+		return slices.IndexFunc(all, func(c draftColumn) bool { return c.id == id })
+	}
+	for _, c := range to {
 		dataType := strings.NewReplacer("STRING", "text", "DOUBLE", "float8").Replace(c.cast)
-		switch old := was.column(c.id); {
-		case old == nil:
+		switch i := index(db.columns, c.id); {
+		case i < 0:
 			db.exec("ALTER TABLE shops ADD %s %s", c.name, dataType)
-		case old.name != c.name:
-			db.exec("ALTER TABLE shops RENAME %s TO %s", old.name, c.name)
-		case old.cast != c.cast:
+		case db.columns[i].name != c.name:
+			db.exec("ALTER TABLE shops RENAME %s TO %s", db.columns[i].name, c.name)
+		case db.columns[i].cast != c.cast:
 			db.exec("ALTER TABLE shops ALTER %s TYPE %s", c.name, dataType)
 		}
 	}
-	for _, c := range was.columns {
-		if to.column(c.id) == nil {
+	for _, c := range db.columns {
+		if index(to, c.id) < 0 {
 			db.exec("ALTER TABLE shops DROP %s", c.name)
 		}
 	}
-	db.columns = to.columns
+	db.columns = to
 }
 
-// put writes a row whose values follow from a number, or deletes it if that is negative.
-func (db *shopDatabase) put(shop, n int) {
-	row, named := map[string]any{"shop": shop}, map[string]any{"shop": shop}
-	var updates []string
-	for i, c := range db.columns[1:] {
-		row[c.id] = n + i
+// put writes a row whose values follow from its staff, or deletes it if that is negative.
+func (db *shopDatabase) put(shop, staff int, marker int64) {
+	row, named := map[string]any{"shop": shop, "w": marker}, map[string]any{"shop": shop, "w": marker}
+	updates := []string{"w = excluded.w"}
+	for i, c := range db.columns[2:] {
+		row[c.id] = staff + i
 		if c.cast == "STRING" {
-			row[c.id] = fmt.Sprint("r", (n+i)%3)
+			row[c.id] = fmt.Sprint("r", (staff+i)%3)
 		}
 		named[c.name] = row[c.id]
 		updates = append(updates, c.name+" = excluded."+c.name)
 	}
 	text := must(json.Marshal(named))(db.t)
 	event := fmt.Sprintf(`{"op": "c", "after": %s}`, text)
-	if n < 0 {
+	if staff < 0 {
 		delete(db.rows, shop)
 		event = fmt.Sprintf(`{"op": "d", "before": %s}`, text)
 		db.exec("DELETE FROM shops WHERE shop = %d", shop)
@@ -203,29 +206,29 @@ func (db *shopDatabase) put(shop, n int) {
 		db.exec("INSERT INTO shops SELECT * FROM json_populate_record(NULL::shops, '%s') "+
 			"ON CONFLICT (shop) DO UPDATE SET %s", text, strings.Join(updates, ", "))
 	}
-	if db.conn == nil {
-		db.broker.Send("shops", event)
+	db.broker.Send("shops", event)
+	db.events++
+}
+
+// rewrite writes each row again, so that the topic has it with the current columns.
+func (db *shopDatabase) rewrite() {
+	for _, shop := range slices.Sorted(maps.Keys(db.rows)) {
+		db.put(shop, db.rows[shop]["staff"].(int), db.rows[shop]["w"].(int64))
 	}
 }
 
-// snapshot returns the rows as lines, and as a query for DuckDB.
-func (db *shopDatabase) snapshot() (lines []string, query string) {
-	var rows, columns []string
+// query returns one for DuckDB that gives some columns of the rows.
+func (db *shopDatabase) query(columns []draftColumn) string {
+	var rows []string
 	for _, shop := range slices.Sorted(maps.Keys(db.rows)) {
 		var values []string
-		named := map[string]string{}
-		for _, c := range db.columns {
-			named[c.name] = string(must(json.Marshal(db.rows[shop][c.id]))(db.t))
-			values = append(values, named[c.name])
+		for _, c := range columns {
+			values = append(values, string(must(json.Marshal(db.rows[shop][c.id]))(db.t)))
 		}
-		lines, rows = append(lines, namedLine(named)), append(rows, "("+strings.Join(values, ", ")+")")
+		rows = append(rows, "("+strings.Join(values, ", ")+")")
 	}
-	for _, c := range db.columns {
-		columns = append(columns, c.id+" "+c.cast)
-	}
-	slices.Sort(lines)
-	return lines, fmt.Sprintf("SELECT unnest('[%s]'::STRUCT(%s)[], recursive := true)",
-		strings.Join(rows, ", "), strings.Join(columns, ", "))
+	return fmt.Sprintf("SELECT unnest('[%s]'::STRUCT(%s)[], recursive := true)",
+		strings.Join(rows, ", "), declaration(columns))
 }
 
 // A keyedStore has the rows of the keyed sinks: in Redis if WEIR_REDIS is set, and otherwise in topics.
@@ -244,7 +247,7 @@ const foreignRow = "id=-1"
 func newKeyedStore(t *testing.T, broker *cluster.Broker, site *draftSite) *keyedStore {
 	s := &keyedStore{t: t, broker: broker, prefix: rand.Text(), topics: map[string]map[string]string{}}
 	site.redis, site.prefix = os.Getenv("WEIR_REDIS"), s.prefix
-	sinks := []string{"online", "recent"}
+	sinks := []string{"online"}
 	if site.redis != "" {
 		s.redis = must(redis.DialURL(site.redis))(t)
 		t.Cleanup(func() { rig.Check(t, s.redis.Close()) })
@@ -267,6 +270,14 @@ func (s *keyedStore) put(sink string, id int) {
 	}
 	row := fmt.Appendf(nil, `{"id":%d}`, id)
 	s.broker.Produce(&kgo.Record{Topic: sink, Key: row, Value: row})
+}
+
+func (s *keyedStore) delete(sink string, id int) {
+	if s.redis != nil {
+		must(s.redis.Do("DEL", fmt.Sprintf("%s:%s:%d", s.prefix, sink, id)))(s.t)
+		return
+	}
+	s.broker.Produce(&kgo.Record{Topic: sink, Key: fmt.Appendf(nil, `{"id":%d}`, id)})
 }
 
 // rows returns the sorted rows of a sink.

@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,9 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/test/rig"
 )
@@ -34,26 +38,32 @@ func TestRandomEdits(t *testing.T) {
 	for seed := range seeds(t, 3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			counts := map[string]int{}
+			archive, counts := hasArchive(t, seed), map[string]int{}
 			t.Cleanup(func() {
 				counts[outcomeOfEdits(t)]++
-				rig.Check(t, json.NewEncoder(file).Encode(editResult{seed, counts}))
+				rig.Check(t, json.NewEncoder(file).Encode(editResult{seed, archive, counts}))
 			})
-			w := newEditWorld(t, duck, seed, off)
+			w := newEditWorld(t, duck, seed, archive, off)
 			counts = w.counts
 			defer w.explainFailure()
-			w.logf("WEIR_VIEW_SEEDS=%d-%[1]d repeats this history", seed)
-			for _, e := range randomEdits(seed, off) {
+			w.logf("WEIR_VIEW_SEEDS=%d-%[1]d WEIR_EDIT_ARCHIVE=%v repeats this history", seed, archive)
+			for _, e := range randomEdits(seed, off, w.binds) {
 				w.play(e)
 			}
 		})
 	}
 }
 
+// hasArchive reports whether the project of a history has one. By default, that of each odd seed has.
+func hasArchive(t *testing.T, seed uint64) bool {
+	return must(strconv.ParseBool(cmp.Or(os.Getenv("WEIR_EDIT_ARCHIVE"), fmt.Sprint(seed%2))))(t)
+}
+
 // An editResult is a line of the file that WEIR_EDIT_RESULTS names.
 type editResult struct {
-	Seed   uint64
-	Counts map[string]int
+	Seed    uint64
+	Archive bool
+	Counts  map[string]int
 }
 
 func outcomeOfEdits(t *testing.T) string {
@@ -75,8 +85,9 @@ func reportEdits(t *testing.T, path string) {
 	for text := range strings.Lines(rig.ReadFile(t, path)) {
 		var result editResult
 		rig.Check(t, json.Unmarshal([]byte(text), &result))
+		group := map[bool]string{true: "with the archive: ", false: "without the archive: "}[result.Archive]
 		for what, n := range result.Counts {
-			sums[what] += n
+			sums[group+what] += n
 		}
 	}
 	for _, what := range slices.Sorted(maps.Keys(sums)) {
@@ -84,47 +95,71 @@ func reportEdits(t *testing.T, path string) {
 	}
 }
 
-// The negative controls of TestRandomEdits. A sink keeps a stale key, and a view loses history against its plan.
+// The negative controls of TestRandomEdits. Each difference that a coverage does not state must be noticed.
 func TestRandomEditsNoticeFaults(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	t.Parallel()
-	w := newEditWorld(t, newGraphDatabase(t).oracle, 0, []string{"kill-node", "kill-client"})
+	w := newEditWorld(t, newGraphDatabase(t).oracle, 0, false, []string{"kill-node", "kill-client"})
 	defer w.explainFailure()
-	expect := func(got, want error) {
+	expect := func(what string, got, want error) {
 		t.Helper()
 		if !errors.Is(got, want) {
-			t.Fatalf("got %v, want %v", got, want)
+			t.Fatalf("%s: got %v, want %v", what, got, want)
 		}
 	}
 	before := firstDraft(rand.New(rand.NewPCG(0, 0)))
 	w.play(edit{kind: "create", draft: before})
 	w.play(edit{kind: "nothing", draft: before})
 	w.sinks.put("online", -2)
-	testenv.Eventually(t, "the stale key to be noticed", func() bool { return errors.Is(w.compare(), errWrongRows) })
+	testenv.Eventually(t, "the stale key to be noticed", func() bool { return errors.Is(w.checkRows(), errWrongRows) })
 
-	w.expire()
-	e := edit{kind: "add-column", draft: before.clone()}
-	view := e.draft.dataset("events")
-	view.columns = append(view.columns, draftColumns("tag")...)
-	e.draft.prune()
-	w.write(e)
-	promised := w.dryRun(w.command(e)).plan
-	expect(planReview{promised, before, e.draft, true, nil}.check(), nil)
-	expect(planReview{promised, before, e.draft, false, nil}.check(), errNeedlessHarm)
-	named := []string{view.name}
-	reader := w.readers[view.id]
+	// After retention, the view continues with a column that is null in its old rows.
+	w.sinks.delete("online", -2)
+	after := before.clone()
+	view := after.dataset("events")
+	view.tree.Items = append(view.tree.Items, selectOf("tag").Items...)
+	after.prune()
+	w.play(edit{kind: "query", draft: after, expire: true})
+	w.sendRound(3)
+	w.settle()
+	reader, stated := w.readers[view.id], w.exceptions(view)
+	expect("the cause, if there were an archive", w.checkCauses(), errNeedlessException)
+	with := func(since time.Time, columns ...string) []coverage.Exception {
+		return []coverage.Exception{{Since: since, Columns: columns}}
+	}
+	since := stated[0].Since
+	ofRows := with(since)
+	planted := func(id int, old, now string) []string {
+		rows := slices.Clone(reader.rows)
+		i := slices.IndexFunc(rows, func(row string) bool { return strings.HasPrefix(row, fmt.Sprintf("id=%d ", id)) })
+		rows[i] = strings.Replace(rows[i], old, now, 1)
+		return rows
+	}
+	newest := len(w.partition) - 1
+	oldest := must(strconv.Atoi(strings.Fields(reader.rows[0])[0][len("id="):]))(t)
+	for what, c := range map[string]struct {
+		rows       []string
+		exceptions []coverage.Exception
+		want       error
+	}{
+		"as stated":                 {reader.rows, stated, nil},
+		"no exception":              {reader.rows, nil, errWrongRows},
+		"another column":            {reader.rows, with(since, "qty"), errWrongRows},
+		"an earlier time":           {reader.rows, with(w.born["id=1"], "tag"), errWrongRows},
+		"no time":                   {reader.rows, with(time.Time{}, "tag"), errNoCoverage},
+		"an old row is missing":     {reader.rows[1:], stated, errWrongRows},
+		"an old row is there twice": {append(reader.rows[:1:1], reader.rows...), stated, errWrongRows},
+		"an old row is wrong":       {planted(oldest, "price=", "price=9"), stated, errWrongRows},
+		"old rows are excused":      {planted(oldest, "price=", "price=9"), ofRows, nil},
+		"a new row is wrong":        {planted(newest, "price=", "price=9"), ofRows, errWrongRows},
+		"a new row has a wrong tag": {planted(newest, "tag=", "tag=x"), stated, errWrongRows},
+	} {
+		_, err := w.compare(after, view, c.rows, c.exceptions)
+		expect(what, err, c.want)
+	}
+
 	kept := reader.markers[0]
-	r := w.apply(e.draft, append(w.command(e), "--lose-history", view.name))
-	expect(r.err, nil)
-	harmful := r.plan
-	expect(planReview{harmful, before, e.draft, true, named}.check(), errNeedlessHarm)
-	expect(planReview{harmful, before, e.draft, true, nil}.check(), errNoConsent)
-
-	w.applied = e.draft
-	w.checkReplaced()
-	expect(reader.check(kept), errHalfBuilt)
-	expect(w.accept(e.draft, promised, w.sent, w.shops), nil)
-	expect(w.compareDataset(view), errWrongRows)
-	expect(w.accept(e.draft, harmful, w.sent, w.shops), nil)
-	expect(w.compareDataset(view), nil)
+	must(w.cluster.weir(t.Context(), "rebuild", view.name, "--yes", "--lose-history", view.name))(t)
+	w.poll(after)
+	expect("lost markers", reader.check(kept), errHalfBuilt)
 }

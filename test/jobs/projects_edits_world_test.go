@@ -3,11 +3,11 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
-	mathrand "math/rand/v2"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,20 +15,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/coverage"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/test/rig/cluster"
 )
 
+var errNeedlessException = errors.New("it has an exception in spite of the archive")
+
 // An editWorld applies the edits of a history to a running project. Only the command runs on another goroutine.
 type editWorld struct {
 	*editOracle
-	r   *mathrand.Rand
+	r   *rand.Rand
 	off []string
 
 	site     draftSite
@@ -38,34 +39,39 @@ type editWorld struct {
 	database *shopDatabase
 	sinks    *keyedStore
 	readers  map[string]*tableReader // by the id of the dataset
+	inFlight map[string]int64        // likewise: a marker that may vanish for a moment
 
 	dir       string
 	files     map[string]string
 	applied   *draft
 	revisions []uint64 // of the project's record after each edit
-	partition []int32  // of each record
-	expirable int      // the first marker of the last closed window, which retention spares
-	minuteAt  int      // the first record of the open window
 	took      time.Duration
 
-	counts map[string]int
-	story  strings.Builder
+	round     int     // the edit of the newest markers
+	flawed    bool    // the topic gets bad records
+	partition []int32 // of each record
+	retained  int     // the first record that the topic has
+	expirable [2]int  // the records and the events of shops that retention may delete
+	lastRound [2]int  // those that were sent before the last markers
+	gap       int     // the records that were gone before the first apply
+
+	coverage map[string]*coverage.Coverage // by the name of the table
+	verdicts verdict
+	seen     map[string]bool // the exceptions that are counted
+	counts   map[string]int
+	story    strings.Builder
 }
 
-func newEditWorld(t *testing.T, duck *oracle, seed uint64, off []string) *editWorld {
+func newEditWorld(t *testing.T, duck *oracle, seed uint64, archive bool, off []string) *editWorld {
 	w := &editWorld{
-		editOracle: &editOracle{
-			t: t, duck: duck, orders: "orders_" + rand.Text(), minute: int(graphOrigin.Unix() / 60),
-			promises: map[string][]promise{}, answers: map[string][]string{},
-		},
-		r: mathrand.New(mathrand.NewPCG(seed, 7)), off: off, dir: t.TempDir(), applied: new(draft),
-		readers: map[string]*tableReader{}, counts: map[string]int{}, took: time.Second,
+		editOracle: newEditOracle(t, duck), r: rand.New(rand.NewPCG(seed, 7)), off: off, dir: t.TempDir(),
+		applied: new(draft), readers: map[string]*tableReader{}, took: time.Second,
+		seen: map[string]bool{}, counts: map[string]int{},
 	}
-	duck.exec("CREATE TABLE %s (id BIGINT, shop BIGINT, qty INT, price INT, tag TEXT, w BIGINT, minute BIGINT)",
-		w.orders)
-	w.site = draftSite{partitions: pick(w.r, 1, 2), parallelism: pick(w.r, 1, 1, 1, 2)}
-	w.broker = cluster.StartBroker(t, int32(w.site.partitions), "orders", "shops", "online", "recent")
+	w.site = draftSite{partitions: pick(w.r, 1, 2), parallelism: pick(w.r, 1, 1, 1, 2), archive: archive}
+	w.broker = cluster.StartBroker(t, int32(w.site.partitions), "orders", "shops", "online")
 	w.database, w.sinks = newShopDatabase(t, w.broker, &w.site), newKeyedStore(t, w.broker, &w.site)
+	w.shops = w.database.query
 	w.cluster = startEditCluster(t, w.broker)
 	w.site.cluster = w.cluster.address
 	w.client = must(api.NewClient(api.Options{Addresses: []string{w.site.cluster}}))(t)
@@ -86,53 +92,6 @@ func (w *editWorld) explainFailure() {
 	}
 	log := rig.ReadFile(w.t, w.cluster.program.Path("log"))
 	fmt.Fprintf(w.t.Output(), "%s== the log\n%s\n", &w.story, log[max(0, len(log)-6000):])
-}
-
-// send writes a record, which is a marker unless that is 0. The shop 0 always exists, and the shop 5 never.
-func (w *editWorld) send(partition int, marker int64) {
-	shop, qty, price, tag := w.r.IntN(6), fmt.Sprint(w.r.IntN(9)), w.r.IntN(20), pick(w.r, "a", "b")
-	if marker != 0 {
-		shop = 0
-	} else if qty == "0" {
-		qty = "null"
-	}
-	w.broker.Produce(&kgo.Record{Topic: "orders", Partition: int32(partition), Value: fmt.Appendf(nil,
-		`{"id": %d, "shop": %d, "qty": %s, "price": %d, "tag": %q, "w": %d, "ts": %q}`,
-		w.sent, shop, qty, price, tag, marker, w.eventTime())})
-	w.duck.exec("INSERT INTO %s VALUES (%d, %d, %s, %d, '%s', %d, %d)",
-		w.orders, w.sent, shop, qty, price, tag, marker, w.minute)
-	w.sent, w.partition = w.sent+1, append(w.partition, int32(partition))
-	clear(w.answers)
-}
-
-func (w *editWorld) changeShop() { w.database.put(1+w.r.IntN(4), w.r.IntN(12)-4) }
-
-// endMinute sends some records, and then to each partition a marker that closes their window.
-func (w *editWorld) endMinute(edit, records int) {
-	for range records {
-		w.send(w.r.IntN(w.site.partitions), 0)
-	}
-	w.minute++
-	w.expirable, w.minuteAt = w.minuteAt, w.sent
-	for partition := range w.site.partitions {
-		w.send(partition, marker(edit, lastMarker+partition))
-	}
-}
-
-// expire deletes the oldest records of the topic, as its retention would.
-func (w *editWorld) expire() {
-	w.retained = max(w.retained, w.expirable-w.r.IntN(4))
-	w.logf("retention deletes the records before %d", w.retained)
-	w.counts["retention passes"]++
-	var offsets kadm.Offsets
-	starts := make([]int64, w.site.partitions)
-	for _, partition := range w.partition[:w.retained] {
-		starts[partition]++
-	}
-	for partition, start := range starts {
-		offsets.AddOffset("orders", int32(partition), start, -1)
-	}
-	rig.Check(w.t, must(kadm.NewClient(w.broker.Client).DeleteRecords(w.t.Context(), offsets))(w.t).Error())
 }
 
 // write replaces the files of the project. For an edit that goes back, it only notes the difference.
@@ -214,65 +173,114 @@ func (w *editWorld) revision() (revision uint64) {
 	return revision
 }
 
-// play applies an edit with the consent that its plan asks for, and checks the plan, the rows and what readers saw.
+// play applies an edit with the consent that its plan asks for, and checks the rows and what readers saw.
 func (w *editWorld) play(e edit) {
 	number := len(w.revisions)
-	w.logf("== edit %d, at record %d: %s", number, w.sent, e.kind)
-	w.database.alter(e.draft.dataset("shops"))
+	w.logf("== edit %d, at record %d: %s", number, len(w.partition), e.kind)
+	w.database.alter(e.draft.shops)
 	if number == 0 {
-		w.fillShops()
-		w.endMinute(-1, 8)
+		w.begin(e)
 	}
 	if e.expire {
 		w.expire()
 	}
-	first, partition := w.sent, w.r.IntN(w.site.partitions) // in one partition, the records of an apply have an order
+	partition := w.r.IntN(w.site.partitions)
 	w.poison(partition, marker(number, poisonMarker))
 	w.write(e)
 	r := w.apply(e.draft, w.command(e), func() {
-		w.send(partition, marker(number, midMarker))
-		if !w.mayFreezeJoin() {
-			w.changeShop()
-		}
-	}, func() { w.send(partition, 0) })
-	plan, named, err := r.plan, r.named, r.err
-	w.logf("%v\n%sthe apply ends at record %d", r.command[2:], plan, w.sent)
-	if err == nil {
-		if err := (planReview{plan, w.applied, e.draft, w.retained > 0, named}).check(); err != nil {
-			w.t.Errorf("edit %d: %v", number, err)
-		}
-		rig.Check(w.t, w.accept(e.draft, plan, first, w.shops))
-		w.applied = e.draft
-		w.checkReplaced()
-	} else if e.kind != "fail-now" || !strings.Contains(err.Error(), "has no result") {
-		w.t.Fatalf("the apply failed: %v", err)
+		w.send(partition, 0, marker(number, midMarker))
+		w.changeShop()
+	}, func() { w.send(partition, w.someShop(), 0) })
+	w.logf("%v\n%sthe apply ends at record %d", r.command[2:], r.plan, len(w.partition))
+	if r.err == nil {
+		w.accept(e.draft)
+	} else if e.kind != "fail-now" || !strings.Contains(r.err.Error(), "has no result") {
+		w.t.Fatalf("the apply failed: %v", r.err)
 	}
-	w.revisions = append(w.revisions, w.revision())
+	revision := w.revision()
 	if e.kind == "database" {
-		w.fillShops()
+		w.database.rewrite()
 	}
-	w.changeShop()
-	w.endMinute(number, 2)
+	w.sendRound(number)
 	w.settle()
-	w.count(e, plan, named)
-	if err == nil && (number == editsPerHistory || w.r.IntN(8) == 0) {
+	if r.err == nil && e.kind != "fail-later" {
+		w.repair()
+	}
+	w.revisions = append(w.revisions, revision)
+	w.count(e, r)
+	if r.err == nil && (number == editsPerHistory || w.r.IntN(8) == 0) {
 		if again := w.dryRun(w.command(e)).plan; len(again.Steps) > 0 {
 			w.t.Fatalf("the apply has left work for a second one:\n%s", again)
 		}
 	}
 }
 
-func (w *editWorld) fillShops() {
-	for shop := range 5 {
-		w.database.put(shop, w.r.IntN(8))
+// accept makes a draft the one that the outputs are compared with.
+func (w *editWorld) accept(next *draft) {
+	w.inFlight = map[string]int64{}
+	for _, d := range next.datasets {
+		if was := w.applied.dataset(d.id); was == nil || was.partner != shopsLookup {
+			w.lookups[d.id] = len(w.revisions)
+		}
+		// Two inputs have no common position, so the new one may still lack what arrived during the apply.
+		if slices.ContainsFunc(next.chain(d), w.hasOtherInput) {
+			w.inFlight[d.id] = marker(len(w.revisions), midMarker)
+		}
 	}
+	w.applied = next
+	w.checkReplaced()
 }
 
-// mayFreezeJoin reports whether an apply may leave joined rows as they are. The oracle must then know the database of
-// that moment.
-func (w *editWorld) mayFreezeJoin() bool {
-	joinsTopic := func(d *dataset) bool { return d.join != "" && w.applied.readsTopic(d) }
-	return w.retained > 0 && slices.ContainsFunc(w.applied.datasets, joinsTopic)
+func (w *editWorld) hasOtherInput(d *dataset) bool {
+	was := w.applied.dataset(d.id)
+	return was != nil && was.input != d.input
+}
+
+// repair runs weir rebuild, with the archive, for each flow and appending INSERT that has the rows of an old query.
+// After that, the archive has left no reason for most kinds of exception.
+func (w *editWorld) repair() {
+	if !w.site.archive {
+		return
+	}
+	var tables []string
+	for _, d := range w.applied.where(func(d *dataset) bool { return d.kind <= appendDataset }) {
+		isOwn := func(e coverage.Exception) bool { return e.Cause == coverage.Continued && e.From == "" }
+		if slices.ContainsFunc(w.exceptions(d), isOwn) {
+			tables = append(tables, d.name)
+		}
+	}
+	if tables != nil {
+		w.logf("weir rebuild %v", tables)
+		w.counts["rebuilds of flows and appending INSERTs"]++
+		ctx, cancel := context.WithTimeout(w.t.Context(), 3*testenv.Patience)
+		defer cancel()
+		command := append([]string{"rebuild", "--yes"}, tables...)
+		if w.gap > 0 { // Weir does not know that the old rows lack those records too
+			command = append(command, "--lose-history", strings.Join(tables, ","))
+		}
+		out, err := w.cluster.weir(ctx, command...)
+		if err != nil {
+			w.t.Fatalf("the rebuild failed: %v\n%s", err, out)
+		}
+		w.settle(w.checkCauses)
+	}
+	rig.Check(w.t, w.checkCauses())
+}
+
+// checkCauses returns an error for an exception that the archive should have prevented.
+func (w *editWorld) checkCauses() error {
+	for _, d := range w.applied.tables() {
+		for _, e := range w.exceptions(d) {
+			switch e.Cause {
+			case coverage.LookupVersions, coverage.CDCHistory, coverage.PartialRebuild, coverage.SkippedCommits:
+			default:
+				if e.Cause != coverage.MissingInput || w.gap == 0 {
+					return fmt.Errorf("%s: %w: %s: %s", d.name, errNeedlessException, e.Cause, e)
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // poison sends a marker if a running query fails at it, and waits for that failure.
@@ -280,7 +288,7 @@ func (w *editWorld) poison(partition int, marker int64) {
 	for _, d := range w.applied.where(func(d *dataset) bool { return d.trap == marker }) {
 		job := func() api.Job { return must(w.client.Job(w.t.Context(), w.applied.jobs[d.job].name))(w.t) }
 		before := job()
-		w.send(partition, marker)
+		w.send(partition, 0, marker)
 		testenv.Eventually(w.t, "the failure of "+d.name, func() bool {
 			j := job()
 			return (j.Restarts != before.Restarts || j.Phase != before.Phase) &&
@@ -357,14 +365,13 @@ func (w *editWorld) apply(next *draft, command []string, arrivals ...func()) app
 
 // poll reads the tables of a draft.
 func (w *editWorld) poll(p *draft) {
-	for _, d := range p.where(func(d *dataset) bool { return d.kind != topicDataset && d.kind != sinkDataset }) {
+	for _, d := range p.tables() {
 		if w.readers[d.id] == nil {
 			w.readers[d.id] = new(tableReader)
 		}
 		r := w.readers[d.id]
 		if r.name != d.name && w.applied.dataset(d.id) == nil { // it is new, or was removed under another name
 			*r = tableReader{name: d.name}
-			delete(w.promises, d.id)
 		}
 		if err := r.follow(&lake{w.t, w.cluster.program.Dir}, d.name); err != nil {
 			w.t.Fatalf("a reader of %s fails: %v", d.name, err)
@@ -386,78 +393,134 @@ func (w *editWorld) checkReplaced() {
 	}
 }
 
-// settle waits until all outputs are as promised. Each needs the newest markers for that, so none can merely lag.
-func (w *editWorld) settle() {
-	testenv.Within(w.t, testenv.Patience, "the promised rows", w.compare)
-	for _, d := range w.applied.outputs() {
-		if r := w.readers[d.id]; r != nil {
-			rig.Check(w.t, r.check(r.markers[len(r.markers)-1]))
+// settle waits until all outputs have the newest markers, equal their queries within their coverage, and pass some more
+// checks.
+func (w *editWorld) settle(checks ...func() error) {
+	checks = append([]func() error{w.checkCaughtUp, w.checkRows}, checks...)
+	testenv.Within(w.t, testenv.Patience, "the rows of the queries", func() error {
+		for _, check := range checks {
+			if err := check(); err != nil {
+				return err
+			}
 		}
+		return nil
+	})
+	for _, d := range w.applied.tables() {
+		r := w.readers[d.id]
+		rig.Check(w.t, r.check(r.markers[len(r.markers)-1]&^w.inFlight[d.id]))
 	}
 }
 
-// compare returns the first difference from the promises. If there is none, it forgets those that do not hold.
-func (w *editWorld) compare() (err error) {
+// checkCaughtUp requires the newest markers of each table, whatever its coverage excuses.
+func (w *editWorld) checkCaughtUp() error {
 	w.poll(w.applied)
-	promises := maps.Clone(w.promises)
-	for _, d := range w.applied.datasets[1:] {
-		if err = w.compareDataset(d); err != nil {
-			w.promises = promises
-			break
+	for _, d := range w.applied.tables() {
+		want := marker(w.round, freshMarker)
+		for partition := range w.site.partitions {
+			if w.applied.origin(d) == ordersTopic {
+				want += marker(w.round, lastMarker+partition)
+			}
+		}
+		r := w.readers[d.id]
+		if r.latest == nil {
+			return fmt.Errorf("the table %s does not exist", d.name)
+		} else if has := r.markers[len(r.markers)-1]; has < want {
+			return fmt.Errorf("%s has the markers %x, and lacks some of %x", d.name, has, want)
 		}
 	}
-	return err
+	return nil
 }
 
-func (w *editWorld) compareDataset(d *dataset) (err error) {
-	var got, want []string
-	switch r := w.readers[d.id]; {
-	case d.kind == sinkDataset:
-		got = w.sinks.rows(d.name)
-		i := slices.Index(got, foreignRow)
-		if i < 0 {
-			return fmt.Errorf("%s has lost a key that no job wrote", d.name)
-		}
-		got = slices.Delete(got, i, i+1)
-	case r.table == nil:
-		return fmt.Errorf("the table %s does not exist", d.name)
-	default:
-		if err := r.checkColumns(d); err != nil {
-			return err
-		}
-		got = r.rows
-	}
-	if d.kind != mirrorDataset {
-		w.promises[d.id], err = w.matching(w.applied, d, got)
+// checkRows reads the coverage from the status, and returns the first difference that it does not excuse.
+func (w *editWorld) checkRows() error {
+	status, err := w.client.ProjectStatus(w.t.Context(), "shop")
+	if err != nil {
 		return err
 	}
-	want, w.shops = w.database.snapshot()
-	isDropped := func(field string) bool { // a mirror may keep such a column
-		return !slices.ContainsFunc(d.columns, func(c draftColumn) bool { return strings.HasPrefix(field, c.name+"=") })
+	w.coverage, w.verdicts = map[string]*coverage.Coverage{}, verdict{}
+	for _, d := range status.Datasets {
+		w.coverage[d.Dataset.Name] = d.Coverage
 	}
-	got = slices.Clone(got)
-	for i, row := range got {
-		got[i] = strings.Join(slices.DeleteFunc(strings.Fields(row), isDropped), " ")
+	for _, d := range w.applied.datasets {
+		if d.kind != sinkDataset && d.kind != mirrorDataset && w.coverage[d.name] == nil {
+			return fmt.Errorf("%s: %w", d.name, errNoCoverage)
+		}
+		got, err := w.rowsOf(d)
+		if err != nil {
+			return err
+		}
+		v, err := w.compare(w.applied, d, got, w.exceptions(d))
+		if err != nil {
+			return err
+		}
+		sum := w.verdicts
+		w.verdicts = verdict{sum.exact + v.exact, sum.afterSince + v.afterSince, sum.someColumns + v.someColumns,
+			sum.excused + v.excused}
 	}
-	slices.Sort(got)
-	return compareRows(d, got, want)
+	return nil
 }
 
-func (w *editWorld) count(e edit, plan *editPlan, named []string) {
+// exceptions returns those of a dataset. A coverage that is unknown excuses nothing. A sink outside the lake has none,
+// and reads only tables, so it may differ for as long as those do.
+func (w *editWorld) exceptions(d *dataset) (all []coverage.Exception) {
+	if d.kind != sinkDataset {
+		return cmp.Or(w.coverage[d.name], new(coverage.Coverage)).Exceptions
+	}
+	for _, in := range w.applied.where(func(in *dataset) bool { return in.id == d.input || in.id == d.partner }) {
+		for _, e := range w.exceptions(in) {
+			isUsed := func(c *syntax.Column) bool { return slices.Contains(e.Columns, c.Name[1].Name) }
+			if e.Columns == nil || hasNode(d.tree, isUsed) {
+				e.Columns = nil
+				all = append(all, e)
+			}
+		}
+	}
+	return all
+}
+
+func (w *editWorld) rowsOf(d *dataset) ([]string, error) {
+	if d.kind != sinkDataset {
+		return w.readers[d.id].rows, w.readers[d.id].checkColumns(d)
+	}
+	got := w.sinks.rows(d.name)
+	i := slices.Index(got, foreignRow)
+	if i < 0 {
+		return nil, fmt.Errorf("%s has lost a key that no job wrote", d.name)
+	}
+	return slices.Delete(got, i, i+1), nil
+}
+
+func (w *editWorld) count(e edit, r applyRun) {
+	w.counts["rows checked: exact"] += w.verdicts.exact
+	w.counts["rows checked: after the time of each exception"] += w.verdicts.afterSince
+	w.counts["rows checked: in some columns"] += w.verdicts.someColumns
+	w.counts["rows excused"] += w.verdicts.excused
+	for _, d := range w.applied.tables() {
+		if c := w.coverage[d.name]; c != nil {
+			w.counts["coverage: "+string(c.State)]++
+		}
+		for _, x := range w.exceptions(d) {
+			if key := fmt.Sprint(d.id, x.Cause, x.Since); x.From == "" && !w.seen[key] {
+				w.seen[key] = true
+				w.counts["exceptions: "+string(x.Cause)]++
+				w.logf("%s has the exception %s: %s", d.name, x.Cause, x)
+			}
+		}
+	}
 	if e.kind == "create" {
 		return
 	}
 	w.counts["edits"]++
 	w.counts["edits: "+e.kind]++
 	switch {
-	case named != nil:
+	case r.named != nil:
 		w.counts["consent: --lose-history"]++
-	case plan.losses() != nil:
+	case r.plan.losses() != nil:
 		w.counts["consent: --yes"]++
 	default:
 		w.counts["consent: none"]++
 	}
-	for _, s := range plan.Steps {
+	for _, s := range r.plan.Steps {
 		for _, c := range s.Datasets {
 			w.counts[fmt.Sprint("way: ", c.Way)]++
 		}
