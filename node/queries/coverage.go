@@ -117,6 +117,11 @@ func nodeOf(p *plan.Plan, name dataflow.OperatorID) *plan.Node {
 			return n
 		}
 	}
+	for _, n := range cmp.Or(p, new(plan.Plan)).Nodes { // the idle sink of a staged INSERT has no node of its own
+		if plan.SwitchOf(n).Sink == string(name) {
+			return n
+		}
+	}
 	return nil
 }
 
