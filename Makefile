@@ -93,6 +93,12 @@ PARTS := $(shell sed -n 's/^part_\([a-z]*\)().*/\1/p' .ci/part)
 PART_TARGETS := $(PARTS:%=test-%) test-projects+sql+tables+releases
 .PHONY: $(PART_TARGETS) test-all test-changed test-count parts
 
+ifneq ($(filter-out quick normal full,$(SIZE)),)
+ifneq ($(filter test-%,$(MAKECMDGOALS)),)
+$(error SIZE is $(SIZE): it must be quick, normal or full)
+endif
+endif
+
 $(PART_TARGETS): test-%: build
 	@.ci/part $*
 
@@ -104,7 +110,7 @@ test-all: ## every part (hours); SIZE=quick or SIZE=full changes how much; run i
 
 test-changed: export SIZE ?= quick
 test-changed: ## make test, and the quick size of the parts that the changes since BASE=COMMIT concern; LIST=1 only names them
-	@chosen=$$($(TEST) -changed "$$BASE") && { read -r parts; read -r packages; } <<<"$$chosen" && \
+	@chosen=$$($(TEST) -changed "$$BASE") && { read -r parts; read -r packages || true; } <<<"$$chosen" && \
 	$(if $(LIST),echo $$parts $(notdir $(wildcard bin/parts/failed/*)),$(MAKE) --no-print-directory test && WEIR_CHANGED=$$packages .ci/parts --and-failed $$parts)
 
 test-count: ## the number of tests in make test and in each part
