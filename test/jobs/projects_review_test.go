@@ -268,7 +268,8 @@ func TestGoingBackOverALoss(t *testing.T) {
 
 	plan := f.Weir("apply", "--env", "prod", "--revision", "previous", "--yes")
 	plans += f.Weir("apply", "--env", "prod", "--revision", "previous", "--dry-run")
-	if strings.Contains(plans, "warning") {
+	const exception = "warning: s.sales will not be exact" // going back continues the view
+	if strings.Contains(strings.ReplaceAll(plans, exception, ""), "warning") {
 		t.Errorf("the loss itself, or going back to after it, has a warning:\n%s", plans)
 	}
 	commands := regexp.MustCompile(`pinned until .* run: weir (.*)`).FindStringSubmatch(plan)
