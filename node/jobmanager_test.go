@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A council is a cluster of several job managers that ask each other for keys.
@@ -89,7 +90,7 @@ func (c *council) start(name, checkpoints string) (*JobManager, error) {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.RemoteAddr, " in term ", l.Jobs.Term()) })
 	}}
 	o.Options = Options{Dir: filepath.Join(c.dir, "jm"+name), Checkpoints: cmp.Or(checkpoints, filepath.Join(c.dir, "checkpoints")), Lake: filepath.Join(c.dir, "lake"),
-		Slots: -1, TaskManagers: cmp.Or(c.listen, "127.0.0.1:0"), Jobs: c.jobs, Log: testLog(c.t).With("jm", name), protocols: c.speaks}
+		Slots: -1, TaskManagers: cmp.Or(c.listen, rig.FreeAddress(c.t)), Jobs: c.jobs, Log: testLog(c.t).With("jm", name), protocols: c.speaks}
 	o.Lease = c.lease
 	if o.Join = c.join; c.join == nil && len(c.all) > 0 {
 		o.Join = []string{c.all[0].Address()}
