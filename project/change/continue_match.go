@@ -99,13 +99,15 @@ func shared(a, b []string) (count int) {
 // hasGap reports whether a node reads a table that cannot be replayed.
 func (c *continuation) hasGap(n *plan.Node) bool { return shared(tablesOf(n), c.gaps) > 0 }
 
-// depth returns through how many aggregates the records of such tables reach the output of a node at most.
+// depth returns through how many aggregates the records of such tables reach the inputs of a node at most. It tells a
+// count of records from a count of groups. DISTINCT has no totals, and does not count.
 func (c *continuation) depth(n *plan.Node) (most int) {
 	for _, in := range n.Inputs {
-		most = max(most, c.depth(in))
-	}
-	if _, ok := n.Op.(plan.Aggregate); ok && c.hasGap(n) {
-		most++
+		below := c.depth(in)
+		if op, ok := in.Op.(plan.Aggregate); ok && len(op.Calls) > 0 && c.hasGap(in) {
+			below++
+		}
+		most = max(most, below)
 	}
 	return most
 }
@@ -113,8 +115,8 @@ func (c *continuation) depth(n *plan.Node) (most int) {
 // matchNodes pairs the stateful nodes of the two queries, the most similar ones first.
 func (c *continuation) matchNodes(nodes []*plan.Node) {
 	type pair struct {
-		now, was          *plan.Node
-		sameRows, columns int
+		now, was                 *plan.Node
+		lossy, sameRows, columns int
 	}
 	var pairs []pair
 	for _, n := range nodes {
@@ -127,10 +129,16 @@ func (c *continuation) matchNodes(nodes []*plan.Node) {
 			if c.values[n.Inputs[0]].Rows == c.values[was.Inputs[0]].Rows {
 				p.sameRows = 1
 			}
+			// A DISTINCT that finds only some of its columns in old groups must not take them from their totals.
+			if op, ok := n.Op.(plan.Aggregate); ok && len(op.Calls) == 0 && p.columns < len(op.Keys) {
+				p.lossy = 1
+			}
 			pairs = append(pairs, p)
 		}
 	}
-	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Or(b.sameRows-a.sameRows, b.columns-a.columns) })
+	slices.SortStableFunc(pairs, func(a, b pair) int {
+		return cmp.Or(a.lossy-b.lossy, b.sameRows-a.sameRows, b.columns-a.columns)
+	})
 	taken := map[*plan.Node]bool{}
 	for _, p := range pairs {
 		if c.matched[p.now] == nil && !taken[p.was] {

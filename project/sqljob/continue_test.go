@@ -330,3 +330,28 @@ func TestNarrowingStateNeedsConsent(t *testing.T) {
 		}
 	}
 }
+
+// A DISTINCT that is added below an aggregate starts empty, and leaves the totals to that aggregate.
+func TestTotalsOutlastADistinctBelowThem(t *testing.T) {
+	version := func(distinct string) *Job {
+		return compile(t, strings.ReplaceAll(continuedTables, "@t", "INT")+
+			"CREATE MATERIALIZED VIEW v AS SELECT k, sum(x) AS s FROM (SELECT "+distinct+" k, x, y FROM e) GROUP BY k")
+	}
+	old, next := version(""), version("DISTINCT")
+	u, err := next.Upgrade(old, change.Facts{Observer: expiredInputs, Force: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, scratch := streamtest.Run(t, testJobOf(t, old)), streamtest.Run(t, testJobOf(t, next))
+	for i, x := range []int{1, 20, 300, 300} {
+		if i == 2 {
+			h.Upgrade(testJobOf(t, u.Job))
+		}
+		records := [][]byte{fmt.Appendf(nil, `{"k":1,"x":%d,"y":1,"ts":"2026-01-01 00:00:00"}`, x)}
+		streamtest.PushAll(h, "e", records)
+		streamtest.PushAll(scratch, "e", records)
+	}
+	if got, want := rowsOfViews(h, u.Job), rowsOfViews(scratch, next); len(got) != 1 || !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
