@@ -106,6 +106,17 @@ func (h HistoryGuard) CheckOnlyCopies(ctx context.Context, s *jobmanager.Submiss
 	})
 }
 
+// isOnlyCopy reports whether the view of a sink has continued.
+func (h HistoryGuard) isOnlyCopy(
+	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID,
+) (only bool, err error) {
+	err = h.eachView(s, []dataflow.Operator{*s.Graph.Operator(sink)}, func(k historyKeeper, env spi.Env) (err error) {
+		only, err = k.IsOnlyCopy(ctx, env)
+		return err
+	})
+	return only, err
+}
+
 // Pin retains what a submission gives up, if it loses any history: the newest committed checkpoint, and the versions
 // that all views had at that checkpoint. Restoring the checkpoint then brings those versions back.
 func (h HistoryGuard) Pin(ctx context.Context, s *jobmanager.Submission) error {

@@ -98,21 +98,26 @@ func (q *Planner) checkReplacement(
 	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, writer string, c *model.OutputChange,
 ) error {
 	c.ReplacesRows = true
-	if c.Way == model.WayDerive {
-		return nil
+	only, err := q.History.isOnlyCopy(ctx, s, sink)
+	if err != nil || c.Way == model.WayDerive && !only {
+		return err
 	}
 	c.Way, c.Why, c.Notes = model.WayRebuild, "it moves here from the job "+writer, nil
 	if writer == string(s.Pipeline) {
 		c.Why = "the job no longer has its state"
 	}
 	gap, err := q.findHistoryGap(ctx, s, sink, c.Name, map[string]bool{})
-	if err != nil || gap == "" {
+	switch {
+	case err != nil || gap == "" && !only:
 		return err
+	case gap == "": // its present inputs are complete, so the new rows are exact
+		gap = "it has rows from before an earlier change, whose records cannot be replayed"
+	default:
+		c.Exceptions = []coverage.Exception{{Cause: coverage.MissingInput, Reason: gap}}
+		c.Coverage = new(coverage.Record{Exceptions: c.Exceptions}.Coverage())
 	}
 	c.Way = model.WayLoseHistory
 	c.Loses = append(c.Loses, "the rows of the records that are gone, because "+gap)
-	c.Exceptions = []coverage.Exception{{Cause: coverage.MissingInput, Reason: gap}}
-	c.Coverage = new(coverage.Record{Exceptions: c.Exceptions}.Coverage())
 	// The user has confirmed a plan in which this view lost nothing.
 	if planned, ok := s.Ways[c.Name]; ok && c.Way.Worse(planned) {
 		return fmt.Errorf("%s would now lose history, because %s: run the command again", c.Name, gap)
