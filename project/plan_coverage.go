@@ -14,7 +14,19 @@ import (
 // This file decides whether a plan may add exceptions to the coverage of datasets. By default it only warns, because
 // released projects have applied such changes without a question.
 
-// noteExceptions gives the outputs of a flow's step the exceptions that the cluster has found in its preview.
+// examineTopics asks which exceptions a new job would start with. Only a topic can tell that it has lost records. The
+// preview may be refused because the apply has yet to create a table, and then the coverage shows them later.
+func (p *jobPlanner) examineTopics(s *Step) error {
+	isTopic := func(d api.Dataset) bool { return d.Kind == api.TopicDataset }
+	if p.older || s.job.Definition == nil || !slices.ContainsFunc(inputsOf(s.job.Outputs), isTopic) {
+		return nil
+	}
+	answer, err := p.ask(s)
+	s.exceptions = answer.Exceptions
+	return err
+}
+
+// noteExceptions gives the outputs of a flow or a new job the exceptions that the cluster has found in its preview.
 func noteExceptions(s *Step) {
 	for i, c := range s.Datasets {
 		for table, exceptions := range s.exceptions {
@@ -51,7 +63,7 @@ func (p *planner) checkExceptions() error {
 		switch names := strings.Join(open, ", "); {
 		case open == nil || s.Refused != "":
 		case p.project.Config.StrictCoverage && p.Environment != config.Dev:
-			s.Refused = fmt.Sprintf("%s would no longer be exact, and the project has coverage: strict; accept the new "+
+			s.Refused = fmt.Sprintf("%s would not be exact, and the project has coverage: strict; accept the new "+
 				"exception with --accept %s", names, strings.Join(open, ","))
 		default:
 			p.warn("%s will not be exact: weir status shows the exception until a rebuild ends it", names)

@@ -110,6 +110,9 @@ func (p *jobPlanner) planJob(s *Step) error {
 	case s.Datasets != nil || !s.submit:
 	case s.Action == Create:
 		p.describeOutputs(s, api.WayCreate, "it is new")
+		if err := p.examineTopics(s); err != nil {
+			return err
+		}
 	case differs && !jobfile.IsSQL(s.File):
 		p.describeOutputs(s, api.WayContinue, "the job continues at its position, and the rows that it has written stay")
 	}

@@ -28,6 +28,9 @@ type Record struct {
 	// Next takes the place of the record when a rebuild that runs beside the sink has replaced the rows. It is only in
 	// the option.
 	Next *Record `json:"next,omitempty"`
+	// Origin has the sources whose positions account for all rows that the sink has written, or is empty if it may have
+	// rows from an earlier run. It is only in the option.
+	Origin []string `json:"origin,omitempty"`
 }
 
 // An Input is the column lineage from a table of the lake. The names of its own columns are in lower case.
@@ -91,7 +94,7 @@ func (r *Record) Add(e Exception) {
 // without a time keeps the one that it has there, and otherwise begins now: the old query has ended by then.
 func Stamp(option, stored string, now time.Time) string {
 	r, before := Parse(option), Parse(stored).Exceptions
-	r.Next = nil
+	r.Next, r.Origin = nil, nil
 	for i, e := range r.Exceptions {
 		if !e.Since.IsZero() {
 			continue

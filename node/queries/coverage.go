@@ -89,6 +89,7 @@ func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore s
 			c.add(&r, &op, change.LookedUpAgain(n)...)
 		}
 		c.add(&r, &op, change.SkippedCommits(n, r)...)
+		r.Origin = c.originOf(&op, restore)
 		// The plan's reason comes first, because weir verify can end that of an earlier release.
 		r.Inputs, r.Unknown = change.InputsOf(n), cmp.Or(change.WhyUnprovable(c.plan, n), r.Unknown)
 		connector := *op.Connector
@@ -158,6 +159,36 @@ func (c *coverer) recordOf(ctx context.Context, op *dataflow.Operator, n *plan.N
 		return *r.Next
 	}
 	return r
+}
+
+// originOf returns the coverage.Record.Origin of a sink.
+func (c *coverer) originOf(op *dataflow.Operator, restore string) []string {
+	sources, table := sourcesOf(&c.s.Graph, op), datasets.TableOf(op)
+	partial, _ := driver.ReplacesSince(op.Connector)
+	switch {
+	case op.Connector.Kind == view.Kind, restore != "", len(c.s.State) > 0:
+	case c.before != nil:
+		if slices.Equal(c.known[string(op.Name)].Origin, sources) && slices.ContainsFunc(
+			c.q.Datasets.WritersOf(c.before, table), func(was *dataflow.Operator) bool { return was.Name == op.Name }) {
+			return sources
+		}
+	case isReplacing(op) && partial == "":
+		return sources
+	case c.q.Jobs.Numbering(c.s.Pipeline).Epoch == 0 && c.q.Datasets.ValueFor(c.s.Moved, table) == "":
+		return sources
+	}
+	return nil
+}
+
+// sourcesOf returns the sorted names of the sources from which a sink gets rows.
+func sourcesOf(g *dataflow.Graph, sink *dataflow.Operator) (names []string) {
+	for name := range g.Upstream(sink.Name) {
+		if g.Operator(name).Kind == dataflow.KindSource {
+			names = append(names, string(name))
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // takesOver reports whether a sink computes a table again in a way that the planner does not see as a rebuild: its job

@@ -2,11 +2,13 @@ package queries
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/urlstore"
@@ -102,7 +104,9 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 			scan.ByKey = !job.NeedsHistory(scan.Scan)
 		}
 		inputs.Add(func() error {
-			if err := rereads.checkReplay(ctx, s, scan, results...); err != nil {
+			err := rereads.checkReplay(ctx, s, scan, results...)
+			gap, _ := errors.AsType[spec.HistoryGap](err)
+			if err != nil && !(gap.Unread && r.hasOnlyRowsOfRun(results)) {
 				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",
 					s.Pipeline, scan.Table, err)
 			}
@@ -110,6 +114,16 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		})
 	}
 	return inputs.Run()
+}
+
+// hasOnlyRowsOfRun reports whether all rows that jobs have written to some tables come from records that the positions
+// of the last job account for. The tables then lack the records that were gone before it began.
+func (r rebuild) hasOnlyRowsOfRun(tables []string) bool {
+	records := coverageBySink(&r.last.Graph)
+	return !slices.ContainsFunc(tables, func(table string) bool {
+		writers := r.q.Datasets.WritersOf(&r.last.Graph, table)
+		return len(writers) != 1 || records[string(writers[0].Name)].Origin == nil || r.otherWriter(table, true) != ""
+	})
 }
 
 // appendsToTable reports whether an operator is a sink that may keep several records of one key.

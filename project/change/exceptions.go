@@ -48,7 +48,7 @@ func (p *planReport) cover(o Output, old *Output, replaces bool) {
 	case c.Way == model.WayKeep:
 		r, sources = p.recordOf(*old), []*plan.Node{old.Node}
 	case c.Way == model.WayContinue && old == nil:
-		r.Unknown = p.exceptGap(o)
+		r = p.exceptGap(o, nil)
 	case c.Way == model.WayContinue:
 		r, sources = renamed(p.recordOf(*old), c.After.Columns), []*plan.Node{old.Node}
 		p.exceptUnproved(o, *old)
@@ -64,7 +64,7 @@ func (p *planReport) cover(o Output, old *Output, replaces bool) {
 			}
 		}
 	default:
-		r.Unknown = p.exceptGap(o)
+		r = p.exceptGap(o, old)
 	}
 	p.exceptInputChange(compareInputs(o.Node, sources...))
 	if p.looksUpAgain {
@@ -99,16 +99,22 @@ func WhyUnprovable(p *plan.Plan, output *plan.Node) string {
 	return ""
 }
 
-// exceptGap applies rule 1, and returns why it cannot tell, or "".
-func (p *planReport) exceptGap(o Output) (unknown string) {
+// exceptGap applies rule 1 to an output that takes the place of an old one, which may be nil. It returns the coverage
+// without the new exceptions.
+func (p *planReport) exceptGap(o Output, old *Output) coverage.Record {
 	r := p.replayOf(o)
+	record := coverage.Record{Unknown: r.unknown}
+	if old != nil && r.gap == "" && r.unread != "" && !r.newUnread { // it lacks what it has lacked before
+		isOther := func(e coverage.Exception) bool { return e.Cause != coverage.MissingInput }
+		record.Exceptions = slices.DeleteFunc(slices.Clone(p.recordOf(*old).Exceptions), isOther)
+	}
 	switch {
 	case r.snapshot:
 		p.except(coverage.CDCHistory, nil, "%s", r.gap)
-	case r.gap != "" || r.unread != "":
+	case len(record.Exceptions) == 0 && cmp.Or(r.gap, r.unread) != "":
 		p.except(coverage.MissingInput, nil, "%s", cmp.Or(r.gap, r.unread))
 	}
-	return r.unknown
+	return record
 }
 
 // exceptInputChange applies the condition of rule 2.

@@ -77,6 +77,7 @@ type replay struct {
 	reads     []model.InputRead
 	gap       string // why that is not their full history, or ""
 	unread    string // which other records are gone, or ""
+	newUnread bool   // some of those are in an input that the old version of the output does not have
 	atEnd     string // an input whose reader skips the records that are there, or ""
 	unknown   string // why it is not known whether there are such records, or ""
 	snapshot  bool   // the gap is that of a source of changes, whose new reader gets only the current rows
@@ -105,7 +106,7 @@ func (p *planReport) replayOf(o Output) (r replay) {
 			r.atEnd = in.Input
 		}
 		if in.Unread != "" {
-			r.unread = in.Input + " is incomplete: " + in.Unread
+			r.unread, r.newUnread = in.Input+" is incomplete: "+in.Unread, r.newUnread || scan.Replaces == ""
 		}
 		if in.Missing != "" && (r.gap == "" || in.Exclusive) {
 			r.gap, r.exclusive = in.Input+" cannot be replayed: "+in.Missing, in.Exclusive

@@ -134,3 +134,68 @@ func TestStrictCoverageNeedsTheNameOfEachDataset(t *testing.T) {
 	p.prod("apply", "--accept", "s.sum,s.copy")
 	p.coverage("limited[v] limited[]", "copy", "sum")
 }
+
+// A topic is usually older than the project that reads it. What it had lost by then needs consent once.
+func TestRecordsThatWereGoneAtTheStartAreAcceptedOnce(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "project: p\n", "project: p\ncoverage: strict\n")
+	p.prod("apply")
+	p.send(`{"v": 100}`)
+	p.expire()
+	p.Write("copy.yaml", numbersFlow)
+	p.Write("a.sql", numbersTable+sumView)
+	out, err := p.Try("", "apply", "--env", "prod")
+	if said := fmt.Sprint(out, err); err == nil || !strings.Contains(said, "--accept s.sum") || !strings.Contains(said, "--accept s.copy") {
+		t.Fatalf("the new jobs need no consent: %s", said)
+	}
+	p.prod("apply", "--accept", "s.sum,s.copy")
+	p.send(`{"v": 1}`, `{"v": 2}`)
+	p.sums("3 3", "copy", "sum")
+	first := p.coverage("limited[] limited[]", "sum", "copy")
+
+	p.Write("a.sql", numbersTable+strings.Replace(sumView, "FROM n", "FROM n WHERE v > 1", 1))
+	p.prod("apply")
+	p.Write("copy.yaml", strings.Replace(numbersFlow, "[v]", "{v: v * 10}", 1))
+	p.prod("apply", "--accept", "s.copy")
+	p.prod("rebuild", "s.copy", "--yes")
+	p.sums("30 2", "copy", "sum")
+	if later := p.coverage("limited[] limited[]", "sum", "copy"); !later[0].Since.Equal(first[0].Since) {
+		t.Errorf("the exception %v has become %v", first, later)
+	}
+
+	// After a start from scratch, the positions no longer account for the rows that the table has kept.
+	p.expire()
+	p.prod("stop", "copy")
+	p.prod("run", "copy.yaml", "--fresh", "--detached")
+	p.send(`{"v": 3}`)
+	p.sums("60", "copy")
+	if out, err = p.Try("", "rebuild", "s.copy", "--yes", "--env", "prod"); !strings.Contains(fmt.Sprint(out, err), "--lose-history") {
+		t.Errorf("the rebuild would lose rows, and needs no consent: %v\n%s", err, out)
+	}
+}
+
+// The plan must ask for that consent, or the apply stops when the old job no longer writes the view.
+func TestMovingAContinuedViewNeedsConsentInThePlan(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	const rows, moved = "CREATE MATERIALIZED VIEW s.rows AS SELECT v FROM n;\n",
+		"CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM s.rows WHERE v > 1;\n"
+	p.Write("a.sql", numbersTable+rows+sumView)
+	p.prod("apply")
+	p.send(`{"v": 1}`, `{"v": 5}`)
+	p.sums("6 6", "rows", "sum")
+	p.expire()
+	p.Write("a.sql", numbersTable+rows+strings.Replace(sumView, "FROM n", "FROM n WHERE v > 1", 1))
+	p.prod("apply", "--yes")
+
+	p.Write("a.sql", numbersTable+rows)
+	p.Write("b.sql", moved)
+	out, err := p.Try("", "apply", "--yes", "--dry-run", "--env", "prod")
+	if !strings.Contains(fmt.Sprint(out, err), "--lose-history s.sum") {
+		t.Fatalf("the plan needs no consent: %v\n%s", err, out)
+	}
+	p.prod("apply", "--yes", "--lose-history", "s.sum")
+	p.sums("5", "sum")
+	p.coverage("exact", "sum")
+}

@@ -40,6 +40,7 @@ type editWorld struct {
 	sinks    *keyedStore
 	readers  map[string]*tableReader // by the id of the dataset
 	inFlight map[string]int64        // likewise: a marker that may vanish for a moment
+	mayLose  map[string]bool         // likewise: the last edit may have taken old rows away for good
 
 	dir       string
 	files     map[string]string
@@ -82,7 +83,7 @@ func (w *editWorld) logf(format string, args ...any) { fmt.Fprintf(&w.story, for
 
 // explainFailure prints the edits with their plans, the jobs and the end of the cluster's log, if the test has failed.
 func (w *editWorld) explainFailure() {
-	if !w.t.Failed() {
+	if !w.t.Failed() && os.Getenv("WEIR_EDIT_STORY") == "" {
 		return
 	}
 	listed, err := w.client.Jobs(w.t.Context())
@@ -193,7 +194,7 @@ func (w *editWorld) play(e edit) {
 	}, func() { w.send(partition, w.someShop(), 0) })
 	w.logf("%v\n%sthe apply ends at record %d", r.command[2:], r.plan, len(w.partition))
 	if r.err == nil {
-		w.accept(e.draft)
+		w.accept(e.draft, r.named)
 	} else if e.kind != "fail-now" || !strings.Contains(r.err.Error(), "has no result") {
 		w.t.Fatalf("the apply failed: %v", r.err)
 	}
@@ -215,9 +216,9 @@ func (w *editWorld) play(e edit) {
 	}
 }
 
-// accept makes a draft the one that the outputs are compared with.
-func (w *editWorld) accept(next *draft) {
-	w.inFlight = map[string]int64{}
+// accept makes a draft the one that the outputs are compared with. named are the tables that may lose history.
+func (w *editWorld) accept(next *draft, named []string) {
+	w.inFlight, w.mayLose = map[string]int64{}, map[string]bool{}
 	for _, d := range next.datasets {
 		if was := w.applied.dataset(d.id); was == nil || was.partner != shopsLookup {
 			w.lookups[d.id] = len(w.revisions)
@@ -226,6 +227,9 @@ func (w *editWorld) accept(next *draft) {
 		if slices.ContainsFunc(next.chain(d), w.hasOtherInput) {
 			w.inFlight[d.id] = marker(len(w.revisions), midMarker)
 		}
+		w.mayLose[d.id] = slices.ContainsFunc(next.chain(d), func(d *dataset) bool {
+			return w.hasOtherInput(d) || slices.Contains(named, d.name)
+		})
 	}
 	w.applied = next
 	w.checkReplaced()
@@ -254,11 +258,7 @@ func (w *editWorld) repair() {
 		w.counts["rebuilds of flows and appending INSERTs"]++
 		ctx, cancel := context.WithTimeout(w.t.Context(), 3*testenv.Patience)
 		defer cancel()
-		command := append([]string{"rebuild", "--yes"}, tables...)
-		if w.gap > 0 { // Weir does not know that the old rows lack those records too
-			command = append(command, "--lose-history", strings.Join(tables, ","))
-		}
-		out, err := w.cluster.weir(ctx, command...)
+		out, err := w.cluster.weir(ctx, append([]string{"rebuild", "--yes"}, tables...)...)
 		if err != nil {
 			w.t.Fatalf("the rebuild failed: %v\n%s", err, out)
 		}
@@ -407,7 +407,11 @@ func (w *editWorld) settle(checks ...func() error) {
 	})
 	for _, d := range w.applied.tables() {
 		r := w.readers[d.id]
-		rig.Check(w.t, r.check(r.markers[len(r.markers)-1]&^w.inFlight[d.id]))
+		kept := int64(-1)
+		if w.mayLose[d.id] {
+			kept = r.markers[len(r.markers)-1]
+		}
+		rig.Check(w.t, r.check(kept&^w.inFlight[d.id]))
 	}
 }
 
