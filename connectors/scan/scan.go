@@ -132,7 +132,7 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 		hook, err := s.decoding().Hook(reflect.TypeFor[T]())
 		source.Hooks, source.Err = append(source.Hooks, hook), err
 	}
-	for _, name := range s.avroMetadata() {
+	for _, name := range s.hookedMetadata() {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.MetadataHook + name, Elem: reflect.TypeFor[T]()})
 	}
 	if s.Capture != nil {
@@ -160,15 +160,14 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	return rows(s, records, name+" fields", f)
 }
 
-// avroMetadata returns the names for spec.MetadataHook.
-func (s *Scan) avroMetadata() (names []string) {
-	if !s.Input.Avro {
-		return nil
-	}
+// hookedMetadata returns the names for spec.MetadataHook.
+func (s *Scan) hookedMetadata() (names []string) {
 	for _, m := range s.Input.Metadata {
-		names = append(names, m.Name)
+		if s.Input.Avro || m.Name == spec.Timestamp {
+			names = append(names, m.Name)
+		}
 	}
-	if s.Positions {
+	if s.Input.Avro && s.Positions {
 		names = append(names, spec.ChangeSource)
 	}
 	slices.Sort(names)

@@ -45,8 +45,11 @@ const (
 )
 
 // MetadataHook, followed by a Metadata.Name, is a hook without a function that says that the job reads that metadata.
-// Only a source with Input.Avro gets such hooks.
+// A source without Input.Avro gets only that of Timestamp.
 const MetadataHook = "metadata "
+
+// Timestamp is the name of the metadata with the time that a log has stored for a record.
+const Timestamp = "timestamp"
 
 // MessageHeaders returns the headers that the message itself has.
 func (r *Record) MessageHeaders() []Header {

@@ -28,7 +28,7 @@ import (
 
 // A sinceChecker is a source driver that can repeat its records from a time on.
 type sinceChecker interface {
-	CheckSince(ctx context.Context, env spi.Env, since time.Time) error
+	CheckSince(ctx context.Context, env spi.Env, since time.Time, read []dataflow.SplitState) error
 }
 
 // A partialRebuild names the parts of the job of one.
@@ -54,7 +54,7 @@ func partialRebuildOf(p *plan.Plan) (partialRebuild, error) {
 			}
 			parts.source = dataflow.OperatorID(n.Name)
 			for column, name := range spec.Values(op.Source.Options).Entries(spec.MetadataOption) {
-				if name == "timestamp" {
+				if name == spec.Timestamp {
 					times = append(times, column)
 				}
 			}
@@ -98,23 +98,15 @@ func (r rebuild) planSince(ctx context.Context, s jobmanager.Submission) (*jobma
 		return fmt.Errorf("%s cannot be rebuilt from %s on: %w", r.Tables[0], r.Since.Format(time.RFC3339), why)
 	}
 	p, _ := r.q.planOf(ctx, s.PackHash, s.Params)
-	parts, err := partialRebuildOf(p)
-	if err != nil {
+	if _, err := partialRebuildOf(p); err != nil {
 		return nil, refuse(err)
 	}
 	next, err := r.planFromScratch(ctx, s)
 	if next == nil || err != nil {
 		return nil, err
 	}
-	env, err := r.q.Datasets.Env(next, parts.source)
-	if err == nil {
-		err = r.q.Datasets.Source(kafka.Kind).(sinceChecker).CheckSince(ctx, env, r.Since)
-	}
-	if err == nil {
-		trial := *next
-		err = r.startSince(ctx, &trial)
-	}
-	if err != nil {
+	trial := *next
+	if err := r.startSince(ctx, &trial); err != nil {
 		return nil, refuse(err)
 	}
 	return next, nil
@@ -139,14 +131,15 @@ func (r rebuild) startSince(ctx context.Context, s *jobmanager.Submission) error
 	s.Graph.Operators = slices.Clone(s.Graph.Operators)
 	source, sink := s.Graph.Operator(parts.source), s.Graph.Operator(parts.sink)
 	sink.Connector = driver.ReplaceSince(*sink.Connector, parts.column, r.Since)
-	source.Connector, err = r.repeatingSource(ctx, *source, parts.sink, committed)
+	source.Connector, err = r.repeatingSource(ctx, s, *source, parts.sink, committed)
 	return err
 }
 
 // repeatingSource returns the declaration of a source that follows the records whose rows the table has. committed is
 // the epoch of the sink's last commit.
 func (r rebuild) repeatingSource(
-	ctx context.Context, source dataflow.Operator, sink dataflow.OperatorID, committed dataflow.Epoch,
+	ctx context.Context, s *jobmanager.Submission, source dataflow.Operator, sink dataflow.OperatorID,
+	committed dataflow.Epoch,
 ) (*dataflow.Connector, error) {
 	after, replacing := driver.Replacing(r.last.Graph.Operator(sink))
 	if replacing && committed <= after { // the positions of the last job are not those of the table
@@ -168,5 +161,13 @@ func (r rebuild) repeatingSource(
 		info.Phase.Terminal() && !info.Epochs[len(info.Epochs)-1].Finished {
 		return nil, errors.New("no committed checkpoint says which records its job has read: let it run until it has one")
 	}
-	return topics.RepeatSince(*source.Connector, r.Since, Positions(from, source.Name))
+	read := Positions(from, source.Name)
+	env, err := r.q.Datasets.Env(s, source.Name)
+	if err == nil {
+		err = r.q.Datasets.Source(kafka.Kind).(sinceChecker).CheckSince(ctx, env, r.Since, read)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return topics.RepeatSince(*source.Connector, r.Since, read)
 }

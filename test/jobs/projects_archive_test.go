@@ -226,3 +226,35 @@ INSERT INTO o SELECT v, t FROM n;`)
 		t.Errorf("the plan is %q", got)
 	}
 }
+
+// The oldest record that is left says nothing about the deleted ones if the timestamps are out of order.
+func TestRebuildSinceNeedsProofThatNoRecentRecordIsGone(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "partitions: 1", "partitions: 2")
+	p.Write("copy.yaml", "flow: copy\nsource: {kafka: {topic: n, fields: {v: long}, metadata: {at: timestamp}}}\n"+
+		"steps: [{select: [v, at]}]\nsink: {delta: s.copy}\n")
+	p.prod("apply")
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	rig.Check(t, err)
+	defer client.Close()
+	base := time.Now().Add(-time.Hour).Truncate(time.Second)
+	at := func(minute int) time.Time { return base.Add(time.Duration(minute) * time.Minute) }
+	send := func(partition int32, minute, v int) {
+		r := &kgo.Record{Topic: "n", Partition: partition, Timestamp: at(minute), Value: fmt.Appendf(nil, `{"v": %d}`, v)}
+		rig.Check(t, client.ProduceSync(t.Context(), r).FirstErr())
+	}
+	send(0, 20, 1)
+	send(1, 1, 2) // this partition stays empty after retention
+	p.sums("3", "copy")
+	p.expire()
+	send(0, 5, 4)
+	send(0, 30, 8)
+	p.sums("15", "copy")
+	p.Edit("copy.yaml", "[v, at]", "{v: v * 10, at: at}")
+	p.prod("apply", "--yes")
+	p.Refuses("up to 15m0s out of order", "rebuild", "s.copy", "--since", at(10).Format(time.RFC3339), "--yes", "--env", "prod")
+	p.prod("rebuild", "s.copy", "--since", at(21).Format(time.RFC3339), "--yes")
+	p.sums("87", "copy")
+	p.Refuses("out of order", "rebuild", "s.copy", "--since", at(10).Format(time.RFC3339), "--yes", "--env", "prod")
+}

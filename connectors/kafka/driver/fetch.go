@@ -265,7 +265,7 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	base := b.Extend(len(recs))
 	times := b.Head().Times[first:]
 	size := r.row.size
-	next, leader := c.split.next, c.split.leader
+	next, leader, order := c.split.next, c.split.leader, c.split.times
 	done, end := 0, r.endOf(c.split)
 	filter := r.filterOf(c.split.topic)
 	for _, rec := range recs {
@@ -304,6 +304,9 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 			times[n] = eventTime(rec)
 			n++
 		}
+		if r.notesTimes && !rec.Attrs.IsControl() {
+			order.add(rec.Timestamp.UnixMilli())
+		}
 		next, leader = rec.Offset+1, rec.LeaderEpoch
 		rec.Recycle()
 	}
@@ -313,7 +316,7 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	}
 	c.at += done
 	r.mu.Lock()
-	c.split.next, c.split.leader = next, leader
+	c.split.next, c.split.leader, c.split.times = next, leader, order
 	r.mu.Unlock()
 	return n, nil
 }

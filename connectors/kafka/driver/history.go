@@ -55,7 +55,7 @@ func (s Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.S
 		}
 		topic, partition, _ := parseSplit(st.Split)
 		now, exists := topics[topic]
-		if !exists || p.Topic != nil && now.id != (topicID{}) && *p.Topic != now.id {
+		if !exists || p.Replaces || p.Topic != nil && now.id != (topicID{}) && *p.Topic != now.id {
 			return spec.HistoryGap{Cause: fmt.Sprintf("the topic %q was deleted since it was read", topic)}
 		}
 		err = ask.checkKept(newSplit(topic, int(partition), now.id), p)
@@ -142,6 +142,15 @@ func (a *asker) skipped(s *split, p position) (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("the offsets %d to %d of %s, which are before its start", *p.First, min(start, p.Next)-1, s.id), nil
+}
+
+// MaySkip returns why a reader may pass over records without failing, or "".
+func (Source) MaySkip(env spi.Env) string {
+	cfg, err := readSource(env.Connector, env.Settings, env.Pipeline, env.Operator)
+	if err != nil || cfg.reset == "none" { // the job reports an error in its options
+		return ""
+	}
+	return "with auto.offset.reset, it passes over the records that were deleted before it read them"
 }
 
 // InputSize returns the number of offsets between the start of a new reader and the ends of the partitions.

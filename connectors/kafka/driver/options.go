@@ -43,6 +43,7 @@ type sourceConfig struct {
 
 	since     time.Time // not zero in a partial rebuild; see since.go
 	sinceRead map[string]int64
+	sinceLate int64
 
 	holds bool // splits may be left unread for a while
 }
@@ -90,7 +91,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	if s.startOffs, err = parseOffsets(o.Text("start_offsets")); err != nil {
 		fault("option \"start_offsets\": %w", err)
 	}
-	s.since = o.Moment(sinceOption)
+	s.since, s.sinceLate = o.Moment(sinceOption), o.Whole(sinceLateOption)
 	if s.sinceRead, err = parseOffsets(o.Text(sinceReadOption)); err != nil {
 		fault("option %q: %w", sinceReadOption, err)
 	}

@@ -30,7 +30,9 @@ type split struct {
 	begun     bool   // next is that of a checkpoint
 	high      int64  // guarded by reader.mu: end of the partition as of the last fetch; -1 unknown
 
-	repeats *repetition // nil unless the reader has started for a partial rebuild
+	repeats  *repetition // nil unless the reader has started for a partial rebuild
+	times    timeOrder
+	replaces bool // records of a deleted topic with the same name were read before
 
 	// Guarded by reader.mu: see supply.go.
 	top    int64         // end of the partition, whoever may read up to there; -1 unknown
@@ -63,11 +65,13 @@ type position struct {
 	Leader *int32   `json:"leader,omitempty"` // leader epoch of the record before Next
 	First  *int64   `json:"first,omitempty"`  // see split.first
 
-	Repeats *repetition `json:"repeats,omitempty"` // nil once Next has passed it
+	Repeats  *repetition `json:"repeats,omitempty"` // nil once Next has passed it
+	Times    timeOrder   `json:"times,omitzero"`
+	Replaces bool        `json:"replaces,omitempty"` // see split.replaces
 }
 
 func (s *split) state() dataflow.SplitState {
-	p := position{Next: s.next, First: s.first}
+	p := position{Next: s.next, First: s.first, Times: s.times, Replaces: s.replaces}
 	if s.end >= 0 {
 		p.End = &s.end
 	}
@@ -116,6 +120,7 @@ func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicIn
 				r.env.Log.Warn("kafka source: a restored split is no longer read", "split", st.Split, "next", p.Next)
 			}
 		case p.Topic != nil && now.id != (topicID{}) && *p.Topic != now.id:
+			now.replaces = anew[topic].replaces || p.Replaces || p.Next > valueOr(p.First, 0)
 			anew[topic] = now
 			if mine {
 				r.env.Log.Warn("kafka source: the topic was deleted and made anew since the checkpoint: it is read from its start", "split", st.Split, "read_before", p.Next, "was", *p.Topic, "is", now.id)
@@ -129,6 +134,7 @@ func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicIn
 		default:
 			s := newSplit(topic, int(partition), now.id)
 			s.next, s.first, s.repeats, s.begun = p.Next, p.First, p.Repeats, true
+			s.times, s.replaces = p.Times, p.Replaces
 			if p.End != nil && r.cfg.bounded() {
 				s.end = *p.End
 			}

@@ -72,6 +72,7 @@ func quoted(words []string) string {
 type topicInfo struct {
 	partitions int
 	id         topicID
+	replaces   bool // set only by restore; see split.replaces
 }
 
 // lookup lists the declared topics. It asks a broker itself:
@@ -97,7 +98,7 @@ func (r *reader) lookup(ctx context.Context) (topics map[string]topicInfo, missi
 			return nil, nil, fmt.Errorf("topic %q: %w", *t.Topic, err)
 		}
 		if err == nil {
-			topics[*t.Topic] = topicInfo{len(t.Partitions), t.TopicID}
+			topics[*t.Topic] = topicInfo{partitions: len(t.Partitions), id: t.TopicID}
 		}
 	}
 	for _, t := range r.cfg.topics {
@@ -153,6 +154,9 @@ func (r *reader) start(ctx context.Context, restored []dataflow.SplitState) erro
 		known[s.Split] = !void
 	}
 	fresh := r.owned(topics, known)
+	for _, s := range fresh {
+		s.replaces = anew[s.topic].replaces
+	}
 	open := fresh
 	for _, s := range splits {
 		if r.cfg.bounded() && s.end < 0 { // the checkpoint is of a job without an end

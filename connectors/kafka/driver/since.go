@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,17 @@ import (
 const (
 	sinceOption     = "rebuild_since"
 	sinceReadOption = "rebuild_read" // the positions of the earlier reader
+	sinceLateOption = "rebuild_late" // the largest timeOrder.Late among them
 )
+
+// A timeOrder describes the timestamps of the records that were read from a partition, in milliseconds. It bounds those
+// of the records that retention has deleted since. It is zero unless the job reads the timestamps.
+type timeOrder struct {
+	Newest int64 `json:"newest"`
+	Late   int64 `json:"late"` // the most by which a record was older than one before it
+}
+
+func (o *timeOrder) add(at int64) { o.Newest, o.Late = max(o.Newest, at), max(o.Late, o.Newest-at) }
 
 // A repetition is the part of a split's position that leaves out the older records among those that were read before.
 type repetition struct {
@@ -39,6 +50,7 @@ func (r *repetition) omits(rec *kgo.Record) bool {
 // RepeatSince returns the declaration of a reader that repeats the records before some positions from a time on.
 func RepeatSince(c dataflow.Connector, since time.Time, read []dataflow.SplitState) (*dataflow.Connector, error) {
 	var offsets []string
+	var late int64
 	for _, st := range read {
 		p, err := positionOf(st)
 		if err != nil {
@@ -47,11 +59,11 @@ func RepeatSince(c dataflow.Connector, since time.Time, read []dataflow.SplitSta
 		if p.Repeats != nil {
 			return nil, fmt.Errorf("%s is not yet read as far as before an earlier rebuild: try again later", st.Split)
 		}
-		offsets = append(offsets, fmt.Sprint(st.Split, "=", p.Next))
+		offsets, late = append(offsets, fmt.Sprint(st.Split, "=", p.Next)), max(late, p.Times.Late)
 	}
 	c.Options = maps.Clone(c.Options)
 	c.Options[sinceOption] = strconv.FormatInt(since.UnixMilli(), 10)
-	c.Options[sinceReadOption] = strings.Join(offsets, ",")
+	c.Options[sinceReadOption], c.Options[sinceLateOption] = strings.Join(offsets, ","), strconv.FormatInt(late, 10)
 	return &c, nil
 }
 
@@ -63,6 +75,7 @@ func EndRepeating(c dataflow.Connector) *dataflow.Connector {
 	c.Options = maps.Clone(c.Options)
 	delete(c.Options, sinceOption)
 	delete(c.Options, sinceReadOption)
+	delete(c.Options, sinceLateOption)
 	return &c
 }
 
@@ -74,13 +87,22 @@ func (a *asker) startRepeating(s *split) (int64, error) {
 		return a.earliest(s)
 	}
 	s.repeats = &repetition{a.r.cfg.since.UnixMilli(), read}
+	s.times = timeOrder{s.repeats.Since - 1, a.r.cfg.sinceLate} // for the records that it does not read again
 	start, err := a.after(s, a.r.cfg.since)
 	return min(start, read), err
 }
 
-// CheckSince returns why a source may not get all records from a time on again. The proof is an older record: in each
-// partition that has lost any, and in each topic, which could otherwise have been created again since.
-func (s Source) CheckSince(ctx context.Context, env spi.Env, since time.Time) error {
+// CheckSince returns why a source may not get all records from a time on again, or nil. read are the positions of the
+// earlier reader. Each topic must have an older record, because it could otherwise have been created again since.
+func (s Source) CheckSince(ctx context.Context, env spi.Env, since time.Time, read []dataflow.SplitState) error {
+	positions := map[string]position{}
+	for _, st := range read {
+		p, err := positionOf(st)
+		if err != nil {
+			return err
+		}
+		positions[st.Split] = p
+	}
 	r, err := s.probeHistory(env)
 	if err != nil {
 		return err
@@ -103,7 +125,7 @@ func (s Source) CheckSince(ctx context.Context, env spi.Env, since time.Time) er
 		hasOlder := false
 		for partition := range topics[name].partitions {
 			s := newSplit(name, partition, topics[name].id)
-			older, err := ask.checkSince(s, since)
+			older, err := ask.checkSince(s, since, positions[s.id])
 			if err != nil {
 				return err
 			}
@@ -116,18 +138,24 @@ func (s Source) CheckSince(ctx context.Context, env spi.Env, since time.Time) er
 	return nil
 }
 
-func (a *asker) checkSince(s *split, since time.Time) (hasOlder bool, err error) {
-	oldest, err := a.earliest(s)
-	if err != nil {
+// checkSince proves that no deleted record of a partition is from a time on. Either no record is that new, or one that
+// is still there is older by more than any record has been late.
+func (a *asker) checkSince(s *split, since time.Time, read position) (hasOlder bool, err error) {
+	late := time.Duration(read.Times.Late) * time.Millisecond
+	oldest, oldestErr := a.earliest(s)
+	start, startErr := a.after(s, since)
+	safe, safeErr := a.after(s, since.Add(-late))
+	if err := cmp.Or(oldestErr, startErr, safeErr); err != nil {
 		return false, err
 	}
-	start, err := a.after(s, since)
-	if err != nil {
-		return false, err
-	}
-	if oldest > 0 && start <= oldest {
-		return false, fmt.Errorf("%s does not reach back to that time, because the records before offset %d were deleted%s: "+
-			"give a later time", s.id, oldest, a.describeArchive(s))
+	allOlder := read.Times.Newest > 0 && read.Times.Newest < since.UnixMilli() || valueOr(read.First, -1) == read.Next
+	if oldest > 0 && safe <= oldest && !allOlder {
+		disorder := ""
+		if start > oldest {
+			disorder = fmt.Sprintf(", and records have been up to %v out of order", late)
+		}
+		return false, fmt.Errorf("%s does not reach back to that time, because the records before offset %d were deleted%s%s: "+
+			"give a later time", s.id, oldest, a.describeArchive(s), disorder)
 	}
 	lost, err := a.lostToCompaction(s, position{}, false)
 	if lost != "" {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/erased"
 	"github.com/weirstream/weir/connectors/internal/outside"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
@@ -126,6 +127,7 @@ func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 		return nil, err
 	}
 	r := &reader{env: env, cfg: cfg, row: row, clock: s.Clock, numbers: map[string]int{}, arena: new(spi.Arena)}
+	r.notesTimes = spec.HasHook(env, spec.MetadataHook+spec.Timestamp)
 	if r.client, err = kgo.NewClient(append(append(opts, cfg.fetchOptions()...), kgo.WithHooks(answers{&r.State}))...); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
 	}
@@ -194,6 +196,8 @@ type reader struct {
 	ctx    context.Context // done when closed
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup
+
+	notesTimes bool // it keeps split.times
 
 	archives *archives // nil if only the topics are read
 	// idleClient returns one for single fetches, which would otherwise queue behind the long polls of client.

@@ -87,6 +87,7 @@ var sourceOptions = []spec.Option{
 	{Name: "newest", Type: spec.Integer, Min: 1, Internal: true}, // of a preview: it starts about so many records before the end
 	{Name: sinceOption, Type: spec.Time, Internal: true},
 	{Name: sinceReadOption, Internal: true},
+	{Name: sinceLateOption, Type: spec.Integer, Internal: true},
 	startupTimeout,
 	clientProperties,
 	option.BadRecords,
@@ -191,7 +192,7 @@ var metadata = append([]spec.Metadata{
 		to.AppendInt(partition)
 	}},
 	spec.OffsetMetadata("offset", "The offset in the partition."),
-	spec.TimeMetadata("timestamp", "The timestamp of the record."),
+	spec.TimeMetadata(spec.Timestamp, "The timestamp of the record."),
 	{Name: "arrival_time", Type: column.Of(column.KindTimestamp), Doc: "When the job read the record.", Append: func(to *column.Vector, _ *spec.Record) {
 		to.AppendLong(clock.Wall().Now().UnixMicro())
 	}},
