@@ -130,6 +130,7 @@ func (t *translator) describe(ctx context.Context, f *stmt.Fragment, n *syntax.D
 			return err
 		}
 		fields = table.Columns
+		defer t.s.describer.WarnOfExceptions(ctx, f.Table(n.Name))
 	} else {
 		printed, err := t.s.printer.Query(cmp.Or(n.Query, sqltext.SelectAll(name)), t.options(ctx, f))
 		if err != nil {

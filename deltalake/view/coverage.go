@@ -35,10 +35,13 @@ func NeedsProof(p *deltalake.Protocol, m *deltalake.Metadata) bool {
 }
 
 // CoverageOf returns what the newest version of a table records about its coverage, together with its Proof. It returns
-// nil for a table without a record that is not a view of a job.
+// nil for a table without a record that is not a view.
 func CoverageOf(
 	ctx context.Context, store deltalake.Store, p *deltalake.Protocol, m *deltalake.Metadata,
 ) (*coverage.Record, error) {
+	if p.IsView() && !isMaintained(p) {
+		return &coverage.Record{Unknown: "each refresh computes it from what its inputs have at that time"}, nil
+	}
 	r := coverage.Stored(m.Configuration, isMaintained(p))
 	if !NeedsProof(p, m) {
 		return r, nil

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // This file gives each sink that writes a table of the lake its coverage, in an option of the job's graph. The sink
@@ -91,7 +92,7 @@ func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore s
 		c.add(&r, &op, change.SkippedCommits(n, r)...)
 		r.Origin = c.originOf(&op, restore)
 		// The plan's reason comes first, because weir verify can end that of an earlier release.
-		r.Inputs, r.Unknown = change.InputsOf(n), cmp.Or(change.WhyUnprovable(c.plan, n), r.Unknown)
+		r.Inputs, r.Unknown = change.InputsOf(n), cmp.Or(change.WhyUnprovable(c.plan, n), c.skips(&op), r.Unknown)
 		connector := *op.Connector
 		connector.Options = maps.Clone(connector.Options)
 		connector.Options[coverage.Option] = r.String()
@@ -161,6 +162,23 @@ func (c *coverer) recordOf(ctx context.Context, op *dataflow.Operator, n *plan.N
 	return r
 }
 
+// A skipper is a source driver that can be told to go on when records are gone which it has not read.
+type skipper interface {
+	MaySkip(spi.Env) (why string)
+}
+
+// skips returns why a sink may miss records without an error, or "".
+func (c *coverer) skips(sink *dataflow.Operator) string {
+	for _, name := range sourcesOf(&c.s.Graph, sink) {
+		env, err := c.q.Datasets.Env(c.s, dataflow.OperatorID(name))
+		source, ok := c.q.Datasets.Source(env.Connector.Kind).(skipper)
+		if err == nil && ok && source.MaySkip(env) != "" {
+			return "its source " + optimize.BaseName(name) + " may have missed records: " + source.MaySkip(env)
+		}
+	}
+	return ""
+}
+
 // originOf returns the coverage.Record.Origin of a sink.
 func (c *coverer) originOf(op *dataflow.Operator, restore string) []string {
 	sources, table := sourcesOf(&c.s.Graph, op), datasets.TableOf(op)
@@ -183,7 +201,7 @@ func (c *coverer) originOf(op *dataflow.Operator, restore string) []string {
 // sourcesOf returns the sorted names of the sources from which a sink gets rows.
 func sourcesOf(g *dataflow.Graph, sink *dataflow.Operator) (names []string) {
 	for name := range g.Upstream(sink.Name) {
-		if g.Operator(name).Kind == dataflow.KindSource {
+		if op := g.Operator(name); op.Kind == dataflow.KindSource && op.Connector != nil {
 			names = append(names, string(name))
 		}
 	}
@@ -251,6 +269,7 @@ func (c *coverer) compareFlows(r *coverage.Record, op *dataflow.Operator, n *pla
 		r.Unknown = cmp.Or(r.Unknown, "its earlier rows are those of a restored checkpoint, or of another kind of job")
 	default:
 		c.add(r, op, change.Appending(was, n)...)
+		c.add(r, op, change.RejectedBefore(c.previous, was, n)...)
 	}
 }
 

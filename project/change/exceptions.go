@@ -52,6 +52,9 @@ func (p *planReport) cover(o Output, old *Output, replaces bool) {
 	case c.Way == model.WayContinue:
 		r, sources = renamed(p.recordOf(*old), c.After.Columns), []*plan.Node{old.Node}
 		p.exceptUnproved(o, *old)
+		if !slices.ContainsFunc(c.Exceptions, func(e coverage.Exception) bool { return e.Columns == nil }) {
+			c.Exceptions = append(c.Exceptions, RejectedBefore(p.previous.Plan, old.Node, o.Node)...)
+		}
 	case !replaces:
 		r = renamed(p.recordOf(*old), c.After.Columns)
 		p.except(coverage.Continued, nil, "the rows that its earlier query has written stay")
@@ -165,6 +168,26 @@ func (p *planReport) exceptUnproved(o, old Output) {
 	if columns != nil {
 		p.except(coverage.Continued, columns, "%s", p.change.Why)
 	}
+}
+
+// RejectedBefore returns the exception of an output that continues, if its old version in a plan may have rejected
+// records that the new one accepts: those with a value that did not fit the old type, or at which an expression failed.
+func RejectedBefore(previous *plan.Plan, was, now *plan.Node) []coverage.Exception {
+	old, next := Only(previous, was).Nodes, Only(previous, now).Nodes
+	values := optimize.Values(slices.Concat(old, next))
+	for _, n := range old {
+		for i, f := range n.Schema.Fields {
+			stays := func(m *plan.Node) bool { return slices.Contains(values[m].Columns(), values[n].Columns()[i]) }
+			isRead := func(m *plan.Node) bool { return IsScan(n) && IsScan(m) && m.Schema.Index(f.Name) >= 0 }
+			op, computes := n.Op.(plan.Project)
+			rejects := computes && mayFailOnRows(op.Columns[i].Value) || slices.ContainsFunc(next, isRead)
+			if rejects && previous.Errors.Action != plan.Fail && !slices.ContainsFunc(next, stays) {
+				why := "records that were rejected for their " + f.Name + " were not read again"
+				return []coverage.Exception{{Cause: coverage.Continued, Reason: why}}
+			}
+		}
+	}
+	return nil
 }
 
 // sameValues reports whether column i of a node is computed like a column of an old node, and has its type.

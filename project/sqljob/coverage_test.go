@@ -62,6 +62,7 @@ func TestExceptionsOfAChange(t *testing.T) {
 			"'header' = 'false', 'watch' = '1s');" + createView + "id, city FROM f;"
 		nullLiteral = "'csv', 'csv.null-literal' = 'NA'"
 		outer       = createView + "id, name FROM orders LEFT JOIN users ON uid = user_id;"
+		drop        = "SET 'errors' = 'drop';"
 		ttl         = "SET 'table.exec.state.ttl' = '1 d';"
 	)
 	for _, c := range []struct{ name, before, old, now, replayable, expired string }{
@@ -73,6 +74,11 @@ func TestExceptionsOfAChange(t *testing.T) {
 		{"raised limit", createView + "id FROM orders ORDER BY id DESC LIMIT 2;", "LIMIT 2", "LIMIT 4", "rebuild", "continue continued:*"},
 		{"added column", rows, " FROM", ", note FROM", "rebuild", "continue continued:note"},
 		{"retyped column", rows, "amount BIGINT", "amount INT", "rebuild", "continue continued:amount"},
+		{"retyped column that rejected records", drop + rows, "amount BIGINT", "amount DOUBLE", "rebuild", "continue continued:*"},
+		{"expression that rejected records", drop + createView + "id, 9 % amount AS x FROM orders;", "9 % amount", "amount", "rebuild",
+			"continue continued:*"},
+		{"expression that rejected none", drop + createView + "id, 9 + amount AS x FROM orders;", "9 + amount", "amount", "rebuild",
+			"continue continued:x"},
 		{"state that starts empty", outer, "name FROM", "name, city FROM", "rebuild", "continue continued:*"},
 		{"changed insert", copies, "SELECT id", "SELECT id + 1", "continue continued:id", "continue continued:id"},
 		{"other target", copies, "'topic' = 'copies'", "'topic' = 'other'", "continue continued:*", "continue continued:*"},

@@ -6,8 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // coverage waits until the status has these coverages for some tables of the database s, each as its state and the
@@ -198,4 +202,52 @@ func TestMovingAContinuedViewNeedsConsentInThePlan(t *testing.T) {
 	p.prod("apply", "--yes", "--lose-history", "s.sum")
 	p.sums("5", "sum")
 	p.coverage("exact", "sum")
+}
+
+// The jobs go on in the new topic, so their positions no longer show that the old one is gone.
+func TestARecreatedTopicCannotBeReplayed(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Write("copy.yaml", numbersFlow)
+	p.Write("a.sql", numbersTable+sumView)
+	p.prod("apply")
+	p.send(`{"v": 1}`)
+	p.sums("1 1", "copy", "sum")
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker))
+	rig.Check(t, err)
+	defer client.Close()
+	must(kadm.NewClient(client).DeleteTopic(t.Context(), "n"))(t)
+	must(kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, "n"))(t)
+	p.cluster.Kill()
+	p.start()
+	p.send(`{"v": 2}`)
+	p.sums("3 3", "copy", "sum")
+
+	p.Refuses("was deleted since it was read", "rebuild", "s.copy", "--yes", "--env", "prod")
+	p.Write("a.sql", numbersTable+strings.Replace(sumView, " FROM", ", count(*) AS records FROM", 1))
+	p.prod("apply", "--yes")
+	p.coverage("limited[records] exact", "sum", "copy")
+	p.sums("3 3", "copy", "sum")
+}
+
+func TestCoverageWithoutAProof(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Write("a.sql", strings.Replace(numbersTable, "'n')", "'n', 'properties.auto.offset.reset' = 'earliest')", 1)+sumView)
+	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.hourly SCHEDULE EVERY 1 HOUR AS SELECT * FROM s.sum")
+	p.Write("copy.yaml", strings.Replace(numbersFlow, "v: long", "v: int", 1)+"errors: {delta: s.bad}\n")
+	p.prod("apply")
+	p.coverage("unknown exact", "sum", "copy")
+	p.prod("sql", "REFRESH MATERIALIZED VIEW s.hourly")
+	shows(t, p.prod("sql", "-o", "csv", "DESCRIBE EXTENDED s.hourly"), "Coverage,unknown")
+
+	// The old type may have rejected records, so the table may lack rows.
+	p.Edit("copy.yaml", "v: int", "v: long")
+	p.prod("apply", "--yes")
+	p.coverage("limited[]", "copy")
+	for _, dialect := range []string{"spark", "duckdb"} {
+		command := p.Start("sql", "--dialect", dialect, "DESCRIBE s.copy", "--env", "prod")
+		<-command.Done()
+		shows(t, command.Output(), "exception in s.copy")
+	}
 }
