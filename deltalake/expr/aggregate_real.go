@@ -119,9 +119,29 @@ func (s *Slot) finiteSum(t *Tail) float64 {
 // overflowed reports whether the sum is lost. That happens only to one that does not spill, as in earlier releases.
 func (s *Slot) overflowed() bool { return !isFinite(s.Real) || !isFinite(s.Error) }
 
+// Settle moves digits between the slot and the tail of a function that Spills, so that its Result is the same without
+// the tail. The sum does not change.
+func (s *Slot) Settle(t *Tail) {
+	if s.overflowed() || !t.hasSpilled() && isFinite(s.Real+s.Error) {
+		return
+	}
+	rest := t.spilled()
+	rounded, _ := rest.Add(rest, expansion{s.Real, s.Error}.value()).Float64()
+	s.Real = max(-math.MaxFloat64, min(rounded, math.MaxFloat64))
+	s.Error, _ = rest.Sub(rest, big.NewFloat(s.Real)).Float64()
+	switch {
+	case !isFinite(rounded) && s.Int <= 0 && s.Carry <= 0:
+		s.Error = s.Real // the two overflow when they are added
+	case s.Real+s.Error != s.Real: // that would round twice, or cancel an infinity
+		s.Error = 0
+	}
+	t.Text = ""
+	t.spill(rest.Sub(rest, big.NewFloat(s.Error)))
+}
+
 func (s *Slot) realSum(t *Tail) float64 {
 	sum := s.finiteSum(t)
-	if (s.Int > 0 || s.Carry > 0) && !s.overflowed() {
+	if t != nil && (s.Int > 0 || s.Carry > 0) && !s.overflowed() {
 		sum = 0 // however large it is, it must not cancel an infinity
 	}
 	if s.Int > 0 {

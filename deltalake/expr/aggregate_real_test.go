@@ -51,7 +51,7 @@ func doubles(values ...float64) *column.Vector {
 }
 
 // After any additions and retractions, a sum is the correctly rounded one of the values that remain, also if it is
-// merged from partial sums.
+// merged from partial sums. A settled sum gives that result without its tail.
 func TestRetractedDoublesLeaveNoTrace(t *testing.T) {
 	for seed := range uint64(150) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -84,6 +84,8 @@ func TestRetractedDoublesLeaveNoTrace(t *testing.T) {
 				want /= float64(len(remain))
 			}
 			_, _ = a.Result(got, &slots[0], &tails[0]), a.Result(got, &merged, &mergedTail)
+			slots[0].Settle(&tails[0]) // later steps show that this keeps the sum
+			_ = a.Result(got, &slots[0], nil)
 			for _, x := range got.Doubles {
 				if x != want && !(math.IsNaN(x) && math.IsNaN(want)) {
 					t.Fatalf("seed %d, step %d: the %s of %v is %v, want %v", seed, step, function, remain, got.Doubles, want)

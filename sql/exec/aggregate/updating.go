@@ -194,9 +194,12 @@ func (g *grouper) appendResult(s *groupState) (row int32, err error) {
 	}
 	for k := range g.folds {
 		f, to := &g.folds[k], g.results.Columns[k]
-		if f.extreme {
+		switch {
+		case f.extreme:
 			err = g.sets[f.set].extreme(&g.forests[f.set], &s.Values[f.set], f, to)
-		} else {
+		case f.Spills(): // see settle
+			err = f.Result(to, &s.Slots[k], nil)
+		default:
 			err = f.Result(to, &s.Slots[k], s.tail(k))
 		}
 		if err != nil {
@@ -205,6 +208,20 @@ func (g *grouper) appendResult(s *groupState) (row int32, err error) {
 	}
 	g.results.Len++
 	return int32(g.results.Len - 1), nil
+}
+
+// settle returns the state of held key i, in which the slot of each floating-point sum alone gives its result.
+//
+// Earlier releases ignore what a sum has spilled, and during a rolling upgrade a group may move between releases in
+// both directions. If its result depended on the tail, one of them would retract a row that the other has not emitted.
+func (g *grouper) settle(keys groupKeys, i int) *groupState {
+	s := keys.Read(i)
+	for k := range s.Tails {
+		if g.folds[k].Spills() {
+			keys.Change(i).Slots[k].Settle(&s.Tails[k])
+		}
+	}
+	return s
 }
 
 // Full implements stream.KeyedProcessor.
@@ -236,7 +253,7 @@ func (g *grouper) emitChanges(keys groupKeys, from, to int) error {
 	rows, kinds := make([]int32, 0, 2*(to-from)), make([]stream.ChangeKind, 0, 2*(to-from))
 	g.changed = g.changed[:0]
 	for i := from; i < to; i++ {
-		after, err := g.appendResult(keys.Read(i))
+		after, err := g.appendResult(g.settle(keys, i))
 		if err != nil {
 			return err
 		}

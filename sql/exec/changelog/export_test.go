@@ -1,3 +1,5 @@
 package changelog
 
 type Normalizer = normalizer
+
+var Truncation = truncation
