@@ -83,7 +83,7 @@ func (q *Planner) stuckSources(
 }
 
 // followsStoppedJob reports whether the rows of a sink come, through any number of tables, from a job that was stopped
-// or has failed, and that can resume.
+// or has failed, and that can resume or is just resuming.
 func (q *Planner) followsStoppedJob(g *dataflow.Graph, sink dataflow.OperatorID) bool {
 	jobs, seen := map[dataflow.Pipeline]*fsm.Job{}, map[string]bool{}
 	for _, job := range q.Jobs.Jobs() {
@@ -102,7 +102,8 @@ func (q *Planner) followsStoppedJob(g *dataflow.Graph, sink dataflow.OperatorID)
 				continue
 			}
 			for _, writer := range q.Datasets.WritersOf(&j.Graph, tables[i]) {
-				stopped, runs = stopped || j.Phase.Terminal(), runs || !j.Phase.Terminal()
+				reports := q.reportsProgress(j)
+				stopped, runs = stopped || !reports, runs || reports
 				tables = append(tables, followedTables(&j.Graph, writer.Name)...)
 			}
 		}
@@ -111,6 +112,14 @@ func (q *Planner) followsStoppedJob(g *dataflow.Graph, sink dataflow.OperatorID)
 		}
 	}
 	return false
+}
+
+// reportsProgress reports whether the readers of a job's tables know that it runs, which they learn from its first
+// checkpoint. That is not awaited if it comes only on demand.
+func (q *Planner) reportsProgress(j *fsm.Job) bool {
+	info, _ := q.Jobs.Job(string(j.ID)) // a job that is gone has no checkpoint
+	committed := slices.ContainsFunc(info.Own(), func(e fsm.EpochRecord) bool { return e.Finished })
+	return !j.Phase.Terminal() && (committed || j.Options.Checkpoint.Interval < 0)
 }
 
 // followedTables returns the tables of the lake whose commits the query of a sink follows.

@@ -317,30 +317,3 @@ func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
 		}
 	}
 }
-
-// setOldWatermarks passes each replacing sink the watermark of the rows that it replaces, so that it does not replace
-// them before it has the same windows. It does nothing if an older weir may run the sink.
-func (r rebuild) setOldWatermarks(ctx context.Context, s *jobmanager.Submission) {
-	workerCommand, _ := r.q.Packs.Command(s.Pack)
-	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
-	if err != nil || from == nil || workerCommand != nil || !r.q.Versions.Allows(ctx, control.Changes) {
-		return
-	}
-	for _, op := range s.Graph.Operators {
-		if !isReplacing(&op) {
-			continue
-		}
-		var reached []int64
-		before := r.q.Datasets.WritersOf(&from.Plan.Graph, datasets.TableOf(&op))
-		for _, part := range from.Parts {
-			for _, was := range before {
-				if st, ok := part.Operators[was.Name]; ok {
-					reached = append(reached, st.Watermark)
-				}
-			}
-		}
-		if reached != nil {
-			driver.SetOldWatermark(op.Connector, slices.Min(reached))
-		}
-	}
-}

@@ -51,6 +51,7 @@ type rebuilder struct {
 	examined         dataflow.Epoch // the newest checkpoint that was read
 	examinedAt       time.Duration  // when it was read, by the monotonic clock
 	failures         sqljob.FailureCount
+	lacksSince       time.Duration // when all sinks had caught up but for windows that no job will close, or 0
 	alignment        alignment
 }
 
@@ -125,13 +126,12 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	if err := s.readCheckpoint(ctx); err != nil {
 		return keepsWaiting, err
 	}
-	// Replacing sinks come first, because they do not wait for the leader.
+	// Replacing sinks come first, because they publish by themselves.
 	if tables {
-		if done, err := s.caughtUp(isReplacing, progress.Staged); !done {
+		if done, err := s.caughtUp(publishesItself, progress.Staged); !done {
 			return s.waitOrCheckpoint(), err
 		}
-		// The continuation of a job already has ordinary sinks, so there is nothing else to change.
-		return keepsWaiting, s.upgrade(ctx, func(*jobmanager.Submission) error { return nil })
+		return keepsWaiting, s.finishReplacing(ctx)
 	}
 	if isCarrying(s.job) {
 		return s.finishCarry(ctx)
@@ -226,6 +226,8 @@ func (s *rebuilder) planNext(ctx context.Context, staged bool) (err error) {
 // backlog, and the result of their last commit is known and is neither notReady nor AwaitsWatermark. A sink
 // whose watermark stays behind is ready, unless a stopped job may be the cause.
 func (s *rebuilder) caughtUp(include func(*dataflow.Operator) bool, notReady string) (bool, error) {
+	since, lacks := s.lacksSince, false
+	s.lacksSince = 0
 	if s.latest == nil {
 		return false, nil
 	}
@@ -247,8 +249,13 @@ func (s *rebuilder) caughtUp(include func(*dataflow.Operator) bool, notReady str
 		if held || result == progress.AwaitsWatermark {
 			return false, nil
 		}
+		lacks = lacks || result == progress.LacksWindows
 	}
-	return true, nil
+	// A job upstream may have resumed just now, so only a later checkpoint shows that the windows will not come.
+	if lacks {
+		s.lacksSince = cmp.Or(since, clock.Wall().Monotonic())
+	}
+	return !lacks || s.examinedAt > s.lacksSince+slowStepInterval, nil
 }
 
 // publish upgrades the job to a plan without its old outputs.

@@ -2,10 +2,10 @@ package queries
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/control"
@@ -99,13 +99,14 @@ func (b *Rebuilds) job(p dataflow.Pipeline, id dataflow.JobID) *fsm.Job {
 	return j
 }
 
-// Rebuilding describes the rebuild that a job, which may be nil, is doing. tables reports whether it has Delta sinks
-// that replace the rows of their tables. views are its staged views.
+// Rebuilding describes the rebuild that a job, which may be nil, is doing. tables reports whether it has sinks that
+// replace the rows of their tables by themselves. views are its staged views.
 func Rebuilding(j *fsm.Job) (tables bool, views []string) {
 	if j == nil {
 		return false, nil
 	}
-	return driver.Replaces(&j.Graph), sqljob.Rebuilding(&j.Graph)
+	tables = slices.ContainsFunc(j.Graph.Operators, func(op dataflow.Operator) bool { return publishesItself(&op) })
+	return tables, sqljob.Rebuilding(&j.Graph)
 }
 
 // ChangeViews calls change, which may rename views and move them to other jobs. Such calls run one at a time. change

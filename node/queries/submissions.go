@@ -79,6 +79,7 @@ func (q *Planner) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Su
 		if _, ok := driver.Replacing(&op); ok {
 			s.Graph.Operators[i].Connector = driver.EndReplacing(*op.Connector)
 		}
+		setWindows(&s.Graph.Operators[i], "")
 		if topics.Repeats(op.Connector) {
 			s.Graph.Operators[i].Connector = topics.EndRepeating(*op.Connector)
 		}
@@ -152,6 +153,10 @@ func (q *Planner) KeepReplacing(ctx context.Context, s *jobmanager.Submission, r
 			if column != "" { // the source has its part in its positions
 				s.Graph.Operators[i].Connector = driver.ReplaceSince(*s.Graph.Operators[i].Connector, column, since)
 			}
+		}
+		// A job that is to end by itself cannot wait for windows.
+		if windowsOf(was) != "" && datasets.TableOf(&op) == datasets.TableOf(was) && !s.UntilIdle {
+			setWindows(&s.Graph.Operators[i], windowsOf(was))
 		}
 	}
 	return nil

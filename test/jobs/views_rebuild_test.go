@@ -301,9 +301,16 @@ func TestARebuildKeepsClosedWindows(t *testing.T) {
 }
 
 // The second window closes only because the writer is idle, which a stopped job is not. The rebuild gives up on the
-// idle timeouts after a minute.
+// idle timeouts after a minute. With a longer delay, the new query never gets that window.
 func TestARebuildWaitsForAStoppedWriter(t *testing.T) {
 	testenv.Part(t, "projects")
+	t.Parallel()
+	for _, way := range []string{"upgrade", "from scratch", "from scratch with a longer delay"} {
+		t.Run(way, func(t *testing.T) { rebuildBehindAStoppedWriter(t, way) })
+	}
+}
+
+func rebuildBehindAStoppedWriter(t *testing.T, way string) {
 	t.Parallel()
 	b := &splitBench{bench: newBench(t, "t", "u")}
 	reader := &rebuildBench{bench: b.bench}
@@ -314,18 +321,39 @@ func TestARebuildWaitsForAStoppedWriter(t *testing.T) {
 	b.produce("u", 1, `|{"v":1,"ts":"2026-01-01 02:30:00"}`)
 	b.startWriter(bronzeView, "SET 'table.exec.source.idle-timeout' = '1 s';")
 	b.awaitCount("bronze", 2)
+	tables, delay, want := []string{"hourly", "inserted"}, "'10'", []string{`{"n": 10}`, `{"n": 20}`}
+	if way == "upgrade" {
+		tables = tables[:1]
+	}
 	text := func(value string) string {
-		return strings.NewReplacer("TABLE t", "TABLE u", "'t'", "'u'").Replace(timedTopic) +
-			`CREATE MATERIALIZED VIEW hourly AS SELECT sum(` + value + `) AS n FROM (SELECT v, ts FROM u UNION ALL
-			SELECT v, ts FROM STREAM bronze WATERMARK ts DELAY OF INTERVAL 10 MINUTES) GROUP BY window(ts, '1 hour')`
+		query := ` AS SELECT sum(` + value + `) AS n FROM (SELECT v, ts FROM u UNION ALL
+			SELECT v, ts FROM STREAM bronze WATERMARK ts DELAY OF INTERVAL 10 MINUTES) GROUP BY window(ts, '1 hour');`
+		text := strings.NewReplacer("TABLE t", "TABLE u", "'t'", "'u'", "'10'", delay).Replace(timedTopic) +
+			"CREATE MATERIALIZED VIEW hourly" + query
+		if way != "upgrade" {
+			text += "CREATE TABLE inserted WITH ('connector' = 'delta', 'table' = 'inserted')" + query
+		}
+		return text
 	}
 	b.cluster.Submit(reader.pack(text("v")))
-	b.awaitCount("hourly", 2)
+	for _, table := range tables {
+		b.awaitCount(table, 2)
+	}
 	_, err := b.cluster.Jobs.Stop(t.Context(), b.writer, false)
 	rig.Check(t, err)
 	b.cluster.AwaitPhase(b.writer, fsm.Finished)
 
-	reader.upgrade(text("10 * v"))
+	if strings.HasSuffix(way, "delay") {
+		delay, want = "'50'", want[1:]
+	}
+	if way == "upgrade" {
+		reader.upgrade(text("10 * v"))
+	} else {
+		r := reader.pack(text("10 * v"))
+		request := api.RebuildRequest{ID: "1", Tables: tables, Upgrade: (*api.JobRequest)(&r)}
+		_, err := b.cluster.Rebuilds.Rebuild(t.Context(), "views", request)
+		rig.Check(t, err)
+	}
 	asked := 0
 	b.cluster.Eventually("some checkpoints after the timeouts", func() bool {
 		job := reader.job()
@@ -338,10 +366,14 @@ func TestARebuildWaitsForAStoppedWriter(t *testing.T) {
 		}
 		return asked == 10
 	})
-	same(t, b.rows("hourly"), `{"n": 1}`, `{"n": 2}`)
+	for _, table := range tables {
+		same(t, b.rows(table), `{"n": 1}`, `{"n": 2}`)
+	}
 	b.cluster.Submit(b.written)
 	b.cluster.Eventually("the end of the rebuild", func() bool { return reader.job().Rebuild == nil })
-	same(t, b.rows("hourly"), `{"n": 10}`, `{"n": 20}`)
+	for _, table := range tables {
+		same(t, b.rows(table), want...)
+	}
 }
 
 func TestAJobWhoseInputsEndIsUpgraded(t *testing.T) {

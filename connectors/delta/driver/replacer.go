@@ -168,8 +168,10 @@ func (r *replacer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []d
 	if caughtUp, err := CaughtUp(handles); err != nil || !caughtUp {
 		return progress.Staged, err
 	}
-	if old, _ := OldWatermark(&r.main.env.Connector); AwaitsWatermark(handles, old) {
-		return progress.AwaitsWatermark, nil
+	old, _ := OldWatermark(&r.main.env.Connector)
+	result := WatermarkResult(handles, old)
+	if !MayReplace(&r.main.env.Connector, result) {
+		return result, nil
 	}
 	version, err := r.replace(ctx, epoch)
 	if err != nil {

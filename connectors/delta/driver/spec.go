@@ -136,6 +136,7 @@ var sinkOptions = []spec.Option{
 	{Name: sinceColumnOption, Internal: true, Verbatim: true},
 	{Name: sinceOption, Type: spec.Time, Internal: true},
 	{Name: watermarkOption, Type: spec.Text, Internal: true},
+	{Name: WindowsOption, Type: spec.Text, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Internal: true},
 	option.BadRecords,
 }

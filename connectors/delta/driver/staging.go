@@ -36,10 +36,21 @@ func CaughtUp(handles []dataflow.CommitHandle) (bool, error) {
 	return told, nil
 }
 
-// AwaitsWatermark reports whether a sink has yet to reach the watermark of the rows that it replaces, and may still do
-// so without new input. Until then it lacks windows that those rows have.
-func AwaitsWatermark(handles []dataflow.CommitHandle, old int64) bool {
-	return WatermarkResult(handles, old) == progress.AwaitsWatermark
+// WindowsOption tells a sink that replaces the rows of a table by itself what to do while it lacks windows that those
+// rows have. Without the option, it waits only for the idle timeouts of its sources.
+const WindowsOption = "replace_windows"
+
+// The values of WindowsOption. Only the leader knows whether a stopped job is the cause of the missing windows, so a
+// sink that follows tables awaits them until the leader waives them.
+const (
+	AwaitWindows = "await"
+	WaiveWindows = "waive"
+)
+
+// MayReplace reports whether a sink whose sources have caught up may replace the old rows, given its WatermarkResult.
+func MayReplace(c *dataflow.Connector, result string) bool {
+	windows := c.Options[WindowsOption]
+	return result == progress.Staged || windows == WaiveWindows || result == progress.LacksWindows && windows == ""
 }
 
 // WatermarkResult compares the watermark of a sink with that of the old rows. It returns progress.AwaitsWatermark or

@@ -38,7 +38,7 @@ func (c *committer) ready(ctx context.Context, cp *checkpoint) (_ bool, err erro
 	if c.oldWatermark != nil && (followed || spec.HasHook(c.env, view.EventTimeHook)) {
 		c.stagedResult.Store(delta.WatermarkResult(cp.handles, *c.oldWatermark))
 	}
-	return !c.Staged && c.stagedResult.Load() != progress.AwaitsWatermark, nil
+	return !c.Staged && delta.MayReplace(&c.env.Connector, c.stagedResult.Load().(string)), nil
 }
 
 // reachedOldPositions reports whether no source is known to be before the position that the view has in its input.

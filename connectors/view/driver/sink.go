@@ -51,6 +51,7 @@ var options = []spec.Option{
 	{Name: "table", Stored: view.TableOption, Required: true, Dataset: spec.LakeTable, Doc: "The view's table."},
 	{Name: view.DeclarationOption, Required: true, Verbatim: true, Internal: true},
 	{Name: coverage.Option, Verbatim: true, Internal: true},
+	{Name: delta.WindowsOption, Type: spec.Text, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Required: true, Internal: true},
 }
 
