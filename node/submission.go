@@ -64,6 +64,9 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		err = c.erasures.CheckFree(context.WithoutCancel(ctx), s.Pipeline) // ctx limits only the wait for slots
 	}
 	if err == nil {
+		err = c.Queries.ReplaceMoved(ctx, &s, false)
+	}
+	if err == nil {
 		err = c.Queries.KeepReplacing(ctx, &s, r.Restore)
 	}
 	if err == nil {
@@ -137,6 +140,9 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 		if err := c.Queries.Cover(ctx, &s, r.Restore); err != nil {
 			return nil, err
 		}
+	}
+	if err := c.Queries.ReplaceMoved(ctx, &s, true); err != nil {
+		return nil, err
 	}
 	p, err := c.Queries.PreviewUpgrade(ctx, s, old.ID)
 	if p != nil {

@@ -90,7 +90,7 @@ func (p *jobPlanner) planJob(s *Step) error {
 	if err := p.checkBounds(s); err != nil {
 		return err
 	}
-	p.takeOutputs(s)
+	p.takeViews(s)
 	p.resumeAfterViews(s)
 	if err := p.guardSecondRun(s); err != nil {
 		return err
@@ -116,7 +116,10 @@ func (p *jobPlanner) planJob(s *Step) error {
 	case differs && !jobfile.IsSQL(s.File):
 		p.describeOutputs(s, api.WayContinue, "the job continues at its position, and the rows that it has written stay")
 	}
-	return p.previewMoves(s)
+	if err := p.previewMoves(s); err != nil {
+		return err
+	}
+	return p.takeSinks(s)
 }
 
 // hasWritten reports whether the project has had a job, which may have been removed and forgotten since.

@@ -36,16 +36,12 @@ func (p *basis) formerWriter(s *Step, o api.Output) string {
 	return ""
 }
 
-// takeOutputs plans for the outputs of a job that another job wrote last.
-func (p *jobPlanner) takeOutputs(s *Step) {
+// takeViews refuses the views of a job that another job wrote last, if they cannot move.
+func (p *jobPlanner) takeViews(s *Step) {
 	for _, o := range s.job.Outputs {
 		other := p.formerWriter(s, o)
 		switch _, owned := p.owned[key{api.JobResource, other}]; {
-		case !s.submit || other == "":
-		case o.Mode != api.WriteView:
-			s.Loses = append(s.Loses, fmt.Sprintf("it does not have the state of the job %s, so %s can get the rows of "+
-				"that job again, and keeps any key that is deleted during the move or that the new query lacks: "+
-				"if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset))
+		case !s.submit || other == "" || o.Mode != api.WriteView:
 		case !isOwnable(o.Dataset):
 			s.Refused = fmt.Sprintf("the view %s belongs to the job %s, and only a view with a name in the lake can move: "+
 				"give it another path", o.Dataset, other)
@@ -54,6 +50,69 @@ func (p *jobPlanner) takeOutputs(s *Step) {
 				"the cluster or, if the file was renamed, add SET 'pipeline.name' = '%[2]s'", o.Dataset, other)
 		}
 	}
+}
+
+// takeSinks plans for the other outputs of a job that another job wrote last.
+func (p *jobPlanner) takeSinks(s *Step) error {
+	for _, o := range s.job.Outputs {
+		other := p.formerWriter(s, o)
+		if !s.submit || other == "" || o.Mode == api.WriteView {
+			continue
+		}
+		replaces, err := p.replaceMoved(s, o, other)
+		if err != nil {
+			return err
+		}
+		loss := "can get the rows of that job again, and keeps any key that is deleted during the move or that the " +
+			"new query lacks"
+		if replaces {
+			loss = "is computed again, and loses the rows that the new query does not write"
+		}
+		s.Loses = append(s.Loses, fmt.Sprintf("it does not have the state of the job %s, so %s %s: "+
+			"if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset, loss))
+	}
+	return nil
+}
+
+// replaceMoved lets an INSERT with a key replace the rows of its former job in a table, if the cluster finds that the
+// inputs can be replayed. That job must have stopped writing by then.
+func (p *jobPlanner) replaceMoved(s *Step, o api.Output, former string) (bool, error) {
+	_, owned := p.owned[key{api.JobResource, former}]
+	i := slices.IndexFunc(s.Datasets, func(c api.OutputChange) bool { return s.job.datasetOf(c) == o.Dataset })
+	if i < 0 || s.Datasets[i].Way != api.WayCreate || s.Refused != "" || s.rebuild != nil || p.older ||
+		o.Mode != api.WriteChange || o.Dataset.Kind != api.TableDataset || sqlOf(s.job) == nil ||
+		p.project.loader.declared[o.Dataset].shared || owned && !p.selects(api.JobResource, former) {
+		return false, nil
+	}
+	q := s.question(aboutPreview)
+	q.Request.Ways = map[string]api.Way{}
+	for name, datasets := range s.job.endpoints() {
+		if slices.Contains(datasets, o.Dataset) {
+			q.Request.Ways[string(name)] = api.WayRebuild
+		}
+	}
+	answer, err := p.askPreview(q)
+	k := slices.IndexFunc(answer.Changes, func(c api.OutputChange) bool { return q.Request.Ways[c.Name] != "" })
+	if k < 0 || answer.Refused != "" {
+		return false, err
+	}
+	found := answer.Changes[k]
+	if !found.ReplacesRows {
+		s.Details = append(s.Details, fmt.Sprintf("the rows of %s are not replaced, because %s", o.Dataset, found.Why))
+		return false, nil
+	}
+	s.Datasets[i].Way, s.Datasets[i].Why, s.Datasets[i].ReplacesRows = found.Way, found.Why, true
+	maps.Copy(q.Request.Ways, s.request.Ways)
+	q.Request.Ways[found.Name] = found.Way
+	s.request.Ways, s.awaits = q.Request.Ways, true
+	planned := func(job string) int {
+		return slices.IndexFunc(p.project.Jobs, func(j *Job) bool { return j.Name == job })
+	}
+	if planned(former) > planned(s.Name) {
+		s.Details = append(s.Details, "the job "+former+" stops until its own step")
+		s.work.Stops, p.names.stops[o.Dataset.String()] = append(s.work.Stops, former), []string{former}
+	}
+	return true, nil
 }
 
 func (p *basis) stillWrites(name string, d api.Dataset) bool {

@@ -24,7 +24,7 @@ type namePlanner struct {
 	stored    map[string]api.StoredView    // of those
 	pipelines map[string]string            // as api.Project.Pipelines
 	used      map[string]bool              // the tables that the project reads, writes or declares
-	stops     map[string][]string          // the pipelines that must not run during the step of a view
+	stops     map[string][]string          // the pipelines that must not run while a table is renamed or moves
 }
 
 // A declaredView is a view of the lake in the project's files.

@@ -210,13 +210,13 @@ func sourcesOf(g *dataflow.Graph, sink *dataflow.Operator) (names []string) {
 }
 
 // takesOver reports whether a sink computes a table again in a way that the planner does not see as a rebuild: its job
-// starts from scratch, or its view comes from another job.
+// starts from scratch, or its table comes from another job.
 func (c *coverer) takesOver(op *dataflow.Operator) bool {
 	table := datasets.TableOf(op)
 	moved := func(o model.OutputChange) bool {
 		return o.Before == nil && o.ReplacesRows && c.q.Datasets.SameTable(o.Name, table)
 	}
-	return slices.ContainsFunc(c.s.Changes, moved) ||
+	return slices.ContainsFunc(c.s.Changes, moved) || isReplacing(op) && c.q.Datasets.ValueFor(c.s.Moved, table) != "" ||
 		c.before == nil && c.q.Datasets.WritersOf(c.lastGraph(), table) != nil
 }
 

@@ -66,7 +66,10 @@ func (q *Planner) replaceInserted(ctx context.Context, s *jobmanager.Submission)
 			return fmt.Errorf("the sink %q must replace its rows, which it cannot do with retries: add them afterwards", op.Name)
 		}
 		s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, q.Jobs.Numbering(s.Pipeline).Epoch)
-		last := q.Jobs.Last(s.Pipeline)
+		last, former := q.Jobs.Last(s.Pipeline), q.formerWriter(s, datasets.TableOf(&op))
+		if former != nil {
+			last = &fsm.Job{ID: former.ID, Phase: former.Phase}
+		}
 		if last != nil {
 			rebuild{q: q, last: last}.setOldWatermarks(ctx, s)
 		}

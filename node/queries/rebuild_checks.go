@@ -148,10 +148,9 @@ func (q *Planner) LastCheckpoint(ctx context.Context, id dataflow.JobID) (*check
 // previousSourceOf returns the source of an earlier graph that has read the same input as source, or "" if the input is
 // new. It prefers a source of the same name.
 func (q *Planner) previousSourceOf(source dataflow.Operator, before *dataflow.Graph) string {
-	connectors := q.Datasets.Connectors()
 	twin := ""
 	for _, was := range before.Operators {
-		if was.Kind != dataflow.KindSource || was.Connector.Kind != source.Connector.Kind || !slices.Equal(connectors.Datasets(was), connectors.Datasets(source)) {
+		if was.Kind != dataflow.KindSource || !q.readsSame(was, source) {
 			continue
 		}
 		if twin == "" || was.Name == source.Name {
@@ -162,6 +161,12 @@ func (q *Planner) previousSourceOf(source dataflow.Operator, before *dataflow.Gr
 		twin = string(source.Name)
 	}
 	return twin
+}
+
+// readsSame reports whether two sources have the same input.
+func (q *Planner) readsSame(a, b dataflow.Operator) bool {
+	connectors := q.Datasets.Connectors()
+	return a.Connector.Kind == b.Connector.Kind && slices.Equal(connectors.Datasets(a), connectors.Datasets(b))
 }
 
 // checkWorkers refuses a Go job whose worker process was built by a weir that cannot replace the rows of a table. It

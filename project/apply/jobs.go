@@ -26,6 +26,9 @@ func (a *Runner) runJob(ctx context.Context, s *step) error {
 		return err
 	}
 	a.reporter.Begin(s.index)
+	if err := a.cluster.retry(ctx, func() error { return a.stopOthers(ctx, s) }); err != nil {
+		return err
+	}
 	switch {
 	case s.Rebuild != nil:
 		return a.rebuild(ctx, s)

@@ -19,14 +19,8 @@ func (a *Runner) changeDatasets(ctx context.Context, s *step) error {
 			return err
 		}
 	}
-	for _, name := range s.Stops {
-		j, err := a.Client.Job(ctx, name)
-		if err == nil && !j.Phase.Terminal() {
-			err = a.stop(ctx, j.ID, false)
-		}
-		if err != nil && !errors.Is(err, api.NotFound) {
-			return err
-		}
+	if err := a.stopOthers(ctx, s); err != nil {
+		return err
 	}
 	defer a.takeTurn()()
 	all, err := a.Client.ApplyDatasets(ctx, *s.Define)
@@ -37,6 +31,20 @@ func (a *Runner) changeDatasets(ctx context.Context, s *step) error {
 		return errors.New(all.Views[0].Refused)
 	}
 	return err
+}
+
+// stopOthers stops the jobs that must not run during a step.
+func (a *Runner) stopOthers(ctx context.Context, s *step) error {
+	for _, name := range s.Stops {
+		j, err := a.Client.Job(ctx, name)
+		if err == nil && !j.Phase.Terminal() {
+			err = a.stop(ctx, j.ID, false)
+		}
+		if err != nil && !errors.Is(err, api.NotFound) {
+			return err
+		}
+	}
+	return nil
 }
 
 // takeTurn waits until fewer than RequestsAtOnce steps are sending their requests.

@@ -206,25 +206,62 @@ CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS v FROM s.both`)
 	p.sums("-100", "both")
 }
 
-func TestAMovedInsertIsNotCalledExact(t *testing.T) {
+// The INSERT moves to a new job, and then back to one that runs and whose step comes before that of the old writer.
+func TestAMovedInsertLosesItsDeletedKeys(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.configure("topics:", "external: [s.events]\ntopics:")
-	p.prod("sql", "CREATE SCHEMA s; CREATE TABLE s.events AS SELECT range AS v FROM range(1, 4)")
+	p.prod("sql", "CREATE SCHEMA s; CREATE TABLE s.events AS SELECT range AS v FROM range(1, 5)")
 	const insert = `CREATE TABLE copy (v BIGINT, PRIMARY KEY (v) NOT ENFORCED)
-WITH ('connector' = 'delta', 'table' = 's.copy'); INSERT INTO copy SELECT v FROM s.events;`
+WITH ('connector' = 'delta', 'table' = 's.copy'); INSERT INTO copy SELECT v FROM s.events`
+	const other = numbersTable + "CREATE MATERIALIZED VIEW s.other AS SELECT v FROM n;"
+	move := func(files map[string]string, want string) {
+		t.Helper()
+		for name, text := range files {
+			p.Write(name, text)
+		}
+		out := p.prod("apply", "--yes")
+		table, err := p.table("copy")
+		rig.Check(t, err)
+		if got := fmt.Sprint(p.sumOf(table.Latest())); got != want {
+			t.Fatalf("after the apply, the sum is %s, want %s:\n%s", got, want, out)
+		}
+		p.coverage("exact", "copy")
+	}
 	p.Write("a.sql", numbersTable+sumView+insert)
 	p.prod("apply")
-	p.sums("6", "copy")
+	p.sums("10", "copy")
 	p.prod("stop", "a")
 	p.prod("sql", "DELETE FROM s.events WHERE v = 2; INSERT INTO s.events VALUES (10)")
+	move(map[string]string{"a.sql": numbersTable + sumView, "b.sql": other + insert}, "18")
+	move(map[string]string{"a.sql": numbersTable + sumView + insert + " WHERE v > 1", "b.sql": other}, "17")
+
+	p.prod("sql", "DELETE FROM s.events WHERE v = 3")
+	p.send(`{"v": 5}`)
+	p.sums("14 5 5", "copy", "sum", "other")
+}
+
+func TestAMovedInsertKeepsRowsThatItCannotComputeAgain(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.configure("topics:", "external: [s.events]\ntopics:")
+	p.prod("sql", "CREATE SCHEMA s; CREATE TABLE s.events AS SELECT 1::BIGINT AS v")
+	const insert = `CREATE TABLE copy (v BIGINT, PRIMARY KEY (v) NOT ENFORCED)
+WITH ('connector' = 'delta', 'table' = 's.copy');
+INSERT INTO copy SELECT v FROM STREAM s.events /*+ OPTIONS('start' = 'now') */`
+	p.Write("a.sql", numbersTable+sumView+insert)
+	p.prod("apply")
+	p.send(`{"v": 1}`)
+	p.sums("1", "sum") // a checkpoint has the position of the INSERT
+	p.prod("sql", "INSERT INTO s.events VALUES (2)")
+	p.sums("2", "copy")
 
 	p.Write("a.sql", numbersTable+sumView)
 	p.Write("b.sql", insert)
-	p.prod("apply", "--yes")
-	p.sums("16", "copy") // with the deleted key
+	out := p.prod("apply", "--yes")
+	if !strings.Contains(out, "are not replaced, because s.events cannot be replayed") {
+		t.Errorf("the plan does not give the reason:\n%s", out)
+	}
 	p.coverage("limited[]", "copy")
-	p.prod("rebuild", "s.copy", "--yes")
-	p.sums("14", "copy")
-	p.coverage("exact", "copy")
+	p.sums("2", "copy")
 }

@@ -95,6 +95,9 @@ func (d Driver) AwaitViews(ctx context.Context, id string) error {
 		return err
 	}
 	views := cmp.Or(d.SayRebuilding(&j.JobInfo), strings.Join(sqljob.Unpublished(&j.JobInfo), ", "))
+	if views == "" && j.Rebuild != nil { // an INSERT is replacing the rows of its table
+		views = strings.Join(j.Rebuild.Tables, ", ")
+	}
 	if j.Abandoned == "" && (views == "" || j.Options.Checkpoint.Interval < 0) {
 		return nil
 	}
