@@ -26,7 +26,7 @@ import (
 // lakeViews implements jobmanager.Views.
 type lakeViews struct{ *datasets.Resolver }
 
-// Describe returns the views and INSERTs of a graph. It lists only the sources that read whole table versions.
+// Describe returns the views and Delta sinks of a graph. It lists only the sources that read whole table versions.
 func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 	followed := map[string]string{}  // table locations, by the name of the source
 	for _, op := range g.Operators { // sources come before their sinks
@@ -47,6 +47,7 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 		upstream := g.Upstream(op.Name)
 		for name, table := range followed {
 			_, declared := d.Sources[name]
+			declared = declared && g.Operator(dataflow.OperatorID(name)).Connector.Options[spec.FollowOption] != ""
 			if table != "" && (declared || v.Insert && upstream[dataflow.OperatorID(name)]) {
 				v.Sources[name] = table
 			}
@@ -58,8 +59,8 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 	return views
 }
 
-// reportsProgress reports whether an operator is the Delta sink of a query, and would say after each checkpoint which
-// versions of its inputs its table has. Only the sinks of queries have a coverage.
+// reportsProgress reports whether an operator is the Delta sink of an INSERT or a flow, and would say after each
+// checkpoint which versions of its inputs its table has. The sinks of Go jobs have no coverage.
 func reportsProgress(op *dataflow.Operator) bool {
 	o := op.Connector.Options
 	return op.Connector.Kind == delta.Kind && o[coverage.Option] != "" && o["commit_interval"] == "" &&
@@ -67,9 +68,10 @@ func reportsProgress(op *dataflow.Operator) bool {
 }
 
 // readsWholeVersions reports whether a Delta source with these stored options follows its table without an end, and has
-// read a whole table version at each checkpoint.
+// read a whole table version at each checkpoint of a round.
 func readsWholeVersions(o map[string]string) bool {
-	return o[spec.FollowOption] != "" && o["once"] != "true" && o["max_files"] == "" && o["max_bytes"] == ""
+	return o["rows"] != "static" && o[spec.SeedOption] != "true" && o["once"] != "true" &&
+		o["max_files"] == "" && o["max_bytes"] == ""
 }
 
 // Stored reads the progress report in the newest version of the view that a sink writes.

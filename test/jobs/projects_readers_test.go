@@ -166,10 +166,21 @@ sink: {delta: s.copy}`)
 // The view subtracts a copy from its table, so a version that mixes two versions of the table has a sum.
 func TestADiamondBehindAnInsertIsConsistent(t *testing.T) {
 	testenv.QuickPart(t, "projects")
+	checkDiamond(t, "b.sql", `CREATE TABLE copy (v BIGINT) WITH ('connector' = 'delta', 'table' = 's.copy');
+INSERT INTO copy SELECT v FROM s.rows`)
+}
+
+func TestADiamondBehindAFlowIsConsistent(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	checkDiamond(t, "b.yaml", "flow: b\nsource: {delta: {table: s.rows, fields: {v: long}}}\n"+
+		"steps: [{select: [v]}]\nsink: {delta: s.copy}")
+}
+
+// checkDiamond runs a diamond in which the job b, which is in a file, writes the copy.
+func checkDiamond(t *testing.T, file, text string) {
 	p := newNumbersProject(t)
 	p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.rows AS SELECT v FROM n")
-	p.Write("b.sql", `CREATE TABLE copy (v BIGINT) WITH ('connector' = 'delta', 'table' = 's.copy');
-INSERT INTO copy SELECT v FROM s.rows`)
+	p.Write(file, text)
 	p.Write("c.sql", `CREATE MATERIALIZED VIEW s.both AS SELECT v FROM s.rows UNION ALL SELECT -v FROM s.copy;
 CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS v FROM s.both`)
 	p.prod("apply")
@@ -180,7 +191,7 @@ CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS v FROM s.both`)
 		case 2:
 			p.cluster.Kill()
 			p.start()
-		case 4: // the new reader gets the result of an INSERT that is idle
+		case 4: // the new reader gets the result of a sink that is idle
 			p.cluster.Kill()
 			p.start()
 			p.prod("rebuild", "s.both", "--yes")

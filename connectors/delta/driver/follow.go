@@ -360,10 +360,6 @@ func (r *reader) put(p piece) error {
 	if p.rows != nil {
 		r.held += p.rows.Len()
 	}
-	merges := p.rows == nil && r.cfg.follow == "" // a query may have to stop at any version
-	if last := len(r.queue) - 1; merges && last >= 0 && r.queue[last].rows == nil && !r.queue[last].end {
-		r.queue = r.queue[:last]
-	}
 	r.queue = append(r.queue, p)
 	r.mu.Unlock()
 	r.env.Wake()

@@ -19,9 +19,6 @@ type gate struct {
 
 // openGate is called once, before the reader's goroutine starts.
 func (r *reader) openGate() {
-	if r.cfg.follow == "" {
-		return
-	}
 	r.gate = gate{changed: make(chan struct{}, 1), awaitsShares: len(r.shared.subtasks) > 0}
 	r.watch.ObeyTargets(r.env.Wake)
 	r.reportGate()

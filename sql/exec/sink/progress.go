@@ -50,13 +50,16 @@ func idleTimeouts(n *plan.Node, seen map[*plan.Node]bool) (all []time.Duration) 
 	return all
 }
 
-// recordProgress makes the Delta sink of an SQL job record its progress, if it has a watermark or reads a table. A sink
+// recordProgress makes a Delta sink record its progress, if it reads a table or has the watermark of an SQL job. A sink
 // that keeps rows across checkpoints records none, because its table is behind its watermark.
 func (b *Builder) recordProgress(n *plan.Node, out *spec.Output, to *stream.Sink) {
-	if !b.SQL || b.Test || b.Replays || to.Kind != delta.Kind || to.Driver != nil || out.HeldBy != "" {
+	if b.Test || b.Replays || to.Kind != delta.Kind || to.Driver != nil || out.HeldBy != "" {
 		return
 	}
-	hooks := timeHooks(n)
+	var hooks []stream.Hook
+	if b.SQL {
+		hooks = timeHooks(n)
+	}
 	if hooks == nil && b.Endpoints.ReadsTable(n) {
 		hooks = []stream.Hook{spec.ProgressHook(progress.Times{})}
 	}
