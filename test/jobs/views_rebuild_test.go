@@ -350,9 +350,15 @@ func rebuildBehindAStoppedWriter(t *testing.T, way string) {
 		reader.upgrade(text("10 * v"))
 	} else {
 		r := reader.pack(text("10 * v"))
-		request := api.RebuildRequest{ID: "1", Tables: tables, Upgrade: (*api.JobRequest)(&r)}
-		_, err := b.cluster.Rebuilds.Rebuild(t.Context(), "views", request)
-		rig.Check(t, err)
+		for _, id := range []string{"unfinished", "superseding"} { // the second must not take the watermark of the first
+			request := api.RebuildRequest{ID: id, Tables: tables, Upgrade: (*api.JobRequest)(&r)}
+			_, err := b.cluster.Rebuilds.Rebuild(t.Context(), "views", request)
+			rig.Check(t, err)
+			b.cluster.Eventually("the wait for the watermark", func() bool {
+				progress := reader.job().Rebuild
+				return progress == nil || progress.AwaitsWatermark
+			})
+		}
 	}
 	asked := 0
 	b.cluster.Eventually("some checkpoints after the timeouts", func() bool {
