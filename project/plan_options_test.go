@@ -20,7 +20,10 @@ func planChange(t *testing.T, before, now string) (steps string) {
 	in := &inquiry{facts: known, open: map[string]question{}}
 	p := newPlanner(mustLoad(t, files{config.FileName: projectFile + now}), in, nil)
 	p.Environment = "prod" // dev has another default interval
-	if before != "new" {
+	if j := p.project.Jobs[0]; before == "new" { // its topic has lost no records
+		first := Step{Name: j.Name, job: j, request: p.project.Request(j)}
+		known.answers[digestOf(first.question(aboutPreview))] = answer{value: api.Preview{}}
+	} else {
 		was := newPlanner(mustLoad(t, files{config.FileName: projectFile + before}), in, nil)
 		j, running := was.project.Jobs[0], new(api.Job)
 		running.Phase, running.Pack, running.Options = fsm.Running, j.codeSum(), was.project.Request(j).Options
