@@ -200,21 +200,15 @@ func (c *continuation) place(input *plan.Node, carries string, columns []plan.Ca
 	memory.Frozen = memory.Frozen || carries == carriesRows
 	c.change.Carries = carries
 	c.report(nodes, columns)
-	c.carried = c.carriedBy(nodes, carries, columns)
+	c.carried = c.carriedBy(nodes, carries)
 	c.placeWith(input, &memory, columns)
 }
 
 // carriedBy returns how far the nodes with which an output goes on, and its stored rows, reflect the earlier records.
-func (c *continuation) carriedBy(nodes []*plan.Node, carries string, columns []plan.CarriedColumn) *carried {
-	k := &carried{lacks: slices.Clone(c.made[nodes[len(nodes)-1]].unknown)}
-	k.rows = c.old != nil && (carries == carriesState || c.old.Mode == plan.Append) && // else its rows are frozen
-		!slices.ContainsFunc(nodes, func(n *plan.Node) bool { return c.made[n].empty || c.made[n].blind || c.made[n].twice })
-	for i, from := range columns {
-		if from.From == "" {
-			k.lacks = append(k.lacks, c.now.Schema.Fields[i].Name)
-		}
-	}
-	return k
+func (c *continuation) carriedBy(nodes []*plan.Node, carries string) *carried {
+	differs := func(n *plan.Node) bool { return c.made[n].empty || c.made[n].blind || c.made[n].twice }
+	updated := carries == carriesState || c.old.Mode == plan.Append // else its rows are frozen
+	return &carried{rows: updated && !slices.ContainsFunc(nodes, differs), lacks: c.made[nodes[len(nodes)-1]].unknown}
 }
 
 // placeWith is the part of place that a derivation from the stored rows needs too.

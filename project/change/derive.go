@@ -87,7 +87,7 @@ func (p *planPair) donors(old *Output) (all []Output) {
 	if old != nil {
 		all, own = append(all, *old), Only(p.previous.Plan, old.Node).Nodes
 	}
-	sameInput := func(n *plan.Node) bool { return IsScan(n) && p.twinAmong(own, n) != nil }
+	sameInput := func(n *plan.Node) bool { return p.twinAmong(own, n) != nil }
 	for _, o := range OutputsOf(p.previous.Plan) {
 		overlaps := slices.ContainsFunc(Only(p.previous.Plan, o.Node).Nodes, sameInput)
 		frozen := ContinuationOf(&o) != nil && ContinuationOf(&o).Frozen && o.Mode != plan.Append
@@ -120,8 +120,8 @@ func (p *planner) fromRetained(o Output, old *Output, tables bool) (input *plan.
 	maps.Copy(p.values, optimize.Values(Only(p.next, query).Nodes))
 	d := &derivation{planner: p, donors: p.donors(old), made: map[*plan.Node]*plan.Node{}}
 	for _, donor := range d.donors {
-		view, ok := donor.Op.(plan.Materialize)
-		if tables && ok && view.Carry == nil && donor.Mode == plan.Append && p.readsView(o, donor) {
+		view, _ := donor.Op.(plan.Materialize)
+		if tables && view.Carry == nil && donor.Mode == plan.Append && p.readsView(o, donor) {
 			d.tables = append(d.tables, donor)
 		}
 	}
@@ -151,9 +151,6 @@ func (d *derivation) node(n *plan.Node) *plan.Node {
 
 // seed returns the result of an old node that has the rows and all columns of a new one, or nil.
 func (d *derivation) seed(n *plan.Node) *plan.Node {
-	if !n.RetainsResult() {
-		return nil
-	}
 	for _, donor := range d.donors {
 		for _, was := range Only(d.previous.Plan, donor.Node).Nodes {
 			if !was.RetainsResult() {
@@ -201,7 +198,7 @@ func (d *derivation) shows(view Output) bool {
 
 // columnsFrom returns the projection that makes the rows of a new node of those of an old one, if there is one.
 func (p *planPair) columnsFrom(was, n *plan.Node) (columns plan.Project, ok bool) {
-	if p.values[was].Rows != p.values[n].Rows || was.Mode != n.Mode {
+	if p.values[was].Rows != p.values[n].Rows {
 		return columns, false
 	}
 	for i, f := range n.Schema.Fields {
@@ -219,7 +216,7 @@ func (p *planPair) columnsFrom(was, n *plan.Node) (columns plan.Project, ok bool
 func (p *planPair) sameColumn(n *plan.Node, i int, was *plan.Node) (name string) {
 	f, value := n.Schema.Fields[i], p.values[n].Columns()[i]
 	for k, old := range was.Schema.Fields {
-		if p.values[was].Columns()[k] == value && old.Type.Equal(f.Type) && (name == "" || old.Name == f.Name) {
+		if p.values[was].Columns()[k] == value && (name == "" || old.Name == f.Name) {
 			name = old.Name
 		}
 	}

@@ -10,14 +10,12 @@ import (
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
-	"github.com/weirstream/weir/sql/timefilter"
 )
 
 // deriveFromRows places a view that has the same rows as before, and computes its columns from those that it has
 // stored. If it retracts, it may only rename them. It reports whether it did.
 func (p *planner) deriveFromRows(o Output, old *Output, r replay) bool {
-	if p.facts.OlderNodes || old == nil || o.Mode != old.Mode ||
-		p.values[o.Inputs[0]].Rows != p.values[old.Inputs[0]].Rows {
+	if p.facts.OlderNodes || p.values[o.Inputs[0]].Rows != p.values[old.Inputs[0]].Rows {
 		return false
 	}
 	// A rebuild also recovers the records that the old expressions have rejected.
@@ -48,8 +46,7 @@ func (p *planner) deriveFromRows(o Output, old *Output, r replay) bool {
 	if o.Mode != plan.Append && !renames {
 		return false
 	}
-	if input == nil || c.startsEmpty(input) || !c.isRunning(old.Node) || fallible && r.gap == "" ||
-		slices.ContainsFunc(Only(p.next, input).Nodes, func(n *plan.Node) bool { return c.made[n].twice }) {
+	if input == nil || c.startsEmpty(input) || !c.isRunning(old.Node) || fallible && r.gap == "" {
 		return false
 	}
 	p.take(model.WayDerive, "its new columns are computed from its stored rows")
@@ -97,7 +94,7 @@ func (p *planPair) overStored(e *expr.Expr, n, was *plan.Node) *expr.Expr {
 	for _, a := range e.Args {
 		mapped.Args = append(mapped.Args, p.overStored(a, n, was))
 	}
-	if slices.Contains(mapped.Args, nil) || mapped.Volatile() || timefilter.CallsClock(&mapped) {
+	if slices.Contains(mapped.Args, nil) || mapped.Volatile() {
 		return nil
 	}
 	return plan.Formatted(&mapped)

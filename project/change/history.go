@@ -15,9 +15,8 @@ func NeedsHistory(p *plan.Plan, scan *plan.Node) bool {
 	if scan.Mode == plan.Append || paired || op.Retracts && op.Columns.Index(deltalake.ChangeType) >= 0 {
 		return true
 	}
-	fed := FedBy(p, scan)
-	return slices.ContainsFunc(fed, func(n *plan.Node) bool {
-		_, temporal := n.Op.(plan.TemporalJoin)
-		return temporal && slices.Contains(fed, n.Inputs[1])
+	return slices.ContainsFunc(FedBy(p, scan), func(n *plan.Node) bool {
+		_, temporal := n.Op.(plan.TemporalJoin) // only its right input can have changes
+		return temporal
 	})
 }

@@ -54,16 +54,16 @@ func (p *planReport) mustReparse(o, was Output) bool {
 // table may no longer have.
 func (p *planPair) readsStaleColumn(old *plan.Node) bool {
 	for _, n := range Only(p.next, old).Nodes {
-		scan, ok := n.Op.(plan.Scan)
+		scan, _ := n.Op.(plan.Scan)
 		twin := p.twinAmong(p.next.Nodes, p.stored[n.Name])
-		if !ok || twin == nil {
+		if twin == nil {
 			continue
 		}
 		declared := twin.Op.(plan.Scan).Declared
-		for _, f := range scan.Columns.Fields {
-			was, now := column.FieldIndex(scan.Declared, f.Name), column.FieldIndex(declared, f.Name)
-			retyped := was >= 0 && now >= 0 && !declared[now].Type.Equal(scan.Declared[was].Type)
-			if retyped || was >= 0 && now < 0 && scan.Format == nil {
+		for _, f := range scan.Declared {
+			now := column.FieldIndex(declared, f.Name)
+			stale := now >= 0 && !declared[now].Type.Equal(f.Type) || now < 0 && scan.Format == nil
+			if stale && scan.Columns.Index(f.Name) >= 0 {
 				return true
 			}
 		}
@@ -87,17 +87,17 @@ func (p *planPair) mayRejectMore(old, n *plan.Node) bool {
 			if needed[value] {
 				continue
 			}
-			rejects := p.facts.Failing
+			var rejects bool
 			switch op := below.Op.(type) {
 			case plan.Scan:
-				rejects = rejects || p.previous.Plan.Errors.Action != plan.Fail
+				rejects = p.previous.Plan.Errors.Action != plan.Fail
 			case plan.Project:
-				rejects = rejects || mayFail(op.Columns[i].Value)
+				rejects = mayFail(op.Columns[i].Value)
 			case plan.Aggregate:
 				call := i + len(op.Calls) - len(below.Schema.Fields)
-				rejects = rejects || call >= 0 && slices.ContainsFunc(plan.Exprs(op.Calls[call]), mayFail)
+				rejects = call >= 0 && slices.ContainsFunc(plan.Exprs(op.Calls[call]), mayFail)
 			}
-			if rejects {
+			if rejects || p.facts.Failing {
 				return true
 			}
 		}
