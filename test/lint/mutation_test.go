@@ -7,9 +7,11 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -22,16 +24,61 @@ import (
 // an output is. The others choose the nodes that run, or word the plan.
 const plannerRules = `sameRows hasStateOf missing
 	fromRetained donors seed storedRows columnsFrom sameColumn ignoresOrder
+	reusable mustReplay mustReparse readsStaleColumn mayRejectMore
 	deriveFromRows overStored losslessColumn survivesAsJSON NeedsHistory
 	changedOptions readsDifferently compareInputs onlySkips
 	cover recordOf WhyUnprovable exceptGap exceptInputChange deriveRecord exceptUnproved sameValues changedColumns
-	carriedBy Appending LookedUpAgain SkippedCommits`
+	carriedBy RejectedBefore Appending LookedUpAgain SkippedCommits`
+
+// equivalent has the mutants that do not change a decision, each with the reason.
+var equivalent = map[string]string{
+	"sameRows: p.meanings[was.Node].All == p.meanings[o.Node].All is false": "equal meanings have equal values",
+	"sameRows: c != nil is true": "any other view has the values of the text that its fingerprint comes from",
+
+	"hasStateOf: p.missing(o, generation) == nil is true":                   namesHaveRows,
+	"missing: p.meanings[was].Rows != p.meanings[n].Rows is false":          namesHaveRows,
+	"missing: was == nil is false":                                          "a node that is not stored is foreign",
+	"hasStateOf: !p.JoinOrders.hideRowsOf(o.Inputs[0], generation) is true": "another reader of a hidden join is foreign",
+
+	"losslessColumn: len(e.Name) > 1 is false":  "no field of a row can be cast to the type of that row",
+	"survivesAsJSON: holdsAll(want, t) is true": "a guard: no type of a column is known to change in JSON",
+	"mayRejectMore: call >= 0 is true":          "a guard: a node with the same rows needs all keys of the aggregate",
+	"compareInputs: !ok is false":               "no scan has the same input as the zero Scan",
+	"exceptGap: old != nil is true":             "each input of a new output is new to it, which sets newUnread",
+	`exceptUnproved: now.From != "" is true`:    "sameValues finds no column with an empty name",
+	"carriedBy: c.made[n].blind is false":       onlyWithOtherRows,
+	"carriedBy: c.made[n].twice is false":       onlyWithOtherRows,
+	"cover: own is false":                       "place does not pass a staged view that it derives from",
+
+	"sameValues: n.Schema.Fields[i].Type.Equal(was.Schema.Fields[k].Type) is true": "equal values have equal types",
+}
+
+const (
+	namesHaveRows     = "state that is not foreign has its name from its rows, or from a table that both outputs read"
+	onlyWithOtherRows = "a guard: it comes only with other rows, empty state or frozen rows"
+)
 
 // A mutant is the planner without one condition.
 type mutant struct {
-	name       string
-	start, end int  // of the condition in its file
-	value      bool // that takes its place
+	name       string // unique, and the same after edits elsewhere
+	start, end int    // of the condition in its file
+	value      bool   // that takes its place
+}
+
+// testsError reports whether an expression compares err with nil.
+func testsError(e ast.Expr) bool {
+	return slices.Contains([]string{"err == nil", "err != nil"}, types.ExprString(e))
+}
+
+// onlyNotes reports whether a statement does no more than add notes to the plan.
+func onlyNotes(s ast.Stmt) bool {
+	switch s := s.(type) {
+	case *ast.ExprStmt:
+		return strings.HasPrefix(types.ExprString(s.X), "p.note(")
+	case *ast.IfStmt:
+		return s.Else == nil && !slices.ContainsFunc(s.Body.List, func(s ast.Stmt) bool { return !onlyNotes(s) })
+	}
+	return false
 }
 
 // mutantsOf returns those of a function. An operand of && is replaced by true, and one of || by false. The whole
@@ -41,19 +88,27 @@ func mutantsOf(f *ast.FuncDecl, files *token.FileSet, source []byte) (all []muta
 		b, ok := e.(*ast.BinaryExpr)
 		return ok && (b.Op == token.LAND || b.Op == token.LOR)
 	}
+	seen := map[string]int{}
 	add := func(e ast.Expr, values ...bool) {
-		if isChain(ast.Unparen(e)) {
+		if isChain(ast.Unparen(e)) || testsError(e) {
 			return
 		}
 		start, end := files.Position(e.Pos()), files.Position(e.End())
 		text, _, _ := strings.Cut(string(source[start.Offset:end.Offset]), "\n")
 		for _, value := range values {
-			all = append(all, mutant{fmt.Sprintf("%s: %s is %v", f.Name, text, value), start.Offset, end.Offset, value})
+			name := fmt.Sprintf("%s: %s is %v", f.Name, text, value)
+			if seen[name]++; seen[name] > 1 {
+				name += fmt.Sprintf(" (%d)", seen[name])
+			}
+			all = append(all, mutant{name, start.Offset, end.Offset, value})
 		}
 	}
 	ast.Inspect(f, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.IfStmt:
+			if onlyNotes(n) {
+				return false
+			}
 			add(n.Cond, true, false)
 		case *ast.SwitchStmt:
 			for _, clause := range n.Body.List {
@@ -78,7 +133,8 @@ func mutantsOf(f *ast.FuncDecl, files *token.FileSet, source []byte) (all []muta
 func withSwitches(source []byte, mutants []mutant, first int) []byte {
 	before, after := map[int]string{}, map[int]string{}
 	for i, m := range mutants {
-		before[m.start] += fmt.Sprintf(map[bool]string{true: "(mutated == %d || ", false: "(mutated != %d && "}[m.value], first+i)
+		format := map[bool]string{true: "(mutated == %d || ", false: "(mutated != %d && "}[m.value]
+		before[m.start] += fmt.Sprintf(format, first+i)
 		after[m.end] += ")"
 	}
 	var text []byte
@@ -122,7 +178,8 @@ func buildMutants(t *testing.T, top string) (program string, all []mutant) {
 	if len(missing) > 0 {
 		t.Fatalf("project/change has no function %v: correct plannerRules", missing)
 	}
-	replace("mutated.go", []byte(`package change; import ("os"; "strconv"); var mutated, _ = strconv.Atoi(os.Getenv("WEIR_MUTANT"))`))
+	replace("mutated.go", []byte(`package change; import ("os"; "strconv")
+		var mutated, _ = strconv.Atoi(os.Getenv("WEIR_MUTANT"))`))
 	text, err := json.Marshal(map[string]any{"Replace": overlay})
 	check(err)
 	check(os.WriteFile(filepath.Join(dir, "overlay.json"), text, 0o644))
@@ -146,7 +203,7 @@ func TestEveryConditionOfARuleIsTested(t *testing.T) {
 	program, mutants := buildMutants(t, top)
 	passes := func(t *testing.T, number int) bool {
 		// The tables of rules fail soonest. A mutant may also loop, which counts as a failure.
-		for _, tests := range []string{"Exception|Coverage|Condition", ""} {
+		for _, tests := range []string{"Exception|Coverage|Condition|Cheapest", ""} {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
 			run := exec.CommandContext(ctx, program, "-test.short", "-test.failfast", "-test.run", tests)
@@ -161,11 +218,20 @@ func TestEveryConditionOfARuleIsTested(t *testing.T) {
 	if !passes(t, 0) {
 		t.Fatal("the tests of project/sqljob fail without a mutation")
 	}
+	for name := range equivalent {
+		if !slices.ContainsFunc(mutants, func(m mutant) bool { return m.name == name }) {
+			t.Errorf("there is no mutant %q: remove it from equivalent", name)
+		}
+	}
+	punctuation := regexp.MustCompile(`[^\w!=<>]+`) // so that -run takes a name as it is
 	for i, m := range mutants {
-		t.Run(fmt.Sprint(i+1), func(t *testing.T) {
+		t.Run(punctuation.ReplaceAllString(m.name, "_"), func(t *testing.T) {
 			t.Parallel()
-			if passes(t, i+1) {
+			switch survives, listed := passes(t, i+1), equivalent[m.name] != ""; {
+			case survives && !listed:
 				t.Errorf("no test fails if in %s", m.name)
+			case listed && !survives:
+				t.Errorf("a test fails if in %s: remove it from equivalent", m.name)
 			}
 		})
 	}
