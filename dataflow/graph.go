@@ -91,6 +91,9 @@ type Operator struct {
 	// AlignWith names sources of the same input, including this one. If it is set, the source reads up to the latest of
 	// their restored positions and no further, so that one of them can take over from the others.
 	AlignWith []OperatorID `json:"align_with,omitempty" since:"16"`
+	// Shares names state that is not keyed and outlives the operator. Each subtask restores what all subtasks of all
+	// operators with that name have stored in OpState.Shared.
+	Shares string `json:"shares,omitempty" since:"20"`
 }
 
 // An Edge joins an output port to an input port.

@@ -57,6 +57,28 @@ type OpState struct {
 	// Unmatched is how many retractions have found no row since the operator's state was empty. It keeps a wrong
 	// result visible after a restart, and a restore is correct without it.
 	Unmatched int64 `json:"unmatched,omitempty"`
+	// Shared is what the subtask stores of the state that Operator.Shares names.
+	Shared SharedState `json:"shared,omitzero"`
+}
+
+// SharedState is one subtask's piece of a state that belongs to no single operator.
+type SharedState struct {
+	Name string `json:"name"`
+	Data []byte `json:"data"`
+}
+
+// SharedIn returns the pieces of a shared state in some parts, by the index of the subtask that has stored them.
+func SharedIn(parts []Part, name string) map[int][][]byte {
+	all := map[int][][]byte{}
+	for i := range parts {
+		for _, op := range slices.Sorted(maps.Keys(parts[i].Operators)) {
+			piece, index := parts[i].Operators[op].Shared, parts[i].Subtask.Index
+			if piece.Name == name {
+				all[index] = append(all[index], piece.Data)
+			}
+		}
+	}
+	return all
 }
 
 // A Part is what one subtask contributes to one epoch. Files names every object

@@ -47,6 +47,7 @@ type opSpec struct {
 	describe    string
 	window      string // as kept rows depend on it
 	bounds      string // likewise
+	shares      string // see dataflow.Operator.Shares
 	timed       bool   // it is a source with a rule for event time
 	unsteady    bool   // its changes have the event times of chance
 	buffered    bool   // it holds rows until the next checkpoint

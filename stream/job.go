@@ -86,6 +86,7 @@ func (o *opSpec) operator() dataflow.Operator {
 		Parallelism: o.parallelism, NoChain: o.noChain, SlotGroup: o.slotGroup, Description: o.describe,
 		Keyed:  len(o.ins) > 0 && o.ins[0].exchange == dataflow.Hash && o.kind == dataflow.KindOp,
 		Inputs: len(o.ins), Connector: o.connector, Elem: elemOf(o.elem(0)), Window: o.window, Bounds: o.bounds,
+		Shares: o.shares,
 	}
 	if d.Keyed {
 		d.Key, d.Layout = keyOf(o.ins[0].key), o.layout()

@@ -50,6 +50,11 @@ func (o *op) finishOpen() error {
 	if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() {
 		o.m.releasing, o.m.changed = o, true
 	}
+	if r, ok := o.cfg.Runner.(spi.Sharer); ok {
+		if err := r.RestoreShared(o.cfg.OwnShared, o.cfg.OthersShared); err != nil {
+			return err
+		}
+	}
 	if len(o.cfg.Loose) == 0 {
 		return nil
 	}

@@ -271,6 +271,9 @@ func (m *Machine) takeSnapshot() {
 		if o.cfg.Runner != nil {
 			st.Extra = o.cfg.Runner.Extra()
 		}
+		if r, ok := o.cfg.Runner.(spi.Sharer); ok {
+			st.Shared = dataflow.SharedState{Name: o.cfg.Shares, Data: r.Shared()}
+		}
 		snap.part.Operators[o.cfg.Name] = st
 	}
 	if !m.freezeState(snap) {

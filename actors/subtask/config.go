@@ -116,6 +116,10 @@ type Op struct {
 	Unmatched int64                 // its share of the restored dataflow.OpState.Unmatched
 	Rate      int64                 // of a sink: the lowest restored dataflow.OpState.Rate; 0: none
 	Splits    []dataflow.SplitState // of a source: positions of all its splits; nil on a fresh start
+
+	// Shares is dataflow.Operator.Shares, and the other two are the arguments of spi.Sharer.RestoreShared.
+	Shares                  string
+	OwnShared, OthersShared [][]byte
 }
 
 // An In is one input channel.

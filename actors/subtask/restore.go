@@ -21,6 +21,7 @@ import (
 //	target watermark (keyed only)   the maximum, which must be reached before the first row
 //	rows of asynchronous calls      previous subtask i goes to subtask i mod parallelism
 //	other operator state (Extra)    to the same index, or to all subtasks if only subtask 0 had any
+//	shared state                    matched by its own name, and every subtask gets all of it
 //
 // Invariant: a rescale never drops state silently. If operator state has no owner at the new parallelism, the restore
 // is refused.
@@ -49,7 +50,8 @@ func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (
 }
 
 // PartsByChain returns the parts that each chain needs for its restore, in their original order. Those are the parts
-// with one of its operators, or with a source that one of them is aligned with (dataflow.Operator.AlignWith).
+// with one of its operators, or with a source that one of them is aligned with (dataflow.Operator.AlignWith). A chain
+// with shared state gets all parts.
 func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][]dataflow.Part {
 	by, last := map[dataflow.OperatorID][]dataflow.Part{}, map[*dataflow.Chain]*dataflow.Part{}
 	for i := range parts {
@@ -63,6 +65,11 @@ func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][
 					by[c.ID], last[c] = append(by[c.ID], parts[i]), &parts[i]
 				}
 			}
+		}
+	}
+	for _, op := range t.Plan.Graph.Operators {
+		if op.Shares != "" {
+			by[t.Chain(op.Name).ID] = parts
 		}
 	}
 	return by
@@ -87,6 +94,7 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 			op.Parent, op.ParentPort, op.Port = position[e.From], e.Port, e.ToPort
 		}
 		op.Until = t.alignedOffsets(name, parts)
+		op.restoreShared(t.Operator(name).Shares, parts, s.Index)
 		c.Ops = append(c.Ops, op)
 		// The chain has ended only if all previous subtasks of all its operators had. A new operator has never run.
 		c.Finished = c.Finished && len(prior) > 0 &&
@@ -141,6 +149,23 @@ func (t *Topology) alignedOffsets(name dataflow.OperatorID, parts []dataflow.Par
 		latest.Raise(offsets.In(parts, t.Operator(source)))
 	}
 	return latest
+}
+
+// restoreShared gives the operator all pieces of its shared state, if it has one. Those of previous subtask i are owned
+// by subtask i mod parallelism.
+func (c *Op) restoreShared(name string, parts []dataflow.Part, index int) {
+	if name == "" {
+		return
+	}
+	c.Shares = name
+	pieces := dataflow.SharedIn(parts, name)
+	for _, i := range slices.Sorted(maps.Keys(pieces)) {
+		if i%c.Parallelism == index {
+			c.OwnShared = append(c.OwnShared, pieces[i]...)
+		} else {
+			c.OthersShared = append(c.OthersShared, pieces[i]...)
+		}
+	}
 }
 
 // priorStates are the checkpointed states of one operator in its previous subtasks, sorted by subtask index.

@@ -206,6 +206,16 @@ type Waiter interface {
 	Resume(rows [][]byte) error
 }
 
+// A Sharer is the Runner of an operator with dataflow.Operator.Shares.
+type Sharer interface {
+	Runner
+	// RestoreShared is called after Open with all pieces of the state. Each piece is in own for exactly one subtask, which
+	// must store again whatever no other piece supersedes.
+	RestoreShared(own, others [][]byte) error
+	// Shared returns the subtask's piece. It is called at each barrier.
+	Shared() []byte
+}
+
 // A Router is the typed half of the sending end of an edge that is not a plain
 // hand-over: it copies rows to the batch of their receiver.
 type Router interface {

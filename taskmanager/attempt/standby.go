@@ -116,14 +116,20 @@ func (sb *standby) canRestore(s dataflow.SubtaskID) bool {
 	return sb.hasAllPartsFor(s, sb.finalParts) && allReadable(checkpoint.Files(sb.finalParts, sb.plan, s))
 }
 
-// hasAllPartsFor reports whether parts has one of every old subtask that ran an operator of s.
+// hasAllPartsFor reports whether parts has one of every old subtask that ran an operator of s, or one that
+// shares state with it.
 func (sb *standby) hasAllPartsFor(s dataflow.SubtaskID, parts []dataflow.Part) bool {
 	mine := sb.plan.Chain(s.Chain).Operators
 	// A source also needs the positions of the sources that it is aligned with.
 	mine = slices.Concat(mine, sb.plan.Graph.Operator(mine[0]).AlignWith)
+	states := map[string]bool{}
+	for _, op := range sb.plan.Chain(s.Chain).Operators {
+		states[sb.plan.Graph.Operator(op).Shares] = true
+	}
+	delete(states, "")
 	for _, was := range sb.formerPlan.Subtasks() {
 		shares := slices.ContainsFunc(sb.formerPlan.Chain(was.Chain).Operators, func(op dataflow.OperatorID) bool {
-			return slices.Contains(mine, op)
+			return slices.Contains(mine, op) || states[sb.formerPlan.Graph.Operator(op).Shares]
 		})
 		if shares && !hasPart(parts, was) {
 			return false
