@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"encoding/binary"
 	"iter"
 	"slices"
 	"strings"
@@ -169,6 +170,9 @@ func recordForm(s *Scan, located bool) form[spec.Record] {
 		for i := range records {
 			r := &records[i]
 			origins[i] = record.Origin{Source: s.Source, Split: r.Split, Offset: r.Offset}
+			if s.Incarnations && r.Header(spec.IncarnationHeader) != nil {
+				origins[i].Incarnation = binary.BigEndian.Uint32(r.Header(spec.IncarnationHeader))
+			}
 			switch {
 			case !s.Input.Source.Ticks:
 			case i > 0 && records[i-1].Time == r.Time && records[i-1].Split == r.Split:

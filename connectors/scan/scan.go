@@ -62,6 +62,9 @@ type Scan struct {
 
 	Prefilter *Prefilter // may be nil
 
+	// Incarnations, with Provenance, fills that field of an Origin.
+	Incarnations bool
+
 	Provenance bool            // rows get their Origin
 	Sample     func(n int) int // returns how many of the next n rows are sampled; may be nil
 
@@ -143,6 +146,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	}
 	if s.Input.Options[spec.FollowOption] != "" && !s.Provenance && len(s.Input.Metadata) == 0 {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.NoOriginsHook, Elem: reflect.TypeFor[T]()})
+	}
+	if s.Incarnations {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.IncarnationHook, Elem: reflect.TypeFor[T]()})
 	}
 	if s.MicroBatches {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.MicroBatchHook, Elem: reflect.TypeFor[T]()})

@@ -31,10 +31,15 @@ type Header = record.Header
 // ones of a Record, and are not part of the message. Fields would change the Record's type, which stored graphs contain.
 const SchemaHeader = "\x00schema "
 
+// IncarnationHook asks a source of Records for the IncarnationHeader.
+const IncarnationHook = "incarnation"
+
 // The headers that package scan reads.
 const (
 	// TypesHeader holds record.Envelope.Types.
 	TypesHeader = SchemaHeader + "types"
+	// IncarnationHeader holds record.Origin.Incarnation in 4 bytes, if the source has the IncarnationHook.
+	IncarnationHeader = SchemaHeader + "incarnation"
 	// AvroHeader says that the Value is Avro, and holds the result of avro.Type.Describe.
 	AvroHeader = SchemaHeader + "avro"
 	// AvroKeyHeader holds the Avro record of which the Key is the JSON, and AvroKeyTypeHeader describes its type.

@@ -13,6 +13,11 @@ type Origin struct {
 	Offset int64  // in a topic; the line of a file; the number in an answer
 
 	Sampled bool // people are shown what becomes of it
+	// Replayed says that the row comes from a dead letter. Like Incarnation, it does not travel between processes.
+	Replayed bool
+	// Incarnation tells a topic from a deleted one of the same name, whose offsets were the same. It is 0 unless it is
+	// asked for.
+	Incarnation uint32
 
 	// Of is a record of the sample that went into a window's result, and has the next one there. It does not travel
 	// between processes.

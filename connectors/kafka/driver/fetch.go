@@ -267,7 +267,7 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	size := r.row.size
 	next, leader, order := c.split.next, c.split.leader, c.split.times
 	done, end := 0, r.endOf(c.split)
-	filter := r.filterOf(c.split.topic)
+	filter, incarnation := r.filterOf(c.split.topic), r.row.incarnationOf(c.split.made)
 	for _, rec := range recs {
 		if end >= 0 && rec.Offset >= end {
 			next = end
@@ -295,6 +295,8 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 			} else if filter != nil && filter.Drops(c.split.recordAt(rec.Offset), p, rec.Value) {
 				r.row.zero(p)
 				keep = false
+			} else if incarnation != nil {
+				addHeaders(p, incarnation)
 			}
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -37,6 +38,8 @@ type rowShape struct {
 	split     string
 	topic     string
 	partition int32
+
+	incarnations map[topicID][]spec.Header // nil without the spec.IncarnationHook
 }
 
 // metaShape holds the offsets of a message's fields.
@@ -57,6 +60,9 @@ func rowShapeOf(env spi.Env, props map[string]string) (s rowShape, err error) {
 	if s.records = typ == spec.RecordType; s.records {
 		s.value, typ = unsafe.Offsetof(spec.Record{}.Value), reflect.TypeFor[[]byte]()
 		s.deletes = spec.HasHook(env, spec.ChangesHook)
+		if spec.HasHook(env, spec.IncarnationHook) {
+			s.incarnations = map[topicID][]spec.Header{}
+		}
 	}
 	if isMessage(env.Elem) {
 		value, _ := env.Elem.FieldByName("Value")
@@ -170,6 +176,23 @@ func (s *rowShape) decode(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error
 		}
 	}
 	return s.codec.Decode(value, unsafe.Add(p, s.value), a)
+}
+
+// incarnationOf returns the headers that the records of a topic get beside their own, or nil. Records share them.
+func (s *rowShape) incarnationOf(id topicID) []spec.Header {
+	if s.incarnations != nil && s.incarnations[id] == nil {
+		s.incarnations[id] = []spec.Header{{Key: spec.IncarnationHeader, Value: bytes.Clone(id[:4])}}
+	}
+	return s.incarnations[id]
+}
+
+// addHeaders appends headers to the spec.Record at p, without a copy if it has none.
+func addHeaders(p unsafe.Pointer, headers []spec.Header) {
+	to := (*spec.Record)(p)
+	if len(to.Headers) > 0 {
+		headers = append(to.Headers, headers...)
+	}
+	to.Headers = headers
 }
 
 // describe sets all of a spec.Record but its value.
