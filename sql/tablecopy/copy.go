@@ -32,7 +32,7 @@ type Options struct {
 	Memory     *jobmem.Operator // counts its memory; may be nil
 }
 
-// A Copy has the rows of one version of a table.
+// A Copy has the rows of the current version of a table, and of those that it is asked to hold.
 type Copy struct {
 	opts Options
 
@@ -41,16 +41,17 @@ type Copy struct {
 	lastID   fileID
 	closed   bool
 
-	// mu is held by readers. The next two, and what readers see of the store, change under both mutexes.
+	// mu is held by readers. The next three, and what readers see of the store, change under both mutexes.
 	mu      sync.RWMutex
 	store   *store // nil before the first update and after Close
 	version version
+	held    map[Split]*heldVersion
 }
 
 // New returns a copy that can be read after the first Update. It does no I/O.
 func New(o Options) *Copy {
 	o.SpillBytes = cmp.Or(o.SpillBytes, 64<<20)
-	return &Copy{opts: o}
+	return &Copy{opts: o, held: map[Split]*heldVersion{}}
 }
 
 var errNotOpen = errors.New("tablecopy: the copy is closed or not loaded")
@@ -82,12 +83,16 @@ func (c *Copy) Read(f func(*View) error) error {
 	if c.store == nil {
 		return errNotOpen
 	}
-	return c.store.read(c.version, f)
+	return c.store.read(c.version, func(v *View) error {
+		v.copy = c
+		return f(v)
+	})
 }
 
 // A View reads one version, on one goroutine.
 type View struct {
 	version version
+	copy    *Copy
 	store   *store
 	iter    *pebble.Iterator // nil while the store is in memory
 	upper   []byte

@@ -26,6 +26,7 @@ type file struct {
 // A version says which entries are live. It is immutable once it is published.
 type version struct {
 	fingerprint deltalake.Fingerprint
+	id          Version
 	layout      string // see columnsOf
 	files       map[fileID]*file
 }
@@ -42,9 +43,14 @@ func (c *Copy) Update(ctx context.Context) error {
 	if c.closed {
 		return errNotOpen
 	}
+	for split, h := range c.held {
+		if h.passed.Load() {
+			c.replace(split, nil)
+		}
+	}
 	snap, err := c.newest(ctx)
 	if err == nil && (c.store == nil || snap.Fingerprint() != c.version.fingerprint) {
-		err = c.advance(ctx, snap)
+		_, err = c.load(ctx, snap, c.version, false)
 	}
 	if c.store == nil || ctx.Err() != nil {
 		return err
@@ -81,44 +87,49 @@ func (c *Copy) columnsOf(snap *deltalake.Snapshot) (columns []string, layout str
 	return columns, layout
 }
 
-// An update is the way to the next version.
+// An update is the way from one version to another.
 type update struct {
 	*Copy
-	next  version
-	ids   []fileID             // by index in Snapshot.Files
-	added []*deltalake.AddFile // that must be read
-	dying int64                // about how many entries are live now, and not in next
-	to    *store
+	base, next version
+	past       bool                 // next will be held, and not be the current version
+	ids        []fileID             // by index in Snapshot.Files
+	added      []*deltalake.AddFile // that must be read
+	dying      int64                // about how many entries are live in base, and not in next
+	to         *store
 }
 
-func (c *Copy) advance(ctx context.Context, snap *deltalake.Snapshot) error {
+// load stores the entries of a snapshot that base lacks. Unless past is set, that becomes the current version.
+func (c *Copy) load(ctx context.Context, snap *deltalake.Snapshot, base version, past bool) (version, error) {
 	columns, layout := c.columnsOf(snap)
-	u := &update{Copy: c, to: c.store, next: version{snap.Fingerprint(), layout, map[fileID]*file{}}}
+	u := &update{Copy: c, to: c.store, base: base, past: past}
+	u.next = version{snap.Fingerprint(), versionOf(snap.Fingerprint()), layout, map[fileID]*file{}}
 	if err := u.compare(ctx, snap.Files()); err != nil {
-		return err
+		return u.next, err
 	}
-	if len(u.added) == len(u.ids) {
+	if len(u.added) == len(u.ids) && !past && len(c.held) == 0 {
 		u.to, u.dying = c.newStore(), 0
 	}
 	before := u.to.count
 	o := deltalake.ScanOptions{Columns: columns, Positions: true, BatchRows: batchRows}
 	err := snap.ReadFiles(ctx, u.added, o, func(b *deltalake.Batch) error { return u.add(ctx, b) })
 	switch {
+	case err == nil && past:
+		return u.next, nil
 	case err == nil:
 		u.to.dead += u.dying
-		return c.publish(u.to, u.next)
+		return u.next, c.publish(u.to, u.next)
 	case u.to == c.store:
 		u.to.dead += u.to.count - before
-		return err
+		return u.next, err
 	}
-	return errors.Join(err, u.to.close())
+	return u.next, errors.Join(err, u.to.close())
 }
 
 // compare finds the files whose entries can stay, and reads the deletion vectors that have changed.
 func (u *update) compare(ctx context.Context, adds []*deltalake.AddFile) error {
 	var stored []*file
-	if u.next.layout == u.version.layout && !u.opts.Volatile {
-		stored = slices.Collect(maps.Values(u.version.files))
+	if u.next.layout == u.base.layout && !u.opts.Volatile {
+		stored = slices.Collect(maps.Values(u.base.files))
 	}
 	files, successors := tablediff.Match(stored, adds)
 	if err := tablediff.ReadVectors(ctx, u.table, files); err != nil {
@@ -157,6 +168,9 @@ func (u *update) add(ctx context.Context, b *deltalake.Batch) error {
 			u.next.files[id].entries++
 			entries = append(entries, newEntry(key, value, position{id, rows[i]}))
 		})
+	if err != nil && u.past { // its columns do not fit
+		return fmt.Errorf("%w: %w", ErrGone, err)
+	}
 	if err == nil && u.opts.Duplicate != nil {
 		err = u.checkUnique(entries)
 	}
@@ -194,7 +208,7 @@ func (c *Copy) tidy(ctx context.Context) error {
 	to := c.newStore()
 	var live []entry
 	err := from.each(func(e entry) (err error) {
-		if c.version.has(e.position) {
+		if c.isLive(e.position) {
 			live = append(live, e)
 		}
 		if len(live) == batchRows {
