@@ -75,6 +75,8 @@ type Options struct {
 	MicroBatches bool
 	// JoinOrders has the value of views.Declaration.JoinOrders for some views, by the names of their nodes.
 	JoinOrders map[string]json.RawMessage
+	// LookupLogs has the log of each lookup join that keeps one, by the name of its node.
+	LookupLogs map[string]plan.LookupLog
 
 	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
 	Test bool
@@ -149,12 +151,18 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 		Builder: shared, Endpoints: b.endpoints,
 		Replay: o.Replay, Entries: o.Entries, Live: o.Live, MicroBatches: o.MicroBatches,
 	}
+	b.sources.Logged = map[*plan.Node]bool{}
+	for _, n := range p.Nodes {
+		if _, logs := o.LookupLogs[n.Name]; logs {
+			b.sources.Logged[plan.LookedUpTopic(n)] = true
+		}
+	}
 	b.sources.StartSample()
 	b.sinks = &sink.Builder{Builder: shared, Endpoints: b.endpoints, Buffer: o.Buffer, JoinOrders: o.JoinOrders}
 	b.calc, b.aggregates = calc.NewBuilder(shared, o.MicroBatches), &aggregate.Builder{Builder: shared}
 	b.external = &external.Builder{
 		Builder: shared, Connectors: o.Connectors,
-		Lake: o.Lake, User: o.User, Functions: o.Functions, Python: o.Python,
+		Lake: o.Lake, User: o.User, Functions: o.Functions, Python: o.Python, LookupLogs: o.LookupLogs,
 	}
 	return b
 }

@@ -84,3 +84,36 @@ func (n *Node) Origin(name string) string {
 		return name
 	}
 }
+
+// A LookupLog says where a lookup join records the version of its table that each record has met.
+type LookupLog struct {
+	// Name is that of the log. The lookups that succeed this one in changed or rebuilt views have the same.
+	Name string `json:"name"`
+	// Gaps says that its views have an exception for versions that are gone. Their records get the current version.
+	Gaps bool `json:"gaps,omitempty"`
+}
+
+// LookedUpTopic returns the scan of a node that can keep a LookupLog, or nil. That is a lookup join with a Delta table
+// whose left rows each come from one record of a topic, in the order of their partition.
+func LookedUpTopic(n *Node) *Node {
+	if _, ok := n.Op.(LookupJoin); !ok {
+		return nil
+	}
+	for ; ; n = n.Inputs[0] {
+		switch op := n.Op.(type) {
+		case Filter, Project, Watermark, Expect, Explode, Unnest:
+		case LookupJoin:
+			table, _ := AskedTable(n.Inputs[1])
+			if table.Table == "" {
+				return nil
+			}
+		case Scan:
+			if op.Source.Name != "kafka" || n.Mode != Append {
+				return nil
+			}
+			return n
+		default:
+			return nil
+		}
+	}
+}

@@ -182,6 +182,19 @@ func Find(ctx context.Context, open tablestore.Opener, path, root string) (strin
 	return Locate(folderOf(path), root)
 }
 
+// OpenToRead opens the table that Find finds, for a reader that does not need the removed files in memory.
+func OpenToRead(ctx context.Context, open tablestore.Opener, path, root string) (*deltalake.Table, error) {
+	uri, err := Find(ctx, open, path, root)
+	if err != nil {
+		return nil, err
+	}
+	store, err := open(context.WithoutCancel(ctx), uri) // the store outlives this call
+	if err != nil {
+		return nil, err
+	}
+	return deltalake.Open(ctx, store, deltalake.TableOptions{ForgetRemoved: true})
+}
+
 // folderOf returns the path below the lake of a name as in SQL.
 func folderOf(name string) string {
 	database, table, _ := strings.Cut(name, ".")

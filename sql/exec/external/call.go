@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/tablecopy"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -36,6 +37,9 @@ type Builder struct {
 	Lake, User string
 	Functions  udf.Bundle
 	Python     *udf.Runtime
+	LookupLogs map[string]plan.LookupLog
+
+	logs map[string]*tablecopy.Log // by name
 }
 
 // callTimeout limits one try of a call to another system.

@@ -43,6 +43,10 @@ func (b *Builder) addTableJoin(n *plan.Node, op plan.Join, table plan.LookupTabl
 	if err != nil {
 		return rows, err
 	}
+	log, logs := b.LookupLogs[n.Name]
+	if logs {
+		table.Keep = b.shortestTTL(log.Name)
+	}
 	// A subtask accepts a shared copy that is up to a quarter of the TTL old, and uses it for the other three quarters.
 	shared := b.newSharedCopy(table.Table, table.Columns.Fields, table.Keep/4, tablecopy.Options{
 		Encode: encode, Volatile: join.IsRightVolatile(n.Inputs[1]),
@@ -58,7 +62,16 @@ func (b *Builder) addTableJoin(n *plan.Node, op plan.Join, table plan.LookupTabl
 		}
 		return c, nil
 	}
-	return stream.ProcessFresh(rows, n.Name, load, table.Keep-table.Keep/4, j.Process), nil
+	maxAge := table.Keep - table.Keep/4
+	if !logs {
+		return stream.ProcessFresh(rows, n.Name, load, maxAge, j.Process), nil
+	}
+	// Outside a rebuild, an old version is needed only for a record that has just met it, as after a region failover.
+	// That is no reason to stop the job.
+	versions, gaps := b.versionLog(log.Name), log.Gaps || !b.isRebuilding()
+	return stream.ProcessShared(rows, n.Name, log.Name, maxAge, func() stream.SharedProcessor[Row, Row] {
+		return &loggedLookup{join: j, table: table.Table, load: load, log: versions, gaps: gaps}
+	}), nil
 }
 
 // addServiceJoin adds the operators of a lookup join with an HTTP service. Such a join has one key and no other
@@ -114,17 +127,7 @@ func (b *Builder) newSharedCopy(
 	for _, f := range columns {
 		o.Columns = append(o.Columns, f.Name)
 	}
-	o.Open = func(ctx context.Context) (*deltalake.Table, error) {
-		uri, err := driver.Find(ctx, open, name, root)
-		if err != nil {
-			return nil, err
-		}
-		store, err := open(context.WithoutCancel(ctx), uri) // the store outlives this call
-		if err != nil {
-			return nil, err
-		}
-		return deltalake.Open(ctx, store, deltalake.TableOptions{ForgetRemoved: true})
-	}
+	o.Open = func(ctx context.Context) (*deltalake.Table, error) { return driver.OpenToRead(ctx, open, name, root) }
 	return &sharedCopy{opts: o, maxAge: maxAge, clock: clock.Wall()}
 }
 

@@ -147,18 +147,23 @@ func (j *Table) KeyOf(r Row) (key []byte, ok bool) {
 // Process joins rows with the copy of a table, and emits the results.
 func (j *Table) Process(out stream.Emitter[Row], table *tablecopy.Copy, rows []Row) error {
 	size := &operator.Expansion{Reserver: out}
-	return table.Read(func(v *tablecopy.View) error {
-		for from, run := range record.Runs(rows) {
-			m, err := j.find(v, run, size)
-			if err == nil {
-				err = j.Emit(out, rows, from, run, m)
-			}
-			if err != nil {
-				return err
-			}
+	return table.Read(func(v *tablecopy.View) error { return j.Join(out, v, rows, 0, size) })
+}
+
+// Join joins the rows from first on with one version of the table, and emits the results.
+func (j *Table) Join(
+	out stream.Emitter[Row], v *tablecopy.View, rows []Row, first int, size *operator.Expansion,
+) error {
+	for from, run := range record.Runs(rows[first:]) {
+		m, err := j.find(v, run, size)
+		if err == nil {
+			err = j.Emit(out, rows, first+from, run, m)
 		}
-		return nil
-	})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Matches are pairs of a position in a run and a right row, in the order of the run.

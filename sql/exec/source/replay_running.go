@@ -81,7 +81,7 @@ func (j replayer) Replay(op dataflow.OperatorID, letters []dataflow.Letter, inde
 			Time: time.UnixMicro(l.Time), Source: string(l.From.Source), Split: l.From.Split, Offset: l.From.Offset,
 		}
 		r := spi.Replayed{Port: edges[toQueue].Port, Marks: add(router.NewBatch(1), mark.Row(), mark.Time)}
-		from := record.Origin{Source: mark.Source, Split: mark.Split, Offset: mark.Offset}
+		from := record.Origin{Source: mark.Source, Split: mark.Split, Offset: mark.Offset, Replayed: true}
 		row, at, err := e.reader.DecodeLetter(l.Record, from, mark.Time)
 		switch {
 		case l.Done: // the user has dismissed the letter, so it is only marked

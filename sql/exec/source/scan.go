@@ -35,7 +35,7 @@ type Row = record.Row
 // Rows is a stream of rows.
 type Rows = stream.Stream[Row]
 
-// A Builder adds the sources of one plan. exec.Options describes its exported fields, except Endpoints and Wanted.
+// A Builder adds the sources of one plan. exec.Options describes its exported fields, unless they say more.
 type Builder struct {
 	*operator.Builder
 	Endpoints    *endpoint.Opener
@@ -43,6 +43,8 @@ type Builder struct {
 	Entries      Entries
 	Live         map[string]bool
 	MicroBatches bool
+	// Logged has the scans whose rows reach a lookup with a log.
+	Logged map[*plan.Node]bool
 	// Wanted is set only if a scan is read without the engine. It says which records the caller uses.
 	Wanted func(split string, offset int64) bool
 
@@ -95,7 +97,8 @@ func (b *Builder) addReader(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
 	reader, own := b.sourceReader(s, in), b.Infallible()
 	reader.Envelopes, reader.Prefilter = s.Envelopes, b.prefilter(s)
-	reader.MicroBatches = b.MicroBatches
+	reader.MicroBatches, reader.Incarnations = b.MicroBatches, b.Logged[s.node]
+	reader.Provenance = reader.Provenance || reader.Incarnations
 	reader.CatchUp = b.Endpoints.DelaysCheckpoints(s.node, s.input.Source.Versioned)
 	if s.rule != nil {
 		rule := *s.rule
