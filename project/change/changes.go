@@ -29,6 +29,7 @@ func (p *planReport) begin(now, was *Output) {
 		}
 	}
 	p.change, p.carried, p.looksUpAgain, p.changes = c, nil, false, append(p.changes, c)
+	p.lookups = lookupProof{}
 }
 
 func (job *Version) versionOf(o Output) *model.OutputVersion {
@@ -85,6 +86,7 @@ func (p *planPair) predecessors(now, was Output) []string {
 // noteRewrites records why the rows of an output may differ from those that it had, if some nodes compute them again.
 func (p *planReport) noteRewrites(nodes []*plan.Node) {
 	c := p.change
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *plan.Node) bool { return slices.Contains(p.lookups.exact, n) })
 	p.looksUpAgain = p.looksUpAgain || c.Before != nil && slices.ContainsFunc(nodes, isLookup)
 	for _, n := range nodes {
 		if why := p.rewrittenBy(n); why != "" && c.Before != nil && !slices.Contains(c.Rewrites, why) {

@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/internal/model"
@@ -29,6 +30,7 @@ type Past struct {
 	Readers    map[string]string
 	JoinOrders JoinOrders
 	Released   []string
+	LookupLogs LookupLogs
 }
 
 // readerOf returns the name of the source operator of a scan.
@@ -117,6 +119,7 @@ type planReport struct {
 	carried  *carried            // likewise, if it continues with other nodes
 	// looksUpAgain says that its old records pass a lookup a second time.
 	looksUpAgain bool
+	lookups      lookupProof
 }
 
 // A planner chooses the way of each output, and places its nodes in the plan that will run.
@@ -141,6 +144,8 @@ func newPlanner(next, previous *Version, facts Facts) *planner {
 		planReport: &planReport{planPair: pair}, Past: previous.Past, started: map[string]string{},
 		retired: map[*plan.Node]bool{}, continued: map[string]bool{}, derived: map[string]bool{},
 	}
+	p.LookupLogs = LookupLogs{}
+	maps.Copy(p.LookupLogs, previous.LookupLogs)
 	p.previous.Plan, p.inherits = WithoutInherits(previous.Plan)
 	for _, n := range p.previous.Plan.Nodes {
 		p.stored[n.Name] = n
@@ -214,6 +219,9 @@ func (p *planner) assemble() (d Decision) {
 		if c.Carries != "" && c.ReplacesRows {
 			d.Replaced = append(d.Replaced, c.Name)
 		}
+	}
+	if p.facts.LogsLookups {
+		p.LookupLogs = p.LookupLogs.WithNew(logical, p.stored)
 	}
 	logical = withInherits(logical, p.inherits)
 	p.keepLayoutOfKeys(logical)

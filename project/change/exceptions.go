@@ -19,7 +19,8 @@ import (
 //  3. An output that continues has the right rows if both plans choose the same rows and all their state goes on. A
 //     column of it is then right if both plans compute it in the same way and its old values are kept.
 //
-// None holds for a record that passes a lookup again (lookups.go), or for a scan that skips commits (skipping.go).
+// None holds for a record that passes a lookup again without a log (lookup_logs.go), or for a scan that skips commits
+// (skipping.go).
 //
 // Equal hashes of optimize.Values are the proof of "the same". They may differ for equal queries, which costs an
 // exception that was not needed, and never a wrong claim.
@@ -68,10 +69,11 @@ func (p *planReport) cover(o Output, old *Output, replaces bool) {
 		}
 	default:
 		r = p.exceptGap(o, old)
+		r.Exceptions = append(r.Exceptions, p.lookups.earlier...)
 	}
 	p.exceptInputChange(compareInputs(o.Node, sources...))
 	if p.looksUpAgain {
-		p.change.Exceptions = append(p.change.Exceptions, LookedUpAgain(o.Node)...)
+		p.change.Exceptions = append(p.change.Exceptions, LookedUpAgain(o.Node, p.lookups.exact...)...)
 	}
 	p.change.Exceptions = append(p.change.Exceptions, SkippedCommits(o.Node, r)...)
 	for _, e := range p.change.Exceptions {

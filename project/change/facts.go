@@ -46,6 +46,10 @@ type Facts struct {
 	Coverage map[string]coverage.Record
 	// OlderNodes says that a node of the cluster can only keep and rebuild.
 	OlderNodes bool
+	// LogsLookups says that all nodes of the cluster can keep the log of a lookup.
+	LogsLookups bool
+	// Erases says that the rebuild is a step of an erasure, so it must not read the old versions of a table.
+	Erases bool
 	// Planned has the way that a plan has shown for each output. A worse one is refused.
 	Planned map[string]model.Way
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// The query of a lookup joins each record with what the table had when the record first arrived. Nothing records which
-// version that was (docs/rfc/20270104-lookup-versions.md), so no rule proves a second lookup exact.
+// The query of a lookup joins each record with what the table had when the record first arrived. A lookup that gets a
+// record again therefore has an exception, unless it has a log of the versions (lookup_logs.go).
 
 // lookedUp stands for the answers of all lookups in an influence. No table has its name.
 var lookedUp = tableColumn{name: "lookup"}
@@ -44,12 +44,13 @@ func isLookup(n *plan.Node) bool {
 }
 
 // LookedUpAgain returns the exception of an output whose old records pass its lookups again, if those affect it.
-func LookedUpAgain(output *plan.Node) []coverage.Exception {
+// exact are nodes that give them their first answers.
+func LookedUpAgain(output *plan.Node, exact ...*plan.Node) []coverage.Exception {
 	var tables []string
 	known := map[*plan.Node]influence{}
 	for _, n := range Only(new(plan.Plan), output).Nodes {
 		table, added, decides := lookupOf(n)
-		if table == "" {
+		if table == "" || slices.Contains(exact, n) {
 			known[n] = influenceOn(n, known)
 			continue
 		}

@@ -20,6 +20,7 @@ type Question struct {
 	Name string // of the others
 	// Changes is the option with which the source of IsStuck would go on, or "" for its own.
 	Changes string
+	Lookup  LoggedLookup // of WhichVersionIsLost
 }
 
 // A QuestionKind says which function of an Observer answers a Question.
@@ -33,6 +34,7 @@ const (
 	HasOwnHistory
 	IsShown
 	MayReplace
+	WhichVersionIsLost
 )
 
 // An Answer has the fields that the function of its Question returns.
@@ -59,6 +61,8 @@ type Observer struct {
 	Shows func(sink string) (bool, error)
 	// MayReplace reports whether a Delta sink of the previous plan could replace all rows of its table.
 	MayReplace func(sink string) bool
+	// LostVersion returns why some records of a lookup cannot meet their first version of its table again, or "".
+	LostVersion func(LoggedLookup) string
 }
 
 // questionsAtOnce limits the concurrent requests to the systems of the inputs.
@@ -104,6 +108,8 @@ func (o Observer) answer(q Question) (a Answer) {
 		a.Yes = true
 	case q.Kind == MayReplace && o.MayReplace != nil:
 		a.Yes = o.MayReplace(q.Name)
+	case q.Kind == WhichVersionIsLost && o.LostVersion != nil:
+		a.Lost = o.LostVersion(q.Lookup)
 	}
 	return a
 }

@@ -58,14 +58,15 @@ func (p *planner) place(o Output, was []Output) {
 	default:
 		p.recompute(o, visible, "the query of "+o.Table+" has changed", true)
 	}
+	if p.change.Way == model.WayKeep {
+		visible = same
+	}
+	p.inheritLogs(o, visible)
 	if way := p.change.Way; way == model.WayRebuild || way == model.WayLoseHistory {
 		p.noteRewrites(Only(p.next, o.Node).Nodes)
 	}
 	if way := p.change.Way; visible != nil && (way == model.WayRebuild || way == model.WayDerive) {
 		p.noteLeftInputs(o, *visible)
-	}
-	if p.change.Way == model.WayKeep {
-		visible = same
 	}
 	p.cover(o, visible, true)
 }
