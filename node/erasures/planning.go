@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/project/erase"
 	"github.com/weirstream/weir/sql/identity"
 )
@@ -103,7 +104,7 @@ func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views, later
 // checkReplacement tries the rebuild as a dry run. It also fails if replacing the rows would break an append-only
 // reader, unless that reader's job is in later, and so is rebuilt afterwards anyway.
 func (f erasureFacts) checkReplacement(ctx context.Context, job string, views, later []string) error {
-	started, err := f.Rebuilds.Rebuild(ctx, job, api.RebuildRequest{ID: "erasure", Tables: views, DryRun: true})
+	started, err := f.Rebuilds.Rebuild(ctx, job, api.RebuildRequest{ID: queries.ErasureID, Tables: views, DryRun: true})
 	for _, r := range started.Readers {
 		if err == nil && !slices.Contains(later, string(r.Pipeline)) {
 			return fmt.Errorf("that would stop the job %s, which reads only the appends of %s", r.Pipeline, r.Table)

@@ -209,7 +209,7 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 		}
 	}
 	// The id is the same for each try, so a repeated step does not start a second rebuild.
-	id := fmt.Sprintf("erasure-%d-%d", x.record.ID, at)
+	id := fmt.Sprintf("%s-%d-%d", queries.ErasureID, x.record.ID, at)
 	started, err := x.Rebuilds.Rebuild(ctx, s.Job, api.RebuildRequest{ID: id, Tables: views})
 	if err != nil {
 		return err

@@ -35,6 +35,7 @@ func (q *Planner) facts(
 		Stuck:         q.stuckSources(ctx, s, from),
 		MayReplace:    func(sink string) bool { return q.mayReplace(ctx, *s, before, sink) },
 		HasOwnHistory: func(view string) bool { return q.hasOwnHistory(ctx, s, before, view) },
+		LostVersion:   func(l change.LoggedLookup) string { return q.lostVersion(ctx, from, l) },
 		Shows: func(sink string) (bool, error) {
 			return q.tableShowsSink(ctx, *s, from, dataflow.OperatorID(sink))
 		},
@@ -60,6 +61,7 @@ func (q *Planner) facts(
 		Planned:     s.Ways,
 		SameTable:   q.Datasets.SameTable,
 		OlderNodes:  !q.Versions.Allows(ctx, control.Changes),
+		LogsLookups: q.Versions.Allows(ctx, control.LookupLogs),
 		Coverage:    coverageBySink(before),
 		Ends: func(scan string) bool {
 			op := before.Operator(dataflow.OperatorID(scan))

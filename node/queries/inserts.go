@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
@@ -142,6 +143,7 @@ func (r rebuild) facts(
 	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job, from *checkpoint.Manifest,
 ) change.Facts {
 	facts := r.q.facts(ctx, s, next.InVersionOf(previous), &r.last.Graph, from)
+	facts.Erases = strings.HasPrefix(r.ID, ErasureID)
 	for _, read := range previous.TableReads() {
 		facts.Tables = append(slices.Clip(facts.Tables), model.InputChange{Table: read.Table})
 	}

@@ -156,6 +156,13 @@ func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, 
 		}
 		job = marked
 	}
+	if len(s.State) == 0 && q.Versions.Allows(ctx, control.LookupLogs) { // bootstrapped state has seen records
+		logged, err := sqljob.WithLookupLogs(job)
+		if err != nil {
+			return err
+		}
+		job = logged
+	}
 	return q.storePack(ctx, s, q.tuner.optimizeNew(ctx, *s, job, nil))
 }
 

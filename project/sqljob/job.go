@@ -72,6 +72,8 @@ type header struct {
 	Readers map[string]string `json:"readers,omitempty"`
 	// JoinOrders run in place of some joins of the plan.
 	JoinOrders change.JoinOrders `json:"join_orders,omitempty"`
+	// LookupLogs says which lookup joins record the versions of their tables.
+	LookupLogs change.LookupLogs `json:"lookup_logs,omitempty"`
 	// Abandoned says that the plan lacks the last change of the text's views, because their new nodes kept failing.
 	Abandoned bool `json:"abandoned,omitempty"`
 	// Released names the sources whose replication slots may be dropped once the job no longer reads them.
@@ -166,7 +168,7 @@ func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (_ *Job, er
 	h.Version = storedVersion
 	h.forgetFunctions(plans[0])
 	h.forgetReaders(plans[0])
-	h.JoinOrders = h.JoinOrders.Within(plans[0])
+	h.JoinOrders, h.LookupLogs = h.JoinOrders.Within(plans[0]), h.LookupLogs.Within(plans[0])
 	encoded := make([][]byte, len(plans))
 	for i, p := range plans {
 		if p == nil {
@@ -198,7 +200,7 @@ func assemble(connectors *spec.Registry, h header, plans ...[]byte) (*Job, error
 func (j *Job) Text() []byte { return j.stored }
 
 // SameSubmission reports whether two jobs are equal but for what a job manager chooses when it starts one: the mark of
-// its dead letters, its join orders and the place of its row ids.
+// its dead letters, its join orders, the logs of its lookups and the place of its row ids.
 func (j *Job) SameSubmission(other *Job) bool {
 	if !j.sameText(other) {
 		return false
@@ -206,7 +208,7 @@ func (j *Job) SameSubmission(other *Job) bool {
 	var texts [2][]byte
 	for i, job := range []*Job{j, other} {
 		h := job.header
-		h.StartedAfter, h.JoinOrders = 0, nil
+		h.StartedAfter, h.JoinOrders, h.LookupLogs = 0, nil, nil
 		plain, err := store(job.connectors, h, copyPlan(job.plan, func(n *plan.Node) { change.SetGroupIDs(n, false) }), job.target)
 		if err != nil {
 			return false
@@ -268,6 +270,9 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 	}
 	o := j.lowering()
 	o.JoinOrders = j.JoinOrders.ByView(j.plan)
+	if j.Replay == nil {
+		o.LookupLogs = j.LookupLogs
+	}
 	if j.plan.Errors.Action == plan.DeadLetter && j.Replay == nil {
 		o.Entries, o.LetterTags = exec.Entries{}, j.LetterRoutes().letterTags()
 	}

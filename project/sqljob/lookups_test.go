@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/project/change"
 )
 
@@ -39,5 +40,95 @@ CREATE TABLE file (k INT, name STRING) WITH ('connector' = 'filesystem', 'path' 
 				t.Errorf("got %q, %v; want %q", got, err, c.want)
 			}
 		})
+	}
+}
+
+// Each case edits a view several times. A step is the edit, what is wrong with the world, and the outcome.
+func TestLogsOfLookups(t *testing.T) {
+	const (
+		inputs = `CREATE TABLE sales (id INT, k INT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'sales');
+CREATE TABLE lake (k INT, name STRING) WITH ('connector' = 'delta', 'table' = 'gold.t');
+CREATE TABLE other (k INT, name STRING) WITH ('connector' = 'delta', 'table' = 'gold.u');
+CREATE TABLE rows (id INT, k INT, at AS PROCTIME())
+  WITH ('connector' = 'filesystem', 'path' = 'in', 'format' = 'json');`
+		join   = " LEFT JOIN lake FOR SYSTEM_TIME AS OF s.at AS t ON s.k = t.k"
+		second = " LEFT JOIN other FOR SYSTEM_TIME AS OF s.at AS u ON s.id = u.k"
+		looked = "id, t.name FROM sales s" + join + " WHERE id > 1"
+		again  = "rebuild lookup_versions:*"
+	)
+	type step struct{ old, now, world, want string }
+	for _, c := range []struct {
+		name, query string
+		released    bool
+		steps       []step
+	}{
+		{"rebuilt twice", looked, false, []step{{"1", "0", "", "rebuild"}, {"0", "-1", "", "rebuild"}}},
+		{"another key", looked, false, []step{{"s.k =", "s.id =", "", "rebuild"}}},
+		{"a version is gone", looked, false, []step{{"1", "0", "vacuumed", again}, {"0", "-1", "", again}}},
+		{"of an earlier release", looked, true, []step{{"1", "0", "", again}, {"0", "-1", "", again}}},
+		{"an erasure", looked, false, []step{{"1", "0", "erases", again}}},
+		{"after it has continued", looked, false,
+			[]step{{"s.k =", "s.id =", "expired", "continue continued:*"}, {"1", "0", "given up", "lose_history"}}},
+		{"an earlier release continues", looked, true, []step{{"s.k =", "s.id =", "expired", "continue continued:*"},
+			{"1", "0", "given up", "lose_history lookup_versions:*"}}},
+		{"the first lookup", "id FROM sales s WHERE id > 1", false,
+			[]step{{" s ", " s" + join + " ", "", "rebuild"}, {"1", "0", "", "rebuild"}}},
+		{"a second lookup", looked, false, []step{{join, join + second, "", "rebuild"}, {"1", "0", "", "rebuild"}}},
+		{"another table", looked, false, []step{{"lake FOR", "other FOR", "", again}}},
+		{"a new input with a lookup", "id FROM rows s", false, []step{{"rows s", "sales s" + join, "", again}}},
+		{"over files", strings.Replace(looked, "sales", "rows", 1), false, []step{{"1", "0", "", again}}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			query := c.query
+			job, err := compile(t, inputs+createView+query), error(nil)
+			if !c.released {
+				job, err = WithLookupLogs(job)
+			}
+			var record coverage.Record
+			for i, s := range c.steps {
+				if err != nil {
+					t.Fatal(err)
+				}
+				facts := exactBefore(job, change.Observer{
+					LostVersion: func(change.LoggedLookup) string { return map[string]string{"vacuumed": "gone"}[s.world] },
+					Input: func(change.Reread) (change.Input, error) {
+						var in change.Input
+						in.Missing = map[string]string{"expired": "gone"}[s.world]
+						return in, nil
+					},
+				})
+				for name := range facts.Coverage {
+					facts.Coverage[name] = record
+				}
+				if facts.LogsLookups, facts.Erases = true, s.world == "erases"; s.world == "given up" {
+					facts.LoseHistory = []string{"v"}
+				}
+				query = strings.Replace(query, s.old, s.now, 1)
+				u, refusal := compile(t, inputs+createView+query).Upgrade(job, facts)
+				got := strings.Replace(coverageOf(u), " missing_input:*", "", 1)
+				if got != s.want || refusal != nil {
+					t.Fatalf("step %d: got %q, %v; want %q", i, got, refusal, s.want)
+				}
+				record.Exceptions = u.Changes[0].Coverage.Exceptions
+				if job, err = u.Job.Published(); s.world == "expired" {
+					job, err = u.Job.Carried()
+				}
+				if err == nil && strings.Contains(string(job.Text()), `"gaps"`) != (s.world == "vacuumed") {
+					t.Errorf("step %d: the logs are %v", i, job.LookupLogs)
+				}
+			}
+		})
+	}
+}
+
+// A lookup of an earlier release keeps its operators when something else in its job changes.
+func TestARunningLookupGetsNoLog(t *testing.T) {
+	const text = `CREATE TABLE sales (k INT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'sales');
+CREATE TABLE lake (k INT, name STRING) WITH ('connector' = 'delta', 'table' = 'gold.t');` +
+		createView + "name FROM sales s JOIN lake FOR SYSTEM_TIME AS OF s.at AS t ON s.k = t.k;"
+	next := compile(t, text+"CREATE MATERIALIZED VIEW w AS SELECT k FROM sales")
+	u, err := next.Upgrade(compile(t, text), change.Facts{LogsLookups: true})
+	if err != nil || u.Job.LookupLogs != nil {
+		t.Errorf("got %v, %v", u.Job, err)
 	}
 }

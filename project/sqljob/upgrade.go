@@ -75,7 +75,7 @@ func (j *Job) takeOver(h header, previous *Job, facts change.Facts) (Upgrade, er
 		u.Job = previous
 	default:
 		h.Generation, h.Partial, h.TTLToggled = d.Generation, d.Partial, d.TTLToggled
-		h.Readers, h.JoinOrders, h.Released = d.Readers, d.JoinOrders, d.Released
+		h.Readers, h.JoinOrders, h.Released, h.LookupLogs = d.Readers, d.JoinOrders, d.Released, d.LookupLogs
 		h.Retired, h.StartedAfter, h.Abandoned = previous.allFunctions(), previous.StartedAfter, false
 		u.Job, err = store(previous.connectors, h, d.Plan, d.Target)
 	}
@@ -88,7 +88,7 @@ func (h *header) versionWith(p *plan.Plan) *change.Version {
 		Name: h.Name, SQL: h.SQL, MicroBatches: h.MicroBatches, Aliases: h.Aliases, Plan: p,
 		Past: change.Past{
 			Generation: h.Generation, Partial: h.Partial, TTLToggled: h.TTLToggled,
-			Readers: h.Readers, JoinOrders: h.JoinOrders, Released: h.Released,
+			Readers: h.Readers, JoinOrders: h.JoinOrders, Released: h.Released, LookupLogs: h.LookupLogs,
 		},
 	}
 }
@@ -116,6 +116,17 @@ func (j *Job) Alone() (*Job, error) {
 	return store(j.connectors, h, j.ownPlan())
 }
 
+// WithLookupLogs returns a job that starts without state, with a log for each lookup that can keep one. It is j if
+// there is none.
+func WithLookupLogs(j *Job) (*Job, error) {
+	h := j.header
+	h.LookupLogs = change.LookupLogs{}.WithNew(j.plan, nil)
+	if len(h.LookupLogs) == 0 || j.Replay != nil {
+		return j, nil
+	}
+	return store(j.connectors, h, j.plan, j.target)
+}
+
 // TableReads returns how the job's plan reads Delta tables.
 func (j *Job) TableReads() []change.TableRead { return change.TableReads(j.plan) }
 
@@ -136,7 +147,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 	}
 	h := j.header
 	h.Generation, h.TTLToggled = max(h.Generation, d.Generation), d.TTLToggled
-	h.Readers, h.JoinOrders = d.Readers, d.JoinOrders
+	h.Readers, h.JoinOrders, h.LookupLogs = d.Readers, d.JoinOrders, nil
 	return store(j.connectors, h, d.Plan, d.Target)
 }
 

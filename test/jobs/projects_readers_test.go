@@ -133,7 +133,8 @@ func TestTopicsBehindAViewGetEachRecordOnceAcrossRebuilds(t *testing.T) {
 	check()
 }
 
-func TestARebuildThroughALookupIsNotCalledExact(t *testing.T) {
+// Only the view that stays in its job has a log of the versions.
+func TestARebuildThroughALookupWithoutALogIsNotCalledExact(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.configure("topics:", "external: [s.prices]\ntopics:")
@@ -156,8 +157,8 @@ sink: {delta: s.copy}`)
 	p.Write("b.sql", numbersTable+"CREATE MATERIALIZED VIEW s.other AS SELECT text FROM n")
 	p.Write("c.sql", fmt.Sprintf(join, "moved"))
 	p.prod("apply", "--yes")
-	p.sums("7 7 7", "rebuilt", "moved", "copy")
-	e := p.coverage("limited[] limited[] limited[v]", "rebuilt", "moved", "copy")
+	p.sums("5 7 7", "rebuilt", "moved", "copy")
+	e := p.coverage("limited[] limited[v] exact", "moved", "copy", "rebuilt")
 	if e[0].Cause != coverage.LookupVersions {
 		t.Errorf("the exception is %v", e)
 	}
