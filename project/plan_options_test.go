@@ -19,7 +19,7 @@ func planChange(t *testing.T, before, now string) (steps string) {
 	known.answers[digestOf(question{About: aboutSlots})] = answer{value: 4}
 	in := &inquiry{facts: known, open: map[string]question{}}
 	p := newPlanner(mustLoad(t, files{config.FileName: projectFile + now}), in, nil)
-	p.Environment = "prod" // dev has another default interval
+	p.Environment = "prod"                       // dev has another default interval
 	if j := p.project.Jobs[0]; before == "new" { // its topic has lost no records
 		first := Step{Name: j.Name, job: j, request: p.project.Request(j)}
 		known.answers[digestOf(first.question(aboutPreview))] = answer{value: api.Preview{}}

@@ -48,6 +48,7 @@ func (p *planner) placeInsert(o Output, was []Output) {
 	case in.isUnchanged(in.staged):
 		p.take(model.WayKeep, "an earlier change is still computing it")
 		in.keepStaged()
+		in.old = in.staged // whose coverage it keeps
 	case in.isUnchanged(in.visible):
 		p.take(model.WayKeep, "its rows do not change")
 		in.keepVisible()

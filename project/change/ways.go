@@ -48,7 +48,8 @@ func (p *planner) place(o Output, was []Output) {
 	case same != nil:
 		p.take(model.WayKeep, "its rows do not change")
 		p.keep(o, *same, false)
-	case visible == nil && len(was) > 0 && p.hasSeed(was[0]) && p.derive(o, &was[0], false): // it has the only old state
+	case visible == nil && len(was) > 0 && p.hasSeed(was[0]) && p.derive(o, &was[0], false):
+		visible = &was[0] // it has the only old state
 	case visible == nil:
 		p.create(o)
 	case p.sameRows(o, *visible):

@@ -366,6 +366,7 @@ func TestConditionsOfCoverage(t *testing.T) {
 	unread := afterLoss(change.Input{Unread: "7 are deleted"})
 	lost := afterLoss(change.Input{InputRead: model.InputRead{Missing: "9 are deleted"}, Unread: "7 are deleted"})
 	lost.LoseHistory = []string{"v"}
+	nextLacks := coverage.Record{Next: new(lacking("v")["v"])}
 	withNext := map[string]coverage.Record{"v": {Exceptions: lacking("v")["v"].Exceptions, Next: new(coverage.Record)}}
 	checkHistories(t, []history{
 		{name: "all rows stay doubtful", text: counted, records: lacking("v"), want: "derive old missing_input:*"},
@@ -378,6 +379,12 @@ func TestConditionsOfCoverage(t *testing.T) {
 			text: justOrders + viewOf("s", countOf) + newView("max(n) AS m FROM s")},
 		{name: "the old rows are no source", records: lacking("v"), want: "derive from s",
 			text: tables + viewOf("s", countOf) + viewOf("v", "{user_id FROM users|n FROM s}")},
+		{name: "a staged version is the source", pending: true, records: lacking("staged v"),
+			want: "derive old missing_input:*",
+			text: justOrders + viewOf("s", countOf) + "{|" + viewOf("v", "n FROM s") + "|" +
+				viewOf("v", "uid FROM s") + "}"},
+		{name: "a staged INSERT keeps its next record", text: keyed("{| + 1| + 1}"), pending: true,
+			records: map[string]coverage.Record{"v": nextLacks, "staged v": nextLacks}, want: "keep old missing_input:*"},
 		{name: "the staged version of a donor is no source", pending: true, records: lacking("staged v"), want: "derive",
 			text: justOrders + viewOf("v", "uid, count(*){| + 1| + 2} AS n"+byUser)},
 

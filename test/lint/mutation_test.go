@@ -48,7 +48,6 @@ var equivalent = map[string]string{
 	`exceptUnproved: now.From != "" is true`:    "sameValues finds no column with an empty name",
 	"carriedBy: c.made[n].blind is false":       onlyWithOtherRows,
 	"carriedBy: c.made[n].twice is false":       onlyWithOtherRows,
-	"cover: own is false":                       "place does not pass a staged view that it derives from",
 
 	"sameValues: n.Schema.Fields[i].Type.Equal(was.Schema.Fields[k].Type) is true": "equal values have equal types",
 }
