@@ -135,7 +135,8 @@ func (in *insert) keepsKeys(r replay) bool {
 	now, was := in.targetOf(in.now), in.targetOf(*in.visible)
 	query, old := queryOf(in.now), queryOf(*in.visible)
 	sameValue := func(key, from string) bool { return in.sameColumn(query, query.Schema.Index(key), old) == from }
-	return r.gap == "" && in.whyStuck(*in.visible) == "" && in.values[query].Rows == in.values[old].Rows &&
+	rejects := compareInputs(query, old).rows != "" || in.next.Errors.Action != plan.Fail && in.mayRejectMore(query, old)
+	return r.gap == "" && !rejects && in.whyStuck(*in.visible) == "" && in.values[query].Rows == in.values[old].Rows &&
 		slices.EqualFunc(now.Upserts.Key, now.address(was, in.change.After.Columns), sameValue)
 }
 
@@ -155,7 +156,7 @@ func (in *insert) recall(s *plan.Switch, r replay) {
 		if scan, ok := n.Op.(plan.Scan); ok {
 			twin := scanAmong(Only(in.next, in.now.Node).Nodes, n)
 			if twin != nil && optimize.SameInput(twin.Op.(plan.Scan), scan) {
-				scan.Source = twin.Op.(plan.Scan).Source
+				scan.Source = withOptionsOf(scan, twin.Op.(plan.Scan), true).Source
 			}
 			if scan.Follow != 0 && !in.canRun(was) && in.facts.VersionRead != nil {
 				scan.Version = in.facts.VersionRead(in.previous.readerOf(n.Name))

@@ -282,3 +282,27 @@ func TestLineageOfCoverage(t *testing.T) {
 		}
 	}
 }
+
+// A record that only the new query rejects leaves a key behind, which the old query must find again.
+func TestConditionsOfRecallingKeys(t *testing.T) {
+	const text = "CREATE TABLE t (id INT, a INT, b INT) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'json');" +
+		"CREATE TABLE o (id INT, x INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'delta', 'table' = 'o');" +
+		"INSERT INTO o SELECT id, a FROM t;"
+	const drop = "SET 'errors' = 'drop';"
+	for _, c := range []struct {
+		policy, old, now string
+		recalls          bool
+	}{
+		{"", "id, a FROM", "id, b FROM", false},
+		{drop, "id, a FROM", "id, a + 1 FROM", false},
+		{drop, "id, a FROM", "id, b FROM", true},
+		{drop, "id, a FROM", "id, 9 % a FROM", true},
+		{drop, "a INT, b", "a INT NOT NULL, b", true},
+	} {
+		before := compile(t, c.policy+text)
+		u, err := compile(t, c.policy+strings.Replace(text, c.old, c.now, 1)).Upgrade(before, exactBefore(before, change.Observer{}))
+		if got := strings.Contains(fmt.Sprint(u.Changes), "find the keys"); got != c.recalls || err != nil {
+			t.Errorf("%s%s: recalls is %v, %v", c.policy, c.now, got, err)
+		}
+	}
+}
