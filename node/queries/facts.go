@@ -129,8 +129,7 @@ func (r *Rereads) examineForOutput(
 		return in, err
 	}
 	scan.Twin = scan.Replaces
-	gap, _ := errors.AsType[spec.HistoryGap](r.checkScan(ctx, s, scan))
-	if !gap.Unread {
+	if !isUnread(r.checkScan(ctx, s, scan)) {
 		return in, nil
 	}
 	lost, err := r.lostHistory(ctx, s, scan)

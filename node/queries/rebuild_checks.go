@@ -2,13 +2,11 @@ package queries
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/urlstore"
@@ -105,8 +103,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		}
 		inputs.Add(func() error {
 			err := rereads.checkReplay(ctx, s, scan, results...)
-			gap, _ := errors.AsType[spec.HistoryGap](err)
-			if err != nil && !(gap.Unread && r.hasOnlyRowsOfRun(results)) {
+			if err != nil && (!isUnread(err) || !r.hasOnlyRowsOfRun(results)) {
 				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",
 					s.Pipeline, scan.Table, err)
 			}

@@ -47,6 +47,12 @@ func (r *Rereads) checkReplay(
 	return err
 }
 
+// isUnread reports whether an error is only about records that were gone before the earlier reader began.
+func isUnread(err error) bool {
+	gap, _ := errors.AsType[spec.HistoryGap](err)
+	return gap.Unread
+}
+
 // checkConsent refuses to rebuild tables from a scan that would not get all their records again, unless the submission
 // names each of them. They may be the only copy.
 func (r *Rereads) checkConsent(
@@ -125,7 +131,8 @@ func (r *Rereads) Check(ctx context.Context, s *jobmanager.Submission) error {
 	var scans datasets.Checks
 	for _, scan := range r.scans {
 		scans.Add(func() error {
-			if err := r.checkReplay(ctx, s, scan, scan.Output); err != nil {
+			// A view has only rows of the records that its own positions account for, and checkConsent examines those.
+			if err := r.checkReplay(ctx, s, scan, scan.Output); err != nil && !isUnread(err) {
 				return fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; "+
 					"or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err)
 			}

@@ -162,7 +162,7 @@ func TestRecordsThatWereGoneAtTheStartAreAcceptedOnce(t *testing.T) {
 	p.prod("apply")
 	p.Write("copy.yaml", strings.Replace(numbersFlow, "[v]", "{v: v * 10}", 1))
 	p.prod("apply", "--accept", "s.copy")
-	p.prod("rebuild", "s.copy", "--yes")
+	p.prod("rebuild", "s.copy", "s.sum", "--yes")
 	p.sums("30 2", "copy", "sum")
 	if later := p.coverage("limited[] limited[]", "sum", "copy"); !later[0].Since.Equal(first[0].Since) {
 		t.Errorf("the exception %v has become %v", first, later)
