@@ -311,7 +311,7 @@ func (c *Coordinator) Cancel(ctx context.Context, project, by string) (p api.App
 		if r == nil {
 			return api.Errorf(api.NotFound, "the cluster is running no apply of the project %.80q", project)
 		}
-		r.cancel(errors.New("another command, by " + by + ", has cancelled or superseded the apply"))
+		r.cancel(errors.New(by + " has cancelled or superseded the apply"))
 		return nil
 	})
 	if err == nil {

@@ -239,17 +239,6 @@ func (p *planner) retire(old Output) {
 // generationOf returns the generation of the nodes below an output.
 func generationOf(o Output) int { return optimize.GenerationOf(o.Inputs[0].Name) }
 
-// missing returns a node below an output of the new plan for which a generation has no state, or nil.
-func (p *planPair) missing(o Output, generation int) *plan.Node {
-	for _, n := range Only(p.next, o.Inputs[0]).Nodes {
-		was := p.stored[inGeneration(n.Name, generation)]
-		if n.State().Keeps != "" && (was == nil || p.meanings[was].Rows != p.meanings[n].Rows) {
-			return n
-		}
-	}
-	return nil
-}
-
 // hasStateOf reports whether the nodes of an output can take the place of those of its old version.
 func (p *planPair) hasStateOf(o, was Output) bool {
 	generation, before := generationOf(was), Only(p.previous.Plan, was.Node).Nodes
@@ -257,7 +246,7 @@ func (p *planPair) hasStateOf(o, was Output) bool {
 	foreign := slices.ContainsFunc(Only(p.next, o.Inputs[0]).Nodes, func(n *plan.Node) bool {
 		return n.State().Keeps != "" && !slices.Contains(before, p.stored[inGeneration(n.Name, generation)])
 	})
-	return !seeding && !foreign && p.missing(o, generation) == nil && !p.JoinOrders.hideRowsOf(o.Inputs[0], generation)
+	return !seeding && !foreign
 }
 
 // trimmed returns the input of an old output without what only other outputs needed.

@@ -42,17 +42,6 @@ func (all JoinOrders) Within(p *plan.Plan) JoinOrders {
 	})
 }
 
-// hideRowsOf reports whether a node, if it were in a generation, would need a result that is not computed.
-func (all JoinOrders) hideRowsOf(top *plan.Node, generation int) bool {
-	hidden := map[*plan.Node]bool{}
-	for _, n := range Only(new(plan.Plan), top).Nodes {
-		name := inGeneration(n.Name, generation)
-		readsHidden := slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return hidden[in] })
-		hidden[n] = all.hide(name) || readsHidden && !all.Replace(name)
-	}
-	return hidden[top]
-}
-
 // checkDroppedOrders refuses a plan that keeps a join without its order, because that join would start empty.
 func (p *planner) checkDroppedOrders(logical *plan.Plan) {
 	kept := p.JoinOrders.Within(logical)

@@ -506,7 +506,7 @@ func (w *editWorld) count(e edit, r applyRun) {
 		for _, x := range w.exceptions(d) {
 			if key := fmt.Sprint(d.id, x.Cause, x.Since); x.From == "" && !w.seen[key] {
 				w.seen[key] = true
-				w.counts["exceptions: "+string(x.Cause)]++
+				w.counts["exceptions: "+string(x.Cause)+map[bool]string{true: " in a view"}[d.kind == viewDataset]]++
 				w.logf("%s has the exception %s: %s", d.name, x.Cause, x)
 			}
 		}

@@ -22,7 +22,7 @@ import (
 
 // plannerRules are the functions of project/change that decide whether a cheap way is exact, and what the coverage of
 // an output is. The others choose the nodes that run, or word the plan.
-const plannerRules = `sameRows hasStateOf missing
+const plannerRules = `sameRows hasStateOf
 	fromRetained donors seed storedRows columnsFrom sameColumn ignoresOrder
 	reusable mustReplay mustReparse readsStaleColumn mayRejectMore
 	deriveFromRows overStored losslessColumn survivesAsJSON NeedsHistory
@@ -34,11 +34,6 @@ const plannerRules = `sameRows hasStateOf missing
 var equivalent = map[string]string{
 	"sameRows: p.meanings[was.Node].All == p.meanings[o.Node].All is false": "equal meanings have equal values",
 	"sameRows: c != nil is true": "any other view has the values of the text that its fingerprint comes from",
-
-	"hasStateOf: p.missing(o, generation) == nil is true":                   namesHaveRows,
-	"missing: p.meanings[was].Rows != p.meanings[n].Rows is false":          namesHaveRows,
-	"missing: was == nil is false":                                          "a node that is not stored is foreign",
-	"hasStateOf: !p.JoinOrders.hideRowsOf(o.Inputs[0], generation) is true": "another reader of a hidden join is foreign",
 
 	"losslessColumn: len(e.Name) > 1 is false":  "no field of a row can be cast to the type of that row",
 	"survivesAsJSON: holdsAll(want, t) is true": "a guard: no type of a column is known to change in JSON",
@@ -52,10 +47,7 @@ var equivalent = map[string]string{
 	"sameValues: n.Schema.Fields[i].Type.Equal(was.Schema.Fields[k].Type) is true": "equal values have equal types",
 }
 
-const (
-	namesHaveRows     = "state that is not foreign has its name from its rows, or from a table that both outputs read"
-	onlyWithOtherRows = "a guard: it comes only with other rows, empty state or frozen rows"
-)
+const onlyWithOtherRows = "a guard: it comes only with other rows, empty state or frozen rows"
 
 // A mutant is the planner without one condition.
 type mutant struct {
