@@ -97,11 +97,16 @@ func (p *jobPlanner) replaceMoved(s *Step, o api.Output, former string) (bool, e
 		return false, err
 	}
 	found := answer.Changes[k]
+	s.Datasets[i].Way, s.Datasets[i].ReplacesRows = found.Way, found.ReplacesRows
+	if found.Way == api.WayLoseHistory && !p.mayLoseHistory(o.Dataset) {
+		s.Refused = fmt.Sprintf("the totals in %s would be overwritten by those of the records that are left, because %s: "+
+			"leave it in the job %s, or accept the loss with --lose-history %[1]s", o.Dataset, found.Why, former)
+	}
 	if !found.ReplacesRows {
 		s.Details = append(s.Details, fmt.Sprintf("the rows of %s are not replaced, because %s", o.Dataset, found.Why))
 		return false, nil
 	}
-	s.Datasets[i].Way, s.Datasets[i].Why, s.Datasets[i].ReplacesRows = found.Way, found.Why, true
+	s.Datasets[i].Why = found.Why
 	maps.Copy(q.Request.Ways, s.request.Ways)
 	q.Request.Ways[found.Name] = found.Way
 	s.request.Ways, s.awaits = q.Request.Ways, true

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/coverage"
@@ -45,13 +46,24 @@ func (q *Planner) ReplaceMoved(ctx context.Context, s *jobmanager.Submission, pr
 			i, s.Changes = len(s.Changes), append(s.Changes, model.OutputChange{Name: name, Way: model.WayCreate})
 		}
 		c := &s.Changes[i]
-		if err != nil {
-			c.Why = err.Error()
-		} else {
+		switch {
+		case err == nil:
 			c.Way, c.Why, c.ReplacesRows = model.WayRebuild, "it moves here from the job "+writer, true
+		case errors.As(err, new(spec.HistoryGap)) && q.summarizes(ctx, s, op.Name):
+			c.Way, c.Why = model.WayLoseHistory, err.Error()
+		default:
+			c.Why = err.Error()
 		}
 	}
 	return nil
+}
+
+// summarizes reports whether a sink gets rows that combine several records. Without the older records, it would
+// overwrite complete totals with partial ones.
+func (q *Planner) summarizes(ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID) bool {
+	p, _ := q.planOf(ctx, s.PackHash, s.Params)
+	n := nodeOf(p, sink)
+	return n != nil && change.Summarizes(n)
 }
 
 // checkTakeOver returns why a sink cannot replace the rows that the former writer of its table has written.
@@ -83,16 +95,18 @@ func (q *Planner) checkTakeOver(
 	if from != nil && q.Datasets.WritersOf(&from.Plan.Graph, table) == nil {
 		from = nil
 	}
-	readers := q.appendReaders([]string{table})
 	switch {
-	case preview && len(readers) > 0:
-		return fmt.Errorf("the job %s reads only its appends", readers[0].Pipeline)
 	case from == nil && preview:
 		return errors.New("no checkpoint says what its former job has read")
 	case from == nil: // the step of that job has come first, and the plan was checked before it
 		return nil
 	}
-	return q.checkSameInputs(ctx, s, sink, from)
+	err = q.checkSameInputs(ctx, s, sink, from)
+	readers := q.appendReaders([]string{table})
+	if err == nil && preview && len(readers) > 0 {
+		return fmt.Errorf("the job %s reads only its appends", readers[0].Pipeline)
+	}
+	return err
 }
 
 // checkSameInputs returns an error unless a sink gets all the input that the rows of its table had at a checkpoint.
@@ -101,8 +115,9 @@ func (q *Planner) checkSameInputs(
 ) error {
 	job, err := q.Open(ctx, s.PackHash)
 	writers := q.Datasets.WritersOf(&from.Plan.Graph, datasets.TableOf(sink))
-	if job == nil || len(writers) != 1 || coverage.Parse(writers[0].Connector.Options[coverage.Option]).Exceptions != nil {
-		return cmp.Or(err, errors.New("its rows are not known to be those of one query"))
+	mixed := errors.New("its rows are not known to be those of one query")
+	if job == nil || len(writers) != 1 {
+		return cmp.Or(err, mixed)
 	}
 	sources := upstreamSources(&s.Graph, sink.Name)
 	for _, was := range upstreamSources(&from.Plan.Graph, writers[0].Name) {
@@ -113,10 +128,13 @@ func (q *Planner) checkSameInputs(
 		}
 		name, twin := string(sources[i].Name), string(was.Name)
 		scan := change.Reread{Scan: name, Table: input, Twin: twin, Replaces: twin, ByKey: !job.NeedsHistory(name)}
-		found, err := (&Rereads{q: q, from: from}).examine(ctx, s, scan)
+		found, err := (&Rereads{q: q, from: from}).examineForOutput(ctx, s, scan)
 		if found.Missing != "" || err != nil {
-			return cmp.Or(err, fmt.Errorf("%s cannot be replayed: %s", input, found.Missing))
+			return cmp.Or[error](err, spec.HistoryGap{Cause: input + " cannot be replayed: " + found.Missing})
 		}
+	}
+	if coverage.Parse(writers[0].Connector.Options[coverage.Option]).Exceptions != nil {
+		return mixed
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (in *insert) changeKeyed() {
 		r.rememberGap(&was)
 	}
 	noPosition := ""
-	if slices.ContainsFunc(Only(in.next, queryOf(in.now)).Nodes, summarizes) { // other rows only overwrite themselves
+	if Summarizes(in.now.Node) { // other rows only overwrite themselves
 		noPosition = in.whyNoPosition(*in.asView(in.now), in.asView(was), r)
 		why = cmp.Or(noPosition, why)
 	}

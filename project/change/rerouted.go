@@ -51,11 +51,13 @@ func (p *planner) whyNoPosition(o Output, old *Output, r replay) string {
 	return "it has no position in its new input " + strings.Join(names, " and ")
 }
 
-// summarizes reports whether a row of a node depends on many records of one input, as a total or a rank does.
-func summarizes(n *plan.Node) bool {
-	switch n.Op.(type) {
-	case plan.Normalize, plan.Join, plan.IntervalJoin, plan.TemporalJoin, plan.LookupJoin:
-		return false
-	}
-	return keepsRows(n)
+// Summarizes reports whether a row of an output can depend on many records, other than through a join or a key.
+func Summarizes(output *plan.Node) bool {
+	return slices.ContainsFunc(Only(new(plan.Plan), output.Inputs[0]).Nodes, func(n *plan.Node) bool {
+		switch n.Op.(type) {
+		case plan.Normalize, plan.Upserts, plan.Join, plan.IntervalJoin, plan.TemporalJoin, plan.LookupJoin:
+			return false
+		}
+		return keepsRows(n)
+	})
 }

@@ -223,12 +223,16 @@ func (w *editWorld) accept(next *draft, named []string) {
 		if was := w.applied.dataset(d.id); was == nil || was.partner != shopsLookup {
 			w.lookups[d.id] = len(w.revisions)
 		}
-		// Two inputs have no common position, so the new one may still lack what arrived during the apply.
+		// Two inputs have no common position, so the new one may still lack what arrived during the apply, or is in
+		// an open window.
 		if slices.ContainsFunc(next.chain(d), w.hasOtherInput) {
-			w.inFlight[d.id] = marker(len(w.revisions), midMarker)
+			w.inFlight[d.id] = -marker(w.round, lastMarker)
 		}
+		// An inner join with a new input also drops the rows whose partners are gone.
 		w.mayLose[d.id] = slices.ContainsFunc(next.chain(d), func(d *dataset) bool {
-			return w.hasOtherInput(d) || slices.Contains(named, d.name)
+			was := w.applied.dataset(d.id)
+			joins := was != nil && d.join == "JOIN" && (was.join != d.join || was.partner != d.partner)
+			return joins || w.hasOtherInput(d) || slices.Contains(named, d.name)
 		})
 	}
 	w.applied = next

@@ -277,3 +277,21 @@ INSERT INTO copy SELECT v FROM STREAM s.events /*+ OPTIONS('start' = 'now') */`
 	p.coverage("limited[]", "copy")
 	p.sums("2", "copy")
 }
+
+func TestAMovedInsertNeedsConsentToCountAgain(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	const insert = `CREATE TABLE total (k INT, v BIGINT, PRIMARY KEY (k) NOT ENFORCED)
+WITH ('connector' = 'delta', 'table' = 's.total'); INSERT INTO total SELECT 1, sum(v) FROM n`
+	p.Write("a.sql", numbersTable+sumView+insert)
+	p.prod("apply")
+	p.send(`{"v": 5}`)
+	p.sums("5", "total")
+	p.expire()
+	p.Write("a.sql", numbersTable+sumView)
+	p.Write("b.sql", numbersTable+insert)
+	p.Refuses("--lose-history s.total", "apply", "--yes", "--env", "prod")
+	p.prod("apply", "--yes", "--lose-history", "s.total")
+	p.send(`{"v": 1}`)
+	p.sums("1 6", "total", "sum")
+}
