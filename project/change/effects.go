@@ -86,7 +86,7 @@ func readsDifferently(was, now plan.Scan) string {
 		k := was.Columns.Index(f.Name)
 		switch {
 		case k < 0:
-		case isOptional(was, k) != isOptional(now, i):
+		case isOptional(was, k) != isOptional(now, i), now.Format != nil && was.Columns.Fields[k].Nullable != f.Nullable:
 			return "whether the column " + f.Name + " may be null"
 		case cellOf(was, f.Name) != cellOf(now, f.Name):
 			return "the position of the column " + f.Name
@@ -136,11 +136,12 @@ func withOptionsOf(was, now plan.Scan, keepRows bool) plan.Scan {
 		}
 		return next
 	}
+	next.Columns = column.NewSchema(slices.Clone(was.Columns.Fields)...)
 	next.Optional = make([]bool, len(was.Columns.Fields))
 	for k, f := range was.Columns.Fields {
 		next.Optional[k] = isOptional(was, k)
 		if i := now.Columns.Index(f.Name); i >= 0 {
-			next.Optional[k] = f.Nullable && isOptional(now, i)
+			next.Columns.Fields[k].Nullable, next.Optional[k] = now.Columns.Fields[i].Nullable, isOptional(now, i)
 		}
 	}
 	if was.Format != nil && now.Format != nil { // the old nodes still need their own columns

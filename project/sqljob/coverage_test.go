@@ -140,6 +140,26 @@ func TestAViewContinuesWithTheFieldsThatAreNowRequired(t *testing.T) {
 	}
 }
 
+// That also holds for an output that runs on with its old nodes, and if the format already requires each field.
+func TestExceptionOfANewlyRequiredColumn(t *testing.T) {
+	for _, option := range []string{"json.ignore-parse-errors", "json.fail-on-missing-field"} {
+		text := "CREATE TABLE t (id INT, x INT) WITH ('connector' = 'kafka', 'topic' = 't', 'format' = 'json', '" + option +
+			"' = 'true');CREATE TABLE o (id INT, x INT, PRIMARY KEY (id) NOT ENFORCED) " +
+			"WITH ('connector' = 'delta', 'table' = 'o'); INSERT INTO o SELECT id, x FROM t;"
+		before := compile(t, text)
+		facts := exactBefore(before, expiredInputs)
+		u, err := compile(t, strings.Replace(text, "x INT", "x INT NOT NULL", 1)).Upgrade(before, facts)
+		if got := coverageOf(u); got != "continue continued:*" || err != nil {
+			t.Fatalf("%s: got %q, %v", option, got, err)
+		}
+		for _, n := range u.Job.plan.Nodes {
+			if change.IsScan(n) && n.Schema.Fields[n.Schema.Index("x")].Nullable {
+				t.Errorf("%s: %s still accepts a null", option, n.Name)
+			}
+		}
+	}
+}
+
 // An exception follows its columns through later changes, until a rebuild ends it.
 func TestExceptionsAreCarried(t *testing.T) {
 	const query = createView + "uid, count(*) AS n, sum(amount) AS total FROM orders GROUP BY uid;"
