@@ -323,7 +323,7 @@ func (c *continuation) wholeInput(n *plan.Node, side int, m *copied) *plan.Node 
 	c.belowEmpty = false
 	onward := c.onward(in)
 	from := c.inherit(n, in, onward, was, oldSide)
-	if from == nil {
+	if from == nil || c.repeatsAll(onward) {
 		return all
 	}
 	if m.inherits == nil {
@@ -331,6 +331,13 @@ func (c *continuation) wholeInput(n *plan.Node, side int, m *copied) *plan.Node 
 	}
 	m.inherits[side], m.partial = from, c.made[from].partial
 	return onward
+}
+
+// repeatsAll reports whether a node emits the earlier rows again, so that inherited totals would count them twice.
+func (c *continuation) repeatsAll(top *plan.Node) bool {
+	nodes := Only(c.next, top).Nodes
+	return slices.ContainsFunc(nodes, func(n *plan.Node) bool { return c.made[n].twice }) &&
+		!slices.ContainsFunc(nodes, func(n *plan.Node) bool { return IsScan(n) && n.Mode == plan.Append && c.hasGap(n) })
 }
 
 // holder returns the old node, or nil, whose state has the earlier rows of an input of a new one, with its own input.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -353,5 +354,26 @@ func TestTotalsOutlastADistinctBelowThem(t *testing.T) {
 	}
 	if got, want := rowsOfViews(h, u.Job), rowsOfViews(scratch, next); len(got) != 1 || !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// The old totals have the rows of the table already, so a query that reads it again does not inherit them.
+func TestATableThatIsReadAgainDoesNotCountTwice(t *testing.T) {
+	long := column.Of(column.KindLong)
+	lake := fakeLake{"sales": {Schema: column.NewSchema(column.Col("k", long), column.Col("v", long))}}
+	version := func(filter string) *Job {
+		return compileSpark(t, strings.ReplaceAll(continuedTables, "@t", "INT")+
+			"CREATE MATERIALIZED VIEW v AS SELECT k, sum(v) AS s FROM sales LEFT JOIN u ON k = id "+filter+" GROUP BY k",
+			Options{Tables: lake})
+	}
+	onlyTopics := change.Observer{Input: func(r change.Reread) (change.Input, error) {
+		if r.Table == "sales" {
+			return change.Input{}, nil
+		}
+		return afterRetention(r)
+	}}
+	u, err := version("WHERE z > 1 OR v > 0").Upgrade(version(""), change.Facts{Observer: onlyTopics, Force: true})
+	if err != nil || waysOf(u) != "continue" || strings.Contains(fmt.Sprint(u.Changes[0].Loses), "count twice") {
+		t.Errorf("got %+v, %v", u.Changes, err)
 	}
 }
