@@ -199,11 +199,12 @@ func sameValues(values map[*plan.Node]optimize.Meaning, n *plan.Node, i int, was
 		n.Schema.Fields[i].Type.Equal(was.Schema.Fields[k].Type)
 }
 
-// changedColumns returns those of a node that are not equal to a column of an old node, other than some doubtful ones.
+// changedColumns returns those of a node that are equal to no column of an old node, or to a doubtful one. Of several
+// old columns with the same expression, any may be the one whose values are taken.
 func changedColumns(values map[*plan.Node]optimize.Meaning, n, was *plan.Node, doubtful []string) (names []string) {
 	for i, name := range n.Names() {
-		equals := func(old string) bool { return !slices.Contains(doubtful, old) && sameValues(values, n, i, was, old) }
-		if !slices.ContainsFunc(was.Names(), equals) {
+		equals := func(old string) bool { return sameValues(values, n, i, was, old) }
+		if !slices.ContainsFunc(was.Names(), equals) || slices.ContainsFunc(doubtful, equals) {
 			names = append(names, name)
 		}
 	}

@@ -193,6 +193,20 @@ func TestExceptionsAreCarried(t *testing.T) {
 	}
 }
 
+// The stored rows have the values of an earlier expression in total, whatever its present one equals.
+func TestExceptionOfAColumnThatRepeatsAnother(t *testing.T) {
+	const query = createView + "id, uid, uid AS total FROM orders;"
+	before := compile(t, tables+query)
+	facts := exactBefore(before, expiredInputs)
+	facts.Coverage[change.OutputsOf(before.plan)[0].Name] = coverage.Record{
+		Exceptions: []coverage.Exception{{Cause: coverage.Continued, Columns: []string{"total"}}},
+	}
+	u, err := compile(t, tables+strings.Replace(query, " FROM", ", id AS copy FROM", 1)).Upgrade(before, facts)
+	if got := coverageOf(u); got != "derive continued:uid,total" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 // A rebuild is exact only if the answers about its inputs say so.
 func TestCoverageOfARebuild(t *testing.T) {
 	before := compile(t, tables+sumsByUser)
