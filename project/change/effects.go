@@ -86,7 +86,7 @@ func readsDifferently(was, now plan.Scan) string {
 		k := was.Columns.Index(f.Name)
 		switch {
 		case k < 0:
-		case isOptional(was, k) != isOptional(now, i), now.Format != nil && was.Columns.Fields[k].Nullable != f.Nullable:
+		case isOptional(was, k) != isOptional(now, i), was.Columns.Fields[k].Nullable != f.Nullable:
 			return "whether the column " + f.Name + " may be null"
 		case cellOf(was, f.Name) != cellOf(now, f.Name):
 			return "the position of the column " + f.Name

@@ -132,3 +132,20 @@ CREATE TABLE lake (k INT, name STRING) WITH ('connector' = 'delta', 'table' = 'g
 		t.Errorf("got %v, %v", u.Job, err)
 	}
 }
+
+// The lookup in the lake has a log, so only the answers of the service are in doubt.
+func TestExceptionBesideALoggedLookup(t *testing.T) {
+	const text = `CREATE TABLE sales (id INT, k INT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'sales');
+CREATE TABLE lake (k INT, name STRING) WITH ('connector' = 'delta', 'table' = 'gold.t');
+CREATE TABLE service (k INT, city STRING)
+  WITH ('connector' = 'http', 'url' = 'http://localhost/x', 'lookup.parameter' = 'k');` + createView +
+		`name, city FROM sales s JOIN lake FOR SYSTEM_TIME AS OF s.at AS l ON s.k = l.k
+LEFT JOIN service FOR SYSTEM_TIME AS OF s.at AS t ON s.k = t.k`
+	before := mustIn(t)(WithLookupLogs(compile(t, text)))
+	facts := exactBefore(before, change.Observer{})
+	facts.LogsLookups = true
+	u, err := compile(t, strings.Replace(text, "name, city", "id, name, city", 1)).Upgrade(before, facts)
+	if got := coverageOf(u); got != "rebuild lookup_versions:city" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
