@@ -187,7 +187,9 @@ func (r rebuild) planInPlace(
 	if r.isLive() {
 		s.Replaces = r.last.ID
 	} else if from != nil {
+		// The job may have failed before the first checkpoint after an upgrade, whose losses were accepted then.
 		sum = from.Pack
+		s.SkipState = s.SkipState || r.last.SkipState && sum != r.last.PackHash && r.Upgrade == nil
 	}
 	next, err := r.q.Open(ctx, s.PackHash)
 	if err != nil {
