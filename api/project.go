@@ -43,9 +43,18 @@ type Project struct {
 
 	Indexed bool `json:"indexed,omitempty" doc:"The catalog may have indexes that the project owns."`
 
+	Checks ProjectChecks `json:"checks,omitzero"`
+
 	Identities []IdentityColumn `json:"identities,omitempty" doc:"The columns that identify people."`
 	Erases     bool             `json:"erases,omitempty" doc:"It has had identities. A request without this keeps them as they are."`
 	Granted    bool             `json:"granted,omitempty" doc:"The catalog may have grants that the project has declared."`
+}
+
+// ProjectChecks says how a project wants its data checked. The zero value is the behaviour of earlier releases.
+type ProjectChecks struct {
+	StrictFindings bool    `json:"strict_findings,omitempty" doc:"Findings about the data also count as problems."`
+	StrictErasure  bool    `json:"strict_erasure,omitempty" doc:"An erasure that is not proved makes weir erase fail."`
+	AuditBudget    float64 `json:"audit_budget,omitempty" doc:"The share of the time in which an audit of its views may run."`
 }
 
 // A Wait says that a job is suspended when a table changes, until an apply upgrades it.

@@ -24,6 +24,7 @@ func (p *planner) planRecord() {
 		{"connections or channels", p.before.Settings, now.Settings, len(p.before.Settings)+len(now.Settings) == 0},
 		{"alerts", p.before.Alerts, now.Alerts, len(p.before.Alerts)+len(now.Alerts) == 0},
 		{"identities", p.before.Identities, now.Identities, len(p.before.Identities)+len(now.Identities) == 0},
+		{"findings, audit or erasure", p.before.Checks, now.Checks, false},
 		{"the address for OpenLineage events", p.before.OpenLineage, now.OpenLineage, false},
 	} {
 		if !part.empty && digestOf(part.before) != digestOf(part.now) {
@@ -74,6 +75,8 @@ func (p *planner) record() api.Project {
 		Rebuilds: p.jobs.rebuilds, Identities: p.project.Identities, Erases: p.before.Erases || p.project.Identities != nil,
 		Writers: map[string]string{}, Indexed: p.indexed, Granted: p.before.Granted || len(p.grants) > 0,
 	}
+	c := p.project.Config
+	r.Checks = api.ProjectChecks{StrictFindings: c.StrictFindings, StrictErasure: c.StrictErasure, AuditBudget: c.AuditBudget}
 	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.
 	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil {
 		r.SQL = &sql

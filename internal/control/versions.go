@@ -21,8 +21,9 @@ type Versions struct {
 // since 16 a changed output can be derived, continued or renamed, since 17 an SQL job may have join orders,
 // an aggregate may keep the row ids of its view, and a graph describes the keys of SQL operators,
 // since 18 tokens and users have IDs, and sessions can be ended, since 19 a job may have a lease and micro-batches,
-// since 20 datasets have a coverage, topics have archives, lookups have logs, and the leader runs applies.
-func Speaks() Versions { return Versions{1, Coverage} }
+// since 20 datasets have a coverage, topics have archives, lookups have logs, and the leader runs applies,
+// since 21 there are findings, audits and analysts, and an erasure ends with a search.
+func Speaks() Versions { return Versions{1, Proofs} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -51,6 +52,7 @@ const (
 	Archives       = 20
 	Applies        = 20
 	LookupLogs     = 20
+	Proofs         = 21
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

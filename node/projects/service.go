@@ -92,6 +92,11 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 			return nil, err
 		}
 	}
+	if p.Checks != (api.ProjectChecks{}) {
+		if err := s.opts.Versions.Require(ctx, control.Proofs, "check a project's data"); err != nil {
+			return nil, err
+		}
+	}
 	var stored *api.Project
 	err := s.opts.WhileNoErasure(ctx, p.Name, func() (err error) {
 		stored, err = s.opts.Settings.PutProject(ctx, p)

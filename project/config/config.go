@@ -44,6 +44,12 @@ type Config struct {
 	Freshness time.Duration
 	// StrictCoverage says that an apply must be told to accept each new exception in the coverage of a dataset.
 	StrictCoverage bool
+	// StrictFindings says that findings about the data count as problems, and so fail weir status.
+	StrictFindings bool
+	// StrictErasure says that weir erase fails unless the erasure is proved.
+	StrictErasure bool
+	// AuditBudget is the share of the time in which an audit of the views may run, or 0 for no audit.
+	AuditBudget float64
 	// Archive is that of the topics which do not set their own.
 	Archive *Archive
 

@@ -67,7 +67,10 @@ func (r *reader) root(root *yaml.Node) {
 		"tables":      r.each("tables", func(key, n *yaml.Node) { c.Tables = append(c.Tables, r.table(key, n, true)) }),
 		"freshness":   r.duration(&c.Freshness),
 		"archive":     r.archive(&c.Archive),
-		"coverage":    r.coverage,
+		"coverage":    r.strictness("coverage", &c.StrictCoverage),
+		"findings":    r.strictness("findings", &c.StrictFindings),
+		"erasure":     r.strictness("erasure", &c.StrictErasure),
+		"audit":       r.audit,
 		"external":    r.external,
 		"jobs":        r.jobs(c.Jobs),
 		"alerts":      r.list(r.alert),
@@ -149,11 +152,26 @@ func (r *reader) topic(key, n *yaml.Node) Topic {
 	return t
 }
 
-func (r *reader) coverage(n *yaml.Node) {
-	r.c.StrictCoverage = n.Value == "strict"
-	if n.Value != "strict" && n.Value != "warn" {
-		r.At(n, "coverage is strict or warn")
+// strictness reads a key that says whether something makes a command fail, or only warns.
+func (r *reader) strictness(key string, strict *bool) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		*strict = n.Value == "strict"
+		if n.Value != "strict" && n.Value != "warn" {
+			r.At(n, "%s is strict or warn", key)
+		}
 	}
+}
+
+func (r *reader) audit(n *yaml.Node) {
+	if n.Value == "off" || n.Value == "false" {
+		return
+	}
+	digits, isPercent := strings.CutSuffix(n.Value, "%")
+	percent, err := strconv.ParseFloat(digits, 64)
+	if !isPercent || err != nil || !(percent > 0 && percent <= 100) {
+		r.At(n, "audit is off, or the share of the time in which it may run, such as 1%%")
+	}
+	r.c.AuditBudget = percent / 100
 }
 
 func (r *reader) archive(to **Archive) func(*yaml.Node) {
