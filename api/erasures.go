@@ -22,6 +22,8 @@ type (
 	ErasureStep = model.ErasureStep
 	// An IdentityColumn is a column whose values identify people.
 	IdentityColumn = model.IdentityColumn
+	// IdentityIgnore names the differences between two spellings of one value.
+	IdentityIgnore = model.Ignore
 	// Unreached is a place that may still have data of erased people.
 	Unreached = model.Unreached
 )

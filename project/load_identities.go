@@ -30,7 +30,8 @@ func (l *loader) readIdentities() {
 			l.report(l.Config.Fault(x.Column.Position, "%v", err))
 			return
 		}
-		l.Identities = append(l.Identities, api.IdentityColumn{Identity: x.Name, Dataset: d.String(), Column: name})
+		c := api.IdentityColumn{Identity: x.Name, Dataset: d.String(), Column: name, Ignore: x.Ignore, Mask: x.Mask}
+		l.Identities = append(l.Identities, c)
 	}
 	t.graph = lineage.NewGraph(l.Resources()) // now with the marks of copies
 	declared := slices.Clone(l.Identities)

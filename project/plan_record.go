@@ -32,7 +32,10 @@ func (p *planner) planRecord() {
 		}
 	}
 	for _, c := range p.before.Identities {
-		if !slices.Contains(now.Identities, c) {
+		stays := func(k api.IdentityColumn) bool {
+			return k.Identity == c.Identity && k.Dataset == c.Dataset && k.Column == c.Column
+		}
+		if !slices.ContainsFunc(now.Identities, stays) {
 			s.Details = append(s.Details, c.Dataset+"."+c.Column+" is no longer declared as the identity "+c.Identity)
 		}
 	}

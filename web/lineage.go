@@ -29,7 +29,6 @@ func (s *server) lineageOperations() []operation {
 // lineageFields is what a viewer gets of a lineage graph.
 var lineageFields = fields{
 	"problems": problemFields.filter,
-	"findings": problemFields.filter,
 	"datasets": fields{"id": location, "dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "projects").filter,
 	"jobs":     fields{"reads": location, "writes": location, "dead_letter_queue": location, "bottleneck": location}.showing("name", "id", "project", "language", "phase", "changed", "last_failure").filter,
 	"dags":     fields{"reads": location, "writes": location}.showing("name", "project", "last_run", "phase").filter,
@@ -170,12 +169,9 @@ func (s *server) lineageNews() int64 {
 
 // lineageFor returns what the caller of a request gets of a graph.
 func (s *server) lineageFor(r *http.Request, g *lineageGraph) ([]byte, error) {
-	may := quotesFor(s.cluster, r)
-	problems, hidProblems := may.problems(g.Problems)
-	findings, hidFindings := may.problems(g.Findings)
-	if hidProblems || hidFindings {
+	if problems, changed := quotesFor(s.cluster, r).problems(g.Problems); changed {
 		g = &lineageGraph{Lineage: g.Lineage, err: g.err, bodies: map[audience][]byte{}}
-		g.Problems, g.Findings = problems, findings
+		g.Problems = problems
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), grantsTimeout)
 	defer cancel()

@@ -101,11 +101,11 @@ func (s *secret) hash(value []byte) digest {
 	return digest(mac.Sum(nil))
 }
 
-func (s *secret) keysOf(values []string) Keys {
+func (s *secret) keysOf(values []string, ignore model.Ignore) Keys {
 	var hashes [][]byte
 	lengths := map[int]bool{}
 	for _, value := range values {
-		for _, spelling := range []string{value, Canonical(value)} { // earlier versions look only for the first
+		for _, spelling := range []string{value, Canonical(value, ignore)} { // earlier versions look for the first
 			d := s.hash([]byte(spelling))
 			hashes = append(hashes, d[:])
 			lengths[len(spelling)] = true

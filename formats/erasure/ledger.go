@@ -25,7 +25,7 @@ const Dir = "_erasures/"
 
 const (
 	recordsDir    = Dir + "records/"
-	formatVersion = 1
+	formatVersion = 2
 	readsAtOnce   = 16
 )
 
@@ -41,6 +41,14 @@ type Record struct {
 	Secret string          `json:"secret_id"`
 	Keys   map[string]Keys `json:"keys"`           // by identity
 	Cuts   map[string]Cut  `json:"cuts,omitempty"` // by dataset
+}
+
+// FormatOf returns the lowest format whose readers understand a plan.
+func FormatOf(plan *model.Erasure) int {
+	if slices.ContainsFunc(plan.Columns, model.IdentityColumn.NeedsProofs) {
+		return 2
+	}
+	return 1
 }
 
 // A Ledger is the erasures that a lake had when it was loaded.
@@ -145,9 +153,9 @@ func Begin(ctx context.Context, lake deltalake.Store, plan model.Erasure, values
 	if err != nil {
 		return nil, err
 	}
-	r := &Record{Format: formatVersion, Erasure: plan, Secret: l.secret.id, Keys: map[string]Keys{}}
+	r := &Record{Format: FormatOf(&plan), Erasure: plan, Secret: l.secret.id, Keys: map[string]Keys{}}
 	for identity, all := range values {
-		r.Keys[identity] = l.secret.keysOf(all)
+		r.Keys[identity] = l.secret.keysOf(all, IgnoreOf(plan.Columns, identity))
 	}
 	r.ID = 1
 	for _, earlier := range l.Records {

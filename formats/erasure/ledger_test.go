@@ -133,7 +133,7 @@ func TestDamageIsRefused(t *testing.T) {
 	for _, tt := range []struct{ path, content, want string }{
 		{secretPath, "", "missing or damaged"},
 		{secretPath, strings.Repeat("x", secretBytes), "not the secret"},
-		{recordPath(1, 1), `{"format": 2}`, "newer weir"},
+		{recordPath(1, 1), `{"format": 3}`, "newer weir"},
 		{recordPath(1, 1), `{"format": 1`, "is damaged"},
 		{recordPath(1, 1), `{"id": 1, "revision": 1, "keys": {"a": {"hashes": "AAAA", "lengths": [1]}}}`, "is damaged"},
 	} {

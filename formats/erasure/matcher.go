@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/model"
 )
 
-// A Matcher recognizes erased people by some columns, of which any one is enough. Values are compared as text, so the
-// number 42 equals the string "42". Only a UUID has several spellings. The zero Matcher matches nothing.
+// A Matcher recognizes erased people by some columns, of which any one is enough. Values are compared by their Canonical
+// text, so the number 42 equals the string "42". The zero Matcher matches nothing.
 type Matcher struct {
 	// IsInteger, if set, names the columns in which JSON accepts any spelling of an integer.
 	IsInteger func(column string) bool
@@ -22,6 +23,8 @@ type Matcher struct {
 // erasedValues are those of one column.
 type erasedValues struct {
 	column  string
+	ignore  model.Ignore
+	mask    bool // a match does not make the row the person's
 	secret  *secret
 	lengths []int             // sorted
 	cuts    map[digest][]*Cut // one for each erasure of a value; a nil cut covers all positions
@@ -45,10 +48,15 @@ func (m *Matcher) add(s *secret, r *Record, columns []model.IdentityColumn, cut 
 		if !ok {
 			continue
 		}
-		i := slices.IndexFunc(m.columns, func(e *erasedValues) bool { return strings.EqualFold(e.column, c.Column) })
+		ignore := IgnoreOf(r.Columns, c.Identity) // with which its keys were made
+		i := slices.IndexFunc(m.columns, func(e *erasedValues) bool {
+			return strings.EqualFold(e.column, c.Column) && e.ignore == ignore && e.mask == c.Mask
+		})
 		if i < 0 {
 			i = len(m.columns)
-			m.columns = append(m.columns, &erasedValues{column: c.Column, secret: s, cuts: map[digest][]*Cut{}})
+			m.columns = append(m.columns, &erasedValues{
+				column: c.Column, ignore: ignore, mask: c.Mask, secret: s, cuts: map[digest][]*Cut{},
+			})
 		}
 		e := m.columns[i]
 		e.lengths = append(e.lengths, keys.Lengths...)
@@ -67,12 +75,8 @@ func (e *erasedValues) has(value []byte, at Position) bool {
 	if e.hasExactly(value, at) {
 		return true
 	}
-	id, ok := parseUUID(value)
-	if !ok {
-		return false
-	}
-	canonical := id.String()
-	return canonical != string(value) && e.hasExactly([]byte(canonical), at)
+	spelling := canonical(value, e.ignore)
+	return !bytes.Equal(spelling, value) && e.hasExactly(spelling, at)
 }
 
 func (e *erasedValues) hasExactly(value []byte, at Position) bool {
@@ -115,7 +119,7 @@ func (m Matcher) Rows(b *column.Batch) (rows []int32, err error) {
 			return nil, fmt.Errorf("the identity column %s has the type %s: declare a string or an integer", e.column, v.Type)
 		}
 		for i := range b.Len {
-			if v.Null(i) {
+			if v.Null(i) || e.mask {
 				continue
 			}
 			text = column.ScalarAt(v, i).AppendText(text[:0])

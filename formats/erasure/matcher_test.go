@@ -1,12 +1,14 @@
 package erasure
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/model"
 )
 
 func giftsMatcher(t *testing.T, customers ...string) Matcher {
@@ -113,6 +115,45 @@ func TestFilterAppliesToEarlierRecords(t *testing.T) {
 		erased := slices.DeleteFunc([]string{"ann", "bob", "eve"}, func(name string) bool { return !m.Mentions([]byte(name)) })
 		if got := strings.Join(erased, " "); got != tt.want || covered != (tt.want != "") {
 			t.Errorf("%s at %v: got %q and %v, want %q", tt.dataset, tt.at, got, covered, tt.want)
+		}
+	}
+}
+
+// Each matcher agrees with what the identity ignores, whichever spelling the request has.
+func TestIgnoredDifferences(t *testing.T) {
+	for _, tt := range []struct {
+		ignore       model.Ignore
+		same, others []string
+	}{
+		{model.Ignore{}, []string{"Ann"}, []string{"ann", "ANN"}},
+		{model.Ignore{Case: true}, []string{"Weiß@x.de", "WEISS@X.DE", "weiss@x.de"}, []string{"weis@x.de"}},
+		{model.Ignore{Case: true}, []string{"Işık", "IŞIK", "işik"}, []string{"isik"}},
+		{model.Ignore{Blanks: true}, []string{"a b", " a b", "a b\t\u00a0"}, []string{"ab", "A b"}},
+		{model.Ignore{Type: true}, []string{"420", "0420", "420.0", "+420", "4.2e2"}, []string{"42", "4200", "0420x"}},
+		{model.Ignore{Case: true, Blanks: true, Type: true}, []string{"c-7", " C-7 "}, []string{"c-07", "7"}},
+	} {
+		for _, given := range tt.same {
+			lake := newLake()
+			plan := model.Erasure{Columns: []model.IdentityColumn{{Identity: "id", Column: "user", Ignore: tt.ignore}}}
+			r, err := Begin(t.Context(), lake, plan, map[string][]string{"id": {given}})
+			check(t, err)
+			if exact := tt.ignore == (model.Ignore{}); exact != (r.Format == 1) {
+				t.Errorf("%+v has format %d", tt.ignore, r.Format)
+			}
+			m := load(t, lake).Matcher(r, r.Columns)
+			for i, stored := range slices.Concat(tt.same, tt.others) {
+				record, err := json.Marshal(map[string]string{"user": stored})
+				check(t, err)
+				b := column.NewBatch(column.NewSchema(column.Col("user", column.Of(column.KindString))))
+				b.Columns[0].AppendString(stored)
+				b.Len = 1
+				rows, err := m.Rows(b)
+				check(t, err)
+				got := []bool{m.Equals(stored), m.Letter(record), m.Mentions(record), rows != nil}
+				if want := i < len(tt.same); slices.Contains(got, !want) {
+					t.Errorf("after the erasure of %q, %q matches %v, want %v", given, stored, got, want)
+				}
+			}
 		}
 	}
 }

@@ -3,7 +3,6 @@ package erasure
 import (
 	"bytes"
 	"encoding/json"
-	"math/big"
 	"regexp"
 	"strings"
 )
@@ -12,6 +11,9 @@ import (
 // the columns.
 func (m Matcher) JSON(record []byte) (erased, known bool) {
 	for _, e := range m.columns {
+		if e.mask {
+			continue
+		}
 		for _, value := range jsonFields(record, e.column) {
 			var text string
 			if json.Unmarshal(value, &text) == nil { // a null leaves it empty
@@ -27,18 +29,6 @@ func (m Matcher) JSON(record []byte) (erased, known bool) {
 		}
 	}
 	return false, known
-}
-
-var number = regexp.MustCompile(`^[-+]?[0-9.]{1,80}([eE][-+]?[0-9]{1,2})?$`)
-
-// plainInteger returns 42 for texts such as 042, 42.0 and 4.2e1, and any other text as it is.
-func plainInteger(text []byte) []byte {
-	if trimmed := bytes.TrimSpace(text); number.Match(trimmed) {
-		if n, ok := new(big.Rat).SetString(string(trimmed)); ok && n.IsInt() {
-			return n.Num().Append(nil, 10)
-		}
-	}
-	return text
 }
 
 // jsonFields returns the values at a path, whose names may be in any case.
@@ -82,12 +72,18 @@ func unescape(escape []byte) []byte {
 }
 
 func (e *erasedValues) occursIn(text []byte, at Position) bool {
+	if e.ignore.Case { // first, because that can change the length of a value
+		text = foldCase(text)
+	}
 	boundary := func(i int) bool {
 		return i == 0 || i == len(text) || !isAlphanumeric(text[i-1]) || !isAlphanumeric(text[i])
 	}
 	for from := range text {
 		if !boundary(from) {
 			continue
+		}
+		if e.ignore.Type && e.hasNumberAt(text[from:], at) {
+			return true
 		}
 		for _, n := range e.lengths {
 			if n <= len(text)-from && boundary(from+n) && e.has(text[from:from+n], at) {
@@ -96,6 +92,17 @@ func (e *erasedValues) occursIn(text []byte, at Position) bool {
 		}
 	}
 	return false
+}
+
+var leadingNumber = regexp.MustCompile(`^([0-9]{1,80}(\.[0-9]{1,80})?([eE][-+]?[0-9]{1,2})?)([^0-9A-Za-z]|$)`)
+
+// hasNumberAt reports whether a text begins with an erased integer in any spelling, whatever the length of that is.
+func (e *erasedValues) hasNumberAt(text []byte, at Position) bool {
+	if text[0] < '0' || text[0] > '9' {
+		return false
+	}
+	found := leadingNumber.FindSubmatch(text)
+	return found != nil && e.has(found[1], at)
 }
 
 // isAlphanumeric knows only ASCII, because some scripts have no spaces between words.

@@ -2,6 +2,7 @@ package model
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -43,7 +44,24 @@ func (e *Erasure) Report(places ...Unreached) {
 type IdentityColumn struct {
 	Identity string `json:"identity" doc:"What its values are, such as customer or card."`
 	Dataset  string `json:"dataset" doc:"Such as gold.carts or topic:orders."`
-	Column   string `json:"column" doc:"Dots lead to the field of a struct."`
+	Column   string `json:"column" doc:"Dots lead to the field of a struct, and .$. to a field of the JSON in a text."`
+	Ignore   Ignore `json:"ignore,omitzero" doc:"It is the same for all columns of an identity."`
+	Mask     bool   `json:"mask,omitempty" doc:"It names a second party, so it is set to null, and the row stays."`
+}
+
+// Ignore names the differences between two spellings of one value. With the zero Ignore, values are compared exactly.
+type Ignore struct {
+	Case   bool `json:"case,omitempty" doc:"Letter case."`
+	Blanks bool `json:"blanks,omitempty" doc:"White space before and after a value."`
+	Type   bool `json:"type,omitempty" doc:"The way in which an integer is written, such as 042 or 42.0."`
+}
+
+// InJSON is the part of an identity column's path that leads from a text to the fields of its JSON: body.$.customer.
+const InJSON = ".$."
+
+// NeedsProofs reports whether a weir from before protocol version 21 would misread the column.
+func (c IdentityColumn) NeedsProofs() bool {
+	return c.Ignore != Ignore{} || c.Mask || strings.Contains(c.Column, InJSON)
 }
 
 // An ErasureAction says what a step of an erasure does.

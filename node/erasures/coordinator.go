@@ -124,6 +124,9 @@ func (e *Coordinator) Begin(ctx context.Context, project, by string, req api.Era
 		return api.Erasure{}, err
 	}
 	plan, err := newErasureFacts(e.opts).plan(ctx, p, req)
+	if err == nil && erasure.FormatOf(&plan) > 1 { // older task managers could not read the ledger
+		err = e.opts.Versions.Require(ctx, control.Proofs, "erase people from raw text, or with ignore or mask")
+	}
 	if err != nil || req.DryRun {
 		return plan, err
 	}

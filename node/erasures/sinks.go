@@ -91,8 +91,13 @@ func (e JobEraser) DeleteFromSink(
 		var keys []string
 		if o.NeedsValues {
 			keys, err = e.stagedKeys(ctx, r.ID, o)
-		} else {
-			keys, err = e.keysInState(ctx, r.ID, h, o.Sink.Inputs[0].Name)
+		}
+		// Only the state knows the other spellings under which the sink has the people.
+		hasSpellings := func(c model.IdentityColumn) bool { return c.Ignore != model.Ignore{} }
+		if err == nil && (!o.NeedsValues || slices.ContainsFunc(o.Columns, hasSpellings)) {
+			var stored []string
+			stored, err = e.keysInState(ctx, r.ID, h, o.Sink.Inputs[0].Name)
+			keys = slices.Compact(slices.Sorted(slices.Values(append(keys, stored...))))
 		}
 		if err == nil && len(keys) > 0 {
 			err = e.sendDeletes(ctx, h.job, r.ID, o.Sink, keys)
@@ -160,7 +165,13 @@ func (e JobEraser) stagedKeys(ctx context.Context, id int64, o identity.Output) 
 	}
 	key := o.Sink.Schema.Fields[o.Sink.Schema.Index(o.Sink.Inputs[0].Key[0])]
 	for _, c := range o.Columns {
+		spellings := slices.Clone(values[c.Identity])
 		for _, value := range values[c.Identity] {
+			if c.Ignore != (model.Ignore{}) {
+				spellings = append(spellings, erasure.Canonical(value, c.Ignore))
+			}
+		}
+		for _, value := range spellings {
 			v := column.NewVector(key.Type)
 			// A value that does not survive the conversion to the key's type unchanged cannot be a key of this sink.
 			if strings.EqualFold(c.Column, key.Name) && v.AppendScalar(column.TextOf(value)) &&

@@ -92,6 +92,11 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 			return nil, err
 		}
 	}
+	if slices.ContainsFunc(p.Identities, api.IdentityColumn.NeedsProofs) {
+		if err := s.opts.Versions.Require(ctx, control.Proofs, "use ignore or mask in an identity"); err != nil {
+			return nil, err
+		}
+	}
 	if p.Checks != (api.ProjectChecks{}) {
 		if err := s.opts.Versions.Require(ctx, control.Proofs, "check a project's data"); err != nil {
 			return nil, err

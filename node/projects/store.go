@@ -37,7 +37,7 @@ import (
 
 const (
 	recordsFolder = "projects/"
-	formatVersion = 2
+	formatVersion = 3
 	// keptRevisions is how many records of each project stay in the store.
 	keptRevisions = 100
 )
@@ -309,6 +309,10 @@ func (s *Store) write(ctx context.Context, p *api.Project) error {
 	// Version 2 is used only where it is needed. An older leader refuses it, instead of ignoring the erasures.
 	if p.Erases {
 		version = 2
+	}
+	// Likewise, it would delete the rows of a masked column, and miss other spellings.
+	if slices.ContainsFunc(p.Identities, api.IdentityColumn.NeedsProofs) {
+		version = 3
 	}
 	text, err := json.Marshal(storedRecord{version, *p})
 	if err != nil {

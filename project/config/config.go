@@ -81,6 +81,8 @@ type Pinned struct {
 type Identity struct {
 	Name   string // such as customer
 	Column Pinned // DATASET.COLUMN
+	Ignore model.Ignore
+	Mask   bool // the column names a second party
 }
 
 // A Topic is a Kafka topic that the project owns. Its name may end in @CONNECTION.

@@ -103,13 +103,39 @@ func (r *reader) root(root *yaml.Node) {
 }
 
 func (r *reader) identity(key, n *yaml.Node) {
-	var columns []Pinned
-	r.pinnedList(&columns)(n)
-	if !plainName.MatchString(key.Value) || columns == nil {
+	var columns, masked []Pinned
+	var ignore model.Ignore
+	if n.Kind == yaml.MappingNode {
+		r.mapping(n, "an identity", keys{
+			"columns": r.pinnedList(&columns),
+			"ignore":  r.list(func(n *yaml.Node) { r.ignoredDifference(n, &ignore) }),
+			"mask":    r.pinnedList(&masked),
+		})
+	} else {
+		r.pinnedList(&columns)(n)
+	}
+	if !plainName.MatchString(key.Value) || columns == nil && masked == nil {
 		r.At(key, "an identity is a plain name with its columns, such as customer: [topic:orders.user]")
 	}
-	for _, c := range columns {
-		r.c.Identities = append(r.c.Identities, Identity{key.Value, c})
+	for i, c := range slices.Concat(columns, masked) {
+		mask := i >= len(columns)
+		if mask && slices.ContainsFunc(columns, func(o Pinned) bool { return strings.EqualFold(o.Value, c.Value) }) {
+			r.At(key, "%s is under both columns and mask: keep it under mask if its rows belong to other people", c.Value)
+		}
+		r.c.Identities = append(r.c.Identities, Identity{Name: key.Value, Column: c, Ignore: ignore, Mask: mask})
+	}
+}
+
+func (r *reader) ignoredDifference(n *yaml.Node, ignore *model.Ignore) {
+	switch n.Value {
+	case "case":
+		ignore.Case = true
+	case "blanks":
+		ignore.Blanks = true
+	case "type":
+		ignore.Type = true
+	default:
+		r.At(n, "an identity can ignore case, blanks and type, as in ignore: [case, blanks]")
 	}
 }
 

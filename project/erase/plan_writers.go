@@ -83,7 +83,12 @@ func Trace(ctx context.Context, f Facts, e *api.Erasure, s *api.ErasureStep) (_ 
 	reach, err := f.Trace(ctx, s.Job, s.Known, ChangedInputs(e, *s))
 	var lines []string
 	for _, o := range reach.Outputs {
-		lines = append(lines, fmt.Sprintln(o.Dataset, o.Way, o.Columns, o.Sink != nil, o.NeedsValues))
+		type printed struct{ identity, dataset, column string }
+		var columns []printed // as earlier versions print them, whose erasures this one may continue
+		for _, c := range o.Columns {
+			columns = append(columns, printed{c.Identity, c.Dataset, c.Column})
+		}
+		lines = append(lines, fmt.Sprintln(o.Dataset, o.Way, columns, o.Sink != nil, o.NeedsValues))
 	}
 	slices.Sort(lines)
 	return reach, fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(lines, "")))), err

@@ -48,7 +48,7 @@ func (m notingMatcher) Rows(b *column.Batch) ([]int32, error) {
 		for _, row := range rows {
 			if v != nil && !v.Null(int(row)) {
 				value := string(column.ScalarAt(v, int(row)).AppendText(nil))
-				m.found[person{c.Identity, erasure.Canonical(value)}] = true
+				m.found[person{c.Identity, erasure.Canonical(value, c.Ignore)}] = true
 			}
 		}
 	}
@@ -70,8 +70,9 @@ func fieldAt(v *column.Vector, path string) *column.Vector {
 func reportUnmatched(plan *api.Erasure, values map[string][]string, found map[person]bool) {
 	var names []string
 	for _, identity := range slices.Sorted(maps.Keys(values)) {
+		ignore := erasure.IgnoreOf(plan.Columns, identity)
 		for i, value := range values[identity] {
-			if !found[person{identity, erasure.Canonical(value)}] {
+			if !found[person{identity, erasure.Canonical(value, ignore)}] {
 				names = append(names, position(identity, i))
 			}
 		}

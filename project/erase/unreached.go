@@ -85,6 +85,9 @@ func (p *planner) reportLinked() {
 // reportRest names the places beside the walk in which the people may stay.
 func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn, outside *lineage.Graph) {
 	for _, c := range declared {
+		if c.Mask {
+			p.miss(c.Dataset, "its column "+c.Column+" is not masked", "set it to null there")
+		}
 		for _, d := range Unfiltered(p.graph, declared, c) {
 			p.miss(d.String(), "it has no declared identity, so a rebuild brings the people back",
 				"declare its column, and erase again")

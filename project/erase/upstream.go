@@ -45,7 +45,9 @@ func Origins(o *api.Output, c api.IdentityColumn) (from []api.IdentityColumn, co
 			} else if o.Columns[i].Copy {
 				ref.Column += c.Column[len(name):]
 			}
-			from = append(from, api.IdentityColumn{Identity: c.Identity, Dataset: ref.Dataset.String(), Column: ref.Column})
+			origin := c
+			origin.Dataset, origin.Column = ref.Dataset.String(), ref.Column
+			from = append(from, origin)
 		}
 		return from, o.Columns[i].Copy
 	}

@@ -72,6 +72,9 @@ func (t Tables) Check(ctx context.Context, plan *api.Erasure, values map[string]
 				return err
 			}
 			for i, value := range values[c.Identity] {
+				if c.Ignore != (model.Ignore{}) {
+					value = erasure.Canonical(value, c.Ignore)
+				}
 				if n, ok := new(big.Int).SetString(value, 10); kind.Kind != column.KindString && (!ok || n.String() != value) {
 					return fmt.Errorf("value %d of %s cannot be in the integer column %s.%s: write only its digits, "+
 						"without leading zeros", i+1, c.Identity, c.Dataset, c.Column)

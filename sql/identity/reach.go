@@ -111,7 +111,7 @@ func (t *tracer) report(n *plan.Node, reason, cure string) {
 }
 
 func (t *tracer) columnsOf(dataset string) []model.IdentityColumn {
-	return slices.DeleteFunc(slices.Clone(t.known), func(c model.IdentityColumn) bool { return c.Dataset != dataset })
+	return slices.DeleteFunc(slices.Clone(t.known), func(c model.IdentityColumn) bool { return c.Dataset != dataset || c.Mask })
 }
 
 // lookUpstream adds to an output what follows from the state that a node and those above it keep of the people.
@@ -148,6 +148,7 @@ func (t *tracer) addOutputs(n *plan.Node) {
 		for _, s := range r.subjects {
 			for _, path := range storedColumns(n, s) {
 				c := model.IdentityColumn{Identity: s.identity, Dataset: d.Name, Column: path}
+				c.Ignore = erasure.IgnoreOf(t.known, s.identity)
 				if !slices.Contains(o.Columns, c) {
 					o.Columns = append(o.Columns, c)
 				}
