@@ -13,6 +13,7 @@ import (
 type Lineage struct {
 	At       time.Time        `json:"at" doc:"When this was found."`
 	Problems []Problem        `json:"problems" nullable:"false" doc:"The project is empty for a job or a DAG that belongs to none."`
+	Findings []Problem        `json:"findings,omitempty" doc:"What seems wrong with the data, and is not among the problems."`
 	Datasets []LineageDataset `json:"datasets" nullable:"false"`
 	Jobs     []LineageJob     `json:"jobs" nullable:"false" doc:"The newest job of each pipeline, by name."`
 	DAGs     []LineageDAG     `json:"dags" nullable:"false" doc:"By name."`

@@ -40,6 +40,9 @@ type Problem struct {
 	Help     string    `json:"help" doc:"A command that cures it or tells more."`
 	Since    time.Time `json:"since,omitzero"`
 	Datasets []Dataset `json:"datasets,omitempty" doc:"Those that it affects directly."`
+
+	Column     string    `json:"column,omitempty" doc:"The column or the field that a finding is about."`
+	Downstream []Dataset `json:"downstream,omitempty" doc:"Those that a finding reaches, by the lineage of its column."`
 }
 
 // A ProblemKind says what a Problem is. Later versions may add kinds.

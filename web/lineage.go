@@ -29,6 +29,7 @@ func (s *server) lineageOperations() []operation {
 // lineageFields is what a viewer gets of a lineage graph.
 var lineageFields = fields{
 	"problems": problemFields.filter,
+	"findings": problemFields.filter,
 	"datasets": fields{"id": location, "dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "projects").filter,
 	"jobs":     fields{"reads": location, "writes": location, "dead_letter_queue": location, "bottleneck": location}.showing("name", "id", "project", "language", "phase", "changed", "last_failure").filter,
 	"dags":     fields{"reads": location, "writes": location}.showing("name", "project", "last_run", "phase").filter,
@@ -169,9 +170,12 @@ func (s *server) lineageNews() int64 {
 
 // lineageFor returns what the caller of a request gets of a graph.
 func (s *server) lineageFor(r *http.Request, g *lineageGraph) ([]byte, error) {
-	if problems, changed := quotesFor(s.cluster, r).problems(g.Problems); changed {
+	may := quotesFor(s.cluster, r)
+	problems, hidProblems := may.problems(g.Problems)
+	findings, hidFindings := may.problems(g.Findings)
+	if hidProblems || hidFindings {
 		g = &lineageGraph{Lineage: g.Lineage, err: g.err, bodies: map[audience][]byte{}}
-		g.Problems = problems
+		g.Problems, g.Findings = problems, findings
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), grantsTimeout)
 	defer cancel()

@@ -14,11 +14,13 @@ import (
 
 const statusTimeout = time.Minute
 
-var problemFields = fields{"cause": masked, "datasets": datasetFields.filter}.showing("id", "kind", "project", "job", "dag", "summary", "help", "since")
+var problemFields = fields{"cause": masked, "datasets": datasetFields.filter, "downstream": datasetFields.filter}.
+	showing("id", "kind", "project", "job", "dag", "summary", "help", "since", "column")
 
 // statusFields is what a viewer gets of a status.
 var statusFields = fields{
 	"problems": problemFields.filter,
+	"findings": problemFields.filter,
 	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated").filter,
 }.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs")
 
@@ -37,6 +39,7 @@ func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err erro
 		}
 		s.letters.count(ctx, s, p, out.Datasets)
 		out.Problems, _ = quotesFor(s.cluster, r).problems(out.Problems)
+		out.Findings, _ = quotesFor(s.cluster, r).problems(out.Findings)
 		denied := s.denials(ctx, s.person(r))
 		for i, row := range out.Datasets {
 			if err := denied(row.Dataset); err != nil {

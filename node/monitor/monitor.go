@@ -94,6 +94,9 @@ func (m *Monitor) evaluateAlerts() (stop func()) {
 	})
 }
 
+// AddFindings makes the findings of a source part of every status from now on.
+func (m *Monitor) AddFindings(source status.FindingSource) { m.observer.AddFindings(source) }
+
 // ProjectStatus says what is broken in a project. It does not count dead letters.
 func (m *Monitor) ProjectStatus(ctx context.Context, p *api.Project) (api.ProjectStatus, error) {
 	all, err := m.opts.Settings.Store.All(ctx)

@@ -16,7 +16,8 @@ import (
 func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Registry) api.ProjectStatus {
 	others := slices.DeleteFunc(slices.Clone(all), func(other *api.Project) bool { return other.Name == p.Name })
 	s := api.ProjectStatus{Project: p.Name, Environment: p.Environment, Commit: p.Commit, Applied: p.At, At: f.Now}
-	_, s.Problems, s.Datasets = decide([]*api.Project{p}, others, f, connectors)
+	d := decide([]*api.Project{p}, others, f, connectors)
+	s.Problems, s.Findings, s.Datasets = d.problems, d.findings, d.rows
 	for _, r := range p.Resources {
 		if j := f.Jobs[r.Name]; r.Kind == api.JobResource && j.Idle() && len(j.Hints.NextRound) == 0 {
 			s.IdleJobs = append(s.IdleJobs, r.Name)
@@ -30,9 +31,16 @@ func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Regist
 	return s
 }
 
-// decide returns the graph of some projects, their problems, and the status of their datasets. Of other projects it
-// returns the problems that affect those datasets.
-func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) (*lineage.Graph, []api.Problem, []api.DatasetStatus) {
+// A decision has the graph of some projects, their problems, and the status of their datasets.
+type decision struct {
+	graph    *lineage.Graph
+	problems []api.Problem
+	findings []api.Problem // those that do not count as problems
+	rows     []api.DatasetStatus
+}
+
+// decide decides about some projects. Of other projects it returns the problems that affect their datasets.
+func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) decision {
 	var problems, late []*problem
 	var resources []api.Resource
 	isOwn := map[string]bool{}
@@ -50,6 +58,19 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) (*li
 	}
 	c.spread(problems)
 	problems = append(problems, c.explain(late)...)
+	var strict []*problem
+	var findings []api.Problem
+	for _, p := range own {
+		for _, found := range findingsOf(p, f, c.graph) {
+			if p.Checks.StrictFindings {
+				strict = append(strict, found)
+			} else {
+				findings = append(findings, found.Problem)
+			}
+		}
+	}
+	c.mark(strict)
+	problems = append(problems, strict...)
 
 	shown, rows := []api.Problem{}, make([]api.DatasetStatus, 0, len(graph.Datasets()))
 	felt, lags := map[*problem]bool{}, newLags(c.graph, f, connectors)
@@ -84,7 +105,7 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) (*li
 			shown = append(shown, found.Problem)
 		}
 	}
-	return graph, shown, rows
+	return decision{graph, shown, findings, rows}
 }
 
 // An effect is what the nearest problem does to a dataset.

@@ -25,6 +25,8 @@ type Facts struct {
 	DAGs map[string]DAG
 	// Data has tables and topics, as far as they were looked at.
 	Data map[api.Dataset]Freshness
+	// Findings has what seems wrong with the data of each project, as a FindingSource returns it.
+	Findings map[string][]api.Problem
 }
 
 // A Job is the newest job of a pipeline.

@@ -63,9 +63,11 @@ type JobDetails struct {
 // Lineage returns the graph of some projects, of which one may be Unowned, without the counts of dead letters. It does no
 // I/O.
 func Lineage(projects []*api.Project, f Facts, details map[string]JobDetails, connectors *spec.Registry) api.Lineage {
-	graph, problems, rows := decide(projects, nil, f, connectors)
+	d := decide(projects, nil, f, connectors)
+	graph, problems, rows := d.graph, d.problems, d.rows
 	b := lineageBuilder{graph: graph, index: map[api.Dataset]int{}, read: map[api.Dataset]float64{},
 		Lineage: api.Lineage{At: f.Now, Problems: problems, Datasets: make([]api.LineageDataset, len(rows)), Jobs: []api.LineageJob{}, DAGs: []api.LineageDAG{}, Edges: []api.LineageEdge{}}}
+	b.Findings = d.findings
 	for i, row := range rows {
 		b.index[row.Dataset], b.Datasets[i] = i, api.LineageDataset{DatasetStatus: row, ID: row.Dataset.String()}
 	}

@@ -38,6 +38,7 @@ type Observer struct {
 
 	mu       sync.Mutex
 	failures map[failure]bool // those seen within failureWindow; guarded by mu
+	sources  []FindingSource  // guarded by mu
 }
 
 type failure struct {
@@ -56,6 +57,7 @@ func (o *Observer) Facts(ctx context.Context, projects []*api.Project) Facts {
 	if len(projects) == 0 {
 		return f
 	}
+	f.Findings = o.findings(projects)
 	jobs := o.opts.Jobs.Jobs()
 	seen := o.countFailures(jobs, f.Now)
 	for _, j := range jobs {

@@ -166,11 +166,12 @@ func narrowStatus(all []api.ProjectStatus, projects []api.Project, names []strin
 	}
 	for _, s := range all {
 		s.Datasets = slices.DeleteFunc(s.Datasets, func(d api.DatasetStatus) bool { return !slices.Contains(chosen, d.Dataset) })
-		s.Problems = slices.DeleteFunc(s.Problems, func(p api.Problem) bool {
+		unrelated := func(p api.Problem) bool {
 			return !(p.Kind == api.ApplyUnfinished && len(s.Datasets) > 0 || slices.Contains(names, cmp.Or(p.Job, p.DAG)) ||
 				slices.ContainsFunc(p.Datasets, func(d api.Dataset) bool { return matters[d] }) ||
 				slices.ContainsFunc(s.Datasets, func(d api.DatasetStatus) bool { return d.Because == p.ID }))
-		})
+		}
+		s.Problems, s.Findings = slices.DeleteFunc(s.Problems, unrelated), slices.DeleteFunc(s.Findings, unrelated)
 		if s.Cost != nil {
 			s.Cost = bill.Sum(slices.DeleteFunc(s.Cost.Jobs, func(j api.JobCost) bool {
 				writes := func(d api.DatasetStatus) bool { return slices.Contains(d.Jobs, j.Job) }
@@ -200,24 +201,46 @@ func printStatus(w io.Writer, s api.ProjectStatus) {
 		}
 	}
 	for _, p := range s.Problems {
-		fmt.Fprint(w, "BROKEN: ", p.Summary)
-		if p.Project != s.Project {
-			fmt.Fprint(w, ", in project ", p.Project)
-		}
-		fmt.Fprintln(w)
-		for _, line := range [][2]string{{"since", timeAgo(p.Since, s.At)}, {"cause", p.Cause}, {"affects", someNames(affected[p.ID][api.DatasetBroken])},
-			{"stale", someNames(affected[p.ID][api.DatasetStale])}, {"try", p.Help}} {
-			if line[1] != "" {
-				fmt.Fprintf(w, "  %s:\t%s\n", line[0], line[1])
-			}
-		}
-		fmt.Fprintln(w)
+		printProblem(w, "BROKEN", p, s, affected[p.ID])
 	}
-	if len(s.Problems) == 0 {
+	for _, p := range s.Findings {
+		printProblem(w, "FINDING", p, s, nil)
+	}
+	if len(s.Problems)+len(s.Findings) == 0 {
 		fmt.Fprint(w, "Nothing is broken.\n\n")
 	}
 	printDatasets(w, s)
 	(&review.Page{W: w}).Cost(s.Cost)
+}
+
+// printProblem prints a problem or a finding. affected has the datasets whose state it decides.
+func printProblem(w io.Writer, label string, p api.Problem, s api.ProjectStatus, affected map[api.DatasetState][]string) {
+	fmt.Fprint(w, label, ": ", p.Summary)
+	if p.Project != s.Project {
+		fmt.Fprint(w, ", in project ", p.Project)
+	}
+	fmt.Fprintln(w)
+	line := func(name, text string) {
+		if text != "" {
+			fmt.Fprintf(w, "  %s:\t%s\n", name, text)
+		}
+	}
+	names := func(datasets []api.Dataset) (all []string) {
+		for _, d := range datasets {
+			all = append(all, d.String())
+		}
+		return all
+	}
+	line("since", timeAgo(p.Since, s.At))
+	line("cause", p.Cause)
+	if affected == nil {
+		line("affects", someNames(names(p.Datasets)))
+		line("downstream", someNames(names(p.Downstream)))
+	}
+	line("affects", someNames(affected[api.DatasetBroken]))
+	line("stale", someNames(affected[api.DatasetStale]))
+	line("try", p.Help)
+	fmt.Fprintln(w)
 }
 
 func printDatasets(w io.Writer, s api.ProjectStatus) {
