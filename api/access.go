@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A Role is what a user may do: viewer, operator, submitter or admin. Each includes those before it.
+// A Role is what a user may do: viewer, analyst, operator, submitter or admin. Each includes those before it.
 type Role string
 
 // Me says who the caller is.

@@ -39,6 +39,8 @@ type Person struct {
 	Admin bool   // may do everything
 	// Viewer tells that they write only with a grant or as the owner, even in a database that is open to all.
 	Viewer bool
+	// Analyst tells that they never write, whatever they own or are granted.
+	Analyst bool
 	// ID is never reused, unlike Name. It is empty for the cluster secret, and for tokens that are older than IDs.
 	ID     string
 	Groups []string // as the OpenID provider named them at the last login

@@ -17,6 +17,9 @@ func (r *Rights) Decide(who Person, on Object, rights ...Right) error {
 		if r.isInternal(on) && !who.Admin && (Writes(right) || r.Closed(on)) {
 			return denied("the folder %s has the lake's own files: only an admin can use it", on.topFolder())
 		}
+		if who.Analyst && Writes(right) {
+			return who.OnlyQueries()
+		}
 		// Who moves or vacuums a table in the lake's root does so to a database in the same folder.
 		shared := OnDatabase(on.topFolder())
 		if on.Database == Default && shared.Database != Default && Writes(right) && r.Closed(shared) &&
@@ -127,6 +130,11 @@ func (r *Rights) denial(who Person, on Object, right Right) error {
 	}
 	return denied("%s has no right to %s in %s: %s can say GRANT %s ON %s TO %s",
 		name, right, place, grantor, privilege, target, grantee)
+}
+
+// OnlyQueries returns the error for an Analyst who asks for anything but a query.
+func (p Person) OnlyQueries() error {
+	return denied("%s has the role analyst, which may only query: ask an admin for a token with the role operator", p.Name)
 }
 
 func denied(format string, args ...any) error { return &DeniedError{fmt.Sprintf(format, args...)} }

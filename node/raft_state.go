@@ -42,6 +42,9 @@ func (c *Cluster) Tokens(secret string) *token.Keeper {
 	k.Upgraded = func() error {
 		return c.versions.RequireLevel(context.Background(), control.Identities, "rotate tokens or use single sign-on")
 	}
+	k.KnowAnalysts = func() error {
+		return c.versions.RequireLevel(context.Background(), control.Proofs, "give somebody the role analyst")
+	}
 	return k
 }
 

@@ -58,6 +58,9 @@ func (t *translator) run(ctx context.Context, f *stmt.Fragment, out Output) erro
 	statement, err := f.ParseAs(t.grammar)
 	err = cmp.Or(t.s.settings.CheckSubstitutions(f, statement), err)
 	if err == nil {
+		err = t.s.lake.MayRun(ctx, f, statement)
+	}
+	if err == nil {
 		statement, err = t.withConstants(ctx, f, statement)
 	}
 	if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/journal"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // Started reports whether the session has a DuckDB. See Options.Lazy.
@@ -109,5 +110,5 @@ func mayLeaveState(toks []syntax.Token) bool {
 		return !is(kind, "table", "view", "schema", "database", "index")
 	}
 	seeds := slices.ContainsFunc(toks, func(t syntax.Token) bool { return t.Is("setseed") })
-	return seeds || !is(0, queryVerbs...) && !is(0, statelessVerbs...)
+	return seeds || !is(0, stmt.QueryVerbs...) && !is(0, statelessVerbs...)
 }

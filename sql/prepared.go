@@ -8,10 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
-
-// queryVerbs begin the statements that DuckDB also takes as a subquery.
-var queryVerbs = []string{"SELECT", "WITH", "FROM", "VALUES", "TABLE", "PIVOT", "UNPIVOT", "SUMMARIZE"}
 
 // Command returns the verb of a statement, which for one that writes may follow WITH. That of a query is SELECT.
 func Command(text string, d syntax.Dialect) string {
@@ -29,7 +27,7 @@ func Command(text string, d syntax.Dialect) string {
 			return "INSERT"
 		}
 	}
-	if slices.Contains(queryVerbs, verb) {
+	if slices.Contains(stmt.QueryVerbs, verb) {
 		return "SELECT"
 	}
 	return verb
@@ -106,7 +104,7 @@ func unwrap(out Output) (inner Output, history *Statement) {
 // answer gives the result of a query to out.
 func (s *Session) answer(ctx context.Context, q duck.Query, out Output) error {
 	inner, history := unwrap(out)
-	isQuery := slices.Contains(queryVerbs, syntax.Verb(q.Text))
+	isQuery := slices.Contains(stmt.QueryVerbs, syntax.Verb(q.Text))
 	if _, ok := inner.(Incremental); ok && isQuery {
 		return s.db.StreamIncrementally(ctx, q, out)
 	}

@@ -22,8 +22,14 @@ func (s *Session) run(ctx context.Context, f *stmt.Fragment, out Output) error {
 	statement, err := f.Parse()
 	if err != nil {
 		if n := declarationIn(f); n != nil {
+			if err := s.lake.MayRun(ctx, f, n); err != nil {
+				return err
+			}
 			return s.declared.declare(ctx, f, n, "spark", out)
 		}
+		return err
+	}
+	if err := s.lake.MayRun(ctx, f, statement); err != nil {
 		return err
 	}
 	if n, ok := statement.(*syntax.Local); ok && n.Kind == "" {
@@ -241,7 +247,7 @@ func (s *Session) pass(ctx context.Context, f *stmt.Fragment, statement syntax.S
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(queryVerbs, f.Verb) {
+	if !slices.Contains(stmt.QueryVerbs, f.Verb) {
 		defer s.db.Invalidate()
 	}
 	if s.opts.Parquet != nil {

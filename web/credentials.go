@@ -41,10 +41,12 @@ func (s *server) maskCredentials(all []operation) []operation {
 func getsCredentials(r *http.Request) bool {
 	said := r.Header.Get(api.CredentialsHeader)
 	// The api.Client of a released version cannot ask, and its weir apply must keep working.
-	isOlderClient := said == "" && strings.HasPrefix(r.UserAgent(), "Go-http-client/")
-	asks := said == api.IncludeCredentials || isOlderClient || token.IsPass(tokenOf(r))
+	asks := said == api.IncludeCredentials || said == "" && isOlderClient(r) || token.IsPass(tokenOf(r))
 	return asks && caller(r).Role.Allows(token.Submitter)
 }
+
+// isOlderClient reports whether a request may come from the api.Client of a released version.
+func isOlderClient(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "Go-http-client/") }
 
 // masked returns a response in JSON, or the text of a log, without credentials.
 func (s *server) masked(body []byte) []byte {

@@ -63,7 +63,7 @@ func (s *server) reading(r *http.Request, work func(context.Context) error) erro
 // person returns the caller as the catalog's grants know them.
 func (s *server) person(r *http.Request) catalog.Person {
 	who := caller(r)
-	p := catalog.Person{Admin: who.Role.Allows(token.Admin), Viewer: !seesData(who)}
+	p := catalog.Person{Admin: who.Role.Allows(token.Admin), Viewer: !seesData(who), Analyst: who.Role == token.Analyst}
 	if s.tokens.Secret != "" {
 		p.Name, p.ID, p.Groups = who.Name, who.ID, who.Groups
 	}

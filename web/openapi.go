@@ -24,7 +24,7 @@ func describe(operations []operation) *huma.OpenAPI {
 	doc := &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "Weir", Version: "1", Description: "A cluster with a secret requires a token whose role is x-role or a " +
-			"higher one: viewer, operator, submitter, admin. The audit log records the operations with x-audited."},
+			"higher one: viewer, analyst, operator, submitter, admin. The audit log records the operations with x-audited."},
 		Servers:    []*huma.Server{{URL: "/"}, {URL: "/v1"}},
 		Components: &huma.Components{Schemas: types, SecuritySchemes: map[string]*huma.SecurityScheme{"token": {Type: "http", Scheme: "bearer"}}},
 	}

@@ -21,7 +21,7 @@ type operation struct {
 	route   string // a pattern of http.ServeMux; it is served below /v1 too
 	summary string
 	role    token.Role
-	// viewer says what the role viewer gets of the response. Without it, that is only its top-level numbers.
+	// viewer says what the roles viewer and analyst get of the response. Without it, that is its top-level numbers.
 	viewer   view
 	maxBytes int64      // of the body, in whole MiB; maxBodyBytes
 	fails    []api.Code // beside those that follow from the rest of the declaration: see operation.codes

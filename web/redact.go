@@ -144,5 +144,5 @@ func withoutPasswords(job api.JobInfo) []dataflow.Operator {
 	return operators
 }
 
-// seesData reports whether a caller may see rows and credentials.
+// seesData reports whether a caller may see the rows and credentials that jobs, tasks and their errors can quote.
 func seesData(who token.Caller) bool { return who.Role.Allows(token.Operator) }

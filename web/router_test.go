@@ -59,7 +59,7 @@ func TestRoles(t *testing.T) {
 		noError(t, err)
 		said[name], has[name] = secret, role
 	}
-	for _, role := range []token.Role{token.Viewer, token.Operator, token.Submitter, token.Admin} {
+	for _, role := range []token.Role{token.Viewer, token.Analyst, token.Operator, token.Submitter, token.Admin} {
 		give(string(role), role, 0)
 	}
 	give("revoked", token.Admin, 0)
@@ -68,13 +68,15 @@ func TestRoles(t *testing.T) {
 
 	open := map[string]bool{"/{$}": true, "/assets/{file}": true, "/openapi.json": true, "/healthz": true, "/readyz": true,
 		"/sign-on": true, "/sign-on/finish": true}
+	forAnalysts := map[string]bool{"RunSQL": true, "TableRows": true, "Lookup": true}
 	wildcards := regexp.MustCompile(`\{\w+\}`)
 	for _, op := range new(server).operations() {
 		method, path := op.methodAndPath()
-		if (op.role == token.Anyone) != open[path] || method != "GET" && path != "/session" && !strings.HasPrefix(path, "/sign-on") && !op.role.Allows(token.Operator) {
+		if (op.role == token.Anyone) != open[path] || method != "GET" && path != "/session" && !strings.HasPrefix(path, "/sign-on") && !op.role.Allows(token.Analyst) ||
+			(op.role == token.Analyst) != forAnalysts[op.name] {
 			t.Errorf("%s is open to the role %q", op.route, op.role)
 		}
-		if (op.viewer != nil) != (op.role == token.Viewer) {
+		if (op.viewer != nil) != (op.role == token.Viewer || op.role == token.Analyst) {
 			t.Errorf("%s has the role %q, and a view for viewers: %v", op.route, op.role, op.viewer != nil)
 		}
 		path = strings.TrimSuffix(wildcards.ReplaceAllString(path, "7"), "{$}")

@@ -18,7 +18,7 @@ import (
 
 func (s *server) sqlOperations() []operation {
 	return []operation{
-		{name: "RunSQL", route: "POST /sql", role: token.Operator, verbatim: true,
+		{name: "RunSQL", route: "POST /sql", role: token.Analyst, viewer: everything, verbatim: true,
 			maxBytes: 1 << 20, handler: withBody(s.runSQL),
 			fails:   []api.Code{api.InvalidSource, api.NotFound, api.Conflict, api.Timeout},
 			summary: "Run one SQL statement on the lake with the caller's rights"},

@@ -26,11 +26,11 @@ func (s *server) tableOperations() []operation {
 		{name: "TableHistory", route: "GET /databases/{database}/tables/{table}/history", role: token.Viewer, fails: fails, handler: withQuery(inLake(s, s.tableCommits)),
 			viewer:  fields{"commits": fields{"parameters": masked, "metrics": counts}.showing("time", "operation", "writer").filter}.view,
 			summary: "List the commits of a table, newest first"},
-		{name: "TableRows", route: "POST /databases/{database}/tables/{table}/rows", role: token.Operator, verbatim: true,
-			fails: fails, handler: withOptionalBody(inLake(s, tableRows)),
+		{name: "TableRows", route: "POST /databases/{database}/tables/{table}/rows", role: token.Analyst, verbatim: true,
+			viewer: everything, fails: fails, handler: withOptionalBody(inLake(s, tableRows)),
 			summary: "Read rows of a table at its newest version or an earlier one"},
-		{name: "Lookup", route: "POST /databases/{database}/tables/{table}/lookup", role: token.Operator, verbatim: true,
-			fails:   append([]api.Code{api.Conflict}, fails...),
+		{name: "Lookup", route: "POST /databases/{database}/tables/{table}/lookup", role: token.Analyst, verbatim: true,
+			viewer: everything, fails: append([]api.Code{api.Conflict}, fails...),
 			handler: withBody(s.lookup), summary: "Find rows of a table by their keys, from an index if there is one"},
 	}
 }

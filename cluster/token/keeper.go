@@ -53,6 +53,8 @@ type Keeper struct {
 
 	// Upgraded returns an error until all job managers support IDs, rotations and logouts. If it is nil, they all do.
 	Upgraded func() error
+	// KnowAnalysts returns an error until all job managers know the role Analyst. If it is nil, they all do.
+	KnowAnalysts func() error
 }
 
 // A Caller is the authenticated sender of a request.
@@ -100,6 +102,14 @@ func (k *Keeper) checkUpgraded() error {
 	return k.Upgraded()
 }
 
+// checkKnown refuses a role whose holders an older job manager would lock out when it becomes the leader.
+func (k *Keeper) checkKnown(role Role) error {
+	if role != Analyst || k.KnowAnalysts == nil {
+		return nil
+	}
+	return k.KnowAnalysts()
+}
+
 // Create creates a token and returns it. It cannot be retrieved later. A lifetime of 0 means that it never expires.
 func (k *Keeper) Create(name string, role Role, lifetime time.Duration) (string, error) {
 	secret, t, err := k.mint(name, role, lifetime)
@@ -136,7 +146,7 @@ func (k *Keeper) mint(name string, role Role, lifetime time.Duration) (secret st
 	if lifetime > 0 {
 		t.Expires = now.Add(lifetime).UnixMicro()
 	}
-	return secret, t, nil
+	return secret, t, k.checkKnown(role)
 }
 
 // ErrNoToken reports a name that no token has.

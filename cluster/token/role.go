@@ -7,7 +7,7 @@ import (
 )
 
 // This file defines the roles for access control. They are totally ordered, and each includes all rights of those
-// before it: anyone < viewer < operator < submitter < admin.
+// before it: anyone < viewer < analyst < operator < submitter < admin.
 
 // A Role is a level of access to a cluster.
 type Role string
@@ -16,13 +16,14 @@ type Role string
 const (
 	Anyone    Role = ""          // a caller without credentials
 	Viewer    Role = "viewer"    // sees jobs and their status, but no rows or credentials
+	Analyst   Role = "analyst"   // runs queries within their grants, and writes nothing, whatever those say
 	Operator  Role = "operator"  // stops, cancels and rescales jobs, takes savepoints, drains nodes
 	Submitter Role = "submitter" // submits jobs, and so can run any code
 	Admin     Role = "admin"     // issues tokens and removes nodes
 )
 
 // roles lists the roles in ascending order.
-var roles = []Role{Anyone, Viewer, Operator, Submitter, Admin}
+var roles = []Role{Anyone, Viewer, Analyst, Operator, Submitter, Admin}
 
 // Allows reports whether r includes the role needs. A role that this version does not know may only do what Anyone may.
 func (r Role) Allows(needs Role) bool {

@@ -1,6 +1,7 @@
 package token
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -35,7 +36,7 @@ var validUserName = regex.Lazy(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
 // DAGs get the new name, role and groups too. A user without a role is refused and revoked, so that those lose their
 // rights.
 func (k *Keeper) SignOn(who Caller) (string, error) {
-	if err := k.checkUpgraded(); err != nil {
+	if err := cmp.Or(k.checkUpgraded(), k.checkKnown(who.Role)); err != nil {
 		return "", err
 	}
 	sameUser := func(t *Token) bool { return t.ID == who.ID }

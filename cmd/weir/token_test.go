@@ -35,7 +35,7 @@ func TestTokenCommand(t *testing.T) {
 	run("JOB", "list")
 	run("anna has the role viewer, and this needs the role operator", "cancel", "x")
 	run("not logged in", "list", "--token", "")
-	run("want viewer|operator|submitter|admin", "token", "create", "--role", "boss", "--name", "ben")
+	run("want viewer|analyst|operator|submitter|admin", "token", "create", "--role", "boss", "--name", "ben")
 	next := run("weir_", "token", "rotate", "anna", "--secret-file", secret)
 	run("JOB", "list")
 	run("JOB", "list", "--token", next)

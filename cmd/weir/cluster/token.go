@@ -16,11 +16,11 @@ import (
 func tokenCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Short: "Manage access tokens and roles",
-		Long: `A token gives a user one of four roles. A viewer can see what runs and how, but no rows,
-credentials, log text or task results.
+		Long: `A token gives a user one of five roles. A viewer can see what runs and how, but no rows,
+credentials, log text or task results. An analyst can also query the tables that their grants allow.
 
-An operator can see those, stop and rescale jobs and drain nodes. A submitter can also run jobs. An
-admin can do everything.`,
+An operator can see all that a viewer cannot, stop and rescale jobs and drain nodes. A submitter
+can also run jobs. An admin can do everything.`,
 		Example: `  weir token create --name anna --role operator
   weir token list`,
 	}
@@ -76,7 +76,7 @@ It inherits no grants from an earlier token of its name. To replace a token, use
 			return c.Print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 		},
 	}
-	cmd.Flags().Var((*token.Role)(&t.Role), "role", "role of the token: viewer, operator, submitter or admin")
+	cmd.Flags().Var((*token.Role)(&t.Role), "role", "role of the token: viewer, analyst, operator, submitter or admin")
 	cmd.Flags().StringVar(&t.Name, "name", "", "name of the token's owner")
 	cmd.Flags().Var(&last, "for", "how long the token is valid, such as 90d (default: it never expires)")
 	return cmd

@@ -125,7 +125,9 @@ func (c *Cluster) renew(ctx context.Context, token string) (catalog.Person, erro
 		return before.who, nil
 	}
 	me, err := c.me(ctx, token, "")
-	who := catalog.Person{Name: me.Name, ID: me.ID, Groups: me.Groups, Admin: me.Role == "admin", Viewer: me.Role == "viewer"}
+	who := catalog.Person{Name: me.Name, ID: me.ID, Groups: me.Groups, Admin: me.Role == "admin"}
+	who.Analyst = me.Role == "analyst"
+	who.Viewer = me.Role == "viewer" || who.Analyst
 	switch {
 	case err != nil && ctx.Err() != nil: // which says nothing of the token or the cluster
 		return who, err

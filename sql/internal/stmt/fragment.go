@@ -36,6 +36,9 @@ func New(text, within string) *Fragment {
 	return &Fragment{Src: text, Toks: sqltext.Lex(text), Script: text, Within: within}
 }
 
+// QueryVerbs begin the statements that DuckDB also takes as a subquery.
+var QueryVerbs = []string{"SELECT", "WITH", "FROM", "VALUES", "TABLE", "PIVOT", "UNPIVOT", "SUMMARIZE"}
+
 // Part returns a span of the fragment, such as that of a node.
 func (f *Fragment) Part(span syntax.Span) *Fragment {
 	part := *f

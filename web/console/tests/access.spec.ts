@@ -38,6 +38,25 @@ test("a page at another port cannot act for the user", async ({ page, context, s
   expect((await shop.get("/jobs/orders")).phase).toBe("running");
 });
 
+test("an analyst runs queries, and is offered nothing else", async ({ page, shop }) => {
+  const refused: string[] = [];
+  page.on("response", (response) => response.status() === 403 && refused.push(response.url()));
+  await logIn(page, shop, "analyst");
+  await section(page, "SQL").click();
+  await button(page, "gold.revenue").click();
+  await button(page, "Run").click();
+  await expect(table(page, "Result")).toContainText("south");
+  await expect(button(page, /^(Run live|Create a view)$/)).toHaveCount(0);
+  expect(refused).toEqual([]);
+
+  const editor = page.getByRole("textbox", { name: "SQL statement" });
+  await editor.press("Control+a");
+  await editor.press("Backspace");
+  await page.keyboard.insertText("DELETE FROM shop.prices");
+  await button(page, "Run").click();
+  await expect(page.getByText("ada has the role analyst, which may only query")).toBeVisible();
+});
+
 const forOperators =
   /^(Savepoint|Rescale|Stop|Run|Backfill|Pause|Clear|Mark success|Mark failed|Look up|Profile for.*|Sample again|Skip the record)$/;
 const forSubmitters =
@@ -47,6 +66,7 @@ const rows = /North|"free"|refused the file|has no result|written by the tills/i
 // An admin is the negative control: the same walk finds the rows and the buttons.
 for (const [role, expected, tag] of [
   ["viewer", [], ""],
+  ["analyst", ["rows"], " @long"],
   ["operator", ["operator's buttons", "rows"], " @long"],
   ["admin", ["operator's buttons", "rows", "submitter's buttons"], " @long"],
 ]) {
@@ -68,7 +88,7 @@ for (const [role, expected, tag] of [
       await page.goto(`${shop.url}/#${url}`);
       await expect.poll(async () => waiting + (await page.locator(".loading").count()), { intervals: [50] }).toBe(0);
       if (rows.test((await page.locator("main").innerText()).replace(/SELECT.*/, ""))) found.add("rows");
-      if (await button(page, forOperators).count()) found.add("operator's buttons");
+      if (!url.startsWith("sql") && (await button(page, forOperators).count())) found.add("operator's buttons");
       if (await button(page, forSubmitters).count()) found.add("submitter's buttons");
     }
     expect([...found].sort()).toEqual(expected);

@@ -39,6 +39,7 @@ async function startShop(site) {
   site.tokens = {
     admin: site.tokenOf("admin", "anna"),
     operator: site.tokenOf("operator", "omar"),
+    analyst: site.tokenOf("analyst", "ada"),
     viewer: site.tokenOf("viewer", "vera"),
   };
   site.run([

@@ -5,7 +5,7 @@ import { queries } from "./queries";
 /** The lowest role that may call each operation. */
 export * as needs from "./generated/roles";
 
-const ranks = ["viewer", "operator", "submitter", "admin"] as const;
+const ranks = ["viewer", "analyst", "operator", "submitter", "admin"] as const;
 
 export type Role = (typeof ranks)[number];
 

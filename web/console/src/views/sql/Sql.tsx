@@ -2,7 +2,7 @@ import { Layers, Play, Radio, Square } from "lucide-react";
 import { useEffect, useMemo, useState, type ReactNode } from "react";
 import { ApiError, type Schema } from "../../api/client";
 import { useProjects, useTables } from "../../api/queries";
-import { needs } from "../../api/session";
+import { needs, useCan } from "../../api/session";
 import { count, duration, plural } from "../../format";
 import { setQuery, useRoute } from "../../route";
 import { Badge } from "../../ui/Badge";
@@ -117,6 +117,7 @@ function Workbench({ projects }: { projects: Schema["Project"][] }): ReactNode {
   const usual = project?.sql?.dialect ?? "duckdb";
   const dialect = (["duckdb", "spark", "flink"] as const).find((name) => name === query.get("dialect")) ?? usual;
   const { run, start, stop } = useRun(project?.project);
+  const follows = useCan()(needs.FollowSQL);
   const statement = selected.trim() ? selected : text;
   // A link fills the editor, but never runs its statement.
   const linked = query.get("q");
@@ -161,14 +162,16 @@ function Workbench({ projects }: { projects: Schema["Project"][] }): ReactNode {
               <Button kind="primary" icon={Play} disabled={empty} title="Ctrl-Enter" onClick={() => execute(false)}>
                 {selected.trim() ? "Run the selection" : "Run"}
               </Button>
-              <Button
-                icon={Radio}
-                disabled={empty}
-                title="Runs it as a streaming query, in the dialect of Spark or Flink"
-                onClick={() => execute(true)}
-              >
-                Run live
-              </Button>
+              {follows && (
+                <Button
+                  icon={Radio}
+                  disabled={empty}
+                  title="Runs it as a streaming query, in the dialect of Spark or Flink"
+                  onClick={() => execute(true)}
+                >
+                  Run live
+                </Button>
+              )}
               {run?.active && (
                 <Button icon={Square} onClick={stop}>
                   Stop
@@ -202,7 +205,7 @@ function Workbench({ projects }: { projects: Schema["Project"][] }): ReactNode {
           <Result run={run} />
         ) : (
           <Empty title="Write a query, or choose a table">
-            Ctrl-Enter runs it, and Ctrl-Space completes names. Run live keeps the result up to date.
+            Ctrl-Enter runs it, and Ctrl-Space completes names. {follows && "Run live keeps the result up to date."}
           </Empty>
         )}
       </div>

@@ -1,1 +1,0 @@
-import{An as e,Nn as t}from"./index-BqZF9A83.js";var n=t(e(),1);function r(e,t=350){let[r,i]=n.useState(e);return n.useEffect(()=>{let n=setTimeout(()=>i(e),t);return()=>clearTimeout(n)},[e,t]),r}export{r as t};
