@@ -159,6 +159,20 @@ func TestGrammarOnClauses(t *testing.T) {
 	}
 }
 
+// The operator -> binds tightly to its left and loosely to its right, unless a path goes on.
+func TestGrammarOnArrows(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	for _, text := range []string{
+		"a or b -> c", "not a -> c", "a = b -> c or d", "a -> b ->> c = d", "a -> b -> c = d", "a -> b || c -> d",
+		"a is null -> c", "(a or b) -> c", "a -> (b ->> c)", "(a -> b = c) -> d", "a -> (b ->> c) = d",
+	} {
+		if !agrees(t, s, "select "+text) {
+			t.Errorf("not parsed by both: %s", text)
+		}
+	}
+}
+
 // Random chains of operators without parentheses are grouped as DuckDB groups them.
 func TestGrammarOnPrecedence(t *testing.T) {
 	t.Parallel()

@@ -90,6 +90,7 @@ type parser struct {
 	depth    int
 	inQuery  bool         // reserved words are not names of columns
 	inMatch  bool         // RUNNING and FINAL are operators
+	arrows   int          // how many right sides of DuckDB's -> are being read
 	hinted   map[int]bool // the tokens before which hints were read
 	pipeline *Pipeline    // nil outside of ParsePipeline
 	err      *Error

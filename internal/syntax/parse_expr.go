@@ -136,20 +136,50 @@ func (p *parser) exprFrom(least int) Expr {
 	if p.at("~") && least > p.dialect.prefixPrecedence("~")+1 {
 		p.ambiguous()
 	}
-	x := p.prefixed()
+	return p.operations(from, p.prefixed(), least)
+}
+
+// operations reads the operators after a first operand that bind at least as tightly as least.
+func (p *parser) operations(from int, x Expr, least int) Expr {
 	for last := precPostfix; ; {
 		op, not, n := p.operator()
 		prec := p.dialect.precedence(op)
+		if op == "->" && p.dialect == DuckDB && least <= precOther {
+			if last == precIn { // as in a IN (b) -> c
+				p.ambiguous()
+				return x
+			}
+			p.i += n
+			x, last = finish(p, from, &Binary{Op: op, Left: x, Right: p.afterArrow()}), precOther
+			continue
+		}
 		if prec < least {
 			return x
 		}
-		if prec > max(last, precIn) { // as in a IS NULL + 1
+		// DuckDB does not chain predicates, so it gives the second in a -> b IN (c) IN (d) to the whole ->.
+		isChained := p.arrows > 0 && prec == precIn && last <= precIn
+		if prec > max(last, precIn) || isChained { // as in a IS NULL + 1
 			p.ambiguous()
 			return x
 		}
 		p.i += n
 		x, last = finish(p, from, p.infix(x, op, not, prec)), prec
 	}
+}
+
+// afterArrow reads the right side of DuckDB's ->, which is both a JSON operator and a lambda. To its left it binds as
+// ->> does. To its right it takes a whole expression, unless a path goes on: a -> b ->> c is (a -> b) ->> c.
+func (p *parser) afterArrow() Expr {
+	p.descend()
+	defer p.ascend()
+	p.arrows++
+	defer func() { p.arrows-- }()
+	from := p.pos()
+	first := p.exprFrom(precOther + 1)
+	if p.at("->") || p.at("->>") {
+		return first
+	}
+	return p.operations(from, first, precArrow)
 }
 
 // ambiguous refuses an operator whose operands no order of precedence decides, and which systems group differently.

@@ -212,7 +212,11 @@ func (p *printer) operation(x Expr) bool {
 		if prec < precIs || prec > precIn {
 			left.least = prec
 		}
-		p.write(left, " ", x.Op, " ", tight(x.Right))
+		right := tight(x.Right)
+		if x.Op == "->" && p.dialect == DuckDB {
+			left.least, right.least = p.besideArrow(x)
+		}
+		p.write(left, " ", x.Op, " ", right)
 	case *Is:
 		p.write(tight(x.X), " IS")
 		not(x.Not)
@@ -238,6 +242,23 @@ func (p *printer) operation(x Expr) bool {
 		return false
 	}
 	return true
+}
+
+// besideArrow returns how tightly the operands of DuckDB's -> must bind to need no parentheses. See parser.afterArrow.
+func (p *printer) besideArrow(x *Binary) (left, right int) {
+	left, right = precOther, precArrow+1
+	step, isPath := x.Left.(*Binary)
+	if isPath && step.Op == "->" && p.binding(step.Right) > precOther {
+		left = precArrow
+	}
+	Walk(x.Right, func(n Node) bool {
+		b, ok := n.(*Binary)
+		if ok && b.Op == "->>" { // it might be read as the next step of a path
+			right = precOther + 1
+		}
+		return true
+	})
+	return left, right
 }
 
 func (p *printer) expr(x Expr) {
