@@ -26,6 +26,10 @@ type (
 	IdentityIgnore = model.Ignore
 	// Unreached is a place that may still have data of erased people.
 	Unreached = model.Unreached
+	// An ErasureSearch is the result of the search with which an Erasure ends.
+	ErasureSearch = model.ErasureSearch
+	// Found is a place that still has a value of an erased person.
+	Found = model.Found
 )
 
 // Erasures are those of a project.

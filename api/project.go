@@ -45,6 +45,8 @@ type Project struct {
 
 	Checks ProjectChecks `json:"checks,omitzero"`
 
+	Unrelated map[string][]string `json:"unrelated,omitempty" doc:"By identity, the places whose values only look like it."`
+
 	Identities []IdentityColumn `json:"identities,omitempty" doc:"The columns that identify people."`
 	Erases     bool             `json:"erases,omitempty" doc:"It has had identities. A request without this keeps them as they are."`
 	Granted    bool             `json:"granted,omitempty" doc:"The catalog may have grants that the project has declared."`

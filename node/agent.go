@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/node/diagnostics"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/supervisor"
+	"github.com/weirstream/weir/project/erase/search"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager"
 	"github.com/weirstream/weir/taskmanager/attempt"
@@ -52,6 +53,10 @@ type agent struct {
 	attempts *attemptTracker
 	logs     *joblog.Recorder
 
+	searcher     search.Func
+	searches     context.Context // ends when the agent is closed
+	stopSearches func()
+
 	mu     sync.Mutex
 	ledger attempt.Ledger // guarded by mu
 	closed bool           // guarded by mu
@@ -71,6 +76,8 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	}
 	a := &agent{up: up, attempts: newAttemptTracker(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
 	a.taskTokens = newTaskTokens(opts.ClusterSecrets)
+	a.searcher = opts.searchNode().Do
+	a.searches, a.stopSearches = context.WithCancel(context.Background())
 	var err error
 	if a.resolver, err = newSecretResolver(opts); err != nil {
 		return nil, err
@@ -141,6 +148,8 @@ func (a *agent) Send(m control.Message) {
 	case nil: // the ledger has dropped a message of an outdated term
 	case control.FlushLog:
 		go a.flushLog(m)
+	case control.Search:
+		go a.search(m)
 	case control.Deploy:
 		a.attempts.deploy(m)
 		if m, err = a.resolver.resolve(m); err != nil {
@@ -178,6 +187,18 @@ func (a *agent) flushLog(m control.FlushLog) {
 	upstreamLink{a}.Send(answer)
 }
 
+// search looks for the people of an erasure, and then replies.
+func (a *agent) search(m control.Search) {
+	ctx, cancel := context.WithTimeout(a.searches, diagnostics.SearchWithin)
+	defer cancel()
+	result, err := a.searcher(ctx, m.Request)
+	answer := control.Diagnosis{To: m.To, ID: m.ID, Searched: result}
+	if err != nil {
+		answer.Error = err.Error()
+	}
+	upstreamLink{a}.Send(answer)
+}
+
 // upstreamLink carries messages from the subtasks and tasks of an agent to the job manager.
 type upstreamLink struct{ a *agent }
 
@@ -207,6 +228,7 @@ func (a *agent) Close() error {
 	a.mu.Lock()
 	a.closed = true
 	a.mu.Unlock()
+	a.stopSearches()
 	if a.tasks != nil {
 		a.tasks.Close()
 	}

@@ -42,6 +42,7 @@ import (
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/node/recovery"
 	"github.com/weirstream/weir/node/savepoints"
+	"github.com/weirstream/weir/project/erase/search"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
@@ -167,6 +168,8 @@ type Cluster struct {
 	cleanup  *cleanup.Collector
 	systems  systemChecker
 	indexes  lazyIndexes
+
+	otherSearchers func() []search.Searcher // nil unless under a JobManager
 
 	// These end the background work. A rebuild may be waiting for a handover, so it ends after the job manager.
 	stopBeforeJobs, stopAfterJobs []func()

@@ -296,7 +296,7 @@ func (j *JobManager) becomeLeader() *Cluster {
 		}
 	}
 	c := newCluster(j.opts.Options)
-	c.gossip = j.gossip
+	c.gossip, c.otherSearchers = j.gossip, j.otherSearchers
 	if err := c.buildLeader(ctx, j.state, j.log, j.otherAddresses); err != nil {
 		j.opts.Log.Error("this job manager was elected and cannot lead", "err", errors.Join(err, c.Close()))
 		_ = clock.Sleep(j.ctx, clock.Wall(), time.Second) // backs off before the next try

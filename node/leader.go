@@ -32,6 +32,7 @@ import (
 	"github.com/weirstream/weir/node/recovery"
 	"github.com/weirstream/weir/node/replication"
 	"github.com/weirstream/weir/node/savepoints"
+	"github.com/weirstream/weir/project/erase/search"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
@@ -216,6 +217,7 @@ func erasureOptions(c *Cluster) erasures.Options {
 		Distributed: c.members != nil, SortDir: c.opts.sortDir(),
 		SetPlan: c.Queries.SetPlan, JobLog: c.Diagnostics.JobLog, Outside: c.Overview().Outside,
 		ForgetApplyErrors: c.Projects().Deployments.ForgetErrors,
+		Here:              c.opts.searchNode(), Searchers: func() []search.Searcher { return searchers(c) },
 	}
 	if c.agent != nil {
 		o.FormerState = c.agent.formerStateDir

@@ -40,6 +40,7 @@ func (j *JobManager) newPeers() *peer.Server {
 		Dial:     func(ctx context.Context, address string) (net.Conn, error) { return j.port.Dial(ctx, address, apiKind) },
 		Leader:   func() string { return j.log.Leader() }, // the log is opened later
 		Describe: func() any { return j.describeSelf() },
+		Search:   j.opts.searchNode().Do,
 	})
 }
 

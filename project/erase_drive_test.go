@@ -60,6 +60,8 @@ func (c *fakeCluster) Do(_ context.Context, s *api.ErasureStep) error {
 	return c.call(string(s.Action) + " " + cmp.Or(s.Dataset, "job "+s.Job))
 }
 
+func (c *fakeCluster) Search(context.Context) error { return nil }
+
 func (c *fakeCluster) CatchUp(_ context.Context, s *api.ErasureStep) error {
 	return c.call("read " + s.Job)
 }

@@ -24,6 +24,7 @@ func (p *planner) planRecord() {
 		{"connections or channels", p.before.Settings, now.Settings, len(p.before.Settings)+len(now.Settings) == 0},
 		{"alerts", p.before.Alerts, now.Alerts, len(p.before.Alerts)+len(now.Alerts) == 0},
 		{"identities", p.before.Identities, now.Identities, len(p.before.Identities)+len(now.Identities) == 0},
+		{"places that are unrelated to identities", p.before.Unrelated, now.Unrelated, false},
 		{"findings, audit or erasure", p.before.Checks, now.Checks, false},
 		{"the address for OpenLineage events", p.before.OpenLineage, now.OpenLineage, false},
 	} {
@@ -80,6 +81,7 @@ func (p *planner) record() api.Project {
 	}
 	c := p.project.Config
 	r.Checks = api.ProjectChecks{StrictFindings: c.StrictFindings, StrictErasure: c.StrictErasure, AuditBudget: c.AuditBudget}
+	r.Unrelated = c.Unrelated
 	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.
 	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil {
 		r.SQL = &sql

@@ -235,7 +235,7 @@ func (p *basis) keepUnselected(r *api.Project) {
 	r.Alerts, r.Rebuilds = nil, slices.Clone(r.Rebuilds)
 	if p.before.Revision > 0 {
 		r.SQL, r.OpenLineage, r.Identities = p.before.SQL, p.before.OpenLineage, p.before.Identities
-		r.Checks = p.before.Checks
+		r.Checks, r.Unrelated = p.before.Checks, p.before.Unrelated
 	}
 	for _, rule := range p.before.Alerts {
 		rule.Jobs = slices.DeleteFunc(slices.Clone(rule.Jobs), func(job string) bool {

@@ -41,6 +41,8 @@ type Record struct {
 	Secret string          `json:"secret_id"`
 	Keys   map[string]Keys `json:"keys"`           // by identity
 	Cuts   map[string]Cut  `json:"cuts,omitempty"` // by dataset
+
+	Needles map[string]Needles `json:"needles,omitempty"` // by identity, until the erasure has finished
 }
 
 // FormatOf returns the lowest format whose readers understand a plan.
@@ -134,6 +136,9 @@ func readRecord(ctx context.Context, lake deltalake.Store, path string) (*Record
 	for _, keys := range r.Keys {
 		whole = whole && keys.valid()
 	}
+	for _, n := range r.Needles {
+		whole = whole && len(n.Hashes)%digestBytes == 0 && len(n.Prints)%4 == 0
+	}
 	if !whole {
 		return nil, fmt.Errorf("%s in the lake is damaged: restore it from a backup", path)
 	}
@@ -156,6 +161,10 @@ func Begin(ctx context.Context, lake deltalake.Store, plan model.Erasure, values
 	r := &Record{Format: FormatOf(&plan), Erasure: plan, Secret: l.secret.id, Keys: map[string]Keys{}}
 	for identity, all := range values {
 		r.Keys[identity] = l.secret.keysOf(all, IgnoreOf(plan.Columns, identity))
+	}
+	r.Needles = map[string]Needles{}
+	for identity, all := range values {
+		r.Needles[identity] = l.secret.needlesOf(all)
 	}
 	r.ID = 1
 	for _, earlier := range l.Records {

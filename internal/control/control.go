@@ -59,6 +59,7 @@ import (
 //	TaskEnded     TM    EndTask             RunTask is repeated
 //	FlushLog      JM    Diagnosis           the user is told that the node does not answer
 //	TakeProfiles  JM    Diagnosis           likewise
+//	Search        JM    Diagnosis           another node is asked, or the erasure is not proved
 //	Diagnosis     TM    none                likewise
 type Message interface {
 	Target() To // every message begins with one

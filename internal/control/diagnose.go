@@ -1,6 +1,10 @@
 package control
 
-import "time"
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/model"
+)
 
 // The job manager sends these for a user who waits, so they are not repeated. Nodes know them since version 9.
 type (
@@ -17,13 +21,21 @@ type (
 		Kinds    []string      `json:"kinds"`                 // of ProfileKinds, taken in this order
 		Duration time.Duration `json:"duration_ns,omitempty"` // of a CPU profile
 	}
-	// Diagnosis answers the FlushLog or TakeProfiles with the same ID.
+	// Search asks a node to look for the people of an erasure. Nodes know it since version 21.
+	Search struct {
+		To
+		ID      int64               `json:"id"`
+		Request model.SearchRequest `json:"request"`
+	}
+	// Diagnosis answers the FlushLog, TakeProfiles or Search with the same ID.
 	Diagnosis struct {
 		To
 		ID       int64             `json:"id"`
 		Error    string            `json:"error,omitempty"`
 		Profiles map[string][]byte `json:"profiles,omitempty"` // by kind, in pprof's format
 		Shared   bool              `json:"shared,omitempty"`   // they are of the node's own process, not of a worker
+
+		Searched model.SearchResult `json:"searched,omitzero"`
 	}
 )
 

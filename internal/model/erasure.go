@@ -19,6 +19,9 @@ type Erasure struct {
 	Columns   []IdentityColumn `json:"columns,omitempty" doc:"The declared columns, and their copies."`
 	Steps     []ErasureStep    `json:"steps,omitempty" doc:"In the order in which they run."`
 	Unreached []Unreached      `json:"unreached,omitempty"`
+
+	Search *ErasureSearch `json:"search,omitempty" doc:"It is missing until the end, and in erasures of earlier releases."`
+	Proved bool           `json:"proved" doc:"The search has read all that Weir stores and found nothing, and all of it was reached."`
 }
 
 // Changed returns the tables from which the erasure deletes the people's rows.

@@ -65,8 +65,6 @@ func (e JobEraser) Purge(
 	add := func(kind, name, reason, cure string) {
 		unreached = append(unreached, model.Unreached{Kind: kind, Name: name, Reason: reason, Cure: cure})
 	}
-	add("cache", "task managers",
-		"each keeps the local files of a job that was killed or has moved for an hour, and while it is down", "")
 	for _, ref := range savepoints {
 		unreached = append(unreached, unreachedSavepoint(p, ref))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/protocol"
+	"github.com/weirstream/weir/project/erase/search"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -88,4 +89,8 @@ type Options struct {
 	Outside func(context.Context, *api.Project) []api.Resource
 	// ForgetApplyErrors drops the errors of recent applies, which may quote rows.
 	ForgetApplyErrors func()
+
+	// Here lists the shared stores for the final search, and Searchers returns the processes that read them.
+	Here      search.Node
+	Searchers func() []search.Searcher
 }

@@ -173,8 +173,7 @@ func (f erasureFacts) markStopped(plan *api.Erasure) {
 	}
 }
 
-// reportExternalCopies adds the copies that an erasure cannot delete: old object versions in buckets, and the caches of
-// SQL servers.
+// reportExternalCopies adds the copies that an erasure cannot delete: old object versions in buckets.
 func (f erasureFacts) reportExternalCopies(plan *api.Erasure) error {
 	root, err := f.Datasets.Lake()
 	if err != nil {
@@ -195,8 +194,5 @@ func (f erasureFacts) reportExternalCopies(plan *api.Erasure) error {
 				Cure:   "let noncurrent versions and snapshots expire"})
 		}
 	}
-	plan.Report(api.Unreached{Kind: "cache", Name: "servers",
-		Cure:   "start those servers, and end those sessions",
-		Reason: "stopped servers keep their indexes, and open SQL sessions their temporary files"})
 	return nil
 }

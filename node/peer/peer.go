@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 )
 
@@ -42,6 +43,8 @@ type JobManager struct {
 	Admit func(Applicant) error
 	// Refused tells users of a process that could not join. It returns ErrFollower unless this job manager leads.
 	Refused func(jobmanager.Refusal) error
+	// Search looks for the people of an erasure in this job manager's folder.
+	Search func(context.Context, model.SearchRequest) (model.SearchResult, error)
 }
 
 // ErrFollower reports that only the leader can do something.
@@ -81,6 +84,16 @@ func New(jm JobManager) *Server {
 			err = api.Wrap(api.Unavailable, jm.Refused(who))
 		}
 		reply(w, struct{}{}, err)
+	})
+	s.mux.HandleFunc("POST /cluster/search", func(w http.ResponseWriter, r *http.Request) {
+		var request model.SearchRequest
+		var result model.SearchResult
+		err := json.NewDecoder(r.Body).Decode(&request)
+		if err == nil {
+			request.Root, request.Files = model.NodeRoot, nil // the shared stores are for task managers
+			result, err = jm.Search(r.Context(), request)
+		}
+		reply(w, result, api.Wrap(api.Unavailable, err))
 	})
 	return s
 }
@@ -145,12 +158,25 @@ func (s *Server) Report(ctx context.Context, leader string, who jobmanager.Refus
 	return s.call(ctx, "POST", leader, "/cluster/refused", who, nil)
 }
 
+// Search lets another job manager search its own folder.
+func (s *Server) Search(ctx context.Context, address string, r model.SearchRequest) (model.SearchResult, error) {
+	var result model.SearchResult
+	err := s.callWithin(ctx, 10*time.Minute, "POST", address, "/cluster/search", r, &result)
+	return result, err
+}
+
 func (s *Server) call(ctx context.Context, method, address, path string, body, answer any) error {
+	return s.callWithin(ctx, 20*time.Second, method, address, path, body, answer)
+}
+
+func (s *Server) callWithin(
+	ctx context.Context, timeout time.Duration, method, address, path string, body, answer any,
+) error {
 	b, err := json.Marshal(body)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, bytes.NewReader(b))
 	if err != nil {

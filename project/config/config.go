@@ -64,6 +64,7 @@ type Config struct {
 	Ignore   []Pinned // patterns of files that are not part of the project
 
 	Identities   []Identity
+	Unrelated    map[string][]string // by identity, the places whose values only look like it
 	AirflowFiles AirflowFiles
 	Environments map[string]*Environment // always has Dev
 }

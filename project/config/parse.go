@@ -110,6 +110,8 @@ func (r *reader) identity(key, n *yaml.Node) {
 			"columns": r.pinnedList(&columns),
 			"ignore":  r.list(func(n *yaml.Node) { r.ignoredDifference(n, &ignore) }),
 			"mask":    r.pinnedList(&masked),
+
+			"unrelated": r.list(func(n *yaml.Node) { r.unrelated(key.Value, n) }),
 		})
 	} else {
 		r.pinnedList(&columns)(n)
@@ -124,6 +126,15 @@ func (r *reader) identity(key, n *yaml.Node) {
 		}
 		r.c.Identities = append(r.c.Identities, Identity{Name: key.Value, Column: c, Ignore: ignore, Mask: mask})
 	}
+}
+
+func (r *reader) unrelated(identity string, n *yaml.Node) {
+	var place string
+	r.text(&place)(n)
+	if r.c.Unrelated == nil {
+		r.c.Unrelated = map[string][]string{}
+	}
+	r.c.Unrelated[identity] = append(r.c.Unrelated[identity], place)
 }
 
 func (r *reader) ignoredDifference(n *yaml.Node, ignore *model.Ignore) {

@@ -29,6 +29,8 @@ type Cluster interface {
 	Release(job string)
 	// Live reports whether the job has not ended.
 	Live(job string) bool
+	// Search looks for the people everywhere, once all steps are done, and sets the result in the record.
+	Search(context.Context) error
 }
 
 // A Driver takes the steps of an erasure that are not done. All fields are required.
@@ -85,7 +87,10 @@ func (d Driver) Run(ctx context.Context) error {
 		}
 	}
 	if r.Error = first; first == "" {
-		r.Finished = d.Now()
+		if err := d.Cluster.Search(ctx); err != nil {
+			return errors.New(d.redact(err))
+		}
+		r.Finished, r.Needles = d.Now(), nil // every source loads the record, and none needs those
 	}
 	for i, s := range r.Steps {
 		if first != "" && (s.Dataset == QueryHistory || s.Dataset == JobLogs) { // they may name the people again

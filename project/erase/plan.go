@@ -24,6 +24,8 @@ const (
 	JobLogs      = "history:logs"
 )
 
+const noTable = "there was no Delta table of this name"
+
 // Facts are what a plan needs to know of a cluster. No method changes anything.
 type Facts interface {
 	// Trace says how people reach the outputs of a job. changed are the tables whose rows the erasure deletes.
@@ -190,7 +192,7 @@ func (p *planner) planTable(d api.Dataset) {
 		p.miss(name, "it is a view of a job outside the project", "erase the people there, and then here again")
 		return
 	case schema == nil:
-		p.Report(api.Unreached{Kind: d.Kind, Name: name, Reason: "there was no Delta table of this name"})
+		p.Report(api.Unreached{Kind: d.Kind, Name: name, Reason: noTable})
 	}
 	s := api.ErasureStep{Action: model.EraseRows, Dataset: name, Way: at.way}
 	if len(p.columnsOf(name)) > 0 {

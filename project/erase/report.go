@@ -25,7 +25,7 @@ func Describe(w io.Writer, e api.Erasure) {
 	default:
 		fmt.Fprintf(w, "Erasure %d finished at %s.\n", e.ID, e.Finished.Format(time.RFC3339))
 	}
-	rebuilt := map[string]bool{}
+	rebuilt, doubts := map[string]bool{}, Doubts(&e)
 	for _, s := range e.Steps {
 		text := describeStep(s)
 		if s.Action == model.EraseRebuild {
@@ -33,12 +33,23 @@ func Describe(w io.Writer, e api.Erasure) {
 		} else if s.Way == model.Anonymous && rebuilt[s.Dataset] {
 			text = "purge its files"
 		}
+		// A table in which the people may remain is never called purged.
+		isDoubtful := e.Search != nil && slices.Contains(doubts, s.Dataset)
+		if isDoubtful {
+			text = strings.NewReplacer("purge its files", "rewrite some files", "purge only", "remove only").Replace(text)
+		}
 		if e.ID != 0 && s.Done.IsZero() {
 			text += "; NOT DONE: " + cmp.Or(s.Blocked, "it waits")
 		} else if s.Rows > 0 || s.Action == model.EraseRows && s.Way == model.ByIdentity {
 			text += fmt.Sprintf(" (%d found)", s.Rows)
 		}
+		if isDoubtful {
+			text += "; NOT CLEAN, see below"
+		}
 		fmt.Fprintf(w, "  %s: %s\n", subject(s), text)
+	}
+	if e.Search != nil {
+		describeSearch(w, e.Search)
 	}
 	fmt.Fprintln(w, "Not reached:")
 	isSink := func(s api.ErasureStep) bool { return s.Action == model.EraseSink }
@@ -51,14 +62,70 @@ func Describe(w io.Writer, e api.Erasure) {
 			unmatched = append(unmatched, u.Name)
 			continue
 		}
-		fmt.Fprintf(w, "  %s (%s): %s\n", u.Name, u.Kind, u.Reason)
-		if u.Cure != "" {
-			fmt.Fprintf(w, "    help: %s\n", u.Cure)
+		describePlace(w, u)
+	}
+	switch {
+	case e.ID == 0:
+		fmt.Fprintln(w, "It ends with a search of everything that Weir stores, which may find further places.")
+		warnOfPlan(w, e, unmatched)
+	case e.Proved:
+		fmt.Fprintf(w, "Proved: a search of all %d files in the lake, in the checkpoint store and on %s has found none "+
+			"of the people. It covers no stopped task manager, no topic and no other outside system.\n",
+			e.Search.Objects, strings.Join(e.Search.Nodes, ", "))
+	case e.Search != nil:
+		fmt.Fprintf(w, "NOT PROVED, after a search of %d files, because of: %s\n", e.Search.Objects, strings.Join(doubts, ", "))
+	case !e.Finished.IsZero():
+		fmt.Fprintln(w, "NOT PROVED, because it has ended without a search.")
+	}
+}
+
+func describePlace(w io.Writer, u api.Unreached) {
+	fmt.Fprintf(w, "  %s (%s): %s\n", u.Name, u.Kind, u.Reason)
+	if u.Cure != "" {
+		fmt.Fprintf(w, "    help: %s\n", u.Cure)
+	}
+}
+
+func describeSearch(w io.Writer, s *api.ErasureSearch) {
+	var found, unrelated []api.Unreached
+	for _, f := range s.Found {
+		u := api.Unreached{Kind: f.Kind, Name: f.Name, Reason: describeFound(f), Cure: f.Cure}
+		if f.Unrelated {
+			unrelated = append(unrelated, u)
+		} else {
+			found = append(found, u)
 		}
 	}
-	if e.ID == 0 {
-		warnOfPlan(w, e, unmatched)
+	for _, section := range []struct {
+		heading string
+		places  []api.Unreached
+	}{{"Found, and not removed:", found}, {"Found, but declared as unrelated:", unrelated}, {"Not searched:", s.Unsearched}} {
+		if section.places != nil {
+			fmt.Fprintln(w, section.heading)
+		}
+		for _, u := range section.places {
+			describePlace(w, u)
+		}
 	}
+}
+
+var spellings = strings.NewReplacer(
+	"case", "in another letter case", "blanks", "with blanks around it", "type", "as another form of the number", ",", " and ")
+
+func describeFound(f api.Found) string {
+	text := "a value of " + f.Identity
+	if f.Within {
+		text += " within other data"
+	}
+	if f.Spelling != "" {
+		text += " " + spellings.Replace(f.Spelling)
+	}
+	if f.Column != "" {
+		text = "the column " + f.Column + " has " + text
+	} else {
+		text = "it has " + text
+	}
+	return fmt.Sprintf("%s (%d found, as in %s)", text, f.Count, f.Example)
 }
 
 // Progress returns one line on a running erasure, with its first unfinished step.
@@ -66,9 +133,9 @@ func Progress(e api.Erasure) string {
 	left := slices.DeleteFunc(slices.Clone(e.Steps), func(s api.ErasureStep) bool { return !s.Done.IsZero() })
 	text := fmt.Sprintf("%d of %d steps are done", len(e.Steps)-len(left), len(e.Steps))
 	if len(left) > 0 {
-		text += fmt.Sprintf("; %s: %s", subject(left[0]), describeStep(left[0]))
+		return text + fmt.Sprintf("; %s: %s", subject(left[0]), describeStep(left[0]))
 	}
-	return text
+	return text + "; searching everything that Weir stores"
 }
 
 // warnOfPlan writes the reasons not to start an erasure yet.

@@ -122,8 +122,4 @@ func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn
 		}
 	}
 	p.reportLinked()
-	p.Report(api.Unreached{Kind: "other", Name: "copies", Reason: "lineage does not know ad-hoc tables, clones, " +
-		"exports, backups, sample files, the output and results of tasks, the logs of processes, " +
-		"queries that name the people by other values, " +
-		"or the uncommitted files of a writer that is killed during the erasure"})
 }

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -175,6 +176,10 @@ func TestErasureSurvivesKills(t *testing.T) {
 		s.awaitOrders()
 		if found, err := search.Files(s.w.dir, prefix); err != nil || found != nil {
 			t.Fatalf("the customers are in %v: %v\n%s", found, err, s.project.Weir(s.on("erase", "--report")...))
+		}
+		// The search may have missed a node that was killed, but must not find what is not there.
+		if record := s.awaitRevision(id, math.MaxInt64); record.Search.Found != nil || record.Search.Objects == 0 {
+			t.Errorf("the search has found\n%s", s.project.Weir(s.on("erase", "--report")...))
 		}
 		s.awaitFiles("staying0", "^lake/refused/", "^letters/part")
 		s.order(prefix, 10)

@@ -33,7 +33,9 @@ func eraseCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "erase IDENTITY=VALUE...", Short: "Erase people from the tables, state and history of a project",
 		Long: `Deletes the rows of some people wherever the identities of weir.yaml and their lineage lead, and
-purges old files, checkpoints and logs. It shows its plan first, and reports what it could not reach.
+purges old files, checkpoints and logs. It shows its plan first. At the end it searches everything
+that Weir stores, and reports what it has found or could not search. With erasure: strict in
+weir.yaml, either makes it exit with 1.
 
 This cannot be undone, and it ends time travel to earlier versions. Each affected job pauses, so
 erase many people at a time. The cluster continues if the command is interrupted.`,
@@ -166,6 +168,9 @@ func (e *eraser) await(ctx context.Context, id int64) error {
 		if x.Error != "" && x.Finished.IsZero() {
 			err = fmt.Errorf("the erasure has not finished: remove the cause, and run weir erase --resume %d", id)
 		}
+		if !x.Finished.IsZero() && !x.Proved {
+			err = e.failIfStrict(ctx)
+		}
 		if err != nil || !x.Finished.IsZero() {
 			e.Progress.Wipe()
 			return cmp.Or(e.Print(x, func(w io.Writer) { erase.Describe(w, x) }), err)
@@ -175,4 +180,15 @@ func (e *eraser) await(ctx context.Context, id int64) error {
 			return err
 		}
 	}
+}
+
+// failIfStrict returns the error for an erasure that is not proved, if the project asks for one.
+func (e *eraser) failIfStrict(ctx context.Context) error {
+	return e.API.AcrossLeaders(ctx, func() error {
+		p, err := e.API.Project(ctx, e.project)
+		if err != nil || !p.Checks.StrictErasure {
+			return err
+		}
+		return errors.New("the erasure has finished but is not proved: follow the help in its report, and erase again")
+	})
 }

@@ -1,0 +1,59 @@
+package diagnostics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/erase/search"
+)
+
+// This file lets the task managers of other processes take part in the search with which an erasure ends.
+
+// SearchWithin is the time that a node has for one request, which may be for all of its local state.
+const SearchWithin = 2 * time.Hour
+
+// Searchers returns the task managers of other processes.
+func (d *Service) Searchers() (all []search.Searcher) {
+	for _, m := range d.members() {
+		if m.Node == "" {
+			continue
+		}
+		do := func(ctx context.Context, r model.SearchRequest) (model.SearchResult, error) {
+			return d.search(ctx, m, r)
+		}
+		all = append(all, search.Searcher{Name: m.Name, Do: do, TakesShared: m.Speaks.Most >= control.Proofs})
+	}
+	return all
+}
+
+func (d *Service) search(ctx context.Context, m remote.Member, r model.SearchRequest) (model.SearchResult, error) {
+	if m.Speaks.Most < control.Proofs {
+		return model.SearchResult{}, errors.New("it runs an older weir")
+	}
+	ctx, cancel := context.WithTimeout(ctx, SearchWithin)
+	defer cancel()
+	// A node that is lost never answers, and one that joins again has another id.
+	go func() {
+		defer cancel()
+		isIt := func(other remote.Member) bool { return other.Node == m.Node }
+		for slices.ContainsFunc(d.members(), isIt) && clock.Sleep(ctx, clock.Wall(), time.Second) == nil {
+		}
+	}()
+	answer, answered := d.request(ctx, func(id int64) control.Message {
+		return control.Search{To: control.To{Node: m.Node, Term: d.opts.Jobs.Term()}, ID: id, Request: r}
+	})
+	switch {
+	case !answered:
+		return answer.Searched, fmt.Errorf("it was lost, or did not answer within %v", SearchWithin)
+	case answer.Error != "":
+		return answer.Searched, errors.New(answer.Error)
+	}
+	return answer.Searched, nil
+}
