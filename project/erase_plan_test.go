@@ -94,7 +94,7 @@ func TestErasurePlan(t *testing.T) {
 				got += "/state"
 			}
 		}
-		if want += " copies"; got != want {
+		if got != want {
 			t.Errorf("%s:\n got %s\nwant %s", chain, got, want)
 		}
 	}

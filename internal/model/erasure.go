@@ -21,7 +21,7 @@ type Erasure struct {
 	Unreached []Unreached      `json:"unreached,omitempty"`
 
 	Search *ErasureSearch `json:"search,omitempty" doc:"It is missing until the end, and in erasures of earlier releases."`
-	Proved bool           `json:"proved" doc:"The search has read all that Weir stores and found nothing, and all of it was reached."`
+	Proved bool           `json:"proved,omitempty" doc:"The search has read all that Weir stores and found nothing, and all of it was reached."`
 }
 
 // Changed returns the tables from which the erasure deletes the people's rows.
