@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/memtune"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node/diagnostics"
@@ -191,8 +193,16 @@ func (a *agent) flushLog(m control.FlushLog) {
 func (a *agent) search(m control.Search) {
 	ctx, cancel := context.WithTimeout(a.searches, diagnostics.SearchWithin)
 	defer cancel()
-	result, err := a.searcher(ctx, m.Request)
-	answer := control.Diagnosis{To: m.To, ID: m.ID, Searched: result}
+	answer := control.Diagnosis{To: m.To, ID: m.ID}
+	var request model.SearchRequest
+	var result model.SearchResult
+	err := json.Unmarshal(m.Request, &request)
+	if err == nil {
+		result, err = a.searcher(ctx, request)
+	}
+	if err == nil {
+		answer.Searched, err = json.Marshal(result)
+	}
 	if err != nil {
 		answer.Error = err.Error()
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/erase/search"
@@ -14,7 +15,8 @@ import (
 // searchNode returns the part of this process that searches files.
 func (o *Options) searchNode() search.Node {
 	return search.Node{
-		Dir: o.Dir, Lake: o.Settings["lake.root"], Checkpoints: o.Checkpoints, Secrets: o.Secrets, Open: urlstore.Open,
+		Dir: o.Dir, Lake: o.Settings["lake.root"], Checkpoints: o.Checkpoints, Secrets: o.Secrets,
+		Open: urlstore.Open, Reach: catalog.Reach,
 	}
 }
 

@@ -1,9 +1,8 @@
 package control
 
 import (
+	"encoding/json"
 	"time"
-
-	"github.com/weirstream/weir/internal/model"
 )
 
 // The job manager sends these for a user who waits, so they are not repeated. Nodes know them since version 9.
@@ -24,8 +23,8 @@ type (
 	// Search asks a node to look for the people of an erasure. Nodes know it since version 21.
 	Search struct {
 		To
-		ID      int64               `json:"id"`
-		Request model.SearchRequest `json:"request"`
+		ID      int64           `json:"id"`
+		Request json.RawMessage `json:"request,omitempty"` // a model.SearchRequest
 	}
 	// Diagnosis answers the FlushLog, TakeProfiles or Search with the same ID.
 	Diagnosis struct {
@@ -35,7 +34,7 @@ type (
 		Profiles map[string][]byte `json:"profiles,omitempty"` // by kind, in pprof's format
 		Shared   bool              `json:"shared,omitempty"`   // they are of the node's own process, not of a worker
 
-		Searched model.SearchResult `json:"searched,omitzero"`
+		Searched json.RawMessage `json:"searched,omitempty"` // a model.SearchResult
 	}
 )
 

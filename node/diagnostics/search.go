@@ -2,6 +2,7 @@ package diagnostics
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,9 +34,15 @@ func (d *Service) Searchers() (all []search.Searcher) {
 	return all
 }
 
-func (d *Service) search(ctx context.Context, m remote.Member, r model.SearchRequest) (model.SearchResult, error) {
+func (d *Service) search(
+	ctx context.Context, m remote.Member, r model.SearchRequest,
+) (result model.SearchResult, _ error) {
 	if m.Speaks.Most < control.Proofs {
-		return model.SearchResult{}, errors.New("it runs an older weir")
+		return result, errors.New("it runs an older weir")
+	}
+	request, err := json.Marshal(r)
+	if err != nil {
+		return result, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, SearchWithin)
 	defer cancel()
@@ -47,13 +54,14 @@ func (d *Service) search(ctx context.Context, m remote.Member, r model.SearchReq
 		}
 	}()
 	answer, answered := d.request(ctx, func(id int64) control.Message {
-		return control.Search{To: control.To{Node: m.Node, Term: d.opts.Jobs.Term()}, ID: id, Request: r}
+		return control.Search{To: control.To{Node: m.Node, Term: d.opts.Jobs.Term()}, ID: id, Request: request}
 	})
 	switch {
 	case !answered:
-		return answer.Searched, fmt.Errorf("it was lost, or did not answer within %v", SearchWithin)
+		return result, fmt.Errorf("it was lost, or did not answer within %v", SearchWithin)
 	case answer.Error != "":
-		return answer.Searched, errors.New(answer.Error)
+		return result, errors.New(answer.Error)
 	}
-	return answer.Searched, nil
+	err = json.Unmarshal(answer.Searched, &result)
+	return result, err
 }

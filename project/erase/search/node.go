@@ -19,7 +19,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/formats/erasure"
@@ -34,6 +33,7 @@ type Node struct {
 	Lake, Checkpoints string // their locations, with references to secrets
 	Secrets           *secret.Store
 	Open              tablestore.Opener
+	Reach             func(lake, place string) string // catalog.Reach, whose package links the SDKs of all clouds
 }
 
 // locate returns the location of a root.
@@ -48,7 +48,7 @@ func (n Node) locate(root string) (string, error) {
 		return n.Secrets.Reveal(n.Checkpoints)
 	}
 	at, err := n.Secrets.Reveal(root)
-	return catalog.Reach(lake, at), err
+	return n.Reach(lake, at), err
 }
 
 func (n Node) open(ctx context.Context, root string) (deltalake.Store, error) {
