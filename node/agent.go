@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"sync"
 
@@ -197,6 +198,11 @@ func (a *agent) search(m control.Search) {
 	var request model.SearchRequest
 	var result model.SearchResult
 	err := json.Unmarshal(m.Request, &request)
+	if err == nil && request.Root == model.NodeRoot {
+		// These copies only speed up a restore, and may be from before the erasure.
+		a.tm.DropLeftovers()
+		err = os.RemoveAll(a.formerStateDir)
+	}
 	if err == nil {
 		result, err = a.searcher(ctx, request)
 	}

@@ -1,7 +1,9 @@
 package taskmanager
 
 import (
+	"maps"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -38,6 +40,19 @@ func (m *Manager) expireLater(job dataflow.JobID) {
 		}
 	})
 	m.mu.expiries[job] = timer
+}
+
+// DropLeftovers begins to remove the local state of all jobs that do not run here, because it may have erased people.
+func (m *Manager) DropLeftovers() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.closed {
+		return
+	}
+	// expire may add an entry, so the keys are copied first.
+	for _, job := range slices.Collect(maps.Keys(m.mu.expiries)) {
+		m.expire(job)
+	}
 }
 
 // expire removes the folder of a job that does not run here. m.mu is held.

@@ -254,7 +254,7 @@ func (c *conclusion) cure(f api.Found) string {
 	switch {
 	case f.Name == "node:state" || strings.HasPrefix(f.Name, "node:workers"):
 		return "follow the advice on the job's state. If there is none, wait for an hour, after which a node deletes " +
-			"the state of a job that has moved" + again + orUnrelated
+			"the state of a Go job that has moved" + again + orUnrelated
 	case f.Spelling != "" && (f.Kind == "state" || c.isIdentity(f.Identity, f.Name, f.Column)):
 		return fmt.Sprintf("add %s under ignore in the identity %s, apply%s",
 			strings.ReplaceAll(f.Spelling, ",", " and "), f.Identity, again)
