@@ -37,7 +37,7 @@ func TestApply(t *testing.T) {
 	for _, args := range []string{"init", "config user.email ada@example.com", "config user.name Ada", "add .", "commit --no-gpg-sign -m first"} {
 		git(strings.Fields(args)...)
 	}
-	f.applies("create topic:orders, create shop-archive, create orders, create silver, create gold, create nightly")
+	f.applies("create topic:orders, create shop-archive, create orders, create silver, create gold, create nightly, create shop")
 	client, err := api.NewClient(api.Options{Addresses: []string{address}})
 	if err != nil {
 		t.Fatal(err)
