@@ -17,6 +17,8 @@ type RebuildRequest struct {
 	Since   time.Time   `json:"since,omitzero" doc:"Replace only the rows of the records from this time on."`
 
 	LoseHistory []string `json:"lose_history,omitempty" doc:"The tables that may lose rows whose input is gone."`
+	// Personal is set only by an erasure in the leader: the tables whose old versions the rebuild must not read.
+	Personal []string `json:"-"`
 }
 
 // A RebuildStarted names the job that rebuilds the tables.

@@ -19,6 +19,7 @@ type Transition struct {
 	Removed, Added []*AddFile
 
 	changesData bool
+	erases      bool
 	feed        []*AddFile // the change files, unless the commit changes the metadata
 	ahead       *readAhead // of a Follower; may be nil
 }
@@ -45,6 +46,9 @@ func (s *Snapshot) Next(ctx context.Context) (*Transition, error) {
 func newTransition(from, to *Snapshot, e *logEntry) *Transition {
 	x := &Transition{From: from, To: to}
 	x.collect(e.actions)
+	x.erases = slices.ContainsFunc(e.actions, func(a action) bool {
+		return a.CommitInfo != nil && a.CommitInfo.OperationParameters[erasureParameter] != ""
+	})
 	if e.metadata() == nil {
 		x.feed = e.changeFiles()
 	}
@@ -80,6 +84,9 @@ func (x *Transition) collect(actions []action) {
 
 // ChangesData is false for a commit that adds and removes no file, or says that it only rearranges rows.
 func (x *Transition) ChangesData() bool { return x.changesData }
+
+// Erases reports whether Table.Erase has made the commit.
+func (x *Transition) Erases() bool { return x.erases }
 
 // Rows returns the rows that the commit took out of the table and those that it put in, in some of the columns. Rows
 // that it merely copied to another file may be in both, unless the commit says that it changes no data.

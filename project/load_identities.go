@@ -44,6 +44,13 @@ func (l *loader) readIdentities() {
 			return
 		}
 	}
+	for _, c := range l.Identities {
+		if err := t.checkMask(c); err != nil {
+			i := slices.IndexFunc(declared, func(k api.IdentityColumn) bool { return k.Identity == c.Identity && k.Mask })
+			l.report(l.Config.Fault(l.Config.Identities[i].Column.Position, "%v", err))
+			return
+		}
+	}
 	for i, c := range declared {
 		at := l.Config.Identities[i].Column.Position
 		for _, source := range erase.Unfiltered(t.graph, l.Identities, c) {
@@ -51,6 +58,23 @@ func (l *loader) readIdentities() {
 				"with a rebuild: declare \"%[3]s.COLUMN\" too", c.Dataset, c.Column, source))
 		}
 	}
+}
+
+// checkMask returns why a job cannot mask a column when it reads that again.
+func (l *identityTracer) checkMask(c api.IdentityColumn) error {
+	for _, j := range l.Jobs {
+		if !c.Mask || j.Definition == nil {
+			continue
+		}
+		p, err := j.Definition.Plan(j.Params)
+		if err == nil {
+			err = erase.CheckMask(p, l.connectors, c)
+		}
+		if err != nil {
+			return fmt.Errorf("in the job %s, %w", j.Name, err)
+		}
+	}
+	return nil
 }
 
 func (l *identityTracer) maintainsView(w lineage.Writer) bool {

@@ -22,35 +22,79 @@ func eraseHook[T any](s *Scan, f form[T]) stream.Hook {
 	if hook.Elem == reflect.TypeFor[record.Row]() { // its driver knows the columns
 		return hook
 	}
-	hook.Erase = func(p spi.Pointer, people spi.Erased) bool {
-		rec := (*T)(p)
-		text := []byte(f.text(rec))
-		r, _ := any(rec).(*spec.Record)
-		if added := s.addedFields(r, text); added != nil {
-			if erased, _ := people.JSON(added); erased {
-				return true
+	hook.Erase = func(p spi.Pointer, erased spi.Erased) bool {
+		rec, people := (*T)(p), erased.(erasure.Matcher)
+		if eraseRecord(s, f, rec, people) {
+			return true
+		}
+		switch r := any(rec).(type) {
+		case *spec.Record:
+			if masked := s.mask(r.Value, people); masked != nil {
+				r.Value, r.Headers = masked, withoutAvroValue(r.Headers)
+			}
+		case *[]byte:
+			if masked := s.mask(*r, people); masked != nil {
+				*r = masked
 			}
 		}
-		var erased, known bool
-		if s.readsEvents() && r != nil {
-			erased, known = eraseEvent(r, text, people)
-		} else {
-			erased, known = people.JSON(text)
-		}
-		if erased && r != nil && r.Key != nil && s.Changes && !s.Events && s.KeyFormat != nil {
-			// The upsert may have replaced the row of another person, so a tombstone remains, unless the key names them.
-			r.Value, r.Change, r.Headers = nil, dataflow.Delete, withoutAvroValue(r.Headers)
-			key := []byte(f.text(rec))
-			erased, _ = people.JSON(key)
-			return erased || people.Mentions(key)
-		}
-		if known || !people.Mentions(text) {
-			return erased
-		}
-		d, err := f.convert(s, []T{*rec})
-		return err == nil && d.rejected != nil // it would become a dead letter again
+		return false
 	}
 	return hook
+}
+
+// eraseRecord reports whether a record is to be dropped. It may make another change of one that others need.
+func eraseRecord[T any](s *Scan, f form[T], rec *T, people erasure.Matcher) bool {
+	text := []byte(f.text(rec))
+	r, _ := any(rec).(*spec.Record)
+	if added := s.addedFields(r, text); added != nil {
+		if erased, _ := people.JSON(added); erased {
+			return true
+		}
+	}
+	var erased, ifRejected bool
+	if s.readsEvents() && r != nil {
+		var known bool
+		erased, known = eraseEvent(r, text, people)
+		ifRejected = !known && people.Mentions(text)
+	} else {
+		erased, ifRejected = people.Record(text)
+	}
+	if s.Input.Encoding == spec.TextLines || s.Format != nil && s.Format.Name == record.Raw {
+		erased = erased || people.Raw(valueOf(rec))
+	}
+	if erased && r != nil && r.Key != nil && s.Changes && !s.Events && s.KeyFormat != nil {
+		// The upsert may have replaced the row of another person, so a tombstone remains, unless the key names them.
+		r.Value, r.Change, r.Headers = nil, dataflow.Delete, withoutAvroValue(r.Headers)
+		key := []byte(f.text(rec))
+		erased, _ = people.JSON(key)
+		return erased || people.Mentions(key)
+	}
+	if erased || !ifRejected {
+		return erased
+	}
+	d, err := f.convert(s, []T{*rec})
+	return err == nil && d.rejected != nil // it would become a dead letter again
+}
+
+// valueOf returns the bytes of a record as its driver has read them.
+func valueOf(rec any) []byte {
+	if r, ok := rec.(*spec.Record); ok {
+		return r.Value
+	}
+	return *rec.(*[]byte)
+}
+
+// mask is erasure.Matcher.Mask for the value of a record, which may be Debezium's event.
+func (s *Scan) mask(value []byte, people erasure.Matcher) (masked []byte) {
+	if !s.readsEvents() {
+		return people.Mask(value)
+	}
+	for _, row := range []string{"before.", "after.", "payload.before.", "payload.after."} {
+		if edited := people.Below(row).Mask(value); edited != nil {
+			value, masked = edited, edited
+		}
+	}
+	return masked
 }
 
 // isInteger implements spi.Hook.IsInteger.

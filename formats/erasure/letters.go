@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -19,16 +20,22 @@ func (l *Ledger) Letters(r *Record, s *model.ErasureStep) Matcher {
 	return l.Matcher(r, columns)
 }
 
-// Letter reports whether a rejected record is of an erased person. Only one without their columns is searched as text.
-func (m Matcher) Letter(record []byte) bool {
-	erased, known := m.JSON(record)
-	return erased || !known && m.Mentions(record)
-}
-
 // StoredLetter is Letter for a whole dead letter in JSON.
 func (m Matcher) StoredLetter(text []byte) bool {
 	var letter struct{ Record string }
 	return json.Unmarshal(text, &letter) == nil && m.Letter([]byte(letter.Record))
+}
+
+// QueuesErased returns how often erasures have removed dead letters from a queue. l may be nil.
+func (l *Ledger) QueuesErased() (n int) {
+	for _, r := range cmp.Or(l, new(Ledger)).Records {
+		for _, s := range r.Steps {
+			if s.Way == model.ByLetters && !s.Done.IsZero() {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // ErasedLetters returns what recognizes the erased dead letters in a topic by their position there and their JSON.

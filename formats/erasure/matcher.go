@@ -2,11 +2,9 @@ package erasure
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/model"
 )
 
@@ -95,51 +93,4 @@ func (m Matcher) Columns() (names []string) {
 // Equals reports whether a value is an erased one of any of the columns.
 func (m Matcher) Equals(value string) bool {
 	return slices.ContainsFunc(m.columns, func(e *erasedValues) bool { return e.has([]byte(value), m.at) })
-}
-
-// CanIdentify reports whether a column of a type can be an identity column. Other values have several spellings.
-func CanIdentify(t *column.Type) bool {
-	switch t.Kind {
-	case column.KindString, column.KindByte, column.KindShort, column.KindInteger, column.KindLong:
-		return true
-	default:
-		return t.Kind == column.KindDecimal && t.Scale == 0
-	}
-}
-
-// Rows returns the rows of a batch that are of erased people, in order. The batch must have all of Columns.
-func (m Matcher) Rows(b *column.Batch) (rows []int32, err error) {
-	var text []byte
-	for _, e := range m.columns {
-		v := member(&column.Vector{Type: b.Schema.Struct(), Len: b.Len, Children: b.Columns}, e.column)
-		if v == nil {
-			return nil, fmt.Errorf("the rows lack the identity column %s: correct identities in weir.yaml", e.column)
-		}
-		if !CanIdentify(v.Type) {
-			return nil, fmt.Errorf("the identity column %s has the type %s: declare a string or an integer", e.column, v.Type)
-		}
-		for i := range b.Len {
-			if v.Null(i) || e.mask {
-				continue
-			}
-			text = column.ScalarAt(v, i).AppendText(text[:0])
-			if e.has(text, m.at) {
-				rows = append(rows, int32(i))
-			}
-		}
-	}
-	slices.Sort(rows)
-	return slices.Compact(rows), nil
-}
-
-// member returns the field of a struct at a path, or nil.
-func member(v *column.Vector, path string) *column.Vector {
-	if i := column.FieldIndex(v.Type.Fields, path); i >= 0 {
-		return v.Member(i)
-	}
-	first, rest, _ := strings.Cut(path, ".")
-	if i := column.FieldIndex(v.Type.Fields, first); i >= 0 {
-		return member(v.Member(i), rest)
-	}
-	return nil
 }

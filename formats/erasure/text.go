@@ -4,60 +4,21 @@ import (
 	"bytes"
 	"encoding/json"
 	"regexp"
-	"strings"
+	"slices"
 )
-
-// JSON reports whether a record is of an erased person. known is false unless the record is a JSON object with one of
-// the columns.
-func (m Matcher) JSON(record []byte) (erased, known bool) {
-	for _, e := range m.columns {
-		if e.mask {
-			continue
-		}
-		for _, value := range jsonFields(record, e.column) {
-			var text string
-			if json.Unmarshal(value, &text) == nil { // a null leaves it empty
-				value = []byte(text)
-			}
-			if m.IsInteger != nil && m.IsInteger(e.column) {
-				value = plainInteger(value)
-			}
-			if e.has(value, m.at) {
-				return true, true
-			}
-			known = true
-		}
-	}
-	return false, known
-}
-
-// jsonFields returns the values at a path, whose names may be in any case.
-func jsonFields(object []byte, path string) (values [][]byte) {
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(object, &fields) != nil {
-		return nil
-	}
-	first, rest, _ := strings.Cut(path, ".")
-	for name, value := range fields {
-		if strings.EqualFold(name, path) {
-			values = append(values, value)
-		} else if strings.EqualFold(name, first) {
-			values = append(values, jsonFields(value, rest)...)
-		}
-	}
-	return values
-}
 
 // Mentions reports whether a text has an erased value, also with the escapes of JSON or SQL. A part of a longer word
 // or number does not count. A short value such as 42 is also found where it means something else.
 func (m Matcher) Mentions(text []byte) bool {
-	plain := escapes.ReplaceAllFunc(text, unescape)
-	for _, e := range m.columns {
-		if e.occursIn(text, m.at) || !bytes.Equal(plain, text) && e.occursIn(plain, m.at) {
-			return true
-		}
+	return slices.ContainsFunc(m.columns, func(e *erasedValues) bool { return e.isMentioned(text, m.at) })
+}
+
+func (e *erasedValues) isMentioned(text []byte, at Position) bool {
+	if e.occursIn(text, at) {
+		return true
 	}
-	return false
+	plain := escapes.ReplaceAllFunc(text, unescape)
+	return !bytes.Equal(plain, text) && e.occursIn(plain, at)
 }
 
 var escapes = regexp.MustCompile(`''|\\'|(\\u[0-9a-fA-F]{4}|\\["\\/bfnrt])+`)

@@ -19,6 +19,7 @@ type Erasure struct {
 	Columns   []IdentityColumn `json:"columns,omitempty" doc:"The declared columns, and their copies."`
 	Steps     []ErasureStep    `json:"steps,omitempty" doc:"In the order in which they run."`
 	Unreached []Unreached      `json:"unreached,omitempty"`
+	Warnings  []string         `json:"warnings,omitempty" doc:"What it does to the rows of other people."`
 
 	Search *ErasureSearch `json:"search,omitempty" doc:"It is missing until the end, and in erasures of earlier releases."`
 	Proved bool           `json:"proved,omitempty" doc:"The search has read all that Weir stores and found nothing, and all of it was reached."`
@@ -77,6 +78,7 @@ const (
 	EraseRebuild     ErasureAction = "rebuild"     // computes a view again
 	EraseState       ErasureAction = "state"       // restarts a job from a checkpoint without the people
 	EraseSink        ErasureAction = "sink"        // sends deletes to a sink with a key
+	EraseArchive     ErasureAction = "archive"     // deletes records from the archive of a topic
 	EraseHistory     ErasureAction = "history"     // deletes the earlier versions of a table
 	EraseCheckpoints ErasureAction = "checkpoints" // deletes the earlier checkpoints of a job
 	EraseTexts       ErasureAction = "texts"       // purges dead letters, the query history or logs

@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/sql/identity"
 )
 
 // This file erases people from the keyed state of one job, as a step of an erasure (a GDPR deletion):
@@ -225,7 +226,7 @@ func (e JobEraser) Resume(
 	for _, operator := range slices.Sorted(maps.Keys(h.state.Left)) {
 		done.Unreached = append(done.Unreached, model.Unreached{
 			Kind: "state", Name: string(p) + "/" + operator, Reason: h.state.Left[operator],
-			Cure: "rebuild the job's outputs with weir rebuild",
+			Cure: identity.RebuildCure,
 		})
 	}
 	text, err := json.Marshal(done)

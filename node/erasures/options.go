@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/jobmanager/journal"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/protocol"
@@ -32,6 +33,7 @@ type Jobs interface {
 	Live(dataflow.Pipeline) *fsm.Job
 	Last(dataflow.Pipeline) *fsm.Job
 	Drained(dataflow.Pipeline) bool
+	Histories(context.Context) ([]*journal.History, error)
 	Statuses() []jobmanager.Status
 	WhileLeading(context.Context, func(context.Context) error) error
 

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/project/erase"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sql/identity"
 )
 
@@ -33,6 +34,7 @@ import (
 type erasureFacts struct {
 	erase.Tables
 	*Options
+	personal []string // see personalTables; set before a rebuild is checked
 }
 
 func newErasureFacts(o *Options) erasureFacts {
@@ -67,7 +69,7 @@ func (f erasureFacts) Trace(
 	for i := range reach.Outputs {
 		switch o := &reach.Outputs[i]; {
 		case o.Way == identity.Anonymous || o.Way == identity.Stuck:
-		case len(o.Columns) > 0:
+		case slices.ContainsFunc(o.Columns, func(c api.IdentityColumn) bool { return !c.Mask }):
 			o.Way, o.Sink = identity.Direct, nil
 		default:
 			o.Way, o.Why = identity.Stuck, "its job has finished, so no deletes reach it"
@@ -104,7 +106,8 @@ func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views, later
 // checkReplacement tries the rebuild as a dry run. It also fails if replacing the rows would break an append-only
 // reader, unless that reader's job is in later, and so is rebuilt afterwards anyway.
 func (f erasureFacts) checkReplacement(ctx context.Context, job string, views, later []string) error {
-	started, err := f.Rebuilds.Rebuild(ctx, job, api.RebuildRequest{ID: queries.ErasureID, Tables: views, DryRun: true})
+	dryRun := api.RebuildRequest{ID: queries.ErasureID, Tables: views, DryRun: true, Personal: f.personal}
+	started, err := f.Rebuilds.Rebuild(ctx, job, dryRun)
 	for _, r := range started.Readers {
 		if err == nil && !slices.Contains(later, string(r.Pipeline)) {
 			return fmt.Errorf("that would stop the job %s, which reads only the appends of %s", r.Pipeline, r.Table)
@@ -113,11 +116,26 @@ func (f erasureFacts) checkReplacement(ctx context.Context, job string, views, l
 	return err
 }
 
+// personalTables returns the tables of a project whose old versions may have people.
+func personalTables(p *api.Project) (names []string) {
+	g := lineage.NewGraph(p.Resources)
+	for _, c := range p.Identities {
+		declared := lineage.Parse(c.Dataset)
+		for _, d := range append(g.Downstream(declared), declared) {
+			if d.Kind == api.TableDataset && !slices.Contains(names, d.Name) {
+				names = append(names, d.Name)
+			}
+		}
+	}
+	return names
+}
+
 // plan returns the checked plan for a request. The plan of a dry run also has row counts.
 func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureRequest) (plan api.Erasure, err error) {
 	if err := erase.CheckValues(p.Identities, req.Values); err != nil {
 		return plan, api.Wrap(api.InvalidRequest, err)
 	}
+	f.personal = personalTables(p)
 	plan, err = erase.Plan(ctx, f, p, f.Outside(ctx, p), slices.Collect(maps.Keys(req.Values)))
 	if err != nil {
 		return plan, err
@@ -138,6 +156,7 @@ func (f erasureFacts) isPlanOutdated(ctx context.Context, p *api.Project, r *era
 	if !p.At.After(r.Began) {
 		return false
 	}
+	f.personal = personalTables(p)
 	now, err := erase.Plan(ctx, f, p, nil, slices.Collect(maps.Keys(r.Keys)))
 	return err != nil || !erase.Covers(&r.Erasure, &now)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/sql/identity"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -86,7 +87,7 @@ func (e JobEraser) unfilteredSources(
 				continue
 			}
 			u := api.Unreached{Kind: "source", Name: k.Dataset + " in the job " + string(job)}
-			switch why := e.whyUnfiltered(scan, k.Column); {
+			switch why := e.whyUnfiltered(n, k.Column); {
 			case why != "":
 				u.Reason = why + ", so its outputs may keep the people, or get them back"
 				u.Cure = "delete the records there, rebuild the outputs, and erase again"
@@ -103,18 +104,22 @@ func (e JobEraser) unfilteredSources(
 }
 
 // whyUnfiltered returns why a scan cannot recognize the people's records by an identity column, or "" if it can.
-func (e JobEraser) whyUnfiltered(scan plan.Scan, identity string) string {
+func (e JobEraser) whyUnfiltered(n *plan.Node, path string) string {
+	scan := n.Op.(plan.Scan)
 	_, canFilter := e.Datasets.Connectors().Source(scan.Source.Name).Driver.(erasureFilterer)
 	if !canFilter {
 		return "the connector " + scan.Source.Name + " cannot drop erased records"
 	}
-	top, _, _ := strings.Cut(identity, ".")
+	top, _, _ := strings.Cut(path, ".")
 	name := scan.Source.Options[spec.MetadataOption+"."+top]
 	if name != nil {
 		if name[0] == "key" || name[0] == "value" {
 			return ""
 		}
-		return identity + " is metadata, and not a part of the records"
+		return path + " is metadata, and not a part of the records"
+	}
+	if identity.RawColumns(n, top) != nil {
+		return ""
 	}
 	fields := slices.Concat(scan.Declared, scan.Columns.Fields)
 	for _, f := range []*plan.Format{scan.Format, scan.KeyFormat} {
@@ -122,10 +127,10 @@ func (e JobEraser) whyUnfiltered(scan plan.Scan, identity string) string {
 			fields = append(fields, f.Fields...)
 		}
 	}
-	for _, name := range []string{identity, top, record.Rest} {
+	for _, name := range []string{path, top, record.Rest} {
 		if column.FieldIndex(fields, name) >= 0 {
 			return ""
 		}
 	}
-	return "it does not declare " + identity + " as a field of the records"
+	return "it does not declare " + path + " as a field of the records"
 }

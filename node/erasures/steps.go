@@ -106,13 +106,23 @@ func (x erasureSteps) doOnce(ctx context.Context, s *api.ErasureStep) (err error
 		if err := errors.Join(x.awaitTasks(ctx, s.Dataset), x.checkNoOtherWriter(s)); err != nil {
 			return err
 		}
+		if err := x.reportRescued(ctx, s.Dataset); err != nil {
+			return err
+		}
 		return x.Delete(ctx, x.ledger, x.record, s)
+	case model.EraseArchive:
+		return x.eraseArchive(ctx, s)
 	case model.EraseRebuild:
 		return x.rebuild(ctx, s)
 	case model.EraseSink:
 		s.Rows, err = jobs.DeleteFromSink(ctx, p, x.ledger, x.recordAsTraced(p), s.Dataset)
 		return err
 	case model.EraseCheckpoints:
+		copies, err := jobs.purgeReplays(ctx, p)
+		if err != nil {
+			return err
+		}
+		x.record.Report(copies...)
 		if x.isFinished(s.Job) && newestStateStep(x.record, p).Epoch == 0 {
 			return nil // the plan has already reported this job's checkpoints as unreached
 		}
@@ -131,6 +141,27 @@ func (x erasureSteps) doOnce(ctx context.Context, s *api.ErasureStep) (err error
 	default:
 		return fmt.Errorf("this weir does not know the step %q: use a newer one", s.Action)
 	}
+}
+
+// reportRescued names the outputs that have copied appended rows in which only a rescued field names the people.
+func (x erasureSteps) reportRescued(ctx context.Context, table string) error {
+	rows, err := x.CountRescued(ctx, x.ledger, x.record, table)
+	if err != nil || rows == 0 {
+		return err
+	}
+	p, err := x.Projects.Get(ctx, x.record.Project)
+	if err != nil {
+		return err
+	}
+	appends := func(in api.Input) bool { return in.AppendsOnly && in.Dataset.String() == table }
+	for _, w := range lineage.NewGraph(p.Resources).Readers(lineage.Parse(table)) {
+		if d := w.Output.Dataset; w.Resource.Kind != api.JobResource || slices.ContainsFunc(w.Output.Inputs, appends) {
+			x.record.Report(api.Unreached{Kind: d.Kind, Name: d.String(),
+				Reason: "it may have copies of rows of " + table + " in which only a rescued field names the people",
+				Cure:   "run weir rebuild " + d.String() + ", and erase again"})
+		}
+	}
+	return nil
 }
 
 // recordSourceCut records the end position of an input, before which sources drop the people's records.
@@ -196,6 +227,11 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 	if views == nil {
 		return nil
 	}
+	project, err := x.Projects.Get(ctx, x.record.Project)
+	if err != nil {
+		return err
+	}
+	x.personal = personalTables(project)
 	check := x.CheckRebuild
 	j := x.Jobs.Last(p)
 	if j != nil && j.Phase == fsm.Failed { // a job may fail when its input is replaced
@@ -210,7 +246,7 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 	}
 	// The id is the same for each try, so a repeated step does not start a second rebuild.
 	id := fmt.Sprintf("%s-%d-%d", queries.ErasureID, x.record.ID, at)
-	started, err := x.Rebuilds.Rebuild(ctx, s.Job, api.RebuildRequest{ID: id, Tables: views})
+	started, err := x.Rebuilds.Rebuild(ctx, s.Job, api.RebuildRequest{ID: id, Tables: views, Personal: x.personal})
 	if err != nil {
 		return err
 	}
@@ -328,8 +364,9 @@ func (x erasureSteps) orphanCutoff(ctx context.Context, table string) time.Time 
 
 // CatchUp waits until a job has read and committed the erasure's deletes in its input tables.
 func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
-	if x.isFinished(s.Job) {
-		return nil
+	err := JobEraser{x.Options}.awaitReplays(ctx, dataflow.Pipeline(s.Job))
+	if err != nil || x.isFinished(s.Job) {
+		return err
 	}
 	versions := map[string]int64{}
 	for _, input := range x.record.Steps {

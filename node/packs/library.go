@@ -61,6 +61,15 @@ func (l *Library) Fetch(ctx context.Context, name string) (string, error) {
 	return l.fetch(ctx, l.Store, name)
 }
 
+// Delete removes a pack that no job will run again from the checkpoint store and from this node.
+func (l *Library) Delete(ctx context.Context, sum string) error {
+	err := os.Remove(l.localPath(sum + pack.Suffix))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return l.Store.Delete(ctx, Folder+sum+pack.Suffix)
+}
+
 // Publish is Share for a pack that a job is about to run. It first saves a copy of the weir executable if the pack
 // needs it. kept is a path that Keep has returned.
 func (l *Library) Publish(ctx context.Context, kept string) error {

@@ -28,7 +28,10 @@ func (q *Planner) lostVersion(ctx context.Context, from *checkpoint.Manifest, l 
 	_, damaged := log.Restore(nil, slices.Concat(slices.Collect(maps.Values(shared))...))
 	lake, _ := q.Datasets.Lake() // a table may also have a path of its own
 	table, err := driver.OpenToRead(ctx, tablestore.NewOpener(q.Datasets.Connectors().LakeStores()), l.Table, lake)
-	if err = cmp.Or(damaged, err); err == nil {
+	switch err = cmp.Or(damaged, err); {
+	case err == nil && l.Unchanged:
+		err = log.CheckUnchanged(ctx, table)
+	case err == nil:
 		err = log.Check(ctx, table, l.Columns())
 	}
 	if err != nil {

@@ -212,6 +212,11 @@ func (r rebuild) planInPlace(
 	if err != nil || r.isLive() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
 		return nil, err
 	}
+	for _, c := range u.Changes {
+		if c.Rewrites != nil && strings.HasPrefix(r.ID, ErasureID) {
+			return nil, fmt.Errorf("that could change the rows of other people in %s, because %s", c.Name, c.Rewrites[0])
+		}
+	}
 	s.Changes = u.Changes
 	s.SkipState = s.SkipState || u.Drops || s.DropsStale
 	u.Job = r.q.tuner.optimizeNew(ctx, s, u.Job, previous)

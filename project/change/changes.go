@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
@@ -91,6 +92,15 @@ func (p *planReport) noteRewrites(nodes []*plan.Node) {
 	for _, n := range nodes {
 		if why := p.rewrittenBy(n); why != "" && c.Before != nil && !slices.Contains(c.Rewrites, why) {
 			c.Rewrites = append(c.Rewrites, why)
+		}
+	}
+}
+
+// noteCorrections records that a rebuild changes the rows of an output which differ from its query.
+func (p *planReport) noteCorrections(old Output) {
+	for _, e := range p.recordOf(old).Exceptions {
+		if e.Cause != coverage.LookupVersions && e.Cause != coverage.MissingInput { // a rebuild repeats those
+			p.change.Rewrites = append(p.change.Rewrites, "its older rows differ from its query: "+e.Reason)
 		}
 	}
 }

@@ -48,8 +48,10 @@ type Facts struct {
 	OlderNodes bool
 	// LogsLookups says that all nodes of the cluster can keep the log of a lookup.
 	LogsLookups bool
-	// Erases says that the rebuild is a step of an erasure, so it must not read the old versions of a table.
+	// Erases says that the rebuild is a step of an erasure, which must leave the rows of other people as they are.
 	Erases bool
+	// Personal names the tables whose old versions such a rebuild must not read.
+	Personal []string
 	// Planned has the way that a plan has shown for each output. A worse one is refused.
 	Planned map[string]model.Way
 }

@@ -25,6 +25,7 @@ type LookupLogs map[string]plan.LookupLog
 // A LoggedLookup asks whether a table has all versions in a log.
 type LoggedLookup struct {
 	Log, Table string
+	Unchanged  bool   // it asks instead whether they all have the current rows, apart from erased ones
 	columns    string // with a zero byte between them
 }
 
@@ -85,7 +86,12 @@ func (p *planner) inheritLogs(o Output, old *Output) {
 			p.LookupLogs[at.nameOf(n)] = log
 		case !rereads:
 			p.LookupLogs[at.nameOf(n)] = plan.LookupLog{}
-		case log.Name != "" && fits && !p.facts.Erases:
+		case log.Name != "" && p.facts.Erases && p.facts.names(p.facts.Personal, askedBy(n).Table):
+			// The old versions have the people. The newest stands for them all if only erasures have changed the table.
+			unchanged := LoggedLookup{Log: log.Name, Table: askedBy(n).Table, Unchanged: true}
+			p.proveLookup(n, p.ask(Question{Kind: WhichVersionIsLost, Lookup: unchanged}).Lost == "")
+			p.lookups.earlier = lookupExceptions(p.recordOf(*old))
+		case log.Name != "" && fits:
 			log.Gaps = !p.hasVersions(log, n)
 			p.LookupLogs[at.nameOf(n)] = log
 			p.proveLookup(n, !log.Gaps)
@@ -111,7 +117,8 @@ func (p *planPair) logAmong(before []*plan.Node, n *plan.Node) (log plan.LookupL
 
 func (p *planReport) hasVersions(log plan.LookupLog, join *plan.Node) bool {
 	table, columns := askedBy(join), strings.Join(tableNodeOf(join).Names(), "\x00")
-	lost := p.ask(Question{Kind: WhichVersionIsLost, Lookup: LoggedLookup{log.Name, table.Table, columns}}).Lost
+	logged := LoggedLookup{Log: log.Name, Table: table.Table, columns: columns}
+	lost := p.ask(Question{Kind: WhichVersionIsLost, Lookup: logged}).Lost
 	if lost != "" {
 		p.note("not all records can meet their first version of %s again: %s", table.Table, lost)
 	}

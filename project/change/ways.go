@@ -65,6 +65,9 @@ func (p *planner) place(o Output, was []Output) {
 	p.inheritLogs(o, visible)
 	if way := p.change.Way; way == model.WayRebuild || way == model.WayLoseHistory {
 		p.noteRewrites(Only(p.next, o.Node).Nodes)
+		if p.facts.Erases && visible != nil {
+			p.noteCorrections(*visible)
+		}
 	}
 	if way := p.change.Way; visible != nil && (way == model.WayRebuild || way == model.WayDerive) {
 		p.noteLeftInputs(o, *visible)

@@ -1,6 +1,7 @@
 package deadletter
 
 import (
+	"crypto/sha256"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -165,7 +166,8 @@ func (q *Queue) send(ctx context.Context, some []flowjob.Refusal) error {
 		return err
 	}
 	// Of two replays that follow the same marks, only one gets the name.
-	j, err := q.cluster.RunFlow(ctx, text, api.JobRequest{Name: api.ReplayName(q.flow.Pipeline(), q.marks), Params: q.params, Settings: q.own, Parallelism: 1})
+	name := q.replayName(ctx)
+	j, err := q.cluster.RunFlow(ctx, text, api.JobRequest{Name: name, Params: q.params, Settings: q.own, Parallelism: 1})
 	if err != nil {
 		return err
 	}
@@ -173,6 +175,17 @@ func (q *Queue) send(ctx context.Context, some []flowjob.Refusal) error {
 		return api.Errorf(api.Conflict, "another replay ran in the meantime: try again")
 	}
 	return q.cluster.During(fmt.Sprintf("processing %d dead letters as job %s", len(some), j.ID), func() error { return awaitEnd(ctx, q.cluster, string(j.ID)) })
+}
+
+// replayName returns the name of the next replay. An erasure deletes marks, so their checksum alone may be that of an
+// earlier replay.
+func (q *Queue) replayName(ctx context.Context) string {
+	sum := q.marks
+	ledger, _ := q.cluster.Erasures(ctx) // a user need not have the lake's keys, and a name that is taken is refused
+	if n := ledger.QueuesErased(); n > 0 {
+		sum = fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, q.marks, n)))
+	}
+	return api.ReplayName(q.flow.Pipeline(), sum)
 }
 
 // awaitEnd waits until a job is finished.

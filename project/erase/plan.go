@@ -8,11 +8,15 @@ package erase
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/kafka/archive"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sql/identity"
@@ -83,7 +87,11 @@ func Plan(
 	for _, name := range slices.Sorted(maps.Keys(p.places)) { // outputs that the record does not name
 		p.visit(lineage.Parse(name))
 	}
+	outside = slices.DeleteFunc(slices.Clone(outside), func(r api.Resource) bool {
+		return api.IsReplay(dataflow.Pipeline(r.Name)) // it is erased with the job whose dead letters it has replayed
+	})
 	p.planPurges(lineage.NewGraph(outside))
+	p.warnOfSecondParties(declared)
 	p.reportRest(project, declared, lineage.NewGraph(outside))
 	return p.Erasure, p.err
 }
@@ -194,6 +202,16 @@ func (p *planner) planTable(d api.Dataset) {
 	case schema == nil:
 		p.Report(api.Unreached{Kind: d.Kind, Name: name, Reason: noTable})
 	}
+	for _, c := range p.columnsOf(name) {
+		if schema == nil || !c.Mask {
+			continue
+		}
+		if f, found := erasure.FieldAt(schema.Fields, c.Column); found && !f.Nullable {
+			p.miss(name, "its column "+c.Column+" cannot be masked, because it is NOT NULL", "allow nulls, and erase again")
+			p.Columns = slices.DeleteFunc(p.Columns, func(k api.IdentityColumn) bool { return k == c })
+			at.way = cmp.Or(at.way, model.OnlyPurged)
+		}
+	}
 	s := api.ErasureStep{Action: model.EraseRows, Dataset: name, Way: at.way}
 	if len(p.columnsOf(name)) > 0 {
 		s.Way = model.ByIdentity
@@ -211,8 +229,10 @@ func (p *planner) planSource(d api.Dataset) {
 	}
 	i := slices.IndexFunc(users, func(w lineage.Writer) bool { return w.Resource.Kind == api.JobResource })
 	u := api.Unreached{Kind: d.Kind, Name: name, Cure: "delete the records there, or let them expire"}
-	if d.Kind == api.TopicDataset && at.way != model.Anonymous {
-		p.reportArchive(d)
+	if d.Kind == api.TopicDataset && at.way != model.Anonymous && (i < 0 || !p.personal(name)) && p.hasArchive(d) {
+		p.Report(api.Unreached{Kind: "archive", Name: archive.Path(d.Name),
+			Reason: fmt.Sprintf("it keeps the records of %s after the topic has deleted them", d),
+			Cure:   "give the archive a retention, or delete its folder and do without replays of older records"})
 	}
 	switch hasCut := d.Kind == api.TopicDataset || d.Kind == lineage.FilesDataset; {
 	case hasCut && i >= 0 && p.personal(name):
@@ -244,10 +264,18 @@ func (p *planner) planLetters(d api.Dataset) {
 		if d.Kind != api.TopicDataset {
 			return
 		}
-		p.reportArchive(d)
 		s.Action, s.Job = model.EraseFilter, p.Steps[at.writers[0]].Job
 	}
 	at.last, at.missed = p.add(s, at.writers), true // its readers have no column to go by
+}
+
+func (p *planner) hasArchive(d api.Dataset) bool {
+	if d.Kind != api.TopicDataset {
+		return false
+	}
+	schema, _, err := p.facts.Schema(p.ctx, archive.Path(d.Name))
+	p.err = cmp.Or(p.err, err)
+	return schema != nil
 }
 
 // planPurges adds the steps that delete what the walk has superseded.
@@ -272,6 +300,13 @@ func (p *planner) planPurges(outside *lineage.Graph) {
 				Reason: "writers outside the project may add the people again, and their uncommitted files stay"})
 		}
 		p.add(history, []int{i}, readers[s.Dataset])
+	}
+	for i, s := range walk {
+		if topic := lineage.Parse(s.Dataset); s.Action == model.EraseFilter && p.hasArchive(topic) {
+			folder := archive.Path(topic.Name)
+			records := api.ErasureStep{Action: model.EraseArchive, Dataset: folder, Way: s.Way, Reads: []string{s.Dataset}}
+			p.add(api.ErasureStep{Action: model.EraseHistory, Dataset: folder}, p.add(records, []int{i}))
+		}
 	}
 	p.planTrash()
 	p.add(api.ErasureStep{Action: model.EraseTexts, Dataset: QueryHistory})

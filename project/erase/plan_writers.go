@@ -111,7 +111,9 @@ func (p *planner) planOutput(job string, o identity.Output, isView bool, state [
 	s := api.ErasureStep{Action: model.EraseRows, Dataset: o.Dataset, Job: job, Way: ways[o.Way]}
 	cure := "delete the rows there"
 	if isView {
-		cure = "run weir rebuild " + o.Dataset + ", and erase again"
+		// The erasure would have rebuilt it, had that been harmless.
+		cure = fmt.Sprintf("if its other rows may change or be lost, run weir rebuild %s --lose-history %[1]s, "+
+			"and erase again", o.Dataset)
 	}
 	if isView && o.Counts {
 		s.Build = currentBuild
@@ -166,10 +168,24 @@ func (p *planner) visitTask(w lineage.Writer) {
 			p.addColumns(c)
 		}
 	}
+	cure := "run weir rebuild " + name + ", and erase again"
 	if !p.personal(name) {
 		p.miss(name, task+" computes it from the people's rows, and copies no identity to it",
-			"if it has their data, declare its column or run weir rebuild "+name+", and erase again")
+			"if it has their data, "+cure+"; if a column has their values unchanged, declare that instead")
 	}
+	// A declaration does not make upper(customer) a copy, so it must not silence the report.
+	for _, c := range p.columnsOf(name) {
+		if from, copied := Origins(w.Output, c); !copied && slices.ContainsFunc(from, p.isKnown) {
+			p.miss(name, task+" computes its column "+c.Column+", which may spell the people differently", cure)
+		}
+	}
+}
+
+// isKnown reports whether a column is an identity column of the plan.
+func (p *planner) isKnown(c api.IdentityColumn) bool {
+	return slices.ContainsFunc(p.columnsOf(c.Dataset), func(k api.IdentityColumn) bool {
+		return strings.EqualFold(k.Column, c.Column)
+	})
 }
 
 // copies returns the columns of a task's output that have nothing but the values of one identity.

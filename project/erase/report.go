@@ -145,9 +145,12 @@ func warnOfPlan(w io.Writer, plan api.Erasure, unmatched []string) {
 			fmt.Fprintf(w, "warning: the erasure cannot finish, because %s\n", s.Blocked)
 		}
 	}
+	for _, warning := range plan.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", warning)
+	}
 	if unmatched != nil {
 		fmt.Fprintf(w, "warning: no current row was found for %s: unless they have been erased already, check the "+
-			"values, which are compared exactly\n", strings.Join(unmatched, ", "))
+			"values, which are compared exactly unless the identity has ignore\n", strings.Join(unmatched, ", "))
 	}
 }
 
@@ -169,6 +172,7 @@ func describeStep(s api.ErasureStep) string {
 		model.EraseRebuild:     "rebuild it",
 		model.EraseState:       "pause it, and remove them from its state",
 		model.EraseSink:        "send deletes for their keys",
+		model.EraseArchive:     "delete their records",
 		model.EraseHistory:     "delete all earlier versions, and the rows kept for going back",
 		model.EraseCheckpoints: "delete its earlier checkpoints but no savepoint, which may pause it again",
 		model.EraseTexts:       "remove the texts that contain the erased values",

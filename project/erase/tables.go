@@ -48,7 +48,7 @@ func (t Tables) Delete(ctx context.Context, l *erasure.Ledger, r *erasure.Record
 	if table == nil {
 		return err
 	}
-	m := matcherOf(l, r, s)
+	m := matcherOf(l, r, s, table)
 	switch s.Way {
 	case model.ByIdentity, model.ByLetters:
 	case model.BySamples:
@@ -79,7 +79,7 @@ func (t Tables) Seal(ctx context.Context, l *erasure.Ledger, r *erasure.Record, 
 	if table == nil {
 		return err
 	}
-	left, err := table.Latest().CountRows(ctx, l.Matcher(r, r.ColumnsOf(s.Dataset)))
+	left, err := table.Latest().CountRows(ctx, l.Matcher(r, columnsIn(table.Latest().Schema(), r.Columns, s.Dataset)))
 	if err != nil {
 		return err
 	}
@@ -101,15 +101,63 @@ func (t Tables) Seal(ctx context.Context, l *erasure.Ledger, r *erasure.Record, 
 	return err
 }
 
-func matcherOf(l *erasure.Ledger, r *erasure.Record, s *api.ErasureStep) deltalake.RowMatcher {
+func matcherOf(l *erasure.Ledger, r *erasure.Record, s *api.ErasureStep, table *deltalake.Table) deltalake.RowMatcher {
 	switch s.Way {
 	case model.ByLetters:
 		return letters{l.Letters(r, s)}
 	case model.BySamples:
 		return samples{l.Letters(r, s), map[string]bool{}}
 	default:
-		return l.Matcher(r, r.ColumnsOf(s.Dataset))
+		return l.Matcher(r, columnsIn(table.Latest().Schema(), r.Columns, s.Dataset))
 	}
+}
+
+// columnsIn returns those of some identity columns that belong to a table. If it has rescued fields, each is also
+// looked for among these, and need not have become a column.
+func columnsIn(schema *column.Schema, all []api.IdentityColumn, table string) (columns []api.IdentityColumn) {
+	for _, c := range all {
+		if c.Dataset != table {
+			continue
+		}
+		rescued := rescuedColumns(schema, c)
+		if _, found := erasure.FieldAt(schema.Fields, c.Column); found || rescued == nil {
+			columns = append(columns, c)
+		}
+		columns = append(columns, rescued...)
+	}
+	return columns
+}
+
+func rescuedColumns(schema *column.Schema, c api.IdentityColumn) (columns []api.IdentityColumn) {
+	for _, name := range erasure.RescuedColumns {
+		rescued := c
+		rescued.Column = name + model.InJSON + c.Column
+		if _, found := erasure.FieldAt(schema.Fields, rescued.Column); found {
+			columns = append(columns, rescued)
+		}
+	}
+	return columns
+}
+
+// CountRescued returns how many rows of a table have the people only among their rescued fields. The identity column of
+// such a row is null, and so is that of its copies in other tables.
+func (t Tables) CountRescued(ctx context.Context, l *erasure.Ledger, r *erasure.Record, name string) (int64, error) {
+	table, err := t.open(ctx, name)
+	if table == nil {
+		return 0, err
+	}
+	s := table.Latest()
+	columns := slices.DeleteFunc(columnsIn(s.Schema(), r.Columns, name), func(c api.IdentityColumn) bool { return c.Mask })
+	plain := slices.DeleteFunc(slices.Clone(columns), func(c api.IdentityColumn) bool { return !slices.Contains(r.Columns, c) })
+	if len(plain) == len(columns) {
+		return 0, nil
+	}
+	all, err := s.CountRows(ctx, l.Matcher(r, columns))
+	if err != nil {
+		return 0, err
+	}
+	found, err := s.CountRows(ctx, l.Matcher(r, plain))
+	return all - found, err
 }
 
 // noRows matches no row, but still recognizes the people in texts.
@@ -135,7 +183,11 @@ func (m letters) Rows(b *column.Batch) ([]int32, error) {
 	return rowsWhere(b, func(value func(string) []byte) bool { return m.people.Letter(value("record")) }), nil
 }
 
-// samples matches what any step of a flow has made of a person's record, once it has seen that record.
+func (m letters) Masked(b *column.Batch) (*column.Batch, []int32) {
+	return m.people.Below("record" + model.InJSON).Masked(b)
+}
+
+// samples matches what any step of a flow has made of a record that names a person, once it has seen that record.
 type samples struct {
 	people  erasure.Matcher
 	origins map[string]bool
@@ -146,7 +198,7 @@ func (samples) Columns() []string { return []string{"source", "split", "offset",
 func (m samples) Rows(b *column.Batch) ([]int32, error) {
 	return rowsWhere(b, func(value func(string) []byte) bool {
 		origin := string(slices.Concat(value("source"), []byte{0}, value("split"), []byte{0}, value("offset")))
-		if m.people.Letter(value("row")) {
+		if row := value("row"); m.people.Letter(row) || m.people.Mask(row) != nil {
 			m.origins[origin] = true
 		}
 		return m.origins[origin]

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/model"
 )
 
 const (
@@ -34,7 +35,7 @@ func (p Places) Locate(plan *api.Erasure) {
 
 type person struct{ identity, value string }
 
-// A notingMatcher notes whose rows it has matched.
+// A notingMatcher notes whose rows it has matched. Those that need a mask count as matches.
 type notingMatcher struct {
 	deltalake.RowMatcher
 	columns []api.IdentityColumn
@@ -43,28 +44,24 @@ type notingMatcher struct {
 
 func (m notingMatcher) Rows(b *column.Batch) ([]int32, error) {
 	rows, err := m.RowMatcher.Rows(b)
+	_, masked := deltalake.Masked(m.RowMatcher, b)
+	all := slices.Sorted(slices.Values(slices.Concat(rows, masked)))
 	for _, c := range m.columns {
-		v := fieldAt(&column.Vector{Type: b.Schema.Struct(), Len: b.Len, Children: b.Columns}, c.Column)
-		for _, row := range rows {
-			if v != nil && !v.Null(int(row)) {
-				value := string(column.ScalarAt(v, int(row)).AppendText(nil))
+		_, field, isInText := strings.Cut(c.Column, model.InJSON)
+		erasure.Values(b, c.Column, func(row int, text []byte) {
+			if _, matches := slices.BinarySearch(all, int32(row)); !matches {
+				return
+			}
+			values := []string{string(text)}
+			if isInText {
+				values = erasure.FieldTexts(text, field)
+			}
+			for _, value := range values {
 				m.found[person{c.Identity, erasure.Canonical(value, c.Ignore)}] = true
 			}
-		}
+		})
 	}
-	return rows, err
-}
-
-// fieldAt returns the field of a struct at a path, or nil.
-func fieldAt(v *column.Vector, path string) *column.Vector {
-	if i := column.FieldIndex(v.Type.Fields, path); i >= 0 {
-		return v.Member(i)
-	}
-	first, rest, _ := strings.Cut(path, ".")
-	if i := column.FieldIndex(v.Type.Fields, first); i >= 0 {
-		return fieldAt(v.Member(i), rest)
-	}
-	return nil
+	return slices.Compact(all), err
 }
 
 func reportUnmatched(plan *api.Erasure, values map[string][]string, found map[person]bool) {

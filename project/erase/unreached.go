@@ -1,14 +1,12 @@
 package erase
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/kafka/archive"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -34,14 +32,18 @@ func (p *planner) isGone(d api.Dataset) bool {
 	return schema == nil && err == nil
 }
 
-// reportArchive names the archive of a topic, if it has one. Sources filter its records as they do those of the topic.
-func (p *planner) reportArchive(topic api.Dataset) {
-	folder := archive.Path(topic.Name)
-	schema, _, err := p.facts.Schema(p.ctx, folder)
-	if p.err = cmp.Or(p.err, err); schema != nil {
-		p.Report(api.Unreached{Kind: "archive", Name: folder,
-			Reason: fmt.Sprintf("it keeps the records of %s after the topic has deleted them", topic),
-			Cure:   "give the archive a retention, or delete its folder and do without replays of older records"})
+// warnOfSecondParties names the datasets that declare several columns of one identity. All but one of them may name a
+// second party, such as a referrer.
+func (p *planner) warnOfSecondParties(declared []api.IdentityColumn) {
+	for i, c := range declared {
+		first := slices.IndexFunc(declared, func(k api.IdentityColumn) bool {
+			return k.Identity == c.Identity && k.Dataset == c.Dataset && !k.Mask
+		})
+		if !c.Mask && first < i {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("a row of %s is deleted if %s or %s names one of the people, even "+
+				"if it is another person's: to keep it, list the column of the second party under mask in the identity %s",
+				c.Dataset, declared[first].Column, c.Column, c.Identity))
+		}
 	}
 }
 
@@ -85,9 +87,6 @@ func (p *planner) reportLinked() {
 // reportRest names the places beside the walk in which the people may stay.
 func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn, outside *lineage.Graph) {
 	for _, c := range declared {
-		if c.Mask {
-			p.miss(c.Dataset, "its column "+c.Column+" is not masked", "set it to null there")
-		}
 		for _, d := range Unfiltered(p.graph, declared, c) {
 			p.miss(d.String(), "it has no declared identity, so a rebuild brings the people back",
 				"declare its column, and erase again")

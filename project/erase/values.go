@@ -22,16 +22,11 @@ func TypeOf(schema *column.Schema, dataset, path string) (*column.Type, error) {
 	if schema != nil {
 		fields = schema.Fields
 	}
-	rest := path
-	for column.FieldIndex(fields, rest) < 0 {
-		first, below, _ := strings.Cut(rest, ".")
-		i := column.FieldIndex(fields, first)
-		if i < 0 {
-			return nil, fmt.Errorf("%s has no column %s: correct identities in weir.yaml", dataset, path)
-		}
-		fields, rest = fields[i].Type.Fields, below
+	f, found := erasure.FieldAt(fields, path)
+	if !found {
+		return nil, fmt.Errorf("%s has no column %s: correct identities in weir.yaml", dataset, path)
 	}
-	t := fields[column.FieldIndex(fields, rest)].Type
+	t := f.Type
 	if !erasure.CanIdentify(t) {
 		return nil, fmt.Errorf("%s.%s has the type %s: declare a string or an integer as the identity", dataset, path, t)
 	}
@@ -63,13 +58,17 @@ func (t Tables) Check(ctx context.Context, plan *api.Erasure, values map[string]
 		if err != nil {
 			return err
 		}
-		for _, c := range plan.Columns {
-			if schema == nil || c.Dataset != s.Dataset {
-				continue
-			}
+		if schema == nil {
+			continue
+		}
+		for _, c := range columnsIn(schema, plan.Columns, s.Dataset) {
 			kind, err := TypeOf(schema, c.Dataset, c.Column)
 			if err != nil {
 				return err
+			}
+			// With type, no spelling of an integer is missed. Rescued fields have the values that do not fit.
+			if c.Ignore.Type || rescuedColumns(schema, c) != nil {
+				continue
 			}
 			for i, value := range values[c.Identity] {
 				if c.Ignore != (model.Ignore{}) {
@@ -103,7 +102,7 @@ func (t Tables) Count(ctx context.Context, plan *api.Erasure, values map[string]
 		}
 		table, err := t.open(ctx, s.Dataset)
 		if table != nil {
-			m := notingMatcher{matcherOf(l, r, &s), r.ColumnsOf(s.Dataset), found}
+			m := notingMatcher{matcherOf(l, r, &s, table), r.ColumnsOf(s.Dataset), found}
 			plan.Steps[i].Rows, err = table.Latest().CountRows(ctx, m)
 		}
 		if err != nil {

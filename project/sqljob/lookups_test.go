@@ -67,6 +67,8 @@ CREATE TABLE rows (id INT, k INT, at AS PROCTIME())
 		{"a version is gone", looked, false, []step{{"1", "0", "vacuumed", again}, {"0", "-1", "", again}}},
 		{"of an earlier release", looked, true, []step{{"1", "0", "", again}, {"0", "-1", "", again}}},
 		{"an erasure", looked, false, []step{{"1", "0", "erases", again}}},
+		{"an erasure from an unchanged table", looked, false, []step{{"1", "0", "erases only", "rebuild"}}},
+		{"an erasure from other tables", looked, false, []step{{"1", "0", "erases others", "rebuild"}}},
 		{"after it has continued", looked, false,
 			[]step{{"s.k =", "s.id =", "expired", "continue continued:*"}, {"1", "0", "given up", "lose_history"}}},
 		{"an earlier release continues", looked, true, []step{{"s.k =", "s.id =", "expired", "continue continued:*"},
@@ -90,7 +92,9 @@ CREATE TABLE rows (id INT, k INT, at AS PROCTIME())
 					t.Fatal(err)
 				}
 				facts := exactBefore(job, change.Observer{
-					LostVersion: func(change.LoggedLookup) string { return map[string]string{"vacuumed": "gone"}[s.world] },
+					LostVersion: func(change.LoggedLookup) string {
+						return map[string]string{"vacuumed": "gone", "erases": "changed"}[s.world]
+					},
 					Input: func(change.Reread) (change.Input, error) {
 						var in change.Input
 						in.Missing = map[string]string{"expired": "gone"}[s.world]
@@ -100,7 +104,11 @@ CREATE TABLE rows (id INT, k INT, at AS PROCTIME())
 				for name := range facts.Coverage {
 					facts.Coverage[name] = record
 				}
-				if facts.LogsLookups, facts.Erases = true, s.world == "erases"; s.world == "given up" {
+				if strings.HasPrefix(s.world, "erases") {
+					facts.Erases, facts.Personal = true, []string{"any"}
+					facts.SameTable = func(a, b string) bool { return a == b || a == "any" && s.world != "erases others" }
+				}
+				if facts.LogsLookups = true; s.world == "given up" {
 					facts.LoseHistory = []string{"v"}
 				}
 				query = strings.Replace(query, s.old, s.now, 1)

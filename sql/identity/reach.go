@@ -73,6 +73,8 @@ type tracer struct {
 	Job
 	known   []model.IdentityColumn
 	changed []string
+	masked  bool // it follows the masked columns, and not the others
+	masks   *maskTracer
 	rows    map[*plan.Node]rows
 	states  map[*plan.Node][]State
 	keeps   map[*plan.Node]string // why a node must remember the people's appended rows
@@ -92,8 +94,12 @@ func Trace(j Job, known []model.IdentityColumn, changed []string) Reach {
 		t.findKeys(n, in)
 	}
 	t.spreadKeeps()
+	t.masks = traceMasks(t)
 	for _, n := range j.Plan.Nodes {
 		t.addStates(n)
+		if operator, _ := keyOf(n); operator != "" && t.masks.needsRebuild[n] != "" {
+			t.report(n, t.masks.needsRebuild[n], RebuildCure)
+		}
 		switch n.Op.(type) {
 		case plan.Materialize, plan.Write:
 			t.addOutputs(n)
@@ -105,13 +111,15 @@ func Trace(j Job, known []model.IdentityColumn, changed []string) Reach {
 func (t *tracer) report(n *plan.Node, reason, cure string) {
 	u := model.Unreached{Kind: "state", Name: t.Name + "/" + n.Name, Reason: reason, Cure: cure}
 	t.reach.Unreached = append(t.reach.Unreached, u)
-	if cure == rebuildCure {
+	if cure == RebuildCure {
 		t.reports[n] = append(t.reports[n], u)
 	}
 }
 
 func (t *tracer) columnsOf(dataset string) []model.IdentityColumn {
-	return slices.DeleteFunc(slices.Clone(t.known), func(c model.IdentityColumn) bool { return c.Dataset != dataset || c.Mask })
+	return slices.DeleteFunc(slices.Clone(t.known), func(c model.IdentityColumn) bool {
+		return c.Dataset != dataset || c.Mask != t.masked
+	})
 }
 
 // lookUpstream adds to an output what follows from the state that a node and those above it keep of the people.
@@ -141,21 +149,15 @@ func hasOlderRows(n *plan.Node) bool {
 func (t *tracer) addOutputs(n *plan.Node) {
 	r := t.rows[n]
 	for _, d := range t.Datasets(n) {
-		if !r.personal {
+		if !r.personal && t.masks.needsRebuild[n] == "" && t.masks.storedIdentities(n, d.Name) == nil {
 			continue
 		}
-		o := Output{Dataset: d.Name, Why: cmp.Or(t.keeps[n], r.missed), Counts: r.counted}
-		for _, s := range r.subjects {
-			for _, path := range storedColumns(n, s) {
-				c := model.IdentityColumn{Identity: s.identity, Dataset: d.Name, Column: path}
-				c.Ignore = erasure.IgnoreOf(t.known, s.identity)
-				if !slices.Contains(o.Columns, c) {
-					o.Columns = append(o.Columns, c)
-				}
-			}
-		}
+		o := Output{Dataset: d.Name, Columns: t.storedIdentities(n, d.Name)}
+		o.Why, o.Counts = cmp.Or(t.keeps[n], r.missed), r.counted
 		write, isSink := n.Op.(plan.Write)
 		switch {
+		case !r.personal && t.masks.needsRebuild[n] == "": // it only has masked columns
+			o.Way = Direct
 		case !isSink && n.Mode == plan.Append && r.appended() && len(o.Columns) > 0: // no state refers to its rows
 			o.Way, o.Counts = Direct, o.Counts || o.Why != ""
 		case o.Why != "":
@@ -169,6 +171,7 @@ func (t *tracer) addOutputs(n *plan.Node) {
 		}
 		t.lookUpstream(n, map[*plan.Node]bool{}, &o)
 		o.Why = cmp.Or(o.Why, r.retained)
+		t.masks.addTo(&o, n)
 		if hasOlderRows(n) {
 			o.Why = cmp.Or(o.Why, "an earlier query has written some of its rows or its state, maybe without the identity")
 		}
@@ -176,10 +179,27 @@ func (t *tracer) addOutputs(n *plan.Node) {
 	}
 }
 
+// storedIdentities returns the identity columns of what a node writes to a dataset.
+func (t *tracer) storedIdentities(n *plan.Node, dataset string) (all []model.IdentityColumn) {
+	for _, s := range t.rows[n].subjects {
+		for _, path := range storedColumns(n, s) {
+			c := model.IdentityColumn{Identity: s.identity, Dataset: dataset, Column: path, Ignore: s.ignore, Mask: t.masked}
+			if !slices.Contains(all, c) {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
 // storedColumns returns the columns by which the rows of a subject can be found in what a node writes.
 func storedColumns(n *plan.Node, s subject) (paths []string) {
+	write, _ := n.Op.(plan.Write)
+	expanded := strings.Join(write.Sink.Options["expand"], "") + model.InJSON // its fields become columns
 	for _, path := range s.columns {
 		if field, undeclared := strings.CutPrefix(path, plan.Rest+"."); undeclared {
+			paths = append(paths, field)
+		} else if field, isExpanded := strings.CutPrefix(path, expanded); isExpanded {
 			paths = append(paths, field)
 		} else if typ := typeAt(n.Schema.Struct(), path); typ != nil && erasure.CanIdentify(typ) {
 			paths = append(paths, path)

@@ -3,17 +3,23 @@ package identity
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/plan"
 )
 
 // A subject is one way in which a row belongs to a person, such as by its payer or by its payee.
 type subject struct {
 	identity string
+	ignore   model.Ignore
 	columns  []string // exact copies of the value; without any, the person's rows cannot be recognized
 	appended bool     // the erasure causes no retraction of these rows
 }
@@ -177,14 +183,14 @@ func (t *tracer) read(n *plan.Node, appended bool) (r rows) {
 	for _, d := range datasets {
 		columns, changes := t.columnsOf(d.Name), slices.Contains(t.changed, d.Name)
 		r.personal = r.personal || changes || len(columns) > 0
-		if changes && len(columns) == 0 {
+		if changes && len(columns) == 0 && !t.masked {
 			r.subjects = append(r.subjects, subject{identity: "person", appended: appended})
 		}
 		if !changes && !appended && len(columns) > 0 {
 			t.report(n, "it follows "+d.Name+", from which the people's rows are not deleted", "erase them there")
 		}
 		for _, c := range columns {
-			s := subject{identity: c.Identity, appended: appended}
+			s := subject{identity: c.Identity, ignore: c.Ignore, appended: appended}
 			lacks := func(other Dataset) bool {
 				c.Dataset = other.Name
 				return !slices.Contains(t.known, c)
@@ -197,20 +203,41 @@ func (t *tracer) read(n *plan.Node, appended bool) (r rows) {
 			case n.Schema.Index(plan.Rest) >= 0:
 				s.columns, r.naming = []string{plan.Rest + "." + c.Column}, append(r.naming, plan.Rest)
 			}
+			for _, raw := range RawColumns(n, root) {
+				if !slices.ContainsFunc(datasets, lacks) {
+					s.columns, r.naming = append(s.columns, raw+model.InJSON+c.Column), append(r.naming, raw)
+				}
+			}
 			r.subjects = append(r.subjects, s)
 		}
 	}
 	return r
 }
 
+// RawColumns returns the text columns in which a scan has the whole value of each record, with a field in it. It
+// returns none if the scan takes a column of that name from elsewhere.
+func RawColumns(n *plan.Node, field string) (names []string) {
+	scan, isScan := n.Op.(plan.Scan)
+	options, metadata := scan.Source.Options, spec.MetadataOption+"."
+	if !isScan || options[metadata+field] != nil ||
+		scan.KeyFormat != nil && column.FieldIndex(scan.KeyFormat.Fields, field) >= 0 {
+		return nil
+	}
+	for _, f := range n.Schema.Fields {
+		isRaw := scan.Format != nil && scan.Format.Name == record.Raw && scan.Format.Fields[0].Name == f.Name ||
+			scan.Format == nil && f.Name == spec.LineField && slices.Contains(options["format"], "text") ||
+			slices.Contains(options[metadata+f.Name], "value")
+		if isRaw && !strings.EqualFold(f.Name, field) && typeAt(n.Schema.Struct(), f.Name+model.InJSON+field) != nil {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
 // typeAt returns the type of the field of a struct at a path, or nil.
 func typeAt(t *column.Type, path string) *column.Type {
-	if i := column.FieldIndex(t.Fields, path); i >= 0 {
-		return t.Fields[i].Type
-	}
-	first, rest, _ := strings.Cut(path, ".")
-	if i := column.FieldIndex(t.Fields, first); i >= 0 {
-		return typeAt(t.Fields[i].Type, rest)
+	if f, found := erasure.FieldAt(t.Fields, path); found {
+		return f.Type
 	}
 	return nil
 }
@@ -219,7 +246,7 @@ func projected(n *plan.Node, op plan.Project, in rows) rows {
 	r := in.edit(func(s *subject) {
 		var copies []string
 		for _, c := range op.Columns {
-			from := copiedPath(c.Value, n.Inputs[0].Schema)
+			from := s.copiedPath(c.Value, n.Inputs[0].Schema)
 			for _, path := range s.columns {
 				if from == "" || len(path) < len(from) || !strings.EqualFold(path[:len(from)], from) {
 					continue
@@ -246,21 +273,35 @@ func projected(n *plan.Node, op plan.Project, in rows) rows {
 	return r
 }
 
-// copiedPath returns the column or field whose text an expression keeps, or "". A cast of a string to a number does
-// not count, because it would give the people '042' and '42' the same value.
-func copiedPath(e *expr.Expr, in *column.Schema) string {
+var plainJSONPath = regexp.MustCompile(`^\$(\.\w+)+$`)
+
+// copiedPath returns the column or field whose value an expression keeps, in a spelling that the identity accepts, or
+// "". So a cast of a string to a number counts only if '042' and '42' are one person.
+func (s subject) copiedPath(e *expr.Expr, in *column.Schema) string {
+	keeps := false
 	switch e.Op {
 	case "col":
 		return strings.Join(e.Name, ".")
+	case "fn:get_json_object", "fn:json_value":
+		text, path := s.copiedPath(e.Args[0], in), e.Args[1]
+		if text != "" && path.Op == "lit" && plainJSONPath.MatchString(path.Val.Str) {
+			return text + "." + path.Val.Str
+		}
+	case "fn:lower", "fn:upper":
+		keeps = s.ignore.Case
+	case "fn:trim", "fn:ltrim", "fn:rtrim":
+		keeps = s.ignore.Blanks && len(e.Args) == 1
 	case "cast", "try_cast":
 		from, fromErr := plan.TypeOf(e.Args[0], in)
 		to, toErr := plan.TypeOf(e, in)
-		if fromErr == nil && toErr == nil && (to.Equal(from) || to.Kind == column.KindString && from.Primitive() ||
-			to.Kind == column.KindLong && from.Kind == column.KindInteger) {
-			return copiedPath(e.Args[0], in)
-		}
+		keeps = fromErr == nil && toErr == nil && (to.Equal(from) || to.Kind == column.KindString && from.Primitive() ||
+			to.Kind == column.KindLong && from.Kind == column.KindInteger ||
+			s.ignore.Type && from.Kind == column.KindString && erasure.CanIdentify(to))
 	}
-	return ""
+	if !keeps {
+		return ""
+	}
+	return s.copiedPath(e.Args[0], in)
 }
 
 // aggregated leaves out the appended subjects that no group names.
@@ -297,7 +338,7 @@ func (t *tracer) aggregated(n *plan.Node, op plan.Aggregate, in rows) rows {
 		}
 	}
 	if counts && keepsValues {
-		t.report(n, "it keeps the distinct values of each group", rebuildCure)
+		t.report(n, "it keeps the distinct values of each group", RebuildCure)
 	}
 	copied = slices.DeleteFunc(copied, func(name string) bool {
 		return slices.Contains(impersonal, typeAt(n.Schema.Struct(), name).Kind)
@@ -305,7 +346,7 @@ func (t *tracer) aggregated(n *plan.Node, op plan.Aggregate, in rows) rows {
 	if counts && len(copied) > 0 {
 		r.retained = fmt.Sprintf("its aggregates keep the people's values of %s, which matters if those can identify them",
 			strings.Join(copied, ", "))
-		t.report(n, r.retained, rebuildCure)
+		t.report(n, r.retained, RebuildCure)
 	}
 	return r
 }

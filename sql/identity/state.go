@@ -10,7 +10,8 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-const rebuildCure = "rebuild the job's outputs with weir rebuild"
+// RebuildCure is the advice for state that keeps the people. The second erasure deletes the old checkpoints.
+const RebuildCure = "rebuild the job's outputs with weir rebuild, and erase again"
 
 // A State says how the people's keys are found in the state of an operator.
 type State struct {
@@ -98,7 +99,7 @@ func (t *tracer) findKeys(n *plan.Node, in []rows) {
 	}
 	if _, isView := n.Op.(plan.Materialize); isView && key == nil && held.appended() && t.keeps[n] == "" {
 		// The ids of the deleted rows do no harm, because a retraction takes the newest copy of its row.
-		t.report(n, "the view has no key, so it remembers each row by a hash, and a short one by its values", rebuildCure)
+		t.report(n, "the view has no key, so it remembers each row by a hash, and a short one by its values", RebuildCure)
 		return
 	}
 	if _, groups := n.Op.(plan.Aggregate); groups && held.appended() {
@@ -210,7 +211,7 @@ func (t *tracer) remembers(n *plan.Node) bool {
 
 func (t *tracer) addStates(n *plan.Node) {
 	if t.remembers(n) {
-		t.report(n, t.keeps[n], rebuildCure)
+		t.report(n, t.keeps[n], RebuildCure)
 	} else {
 		t.reach.States = append(t.reach.States, t.states[n]...)
 	}

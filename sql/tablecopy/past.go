@@ -1,6 +1,7 @@
 package tablecopy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -174,4 +175,30 @@ func (l *Log) Check(ctx context.Context, t *deltalake.Table, columns []string) e
 		}
 	}
 	return nil
+}
+
+// CheckUnchanged returns an error unless all versions in the log have the rows that a table has now, apart from what
+// erasures have taken out of them.
+func (l *Log) CheckUnchanged(ctx context.Context, t *deltalake.Table) error {
+	all, gap := l.versions()
+	switch {
+	case gap != "":
+		return errors.New(gap)
+	case t.Latest().Protocol().IsView(): // the deletes of an erasure look like any other
+		return errors.New("it is a view")
+	case all == nil:
+		return nil
+	}
+	snap, err := seek(ctx, t, nil, all[0])
+	for err == nil && snap.Version() < t.Latest().Version() {
+		var step *deltalake.Transition
+		if step, err = snap.Next(ctx); step == nil {
+			return cmp.Or(err, ErrGone)
+		}
+		if step.ChangesData() && !step.Erases() {
+			return fmt.Errorf("version %d has changed its rows", step.To.Version())
+		}
+		snap = step.To
+	}
+	return err
 }

@@ -270,6 +270,29 @@ FROM n JOIN s.people FOR SYSTEM_TIME AS OF n.at AS p ON n.k = p.k`)
 	p.coverage("limited[]", "named")
 }
 
+// Once the erasure has cut the versions that other people's records have met, no rebuild is exact. So the erasure makes
+// none, and that of a user says so.
+func TestAnErasureKeepsTheLookupsOfOthers(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	p.configure("topics:", "identities: {person: [s.people.name]}\nexternal: [s.people]\ntopics:")
+	p.prod("sql", "CREATE SCHEMA s; CREATE TABLE s.people AS FROM (VALUES (1, 'zzcanary', 100), (2, 'other', 1)) AS t (k, name, v)")
+	p.Write("a.sql", `CREATE TABLE n (k INT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'n');
+CREATE MATERIALIZED VIEW s.named AS SELECT max(name) AS name, sum(v) AS v
+FROM n JOIN s.people FOR SYSTEM_TIME AS OF n.at AS p ON n.k = p.k`)
+	p.prod("apply", "--yes")
+	p.send(`{"k": 1}`, `{"k": 2}`)
+	p.sums("101", "named")
+	p.prod("sql", "UPDATE s.people SET v = 5 WHERE k = 2")
+	report := p.prod("erase", "person=zzcanary", "--yes")
+	shows(t, report, "could change the rows of other people in s.named")
+	p.sums("101", "named")
+	p.follows(report, "s.named")
+	p.sums("5", "named")
+	p.coverage("limited[]", "named")
+	p.erases("zzcanary")
+}
+
 // A letter is looked up when it is replayed, and the log has no place for that.
 func TestAReplayedDeadLetterEndsTheProofOfALookup(t *testing.T) {
 	testenv.Part(t, "projects")

@@ -100,9 +100,9 @@ func (f *Filter) DropsRejected(at erasure.Position, key, value []byte) bool {
 		return false
 	}
 	m := f.matcher(at)
-	erased, known := m.JSON(value)
-	if !known {
-		erased = m.Mentions(value) || m.Mentions(key)
+	erased := m.Letter(value)
+	if _, known := m.JSON(value); !known {
+		erased = erased || m.Mentions(key)
 	}
 	if erased {
 		f.source.count(Metric, 1)

@@ -88,23 +88,10 @@ func (w *Writer) Part(p Partition) (*Part, error) {
 func (w *Writer) Append(ctx context.Context, p Partition, records []*kgo.Record) (err error) {
 	b, part := w.batch, w.parts[p]
 	b.Reset()
-	c := b.Columns
-	pair := c[headersColumn].Children[0]
 	for _, r := range records {
-		if r.Attrs.IsControl() {
-			continue
+		if !r.Attrs.IsControl() {
+			appendRecord(b, r)
 		}
-		c[offsetColumn].AppendLong(r.Offset)
-		c[timeColumn].AppendLong(r.Timestamp.UnixMicro())
-		appendBytes(c[keyColumn], r.Key)
-		appendBytes(c[valueColumn], r.Value)
-		for _, h := range r.Headers {
-			pair.Children[0].AppendString(h.Key)
-			appendBytes(pair.Children[1], h.Value)
-			pair.AppendElements()
-		}
-		c[headersColumn].AppendElements()
-		b.Len++
 	}
 	if part.file == nil {
 		if w.day == "" {
@@ -119,6 +106,22 @@ func (w *Writer) Append(ctx context.Context, p Partition, records []*kgo.Record)
 		}
 	}
 	return part.file.Write(b)
+}
+
+func appendRecord(b *column.Batch, r *kgo.Record) {
+	c := b.Columns
+	c[offsetColumn].AppendLong(r.Offset)
+	c[timeColumn].AppendLong(r.Timestamp.UnixMicro())
+	appendBytes(c[keyColumn], r.Key)
+	appendBytes(c[valueColumn], r.Value)
+	pair := c[headersColumn].Children[0]
+	for _, h := range r.Headers {
+		pair.Children[0].AppendString(h.Key)
+		appendBytes(pair.Children[1], h.Value)
+		pair.AppendElements()
+	}
+	c[headersColumn].AppendElements()
+	b.Len++
 }
 
 func appendBytes(to *column.Vector, value []byte) {

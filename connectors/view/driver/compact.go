@@ -312,6 +312,7 @@ func (t *target) copyLive(ctx context.Context, snap *deltalake.Snapshot, files [
 		if row == files[0].rows {
 			row, files = 0, files[1:]
 		}
+		b, _ = deltalake.Masked(t.masks, b)
 		f, first := files[0], row
 		if row += int64(b.Len); f.live == f.rows {
 			return out.Write(b)

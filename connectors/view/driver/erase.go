@@ -10,6 +10,7 @@ import (
 // EraseView deletes the rows of a view that match, purges it, and seals its history. m may be nil. The view's job must
 // be gone, or held with all its output committed, and must never retract those rows. The other rows keep their ids.
 //
+// Only a view that appends may be given a deltalake.RowMasker that masks some of its rows.
 // If m has the method Mentions, corrected records that it finds become skipped ones in the view's input positions.
 //
 // It returns the rows that all calls with this id have deleted, the version of the seal, and the view's build.
@@ -57,6 +58,7 @@ func (e editor) erase(ctx context.Context, id int64, m deltalake.RowMatcher) err
 			merges = append(merges, mergeOf(f))
 		}
 	}
+	e.masks = m
 	if err := e.rewriteAll(ctx, e.log.snap, merges, inlineTag); err != nil {
 		return err
 	}

@@ -79,6 +79,8 @@ type target struct {
 	coverage  string        // as declared; empty if the job was started by an earlier release
 	location  string        // of store
 	retention time.Duration // of replaced files
+
+	masks deltalake.RowMatcher // of an erasure, for the files that it rewrites; otherwise nil
 }
 
 func readDeclaration(c dataflow.Connector, settings map[string]string) (*target, error) {
