@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/storetest"
 )
 
@@ -321,5 +323,50 @@ func TestStoredErasureAndSeal(t *testing.T) {
 	g.ok(g.table.Follow(ctx, from, deltalake.FollowOptions{}))
 	if s := g.table.Latest(); s.ErasedRows(7) != 5 || s.Sealed() != 3 {
 		t.Errorf("%d rows were erased, and the seal is version %d", s.ErasedRows(7), s.Sealed())
+	}
+}
+
+// hidesBob erases the canary, and takes the mail out of the row of bob.
+type hidesBob struct{ isCanary }
+
+func (hidesBob) Columns() []string { return []string{"name", "mail"} }
+
+func (hidesBob) Masked(b *deltalake.Batch) (_ *deltalake.Batch, rows []int32) {
+	mail := column.NewVector(b.Columns[1].Type)
+	for i := range b.Len {
+		if b.Columns[1].StringAt(i) == "bob@example.test" {
+			mail.AppendNull()
+			rows = append(rows, int32(i))
+		} else {
+			mail.AppendFrom(b.Columns[1], i)
+		}
+	}
+	return &deltalake.Batch{Schema: b.Schema, Len: b.Len, Columns: slices.Replace(slices.Clone(b.Columns), 1, 2, mail)}, rows
+}
+
+// A reader of changes sees a masked row as an update, whether or not the table has a change data feed.
+func TestEraseMasksRows(t *testing.T) {
+	for _, feed := range []string{"true", "false"} {
+		o := deltalake.CreateOptions{Properties: map[string]string{"delta.enableChangeDataFeed": feed}}
+		g := newGuestList(t, deltalake.NewMemoryStore(time.Now), o)
+		before := g.table.Latest()
+		g.ok(g.table.Erase(t.Context(), 1, hidesBob{}))
+		g.has("ann", "bob")
+		step, err := before.Next(t.Context())
+		g.ok(nil, err)
+		removed, added := step.Rows(t.Context(), []string{"name", "mail"})
+		net := map[string]int{}
+		for sign, batches := range map[int]iter.Seq2[*deltalake.Batch, error]{-1: removed, 1: added} {
+			for b, err := range batches {
+				g.ok(nil, err)
+				for i := range b.Len {
+					net[fmt.Sprint(b.Columns[0].StringAt(i), " ", b.Columns[1].Null(i))] += sign
+				}
+			}
+		}
+		delete(net, "ann false") // a copy may be on both sides
+		if got := fmt.Sprint(net); got != "map[bob false:-1 bob true:1 zz-canary false:-1]" || !step.Erases() {
+			t.Errorf("with the feed %s, the changes are %s", feed, got)
+		}
 	}
 }

@@ -117,7 +117,7 @@ func TestStoredRecords(t *testing.T) {
 		`{"version":1,"record":{"project":"shop","environment":"prod","revision":7,"state":"applied","resources":[{"kind":"job","name":"a"}]}}`: "",
 		`{"version":2,"record":{"project":"shop","revision":7,"resources":[{"kind":"job","name":"a"}],"erases":true,
 			"identities":[{"identity":"customer","dataset":"topic:orders","column":"user"}]}}`: "",
-		`{"version":3,"record":[]}`: "use a newer weir",
+		`{"version":4,"record":[]}`: "use a newer weir",
 		`{"version":1,"rec`:         "projects/shop/00000000000000000007.json in the checkpoint store is damaged",
 	} {
 		objects := newMem()
