@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -114,6 +115,46 @@ func TestTrace(t *testing.T) {
 		}, known, []string{"orders", "emails"}))
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// The column user of the topic orders is the identity, and its column ref is masked.
+func TestTraceSpellingsTextsAndMasks(t *testing.T) {
+	text := column.Of(column.KindString)
+	call := func(name string, args ...*expr.Expr) *expr.Expr { return &expr.Expr{Op: "fn:" + name, Args: args} }
+	user, ref, body := plan.Col("user"), plan.Col("ref"), plan.Col("body")
+	field := func(path string) *expr.Expr { return call("get_json_object", body, plan.Literal(column.TextOf(path))) }
+	number := func(op string) *expr.Expr {
+		e := expr.CastTo(user, column.Of(column.KindLong))
+		e.Op = op
+		return e
+	}
+	in := column.NewSchema(column.Col("user", text), column.Col("ref", text), column.Col("body", text))
+	all := model.Ignore{Case: true, Blanks: true, Type: true}
+	for _, tt := range []struct {
+		e           *expr.Expr
+		ignore      model.Ignore
+		copied      string
+		usesTheMask bool
+	}{
+		{call("lower", call("trim", user)), all, "user", false},
+		{call("lower", call("trim", user)), model.Ignore{Case: true}, "", false},
+		{call("trim", user, ref), all, "", true},
+		{call("upper", ref), model.Ignore{}, "", true},
+		{number("cast"), all, "user", false},
+		{number("cast"), model.Ignore{}, "", false},
+		{number("try_cast"), all, "", false},
+		{field("$.by.user"), model.Ignore{}, "body.$.by.user", false},
+		{field("$.users[0]"), model.Ignore{}, "", true},
+		{call("length", field("$.street")), model.Ignore{}, "", false},
+		{call("length", field("$.ref")), model.Ignore{}, "", true},
+	} {
+		s := subject{ignore: tt.ignore}
+		n := &plan.Node{Op: plan.Project{Columns: []plan.Column{{Name: "x", Value: tt.e}}}, Inputs: []*plan.Node{{Schema: in}}}
+		uses := !passesOn(n, 0, s, "ref") || !passesOn(n, 0, s, "body.$.ref")
+		if got := s.copiedPath(tt.e, in); got != tt.copied || uses != tt.usesTheMask {
+			t.Errorf("%v with %+v: it copies %q and uses the mask: %v", tt.e, tt.ignore, got, uses)
 		}
 	}
 }

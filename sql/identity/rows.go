@@ -276,7 +276,8 @@ func projected(n *plan.Node, op plan.Project, in rows) rows {
 var plainJSONPath = regexp.MustCompile(`^\$(\.\w+)+$`)
 
 // copiedPath returns the column or field whose value an expression keeps, in a spelling that the identity accepts, or
-// "". So a cast of a string to a number counts only if '042' and '42' are one person.
+// "". So a cast of a string to a number counts only if '042' and '42' are one person. A try_cast never does,
+// because it keeps the row of a person whose value it turns into null.
 func (s subject) copiedPath(e *expr.Expr, in *column.Schema) string {
 	keeps := false
 	switch e.Op {
@@ -296,7 +297,7 @@ func (s subject) copiedPath(e *expr.Expr, in *column.Schema) string {
 		to, toErr := plan.TypeOf(e, in)
 		keeps = fromErr == nil && toErr == nil && (to.Equal(from) || to.Kind == column.KindString && from.Primitive() ||
 			to.Kind == column.KindLong && from.Kind == column.KindInteger ||
-			s.ignore.Type && from.Kind == column.KindString && erasure.CanIdentify(to))
+			s.ignore.Type && e.Op == "cast" && from.Kind == column.KindString && erasure.CanIdentify(to))
 	}
 	if !keeps {
 		return ""

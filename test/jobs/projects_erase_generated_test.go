@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -80,9 +81,11 @@ type canaryProject struct {
 	oracle *oracle
 
 	ignores, archived, expiresEarly bool
+	hasGuest                        bool     // a bad record names the canary in a field that is no identity
 	second                          string   // "mask" or "columns"; "" if ref never names the canary
 	given                           string   // in the request
 	same, similar                   []string // JSON values that are the canary, and those that are only if differences are ignored
+	jobs                            []string
 	outputs                         map[string]canaryOutput
 
 	sent, price int
@@ -109,7 +112,7 @@ func newCanaryProject(t *testing.T, seed uint64) *canaryProject {
 	p := &canaryProject{
 		numbersProject: newNumbersProject(t), t: t, rand: r, oracle: newOracle(t), outputs: map[string]canaryOutput{},
 		ignores: r.IntN(2) == 0, archived: r.IntN(4) > 0, expiresEarly: r.IntN(3) == 0,
-		second: []string{"", "columns", "mask", "mask"}[r.IntN(4)],
+		second: []string{"", "columns", "mask", "mask"}[r.IntN(4)], hasGuest: r.IntN(4) == 0,
 	}
 	p.given = "zzcanary7f3a@x.de"
 	p.same = []string{`"zzcanary7f3a@x.de"`, `"\u007azcanary7f3a\u0040x.de"`}
@@ -126,13 +129,13 @@ func newCanaryProject(t *testing.T, seed uint64) *canaryProject {
 		identity["ignore"] = []string{"case", "blanks", "type"}
 		p.given = strings.Trim(p.similar[r.IntN(2)], `"`)
 	}
-	jobs := p.writeJobs()
+	p.writeJobs()
 	if p.archived {
-		jobs = append(jobs, "p-archive")
+		p.jobs = append(p.jobs, "p-archive")
 	}
 	p.Edit("weir.yaml", "topics:", fmt.Sprintf("dialect: spark\narchive: %t\nexternal: [s.prices]\nidentities: {person: %s}\n"+
 		"jobs: {%s: {checkpoint_interval: 200ms}}\ntopics:",
-		p.archived, must(json.Marshal(identity))(t), strings.Join(jobs, ": {checkpoint_interval: 200ms}, ")))
+		p.archived, must(json.Marshal(identity))(t), strings.Join(p.jobs, ": {checkpoint_interval: 200ms}, ")))
 	p.setPrices(100)
 	p.oracle.exec("CREATE TABLE sent (id bigint, who text, ref text, street text, item text, amount bigint, " +
 		"cents bigint, body text, masked_body text, is_json boolean, theirs boolean, names_them boolean)")
@@ -146,13 +149,13 @@ func newCanaryProject(t *testing.T, seed uint64) *canaryProject {
 	return p
 }
 
-// writeJobs chooses the outputs, and returns the names of their jobs.
-func (p *canaryProject) writeJobs() (jobs []string) {
+// writeJobs chooses the outputs.
+func (p *canaryProject) writeJobs() {
 	sometimes := func() bool { return p.rand.IntN(2) == 0 }
 	write := func(file, text string) {
 		name, _, _ := strings.Cut(file, ".")
 		p.Write(file, text)
-		jobs = append(jobs, name)
+		p.jobs = append(p.jobs, name)
 	}
 	view := func(name, query string, o canaryOutput) string {
 		p.outputs[name] = o
@@ -205,7 +208,6 @@ func (p *canaryProject) writeJobs() (jobs []string) {
 			"errors: {delta: s.damaged}\n")
 		p.outputs["grown"] = canaryOutput{batch: "SELECT id, street FROM records WHERE is_json", columns: []string{"id", "street"}}
 	}
-	return jobs
 }
 
 // setPrices gives all items a price. The views have met it when they have the next records.
@@ -270,6 +272,12 @@ func (p *canaryProject) feed() {
 			p.sent, textOf(who), textOf(ref), street, item, stored, p.price, body(ref), body("null"), isJSON,
 			isCanary(who) || isCanary(ref) && p.second == "columns", isCanary(ref)))
 	}
+	if p.hasGuest && p.report.ID == 0 {
+		p.sent++
+		body := fmt.Sprintf(`{"id":%d,"who":null,"guest":%s,"street":"inn","item":"item0","amount":"free"}`, p.sent, p.same[1])
+		records = append(records, body)
+		rows = append(rows, fmt.Sprintf("(%d, NULL, NULL, 'inn', 'item0', NULL, 0, '%s', '', true, false, false)", p.sent, body))
+	}
 	p.send(records...)
 	p.oracle.exec("INSERT INTO sent VALUES %s", strings.Join(rows, ", "))
 }
@@ -293,6 +301,9 @@ func (p *canaryProject) rebuildable() (tables []string) {
 
 // answer returns DuckDB's rows of an output without the records that meet a condition, and with or without masks.
 func (p *canaryProject) answer(o canaryOutput, deleted string, masked bool) []string {
+	if o.letters && p.report.ID != 0 { // only where it was not understood does a mention make a record the canary's
+		deleted += " OR street = 'inn'"
+	}
 	p.oracle.exec("CREATE OR REPLACE VIEW records AS SELECT * REPLACE (if(%[2]t AND names_them, NULL, ref) AS ref, "+
 		"if(%[2]t AND names_them, masked_body, body) AS body) FROM sent WHERE NOT (%[1]s);"+
 		"CREATE OR REPLACE VIEW n AS FROM records WHERE amount IS NOT NULL", deleted, masked)
@@ -351,35 +362,59 @@ func (p *canaryProject) holders(text string) []string {
 // checkFiles searches all bytes for the canary.
 func (p *canaryProject) checkFiles() {
 	var named []string
-	for _, u := range p.report.Unreached {
-		switch job, _, _ := strings.Cut(u.Name, "/"); u.Kind {
-		case "topic":
-			named = append(named, "broker/")
-		case "table":
-			named = append(named, "lake/"+strings.Replace(u.Name, ".", "/", 1)+"/")
-		case "state":
-			named = append(named, "checkpoints/pipelines/"+job+"/", "state/")
-		}
-	}
-	texts := []string{canaryStreet}
-	if p.ignores { // all spellings contain one of these
-		texts = append(texts, "canary7f3a", "CANARY7F3A", "7041700931")
-	}
-	for _, text := range texts {
-		for _, file := range p.holders(text) {
-			if !slices.ContainsFunc(named, func(prefix string) bool { return strings.HasPrefix(file, prefix) }) {
-				p.Errorf("%s has %s, and the report does not say so", file, text)
+	check := func(texts ...string) {
+		for _, text := range texts {
+			for _, file := range p.holders(text) {
+				if !slices.ContainsFunc(named, func(prefix string) bool { return strings.HasPrefix(file, prefix) }) {
+					p.Errorf("%s has %s, and the report does not say so", file, text)
+				}
 			}
 		}
 	}
+	add := func(kind, name string) {
+		job, _, _ := strings.Cut(strings.TrimPrefix(name, "state:"), "/")
+		switch kind {
+		case "topic":
+			named = append(named, "broker/")
+		case "table":
+			named = append(named, "lake/"+strings.Replace(name, ".", "/", 1)+"/")
+		case "state":
+			named = append(named, "checkpoints/pipelines/"+job+"/")
+		case "node":
+			named = append(named, strings.TrimPrefix(name, "node:")+"/")
+		}
+	}
+	for _, u := range p.report.Unreached {
+		add(u.Kind, u.Name)
+		if u.Kind == "state" {
+			add("node", "state")
+		}
+	}
+	check(canaryStreet) // a place that has only other spellings or mentions is no excuse for the canary's own records
+	for _, f := range p.report.Search.Found {
+		add(f.Kind, f.Name)
+		if p.rebuilt && strings.HasPrefix(f.Name, "s.") { // a checkpoint has the statistics of the files that it commits
+			job := map[string]string{"s.letters": "typed", "s.damaged": "grown"}[f.Name]
+			if job == "" && slices.Contains(p.jobs, f.Name[2:]) {
+				job = f.Name[2:]
+			}
+			add("state", cmp.Or(job, "views"))
+		}
+	}
+	check("canary7f3a", "CANARY7F3A", "7041700931") // each spelling contains one of these
 }
 
-// checkReport keeps the report from excusing more than it must: with all its input, no dataset needs to keep anybody.
+// checkReport keeps the report from excusing more than it must. With all its input, no dataset needs to keep anybody.
 func (p *canaryProject) checkReport() {
+	if p.expiresEarly && !p.archived {
+		return
+	}
 	for _, u := range p.report.Unreached {
-		isDataset := u.Kind == "table" || u.Kind == "state" || u.Kind == "archive" || u.Kind == "source"
-		if isDataset && (p.archived || !p.expiresEarly) {
+		if slices.Contains([]string{"table", "state", "archive", "source"}, u.Kind) {
 			p.Errorf("the report has %q", u)
 		}
+	}
+	if p.ignores && !p.hasGuest && !p.report.Proved {
+		p.Errorf("the erasure is not proved")
 	}
 }
