@@ -84,6 +84,8 @@ type ProjectSQL struct {
 	Params    map[string]string `json:"params,omitempty"`
 	Functions map[string]string `json:"functions,omitempty" doc:"The script of each SQL function."`
 	Python    []string          `json:"python_functions,omitempty" doc:"Only their names."`
+
+	TimeTravel time.Duration `json:"time_travel_ns,omitempty" doc:"How long the old versions of its views stay readable."`
 }
 
 // An ApplyState says how far an apply has got.

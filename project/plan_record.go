@@ -68,6 +68,7 @@ func changesOfSQL(before, now *api.ProjectSQL) (details []string) {
 	before, now = cmp.Or(before, new(api.ProjectSQL)), cmp.Or(now, new(api.ProjectSQL))
 	details = appendChange(details, "dialect", cmp.Or(before.Dialect, "none"), cmp.Or(now.Dialect, "none"))
 	details = appendChange(details, "ansi", !before.NonANSI, !now.NonANSI)
+	details = appendChange(details, "time_travel", durationOrNone(before.TimeTravel), durationOrNone(now.TimeTravel))
 	return appendChange(details, "time_zone", cmp.Or(before.TimeZone, "UTC"), cmp.Or(now.TimeZone, "UTC"))
 }
 
@@ -83,7 +84,7 @@ func (p *planner) record() api.Project {
 	r.Checks = api.ProjectChecks{StrictFindings: c.StrictFindings, StrictErasure: c.StrictErasure, AuditBudget: c.AuditBudget}
 	r.Unrelated = c.Unrelated
 	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.
-	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil {
+	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil || sql.TimeTravel != 0 {
 		r.SQL = &sql
 	}
 	maps.Copy(r.Writers, p.before.Writers)

@@ -207,6 +207,7 @@ func (p *Project) SQL() api.ProjectSQL {
 	l, functions := p.Config.Language, p.loader.functions.Functions()
 	s := api.ProjectSQL{
 		Dialect: l.Dialect, NonANSI: l.NonANSI, TimeZone: l.Zone, Params: p.Params, Functions: functions.Routines().Texts(),
+		TimeTravel: l.TimeTravel,
 	}
 	for _, f := range udf.NewScope(functions).All() {
 		s.Python = append(s.Python, f.Key())

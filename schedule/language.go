@@ -3,6 +3,7 @@ package schedule
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -15,6 +16,8 @@ import (
 type Language struct {
 	Dialect string // duckdb, spark, flink or empty
 	dialect.Settings
+	// TimeTravel is how long the old versions of a project's views stay readable, or 0. A DAG has no use for it.
+	TimeTravel time.Duration
 }
 
 // JobDialect returns the default dialect of jobs and flows, which cannot have DuckDB's.

@@ -48,7 +48,8 @@ func recorded(p *api.Project) sqlProject {
 }
 
 func (p sqlProject) language() schedule.Language {
-	return schedule.Language{Dialect: p.Dialect, Settings: dialect.Settings{NonANSI: p.NonANSI, Zone: p.TimeZone}}
+	settings := dialect.Settings{NonANSI: p.NonANSI, Zone: p.TimeZone}
+	return schedule.Language{Dialect: p.Dialect, Settings: settings, TimeTravel: p.TimeTravel}
 }
 
 // withParams returns the project's parameters, and over them those of a request.

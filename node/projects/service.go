@@ -97,8 +97,8 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 			return nil, err
 		}
 	}
-	if p.Checks != (api.ProjectChecks{}) {
-		if err := s.opts.Versions.Require(ctx, control.Proofs, "check a project's data"); err != nil {
+	if p.Checks != (api.ProjectChecks{}) || p.SQL != nil && p.SQL.TimeTravel != 0 {
+		if err := s.opts.Versions.Require(ctx, control.Proofs, "use findings, audit, erasure or time_travel"); err != nil {
 			return nil, err
 		}
 	}

@@ -194,6 +194,9 @@ func (q *Planner) PlanUpgrade(
 	if err == nil && next.MicroBatches {
 		err = q.Versions.Require(ctx, control.MicroBatches, "run PySpark streams or sql.output-mode")
 	}
+	if err == nil && next.TimeTravel != 0 {
+		err = q.Versions.Require(ctx, control.Proofs, "run the views of a project with time_travel")
+	}
 	if err == nil {
 		next, err = next.With(ctx, s.Params, lake)
 	}

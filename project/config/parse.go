@@ -63,6 +63,7 @@ func (r *reader) root(root *yaml.Node) {
 		"dialect":     r.dialect,
 		"ansi":        func(n *yaml.Node) { ansi = n },
 		"time_zone":   func(n *yaml.Node) { c.Language.ReadZone(&r.Reader, n) },
+		"time_travel": r.duration(&c.Language.TimeTravel),
 		"topics":      r.each("topics", func(key, n *yaml.Node) { c.Topics = append(c.Topics, r.topic(key, n)) }),
 		"tables":      r.each("tables", func(key, n *yaml.Node) { c.Tables = append(c.Tables, r.table(key, n, true)) }),
 		"freshness":   r.duration(&c.Freshness),

@@ -152,6 +152,7 @@ func Compile(ctx context.Context, connectors *spec.Registry, path string, text [
 			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
 			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
 			AppendReader: o.AppendReader, Peers: o.Peers, DeclaresIndexes: o.DeclaresIndexes,
+			TimeTravel: o.Language.TimeTravel,
 		}))
 	}
 	return definition(flowjob.ParseIn(o.ForFlow(connectors), path, text))
@@ -169,6 +170,9 @@ func version(d Definition) []byte {
 	}
 	if j, ok := d.(*sqljob.Job); ok && j.Language != (sqljob.Language{}) {
 		text = fmt.Appendf(text, "\x00%s %t %s", j.Dialect, j.NonANSI, j.Zone)
+	}
+	if j, ok := d.(*sqljob.Job); ok && j.TimeTravel != 0 {
+		text = fmt.Appendf(text, "\x00time travel %d", j.TimeTravel)
 	}
 	if j, ok := d.(*sqljob.Job); ok && j.Routines != nil {
 		text = fmt.Appendf(text, "\x00%q", j.Routines)

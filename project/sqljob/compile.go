@@ -43,6 +43,7 @@ type Options struct {
 	AppendReader func(view string) string
 	// DeclaresIndexes says that the caller takes care of the CREATE INDEX statements.
 	DeclaresIndexes bool
+	TimeTravel      time.Duration // as streaming.Options has it
 
 	version     streaming.Version // for a file that names none; 0 if it is to be found
 	timeFilters streaming.TimeFilters
@@ -83,6 +84,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 		if v.Freshness != 0 {
 			h.Freshness[v.Name] = v.Freshness
 		}
+		h.TimeTravel = o.TimeTravel // a job without views does not change with it
 	}
 	h.MicroBatches = compiled.Settings[streaming.OutputModeSetting] != ""
 	h.Language = Language{NonANSI: compiled.Session.NonANSI, Zone: compiled.Session.Zone}
@@ -148,7 +150,7 @@ func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake, o
 	o := Options{
 		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library().WithRoutines(routines),
 		Dialect: j.Dialect, Session: dialect.Settings{NonANSI: j.NonANSI, Zone: j.Zone},
-		Files: SampleFiles(ctx, j.connectors, "."), olderNodes: olderNodes,
+		Files: SampleFiles(ctx, j.connectors, "."), olderNodes: olderNodes, TimeTravel: j.TimeTravel,
 	}
 	if j.version1 == nil {
 		o.version = max(j.DialectVersion, streaming.Version1)

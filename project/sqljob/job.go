@@ -89,6 +89,8 @@ type header struct {
 	Routines map[string]string `json:"sql_functions,omitempty"`
 	// Freshness has the goals of the views that have one, by name.
 	Freshness map[string]time.Duration `json:"freshness_ns,omitempty"`
+	// TimeTravel is the project's setting with which the plan was made.
+	TimeTravel time.Duration `json:"time_travel_ns,omitempty"`
 }
 
 // A Language is what the text of a job means, as far as a project can decide it.

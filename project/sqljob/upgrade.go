@@ -95,7 +95,8 @@ func (h *header) versionWith(p *plan.Plan) *change.Version {
 
 func (h *header) sameText(other *Job) bool {
 	return h.SQL == other.SQL && h.Language == other.Language && h.Used.Equal(other.Used) &&
-		maps.Equal(h.Routines, other.Routines) && maps.Equal(h.Params, other.Params) && !other.Abandoned
+		maps.Equal(h.Routines, other.Routines) && maps.Equal(h.Params, other.Params) && !other.Abandoned &&
+		h.TimeTravel == other.TimeTravel
 }
 
 // ownPlan returns the plan of the job's text.

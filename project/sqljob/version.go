@@ -36,7 +36,7 @@ func compileVersions(path, sql string, o Options) (chosen *streaming.Job, other 
 		return streaming.Compile(path, sql, streaming.Options{
 			Connectors: o.Connectors, Dialect: o.Dialect, Version: v, Session: o.Session,
 			Lake: tables, Params: o.Params, Library: o.Library, TimeFilters: o.timeFilters,
-			Files: o.Files, Existing: existing, Peers: o.Peers,
+			Files: o.Files, Existing: existing, Peers: o.Peers, TimeTravel: o.TimeTravel,
 		})
 	}
 	next, err := compile(o.version)

@@ -28,6 +28,9 @@ type Options struct {
 	Lake    Lake              // nil if there is none
 	Params  map[string]string // the values of ${name} in options and of :name in queries
 
+	// TimeTravel is how long the old versions of views stay readable, unless their properties say so. 0 sets none.
+	TimeTravel time.Duration
+
 	Files    FileSampler // nil if the author of the text may not read files here
 	Existing Lake        // has the views whose inferred columns stay; may be nil
 	Peers    []string    // the views of other jobs with which this one shares inferred columns

@@ -1,8 +1,10 @@
 package streaming
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	stored "github.com/weirstream/weir/deltalake/view"
@@ -128,7 +130,7 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 	if s.Schedule != nil && (s.Query == nil || s.Flows != nil) {
 		c.refuse(s.Schedule, "a table that flows write is updated continuously: remove its SCHEDULE")
 	}
-	v.Freshness = c.freshness(s)
+	v.Freshness, op.Properties = c.freshness(s), timeTravelProperties(c.TimeTravel)
 	var given []*syntax.Option
 	for _, o := range s.Options {
 		given = append(given, c.resolved(o))
@@ -156,6 +158,20 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 	o.refuseRest()
 	c.report(o.mistakes...)
 	return op
+}
+
+// timeTravelProperties returns the properties with which a Delta table keeps its old versions for some time, or nil for
+// 0. A version needs both its files and its part of the log.
+func timeTravelProperties(d time.Duration) map[string]string {
+	if d == 0 {
+		return nil
+	}
+	interval := fmt.Sprintf("interval %d hours", (d+time.Hour-1)/time.Hour)
+	properties := map[string]string{"delta.deletedFileRetentionDuration": interval}
+	if d > 30*24*time.Hour { // Delta's default for the log
+		properties["delta.logRetentionDuration"] = interval
+	}
+	return properties
 }
 
 // viewColumns returns a node with the rows of a query under the names and types that its view declares.
