@@ -21,6 +21,10 @@ type (
 	Preview = model.Preview
 	// An OutputChange says what an upgrade does with one view or INSERT.
 	OutputChange = model.OutputChange
+	// A ViewAudit is the last background audit of a view.
+	ViewAudit = model.ViewAudit
+	// An AuditCheck is the outcome of one comparison of a ViewAudit.
+	AuditCheck = model.AuditCheck
 	// A Coverage says how far a dataset equals its query over all of its input.
 	Coverage = coverage.Coverage
 	// A CoverageException is a way in which a dataset may differ from its query.

@@ -85,7 +85,7 @@ type ProjectSQL struct {
 	Functions map[string]string `json:"functions,omitempty" doc:"The script of each SQL function."`
 	Python    []string          `json:"python_functions,omitempty" doc:"Only their names."`
 
-	TimeTravel time.Duration `json:"time_travel_ns,omitempty" doc:"How long the old versions of its views stay readable."`
+	TimeTravel time.Duration `json:"time_travel_ns,omitempty" doc:"How long old versions of its views stay readable."`
 }
 
 // An ApplyState says how far an apply has got.

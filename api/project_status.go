@@ -60,7 +60,8 @@ const (
 	JobBlocked        ProblemKind = "job_blocked"    // it cannot start, read or commit
 	RunFailed         ProblemKind = "run_failed"
 	CheckFailed       ProblemKind = "check_failed"
-	DatasetOverdue    ProblemKind = "overdue" // it has had no new rows for longer than an alert rule allows
+	AuditFailed       ProblemKind = "audit_failed" // a view differs from its query, or from the state of its job
+	DatasetOverdue    ProblemKind = "overdue"      // it has had no new rows for longer than an alert rule allows
 
 	JobBehind          = ProblemKind(model.Behind)
 	RecordsRejected    = ProblemKind(model.RecordsRejected)
@@ -100,7 +101,8 @@ type DatasetStatus struct {
 	Unknown string `json:"unknown,omitempty" doc:"Why a figure could not be read."`
 	Note    string `json:"note,omitempty" doc:"What its owner should decide, although nothing is broken."`
 
-	Coverage *Coverage `json:"coverage,omitempty" doc:"Whether it equals its query. Only for tables of SQL jobs and flows."`
+	Coverage *Coverage  `json:"coverage,omitempty" doc:"Whether it equals its query. Only for tables of SQL jobs and flows."`
+	Audit    *ViewAudit `json:"audit,omitempty" doc:"Only for the views of a project that has audits."`
 }
 
 // ProjectStatus says what is broken in a project, and how fresh its datasets are.

@@ -134,7 +134,7 @@ func (r *Rights) denial(who Person, on Object, right Right) error {
 
 // OnlyQueries returns the error for an Analyst who asks for anything but a query.
 func (p Person) OnlyQueries() error {
-	return denied("%s has the role analyst, which may only query: ask an admin for a token with the role operator", p.Name)
+	return denied("%s has the role analyst, which may only query: ask an admin for the role operator", p.Name)
 }
 
 func denied(format string, args ...any) error { return &DeniedError{fmt.Sprintf(format, args...)} }

@@ -117,6 +117,13 @@ func (m *Manager) Announce(table string, version int64) {
 	m.sendNotices(m.chains.Announce(table, version))
 }
 
+// WrittenVersion returns the version of its table that a sink has last reported to this leader, or -1.
+func (m *Manager) WrittenVersion(name dataflow.Pipeline, sink dataflow.OperatorID) int64 {
+	m.chains.Lock()
+	defer m.chains.Unlock()
+	return m.chains.Pipeline(name).Written(sink)
+}
+
 // sendNotices sends notices, unless this job manager is closing or an older one, which sends none, might lead next.
 func (m *Manager) sendNotices(notices []control.Notice) {
 	for _, n := range notices {

@@ -31,6 +31,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/applies"
+	"github.com/weirstream/weir/node/audits"
 	"github.com/weirstream/weir/node/cleanup"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/diagnostics"
@@ -165,6 +166,7 @@ type Cluster struct {
 	backups  *recovery.Backups // of tokens, DAGs and ended jobs
 	monitor  *monitor.Monitor
 	erasures *erasures.Coordinator
+	audits   *audits.Auditor
 	cleanup  *cleanup.Collector
 	systems  systemChecker
 	indexes  lazyIndexes
@@ -285,6 +287,9 @@ func (c *Cluster) Close() error {
 	}
 	if c.Scheduler != nil && c.Schedules() != nil {
 		c.Schedules().Close()
+	}
+	if c.audits != nil {
+		c.audits.Close()
 	}
 	if c.monitor != nil {
 		c.monitor.Close()

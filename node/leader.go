@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/connectors/builtin"
@@ -21,6 +22,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/applies"
+	"github.com/weirstream/weir/node/audits"
 	"github.com/weirstream/weir/node/cleanup"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/diagnostics"
@@ -88,7 +90,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 		return err
 	}
 	c.buildOperations(down)
-	up.connect(routeUpstream(c.Jobs, c.Diagnostics, c.Scheduler))
+	up.connect(routeUpstream(c.Jobs, c.Diagnostics, c.Scheduler, c.audits))
 	var tms control.Link = c.agent
 	if distributed {
 		if err := c.openMembers(ctx, up, markerKeyOf(log), others); err != nil {
@@ -157,6 +159,9 @@ func (c *Cluster) buildOperations(down control.Link) {
 	c.monitor = monitor.New(monitor.Options{
 		Jobs: c.Jobs, Book: c.book, Settings: c.settings, Store: c.store,
 		Lake: opts.Lake, Connectors: opts.connectors(), Leads: c.raft.Verify, Log: opts.Log,
+		Audits: func(ctx context.Context, p *api.Project) map[api.Dataset]*api.ViewAudit {
+			return c.audits.Audits(ctx, p)
+		},
 	})
 	c.Diagnostics = diagnostics.New(diagnostics.Options{
 		Node: name, Jobs: c.Jobs, TaskManagers: down, Members: members,
@@ -173,7 +178,8 @@ func (c *Cluster) buildOperations(down control.Link) {
 		opts: opts, book: c.book, store: c.store, packs: c.packs, settings: c.settings, versions: c.versions,
 		access: c.Access, jobs: c.Jobs, members: members, down: down,
 	}
-	c.backups = newBackups(c)
+	c.backups, c.audits = newBackups(c), audits.New(auditOptions(c))
+	c.monitor.AddFindings(c.audits.Findings)
 }
 
 // buildJobServices builds the components that plan, check and change jobs.
@@ -291,17 +297,18 @@ func (c *Cluster) startScheduling() {
 	})
 	c.Scheduler.runner.Store(r)
 	c.erasures.Start()
+	c.audits.Start()
 }
 
 // routeUpstream returns a function that routes each message of a task manager to the component that it is for.
-func routeUpstream(jobs control.Link, d *diagnostics.Service, s *Scheduler) func(control.Message) {
+func routeUpstream(jobs control.Link, d *diagnostics.Service, s *Scheduler, a *audits.Auditor) func(control.Message) {
 	return func(m control.Message) {
 		switch m := m.(type) {
 		case control.Diagnosis:
 			d.Deliver(m)
 		case control.TaskEnded:
 			r := s.runner.Load()
-			if r != nil {
+			if !a.Ended(m) && r != nil {
 				r.Said(string(m.Job), runner.Ended{Exit: m.Exit, Reason: m.Reason, Answer: m.Answer})
 			}
 		default:

@@ -147,7 +147,8 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 	}
 	switch same := p.hasCode(running, j); {
 	case !same && owned && changesOfSQL(p.before.SQL, new(p.project.SQL())) != nil:
-		s.Details = append(s.Details, "its code, or the dialect, mode, time zone or time travel that it takes, has changed")
+		s.Details = append(s.Details,
+			"its code, or the dialect, mode, time zone or time travel that it takes, has changed")
 	case !same:
 		s.Details = append(s.Details, "its code has changed")
 	case p.isOutgrown(j, code):

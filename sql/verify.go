@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/internal/verify"
+	"github.com/weirstream/weir/sql/viewaudit"
 	"github.com/weirstream/weir/sql/viewdiff"
 )
 
@@ -58,18 +59,29 @@ func (s *Session) VerifyAll(ctx context.Context, names []string, out Output, rep
 	return nil
 }
 
-// Diff says how a change of views would change their rows. It writes nothing, not even to the history of statements.
+// Diff says how a change of views would change their rows.
 func (s *Session) Diff(ctx context.Context, views []viewdiff.View) (all []viewdiff.Result, err error) {
+	err = s.unrecorded(ctx, func() { all = s.checker.Diff(ctx, views) })
+	return all, err
+}
+
+// Audit compares some keys of a view with its query.
+func (s *Session) Audit(ctx context.Context, req viewaudit.Request) (result viewaudit.Result, err error) {
+	err = s.unrecorded(ctx, func() { result = s.checker.Audit(ctx, req) })
+	return result, err
+}
+
+// unrecorded runs work that writes nothing, not even to the history of statements.
+func (s *Session) unrecorded(ctx context.Context, work func()) error {
 	if err := s.start(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	s.began = clock.Wall().Now()
 	s.lake.Begin()
 	s.declared.begin()
-	err = Unbroken(func() error {
+	return Unbroken(func() error {
 		defer s.python.begin(ctx)()
-		all = s.checker.Diff(ctx, views)
+		work()
 		return context.Cause(ctx)
 	})
-	return all, err
 }

@@ -21,7 +21,7 @@ var problemFields = fields{"cause": masked, "datasets": datasetFields.filter, "d
 var statusFields = fields{
 	"problems": problemFields.filter,
 	"findings": problemFields.filter,
-	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated").filter,
+	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "audit").filter,
 }.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs")
 
 func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err error) {

@@ -32,6 +32,7 @@ import (
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/index"
 	"github.com/weirstream/weir/sql/pgwire"
+	"github.com/weirstream/weir/sql/viewaudit"
 	"github.com/weirstream/weir/sql/viewdiff"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/web/sqlproc"
@@ -56,6 +57,8 @@ func main() {
 	var err error
 	if len(os.Args) == 2 && os.Args[1] == sqlproc.Flag {
 		err = serveRequest(ctx, os.Stdin, os.Stdout)
+	} else if len(os.Args) == 2 && os.Args[1] == viewaudit.Arg {
+		err = auditView(ctx, os.Stdin, os.Stdout)
 	} else if len(os.Args) == 2 && os.Args[1] == syntaxFlag {
 		err = checkSyntax(ctx, os.Stdin, os.Stdout)
 	} else {

@@ -33,6 +33,7 @@ var tracingVariables = []entry{
 var otherVariables = []entry{
 	{"WEIR_FAILPOINT WEIR_FAILPOINT_LOG WEIR_FAILPOINT_STOPS WEIR_FAILPOINT_HISTORY WEIR_GUARD_OFF WEIR_SKEW WEIR_SPEAKS WEIR_SPOIL_EPOCHS",
 		"inject faults for Weir's own tests. Never set them in production."},
+	{"WEIR_AUDITED_CHECKPOINTS", "is set by the cluster, for the process that audits a view."},
 	{"WEIR_PYTHON_CACHE WEIR_PYTHON_INTERPRETER WEIR_PYTHON_TIMEOUT", "say where and how long [Python functions](python.md) run."},
 	{"WEIR_FLINK_MANAGED WEIR_FLINK_SLOTS WEIR_FLINK_RECORD", "configure the Apache Flink with which Weir's own tests and benchmarks compare it."},
 }

@@ -60,7 +60,8 @@ type Pipeline struct {
 
 	board      *Board
 	interval   time.Duration
-	placements map[string]*placement // by node
+	placements map[string]*placement         // by node
+	written    map[dataflow.OperatorID]int64 // the version of its table that each sink has reported last
 
 	sources       map[dataflow.OperatorID]*source
 	inputs        map[dataflow.OperatorID][]dataflow.OperatorID // by operator; nil while no attempt runs
@@ -70,9 +71,19 @@ type Pipeline struct {
 // Pipeline returns the entry for a name.
 func (b *Board) Pipeline(name dataflow.Pipeline) *Pipeline {
 	if b.pipelines[name] == nil {
-		b.pipelines[name] = &Pipeline{board: b, placements: map[string]*placement{}}
+		b.pipelines[name] = &Pipeline{
+			board: b, placements: map[string]*placement{}, written: map[dataflow.OperatorID]int64{},
+		}
 	}
 	return b.pipelines[name]
+}
+
+// Written returns the version of its table that a sink has reported last, or -1.
+func (p *Pipeline) Written(sink dataflow.OperatorID) int64 {
+	if version, ok := p.written[sink]; ok {
+		return version
+	}
+	return -1
 }
 
 // Keep forgets the pipelines that are not in names and have no running attempt.
@@ -196,6 +207,7 @@ func (p *Pipeline) takeDue(now time.Time) bool {
 func (pl *placement) handleWrite(now time.Time, w control.TableWrite, out *noticeBatch) {
 	b := pl.pipeline.board
 	t := b.table(w.Table)
+	pl.pipeline.written[w.Sink] = w.Version
 	pl.writes[w.Table], t.writers[pl] = true, max(t.writers[pl], w.Version)
 	if w.Version > t.announced.Version && len(t.readers) > 0 {
 		origin := earlier(pl.pipeline.pendingFor(w.Sink), now)

@@ -36,6 +36,7 @@ type Options struct {
 	Connectors *spec.Registry
 	Leads      func() error // fails if another job manager may lead by now
 	Log        *slog.Logger
+	Audits     status.AuditSource
 }
 
 // A Monitor observes a cluster for one term of its leader. It changes no job and no DAG.
@@ -56,6 +57,7 @@ func New(o Options) *Monitor {
 	}
 	m.observer = status.NewObserver(status.ObserverOptions{
 		Jobs: o.Jobs, Book: o.Book, Lake: o.Lake, Kafka: connect, Hide: o.Settings.Secrets.Hide, Clock: clock.Wall(),
+		Audits: o.Audits,
 	})
 	m.overview = newOverview(o, m.observer)
 	m.stopLineage = reportLineage(o)

@@ -98,7 +98,8 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 		}
 	}
 	if p.Checks != (api.ProjectChecks{}) || p.SQL != nil && p.SQL.TimeTravel != 0 {
-		if err := s.opts.Versions.Require(ctx, control.Proofs, "use findings, audit, erasure or time_travel"); err != nil {
+		const do = "use the keys findings, audit, erasure or time_travel"
+		if err := s.opts.Versions.Require(ctx, control.Proofs, do); err != nil {
 			return nil, err
 		}
 	}

@@ -15,6 +15,7 @@
 //	write.go      typed rows to stored rows
 //	progress.go   how far event time has come
 //	get.go        List and Get
+//	scan.go       Scan
 //	export.go     Export
 //	bootstrap.go  a checkpoint with state from tables
 //

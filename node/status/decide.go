@@ -96,6 +96,7 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) deci
 			}
 		}
 		lags.addTo(&row)
+		row.Audit = f.Audits[d]
 		rows = append(rows, row)
 	}
 	order := map[api.DatasetState]int{api.DatasetBroken: -2, api.DatasetStale: -1}

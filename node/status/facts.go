@@ -25,6 +25,8 @@ type Facts struct {
 	DAGs map[string]DAG
 	// Data has tables and topics, as far as they were looked at.
 	Data map[api.Dataset]Freshness
+	// Audits has the last audit of each view whose project has audits.
+	Audits map[api.Dataset]*api.ViewAudit
 	// Findings has what seems wrong with the data of each project, as a FindingSource returns it.
 	Findings map[string][]api.Problem
 }

@@ -26,7 +26,12 @@ type ObserverOptions struct {
 	Kafka func(ctx context.Context, settings map[string]string, connection string) (*kgo.Client, error)
 	Hide  func(string) string // takes secrets out of a text
 	Clock clock.Clock
+
+	Audits AuditSource
 }
+
+// An AuditSource returns the last audit of each view of a project.
+type AuditSource func(context.Context, *api.Project) map[api.Dataset]*api.ViewAudit
 
 // An Observer collects Facts. It remembers what it has read, and reads only what is new.
 type Observer struct {
@@ -56,6 +61,10 @@ func (o *Observer) Facts(ctx context.Context, projects []*api.Project) Facts {
 	f := Facts{Now: o.opts.Clock.Now().UTC(), Jobs: map[string]Job{}, DAGs: map[string]DAG{}}
 	if len(projects) == 0 {
 		return f
+	}
+	f.Audits = map[api.Dataset]*api.ViewAudit{}
+	for _, p := range projects { // before the findings, which a new leader knows only once it has read these
+		maps.Copy(f.Audits, o.opts.Audits(ctx, p))
 	}
 	f.Findings = o.findings(projects)
 	jobs := o.opts.Jobs.Jobs()

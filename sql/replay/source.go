@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -38,6 +39,8 @@ type Source struct {
 	Snapshot func(passed func([]dataflow.SplitState) bool)
 	// AllowGaps accepts that records before those positions are gone.
 	AllowGaps bool
+	// WholeHistory refuses also the gaps that a reader does not notice, such as those of a compacted topic.
+	WholeHistory bool
 	// Overrides are the records that the job has skipped or corrected.
 	Overrides []dataflow.Override
 	// Erasures, if set, loads the ledger. Bad records of erased people are then left out, and their rows are marked.
@@ -158,6 +161,7 @@ func endsOf(positions []dataflow.SplitState) (map[string]int64, error) {
 // A historian is a driver that knows whether what was read is still there.
 type historian interface {
 	CheckHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState) error
+	LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error)
 }
 
 // Env returns what a source of a job is opened with outside the engine. The caller adds Pipeline, Settings and Wake.
@@ -219,7 +223,7 @@ func (s Source) poll(ctx context.Context, c *chain, ends map[string]int64) error
 		}
 	}
 	if h, ok := driver.(historian); ok && s.Until != nil && s.From == nil && !s.AllowGaps {
-		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
+		if err := s.checkHistory(ctx, h, env); err != nil {
 			return err
 		}
 	}
@@ -250,6 +254,17 @@ func (s Source) poll(ctx context.Context, c *chain, ends map[string]int64) error
 		}
 	}
 	return context.Cause(ctx)
+}
+
+func (s Source) checkHistory(ctx context.Context, h historian, env spi.Env) error {
+	if err := h.CheckHistory(ctx, env, s.Until); err != nil || !s.WholeHistory {
+		return err
+	}
+	lost, err := h.LostHistory(ctx, env, s.Until, s.Scan.Op.(plan.Scan).Changes)
+	if lost != "" {
+		return errors.New(lost)
+	}
+	return err
 }
 
 // reached fails if a split has become shorter than a job has read it.

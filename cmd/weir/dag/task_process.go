@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/internal/webclient"
+	"github.com/weirstream/weir/node/audits"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/web/sqlproc"
 )
@@ -32,6 +33,7 @@ func TaskCommand() *cobra.Command {
 	cmd.AddCommand(
 		&cobra.Command{Use: "sql FILE", Args: cobra.ExactArgs(1), RunE: sqlTask},
 		&cobra.Command{Use: "expect TABLE RULE...", Args: cobra.MinimumNArgs(2), RunE: func(cmd *cobra.Command, args []string) error { return expectTask(cmd, args[0], args[1:]) }},
+		&cobra.Command{Use: "audit REQUEST", Args: cobra.ExactArgs(1), RunE: auditTask},
 		&cobra.Command{Use: "http", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return httpTask(cmd.Context(), cmd.OutOrStdout()) }},
 	)
 	return cmd
@@ -68,6 +70,12 @@ func sqlTask(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	return process.RunSQL(cmd, append([]string{"--file", args[0], "--once", os.Getenv("WEIR_ONCE")}, params...))
+}
+
+// auditTask belongs to no DAG. The leader starts it to audit a view.
+func auditTask(cmd *cobra.Command, args []string) error {
+	exe, _ := sqlproc.Executable(process.Version()) // without it, the audit says what it has not checked
+	return audits.RunTask(cmd.Context(), args[0], exe)
 }
 
 // expectTask asks whether rules hold for a table, and fails with those that do not.

@@ -278,6 +278,7 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 		}
 	}
 	printCoverage(w, s.Datasets)
+	printAudits(w, s)
 	if len(s.RemovedViews) > 0 {
 		fmt.Fprintf(w, "Removed views, which are no longer updated: %s\n", someNames(s.RemovedViews))
 	}

@@ -45,6 +45,17 @@ func (defaultPageStore) add(s stream.Scope, id int64, entries Page) {
 
 func (defaultPageStore) delete(s stream.Scope, id int64) { Pages.Delete(s, id) }
 
+// StoredPages has the pages of one key, as a checkpoint has them in Pages.
+type StoredPages map[int64]storedPage
+
+// readOnlyPages is a pageStore outside of a job. Its other methods must not be called.
+type readOnlyPages struct {
+	pageStore
+	pages StoredPages
+}
+
+func (r readOnlyPages) read(_ stream.Scope, id int64, _ bool) Page { return r.pages[id].Entries }
+
 // getOrPeek reads an entry of a map state. Without cache, an entry that is read from disk is not kept in memory.
 func getOrPeek[V any](m *stream.MapState[int64, V], s stream.Scope, id int64, cache bool) (v V) {
 	if cache {
@@ -94,6 +105,12 @@ func (p *pager) Begin(scope stream.Scope) {
 		p.store = defaultPageStore{}
 	}
 	p.scope, p.reads = scope, 0
+}
+
+// BeginStored is Begin for reading the trees of a key of a checkpoint.
+func (p *pager) BeginStored(pages StoredPages) {
+	p.store = readOnlyPages{pages: pages}
+	p.Begin(p.scope)
 }
 
 // cacheSlot returns the slot of a page in recent, and whether the page is in it.

@@ -274,6 +274,12 @@ func scanOf(t *streaming.Table) (scan *plan.Node, projections []plan.Project) {
 	return scan, projections
 }
 
+// WholeScan returns the scan of all columns that the input's table declares.
+func (in *Input) WholeScan() *plan.Node {
+	scan, _ := scanOf(in.Table)
+	return scan
+}
+
 // DeltaName returns the name of the Delta table whose versions a scan follows, or nil for another scan.
 func DeltaName(scan *plan.Node) syntax.Name {
 	op := scan.Op.(plan.Scan)

@@ -62,7 +62,7 @@ func (v *verifier) newJudge(ctx context.Context) (*judge, error) {
 		return nil, err
 	}
 	q, err := v.checker.session.PrepareText(ctx,
-		fmt.Sprintf("SELECT %d AS result, * FROM (FROM %s) AS v(%s)", theView, v.from, c.columns(nil)))
+		fmt.Sprintf("SELECT %d AS result, %s", theView, c.selected("FROM "+v.from)))
 	if err == nil {
 		c.results, err = v.checker.db.CreateTemporary(ctx, "AS "+q.Text)
 	}
@@ -156,8 +156,8 @@ func (c *judge) compute(ctx context.Context, how variant) (result int, err error
 		return 0, err
 	}
 	c.count++
-	err = c.checker.db.Exec(ctx, duck.Query{Text: fmt.Sprintf("INSERT INTO %s SELECT %d, * FROM (%s)",
-		c.results, c.count, q.Text)})
+	err = c.checker.db.Exec(ctx, duck.Query{Text: fmt.Sprintf("INSERT INTO %s SELECT %d, %s",
+		c.results, c.count, c.selected(q.Text))})
 	switch {
 	case !isBadRow(err):
 	case c.skipBadRows:
@@ -193,8 +193,8 @@ func (c *judge) search(ctx context.Context) (int64, error) {
 	}
 	c.plain = first
 	n, err := c.checkPlain(ctx)
-	if n == 0 || err != nil {
-		return 0, err
+	if n == 0 || err != nil || c.keys != "" { // what may explain a difference is tried only on all keys
+		return n, err
 	}
 	if c.skipBadRows && c.Rows == 1 { // such as a ratio of two counts over no rows, which is null in a job
 		all, err := c.number(ctx, "SELECT count(*) FROM "+c.results)

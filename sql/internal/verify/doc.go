@@ -7,6 +7,8 @@
 // Where that is not possible, onward.go checks a continued view from its change on, and snapshot.go compares a view of
 // a database with a snapshot.
 //
+// audit.go compares a range of keys, for the background audit.
+//
 // forecast.go computes a changed query at the same positions, and diff.go counts what that does to the rows.
 //
 // Concurrency: a Checker belongs to the goroutine of its session. Durability: it writes only the view.Proof of a

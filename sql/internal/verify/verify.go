@@ -149,6 +149,9 @@ type verifier struct {
 	expected string                     // if the view differs, the query's rows as an item of FROM
 	lenient  bool                       // it has accepted rows or inputs that it could not compare
 
+	audits bool   // it runs for Audit, which must raise no false alarm
+	keys   string // the condition on the rows that are compared, or "" for all
+
 	since *storedVersion // if set, only the input after this version is read
 	// snapshots, unless it is nil, lets databases be read as they are now. It gets a function for each of them, which
 	// reports whether a version of the view reflects all of the snapshot.
@@ -164,16 +167,21 @@ func (checker *Checker) newVerifier(name string, version int64) *verifier {
 
 // run compares the version with its query over its direct inputs. out may be nil.
 func (v *verifier) run(ctx context.Context, out result.Output) error {
+	if err := v.prepare(ctx); err != nil {
+		return err
+	}
+	return v.compare(ctx, out)
+}
+
+// prepare opens the version and loads its inputs.
+func (v *verifier) prepare(ctx context.Context) error {
 	if err := v.open(ctx); err != nil {
 		return err
 	}
 	if err := v.checkBatchForm(); err != nil {
 		return err
 	}
-	if err := v.load(ctx); err != nil {
-		return err
-	}
-	return v.compare(ctx, out)
+	return v.load(ctx)
 }
 
 // checkBatchForm returns an obstacle if no batch query gives the rows of the job.
@@ -287,6 +295,7 @@ func (v *verifier) read(
 			v.Allowed = append(v.Allowed, fmt.Sprintf("%d skipped or corrected records in %s", n, t.Name))
 		}
 		source := replay.Source{Scan: scan, Until: splitsOf(position), Overrides: overridesOf(position)}
+		source.WholeHistory = v.audits
 		if v.since != nil {
 			source.From = splitsOf(v.since.positionsOf(scan)[0]) // it has the same inputs
 		}

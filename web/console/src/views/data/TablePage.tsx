@@ -16,6 +16,7 @@ import { linkTo } from "../sql/names";
 import { Checks } from "./Checks";
 import { Columns } from "./Columns";
 import { Cost } from "./Cost";
+import { LastAudit } from "./Audit";
 import { CoverageNotices } from "./Coverage";
 import { Behind, Freshness } from "./Freshness";
 import { Rebuild } from "./Rebuild";
@@ -115,6 +116,7 @@ export default function TablePage(name: TableName): ReactNode {
         {(table) => (
           <>
             <CoverageNotices coverage={table.coverage} />
+            {dataset?.audit && <LastAudit audit={dataset.audit} />}
             {!table.view && (
               <Facts
                 large
