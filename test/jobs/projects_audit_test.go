@@ -269,3 +269,24 @@ func TestAuditSaysWhatItCannotCheck(t *testing.T) {
 		t.Errorf("a false alarm:\n%s", out)
 	}
 }
+
+func TestAuditAfterAnErasureWithAMask(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	identities := `identities: {person: {columns: ["topic:n.text"], mask: ["topic:n.friend"]}}`
+	p.Edit("weir.yaml", "topics:", "audit: 100%\n"+identities+"\ntopics:")
+	table := strings.Replace(numbersTable, "text STRING", "text STRING, friend STRING, shop INT", 1)
+	p.Write("a.sql", table+`CREATE MATERIALIZED VIEW s.copy AS SELECT v, text, friend FROM n;
+		CREATE MATERIALIZED VIEW s.friends AS SELECT friend, sum(v) AS v FROM n GROUP BY friend`)
+	p.Write("b.sql", table+"CREATE MATERIALIZED VIEW s.shops AS SELECT shop, sum(v) AS v FROM n GROUP BY shop")
+	p.prod("apply")
+	p.send(`{"v": 1, "text": "ada", "shop": 1}`, `{"v": 2, "text": "bo", "friend": "ada", "shop": 1}`,
+		`{"v": 4, "text": "cy", "friend": "bo", "shop": 2}`)
+	p.sums("7 7 7", "copy", "friends", "shops")
+	p.prod("erase", "person=ada", "--yes")
+	p.send(`{"v": 8, "text": "cy", "shop": 1}`)
+	p.sums("14 14 15", "copy", "friends", "shops") // a total that names nobody still counts the erased row
+	p.audited("copy", "passed")
+	p.audited("friends", "passed ; passed")
+	p.audited("shops", "passed ; passed")
+}
