@@ -202,3 +202,30 @@ func TestEraseWarnsOfSecondParties(t *testing.T) {
 		"CREATE MATERIALIZED VIEW s.b AS SELECT * FROM n")
 	p.Refuses("only records in JSON can", "check")
 }
+
+// The report names a source without the identity, and a table that only a key links to the person. Once both are
+// declared, as it advises, the person is gone from the table and does not return from the source.
+func TestEraseAfterDeclaringWhatItAdvises(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.declare("[s.orders.text]")
+	p.Edit("weir.yaml", "topics: {", "external: [s.returns]\ntopics: {")
+	p.prod("sql", "CREATE SCHEMA s; CREATE TABLE s.returns AS FROM (VALUES (7041700931, 'zzheron'), (1, 'road')) AS t (v, why)")
+	p.Write("a.yaml", "flow: a\nsource: {kafka: {topic: n, fields: {text: string, v: long}}}\n"+
+		"steps: [{select: [text, v]}]\nsink: {delta: s.orders}")
+	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.both AS SELECT o.v, r.why FROM s.orders o JOIN s.returns r ON o.v = r.v")
+	p.prod("apply", "--yes")
+	p.send(`{"text": "zzcanary", "v": 7041700931}`, `{"text": "other", "v": 1}`)
+	p.sums("7041700932", "both")
+	shows(t, p.prod("erase", "person=zzcanary", "--dry-run"), "topic:n (topic): it has no declared identity",
+		"s.returns (linked)", "declare its key as an identity")
+
+	p.Edit("weir.yaml", "[s.orders.text]", "[s.orders.text, 'topic:n.text'], purchase: [s.returns.v]")
+	p.prod("apply", "--yes")
+	p.prod("erase", "person=zzcanary", "purchase=7041700931", "--yes")
+	p.prod("rebuild", "s.orders", "--yes")
+	p.sums("1 1 1", "orders", "returns", "both")
+	if found := slices.Concat(p.filesWith("zzcanary"), p.filesWith("zzheron")); len(found) > 0 {
+		t.Errorf("the person is in %v", found)
+	}
+}
