@@ -179,8 +179,9 @@ func (rw *rewriter) copyWithout(ctx context.Context, f FileRows, m RowMatcher) e
 	}
 	rw.d.m.RowsDeleted += hit.count
 	rw.d.remove(f.File, rw.now)
-	return rw.s.readRows(ctx, f.File, old, rw.wide, nil, defaultBatchRows, func(b *Batch, first int64, alive []int32) error {
+	copyMasked := func(b *Batch, first int64, alive []int32) error {
 		b, _ = Masked(m, b)
 		return rw.copyBatch(b, first, alive, hit)
-	})
+	}
+	return rw.s.readRows(ctx, f.File, old, rw.wide, nil, defaultBatchRows, copyMasked)
 }

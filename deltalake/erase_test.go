@@ -341,7 +341,8 @@ func (hidesBob) Masked(b *deltalake.Batch) (_ *deltalake.Batch, rows []int32) {
 			mail.AppendFrom(b.Columns[1], i)
 		}
 	}
-	return &deltalake.Batch{Schema: b.Schema, Len: b.Len, Columns: slices.Replace(slices.Clone(b.Columns), 1, 2, mail)}, rows
+	columns := slices.Replace(slices.Clone(b.Columns), 1, 2, mail)
+	return &deltalake.Batch{Schema: b.Schema, Len: b.Len, Columns: columns}, rows
 }
 
 // A reader of changes sees a masked row as an update, whether or not the table has a change data feed.

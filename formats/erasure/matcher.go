@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/model"
 )
 
-// A Matcher recognizes erased people by some columns, of which any one is enough. Values are compared by their Canonical
-// text, so the number 42 equals the string "42". The zero Matcher matches nothing.
+// A Matcher recognizes erased people by some columns, of which any one is enough. Values are compared by their
+// Canonical text, so the number 42 equals the string "42". The zero Matcher matches nothing.
 type Matcher struct {
 	// IsInteger, if set, names the columns in which JSON accepts any spelling of an integer.
 	IsInteger func(column string) bool

@@ -148,7 +148,8 @@ func (t Tables) CountRescued(ctx context.Context, l *erasure.Ledger, r *erasure.
 	}
 	s := table.Latest()
 	columns := slices.DeleteFunc(columnsIn(s.Schema(), r.Columns, name), func(c api.IdentityColumn) bool { return c.Mask })
-	plain := slices.DeleteFunc(slices.Clone(columns), func(c api.IdentityColumn) bool { return !slices.Contains(r.Columns, c) })
+	isRescued := func(c api.IdentityColumn) bool { return !slices.Contains(r.Columns, c) }
+	plain := slices.DeleteFunc(slices.Clone(columns), isRescued)
 	if len(plain) == len(columns) {
 		return 0, nil
 	}

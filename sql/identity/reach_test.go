@@ -151,7 +151,8 @@ func TestTraceSpellingsTextsAndMasks(t *testing.T) {
 		{call("length", field("$.ref")), model.Ignore{}, "", true},
 	} {
 		s := subject{ignore: tt.ignore}
-		n := &plan.Node{Op: plan.Project{Columns: []plan.Column{{Name: "x", Value: tt.e}}}, Inputs: []*plan.Node{{Schema: in}}}
+		op := plan.Project{Columns: []plan.Column{{Name: "x", Value: tt.e}}}
+		n := &plan.Node{Op: op, Inputs: []*plan.Node{{Schema: in}}}
 		uses := !passesOn(n, 0, s, "ref") || !passesOn(n, 0, s, "body.$.ref")
 		if got := s.copiedPath(tt.e, in); got != tt.copied || uses != tt.usesTheMask {
 			t.Errorf("%v with %+v: it copies %q and uses the mask: %v", tt.e, tt.ignore, got, uses)

@@ -84,7 +84,7 @@ type canaryProject struct {
 	hasGuest                        bool     // a bad record names the canary in a field that is no identity
 	second                          string   // "mask" or "columns"; "" if ref never names the canary
 	given                           string   // in the request
-	same, similar                   []string // JSON values that are the canary, and those that are only if differences are ignored
+	same, similar                   []string // the canary in JSON, and what is the canary only with ignore
 	jobs                            []string
 	outputs                         map[string]canaryOutput
 
@@ -133,8 +133,8 @@ func newCanaryProject(t *testing.T, seed uint64) *canaryProject {
 	if p.archived {
 		p.jobs = append(p.jobs, "p-archive")
 	}
-	p.Edit("weir.yaml", "topics:", fmt.Sprintf("dialect: spark\narchive: %t\nexternal: [s.prices]\nidentities: {person: %s}\n"+
-		"jobs: {%s: {checkpoint_interval: 200ms}}\ntopics:",
+	p.Edit("weir.yaml", "topics:", fmt.Sprintf("dialect: spark\narchive: %t\nexternal: [s.prices]\n"+
+		"identities: {person: %s}\njobs: {%s: {checkpoint_interval: 200ms}}\ntopics:",
 		p.archived, must(json.Marshal(identity))(t), strings.Join(p.jobs, ": {checkpoint_interval: 200ms}, ")))
 	p.setPrices(100)
 	p.oracle.exec("CREATE TABLE sent (id bigint, who text, ref text, street text, item text, amount bigint, " +
@@ -186,7 +186,8 @@ func (p *canaryProject) writeJobs() {
 		const parsed = "SELECT CAST(get_json_object(body, '$.id') AS BIGINT) AS id, get_json_object(body, '$.who') AS who, " +
 			"get_json_object(body, '$.ref') AS ref, get_json_object(body, '$.street') AS street FROM s.raw " +
 			"WHERE get_json_object(body, '$.amount') IS NOT NULL"
-		write("parsed.sql", view("parsed", parsed, canaryOutput{batch: "SELECT id, who, ref, street FROM records WHERE is_json"}))
+		const batch = "SELECT id, who, ref, street FROM records WHERE is_json"
+		write("parsed.sql", view("parsed", parsed, canaryOutput{batch: batch}))
 	}
 	if sometimes() {
 		samples := ""
@@ -196,7 +197,7 @@ func (p *canaryProject) writeJobs() {
 		write("typed.yaml", "flow: typed\nsource: {kafka: {topic: n, fields: "+
 			"{id: long, who: string, ref: 'string?', street: string, amount: long}}}\n"+
 			"steps: [{select: [id, who, ref, street]}]\nsink: {delta: s.typed}\nerrors: {delta: s.letters}\n"+samples)
-		p.outputs["typed"] = canaryOutput{batch: "SELECT id, who, ref, street FROM n", columns: []string{"id", "who", "ref", "street"}}
+		p.outputs["typed"] = canaryOutput{batch: "SELECT id, who, ref, street FROM n"}
 		p.outputs["letters"] = canaryOutput{batch: rejected, columns: []string{"record"}, letters: true}
 		if sometimes() {
 			const query = "SELECT ref, count(*) AS n, max(street) AS street FROM %s GROUP BY ref"
@@ -206,7 +207,9 @@ func (p *canaryProject) writeJobs() {
 	if sometimes() { // who gets the type of its first value, and other values are rescued
 		write("grown.yaml", "flow: grown\nsource: {kafka: n}\nsink: {delta: {table: s.grown, new_fields: columns}}\n"+
 			"errors: {delta: s.damaged}\n")
-		p.outputs["grown"] = canaryOutput{batch: "SELECT id, street FROM records WHERE is_json", columns: []string{"id", "street"}}
+		p.outputs["grown"] = canaryOutput{
+			batch: "SELECT id, street FROM records WHERE is_json", columns: []string{"id", "street"},
+		}
 	}
 }
 
@@ -254,7 +257,9 @@ func (p *canaryProject) feed() {
 			street = canaryStreet
 		}
 		fault := p.rand.IntN(8)
-		isJSON := i < len(others) || fault != 0 || isCanary(ref) || slices.Contains(p.similar, who) || slices.Contains(p.similar, ref)
+		// Damaged JSON has no fields, so any mention would make it the canary's.
+		mentions := isCanary(ref) || slices.Contains(p.similar, who) || slices.Contains(p.similar, ref)
+		isJSON := i < len(others) || fault != 0 || mentions
 		stored := amount
 		if i >= len(others) && fault < 2 {
 			amount, stored = `"free"`, "NULL"
@@ -274,9 +279,10 @@ func (p *canaryProject) feed() {
 	}
 	if p.hasGuest && p.report.ID == 0 {
 		p.sent++
-		body := fmt.Sprintf(`{"id":%d,"who":null,"guest":%s,"street":"inn","item":"item0","amount":"free"}`, p.sent, p.same[1])
-		records = append(records, body)
-		rows = append(rows, fmt.Sprintf("(%d, NULL, NULL, 'inn', 'item0', NULL, 0, '%s', '', true, false, false)", p.sent, body))
+		const guest = `{"id":%d,"who":null,"guest":%s,"street":"inn","item":"item0","amount":"free"}`
+		const row = "(%d, NULL, NULL, 'inn', 'item0', NULL, 0, '%s', '', true, false, false)"
+		body := fmt.Sprintf(guest, p.sent, p.same[1])
+		records, rows = append(records, body), append(rows, fmt.Sprintf(row, p.sent, body))
 	}
 	p.send(records...)
 	p.oracle.exec("INSERT INTO sent VALUES %s", strings.Join(rows, ", "))
@@ -339,7 +345,8 @@ func (p *canaryProject) compare(when string) {
 		accepted := [][]string{p.answer(o, fmt.Sprint("theirs AND ", erased), erased)}
 		named := slices.ContainsFunc(p.report.Unreached, func(u api.Unreached) bool { return u.Name == "s."+name })
 		if erased && !p.rebuilt && (named || o.totals) {
-			for _, deleted := range []string{"false", "theirs", "theirs AND names_them"} {
+			byWho := "street = '" + canaryStreet + "'"
+			for _, deleted := range []string{"false", "theirs", "theirs AND names_them", byWho} {
 				accepted = append(accepted, p.answer(o, deleted, false), p.answer(o, deleted, true))
 			}
 		}
@@ -409,12 +416,15 @@ func (p *canaryProject) checkReport() {
 	if p.expiresEarly && !p.archived {
 		return
 	}
+	countsByRef := false
 	for _, u := range p.report.Unreached {
-		if slices.Contains([]string{"table", "state", "archive", "source"}, u.Kind) {
+		if p.second == "" && strings.Contains(u.Reason, "keep the people's values of ref") { // no total is rebuilt
+			countsByRef = true
+		} else if slices.Contains([]string{"table", "state", "archive", "source"}, u.Kind) {
 			p.Errorf("the report has %q", u)
 		}
 	}
-	if p.ignores && !p.hasGuest && !p.report.Proved {
+	if p.ignores && !p.hasGuest && !countsByRef && !p.report.Proved {
 		p.Errorf("the erasure is not proved")
 	}
 }

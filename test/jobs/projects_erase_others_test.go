@@ -30,7 +30,8 @@ func (p *numbersProject) erases(person string, texts ...string) (report string) 
 // follows runs the command in the advice that a report gives for a table.
 func (p *numbersProject) follows(report, table string) {
 	p.Helper()
-	advice := regexp.MustCompile(regexp.QuoteMeta(table) + ` \(table\): .*\n +help: .*?run weir ([^,]*),`).FindStringSubmatch(report)
+	entry := regexp.MustCompile(regexp.QuoteMeta(table) + ` \(table\): .*\n +help: .*?run weir ([^,]*),`)
+	advice := entry.FindStringSubmatch(report)
 	if advice == nil {
 		p.Fatalf("there is no command for %s in\n%s", table, report)
 	}
@@ -110,7 +111,8 @@ func TestEraseReachesReplayedLetters(t *testing.T) {
 	p := newNumbersProject(t)
 	p.declare("['topic:n.text']")
 	p.Write("a.yaml", "flow: a\nsource: {kafka: {topic: n, fields: {text: string, v: long, n: string}}}\n"+
-		"steps: [{name: shape, select: {text: text, v: v, n: 'cast(n as long)'}}]\nsink: {delta: s.a}\nerrors: {delta: s.letters}")
+		"steps: [{name: shape, select: {text: text, v: v, n: 'cast(n as long)'}}]\n"+
+		"sink: {delta: s.a}\nerrors: {delta: s.letters}")
 	p.prod("apply", "--yes")
 	p.send(`{"text": "zzfirst", "v": 10, "n": "zzsecret"}`, `{"text": "other", "v": 1, "n": "x"}`)
 	letters := p.letters("a", 2)
@@ -198,7 +200,8 @@ func TestEraseWarnsOfSecondParties(t *testing.T) {
 	p.Refuses("its source rejects a null", "check")
 	p.Edit("a.yaml", "ref: string", "ref: 'string?'")
 	p.Weir("check")
-	p.Write("b.sql", "CREATE TABLE n (text STRING, ref STRING) WITH ('connector' = 'kafka', 'topic' = 'n', 'format' = 'csv');"+
+	p.Write("b.sql", "CREATE TABLE n (text STRING, ref STRING) "+
+		"WITH ('connector' = 'kafka', 'topic' = 'n', 'format' = 'csv');"+
 		"CREATE MATERIALIZED VIEW s.b AS SELECT * FROM n")
 	p.Refuses("only records in JSON can", "check")
 }
@@ -210,7 +213,8 @@ func TestEraseAfterDeclaringWhatItAdvises(t *testing.T) {
 	p := newNumbersProject(t)
 	p.declare("[s.orders.text]")
 	p.Edit("weir.yaml", "topics: {", "external: [s.returns]\ntopics: {")
-	p.prod("sql", "CREATE SCHEMA s; CREATE TABLE s.returns AS FROM (VALUES (7041700931, 'zzheron'), (1, 'road')) AS t (v, why)")
+	p.prod("sql", "CREATE SCHEMA s; "+
+		"CREATE TABLE s.returns AS FROM (VALUES (7041700931, 'zzheron'), (1, 'road')) AS t (v, why)")
 	p.Write("a.yaml", "flow: a\nsource: {kafka: {topic: n, fields: {text: string, v: long}}}\n"+
 		"steps: [{select: [text, v]}]\nsink: {delta: s.orders}")
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.both AS SELECT o.v, r.why FROM s.orders o JOIN s.returns r ON o.v = r.v")

@@ -276,7 +276,8 @@ func TestAnErasureKeepsTheLookupsOfOthers(t *testing.T) {
 	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
 	p.configure("topics:", "identities: {person: [s.people.name]}\nexternal: [s.people]\ntopics:")
-	p.prod("sql", "CREATE SCHEMA s; CREATE TABLE s.people AS FROM (VALUES (1, 'zzcanary', 100), (2, 'other', 1)) AS t (k, name, v)")
+	p.prod("sql", "CREATE SCHEMA s; "+
+		"CREATE TABLE s.people AS FROM (VALUES (1, 'zzcanary', 100), (2, 'other', 1)) AS t (k, name, v)")
 	p.Write("a.sql", `CREATE TABLE n (k INT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'n');
 CREATE MATERIALIZED VIEW s.named AS SELECT max(name) AS name, sum(v) AS v
 FROM n JOIN s.people FOR SYSTEM_TIME AS OF n.at AS p ON n.k = p.k`)
