@@ -93,6 +93,17 @@ var python = sync.OnceValues(func() (string, error) {
 	return inRoot("deploy/real/py.sh")
 })
 
+// RetailData returns the path of the UCI data set "Online Retail" as a compressed CSV file. It is optional, because it
+// is not part of the repository.
+func RetailData(t testing.TB) string {
+	t.Helper()
+	file := os.Getenv("WEIR_RETAIL_DATA")
+	if file == "" {
+		NotApplicable(t, "WEIR_RETAIL_DATA does not name the file online_retail.csv.gz")
+	}
+	return file
+}
+
 // DeltaData returns the folder of the public Delta Lake conformance tables. They are
 // optional, because they are not part of the repository.
 func DeltaData(t testing.TB) string {

@@ -1,0 +1,229 @@
+// Package health decides from counts whether the data of a dataset looks wrong. docs/guides/watch.md states its rules.
+//
+// A Watch gets one Window of counts for each checkpoint, and applies three rules:
+//
+//	share.go      a share has jumped: of nulls, violations, fields, and late, rescued or dead records
+//	partition.go  a partition is silent while others flow
+//	volume.go     the rows of some hours are far from those of the same hours on other days
+//
+// Each rule that holds is a Signal, and Merge makes one finding of the signals that have one cause. The package does no
+// I/O and reads no clock, so a year of data can be replayed through it.
+//
+// Invariant: what a rule sees while it holds never enters its baseline. A signal ends only when the data recovers or
+// when it is accepted.
+//
+// Concurrency: a Watch is not safe for concurrent use. Durability: its owner stores it as JSON, which
+// docs/internals/format/health.md describes.
+package health
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A Kind says what is checked.
+type Kind string
+
+// The kinds of checks.
+const (
+	FieldVanished   Kind = "field_vanished"
+	PartitionSilent Kind = "partition_silent"
+	Nulls           Kind = "nulls"
+	DeadRecords     Kind = "dead_records"
+	FieldAppeared   Kind = "field_appeared"
+	RescuedRecords  Kind = "rescued_records"
+	Expectation     Kind = "expectation_broken"
+	Volume          Kind = "volume"
+	LateRecords     Kind = "late_records"
+)
+
+// A Check is a kind with the name of its column, field, expectation or partition, if it has one.
+type Check string
+
+// Of returns the check of this kind for a name.
+func (k Kind) Of(name string) Check { return Check(string(k) + "/" + name) }
+
+// Split undoes Kind.Of.
+func (c Check) Split() (Kind, string) {
+	kind, name, _ := strings.Cut(string(c), "/")
+	return Kind(kind), name
+}
+
+// A Count says that Bad of Total rows were null, late or the like.
+type Count struct {
+	Bad   int64 `json:"bad"`
+	Total int64 `json:"total"`
+}
+
+// A Window has what a job has read from or written to a dataset between two checkpoints.
+type Window struct {
+	Rows       int64
+	Shares     map[Check]Count
+	Partitions map[string]int64 // the records of each; those without any may be missing
+	Sampled    int64            // the records whose fields were looked at
+	Fields     map[string]int64 // how many of those had each field
+	// Behind says that the job did not read the records as they came, so they say nothing about volume or silence.
+	Behind bool
+}
+
+// MaxFields is how many field names of a dataset are watched.
+const MaxFields = 250
+
+// A Watch has the baselines, the open signals and the history of one dataset. The zero value has seen nothing.
+type Watch struct {
+	Shares     map[Check]*share      `json:"shares,omitempty"`
+	Partitions map[string]*partition `json:"partitions,omitempty"`
+	Sampled    mean                  `json:"sampled,omitzero"` // the windows with samples, as the baseline of a new field
+	Pace       pace                  `json:"pace,omitzero"`
+	Volume     volume                `json:"volume"`
+}
+
+// Add takes the window that ended at a time.
+func (w *Watch) Add(at time.Time, in Window) {
+	if w.Shares == nil {
+		w.Shares = map[Check]*share{}
+	}
+	w.Advance(at)
+	w.Volume.add(in)
+	spacing := w.Pace.add(at)
+	for check, count := range in.Shares {
+		kind, _ := check.Split()
+		s := w.share(check)
+		s.add(at, kind, count, spacing*weightOf(count.Total))
+		if kind == Nulls || kind == Expectation {
+			s.record(hourOf(at), count.Bad)
+		}
+	}
+	w.addFields(at, in, spacing*weightOf(in.Rows))
+	w.addPartitions(at, in)
+}
+
+func (w *Watch) share(check Check) *share {
+	if w.Shares[check] == nil {
+		w.Shares[check] = new(share)
+	}
+	return w.Shares[check]
+}
+
+// addFields watches two shares of each field: the records that have it, and those that lack it.
+func (w *Watch) addFields(at time.Time, in Window, weight float64) {
+	if in.Sampled == 0 {
+		return
+	}
+	names := w.names(FieldAppeared)
+	for _, name := range slices.Sorted(maps.Keys(in.Fields)) {
+		if w.Shares[FieldAppeared.Of(name)] == nil && in.Fields[name] > 0 && len(names) < MaxFields {
+			w.Shares[FieldAppeared.Of(name)], names = &share{Base: w.Sampled}, append(names, name)
+		}
+	}
+	for _, name := range names {
+		present := in.Fields[name]
+		w.share(FieldAppeared.Of(name)).add(at, FieldAppeared, Count{present, in.Sampled}, weight)
+		w.share(FieldVanished.Of(name)).add(at, FieldVanished, Count{in.Sampled - present, in.Sampled}, weight)
+	}
+	w.Sampled = w.Sampled.then(mean{Weight: weight, Windows: 1}, baselineDecay)
+}
+
+// names returns the names that have a share of some kind, in order.
+func (w *Watch) names(of Kind) (names []string) {
+	for check := range w.Shares {
+		kind, name := check.Split()
+		if kind == of {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Keep forgets the columns or the expectations that a dataset no longer has.
+func (w *Watch) Keep(kind Kind, has func(name string) bool) {
+	for _, name := range w.names(kind) {
+		if !has(name) {
+			delete(w.Shares, kind.Of(name))
+		}
+	}
+}
+
+// A Signal is a check that fails.
+type Signal struct {
+	Check Check
+	Since time.Time
+	// Now and Usual are shares from 0 to 1, or for Volume the rows of an hour. For a silent partition, Now has the records
+	// that the others have got since, and Usual its share of all records.
+	Now, Usual float64
+	FromStart  bool // an expectation has never held
+
+	// The caller sets these for Merge.
+	Dataset string
+	Columns []string // those that it is about; for an expectation, those that it reads
+}
+
+// Signals returns the checks that fail, in order.
+func (w *Watch) Signals() (all []Signal) {
+	for check, s := range w.Shares {
+		if s.Open {
+			fromStart := s.Base.Weight == 0
+			all = append(all, Signal{Check: check, Since: s.Since, Now: s.Run.share(), Usual: s.Base.share(), FromStart: fromStart})
+		}
+	}
+	for name, p := range w.Partitions {
+		if p.Open {
+			all = append(all, Signal{Check: PartitionSilent.Of(name), Since: p.Since, Now: float64(p.Missed), Usual: p.Base.share()})
+		}
+	}
+	if run := w.Volume.Run; run.Open {
+		all = append(all, Signal{Check: Volume.Of(""), Since: timeOf(run.Since), Now: run.Rows, Usual: run.Usual})
+	}
+	slices.SortFunc(all, func(a, b Signal) int { return strings.Compare(string(a.Check), string(b.Check)) })
+	return all
+}
+
+// Accept makes what a signal has seen the new normal.
+func (w *Watch) Accept(check Check) {
+	switch kind, name := check.Split(); {
+	case kind == Volume:
+		w.Volume.accept()
+	case kind == PartitionSilent && w.Partitions[name] != nil:
+		w.Partitions[name].Open, w.Partitions[name].Accepted = false, true
+	case w.Shares[check] != nil:
+		w.Shares[check].accept()
+	}
+	// Otherwise the return of a field whose absence is normal now would go unnoticed.
+	kind, name := check.Split()
+	if opposite := w.Shares[FieldAppeared.Of(name)]; kind == FieldVanished && opposite != nil {
+		opposite.Base = w.Shares[check].Base
+		opposite.Base.Bad = opposite.Base.Weight - opposite.Base.Bad
+	}
+}
+
+// Learning reports which rules cannot be applied yet, because they lack a baseline.
+func (w *Watch) Learning() (shares, volume bool) {
+	shares = len(w.Shares) == 0
+	for check, s := range w.Shares {
+		kind, _ := check.Split()
+		// A rare field has its own baseline late, and an expectation needs none.
+		shares = shares || s.Base.Windows < BaselineWindows && kind != FieldVanished && kind != Expectation
+	}
+	return shares, !w.Volume.hasBaseline()
+}
+
+// Fields returns how many field names are watched.
+func (w *Watch) Fields() int { return len(w.names(FieldAppeared)) }
+
+// History calls f with each hour that is kept, and each with the count of a column or an expectation that is not zero.
+// The rows of an hour have the check of Volume.
+func (w *Watch) History(f func(hour time.Time, check Check, n int64)) {
+	for _, h := range w.Volume.Hours {
+		if h.Rows > 0 || !h.Partial {
+			f(timeOf(h.At), Volume.Of(""), h.Rows)
+		}
+	}
+	for check, s := range w.Shares {
+		for _, point := range s.History {
+			f(timeOf(point[0]), check, point[1])
+		}
+	}
+}
