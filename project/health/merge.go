@@ -16,7 +16,7 @@ import (
 
 // causesFirst has the kinds, each before those that it may cause.
 var causesFirst = []Kind{
-	FieldVanished, PartitionSilent, Nulls, FieldAppeared, DeadRecords, RescuedRecords, Expectation, Volume, LateRecords,
+	FieldVanished, PartitionSilent, FieldAppeared, RescuedRecords, Nulls, DeadRecords, Expectation, Volume, LateRecords,
 }
 
 // alsoCauses has what a kind causes in its own dataset and downstream, whatever the columns are.
@@ -26,7 +26,7 @@ var alsoCauses = map[Kind][]Kind{
 	PartitionSilent: {PartitionSilent, Volume, LateRecords},
 	Nulls:           {DeadRecords, Volume},
 	DeadRecords:     {DeadRecords, Volume},
-	RescuedRecords:  {RescuedRecords},
+	RescuedRecords:  {RescuedRecords, Nulls, Expectation},
 	Expectation:     {Volume},
 	Volume:          {Volume},
 	LateRecords:     {LateRecords},

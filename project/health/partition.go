@@ -5,29 +5,28 @@ import (
 	"time"
 )
 
-// This file has the rule that a partition is silent. Its evidence is how unlikely it is that none of the records since
-// went to the partition, given its share of the earlier ones. That assumes independent records, which keys and sticky
-// partitioners do not give. So a window counts for a limited number of records, and the silence must also be much
-// longer than every earlier one. While no partition gets records, nothing is known and nothing changes.
+// This file has the rule that a partition is silent. Its evidence is how unlikely it is that the partition was empty in
+// all windows since its last record, given how often it was empty in earlier windows of the same sizes. A sticky
+// partitioner makes empty windows come in runs, so the silence must also be longer than every earlier one. While no
+// partition gets records, nothing is known and nothing changes.
 
 const (
-	silentWindows   = 6  // in which the others got records
-	windowRecords   = 50 // the most that a window counts for
+	silentWindows   = 6 // in which the others got records
 	silenceEvidence = 14
-	silenceFactor   = 1.25 // times the records of the longest earlier silence
+	silenceFactor   = 1.25 // times the evidence of the longest earlier silence
+	assumedEmpty    = 2    // windows, which fade as the baseline grows
 )
 
 type partition struct {
-	Base mean `json:"base"` // its share of the records; Windows counts those in which it had some
+	Base    mean `json:"base"`             // its share of the records; a window is high if it was empty
+	Longest mean `json:"longest,omitzero"` // the least likely silence that was normal
 
 	// The present silence.
-	Since   time.Time `json:"since,omitzero"`
-	Run     mean      `json:"run,omitzero"`
-	Missed  int64     `json:"missed,omitempty"`  // the records that the others got
-	Longest float64   `json:"longest,omitempty"` // the weight of the longest silence that was normal
-
-	Open     bool `json:"open,omitempty"`
-	Accepted bool `json:"accepted,omitempty"` // the present silence is normal
+	Run      mean      `json:"run,omitzero"`
+	Since    time.Time `json:"since,omitzero"`
+	Missed   int64     `json:"missed,omitempty"` // the records that the others got
+	Open     bool      `json:"open,omitempty"`
+	Accepted bool      `json:"accepted,omitempty"` // it is normal
 }
 
 func (w *Watch) addPartitions(at time.Time, in Window) {
@@ -49,14 +48,13 @@ func (w *Watch) addPartitions(at time.Time, in Window) {
 }
 
 func (p *partition) add(at time.Time, own, all int64, behind bool) {
-	weight := float64(min(all, windowRecords))
+	window := trial(float64(own)/float64(all), all, 1)
 	if own > 0 {
-		if !p.Open {
-			p.Longest = max(p.Longest, p.Run.Weight)
+		if !p.Open && p.evidence(p.Run) > p.evidence(p.Longest) {
+			p.Longest = p.Run
 		}
 		if !p.Open && !p.Accepted && !behind {
-			window := mean{Bad: weight * float64(own) / float64(all), Weight: weight + p.Run.Weight, Windows: 1}
-			p.Base = p.Base.then(window, baselineDecay)
+			p.Base = p.Base.then(p.Run, baselineDecay).then(window, baselineDecay)
 		}
 		*p = partition{Base: p.Base, Longest: p.Longest}
 		return
@@ -64,8 +62,16 @@ func (p *partition) add(at time.Time, own, all int64, behind bool) {
 	if p.Run.Windows == 0 {
 		p.Since = at
 	}
-	p.Run, p.Missed = p.Run.then(mean{Weight: weight, Windows: 1}, 1), p.Missed+all
-	unlikely := -p.Run.Weight*math.Log1p(-p.Base.share()) > silenceEvidence
-	long := p.Run.Windows >= silentWindows && p.Run.Weight > silenceFactor*p.Longest
-	p.Open = p.Base.Windows >= BaselineWindows && unlikely && long && !p.Accepted
+	window.High = window.Of
+	p.Run, p.Missed = p.Run.then(window, 1), p.Missed+all
+	unlikely := p.evidence(p.Run) > max(silenceEvidence, silenceFactor*p.evidence(p.Longest))
+	p.Open = p.Base.Windows >= BaselineWindows && p.Run.Windows >= silentWindows && unlikely && !p.Accepted
+}
+
+// evidence returns the negative logarithm of the probability of a silence.
+func (p *partition) evidence(silence mean) (nats float64) {
+	for size, windows := range silence.Of {
+		nats -= windows * math.Log((p.Base.High[size]+assumedEmpty)/(p.Base.Of[size]+assumedEmpty+1))
+	}
+	return nats
 }

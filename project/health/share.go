@@ -21,13 +21,13 @@ const (
 	// A window is high above jumpOdds times the odds of the baseline, and at least jumpLeast above it.
 	jumpOdds, jumpLeast = 5, 0.05
 	// A window with fewRows is half a trial, and one that follows closely on another at least leastSpacing of one.
-	fewRows, leastSpacing = 2.5, 0.25
+	fewRows, leastSpacing = 1.5, 0.25
 	// High windows are taken to be at least leastOften of all, and as if the baseline had assumedHigh more of them.
 	leastOften, assumedHigh = 0.005, 3
 	// After a jump, a window that is not high is taken to be missed times as likely as before.
 	missed = 0.1
 	// A run with leastEvidence is a signal, until less than recovered of the recent windows are high.
-	leastEvidence, optionalEvidence, recovered = 9, 14, 0.1
+	leastEvidence, optionalEvidence, recovered = 12, 14, 0.1
 
 	// Without a baseline, an expectation is broken once manyRows and manyShare of all rows have violated it.
 	manyRows, manyShare = 20, 0.1
@@ -56,12 +56,34 @@ func (p *pace) add(at time.Time) float64 {
 	return min(1, max(leastSpacing, gap/math.Exp(p.Gaps.share())))
 }
 
-// A mean sums the weights of some windows: of all, of the high ones, and times their shares.
+// A mean sums the weights of some windows. Bad has each weight times the share of its window.
 type mean struct {
 	Bad     float64 `json:"bad,omitempty"`
-	High    float64 `json:"high,omitempty"`
 	Weight  float64 `json:"weight"`
 	Windows int     `json:"windows"`
+	// By the size of the windows: the weight of the high ones, and that of all.
+	High [sizes]float64 `json:"high,omitzero"`
+	Of   [sizes]float64 `json:"of,omitzero"`
+}
+
+// Small windows are high more often than large ones, so each is compared with those of its own size.
+const sizes, smallRows, mediumRows = 3, 4, 16
+
+func sizeOf(rows int64) int {
+	switch {
+	case rows < smallRows:
+		return 0
+	case rows < mediumRows:
+		return 1
+	}
+	return 2
+}
+
+// trial returns the mean of one window that is not high.
+func trial(share float64, rows int64, weight float64) mean {
+	m := mean{Bad: weight * share, Weight: weight, Windows: 1}
+	m.Of[sizeOf(rows)] = weight
+	return m
 }
 
 func (m mean) share() float64 { return m.Bad / max(m.Weight, math.SmallestNonzeroFloat64) }
@@ -69,7 +91,11 @@ func (m mean) share() float64 { return m.Bad / max(m.Weight, math.SmallestNonzer
 // then returns the mean with later windows, each of which makes the earlier ones weigh less.
 func (m mean) then(later mean, decay float64) mean {
 	kept := math.Pow(decay, float64(later.Windows))
-	return mean{m.Bad*kept + later.Bad, m.High*kept + later.High, m.Weight*kept + later.Weight, m.Windows + later.Windows}
+	m.Bad, m.Weight, m.Windows = m.Bad*kept+later.Bad, m.Weight*kept+later.Weight, m.Windows+later.Windows
+	for i := range sizes {
+		m.High[i], m.Of[i] = m.High[i]*kept+later.High[i], m.Of[i]*kept+later.Of[i]
+	}
+	return m
 }
 
 // A share watches one check.
@@ -87,7 +113,7 @@ type share struct {
 	History [][2]int64 `json:"history,omitempty"` // an hour and its bad rows
 }
 
-func (s *share) add(at time.Time, kind Kind, c Count, weight float64) {
+func (s *share) add(at time.Time, kind Kind, c Count, rows int64, weight float64) {
 	// An operator may hold a row back, and judge it only at the next checkpoint.
 	if c.Total <= 0 {
 		s.Owed += c.Bad
@@ -95,7 +121,7 @@ func (s *share) add(at time.Time, kind Kind, c Count, weight float64) {
 	}
 	c.Bad, s.Owed = min(c.Bad+s.Owed, c.Total), 0
 	now, usual := float64(c.Bad)/float64(c.Total), s.Base.share()
-	window := mean{Bad: weight * now, Weight: weight, Windows: 1}
+	window, size := trial(now, rows, weight), sizeOf(rows)
 	if kind == Expectation && s.First.Total >= 0 && s.addFirst(at, c, window) {
 		return
 	}
@@ -103,19 +129,20 @@ func (s *share) add(at time.Time, kind Kind, c Count, weight float64) {
 		s.Base = s.Base.then(window, 1)
 		return
 	}
-	// A field that was there before has not appeared when it becomes more frequent.
-	high := now > max(usual+jumpLeast, jumpOdds*usual/(1+(jumpOdds-1)*usual)) && (kind != FieldAppeared || usual < jumpLeast)
+	high := now > max(usual+jumpLeast, jumpOdds*usual/(1+(jumpOdds-1)*usual))
+	// Only a rare field can appear, and only one that most records have can vanish.
+	high = high && (kind != FieldAppeared || usual < jumpLeast) && (kind != FieldVanished || usual < 0.5)
 	if high {
-		window.High = weight
+		window.High[size] = weight
 	}
 	if s.Run.Windows == 0 {
 		s.Since = at
 	}
 	s.Run, s.Recent = s.Run.then(window, 1), s.Recent.then(window, recentDecay)
 	// A short baseline may have missed the bursts, so some high windows are assumed. They fade as it grows.
-	often := max(leastOften, (s.Base.High+assumedHigh)/(s.Base.Weight+assumedHigh+1))
+	often := max(leastOften, (s.Base.High[size]+assumedHigh)/(s.Base.Of[size]+assumedHigh+1))
 	if s.Open {
-		if s.Recent.High < s.Recent.Weight*recovered {
+		if s.Recent.High[0]+s.Recent.High[1]+s.Recent.High[2] < s.Recent.Weight*recovered {
 			s.Open, s.Run, s.Evidence = false, mean{}, 0
 		}
 		return
@@ -146,14 +173,14 @@ func (s *share) addFirst(at time.Time, c Count, window mean) bool {
 	s.First, s.Base = Count{s.First.Bad + c.Bad, s.First.Total + c.Total}, s.Base.then(window, 1)
 	if s.First.Bad >= manyRows && float64(s.First.Bad) >= manyShare*float64(s.First.Total) {
 		s.Open, s.Run, s.Base, s.First = true, s.Base, mean{Windows: BaselineWindows}, Count{Total: -1}
-		s.Recent = mean{High: 1, Weight: 1}
+		s.Recent = mean{High: [sizes]float64{1}, Weight: 1}
 	}
 	return true
 }
 
 func (s *share) accept() {
 	if s.Open {
-		s.Base = mean{Bad: s.Run.Bad, Weight: s.Run.Weight, Windows: max(s.Run.Windows, BaselineWindows)}
+		s.Base = mean{Bad: s.Run.Bad, Weight: s.Run.Weight, Of: s.Run.Of, Windows: max(s.Run.Windows, BaselineWindows)}
 		s.Open, s.Run, s.Evidence = false, mean{}, 0
 	}
 }

@@ -91,7 +91,7 @@ func (w *Watch) Add(at time.Time, in Window) {
 	for check, count := range in.Shares {
 		kind, _ := check.Split()
 		s := w.share(check)
-		s.add(at, kind, count, spacing*weightOf(count.Total))
+		s.add(at, kind, count, count.Total, spacing*weightOf(count.Total))
 		if kind == Nulls || kind == Expectation {
 			s.record(hourOf(at), count.Bad)
 		}
@@ -120,10 +120,10 @@ func (w *Watch) addFields(at time.Time, in Window, weight float64) {
 	}
 	for _, name := range names {
 		present := in.Fields[name]
-		w.share(FieldAppeared.Of(name)).add(at, FieldAppeared, Count{present, in.Sampled}, weight)
-		w.share(FieldVanished.Of(name)).add(at, FieldVanished, Count{in.Sampled - present, in.Sampled}, weight)
+		w.share(FieldAppeared.Of(name)).add(at, FieldAppeared, Count{present, in.Sampled}, in.Rows, weight)
+		w.share(FieldVanished.Of(name)).add(at, FieldVanished, Count{in.Sampled - present, in.Sampled}, in.Rows, weight)
 	}
-	w.Sampled = w.Sampled.then(mean{Weight: weight, Windows: 1}, baselineDecay)
+	w.Sampled = w.Sampled.then(trial(0, in.Rows, weight), baselineDecay)
 }
 
 // names returns the names that have a share of some kind, in order.
@@ -156,7 +156,8 @@ type Signal struct {
 	Now, Usual float64
 	FromStart  bool // an expectation has never held
 
-	// The caller sets these for Merge.
+	// The caller sets these.
+	Job     string
 	Dataset string
 	Columns []string // those that it is about; for an expectation, those that it reads
 }
@@ -210,20 +211,35 @@ func (w *Watch) Learning() (shares, volume bool) {
 	return shares, !w.Volume.hasBaseline()
 }
 
-// Fields returns how many field names are watched.
-func (w *Watch) Fields() int { return len(w.names(FieldAppeared)) }
+// Count returns how many columns, fields or expectations have a check of some kind.
+func (w *Watch) Count(kind Kind) int { return len(w.names(kind)) }
 
-// History calls f with each hour that is kept, and each with the count of a column or an expectation that is not zero.
-// The rows of an hour have the check of Volume.
-func (w *Watch) History(f func(hour time.Time, check Check, n int64)) {
-	for _, h := range w.Volume.Hours {
-		if h.Rows > 0 || !h.Partial {
-			f(timeOf(h.At), Volume.Of(""), h.Rows)
+// History returns the hours that are kept, and for each of them the rows, as the check of Volume, the nulls of the columns
+// that have had any, and the violations of each expectation. A count is nil if nothing is known of its hour.
+func (w *Watch) History() (hours []time.Time, counts map[Check][]*int64) {
+	all, rows := w.Volume.Hours, Volume.Of("")
+	counts = map[Check][]*int64{rows: make([]*int64, len(all))}
+	for i, h := range all {
+		if hours = append(hours, timeOf(h.At)); h.Rows > 0 || !h.Partial {
+			counts[rows][i] = &h.Rows
 		}
 	}
 	for check, s := range w.Shares {
+		kind, _ := check.Split()
+		if len(s.History) == 0 && kind != Expectation || len(all) == 0 {
+			continue
+		}
+		counts[check] = make([]*int64, len(all))
+		for i, n := range counts[rows] {
+			if n != nil {
+				counts[check][i] = new(int64)
+			}
+		}
 		for _, point := range s.History {
-			f(timeOf(point[0]), check, point[1])
+			if i := point[0] - all[0].At; i >= 0 && i < int64(len(all)) {
+				counts[check][i] = &point[1]
+			}
 		}
 	}
+	return hours, counts
 }
