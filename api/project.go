@@ -214,6 +214,7 @@ type AlertRule struct {
 	RestartLoop  bool          `json:"restart_loop,omitempty" doc:"A job, or one that writes a dataset, keeps restarting, has failed, or runs with a problem."`
 	StaleAfter   time.Duration `json:"stale_after_ns,omitempty" doc:"A dataset, or one that a job writes, has had no new rows for so long."`
 	FailedChecks bool          `json:"failed_checks,omitempty" doc:"A data check of a dataset fails."`
+	Findings     bool          `json:"findings,omitempty" doc:"A finding names or reaches a dataset, or one that a job writes."`
 
 	To []string `json:"to" doc:"Alert channels."`
 }

@@ -41,8 +41,10 @@ type Problem struct {
 	Since    time.Time `json:"since,omitzero"`
 	Datasets []Dataset `json:"datasets,omitempty" doc:"Those that it affects directly."`
 
-	Column     string    `json:"column,omitempty" doc:"The column or the field that a finding is about."`
-	Downstream []Dataset `json:"downstream,omitempty" doc:"Those that a finding reaches, by the lineage of its column."`
+	Column      string    `json:"column,omitempty" doc:"The column or the field that a finding is about."`
+	Downstream  []Dataset `json:"downstream,omitempty" doc:"Those that a finding reaches, by the lineage of its column."`
+	SampleQuery string    `json:"sample_query,omitempty" doc:"A query in Spark's dialect for rows that show a finding."`
+	Acceptable  bool      `json:"acceptable,omitempty" doc:"It is a finding that can be accepted as the new normal."`
 }
 
 // A ProblemKind says what a Problem is. Later versions may add kinds.
@@ -92,7 +94,7 @@ type DatasetStatus struct {
 
 	Lag         *int64 `json:"lag,omitempty" doc:"The records that its jobs have yet to read for it."`
 	LagBytes    *int64 `json:"lag_bytes,omitempty" doc:"The same for files."`
-	DeadLetters *int64 `json:"dead_letters,omitempty" doc:"The pending ones of its jobs."`
+	DeadLetters *int64 `json:"dead_letters,omitempty" doc:"The pending ones of its jobs that would have reached it."`
 	LateRows    *int64 `json:"late_rows,omitempty" doc:"Since its jobs last started."`
 
 	EndToEndLag   *time.Duration `json:"end_to_end_lag_ns,omitempty" doc:"The age of the oldest input that it lacks."`
@@ -100,6 +102,8 @@ type DatasetStatus struct {
 
 	Unknown string `json:"unknown,omitempty" doc:"Why a figure could not be read."`
 	Note    string `json:"note,omitempty" doc:"What its owner should decide, although nothing is broken."`
+
+	Unchecked []string `json:"unchecked,omitempty" doc:"What cannot lead to a finding now, each with the reason."`
 
 	Coverage *Coverage  `json:"coverage,omitempty" doc:"Whether it equals its query. Only for tables of SQL jobs and flows."`
 	Audit    *ViewAudit `json:"audit,omitempty" doc:"Only for the views of a project that has audits."`

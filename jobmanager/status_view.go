@@ -45,6 +45,7 @@ type statusView struct {
 	drainBlocker  string // why the job cannot leave a drained node
 
 	monitor  conditionMonitor
+	window   openWindow
 	requests requestMeter
 	scaling  model.Scaling
 	stalled  dataflow.Epoch // the checkpoint that has stalled, or 0
@@ -120,6 +121,10 @@ func (v *statusView) handleMessage(m control.Message, now time.Time) {
 		v.deliverSamples(m.Samples)
 		m.Samples = nil
 		last := v.reports[m.Node].now
+		// The first report of an attempt that an earlier leader started has what that leader has already seen.
+		if !last.At.IsZero() || v.starting.Attempt != 0 {
+			v.window.add(m, last, now)
+		}
 		// The node was idle and did not have to report. Its last report was still true a second ago, so rates use that
 		// time.
 		if last.Next > 0 {

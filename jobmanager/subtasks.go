@@ -30,7 +30,7 @@ func (m *Manager) SubtasksOf(id dataflow.JobID) []SubtaskInfo {
 	var out []SubtaskInfo
 	for _, node := range slices.Sorted(maps.Keys(v.reports)) {
 		for _, o := range v.reports[node].now.Operators {
-			o.Counts = maps.Clone(o.Counts)
+			o.Counts, o.Tallies = maps.Clone(o.Counts), nil
 			out = append(out, SubtaskInfo{node, o})
 		}
 	}

@@ -27,6 +27,7 @@
 //	datasets     the names of tables, and the drivers of a job's connectors
 //	diagnostics  the logs and profiles of jobs
 //	erasures     the erasure of people from tables, state, sinks and logs
+//	findings     what seems wrong with the data of projects
 //	history      the timeline of what jobs, tasks and tables did
 //	monitor      status, alerts, lineage and trends
 //	packs        the code of jobs, on each node and in the checkpoint store

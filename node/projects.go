@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/node/erasures"
+	"github.com/weirstream/weir/node/findings"
 	"github.com/weirstream/weir/node/monitor"
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/trends"
@@ -49,6 +50,9 @@ func (c *Cluster) Overview() *monitor.Overview { return c.monitor.Overview() }
 
 // Trends returns the metrics of the cluster's pipelines over time. Close saves what is added to them.
 func (c *Cluster) Trends() *trends.Recorder { return c.monitor.Trends() }
+
+// Findings returns what watches the data of the cluster's projects.
+func (c *Cluster) Findings() *findings.Service { return c.monitor.Findings() }
 
 // Erasures returns the coordinator of the cluster's erasures.
 func (c *Cluster) Erasures() *erasures.Coordinator { return c.erasures }

@@ -190,11 +190,7 @@ func mapMessageTexts(m control.Message, rewrite func(string) string) control.Mes
 			op := &m.Operators[i]
 			op.HeldBy = secret.WithoutLogin(rewrite(op.HeldBy))
 			op.HotKey, op.Outside = rewrite(op.HotKey), rewrite(op.Outside)
-			counts := make(map[string]int64, len(op.Counts))
-			for name, n := range op.Counts {
-				counts[rewrite(name)] += n
-			}
-			op.Counts = counts
+			op.Counts, op.Tallies = renamed(op.Counts, rewrite), renamed(op.Tallies, rewrite)
 		}
 		m.Samples = slices.Clone(m.Samples)
 		for i := range m.Samples {
@@ -208,6 +204,14 @@ func mapMessageTexts(m control.Message, rewrite func(string) string) control.Mes
 		return m
 	}
 	return m
+}
+
+func renamed(counts map[string]int64, rewrite func(string) string) map[string]int64 {
+	all := make(map[string]int64, len(counts))
+	for name, n := range counts {
+		all[rewrite(name)] += n
+	}
+	return all
 }
 
 // maxSampleRowBytes is how much of a row of a sample is shown.

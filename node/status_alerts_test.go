@@ -239,3 +239,49 @@ func TestEachConditionIsAnIncident(t *testing.T) {
 	running(noon, jobmanager.RetractionsDropped)
 	r.after(time.Hour, "ops:recovered:clean")
 }
+
+func TestAlertsOfFindings(t *testing.T) {
+	silver := []api.Dataset{lineage.Table("silver")}
+	r := newAlertTest(t, api.AlertRule{Datasets: silver, Findings: true, To: []string{"ops"}},
+		api.AlertRule{Datasets: silver, RestartLoop: true, FailedChecks: true, To: []string{"team"}})
+	upstream := api.Problem{ID: "bronze", Kind: "volume", Datasets: []api.Dataset{lineage.Table("bronze")}}
+	elsewhere := api.Problem{ID: "bronze/note", Kind: "nulls", Column: "note", Datasets: upstream.Datasets}
+	r.facts.Findings = map[string][]api.Problem{"shop": {upstream, elsewhere}}
+	r.after(0, "")
+	opened := r.after(15*time.Second, "ops:finding:bronze")
+	r.after(time.Hour, "")
+
+	r.elect() // the new leader has not read the findings yet
+	found := r.facts.Findings
+	r.facts.Findings = nil
+	r.after(0, "")
+	r.facts.Findings = found
+	r.after(time.Hour, "")
+	r.after(time.Hour, "")
+	r.facts.Findings = nil
+	if closed := r.after(0, "ops:recovered:bronze"); closed[0].Incident != opened[0].Incident {
+		t.Errorf("got %+v and %+v", opened[0], closed[0])
+	}
+}
+
+// A finding changes the problems and the states of datasets only if its project asks for that.
+func TestFindingsAreProblemsOnlyIfStrict(t *testing.T) {
+	p, f := shop(), healthy()
+	bronze, silver := lineage.Table("bronze"), lineage.Table("silver")
+	f.Findings = map[string][]api.Problem{"shop": {{
+		ID: "bronze/net", Kind: "nulls", Column: "net", Datasets: []api.Dataset{bronze}, Downstream: []api.Dataset{silver},
+	}}}
+	for strict, want := range map[bool]string{false: "0 1", true: "1 0 bronze:broken silver:stale"} {
+		p.Checks.StrictFindings = strict
+		s := status.Decide(p, []*api.Project{p}, f, nil)
+		got := fmt.Sprint(len(s.Problems), len(s.Findings))
+		for _, d := range s.Datasets {
+			if d.State != api.DatasetOK {
+				got += fmt.Sprint(" ", d.Dataset, ":", d.State)
+			}
+		}
+		if got != want {
+			t.Errorf("strict %t: got %q, want %q", strict, got, want)
+		}
+	}
+}

@@ -126,6 +126,7 @@ func (l *loader) readAlerts() {
 	}
 	for _, a := range l.Config.Alerts {
 		rule := api.AlertRule{RestartLoop: a.RestartLoop, StaleAfter: a.StaleAfter, FailedChecks: a.FailedChecks}
+		rule.Findings = a.Findings
 		for _, name := range a.On {
 			if d, ok := datasets[lineage.Parse(name.Value).String()]; jobs[name.Value] {
 				rule.Jobs = append(rule.Jobs, name.Value)

@@ -25,6 +25,9 @@ func (e Emitter[Out]) Reserve(bytes int64) bool {
 func (e Emitter[Out]) Watermark() time.Time { return utc(e.e.Host.Watermark()) }
 
 func checkCounter(metric string) {
+	if strings.HasPrefix(metric, spi.TallyPrefix) {
+		return
+	}
 	if !strings.HasSuffix(metric, "_total") || strings.Trim(metric, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
 		panic(fmt.Sprintf("stream: Count(%q): name the counter by small letters, digits and underscores, with _total at its end", metric))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/tally"
 	"github.com/weirstream/weir/internal/control"
 )
 
@@ -61,10 +62,11 @@ func (a *attempt) report() {
 		a.lastTimes[s.Subtask] = now
 		busy, held := share(now.busy-was.busy, now.all-was.all), share(now.blocked-was.blocked, now.all-was.all)
 		for i, o := range s.Operators {
-			op := control.OperatorReport{Operator: o.Operator, Subtask: s.Subtask, In: o.RowsIn, Out: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, HeldBy: o.HeldBy, Awaits: o.Awaits, Idle: o.Idle, Early: o.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: o.Counts, Busy: busy, Held: held, Lag: -1}
+			op := control.OperatorReport{Operator: o.Operator, Subtask: s.Subtask, In: o.RowsIn, Out: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, HeldBy: o.HeldBy, Awaits: o.Awaits, Idle: o.Idle, Early: o.Early, HotKey: o.HotKey, HotShare: o.HotShare, Busy: busy, Held: held, Lag: -1}
 			op.Working, op.Saturated = now.operatorShares(i, was)
 			op.Memory = a.memory.Operator(string(o.Operator), s.Subtask.Index).Bytes()
 			op.Barrier = s.Barrier
+			op.Counts, op.Tallies = tally.Split(o.Counts)
 			if o.Timer != dataflow.MaxTime {
 				op.Timer = o.Timer
 			}

@@ -41,7 +41,7 @@ var (
 	// These refuse all but a grantee, and name the missing grant.
 	needGrants = strings.Fields(`
 		ListState ExportState DeadLetterGroups Table
-		TableHistory Topic RunJob PreviewUpgrade UpgradeJob CheckSystems CopySavepoint`)
+		TableHistory Topic RunJob PreviewUpgrade UpgradeJob CheckSystems CopySavepoint DatasetCounts`)
 	// These refuse all but an admin.
 	needAdmin = strings.Fields(`Erase Erasures ResumeErasure AuditLog`)
 	// These have no control. Their responses are searched all the same.
@@ -57,7 +57,7 @@ var (
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
 		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics WriteMessage Workspace
-		ReadWorkspaceFile SaveWorkspaceFile RenewLease ChangeLease`)
+		ReadWorkspaceFile SaveWorkspaceFile RenewLease ChangeLease AcceptFinding`)
 )
 
 func TestEveryOperationIsSearchedForCanaries(t *testing.T) {
@@ -256,6 +256,9 @@ func (c *canaryCluster) paths(op operation) (all []string) {
 		jobs = []string{"live"}
 	case slices.Contains(showCanaries, op.name):
 		jobs = []string{"broken"}
+	}
+	if op.name == "DatasetCounts" {
+		pattern += "?dataset=hr.pay"
 	}
 	if op.name == "Changes" {
 		pattern += "?lineage=true&job={id}"

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/steps"
 	"github.com/weirstream/weir/project/deadletter"
 )
 
@@ -41,6 +42,8 @@ type letterCount struct {
 	changed time.Time // the queue's DatasetStatus.Updated
 	counted time.Time
 	pending int64
+	byStep  map[string]int64
+	outline *steps.Outline
 	err     error
 }
 
@@ -49,10 +52,16 @@ func (n letterCount) holds(job dataflow.JobID, changed time.Time, limit time.Dur
 	return n.job == job && n.err == nil && !changed.IsZero() && n.changed.Equal(changed) && clock.Wall().Now().Sub(n.counted) < limit
 }
 
-// addTo adds a count to a dataset that the job writes.
+// addTo adds to a dataset of the job the letters that would have reached it.
 func (n letterCount) addTo(row *api.DatasetStatus, job string) {
 	if n.err == nil {
-		jobmanager.AddFigure(&row.DeadLetters, n.pending)
+		var lacks int64
+		for step, letters := range n.byStep {
+			if n.outline.Lacks(row.Dataset, step) {
+				lacks += letters
+			}
+		}
+		jobmanager.AddFigure(&row.DeadLetters, lacks)
 	} else {
 		row.Unknown = cmp.Or(row.Unknown, "the dead letters of "+job+" cannot be counted: "+n.err.Error())
 	}
@@ -79,7 +88,11 @@ func (c *letterCounts) read(ctx context.Context, s *server, name string, changed
 	if err == nil {
 		q.MaxBytes = maxQueueBytes
 		err = q.Read(ctx)
-		n.pending = int64(len(q.Pending))
+		n.pending, n.byStep = int64(len(q.Pending)), map[string]int64{}
+		for _, letter := range q.Pending {
+			n.byStep[letter.Step]++
+		}
+		n.outline = s.cluster.Overview().Outline(ctx, &job)
 	}
 	n.job, n.err = job.ID, s.cluster.Secrets().HideError(err)
 

@@ -30,7 +30,7 @@ func (s *server) lineageOperations() []operation {
 var lineageFields = fields{
 	"problems": problemFields.filter,
 	"findings": problemFields.filter,
-	"datasets": fields{"id": location, "dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "projects", "audit").filter,
+	"datasets": fields{"id": location, "dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "projects", "audit", "unchecked").filter,
 	"jobs":     fields{"reads": location, "writes": location, "dead_letter_queue": location, "bottleneck": location}.showing("name", "id", "project", "language", "phase", "changed", "last_failure").filter,
 	"dags":     fields{"reads": location, "writes": location}.showing("name", "project", "last_run", "phase").filter,
 	"edges":    fields{"from": location, "to": location}.showing("job", "dag").filter,

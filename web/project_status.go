@@ -3,25 +3,37 @@ package web
 import (
 	"context"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/node/findings"
 	"github.com/weirstream/weir/project/browse"
+	"github.com/weirstream/weir/project/lineage"
 )
 
 const statusTimeout = time.Minute
 
-var problemFields = fields{"cause": masked, "datasets": datasetFields.filter, "downstream": datasetFields.filter}.
+var problemFields = fields{"cause": masked, "sample_query": withoutExpression, "datasets": datasetFields.filter, "downstream": datasetFields.filter}.
 	showing("id", "kind", "project", "job", "dag", "summary", "help", "since", "column")
+
+// withoutExpression passes the query for samples of nulls. Any other quotes an expectation, which may hold a secret.
+func withoutExpression(v any) any {
+	text, _ := v.(string)
+	if !strings.HasSuffix(text, findings.NullsQueryEnd) {
+		return nil
+	}
+	return text
+}
 
 // statusFields is what a viewer gets of a status.
 var statusFields = fields{
 	"problems": problemFields.filter,
 	"findings": problemFields.filter,
-	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "audit").filter,
+	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "audit", "unchecked").filter,
 }.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs")
 
 func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err error) {
@@ -49,6 +61,26 @@ func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err erro
 		return nil
 	})
 	return out, err
+}
+
+func (s *server) acceptFinding(r *http.Request, req api.AcceptFindingRequest) (none empty, err error) {
+	return none, s.within(r, statusTimeout, func(ctx context.Context) error {
+		p, err := s.cluster.Projects().Get(ctx, r.PathValue("project"))
+		if err != nil {
+			return err
+		}
+		return s.cluster.Findings().Accept(ctx, p, req.ID)
+	})
+}
+
+func (s *server) datasetCounts(r *http.Request, p api.DatasetCountsParams) (api.DatasetCounts, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), grantsTimeout)
+	defer cancel()
+	d := lineage.Parse(p.Dataset)
+	if err := s.denials(ctx, s.person(r))(d); err != nil {
+		return api.DatasetCounts{}, api.Wrap(api.Forbidden, err)
+	}
+	return s.cluster.Findings().History(d), nil
 }
 
 // denials returns what tells why somebody may not read a dataset. If the grants are not known, they may read no table of

@@ -115,7 +115,7 @@ func (may quotes) problems(all []api.Problem) (_ []api.Problem, changed bool) {
 		switch {
 		case p.Cause == "":
 		case p.Job != "" && may(api.JobResource, p.Job) != nil, p.DAG != "" && may(api.DAGResource, p.DAG) != nil:
-			all[i].Cause, changed = ungranted, true
+			all[i].Cause, all[i].SampleQuery, changed = ungranted, "", true
 		}
 	}
 	return all, changed

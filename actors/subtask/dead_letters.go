@@ -41,6 +41,9 @@ func (o *op) writeToSink(b spi.Batch, from int) (n int, err error) {
 	}
 	n, err = o.cfg.Writer.Write(b, from)
 	o.isFull = from+n < b.Len()
+	if err == nil {
+		o.written.AddRows(b, from, min(from+max(n, 0), b.Len()), o.host.Count)
+	}
 	l := o.cfg.Letters
 	if l != nil && len(l.rows) > 0 {
 		if err == nil { // after an error the attempt fails, and the rows are written again

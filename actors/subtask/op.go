@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/tally"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -55,8 +56,9 @@ type op struct {
 	inheritedWatermark int64 // reached in the previous subtask; used while key groups are in transit
 	ended              bool  // End is done
 
-	writer writerState
-	memory opMemory
+	writer  writerState
+	memory  opMemory
+	written tally.Columns // of a sink
 	asyncState
 	inflight
 	opTime

@@ -55,8 +55,10 @@ var metricLabels = []entry{
 	{"node", "the name of the task manager, which is empty in `weir dev`. With `role`, the name of any node."},
 	{"role", "`job manager` or `task manager`."},
 	{"dataset", "a table, a topic or another output of a project, as `weir status` names it."},
+	{"project", "the name of the project."},
 	{"phase", "the phase of the job, as `weir list` shows it."},
-	{"kind", "`behind`, `records_rejected`, `job_blocked` or `retractions_dropped`, as in `weir status`."},
+	{"kind", "`behind`, `records_rejected`, `job_blocked` or `retractions_dropped`, as in `weir status`. " +
+		"With `dataset`, the kind of a finding."},
 	{"input", "the input or split that holds back the watermark."},
 	{"class", "`write` or `read`, which object stores price differently."},
 	{"load", "`idle` or `busy`, as in `weir status`."},

@@ -32,6 +32,8 @@ func (*scanRun) Room(int) int                      { return 1024 }
 func (*scanRun) Now() int64                        { return 0 }
 func (*scanRun) Watermark() int64                  { return 0 }
 
+func (*scanRun) Count(string, int64) {}
+
 func (r *scanRun) Send(_ int, b spi.Batch) spi.Batch {
 	for i, row := range unsafe.Slice((*record.Row)(b.Base()), b.Len()) {
 		r.emitted(row, b.Head().Times[i])

@@ -230,7 +230,9 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 	tombstones := s.Input.Source != nil && s.Input.Source.Keyed && !s.readsEvents() // its deletes are no records
 	inserts := !s.readsEvents() && !s.rejectsUntimed()
 	positioned := &column.Schema{Fields: append(slices.Clip(s.Schema.Fields), PositionField)}
+	counts := s.newTally()
 	return stream.ProcessMany(records, name, func(out stream.Emitter[record.Row], records []T) error {
+		counts.sample(len(records), func(i int) string { return f.text(&records[i]) }, out.Count)
 		var envelopes []record.Envelope
 		if f.envelopes != nil {
 			envelopes = f.envelopes(records)
@@ -246,6 +248,7 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 			if err != nil {
 				return err
 			}
+			counts.addRescued(d, out.Count)
 			if d.positions != nil {
 				d.batch.Schema, d.batch.Columns = positioned, append(d.batch.Columns, d.positions)
 			}

@@ -457,6 +457,8 @@ type OperatorReport struct {
 	Barrier dataflow.Epoch `json:"barrier,omitempty"` // the newest that has passed the subtask; older workers omit it
 	Splits  int            `json:"splits,omitempty"`  // that a source reads in this subtask; likewise
 	Loading bool           `json:"loading,omitempty"` // a source is within the first snapshot of a table; likewise
+
+	Tallies map[string]int64 `json:"tallies,omitempty"` // the counts of package tally; likewise
 }
 
 // EdgeReport is what one subtask says of one plan edge, whose rows it sends or, with Waiting alone, reads.

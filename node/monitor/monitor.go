@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/findings"
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/node/trends"
@@ -45,21 +46,24 @@ type Monitor struct {
 	observer *status.Observer
 	overview *Overview
 	trends   *trends.Recorder // nil before Start
+	findings *findings.Service
 
-	stopAlerts, stopTrends, stopLineage func()
+	stopAlerts, stopTrends, stopFindings, stopLineage func()
 }
 
 // New returns a Monitor that already posts OpenLineage events. The caller must close it.
 func New(o Options) *Monitor {
-	m := &Monitor{opts: o, stopAlerts: func() {}, stopTrends: func() {}}
+	m := &Monitor{opts: o, stopAlerts: func() {}, stopTrends: func() {}, stopFindings: func() {}}
 	connect := func(ctx context.Context, own map[string]string, connection string) (*kgo.Client, error) {
 		return m.ConnectKafka(ctx, control.MergeSettings(o.Settings.Cluster, own), connection)
 	}
 	m.observer = status.NewObserver(status.ObserverOptions{
 		Jobs: o.Jobs, Book: o.Book, Lake: o.Lake, Kafka: connect, Hide: o.Settings.Secrets.Hide, Clock: clock.Wall(),
-		Audits: o.Audits,
+		Audits:    o.Audits,
+		Unchecked: func(d api.Dataset) []string { return m.findings.Unchecked(d) },
 	})
 	m.overview = newOverview(o, m.observer)
+	m.findings = m.newFindings()
 	m.stopLineage = reportLineage(o)
 	return m
 }
@@ -68,12 +72,13 @@ func New(o Options) *Monitor {
 func (m *Monitor) Start() {
 	m.stopAlerts = m.evaluateAlerts()
 	m.stopTrends = m.recordTrends()
+	m.stopFindings = m.watchData()
 }
 
 // Close ends all background work and saves the trends.
 func (m *Monitor) Close() {
 	m.stopAlerts()
-	m.stopTrends()
+	m.StopTrends()
 	m.stopLineage()
 }
 

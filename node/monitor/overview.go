@@ -84,6 +84,11 @@ func (o *Overview) Steps(ctx context.Context, name string, hide func(string) str
 	return o.outlines.Of(ctx, &j).Steps(&j, subtasks, clock.Wall().Now().UTC()), nil
 }
 
+// Outline returns the structure of a job.
+func (o *Overview) Outline(ctx context.Context, j *jobmanager.Info) *steps.Outline {
+	return o.outlines.Of(ctx, j)
+}
+
 // News counts how often something has become known that an earlier Lineage lacked.
 func (o *Overview) News() int64 { return o.freshness.Firsts() }
 
@@ -151,6 +156,12 @@ func (o *Overview) Lags(ctx context.Context) ([]api.DatasetStatus, error) {
 		return nil, err
 	}
 	return status.Lags(projects, o.observer.Facts(ctx, projects), o.opts.Connectors), nil
+}
+
+// Findings returns the findings of all projects, also those that count as problems.
+func (o *Overview) Findings(ctx context.Context) (map[string][]api.Problem, error) {
+	projects, err := o.opts.Settings.Store.All(ctx)
+	return o.observer.Findings(projects), err
 }
 
 // otherDAGs returns the DAGs that no project owns. One whose files are not read before ctx ends has no outputs yet.

@@ -17,8 +17,12 @@ const (
 // Trends returns the figures of the cluster's pipelines over time. Close saves what is added to them.
 func (m *Monitor) Trends() *trends.Recorder { return m.trends }
 
-// StopTrends ends the recording and saves the trends. A leader calls it before it resigns, while it may still write.
-func (m *Monitor) StopTrends() { m.stopTrends() }
+// StopTrends ends the recording, and saves the trends and the baselines of findings. A leader calls it before it resigns,
+// while it may still write.
+func (m *Monitor) StopTrends() {
+	m.stopTrends()
+	m.stopFindings()
+}
 
 // recordTrends samples the jobs and saves their trends until stop is called.
 func (m *Monitor) recordTrends() (stop func()) {

@@ -97,7 +97,8 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 			return nil, err
 		}
 	}
-	if p.Checks != (api.ProjectChecks{}) || p.SQL != nil && p.SQL.TimeTravel != 0 {
+	alertsOfFindings := slices.ContainsFunc(p.Alerts, func(r api.AlertRule) bool { return r.Findings })
+	if p.Checks != (api.ProjectChecks{}) || alertsOfFindings || p.SQL != nil && p.SQL.TimeTravel != 0 {
 		const do = "use the keys findings, audit, erasure or time_travel"
 		if err := s.opts.Versions.Require(ctx, control.Proofs, do); err != nil {
 			return nil, err

@@ -60,6 +60,9 @@ type Alerter struct {
 	state *incidents // nil until it has been read, and after a failure
 	// nextRead has, by the key of a watch, the time before which its table need not be read again.
 	nextRead map[string]time.Time
+
+	began        time.Time       // of the first pass
+	seenFindings map[string]bool // the keys of those of the last pass
 }
 
 // NewAlerter returns an Alerter. It reads nothing yet.
@@ -75,8 +78,12 @@ func (a *Alerter) Pass(ctx context.Context, projects []*api.Project, f Facts) er
 		}
 	}
 	maps.DeleteFunc(a.nextRead, func(_ string, at time.Time) bool { return !at.After(f.Now) })
-	changed, kept := false, map[string]bool{}
+	changed, kept, findings := false, map[string]bool{}, map[string]bool{}
+	if a.began.IsZero() {
+		a.began = f.Now
+	}
 	for _, p := range projects {
+		changed = a.alertFindings(p, f, findings) || changed
 		watches := watchesOf(p)
 		var datasets []api.Dataset
 		for _, w := range watches {
@@ -101,11 +108,17 @@ func (a *Alerter) Pass(ctx context.Context, projects []*api.Project, f Facts) er
 			changed = a.state.update(key, v, about, w.to, f.Now) || changed
 		}
 	}
+	a.seenFindings = findings
 	for _, key := range slices.Sorted(maps.Keys(a.state.Open)) {
-		if !kept[key] {
+		switch ofFinding := a.state.Open[key].Alert.Kind == alert.Finding; {
+		case kept[key], findings[key], ofFinding && f.Now.Sub(a.began) < findingsKnownAfter:
+			continue
+		case ofFinding:
+			a.state.end(key, "", f.Now)
+		default:
 			a.state.end(key, "no alert rule is about it any more", f.Now)
-			changed = true
 		}
+		changed = true
 	}
 	if changed {
 		if err := a.save(ctx); err != nil {

@@ -61,7 +61,7 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) deci
 	var strict []*problem
 	var findings []api.Problem
 	for _, p := range own {
-		for _, found := range findingsOf(p, f, c.graph) {
+		for _, found := range findingsOf(p, f, c.graph, problems) {
 			if p.Checks.StrictFindings {
 				strict = append(strict, found)
 			} else {
@@ -97,6 +97,10 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) deci
 		}
 		lags.addTo(&row)
 		row.Audit = f.Audits[d]
+		isQueue := slices.ContainsFunc(c.graph.Writers(d), func(w lineage.Writer) bool { return w.Output.Mode == api.WriteDeadLetters })
+		if f.Unchecked != nil && !isQueue {
+			row.Unchecked = f.Unchecked(d)
+		}
 		rows = append(rows, row)
 	}
 	order := map[api.DatasetState]int{api.DatasetBroken: -2, api.DatasetStale: -1}

@@ -29,6 +29,8 @@ type Facts struct {
 	Audits map[api.Dataset]*api.ViewAudit
 	// Findings has what seems wrong with the data of each project, as a FindingSource returns it.
 	Findings map[string][]api.Problem
+	// Unchecked is that of ObserverOptions.
+	Unchecked func(api.Dataset) []string
 }
 
 // A Job is the newest job of a pipeline.

@@ -2,9 +2,13 @@ package status
 
 import (
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/health"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/schedule/alert"
 )
 
 // This file brings findings into a status. A finding says that data seems wrong although its job runs. It counts as a
@@ -25,7 +29,8 @@ func (o *Observer) AddFindings(source FindingSource) {
 	o.sources = append(o.sources, source)
 }
 
-func (o *Observer) findings(projects []*api.Project) map[string][]api.Problem {
+// Findings returns what the sources have for each of some projects.
+func (o *Observer) Findings(projects []*api.Project) map[string][]api.Problem {
 	o.mu.Lock()
 	sources := slices.Clone(o.sources)
 	o.mu.Unlock()
@@ -38,14 +43,22 @@ func (o *Observer) findings(projects []*api.Project) map[string][]api.Problem {
 	return all
 }
 
-// findingsOf returns the findings of a project, each with the datasets that it reaches in a graph.
-func findingsOf(p *api.Project, f Facts, graph *lineage.Graph) []*problem {
+// findingsOf returns the findings of a project, each with the datasets that it reaches in a graph. It leaves out
+// those that only repeat one of the problems.
+func findingsOf(p *api.Project, f Facts, graph *lineage.Graph, problems []*problem) []*problem {
 	in := &inspection{Project: p, Facts: f}
 	for _, finding := range f.Findings[p.Name] {
 		if finding.Column == "" && finding.Downstream == nil {
 			finding.Downstream = graph.Downstream(finding.Datasets...)
 		}
-		in.add(finding)
+		repeats := func(known *problem) bool {
+			lacks := func(d api.Dataset) bool { return slices.Contains(known.Datasets, d) }
+			return known.Kind == api.RecordsRejected && known.Job == finding.Job &&
+				slices.ContainsFunc(slices.Concat(finding.Datasets, finding.Downstream), lacks)
+		}
+		if finding.Kind != api.ProblemKind(health.DeadRecords) || !slices.ContainsFunc(problems, repeats) {
+			in.add(finding)
+		}
 	}
 	return in.found
 }
@@ -66,4 +79,43 @@ func (c consequences) mark(findings []*problem) {
 	for _, p := range findings {
 		set(api.DatasetStale, p, p.Downstream)
 	}
+}
+
+// findingsKnownAfter is how long a new leader may take to have all findings. It ends no incident about one before that.
+const findingsKnownAfter = 2 * time.Minute
+
+// findingPrefix follows the project in the key of an incident about a finding.
+const findingPrefix = "/finding/"
+
+// alertFindings opens an incident for each finding that an alert rule of a project is about, and adds their keys to
+// seen. A finding waits for one pass, because the first sign of a cause is often not the one that names it later.
+func (a *Alerter) alertFindings(p *api.Project, f Facts, seen map[string]bool) (changed bool) {
+	if len(f.Findings[p.Name]) == 0 {
+		return false
+	}
+	for _, found := range findingsOf(p, f, lineage.NewGraph(p.Resources), nil) {
+		reached := func(d api.Dataset) bool { return slices.Contains(slices.Concat(found.Datasets, found.Downstream), d) }
+		writes := func(r api.Resource, jobs []string) bool {
+			return r.Kind == api.JobResource && slices.Contains(jobs, r.Name) && slices.ContainsFunc(lineage.Written(&r, nil), reached)
+		}
+		var to []string
+		for _, rule := range p.Alerts {
+			named := slices.ContainsFunc(rule.Datasets, reached) || slices.Contains(rule.Jobs, found.Job) ||
+				slices.ContainsFunc(p.Resources, func(r api.Resource) bool { return writes(r, rule.Jobs) })
+			if rule.Findings && named {
+				to = append(to, rule.To...)
+			}
+		}
+		if len(to) == 0 || len(found.Datasets) == 0 {
+			continue
+		}
+		key := p.Name + findingPrefix + strings.TrimPrefix(found.ID, p.Name+"/")
+		seen[key] = true
+		about := alert.Alert{Kind: alert.Finding, Project: p.Name, Dataset: found.Datasets[0].String()}
+		about.Reason = strings.TrimSuffix(found.Summary+": "+found.Cause, ": ")
+		if a.seenFindings[key] {
+			changed = a.state.update(key, bad, about, to, f.Now) || changed
+		}
+	}
+	return changed
 }

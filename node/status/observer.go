@@ -28,6 +28,8 @@ type ObserverOptions struct {
 	Clock clock.Clock
 
 	Audits AuditSource
+	// Unchecked returns what is not checked of a dataset. It answers from memory, and may be nil.
+	Unchecked func(api.Dataset) []string
 }
 
 // An AuditSource returns the last audit of each view of a project.
@@ -66,7 +68,7 @@ func (o *Observer) Facts(ctx context.Context, projects []*api.Project) Facts {
 	for _, p := range projects { // before the findings, which a new leader knows only once it has read these
 		maps.Copy(f.Audits, o.opts.Audits(ctx, p))
 	}
-	f.Findings = o.findings(projects)
+	f.Findings, f.Unchecked = o.Findings(projects), o.opts.Unchecked
 	jobs := o.opts.Jobs.Jobs()
 	seen := o.countFailures(jobs, f.Now)
 	for _, j := range jobs {

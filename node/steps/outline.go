@@ -27,7 +27,11 @@ import (
 type Outline struct {
 	Outputs  []api.Output                          // without their columns
 	Datasets map[dataflow.OperatorID][]api.Dataset // of each source and sink; those of a failover follow the sink's own
+	// Reaches has the outputs that the rows of each operator go on to, the nearest first.
+	Reaches      map[dataflow.OperatorID][]api.Dataset
+	Expectations map[dataflow.OperatorID]Expectation
 
+	letters  map[string][]api.Dataset // like Reaches, by the step that a dead letter names
 	language string
 	unknown  string // why the steps are those of the graph, although the job is a file
 	steps    []step // each after its inputs
@@ -36,6 +40,9 @@ type Outline struct {
 
 // Language says how the job is written, as api.JobSteps does.
 func (o *Outline) Language() string { return o.language }
+
+// Complete reports false if the outline of a flow or an SQL job had to be made without its file.
+func (o *Outline) Complete() bool { return o.unknown == "" }
 
 // A step is an api.Step without figures.
 type step struct {
@@ -67,6 +74,7 @@ func OfFile(d jobfile.Definition, params map[string]string, g *dataflow.Graph, c
 		return nil, err
 	}
 	o.group(g, written)
+	o.findReach(g, plan)
 	return o, nil
 }
 
@@ -90,6 +98,7 @@ func OfGraph(g *dataflow.Graph, connectors *spec.Registry) *Outline {
 		}
 	}
 	o.group(g, written)
+	o.findReach(g, nil)
 	return o
 }
 

@@ -3,7 +3,9 @@ package steps
 import (
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
@@ -102,7 +104,8 @@ func (o *Outline) nameTablesIn(lake string) {
 			rename(&out.Inputs[k].Dataset)
 		}
 	}
-	for _, all := range o.Datasets {
+	lists := slices.AppendSeq(slices.Collect(maps.Values(o.Datasets)), maps.Values(o.Reaches))
+	for _, all := range slices.AppendSeq(lists, maps.Values(o.letters)) {
 		for i := range all {
 			rename(&all[i])
 		}

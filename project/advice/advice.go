@@ -33,7 +33,7 @@ func For(p *api.Project, job string) Context {
 		case o.Dataset.Kind != api.TableDataset || slices.ContainsFunc(o.Inputs, readOnce):
 			return c
 		default:
-			tables = append(tables, shellWord(o.Dataset.String()))
+			tables = append(tables, ShellWord(o.Dataset.String()))
 		}
 	}
 	c.Tables = tables
@@ -72,7 +72,7 @@ func (c Context) Adapt(message string) string {
 }
 
 func (c Context) instead(words string) string {
-	run := "weir run " + shellWord(c.File)
+	run := "weir run " + ShellWord(c.File)
 	if complete.MatchString(words) || words == "weir run --env" {
 		return words
 	}
@@ -83,7 +83,7 @@ func (c Context) instead(words string) string {
 		if c.Tables != nil { // which writes no row twice, and takes the readers along
 			return "weir rebuild " + strings.Join(c.Tables, " ")
 		}
-		return "weir cancel " + shellWord(c.Job) + ", which deletes its state, and then " + run + " --fresh"
+		return "weir cancel " + ShellWord(c.Job) + ", which deletes its state, and then " + run + " --fresh"
 	case "--allow-non-restored-state":
 		return "weir apply --yes"
 	case "--allow-lost-output to weir run":
@@ -100,15 +100,16 @@ func (c Context) instead(words string) string {
 // Restore returns the commands that bring the job back to a checkpoint, and then its readers. If views were renamed,
 // an apply first gives them the names that they have in the checkpoint.
 func (c Context) Restore(checkpoint string, renamed bool) string {
-	commands := "weir stop " + shellWord(c.Job) + " && weir run " + shellWord(c.File) + " --restore " +
-		shellWord(checkpoint) + " && weir apply"
+	commands := "weir stop " + ShellWord(c.Job) + " && weir run " + ShellWord(c.File) + " --restore " +
+		ShellWord(checkpoint) + " && weir apply"
 	if renamed {
 		commands = "weir apply && " + commands
 	}
 	return c.Adapt(commands)
 }
 
-func shellWord(text string) string {
+// ShellWord quotes a text for a POSIX shell, unless that reads it literally.
+func ShellWord(text string) string {
 	if plainWord.MatchString(text) {
 		return text
 	}

@@ -131,6 +131,7 @@ type Alert struct {
 	RestartLoop  bool
 	StaleAfter   time.Duration
 	FailedChecks bool
+	Findings     bool
 	To           []Pinned
 }
 

@@ -299,13 +299,14 @@ func (r *reader) alert(n *yaml.Node) {
 	r.mapping(n, "an alert", keys{
 		"on": r.pinnedList(&a.On), "to": r.pinnedList(&a.To),
 		"restart_loop": r.flag(&a.RestartLoop), "stale_after": r.duration(&a.StaleAfter), "failed_checks": r.flag(&a.FailedChecks),
+		"findings": r.flag(&a.Findings),
 	})
 	switch {
 	case len(r.All) > before:
 	case a.On == nil || a.To == nil:
 		r.At(n, "an alert names jobs or datasets under on, and channels under to")
-	case !a.RestartLoop && a.StaleAfter == 0 && !a.FailedChecks:
-		r.At(n, "this alert has no condition: add restart_loop: true, stale_after: 1h or failed_checks: true")
+	case !a.RestartLoop && a.StaleAfter == 0 && !a.FailedChecks && !a.Findings:
+		r.At(n, "this alert has no condition: add restart_loop: true, stale_after: 1h, failed_checks: true or findings: true")
 	}
 	r.c.Alerts = append(r.c.Alerts, a)
 }

@@ -25,6 +25,7 @@ type Kind string
 const (
 	Failed    Kind = "failed"
 	Late      Kind = "late"
+	Finding   Kind = "finding"   // the data of a dataset seems wrong
 	Recovered Kind = "recovered" // it ends the incident
 )
 
@@ -57,6 +58,8 @@ func (a Alert) title() string {
 	switch a.Kind {
 	case Late:
 		text += late
+	case Finding:
+		text += " has a finding"
 	case Recovered:
 		text += " has recovered"
 	default:

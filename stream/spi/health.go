@@ -12,6 +12,9 @@ const (
 	EarlyRetractions     = "early_retractions_total"
 )
 
+// TallyPrefix begins the names of Weir's own counters for findings about data. They are not shown as metrics.
+const TallyPrefix = "#"
+
 // A RequestObserver gets the outcome of each request whose failure does not fail the job. A system whose requests keep
 // failing is shown as a problem until one succeeds. system is a fixed name, such as "the schema registry".
 // Any goroutine may call it.

@@ -18,27 +18,35 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/review"
+	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/lineage"
 )
 
 func statusCommand(c *client.Conn) *cobra.Command {
-	var name string
+	var name, accept string
 	var history bool
 	cmd := &cobra.Command{
 		Use: "status [DATASET | JOB | DAG ...]", Short: "Show what is broken in a project, and what is stale because of it",
 		Long: `Shows what is broken, with its cause and a command that helps, and then the freshness, lag, dead
 letters and late rows of each dataset. It exits with status 1 if something is broken.
 
+It also shows findings, which say that data seems wrong, and what could not be checked. A finding
+counts as broken only in a project with findings: strict.
+
 It shows the project of the current folder, or else all projects of the cluster. With names, it
 shows only those datasets, or the outputs of those jobs and DAGs, and the problems that affect them.`,
 		Example: `  weir status
   weir status gold.revenue -o json
+  weir status --accept shop/nulls/silver.orders/coupon
   weir status --project shop --history`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			if name == "" && c.Target.Project != nil {
 				name = c.Target.Project.Name
+			}
+			if accept != "" {
+				return client.OrTooOld(acceptFinding(ctx, c, accept))
 			}
 			if !history {
 				return client.OrTooOld(showStatus(ctx, c, name, args))
@@ -51,7 +59,18 @@ shows only those datasets, or the outputs of those jobs and DAGs, and the proble
 	}
 	cmd.Flags().StringVar(&name, "project", "", "project to show, instead of that of the current folder")
 	cmd.Flags().BoolVar(&history, "history", false, "list who applied which commit of the project, and when")
+	cmd.Flags().StringVar(&accept, "accept", "", "id of a finding whose data is the new normal")
+	cmd.MarkFlagsMutuallyExclusive("accept", "history")
 	return cmd
+}
+
+func acceptFinding(ctx context.Context, c *client.Conn, id string) error {
+	project, _, _ := strings.Cut(id, "/")
+	request := api.AcceptFindingRequest{ID: id}
+	if err := c.API.AcceptFinding(ctx, project, request); err != nil {
+		return err
+	}
+	return c.Print(request, func(w io.Writer) { fmt.Fprintf(w, "Accepted as the new normal: %s\n", id) })
 }
 
 func showApplies(ctx context.Context, c *client.Conn, name string) error {
@@ -240,6 +259,16 @@ func printProblem(w io.Writer, label string, p api.Problem, s api.ProjectStatus,
 	line("affects", someNames(affected[api.DatasetBroken]))
 	line("stale", someNames(affected[api.DatasetStale]))
 	line("try", p.Help)
+	env := ""
+	if s.Environment != api.DevEnvironment {
+		env = " --env " + s.Environment
+	}
+	if p.SampleQuery != "" {
+		line("samples", "weir sql --dialect spark "+advice.ShellWord(p.SampleQuery)+env)
+	}
+	if p.Acceptable {
+		line("accept", "weir status --accept "+advice.ShellWord(p.ID)+env)
+	}
 	fmt.Fprintln(w)
 }
 
@@ -279,6 +308,7 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 	}
 	printCoverage(w, s.Datasets)
 	printAudits(w, s)
+	printUnchecked(w, s.Datasets)
 	if len(s.RemovedViews) > 0 {
 		fmt.Fprintf(w, "Removed views, which are no longer updated: %s\n", someNames(s.RemovedViews))
 	}
@@ -350,5 +380,18 @@ func printCoverage(w io.Writer, datasets []api.DatasetStatus) {
 	}
 	for _, why := range slices.Sorted(maps.Keys(unknown)) {
 		fmt.Fprintf(w, "Unknown coverage, because %s: %s\n", why, someNames(unknown[why]))
+	}
+}
+
+// printUnchecked names what could not have led to a finding, so that the lack of one is not taken for success.
+func printUnchecked(w io.Writer, datasets []api.DatasetStatus) {
+	unchecked := map[string][]string{}
+	for _, d := range datasets {
+		for _, what := range d.Unchecked {
+			unchecked[what] = append(unchecked[what], d.Dataset.String())
+		}
+	}
+	for _, what := range slices.Sorted(maps.Keys(unchecked)) {
+		fmt.Fprintf(w, "Not checked in %s: %s\n", someNames(unchecked[what]), what)
 	}
 }

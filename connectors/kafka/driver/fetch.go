@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/avro"
+	"github.com/weirstream/weir/formats/tally"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -224,6 +225,7 @@ func (r *reader) Poll(b spi.Batch, max int, bad *[]spi.Rejected) (split, n int, 
 		if err != nil {
 			return split, n, err
 		}
+		r.env.Count(tally.Partition+r.head.split.id, int64(n+len(*bad)-rejected))
 		if r.head.at == len(r.head.recs) {
 			r.dropHead()
 		}

@@ -12,6 +12,8 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/tally"
 	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -21,6 +23,8 @@ const (
 	pageRows  = 1024
 	pageBytes = 8 << 10
 )
+
+var pageOfRows = column.AllRows(pageRows)
 
 // inlineDeletes is the size up to which a handle holds the ids of deleted rows itself.
 const inlineDeletes = 32 << 10
@@ -222,7 +226,12 @@ func (e *editBuffer) writeFile(ctx context.Context, s *openSegment, p *partition
 	if err != nil {
 		return nil, err
 	}
-	err = e.unpack(s, p.slots, func(b *column.Batch, _ []int32) error { return f.Write(b.Project(e.spec.DataSchema())) })
+	// Rows are counted here and not as edits, most of which a later one replaces before the checkpoint.
+	var written tally.Columns
+	err = e.unpack(s, p.slots, func(b *column.Batch, _ []int32) error {
+		written.Add(record.Run{Batch: b, At: pageOfRows[:b.Len]}, e.env.Count)
+		return f.Write(b.Project(e.spec.DataSchema()))
+	})
 	var ids idList
 	for _, slot := range p.slots {
 		ids.add(blockOf(view.RowID{Segment: s.id, Slot: slot}))

@@ -32,7 +32,7 @@ var subjects = map[string][]string{
 		"test/minicluster"},
 	"releases": {"stream", "local", "api", "flow", "examples", "state", "checkpoint", "jobmanager/fsm", "taskmanager/pack",
 		"deltalake", "sql/plan", "deploy"},
-	"projects": {"project", "cmd", "node/projects", "sql/udf", "sql/index", "test/jobs", "test/rig"},
+	"projects": {"project", "cmd", "node/findings", "node/projects", "sql/udf", "sql/index", "test/jobs", "test/rig"},
 	"sql": {"sql/exec", "sql/plan", "sql/optimize", "sql/streaming", "sql/pgwire", "connectors/view", "jobmanager/rounds",
 		"jobmanager/chain", "internal/flink", "test/jobs"},
 	"tables":    {"deltalake", "connectors/delta", "catalog", "sql"},

@@ -33,6 +33,7 @@ function apply(change: Schema["Change"], job: string | undefined): void {
     case "lineage":
       queries.setQueryData(["lineage"], change.lineage);
       outdate(["topic"], 5000);
+      outdate(["counts"], 5000);
       break;
     case "steps":
       queries.setQueryData(["steps", job], change.steps);

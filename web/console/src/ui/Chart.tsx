@@ -22,12 +22,29 @@ interface Props {
   height?: number;
   /** Leaves room for so many bars, so that a few do not fill the chart. */
   leastBars?: number;
+  /** Times that get a dashed line, and the time at which the x axis ends. */
+  marks?: { at: number[]; until: number };
 }
 
 const seriesColors = 5;
 
+function drawMarks(plot: uPlot, times: number[], color: string): void {
+  const { ctx, bbox } = plot;
+  ctx.save();
+  ctx.strokeStyle = color;
+  ctx.lineWidth = devicePixelRatio;
+  ctx.setLineDash([4, 4]);
+  ctx.beginPath();
+  for (const x of times.map((at) => plot.valToPos(at, "x", true))) {
+    ctx.moveTo(x, bbox.top);
+    ctx.lineTo(x, bbox.top + bbox.height);
+  }
+  ctx.stroke();
+  ctx.restore();
+}
+
 function optionsOf(latest: () => Props, element: HTMLElement): uPlot.Options {
-  const { x, xLabel, time = false, series, format, atLeast = 0, height = 170, leastBars = 0 } = latest();
+  const { x, xLabel, time = false, series, format, atLeast = 0, height = 170, leastBars = 0, marks } = latest();
   const style = getComputedStyle(element);
   const color = (name: string): string => style.getPropertyValue(name).trim();
   const bars = typeof x[0] === "string";
@@ -46,12 +63,14 @@ function optionsOf(latest: () => Props, element: HTMLElement): uPlot.Options {
         size: { unit: 1, values: () => [barWidth] },
       },
     });
+  const marked: uPlot.Scale["range"] = marks && ((plot) => [plot.data[0][0] ?? 0, latest().marks?.until ?? 0]);
   return {
     width: element.clientWidth,
     height,
+    hooks: { draw: [(plot) => drawMarks(plot, latest().marks?.at ?? [], color("--muted"))] },
     cursor: { y: false, sync: time ? { key: "time" } : undefined, points: { show: !bars } },
     scales: {
-      x: { time, range: bars ? (plot) => [-0.5, Math.max(plot.data[0].length, leastBars) - 0.5] : undefined },
+      x: { time, range: bars ? (plot) => [-0.5, Math.max(plot.data[0].length, leastBars) - 0.5] : marked },
       y: { range: (_, low, high) => [Math.min(0, low ?? 0), Math.max((high ?? 0) * 1.05, atLeast) || 1] },
     },
     axes: [

@@ -20,7 +20,7 @@ import { LastAudit } from "./Audit";
 import { CoverageNotices } from "./Coverage";
 import { Behind, Freshness } from "./Freshness";
 import { Rebuild } from "./Rebuild";
-import { Trouble, Usage, useDataset } from "./Usage";
+import { healthTab, Trouble, Usage, useDataset } from "./Usage";
 import { Stepper, Versions } from "./Versions";
 
 const Definition = lazy(() => import("./Definition"));
@@ -160,6 +160,7 @@ export default function TablePage(name: TableName): ReactNode {
                   count: failedChecks?.length,
                   content: <Checks table={table} dataset={dataset} />,
                 },
+                healthTab(dataset),
                 !!dataset && {
                   id: "freshness",
                   label: "Freshness and cost",

@@ -12,7 +12,7 @@ import { Empty, Load, Notice } from "../../ui/States";
 import { Name } from "../../ui/Text";
 import type { TopicPath } from "./kafka";
 import { Messages } from "./Messages";
-import { Trouble, Usage, useDataset } from "./Usage";
+import { healthTab, Trouble, Usage, useDataset } from "./Usage";
 import { WriteMessage } from "./WriteMessage";
 
 function Partitions({ topic }: { topic: Schema["Topic"] }): ReactNode {
@@ -104,6 +104,7 @@ export default function TopicPage(path: TopicPath): ReactNode {
                     content: <Messages path={path} partitions={partitions} />,
                   },
                   { id: "partitions", label: "Partitions", content: <Partitions topic={topic} /> },
+                  healthTab(dataset),
                   { id: "consumers", label: "Consumer groups", content: <Consumers topic={topic} /> },
                   { id: "usage", label: "Writers and readers", content: <Usage dataset={dataset} /> },
                 ]}

@@ -1,12 +1,12 @@
-import type { ReactNode } from "react";
+import { lazy, Suspense, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
 import { useLineage } from "../../api/queries";
-import { dagHref, datasetHref, jobHref } from "../../route";
+import { dagHref, datasetHref, datasetId, jobHref } from "../../route";
 import { around } from "../../ui/arrange";
 import { Badge, toneOfTask } from "../../ui/Badge";
 import { List } from "../../ui/List";
 import { Card } from "../../ui/Page";
-import { Empty, Load, Notice } from "../../ui/States";
+import { Empty, Load, Loading, Notice } from "../../ui/States";
 import { Name } from "../../ui/Text";
 import { LineageGraph } from "../home/LineageGraph";
 
@@ -18,14 +18,33 @@ export const useDataset = (page: string): Dataset | undefined =>
 
 /** Says why a dataset is broken or stale. */
 export function Trouble({ dataset }: { dataset?: Dataset }): ReactNode {
-  const problem = useLineage().data?.problems.find(({ id }) => id === dataset?.because);
-  if (!problem) return null;
+  const lineage = useLineage().data;
+  const problem = lineage?.problems.find(({ id }) => id === dataset?.because);
+  const finding = lineage?.findings?.find(({ datasets = [], downstream = [] }) =>
+    [...datasets, ...downstream].some((d) => datasetId(d) === dataset?.id),
+  );
+  if (!problem && !finding) return null;
   return (
     <Notice tone="warn" action={<a href="#">See the problem</a>}>
-      This {dataset?.dataset.kind} is {dataset?.state}: {problem.summary}.
+      This {dataset?.dataset.kind} {problem ? `is ${dataset?.state}` : "may be wrong"}: {(problem ?? finding)?.summary}.
     </Notice>
   );
 }
+
+const Health = lazy(() => import("./Health"));
+
+/** Returns the tab with the counts of a dataset, if it is one of a project. */
+export const healthTab = (dataset?: Dataset): false | { id: string; label: string; content: ReactNode } =>
+  !!dataset?.projects &&
+  !dataset.dead_letter_queue && {
+    id: "health",
+    label: "Health",
+    content: (
+      <Suspense fallback={<Loading />}>
+        <Health dataset={dataset} />
+      </Suspense>
+    ),
+  };
 
 function usersOf(
   { jobs, dags }: Schema["Lineage"],

@@ -17,15 +17,23 @@ import { Problems, RecentFailures } from "./Problems";
 
 type Lineage = Schema["Lineage"];
 
-function Summary({ lineage: { jobs, problems, datasets } }: { lineage: Lineage }): ReactNode {
+function Summary({ lineage: { jobs, problems, findings = [], datasets } }: { lineage: Lineage }): ReactNode {
   const sum = (figure: (job: Schema["LineageJob"]) => number | undefined): number =>
     jobs.reduce((total, job) => total + (figure(job) ?? 0), 0);
   const letters = sum((job) => job.dead_letters);
+  const found = problems.length + findings.length;
+  const unchecked = datasets.filter((d) => d.unchecked);
   return (
     <Facts
       large
       items={[
-        ["Problems", <span className={problems.length ? "bad" : "ok"}>{problems.length || "None"}</span>],
+        ["Problems", <span className={found ? "bad" : "ok"}>{found || "None"}</span>],
+        unchecked.length > 0 && [
+          "Not fully checked",
+          <span title={unchecked.map((d) => `${d.id}: ${d.unchecked?.join("; ")}`).join("\n")}>
+            {plural(unchecked.length, "dataset")}
+          </span>,
+        ],
         ["Jobs running", `${jobs.filter((job) => job.phase === "running").length} of ${jobs.length}`],
         ["Datasets", count(datasets.length)],
         ["Rows read", rate(sum((job) => job.rows_in_per_second))],

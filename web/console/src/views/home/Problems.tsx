@@ -1,20 +1,23 @@
 import { useState, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
 import { count, sentence } from "../../format";
-import { dagHref, datasetHref, href, jobHref } from "../../route";
+import { dagHref, datasetHref, datasetId, href, jobHref } from "../../route";
 import { Badge } from "../../ui/Badge";
 import { Button } from "../../ui/Controls";
 import { List } from "../../ui/List";
 import { Card } from "../../ui/Page";
 import { Name, When } from "../../ui/Text";
 import { Reason } from "../job/Reason";
+import { FindingActions } from "./FindingActions";
 
 type Lineage = Schema["Lineage"];
 
 const firstProblems = 4;
 const firstDatasets = 6;
 
-function pageOf({ kind, project, job, dag, datasets }: Schema["Problem"]): string | undefined {
+function pageOf({ kind, project, job, dag, datasets, acceptable }: Schema["Problem"]): string | undefined {
+  const page = acceptable && datasets?.[0] && datasetHref(datasets[0]);
+  if (page) return `${page}?tab=health`;
   if (kind === "apply_unfinished") return href(["deployments", project]);
   if (job) return jobHref(job, { tab: kind === "job_failed" || kind === "job_restarting" ? "failures" : undefined });
   return dag
@@ -35,15 +38,22 @@ function Affected({ label, datasets }: { label: string; datasets: Schema["Lineag
   );
 }
 
-export function Problems({ lineage: { problems, datasets, at } }: { lineage: Lineage }): ReactNode {
+export function Problems({
+  lineage: { problems: broken, findings = [], datasets, at },
+}: {
+  lineage: Lineage;
+}): ReactNode {
   const [all, setAll] = useState(false);
+  const problems = [...broken, ...findings];
+  const among = (some: Schema["Dataset"][] = []): Schema["LineageDataset"][] =>
+    some.flatMap((one) => datasets.find((d) => d.id === datasetId(one)) ?? []);
   if (problems.length === 0) return null;
   return (
     <section className="problems" aria-label="Problems">
       {problems.slice(0, all ? undefined : firstProblems).map((problem) => {
         const affected = datasets.filter((d) => d.because === problem.id);
         return (
-          <article key={problem.id}>
+          <article key={problem.id} className={findings.includes(problem) ? "finding" : undefined}>
             <div className="row between">
               <strong className="name">
                 <Name text={sentence(problem.summary)} to={pageOf(problem)} />
@@ -55,9 +65,16 @@ export function Problems({ lineage: { problems, datasets, at } }: { lineage: Lin
                     began <When time={problem.since} now={at} />
                   </small>
                 )}
+                <FindingActions problem={problem} />
               </span>
             </div>
             {problem.cause && <Reason text={problem.cause} />}
+            {findings.includes(problem) && (
+              <div className="row">
+                <Affected label="Affects" datasets={among(problem.datasets)} />
+                <Affected label="Downstream" datasets={among(problem.downstream)} />
+              </div>
+            )}
             {affected.length > 0 && (
               <div className="row">
                 <Affected label="Broken" datasets={affected.filter((d) => d.state === "broken")} />
@@ -78,7 +95,7 @@ export function Problems({ lineage: { problems, datasets, at } }: { lineage: Lin
 export function RecentFailures({ lineage: { jobs, problems, at } }: { lineage: Lineage }): ReactNode {
   const since = Date.parse(at) - 86_400_000;
   const failed = jobs.filter(
-    (job) => Date.parse(job.last_failure ?? "") > since && !problems.some((p) => p.job === job.name),
+    (job) => Date.parse(job.last_failure ?? "") > since && !problems.some((p) => p.job === job.name && !p.acceptable),
   );
   if (failed.length === 0) return null;
   return (

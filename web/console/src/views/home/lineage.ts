@@ -9,6 +9,7 @@ export function inProject(all: Lineage, project: string): Lineage {
     ...all,
     datasets,
     problems: all.problems.filter((p) => p.project === project || datasets.some((d) => d.because === p.id)),
+    findings: all.findings?.filter((p) => p.project === project),
     jobs: all.jobs.filter((job) => job.project === project),
     dags: all.dags.filter((dag) => dag.project === project),
   };
