@@ -30,6 +30,7 @@ func (*countingHost) Subtask() (index, parallelism int) { return 0, 1 }
 func (*countingHost) Room(int) int                      { return 1024 }
 func (*countingHost) Now() int64                        { return 0 }
 func (*countingHost) Watermark() int64                  { return 0 }
+func (*countingHost) Count(string, int64)               {}
 
 func (h *countingHost) Send(_ int, b spi.Batch) spi.Batch {
 	h.rows += b.Len()
