@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/erase"
@@ -47,6 +48,7 @@ func TestErasureProof(t *testing.T) {
 	}{
 		{name: "a topic keeps its records", unreached: api.Unreached{Kind: "topic", Name: "topic:a"}, proved: true},
 		{name: "a view may keep a hash", unreached: api.Unreached{Kind: "table", Name: "s.t"}},
+		{name: "a table that is declared unrelated", unreached: api.Unreached{Kind: "table", Name: "s.totals"}, proved: true},
 		{name: "a savepoint stays", unreached: api.Unreached{Kind: "savepoint", Name: "pipelines/p/epochs/1"}},
 		{name: "a kind of a later version", unreached: api.Unreached{Kind: "new", Name: "x"}},
 		{name: "a match", seen: erase.Seen{Outcomes: inTable(match("notes"))}},
@@ -64,7 +66,7 @@ func TestErasureProof(t *testing.T) {
 			if tt.unreached.Kind != "" {
 				e.Report(tt.unreached)
 			}
-			tt.seen.Finder, tt.seen.Unrelated = l.Finder(r), map[string][]string{"email": {"S.T.note", "s.t.to"}}
+			tt.seen.Finder, tt.seen.Unrelated = l.Finder(r), map[string][]string{"email": {"S.T.note", "s.t.to", "s.totals"}}
 			tt.seen.Tables = func(context.Context, string) (deltalake.Store, error) { return deltalake.Sub(lake, "none"), nil }
 			erase.Conclude(t.Context(), &e, tt.seen)
 			var report strings.Builder
@@ -79,7 +81,18 @@ func TestErasureProof(t *testing.T) {
 			}
 		})
 	}
-	e := api.Erasure{}
+	// Advice to declare a column is given only where that can be an identity.
+	schema := column.NewSchema(column.Col("id", column.Of(column.KindLong)), column.Col("d", column.Of(column.KindDouble)))
+	table := deltalake.NewMemoryStore(now)
+	_, err = deltalake.Create(t.Context(), table, deltalake.CreateOptions{Schema: schema})
+	rig.Check(t, err)
+	e := api.Erasure{Columns: columns}
+	erase.Conclude(t.Context(), &e, erase.Seen{Finder: l.Finder(r), Outcomes: inTable(match("id", "d")),
+		Tables: func(context.Context, string) (deltalake.Store, error) { return table, nil }})
+	if found := e.Search.Found; !strings.HasPrefix(found[0].Cure, "declare s.t.id") || strings.Contains(found[1].Cure, "declare") {
+		t.Errorf("got %+v", found)
+	}
+	e = api.Erasure{}
 	if erase.Conclude(t.Context(), &e, erase.Seen{}); e.Proved {
 		t.Error("an erasure that an earlier release has begun is proved without a search")
 	}

@@ -10,7 +10,8 @@ type ViewAudit struct {
 	At      time.Time `json:"at,omitzero" doc:"When it ended. It is missing if the view has had no audit yet."`
 	Version int64     `json:"version" doc:"The version of the view whose rows it has compared."`
 	Share   float64   `json:"share" doc:"The share of the keys whose rows it has compared, from 0 to 1."`
-	Covered float64   `json:"covered" doc:"The share of the keys that have passed since the view last changed."`
+	Covered float64   `json:"covered" doc:"The share of the keys that had passed since the view's last change before it."`
+	Changed bool      `json:"changed,omitempty" doc:"The view or its job has changed since."`
 
 	Rows  AuditCheck `json:"rows" doc:"The comparison of the view with its query."`
 	State AuditCheck `json:"state" doc:"The comparison of the view with all groups in a checkpoint of its job."`

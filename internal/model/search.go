@@ -14,6 +14,8 @@ type ErasureSearch struct {
 
 	Found      []Found     `json:"found,omitempty" doc:"Where the people still are."`
 	Unsearched []Unreached `json:"unsearched,omitempty" doc:"What could not be read or understood."`
+
+	Doubts []string `json:"doubts,omitempty" doc:"The names of the found, unsearched and unreached places that prevent the proof."`
 }
 
 // Found is a place that still has a value of an erased person.

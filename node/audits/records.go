@@ -56,9 +56,10 @@ func (a *Auditor) Audits(ctx context.Context, p *api.Project) map[api.Dataset]*a
 		l, none = new(ledger.Ledger), model.NotChecked("its audits cannot be read from the checkpoint store")
 	}
 	all := map[api.Dataset]*api.ViewAudit{}
-	for d := range outputsOf(p) {
+	for d, job := range outputsOf(p) {
 		all[d] = &api.ViewAudit{Rows: none, State: none}
 		if e, ok := l.Views[d.Name]; ok {
+			e.Changed = e.Outdated(a.observe(d.Name, job))
 			all[d] = &e.ViewAudit
 		}
 	}

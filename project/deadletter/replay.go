@@ -1,9 +1,9 @@
 package deadletter
 
 import (
-	"crypto/sha256"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"

@@ -34,7 +34,7 @@ type Seen struct {
 
 // Conclude sets the result of the search in an erasure, and whether that proves it.
 func Conclude(ctx context.Context, e *api.Erasure, seen Seen) {
-	c := &conclusion{Seen: seen, erasure: e, found: map[api.Found]int{}, names: map[string]map[string]string{}}
+	c := &conclusion{Seen: seen, erasure: e, found: map[api.Found]int{}, schemas: map[string]*column.Schema{}}
 	e.Search = &api.ErasureSearch{Unsearched: seen.Unsearched}
 	if seen.Finder == nil {
 		e.Search.Unsearched = append(e.Search.Unsearched, api.Unreached{Kind: "search", Name: "everything",
@@ -50,7 +50,8 @@ func Conclude(ctx context.Context, e *api.Erasure, seen Seen) {
 				Cure:   "make sure that all such servers run, and " + declareUnrelated("index:"+table)})
 		}
 	}
-	e.Proved = Doubts(e) == nil
+	doubts := c.doubts()
+	e.Search.Doubts, e.Proved = doubts[:min(len(doubts), maxPlaces)], doubts == nil
 	// What is cut from the lists has been counted as a doubt.
 	found, unsearched := e.Search.Found, e.Search.Unsearched
 	if len(found)+len(unsearched) > maxPlaces {
@@ -58,24 +59,24 @@ func Conclude(ctx context.Context, e *api.Erasure, seen Seen) {
 		e.Search.Unsearched = append(unsearched[:min(len(unsearched), maxPlaces)], api.Unreached{
 			Kind: "search", Name: "further places", Cure: "clean the listed ones, and erase again",
 			Reason: fmt.Sprintf("there are %d in all, and the lists may be cut", len(found)+len(unsearched))})
-		e.Proved = false
+		e.Search.Doubts, e.Proved = append(e.Search.Doubts, "further places"), false
 	}
 }
 
-// Doubts returns the names of the places that keep an erasure from being proved.
-func Doubts(e *api.Erasure) (names []string) {
-	if e.Search != nil {
-		for _, f := range e.Search.Found {
-			if !f.Unrelated {
-				names = append(names, f.Name)
-			}
-		}
-		for _, u := range e.Search.Unsearched {
-			names = append(names, u.Name)
+// doubts returns the names of the places that keep the erasure from being proved.
+func (c *conclusion) doubts() (names []string) {
+	e := c.erasure
+	for _, f := range e.Search.Found {
+		if !f.Unrelated {
+			names = append(names, f.Name)
 		}
 	}
+	for _, u := range e.Search.Unsearched {
+		names = append(names, u.Name)
+	}
 	for _, u := range e.Unreached {
-		if !leavesProof(u) {
+		isMissing := slices.Contains(e.Unreached, api.Unreached{Kind: api.TableDataset, Name: u.Name, Reason: noTable})
+		if !leavesProof(u) && !isMissing && !c.isUnrelatedToAll(u.Name, "") {
 			names = append(names, u.Name)
 		}
 	}
@@ -89,14 +90,14 @@ func leavesProof(u api.Unreached) bool {
 	isOutside := u.Kind != api.TableDataset && lineage.Parse(u.Name).Kind == u.Kind // such as a topic or a database
 	// These are not computed from the people's rows by this project, so the search alone decides about them.
 	searched := []string{linkedKind, "writers", "trash", string(api.JobResource), string(api.DAGResource), "files"}
-	return isOutside || u.Kind == "bucket" || slices.Contains(searched, u.Kind) || u.Reason == noTable
+	return isOutside || u.Kind == "bucket" || slices.Contains(searched, u.Kind)
 }
 
 type conclusion struct {
 	Seen
 	erasure *api.Erasure
-	found   map[api.Found]int            // the index in the report, by an entry without its count and its example
-	names   map[string]map[string]string // by table, the names of columns by those in its files
+	found   map[api.Found]int         // the index in the report, by an entry without its count and its example
+	schemas map[string]*column.Schema // by table; nil if it cannot be read
 }
 
 func (c *conclusion) add(ctx context.Context, o search.Outcome) {
@@ -119,11 +120,15 @@ func (c *conclusion) add(ctx context.Context, o search.Outcome) {
 		if o.Node != "" {
 			example = c.Finder.Redact(f.Path) + " on " + o.Node
 		}
+		var fields []column.Field
+		if kind == api.TableDataset {
+			fields = c.fieldsOf(ctx, f.Table)
+		}
 		for _, m := range f.Matches {
-			if kind == api.TableDataset {
-				m.Column = c.logicalName(ctx, cmp.Or(f.Table, o.Root), m.Column)
+			m.Column = logicalName(fields, m.Column)
+			if m.Column != "offset" || !c.hasOwnOffsets(name) {
+				c.count(api.Found{Kind: kind, Name: c.Finder.Redact(name), Match: m}, example, isLog(f), fields)
 			}
-			c.count(api.Found{Kind: kind, Name: c.Finder.Redact(name), Match: m}, example, isLog(f))
 		}
 		u := api.Unreached{Kind: kind, Name: name, Cure: "delete what cannot be read, and erase again"}
 		if f.Unreadable != "" {
@@ -131,9 +136,7 @@ func (c *conclusion) add(ctx context.Context, o search.Outcome) {
 			c.unsearched(u)
 		}
 		for _, part := range f.Opaque {
-			if kind == api.TableDataset {
-				part.Column = c.logicalName(ctx, cmp.Or(f.Table, o.Root), part.Column)
-			}
+			part.Column = logicalName(fields, part.Column)
 			where := qualified(name, part.Column)
 			u.Reason = where + ": " + part.Reason
 			u.Cure = "if it has none of the people, " + declareUnrelated(where)
@@ -172,24 +175,36 @@ func placeOf(o search.Outcome, f model.SearchedFile) (kind, name string) {
 	return lineage.FilesDataset, "files:" + o.Root
 }
 
-// logicalName returns the name of a column, given that in the files of a table with column mapping.
-func (c *conclusion) logicalName(ctx context.Context, table, physical string) string {
-	if c.names[table] == nil {
-		c.names[table] = map[string]string{}
-		schema, _, _ := c.Tables.Schema(ctx, table) // without it, the name in the file has to do
-		if schema != nil {
-			addNames(c.names[table], schema.Fields, "", "")
-		}
+// fieldsOf returns the columns of a table. Without them, the names in its files have to do.
+func (c *conclusion) fieldsOf(ctx context.Context, table string) []column.Field {
+	schema, isKnown := c.schemas[table]
+	if !isKnown {
+		schema, _, _ = c.Tables.Schema(ctx, table)
+		c.schemas[table] = schema
 	}
-	return cmp.Or(c.names[table][physical], physical)
+	return cmp.Or(schema, new(column.Schema)).Fields
 }
 
-func addNames(names map[string]string, fields []column.Field, physical, logical string) {
+// logicalName returns the path of a column, given that in the files of a table with column mapping.
+func logicalName(fields []column.Field, physical string) string {
 	for _, f := range fields {
 		stored, _ := f.Physical(true)
-		names[physical+stored] = logical + f.Name
-		addNames(names, f.Type.Fields, physical+stored+".", logical+f.Name+".")
+		if physical == stored {
+			return f.Name
+		}
+		if below, ok := strings.CutPrefix(physical, stored+"."); ok {
+			return f.Name + "." + logicalName(f.Type.Fields, below)
+		}
 	}
+	return physical
+}
+
+// hasOwnOffsets reports whether a table is an archive, a dead-letter queue or a flow's samples. Weir fills their column
+// offset with the position of each record.
+func (c *conclusion) hasOwnOffsets(table string) bool {
+	return slices.ContainsFunc(c.erasure.Steps, func(s api.ErasureStep) bool {
+		return s.Dataset == table && (s.Way == model.ByLetters || s.Way == model.BySamples)
+	}) || strings.HasPrefix(table, "_archive/")
 }
 
 func qualified(place, column string) string { return strings.TrimSuffix(place+"."+column, ".") }
@@ -214,7 +229,7 @@ func (c *conclusion) isIdentity(identity, table, column string) bool {
 }
 
 // count adds the matches in a file to those of its place.
-func (c *conclusion) count(f api.Found, example string, onlyIfNew bool) {
+func (c *conclusion) count(f api.Found, example string, onlyIfNew bool, fields []column.Field) {
 	s, count := c.erasure.Search, f.Count
 	f.Count = 0
 	i, listed := c.found[f]
@@ -223,7 +238,7 @@ func (c *conclusion) count(f api.Found, example string, onlyIfNew bool) {
 		c.found[f] = i
 		f.Example, f.Unrelated = example, c.isUnrelated(f.Identity, f.Name, f.Column)
 		if !f.Unrelated {
-			f.Cure = c.cure(f)
+			f.Cure = c.cure(f, fields)
 		}
 		s.Found = append(s.Found, f)
 	}
@@ -242,40 +257,62 @@ func (c *conclusion) unsearched(u api.Unreached) {
 	}
 }
 
-// cure returns what removes the values from a place, so that the next erasure is proved.
-func (c *conclusion) cure(f api.Found) string {
+// cure returns what removes the values from a place, so that the next erasure is proved. fields are those of a table.
+func (c *conclusion) cure(f api.Found, fields []column.Field) string {
 	const again = ", and erase again"
-	where := f.Name
-	if f.Kind == api.TableDataset {
-		where = qualified(f.Name, f.Column)
-	}
-	isView := slices.ContainsFunc(c.erasure.Steps, func(s api.ErasureStep) bool { return s.Dataset == f.Name && s.Job != "" })
-	orUnrelated := ". If they mean something else, add " + where + " under unrelated in the identity " + f.Identity
+	isIdentity := c.isIdentity(f.Identity, f.Name, f.Column)
 	switch {
-	case f.Name == "node:state" || strings.HasPrefix(f.Name, "node:workers"):
-		return "follow the advice on the job's state. If there is none, wait for an hour, after which a node deletes " +
-			"the state of a Go job that has moved" + again + orUnrelated
-	case f.Spelling != "" && (f.Kind == "state" || c.isIdentity(f.Identity, f.Name, f.Column)):
-		return fmt.Sprintf("add %s under ignore in the identity %s, apply%s",
-			strings.ReplaceAll(f.Spelling, ",", " and "), f.Identity, again)
-	case c.isIdentity(f.Identity, f.Name, f.Column) && !f.Within:
+	case f.Spelling != "" && (isIdentity || f.Kind == "state"):
+		return "add " + strings.ReplaceAll(f.Spelling, ",", " and ") + " under ignore in the identity " + f.Identity +
+			", apply" + again
+	case isIdentity && !f.Within:
 		return "erase again, unless those rows are new"
-	case f.Kind == api.TableDataset && strings.HasPrefix(f.Name, "_trash/"):
-		return "delete that folder of the lake" + again + orUnrelated
-	case f.Kind == api.TableDataset && (isView || f.Name[0] == '_'):
-		return "declare the field of its input that has them, or remove them there and rebuild it" + again + orUnrelated
-	case f.Kind == api.TableDataset && f.Column != "" && !f.Within:
-		return "declare " + where + " in the identity " + f.Identity + ", with the table under external if the project " +
-			"does not write it, apply" + again + orUnrelated
-	case f.Kind == api.TableDataset:
-		return "declare a column of that table as an identity, apply, delete or change those rows" + again + orUnrelated
-	case f.Kind == "state":
-		return "follow the advice on the job's savepoints, its inputs and its outputs" + again + orUnrelated
-	case strings.HasPrefix(f.Name, model.CheckpointsRoot+":project-files"):
-		return "remove the people from the project's files, apply, delete the stored files that have them" + again +
-			". That ends weir apply --revision for those revisions"
-	case f.Name == "node:raft" || strings.HasPrefix(f.Name, model.CheckpointsRoot+":journal"):
-		return "no command edits this log, and its disk space is reused only over time" + orUnrelated
 	}
-	return "delete the files that have them, once no job needs them" + again + orUnrelated
+	cure := "delete the files that have them, once no job needs them" + again
+	switch {
+	case f.Kind == api.TableDataset:
+		cure = c.cureOfTable(f, fields)
+	case f.Kind == "state":
+		cure = "follow the advice on the job's savepoints, its inputs and its outputs" + again
+	case f.Name == "node:state" || f.Name == "node:workers":
+		cure = "this is a node's copy of the state of jobs, so follow the advice on that"
+	case f.Kind == "node" && path.Ext(f.Name) == ".log":
+		cure = "stop that node, remove the lines from this file, start the node" + again
+	case f.Name == "node:raft" || strings.HasPrefix(f.Name, model.CheckpointsRoot+":journal"):
+		cure = "no command edits this log, and its disk space is reused only over time"
+	case strings.HasPrefix(f.Name, model.CheckpointsRoot+":project-files"):
+		cure = "remove the people from the project's files, apply, delete the stored files that have them" + again +
+			". That ends weir apply --revision for those revisions"
+	}
+	where := qualified(f.Name, f.Column)
+	if f.Kind == lineage.FilesDataset {
+		where = f.Name
+	}
+	return cure + ". If the values mean something else, add " + where + " under unrelated in the identity " + f.Identity
+}
+
+func (c *conclusion) cureOfTable(f api.Found, fields []column.Field) string {
+	isErased, isDerived := false, f.Name[0] == '_' || c.hasOwnOffsets(f.Name)
+	for _, s := range c.erasure.Steps {
+		if s.Dataset == f.Name {
+			isErased, isDerived = true, isDerived || s.Job != "" // only a view's step has a job
+		}
+	}
+	field, exists := erasure.FieldAt(fields, f.Column)
+	switch {
+	case strings.HasPrefix(f.Name, "_trash/"):
+		return "delete that folder of the lake, and erase again"
+	case isDerived && f.Within:
+		return "if a field of the input records holds just the value, declare that field, apply, and erase again. " +
+			"Weir does not edit a mention in another person's record: erase that person too, or let the record expire " +
+			"and rebuild"
+	case isDerived:
+		return "declare the column of its input from which they come, apply, and erase again"
+	case exists && !f.Within && erasure.CanIdentify(field.Type):
+		return "declare " + qualified(f.Name, f.Column) + " in the identity " + f.Identity +
+			", with the table under external if the project does not write it, apply, and erase again"
+	case isErased:
+		return "update or delete those rows, and erase again"
+	}
+	return "copy its other rows to a new table, drop it, delete its folder in the lake's _trash, and erase again"
 }

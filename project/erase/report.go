@@ -25,7 +25,7 @@ func Describe(w io.Writer, e api.Erasure) {
 	default:
 		fmt.Fprintf(w, "Erasure %d finished at %s.\n", e.ID, e.Finished.Format(time.RFC3339))
 	}
-	rebuilt, doubts := map[string]bool{}, Doubts(&e)
+	rebuilt, doubts := map[string]bool{}, cmp.Or(e.Search, new(api.ErasureSearch)).Doubts
 	for _, s := range e.Steps {
 		text := describeStep(s)
 		if s.Action == model.EraseRebuild {
@@ -34,7 +34,7 @@ func Describe(w io.Writer, e api.Erasure) {
 			text = "purge its files"
 		}
 		// A table in which the people may remain is never called purged.
-		isDoubtful := e.Search != nil && slices.Contains(doubts, s.Dataset)
+		isDoubtful := slices.Contains(doubts, s.Dataset)
 		if isDoubtful {
 			text = strings.NewReplacer("purge its files", "rewrite some files", "purge only", "remove only").Replace(text)
 		}
@@ -61,6 +61,10 @@ func Describe(w io.Writer, e api.Erasure) {
 		if u.Kind == unmatchedKind {
 			unmatched = append(unmatched, u.Name)
 			continue
+		}
+		if slices.Contains(doubts, u.Name) && !leavesProof(u) {
+			u.Reason += "; THIS PREVENTS THE PROOF"
+			u.Cure = strings.TrimPrefix(u.Cure+". If it has nothing of the people, "+declareUnrelated(u.Name), ". ")
 		}
 		describePlace(w, u)
 	}
@@ -120,9 +124,12 @@ func describeFound(f api.Found) string {
 	if f.Spelling != "" {
 		text += " " + spellings.Replace(f.Spelling)
 	}
-	if f.Column != "" {
+	switch {
+	case f.Column != "" && f.Kind != api.TableDataset:
+		text = "in " + f.Column + ", it has " + text
+	case f.Column != "":
 		text = "the column " + f.Column + " has " + text
-	} else {
+	default:
 		text = "it has " + text
 	}
 	return fmt.Sprintf("%s (%d found, as in %s)", text, f.Count, f.Example)

@@ -60,7 +60,7 @@ func TestEraseIsProvedOnceItsAdviceIsFollowed(t *testing.T) {
 	report := f.Weir("erase", "--report")
 	for _, want := range []string{
 		"adhoc.codes code case", "adhoc.copy who", "bronze.orders who blanks,case", "gold.spend who blanks,case",
-		"state:spend  blanks,case", "files:" + moved.Dir + " who",
+		"state:spend keys blanks,case", "files:" + moved.Dir + " who",
 	} {
 		if !slices.Contains(doubts, want) {
 			t.Errorf("%q is not among %q", want, doubts)
@@ -94,4 +94,22 @@ func TestEraseIsProvedOnceItsAdviceIsFollowed(t *testing.T) {
 	f.answers("4", "select sum(n) from adhoc.copy")
 	f.answers("1", "select count(*) from adhoc.codes")
 	t.Log(f.Weir("erase", "--report"))
+}
+
+// The first erasure that a new user tries is proved, before and after the starter's DAG has run.
+func TestEraseInTheStarterIsProved(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	t.Parallel()
+	f := newFolder(t)
+	f.Weir("init", "shop")
+	f = f.below("shop")
+	f.Env = append(f.Env, "WEIR_JOB_MANAGER="+f.dev().REST())
+	f.answers("true", "select count(*) > 0 from gold.revenue")
+	for _, customer := range []string{"ada@example.com", "ben@example.com"} {
+		report := f.Weir("erase", "customer="+customer, "--yes")
+		if !strings.Contains(report, "\nProved: ") || strings.Contains(report, "no current row") {
+			t.Errorf("the report is\n%s", report)
+		}
+		f.Weir("dag", "run", "nightly")
+	}
 }

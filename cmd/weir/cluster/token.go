@@ -72,6 +72,9 @@ It inherits no grants from an earlier token of its name. To replace a token, use
 			if t.Warning != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", t.Warning)
 			}
+			if t.Role == api.Role(token.Analyst) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "note: an analyst can also read every database that has no grants at all")
+			}
 			fmt.Fprintln(cmd.ErrOrStderr(), t.Name, "passes this token with --token or WEIR_TOKEN; it is not shown again")
 			return c.Print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 		},

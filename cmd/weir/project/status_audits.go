@@ -19,8 +19,12 @@ func printAudits(w io.Writer, s api.ProjectStatus) {
 		case a.At.IsZero():
 			waiting = append(waiting, d.Dataset.String())
 		default:
-			fmt.Fprintf(w, "Audit of %s, %s: rows %s; state %s\n", d.Dataset, timeAgo(a.At, s.At),
+			fmt.Fprintf(w, "Audit of %s, %s: rows %s; state %s", d.Dataset, timeAgo(a.At, s.At),
 				auditOutcome(a.Rows, fmt.Sprintf(" for %.3g%% of the keys", 100*a.Covered)), auditOutcome(a.State, ""))
+			if a.Changed {
+				fmt.Fprint(w, "; the view has changed since")
+			}
+			fmt.Fprintln(w)
 		}
 	}
 	if slices.Sort(waiting); waiting != nil {

@@ -74,7 +74,8 @@ func (e Entry) Failed() bool {
 	return e.Rows.Outcome == model.AuditFailed || e.State.Outcome == model.AuditFailed
 }
 
-func (e Entry) changed(v View) bool { return e.Code != v.Code || v.Version > e.Seen }
+// Outdated reports whether a view has changed since the audit.
+func (e Entry) Outdated(v View) bool { return e.Code != v.Code || v.Version > e.Seen }
 
 // due reports whether another audit could say something new. The zero entry is due.
 func (e Entry) due(v View, now time.Time) bool {
@@ -82,7 +83,7 @@ func (e Entry) due(v View, now time.Time) bool {
 	switch {
 	case e.Rows.Unsupported && e.State.Unsupported:
 		return e.Code != v.Code
-	case e.changed(v), e.Rows.Outcome == model.AuditPassed && e.Covered < 1:
+	case e.Outdated(v), e.Rows.Outcome == model.AuditPassed && e.Covered < 1:
 		return true
 	case settled(e.Rows) && settled(e.State):
 		return false
@@ -124,7 +125,7 @@ func (was Entry) after(v View, r Report, now time.Time) Entry {
 		Code:      v.Code, Seen: max(v.Version, r.Rows.Version), Build: cmp.Or(r.Rows.Build, r.Build, was.Build),
 		Next: r.Rows.Keys, Since: now,
 	}
-	if v.Version = e.Seen; !was.changed(v) {
+	if v.Version = e.Seen; !was.Outdated(v) {
 		e.Since, e.Covered = was.Since, was.Covered
 	}
 	if e.Rows.Outcome != model.AuditNotChecked {

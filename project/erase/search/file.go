@@ -55,6 +55,10 @@ func searchFile(
 ) model.SearchedFile {
 	s := &fileSearch{ctx: ctx, finder: f, counts: map[model.Match]int64{}, own: isWeirs(root, file.Path)}
 	s.result.StoredFile, s.budget = file, blockBytes+maxExpansion*file.Size
+	// The ledger has only hashes and redacted texts. Any short number occurs in those, and nobody may delete them.
+	if root == model.LakeRoot && strings.HasPrefix(file.Path, erasure.Dir+"records/") {
+		return s.result
+	}
 	// The folder of a partition is named after its value.
 	for element := range strings.SplitSeq(file.Path, "/") {
 		name, value, isPartition := strings.Cut(element, "=")
@@ -152,10 +156,11 @@ func (s *fileSearch) stream(in io.Reader, name string, at place) error {
 	inner := strings.TrimSuffix(name, path.Ext(name))
 	switch {
 	case s.own && (path.Ext(name) == ".data" || path.Ext(name) == ".sst"):
-		report := s.in("")
+		// Values have far more chance matches than keys, so a project can excuse them alone.
+		inKeys, inValues := s.in("keys"), s.in("values")
 		return state.EachStoredRow(s.ctx, buffered, func(key, value []byte) {
-			s.finder.Key(key, report)
-			s.finder.Packed(value, report)
+			s.finder.Key(key, inKeys)
+			s.finder.Packed(value, inValues)
 		})
 	case s.own && starts("\x7fELF"): // the code of Weir or of a Go job, in which any short value occurs
 		return nil

@@ -175,8 +175,8 @@ func TestEveryFormatIsSearched(t *testing.T) {
 		}, "||true"},
 		{"a tombstone in the second file of an object", state, func(who string) []byte {
 			return append(sorted(t, "a", "b"+magic), sorted(t, "\x00\x01h\x01"+who+"\x00\x00", "")...)
-		}, "||false"},
-		{"a packed row", state, func(who string) []byte { return sorted(t, "k", "\x00\x20\x00\x00\x00Ann"+who+"Heron") }, "||true"},
+		}, "keys||false"},
+		{"a packed row", state, func(who string) []byte { return sorted(t, "k", "\x00\x20\x00\x00\x00Ann"+who+"Heron") }, "values||true"},
 		{"the end of a block", "lake/export/a.txt",
 			func(who string) []byte { return []byte(strings.Repeat(" ", blockBytes-5) + who + " x") }, "||true"},
 		{"the Raft log", "raft/log.db", plain("\x00\x00\x02{\"reason\":\"bad row %s\"}\x00"), "||true"},
@@ -219,8 +219,8 @@ func TestNumbers(t *testing.T) {
 		{"a minimum", "lake/t/_delta_log/1.json", []byte(`{"add":{"stats":"{\"numRecords\":1,\"minValues\":{\"who\":70417}}"}}`),
 			[]string{"found who||false"}},
 		{"a record in a journal", "checkpoints/journal/pipelines/p/1", []byte(`{"record":"{\"who\":70417}"}`), []string{"found ||true"}},
-		{"a key", state, sorted(t, key, "v"), []string{"found ||true"}},
-		{"a slot", state, sorted(t, "k", string(binary.LittleEndian.AppendUint64(nil, 70417))), []string{"found ||true"}},
+		{"a key", state, sorted(t, key, "v"), []string{"found keys||true"}},
+		{"a slot", state, sorted(t, "k", string(binary.LittleEndian.AppendUint64(nil, 70417))), []string{"found values||true"}},
 		{"a longer string as a key", state, sorted(t, "\x00h\x01704171\x00\x00", "v"), nil},
 		{"an Avro record", "lake/t/a.parquet", parquetOf(t, blob{binary.AppendVarint([]byte{0}, 70417)}), []string{"unsearched"}},
 	} {
@@ -231,6 +231,17 @@ func TestNumbers(t *testing.T) {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
+	}
+}
+
+// The hashes of a thousand short numbers contain some of those numbers by chance.
+func TestTheLedgerIsNoFinding(t *testing.T) {
+	var values []string
+	for i := range 1000 {
+		values = append(values, fmt.Sprint(12000+i))
+	}
+	if got := searchAll(t, newNode(t, values...)); got != nil {
+		t.Errorf("got %q, want nothing", got)
 	}
 }
 

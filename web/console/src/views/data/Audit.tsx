@@ -16,6 +16,7 @@ export function LastAudit({ audit }: { audit: Audit }): ReactNode {
   return (
     <p className="muted">
       Last audit <When time={audit.at} />: rows {outcome(audit.rows, keys)}; state {outcome(audit.state)}.
+      {audit.changed && " The view has changed since."}
     </p>
   );
 }
