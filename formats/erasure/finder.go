@@ -217,6 +217,7 @@ func (f *Finder) scan(text []byte, spans []span, wholeWords bool, report func(mo
 	boundary := func(i int) bool {
 		return !wholeWords || i == 0 || i == len(text) || !isAlphanumeric(text[i-1]) || !isAlphanumeric(text[i])
 	}
+	afterZeros := false // a word begins here, or only its leading zeros are before, as for the 42 in 0042
 	for start := 0; start < len(text); start += blockBytes {
 		block := text[start:min(start+blockBytes+longest, len(text))]
 		sums := append(f.sums[:0], 0)
@@ -225,7 +226,9 @@ func (f *Finder) scan(text []byte, spans []span, wholeWords bool, report func(mo
 		}
 		f.sums = sums
 		for from := range min(blockBytes, len(block)) {
-			if !boundary(start + from) {
+			at := start + from
+			afterZeros = boundary(at) || afterZeros && text[at-1] == '0' && '0' <= text[at] && text[at] <= '9'
+			if !afterZeros {
 				continue
 			}
 			for _, s := range spans {

@@ -88,3 +88,15 @@ func TestRowsWithTextsAndMasks(t *testing.T) {
 		t.Errorf("the masked columns are %+v and %+v", body, ref)
 	}
 }
+
+func TestFinderSeesPaddedNumbersInTexts(t *testing.T) {
+	lake := newLake()
+	r := begin(t, lake, "42")
+	for text, want := range map[string]bool{`{"id":"0042"}`: true, `042`: true, `1042`: false, `x042`: false, `0420`: false} {
+		found := false
+		load(t, lake).Finder(r).Words([]byte(text), func(model.Match) { found = true })
+		if found != want {
+			t.Errorf("%s: found is %t", text, found)
+		}
+	}
+}
