@@ -155,8 +155,8 @@ func TestEraseJob(t *testing.T) {
 	r.Steps[0].Done, r.Finished = clock.Wall().Now(), clock.Wall().Now()
 	s.ok(nil, r.Save(ctx, lake))
 	for range 2 {
-		if left, err := s.Purge(ctx, "shop", r); err != nil || len(left) != 2 || left[1].Name != saved.Key {
-			t.Fatalf("the purge has left %v, %v; want only the task managers and the savepoint", left, err)
+		if left, err := s.Purge(ctx, "shop", r); err != nil || len(left) != 1 || left[0].Name != saved.Key {
+			t.Fatalf("the purge has left %v, %v; want only the savepoint", left, err)
 		}
 	}
 	if _, err := s.c.Jobs.Source(ctx, "shop", held); err == nil || s.names("shop", 0) {

@@ -302,6 +302,9 @@ func (c *conclusion) cureOfTable(f api.Found, fields []column.Field) string {
 	switch {
 	case strings.HasPrefix(f.Name, "_trash/"):
 		return "delete that folder of the lake, and erase again"
+	case isDerived && f.Within && erasure.IgnoreOf(c.erasure.Columns, f.Identity) == model.Ignore{}:
+		return "if the records spell it differently, add case, blanks and type under ignore in the identity " +
+			f.Identity + ", apply, and erase again"
 	case isDerived && f.Within:
 		return "if a field of the input records holds just the value, declare that field, apply, and erase again. " +
 			"Weir does not edit a mention in another person's record: erase that person too, or let the record expire " +
