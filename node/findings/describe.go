@@ -84,9 +84,9 @@ func (s *Service) merged(p *api.Project) [][]health.Signal {
 
 // dataset returns the dataset with an id. s.mu is held.
 func (s *Service) dataset(id string) api.Dataset {
-	d := lineage.Parse(id)
-	if d.String() != id {
-		d, _ = s.graph.Resolve(id) // Parse knows the ids of all tables and topics
+	d, err := s.graph.Resolve(id)
+	if err != nil { // the project has changed since
+		return lineage.Parse(id)
 	}
 	return d
 }

@@ -209,14 +209,17 @@ func (s *Service) add(info *jobmanager.Info, outline *steps.Outline, counted job
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	name := string(info.Pipeline)
+	name, windows := string(info.Pipeline), windowsOf(&info.Plan.Graph, outline, counted, s.graph)
+	if len(windows) == 0 {
+		return
+	}
 	j := s.jobs[name]
 	if j == nil {
 		j = &job{Watches: map[string]*health.Watch{}, Began: now, saved: now}
 		s.jobs[name] = j
 	}
 	j.outline, j.changed = outline, true
-	for d, window := range windowsOf(&info.Plan.Graph, outline, counted, s.graph) {
+	for d, window := range windows {
 		w := cmp.Or(j.Watches[d.String()], new(health.Watch))
 		j.Watches[d.String()] = w
 		w.Add(now, *window)

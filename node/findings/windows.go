@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -92,6 +93,11 @@ func windowsOf(
 			a.addTroubles(owners[0], c)
 		}
 	}
+	// An idle job may still count something, such as its polls.
+	maps.DeleteFunc(a.windows, func(_ api.Dataset, w *health.Window) bool {
+		hasRows := func(c health.Count) bool { return c != health.Count{} }
+		return w.Rows == 0 && !slices.ContainsFunc(slices.Collect(maps.Values(w.Shares)), hasRows)
+	})
 	return a.windows
 }
 
