@@ -28,8 +28,9 @@ type Node struct {
 	Name    string
 	First   string // the first name of its process, if it has rejoined under another name since
 	Slots   int
-	Drained bool // it is being decommissioned, and gets no new subtasks
-	Busy    bool // according to gossip; it comes after the others in the round-robin
+	Drained bool   // it gets no new subtasks, because an operator has drained it or because it is sick
+	Sick    string // why it cannot write to its disks, according to gossip; a sick node cannot hand a job over
+	Busy    bool   // according to gossip; it comes after the others in the round-robin
 	Version string
 	Foreign bool    // it runs a different build of Weir than the job manager
 	Address string  // where other task managers reach it
