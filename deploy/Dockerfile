@@ -22,9 +22,17 @@ ENTRYPOINT ["weir"]
 FROM debian:trixie-slim AS runtime
 # Python runs DAG tasks and reads Airflow files, which use Jinja, Pendulum and the database drivers. curl serves shell
 # tasks and health checks. Versions are not pinned, because Debian removes those that a security update replaces.
+#
+# /opt/pyspark has what weir would install for a PySpark script. sitecustomize puts it at the end of the module path of
+# every virtual environment. So pip downloads nothing for a script, and a project's own versions still come first.
+# WEIR_PYTHON_INTERPRETER would make weir ignore those.
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates curl libstdc++6 tini tzdata \
 		python3 python3-jinja2 python3-pendulum python3-psycopg python3-pymysql python3-venv \
 	&& rm -rf /var/lib/apt/lists/* \
+	&& python3 -m venv /tmp/pip && install="/tmp/pip/bin/pip install --no-cache-dir --target /opt/pyspark" \
+	&& $install pyspark-client==4.2.0 pyarrow==26.0.1 numpy==2.4.6 pandas==2.3.3 importlib-metadata==8.7.0 \
+	&& $install --no-deps delta-spark==4.4.0 && rm -r /tmp/pip \
+	&& echo 'import sys; sys.path.append("/opt/pyspark")' | tee -a /etc/python3.*/sitecustomize.py \
 	&& useradd --no-log-init --uid 10001 --create-home --home-dir /var/lib/weir weir
 COPY --from=builder /opt/weir/bin/weir /opt/weir/bin/weir-sql /usr/local/bin/
 USER 10001

@@ -14,7 +14,8 @@ import (
 )
 
 // The Dockerfile's build commands work as processes. A job that the builder compiles as a plugin
-// runs in the programs of the runtime image. The base images and the Debian packages are not tested.
+// runs in the programs of the runtime image. deploy/real/image.sh builds the runtime image with its packages. The
+// builder's base image is not tested.
 func TestImages(t *testing.T) {
 	testenv.Part(t, "releases")
 	dockerfile := filepath.Join(testenv.Root(t), "deploy/Dockerfile")
