@@ -32,10 +32,23 @@ const signOnValues = `oidcSecret: oidc
 config: {oidc-issuer: "https://localhost", oidc-client-id: weir, oidc-console-url: "https://weir", oidc-role: [admin=a]}
 `
 
+// The API server validates what these values add. Nothing here enforces it.
+const podValues = `affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [
+  {matchExpressions: [{key: pool, operator: Exists}]}]}}}
+imagePullSecrets: [{name: registry}]
+podAnnotations: {team: data}
+podSecurityContext: {runAsUser: 1000680000, fsGroup: null}
+extraVolumes: [{name: scratch, emptyDir: {}}]
+extraVolumeMounts: [{name: scratch, mountPath: /scratch}]
+ingress: {enabled: true, hosts: [{host: weir.example.com}]}
+networkPolicy: {enabled: true}
+`
+
 // A new installation with every component starts, does each kind of work, and survives the loss of pods.
 func TestChart(t *testing.T) {
 	testenv.Part(t, "releases")
-	s := &shop{release: newRelease(t, signOnValues+"secrets: mine\nwebhooks: {enabled: true}\nsql: {enabled: true}\nmetastore: {enabled: true}\n")}
+	s := &shop{release: newRelease(t, signOnValues+podValues+
+		"secrets: mine\nwebhooks: {enabled: true}\nsql: {enabled: true}\nmetastore: {enabled: true}\n")}
 	for _, step := range []struct {
 		name string
 		run  func()

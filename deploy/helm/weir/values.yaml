@@ -78,5 +78,41 @@ metastore:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 1Gi}
 
+# These apply to all pods. jobManagers, taskManagers, sql and metastore each take the same keys, which override these:
+# maps are merged, and lists are replaced.
 nodeSelector: {}
 tolerations: []
+affinity: {}       # without a podAntiAffinity here, the pods of a role prefer different nodes
+topologySpreadConstraints: []
+priorityClassName: ""
+imagePullSecrets: []   # - name: registry
+annotations: {}    # of the StatefulSets and Deployments
+podAnnotations: {}
+podLabels: {}
+extraVolumes: []
+extraVolumeMounts: []
+# These are merged into the chart's own, which meet the restricted Pod Security Standard. null removes a field.
+podSecurityContext: {}
+containerSecurityContext: {}
+
+# The web console and the REST API. The controller must speak HTTPS to the pods, which the chart tells ingress-nginx.
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  hosts: []        # - host: weir.example.com
+  tls: []          # - {secretName: weir-tls, hosts: [weir.example.com]}
+
+# For the Prometheus Operator. It scrapes all job managers.
+serviceMonitor:
+  enabled: false
+  tokenSecret: ""  # a Secret whose key token has a viewer's token
+  serverName: localhost  # a name in node.pem; weir ca always adds this one
+  interval: 15s
+  labels: {}       # by which your Prometheus selects it
+
+# Only the pods of this release reach the ports between nodes. Outgoing connections are not limited.
+networkPolicy:
+  enabled: false
+  allowExternal: true  # anyone reaches the ports for clients; if false, only those whom extraIngress allows
+  extraIngress: []     # more rules, also for ports that jobs listen on

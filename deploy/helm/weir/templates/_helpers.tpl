@@ -1,5 +1,6 @@
 {{- /*
-Templates whose argument is a dict get the chart's context as .root and the component's name as .role.
+Templates whose argument is a dict get the chart's context as .root, the component's name as .role, and its values
+as .values.
 
 helm upgrade --reuse-values leaves out the defaults that are newer than the installed chart. So the templates must work
 without each value that chart 0.1.0 lacks, and then do what values.yaml says.
@@ -23,6 +24,39 @@ name: {{ include "weir.name" .root }}-{{ .role }}
 labels: {{- include "weir.labels" .root | nindent 2 }}
 {{- end -}}
 
+{{- /*
+The pod settings of one component, as YAML. Its own values (.values) override the top-level ones as one values file
+overrides another: maps are merged, and lists are replaced.
+*/ -}}
+{{- define "weir.settings" -}}
+{{- $shared := pick .root.Values "affinity" "annotations" "containerSecurityContext" "extraVolumeMounts" "extraVolumes" "imagePullSecrets" "nodeSelector" "podAnnotations" "podLabels" "podSecurityContext" "priorityClassName" "tolerations" "topologySpreadConstraints" -}}
+{{- mergeOverwrite (deepCopy $shared) (deepCopy .values) | toYaml -}}
+{{- end -}}
+
+{{- /* a map of the chart, given as one line of YAML, with the user's fields merged into it */ -}}
+{{- define "weir.merged" -}}
+{{- if last . }}{{ mergeOverwrite (fromYaml (first .)) (last .) | toJson }}{{ else }}{{ first . }}{{ end -}}
+{{- end -}}
+
+{{- define "weir.workloadMetadata" -}}
+{{ include "weir.metadata" . }}
+{{- with (include "weir.settings" . | fromYaml).annotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{- /* .annotations are the chart's own */ -}}
+{{- define "weir.podMetadata" -}}
+{{- $s := include "weir.settings" . | fromYaml -}}
+labels: {{- include "weir.selector" . | nindent 2 }}
+  {{- with $s.podLabels }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- with merge (dict) (.annotations | default dict) ($s.podAnnotations | default dict) }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
 {{- /* where job managers join each other and task managers join them */ -}}
 {{- define "weir.join" -}}
 {{- $n := include "weir.name" . -}}
@@ -38,9 +72,15 @@ labels: {{- include "weir.labels" .root | nindent 2 }}
 {{- /* what all pods have in common; .keyFiles limits which keys of the cluster they get */ -}}
 {{- define "weir.pod" -}}
 {{- $v := .root.Values -}}
+{{- $s := include "weir.settings" . | fromYaml -}}
+{{- $security := "{runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}" -}}
 serviceAccountName: {{ $v.serviceAccount }}
-securityContext: {runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+securityContext: {{ include "weir.merged" (list $security $s.podSecurityContext) }}
 affinity:
+  {{- with $s.affinity }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+  {{- if not (hasKey ($s.affinity | default dict) "podAntiAffinity") }}
   podAntiAffinity:
     preferredDuringSchedulingIgnoredDuringExecution:
       - weight: 100
@@ -48,11 +88,11 @@ affinity:
           topologyKey: kubernetes.io/hostname
           labelSelector:
             matchLabels: {{- include "weir.selector" . | nindent 14 }}
-{{- with $v.nodeSelector }}
-nodeSelector: {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- range $field := list "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" "imagePullSecrets" }}
+{{- if get $s $field }}
+{{ pick $s $field | toYaml }}
 {{- end }}
-{{- with $v.tolerations }}
-tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 volumes:
   - name: keys
@@ -69,9 +109,18 @@ volumes:
   - {name: secrets, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
   {{- end }}
   - {name: tmp, emptyDir: {}}
-  {{- if ne (toString $v.readOnlyRootFilesystem) "false" }}
+  {{- if (include "weir.containerSecurity" . | fromYaml).readOnlyRootFilesystem }}
   - {name: home, emptyDir: {}}
   {{- end }}
+  {{- with $s.extraVolumes }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- end -}}
+
+{{- define "weir.containerSecurity" -}}
+{{- $readOnly := ne (toString .root.Values.readOnlyRootFilesystem) "false" -}}
+{{- $security := printf "{allowPrivilegeEscalation: false, readOnlyRootFilesystem: %t, capabilities: {drop: [ALL]}}" $readOnly -}}
+{{- include "weir.merged" (list $security (include "weir.settings" . | fromYaml).containerSecurityContext) -}}
 {{- end -}}
 
 {{- /*
@@ -79,21 +128,25 @@ What all containers have in common. No Secret is mounted with subPath, because t
 Users' secrets are not at weir's default, /run/secrets, because Kubernetes mounts the service account's token below it.
 */ -}}
 {{- define "weir.container" -}}
-{{- $readOnly := ne (toString .Values.readOnlyRootFilesystem) "false" -}}
-imagePullPolicy: {{ .Values.pullPolicy }}
+{{- $v := .root.Values -}}
+{{- $security := include "weir.containerSecurity" . -}}
+imagePullPolicy: {{ $v.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
-securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: {{ $readOnly }}, capabilities: {drop: [ALL]}}
-{{- with .Values.envFrom }}
+securityContext: {{ $security }}
+{{- with $v.envFrom }}
 envFrom: {{- toYaml . | nindent 2 }}
 {{- end }}
 volumeMounts:
   - {name: keys, mountPath: /keys, readOnly: true}
-  {{- if .Values.secrets }}
+  {{- if $v.secrets }}
   - {name: secrets, mountPath: /secrets, readOnly: true}
   {{- end }}
   - {name: tmp, mountPath: /tmp}
-  {{- if $readOnly }}
+  {{- if (fromYaml $security).readOnlyRootFilesystem }}
   - {name: home, mountPath: /var/lib/weir}
+  {{- end }}
+  {{- with (include "weir.settings" . | fromYaml).extraVolumeMounts }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
 {{- end -}}
 
@@ -144,22 +197,21 @@ spec:
   {{- end }}
 {{- end -}}
 
-{{- /* a server of the lake that listens on .port, from the values .server; .command and .args start it */ -}}
+{{- /* a server of the lake that listens on .port, from the values .values; .command and .args start it */ -}}
 {{- define "weir.lakeServer" -}}
 {{- $v := .root.Values -}}
-{{ include "weir.service" (dict "root" .root "role" .role "pods" .role "service" .server.service "spark" .server.spark) }}
+{{ include "weir.service" (dict "root" .root "role" .role "pods" .role "service" .values.service "spark" .values.spark) }}
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: {{- include "weir.metadata" . | nindent 2 }}
+metadata: {{- include "weir.workloadMetadata" . | nindent 2 }}
 spec:
   replicas: {{ .count }}
   strategy: {type: {{ .strategy }}}
   selector:
     matchLabels: {{- include "weir.selector" . | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "weir.selector" . | nindent 8 }}
+    metadata: {{- include "weir.podMetadata" . | nindent 6 }}
     spec:
       {{- include "weir.pod" . | nindent 6 }}
       containers:
@@ -168,7 +220,7 @@ spec:
           command: {{ toJson .command }}
           args:
             - --listen=0.0.0.0:{{ .port }}
-            {{- if .server.spark }}
+            {{- if .values.spark }}
             - --spark-listen=0.0.0.0:15002
             {{- end }}
             - --login
@@ -186,11 +238,11 @@ spec:
           {{- end }}
           ports:
             - {name: {{ .role }}, containerPort: {{ .port }}}
-            {{- if .server.spark }}
+            {{- if .values.spark }}
             - {name: spark, containerPort: 15002}
             {{- end }}
           startupProbe: {tcpSocket: {port: {{ .role }}}, periodSeconds: 2, failureThreshold: 60}
           livenessProbe: {tcpSocket: {port: {{ .role }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          resources: {{- toYaml .server.resources | nindent 12 }}
-          {{- include "weir.container" .root | nindent 10 }}
+          resources: {{- toYaml .values.resources | nindent 12 }}
+          {{- include "weir.container" . | nindent 10 }}
 {{- end -}}

@@ -1,5 +1,6 @@
 {{- $n := include "weir.name" . -}}
-{{- $self := dict "root" . "role" "jobmanager" -}}
+{{- $checksum := list .Values.checkpoints .Values.lake .Values.kafka .Values.config | toJson | sha256sum -}}
+{{- $self := dict "root" . "role" "jobmanager" "values" .Values.jobManagers "annotations" (dict "checksum/config" $checksum) -}}
 {{- if not (has (int .Values.jobManagers.count) (list 1 3 5)) }}{{ fail "jobManagers.count is 1, 3 or 5: more than half of them have to run" }}{{ end -}}
 apiVersion: v1
 kind: ConfigMap
@@ -22,6 +23,9 @@ data:
 apiVersion: v1
 kind: Service
 metadata: {{- include "weir.metadata" $self | nindent 2 }}
+    {{- if (.Values.serviceMonitor).enabled }}
+    app.kubernetes.io/component: jobmanager
+    {{- end }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true # they find each other before one of them leads
@@ -42,7 +46,7 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {{- include "weir.metadata" $self | nindent 2 }}
+metadata: {{- include "weir.workloadMetadata" $self | nindent 2 }}
 spec:
   serviceName: {{ $n }}-jobmanager
   replicas: {{ .Values.jobManagers.count }}
@@ -51,10 +55,7 @@ spec:
   selector:
     matchLabels: {{- include "weir.selector" $self | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "weir.selector" $self | nindent 8 }}
-      annotations:
-        checksum/config: {{ list .Values.checkpoints .Values.lake .Values.kafka .Values.config | toJson | sha256sum }}
+    metadata: {{- include "weir.podMetadata" $self | nindent 6 }}
     spec:
       terminationGracePeriodSeconds: 120 # a single job manager takes up to a minute to suspend its jobs
       {{- include "weir.pod" $self | nindent 6 }}
@@ -86,7 +87,7 @@ spec:
             - {name: join, containerPort: 6123}
           {{- include "weir.node" . | nindent 10 }}
           resources: {{- toYaml .Values.jobManagers.resources | nindent 12 }}
-          {{- include "weir.container" . | nindent 10 }}
+          {{- include "weir.container" $self | nindent 10 }}
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /config, readOnly: true}
             {{- if .Values.oidcSecret }}

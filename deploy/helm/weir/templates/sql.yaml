@@ -6,7 +6,7 @@
 {{- $args = concat $args (list "--index-dir=/tmp/indexes" (printf "--index-cache=%s" ($s.indexCache | default "256MiB"))) -}}
 {{- /* It acts only with its clients' tokens, so it does not get the cluster secret. */ -}}
 {{- $keys := list "ca.pem" "node.pem" "node-key.pem" -}}
-{{ include "weir.lakeServer" (dict "root" . "role" "sql" "server" $s "count" $s.count "strategy" "RollingUpdate" "port" 5433 "command" (list "weir-sql") "args" $args "keyFiles" $keys) }}
+{{ include "weir.lakeServer" (dict "root" . "role" "sql" "values" $s "count" $s.count "strategy" "RollingUpdate" "port" 5433 "command" (list "weir-sql") "args" $args "keyFiles" $keys) }}
 ---
 {{ include "weir.disruptionBudget" (dict "root" . "role" "sql") }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- $n := include "weir.name" . -}}
-{{- $self := dict "root" . "role" "taskmanager" -}}
+{{- $self := dict "root" . "role" "taskmanager" "values" .Values.taskManagers -}}
 {{- $webhooks := (.Values.webhooks).enabled -}}
 {{- $drain := include "weir.seconds" (.Values.taskManagers.drainWithin | default "90s") | int -}}
 {{- $leave := .Values.taskManagers.leaveWithin | default "90s" -}}
@@ -17,7 +17,7 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: {{- include "weir.metadata" $self | nindent 2 }}
+metadata: {{- include "weir.workloadMetadata" $self | nindent 2 }}
 spec:
   serviceName: {{ $n }}-taskmanager
   {{- if not .Values.taskManagers.autoscaled }}
@@ -28,8 +28,7 @@ spec:
   selector:
     matchLabels: {{- include "weir.selector" $self | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "weir.selector" $self | nindent 8 }}
+    metadata: {{- include "weir.podMetadata" $self | nindent 6 }}
     spec:
       terminationGracePeriodSeconds: {{ add $drain (include "weir.seconds" $leave) 30 }} # the preStop hook, --leave-within and 30 s
       {{- include "weir.pod" $self | nindent 6 }}
@@ -75,7 +74,7 @@ spec:
             preStop: {exec: {command: [sh, -c, {{ join "; " . | quote }}]}}
           {{- end }}
           resources: {{- toYaml .Values.taskManagers.resources | nindent 12 }}
-          {{- include "weir.container" . | nindent 10 }}
+          {{- include "weir.container" $self | nindent 10 }}
             - {name: data, mountPath: /data}
 ---
 {{ include "weir.disruptionBudget" $self }}
