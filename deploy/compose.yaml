@@ -1,4 +1,4 @@
-# A cluster of containers on one machine: three job managers, two task managers and a Kafka.
+# A cluster of containers on one machine: three job managers, two task managers, a SQL server and a Kafka.
 #
 #	docker build -f deploy/Dockerfile -t weir .
 #	docker compose -f deploy/compose.yaml up -d
@@ -7,6 +7,10 @@
 # The page is https://127.0.0.1:8081; its password is in the volume keys: weir ca makes it, and
 # the certificates, at the first start. Tables and checkpoints are in the volume store, which all
 # containers share; over several machines it is a bucket: checkpoints and lake of &manager.
+#
+# PostgreSQL clients connect to 127.0.0.1:5433 with TLS, and with a token as the password:
+#
+#	docker compose -f deploy/compose.yaml exec jm-1 weir token create --role analyst --name anna
 name: weir
 
 x-weir: &weir
@@ -80,6 +84,17 @@ services:
     <<: *tasks
     hostname: tm-2
     environment: {<<: *keys, WEIR_NAME: tm-2}
+    volumes: [keys:/keys:ro, store:/store]
+  sql:
+    <<: *weir
+    entrypoint: [tini, --, weir-sql]
+    command: [--listen=0.0.0.0:5433, --login, --tls-cert=/keys/node.pem, --tls-key=/keys/node-key.pem,
+      "--job-manager=jm-1:8081,jm-2:8081,jm-3:8081", --lake=/store/lake, --temp=/tmp, --index-dir=/tmp/indexes]
+    environment: {WEIR_TLS_CA: /keys/ca.pem} # it acts with its clients' tokens, and not with the secret
+    healthcheck:
+      test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/5433"]
+      interval: 5s
+    ports: ["127.0.0.1:5433:5433"]
     volumes: [keys:/keys:ro, store:/store]
 
 volumes: {keys: , store: , kafka: , jm-1: , jm-2: , jm-3: }

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # deploy.sh checks what deploy/ gives to others, with the programs that will read it: Helm and
 # the schemas of Kubernetes, Docker Compose, systemd, and a Prometheus that scrapes a Weir.
+# It also runs the commands of Compose and systemd on loopback.
 #
-#	deploy/real/deploy.sh WEIR PACK    the pack of the baskets job, for the Prometheus
+#	deploy/real/deploy.sh WEIR PACK    the pack of the baskets job, for the Prometheus; weir-sql is beside WEIR
 #
 # It takes the programs from conda-forge, by micromamba.
 set -euo pipefail
@@ -37,7 +38,9 @@ done
 if command -v systemd-analyze >/dev/null; then
 	said=$(systemd-analyze verify --man=no "$tmp"/*.service 2>&1 | grep -F "$tmp" || true)
 	[ -z "$said" ] || die "$said"
-	echo "systemd: both units"
+	echo "systemd: the units are valid"
+else
+	echo "NOT RUN: systemd-analyze is missing, so the units were not verified" | tee -a "${WEIR_NOT_RUN:-/dev/null}"
 fi
 
 chart=$root/deploy/helm/weir
@@ -47,6 +50,7 @@ for more in jobManagers.count=1 secrets=mine,sql.enabled=true,sql.spark=true,met
 	"$bin/helm" template shop "$chart" "${given[@]}" --set "$more" >"$tmp/chart.yaml"
 	"$here/py/bin/kubernetes-validate" --strict --quiet "$tmp/chart.yaml"
 done
+"$here/py/bin/python3" "$root/deploy/real/deploy_chart.py" "$bin/helm" "$here/py/bin/kubernetes-validate"
 if said=$("$bin/helm" template shop "$chart" 2>&1); then die "the chart takes no bucket for an answer"; fi
 grep -q "checkpoints is missing" <<<"$said" || die "$said"
 if said=$("$bin/helm" template shop "$chart" "${given[@]}" --set sql.spark=true 2>&1); then die "the chart accepts sql.spark without sql.enabled"; fi
@@ -58,5 +62,6 @@ echo "kubernetes: $(grep -c ^kind: "$tmp/chart.yaml") objects by the schemas"
 
 "$bin/docker-compose" -f "$root/deploy/compose.yaml" config --quiet
 echo "compose: $("$bin/docker-compose" -f "$root/deploy/compose.yaml" config --services | wc -l) services"
+"$("$root/deploy/real/py.sh" postgres)" "$root/deploy/real/deploy_services.py" "$weir" "$bin/docker-compose"
 
 python3 "$root/deploy/monitoring/check.py" "$weir" "$bin/prometheus" "$pack"
