@@ -23,8 +23,10 @@ func mentions(t *testing.T, s *Session, statement string, words ...string) {
 	}
 }
 
+// It is not parallel. A process that another test starts inherits the open upload for a moment, and then that still
+// counts as being written after it was closed here.
 func TestCopyIntoReportsSkippedFiles(t *testing.T) {
-	s, _ := bothDialects(t)
+	s := begin(t, Options{Lake: filepath.Join(t.TempDir(), "lake"), Threads: 1})
 	w := &world{t: t, dir: filepath.Dir(s.lake.Root) + "/in"}
 	load := "copy into t from '" + w.dir + "' fileformat = csv"
 	landFiles(t, s, "in/a.csv", "1\n", "in/b.csv._COPYING_", "2", "in/_temporary/c.csv", "3\n", "in/_SUCCESS", "{}")
