@@ -150,6 +150,11 @@ func (c *Client) UndrainTaskManager(ctx context.Context, node string) error {
 	return c.do(ctx, to("DELETE", "/taskmanagers/{}/drain", node))
 }
 
+// Balance returns the load of the task managers, and the moves of jobs that are planned.
+func (c *Client) Balance(ctx context.Context) (Balance, error) {
+	return call[Balance](ctx, c, to("GET", "/balance"))
+}
+
 // JobManagers lists the job managers.
 func (c *Client) JobManagers(ctx context.Context) (JobManagers, error) {
 	return call[JobManagers](ctx, c, to("GET", "/jobmanagers"))

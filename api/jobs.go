@@ -43,6 +43,14 @@ type (
 	Way = model.Way
 	// A RefusedNode is a process that could not join the cluster.
 	RefusedNode = model.Refusal
+	// A Balance has the load of the task managers, and the moves that even it out.
+	Balance = model.Balance
+	// A NodeLoad is the load of one task manager.
+	NodeLoad = model.NodeLoad
+	// A Move takes slots of a job from some task managers to others.
+	Move = model.Move
+	// A PinnedJob is a job that balancing leaves where it is.
+	PinnedJob = model.PinnedJob
 	// A SkipRequest names a record that a source is to skip.
 	SkipRequest = model.SkipRequest
 	// A Skip is the record that a SkipRequest has named.

@@ -82,7 +82,7 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 	}
 	opts := job.Options{
 		Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim,
-		StayPut: m.opts.StayPut, Journal: true, Jitter: m.random.next, ViewClock: m.opts.ViewClock,
+		StayPut: m.opts.StayPut, Journal: true, Jitter: m.random.next, ViewClock: m.opts.ViewClock, OnNode: m.isOnNode,
 	}
 	d := &driver{
 		m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline),
@@ -134,7 +134,7 @@ func (d *driver) run() {
 		}
 		now := d.m.opts.Clock.Now()
 		if ran != d.Runs() || now.Sub(sharesAt) > sharesMaxAge || slices.ContainsFunc(events, mayMoveSubtasks) {
-			d.status.setShares(d.Shares()) // its cost grows with the cluster, so it is not done for each event
+			d.status.setShares(d.Shares(), d.Standing()) // the cost grows with the cluster, so not for each event
 			sharesAt = now
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager/balance"
 	"github.com/weirstream/weir/jobmanager/chain"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -47,7 +48,7 @@ type Options struct {
 	Store   objstore.Store // the checkpoint store; required
 	Slots   int            // of the only task manager, until SetNodes is called; 6
 	Lease   time.Duration  // of task managers; objects of discarded epochs are kept for twice as long; 8s
-	StayPut bool           // running jobs are not rebalanced onto task managers that join
+	StayPut bool           // running jobs are not moved to balance the task managers
 	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
 	ViewClock func() time.Time
 	// KeepJobs is how many ended jobs are remembered; negative: all; 50.
@@ -101,6 +102,7 @@ type Manager struct {
 	journals    *journal.Cluster
 	chains      chainBoard
 	diamonds    diamonds
+	mover       mover
 	drainMu     sync.Mutex // serializes changes to the list of drained nodes
 
 	mu struct {
@@ -133,6 +135,7 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	m.chains.Board = chain.NewBoard()
 	m.diamonds = diamonds{m: m, leaderSince: m.opts.Clock.Now(), running: map[dataflow.JobID]*driver{}}
 	m.mu.drivers, m.mu.views = map[dataflow.JobID]*driver{}, map[dataflow.JobID]*statusView{}
+	m.mover.m, m.mover.moving = m, map[dataflow.JobID]balance.Scheduled{}
 	m.mu.leases = map[dataflow.JobID]clock.Timer{}
 	return m, nil
 }
@@ -220,6 +223,11 @@ func (m *Manager) Resume() {
 	m.resumeAll()
 	m.leaderSince = m.opts.Clock.Monotonic()
 	m.leads.Store(true)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.members.Load() != nil && !m.opts.StayPut && !m.mu.closed { // without members there is only one task manager
+		m.wg.Go(func() { m.mover.run(m.ctx) })
+	}
 }
 
 // startDriver starts the driver of a job, unless it has one. When the driver exits, the statuses of jobs that the log

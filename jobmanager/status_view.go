@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager/balance"
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
@@ -44,6 +45,10 @@ type statusView struct {
 	shares        []job.Share
 	drainBlocker  string // why the job cannot leave a drained node
 
+	standing job.Standing
+	steady   bool
+	load     balance.Meter
+
 	monitor  conditionMonitor
 	window   openWindow
 	requests requestMeter
@@ -69,10 +74,10 @@ func (v *statusView) setPlacement(p []job.Placement, stays string) {
 	}
 }
 
-func (v *statusView) setShares(all []job.Share) {
+func (v *statusView) setShares(all []job.Share, s job.Standing) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.shares = all
+	v.shares, v.standing = all, s
 }
 
 func (v *statusView) placement() []job.Placement {
@@ -120,6 +125,7 @@ func (v *statusView) handleMessage(m control.Message, now time.Time) {
 		}
 		v.deliverSamples(m.Samples)
 		m.Samples = nil
+		v.load.Observe(m, now)
 		last := v.reports[m.Node].now
 		// The first report of an attempt that an earlier leader started has what that leader has already seen.
 		if !last.At.IsZero() || v.starting.Attempt != 0 {
@@ -220,7 +226,7 @@ func (v *statusView) copyFromDriver(d *job.Driver, now time.Time) {
 	v.aborted.addNew(s)
 	v.noteSkippedCheckpoint(d.Coordinator().IdleAsOf().UTC(), now)
 	v.stats, v.trouble, v.halted, v.restartDelay = s, trouble, halted, d.Resting()
-	v.scaling, v.stalled = d.Scaling(), d.Stalled()
+	v.scaling, v.stalled, v.steady = d.Scaling(), d.Stalled(), d.Steady()
 	v.commitTrouble = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
 }
 

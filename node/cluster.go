@@ -96,7 +96,7 @@ type Options struct {
 	// none can join.
 	TaskManagers string
 	Lease        time.Duration // a task manager that is silent for this long is lost, and stops its subtasks; 8s
-	StayPut      bool          // do not rebalance running jobs onto task managers that join
+	StayPut      bool          // do not move running jobs to balance the task managers
 	Build        string        // checksum of this binary
 	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
 	ViewClock func() time.Time

@@ -27,6 +27,8 @@ func (s *server) clusterOperations() []operation {
 			summary: "Let all jobs move off a task manager, each at a checkpoint"},
 		{name: "UndrainTaskManager", route: "DELETE /taskmanagers/{id}/drain", role: token.Operator, handler: plain(s.undrain),
 			summary: "Return a drained task manager to service"},
+		{name: "Balance", route: "GET /balance", role: token.Viewer, viewer: everything, handler: plain(s.balance),
+			summary: "Get the load of the task managers, and the moves of jobs that are planned"},
 		{name: "JobManagers", route: "GET /jobmanagers", role: token.Viewer, viewer: everything, handler: plain(s.listJobManagers),
 			summary: "List the job managers, and say which one leads"},
 		{name: "RemoveJobManager", route: "DELETE /jobmanagers/{id}", role: token.Admin, handler: plain(s.removeJobManager),
@@ -83,6 +85,8 @@ func (s *server) drain(r *http.Request, p api.DrainParams) (empty, error) {
 func (s *server) undrain(r *http.Request) (empty, error) {
 	return empty{}, s.jobs.DrainNode(r.PathValue("id"), true)
 }
+
+func (s *server) balance(*http.Request) (api.Balance, error) { return s.jobs.Balance(), nil }
 
 // onlyNode is the name of the job manager in a cluster of one process.
 const onlyNode = "node-1"

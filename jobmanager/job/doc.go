@@ -34,7 +34,7 @@
 //	restorePoints  which checkpoint is restored                 restore_points.go
 //	jobClock       the time for time filters                    clock.go
 //	placer         which nodes are used                         placer.go, place.go, locality.go, versions.go
-//	rebalancer     leaving drained nodes, and using new ones    rebalance.go
+//	rebalancer     leaving drained nodes, and planned moves     rebalance.go
 //	autoscaler     following the load                           scaling.go
 //
 // changes.go and state_outcomes.go check whether a new version of a job can restore a checkpoint.

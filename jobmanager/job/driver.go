@@ -82,7 +82,8 @@ func New(opts Options, now time.Time, j *fsm.Job, p *fsm.Pipeline) *Driver {
 	d.retention = retention{env: e, journal: &d.journal}
 	d.placer = placer{env: e, exclusions: j.Apart}
 	d.rebalancer = rebalancer{
-		env: e, attempt: &d.deployment, placer: &d.placer, inTransition: d.inTransition, handOver: d.handover.begin,
+		env: e, attempt: &d.deployment, placer: &d.placer, handOver: d.handover.begin,
+		inTransition: d.inTransition, isUnsteady: d.isUnsteady,
 	}
 	d.autoscaler = autoscaler{env: e, isUnsteady: d.isUnsteady, handOver: d.handover.begin}
 	d.deployment.resume()
@@ -138,6 +139,8 @@ func (d *Driver) handle(ev Event) {
 		d.handover.rescale(ev)
 	case Upgrade:
 		d.handover.upgrade(ev)
+	case Move:
+		d.rebalancer.move(ev)
 	case Take:
 		d.savepoints.take(ev)
 	case InputRead:
@@ -266,7 +269,6 @@ func (d *Driver) tick() {
 		d.retention.tick()
 		d.failover.advance()
 		d.rebalancer.vacate()
-		d.rebalancer.rebalance()
 		d.handover.advance()
 	default:
 		d.deployment.tick()
@@ -304,8 +306,7 @@ func (d *Driver) untilNextTick() time.Duration {
 
 // onlyProbes reports whether the job skips its checkpoints, and nothing else needs a tick within seconds.
 func (d *Driver) onlyProbes() bool {
-	return !d.Coordinator().IdleAsOf().IsZero() && d.journal.isUpToDate() && d.rebalancer.rebalanceAt.IsZero() &&
-		!d.stopper.isCancelling()
+	return !d.Coordinator().IdleAsOf().IsZero() && d.journal.isUpToDate() && !d.stopper.isCancelling()
 }
 
 // mustQueue reports whether an event is a request that has to wait, because the job is about to run or to become
@@ -371,5 +372,5 @@ func (d *Driver) onHandoverAborted(n *pendingHandover, reason string) {
 	if n.scaling != nil && n.requestID == 0 {
 		d.autoscaler.recordLimit("the rescale failed: " + reason)
 	}
-	d.rebalancer.onHandoverAborted(reason)
+	d.rebalancer.onHandoverAborted(n, reason)
 }

@@ -21,6 +21,7 @@ import (
 //	Nodes                          cluster membership
 //	Cancel, Stop, Take             a user; the Reply carries the same ID
 //	Rescale, Upgrade               likewise
+//	Move                           the job manager's balancing; likewise
 //	InputRead                      the job manager's tracking of the tables that jobs read
 //	Fenced, Unverified           the pipeline's journal, between two Records
 //	Garbage, Postpone                the job manager
@@ -67,6 +68,12 @@ type (
 
 		Unprobed []dataflow.OperatorID // as in control.Prepare
 	}
+	// Move hands the job over to the same plan, with a number of slots on each node. It is refused if the job cannot
+	// move now.
+	Move struct {
+		ID    int
+		Slots map[string]int
+	}
 	// Take takes a checkpoint or a savepoint now.
 	Take struct {
 		ID   int
@@ -101,6 +108,7 @@ func (Cancel) event()     {}
 func (Stop) event()       {}
 func (Rescale) event()    {}
 func (Upgrade) event()    {}
+func (Move) event()       {}
 func (Take) event()       {}
 func (Fenced) event()     {}
 func (Unverified) event() {}

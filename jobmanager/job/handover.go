@@ -66,6 +66,7 @@ type handover struct {
 type pendingHandover struct {
 	job       fsm.Job      // as it is to be
 	newCode   bool         // it is an upgrade, with other code and settings
+	isMove    bool         // it balances the cluster, and need not succeed
 	trial     bool         // it only checks whether the nodes could run the job
 	requestID int          // the user's request that it answers; 0: none
 	fromLast  bool         // it may skip a stalled checkpoint

@@ -58,11 +58,14 @@ func (l Layout) pairSuccessors(next Layout) (successors []control.Heir, kept, to
 }
 
 // sortUsedFirst moves the nodes that l uses to the front, even busy ones, because this very job may be their load.
-// It overwrites its argument.
+// Those with more slots come first, so that a restart does not undo a Move. It overwrites its argument.
 func (l Layout) sortUsedFirst(nodes []Node) []Node {
-	other := func(n Node) bool { return !runsOn(l.Placed, n.Name) }
-	used := slices.DeleteFunc(slices.Clone(nodes), other)
-	return append(used, slices.DeleteFunc(nodes, func(n Node) bool { return !other(n) })...)
+	slots := map[string]int{}
+	for _, p := range l.Placed {
+		slots[p.Node] = len(groupBySlot(p.Subtasks, l.Plan))
+	}
+	slices.SortStableFunc(nodes, func(a, b Node) int { return cmp.Compare(slots[b.Name], slots[a.Name]) })
+	return nodes
 }
 
 // keepKeyGroups permutes the nodes of slots, so that most key groups of p stay where l has them.

@@ -21,12 +21,14 @@ type Options struct {
 	// Claim is how long a new leader waits for the nodes of a running job to report that they still run it. With 0,
 	// no attempt outlives its job manager.
 	Claim   time.Duration
-	StayPut bool // do not rebalance a running job when nodes join
+	StayPut bool // the job manager sends no Move; it is only told to users
 	Journal bool // decisions wait for the effect Record; false: the Raft log alone decides
 	Times   Times
 	// AnySinkLate lets the journal record an epoch as finished late for all sinks that allow it, and not only for
 	// views. It is for tests.
 	AnySinkLate bool
+	// OnNode reports whether a source has its input on the node that runs it. It may be nil.
+	OnNode func(dataflow.Connector) bool
 	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
 	ViewClock func() time.Time
 }

@@ -31,10 +31,12 @@ type placer struct {
 	*env
 	exclusions []fsm.Apart // oldest first; replaced, never modified, because the Raft log shares the slice
 	lastRun    Layout      // of the last attempt that ran; its nodes have the files of the state
+
+	wanted map[string]int // the slots of a Move by node, until the next attempt runs
 }
 
 // onStart remembers the layout of an attempt that has begun to run.
-func (p *placer) onStart(placed []Placement) { p.lastRun = Layout{&p.job.Plan, placed} }
+func (p *placer) onStart(placed []Placement) { p.lastRun, p.wanted = Layout{&p.job.Plan, placed}, nil }
 
 func (p *placer) onRelocation(placed []Placement) { p.lastRun.Placed = placed }
 
@@ -42,6 +44,12 @@ func (p *placer) onRelocation(placed []Placement) { p.lastRun.Placed = placed }
 // exclusion.
 func (p *placer) place(j *fsm.Job) (placed []Placement, err error) {
 	p.removeIf(func(x fsm.Apart) bool { return p.now.UnixMicro() >= x.Until })
+	if p.wanted != nil {
+		placed, err = p.placeAs(j, p.wanted)
+		if err == nil { // otherwise a node of the Move has left since
+			return placed, nil
+		}
+	}
 	for i := range len(p.exclusions) + 1 {
 		placed, err = p.lastRun.PlaceState(j, p.pipe, withoutExcluded(p.opts.Nodes, p.exclusions[i:]))
 		if err == nil {
@@ -49,6 +57,16 @@ func (p *placer) place(j *fsm.Job) (placed []Placement, err error) {
 		}
 	}
 	return placed, err
+}
+
+// placeAs assigns the subtasks of j so that no node has more than some slots.
+func (p *placer) placeAs(j *fsm.Job, slots map[string]int) ([]Placement, error) {
+	p.removeIf(func(x fsm.Apart) bool { return p.now.UnixMicro() >= x.Until })
+	nodes := p.allowedNodes()
+	for i, n := range nodes {
+		nodes[i].Slots = min(n.Slots, slots[n.Name])
+	}
+	return p.lastRun.PlaceState(j, p.pipe, nodes)
 }
 
 // allowedNodes returns a new slice of nodes that satisfies all exclusions.

@@ -38,7 +38,8 @@ type world struct {
 	ahead   bool            // nodes support standby attempts
 	follows bool            // a standby can catch up on later checkpoints
 	keeps   []string        // nodes that know Deploy.Kept; with any, each epoch adds a file to the state
-	spreads bool            // the job is rebalanced when nodes join
+	spreads bool            // the job manager has no --stay-put
+	onNode  bool            // the input of the source is on its node
 	moves   bool            // nodes support successors
 	regions control.Regions // as the nodes report them
 	placed  map[string][]dataflow.SubtaskID
@@ -95,6 +96,7 @@ func (w *world) lead(claim time.Duration) {
 	j := w.job()
 	opts := job.Options{
 		Nodes: w.nodes, Term: w.term, DropAtOnce: 1, Claim: claim, StayPut: !w.spreads, Journal: w.journal,
+		OnNode: func(dataflow.Connector) bool { return w.onNode },
 	}
 	w.d = job.New(opts, w.now, j, w.machine.Pipeline(j.Pipeline))
 }
@@ -339,7 +341,7 @@ func (w *world) command(d *datadriven.TestData) {
 		d.MaybeScanArgs(w.t, "strategy", &strategy)
 		w.nodesAre(names, n)
 		w.output, w.ahead, w.follows = !d.HasArg("no-output"), d.HasArg("ahead"), d.HasArg("follows")
-		w.moves, w.spreads = d.HasArg("moves"), d.HasArg("spreads")
+		w.moves, w.spreads, w.onNode = d.HasArg("moves"), d.HasArg("spreads"), d.HasArg("on-node")
 		d.MaybeScanArgs(w.t, "keeps", &w.keeps)
 		interval := time.Second
 		if d.HasArg("seldom") { // checkpoints do not fill the script
@@ -462,6 +464,12 @@ func (w *world) command(d *datadriven.TestData) {
 			}
 		}
 		w.step(job.Upgrade{ID: id, Job: j, Trial: d.HasArg("trial"), RecomputesRemoved: d.HasArg("recomputes")})
+	case "move": // nodes: one for each slot
+		slots := map[string]int{}
+		for _, node := range names {
+			slots[node]++
+		}
+		w.step(job.Move{ID: id, Slots: slots})
 	case "rescale":
 		w.step(job.Rescale{ID: id, Plan: w.planOf(n)})
 	default:

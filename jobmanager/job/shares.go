@@ -2,7 +2,6 @@ package job
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/control"
@@ -53,27 +52,25 @@ func (d *Driver) explainUnused(n Node, maxSlots int) string {
 	case d.handover.isActive() && runsOn(d.handover.pending.placed, n.Name):
 		return "the job is being handed over to it"
 	}
-	for _, x := range slices.Backward(d.placer.exclusions) {
-		name := n.Process()
-		if d.now.UnixMicro() < x.Until && (x.A == name || x.B == name) {
-			what := "it could not start the job"
-			if x.A != x.B {
-				what = x.A + " and " + x.B + " lost their connection"
-			}
-			return what + ": the job keeps away until " + formatTime(time.UnixMicro(x.Until)) + ", then " + spreadHint
+	x := d.rebalancer.exclusionOf(n)
+	if x != nil {
+		what := "it could not start the job"
+		if x.A != x.B {
+			what = x.A + " and " + x.B + " lost their connection"
 		}
+		return what + ": the job keeps away until " + formatTime(time.UnixMicro(x.Until))
 	}
-	switch {
+	switch pinned := d.rebalancer.whyPinned(); {
 	case maxSlots < 2:
 		return "no other has more than one slot of the job: weir rescale gives it more"
 	case d.opts.StayPut:
 		return "the job managers have --stay-put: " + spreadHint
-	case d.job.Options.Checkpoint.Interval < 0:
-		return "the job takes no checkpoints by itself: " + spreadHint
-	case n.Foreign || firstForeignNode(d.env, d.Placed()) != "":
-		return "it, or one that has the job, runs another weir than the job manager: " + spreadHint
-	case !d.rebalancer.rebalanceAt.IsZero():
-		return "the job spreads over it from " + formatTime(d.rebalancer.rebalanceAt) + " on"
+	case pinned != "":
+		return pinned + ": " + spreadHint
+	case n.Foreign:
+		return "it runs another weir than the job manager: " + spreadHint
+	case d.now.Before(d.rebalancer.moveAt):
+		return "the job spreads over it from " + formatTime(d.rebalancer.moveAt) + " on"
 	}
-	return "the job does not spread over it by itself: " + spreadHint
+	return "the job spreads over it when its turn comes: weir nodes moves shows that"
 }

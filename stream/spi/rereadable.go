@@ -10,3 +10,10 @@ type Rereadable interface {
 	// changes nothing outside before Completed.
 	Rereadable(c dataflow.Connector) bool
 }
+
+// A NodeBound is a SourceDriver whose input may be on the node that reads it, such as a port or a local file. A job
+// with such input is not moved to balance the cluster.
+type NodeBound interface {
+	// NodeBound reports whether the input of the declaration is on the node.
+	NodeBound(c dataflow.Connector) bool
+}

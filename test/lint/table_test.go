@@ -99,6 +99,7 @@ var restrictions = []restriction{
 	{path: "jobmanager/chain", only: within("dataflow", "internal/control", "internal/progress"), never: io},
 	{path: "jobmanager/rounds", only: within("dataflow", "internal/progress"), never: io},
 	{path: "jobmanager/autoscale", only: within("dataflow", "internal/control", "internal/model", "jobmanager/fsm")},
+	{path: "jobmanager/balance", only: within("dataflow", "internal/control")},
 	{path: "jobmanager/fsm", only: within("dataflow", "checkpoint", "internal/model", "internal/progress")},
 	{path: "jobmanager/job", only: within("dataflow", "checkpoint", "internal/control", "internal/failpoint", "jobmanager/autoscale", "jobmanager/fsm", "stream/spi", "internal/model",
 		"internal/progress")},

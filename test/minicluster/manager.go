@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/balance"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/jobmanager/journal"
@@ -216,6 +217,31 @@ func (m *manager) tick() {
 		m.beside = append(m.beside, m.tend)
 	}
 	m.handle(job.Tick{})
+	m.balance()
+}
+
+// balance moves the job as the job manager would. Other jobs make one worker seem busy now and then.
+func (m *manager) balance() {
+	if m.drv == nil || m.drv.Over() || !m.drv.Steady() || len(m.there) < 2 || !m.s.faults {
+		return
+	}
+	s := m.drv.Standing()
+	own := balance.Job{Parts: map[string]balance.Part{}, Avoid: s.Avoid, Stays: s.Stays != "" || clock(m.s.now).Before(s.MoveAt)}
+	for node, slots := range s.Slots {
+		own.Parts[node] = balance.Part{Slots: slots, Load: float64(slots)}
+	}
+	others := balance.Job{Name: "others", Stays: true}
+	if m.s.chance(100) {
+		others.Parts = map[string]balance.Part{m.there[m.s.r.IntN(len(m.there))].Name: {Slots: 1, Load: 3}}
+	}
+	var nodes []balance.Node
+	for _, n := range m.there {
+		nodes = append(nodes, balance.Node{Name: n.Name, Slots: n.Slots})
+	}
+	for _, move := range balance.Plan(nodes, []balance.Job{own, others}) {
+		m.s.stats.Balanced++
+		m.handle(job.Move{Slots: move.Slots()})
+	}
 }
 
 // next does the first of what waits and tells the driver.

@@ -52,6 +52,8 @@ type Stats struct {
 	Damaged, FellBack, Failed int
 
 	Stalled int // handovers that skipped a stalled checkpoint
+
+	Balanced int // moves that package balance has planned
 }
 
 // A Failure is what a run of a seed found.

@@ -121,6 +121,7 @@ func (s *Stats) add(o Stats) {
 	s.Followed += o.Followed
 	s.Heirs += o.Heirs
 	s.Stalled += o.Stalled
+	s.Balanced += o.Balanced
 	s.Stayed += o.Stayed
 	s.Moved += o.Moved
 	s.Mended += o.Mended
@@ -144,7 +145,12 @@ func (s *Stats) add(o Stats) {
 func TestSimulationEager(t *testing.T) { runSome(t, Options{Eager: true}) }
 
 // TestSimulationUnrest lets task managers and leaders be lost and live on all the time.
-func TestSimulationUnrest(t *testing.T) { runSome(t, Options{Unrest: 5}) }
+func TestSimulationUnrest(t *testing.T) {
+	sum := runSome(t, Options{Unrest: 5})
+	if sum.Balanced == 0 {
+		t.Error("no job was moved to balance the task managers")
+	}
+}
 
 // TestSimulationRestless hands jobs over all the time.
 func TestSimulationRestless(t *testing.T) {

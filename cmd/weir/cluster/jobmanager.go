@@ -77,7 +77,7 @@ secret that weir ca creates.`,
 	o.keepRuns.AddFlags(f)
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
 	f.DurationVar(&o.lease, "lease", 8*time.Second, "heartbeat timeout after which the jobs of a silent task manager restart elsewhere; at least 2s")
-	f.BoolVar(&o.stayPut, "stay-put", false, "do not rebalance running jobs onto task managers that join")
+	f.BoolVar(&o.stayPut, "stay-put", false, "do not move running jobs to balance the task managers")
 	f.StringArrayVar(&o.settings, "set", nil, "cluster setting as KEY=VALUE, such as a property of a named connection; may be repeated")
 	f.UintVar(&o.settingsVersion, "settings-version", 0, "raise this number to change --kafka, --set, --lease or --signers one job manager at a time; otherwise one that differs cannot join")
 	f.StringSliceVar(&o.signers, "signers", nil, "public keys from weir key new; only packs signed by one of them may run (default: any pack may run)")

@@ -66,7 +66,7 @@ also names the nodes that were refused, with the reason.`,
 			})
 		},
 	}
-	cmd.AddCommand(drainNodeCommand(c), removeNodeCommand(c), nodeKeysCommand(c))
+	cmd.AddCommand(drainNodeCommand(c), movesCommand(c), removeNodeCommand(c), nodeKeysCommand(c))
 	return cmd
 }
 

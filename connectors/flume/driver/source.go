@@ -27,6 +27,9 @@ const sourceName = "flume source"
 // Source is the spi.SourceDriver of the kind "flume". All of a process share Logs.
 type Source struct{ Logs *taken.Logs }
 
+// NodeBound implements spi.NodeBound: the port and the write-ahead log are on the node.
+func (Source) NodeBound(dataflow.Connector) bool { return true }
+
 func readSource(options map[string]string) (option.Set, error) {
 	o, err := option.Read(sourceName, sourceOptions, options, nil)
 	switch {

@@ -25,6 +25,9 @@ type Listener struct {
 	Clock  clock.Clock      // nil: the wall clock
 }
 
+// NodeBound implements spi.NodeBound: only ingress nodes forward their records to the lake.
+func (Listener) NodeBound(c dataflow.Connector) bool { return c.Options["nodes"] == "" }
+
 // Check refuses unknown options and wrong types, and doors that are open to strangers.
 func (s Listener) Check(c dataflow.Connector, _ map[string]string) error {
 	_, err := readListen(c)

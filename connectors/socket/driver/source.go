@@ -33,6 +33,9 @@ type Source struct {
 	Clock clock.Clock // nil: the wall clock
 }
 
+// NodeBound implements spi.NodeBound: the port and the write-ahead log are on the node.
+func (Source) NodeBound(dataflow.Connector) bool { return true }
+
 // A plan is a declaration that was read.
 type plan struct {
 	option.Set

@@ -35,6 +35,9 @@ type Source struct {
 	Clock clock.Clock // nil: the wall clock
 }
 
+// NodeBound implements spi.NodeBound: the files are local.
+func (Source) NodeBound(dataflow.Connector) bool { return true }
+
 // Check refuses unknown options and wrong types.
 func (Source) Check(c dataflow.Connector, _ map[string]string) error {
 	_, err := newReader(spi.Env{Connector: c})
