@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
@@ -20,12 +23,15 @@ import (
 //   - The manifest is written last, so an interrupted adoption can be repeated.
 //   - The copy has no prepared sink output, because only the original's owner may commit that.
 
+// adoptedAtOnce is how many objects Adopt copies at a time. The store does that without sending their bytes.
+const adoptedAtOnce = 16
+
 // A Copying is the progress of Adopt: Done of Objects objects are copied.
 type Copying struct{ Done, Objects int }
 
 // Adopt copies the checkpoint m, which is stored at ref, to epoch e of pipeline p in the same store, and returns the
-// new manifest. If it is called again, it copies everything again. progress is called before each object and at the
-// end.
+// new manifest. If it is called again, it copies everything again. progress is called at the start and after each
+// object.
 //
 // The caller must check that the owner has committed the output of m, or that the user accepts its loss.
 func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pipeline, e dataflow.Epoch, progress func(Copying)) (Ref, *Manifest, error) {
@@ -36,13 +42,34 @@ func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pip
 	sources := slices.Sorted(maps.Keys(m.Objects()))
 	copyKeys := map[string]string{}
 	for i, src := range sources {
-		progress(Copying{i, len(sources)})
 		copyKeys[src] = objstore.JoinKey(EpochDir(p, e), fmt.Sprintf("adopted-%06d.data", i))
-		if err := o.copyObject(ctx, copyKeys[src], src); err != nil {
-			return Ref{}, nil, fmt.Errorf("checkpoint: copy of %s, which %s needs: %w", src, ref.Key, err)
-		}
 	}
-	progress(Copying{len(sources), len(sources)})
+	copies, copyCtx := errgroup.WithContext(ctx)
+	copies.SetLimit(adoptedAtOnce)
+	if o.Clock == nil { // a simulation needs the same order of requests in each run
+		copies.SetLimit(1)
+	}
+	var mu sync.Mutex // guards done, and serializes progress
+	done := 0
+	progress(Copying{0, len(sources)})
+	for _, src := range sources {
+		copies.Go(func() error {
+			if copyCtx.Err() != nil {
+				return copyCtx.Err()
+			}
+			if err := o.copyObject(copyCtx, copyKeys[src], src); err != nil {
+				return fmt.Errorf("checkpoint: copy of %s, which %s needs: %w", src, ref.Key, err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			done++
+			progress(Copying{done, len(sources)})
+			return nil
+		})
+	}
+	if err := copies.Wait(); err != nil {
+		return Ref{}, nil, err
+	}
 	for i := range adopted.Parts {
 		part := &adopted.Parts[i]
 		// The files are cloned because they are changed below, and m must stay as it is.

@@ -1,12 +1,17 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
@@ -23,6 +28,17 @@ import (
 //   - The source is only read.
 //   - Every file's checksum is verified on the way, and an object with a damaged file is never written completely.
 //   - The same manifest always gives the same objects and offsets, so an interrupted copy can be repeated.
+
+// Objects are copied concurrently, and so are the pieces of each. An object weighs its size, within bounds, so 2 large
+// objects or 16 small ones are copied at a time. The reads hold at most 64 MiB, beside the buffers of the target store.
+const (
+	copyWeight  = 64 << 20
+	leastWeight = 4 << 20
+	mostWeight  = 32 << 20
+
+	pieceBytes  = 2 << 20
+	piecesAhead = 8
+)
 
 // A Source is a complete checkpoint to copy from, with the store in which its manifest's object keys are valid. That
 // may be the cluster's own store, the store of another cluster, or a savepoint folder. It is unrelated to a job's
@@ -93,100 +109,126 @@ func repack(m *Manifest, folder string) (*Manifest, []*packedObject) {
 // lists the copies. It verifies every file's checksum. A *CorruptError names a file that is damaged or missing.
 func (s *Source) CopyFiles(ctx context.Context, to Objects, folder string) (*Manifest, error) {
 	repacked, objects := repack(s.Manifest, folder)
+	copies, ctx := errgroup.WithContext(ctx)
+	room := semaphore.NewWeighted(copyWeight)
 	for _, p := range objects {
-		err := to.Backoff().Rewrite(ctx, func() error {
-			body := &verifyingReader{ctx: ctx, from: s, files: p.files}
-			defer body.close()
-			err := to.Store.Put(ctx, p.key, body, p.size)
-			if body.err != nil { // a store need not pass on the error of the body that it was reading
-				return body.err
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
+		weight := min(max(p.size, leastWeight), mostWeight)
+		if err := room.Acquire(ctx, weight); err != nil {
+			return nil, cmp.Or(copies.Wait(), err)
 		}
+		copies.Go(func() error {
+			defer room.Release(weight)
+			return to.Backoff().Rewrite(ctx, func() error { return s.copyPacked(ctx, to.Store, p) })
+		})
+	}
+	if err := copies.Wait(); err != nil {
+		return nil, err
 	}
 	return repacked, nil
 }
 
+// copyPacked makes one try to write an object of the copy.
+func (s *Source) copyPacked(ctx context.Context, to objstore.Store, p *packedObject) error {
+	var reads sync.WaitGroup
+	defer reads.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	body := &verifyingReader{epoch: s.Manifest.Epoch, files: p.files}
+	body.start = func(next *piece) {
+		reads.Go(func() {
+			next.read <- objstore.ReadAt(ctx, s.Objects.Store, next.file.Object, next.data, next.file.Offset+next.from)
+		})
+	}
+	err := to.Put(ctx, p.key, body, p.size)
+	return cmp.Or(body.err, err) // a store need not pass on the error of the body that it was reading
+}
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A verifyingReader concatenates state files from the source. It withholds the last bytes of a file whose checksum is
-// wrong, so that a Put with a known size cannot succeed with it.
-type verifyingReader struct {
-	ctx   context.Context
-	from  *Source
-	files []dataflow.FileRef // those that are not yet read to their end
+// A piece is the part of a state file that one request reads.
+type piece struct {
+	file dataflow.FileRef
+	from int64 // where it starts in the file
+	data []byte
+	read chan error // gets the outcome of the request
+}
 
-	open io.ReadCloser // reads files[0]; nil before its first byte
-	left int64         // the unread bytes of files[0]
-	sum  uint32        // the CRC-32C of the bytes of files[0] that were read
-	err  error         // the first error, which every later Read returns
+// A verifyingReader concatenates state files from the source, and reads ahead. It withholds the last bytes of a file
+// whose checksum is wrong, so that a Put with a known size cannot succeed with it.
+type verifyingReader struct {
+	epoch dataflow.Epoch
+	start func(*piece) // reads a piece in the background
+
+	files     []dataflow.FileRef // those that are not yet requested to their end
+	requested int64              // the bytes of files[0] that are
+	ahead     []*piece           // requested, in order
+	ready     []byte             // what is left of the last piece that has arrived
+	sum       uint32             // the CRC-32C of its file so far
+	err       error              // the first error, which every later Read returns
 }
 
 // Read implements io.Reader. It reports a missing or truncated object as a *CorruptError.
 func (v *verifyingReader) Read(p []byte) (int, error) {
-	if v.err != nil {
-		return 0, v.err
+	for len(v.ready) == 0 && v.err == nil {
+		if len(v.files) == 0 && len(v.ahead) == 0 {
+			return 0, io.EOF
+		}
+		v.err = v.requestPieces()
+		if v.err == nil {
+			v.err = v.awaitPiece()
+		}
 	}
-	if len(v.files) == 0 {
-		return 0, io.EOF
-	}
-	f := v.files[0]
-	n, err := v.read(f, p)
-	switch {
-	case err == nil:
-		return n, nil
-	case errors.Is(err, objstore.ErrNotFound):
-		v.err = v.corrupt(f, errors.New("it is missing"))
-	case objstore.Retryable(err): // before the next case: a broken connection must not pass for a truncated object
-		v.err = err
-	case errors.Is(err, objstore.ErrRange), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		v.err = v.corrupt(f, fmt.Errorf("it is shorter than %d bytes", f.Offset+f.Length))
-	default:
-		v.err = err
-	}
-	return 0, v.err
+	n := copy(p, v.ready)
+	v.ready = v.ready[n:]
+	return n, v.err
 }
 
-// read reads the next bytes of f, which is files[0], and checks the checksum at its end.
-func (v *verifyingReader) read(f dataflow.FileRef, p []byte) (n int, err error) {
-	if v.open == nil {
+// requestPieces starts reads until piecesAhead are under way, or all are.
+func (v *verifyingReader) requestPieces() error {
+	for len(v.files) > 0 && len(v.ahead) < piecesAhead {
+		f := v.files[0]
 		if f.Offset < 0 || f.Length < 0 {
-			return 0, v.corrupt(f, errors.New("the manifest gives it a negative offset or length"))
+			return v.corrupt(f, errors.New("the manifest gives it a negative offset or length"))
 		}
-		r, err := v.from.Objects.Store.GetRange(v.ctx, f.Object, f.Offset, f.Length)
-		if err != nil {
-			return 0, err
+		next := &piece{f, v.requested, make([]byte, min(pieceBytes, f.Length-v.requested)), make(chan error, 1)}
+		v.start(next)
+		v.ahead, v.requested = append(v.ahead, next), v.requested+int64(len(next.data))
+		if v.requested == f.Length {
+			v.files, v.requested = v.files[1:], 0
 		}
-		v.open, v.left, v.sum = r, f.Length, 0
 	}
-	if n, err = io.ReadFull(v.open, p[:min(int64(len(p)), v.left)]); err != nil {
-		return 0, err
+	return nil
+}
+
+// awaitPiece makes the next piece ready. If that ends a file, it checks the checksum first.
+func (v *verifyingReader) awaitPiece() error {
+	next, f := v.ahead[0], v.ahead[0].file
+	v.ahead = slices.Delete(v.ahead, 0, 1)
+	switch err := <-next.read; {
+	case err == nil:
+	case errors.Is(err, objstore.ErrNotFound):
+		return v.corrupt(f, errors.New("it is missing"))
+	case objstore.Retryable(err): // before the next case: a broken connection must not pass for a truncated object
+		return err
+	case errors.Is(err, objstore.ErrRange), errors.Is(err, io.ErrUnexpectedEOF):
+		return v.corrupt(f, fmt.Errorf("it is shorter than %d bytes", f.Offset+f.Length))
+	default:
+		return err
 	}
-	v.sum = crc32.Update(v.sum, castagnoli, p[:n])
-	v.left -= int64(n)
-	if v.left > 0 {
-		return n, nil
+	if next.from == 0 {
+		v.sum = 0
 	}
-	v.close()
-	if v.sum != f.CRC32C {
-		return 0, v.corrupt(f, fmt.Errorf("bytes %d to %d have the checksum %08x, and the manifest says %08x", f.Offset, f.Offset+f.Length, v.sum, f.CRC32C))
+	v.sum = crc32.Update(v.sum, castagnoli, next.data)
+	if next.from+int64(len(next.data)) == f.Length && v.sum != f.CRC32C {
+		return v.corrupt(f, fmt.Errorf("bytes %d to %d have the checksum %08x, and the manifest says %08x",
+			f.Offset, f.Offset+f.Length, v.sum, f.CRC32C))
 	}
-	v.files = v.files[1:]
-	return n, nil
+	v.ready = next.data
+	return nil
 }
 
 func (v *verifyingReader) corrupt(f dataflow.FileRef, err error) error {
-	return &CorruptError{Object: f.Object, Epoch: v.from.Manifest.Epoch, Err: err}
-}
-
-func (v *verifyingReader) close() {
-	if v.open != nil {
-		_ = v.open.Close() // closing a reader loses nothing
-		v.open = nil
-	}
+	return &CorruptError{Object: f.Object, Epoch: v.epoch, Err: err}
 }
 
 // Stage writes a manifest to a folder outside any pipeline's epochs. An imported savepoint waits there until a job
