@@ -12,6 +12,7 @@ import (
 type RecoveryRequest struct {
 	From   string `json:"from,omitempty" doc:"The cluster to recover. The default is the only one that has work."`
 	DryRun bool   `json:"dry_run,omitempty" doc:"Only describe what would be recovered."`
+	Force  string `json:"force,omitempty" doc:"Only start this recovered pipeline, as its problem has described."`
 }
 
 // A Recovery says what was recovered.
@@ -19,6 +20,7 @@ type Recovery struct {
 	Cluster     *RecoveredCluster   `json:"cluster,omitempty" doc:"It is missing if everything was recovered before."`
 	Others      []RecoveredCluster  `json:"others,omitempty" doc:"Other clusters in the store, which were left alone."`
 	Unjournaled []dataflow.Pipeline `json:"unjournaled,omitempty" doc:"Written by an older version, and left alone."`
+	Forced      *RecoveredPipeline  `json:"forced,omitempty" doc:"The pipeline that force has started."`
 }
 
 // A RecoveredCluster is what the checkpoint store has of another cluster.
@@ -38,6 +40,8 @@ type RecoveredPipeline struct {
 	Phase      model.Phase       `json:"phase,omitempty" doc:"As the store had it."`
 	Checkpoint dataflow.Epoch    `json:"checkpoint,omitempty" doc:"The newest."`
 	Resumes    bool              `json:"resumes"`
+	Rebuilds   bool              `json:"rebuilds,omitempty" doc:"Its job starts from scratch, and replaces its tables."`
+	Note       string            `json:"note,omitempty" doc:"Why it is rebuilt, or what was not checked before it resumes."`
 	Problem    string            `json:"problem,omitempty" doc:"Why it was not taken over, or why its job does not resume."`
 }
 

@@ -62,6 +62,7 @@ type Numbering struct {
 	KeyGroups int
 	Epoch     dataflow.Epoch // the last one that was opened
 	States    []dataflow.StateInfo
+	Completed dataflow.Epoch // the last one that was completed
 }
 
 // Numbering returns the Numbering of a pipeline.
@@ -70,5 +71,5 @@ func (m *Manager) Numbering(name dataflow.Pipeline) Numbering {
 	if p == nil {
 		return Numbering{}
 	}
-	return Numbering{p.KeyGroups, p.Epoch, p.States}
+	return Numbering{p.KeyGroups, p.Epoch, p.States, p.Completed}
 }

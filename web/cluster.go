@@ -145,6 +145,9 @@ func (s *server) connections(r *http.Request) (api.Connections, error) {
 
 func (s *server) recoverCluster(r *http.Request, req api.RecoveryRequest) (api.Recovery, error) {
 	note(r, "dry_run", strconv.FormatBool(req.DryRun))
+	if req.Force != "" {
+		note(r, "force", req.Force)
+	}
 	done, err := s.cluster.Recover(r.Context(), req)
 	if done.Cluster != nil {
 		note(r, "from", done.Cluster.ID)

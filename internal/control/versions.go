@@ -22,8 +22,9 @@ type Versions struct {
 // an aggregate may keep the row ids of its view, and a graph describes the keys of SQL operators,
 // since 18 tokens and users have IDs, and sessions can be ended, since 19 a job may have a lease and micro-batches,
 // since 20 datasets have a coverage, topics have archives, lookups have logs, and the leader runs applies,
-// since 21 there are findings, audits and analysts, and an erasure ends with a search.
-func Speaks() Versions { return Versions{1, Proofs} }
+// since 21 there are findings, audits and analysts, and an erasure ends with a search,
+// since 22 the plan of an SQL job may have balanced nodes.
+func Speaks() Versions { return Versions{1, Balancing} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -53,6 +54,7 @@ const (
 	Applies        = 20
 	LookupLogs     = 20
 	Proofs         = 21
+	Balancing      = 22
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

@@ -92,7 +92,19 @@ type Job struct {
 	MergesSources bool `json:"merges_sources,omitempty" since:"16"`
 	// Overrides are the records that users have skipped or corrected, oldest first.
 	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
+	// Outdated says how the job continues if it has failed because it was recovered from an older copy of the store.
+	Outdated Continuation `json:"outdated,omitempty" since:"22"`
 }
+
+// A Continuation is the way in which an outdated job continues.
+type Continuation string
+
+// The leader starts the first by itself, and a user the others.
+const (
+	Rebuild       Continuation = "rebuild"        // from scratch, without loss
+	ForcedResume  Continuation = "forced_resume"  // from its checkpoint, although sinks have later output
+	ForcedRestart Continuation = "forced_restart" // from scratch, although that loses or repeats rows
+)
 
 // An Apart is a temporary constraint on a job's placement. Either A and B are an unreachable pair, which must not both
 // run the job, or they are the same node, which cannot start it. A and B are the names under which the nodes' processes

@@ -127,6 +127,20 @@ func (o *Owner) TakeOver(ctx context.Context, accept func(*History) error) error
 	return err
 }
 
+// SkipEpochs makes the pipeline's next epoch higher than one that a sink already has. The pipeline has no live job.
+func (o *Owner) SkipEpochs(ctx context.Context, highest dataflow.Epoch) error {
+	if err := o.Claim(ctx); err != nil {
+		return err
+	}
+	// Repeating the current claim changes nothing but the numbering. The next submission writes it to the journal.
+	writers := o.logRecord().Pipeline.Journal.Writers
+	if len(writers) == 0 {
+		return errors.New("the pipeline has no journal yet: upgrade all job managers")
+	}
+	again := &fsm.Claim{Pipeline: o.name, Writer: writers[len(writers)-1], Highest: highest}
+	return o.w.c.opts.Append(ctx, fsm.Command{Claim: again})
+}
+
 func refuseTakeover(h *History) error { return h }
 
 // reconcile compares the log with the store. If the store is ahead, it inherits this cluster's own history, or that of

@@ -56,6 +56,19 @@ func (e *Coordinator) Ledger(ctx context.Context) (*erasure.Ledger, error) {
 	if !e.opts.Projects.MayErase(ctx) {
 		return new(erasure.Ledger), nil
 	}
+	return e.load(ctx)
+}
+
+// Stored is Ledger without trust in the records of projects, which may be older than the lake.
+func (e *Coordinator) Stored(ctx context.Context) (*erasure.Ledger, error) {
+	if !e.opts.HasLake {
+		return new(erasure.Ledger), nil
+	}
+	l, err := e.load(ctx)
+	return l, e.opts.Secrets.HideError(err)
+}
+
+func (e *Coordinator) load(ctx context.Context) (*erasure.Ledger, error) {
 	lake, err := e.lake(ctx)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@
 //   - A Planner gives a submission the plan that takes over the state of its pipeline.
 //   - A HistoryGuard refuses to replace rows that cannot be computed again, and pins what a user gives up.
 //   - Rebuilds starts the rebuilds that users ask for, and takes every job that rebuilds through its remaining steps.
+//     That includes the jobs that were recovered from an older copy of the checkpoint store (outdated.go).
 //
 // An output is staged while its new query runs beside the old one and readers still see the old rows. It is published
 // when it has caught up and replaces them. A view has continued if it kept its rows across a change of its query. A

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/delta/driver"
@@ -50,7 +49,8 @@ func (q *Planner) mayReplace(ctx context.Context, s jobmanager.Submission, befor
 	if op == nil || len(q.Datasets.WritersOf(before, datasets.TableOf(op))) != 1 {
 		return false
 	}
-	r := rebuild{api.RebuildRequest{Tables: []string{datasets.TableOf(op)}}, q, &fsm.Job{Pipeline: s.Pipeline}}
+	r := rebuild{q: q, last: &fsm.Job{Pipeline: s.Pipeline}}
+	r.Tables = []string{datasets.TableOf(op)}
 	return r.checkOutput(ctx, &s, op) == nil
 }
 

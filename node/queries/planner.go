@@ -51,6 +51,7 @@ type Jobs interface {
 	AwaitRevision(ctx context.Context, known uint64)
 
 	Submit(context.Context, jobmanager.Submission) (dataflow.JobID, error)
+	SubmitFrom(context.Context, jobmanager.Submission, jobmanager.Import) (dataflow.JobID, error)
 	Preview(context.Context, jobmanager.Submission, dataflow.JobID) (*jobmanager.Preview, error)
 	Checkpoint(ctx context.Context, id dataflow.JobID, savepoint bool) (checkpoint.Ref, error)
 	Hold(context.Context, dataflow.JobID) error

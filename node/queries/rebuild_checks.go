@@ -44,12 +44,21 @@ func (r rebuild) keepsDeadLetters(op *dataflow.Operator) bool {
 	return model.IsQueue(op) && (table == "" || r.isPartial() || r.otherWriter(table, true) != "")
 }
 
+// checkOutputs calls checkOutput for each sink of a submission.
+func (r rebuild) checkOutputs(ctx context.Context, s *jobmanager.Submission) error {
+	var outputs datasets.Checks
+	for _, op := range sinksOf(&s.Graph) {
+		outputs.Add(func() error { return r.checkOutput(ctx, s, op) })
+	}
+	return outputs.Run()
+}
+
 // checkOutput returns an error if a sink prevents its job from starting from scratch.
 func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *dataflow.Operator) error {
 	q, table := r.q, datasets.TableOf(op)
 	isNamed := func(named string) bool { return q.Datasets.SameTable(named, table) }
 	switch {
-	case r.keepsDeadLetters(op):
+	case r.keepsDeadLetters(op), r.forced && table == "":
 		return nil
 	case table == "":
 		return fmt.Errorf("its %s sink %q is not a Delta table, and would get all rows twice: move that output to a job of its own", op.Connector.Kind, op.Name)
@@ -74,11 +83,8 @@ func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *
 }
 
 // checkInputs refuses a submission if one of its sources cannot give it all the rows that the pipeline has read.
-func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) error {
-	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
-	if err != nil {
-		return err
-	}
+// from is the last checkpoint, or nil.
+func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
 	before := &r.last.Graph
 	if from != nil {
 		before = &from.Plan.Graph

@@ -19,7 +19,6 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -101,6 +100,8 @@ type rebuild struct {
 	api.RebuildRequest
 	q    *Planner
 	last *fsm.Job
+	// forced accepts that tables lose rows, and that other sinks get all rows again.
+	forced bool
 }
 
 func (r rebuild) isLive() bool { return !r.last.Phase.Terminal() }
@@ -112,6 +113,13 @@ func (r rebuild) isPartial() bool { return !r.Since.IsZero() }
 func (r rebuild) plan(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
 	if r.isPartial() {
 		return r.planSince(ctx, s)
+	}
+	// A rebuild in place keeps the old query running, which a table refuses that is newer than its state.
+	if r.last.Outdated != "" || r.last.Phase != fsm.Running && (OutdatedJobs{r.q}).compareLast(ctx, r.last).Newer != nil {
+		if _, err := r.sinks(&s.Graph); err != nil {
+			return nil, err
+		}
+		return r.planFromScratch(ctx, s)
 	}
 	outputs, err := r.inPlaceOutputs(ctx, &s)
 	if err != nil {
@@ -253,20 +261,17 @@ func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (
 			return nil, err
 		}
 	}
-	var outputs datasets.Checks
-	for i := range s.Graph.Operators {
-		op := &s.Graph.Operators[i]
-		if op.Kind == dataflow.KindSink && op.Connector != nil {
-			outputs.Add(func() error { return r.checkOutput(ctx, &s, op) })
-		}
-	}
-	if err := outputs.Run(); err != nil {
+	if err := r.checkOutputs(ctx, &s); err != nil {
 		return nil, fmt.Errorf("the job %s must start from scratch to rebuild %s, but %w", s.Pipeline, strings.Join(r.Tables, " and "), err)
 	}
-	if r.isPartial() { // planSince checks the input
+	if r.isPartial() || r.forced { // planSince checks the input
 		return &s, r.q.MayTouch(ctx, &s)
 	}
-	return &s, errors.Join(r.q.MayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))
+	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
+	if err != nil {
+		return nil, err
+	}
+	return &s, errors.Join(r.q.MayTouch(ctx, &s), r.checkInputs(ctx, &s, from), r.checkWorkers(ctx, s))
 }
 
 // submit pins the history that the rebuild gives up, and then starts the job of a submission.
@@ -299,6 +304,13 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 	if r.isPartial() {
 		if err := r.startSince(ctx, &s); err != nil {
 			return "", fmt.Errorf("%s is stopped, and its rebuild did not start: %w", s.Pipeline, err)
+		}
+	}
+	// A sink would take the new job's commits for repeats if its table had their epochs already.
+	newest := OutdatedJobs{q}.compareLast(ctx, r.last).Epoch
+	if newest > q.Jobs.Numbering(s.Pipeline).Epoch {
+		if err := q.Jobs.Journals().Pipeline(s.Pipeline).SkipEpochs(ctx, newest+fsm.EpochGap); err != nil {
+			return "", err
 		}
 	}
 	r.startReplacing(&s.Graph, q.Jobs.Numbering(s.Pipeline).Epoch)

@@ -60,6 +60,8 @@ func HasStepsLeft(j *fsm.Job) bool {
 	switch tables, views := Rebuilding(j); {
 	case j == nil:
 		return false
+	case j.Outdated != "":
+		return j.Outdated == fsm.Rebuild
 	case j.Phase.Terminal():
 		return views != nil && mayAutoResume(j)
 	default:
@@ -82,7 +84,7 @@ func (b *Rebuilds) supervise(ctx context.Context, p dataflow.Pipeline, id datafl
 		case err != nil && ctx.Err() == nil:
 			b.q.Log.Warn("a rebuild was not finished; this is retried", "job", id, "err", err)
 			pause = slowStepInterval
-		case result == mergesLater:
+		case result == waitsLong:
 			pause = slowStepInterval
 		case result == stepsDone:
 			return
@@ -100,8 +102,8 @@ type stepResult int
 const (
 	// keepsWaiting looks again after stepInterval.
 	keepsWaiting stepResult = iota
-	// mergesLater looks again after slowStepInterval, because only a merge of sources is left.
-	mergesLater
+	// waitsLong looks again after slowStepInterval: only a merge of sources is left, or an input is being rebuilt.
+	waitsLong
 	// needsCheckpoint triggers a checkpoint, which the next step depends on.
 	needsCheckpoint
 	// stepsDone ends the rebuilder.
@@ -112,6 +114,9 @@ const (
 func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	if !HasStepsLeft(s.job) {
 		return stepsDone, nil
+	}
+	if s.job.Outdated == fsm.Rebuild {
+		return s.rebuildOutdated(ctx)
 	}
 	if s.info, err = s.q.Jobs.Job(string(s.job.ID)); err != nil {
 		return keepsWaiting, err
@@ -160,7 +165,7 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	case len(groups) == 0:
 		return stepsDone, nil
 	}
-	return mergesLater, nil
+	return waitsLong, nil
 }
 
 func isReplacing(op *dataflow.Operator) bool {

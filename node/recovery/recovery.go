@@ -11,15 +11,16 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
 	"github.com/weirstream/weir/node/packs"
+	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -49,6 +50,11 @@ type Recoverer struct {
 	Linked  map[string]packs.Build // the jobs that are linked into this program
 	Signers []string               // the keys, one of which must have signed a pack; with none, any pack runs
 	Log     *slog.Logger
+
+	Objects  checkpoint.Objects // of the checkpoint store
+	Advisor  Advisor
+	Versions protocol.Gate
+	Erasures func(context.Context) (*erasure.Ledger, error)
 }
 
 // A storedCluster is another cluster as the checkpoint store has it.
@@ -56,6 +62,8 @@ type storedCluster struct {
 	api.RecoveredCluster
 	backup *State // nil if it has none, or if a cluster has taken it over already
 	active bool   // it has a live job, or a DAG that is not paused
+
+	histories []*journal.History // of Pipelines
 }
 
 // Recover takes over the work of another cluster from the checkpoint store: its pipelines with their
@@ -81,8 +89,17 @@ func (r *Recoverer) Recover(ctx context.Context, req api.RecoveryRequest) (done 
 			return done, err
 		}
 	}
+	var verdicts []*verdict
+	if chosen != nil {
+		if verdicts, err = r.judge(ctx, chosen); err != nil {
+			return done, err
+		}
+	}
+	for _, v := range verdicts {
+		v.describe()
+	}
 	if chosen != nil && !req.DryRun {
-		err = r.takeOver(ctx, chosen)
+		err = r.takeOver(ctx, chosen, verdicts)
 	}
 	for _, s := range all {
 		if s == chosen {
@@ -115,6 +132,7 @@ func (r *Recoverer) storedClusters(ctx context.Context, named string) ([]*stored
 		if !h.Own {
 			s := cluster(h.Cluster, h.At)
 			s.Pipelines, s.active = append(s.Pipelines, describe(h.Record)), s.active || h.Live()
+			s.histories = append(s.histories, h)
 		}
 	}
 	backups, err := r.Backups.journal.Others(ctx)
@@ -193,22 +211,23 @@ func (r *Recoverer) choose(all []*storedCluster, named string, older bool) (*sto
 
 // takeOver recovers a cluster, and updates its description with the outcome. Pipelines come first,
 // because runs of DAGs wait for their jobs.
-func (r *Recoverer) takeOver(ctx context.Context, s *storedCluster) error {
-	var g errgroup.Group
-	g.SetLimit(recoveriesAtOnce)
-	for i := range s.Pipelines {
-		g.Go(func() error {
-			r.takePipeline(ctx, s.ID, &s.Pipelines[i])
+func (r *Recoverer) takeOver(ctx context.Context, s *storedCluster, left []*verdict) error {
+	for wave := 0; len(left) > 0; wave++ {
+		_ = forEach(left, func(v *verdict) error { // each pipeline has its outcome
+			if v.wave == wave {
+				r.takePipeline(ctx, s.ID, v)
+			}
 			return nil
 		})
+		left = slices.DeleteFunc(left, func(v *verdict) bool { return v.wave == wave })
 	}
-	_ = g.Wait() // each pipeline has its outcome
 	r.Log.Warn("this cluster takes over from another one", "from_cluster", s.ID, "pipelines", len(s.Pipelines), "dags", len(s.DAGs))
 	return r.Backups.journal.TakeOver(ctx, s.ID, s.backup != nil)
 }
 
-func (r *Recoverer) takePipeline(ctx context.Context, from string, p *api.RecoveredPipeline) {
+func (r *Recoverer) takePipeline(ctx context.Context, from string, v *verdict) {
 	defer r.Packs.BlockCleanup()()
+	p := v.result
 	err := r.Jobs.Recover(ctx, p.Name, func(h *journal.History) error {
 		if h.Cluster != from {
 			return h
@@ -218,11 +237,15 @@ func (r *Recoverer) takePipeline(ctx context.Context, from string, p *api.Recove
 			h.End(fsm.Failed, unfit)
 		}
 		*p = describe(h.Record)
-		p.Problem = unfit
+		v.apply(h)
+		v.describe()
+		if unfit != "" {
+			p.Rebuilds, p.Note, p.Problem = false, "", unfit
+		}
 		return err
 	})
 	if err != nil {
-		p.Resumes, p.Problem = false, "it was not taken over: "+err.Error()
+		p.Resumes, p.Rebuilds, p.Problem = false, false, "it was not taken over: "+err.Error()
 	} else if j, err := r.Jobs.Job(string(p.Name)); err == nil {
 		p.Job = j.ID
 	}

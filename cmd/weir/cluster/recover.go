@@ -23,6 +23,10 @@ func recoverClusterCommand(c *client.Conn) *cobra.Command {
 DAGs and tokens of the lost cluster, with their history. Jobs resume from their newest checkpoint,
 and their output continues exactly once.
 
+The store may be a backup that is older than the tables. Jobs that have written since then are
+rebuilt from scratch. If that would lose or repeat rows, a job stays failed, and the result says
+what --force would do with it.
+
 If the other cluster still runs, it can no longer commit. Its jobs fail, and it pauses its DAGs.
 
 The command can be repeated, and then does what is left. If only the majority of job managers is
@@ -42,13 +46,18 @@ lost, use weir jobmanager recover on a survivor instead.`,
 	}
 	cmd.Flags().StringVar(&req.From, "from", "", "id of the cluster to recover, if the checkpoint store has several")
 	cmd.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be recovered, and change nothing")
+	cmd.Flags().StringVar(&req.Force, "force", "",
+		"start this job, which a recovery has left failed, and accept what its message says")
 	return cmd
 }
 
 func printRecovery(w io.Writer, done api.Recovery, dryRun bool) {
-	if done.Cluster == nil {
+	switch {
+	case done.Forced != nil:
+		fmt.Fprintf(w, "%s %s as %s\n", done.Forced.Name, resultOf(*done.Forced, false), done.Forced.Job)
+	case done.Cluster == nil:
 		fmt.Fprintln(w, "nothing is left to recover")
-	} else {
+	default:
 		printRecovered(w, done.Cluster, dryRun)
 	}
 	for _, other := range done.Others {
@@ -61,9 +70,9 @@ func printRecovery(w io.Writer, done api.Recovery, dryRun bool) {
 }
 
 func printRecovered(w io.Writer, from *api.RecoveredCluster, dryRun bool) {
-	did, resumes := "recovered", "resumes"
+	did := "recovered"
 	if dryRun {
-		did, resumes = "would recover", "would resume"
+		did = "would recover"
 	}
 	fmt.Fprintf(w, "%s cluster %s, last seen at %s\n", did, from.ID, from.LastSeen.Format(time.RFC3339))
 	if dryRun && clock.Wall().Now().Sub(from.LastSeen) < time.Minute {
@@ -73,20 +82,36 @@ func printRecovered(w io.Writer, from *api.RecoveredCluster, dryRun bool) {
 		fmt.Fprintln(w, "PIPELINE\tJOB\tCHECKPOINT\tRESULT")
 	}
 	for _, p := range from.Pipelines {
-		checkpoint, result := "-", "stays "+cmp.Or(string(p.Phase), "without a job")
+		checkpoint := "-"
 		if p.Checkpoint != 0 {
 			checkpoint = fmt.Sprint(p.Checkpoint)
 		}
-		if p.Resumes {
-			result = resumes
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", p.Name, cmp.Or(p.Job, "-"), checkpoint, cmp.Or(cli.FirstLine(p.Problem), result))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", p.Name, cmp.Or(p.Job, "-"), checkpoint, cli.FirstLine(resultOf(p, dryRun)))
 	}
 	list := func(names []string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 	fmt.Fprintf(w, "DAGs: %s\ntokens: %s\n", list(from.DAGs), list(from.Tokens))
 	if len(from.TokensKept) > 0 {
 		fmt.Fprintf(w, "this cluster keeps its own tokens of these names: %s\n", list(from.TokensKept))
 	}
+}
+
+// resultOf says what becomes of the job of a pipeline.
+func resultOf(p api.RecoveredPipeline, dryRun bool) string {
+	resumes, rebuilt := "resumes", "is rebuilt"
+	if dryRun {
+		resumes, rebuilt = "would resume", "would be rebuilt"
+	}
+	switch {
+	case p.Problem != "":
+		return p.Problem
+	case p.Rebuilds:
+		return strings.TrimSuffix(rebuilt+": "+p.Note, ": ")
+	case p.Resumes && p.Note != "":
+		return resumes + " unchecked: " + p.Note
+	case p.Resumes:
+		return resumes
+	}
+	return "stays " + cmp.Or(string(p.Phase), "without a job")
 }
 
 // incomplete returns an error if a pipeline needs the user's attention.
