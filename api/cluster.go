@@ -9,6 +9,14 @@ import (
 type TaskManagers struct {
 	TaskManagers []TaskManager `json:"taskmanagers" nullable:"false"`
 	Refused      []RefusedNode `json:"refused,omitempty" doc:"Processes that could not join lately, job managers too."`
+
+	OlderEngines []OlderEngine `json:"older_engines,omitempty" doc:"The jobs whose packs run an older engine."`
+}
+
+// An OlderEngine names a Go job whose pack was built by another weir than the leader's, and runs that one's engine.
+type OlderEngine struct {
+	Job       string `json:"job"`
+	Unchecked bool   `json:"unchecked,omitempty" doc:"Its pack has not been read yet, or does not tell."`
 }
 
 // A TaskManager is one process that runs subtasks.
@@ -17,7 +25,8 @@ type TaskManager struct {
 	Slots    int      `json:"slotsNumber"`
 	Subtasks int      `json:"subtasks"`
 	Tasks    int      `json:"tasks" doc:"Processes of DAG tasks."`
-	Drained  bool     `json:"drained,omitempty"`
+	Drained  bool     `json:"drained,omitempty" doc:"An operator has drained it."`
+	Sick     string   `json:"sick,omitempty" doc:"Why it cannot write to its disks. It gets no work that others have room for."`
 	Version  string   `json:"version,omitempty"`
 	Silent   bool     `json:"silent,omitempty" doc:"It has stopped reporting on a job that it runs."`
 	Address  string   `json:"address,omitempty" doc:"Where other task managers reach it."`
@@ -42,6 +51,7 @@ type JobManager struct {
 	Standby bool   `json:"standby,omitempty" doc:"It follows the log without a vote."`
 	Missing bool   `json:"missing,omitempty" doc:"The leader gets no response from it."`
 	Version string `json:"version,omitempty"`
+	Sick    string `json:"sick,omitempty" doc:"Why it cannot write to its disks. It leads only if no other can."`
 }
 
 // Keys says which certificates and secrets the nodes use.

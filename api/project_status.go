@@ -24,6 +24,8 @@ type ProjectStatus struct {
 
 	IdleJobs []string `json:"idle_jobs,omitempty" doc:"The jobs that skip checkpoints because nothing changes."`
 
+	OlderEngines []OlderEngine `json:"older_engines,omitempty" doc:"Its jobs whose packs run an older engine."`
+
 	RemovedViews []string `json:"removed_views,omitempty" doc:"The views that left the project, and are no longer updated."`
 }
 
@@ -64,6 +66,8 @@ const (
 	CheckFailed       ProblemKind = "check_failed"
 	AuditFailed       ProblemKind = "audit_failed" // a view differs from its query, or from the state of its job
 	DatasetOverdue    ProblemKind = "overdue"      // it has had no new rows for longer than an alert rule allows
+
+	StoreUnavailable ProblemKind = "store_unavailable" // the checkpoint store, or that of the lake
 
 	JobBehind          = ProblemKind(model.Behind)
 	RecordsRejected    = ProblemKind(model.RecordsRejected)

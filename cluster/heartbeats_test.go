@@ -16,7 +16,7 @@ func TestCloseWaitsForHeartbeats(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	transport := &drainingTransport{ackTransport: ackTransport{nodeTransport: nodeTransport{network}}}
+	transport := &drainingTransport{ackTransport: ackTransport{nodeTransport: nodeTransport{NetworkTransport: network}}}
 	started, finish := make(chan struct{}), make(chan struct{})
 	transport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		close(started)

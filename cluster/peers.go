@@ -157,8 +157,12 @@ func (p *peers) answersAs(address, node string) bool {
 }
 
 // nodeTransport is a Raft transport that passes the node's id to peers.Dial as part of the address. That also keeps the
-// pooled connections of different nodes separate.
-type nodeTransport struct{ *raft.NetworkTransport }
+// pooled connections of different nodes separate. It sends nothing that would make or keep an
+// abstaining replica the leader.
+type nodeTransport struct {
+	*raft.NetworkTransport
+	abstention *abstention
+}
 
 func dialTarget(id raft.ServerID, at raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(id) + " " + at
@@ -168,6 +172,9 @@ func dialTarget(id raft.ServerID, at raft.ServerAddress) raft.ServerAddress {
 func (t nodeTransport) AppendEntries(
 	id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if t.abstention.forbids(req.Term) {
+		return errAbstains
+	}
 	return t.NetworkTransport.AppendEntries(id, dialTarget(id, at), req, resp)
 }
 
@@ -175,6 +182,9 @@ func (t nodeTransport) AppendEntries(
 func (t nodeTransport) RequestVote(
 	id raft.ServerID, at raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
+	if t.abstention.forbids(req.Term) {
+		return errAbstains
+	}
 	return t.NetworkTransport.RequestVote(id, dialTarget(id, at), req, resp)
 }
 
@@ -182,6 +192,9 @@ func (t nodeTransport) RequestVote(
 func (t nodeTransport) RequestPreVote(
 	id raft.ServerID, at raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	if t.abstention.forbids(req.Term) {
+		return errAbstains
+	}
 	return t.NetworkTransport.RequestPreVote(id, dialTarget(id, at), req, resp)
 }
 

@@ -56,6 +56,8 @@ type LogOptions struct {
 	Join func() (string, error)
 	// Isolated keeps the replica from exchanging anything with the others until Connect is called.
 	Isolated bool
+	// WriteFailed is called when the log cannot be written. It must not block, and may be nil.
+	WriteFailed func(error)
 }
 
 // ErrNotLeader reports that this node cannot append now. The caller must stop
@@ -76,7 +78,8 @@ type Log struct {
 	unreachable unreachableNodes // the nodes that miss this leader's heartbeats
 	elections   *electionTuner
 	acks        *ackTracker // for confirming leadership: verify.go
-	peers       *peers      // nil without a Port
+	abstention  *abstention
+	peers       *peers // nil without a Port
 
 	removing sync.Mutex // held while a node is removed
 }
@@ -152,6 +155,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 	var transport raft.Transport
 	var others *peers
 	acks := &ackTracker{acked: map[raft.ServerID]uint64{}}
+	abstains := &abstention{begun: make(chan struct{})}
 	timeout := cmp.Or(opts.ElectionAfter, time.Second)
 	if opts.Port == nil {
 		_, transport = raft.NewInmemTransport(raft.ServerAddress(id))
@@ -161,7 +165,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		// with requests in flight, and the log could then never be closed.
 		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3,
 			MaxRPCsInFlight: 1, Timeout: handshakeTimeout, Logger: logger, MsgpackUseNewTimeFormat: true})
-		transport = &drainingTransport{ackTransport: ackTransport{nodeTransport{network}, acks}}
+		transport = &drainingTransport{ackTransport: ackTransport{nodeTransport{network, abstains}, acks}}
 	}
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = timeout, timeout, timeout
 	conf.SnapshotThreshold = cmp.Or(opts.SnapshotEvery, 4096)
@@ -173,14 +177,15 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 			return nil, fmt.Errorf("cluster: bootstrap raft: %w", err)
 		}
 	}
-	r, err := raft.NewRaft(conf, fsmAdapter{app}, store, store, snaps, transport)
+	late := &lateTermStore{logStore: store, failed: opts.WriteFailed}
+	r, err := raft.NewRaft(conf, fsmAdapter{app}, late, late, snaps, transport)
 	if err != nil {
 		if m, ok := app.(interface{ Err() error }); ok && m.Err() != nil {
 			return nil, m.Err() // Raft's own error only says that no snapshot could be restored
 		}
 		return nil, fmt.Errorf("cluster: start raft: %w", err)
 	}
-	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, acks: acks, peers: others,
+	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, acks: acks, peers: others, abstention: abstains,
 		unreachable: unreachableNodes{nodes: map[raft.ServerID]bool{}}}
 	r.RegisterObserver(raft.NewObserver(nil, false, l.unreachable.observe))
 	l.elections = newElectionTuner(r, timeout, opts.Port == nil)
@@ -207,8 +212,12 @@ func (l *Log) awaitLeader(ctx context.Context) error {
 // Append appends an entry, and returns the state machine's result once the entry is durable and applied. After an error
 // it is unknown whether the entry will take effect.
 func (l *Log) Append(entry []byte) (any, error) {
-	f := l.raft.Apply(entry, 10*time.Second)
-	if err := f.Error(); err != nil {
+	var f raft.ApplyFuture
+	err := l.abstention.await(func() error {
+		f = l.raft.Apply(entry, 10*time.Second)
+		return f.Error()
+	})
+	if err != nil {
 		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 			return nil, ErrNotLeader
 		}

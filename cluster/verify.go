@@ -24,7 +24,8 @@ import (
 func (l *Log) Verify() error {
 	since := l.acks.nextSeq()
 	for {
-		if err := l.raft.VerifyLeader().Error(); err != nil { // sends heartbeats at once
+		err := l.abstention.await(func() error { return l.raft.VerifyLeader().Error() }) // sends heartbeats at once
+		if err != nil {
 			return err
 		}
 		f := l.raft.GetConfiguration()

@@ -92,6 +92,7 @@ type Voter struct {
 	Standby bool   `json:"standby,omitempty"` // it replicates the log, but has no vote
 	Missing bool   `json:"missing,omitempty"` // it misses heartbeats; only the leader knows that
 	Version string `json:"version,omitempty"` // its version of Weir, if the caller has asked it
+	Sick    string `json:"sick,omitempty"`    // why it cannot write to its disks, if the caller has found out
 }
 
 // unreachableNodes has the nodes to which this node's heartbeats currently fail.
@@ -120,7 +121,8 @@ func (l *Log) Self() Identity { return l.self }
 
 // Leads returns the current term, and whether this node believes that it is the leader. Verify confirms that.
 func (l *Log) Leads() (term uint64, ok bool) {
-	return l.raft.CurrentTerm(), l.raft.State() == raft.Leader
+	term = l.raft.CurrentTerm()
+	return term, l.raft.State() == raft.Leader && !l.abstention.forbids(term)
 }
 
 // LeaderChanges signals that this node has gained or lost the leadership. Signals may be dropped, so the receiver must
@@ -150,7 +152,7 @@ func (l *Log) Voters() (out []Voter, err error) {
 	defer l.unreachable.mu.Unlock()
 	for _, s := range f.Configuration().Servers {
 		out = append(out, Voter{string(s.ID), dialableAddress(string(s.Address)), s.ID == leader,
-			s.Suffrage != raft.Voter, l.unreachable.nodes[s.ID], ""})
+			s.Suffrage != raft.Voter, l.unreachable.nodes[s.ID], "", ""})
 	}
 	return out, nil
 }

@@ -29,6 +29,11 @@ func (m *Manager) Jobs() []Info {
 	return out
 }
 
+// Unfinished returns the records of the jobs that have not ended, oldest first. Unlike Jobs, it sums no metrics.
+func (m *Manager) Unfinished() []*fsm.Job {
+	return slices.DeleteFunc(m.machine.jobs(), func(j *fsm.Job) bool { return j.Phase.Terminal() })
+}
+
 // Packs returns the checksums of the packs (packaged code) of all remembered jobs, including ended ones.
 func (m *Manager) Packs() map[string]bool {
 	out := map[string]bool{}

@@ -71,6 +71,9 @@ type Options struct {
 	Views Views
 	// Loads returns the gossiped job.Node.Load of nodes, by address. It may be nil.
 	Loads func() map[string]float64
+	// Sick returns the job.Node.Sick of the nodes that have one, by address. It may be nil. Whoever sees its result
+	// change calls NotifyNodesChanged.
+	Sick func() map[string]string
 	// Level returns the newest protocol version that all job managers support. It is nil if there is only one.
 	Level func() int
 	// Erases reports whether the lake may have erasures of personal data. Deployments wait for it. It may be nil.
@@ -103,6 +106,7 @@ type Manager struct {
 	chains      chainBoard
 	diamonds    diamonds
 	mover       mover
+	notifyMu    sync.Mutex // serializes NotifyNodesChanged
 	drainMu     sync.Mutex // serializes changes to the list of drained nodes
 
 	mu struct {

@@ -16,7 +16,8 @@ import (
 
 // This file manages the leader's view of the task managers, like a part of Flink's ResourceManager. It passes changes
 // of membership on to all jobs, checks that a plan has enough slots, remembers why nodes were refused, and drains
-// nodes. A drained node gets no new subtasks, and its jobs move to other nodes.
+// nodes. A drained node gets no new subtasks, and its jobs move to other nodes. A sick node, which cannot write to its
+// disks, counts as drained for as long as it says so.
 //
 // Membership is only in memory, but the list of drained nodes is in the Raft log, so a drain survives a leader change.
 // DrainNode is refused if a job that fits now would no longer fit.
@@ -24,7 +25,7 @@ import (
 // busyLoad is the number of runnable threads per core from which other nodes are preferred for new subtasks.
 const busyLoad = 2
 
-// Nodes returns the task managers, with their load and whether they are drained.
+// Nodes returns the task managers, with their load and whether they are drained or sick.
 func (m *Manager) Nodes() []job.Node {
 	all := []job.Node{{Slots: m.opts.Slots}}
 	n := m.members.Load()
@@ -35,9 +36,16 @@ func (m *Manager) Nodes() []job.Node {
 	if m.opts.Loads != nil {
 		loads = m.opts.Loads()
 	}
+	var sick map[string]string
+	if m.opts.Sick != nil {
+		sick = m.opts.Sick()
+	}
 	drained := m.machine.drained()
 	for i := range all {
-		all[i].Drained = slices.Contains(drained, all[i].Process())
+		byOperator := slices.Contains(drained, all[i].Process())
+		all[i].Sick = sick[all[i].Address]
+		all[i].OnlySick = all[i].Sick != "" && !byOperator
+		all[i].Drained = byOperator || all[i].OnlySick
 		load, known := loads[all[i].Address]
 		if known {
 			all[i].Load = load
@@ -55,7 +63,7 @@ func (m *Manager) SetNodes(nodes []job.Node) {
 		before = *b
 	}
 	m.clearRefusals(before, nodes)
-	m.notifyNodesChanged()
+	m.NotifyNodesChanged()
 }
 
 // refusalRetention is how long a refusal is shown to users.
@@ -97,7 +105,7 @@ func (m *Manager) clearRefusals(before, now []job.Node) {
 func (m *Manager) checkSlots(ctx context.Context, p *dataflow.Plan, together bool) error {
 	transient := func(error) bool { return m.nodesMayRejoin() }
 	return retry.Every(50*time.Millisecond).Do(ctx, m.opts.Clock, transient, func() error {
-		_, err := job.Place(&fsm.Job{Together: together}, p, m.Nodes())
+		_, err := job.Place(&fsm.Job{Together: together}, p, job.OrSick(m.Nodes()))
 		return err
 	})
 }
@@ -107,7 +115,10 @@ func (m *Manager) nodesMayRejoin() bool {
 	return m.opts.Outlived && (!m.leads.Load() || m.opts.Clock.Monotonic()-m.leaderSince < m.opts.Lease)
 }
 
-func (m *Manager) notifyNodesChanged() {
+// NotifyNodesChanged passes the current Nodes to all jobs.
+func (m *Manager) NotifyNodesChanged() {
+	m.notifyMu.Lock() // or an older list could reach the jobs after a newer one
+	defer m.notifyMu.Unlock()
 	nodes := m.Nodes()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -195,6 +206,6 @@ func (m *Manager) drainNode(name string, undo, force bool) error {
 	if r.Err != nil {
 		return r.Err
 	}
-	m.notifyNodesChanged()
+	m.NotifyNodesChanged()
 	return nil
 }

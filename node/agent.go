@@ -10,10 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/disk"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/memtune"
@@ -69,6 +71,7 @@ type agent struct {
 	unshareSecrets func() // undoes secrets.Share
 	taskTokens     *taskTokens
 	dir            string // the data folder of the node
+	disks          *disk.Watcher
 }
 
 // startAgent starts an agent in opts.Dir. node is its name in the cluster, which is also part of the names of the
@@ -78,7 +81,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 		opts.command = jobs.Command
 	}
 	a := &agent{up: up, attempts: newAttemptTracker(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
-	a.taskTokens = newTaskTokens(opts.ClusterSecrets)
+	a.taskTokens, a.disks = newTaskTokens(opts.ClusterSecrets), opts.disks
 	a.searcher = opts.searchNode().Do
 	a.searches, a.stopSearches = context.WithCancel(context.Background())
 	var err error
@@ -219,8 +222,17 @@ func (a *agent) search(m control.Search) {
 type upstreamLink struct{ a *agent }
 
 func (u upstreamLink) Send(m control.Message) {
-	if s, ok := m.(control.Stopped); ok {
-		u.a.attempts.remove(s.To)
+	failure := ""
+	switch m := m.(type) {
+	case control.Stopped:
+		u.a.attempts.remove(m.To)
+	case control.Declined:
+		failure = m.Reason
+	case control.Failed:
+		failure = m.Reason
+	}
+	if u.a.isOwnDiskFull(failure) {
+		u.a.disks.Failed(u.a.dir, syscall.ENOSPC)
 	}
 	m = mapMessageTexts(m, u.a.sanitize)
 	u.a.mu.Lock()

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/internal/disk"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/objstore"
@@ -116,6 +117,7 @@ type Options struct {
 	limits      process.Limits                      // the memory and CPUs that one job may use
 	workerLease time.Duration                       // the lease of worker processes; 0 on a job manager
 	taskUser    string                              // see TaskManagerOptions.TaskUser
+	disks       *disk.Watcher                       // of this node
 	taskAPI     http.Handler                        // serves the REST requests of DAG tasks
 
 	totalJobMemory int64 // replaces memtune.ForJobs in tests
@@ -145,18 +147,19 @@ type Cluster struct {
 	Savepoints     *savepoints.Service
 	Scheduler      *Scheduler
 
-	opts     Options
-	ownedLog *cluster.Log    // the Raft log if Close must close it; nil under a JobManager
-	port     *cluster.Port   // nil under a JobManager, and if no task manager may join
-	raft     *cluster.Log    // the Raft log, whoever owns it
-	gossip   *gossip.Gossip  // nil unless under a JobManager
-	agent    *agent          // nil if no subtasks run here
-	rows     *exchange.Hub   // the network exchange; nil unless subtasks run both here and elsewhere
-	members  *remote.Members // the task managers; nil if none may join
-	store    objstore.Store  // the checkpoint store
-	tokens   *token.Book
-	book     *book.Book                   // the replicated state of DAGs and their runs
-	api      atomic.Pointer[http.Handler] // the REST API for DAG tasks; nil until Serve is called
+	opts       Options
+	ownedLog   *cluster.Log    // the Raft log if Close must close it; nil under a JobManager
+	ownedDisks *disk.Watcher   // likewise
+	port       *cluster.Port   // nil under a JobManager, and if no task manager may join
+	raft       *cluster.Log    // the Raft log, whoever owns it
+	gossip     *gossip.Gossip  // nil unless under a JobManager
+	agent      *agent          // nil if no subtasks run here
+	rows       *exchange.Hub   // the network exchange; nil unless subtasks run both here and elsewhere
+	members    *remote.Members // the task managers; nil if none may join
+	store      objstore.Store  // the checkpoint store
+	tokens     *token.Book
+	book       *book.Book                   // the replicated state of DAGs and their runs
+	api        atomic.Pointer[http.Handler] // the REST API for DAG tasks; nil until Serve is called
 
 	versions protocol.Gate
 	packs    *packs.Library
@@ -183,7 +186,9 @@ func Start(ctx context.Context, opts Options) (c *Cluster, err error) {
 	if opts, err = opts.withDefaults(); err != nil {
 		return nil, err
 	}
+	opts.disks = watchDisks(opts.Log, opts.Dir)
 	c = newCluster(opts)
+	c.ownedDisks = opts.disks
 	started := c // "return nil, err" overwrites c before the deferred Close
 	defer func() {
 		if err != nil {
@@ -318,6 +323,9 @@ func (c *Cluster) Close() error {
 	}
 	if c.rows != nil {
 		errs = append(errs, c.rows.Close())
+	}
+	if c.ownedDisks != nil {
+		c.ownedDisks.Close()
 	}
 	if c.ownedLog != nil {
 		errs = append(errs, c.ownedLog.Close())

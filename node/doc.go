@@ -17,7 +17,7 @@
 //	task manager          taskmanager.go (the process), agent.go (runs subtasks), attempt_tracker.go, secrets.go,
 //	                      task_tokens.go, leave.go (graceful shutdown), load.go
 //	worker of one job     job_process.go
-//	several roles         address_directory.go, store_marker.go, readiness.go, ingress.go
+//	several roles         address_directory.go, store_marker.go, readiness.go, disks.go, ingress.go
 //
 // A Cluster holds the components of a leader, and submits jobs. The rest of a node's work is in packages below this
 // one, none of which knows Cluster:

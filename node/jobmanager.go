@@ -69,6 +69,8 @@ type JobManager struct {
 	leadership atomic.Pointer[leadership] // nil unless this job manager leads
 	standbys   standbys
 
+	leadFailure atomic.Pointer[string] // why its last try to lead has failed; nil if that has succeeded
+
 	directory addressDirectory
 }
 
@@ -87,6 +89,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 	if _, err := o.marshalSharedConfig(); err != nil { // called because it makes the folders absolute
 		return nil, err
 	}
+	o.disks = watchDisks(o.Log, o.Dir)
 	j = &JobManager{opts: o, protocols: supportedProtocols(o.protocols)}
 	j.state = newRaftState(j.protocols.Most)
 	j.initialized, j.leaderLoopDone, j.removed, j.failed = make(chan struct{}), make(chan struct{}), make(chan struct{}), make(chan error, 1)
@@ -104,6 +107,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 	// The replica stays isolated until connectToPeers has compared the settings. The election timeout is a fraction of
 	// the lease, so that task managers can find a new leader before they stop their subtasks.
 	log := cluster.LogOptions{Dir: filepath.Join(o.Dir, "raft"), Port: j.port, ElectionAfter: max(o.Lease/8, 500*time.Millisecond), Logger: o.Log, Isolated: true}
+	log.WriteFailed = func(err error) { o.disks.Failed(log.Dir, err) }
 	log.Join = func() (string, error) { return j.joinOrBootstrap(ctx) }
 	if j.log, err = cluster.OpenReplica(log, j.state.machines); err != nil {
 		return nil, err
@@ -112,7 +116,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 		return nil, errors.Join(err, fmt.Errorf("the job manager in %s has not been let into its cluster yet: say --join and the address of one that is", o.Dir))
 	}
 	j.directory.setLocation(o.Secrets, o.Checkpoints, j.log.Self().Cluster)
-	if j.gossip, err = gossip.Start(gossip.Options{Port: j.port, Keys: o.Keys, JobManager: true, Seeds: j.seeds}); err != nil {
+	if j.gossip, err = gossip.Start(gossip.Options{Port: j.port, Keys: o.Keys, JobManager: true, Seeds: j.seeds, Disks: o.disks}); err != nil {
 		return nil, err
 	}
 	close(j.initialized)
@@ -124,6 +128,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 	j.wg.Go(func() { j.directory.watch(j.ctx, j.log.Leader) })
 	j.wg.Go(j.publishJobManagers)
 	j.wg.Go(j.runLevelRaiser)
+	j.wg.Go(j.abstainWhileSick)
 	j.wg.Go(j.uploadExecutables)
 	j.wg.Go(func() {
 		defer close(j.leaderLoopDone)
@@ -298,10 +303,12 @@ func (j *JobManager) becomeLeader() *Cluster {
 	c := newCluster(j.opts.Options)
 	c.gossip, c.otherSearchers = j.gossip, j.otherSearchers
 	if err := c.buildLeader(ctx, j.state, j.log, j.otherAddresses); err != nil {
+		j.leadFailure.Store(new(j.opts.Secrets.Hide(err.Error())))
 		j.opts.Log.Error("this job manager was elected and cannot lead", "err", errors.Join(err, c.Close()))
 		_ = clock.Sleep(j.ctx, clock.Wall(), time.Second) // backs off before the next try
 		return nil
 	}
+	j.leadFailure.Store(nil)
 	j.opts.Log.Info("this job manager leads", "term", c.Jobs.Term())
 	return c
 }
@@ -318,6 +325,7 @@ func (j *JobManager) Close() error {
 		}
 	}
 	j.stop()
+	j.opts.disks.Close()
 	if j.peerHTTP != nil {
 		<-j.leaderLoopDone // the Cluster is closed before the log and the port that it uses
 		errs = append(errs, j.peerHTTP.Close())

@@ -82,7 +82,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 		Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease,
 		StayPut: opts.StayPut, Log: opts.Log, Outlived: distributed, ViewClock: opts.ViewClock,
 		Release: c.datasets.ReleaseInputs, Pack: c.packs.Relocate, Loads: c.loads, Level: c.versions.Level,
-		Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Views: lakeViews{c.datasets},
+		Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Views: lakeViews{c.datasets}, Sick: diskView{c}.sick,
 		Erases: c.settings.Store.MayErase, Alias: c.settings.Store.AliasOf,
 		Waits: func(ctx context.Context, p dataflow.Pipeline) bool { return c.erasures.KeepsSuspended(ctx, p) },
 	}, replicated.jobs, log, down)
@@ -114,7 +114,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 	index.RemoveAbandoned(opts.Dir)
 	slots := replication.Options{Jobs: c.Jobs, Datasets: c.datasets, Identity: identity, Released: c.Queries.Released}
 	c.stopAfterJobs = []func(){c.Rebuilds.Start(), replication.ReleaseSlots(slots), c.erasures.Wait, c.Applies.Wait}
-	c.stopBeforeJobs = []func(){c.cleanup.Start(), webhookPublisher{c.Jobs, c.opts}.start(!distributed)}
+	c.stopBeforeJobs = []func(){c.cleanup.Start(), diskView{c}.follow(), webhookPublisher{c.Jobs, c.opts}.start(!distributed)}
 	return nil
 }
 

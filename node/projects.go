@@ -2,15 +2,18 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/erasures"
 	"github.com/weirstream/weir/node/findings"
 	"github.com/weirstream/weir/node/monitor"
 	"github.com/weirstream/weir/node/projects"
+	"github.com/weirstream/weir/node/steps"
 	"github.com/weirstream/weir/node/trends"
 	"github.com/weirstream/weir/project/bill"
 )
@@ -33,7 +36,24 @@ func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.Projec
 	c.Queries.NoteCoverage(ctx, p, s.Datasets)
 	s.Problems = append(s.Problems, c.erasures.Problems(ctx, p)...)
 	s.Cost = bill.OfProjects(c.Billing(), c.Jobs.Jobs(), p)
+	s.OlderEngines = slices.DeleteFunc(c.OlderEngines(ctx), func(e api.OlderEngine) bool {
+		isJob := func(r api.Resource) bool { return r.Kind == api.JobResource && r.Name == e.Job }
+		return !slices.ContainsFunc(p.Resources, isJob)
+	})
 	return s, err
+}
+
+// WhileStoresAnswer is that of the monitor.
+func (c *Cluster) WhileStoresAnswer(ctx context.Context, lake bool, work func(context.Context)) []api.Problem {
+	return c.monitor.WhileStoresAnswer(ctx, lake, work)
+}
+
+// OlderEngines returns the unfinished jobs whose packs run another engine than the leader.
+func (c *Cluster) OlderEngines(ctx context.Context) []api.OlderEngine {
+	// Flows, SQL jobs and jobs that are linked into the program run in the engine of their node.
+	return c.packs.OlderEngines(ctx, slices.DeleteFunc(c.Jobs.Unfinished(), func(j *fsm.Job) bool {
+		return j.PackHash == "" || steps.IsFile(&j.Graph)
+	}))
 }
 
 // Billing returns what the request cost of jobs depends on.

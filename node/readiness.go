@@ -19,7 +19,10 @@ func (j *JobManager) Readiness() health.State {
 	if err != nil {
 		return health.Stopping // the log is closed
 	}
-	return replicaView{self: j.log.Self().Node, members: members, applied: j.log.KeepsUp(), hasJobs: j.Leads() != nil}.readiness()
+	return replicaView{
+		self: j.log.Self().Node, members: members, applied: j.log.KeepsUp(), hasJobs: j.Leads() != nil,
+		sick: j.opts.disks.Report().Sick != "",
+	}.readiness()
 }
 
 // A replicaView is what a job manager knows about its own role in the cluster.
@@ -28,9 +31,14 @@ type replicaView struct {
 	members []cluster.Voter
 	applied bool // it has applied every entry that it knows to be committed
 	hasJobs bool // it has taken the jobs over as the leader
+	sick    bool // it cannot write to its disks
 }
 
 func (v replicaView) readiness() health.State {
+	// One that still leads has nobody to leave that to, and a load balancer must not cut users off from it.
+	if v.sick && !v.hasJobs {
+		return health.Sick
+	}
 	i := slices.IndexFunc(v.members, func(m cluster.Voter) bool { return m.Node == v.self })
 	if i < 0 {
 		return health.Starting
@@ -52,10 +60,13 @@ type taskManagerView struct {
 	connected bool // it is connected to a leader now
 	ingress   bool // it has the label ingress
 	listening bool // it has opened the webhooks that the lake lists
+	sick      bool // it cannot write to its disks
 }
 
 func (v taskManagerView) readiness() health.State {
 	switch {
+	case v.sick && v.ingress: // it cannot store webhooks, so the load balancer must send them to others
+		return health.Sick
 	case !v.joined, v.ingress && !v.listening:
 		return health.Starting
 	case !v.connected && !v.ingress: // an ingress node accepts webhooks without a leader, so it stays in its load balancer

@@ -74,7 +74,11 @@ func (s *Scheduler) taskNodes() (all []runner.Node) {
 		return []runner.Node{{Name: s.localNodeName(), Places: s.opts.Slots}}
 	}
 	drained := map[string]bool{}
-	for _, n := range s.jobs.Nodes() {
+	nodes := s.jobs.Nodes()
+	if !slices.ContainsFunc(nodes, func(n job.Node) bool { return !n.Drained && n.Slots > 0 }) {
+		nodes = job.OrSick(nodes)
+	}
+	for _, n := range nodes {
 		drained[n.Name] = n.Drained
 	}
 	for _, m := range s.members() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -231,9 +232,18 @@ func (a *agent) sanitize(text string) string {
 		return ""
 	}
 	text = a.secrets.Redact(text)
-	if !strings.Contains(text, syscall.ENOSPC.Error()) || !strings.Contains(text, a.dir) {
+	if !a.isOwnDiskFull(text) {
 		return text
 	}
 	node, _, _ := strings.Cut(a.ledger.Node, ".")
 	return fmt.Sprintf("the disk of %s is full: make room for %s there: %s", cmp.Or(node, "the job manager"), a.dir, text)
+}
+
+// isOwnDiskFull reports whether a text says that a file in the node's data folder has found no space.
+func (a *agent) isOwnDiskFull(text string) bool {
+	if !strings.Contains(text, syscall.ENOSPC.Error()) {
+		return false
+	}
+	absolute, _ := filepath.Abs(a.dir) // it has succeeded at the start
+	return strings.Contains(text, absolute+"/") || strings.Contains(" "+text, " "+a.dir+"/")
 }

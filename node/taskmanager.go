@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/internal/disk"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
@@ -76,6 +77,7 @@ type TaskManagerOptions struct {
 	Health *health.Status // follows the readiness of this task manager; may be nil
 
 	command   func(pack string) ([]string, error) // as in Options
+	disks     *disk.Watcher                       // as in Options
 	protocols control.Versions                    // as in Options
 
 	totalJobMemory int64 // replaces memtune.ForJobs in tests
@@ -100,6 +102,8 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return err
 	}
+	o.disks = watchDisks(o.Log, o.Dir)
+	defer o.disks.Close()
 	var in ingressRole
 	defer in.close()
 	rows, err := exchange.Listen(exchange.Options{Name: o.name(), Listen: o.Rows, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log})
@@ -108,7 +112,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	}
 	known := strings.Split(o.JobManager, ",")
 	var directory addressDirectory
-	gossiper, err := gossip.Start(gossip.Options{Port: rows.Port(), Keys: o.Keys, Seeds: func() []string { return slices.Concat(known, directory.addresses()) }, Load: machineLoad})
+	gossiper, err := gossip.Start(gossip.Options{Port: rows.Port(), Keys: o.Keys, Seeds: func() []string { return slices.Concat(known, directory.addresses()) }, Load: machineLoad, Disks: o.disks})
 	if err != nil {
 		return errors.Join(err, rows.Close())
 	}
@@ -141,7 +145,10 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	})
 	status := cmp.Or(o.Health, new(health.Status))
 	status.Follow(func() health.State {
-		return taskManagerView{joined: current.Load() != nil, connected: m.Leader() != "", ingress: ingress, listening: in.listening.Load()}.readiness()
+		return taskManagerView{
+			joined: current.Load() != nil, connected: m.Leader() != "", ingress: ingress, listening: in.listening.Load(),
+			sick: o.disks.Report().Sick != "",
+		}.readiness()
 	})
 	var running sync.WaitGroup
 	running.Go(func() { directory.watch(ctx, m.Leader) })
@@ -193,6 +200,7 @@ func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sha
 		StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets,
 		ClusterSecrets: o.Keys.Secrets, command: o.command, taskAPI: taskAPI, taskUser: o.TaskUser,
 		totalJobMemory: o.totalJobMemory, limits: limits, workerLease: s.Lease, UnpackAirflow: o.UnpackAirflow,
+		disks: o.disks,
 	}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())

@@ -37,10 +37,11 @@ const apiKind = "api"
 func (j *JobManager) newPeers() *peer.Server {
 	return peer.New(peer.JobManager{
 		Address: j.Address(), MaxBodyBytes: MaxPackBytes, API: j.leadingAPI, Mark: j.putMarker, Admit: j.handleApplicant, Refused: j.recordRefusal,
-		Dial:     func(ctx context.Context, address string) (net.Conn, error) { return j.port.Dial(ctx, address, apiKind) },
-		Leader:   func() string { return j.log.Leader() }, // the log is opened later
-		Describe: func() any { return j.describeSelf() },
-		Search:   j.opts.searchNode().Do,
+		Dial:        func(ctx context.Context, address string) (net.Conn, error) { return j.port.Dial(ctx, address, apiKind) },
+		Leader:      func() string { return j.log.Leader() }, // the log is opened later
+		WhyNoLeader: j.whyNoLeader,
+		Describe:    func() any { return j.describeSelf() },
+		Search:      j.opts.searchNode().Do,
 	})
 }
 
@@ -235,7 +236,9 @@ func (j *JobManager) JobManagers() ([]cluster.Voter, error) {
 	ctx, cancel := context.WithTimeout(j.ctx, versionTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
+	disks := j.gossip.Disks()
 	for i := range all {
+		all[i].Sick = disks[all[i].Address].Sick
 		switch v := &all[i]; {
 		case v.Address == j.Address():
 			v.Version = j.opts.Version

@@ -19,7 +19,7 @@ import (
 func (s *server) clusterOperations() []operation {
 	return []operation{
 		{name: "TaskManagers", route: "GET /taskmanagers", role: token.Viewer, handler: plain(s.listTaskManagers),
-			viewer:  fields{"refused": refusedNode.filter}.showing("taskmanagers").view,
+			viewer:  fields{"refused": refusedNode.filter}.showing("taskmanagers", "older_engines").view,
 			summary: "List the task managers, and the processes that could not join lately"},
 		{name: "TaskManager", route: "GET /taskmanagers/{id}", role: token.Viewer, viewer: everything, handler: plain(s.taskManager),
 			summary: "Get one task manager"},
@@ -52,7 +52,8 @@ func (s *server) taskManagers() []api.TaskManager {
 	run, tasks, quiet := s.jobs.Subtasks(), s.cluster.Scheduler.Processes(), s.jobs.Quiet()
 	for _, n := range s.jobs.Nodes() {
 		t := api.TaskManager{ID: cmp.Or(n.Name, "job manager's own"), Slots: n.Slots, Subtasks: run[n.Name], Tasks: tasks[n.Name],
-			Drained: n.Drained, Version: n.Version, Silent: slices.Contains(quiet, n.Name), Address: n.Address}
+			Drained: n.Drained && !n.OnlySick, Sick: n.Sick, Version: n.Version, Silent: slices.Contains(quiet, n.Name),
+			Address: n.Address}
 		if n.Address != "" || n.Load > 0 { // else nothing was heard of it
 			t.Load = &n.Load
 		}
@@ -61,8 +62,9 @@ func (s *server) taskManagers() []api.TaskManager {
 	return all
 }
 
-func (s *server) listTaskManagers(*http.Request) (api.TaskManagers, error) {
-	return api.TaskManagers{TaskManagers: s.taskManagers(), Refused: s.jobs.Refusals()}, nil
+func (s *server) listTaskManagers(r *http.Request) (api.TaskManagers, error) {
+	older := s.cluster.OlderEngines(r.Context())
+	return api.TaskManagers{TaskManagers: s.taskManagers(), Refused: s.jobs.Refusals(), OlderEngines: older}, nil
 }
 
 func (s *server) taskManager(r *http.Request) (api.TaskManager, error) {
@@ -93,7 +95,8 @@ const onlyNode = "node-1"
 
 func (s *server) listJobManagers(*http.Request) (all api.JobManagers, err error) {
 	if s.JobManager == nil {
-		return api.JobManagers{JobManagers: []api.JobManager{{Node: onlyNode, Leads: true, Version: s.Version}}}, nil
+		only := api.JobManager{Node: onlyNode, Leads: true, Version: s.Version, Sick: s.cluster.Disks()[0].Sick}
+		return api.JobManagers{JobManagers: []api.JobManager{only}}, nil
 	}
 	voters, err := s.JobManager.JobManagers()
 	for _, v := range voters {

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/node/findings"
+	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/project/lineage"
 )
@@ -34,7 +36,7 @@ var statusFields = fields{
 	"problems": problemFields.filter,
 	"findings": problemFields.filter,
 	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "audit", "unchecked").filter,
-}.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs")
+}.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs", "older_engines")
 
 func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err error) {
 	if err := s.reads.enter(maxReads, "reads of tables and topics"); err != nil {
@@ -46,21 +48,33 @@ func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err erro
 		if err != nil {
 			return err
 		}
-		if out, err = s.cluster.ProjectStatus(ctx, p); err != nil {
-			return err
-		}
-		s.letters.count(ctx, s, p, out.Datasets)
+		isTable := func(d api.Dataset) bool { return d.Kind == api.TableDataset }
+		hasTables := slices.ContainsFunc(lineage.NewGraph(p.Resources).Datasets(), isTable)
+		outages := s.cluster.WhileStoresAnswer(ctx, hasTables, func(ctx context.Context) {
+			out, err = s.readStatus(ctx, r, p)
+		})
+		status.AddOutages(&out, outages)
 		out.Problems, _ = quotesFor(s.cluster, r).problems(out.Problems)
 		out.Findings, _ = quotesFor(s.cluster, r).problems(out.Findings)
-		denied := s.denials(ctx, s.person(r))
-		for i, row := range out.Datasets {
-			if err := denied(row.Dataset); err != nil {
-				out.Datasets[i] = withoutFigures(row, err)
-			}
-		}
-		return nil
+		return err
 	})
 	return out, err
+}
+
+// readStatus is the part of a status that may wait for object stores.
+func (s *server) readStatus(ctx context.Context, r *http.Request, p *api.Project) (api.ProjectStatus, error) {
+	out, err := s.cluster.ProjectStatus(ctx, p)
+	if err != nil {
+		return out, err
+	}
+	s.letters.count(ctx, s, p, out.Datasets)
+	denied := s.denials(ctx, s.person(r))
+	for i, row := range out.Datasets {
+		if err := denied(row.Dataset); err != nil {
+			out.Datasets[i] = withoutFigures(row, err)
+		}
+	}
+	return out, nil
 }
 
 func (s *server) acceptFinding(r *http.Request, req api.AcceptFindingRequest) (none empty, err error) {

@@ -90,6 +90,13 @@ func (s *server) projectOperations() []operation {
 }
 
 func (s *server) listProjects(r *http.Request) (api.Projects, error) {
+	if !s.cluster.Projects().Loaded() { // a new leader has to read them, and would wait for a store that hangs
+		outages := s.cluster.WhileStoresAnswer(r.Context(), false, func(context.Context) {})
+		if outages != nil {
+			return api.Projects{}, api.Errorf(api.Internal, "%s, so the projects cannot be read: %s",
+				outages[0].Summary, outages[0].Cause)
+		}
+	}
 	records, err := s.cluster.Projects().All(r.Context())
 	all := api.Projects{Projects: []api.Project{}, Development: s.Development, Billing: s.cluster.Billing()}
 	all.Protocol = s.cluster.Protocol()

@@ -74,7 +74,8 @@ func New(c *node.Cluster, o Options) http.Handler {
 	s := &server{Options: o, cluster: c, jobs: c.Jobs, tokens: c.Tokens(o.Keys.Secret())}
 	s.readiness = func() health.State { return health.Ready } // this API exists only while the cluster runs
 	s.metrics = metricsHandler(func() *jobmanager.Manager { return c.Jobs }, o.MetricsKeys, keyCollector{o.JobManager, o.Keys},
-		costCollector(func() *node.Cluster { return c }), lagCollector(func() *node.Cluster { return c }))
+		costCollector(func() *node.Cluster { return c }), lagCollector(func() *node.Cluster { return c }),
+		diskCollector(c.Disks))
 	s.tables = sync.OnceValues(func() (*history.Tables, error) {
 		lake, err := c.Lake()
 		return &history.Tables{Lake: lake, Clock: clock.Wall()}, err
@@ -95,7 +96,7 @@ func Front(o Options, readiness func() health.State) http.Handler {
 	jm := o.JobManager
 	s := &server{Options: o, readiness: readiness}
 	s.metrics = metricsHandler(jm.Jobs, o.MetricsKeys, keyCollector{jm, o.Keys}, costCollector(jm.Leads),
-		lagCollector(jm.Leads))
+		lagCollector(jm.Leads), diskCollector(jm.Disks))
 	r := newRouter(jm.Tokens(o.Keys.Secret()), nil, s.processOperations())
 	r.mux.Handle("/", jm)
 	return r
@@ -122,7 +123,7 @@ func (s *server) processOperations() []operation {
 			summary: "Check that this process responds"},
 		{name: "Readiness", route: "GET /readyz", role: token.Anyone, handler: probe("GET /readyz"),
 			summary:  "Check that this job manager knows a leader and has applied the Raft log",
-			textFail: "starting, no leader, catching up or stopping"},
+			textFail: "starting, no leader, catching up, sick or stopping"},
 		{name: "Metrics", route: "GET /metrics", role: token.Viewer, viewer: everything,
 			handler: text(func(w http.ResponseWriter, r *http.Request) { s.metrics.ServeHTTP(w, r) }),
 			summary: "Get this job manager's metrics in Prometheus' text format"},

@@ -20,11 +20,12 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/disk"
 )
 
 // This file runs hashicorp/memberlist, an implementation of the SWIM protocol, and keeps a copy of its member list. A
-// member's name is the address of its cluster.Port, and its metadata has its role and its load. memberlist does not
-// rejoin by itself after a network partition, so a loop keeps contacting the seeds.
+// member's name is the address of its cluster.Port, and its metadata has its role, its load and the state of
+// its disks. memberlist does not rejoin by itself after a network partition, so a loop keeps contacting the seeds.
 
 // Options configures a Gossip. Port is required.
 type Options struct {
@@ -33,12 +34,14 @@ type Options struct {
 	Seeds      func() []string // addresses of members to join, of which one is enough; called repeatedly
 	JobManager bool            // this process is a job manager
 	Load       func() float64  // how busy this node is, where 1 means fully loaded; may be nil
+	Disks      *disk.Watcher   // of this node; may be nil
 }
 
 // memberMeta is the metadata that a member publishes, as JSON of at most memberlist.MetaMaxSize bytes.
 type memberMeta struct {
 	JobManager bool    `json:"job_manager,omitempty"`
 	Load       float64 `json:"load,omitempty"`
+	disk.Report
 }
 
 // A Gossip is this process's membership in the gossip protocol.
@@ -56,7 +59,7 @@ type Gossip struct {
 
 const (
 	joinInterval     = 500 * time.Millisecond
-	loadInterval     = 10 * time.Second
+	publishEvery     = 10 // seconds
 	broadcastTimeout = 500 * time.Millisecond
 )
 
@@ -80,17 +83,17 @@ func Start(o Options) (*Gossip, error) {
 		return nil, err
 	}
 	g.wg.Go(g.joinLoop)
+	g.wg.Go(g.publishLoop)
 	if c.Keyring != nil {
 		g.wg.Go(func() { g.followSecrets(c.Keyring) })
 	}
 	return g, nil
 }
 
-// joinLoop keeps joining missing seeds, and publishes this node's load periodically, until the Gossip is closed.
+// joinLoop keeps joining missing seeds until the Gossip is closed.
 func (g *Gossip) joinLoop() {
-	joinTimer, loadTicker := time.NewTimer(joinInterval), time.NewTicker(loadInterval)
+	joinTimer := time.NewTimer(joinInterval)
 	defer joinTimer.Stop()
-	defer loadTicker.Stop()
 	for {
 		seeds := g.seedsToJoin()
 		if len(seeds) > 0 {
@@ -99,10 +102,26 @@ func (g *Gossip) joinLoop() {
 		select {
 		case <-joinTimer.C:
 			joinTimer.Reset(clock.InStep(clock.Wall(), joinInterval))
-		case <-loadTicker.C:
-			_ = g.list.UpdateNode(broadcastTimeout) // after a timeout, the load only arrives late
 		case <-g.done:
 			return
+		}
+	}
+}
+
+// publishLoop publishes this node's metadata periodically, and at once when the node gets sick or recovers. It is apart
+// from joinLoop, which may wait for seconds for a seed.
+func (g *Gossip) publishLoop() {
+	var published disk.Report
+	for n := 1; ; n++ {
+		select {
+		case <-time.After(clock.InStep(clock.Wall(), time.Second)):
+		case <-g.done:
+			return
+		}
+		now := g.opts.Disks.Report()
+		if n%publishEvery == 0 || now.Sick != published.Sick || len(now.Disks) != len(published.Disks) {
+			published = now
+			_ = g.list.UpdateNode(broadcastTimeout) // after a timeout, it only arrives late
 		}
 	}
 }
@@ -149,6 +168,17 @@ func (g *Gossip) Loads() map[string]float64 {
 	return out
 }
 
+// Disks returns the state of the disks of all live members, by address. That of an older release is empty.
+func (g *Gossip) Disks() map[string]disk.Report {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	out := map[string]disk.Report{}
+	for name, m := range g.members {
+		out[name] = m.Report
+	}
+	return out
+}
+
 // Close announces that this process leaves, and stops gossiping.
 func (g *Gossip) Close() error {
 	close(g.done)
@@ -160,16 +190,28 @@ func (g *Gossip) Close() error {
 // delegate implements memberlist.Delegate.
 type delegate struct{ g *Gossip }
 
-func (d delegate) NodeMeta(int) []byte {
-	m := memberMeta{JobManager: d.g.opts.JobManager}
+func (d delegate) NodeMeta(limit int) []byte {
+	m := memberMeta{JobManager: d.g.opts.JobManager, Report: d.g.opts.Disks.Report()}
 	if d.g.opts.Load != nil {
 		m.Load = d.g.opts.Load()
 	}
-	b, err := json.Marshal(m)
-	if err != nil {
-		return nil // the load is NaN or infinite
+	return m.encode(limit)
+}
+
+// encode returns the JSON of m in at most limit bytes, because memberlist panics at more. Long paths cost first the
+// figures of disks, and then the start of the cause.
+func (m memberMeta) encode(limit int) []byte {
+	for {
+		b, _ := json.Marshal(m) // nil if the load is NaN or infinite
+		switch {
+		case len(b) <= limit:
+			return b
+		case len(m.Disks) > 0:
+			m.Disks = m.Disks[:len(m.Disks)-1]
+		default:
+			m.Sick = m.Sick[len(m.Sick)/2:]
+		}
 	}
-	return b
 }
 
 func (delegate) NotifyMsg([]byte)                {}

@@ -3,14 +3,19 @@ package gossip
 import (
 	"bytes"
 	"compress/lzw"
+	"encoding/json"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/hashicorp/memberlist"
+
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/internal/disk"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -121,5 +126,17 @@ func TestSecretHidesMembers(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Long paths do not make the metadata too large, and the node is still known to be sick.
+func TestMetadataFits(t *testing.T) {
+	long := strings.Repeat("<ä>/", 200)
+	report := disk.Report{Sick: long + ": no space left", Disks: []disk.Space{{Folder: long}, {Folder: "/tmp"}}}
+	b := memberMeta{JobManager: true, Report: report}.encode(memberlist.MetaMaxSize)
+	var got memberMeta
+	err := json.Unmarshal(b, &got)
+	if err != nil || len(b) > memberlist.MetaMaxSize || !got.JobManager || !strings.HasSuffix(got.Sick, ": no space left") {
+		t.Errorf("%d bytes: %s: %v", len(b), b, err)
 	}
 }

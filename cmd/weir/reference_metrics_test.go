@@ -54,6 +54,7 @@ var metricLabels = []entry{
 	{"subtask", "the index of the subtask, from 0."},
 	{"node", "the name of the task manager, which is empty in `weir dev`. With `role`, the name of any node."},
 	{"role", "`job manager` or `task manager`."},
+	{"folder", "the first folder of the node on that disk."},
 	{"dataset", "a table, a topic or another output of a project, as `weir status` names it."},
 	{"project", "the name of the project."},
 	{"phase", "the phase of the job, as `weir list` shows it."},

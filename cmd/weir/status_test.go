@@ -4,12 +4,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/objstore/meter"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/test/rig"
@@ -61,5 +67,52 @@ func TestStatusCommand(t *testing.T) {
 	var report struct{ Projects []api.ProjectStatus }
 	if out, err := status("--project shop -o json"); err == nil || json.Unmarshal([]byte(out), &report) != nil || report.Projects[0].Problems[0].Kind != api.ResourceMissing {
 		t.Errorf("got %s, %v", out, err)
+	}
+}
+
+// A store that refuses or hangs is a problem, with the exit status of any other, also for a single dataset.
+func TestStatusWithoutStore(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		store, want string
+		hangs       bool
+	}{
+		{"checkpoints", "BROKEN: the checkpoint store is unavailable", false},
+		{"lake", "BROKEN: the store of the lake is unavailable", false},
+		{"lake", "no answer within 5s", true},
+	} {
+		t.Run(fmt.Sprint(tt.store, " hangs ", tt.hangs), func(t *testing.T) {
+			if tt.hangs {
+				testenv.QuickPart(t, "faults")
+			}
+			t.Parallel()
+			var away atomic.Bool
+			locations := map[string]string{}
+			for _, name := range []string{"checkpoints", "lake"} {
+				objects := meter.Server(objstore.NewMem(time.Now))
+				locations[name] = "s3://b?endpoint=" + rig.ServeS3(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					for tt.hangs && name == tt.store && away.Load() && r.Context().Err() == nil {
+						<-time.After(10 * time.Millisecond)
+					}
+					if name == tt.store && away.Load() {
+						w.WriteHeader(http.StatusForbidden)
+						return
+					}
+					objects.ServeHTTP(w, r)
+				}))
+			}
+			c := startRig(t, node.Options{Checkpoints: locations["checkpoints"], Lake: locations["lake"]})
+			_, err := c.ProjectService.PutProject(t.Context(), api.Project{Name: "blog", Environment: "prod", State: api.Applied,
+				Resources: []api.Resource{{Kind: api.TableResource, Name: "posts"}}})
+			rig.Check(t, err)
+			for _, isAway := range []bool{false, true, false} {
+				away.Store(isAway)
+				out, _, err := weir(t, "status", "posts", "--job-manager", c.url)
+				if strings.Contains(out, tt.want) != isAway || strings.Contains(out, "Nothing is broken") == isAway ||
+					errors.Is(err, cli.ExitError{Code: 1}) != isAway {
+					t.Errorf("away: %v, and weir status: %v\n%s", isAway, err, out)
+				}
+			}
+		})
 	}
 }

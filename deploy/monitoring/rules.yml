@@ -94,6 +94,22 @@ groups:
           summary: The cluster has {{ $value }} task managers, and had more within the hour
           description: "`weir nodes` shows who is there."
 
+      - alert: WeirNodeIsSick
+        expr: weir_node_sick == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.role }} {{ $labels.node }} cannot write to its disks"
+          description: "Others do its work if they can. `weir nodes` names the cause. It returns by itself once it can write."
+
+      - alert: WeirDiskFillsUp
+        expr: weir_node_disk_free_bytes / weir_node_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.folder }} on {{ $labels.node }} has {{ $value | humanizePercentage }} left"
+          description: "Make room or enlarge it. The node gives up its work when the disk is full."
+
       - alert: WeirCertificateExpires
         expr: weir_node_certificate_expiry_seconds - time() < 30 * 86400
         labels: {severity: warning}

@@ -25,6 +25,7 @@ const (
 	Starting   State = "starting"    // the process has not joined its cluster yet
 	NoLeader   State = "no leader"   // it has joined, but is not in contact with a leader now
 	CatchingUp State = "catching up" // a job manager has yet to apply the Raft log, get its vote or take the jobs over
+	Sick       State = "sick"        // it cannot write to its disks
 	Stopping   State = "stopping"    // it was asked to exit
 )
 

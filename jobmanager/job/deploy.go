@@ -32,7 +32,7 @@ import (
 // that is still usable.
 func (d *deployment) deploy() {
 	standby := d.handover.checkStandby()
-	if _, err := d.placer.place(d.job); err != nil && standby == 0 {
+	if _, err := d.placer.placeAnywhere(d.job); err != nil && standby == 0 {
 		d.waitForSlots(err)
 		return
 	}
@@ -149,7 +149,7 @@ func (d *deployment) sendDeploy(m *checkpoint.Manifest) {
 		msg, d.standbyParts = msg.Without(d.standbyParts), nil
 	} else {
 		var err error
-		d.placed, err = d.placer.place(d.job)
+		d.placed, err = d.placer.placeAnywhere(d.job)
 		if err != nil { // a node has left since deploy checked
 			d.failover.fail(control.Failed{Reason: err.Error()})
 			return

@@ -200,7 +200,8 @@ func (d *deployment) tick() {
 			d.sendDrain()
 		}
 	case halting:
-		if d.now.Sub(d.since) > t.Stopped {
+		// A node whose disk hangs may never stop. It gets no longer than a node that is lost.
+		if d.now.Sub(d.since) > t.Stopped || d.now.Sub(d.since) > d.opts.Lease && d.onlySickNodesRemain() {
 			d.log(Error, "attempt did not stop in time", "attempt", d.job.Attempt)
 			d.recordOutcome()
 		} else if d.now.Sub(d.sentAt) > t.Repeat {

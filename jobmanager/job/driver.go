@@ -251,11 +251,13 @@ func (d *Driver) setNodes(nodes []Node) {
 			break
 		}
 	}
+	d.failover.leaveSickNodes()
 	d.rebalancer.onNodesChanged(before)
 	d.handover.onNodesChanged()
 }
 
 func (d *Driver) tick() {
+	d.failover.leaveSickNodes()
 	switch {
 	case d.deployment.isIn(idle) && d.handover.isActive():
 		d.handover.advance() // it changes what the next attempt is, so that is not deployed yet

@@ -25,6 +25,8 @@ import (
 //	it is confined to a region                         that region restarts, if checkpoints can wait for it
 //	anything else                                      the whole job restarts after its backoff
 //
+// evacuation.go takes the job away from a node that is sick, or on which it keeps failing.
+//
 // Invariant: a failure counts against the restart strategy at most once. Failures are ignored while the attempt is
 // already ending, and so are reports of subtasks that have been restarted since.
 
@@ -57,6 +59,7 @@ type failover struct {
 	restore *restorePoints
 
 	policy           restartPolicy
+	streak           streak
 	failedInUserCode bool // the last failure was in the job's own code
 
 	region       *regionFailover                         // nil: none is in progress
@@ -69,7 +72,7 @@ func (f *failover) reset() { f.region, f.restartedAs = nil, nil }
 
 // forgetFailures gives new code a clean record, under its own restart strategy.
 func (f *failover) forgetFailures() {
-	f.policy, f.failedInUserCode = newRestartPolicy(f.job.Options.Restart, f.opts.Times), false
+	f.policy, f.failedInUserCode, f.streak = newRestartPolicy(f.job.Options.Restart, f.opts.Times), false, streak{}
 }
 
 // wantsTrace reports whether restarted subtasks are to track their records, so that a repeated failure can name one.
@@ -121,8 +124,8 @@ func (f *failover) handleFailure(m control.Failed, moved *relocation) {
 		m.Unfit, m.Stop = true, false
 	}
 	reason := describeFailure(m)
-	if f.placer.isRepeatedDisconnect(m) && !f.canJoin() {
-		m.Region = nil // a region would restart on the same two nodes, and only a new attempt is placed again
+	if f.avoidAfterStreak(m) || f.placer.isRepeatedDisconnect(m) && !f.canJoin() {
+		m.Region = nil // a region would restart on the same nodes, and only a new attempt is placed again
 	}
 	what := "attempt failed"
 	if len(m.Region) > 0 { // a later line of the log tells whether the other regions continue

@@ -172,7 +172,7 @@ func (h *handover) begin(n *pendingHandover) {
 	case stage != running && stage != idle || h.stopper.awaitsCommit():
 		err = fmt.Errorf("job %s is %s: it cannot be changed now", h.job.ID, h.job.Phase)
 	default:
-		n.placed, err = h.placer.place(&n.job)
+		n.placed, err = h.placer.placeAnywhere(&n.job)
 	}
 	if err != nil {
 		h.reject(n.requestID, err)
@@ -346,7 +346,7 @@ func (h *handover) onNodesChanged() {
 		h.cancelStandby("") // it calls this method again
 	default:
 		var err error
-		n.placed, err = h.placer.place(&n.job)
+		n.placed, err = h.placer.placeAnywhere(&n.job)
 		if err != nil {
 			h.abort(err.Error())
 			return

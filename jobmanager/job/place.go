@@ -36,6 +36,7 @@ type Node struct {
 	Address string  // where other task managers reach it
 	Load    float64 // runnable threads per processor of its machine, according to gossip
 
+	OnlySick      bool // it is Drained only because it is sick, and not by an operator
 	NoRounds      bool // its protocol version is older than control.Rounds
 	NoSortedJoins bool // its protocol version is older than control.SortedJoins
 }
@@ -129,7 +130,9 @@ func groupBySlot(subtasks []dataflow.SubtaskID, plan *dataflow.Plan) [][]dataflo
 // describeDrained returns the part of an error message that names the drained nodes which have slots.
 func describeDrained(nodes []Node) (text string) {
 	for _, n := range nodes {
-		if n.Drained && n.Slots > 0 {
+		if n.OnlySick {
+			text += fmt.Sprintf("; %s is sick: %s", n.Name, n.Sick)
+		} else if n.Drained && n.Slots > 0 {
 			text += fmt.Sprintf("; %s is drained: weir nodes drain %s --undo gives back its %d", n.Name, n.Name, n.Slots)
 		}
 	}

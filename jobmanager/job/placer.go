@@ -16,7 +16,7 @@ import (
 // is one of two things:
 //
 //   - A == B: that node could not start the job's code, for example because its disk is full or it lacks the build of
-//     Weir that the code needs;
+//     Weir that the code needs, or the job has failed there again and again (evacuation.go);
 //   - A != B: these two nodes cannot reach each other, though both reach the job manager. The job may use one of them.
 //
 // An exclusion expires after exclusionTime. It applies to one version of the job's code, and to one process: a task
@@ -42,8 +42,10 @@ func (p *placer) onRelocation(placed []Placement) { p.lastRun.Placed = placed }
 
 // place assigns the subtasks of j to nodes that are not excluded. While those lack room, it ignores the oldest
 // exclusion.
-func (p *placer) place(j *fsm.Job) (placed []Placement, err error) {
-	p.removeIf(func(x fsm.Apart) bool { return p.now.UnixMicro() >= x.Until })
+func (p *placer) place(j *fsm.Job) ([]Placement, error) { return p.placeOn(j, p.opts.Nodes) }
+
+func (p *placer) placeOn(j *fsm.Job, nodes []Node) (placed []Placement, err error) {
+	p.forgetExpired()
 	if p.wanted != nil {
 		placed, err = p.placeAs(j, p.wanted)
 		if err == nil { // otherwise a node of the Move has left since
@@ -51,7 +53,7 @@ func (p *placer) place(j *fsm.Job) (placed []Placement, err error) {
 		}
 	}
 	for i := range len(p.exclusions) + 1 {
-		placed, err = p.lastRun.PlaceState(j, p.pipe, withoutExcluded(p.opts.Nodes, p.exclusions[i:]))
+		placed, err = p.lastRun.PlaceState(j, p.pipe, withoutExcluded(nodes, p.exclusions[i:]))
 		if err == nil {
 			break
 		}
@@ -61,12 +63,26 @@ func (p *placer) place(j *fsm.Job) (placed []Placement, err error) {
 
 // placeAs assigns the subtasks of j so that no node has more than some slots.
 func (p *placer) placeAs(j *fsm.Job, slots map[string]int) ([]Placement, error) {
-	p.removeIf(func(x fsm.Apart) bool { return p.now.UnixMicro() >= x.Until })
+	p.forgetExpired()
 	nodes := p.allowedNodes()
 	for i, n := range nodes {
 		nodes[i].Slots = min(n.Slots, slots[n.Name])
 	}
 	return p.lastRun.PlaceState(j, p.pipe, nodes)
+}
+
+// placeAnywhere is place for an attempt that must run somewhere. It uses sick nodes if the others lack room, and
+// for a job that has input on one.
+func (p *placer) placeAnywhere(j *fsm.Job) ([]Placement, error) {
+	placed, err := p.place(j)
+	if err != nil || p.localSource() != "" && slices.ContainsFunc(p.lastRun.Placed, p.isSick) {
+		return p.placeOn(j, OrSick(p.opts.Nodes))
+	}
+	return placed, nil
+}
+
+func (p *placer) forgetExpired() {
+	p.removeIf(func(x fsm.Apart) bool { return p.now.UnixMicro() >= x.Until })
 }
 
 // allowedNodes returns a new slice of nodes that satisfies all exclusions.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -83,7 +82,9 @@ func (r *rebalancer) mayMove() bool { return r.attempt.isIn(running) && !r.inTra
 
 func (r *rebalancer) usesDrainedNode() bool {
 	placed := r.attempt.current().placed
-	return slices.ContainsFunc(r.opts.Nodes, func(n Node) bool { return n.Drained && runsOn(placed, n.Name) })
+	// A sick node cannot take the checkpoint of a handover, so the job fails over from it (evacuation.go).
+	isDrained := func(n Node) bool { return n.Drained && !n.OnlySick && runsOn(placed, n.Name) }
+	return slices.ContainsFunc(r.opts.Nodes, isDrained)
 }
 
 // vacate moves the job away from drained nodes, if it uses any.
@@ -146,11 +147,8 @@ func (r *rebalancer) whyPinned() string {
 		return "the job takes no checkpoints by itself"
 	case firstForeignNode(r.env, r.attempt.current().placed) != "":
 		return "a task manager of the job runs another weir than the job manager"
-	}
-	for _, op := range r.job.Plan.Graph.Operators {
-		if op.Kind == dataflow.KindSource && op.Connector != nil && r.opts.OnNode != nil && r.opts.OnNode(*op.Connector) {
-			return fmt.Sprintf("the input of its source %q is on its own node", op.Name)
-		}
+	case r.localSource() != "":
+		return fmt.Sprintf("the input of its source %q is on its own node", r.localSource())
 	}
 	return ""
 }

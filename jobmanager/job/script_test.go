@@ -401,13 +401,23 @@ func (w *world) command(d *datadriven.TestData) {
 		}
 	case "nodes": // the new members; foreign: those with another build
 		w.nodesAre(names, n)
-		var drained, foreign []string
+		var drained, foreign, sick []string
+		d.MaybeScanArgs(w.t, "sick", &sick)
 		d.MaybeScanArgs(w.t, "drained", &drained)
 		d.MaybeScanArgs(w.t, "foreign", &foreign)
 		for i, n := range w.nodes {
 			w.nodes[i].Drained, w.nodes[i].Foreign = slices.Contains(drained, n.Name), slices.Contains(foreign, n.Name)
+			if slices.Contains(sick, n.Name) {
+				w.nodes[i].Sick, w.nodes[i].OnlySick, w.nodes[i].Drained = "its disk is full", !w.nodes[i].Drained, true
+			}
 		}
 		w.step(job.Nodes{Nodes: w.nodes})
+	case "fail-often": // once on each of these nodes, with the restart that follows; only the last one is printed
+		for _, node := range names {
+			w.out.Reset()
+			w.step(job.Message{Message: control.Failed{To: control.To{Attempt: w.d.Attempt(), Node: node}, Reason: text}})
+			w.wait(1)
+		}
 	case "damage": // n: the epoch whose manifest is damaged
 		w.damaged[dataflow.Epoch(n)] = true
 	case "dispose": // n: a savepoint

@@ -41,6 +41,8 @@ const spreadHint = "weir rescale to the same parallelism spreads it"
 // explainUnused says why the job has no subtask on a node. maxSlots is the most slots that it has on any other.
 func (d *Driver) explainUnused(n Node, maxSlots int) string {
 	switch {
+	case n.OnlySick:
+		return "it is sick: " + n.Sick
 	case n.Drained:
 		return "it is drained: weir nodes drain --undo ends that"
 	case n.Slots < 1:
@@ -54,7 +56,7 @@ func (d *Driver) explainUnused(n Node, maxSlots int) string {
 	}
 	x := d.rebalancer.exclusionOf(n)
 	if x != nil {
-		what := "it could not start the job"
+		what := "the job could not start or kept failing there"
 		if x.A != x.B {
 			what = x.A + " and " + x.B + " lost their connection"
 		}

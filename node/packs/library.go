@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -39,6 +40,8 @@ type Library struct {
 
 	// uses is read-locked from the upload of a shared file until the log refers to it, and locked by a cleanup.
 	uses sync.RWMutex
+
+	ownEngine background.Values[string, bool] // by the checksum of a pack: whether it runs this program's engine
 }
 
 // BlockCleanup keeps all shared files from being deleted until release is called. Several goroutines may do so at once.

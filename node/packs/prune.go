@@ -43,7 +43,8 @@ func removePacks(dir string, named map[string]bool, due func(fs.FileInfo) bool) 
 	// pack.Needed decides from the unpacked files.
 	hosts, unknown := map[string]bool{}, map[string]bool{}
 	for sum := range named {
-		if m, err := pack.Peek(filepath.Join(dir, "packs", sum+pack.Suffix)); err == nil && m.Host != "" {
+		m, err := pack.Peek(filepath.Join(dir, "packs", sum+pack.Suffix))
+		if err == nil && m.Host != "" && m.Kind != pack.KindStatic {
 			hosts[m.Host] = true
 		} else {
 			unknown[sum] = true

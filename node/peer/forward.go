@@ -33,7 +33,12 @@ func (s *Server) ServeUser(w http.ResponseWriter, r *http.Request) {
 func (s *Server) forward(w http.ResponseWriter, r *http.Request, user string) {
 	leader := s.jm.Leader()
 	if r.Header.Get(fromPeer) != "" || leader == "" || leader == s.jm.Address {
-		api.Errorf(api.Unavailable, "no job manager leads: one is elected within seconds if more than half of them run; ask again, or if they are lost see weir jobmanager recover --help").Write(w)
+		why := "if they are lost see weir jobmanager recover --help"
+		if s.jm.WhyNoLeader != nil && s.jm.WhyNoLeader() != "" {
+			why = "repair this: " + s.jm.WhyNoLeader()
+		}
+		api.Errorf(api.Unavailable, "no job manager leads: one is elected within seconds if more than half of them run; "+
+			"ask again, or %s", why).Write(w)
 		return
 	}
 	ctx, cancel := context.WithCancel(r.Context())

@@ -30,6 +30,8 @@ type JobManager struct {
 	Dial    func(ctx context.Context, address string) (net.Conn, error)
 	// Leader returns the leader's address, or "" while none is known.
 	Leader func() string
+	// WhyNoLeader returns what is known of the reason why none leads, or "". It may be nil.
+	WhyNoLeader func() string
 	// API returns the REST API if this job manager leads, and otherwise nil. left reports that it no longer does.
 	API func() (h http.Handler, left func() bool)
 	// MaxBodyBytes is the largest body that the API takes.

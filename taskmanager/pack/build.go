@@ -112,10 +112,8 @@ func Build(ctx context.Context, opts BuildOptions) (built *Built, err error) {
 	if m.Sum, err = sumOf(file); err != nil {
 		return nil, err
 	}
-	if built.Kind == KindPlugin {
-		if m.Host, err = sumOf(opts.Apart[0]); err != nil {
-			return nil, err
-		}
+	if m.Host, err = sumOf(opts.Apart[0]); err != nil {
+		return nil, err
 	}
 	return built, write(built.Path, m, file, key)
 }

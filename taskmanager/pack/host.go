@@ -64,6 +64,21 @@ func (l *Loader) Host(path string) (string, error) {
 	return host, err
 }
 
+// HasOwnEngine reports whether the job in the pack at path runs in the engine of this program.
+func (l *Loader) HasOwnEngine(path string) (bool, error) {
+	m, err := Peek(path)
+	switch {
+	case err != nil:
+		return false, err
+	case m.Kind == KindStatic && m.Package == "": // from Wrap
+		return false, fmt.Errorf("it is not known which weir job %s was built with", m.Name)
+	case m.Kind == KindStatic: // older releases record no Host
+		self, err := l.ownChecksum()
+		return m.Host == self, err
+	}
+	return l.Loads(path, m), nil
+}
+
 // hostOf returns the checksum of a plugin's host, or "" if it is unknown. Older packs do not name their host, so each
 // kept executable is tried in a child process, and the result is recorded. This process never tries it itself, because
 // Go refuses a plugin's path forever after one failure.

@@ -43,7 +43,7 @@ type Manifest struct {
 	Package string         `json:"package"`        // import path of the job
 	Go      string         `json:"go"`             // toolchain
 	Sum     string         `json:"sum"`            // SHA-256 of the code or the text, hex
-	Host    string         `json:"host,omitempty"` // SHA-256 of the weir that a plugin was built for
+	Host    string         `json:"host,omitempty"` // SHA-256 of the weir that built it, which a plugin needs
 	Graph   dataflow.Graph `json:"graph"`          // as built with BuildOptions.Params
 	Modules []string       `json:"modules"`        // path@version of what the plugin is linked with
 

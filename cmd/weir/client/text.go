@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 )
@@ -13,6 +14,18 @@ import (
 func PrintRefused(w io.Writer, all []jobmanager.Refusal) {
 	for _, r := range all {
 		fmt.Fprintf(w, "%s cannot join the cluster: %s\n", r.Name, r.Reason)
+	}
+}
+
+// PrintOlderEngines names the jobs that an upgrade of the cluster has not reached.
+func PrintOlderEngines(w io.Writer, all []api.OlderEngine) {
+	for _, e := range all {
+		if e.Unchecked {
+			fmt.Fprintf(w, "Not checked: which engine the pack of job %s runs.\n", e.Job)
+		} else {
+			fmt.Fprintf(w, "Note: the pack of job %s runs an older engine, or another build than the cluster. "+
+				"Build it with the cluster's weir, and upgrade the job.\n", e.Job)
+		}
 	}
 }
 

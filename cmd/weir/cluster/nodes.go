@@ -20,7 +20,8 @@ func nodesCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "nodes", Short: "List the job managers and task managers of the cluster", Args: cobra.NoArgs,
 		Long: `Lists each node with its role, slots, running subtasks and DAG tasks, version, address and load. It
-also names the nodes that were refused, with the reason.`,
+also names the nodes that are sick or were refused, with the reason, and the jobs whose packs run an
+older engine.`,
 		Example: `  weir nodes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var all struct {
@@ -36,6 +37,15 @@ also names the nodes that were refused, with the reason.`,
 			}
 			return c.Print(all, func(w io.Writer) {
 				fmt.Fprintln(w, "NODE\tROLE\tSLOTS\tSUBTASKS\tTASKS\tVERSION\tADDRESS\tLOAD")
+				var notes []string
+				// sick returns the addition to a node's role, and keeps the cause for below the table.
+				sick := func(node, cause string) string {
+					if cause == "" {
+						return ""
+					}
+					notes = append(notes, fmt.Sprintf("%s is sick: %s. It returns by itself once it can write.\n", node, cause))
+					return ", sick"
+				}
 				for _, n := range all.JobManagers.JobManagers {
 					role := "job manager"
 					if n.Leads {
@@ -46,6 +56,7 @@ also names the nodes that were refused, with the reason.`,
 					if n.Missing {
 						role += ", does not answer"
 					}
+					role += sick(n.Node, n.Sick)
 					fmt.Fprintf(w, "%s\t%s\t-\t-\t-\t%s\t%s\t-\n", n.Node, role, cmp.Or(n.Version, "-"), cmp.Or(n.Address, "-"))
 				}
 				for _, n := range all.TaskManagers.TaskManagers {
@@ -56,13 +67,16 @@ also names the nodes that were refused, with the reason.`,
 					if n.Silent {
 						role += ", silent"
 					}
+					role += sick(n.ID, n.Sick)
 					load := "-"
 					if n.Load != nil {
 						load = fmt.Sprintf("%.2f", *n.Load)
 					}
 					fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\n", n.ID, role, n.Slots, n.Subtasks, n.Tasks, cmp.Or(n.Version, "-"), cmp.Or(n.Address, "-"), load)
 				}
+				fmt.Fprint(w, strings.Join(notes, ""))
 				client.PrintRefused(w, all.Refused)
+				client.PrintOlderEngines(w, all.OlderEngines)
 			})
 		},
 	}

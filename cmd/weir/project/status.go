@@ -186,7 +186,8 @@ func narrowStatus(all []api.ProjectStatus, projects []api.Project, names []strin
 	for _, s := range all {
 		s.Datasets = slices.DeleteFunc(s.Datasets, func(d api.DatasetStatus) bool { return !slices.Contains(chosen, d.Dataset) })
 		unrelated := func(p api.Problem) bool {
-			return !(p.Kind == api.ApplyUnfinished && len(s.Datasets) > 0 || slices.Contains(names, cmp.Or(p.Job, p.DAG)) ||
+			ofAll := p.Kind == api.ApplyUnfinished || p.Kind == api.StoreUnavailable
+			return !(ofAll && len(s.Datasets) > 0 || slices.Contains(names, cmp.Or(p.Job, p.DAG)) ||
 				slices.ContainsFunc(p.Datasets, func(d api.Dataset) bool { return matters[d] }) ||
 				slices.ContainsFunc(s.Datasets, func(d api.DatasetStatus) bool { return d.Because == p.ID }))
 		}
@@ -315,6 +316,7 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 	if len(s.IdleJobs) > 0 {
 		fmt.Fprintf(w, "Idle jobs, which have no new input: %s\n", someNames(s.IdleJobs))
 	}
+	client.PrintOlderEngines(w, s.OlderEngines)
 	for _, reason := range reasons {
 		fmt.Fprintf(w, "Figures of %s are missing: %s\n", someNames(unknown[reason]), cli.FirstLine(reason))
 	}

@@ -17,7 +17,7 @@ const states: Record<Exclude<Tone, "neutral">, string[]> = {
     "interrupted",
     "violated",
   ],
-  bad: ["failed", "broken", "silent", "missing"],
+  bad: ["failed", "broken", "silent", "missing", "sick"],
 };
 
 /** Returns the tone of the state of a job, a dataset, a checkpoint or a node. */

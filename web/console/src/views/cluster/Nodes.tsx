@@ -12,6 +12,14 @@ import { Name } from "../../ui/Text";
 
 type TaskManager = Schema["TaskManager"];
 
+function stateOfTaskManager(n: TaskManager): string {
+  return n.silent ? "silent" : n.sick ? "sick" : n.drained ? "drained" : "ready";
+}
+
+function stateOfJobManager(n: Schema["JobManager"]): string {
+  return n.missing ? "missing" : n.sick ? "sick" : n.leads ? "leader" : n.standby ? "standby" : "follower";
+}
+
 function Drain({ node, onClose }: Closable & { node: TaskManager }): ReactNode {
   const options = { params: { path: { id: node.id } } };
   return (
@@ -54,7 +62,7 @@ function TaskManagers({ nodes }: { nodes: TaskManager[] }): ReactNode {
         }
         columns={[
           { title: "Node", cell: (n) => <Name text={n.id} /> },
-          { title: "State", cell: (n) => <Badge state={n.silent ? "silent" : n.drained ? "drained" : "ready"} /> },
+          { title: "State", cell: (n) => <Badge state={stateOfTaskManager(n)} /> },
           { title: "Slots", kind: "number", cell: (n) => n.slotsNumber },
           { title: "Subtasks", kind: "number", cell: (n) => n.subtasks },
           { title: "DAG tasks", kind: "number", cell: (n) => n.tasks },
@@ -89,6 +97,13 @@ export function Nodes(): ReactNode {
                 {name} cannot join the cluster: {reason}
               </Notice>
             ))}
+            {[...jobmanagers, ...taskmanagers]
+              .filter((node) => node.sick)
+              .map(({ id, sick }) => (
+                <Notice key={id} tone="bad">
+                  {id} is sick: {sick}. It returns by itself once it can write.
+                </Notice>
+              ))}
             {versions.size > 1 && (
               <Notice tone="warn">The nodes run {versions.size} different versions of Weir.</Notice>
             )}
@@ -107,12 +122,7 @@ export function Nodes(): ReactNode {
                 rows={jobmanagers}
                 columns={[
                   { title: "Node", cell: (n) => <Name text={n.id} /> },
-                  {
-                    title: "State",
-                    cell: (n) => (
-                      <Badge state={n.missing ? "missing" : n.leads ? "leader" : n.standby ? "standby" : "follower"} />
-                    ),
-                  },
+                  { title: "State", cell: (n) => <Badge state={stateOfJobManager(n)} /> },
                   { title: "Address", cell: (n) => n.address || "–" },
                   { title: "Version", cell: (n) => <Name text={n.version ?? "–"} /> },
                 ]}
