@@ -29,7 +29,8 @@ var wordings = map[health.Kind]wording{
 	health.PartitionSilent: {"partition %[2]s of %[1]s is silent while the others get records",
 		"partition %[2]s got none of the last %[3]s records (usually %[4]s)",
 		"one of its producers has stopped, or their keys have changed"},
-	health.Nulls: {"the nulls in the column %[2]s of %[1]s have jumped", "%[1]s.%[2]s is null in %[3]s of the rows (usually %[4]s)",
+	health.Nulls: {"the nulls in the column %[2]s of %[1]s have jumped",
+		"%[1]s.%[2]s is null in %[3]s of the rows written since (usually %[4]s)",
 		"its input has nulls, or a cast or a join gives no value"},
 	health.Expectation: {"many rows of %[1]s violate the expectation %[2]s", "%[3]s of the rows violate %[2]s (usually %[4]s)",
 		"the values of its input have changed"},
@@ -190,7 +191,7 @@ func shown(name string) string {
 
 // help returns the command that shows most about a signal.
 func (s *Service) help(root health.Signal) string {
-	kind, _ := root.Check.Split()
+	kind, name := root.Check.Split()
 	d := s.dataset(root.Dataset)
 	hasQueue := slices.ContainsFunc(s.jobs[root.Job].outputs(), func(o api.Output) bool { return o.Mode == api.WriteDeadLetters })
 	switch rejects := kind == health.DeadRecords || kind == health.LateRecords; {
@@ -198,6 +199,9 @@ func (s *Service) help(root health.Signal) string {
 		return "errors list " + root.Job
 	case rejects:
 		return "log " + root.Job
+	case d.Kind == api.TopicDataset && d.Connection == "" && kind == health.PartitionSilent: // its last records
+		from := root.Since.Add(-2 * root.Gap).UTC().Format(time.RFC3339)
+		return fmt.Sprintf("topic read %s --long --partition %s --from %s -n 10", d.Name, name, from)
 	case d.Kind == api.TopicDataset && d.Connection == "":
 		return fmt.Sprintf("topic read %s --long --from %s -n 10", d.Name, root.Since.UTC().Format(time.RFC3339))
 	case len(root.Columns) == 1 && d.Kind == api.TableDataset && plainName.MatchString(root.Columns[0]):

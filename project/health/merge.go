@@ -35,6 +35,9 @@ var alsoCauses = map[Kind][]Kind{
 // sameTime is how far apart signals may begin and still have one cause. That of the volume is known only to the hour.
 const sameTime = time.Hour
 
+// sameWindows replaces sameTime within one job, where cause and effect on a share are counted from the same records.
+const sameWindows, minGap = 4, 5 * time.Second
+
 // A Column is one of a dataset. Without a name it is the whole dataset.
 type Column struct{ Dataset, Name string }
 
@@ -75,7 +78,11 @@ func Merge(signals []Signal, upstream func(Column) []Column) (findings [][]Signa
 			}
 			same := root.Dataset == s.Dataset && root.Check == s.Check // two jobs read the dataset
 			downstream := s.datasets[Column{root.Dataset, ""}] && slices.Contains(alsoCauses[root.kind], s.kind)
-			return same || downstream && delay.Abs() < sameTime
+			within := sameTime
+			if s.Job == root.Job && s.kind != Volume && root.kind != PartitionSilent {
+				within = sameWindows * max(s.Gap, root.Gap, minGap)
+			}
+			return same || downstream && delay.Abs() < within
 		})
 		if i < 0 {
 			i, roots, findings = len(roots), append(roots, s), append(findings, nil)

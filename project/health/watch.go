@@ -18,6 +18,7 @@ package health
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -120,8 +121,16 @@ func (w *Watch) addFields(at time.Time, in Window, weight float64) {
 	}
 	for _, name := range names {
 		present := in.Fields[name]
-		w.share(FieldAppeared.Of(name)).add(at, FieldAppeared, Count{present, in.Sampled}, in.Rows, weight)
-		w.share(FieldVanished.Of(name)).add(at, FieldVanished, Count{in.Sampled - present, in.Sampled}, in.Rows, weight)
+		appeared, vanished := w.share(FieldAppeared.Of(name)), w.share(FieldVanished.Of(name))
+		// Neither may learn as normal what is a fault to the other, or the repair would be a signal.
+		if !vanished.Open {
+			appeared.add(at, FieldAppeared, Count{present, in.Sampled}, in.Rows, weight)
+		}
+		if !vanished.Open && appeared.Base.share() < jumpLeast {
+			*vanished = share{}
+		} else {
+			vanished.add(at, FieldVanished, Count{in.Sampled - present, in.Sampled}, in.Rows, weight)
+		}
 	}
 	w.Sampled = w.Sampled.then(trial(0, in.Rows, weight), baselineDecay)
 }
@@ -155,6 +164,8 @@ type Signal struct {
 	// that the others have got since, and Usual its share of all records.
 	Now, Usual float64
 	FromStart  bool // an expectation has never held
+	// Gap is the usual time between the windows of the dataset, and so how exact Since is.
+	Gap time.Duration
 
 	// The caller sets these.
 	Job     string
@@ -177,6 +188,9 @@ func (w *Watch) Signals() (all []Signal) {
 	}
 	if run := w.Volume.Run; run.Open {
 		all = append(all, Signal{Check: Volume.Of(""), Since: timeOf(run.Since), Now: run.Rows, Usual: run.Usual})
+	}
+	for i := range all {
+		all[i].Gap = time.Duration(math.Exp(w.Pace.Gaps.share()) * float64(time.Second))
 	}
 	slices.SortFunc(all, func(a, b Signal) int { return strings.Compare(string(a.Check), string(b.Check)) })
 	return all

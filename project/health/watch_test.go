@@ -94,6 +94,15 @@ func TestFields(t *testing.T) {
 	f.add(1, with("id", "net", "debug"))
 	f.add(100, with("id", "net"))
 	f.shows()
+	f.add(20000, with("id", "amount"))
+	f.shows(FieldAppeared.Of("amount"), FieldVanished.Of("net"))
+	for range 100 { // a repair is no signal, however late it comes
+		f.add(1, with("id", "net"))
+		if s := f.Signals(); len(s) > 0 && (len(s) != 2 || s[0].Check != FieldAppeared.Of("amount")) {
+			t.Fatalf("after the repair, the signals are %+v", s)
+		}
+	}
+	f.shows()
 	f.add(10, with("id", "amount"))
 	f.shows(FieldAppeared.Of("amount"), FieldVanished.Of("net"))
 	f.Accept(FieldAppeared.Of("amount"))
@@ -237,13 +246,16 @@ func TestMerge(t *testing.T) {
 		signal("topic", FieldVanished.Of("net"), 0, "net"),
 		signal("topic", FieldAppeared.Of("coupon"), 5, "coupon"),
 		signal("silver", Nulls.Of("id"), 0, "id"),
+		{Dataset: "topic", Check: RescuedRecords.Of(""), Since: noon.Add(10 * time.Second), Gap: 10 * time.Second},
+		{Dataset: "topic", Check: DeadRecords.Of(""), Since: noon.Add(time.Minute), Gap: 10 * time.Second},
 		signal("clicks", Volume.Of(""), 0),
 		signal("other", PartitionSilent.Of("1"), 0),
 	}, func(c Column) []Column { return lineage[c] }) {
 		got = append(got, fmt.Sprint(signals[0].Dataset, " ", signals[0].Check, " ", len(signals)))
 	}
 	want := []string{
-		"topic field_vanished/net 5", "other partition_silent/1 2", "topic field_appeared/coupon 1", "silver nulls/id 1",
+		"topic field_vanished/net 6", "other partition_silent/1 2", "topic field_appeared/coupon 1", "silver nulls/id 1",
+		"topic dead_records/ 1",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the findings are %q, want %q", got, want)
