@@ -102,6 +102,7 @@ type operatorHistory struct {
 // gauges are the sums over the newest reports of an operator's subtasks.
 type gauges struct {
 	lag, unmatched, early int64  // unmatched and early count retractions
+	buffered              int64  // the part of lag that is spi.BufferedRecords
 	externalWait          string // the external system that it waits for
 	aligning, lagKnown    bool   // aligning: paused by watermark alignment
 	awaitsRound           bool
@@ -153,6 +154,7 @@ func addGauges(sums map[dataflow.OperatorID]gauges, r control.Report) {
 		g := sums[o.Operator]
 		g.awaitsRound = g.awaitsRound || r.AwaitsRound(&o)
 		g.lag += max(o.Lag, 0)
+		g.buffered += o.Tallies[spi.BufferedRecords]
 		g.lagKnown = g.lagKnown || o.Lag >= 0
 		g.unmatched += o.Counts[spi.UnmatchedRetractions]
 		g.early += o.Counts[spi.EarlyRetractions]
@@ -216,7 +218,7 @@ func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f recordCounts
 	if op.Kind != dataflow.KindSource || op.Connector == nil {
 		return
 	}
-	lag := model.LagInRecords(op.Connector, g.lag)
+	lag := model.LagInRecords(op.Connector, max(0, g.lag-g.buffered))
 	if g.aligning || op.Connector.Kind == "gen" { // it waits on purpose, or generates its records on demand
 		lag = 0
 	}

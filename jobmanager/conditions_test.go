@@ -31,6 +31,12 @@ func TestConditions(t *testing.T) {
 		{"stuck before a few rows", source, func(int64) report { return report{Lag: 7} }, "60:behind"},
 		{"fast with a large buffer", source, func(s int64) report { return report{In: 90_000 * s, Lag: 200_000} }, ""},
 		{"aligning watermarks", source, func(int64) report { return report{Lag: 1e6, Early: true} }, ""},
+		{"an archive waits for its commit", source, func(s int64) report {
+			return report{Lag: 200 * (s % 60), Tallies: map[string]int64{spi.BufferedRecords: 200 * (s % 60)}}
+		}, ""},
+		{"an archive falls behind", source, func(s int64) report {
+			return report{Lag: 1200 * s, Tallies: map[string]int64{spi.BufferedRecords: 200 * (s % 60)}}
+		}, "11:behind"},
 		{"refused", step, func(int64) report { return report{Outside: "401"} }, "0:job_blocked"},
 
 		{"undecodable for a while", source, func(s int64) report { return bad(s/20, min(s, 5)) }, "6:records_rejected 20:"},

@@ -15,6 +15,9 @@ const (
 // TallyPrefix begins the names of Weir's own counters for findings about data. They are not shown as metrics.
 const TallyPrefix = "#"
 
+// BufferedRecords is the part of a source's lag that it has read, and holds on purpose. It also counts down.
+const BufferedRecords = TallyPrefix + "buffered"
+
 // A RequestObserver gets the outcome of each request whose failure does not fail the job. A system whose requests keep
 // failing is shown as a problem until one succeeds. system is a fixed name, such as "the schema registry".
 // Any goroutine may call it.

@@ -35,6 +35,8 @@ type topicArchiver struct {
 	stores tablestore.Opener
 	clock  clock.Clock
 	lag    atomic.Int64
+
+	buffered int64 // the part of lag that only waits for its commit
 }
 
 // An archiveSession lasts until an error.
@@ -251,8 +253,11 @@ func (s *archiveSession) lastRemoved(ctx context.Context, c chunk, next int64) (
 
 func (s *archiveSession) noteLag() {
 	lag := max(s.reader.Lag(), 0) // it is unknown if the subtask owns no partition
+	var buffered int64
 	for _, part := range s.parts {
-		lag += part.Uncommitted()
+		buffered += part.Uncommitted()
 	}
-	s.lag.Store(lag)
+	s.lag.Store(lag + buffered)
+	s.env.Count(spi.BufferedRecords, buffered-s.buffered)
+	s.buffered = buffered
 }
