@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 
@@ -369,6 +370,11 @@ func (m *Machine) Written(err error) {
 		// A checkpoint can be declined, but without the spill the subtask cannot stay within its memory.
 		if snap.spill {
 			m.fail(-1, fmt.Errorf("state that had to leave memory cannot be written: %w", err))
+			return
+		}
+		// A full disk may get room, but a folder that was removed or locked needs a restore, here or on another node.
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+			m.fail(-1, fmt.Errorf("its local state is lost: %w", err))
 			return
 		}
 		m.declineSnapshot(snap, fmt.Errorf("state cannot be written: %w", err))

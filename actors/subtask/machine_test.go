@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/weirstream/weir/actors/channel"
@@ -574,5 +576,21 @@ func TestRebalanceAlternatesPartialBatches(t *testing.T) {
 	for i := range 7 {
 		b.give(0, rows(10, 20))
 		b.turn(0, 9, fmt.Sprintf("%d: 2 rows", i%3))
+	}
+}
+
+// A full disk only costs the checkpoint. Without its folder, the subtask could never take one again.
+func TestFailedStateWrite(t *testing.T) {
+	for cause, fails := range map[error]bool{syscall.ENOSPC: false, syscall.ENOENT: true, syscall.EACCES: true} {
+		b := newBench(t, 1, &fake.Counter{}, nil)
+		b.give(0, rows(1))
+		b.give(0, barrier(1))
+		b.turn(1, 9, "0: 1 rows", "0: barrier 1", "write 1.0")
+		b.m.Written(&fs.PathError{Op: "open", Path: "files/tmp-1", Err: cause})
+		_, err := b.m.Err()
+		declined := len(b.said) == 1 && strings.HasPrefix(b.said[0], "decline 1")
+		if errors.Is(err, cause) != fails || declined == fails {
+			t.Errorf("%v: the subtask has the error %v, and said %q", cause, err, b.said)
+		}
 	}
 }
