@@ -32,6 +32,8 @@ type crew struct {
 	web      network // between them; nil: nothing is
 	lease    time.Duration
 	labels   map[string]string // of task managers
+	added    []string          // task managers besides those of workerNames
+	disks    map[string]bool   // the folders that have a file system of their own; nil: nodes get none
 	limited  bool              // those that start from now on limit the processes of jobs
 
 	counts    *regexp.Regexp // the lines of the log that are progress; completeLine
@@ -84,6 +86,7 @@ var workerNames = []string{"a", "b", "c"}
 
 func (c *crew) startManager(o *office, env ...string) {
 	c.w.t.Helper()
+	c.mountDisk(filepath.Join(o.dir, "raft"))
 	args := []string{"jobmanager", "--dir", o.dir, "--log", filepath.Join(c.w.dir, "weir.log"), "--kafka", c.w.brokers, "--listen", "127.0.0.1:0", "--task-managers", cmp.Or(o.listen, o.joins), "--lease", c.lease.String(),
 		"--checkpoints", filepath.Join(c.w.dir, "checkpoints"), "--lake", filepath.Join(c.w.dir, "lake")}
 	if o != c.managers[0] {
@@ -104,6 +107,7 @@ func (c *crew) startManager(o *office, env ...string) {
 
 func (c *crew) startWorker(name string) {
 	c.w.t.Helper()
+	c.mountDisk(c.diskOf(name))
 	var joins []string
 	for _, o := range c.managers {
 		joins = append(joins, o.joins)
@@ -134,9 +138,11 @@ func (c *crew) start(name string, args []string, env ...string) *run {
 	return r
 }
 
+func (c *crew) taskManagers() []string { return slices.Concat(workerNames, c.added) }
+
 // names returns all processes of the crew.
 func (c *crew) names() []string {
-	names := slices.Clone(workerNames)
+	names := c.taskManagers()
 	for _, o := range c.managers {
 		names = append(names, o.name)
 	}

@@ -29,13 +29,16 @@ type storm struct {
 	stopped  string         // log of those who stand still
 	history  string         // of the owners of key groups
 	hit      map[string]int // faults, by what they met
+	wasSick  map[*run]bool
 	asking   sync.WaitGroup // users
 }
 
 // Processes of a cluster are killed, stand still for longer than every lease and go on, and
 // are cut off from one another, every fourth time while the job is handed over, and every number is in the table and in the topic once,
 // and in the copy that a second job makes of that. No key group ever has two owners.
-// WEIR_STORM=KILLS,ZOMBIES,PARTITIONS says how often.
+// Disks fill up, state folders vanish and nodes join. At last everything but the lake and a backup of the checkpoint
+// store is lost, and after weir recover the tables still have every number once.
+// WEIR_STORM=KILLS,ZOMBIES,PARTITIONS says how often. The other faults come in proportion to the partitions.
 func TestStorm(t *testing.T) {
 	testenv.Part(t, "faults")
 	var kills, zombies, partitions int
@@ -43,17 +46,27 @@ func TestStorm(t *testing.T) {
 		t.Fatalf("WEIR_STORM is not KILLS,ZOMBIES,PARTITIONS: %v", err)
 	}
 	testenv.Python(t)
+	if !withOwnMounts(t) {
+		return
+	}
 	s := newStorm(t, seeded(t))
 	s.voting(3)
 	s.w.startFeed(2000, 0)
 	s.submit()
 	s.submit("--name", "copy", "-p", "2", "--", "copy=true")
+	view := s.submitView()
 	copied := consume(t, s.w.brokers, "copy", s.w.keys)
 	s.until("there are four workers", func() bool { return len(s.processes()) >= 4 })
 	what := slices.Concat(slices.Repeat([]func(){s.killOne}, kills), slices.Repeat([]func(){s.zombie}, zombies), slices.Repeat([]func(){s.partition}, partitions))
+	others := []func(){s.fillWorker, s.fillLeader, s.removeState, s.removeState, s.addNode}
+	what = append(what, slices.Repeat(others, (partitions+1)/2)...)
+	var backup string
 	s.r.Shuffle(len(what), func(i, j int) { what[i], what[j] = what[j], what[i] })
 	for i, f := range what {
 		s.progress(fmt.Sprintf("%d faults", i))
+		if i == len(what)/2 {
+			backup = s.backUp()
+		}
 		if i%4 == 1 {
 			s.rescale()
 		}
@@ -82,6 +95,12 @@ func TestStorm(t *testing.T) {
 	if t.Log("the copy,", v); !v.clean() {
 		t.Errorf("want %d rows in the copy, each once", n)
 	}
+	s.judgeTables(n, view)
+
+	// The topics get the rows since the backup again, as weir recover says, so only the tables are judged.
+	s.restore(backup)
+	s.w.feedFrom(n, 2000, n+4000)
+	s.judgeTables(s.w.finishFeed(false), s.w.at, view)
 }
 
 // mentions counts a text in the files that match a pattern.
@@ -123,13 +142,16 @@ func newStorm(t *testing.T, r *rand.Rand, env ...string) *storm {
 	s.history, s.hit = filepath.Join(filepath.Dir(w.dir), "owners"), map[string]int{}
 	w.env = append(env, failpoint.EnvHistory+"="+s.history, failpoint.EnvStops+"="+s.stops, failpoint.EnvLog+"="+s.stopped)
 	s.crew = &crew{w: w, web: newNetwork(t), lease: 2 * time.Second, counts: ownLine}
+	if hasOwnMounts() {
+		s.disks, s.wasSick = map[string]bool{}, map[*run]bool{}
+	}
 	s.open(3)
 	return s
 }
 
 // processes returns the workers of all task managers.
 func (s *storm) processes() (pids []int) {
-	for _, name := range workerNames {
+	for _, name := range s.taskManagers() {
 		pids = append(pids, s.workers[name].children()...)
 	}
 	return pids
