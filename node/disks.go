@@ -101,7 +101,15 @@ func (j *JobManager) Disks() []NodeDisks {
 func (j *JobManager) abstainWhileSick() {
 	for clock.Rest(j.ctx, sicknessInterval) == nil {
 		voters, _ := j.log.Voters() // none if the log is closed
-		j.log.Abstain(j.opts.disks.Report().Sick != "" && healthyMajority(voters, j.log.Self().Node, j.gossip.Disks()))
+		abstain := j.opts.disks.Report().Sick != "" && healthyMajority(voters, j.log.Self().Node, j.gossip.Disks())
+		j.log.Abstain(abstain)
+		// runLeaderLoop ends the term too, but it may wait for the disk that hangs, if only to log. The task managers
+		// would keep their leases here, and never look for the next leader.
+		was := j.leadership.Load()
+		if abstain && was != nil {
+			j.leadership.CompareAndSwap(was, nil)
+			was.members.Disconnect()
+		}
 	}
 }
 

@@ -150,11 +150,16 @@ func (m *Members) Send(msg control.Message) {
 
 // Close ends all connections.
 func (m *Members) Close() {
+	m.Disconnect()
+	m.wg.Wait()
+}
+
+// Disconnect is Close without the wait.
+func (m *Members) Disconnect() {
 	m.mu.Lock()
 	m.closed = true
 	m.mu.Unlock()
 	m.stop()
-	m.wg.Wait()
 }
 
 // Take lets the task manager at the other end of c join, and returns at once.
