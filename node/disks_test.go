@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -43,7 +44,23 @@ func breakFolder(t *testing.T, dir string) (repair func()) {
 	}
 }
 
-// A job leaves a sick task manager, and a sick leader leaves the lead to another. Both return by themselves.
+// A hangingLog is the log of a node, on a disk that may hang.
+type hangingLog struct {
+	slog.Handler
+	hangs *sync.Map
+	dir   string
+}
+
+func (h hangingLog) Handle(ctx context.Context, r slog.Record) error {
+	until, ok := h.hangs.Load(h.dir)
+	if ok {
+		<-until.(chan struct{})
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
+// A job leaves a sick task manager, and a sick leader leaves the lead and the task managers to another, although it
+// cannot even log. Both return by themselves.
 func TestSickNodes(t *testing.T) {
 	testenv.QuickPart(t, "faults")
 	t.Parallel()
@@ -88,6 +105,10 @@ func TestSickNodes(t *testing.T) {
 
 	at, _ := c.leader()
 	sick := c.all[at]
+	logs := make(chan struct{})
+	c.logHangs.Store(sick.opts.Dir, logs)
+	resumeLog := sync.OnceFunc(func() { close(logs) })
+	defer resumeLog()
 	repairManager := breakFolder(t, sick.opts.Dir)
 	testenv.Eventually(t, "another one leads, and knows why", func() bool {
 		now, _ := c.leader()
@@ -101,6 +122,7 @@ func TestSickNodes(t *testing.T) {
 		t.Error("the new leader has put the job on the sick task manager")
 	}
 
+	resumeLog()
 	repairWorker()
 	repairManager()
 	testenv.Eventually(t, "both have recovered", func() bool {
