@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/disk"
@@ -23,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node/diagnostics"
+	"github.com/weirstream/weir/node/offload"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/supervisor"
 	"github.com/weirstream/weir/project/erase/search"
@@ -38,7 +40,7 @@ import (
 //
 //	job manager <-> agent <-> the taskmanager.Manager in this process
 //	                      <-> worker processes, for jobs that need a process of their own
-//	                      <-> the processes of DAG tasks
+//	                      <-> the processes of DAG tasks and of users' queries
 //
 // Every control message passes through the agent, which keeps three invariants:
 //   - A message from the leader of an outdated term is dropped (fencing).
@@ -57,6 +59,8 @@ type agent struct {
 	airflow  *supervisor.Supervisor
 	attempts *attemptTracker
 	logs     *joblog.Recorder
+
+	queries *offload.Server
 
 	searcher     search.Func
 	searches     context.Context // ends when the agent is closed
@@ -82,6 +86,9 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *packs.Loa
 	}
 	a := &agent{up: up, attempts: newAttemptTracker(jobs, opts.JobLogs), logs: opts.JobLogs, secrets: opts.Secrets, dir: filepath.Clean(opts.Dir), ledger: attempt.Ledger{Node: node}}
 	a.taskTokens, a.disks = newTaskTokens(opts.ClusterSecrets), opts.disks
+	a.queries = &offload.Server{
+		Commands: opts.queryCommands, Secrets: opts.Secrets, OpenLake: urlstore.Open, Up: upstreamLink{a},
+	}
 	a.searcher = opts.searchNode().Do
 	a.searches, a.stopSearches = context.WithCancel(context.Background())
 	var err error
@@ -156,6 +163,8 @@ func (a *agent) Send(m control.Message) {
 		go a.flushLog(m)
 	case control.Search:
 		go a.search(m)
+	case control.Query:
+		a.queries.Handle(m)
 	case control.Deploy:
 		a.attempts.deploy(m)
 		if m, err = a.resolver.resolve(m); err != nil {
@@ -257,6 +266,7 @@ func (a *agent) Close() error {
 	a.closed = true
 	a.mu.Unlock()
 	a.stopSearches()
+	a.queries.CancelAll()
 	if a.tasks != nil {
 		a.tasks.Close()
 	}

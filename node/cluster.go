@@ -38,6 +38,7 @@ import (
 	"github.com/weirstream/weir/node/diagnostics"
 	"github.com/weirstream/weir/node/erasures"
 	"github.com/weirstream/weir/node/monitor"
+	"github.com/weirstream/weir/node/offload"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/protocol"
@@ -121,6 +122,8 @@ type Options struct {
 	taskAPI     http.Handler                        // serves the REST requests of DAG tasks
 
 	totalJobMemory int64 // replaces memtune.ForJobs in tests
+
+	queryCommands map[offload.Program]offload.Command // see TaskManagerOptions.Queries
 }
 
 // Build is a job's build function.
@@ -141,6 +144,7 @@ type Cluster struct {
 	Access         *access.Guard
 	Applies        *applies.Coordinator
 	Diagnostics    *diagnostics.Service
+	Offload        *offload.Router
 	ProjectService *projects.Service
 	Queries        *queries.Planner
 	Rebuilds       *queries.Rebuilds

@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/node/diagnostics"
 	"github.com/weirstream/weir/node/erasures"
 	"github.com/weirstream/weir/node/monitor"
+	"github.com/weirstream/weir/node/offload"
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/node/queries"
@@ -167,6 +168,10 @@ func (c *Cluster) buildOperations(down control.Link) {
 		Node: name, Jobs: c.Jobs, TaskManagers: down, Members: members,
 		Store: c.store, Logs: opts.JobLogs, Secrets: opts.Secrets,
 	})
+	c.Offload = &offload.Router{
+		Members: func() []remote.Member { return workingMembers(c) }, Ask: c.Diagnostics.Ask,
+		Lake: opts.Settings["lake.root"], Secrets: opts.Secrets, Log: opts.Log,
+	}
 	c.stopRecording = c.Diagnostics.Record()
 	checkpoints, _ := opts.Secrets.Reveal(opts.Checkpoints) // that succeeded when the store was opened
 	c.Access = access.NewGuard(access.Options{

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -117,6 +118,14 @@ func (c *Cluster) Members() (address string, all []remote.Member) {
 func (c *Cluster) memberList() []remote.Member {
 	_, all := c.Members()
 	return all
+}
+
+// workingMembers returns the task managers of other processes that are not drained. A sick one is drained too.
+func workingMembers(c *Cluster) []remote.Member {
+	nodes := c.Jobs.Nodes()
+	return slices.DeleteFunc(c.memberList(), func(m remote.Member) bool {
+		return m.Node == "" || slices.ContainsFunc(nodes, func(n job.Node) bool { return n.Name == m.Node && n.Drained })
+	})
 }
 
 // Protocol returns the newest protocol version that all nodes know.

@@ -29,6 +29,7 @@ import (
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/node/offload"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/peer"
 	"github.com/weirstream/weir/project/jobfile"
@@ -71,6 +72,9 @@ type TaskManagerOptions struct {
 	// Closing Leave makes the task manager hand its jobs over to others and then stop. That requires job managers that
 	// serve the REST API. Leave may be nil.
 	Leave <-chan struct{}
+
+	// Queries has the programs for the queries of the console and REST. Without one, other nodes run those.
+	Queries map[offload.Program]offload.Command
 
 	UnpackAirflow func(dir string) error // as in Options
 
@@ -200,7 +204,8 @@ func (o TaskManagerOptions) startSession(ctx context.Context, node string, s sha
 		StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets,
 		ClusterSecrets: o.Keys.Secrets, command: o.command, taskAPI: taskAPI, taskUser: o.TaskUser,
 		totalJobMemory: o.totalJobMemory, limits: limits, workerLease: s.Lease, UnpackAirflow: o.UnpackAirflow,
-		disks: o.disks,
+		disks:         o.disks,
+		queryCommands: o.Queries,
 	}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
@@ -221,6 +226,12 @@ type session struct {
 	log   *slog.Logger
 
 	stopPruning, stopRecording func()
+}
+
+// Running implements remote.Worker. It is called for each new leader, which knows nothing of the queries.
+func (j session) Running() []control.Message {
+	j.queries.CancelAll()
+	return j.agent.Running()
 }
 
 // End implements remote.Worker.

@@ -18,8 +18,11 @@ import (
 // TestRoles walks all routes with an analyst's token. This test is about the three that a viewer does not have.
 func TestAnalyst(t *testing.T) {
 	testenv.Part(t, "faults")
-	t.Setenv("PATH", filepath.Dir(testenv.Weir(t)))
-	c, ctx := newConsole(t, node.Options{}), t.Context()
+	onBothNodes(t, testAnalyst)
+}
+
+func testAnalyst(t *testing.T, c *console) {
+	ctx := t.Context()
 	ada := c.viewer.WithToken(c.token("ada", token.Analyst))
 	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "secret")
 	writeTable(t, filepath.Join(c.lake, "gold", "sales"), "tea")

@@ -57,10 +57,6 @@ func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResul
 	if err != nil {
 		return result, err
 	}
-	executable, err := sqlproc.Executable(s.Version)
-	if err != nil {
-		return result, err
-	}
 	if err := s.statements.enter(maxStatements, "SQL statements"); err != nil {
 		return result, err
 	}
@@ -69,7 +65,7 @@ func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResul
 		req, err := s.sqlRequest(r, in)
 		if err == nil {
 			req.Functions = functions
-			result, err = sqlproc.Run(ctx, executable, req)
+			result, err = sqlproc.Run(ctx, s.cluster.Offload, s.Version, req)
 		}
 		return err
 	})
@@ -83,12 +79,8 @@ func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Req
 	if s.tokens.Secret != "" {
 		req.IDs = s.tokens.IDs()
 	}
-	if req.Lake, err = s.cluster.Lake(); err != nil {
-		return req, api.Wrap(api.Internal, err)
-	}
 	if !req.Person.Viewer {
-		settings := s.cluster.ProjectService.KafkaSettings(r.Context())
-		req.Kafka, _ = s.cluster.Secrets().RevealAll(settings) // without its secret, only a query of a topic fails
+		req.Kafka = s.cluster.ProjectService.KafkaSettings(r.Context())
 	}
 	written, err := s.sinks(r)
 	for _, sink := range written.Sinks {

@@ -48,13 +48,13 @@ func (s *server) followSQL(w http.ResponseWriter, r *http.Request, _ view) error
 	if query.Project.Functions, err = s.functionsFor(r, project, in.Statements, grammar); err != nil {
 		return err
 	}
-	query.Kafka, _ = s.cluster.Secrets().RevealAll(s.cluster.ProjectService.KafkaSettings(r.Context())) // without its secret, only a query of a topic fails
+	query.Kafka = s.cluster.ProjectService.KafkaSettings(r.Context())
 
 	ctx, cancel := context.WithTimeoutCause(r.Context(), queryTimeout, errQueryTimeout)
 	defer cancel()
 	out := &queryEvents{w: w}
 	err = s.jobs.WhileLeading(ctx, func(ctx context.Context) error {
-		return query.Run(ctx, s.Isolated, func(e api.QueryEvent) error {
+		return query.Run(ctx, s.cluster.Offload, s.Isolated, func(e api.QueryEvent) error {
 			if _, err := s.tokens.Who(tokenOf(r)); err != nil {
 				return err
 			}

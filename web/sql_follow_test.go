@@ -17,7 +17,9 @@ import (
 	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/offload"
 )
 
 func declaredAs(options string) string {
@@ -26,14 +28,27 @@ func declaredAs(options string) string {
 
 const visits = "'connector' = 'kafka', 'topic' = 'visits', 'format' = 'json', 'scan.startup.mode' = 'earliest-offset'"
 
-func TestFollowATopic(t *testing.T) {
+func TestFollowATopic(t *testing.T) { testFollowATopic(t, false) }
+
+func TestFollowATopicOnATaskManager(t *testing.T) {
+	testenv.Part(t, "faults")
+	testFollowATopic(t, true)
+}
+
+func testFollowATopic(t *testing.T, offloaded bool) {
 	b, err := broker.Start(broker.Options{Topics: map[string]int32{"visits": 1}})
 	noError(t, err)
 	defer b.Close()
 	producer, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("visits"))
 	noError(t, err)
 	defer producer.Close()
-	c, _ := newAuthor(t, node.Options{Settings: map[string]string{"connections.kafka.default.bootstrap.servers": b.Addr()}}, nil)
+	o := node.Options{Settings: map[string]string{"connections.kafka.default.bootstrap.servers": b.Addr()}}
+	var c *console
+	if offloaded {
+		c = newOffloadingConsole(t, o, offload.Follow, "/proc/self/exe", isolatedArgument)
+	} else {
+		c, _ = newAuthor(t, o, nil)
+	}
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 	server := httptest.NewServer(c.handler)

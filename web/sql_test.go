@@ -26,8 +26,11 @@ func TestStatementsInTheAuditLog(t *testing.T) {
 
 func TestSQL(t *testing.T) {
 	testenv.Part(t, "faults")
-	t.Setenv("PATH", filepath.Dir(testenv.Weir(t)))
-	c, ctx := newConsole(t, node.Options{}), t.Context()
+	onBothNodes(t, testSQL)
+}
+
+func testSQL(t *testing.T, c *console) {
+	ctx := t.Context()
 	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "secret")
 	writeTable(t, filepath.Join(c.lake, "open", "<b>"), "a")
 	c.grant("hr", "submitter", catalog.Select)

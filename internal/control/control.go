@@ -60,6 +60,7 @@ import (
 //	FlushLog      JM    Diagnosis           the user is told that the node does not answer
 //	TakeProfiles  JM    Diagnosis           likewise
 //	Search        JM    Diagnosis           another node is asked, or the erasure is not proved
+//	Query         JM    Diagnosis           the user is told that the node was lost
 //	Diagnosis     TM    none                likewise
 type Message interface {
 	Target() To // every message begins with one

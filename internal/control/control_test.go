@@ -16,13 +16,13 @@ var samples = []Message{
 	Notice{Interval: 1, Tables: map[string]Announcement{"t": {Version: 2, Written: true}}},
 	TablesChanged{Tables: Tables{Noticed: true, Reads: []TableRead{{Table: "t"}}, Writes: []TableWrite{{Table: "u"}}}},
 	Probe{ID: ProbeID{Since: 3, Seq: 1}, Finished: true}, Probed{Changed: true},
-	FlushLog{}, TakeProfiles{}, Diagnosis{}, Search{},
+	FlushLog{}, TakeProfiles{}, Diagnosis{}, Search{}, Query{ID: 2, Of: 1, Cancel: true},
 }
 
 // Every message comes back from its bytes with its own type, under the name by which
 // workers of every build know it.
 func TestMessages(t *testing.T) {
-	names := strings.Fields("prepare deploy cut start trigger abort complete commit finished drain cancel prepared ready acked declined committed commit_failed failed ended stopped running report run_task end_task task_ended halt resume halted resumed caught_up notice tables_changed probe probed flush_log take_profiles diagnosis search")
+	names := strings.Fields("prepare deploy cut start trigger abort complete commit finished drain cancel prepared ready acked declined committed commit_failed failed ended stopped running report run_task end_task task_ended halt resume halted resumed caught_up notice tables_changed probe probed flush_log take_profiles diagnosis search query")
 	if len(samples) != len(types) || len(samples) != len(names) {
 		t.Fatalf("%d messages are tested, %d decode", len(samples), len(types))
 	}

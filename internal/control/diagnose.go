@@ -26,7 +26,15 @@ type (
 		ID      int64           `json:"id"`
 		Request json.RawMessage `json:"request,omitempty"` // a model.SearchRequest
 	}
-	// Diagnosis answers the FlushLog, TakeProfiles or Search with the same ID.
+	// Query starts a user's query on a node, fetches its next output, or cancels it. Nodes know it since version 22.
+	Query struct {
+		To
+		ID     int64           `json:"id"`
+		Of     int64           `json:"of"`              // the ID of the message that starts the query
+		Start  json.RawMessage `json:"start,omitempty"` // an offload.Call
+		Cancel bool            `json:"cancel,omitempty"`
+	}
+	// Diagnosis answers the FlushLog, TakeProfiles, Search or Query with the same ID.
 	Diagnosis struct {
 		To
 		ID       int64             `json:"id"`
@@ -35,6 +43,9 @@ type (
 		Shared   bool              `json:"shared,omitempty"`   // they are of the node's own process, not of a worker
 
 		Searched json.RawMessage `json:"searched,omitempty"` // a model.SearchResult
+
+		Output []byte          `json:"output,omitempty"` // of a query
+		Exit   json.RawMessage `json:"exit,omitempty"`   // an offload.Exit, after its last output
 	}
 )
 

@@ -20,7 +20,7 @@ var types = func() map[string]reflect.Type {
 	out := map[string]reflect.Type{}
 	for _, m := range []Message{Prepare{}, Deploy{}, Cut{}, Start{}, Trigger{}, Abort{}, Complete{}, Commit{}, Finished{}, Drain{}, Cancel{}, Halt{}, Resume{}, Halted{}, Resumed{},
 		Prepared{}, Ready{}, CaughtUp{}, Acked{}, Declined{}, Committed{}, CommitFailed{}, Failed{}, Ended{}, Stopped{}, Running{}, Report{}, RunTask{}, EndTask{}, TaskEnded{},
-		Probe{}, Probed{}, FlushLog{}, TakeProfiles{}, Diagnosis{}, Notice{}, TablesChanged{}, Search{}} {
+		Probe{}, Probed{}, FlushLog{}, TakeProfiles{}, Diagnosis{}, Notice{}, TablesChanged{}, Search{}, Query{}} {
 		out[Name(m)] = reflect.TypeOf(m)
 	}
 	return out

@@ -23,7 +23,8 @@ type Versions struct {
 // since 18 tokens and users have IDs, and sessions can be ended, since 19 a job may have a lease and micro-batches,
 // since 20 datasets have a coverage, topics have archives, lookups have logs, and the leader runs applies,
 // since 21 there are findings, audits and analysts, and an erasure ends with a search,
-// since 22 the plan of an SQL job may have balanced nodes.
+// since 22 the plan of an SQL job may have balanced nodes,
+// a recovered job may be outdated, and task managers run the queries of the REST API.
 func Speaks() Versions { return Versions{1, Balancing} }
 
 // The versions since which there is something that is left out before.

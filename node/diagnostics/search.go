@@ -46,15 +46,8 @@ func (d *Service) search(
 	}
 	ctx, cancel := context.WithTimeout(ctx, SearchWithin)
 	defer cancel()
-	// A node that is lost never answers, and one that joins again has another id.
-	go func() {
-		defer cancel()
-		isIt := func(other remote.Member) bool { return other.Node == m.Node }
-		for slices.ContainsFunc(d.members(), isIt) && clock.Sleep(ctx, clock.Wall(), time.Second) == nil {
-		}
-	}()
-	answer, answered := d.request(ctx, func(id int64) control.Message {
-		return control.Search{To: control.To{Node: m.Node, Term: d.opts.Jobs.Term()}, ID: id, Request: request}
+	answer, answered := d.Ask(ctx, m, func(to control.To, id int64) control.Message {
+		return control.Search{To: to, ID: id, Request: request}
 	})
 	switch {
 	case !answered:
@@ -64,4 +57,21 @@ func (d *Service) search(
 	}
 	err = json.Unmarshal(answer.Searched, &result)
 	return result, err
+}
+
+// Ask sends a request to a task manager, and waits for the response until the node is lost or ctx is done.
+func (d *Service) Ask(
+	ctx context.Context, m remote.Member, newRequest func(to control.To, id int64) control.Message,
+) (_ control.Diagnosis, answered bool) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	// A node that is lost never answers, and one that joins again has another id.
+	go func() {
+		defer cancel()
+		isIt := func(other remote.Member) bool { return other.Node == m.Node }
+		for slices.ContainsFunc(d.members(), isIt) && clock.Sleep(ctx, clock.Wall(), time.Second) == nil {
+		}
+	}()
+	to := control.To{Node: m.Node, Term: d.opts.Jobs.Term()}
+	return d.request(ctx, func(id int64) control.Message { return newRequest(to, id) })
 }

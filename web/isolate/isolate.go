@@ -1,5 +1,6 @@
-// Package isolate runs previews of flows and streaming queries in a child process of the job manager. They compute on
-// users' text, so a crash or an exhausted memory must end only them. The process has the job manager's rights.
+// Package isolate runs previews of flows and streaming queries in a child process. They compute on users' text, so a
+// crash or an exhausted memory must end only them. The process has the rights of its parent: the job manager for a
+// preview, and the node that package node/offload chooses for a query.
 //
 // The parent writes one request as JSON to the child's standard input. The child writes messages as JSON Lines to its
 // standard output, and exits. The end of the standard input cancels the request, so a child does not outlive its parent.
@@ -8,14 +9,12 @@
 package isolate
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"os/signal"
 	"runtime/debug"
 	"runtime/metrics"
@@ -26,12 +25,17 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/node/offload"
 )
 
-// A request has one of its fields.
+// A request has a Preview or a Query.
 type request struct {
 	Preview *Preview
 	Query   *Query
+
+	// The node that runs a query sets these, as offload.Call describes.
+	Lake, Dir string
+	Kafka     map[string]string
 }
 
 // A message has one of its fields.
@@ -46,29 +50,26 @@ const (
 	maxMemory      = 512 << 20
 	outOfMemory    = 3 // the exit code of a child that needs more
 	memoryInterval = 20 * time.Millisecond
-	grace          = 2 * time.Second // for a child to end after it was canceled; then it is killed
+	grace          = 4 * time.Second // for a child to end after it was canceled
 )
 
-// run starts a child and passes on its messages. The child waits while each does.
-func run(ctx context.Context, command []string, req request, each func(message) error) error {
-	if len(command) == 0 {
-		return api.Errorf(api.Refused, "this program serves the REST API without previews and streaming queries: use weir dev or weir jobmanager")
-	}
+// errNoCommand is for a program that cannot be its own child.
+var errNoCommand = api.Errorf(api.Refused,
+	"this program serves the REST API without previews and streaming queries: use weir dev or weir jobmanager")
+
+// run calls child, which runs the process, and passes on its messages. The process waits while each does.
+func run(
+	ctx context.Context, child func(context.Context, io.Writer) (offload.Exit, error), each func(message) error,
+) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	stdin, inErr := cmd.StdinPipe()
-	stdout, outErr := cmd.StdoutPipe()
-	if err := errors.Join(inErr, outErr); err != nil {
-		return api.Wrap(api.Internal, err)
-	}
-	var stderr head
-	cmd.Stderr, cmd.Cancel, cmd.WaitDelay = &stderr, stdin.Close, grace
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the parent
-	if err := cmd.Start(); err != nil {
-		return api.Wrap(api.Internal, err)
-	}
-	_ = json.NewEncoder(stdin).Encode(req) // if the child does not read it, its exit says why
+	var exit offload.Exit
+	var err error
+	stdout, output := io.Pipe()
+	go func() {
+		defer output.Close()
+		exit, err = child(ctx, output)
+	}()
 	for messages := json.NewDecoder(stdout); ctx.Err() == nil; {
 		var m message
 		if messages.Decode(&m) != nil {
@@ -82,26 +83,18 @@ func run(ctx context.Context, command []string, req request, each func(message) 
 			cancel(err)
 		}
 	}
-	_, _ = io.Copy(io.Discard, stdout) // so that the child can end
-	err := cmd.Wait()
+	_, _ = io.Copy(io.Discard, stdout) // until the child has ended
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case cmd.ProcessState.ExitCode() == outOfMemory:
-		return api.Errorf(api.Refused, "this needs more than %d MiB of memory, which is the limit here: use fewer or smaller records, or run it as a job", maxMemory>>20)
 	case err != nil:
-		return api.Errorf(api.Internal, "the process of this request has failed (%v): %s", err, bytes.TrimSpace(stderr.text))
+		return err
+	case exit.Code == outOfMemory:
+		return api.Errorf(api.Refused, "this needs more than %d MiB of memory, which is the limit here: use fewer or smaller records, or run it as a job", maxMemory>>20)
+	case exit.Code != 0:
+		return api.Errorf(api.Internal, "the process of this request has failed (%s): %s", exit.Status, exit.Stderr)
 	}
 	return nil
-}
-
-// A head keeps the start of what is written to it.
-type head struct{ text []byte }
-
-func (h *head) Write(p []byte) (int, error) {
-	const most = 1000
-	h.text = append(h.text, p[:min(len(p), most-len(h.text))]...)
-	return len(p), nil
 }
 
 // Serve is the main function of a child. It ends the process if that takes too much memory.
@@ -115,7 +108,7 @@ func Serve(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	go func() {
 		_, _ = io.Copy(io.Discard, stdin) // any end of it counts
 		cancel()
-		clock.Wall().AfterFunc(2*grace, func() { os.Exit(1) }) // a parent that has died does not kill it
+		clock.Wall().AfterFunc(grace, func() { os.Exit(1) }) // a parent that has died does not kill it
 	}()
 	go limitMemory()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // so that it cleans up if the parent has died
@@ -132,7 +125,8 @@ func Serve(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	case req.Query == nil:
 		return errors.New("the job manager's request is empty")
 	}
-	err := req.Query.serve(ctx, func(e api.QueryEvent) error { return send(message{Event: &e}) })
+	req.Query.Access.Lake, req.Query.Kafka = req.Lake, req.Kafka
+	err := req.Query.serve(ctx, req.Dir, func(e api.QueryEvent) error { return send(message{Event: &e}) })
 	if err == nil {
 		return nil
 	}

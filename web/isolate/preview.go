@@ -2,12 +2,14 @@ package isolate
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node/access"
+	"github.com/weirstream/weir/node/offload"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/preview"
 	"github.com/weirstream/weir/project/python"
@@ -33,7 +35,13 @@ const previewTime = 9 * time.Second
 
 // Run returns the preview, which it makes in a new process of the command.
 func (p *Preview) Run(ctx context.Context, command []string) (result api.FlowPreview, err error) {
-	err = run(ctx, command, request{Preview: p}, func(m message) error {
+	if len(command) == 0 {
+		return result, errNoCommand
+	}
+	child := func(ctx context.Context, stdout io.Writer) (offload.Exit, error) {
+		return offload.Exec(ctx, command, request{Preview: p}, stdout)
+	}
+	err = run(ctx, child, func(m message) error {
 		result = *m.Preview
 		return nil
 	})

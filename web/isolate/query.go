@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"os"
 
 	"github.com/weirstream/weir/api"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/follow"
+	"github.com/weirstream/weir/node/offload"
 )
 
 // A Query is a streaming query, with what the job manager knows about its caller and the cluster.
@@ -19,9 +21,7 @@ type Query struct {
 	api.FollowRequest
 	Project follow.Project
 	Access  access.LakeAccess
-	Kafka   map[string]string // the settings of the Kafka connections, with the values of their secrets
-
-	Dir string // for its state; Run sets it
+	Kafka   map[string]string // the settings of the Kafka connections, with references in place of secrets
 }
 
 // The limits of a query's state.
@@ -30,22 +30,31 @@ const (
 	maxState    = 256 << 20
 )
 
-// Run runs the query in a new process of the command, and passes on what follow.Events sends.
-func (q *Query) Run(ctx context.Context, command []string, send func(api.QueryEvent) error) (err error) {
-	if q.Dir, err = os.MkdirTemp("", "weir-query-*"); err != nil {
-		return api.Wrap(api.Internal, err)
+// Run runs the query in a new process, and passes on what follow.Events sends. command is for this node.
+func (q Query) Run(
+	ctx context.Context, router *offload.Router, command []string, send func(api.QueryEvent) error,
+) error {
+	if len(command) == 0 {
+		return errNoCommand
 	}
-	defer os.RemoveAll(q.Dir) // the child may be killed
-	return run(ctx, command, request{Query: q}, func(m message) error { return send(*m.Event) })
+	q.Access.Lake = "" // it has the values of secrets, and the node that runs the query has its own
+	call := offload.Call{
+		Program: offload.Follow, Request: request{Query: &q}, Kafka: q.Kafka,
+		Here: func() ([]string, error) { return command, nil }, OnlyHere: q.Project.Functions.Dir != "",
+	}
+	child := func(ctx context.Context, stdout io.Writer) (offload.Exit, error) {
+		return router.Run(ctx, call, stdout)
+	}
+	return run(ctx, child, func(m message) error { return send(*m.Event) })
 }
 
-func (q *Query) serve(ctx context.Context, send func(api.QueryEvent) error) error {
-	defer os.RemoveAll(q.Dir) // so may the parent
+func (q Query) serve(ctx context.Context, dir string, send func(api.QueryEvent) error) error {
+	defer os.RemoveAll(dir) // the parent may be killed
 	job, err := follow.Compile(ctx, q.FollowRequest, q.Project, q.Access)
 	if err != nil {
 		return err
 	}
-	cluster := node.Options{Dir: q.Dir, Lake: q.Access.Lake, Settings: q.Kafka, StateBudget: stateMemory}
+	cluster := node.Options{Dir: dir, Lake: q.Access.Lake, Settings: q.Kafka, StateBudget: stateMemory}
 	allowed, end := conns.WhileAllowed(ctx, func() error {
 		if err := follow.MayRead(catalog.Unobserved(ctx), job, q.Access); errors.Is(err, api.Forbidden) {
 			return err

@@ -2,7 +2,7 @@
 //
 // The parent starts weir-sql with Flag and writes one Request as JSON to its standard input. The child writes one
 // Response to its standard output and exits. The end of the standard input cancels the statement, so a child does not
-// outlive a parent that is killed.
+// outlive a parent that is killed. Package node/offload chooses the node that is the parent.
 //
 // Concurrency: each call has a process of its own. Durability: that of the statement's commit.
 package sqlproc
@@ -16,11 +16,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/node/offload"
 	"github.com/weirstream/weir/project/python"
 )
 
@@ -71,22 +71,22 @@ func Executable(version string) (string, error) {
 	return "", fmt.Errorf("SQL runs in a program of its own, %s, which is neither beside weir nor on the PATH: make build builds both, go install github.com/weirstream/weir/cmd/weir-sql@%s installs it", name, at)
 }
 
-// grace is how long a child may take to end after its statement was canceled. Then it is killed.
-const grace = 5 * time.Second
+// Command is the offload.Command of weir-sql. version is as for Executable.
+func Command(version string) offload.Command {
+	return func() ([]string, error) {
+		executable, err := Executable(version)
+		return []string{executable, Flag}, err
+	}
+}
 
-// Run runs a statement in a new process of the executable, and returns when that has ended.
-func Run(ctx context.Context, executable string, req Request) (api.SQLResult, error) {
-	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, executable, Flag)
-	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		return api.SQLResult{}, api.Wrap(api.Internal, err)
-	}
-	cmd.Stdout, cmd.Stderr, cmd.Cancel, cmd.WaitDelay = &stdout, &stderr, stdin.Close, grace
-	if err = cmd.Start(); err == nil {
-		_ = json.NewEncoder(stdin).Encode(req) // if the child does not read it, its exit says why
-		err = cmd.Wait()
-	}
+// Run runs a statement in a new process, and returns when that has ended. The Kafka of req has references in place of
+// secrets, and its Lake is not needed. version is as for Executable.
+func Run(ctx context.Context, router *offload.Router, version string, req Request) (api.SQLResult, error) {
+	var stdout bytes.Buffer
+	exit, err := router.Run(ctx, offload.Call{
+		Program: offload.Statement, Request: req, Kafka: req.Kafka,
+		Here: Command(version), OnlyHere: req.Functions.Dir != "",
+	}, &stdout)
 	var resp Response
 	answered := json.Unmarshal(stdout.Bytes(), &resp) == nil
 	for _, e := range resp.Events {
@@ -99,6 +99,9 @@ func Run(ctx context.Context, executable string, req Request) (api.SQLResult, er
 		return api.SQLResult{}, ctx.Err()
 	case answered:
 		return api.SQLResult{}, resp.Error
+	case err != nil:
+		return api.SQLResult{}, err
 	}
-	return api.SQLResult{}, api.Errorf(api.Internal, "%s ended without a result (%v), and may be of another version than weir: %.500s", executable, err, bytes.TrimSpace(stderr.Bytes()))
+	return api.SQLResult{}, api.Errorf(api.Internal,
+		"weir-sql ended without a result (%s), and may be of another version than weir: %.500s", exit.Status, exit.Stderr)
 }

@@ -22,8 +22,10 @@ import (
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/node/offload"
 	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/taskmanager/pack"
+	"github.com/weirstream/weir/web/sqlproc"
 )
 
 func taskManagerCommand() *cobra.Command {
@@ -82,6 +84,10 @@ checkpoint.`,
 			defer stop()
 			ctx, end := afterGrace(told, leaveWithin)
 			defer end(nil)
+			o.Queries = map[offload.Program]offload.Command{
+				offload.Statement: sqlproc.Command(process.Version()),
+				offload.Follow:    func() ([]string, error) { return process.Isolated, nil },
+			}
 			o.Leave = told.Done()
 			return node.RunTaskManager(ctx, o)
 		},
