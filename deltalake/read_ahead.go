@@ -271,8 +271,19 @@ func (s *Snapshot) NewFileReader(files []*AddFile, o ScanOptions) (*FileReader, 
 	return &FileReader{scan: sc, ahead: ahead, files: files}, nil
 }
 
+// A filePart is every so many row groups of a file, from the one with an index on. The zero value is all of them.
+type filePart struct{ index, of int }
+
 // Next calls fn with the rows of the next file. It may be called once for each file.
 func (f *FileReader) Next(ctx context.Context, fn func(*Batch) error) error {
+	return f.NextPart(ctx, 0, 1, func(b *Batch, _ int64) error { return fn(b) })
+}
+
+// NextPart is Next for one of several readers that share the file. The reader with the index part gets every parts-th
+// row group. Unless the scan has a filter or the file a deletion vector, first is the index in the file of the batch's
+// first row.
+func (f *FileReader) NextPart(ctx context.Context, part, parts int, fn func(b *Batch, first int64) error) error {
+	f.scan.s.part = filePart{part, parts} // the snapshot is the reader's own copy
 	const plannedFiles = 1024
 	if f.planned == 0 {
 		f.planned = min(len(f.files), plannedFiles)

@@ -193,7 +193,8 @@ func (sc *scan) run(ctx context.Context, parallel int, yield func(*Batch, error)
 						_ = send(batchOrError{broke: &brokeOff{p, debug.Stack()}})
 					}
 				}()
-				if err := sc.file(ctx, a, func(b *Batch) error { return send(batchOrError{batch: b}) }); err != nil {
+				emit := func(b *Batch, _ int64) error { return send(batchOrError{batch: b}) }
+				if err := sc.file(ctx, a, emit); err != nil {
 					_ = send(batchOrError{err: err}) // the reader has gone when this fails
 				}
 			}()
@@ -215,7 +216,7 @@ func (sc *scan) run(ctx context.Context, parallel int, yield func(*Batch, error)
 }
 
 // file yields one file's rows of the result.
-func (sc *scan) file(ctx context.Context, a *AddFile, fn func(*Batch) error) error {
+func (sc *scan) file(ctx context.Context, a *AddFile, fn func(b *Batch, first int64) error) error {
 	return sc.s.readFile(ctx, a, sc.read, sc.filter, sc.rows, func(b *Batch, first int64, live []int32) error {
 		rows, err := liveMatches(b, live, sc.filter)
 		if err != nil || len(rows) == 0 {
@@ -239,7 +240,7 @@ func (sc *scan) file(ctx context.Context, a *AddFile, fn func(*Batch) error) err
 			}
 			out.Columns = append(out.Columns, files, numbers)
 		}
-		return fn(out)
+		return fn(out, first)
 	})
 }
 
@@ -334,6 +335,10 @@ func (s *Snapshot) readSome(ctx context.Context, logPath string, size int64, par
 	base := int64(0) // the row group's first row in the file
 	for g := range f.Meta.Groups {
 		group := &f.Meta.Groups[g]
+		if s.part.of > 1 && g%s.part.of != s.part.index {
+			base += group.Rows
+			continue
+		}
 		if filter != nil {
 			if can, _ := filter.Possible(f.ChunkBounds(group, bySchema)); !can {
 				base += group.Rows

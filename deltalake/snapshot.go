@@ -30,6 +30,8 @@ type Snapshot struct {
 	steady   int64 // identity columns went on since this version, and perhaps before it
 	digest   commitDigest
 	base     int64 // version of the Delta checkpoint that replay started from; -1 without
+
+	part filePart // of each file that is read; only a FileReader sets it, in its own copy
 }
 
 // Version returns the table version.

@@ -60,6 +60,11 @@ type Scan struct {
 	// MicroBatches gives it the spi.MicroBatchHook.
 	MicroBatches bool
 
+	// Share, unless it is nil, adds operators between the source of a table and "NAME fields". Unordered gives the
+	// source the spec.UnorderedHook.
+	Share     func(stream.Stream[record.Row]) stream.Stream[record.Row]
+	Unordered bool
+
 	Prefilter *Prefilter // may be nil
 
 	// Incarnations, with Provenance, fills that field of an Origin.
@@ -153,6 +158,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	if s.MicroBatches {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.MicroBatchHook, Elem: reflect.TypeFor[T]()})
 	}
+	if s.Unordered {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.UnorderedHook, Elem: reflect.TypeFor[T]()})
+	}
 	if s.CatchUp {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.CatchUpHook, Elem: reflect.TypeFor[T]()})
 	}
@@ -162,6 +170,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {
 		s.Undecodable(stream.Rejects(records))
+	}
+	if share, ok := any(s.Share).(func(stream.Stream[T]) stream.Stream[T]); ok && share != nil {
+		records = share(records)
 	}
 	return rows(s, records, name+" fields", f)
 }

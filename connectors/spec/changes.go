@@ -13,6 +13,10 @@ const Truncate = dataflow.Delete + 1
 // NoOriginsHook tells the source of a followed table that nothing reads the From of its record.Rows.
 const NoOriginsHook = "no origins"
 
+// UnorderedHook tells the source of a followed table that its commits may be read in any order between two checkpoints,
+// and that the operators behind it can read files.
+const UnorderedHook = "unordered"
+
 // A source with Source.Deletes gets a hook without a function by one of these names, unless a Go job reads it. A stored
 // option would not do, because the graphs that older versions stored lack it.
 const (

@@ -18,7 +18,7 @@ import (
 )
 
 // This file defines the tuner, which makes the performance choices for a submitted SQL job: its checkpoint interval,
-// the order of its joins, and the state layout of its aggregates.
+// the order of its joins, the state layout of its aggregates, and the nodes that are balanced.
 //
 // Invariants: the order of joins and the state layout do not change the job's results, so a failure to optimize them is
 // only logged. Operators that already have state are left as they are, so that their state can still be restored.
@@ -71,7 +71,7 @@ func (t tuner) optimizeNew(ctx context.Context, s jobmanager.Submission, job, pr
 	if len(s.State) > 0 { // bootstrapped state is meant for the operators of the submitted plan
 		return job
 	}
-	job = t.orderJoins(ctx, s, job, previous)
+	job = t.balance(ctx, s, t.orderJoins(ctx, s, job, previous), previous)
 	grouped, err := job.WithGroupIDs(previous)
 	if err == nil && grouped != job {
 		err = t.versions.Require(ctx, control.GroupIDs, "keep row ids in aggregates")
@@ -81,6 +81,22 @@ func (t tuner) optimizeNew(ctx context.Context, s jobmanager.Submission, job, pr
 		return job
 	}
 	return grouped
+}
+
+// balance is sqljob.Balance for a job that has several subtasks, or may get them by autoscaling.
+func (t tuner) balance(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
+	if scales := s.Options.Autoscale; s.Parallelism <= 1 && (scales == nil || scales.Max == 1) {
+		return job
+	}
+	balanced, err := sqljob.Balance(job, previous)
+	if err == nil && balanced != job {
+		err = t.versions.Require(ctx, control.Balancing, "divide commits and distinct values among subtasks")
+	}
+	if err != nil {
+		t.datasets.Log.Warn("one subtask may get most of the work", "pipeline", s.Pipeline, "error", err)
+		return job
+	}
+	return balanced
 }
 
 // orderJoins is Job.OrderJoins with the table statistics of the lake, which are read only if the submitter may run the

@@ -163,6 +163,9 @@ func (c *continuation) adoptWindows(n *plan.Node, op plan.Aggregate, was *plan.N
 	if kept == nil || !exec.SameAccumulators(was, kept) {
 		return nil
 	}
+	if c.previous.Plan.IsBalanced(was) && !exec.HasTwoStages(kept) { // a new call depends on the order of rows
+		return nil
+	}
 	return c.add(n, result, copied{}, kept)
 }
 

@@ -283,7 +283,7 @@ func TestEveryOptionAndFieldHasAnEffect(t *testing.T) {
 		// Which rows are late depends on their arrival, and is no part of a query's result.
 		reflect.TypeFor[plan.EventTime](): {"Field Value Where", "Lag Idle FollowClock MaxAhead"},
 		// A rejected record is no input of the query, and a TTL makes the coverage unknown.
-		reflect.TypeFor[plan.Plan](): {"Nodes TTL", "Errors"},
+		reflect.TypeFor[plan.Plan](): {"Nodes TTL", "Errors Balanced"},
 		reflect.TypeFor[plan.Materialize](): {
 			"Table PartitionBy", "Comment Properties Definition Fingerprint Staged Continued Carry FormerKey GroupIDs",
 		},

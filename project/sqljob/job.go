@@ -202,7 +202,7 @@ func assemble(connectors *spec.Registry, h header, plans ...[]byte) (*Job, error
 func (j *Job) Text() []byte { return j.stored }
 
 // SameSubmission reports whether two jobs are equal but for what a job manager chooses when it starts one: the mark of
-// its dead letters, its join orders, the logs of its lookups and the place of its row ids.
+// its dead letters, its join orders, the logs of its lookups, the place of its row ids and its balanced nodes.
 func (j *Job) SameSubmission(other *Job) bool {
 	if !j.sameText(other) {
 		return false
@@ -211,7 +211,9 @@ func (j *Job) SameSubmission(other *Job) bool {
 	for i, job := range []*Job{j, other} {
 		h := job.header
 		h.StartedAfter, h.JoinOrders, h.LookupLogs = 0, nil, nil
-		plain, err := store(job.connectors, h, copyPlan(job.plan, func(n *plan.Node) { change.SetGroupIDs(n, false) }), job.target)
+		p := copyPlan(job.plan, func(n *plan.Node) { change.SetGroupIDs(n, false) })
+		p.Balanced = nil
+		plain, err := store(job.connectors, h, p, job.target)
 		if err != nil {
 			return false
 		}

@@ -77,7 +77,7 @@ func (j *Job) takeOver(h header, previous *Job, facts change.Facts) (Upgrade, er
 		h.Generation, h.Partial, h.TTLToggled = d.Generation, d.Partial, d.TTLToggled
 		h.Readers, h.JoinOrders, h.Released, h.LookupLogs = d.Readers, d.JoinOrders, d.Released, d.LookupLogs
 		h.Retired, h.StartedAfter, h.Abandoned = previous.allFunctions(), previous.StartedAfter, false
-		u.Job, err = store(previous.connectors, h, d.Plan, d.Target)
+		u.Job, err = store(previous.connectors, h, withBalanced(d.Plan, previous.plan.IsBalanced), d.Target)
 	}
 	return u, err
 }
@@ -149,7 +149,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 	h := j.header
 	h.Generation, h.TTLToggled = max(h.Generation, d.Generation), d.TTLToggled
 	h.Readers, h.JoinOrders, h.LookupLogs = d.Readers, d.JoinOrders, nil
-	return store(j.connectors, h, d.Plan, d.Target)
+	return store(j.connectors, h, balancedAsIn(g, d.Plan), d.Target)
 }
 
 // Outgrows reports whether the job needs something of its tables that a previous plan of the same text does not read,

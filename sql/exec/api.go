@@ -41,4 +41,5 @@ var (
 	CanFailOver      = sink.CanFailOver
 	DeclareCarry     = sink.DeclareCarry
 	SameAccumulators = aggregate.SameAccumulators
+	HasTwoStages     = aggregate.HasTwoStages
 )

@@ -344,6 +344,16 @@ func (b *builder) lowerToStream(n *plan.Node, in []Rows) (Rows, error) {
 	}
 }
 
+// Balanceable returns the names of the nodes of a plan that gain from plan.Plan.Balanced.
+func Balanceable(p *plan.Plan) map[string]bool {
+	names, unordered := map[string]bool{}, operator.UnorderedNodes(p)
+	for _, n := range p.Nodes {
+		names[n.Name] = aggregate.HasTwoStages(n) && (p.TTL == 0 || operator.Windowed(n)) ||
+			source.CanShareCommits(n) && unordered[n]
+	}
+	return names
+}
+
 // Read adds only the operators of a scan to a graph. It returns the rows, which carry their provenance, and the bad
 // records as rows of DeadLetterSchema. wanted selects the records that the caller uses. Other records, such as a
 // truncation, do not affect the selected ones.

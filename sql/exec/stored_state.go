@@ -35,7 +35,7 @@ func LeafWidths(p *plan.Plan, n *plan.Node) []int {
 	case plan.Join:
 		return join.LeafWidths(p, n, op)
 	case plan.Aggregate:
-		return aggregate.LeafWidths(p, n, op)
+		return aggregate.LeafWidths(n, op)
 	}
 	return nil
 }

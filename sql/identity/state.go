@@ -116,6 +116,9 @@ func (t *tracer) findKeys(n *plan.Node, in []rows) {
 		covered = t.findByRow(n, in[0], key, &s)
 	}
 	states := []State{s}
+	if t.Plan.IsBalanced(n) {
+		states = withFirstStages(n, s)
+	}
 	if ends, _ := n.Firing(); ends != nil {
 		parts, all := out.partsOf(slices.Concat(ends, n.Key))
 		states, covered = append(states, State{Operator: n.Name + " due", Parts: parts, Drop: s.Drop}), covered && all
@@ -130,6 +133,21 @@ func (t *tracer) findKeys(n *plan.Node, in []rows) {
 		}
 	}
 	t.states[n] = states
+}
+
+// withFirstStages returns the states of a balanced aggregate. Each first stage has one of its trees, and a key that
+// begins with the same columns.
+func withFirstStages(n *plan.Node, s State) []State {
+	widths := s.LeafWidths
+	s.LeafWidths = nil
+	states := []State{s}
+	for i, name := range n.BalancingOperators() {
+		if s.Operator = name; i < len(widths) {
+			s.LeafWidths = widths[i : i+1]
+		}
+		states = append(states, s)
+	}
+	return states
 }
 
 // findByRow handles a changelog whose key is not the person, such as that of orders by their ids.

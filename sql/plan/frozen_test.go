@@ -13,7 +13,7 @@ import (
 )
 
 // Released versions have stored the texts in testdata/version1.txt, so no case may change. A case is the stored form
-// of an operator, its fingerprint, and its signature if it has one. The first case is a whole plan.
+// of an operator, its fingerprint, and its signature if it has one. Some cases are whole plans.
 func TestVersion1IsFrozen(t *testing.T) {
 	text, err := os.ReadFile("testdata/version1.txt")
 	if err != nil {
@@ -21,14 +21,15 @@ func TestVersion1IsFrozen(t *testing.T) {
 	}
 	cases := strings.Split(strings.TrimSpace(string(text)), "\n\n")
 	covered := coverage{}
-	for i, want := range cases {
+	for _, want := range cases {
 		var op Op
 		value := reflect.ValueOf(&op).Elem()
-		if i == 0 {
+		isPlan := strings.HasPrefix(want, `{"Version"`)
+		if isPlan {
 			value = reflect.ValueOf(new(storedPlan)).Elem()
 		}
 		got := storeAgain(t, want, value)
-		if i > 0 {
+		if !isPlan {
 			got += "\n" + Fingerprint(op)
 		}
 		if signed, ok := op.(Signed); ok {

@@ -17,6 +17,9 @@ type Plan struct {
 	// TTL frees the state of a key when so much processing time has passed since its last change, as Flink's
 	// table.exec.state.ttl does. It applies to operators that otherwise keep their state forever. 0: nothing expires.
 	TTL time.Duration `plan:"TTL"`
+
+	// Balanced names the nodes whose work further operators divide among all subtasks. See balanced.go.
+	Balanced []string `plan:"Balanced"`
 }
 
 // A Node is an operator with its inputs, and what is known about the rows that it emits.

@@ -7,11 +7,14 @@ import (
 
 // ExemptFromTTL reports whether the plan has a TTL that the state of a node ignores, because its expiry would double a
 // key. That holds for the rows of a keyed source. It also holds for a deduplication that gives a view its key, if that
-// view only appends and so cannot replace a row.
+// view only appends and so cannot replace a row. A balanced aggregate, which got the TTL by an upgrade, would count a
+// value twice, because its first stages cannot tell whether a group is idle.
 func (p *Plan) ExemptFromTTL(n *Node) bool {
 	switch n.Op.(type) {
 	case Normalize:
 		return p.TTL > 0
+	case Aggregate:
+		return p.TTL > 0 && p.IsBalanced(n) && n.State().Expires
 	case FirstRow:
 		return p.TTL > 0 && slices.ContainsFunc(p.Nodes, func(out *Node) bool {
 			_, isView := out.Op.(Materialize)
@@ -72,6 +75,11 @@ func (p *Plan) TTLWarning(n *Node) string {
 		if p.ExemptFromTTL(n) {
 			return fmt.Sprintf(exempt, n.Name, "its view would get a key twice",
 				"deduplicate within a window, or use INSERT INTO")
+		}
+	case Aggregate:
+		if p.ExemptFromTTL(n) {
+			return fmt.Sprintf(exempt, n.Name, "it began without a TTL and keeps its distinct values in two stages",
+				"rebuild its outputs with weir rebuild")
 		}
 	case Materialize:
 		if n.Key == nil {

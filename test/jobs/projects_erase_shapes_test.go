@@ -14,6 +14,7 @@ var untimedShapes = [][2]string{
 	{"nameless", "SELECT id, email FROM $orders"},
 	{"computed", "SELECT who || '!' AS w, count(*) AS n FROM $orders GROUP BY who || '!'"},
 	{"by_person", "SELECT who, count(DISTINCT item) AS n, max(email) AS e FROM $orders GROUP BY who"},
+	{"two_stages", "SELECT who, count(DISTINCT item) AS n, count(DISTINCT email) AS e FROM $orders GROUP BY who"},
 	{"by_both", "SELECT item, who, sum(amount) AS n FROM $orders GROUP BY item, who HAVING count(*) > 1"},
 	{"nested", "SELECT who, max(n) AS m FROM (SELECT who, item, count(*) AS n FROM $orders GROUP BY who, item) GROUP BY who"},
 	{"names", "SELECT item, max(who) AS w, max(concat(email, id)) AS e FROM $orders GROUP BY item"},
@@ -42,6 +43,8 @@ var untimedShapes = [][2]string{
 // These read only topics.
 var timedShapes = [][2]string{
 	{"window", "SELECT who, window_start, max(email) AS e, count(*) AS n FROM tumble(orders) GROUP BY who, window_start, window_end"},
+	{"window_stages", "SELECT who, window_start, count(DISTINCT email) AS n FROM tumble(orders) " +
+		"GROUP BY who, window_start, window_end"},
 	{"window_top", "SELECT who, id FROM tumble(orders) " +
 		"QUALIFY row_number() OVER (PARTITION BY window_start, window_end ORDER BY email DESC, id) <= 2"},
 	{"window_join", "SELECT o.who, email, v.id FROM (SELECT * FROM tumble(orders)) o JOIN (SELECT * FROM tumble(visits)) v " +

@@ -114,6 +114,9 @@ func simulateFile(
 ) (differences []string) {
 	t.Log(text)
 	job, p := submit(t, text)
+	if seed%2 == 1 { // as a job manager runs it with several subtasks
+		p = must(must(sqljob.Balance(job, nil))(t).Plan(nil))(t)
+	}
 	h := streamtest.New(t, func(g *stream.Graph) error {
 		_, err := exec.Build(g, p, exec.Options{Connectors: builtin.Connectors(), Test: true})
 		return err

@@ -29,16 +29,26 @@ func (r *reader) follow() {
 	}
 	if replaced := r.table.Latest().Fingerprint().Check(r.ctx, r.table.Store()); errors.As(replaced, new(*deltalake.ReplacedError)) {
 		err = withReadCure(replaced) // whatever went missing, this is why
-	} else if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
-		err = fmt.Errorf("%w: the job was away for longer than the table keeps its log (delta.logRetentionDuration), "+
-			"or its start is older than that: start it from a later version, or %s", err, spec.StartFresh)
-	} else if errors.Is(err, deltalake.ErrNotFound) {
-		err = fmt.Errorf("%w: a file that the job has yet to read is gone, as after a VACUUM (delta.deletedFileRetentionDuration): start it from a later version, or %s", err, spec.StartFresh)
+	} else {
+		err = explainGone(err)
 	}
 	r.mu.Lock()
 	r.failure = fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, explainFollowing(err))
 	r.mu.Unlock()
 	r.env.Wake()
+}
+
+// explainGone adds the cause and the cure to an error about a version or a file that the table no longer has.
+func explainGone(err error) error {
+	if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
+		return fmt.Errorf("%w: the job was away for longer than the table keeps its log (delta.logRetentionDuration), "+
+			"or its start is older than that: start it from a later version, or %s", err, spec.StartFresh)
+	}
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return fmt.Errorf("%w: a file that the job has yet to read is gone, as after a VACUUM "+
+			"(delta.deletedFileRetentionDuration): start it from a later version, or %s", err, spec.StartFresh)
+	}
+	return err
 }
 
 func (r *reader) read() error {
@@ -171,7 +181,12 @@ func (r *reader) appended(at place, c *deltalake.Commits) error {
 		return refusal
 	}
 	added[0] = added[0][min(at.File, len(added[0])):]
-	from, err := r.openFiles(r.table.Latest(), slices.Concat(added...))
+	s := r.table.Latest()
+	shared := func(files []*deltalake.AddFile) bool { return len(r.newRows) == 0 && r.sharesFiles(s, files) }
+	if at.begun() { // an earlier version of the query had a limit
+		shared = func([]*deltalake.AddFile) bool { return false }
+	}
+	from, err := r.openFiles(s, slices.Concat(slices.DeleteFunc(slices.Clone(added), shared)...))
 	if err != nil {
 		return err
 	}
@@ -185,7 +200,12 @@ func (r *reader) appended(at place, c *deltalake.Commits) error {
 		if len(files) > 0 {
 			r.announce(true, 0)
 		}
-		if err := r.files(at, files, from); err != nil {
+		if shared(files) {
+			err = r.putTasks(at, s, files)
+		} else {
+			err = r.files(at, files, from)
+		}
+		if err != nil {
 			return err
 		}
 		at = at.then(at.Version + 1)

@@ -34,25 +34,36 @@ func newObjector(elem reflect.Type) (x *objector, err error) {
 	return x, nil
 }
 
+// splitAt returns the split in the origins of the rows at a place.
+func (r *reader) splitAt(at place) string {
+	return fmt.Sprintf("%s@%d/%d", r.cfg.path, at.Version, at.File)
+}
+
+// addOrigins numbers rows that follow so many others in their split.
+func addOrigins(rows []record.Row, split string, before int64) {
+	origins := make([]record.Origin, len(rows))
+	for i := range rows {
+		origins[i] = record.Origin{Split: split, Offset: before + int64(i) + 1}
+		rows[i].From = &origins[i]
+	}
+}
+
 // objects is rows for a reader with an objector: n rows of a batch, of which the first is at a place.
 func (r *reader) objects(b *deltalake.Batch, from, n int, at place, gone bool) (spi.Batch, error) {
 	x, out := r.json, r.newBatch(n)
 	base, size := out.Extend(n), out.Elem().Size()
-	split := fmt.Sprintf("%s@%d/%d", r.cfg.path, at.Version, at.File)
+	split := r.splitAt(at)
 	if x.json == nil {
 		rows, kind := unsafe.Slice((*record.Row)(base), n), dataflow.Insert
 		if gone {
 			kind = dataflow.Delete
 		}
+		dealt := r.deals(b, at)
 		for i := range rows {
-			rows[i].Batch, rows[i].At, rows[i].Change = b, int32(from+i), kind
+			rows[i].Batch, rows[i].At, rows[i].Change, rows[i].Excluded = b, int32(from+i), kind, dealt
 		}
 		if !spec.HasHook(r.env, spec.NoOriginsHook) {
-			origins := make([]record.Origin, n)
-			for i := range rows {
-				origins[i] = record.Origin{Split: split, Offset: at.Row + int64(i) + 1}
-				rows[i].From = &origins[i]
-			}
+			addOrigins(rows, split, at.Row)
 		}
 		return out, nil
 	}

@@ -37,6 +37,7 @@ type reader struct {
 	schema *deltalake.Schema // that load is for
 	load   []loader          // of each column
 	vector []int             // of each in a batch
+	dealt  *deltalake.Schema // of the rows that any subtask may process
 	arena  spi.Arena
 	recent [2]*deltalake.Snapshot // of a static table
 	// newRows has the rows to read of the files that the current commits add in place of others.
@@ -81,6 +82,7 @@ type piece struct {
 	of    *weight // the file or version that rows are of
 	end   bool    // of a commit that had rows, or of all shares
 	over  bool    // nothing follows
+	task  bool    // its only row is a fileTask
 
 	upstream upstream // as of its commit
 }
@@ -137,6 +139,9 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 			r.watch.rows = true
 			r.last, p.at.Row = p.at, p.at.Row+int64(n)
 			r.last.Row += int64(n)
+			if p.task {
+				r.last.Row = 0
+			}
 			if p.from < p.rows.Len() {
 				r.move(p.share, p.at)
 				return 0, n, nil
@@ -174,6 +179,9 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 func (r *reader) Place(int) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.sharesCommits() && r.last.Row == 0 { // a task, whose rows another operator numbers
+		return fmt.Sprintf("table %q version %d", r.cfg.path, r.last.Version)
+	}
 	if r.last.Feed {
 		return fmt.Sprintf("table %q version %d change %d", r.cfg.path, r.last.Version, r.last.Row)
 	}

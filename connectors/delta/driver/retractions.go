@@ -88,12 +88,17 @@ func (r *reader) snapshotRows(at place, s *deltalake.Snapshot) error {
 // transition reads the changes of one commit.
 func (r *reader) transition(at place, x *deltalake.Transition) error {
 	r.announce(true, 0)
-	out := r.from(-1, at, x.To.Timestamp().UnixMicro())
-	removed, added := r.changedRows(x)
-	err := netChanges(removed, added, netBytes, func(b *column.Batch, gone bool) error {
-		out.gone = gone
-		return out.put(b)
-	})
+	var err error
+	if len(x.Removed) == 0 && x.ChangesData() && r.sharesFiles(x.To, x.Added) && layoutOf(x.From) == layoutOf(x.To) {
+		err = r.putTasks(at, x.To, x.Added)
+	} else {
+		out := r.from(-1, at, x.To.Timestamp().UnixMicro())
+		removed, added := r.changedRows(x)
+		err = netChanges(removed, added, netBytes, func(b *column.Batch, gone bool) error {
+			out.gone = gone
+			return out.put(b)
+		})
+	}
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,8 @@ const (
 // The files that the table has at the start are dealt out to the subtasks by their paths.
 // What is committed later is read by one of them, in the order of the commits: else no
 // subtask could tell whether another one has rows of an earlier time still to come.
-// shared_snapshot.go explains how that works if commits retract rows.
+// shared_snapshot.go explains how that works if commits retract rows, and shared_commits.go how
+// that subtask passes the work of large commits on where their order does not matter.
 type Source struct {
 	Store tablestore.Opener // opens a table's store; nil opens only local folders
 	Clock clock.Clock       // of looks for new commits; nil: the wall clock

@@ -224,12 +224,12 @@ func (a *aggregation) valuesFunc(schema *column.Schema) func(record.Run) (*colum
 
 // Add adds the operators of an aggregate, with or without windows.
 func (b *Builder) Add(n *plan.Node, op plan.Aggregate, rows Rows) (Rows, error) {
+	if op.Window == nil {
+		return b.addUpdating(n, rows)
+	}
 	a, err := newAggregation(n, op)
 	if err != nil {
 		return rows, err
-	}
-	if op.Window == nil {
-		return b.addUpdating(n, a, b.addValues(a, rows, a.values))
 	}
 	return b.addWindowed(n, op, a, rows), nil
 }

@@ -48,13 +48,14 @@ func (g *grouper) seedAccumulators(keys groupKeys) error {
 	var data []byte
 	for i := range keys.Len() {
 		s := keys.Read(i)
-		if s.Rows <= 0 {
+		isBucket := len(s.Slots) == 0 && len(s.Values) > 0 // of a first stage, which has only values
+		if s.Rows <= 0 && !isBucket {
 			continue
 		}
 		data = appendNumbers(data[:0], s.Rows)
-		for k, f := range g.folds {
+		for k, f := range g.folds[:g.visible()] {
 			// A call with a valueSet sends its values instead, from which the successor computes the slot again.
-			if f.set == noSet {
+			if f.set == noSet && !isBucket && !slices.Contains(g.divided, k) {
 				data = appendSlot(appendNumbers(data, int64(k), 0), &s.Slots[k], s.tail(k))
 			}
 		}
@@ -157,16 +158,12 @@ type succession struct {
 func (u *updating) addInheriting(
 	from *plan.Node, keeps string, rows stream.Keyed[string, Row], state Rows,
 ) (Rows, error) {
-	was := from.Predecessor()
-	a, err := newAggregation(was, was.Op.(plan.Aggregate))
+	old, err := newUpdating(from.Predecessor(), false)
 	if err != nil {
 		return state, err
 	}
-	s := succession{old: &updating{aggregation: a, retracts: was.Inputs[0].Mode == plan.Retract}}
-	for k, c := range a.calls {
-		if err := s.old.addFold(k); err != nil {
-			return state, err
-		}
+	s := succession{old: old}
+	for _, c := range old.calls {
 		s.successors = append(s.successors, slices.Index(from.Op.(plan.Inherit).Calls, c.Name))
 	}
 	spec := groupSpec[Row](u)

@@ -45,7 +45,32 @@ type updating struct {
 	ttl        time.Duration
 	lazy       bool       // changes may be held back until the next checkpoint
 	view       *groupView // the materialized view whose row ids the groups store, or nil
+
+	divided   []int // the calls whose DISTINCT a first stage computes; see updating_distinct.go
+	witnessed []int // for each of the last calls, which have no column, the call whose witness it is
 }
+
+// newUpdating compiles an aggregate without windows. If it is balanced, the result describes its last stage.
+func newUpdating(n *plan.Node, balanced bool) (u *updating, err error) {
+	op := n.Op.(plan.Aggregate)
+	u = &updating{retracts: n.Inputs[0].Mode == plan.Retract}
+	if balanced {
+		u.divided = slices.Concat(op.DistinctStages()...)
+		op, u.witnessed = withWitnesses(op)
+	}
+	if u.aggregation, err = newAggregation(n, op); err != nil {
+		return nil, err
+	}
+	for k := range u.calls {
+		if err := u.addFold(k); err != nil {
+			return nil, u.calls[k].wrapErr(err)
+		}
+	}
+	return u, nil
+}
+
+// visible returns the number of calls that have a column.
+func (u *updating) visible() int { return len(u.calls) - len(u.witnessed) }
 
 // A groupState is the state of a group.
 //
@@ -80,20 +105,39 @@ func (g *groupState) tail(k int) *expr.Tail {
 }
 
 // addUpdating adds the operators of an aggregation without windows.
-func (b *Builder) addUpdating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
-	retracts := n.Inputs[0].Mode == plan.Retract
-	u := &updating{aggregation: a, retracts: retracts, ttl: b.TTL, lazy: b.Lazy[n], view: b.groupViews[n]}
-	for k := range a.calls {
-		if err := u.addFold(k); err != nil {
-			return values, a.calls[k].wrapErr(err)
-		}
+func (b *Builder) addUpdating(n *plan.Node, rows Rows) (Rows, error) {
+	u, err := newUpdating(n, b.Plan.IsBalanced(n))
+	if err != nil {
+		return rows, err
 	}
+	u.lazy, u.view = b.Lazy[n], b.groupViews[n]
+	if !b.Plan.ExemptFromTTL(n) {
+		u.ttl = b.TTL
+	}
+	values := b.addValues(u.aggregation, rows, u.values)
+	if u.divided == nil {
+		return b.addGroups(n, u, values)
+	}
+	stages, err := b.addDistinctStages(n, u, values)
+	if err == nil {
+		rows, err = b.addGroups(n, u, stages[len(stages)-1])
+		b.Seeds[n] = seedStages(rows, stages)
+	}
+	return rows, err
+}
+
+// addGroups adds the keyed operator that has the accumulators, and what leads the rows of values to it.
+func (b *Builder) addGroups(n *plan.Node, u *updating, values Rows) (Rows, error) {
+	a := u.aggregation
 	// A result is retracted by computing it again from the state, so a restore must refuse changed calls.
-	keeps := fmt.Sprint(a.callsSignature(), ", retractions: ", retracts, u.setsSignature())
+	keeps := fmt.Sprint(a.callsSignature(), ", retractions: ", u.retracts, u.setsSignature())
 	state, inherits := b.InheritedState(n)
 	if u.preAggregates() && !inherits {
-		spec := groupSpec[partial](u)
-		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] { return partialGrouper{u.newGrouper()} }
+		spec, warn := groupSpec[partial](u), b.TTLWarner(n)
+		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] {
+			warn()
+			return partialGrouper{u.newGrouper()}
+		}
 		spec.NewSorter = operator.SorterFor(b.Builder, n, a.keys, u.newPartialCodec)
 		return stream.ProcessKeyed(a.name, spec, u.addPreAggregation(values)).Keeps(keeps), nil
 	}
@@ -189,10 +233,10 @@ func (g *grouper) holdGroup(keys groupKeys, i int) (*groupState, error) {
 
 // appendResult appends the result of the current group to g.results and returns its row, or noRow if it has none.
 func (g *grouper) appendResult(s *groupState) (row int32, err error) {
-	if s.Rows <= 0 {
+	if s.Rows <= 0 || g.awaitsValue(s) {
 		return noRow, nil
 	}
-	for k := range g.folds {
+	for k := range g.visible() {
 		f, to := &g.folds[k], g.results.Columns[k]
 		switch {
 		case f.extreme:

@@ -34,7 +34,8 @@ func (u *updating) addFold(k int) (err error) {
 	plain := u.calls[k].AggregateCall
 	extreme := slices.Contains([]string{"min", "max", "min_by", "max_by", "at_min", "at_max"}, plain.Function)
 	// DISTINCT does not change a minimum or maximum. Without retractions, one slot is enough for it.
-	f := fold{set: noSet, distinct: plain.Distinct && !extreme, extreme: extreme && u.retracts}
+	f := fold{set: noSet, extreme: extreme && u.retracts}
+	f.distinct = plain.Distinct && !extreme && !slices.Contains(u.divided, k)
 	plain.Distinct = false
 	if f.Aggregate, err = expr.NewAggregate(plain); err != nil {
 		return err

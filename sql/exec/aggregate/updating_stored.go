@@ -41,17 +41,11 @@ func NewStateReader(p *plan.Plan, view *plan.Node) (*StateReader, error) {
 	if n == nil || p.TTL > 0 || view.Op.(plan.Materialize).Continued != nil || slices.ContainsFunc(steps, isVolatile) {
 		return nil, nil
 	}
-	a, err := newAggregation(n, n.Op.(plan.Aggregate))
+	u, err := newUpdating(n, p.IsBalanced(n))
 	if err != nil {
 		return nil, err
 	}
-	u := &updating{aggregation: a, retracts: n.Inputs[0].Mode == plan.Retract}
-	for k := range a.calls {
-		if err := u.addFold(k); err != nil {
-			return nil, err
-		}
-	}
-	r := &StateReader{Operator: a.name, grouper: u.newGrouper(), steps: make([]viewStep, len(steps))}
+	r := &StateReader{Operator: u.name, grouper: u.newGrouper(), steps: make([]viewStep, len(steps))}
 	compiler := calc.NewBuilder(&operator.Builder{Plan: p}, false)
 	for i, step := range steps {
 		if r.steps[i], err = newViewStep(compiler, step, false); err != nil {
@@ -74,7 +68,7 @@ func (r *StateReader) Row(key string, s *StoredGroup) (Row, error) {
 		g.forests[i].BeginStored(s.Pages)
 	}
 	g.results.Reset()
-	if _, err := g.appendResult(&s.Actor); err != nil {
+	if row, err := g.appendResult(&s.Actor); row == noRow {
 		return Row{}, err
 	}
 	out := column.NewBatch(g.out)

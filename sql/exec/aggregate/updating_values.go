@@ -38,6 +38,11 @@ type valueSet struct {
 // width returns the size of the counters of an entry.
 func (s *valueSet) width() int { return s.counterBytes * len(s.calls) }
 
+// isUnused reports whether all counters of an entry are zero.
+func (s *valueSet) isUnused(entry []byte) bool {
+	return !slices.ContainsFunc(entry[:s.width()], func(b byte) bool { return b != 0 })
+}
+
 // assignSet finds or creates the valueSet of call k, and reserves a counter in it.
 func (u *updating) assignSet(k int, f *fold) {
 	source := u.calls[k].source
@@ -158,7 +163,7 @@ func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) erro
 		return nil
 	}
 	g.key = arguments[calls[0]].AppendSortKey(g.key[:0], at, column.Order{})
-	if !g.retracts && values.Height > 0 && g.seen(forest.Find(values, g.key), calls, r) {
+	if !g.retracts && values.Height > 0 && g.seen(forest.Find(values, g.key), calls, arguments, at) {
 		return nil // avoid Put, which would mark the page as dirty
 	}
 	entry := forest.Put(values, g.key)
@@ -170,15 +175,16 @@ func (g *rowGrouper) updateSet(index int, s *groupState, r Row, sign int64) erro
 			}
 		}
 	}
-	if g.retracts && !slices.ContainsFunc(entry[:set.width()], func(b byte) bool { return b != 0 }) {
+	if g.retracts && set.isUnused(entry) {
 		forest.Remove(values, g.key)
 	}
 	return nil
 }
 
-// seen reports whether every call whose argument is not null in r has seen the value before. entry may be nil.
-func (g *rowGrouper) seen(entry []byte, calls []int, r Row) bool {
-	return entry != nil && !slices.ContainsFunc(calls, func(k int) bool { return entry[g.folds[k].counter] == 0 && !r.Batch.Columns[k].Null(int(r.At)) })
+// seen reports whether every call whose argument is not null in a row has seen the value before. entry may be nil.
+func (g *rowGrouper) seen(entry []byte, calls []int, arguments []*column.Vector, row int) bool {
+	isNew := func(k int) bool { return entry[g.folds[k].counter] == 0 && !arguments[k].Null(row) }
+	return entry != nil && !slices.ContainsFunc(calls, isNew)
 }
 
 // updateCounter changes a call's counter in an entry, and reports whether the call's function must get the change.
@@ -232,12 +238,12 @@ func (f *fold) appendExtreme(to *column.Vector, key string) error {
 	return err
 }
 
-// LeafWidths returns, for each valueSet of an aggregate, the size of the counters in an entry of its tree.
-func LeafWidths(p *plan.Plan, n *plan.Node, op plan.Aggregate) (widths []int) {
-	a, err := newAggregation(n, op)
-	u := &updating{aggregation: a, retracts: n.Inputs[0].Mode == plan.Retract, ttl: p.TTL}
-	for k := 0; err == nil && op.Window == nil && k < len(a.calls); k++ {
-		err = u.addFold(k) // it does not fail for a plan that has run
+// LeafWidths returns, for each valueSet of an aggregate, the size of the counters in an entry of its tree. If the
+// aggregate is balanced, each first stage has one of them.
+func LeafWidths(n *plan.Node, op plan.Aggregate) (widths []int) {
+	u, err := newUpdating(n, false)
+	if err != nil || op.Window != nil { // it does not fail for a plan that has run
+		return nil
 	}
 	for _, s := range u.sets {
 		widths = append(widths, s.width())

@@ -25,7 +25,7 @@ import (
 //	flowWindows   the window step of a flow (flow_window.go)
 //	openWindows   results that change after they were emitted (window_open.go)
 //	fixedWindows  up to four calls with fixed-size state, pre-aggregated before the exchange (window_partials.go)
-//	slotWindows   all other calls
+//	slotWindows   all other calls, in two stages if the plan balances their DISTINCT (window_distinct.go)
 //
 // The choice decides the types of the stored key and accumulator. So it must stay the same for a given plan, or the job
 // could not restore its checkpoints.
@@ -51,6 +51,8 @@ func (b *Builder) addWindowed(n *plan.Node, op plan.Aggregate, a *aggregation, r
 		return a.flowWindows(rows, w.Window, late, b.Provenance)
 	case w.Cutter.Changes():
 		return a.openWindows(n, rows, w, late)
+	case b.Plan.IsBalanced(n):
+		return b.twoStageWindows(n, op, byBytes)
 	case !twoPhases:
 		return slotWindows(byBytes)
 	case a.hasSingleSlot():
@@ -81,9 +83,15 @@ func (a *aggregation) hasSingleSlot() bool { return rowkey.IsLong(a.in, a.keys) 
 
 // slotWindows adds the window operator for any calls. Its accumulator is a slots.
 func slotWindows(w windowing[string]) Rows {
-	a, first := w.aggregation, len(w.keys)
+	results := func(s *slots, to []*column.Vector) error { return s.appendResults(w.aggregation, to) }
+	return paneRows(w, slotPanes(w, w.name, len(w.keys)), results)
+}
+
+// slotPanes adds that operator under a name. first is the column that has the argument of the first call.
+func slotPanes(w windowing[string], name string, first int) stream.Stream[slotsPane] {
+	a := w.aggregation
 	merge := func(s *slots, other slots) { operator.Must(s.merge(a, &other)) }
-	panes := stream.Windowed(stream.KeyBy(w.values, w.key), w.name, w.window.Window,
+	panes := stream.Windowed(stream.KeyBy(w.values, w.key), name, w.window.Window,
 		func(s *slots, r Row) { operator.Must(s.update(a, r.Batch.Columns[first:], int(r.At), false)) }, merge,
 		func(p stream.Pane[string], acc slots) window.Pane[string, slots] {
 			if w.window.Cutter.Step == 0 {
@@ -94,7 +102,7 @@ func slotWindows(w windowing[string]) Rows {
 			return window.PaneOf(p, own)
 		}, w.late.OnLate())
 	operator.CollectLate(w.late, panes.Keeps(a.signature))
-	return paneRows(w, panes, func(s *slots, to []*column.Vector) error { return s.appendResults(a, to) })
+	return panes
 }
 
 // fixedWindows adds the window operator for a few calls with fixed-size state. The accumulator has no pointers, so it

@@ -44,9 +44,9 @@ type Builder struct {
 
 	// Seeds has the function that adds a plan.Seed, for each node whose output is not directly that of its keyed
 	// operator. See AddSeed.
-	Seeds map[*plan.Node]func(seed *plan.Node) Rows
-	Lazy  map[*plan.Node]bool // see lazyNodes
-	bulk  map[*plan.Node]bool // see bulkNodes
+	Seeds     map[*plan.Node]func(seed *plan.Node) Rows
+	Lazy      map[*plan.Node]bool // see lazyNodes
+	Unordered map[*plan.Node]bool // see UnorderedNodes
 
 	Truncating map[*plan.Node]bool // the scans whose rows may be truncations, for plan.Normalize
 
@@ -70,7 +70,7 @@ type Builder struct {
 func NewBuilder(g *stream.Graph, p *plan.Plan, c Config) *Builder {
 	b := &Builder{
 		Config: c, Graph: g, Plan: p, TTL: p.TTL, Rows: map[*plan.Node]Rows{}, shifts: map[string]timeShift{},
-		Seeds: map[*plan.Node]func(*plan.Node) Rows{}, Lazy: lazyNodes(p), bulk: bulkNodes(p),
+		Seeds: map[*plan.Node]func(*plan.Node) Rows{}, Lazy: lazyNodes(p), Unordered: UnorderedNodes(p),
 		Truncating: map[*plan.Node]bool{},
 		Action:     p.Errors.Action, Retry: p.Errors.Retry, SQL: p.Errors.SQL, Provenance: c.Samples,
 		mayLackTime: c.Replays,

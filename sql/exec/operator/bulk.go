@@ -16,8 +16,9 @@ import (
 // watermark matters. An append-only view does not qualify, because its readers may derive a watermark from the order of
 // its rows.
 
-// bulkNodes returns the nodes that may use bulk processing.
-func bulkNodes(p *plan.Plan) map[*plan.Node]bool {
+// UnorderedNodes returns the nodes whose rows may reach their readers in any order between two barriers. They may use
+// bulk processing.
+func UnorderedNodes(p *plan.Plan) map[*plan.Node]bool {
 	return allowedByReaders(p, func(n *plan.Node, bulk bool) bool {
 		_, isView := n.Op.(plan.Materialize)
 		return (isView || bulk) && ignoresOrder(n)
@@ -34,12 +35,16 @@ func ignoresOrder(n *plan.Node) bool {
 	case plan.TopN:
 		return op.Window == nil && op.Ties == plan.ByValues
 	case plan.Aggregate:
-		needsOrder := func(c plan.Call) bool { return !slices.Contains(commutative, c.Function) }
-		return op.Window == nil && !slices.ContainsFunc(op.Calls, needsOrder)
+		return op.Window == nil && Commutes(op)
 	case plan.Materialize:
 		return n.Mode == plan.Retract && op.Continued == nil && n.Inputs[0].VolatileColumns() == nil
 	}
 	return false
+}
+
+// Commutes reports whether no call of an aggregate depends on the order of its rows.
+func Commutes(op plan.Aggregate) bool {
+	return !slices.ContainsFunc(op.Calls, func(c plan.Call) bool { return !slices.Contains(commutative, c.Function) })
 }
 
 // commutative lists the aggregate functions for which the order of the values changes nothing but rounding.
@@ -53,7 +58,7 @@ var commutative = []string{
 func SorterFor[T any](
 	b *Builder, n *plan.Node, keys []int, codec func() BulkCodec[T],
 ) func(string) stream.RowSorter[T] {
-	if !b.bulk[n] || len(keys) == 0 {
+	if !b.Unordered[n] || len(keys) == 0 {
 		return nil
 	}
 	return func(dir string) stream.RowSorter[T] {

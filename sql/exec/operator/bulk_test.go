@@ -82,7 +82,7 @@ func TestBulkOnlyWhereOrderIsInvisible(t *testing.T) {
 				p.Nodes = append(p.Nodes, n)
 			}
 		}
-		if got := bulkNodes(p)[join]; got != tt.want {
+		if got := UnorderedNodes(p)[join]; got != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
 		}
 	}

@@ -106,6 +106,9 @@ func (b *Builder) addReader(s source, in *spec.Input, suffix string) Rows {
 		rule.Accept, reader.Time = b.AcceptsRow(own), &rule
 		reader.TimeColumn = b.timeColumn(s)
 	}
+	if b.Plan.IsBalanced(s.node) && !b.Replays && b.Wanted == nil {
+		b.shareCommits(s, in, reader)
+	}
 	b.addEntry(reader, true)
 	if b.Action != plan.Fail {
 		step := name
