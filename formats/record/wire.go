@@ -15,18 +15,64 @@ func AppendRows(dst []byte, rows []Row) ([]byte, error) {
 	if len(rows) == 0 {
 		return dst, nil
 	}
-	b := withChanges(withOrigins(Gather(rows), rows), rows)
-	schema, err := b.Schema.MarshalJSON()
+	// The rows' own columns stay nil here. They are written from their batches, which saves a copy.
+	own := rows[0].Batch
+	b := &column.Batch{Schema: own.Schema, Len: len(rows), Columns: make([]*column.Vector, len(own.Columns))}
+	b = withChanges(withOrigins(b, rows), rows)
+	schema, err := schemaText(b.Schema)
 	if err != nil {
 		return nil, err
 	}
 	schema = withEnvelopes(schema, rows)
-	dst = slices.Grow(dst, len(schema)+int(b.Bytes())+64*(len(b.Columns)+1)) // about
 	dst = append(binary.AppendUvarint(dst, uint64(len(schema))), schema...)
-	for _, c := range b.Columns {
-		dst = appendVector(dst, c)
+	var runs []Run
+	at := make([]int32, 0, len(rows))
+	for from, run := range Runs(rows) {
+		at = append(at, run.At...)
+		runs = append(runs, Run{run.Batch, at[from:]})
+	}
+	for c, v := range b.Columns {
+		if v == nil {
+			dst = appendColumn(dst, runs, c, len(rows))
+		} else {
+			dst = appendVector(dst, v)
+		}
 	}
 	return dst, nil
+}
+
+// appendColumn is appendVector for column c of the n rows in some runs. It gathers all but the most common columns.
+func appendColumn(dst []byte, runs []Run, c, n int) []byte {
+	first := runs[0].Batch.Columns[c]
+	longs, texts := len(first.Longs) > 0, first.Offsets != nil && first.Children == nil
+	if !longs && !texts || slices.ContainsFunc(runs, func(r Run) bool { return r.Batch.Columns[c].Valid != nil }) {
+		all := column.NewVector(first.Type)
+		for _, run := range runs {
+			all.Gather(run.Batch.Columns[c], run.At)
+		}
+		return appendVector(dst, all)
+	}
+	dst = append(binary.AppendUvarint(dst, uint64(n)), 0)
+	size := 0
+	for _, run := range runs {
+		v := run.Batch.Columns[c]
+		for _, i := range run.At {
+			if longs {
+				dst = binary.LittleEndian.AppendUint64(dst, uint64(v.Longs[i]))
+			} else {
+				length := v.Offsets[i+1] - v.Offsets[i]
+				dst, size = binary.AppendUvarint(dst, uint64(length)), size+int(length)
+			}
+		}
+	}
+	dst = slices.Grow(dst, size)
+	for k := 0; texts && k < len(runs); k++ {
+		v := runs[k].Batch.Columns[c]
+		for _, i := range runs[k].At {
+			dst = append(dst, v.Data[v.Offsets[i]:v.Offsets[i+1]]...)
+		}
+	}
+	return dst
 }
 
 func appendVector(dst []byte, v *column.Vector) []byte {
@@ -92,7 +138,7 @@ func ReadRows(src []byte, n int) ([]Row, error) {
 	schema := new(column.Schema)
 	text, envelopes := cutEnvelopes(r.take(r.length()))
 	if r.err == nil {
-		r.err = readSchema(text, schema)
+		schema, r.err = knownSchema(text)
 	}
 	b := column.NewBatch(schema)
 	b.Len = n
@@ -159,7 +205,13 @@ func (r *reader) vector(v *column.Vector, n int) {
 		return
 	}
 	v.Len = have
-	words := func(size int) []byte { return r.take(size * have) }
+	words := func(size int) []byte {
+		b := r.take(size * have)
+		if b != nil { // or else have may be any number
+			v.Reserve(have)
+		}
+		return b
+	}
 	switch v.Type.Kind {
 	case column.KindBoolean:
 		v.Bools = r.bools(have)
