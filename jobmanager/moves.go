@@ -91,7 +91,7 @@ func (b *mover) awaitArrival(ctx context.Context, id dataflow.JobID) {
 func (b *mover) nodes() (all []balance.Node) {
 	for _, n := range b.m.Nodes() {
 		if !n.Drained && n.Slots > 0 {
-			all = append(all, balance.Node{Name: n.Name, Slots: n.Slots})
+			all = append(all, balance.Node{Name: n.Name, Slots: n.Slots, Slowdown: n.Load})
 		}
 	}
 	return all

@@ -10,12 +10,13 @@ import (
 // move. There are two reasons for a shift:
 //
 //   - Spread: the job has at least two more slots on one node than on another.
-//   - Load: a node is more than Tolerance above or below its share of the load.
+//   - Load: a node is more than Tolerance above or below its share of the load. If its slots are too large for a shift
+//     to help, and it is far off, one of them is swapped for a smaller one.
 //
 // Invariants:
 //   - No shift makes a job less evenly spread, so a restart keeps the layout that a move has made.
-//   - Each shift for load lowers the sum of the squares of the nodes' loads. So planning ends, and no later plan for the
-//     same loads moves anything back.
+//   - Each step for load lowers the sum of the squares of the nodes' deviations. So planning ends, and no later plan for
+//     the same loads moves anything back.
 
 const (
 	// Tolerance is how far a node's load may be from its share.
@@ -24,6 +25,8 @@ const (
 	// keeps the noise in the load of small jobs from deciding anything.
 	SlotLoad = 0.05
 
+	// swapTolerance is the Tolerance for swaps, which cost two moves.
+	swapTolerance = 0.13
 	// margin is how many times its own load a slot must be exceeded by the gap between two nodes. At 1, a slot could
 	// go back and forth between two nodes whenever noise changes their order.
 	margin = 1.5
@@ -35,6 +38,8 @@ const (
 type Node struct {
 	Name  string
 	Slots int // the most that one job may use, at least 1; its share of the load is in proportion to this
+	// Slowdown is how many times as long work takes there as on an idle machine. Values below 1 count as 1.
+	Slowdown float64
 }
 
 // A Job is a job that runs.
@@ -125,8 +130,11 @@ func Plan(nodes []Node, jobs []Job) (moves []Move) {
 			j.spreads = true
 		}
 	}
-	for j, from, to := p.nextRelief(); j != nil; j, from, to = p.nextRelief() {
-		shift(j, from, to)
+	for s := p.nextStep(); s.out != nil; s = p.nextStep() {
+		shift(s.out, s.from, s.to)
+		if s.back != nil {
+			shift(s.back, s.to, s.from)
+		}
 	}
 	for _, j := range shifted {
 		m := j.move()
@@ -174,14 +182,25 @@ func (j *job) fits(n *node) bool {
 	return j.Parts[n.Name].Slots < n.Slots && !slices.Contains(j.Avoid, n.Name)
 }
 
-func (j *job) slotLoad(n *node) float64 {
-	return j.Parts[n.Name].Load / float64(j.Parts[n.Name].Slots)
+// mayShift reports whether a slot of j may go from one node to another for their load.
+func (j *job) mayShift(from, to *node) bool {
+	return j.Parts[from.Name].Slots > j.Parts[to.Name].Slots && j.fits(to)
 }
 
+// slotLoad returns the load of a slot of j on the node that has it, and what it would be on another.
+func (j *job) slotLoad(from, to *node) (here, there float64) {
+	here = j.Parts[from.Name].Load / float64(j.Parts[from.Name].Slots)
+	return here, here + (here-SlotLoad)*(max(1, to.Slowdown)/max(1, from.Slowdown)-1)
+}
+
+// cost returns what a shift of j costs, in shifts without state.
+func (j *job) cost() float64 { return 1 + float64(j.StateBytes)/float64(j.slots)/typicalState }
+
 func (j *job) shift(from, to *node) {
-	load, left, got := j.slotLoad(from), j.Parts[from.Name], j.Parts[to.Name]
-	j.Parts[from.Name], j.Parts[to.Name] = Part{left.Slots - 1, left.Load - load}, Part{got.Slots + 1, got.Load + load}
-	from.load, to.load = from.load-load, to.load+load
+	here, there := j.slotLoad(from, to)
+	left, got := j.Parts[from.Name], j.Parts[to.Name]
+	j.Parts[from.Name], j.Parts[to.Name] = Part{left.Slots - 1, left.Load - here}, Part{got.Slots + 1, got.Load + there}
+	from.load, to.load = from.load-here, to.load+there
 	if !slices.Contains(to.jobs, j) {
 		to.jobs = append(to.jobs, j)
 	}
@@ -207,39 +226,61 @@ func (p *planner) nextSpread(j *job) (from, to *node) {
 	return from, to
 }
 
-// nextRelief returns the next shift for load, or nil. It prefers the fullest and the emptiest node.
-func (p *planner) nextRelief() (j *job, from, to *node) {
+// A step shifts a slot for load. In a swap, a slot of another job goes the other way.
+type step struct {
+	from, to  *node
+	out, back *job
+}
+
+// nextStep returns the next step, which has no job if there is none. It prefers the fullest and the emptiest node.
+func (p *planner) nextStep() step {
 	slices.SortStableFunc(p.nodes, func(a, b *node) int { return cmp.Compare(b.level(), a.level()) })
-	for _, from := range p.nodes {
-		if from.level() <= p.mean {
-			break
-		}
-		overloaded := from.level() > p.mean*(1+Tolerance)
-		for _, to := range slices.Backward(p.nodes) {
-			if to.level() >= p.mean || !overloaded && to.level() >= p.mean*(1-Tolerance) {
-				break
-			}
-			j := bestJob(from, to)
-			if j != nil {
-				return j, from, to
+	for _, tolerance := range []float64{Tolerance, swapTolerance} {
+		for _, from := range p.nodes {
+			overloaded := from.level() > p.mean*(1+tolerance)
+			for _, to := range slices.Backward(p.nodes) {
+				if from.level() <= p.mean || to.level() >= p.mean || !overloaded && to.level() >= p.mean*(1-tolerance) {
+					break
+				}
+				s := p.bestStep(from, to, tolerance == swapTolerance)
+				if s.out != nil {
+					return s
+				}
 			}
 		}
 	}
-	return nil, nil, nil
+	return step{}
 }
 
-// bestJob returns the job whose slot narrows the gap between two nodes most for its cost, or nil.
-func bestJob(from, to *node) (best *job) {
-	gap, perLoad := from.level()-to.level(), (1/float64(from.Slots)+1/float64(to.Slots))/2
+// bestStep returns the shift or the swap that brings two nodes closest to their shares for its cost.
+func (p *planner) bestStep(from, to *node, swap bool) (best step) {
 	most := 0.0
-	for _, j := range from.jobs {
-		if j.Parts[from.Name].Slots <= j.Parts[to.Name].Slots || !j.fits(to) {
+	consider := func(s step, lost, gained, cost float64) {
+		// These are the two terms by which the sum of the squares changes.
+		linear := 2 * ((from.level()-p.mean)*lost - (to.level()-p.mean)*gained)
+		square := lost*lost/float64(from.Slots) + gained*gained/float64(to.Slots)
+		// A step that is lost in the noise, such as a swap of equal slots, would be repeated for ever.
+		if linear >= margin*square && lost > SlotLoad/2 && (linear-square)/cost > most {
+			best, most = s, (linear-square)/cost
+		}
+	}
+	for _, out := range from.jobs {
+		if !out.mayShift(from, to) {
 			continue
 		}
-		load := j.slotLoad(from)
-		gain, cost := load*(gap-load*perLoad), 1+float64(j.StateBytes)/float64(j.slots)/typicalState
-		if gap >= margin*load*perLoad && gain/cost > most {
-			best, most = j, gain/cost
+		lost, gained := out.slotLoad(from, to)
+		if !swap {
+			consider(step{from, to, out, nil}, lost, gained, out.cost())
+			continue
+		}
+		for _, back := range to.jobs {
+			if back.mayShift(to, from) {
+				given, got := back.slotLoad(to, from)
+				// It must halve the excess, or noise in similar slots would look like a gain.
+				if lost-got > (from.level()-p.mean)*float64(from.Slots)/2 {
+					consider(step{from, to, out, back}, lost-got, gained-given, out.cost()+back.cost())
+				}
+			}
 		}
 	}
 	return best

@@ -17,7 +17,7 @@ import (
 // nodesOf returns one node with 6 slots for each letter.
 func nodesOf(names string) (all []Node) {
 	for _, name := range names {
-		all = append(all, Node{string(name), 6})
+		all = append(all, Node{Name: string(name), Slots: 6})
 	}
 	return all
 }
@@ -75,9 +75,10 @@ func TestPlan(t *testing.T) {
 		{"load counts, not jobs", nodesOf("ab"), append(many(10, "a", 0.1), on("big", "b", 1)), "10 1", 0},
 		{"within the tolerance", nodesOf("ab"), append(many(54, "a", 0.1), many(46, "b", 0.1)...), "54 46", 0},
 		{"beyond it", nodesOf("ab"), append(many(57, "a", 0.125), many(45, "b", 0.125)...), "56 46", 1},
-		{"slots are the size of a node", []Node{{"a", 2}, {"b", 6}}, many(8, "a", 1), "2 6", 6},
+		{"slots are the size of a node", []Node{{"a", 2, 1}, {"b", 6, 1}}, many(8, "a", 1), "2 6", 6},
+		{"a swap", nodesOf("ab"), append(many(3, "a", 1), many(3, "b", 0.6)...), "3 3", 2},
 		{"a wide job spreads in one move", nodesOf("abc"), many(1, "aaaaaa", SlotLoad), "2 2 2", 1},
-		{"but not beyond the slots", []Node{{"a", 6}, {"b", 1}}, many(1, "aaaaaa", 1), "5 1", 1},
+		{"but not beyond the slots", []Node{{"a", 6, 1}, {"b", 1, 1}}, many(1, "aaaaaa", 1), "5 1", 1},
 		{"the odd slots of wide jobs", nodesOf("abc"), many(3, "aabb", 1), "4 4 4", 3},
 		{"pinned jobs are load", nodesOf("ab"), append(many(2, "a", 1), with(on("x", "a", 2), stays)), "1 2", 2},
 		{"a pinned job is not spread", nodesOf("ab"), []Job{with(on("x", "aa", 1), stays)}, "2 0", 0},
@@ -207,6 +208,38 @@ func TestMeter(t *testing.T) {
 		got := observe(tt.seconds, tt.busy)
 		if math.Abs(got-tt.want) > 0.01 {
 			t.Errorf("after %d s at %.1f the load is %.3f, want %.2f", tt.seconds, tt.busy, got, tt.want)
+		}
+	}
+}
+
+// Nodes that were filled with the largest slots slow down, so that one slot is almost half of their share.
+func TestSlowNodesWithLargeSlots(t *testing.T) {
+	for seed := range uint64(50) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		var nodes []Node
+		var jobs []Job
+		for i := range 30 {
+			nodes = append(nodes, Node{Name: string(rune('A' + i)), Slots: 6})
+		}
+		for i := range 420 {
+			jobs = append(jobs, on(fmt.Sprint(i), nodes[6+i%24].Name, SlotLoad+min(0.4, r.ExpFloat64()/10)))
+		}
+		jobs = apply(jobs, Plan(nodes, jobs))
+		for i := range nodes[:3] {
+			nodes[i].Slowdown = 2.5
+			for _, j := range jobs {
+				if p, ok := j.Parts[nodes[i].Name]; ok {
+					j.Parts[nodes[i].Name] = Part{1, SlotLoad + 2.5*(p.Load-SlotLoad)}
+				}
+			}
+		}
+		for range 3 { // the mean falls as work leaves the slow nodes
+			jobs = apply(jobs, Plan(nodes, jobs))
+		}
+		for i, n := range Loads(nodes, jobs) {
+			if math.Abs(n.Load/n.Share-1) > 0.15 {
+				t.Errorf("seed %d: node %d has %+v", seed, i, n)
+			}
 		}
 	}
 }

@@ -115,7 +115,9 @@ func (Source) Rereadable(c dataflow.Connector) bool {
 }
 
 // NodeBound implements spi.NodeBound: nothing says that other nodes see the same local folder.
-func (Source) NodeBound(c dataflow.Connector) bool { return !strings.Contains(c.Options["path"], "://") }
+func (Source) NodeBound(c dataflow.Connector) bool {
+	return !strings.Contains(c.Options["path"], "://")
+}
 
 // Open lists the files and starts to read those that the subtask owns.
 func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, _ spi.SourceRunner) (spi.Reader, error) {
