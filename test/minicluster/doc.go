@@ -74,6 +74,9 @@
 // like. WEIR_TIER2_SEEDS says how many. Not in it: two workers, three voters, attempts that
 // outlive their job manager.
 //
+// fleet_test.go has the real job manager with many jobs, on task managers that are models, to test
+// how it balances them.
+//
 // Concurrency of tier 1: none. A run starts no goroutine and reads no clock; runs may go on
 // beside each other unless a guard is switched off.
 //
