@@ -47,7 +47,7 @@ var (
 	// These have no control. Their responses are searched all the same.
 	onlySearched = strings.Fields(`
 		Me Tokens CreateToken RotateToken RevokeToken ReleaseName FlowComponents CompileJob JobSource
-		TaskManagers TaskManager DrainTaskManager UndrainTaskManager JobManagers RemoveJobManager Keys
+		TaskManagers TaskManager DrainTaskManager UndrainTaskManager Balance JobManagers RemoveJobManager Keys
 		Connections Sinks Recover DAGBundle UploadDAGBundle DAGSources RetireDAG SubmitDAG PauseDAG
 		RemoveDAG StartRun ClearRun MarkTasks CancelRun Backfill StopBackfill Assets AssetEvents
 		CreateAssetEvent Pools SetPool MarkDeadLettersDone Why Profile Overview Config JobStatus
