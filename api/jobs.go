@@ -146,7 +146,7 @@ type LeaseRenewal struct {
 
 // A LeaseChange is the body of ChangeLease.
 type LeaseChange struct {
-	Action LeaseAction `json:"action" required:"true" doc:"One of pause, resume and release."`
+	Action LeaseAction `json:"action" required:"true" doc:"One of pause, resume, release and discard, which also deletes the checkpoints."`
 }
 
 // FlowText is the flow file that a job runs.

@@ -102,8 +102,24 @@ func (m *Manager) ChangeLease(ctx context.Context, id dataflow.JobID, action mod
 		return nil
 	case model.LeaseRelease:
 		return m.endLease(ctx, id)
+	case model.LeaseDiscard:
+		return m.discard(ctx, j)
 	}
-	return fmt.Errorf("there is no action %q: want pause, resume or release", action)
+	return fmt.Errorf("there is no action %q: want pause, resume, release or discard", action)
+}
+
+// discard ends a job, and deletes the checkpoints that its pipeline has up to then.
+func (m *Manager) discard(ctx context.Context, j *fsm.Job) error {
+	if err := m.endLease(ctx, j.ID); err != nil {
+		return err
+	}
+	next := m.machine.pipeline(j.Pipeline).Epoch + 1
+	last := m.Last(j.Pipeline)
+	if last == nil || last.ID != j.ID {
+		return fmt.Errorf("%s is not the last job of the pipeline %q, whose checkpoints stay", j.ID, j.Pipeline)
+	}
+	_, _, err := m.Rewriter(j.Pipeline).DeleteBefore(ctx, next)
+	return err
 }
 
 // endLease ends a job in any phase. It tries until ctx ends, because the phase may change meanwhile.

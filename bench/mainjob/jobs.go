@@ -67,8 +67,11 @@ func tallies(records stream.Stream[Record]) stream.Stream[Tally] {
 }
 
 // KafkaToDelta is the whole: Kafka, a keyed actor, a Delta table.
-func KafkaToDelta(g *stream.Graph) error {
-	stream.Write(tallies(fromKafka(g, Topic, kafka.End(kafka.Latest()))), "table", delta.Table("bench/tallies"))
+func KafkaToDelta(g *stream.Graph) error { return TopicToTable(g, Topic, "bench/tallies") }
+
+// TopicToTable is KafkaToDelta with other names.
+func TopicToTable(g *stream.Graph, topic, table string) error {
+	stream.Write(tallies(fromKafka(g, topic, kafka.End(kafka.Latest()))), "table", delta.Table(table))
 	return nil
 }
 
@@ -95,14 +98,17 @@ func MadeToActors(g *stream.Graph) error {
 
 // KafkaToKafka is the latency workload; it has no end. Parameter guarantee:
 // exactly_once, at_least_once or none.
-func KafkaToKafka(g *stream.Graph) error {
+func KafkaToKafka(g *stream.Graph) error { return TopicToTopic(g, Paced, Out) }
+
+// TopicToTopic is KafkaToKafka with other names.
+func TopicToTopic(g *stream.Graph, from, to string) error {
 	deliver := kafka.Guarantee(stream.Param(g, "guarantee", string(kafka.ExactlyOnce)))
 	switch deliver {
 	case kafka.ExactlyOnce, kafka.AtLeastOnce, kafka.NoGuarantee:
 	default:
 		return fmt.Errorf("guarantee %q: want exactly_once, at_least_once or none", deliver)
 	}
-	stream.Write(tallies(fromKafka(g, Paced, kafka.Start(kafka.Latest()))), "out",
-		kafka.To(Out, kafka.Key(func(t Tally) string { return t.User }), kafka.Deliver(deliver)))
+	stream.Write(tallies(fromKafka(g, from, kafka.Start(kafka.Latest()))), "out",
+		kafka.To(to, kafka.Key(func(t Tally) string { return t.User }), kafka.Deliver(deliver)))
 	return nil
 }

@@ -122,6 +122,7 @@ const (
 	LeasePause   LeaseAction = "pause"   // suspends the job with a checkpoint
 	LeaseResume  LeaseAction = "resume"  // starts a new attempt of a suspended job
 	LeaseRelease LeaseAction = "release" // ends the job, as the expiry of its lease would
+	LeaseDiscard LeaseAction = "discard" // ends it too, and deletes the checkpoints of its pipeline, except savepoints
 )
 
 // Resumed is what a job goes on from, for people.

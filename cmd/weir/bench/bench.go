@@ -24,7 +24,7 @@ import (
 // Command is weir bench.
 func Command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "bench", Short: "Run benchmarks on this machine",
+		Use: "bench", Short: "Run benchmarks on this machine or on a cluster",
 		Long:    `Runs Weir's benchmarks of CPU cost, latency and recovery time. Use an otherwise idle machine.`,
 		Example: `  weir bench nexmark -q q5`,
 	}
@@ -93,14 +93,20 @@ func nexmarkCommand() *cobra.Command {
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use: "nexmark", Short: "Run the Nexmark queries", Args: cobra.NoArgs,
-		Long: `Runs Nexmark queries as Go jobs or as SQL on generated events, and reports their throughput and CPU cost.`,
+		Long: `Runs Nexmark queries as Go jobs or as SQL on generated events, and reports their throughput and CPU cost.
+With --job-manager they run on that cluster, and the report has their latency and the load of each node.`,
 		Example: `  weir bench nexmark -q q5 --events 1M
   weir bench nexmark --sql --beside flink --events 5M
-  weir bench nexmark -o html > nexmark.html`,
+  weir bench nexmark -o html > nexmark.html
+  weir bench nexmark --job-manager staging:8081 --sql -p 8`,
 		RunE: func(cmd *cobra.Command, _ []string) (err1 error) {
 			o := bench.NexmarkOptions{Query: query, SQL: sqlOnly, JSON: jsonEvents, Parallelism: parallelism, Interval: interval, Dump: dump}
 			if parallelism < 1 {
 				return fmt.Errorf("--parallelism %d: want at least 1", parallelism)
+			}
+			if isRemote(cmd) {
+				o.Events, o.Density = int64(events), int64(density)
+				return f.nexmarkRemote(cmd, o, sql)
 			}
 			if sqlOnly && (query == "all" || cmd.Flags().Changed("beyond")) {
 				return errors.New("--sql-only runs one query once: name it with -q, and drop --beyond")
@@ -146,6 +152,7 @@ func nexmarkCommand() *cobra.Command {
 		},
 	}
 	f.add(cmd, cli.AddPageFormat)
+	addRemoteFlags(cmd)
 	cmd.Flags().StringVarP(&query, "query", "q", "all", "query to run, such as q5, or all to run each query in its own process")
 	cmd.Flags().Var(&events, "events", "number of events to generate")
 	cmd.Flags().Var(&density, "density", "events per second of event time")

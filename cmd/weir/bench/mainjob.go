@@ -39,12 +39,14 @@ func mainJobCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "mainjob", Short: "Measure a job that reads JSON from Kafka, keeps keyed state and writes to Delta", Args: cobra.NoArgs,
 		Long: `Runs a job that reads JSON records from Kafka, processes them with keyed state and writes a Delta
-table. Further workloads measure parts of that job, and its end-to-end latency.`,
+table. Further workloads measure parts of that job, and its end-to-end latency. With --job-manager, the job
+and the latency workload run on that cluster, with topics and a database that are removed afterwards.`,
 		Example: `  weir bench mainjob --events 1M
   weir bench mainjob -w latency --guarantee at_least_once`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.runAll(cmd) },
 	}
 	f.add(cmd, cli.AddPageFormat)
+	addRemoteFlags(cmd)
 	cmd.Flags().StringVarP(&f.workload, "workload", "w", "all", "workload to run: "+strings.Join(bench.Workloads(), ", ")+", latency, or all, which omits latency")
 	f.events = 5e6
 	cmd.Flags().Var(&f.events, "events", "number of records")
@@ -122,6 +124,9 @@ func (f *benchMainJob) runAll(cmd *cobra.Command) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if isRemote(cmd) {
+		return f.mainJobRemote(cmd.Context(), cmd)
 	}
 	self, err := os.Executable()
 	if err != nil {

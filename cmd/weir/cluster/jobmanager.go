@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/bench/remote"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/daemon"
@@ -210,7 +211,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 	var jm *node.JobManager
 	jm, err = node.StartJobManager(ctx, node.JobManagerOptions{
 		Options: node.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: process.Version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,
-			Checkpoints: o.checkpoints, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped),
+			Checkpoints: o.checkpoints, Jobs: map[string]node.Build{remote.Pack: remote.Build}, Slots: -1, KeepJobs: o.keepJobs, KeepDropped: time.Duration(o.keepDropped),
 			KeepRuns: time.Duration(o.keepRuns.Age), KeepRunBytes: int64(o.keepRuns.Bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, JobLogs: m.log.Jobs, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys, SettingsVersion: o.settingsVersion,
 		API: func(c *node.Cluster) http.Handler {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/bench/remote"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/daemon"
@@ -29,7 +30,7 @@ import (
 )
 
 func taskManagerCommand() *cobra.Command {
-	o := node.TaskManagerOptions{Health: new(health.Status), UnpackAirflow: sdk.Unpack}
+	o := node.TaskManagerOptions{Health: new(health.Status), UnpackAirflow: sdk.Unpack, Jobs: map[string]node.Build{remote.Pack: remote.Build}}
 	var keys cluster.KeyFiles
 	var secrets, probes string
 	var members []string

@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/bench/remote"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/cli"
@@ -278,7 +279,7 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 		}
 	}
 	d.cluster, err = node.Start(ctx, node.Options{
-		CheckpointInterval: d.opts.interval, Held: held, UnpackAirflow: sdk.Unpack,
+		CheckpointInterval: d.opts.interval, Held: held, UnpackAirflow: sdk.Unpack, Jobs: map[string]node.Build{remote.Pack: remote.Build},
 		Apart: apart, Dir: d.opts.dir, Lake: d.opts.lake, Checkpoints: d.opts.checkpoints, Slots: d.opts.slots, KeepJobs: d.opts.keepJobs, KeepDropped: time.Duration(d.opts.keepDropped),
 		KeepRuns: time.Duration(d.opts.keepRuns.Age), KeepRunBytes: int64(d.opts.keepRuns.Bytes), Secret: keys.Secret(), ClusterSecrets: keys.Secrets,
 		StateBudget: int64(d.opts.stateBudget), Settings: d.settings, Secrets: secrets, Log: log, JobLogs: d.log.Jobs,
