@@ -26,7 +26,7 @@ type TaskManager struct {
 	Subtasks int      `json:"subtasks"`
 	Tasks    int      `json:"tasks" doc:"Processes of DAG tasks."`
 	Drained  bool     `json:"drained,omitempty" doc:"An operator has drained it."`
-	Sick     string   `json:"sick,omitempty" doc:"Why it cannot write to its disks. It gets no work that others have room for."`
+	Sick     string   `json:"sick,omitempty" doc:"Why it cannot write to its disks. Others get its work if they can."`
 	Version  string   `json:"version,omitempty"`
 	Silent   bool     `json:"silent,omitempty" doc:"It has stopped reporting on a job that it runs."`
 	Address  string   `json:"address,omitempty" doc:"Where other task managers reach it."`

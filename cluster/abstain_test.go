@@ -82,7 +82,8 @@ func TestHangingLeaderAbstains(t *testing.T) {
 	stores[at].hangs.Unlock()
 	testenv.Eventually(t, "it catches up", func() bool { return slices.Contains(sick.got.read(), "meanwhile") })
 	transfer := func(l voter) error {
-		return l.raft.LeadershipTransferToServer(raft.ServerID(sick.Self().Node), raft.ServerAddress(sick.port.Address())).Error()
+		id, address := raft.ServerID(sick.Self().Node), raft.ServerAddress(sick.port.Address())
+		return l.raft.LeadershipTransferToServer(id, address).Error()
 	}
 	term := sick.Term()
 	asLeader(t, others, "its campaign", func(l voter) error {

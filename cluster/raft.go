@@ -185,8 +185,8 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		}
 		return nil, fmt.Errorf("cluster: start raft: %w", err)
 	}
-	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, acks: acks, peers: others, abstention: abstains,
-		unreachable: unreachableNodes{nodes: map[raft.ServerID]bool{}}}
+	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, acks: acks, peers: others,
+		abstention: abstains, unreachable: unreachableNodes{nodes: map[raft.ServerID]bool{}}}
 	r.RegisterObserver(raft.NewObserver(nil, false, l.unreachable.observe))
 	l.elections = newElectionTuner(r, timeout, opts.Port == nil)
 	return l, nil

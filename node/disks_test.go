@@ -92,7 +92,8 @@ func TestSickNodes(t *testing.T) {
 			for node := range lead().Jobs.Subtasks() {
 				name = node[:1]
 			}
-			return name != "" && len(now) > 0 && (len(before) == 0 || now[len(now)-1].Epoch > before[len(before)-1].Epoch)
+			return name != "" && len(now) > 0 &&
+				(len(before) == 0 || now[len(now)-1].Epoch > before[len(before)-1].Epoch)
 		})
 		return name
 	}
@@ -100,7 +101,9 @@ func TestSickNodes(t *testing.T) {
 
 	first := host()
 	repairWorker := breakFolder(t, filepath.Join(c.dir, first))
-	testenv.Eventually(t, "the task manager is sick", func() bool { return slices.ContainsFunc(lead().Jobs.Nodes(), isSick) })
+	testenv.Eventually(t, "the task manager is sick", func() bool {
+		return slices.ContainsFunc(lead().Jobs.Nodes(), isSick)
+	})
 	testenv.Eventually(t, "the job is on the other one", func() bool { return host() != first })
 
 	at, _ := c.leader()
@@ -113,7 +116,8 @@ func TestSickNodes(t *testing.T) {
 	testenv.Eventually(t, "another one leads, and knows why", func() bool {
 		now, _ := c.leader()
 		all, _ := c.all[now].JobManagers()
-		return now != at && slices.ContainsFunc(all, func(v cluster.Voter) bool { return v.Address == sick.Address() && v.Sick != "" })
+		isBlamed := func(v cluster.Voter) bool { return v.Address == sick.Address() && v.Sick != "" }
+		return now != at && slices.ContainsFunc(all, isBlamed)
 	})
 	if state := sick.Readiness(); state != health.Sick {
 		t.Errorf("its readiness is %q", state)
@@ -150,7 +154,8 @@ func TestOnlyJobManagerIsSick(t *testing.T) {
 }
 
 func TestHealthyMajority(t *testing.T) {
-	members := []cluster.Voter{{Node: "self", Address: "s"}, {Address: "a"}, {Address: "b"}, {Address: "x", Standby: true}}
+	members := []cluster.Voter{{Node: "self", Address: "s"}, {Address: "a"}, {Address: "b"},
+		{Address: "x", Standby: true}}
 	type reports = map[string]disk.Report
 	for _, tt := range []struct {
 		name  string

@@ -116,7 +116,9 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 		return nil, errors.Join(err, fmt.Errorf("the job manager in %s has not been let into its cluster yet: say --join and the address of one that is", o.Dir))
 	}
 	j.directory.setLocation(o.Secrets, o.Checkpoints, j.log.Self().Cluster)
-	if j.gossip, err = gossip.Start(gossip.Options{Port: j.port, Keys: o.Keys, JobManager: true, Seeds: j.seeds, Disks: o.disks}); err != nil {
+	j.gossip, err = gossip.Start(gossip.Options{Port: j.port, Keys: o.Keys, JobManager: true, Seeds: j.seeds,
+		Disks: o.disks})
+	if err != nil {
 		return nil, err
 	}
 	close(j.initialized)

@@ -37,7 +37,7 @@ type council struct {
 	ctx   context.Context // of starts
 	lease time.Duration   // 0: the default
 
-	logHangs sync.Map // of a channel by the folder of a job manager, whose log waits until that is closed
+	logHangs *sync.Map // of a channel by the folder of a job manager, whose log waits until that is closed
 
 	listen string           // of the next one that starts; "": anywhere
 	join   []string         // of those that start from now on; nil: the first
@@ -51,7 +51,7 @@ func newCouncil(t *testing.T, n int, jobs map[string]Build) *council {
 
 func newCouncilWithLease(t *testing.T, n int, jobs map[string]Build, lease time.Duration) *council {
 	t.Helper()
-	c := &council{t: t, dir: t.TempDir(), jobs: jobs, ctx: t.Context(), lease: lease}
+	c := &council{t: t, dir: t.TempDir(), jobs: jobs, ctx: t.Context(), lease: lease, logHangs: new(sync.Map)}
 	ca := filepath.Join(c.dir, "ca")
 	a, err := cluster.OpenAuthority(ca, time.Now())
 	if err != nil {
@@ -94,7 +94,7 @@ func (c *council) start(name, checkpoints string) (*JobManager, error) {
 	}}
 	o.Options = Options{Dir: filepath.Join(c.dir, "jm"+name), Checkpoints: cmp.Or(checkpoints, filepath.Join(c.dir, "checkpoints")), Lake: filepath.Join(c.dir, "lake"),
 		Slots: -1, TaskManagers: cmp.Or(c.listen, rig.FreeAddress(c.t)), Jobs: c.jobs, Log: testLog(c.t).With("jm", name), protocols: c.speaks}
-	o.Lease, o.Log = c.lease, slog.New(hangingLog{o.Log.Handler(), &c.logHangs, o.Dir})
+	o.Lease, o.Log = c.lease, slog.New(hangingLog{o.Log.Handler(), c.logHangs, o.Dir})
 	if o.Join = c.join; c.join == nil && len(c.all) > 0 {
 		o.Join = []string{c.all[0].Address()}
 	}

@@ -115,7 +115,8 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 	index.RemoveAbandoned(opts.Dir)
 	slots := replication.Options{Jobs: c.Jobs, Datasets: c.datasets, Identity: identity, Released: c.Queries.Released}
 	c.stopAfterJobs = []func(){c.Rebuilds.Start(), replication.ReleaseSlots(slots), c.erasures.Wait, c.Applies.Wait}
-	c.stopBeforeJobs = []func(){c.cleanup.Start(), diskView{c}.follow(), webhookPublisher{c.Jobs, c.opts}.start(!distributed)}
+	c.stopBeforeJobs = []func(){c.cleanup.Start(), diskView{c}.follow(),
+		webhookPublisher{c.Jobs, c.opts}.start(!distributed)}
 	return nil
 }
 

@@ -89,7 +89,7 @@ func TestOwnJobManagerIsAsked(t *testing.T) {
 	own := newCouncil(t, 1, nil)
 	defer own.close()
 	own.leader()
-	stray := &council{t: t, dir: t.TempDir(), keys: own.keys, ctx: t.Context()}
+	stray := &council{t: t, dir: t.TempDir(), keys: own.keys, ctx: t.Context(), logHangs: own.logHangs}
 	j, err := stray.start("stray", "")
 	if err != nil {
 		t.Fatal(err)

@@ -116,7 +116,9 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	}
 	known := strings.Split(o.JobManager, ",")
 	var directory addressDirectory
-	gossiper, err := gossip.Start(gossip.Options{Port: rows.Port(), Keys: o.Keys, Seeds: func() []string { return slices.Concat(known, directory.addresses()) }, Load: machineLoad, Disks: o.disks})
+	gossiper, err := gossip.Start(gossip.Options{Port: rows.Port(), Keys: o.Keys,
+		Seeds: func() []string { return slices.Concat(known, directory.addresses()) },
+		Load:  machineLoad, Disks: o.disks})
 	if err != nil {
 		return errors.Join(err, rows.Close())
 	}
@@ -150,8 +152,8 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 	status := cmp.Or(o.Health, new(health.Status))
 	status.Follow(func() health.State {
 		return taskManagerView{
-			joined: current.Load() != nil, connected: m.Leader() != "", ingress: ingress, listening: in.listening.Load(),
-			sick: o.disks.Report().Sick != "",
+			joined: current.Load() != nil, connected: m.Leader() != "", ingress: ingress,
+			listening: in.listening.Load(), sick: o.disks.Report().Sick != "",
 		}.readiness()
 	})
 	var running sync.WaitGroup

@@ -8,10 +8,11 @@ import (
 
 var (
 	diskLabels = []string{"node", "role", "folder"}
-	diskFree   = declareMetric("weir_node_disk_free_bytes", "Free space on a disk to which the node writes.", diskLabels)
-	diskSize   = declareMetric("weir_node_disk_size_bytes", "Size of a disk to which the node writes.", diskLabels)
+	diskFree   = declareMetric("weir_node_disk_free_bytes", "Free space on a disk that the node writes to.", diskLabels)
+	diskSize   = declareMetric("weir_node_disk_size_bytes", "Size of a disk that the node writes to.", diskLabels)
 	nodeSick   = declareMetric("weir_node_sick",
-		"1 while the node cannot write to its disks, and otherwise 0. The command weir nodes names the cause.", keyLabels)
+		"1 while the node cannot write to its disks, and otherwise 0. The command weir nodes names the cause.",
+		keyLabels)
 )
 
 // diskCollector reports on the disks of this job manager and, if it leads, on those of the task managers.

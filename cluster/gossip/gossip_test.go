@@ -136,7 +136,8 @@ func TestMetadataFits(t *testing.T) {
 	b := memberMeta{JobManager: true, Report: report}.encode(memberlist.MetaMaxSize)
 	var got memberMeta
 	err := json.Unmarshal(b, &got)
-	if err != nil || len(b) > memberlist.MetaMaxSize || !got.JobManager || !strings.HasSuffix(got.Sick, ": no space left") {
+	if err != nil || len(b) > memberlist.MetaMaxSize || !got.JobManager ||
+		!strings.HasSuffix(got.Sick, ": no space left") {
 		t.Errorf("%d bytes: %s: %v", len(b), b, err)
 	}
 }

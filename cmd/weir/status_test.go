@@ -70,49 +70,47 @@ func TestStatusCommand(t *testing.T) {
 	}
 }
 
-// A store that refuses or hangs is a problem, with the exit status of any other, also for a single dataset.
-func TestStatusWithoutStore(t *testing.T) {
+func TestStatusWhenStoreRefuses(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
-		store, want string
-		hangs       bool
-	}{
-		{"checkpoints", "BROKEN: the checkpoint store is unavailable", false},
-		{"lake", "BROKEN: the store of the lake is unavailable", false},
-		{"lake", "no answer within 5s", true},
-	} {
-		t.Run(fmt.Sprint(tt.store, " hangs ", tt.hangs), func(t *testing.T) {
-			if tt.hangs {
-				testenv.QuickPart(t, "faults")
+	statusWithoutStore(t, "checkpoints", false, "BROKEN: the checkpoint store is unavailable")
+	statusWithoutStore(t, "lake", false, "BROKEN: the store of the lake is unavailable")
+}
+
+func TestStatusWhenStoreHangs(t *testing.T) {
+	testenv.QuickPart(t, "faults")
+	t.Parallel()
+	statusWithoutStore(t, "lake", true, "no answer within 5s")
+}
+
+// statusWithoutStore demands that a store which is away is a problem with the exit status of any other, also in the
+// status of a single dataset, and only while it is away.
+func statusWithoutStore(t *testing.T, store string, hangs bool, want string) {
+	var away atomic.Bool
+	locations := map[string]string{}
+	for _, name := range []string{"checkpoints", "lake"} {
+		objects := meter.Server(objstore.NewMem(time.Now))
+		serve := func(w http.ResponseWriter, r *http.Request) {
+			for hangs && name == store && away.Load() && r.Context().Err() == nil {
+				<-time.After(10 * time.Millisecond)
 			}
-			t.Parallel()
-			var away atomic.Bool
-			locations := map[string]string{}
-			for _, name := range []string{"checkpoints", "lake"} {
-				objects := meter.Server(objstore.NewMem(time.Now))
-				locations[name] = "s3://b?endpoint=" + rig.ServeS3(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					for tt.hangs && name == tt.store && away.Load() && r.Context().Err() == nil {
-						<-time.After(10 * time.Millisecond)
-					}
-					if name == tt.store && away.Load() {
-						w.WriteHeader(http.StatusForbidden)
-						return
-					}
-					objects.ServeHTTP(w, r)
-				}))
+			if name == store && away.Load() {
+				w.WriteHeader(http.StatusForbidden)
+				return
 			}
-			c := startRig(t, node.Options{Checkpoints: locations["checkpoints"], Lake: locations["lake"]})
-			_, err := c.ProjectService.PutProject(t.Context(), api.Project{Name: "blog", Environment: "prod", State: api.Applied,
-				Resources: []api.Resource{{Kind: api.TableResource, Name: "posts"}}})
-			rig.Check(t, err)
-			for _, isAway := range []bool{false, true, false} {
-				away.Store(isAway)
-				out, _, err := weir(t, "status", "posts", "--job-manager", c.url)
-				if strings.Contains(out, tt.want) != isAway || strings.Contains(out, "Nothing is broken") == isAway ||
-					errors.Is(err, cli.ExitError{Code: 1}) != isAway {
-					t.Errorf("away: %v, and weir status: %v\n%s", isAway, err, out)
-				}
-			}
-		})
+			objects.ServeHTTP(w, r)
+		}
+		locations[name] = "s3://b?endpoint=" + rig.ServeS3(t, http.HandlerFunc(serve))
+	}
+	c := startRig(t, node.Options{Checkpoints: locations["checkpoints"], Lake: locations["lake"]})
+	_, err := c.ProjectService.PutProject(t.Context(), api.Project{Name: "blog", Environment: "prod",
+		State: api.Applied, Resources: []api.Resource{{Kind: api.TableResource, Name: "posts"}}})
+	rig.Check(t, err)
+	for _, isAway := range []bool{false, true, false} {
+		away.Store(isAway)
+		out, _, err := weir(t, "status", "posts", "--job-manager", c.url)
+		if strings.Contains(out, want) != isAway || strings.Contains(out, "Nothing is broken") == isAway ||
+			errors.Is(err, cli.ExitError{Code: 1}) != isAway {
+			t.Errorf("away: %v, and weir status: %v\n%s", isAway, err, out)
+		}
 	}
 }

@@ -26,7 +26,8 @@ func TestVerdict(t *testing.T) {
 		{"but keeps a node from recovering", ".xxtttttt.....", "..SSSSSSSSSSS."},
 		{"a real write counts at once", ".F.....", ".SSSSS."},
 		{"a relapse doubles the wait", "F.....F..........", "SSSSS.SSSSSSSSSS."},
-		{"unless it is long ago", "F" + strings.Repeat(".", 1900) + "F.....", "SSSSS" + strings.Repeat(".", 1896) + "SSSSS."},
+		{"unless it is long ago", "F" + strings.Repeat(".", 1900) + "F.....",
+			"SSSSS" + strings.Repeat(".", 1896) + "SSSSS."},
 	} {
 		var v verdict
 		got := ""
@@ -91,7 +92,8 @@ func TestProbe(t *testing.T) {
 	if left, _ := os.ReadDir(dir); len(left) != 2 {
 		t.Errorf("the probe has left %v", left)
 	}
-	if _, err := probeAll([]string{file}); err == nil || err.Error() != "cannot write to the disk of "+file+": not a directory" {
+	_, err = probeAll([]string{file})
+	if err == nil || err.Error() != "cannot write to the disk of "+file+": not a directory" {
 		t.Errorf("a folder that cannot be written: %v", err)
 	}
 }

@@ -22,7 +22,8 @@
 //	deployment   starts and ends attempts       deployment.go, deploy.go, takeover.go, deployment_end.go
 //	checkpoints  commits epochs in two phases   checkpoints.go, markers.go, pace.go, loading.go, stall.go
 //	handover     rescales, upgrades and moves   handover.go, standby.go, successors.go, sinks.go, stall.go
-//	failover     restarts a region or the job   failover.go, region_failover.go, relocation.go, restart.go
+//	failover     restarts a region or the job   failover.go, region_failover.go, relocation.go, restart.go,
+//	                                            evacuation.go
 //
 // Smaller types support them:
 //

@@ -71,7 +71,8 @@ func (f *failover) avoidAfterStreak(m control.Failed) bool {
 // localSource returns a source of the job whose input is on its own node, or "".
 func (e *env) localSource() dataflow.OperatorID {
 	for _, op := range e.job.Plan.Graph.Operators {
-		if op.Kind == dataflow.KindSource && op.Connector != nil && e.opts.OnNode != nil && e.opts.OnNode(*op.Connector) {
+		isSource := op.Kind == dataflow.KindSource && op.Connector != nil
+		if isSource && e.opts.OnNode != nil && e.opts.OnNode(*op.Connector) {
 			return op.Name
 		}
 	}

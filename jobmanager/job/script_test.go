@@ -415,7 +415,8 @@ func (w *world) command(d *datadriven.TestData) {
 	case "fail-often": // once on each of these nodes, with the restart that follows; only the last one is printed
 		for _, node := range names {
 			w.out.Reset()
-			w.step(job.Message{Message: control.Failed{To: control.To{Attempt: w.d.Attempt(), Node: node}, Reason: text}})
+			to := control.To{Attempt: w.d.Attempt(), Node: node}
+			w.step(job.Message{Message: control.Failed{To: to, Reason: text}})
 			w.wait(1)
 		}
 	case "damage": // n: the epoch whose manifest is damaged

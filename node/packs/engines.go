@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file finds the jobs that an upgrade of the cluster has not reached. The pack of a Go job runs in the weir that it
-// was built for, or contains that engine, so it gets no fix until it is built again.
+// This file finds the jobs that an upgrade of the cluster has not reached. The pack of a Go job runs in the weir that
+// it was built for, or contains that engine, so it gets no fix until it is built again.
 
 const (
 	enginePatience = time.Second     // of a caller; the download of a pack continues for the next one

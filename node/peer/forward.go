@@ -37,8 +37,8 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, user string) {
 		if s.jm.WhyNoLeader != nil && s.jm.WhyNoLeader() != "" {
 			why = "repair this: " + s.jm.WhyNoLeader()
 		}
-		api.Errorf(api.Unavailable, "no job manager leads: one is elected within seconds if more than half of them run; "+
-			"ask again, or %s", why).Write(w)
+		api.Errorf(api.Unavailable, "no job manager leads: one is elected within seconds if more than half of them "+
+			"run; ask again, or %s", why).Write(w)
 		return
 	}
 	ctx, cancel := context.WithCancel(r.Context())

@@ -107,7 +107,8 @@ func fill(t *testing.T, dir string) (free func()) {
 	return func() {
 		close(stop)
 		<-stopped
-		rig.Check(t, errors.Join(ballast.Close(), os.Remove(ballast.Name()), syscall.Mount("", dir, "", syscall.MS_REMOUNT, diskSize)))
+		rig.Check(t, errors.Join(ballast.Close(), os.Remove(ballast.Name()),
+			syscall.Mount("", dir, "", syscall.MS_REMOUNT, diskSize)))
 	}
 }
 
@@ -129,8 +130,8 @@ func (c *crew) awaitNode(name, what string, is func(sick string, works bool) boo
 		return slices.ContainsFunc(all.TaskManagers, func(n api.TaskManager) bool {
 			return strings.HasPrefix(n.ID, name+".") && is(n.Sick, n.Subtasks > 0)
 		}) || slices.ContainsFunc(all.JobManagers, func(n api.JobManager) bool {
-			return slices.ContainsFunc(c.managers, func(o *office) bool { return o.name == name && o.joins == n.Address }) &&
-				is(n.Sick, n.Leads)
+			isNamed := func(o *office) bool { return o.name == name && o.joins == n.Address }
+			return slices.ContainsFunc(c.managers, isNamed) && is(n.Sick, n.Leads)
 		})
 	})
 }
@@ -157,7 +158,8 @@ func (s *storm) fillDiskOf(name string) {
 		return strings.Contains(sick, "no space left") && !works
 	})
 	s.progress("the disk of " + name + " has filled up")
-	s.w.t.Logf("a checkpoint without %s is complete %v after its disk filled up", name, time.Since(since).Round(time.Millisecond))
+	s.w.t.Logf("a checkpoint without %s is complete %v after its disk filled up",
+		name, time.Since(since).Round(time.Millisecond))
 	free()
 	// A process waits twice as long after each relapse, and a long storm has no time for that.
 	if s.wasSick[s.of(name)] {
@@ -214,9 +216,11 @@ func (s *storm) addNode() {
 // submitView runs a SQL job whose view must have the same rows as the table of the Go job.
 func (s *storm) submitView() (table string) {
 	file, n := filepath.Join(filepath.Dir(s.w.dir), "derived.sql"), fmt.Sprintf("(id DIV %d + 1)", s.w.keys)
-	rig.WriteFile(s.w.t, file, numbersTable+fmt.Sprintf("CREATE MATERIALIZED VIEW gold.derived AS SELECT id, key, %s AS `count`, "+
-		"%[1]s * key + %d * (%[1]s * (%[1]s - 1) DIV 2) AS `sum` FROM numbers;", n, s.w.keys))
-	s.retry("run", "-d", "-p", "2", "--checkpoint-interval", "1s", "--restart-strategy", "fixed-delay", "--restart-delay", "200ms", file)
+	rig.WriteFile(s.w.t, file, numbersTable+fmt.Sprintf("CREATE MATERIALIZED VIEW gold.derived AS "+
+		"SELECT id, key, %s AS `count`, %[1]s * key + %d * (%[1]s * (%[1]s - 1) DIV 2) AS `sum` FROM numbers;",
+		n, s.w.keys))
+	s.retry("run", "-d", "-p", "2", "--checkpoint-interval", "1s",
+		"--restart-strategy", "fixed-delay", "--restart-delay", "200ms", file)
 	return filepath.Join(s.w.dir, "lake", "gold", "derived")
 }
 
@@ -265,7 +269,8 @@ func (s *storm) restore(backup string) {
 	if err == nil || advice == nil || !regexp.MustCompile(`(?m)^derived .* is rebuilt`).MatchString(said) {
 		t.Fatalf("want advice for %s, and a rebuild of the view: %v", pipeline, err)
 	}
-	_, err = command("", filepath.Join(s.w.bin, "weir"), append(strings.Fields(advice[1]), "--lake", filepath.Join(s.w.dir, "lake"))...)
+	_, err = command("", filepath.Join(s.w.bin, "weir"),
+		append(strings.Fields(advice[1]), "--lake", filepath.Join(s.w.dir, "lake"))...)
 	rig.Check(t, err)
 	s.retry("recover", "--force", pipeline)
 }

@@ -28,7 +28,7 @@ var textReaders = map[string]string{
 	"internal/sftp/dial.go:loginRefused":         "x/crypto/ssh has no error value for it",
 	"internal/yamlfile/file.go:syntaxError":      "the YAML library's errors are text, with the line in it",
 	"web/sso/provider.go:refusedForGood":         "go-oidc has the status of a response only in the text",
-	"node/secrets.go:isOwnDiskFull":              "workers of all releases send the operating system's error only as text",
+	"node/secrets.go:isOwnDiskFull":              "workers send the operating system's error only as text",
 	"sql/tables.go:explain":                      "DuckDB's errors have only a broad type, and the name at fault is in the text",
 	"sql/internal/duck/hints.go:WithoutLine":     "DuckDB puts the excerpt of a query into the text",
 

@@ -43,7 +43,7 @@ older engine.`,
 					if cause == "" {
 						return ""
 					}
-					notes = append(notes, fmt.Sprintf("%s is sick: %s. It returns by itself once it can write.\n", node, cause))
+					notes = append(notes, node+" is sick: "+cause+". It returns by itself once it can write.\n")
 					return ", sick"
 				}
 				for _, n := range all.JobManagers.JobManagers {
