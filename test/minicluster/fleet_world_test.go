@@ -1,6 +1,7 @@
 package minicluster
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -195,7 +196,11 @@ func (f *fleet) commit(p dataflow.Pipeline, m control.Commit) {
 func (f *fleet) report() {
 	f.mu.Lock()
 	var reports []control.Report
-	for to, a := range f.attempts {
+	// In the order of the map, a seed would not decide the noise.
+	for _, to := range slices.SortedFunc(maps.Keys(f.attempts), func(a, b control.To) int {
+		return cmp.Or(cmp.Compare(a.Job, b.Job), cmp.Compare(a.Attempt, b.Attempt), cmp.Compare(a.Node, b.Node))
+	}) {
+		a := f.attempts[to]
 		if !a.running {
 			continue
 		}
