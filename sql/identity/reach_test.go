@@ -57,6 +57,11 @@ func TestTrace(t *testing.T) {
 		{"renamed", func() { view(pick(orders(topic), "user")) }, "direct x"},
 		{"left out", func() { view(pick(orders(topic), "id")) }, "stuck"},
 		{"grouped by person", func() { view(count(orders(topic), "user")) }, "direct user -count -v ids"},
+		{"grouped by person in two stages", func() {
+			calls := []plan.Call{{Name: "n", Function: "count", Argument: plan.Col("id"), Distinct: true}}
+			view(add("count", plan.Aggregate{Keys: []string{"user"}, Calls: calls}, orders(topic)))
+			p.Balanced = []string{"count"}
+		}, "direct user -count -count distinct 0 -v ids"},
 		{"grouped otherwise", func() { view(count(orders(topic), "id")) }, "anonymous ? !count"},
 		{"a total", func() {
 			view(add("count", plan.Aggregate{Calls: []plan.Call{{Name: "n", Function: "count"}}}, orders(topic)))
