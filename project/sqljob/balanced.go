@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/streaming"
 )
 
 // The plan of a text never has plan.Plan.Balanced, so it has no bearing on the names of nodes or on the way of an
@@ -14,7 +15,7 @@ import (
 // Balance returns the job in which the nodes are balanced that a previous version, which may be nil, does not have. It
 // is j if none of them gains from that.
 func Balance(j, previous *Job) (*Job, error) {
-	gains := exec.Balanceable(j.running())
+	gains := exec.Balanceable(j.running(), !j.turnsOff(streaming.SplitSetting))
 	p := withBalanced(j.plan, func(n *plan.Node) bool {
 		isOld := previous != nil && slices.ContainsFunc(previous.plan.Nodes, func(was *plan.Node) bool {
 			return was.Name == n.Name

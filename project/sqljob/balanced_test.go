@@ -33,6 +33,8 @@ func TestWhichAggregatesAreBalanced(t *testing.T) {
 		{"DISTINCT note", "note", 0},
 		{"DISTINCT note", "DISTINCT rand()", 0},
 		{"", "SET 'table.exec.state.ttl' = '1 d';", 0},
+		{"", "SET 'table.optimizer.distinct-agg.split.enabled' = 'false';", 0},
+		{"", "SET 'table.optimizer.distinct-agg.split.enabled' = 'true';", 1},
 	} {
 		j := compile(t, strings.Replace(distinctView, c.old, c.now, 1))
 		balanced := must(Balance(j, nil))

@@ -22,7 +22,7 @@ type Statistics func(table string, columns []string) optimize.Statistics
 // OrderJoins returns the job with cheaper orders for the joins that a previous version, which may be nil, does not
 // have. It is j if there are none. The job's version of the dialect must be decided.
 func (j *Job) OrderJoins(previous *Job, statistics Statistics) (*Job, error) {
-	if j == previous || j.Replay != nil || j.keepsWrittenOrder() {
+	if j == previous || j.Replay != nil || j.turnsOff(streaming.ReorderSetting) {
 		return j, nil
 	}
 	var kept []*plan.Node
@@ -69,12 +69,13 @@ func mayLoseRecords(n *plan.Node) bool {
 	return ok && scan.Follow == 0
 }
 
-// keepsWrittenOrder reads the text, because releases accepted the setting and stored nothing for it.
-func (h *header) keepsWrittenOrder() bool {
-	if !strings.Contains(h.SQL, streaming.ReorderSetting) {
+// turnsOff reports whether a setting is 'false'. It reads the text, because releases accepted these settings and stored
+// nothing for them.
+func (h *header) turnsOff(setting string) bool {
+	if !strings.Contains(h.SQL, setting) {
 		return false
 	}
-	return slices.ContainsFunc(settingsIn(h.SQL, streaming.ReorderSetting), func(value string) bool {
+	return slices.ContainsFunc(settingsIn(h.SQL, setting), func(value string) bool {
 		return strings.EqualFold(value, "false")
 	})
 }

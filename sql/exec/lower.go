@@ -344,11 +344,12 @@ func (b *builder) lowerToStream(n *plan.Node, in []Rows) (Rows, error) {
 	}
 }
 
-// Balanceable returns the names of the nodes of a plan that gain from plan.Plan.Balanced.
-func Balanceable(p *plan.Plan) map[string]bool {
+// Balanceable returns the names of the nodes of a plan that gain from plan.Plan.Balanced. Aggregates are among them
+// only if twoStages is set.
+func Balanceable(p *plan.Plan, twoStages bool) map[string]bool {
 	names, unordered := map[string]bool{}, operator.UnorderedNodes(p)
 	for _, n := range p.Nodes {
-		names[n.Name] = aggregate.HasTwoStages(n) && (p.TTL == 0 || operator.Windowed(n)) ||
+		names[n.Name] = twoStages && aggregate.HasTwoStages(n) && (p.TTL == 0 || operator.Windowed(n)) ||
 			source.CanShareCommits(n) && unordered[n]
 	}
 	return names

@@ -195,7 +195,8 @@ func (c *compiler) setting(o *syntax.Option) {
 		err = c.checkLateFire(o.Value)
 	case o.Key == lateFireDelaySetting:
 		c.warn(o, "the setting '%s' is ignored: a late row updates its window at once", o.Key)
-	case o.Key == ReorderSetting && slices.Contains([]string{"true", "false"}, strings.ToLower(c.job.Settings[o.Key])):
+	case (o.Key == ReorderSetting || o.Key == SplitSetting) &&
+		slices.Contains([]string{"true", "false"}, strings.ToLower(c.job.Settings[o.Key])):
 	case o.Key == idleSetting:
 		c.settings.idle, err = parseDuration(o.Value)
 	case supportedValues[o.Key] != nil:

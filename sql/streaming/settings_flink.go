@@ -17,6 +17,9 @@ const (
 // ReorderSetting keeps the joins of a file in their written order if it is 'false'. It does not change the plan.
 const ReorderSetting = "table.optimizer.join-reorder-enabled"
 
+// SplitSetting keeps DISTINCT in one stage if it is 'false'. It does not change the plan either.
+const SplitSetting = "table.optimizer.distinct-agg.split.enabled"
+
 // tuning has the prefixes of the settings of Flink and Spark that do not change a result, by the advice that they get.
 var tuning = map[string][]string{
 	"": {
