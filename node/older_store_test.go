@@ -29,10 +29,11 @@ import (
 type backedUpSite struct {
 	*site
 	c *Cluster
+
+	options fsm.Options // of the jobs that it runs from now on
 }
 
 func newBackedUpSite(t *testing.T) *backedUpSite {
-	testenv.Part(t, "faults")
 	s := &backedUpSite{site: newSite(t)}
 	s.lease = time.Minute
 	s.c = s.start("old")
@@ -53,7 +54,7 @@ func (s *backedUpSite) run(file, text string) {
 	s.must(err)
 	path := filepath.Join(s.t.TempDir(), "job.wj")
 	s.must(jobfile.Pack(job, path, ""))
-	_, err = s.c.Run(s.t.Context(), RunRequest{Pack: path})
+	_, err = s.c.Run(s.t.Context(), RunRequest{Pack: path, Options: s.options})
 	s.must(err)
 }
 
@@ -169,6 +170,7 @@ const (
 )
 
 func TestOlderStoreRebuildsWhatHasWrittenSince(t *testing.T) {
+	testenv.Part(t, "faults")
 	s := newBackedUpSite(t)
 	_, err := s.c.Run(t.Context(), RunRequest{Pack: "f"}) // linked, as a Go job is
 	s.must(err)
@@ -208,6 +210,7 @@ func TestOlderStoreRebuildsWhatHasWrittenSince(t *testing.T) {
 
 // The first input is gone, as after retention, so a rebuild would lose its row.
 func TestOlderStoreAdvisesWhereRebuildWouldLoseRows(t *testing.T) {
+	testenv.Part(t, "faults")
 	s := newBackedUpSite(t)
 	s.run("flow.yaml", "flow: flow\n"+numbersFlow+"sink: {delta: {table: silver/flowed}}")
 	s.run("counts.sql", countedView)
@@ -244,6 +247,7 @@ func TestOlderStoreAdvisesWhereRebuildWouldLoseRows(t *testing.T) {
 
 // A rebuild would bring back a row that a user has deleted since. The store does not know the second job at all.
 func TestOlderStoreKeepsChangesOfOthers(t *testing.T) {
+	testenv.Part(t, "faults")
 	s := newBackedUpSite(t)
 	s.run("flow.yaml", "flow: flow\n"+numbersFlow+"sink: {delta: {table: silver/flowed}}")
 	s.add("silver/flowed")
@@ -271,6 +275,7 @@ func TestOlderStoreKeepsChangesOfOthers(t *testing.T) {
 
 // No table is newer, so only an erasure can prove that the store is older.
 func TestOlderStoreWithoutNewerTables(t *testing.T) {
+	testenv.Part(t, "faults")
 	for _, erased := range []bool{false, true} {
 		t.Run(fmt.Sprint("erased=", erased), func(t *testing.T) {
 			s := newBackedUpSite(t)
@@ -300,5 +305,28 @@ func TestOlderStoreWithoutNewerTables(t *testing.T) {
 			}
 			s.add("gold/counts")
 		})
+	}
+}
+
+// Until a view's new job has completed a checkpoint, the view is newer than the job's state. A reader of its appends must
+// wait all the same, or it would fail when the rows are replaced.
+func TestOlderStoreWaitsForTheFirstCheckpointOfAnInput(t *testing.T) {
+	testenv.Part(t, "faults")
+	s := newBackedUpSite(t)
+	s.options.Checkpoint.Interval = 5 * time.Second // longer than the reader waits between two looks
+	s.run("upper.sql", "CREATE MATERIALIZED VIEW gold.upper AS SELECT n FROM numbers")
+	s.options = fsm.Options{}
+	s.add("gold/upper")
+	s.run("lower.sql", "CREATE MATERIALIZED VIEW gold.lower AS SELECT n FROM STREAM gold.upper")
+	s.want(1, "gold/lower")
+	s.backUp()
+	s.add("gold/upper", "gold/lower")
+	got := s.recoverBackup()
+	if !got["upper"].Rebuilds || !got["lower"].Rebuilds {
+		t.Fatalf("got %+v", got)
+	}
+	s.add("gold/upper", "gold/lower")
+	if s.c.Jobs.Live("lower") == nil {
+		t.Errorf("the reader has ended: %s", s.c.Jobs.Last("lower").Reason)
 	}
 }

@@ -66,9 +66,9 @@ func (q OutdatedJobs) Compare(ctx context.Context, j *fsm.Job, completed dataflo
 			c.Unchecked = append(c.Unchecked, q.Secrets.Hide(fmt.Sprintf("%s (%v)", datasets.TableOf(op), err)))
 		case changed > completed:
 			c.Newer, c.NewerView = append(c.Newer, datasets.TableOf(op)), c.NewerView || isView
-		case isView && j.Fresh && newest <= j.After: // the view still has the rows of an earlier job
-			c.Rebuilding = true
 		}
+		// The view still has the rows of an earlier job. Until this one completes a checkpoint, they are also newer.
+		c.Rebuilding = c.Rebuilding || err == nil && isView && j.Fresh && newest <= j.After
 	}
 	if c.Rebuilding {
 		c.Unchecked = append(c.Unchecked, "its unfinished rebuild")
