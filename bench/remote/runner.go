@@ -79,7 +79,7 @@ func (r *Runner) run(
 	// A restart would make the figures meaningless, so it ends the job.
 	request.Options = model.JobOptions{Lease: lease, MaxRestarts: -1}
 	request.Options.Checkpoint.Interval = r.Interval
-	job, err := r.API.RunJob(ctx, request)
+	job, err := r.API.RunJob(context.WithoutCancel(ctx), request) // or an interrupt would lose the id of the job
 	if err != nil {
 		return result, fmt.Errorf("the cluster does not run the job %s, which older versions of weir lack: %w", Pack, err)
 	}

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"encoding/json"
+	"errors"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -113,6 +114,15 @@ func TestBenchOnACluster(t *testing.T) {
 	}
 	if !slices.Equal(workloads, []string{"q5", "mainjob", "latency"}) {
 		t.Errorf("the workloads are %v", workloads)
+	}
+	interrupted := exec.Command(filepath.Join(w.bin, "weir"), "bench", "mainjob", "-w", "latency", "--rate", "100",
+		"--duration", "1h", "--job-manager", c.managers[0].rest())
+	if err := interrupted.Start(); err != nil {
+		t.Fatal(err)
+	}
+	c.until("the benchmark runs", func() bool { return strings.Contains(c.must("list"), " running ") })
+	if err := errors.Join(interrupted.Process.Signal(os.Interrupt), interrupted.Wait()); err == nil {
+		t.Error("an interrupted benchmark has succeeded")
 	}
 	if after := inventory(); after != before {
 		t.Errorf("the cluster had\n%s\nand has\n%s", before, after)

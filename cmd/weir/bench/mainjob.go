@@ -126,7 +126,7 @@ func (f *benchMainJob) runAll(cmd *cobra.Command) (err error) {
 		return err
 	}
 	if isRemote(cmd) {
-		return f.mainJobRemote(cmd.Context(), cmd)
+		return f.mainJobRemote(cmd)
 	}
 	self, err := os.Executable()
 	if err != nil {

@@ -71,12 +71,15 @@ func connect(cmd *cobra.Command, events cli.Count, parallelism int, interval tim
 }
 
 // runRemote runs workloads one after the other, and prints the results that it has even if one fails.
-func (f *benchFlags) runRemote(cmd *cobra.Command, workloads []string, run func(string) (remote.Result, error)) error {
+func (f *benchFlags) runRemote(cmd *cobra.Command, workloads []string, run func(context.Context, string) (remote.Result, error)) error {
+	ctx, stop := cli.UntilEnd(cmd.Context()) // Ctrl-C must leave time to remove what the run has made
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second one ends the program at once
 	var results []remote.Result
 	defer func() { printRemote(cmd.OutOrStdout(), results) }()
 	for _, w := range workloads {
 		fmt.Fprintln(cmd.ErrOrStderr(), "running", w)
-		r, err := run(w)
+		r, err := run(ctx, w)
 		if err == nil && f.output == "json" {
 			err = json.NewEncoder(cmd.OutOrStdout()).Encode(r)
 		} else if err == nil {
@@ -123,10 +126,12 @@ func (f *benchFlags) nexmarkRemote(cmd *cobra.Command, o bench.NexmarkOptions, s
 	if err != nil {
 		return err
 	}
-	return f.runRemote(cmd, queries, func(q string) (remote.Result, error) { return r.Nexmark(cmd.Context(), q, sql, o.Density) })
+	return f.runRemote(cmd, queries, func(ctx context.Context, q string) (remote.Result, error) {
+		return r.Nexmark(ctx, q, sql, o.Density)
+	})
 }
 
-func (f *benchMainJob) mainJobRemote(ctx context.Context, cmd *cobra.Command) error {
+func (f *benchMainJob) mainJobRemote(cmd *cobra.Command) error {
 	workloads := []string{bench.KafkaDelta, bench.Latency}
 	if slices.Contains(workloads, f.workload) {
 		workloads = []string{f.workload}
@@ -137,11 +142,11 @@ func (f *benchMainJob) mainJobRemote(ctx context.Context, cmd *cobra.Command) er
 	if err != nil {
 		return err
 	}
-	kafka, err := r.FindKafka(ctx, f.brokers)
+	kafka, err := r.FindKafka(cmd.Context(), f.brokers)
 	if err != nil {
 		return err
 	}
-	return f.runRemote(cmd, workloads, func(w string) (remote.Result, error) {
+	return f.runRemote(cmd, workloads, func(ctx context.Context, w string) (remote.Result, error) {
 		if w == bench.KafkaDelta {
 			return r.MainJob(ctx, kafka, f.keys)
 		}
