@@ -213,9 +213,13 @@ func TestLargeFleet(t *testing.T) {
 // The checks notice a job manager that does not balance, and task managers that lose rows.
 func TestFleetFindsPlantedBugs(t *testing.T) {
 	t.Parallel()
-	problems := runFleet(t, fleetOptions{seed: 1, jobs: 10, nodes: 5, stayPut: true, forgets: true})
-	text := strings.Join(problems, "\n")
-	if !strings.Contains(text, "nodes join: a node is") || !strings.Contains(text, "and gets those from") {
-		t.Errorf("got:\n%s", text)
+	for want, o := range map[string]fleetOptions{
+		"nodes join: a node is": {seed: 1, jobs: 10, nodes: 5, stayPut: true},
+		"and gets those from":   {seed: 1, jobs: 10, nodes: 5, forgets: true},
+	} {
+		text := strings.Join(runFleet(t, o), "\n")
+		if !strings.Contains(text, want) {
+			t.Errorf("%+v finds only:\n%s", o, text)
+		}
 	}
 }
