@@ -24,6 +24,8 @@ type ProjectStatus struct {
 
 	IdleJobs []string `json:"idle_jobs,omitempty" doc:"The jobs that skip checkpoints because nothing changes."`
 
+	SickNodes []string `json:"sick_nodes,omitempty" doc:"The task managers that cannot write to their disks."`
+
 	OlderEngines []OlderEngine `json:"older_engines,omitempty" doc:"Its jobs whose packs run an older engine."`
 
 	RemovedViews []string `json:"removed_views,omitempty" doc:"The views that left the project, and are no longer updated."`

@@ -23,7 +23,11 @@ import (
 //   - A node takes part in one move at a time, so that a node that joins is not overrun.
 //   - A plan sees a job that is moving as if it had arrived, so the same gap is not filled twice.
 
-const balanceEvery = time.Second
+const (
+	balanceEvery = time.Second
+	// previewAhead lets users see the moves of jobs that only wait for more nodes to join.
+	previewAhead = 5 * time.Second
+)
 
 // A mover plans and starts the moves of one leader.
 type mover struct {
@@ -148,7 +152,7 @@ func (m *Manager) Balance() model.Balance {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now, nodes := m.opts.Clock.Now(), b.nodes()
-	jobs, pinned := b.jobs(now)
+	jobs, pinned := b.jobs(now.Add(previewAhead))
 	out := model.Balance{StayPut: m.opts.StayPut, Nodes: []model.NodeLoad{}, Moves: []model.Move{}}
 	for i, load := range balance.Loads(nodes, jobs) {
 		out.Nodes = append(out.Nodes, model.NodeLoad{Node: nodes[i].Name, Load: load.Load, Share: load.Share})

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/connectors/gen"
@@ -104,6 +105,10 @@ func TestSickNodes(t *testing.T) {
 	testenv.Eventually(t, "the task manager is sick", func() bool {
 		return slices.ContainsFunc(lead().Jobs.Nodes(), isSick)
 	})
+	status, err := lead().ProjectStatus(t.Context(), &api.Project{Name: "shop"})
+	if err != nil || len(status.SickNodes) != 1 || status.SickNodes[0][:1] != first {
+		t.Errorf("the status of a project names the sick nodes %v: %v", status.SickNodes, err)
+	}
 	testenv.Eventually(t, "the job is on the other one", func() bool { return host() != first })
 
 	at, _ := c.leader()

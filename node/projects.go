@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -40,6 +41,11 @@ func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.Projec
 		isJob := func(r api.Resource) bool { return r.Kind == api.JobResource && r.Name == e.Job }
 		return !slices.ContainsFunc(p.Resources, isJob)
 	})
+	for _, n := range c.Jobs.Nodes() {
+		if n.Sick != "" {
+			s.SickNodes = append(s.SickNodes, cmp.Or(n.Name, "job manager's own"))
+		}
+	}
 	return s, err
 }
 

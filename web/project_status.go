@@ -36,7 +36,7 @@ var statusFields = fields{
 	"problems": problemFields.filter,
 	"findings": problemFields.filter,
 	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated", "audit", "unchecked").filter,
-}.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs", "older_engines")
+}.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs", "older_engines", "sick_nodes")
 
 func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err error) {
 	if err := s.reads.enter(maxReads, "reads of tables and topics"); err != nil {

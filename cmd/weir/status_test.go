@@ -41,7 +41,8 @@ func TestStatusCommand(t *testing.T) {
 		_, err := c.ProjectService.PutProject(t.Context(), p)
 		rig.Check(t, err)
 	}
-	const broken = "BROKEN: job clean is not on the cluster\n affects: gold.revenue, silver.orders\n try: weir apply --env prod\n"
+	const broken = "BROKEN: job clean is not on the cluster\n cause: if this cluster replaces one that was lost, " +
+		"run weir recover instead of an apply\n affects: gold.revenue, silver.orders\n try: weir apply --env prod\n"
 	for _, tt := range []struct {
 		args, has, lacks string
 		broken           bool

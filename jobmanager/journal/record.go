@@ -89,7 +89,7 @@ func (h *History) Error() string {
 	if h.Live() {
 		activity = "ran it as " + string(h.Job.ID)
 	}
-	return fmt.Sprintf("pipeline %q belongs to cluster %s, which %s at %s and has %s: choose another --name, or, if that cluster is lost or is to stop, take over this pipeline with --take-over or all its work with weir recover",
+	return fmt.Sprintf("pipeline %q belongs to cluster %s, which %s at %s and has %s: choose another --name, or, if that cluster is lost or is to stop, take over all its work with weir recover, or this pipeline with weir run --take-over",
 		name, h.Cluster, activity, h.At.UTC().Format(time.RFC3339), newest)
 }
 

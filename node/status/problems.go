@@ -112,6 +112,7 @@ func (in *inspection) job(r *api.Resource) {
 	switch {
 	case !known:
 		p.Kind, p.Summary, p.Help = api.ResourceMissing, "is not on the cluster", "apply"
+		p.Cause = "if this cluster replaces one that was lost, run weir recover instead of an apply"
 	case j.hasReadAll(), j.Phase == fsm.Suspended && in.State == api.Applying && in.Waits(r.Name):
 		return
 	case j.Phase == fsm.Failed:

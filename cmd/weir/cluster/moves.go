@@ -32,7 +32,7 @@ leader makes the moves by itself, unless it has --stay-put.`,
 }
 
 func printBalance(w io.Writer, b api.Balance, now time.Time) {
-	fmt.Fprintln(w, "NODE\tLOAD\tSHARE")
+	fmt.Fprintln(w, "NODE\tLOAD OF JOBS\tSHARE")
 	for _, n := range b.Nodes {
 		fmt.Fprintf(w, "%s\t%.2f\t%.2f\n", cmp.Or(n.Node, "job manager's own"), n.Load, n.Share)
 	}

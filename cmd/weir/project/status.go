@@ -316,6 +316,9 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 	if len(s.IdleJobs) > 0 {
 		fmt.Fprintf(w, "Idle jobs, which have no new input: %s\n", someNames(s.IdleJobs))
 	}
+	if len(s.SickNodes) > 0 {
+		fmt.Fprintf(w, "Sick task managers, which cannot write to their disks (see weir nodes): %s\n", someNames(s.SickNodes))
+	}
 	client.PrintOlderEngines(w, s.OlderEngines)
 	for _, reason := range reasons {
 		fmt.Fprintf(w, "Figures of %s are missing: %s\n", someNames(unknown[reason]), cli.FirstLine(reason))
