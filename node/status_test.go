@@ -105,7 +105,7 @@ func TestDecide(t *testing.T) {
 		"healthy": {func(*api.Project, status.Facts) {}, ""},
 		"failed": {func(_ *api.Project, f status.Facts) { f.Jobs["ingest"] = failing(fsm.Failed, 1, noon) },
 			"job_failed(boom; weir log ingest) bronze=broken gold=stale silver=stale"},
-		"missing":      {func(_ *api.Project, f status.Facts) { delete(f.Jobs, "clean") }, "missing(; weir apply)" + clean},
+		"missing":      {func(_ *api.Project, f status.Facts) { delete(f.Jobs, "clean") }, missingJob + "" + clean},
 		"stopped":      {func(_ *api.Project, f status.Facts) { f.Jobs["clean"] = ended(checkpoint.Savepoint) }, "stopped(; weir apply)" + clean},
 		"has read all": {func(_ *api.Project, f status.Facts) { f.Jobs["clean"] = ended(checkpoint.Final) }, ""},
 		"restarting":   {func(_ *api.Project, f status.Facts) { f.Jobs["clean"] = failing(fsm.Restarting, 1, noon) }, "job_restarting(boom; weir log clean)" + clean},
@@ -131,7 +131,7 @@ func TestDecide(t *testing.T) {
 		"no topic": {func(_ *api.Project, f status.Facts) {
 			f.Data[lineage.Parse("topic:orders")] = status.Freshness{Missing: true}
 		},
-			"missing(; weir apply) topic:orders=broken bronze=stale gold=stale silver=stale"},
+			missingJob + " topic:orders=broken bronze=stale gold=stale silver=stale"},
 		"failed run": {func(_ *api.Project, f status.Facts) {
 			f.DAGs["nightly"] = status.DAG{Runs: []status.Run{{Phase: book.Running}, runOf("r2", book.Failed, book.Failed, book.UpstreamFailed, book.UpstreamFailed), goodRun}}
 		}, "run_failed(; weir dag logs nightly r2 sum) gold=broken report=stale"},
@@ -159,7 +159,7 @@ func TestDecide(t *testing.T) {
 			p.Alerts = staleRule(time.Hour, "gold")
 			age(f, 2*time.Hour, "gold")
 			delete(f.Jobs, "clean")
-		}, "missing(; weir apply)" + clean},
+		}, missingJob + "" + clean},
 		"overdue in a cycle": {func(p *api.Project, f status.Facts) {
 			p.Alerts, p.Resources[2].Outputs[0] = staleRule(time.Hour, "silver"), output("", "silver", "gold")
 			age(f, 2*time.Hour, "silver")
@@ -175,7 +175,7 @@ func TestDecide(t *testing.T) {
 
 func TestProblemsOfAnotherProjectShowOnlyIfTheyReachThisOne(t *testing.T) {
 	blog := &api.Project{Name: "blog", Environment: "prod", State: api.Applied, Resources: []api.Resource{{Kind: api.JobResource, Name: "posts", Outputs: []api.Output{output("", "posts", "bronze")}}}}
-	for missing, want := range map[string]string{"clean": "", "ingest": "missing(; weir apply) bronze=broken posts=stale"} {
+	for missing, want := range map[string]string{"clean": "", "ingest": missingJob + " bronze=broken posts=stale"} {
 		f := healthy()
 		f.Jobs["posts"] = running()
 		delete(f.Jobs, missing)
@@ -211,3 +211,6 @@ func TestRuleThatCannotFireIsRefused(t *testing.T) {
 		}
 	}
 }
+
+const missingJob = "missing(if this cluster replaces one that was lost, run weir recover --env prod instead of an apply; " +
+	"weir apply)"

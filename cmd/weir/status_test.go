@@ -42,7 +42,7 @@ func TestStatusCommand(t *testing.T) {
 		rig.Check(t, err)
 	}
 	const broken = "BROKEN: job clean is not on the cluster\n cause: if this cluster replaces one that was lost, " +
-		"run weir recover instead of an apply\n affects: gold.revenue, silver.orders\n try: weir apply --env prod\n"
+		"run weir recover --env prod instead of an apply\n affects: gold.revenue, silver.orders\n try: weir apply --env prod\n"
 	for _, tt := range []struct {
 		args, has, lacks string
 		broken           bool
