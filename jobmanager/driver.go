@@ -82,7 +82,8 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 	}
 	opts := job.Options{
 		Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim,
-		StayPut: m.opts.StayPut, Journal: true, Jitter: m.random.next, ViewClock: m.opts.ViewClock, OnNode: m.isOnNode,
+		StayPut: m.opts.StayPut, Journal: true, Jitter: m.random.next, ViewClock: m.opts.ViewClock,
+		OnNode: m.isOnNode, WritesOnNode: m.writesOnNode,
 	}
 	d := &driver{
 		m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline),

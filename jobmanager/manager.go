@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/jobmanager/journal"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // This file defines Manager, the job manager while it leads. A Manager is created for one Raft term, and is closed when
@@ -67,6 +68,8 @@ type Options struct {
 	Release func(context.Context, *fsm.Job)
 	// Runtime lets users skip and replay records; nil: they cannot.
 	Runtime Runtime
+	// Sinks has the built-in drivers by kind. It may be nil.
+	Sinks map[string]spi.SinkDriver
 	// Views lets the jobs of a diamond checkpoint in rounds; nil: they do not.
 	Views Views
 	// Loads returns the gossiped job.Node.Load of nodes, by address. It may be nil.

@@ -146,6 +146,12 @@ func (m *Manager) isOnNode(c dataflow.Connector) bool {
 	return ok && source.NodeBound(c)
 }
 
+// writesOnNode reports whether a sink has its output on the node that runs it.
+func (m *Manager) writesOnNode(c dataflow.Connector) bool {
+	sink, ok := m.opts.Sinks[c.Kind].(spi.NodeBound)
+	return ok && sink.NodeBound(c)
+}
+
 // Balance returns the load of the task managers, and the moves that are under way or planned.
 func (m *Manager) Balance() model.Balance {
 	b := &m.mover

@@ -84,7 +84,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 		StayPut: opts.StayPut, Log: opts.Log, Outlived: distributed, ViewClock: opts.ViewClock,
 		Release: c.datasets.ReleaseInputs, Pack: c.packs.Relocate, Loads: c.loads, Level: c.versions.Level,
 		Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Views: lakeViews{c.datasets}, Sick: diskView{c}.sick,
-		Erases: c.settings.Store.MayErase, Alias: c.settings.Store.AliasOf,
+		Sinks: c.datasets.Connectors().SinkDrivers(), Erases: c.settings.Store.MayErase, Alias: c.settings.Store.AliasOf,
 		Waits: func(ctx context.Context, p dataflow.Pipeline) bool { return c.erasures.KeepsSuspended(ctx, p) },
 	}, replicated.jobs, log, down)
 	if err != nil {

@@ -29,6 +29,8 @@ type Options struct {
 	AnySinkLate bool
 	// OnNode reports whether a source has its input on the node that runs it. It may be nil.
 	OnNode func(dataflow.Connector) bool
+	// WritesOnNode is the same for the output of a sink.
+	WritesOnNode func(dataflow.Connector) bool
 	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
 	ViewClock func() time.Time
 }

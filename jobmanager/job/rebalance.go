@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -149,6 +150,13 @@ func (r *rebalancer) whyPinned() string {
 		return "a task manager of the job runs another weir than the job manager"
 	case r.localSource() != "":
 		return fmt.Sprintf("the input of its source %q is on its own node", r.localSource())
+	}
+	// A job with several slots has always needed its folders on all nodes. One with a single slot may not have them.
+	for _, op := range r.job.Plan.Graph.Operators {
+		isSink := op.Kind == dataflow.KindSink && op.Connector != nil
+		if isSink && r.opts.WritesOnNode != nil && r.opts.WritesOnNode(*op.Connector) && Slots(&r.job.Plan) == 1 {
+			return fmt.Sprintf("the output of its sink %q is on its own node", op.Name)
+		}
 	}
 	return ""
 }

@@ -11,9 +11,9 @@ type Rereadable interface {
 	Rereadable(c dataflow.Connector) bool
 }
 
-// A NodeBound is a SourceDriver whose input may be on the node that reads it, such as a port or a local file. A job
-// with such input is not moved to balance the cluster.
+// A NodeBound is a SourceDriver or a SinkDriver whose data may be on the node that runs it, such as a port or a local
+// file. Such a job is not moved to balance the cluster.
 type NodeBound interface {
-	// NodeBound reports whether the input of the declaration is on the node.
+	// NodeBound reports whether the input or the output of the declaration is on the node.
 	NodeBound(c dataflow.Connector) bool
 }

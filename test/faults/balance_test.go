@@ -24,8 +24,8 @@ func (c *crew) must(args ...string) string {
 	return out
 }
 
-// Small jobs leave a full node for empty ones, after weir nodes moves has announced it, and lose no row. One that reads a
-// local folder stays.
+// Small jobs leave a full node for empty ones, after weir nodes moves has announced it, and lose no row. Those that
+// read or write a local folder stay.
 func TestJobsMoveToIdleNodes(t *testing.T) {
 	testenv.Part(t, "faults")
 	testenv.WeirSQL(t)
@@ -54,6 +54,13 @@ func TestJobsMoveToIdleNodes(t *testing.T) {
 		}
 		c.must("run", "-d", file, "--checkpoint-interval", "1s")
 	}
+	flow := filepath.Join(dir, "export.yaml")
+	text := "flow: export\nsource: {timer: {every: 1s}}\nsink: {files: {path: " + t.TempDir() + ", format: json}}\n"
+	if err := os.WriteFile(flow, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.must("run", "-d", flow)
+	c.until("all jobs run", func() bool { return strings.Count(c.must("list"), " running ") == len(names)+1 })
 	c.must("nodes", "drain", "b", "--undo")
 	c.must("nodes", "drain", "c", "--undo")
 	c.until("moves are announced", func() bool {
@@ -67,8 +74,8 @@ func TestJobsMoveToIdleNodes(t *testing.T) {
 		b := balance()
 		return len(b.Moves) == 0 && !slices.ContainsFunc(b.Nodes, func(n api.NodeLoad) bool { return n.Load < n.Share/2 })
 	})
-	if strings.Contains(c.must("history", "local"), "moved") {
-		t.Error("the job with local input has moved")
+	if strings.Contains(c.must("history", "local")+c.must("history", "export"), "moved") || len(balance().Pinned) != 2 {
+		t.Errorf("the jobs with local files do not stay: %+v", balance())
 	}
 	for _, name := range names[:5] {
 		c.must("stop", name)

@@ -32,6 +32,9 @@ type Sink struct {
 	Stores objstore.Openers // the object stores that a path may name
 }
 
+// NodeBound implements spi.NodeBound, as for the source.
+func (Sink) NodeBound(c dataflow.Connector) bool { return Source{}.NodeBound(c) }
+
 // Check refuses unknown options and wrong types.
 func (s Sink) Check(c dataflow.Connector, _ map[string]string) error {
 	_, err := s.read(c)
