@@ -131,7 +131,7 @@ func TestDecide(t *testing.T) {
 		"no topic": {func(_ *api.Project, f status.Facts) {
 			f.Data[lineage.Parse("topic:orders")] = status.Freshness{Missing: true}
 		},
-			missingJob + " topic:orders=broken bronze=stale gold=stale silver=stale"},
+			"missing(; weir apply) topic:orders=broken bronze=stale gold=stale silver=stale"},
 		"failed run": {func(_ *api.Project, f status.Facts) {
 			f.DAGs["nightly"] = status.DAG{Runs: []status.Run{{Phase: book.Running}, runOf("r2", book.Failed, book.Failed, book.UpstreamFailed, book.UpstreamFailed), goodRun}}
 		}, "run_failed(; weir dag logs nightly r2 sum) gold=broken report=stale"},
