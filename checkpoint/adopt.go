@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,14 +47,11 @@ func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pip
 	}
 	copies, copyCtx := errgroup.WithContext(ctx)
 	copies.SetLimit(adoptedAtOnce)
-	if o.Clock == nil { // a simulation needs the same order of requests in each run
-		copies.SetLimit(1)
-	}
 	var mu sync.Mutex // guards done, and serializes progress
 	done := 0
 	progress(Copying{0, len(sources)})
 	for _, src := range sources {
-		copies.Go(func() error {
+		copyOne := func() error {
 			if copyCtx.Err() != nil {
 				return copyCtx.Err()
 			}
@@ -65,7 +63,12 @@ func (o Objects) Adopt(ctx context.Context, m *Manifest, ref Ref, p dataflow.Pip
 			done++
 			progress(Copying{done, len(sources)})
 			return nil
-		})
+		}
+		if o.Clock != nil {
+			copies.Go(copyOne)
+		} else if err := copyOne(); err != nil { // a simulation runs on one goroutine, and kills by a panic
+			return Ref{}, nil, errors.Join(err, copies.Wait())
+		}
 	}
 	if err := copies.Wait(); err != nil {
 		return Ref{}, nil, err
