@@ -29,7 +29,7 @@ var planted = []struct {
 	{aim: Options{Without: EndedAgain, Loss: 150}},
 	{aim: Options{Without: LateDeploy, Loss: 150, User: true, Hurry: 8}},
 	{aim: Options{Without: CutToPart}, rare: true},
-	{aim: Options{Without: CancelGoesOn, User: true, Hurry: 3}, rare: true},
+	{aim: Options{Without: CancelGoesOn, User: true, Hurry: 3, Fickle: true, Unrest: 5}, rare: true},
 	{aim: Options{Without: ResumedStays, User: true, Fickle: true}},
 	{aim: Options{Without: SavepointsStay, User: true}},
 	{aim: Options{Without: OwnNumbers, User: true}, skip: 22},
