@@ -52,7 +52,7 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 		now.ID = id
 		trial := func(q int) job.Event { return job.Upgrade{ID: q, Job: now, Trial: true, Unprobed: s.Unprobed} }
 		if _, err = m.askDriver(ctx, id, trial); errors.Is(err, job.ErrFailed) {
-			err = nil // the job has failed meanwhile, so no node could check
+			err = nil // the attempt has ended meanwhile, so no node could check
 		}
 	}
 	if err != nil {

@@ -97,7 +97,8 @@ func (n *pendingHandover) isPrepared() bool {
 // checkpointRetryDelay is how long a handover waits after one of its checkpoints has failed.
 const checkpointRetryDelay = time.Second
 
-// ErrFailed is the answer to a handover whose job failed before the next attempt was prepared.
+// ErrFailed is the answer to a handover whose job failed before the next attempt was prepared. A trial gets it
+// whenever the attempt ends first, as when an apply suspends the job, because that says nothing about the new code.
 var ErrFailed = errors.New("the job failed meanwhile and restarts as it was")
 
 func (h *handover) isActive() bool { return h.pending != nil }
@@ -165,11 +166,12 @@ func (h *handover) beginRequested(n *pendingHandover) {
 func (h *handover) begin(n *pendingHandover) {
 	n.prepared, n.deadline = map[string]bool{}, h.now.Add(h.opts.Times.Ready)
 	stage := h.attempt.current().stage
+	ending := stage != running && stage != idle || h.stopper.awaitsCommit()
 	var err error
 	switch {
-	case stage == adopting && n.newCode:
+	case stage == adopting && n.newCode, ending && n.trial:
 		err = ErrFailed
-	case stage != running && stage != idle || h.stopper.awaitsCommit():
+	case ending:
 		err = fmt.Errorf("job %s is %s: it cannot be changed now", h.job.ID, h.job.Phase)
 	default:
 		n.placed, err = h.placer.placeAnywhere(&n.job)
@@ -368,7 +370,7 @@ func (h *handover) onAttemptEnding(o *outcome) {
 			"weir cancel and weir run", o.reason))
 	case o.phase == fsm.Restarting && n.isPrepared() && !n.trial:
 		o.handover = n
-	case o.phase == fsm.Restarting:
+	case o.phase == fsm.Restarting || n.trial:
 		h.reject(n.requestID, fmt.Errorf("%w: %s", ErrFailed, o.reason))
 	default:
 		h.reject(n.requestID, errSuperseded)

@@ -33,6 +33,10 @@ func PlanProject(ctx context.Context, c *client.Conn, p *project.Project, keyFil
 	}
 	err = c.API.AcrossLeaders(ctx, func() error {
 		plan, err = project.NewPlan(ctx, p, c.API, projectOperations{c, keyFile, p.LoseHistory})
+		if err == nil && plan.Supersedes() && len(plan.Refused()) > 0 {
+			// The running apply may have changed a job between two questions, so only a repeated refusal counts.
+			plan, err = project.NewPlan(ctx, p, c.API, projectOperations{c, keyFile, p.LoseHistory})
+		}
 		return err
 	})
 	if err == nil {
