@@ -120,8 +120,8 @@ func followTutorial(t *testing.T, program string) {
 	}
 }
 
-// The README's installation, the tutorial and the guide to Go jobs work by copy and paste: go install makes
-// a weir that says its version, finds weir-sql, builds the job of a module that requires it and runs it.
+// The tutorial and the guide to Go jobs work by copy and paste with a weir that go install got from a module proxy.
+// That weir says its version, finds weir-sql, builds the job of a module that requires it and runs it.
 func TestFirstScreen(t *testing.T) {
 	testenv.Part(t, "releases")
 	t.Setenv("GOFLAGS", "") // as most people have it
@@ -131,13 +131,17 @@ func TestFirstScreen(t *testing.T) {
 	t.Setenv("GOBIN", filepath.Dir(w.Program))
 	t.Setenv("PATH", anyPorts(t, w.Program)+string(os.PathListSeparator)+os.Getenv("PATH"))
 	screen := shellBlocks(t, "docs/reference/go-api.md")
+	for i := range screen { // the manual takes the module from a clone, but this weir comes from the test's proxy
+		screen[i] = strings.ReplaceAll(screen[i], "go mod edit -replace "+weirModule+`="$WEIR_SOURCE" && go mod tidy`,
+			"go get "+weirModule+"@latest")
+	}
 	shell := func(dir, script string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), "bash", "-ec", script)
 		cmd.Dir = filepath.Join(w.Dir, dir)
 		return cmd
 	}
 
-	rig.Run(t, shell("", shellBlocks(t, "README.md")[0]))
+	rig.Run(t, shell("", "go install "+weirModule+"/cmd/weir@latest "+weirModule+"/cmd/weir-sql@latest"))
 	if out := w.Weir("sql", "--lake", t.TempDir(), "select 6 * 7"); !strings.Contains(out, "42") {
 		t.Errorf("weir sql printed %q, want 42", out)
 	}

@@ -40,9 +40,9 @@ func TestWalkthroughs(t *testing.T) {
 
 func walk(t *testing.T, p *page) {
 	if p.path == "README.md" {
-		// TestFirstScreen in taskmanager/pack runs the first block, which installs weir.
-		if !strings.Contains(p.blocks[0].text, "go install") {
-			t.Fatal("the first block of README.md does not install weir")
+		// The first block builds weir and runs the tests, of which this is one.
+		if !strings.Contains(p.blocks[0].text, "make test") {
+			t.Fatal("the first block of README.md does not run the tests")
 		}
 		p.blocks = p.blocks[1:]
 	}
@@ -68,6 +68,7 @@ func newReader(t *testing.T, patience time.Duration) *reader {
 	wrapper := fmt.Sprintf(`weir() {
 if [ "$1" = dev ] && [ -e weir.yaml ]; then set -- "$@" --{broker,sql,metastore}-listen=127.0.0.1:0; fi
 if [ "$1" = dev ]; then exec %[1]q "$@" --listen 127.0.0.1:0; fi
+case $1 in broker | jobmanager | taskmanager) exec %[1]q "$@" ;; esac # so that $! is the server's process
 %[1]q "$@"
 }
 `, program(t))
