@@ -2,7 +2,8 @@
 # dist.sh FOLDER [VERSION] writes a release archive for this machine's system, and its checksum, to FOLDER.
 #
 # The archive has both programs, stripped, and the source that they were built from: a Go plugin loads only
-# if it was compiled from the same source. VERSION is what git describe prints, unless it is given.
+# if it was compiled from the same source. Unless VERSION is given, it is what git describe makes of a tag, or
+# without tags the release number and the commit.
 set -euo pipefail
 
 [ $# -ge 1 ] || { echo "usage: deploy/dist.sh FOLDER [VERSION]" >&2; exit 2; }
@@ -10,7 +11,8 @@ mkdir -p "$1"
 out=$(realpath "$1")
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 git rev-parse --verify -q HEAD >/dev/null || { echo "dist.sh: a release archive is made from a git checkout" >&2; exit 1; }
-version=${2:-$(git describe --tags --always --dirty)}
+number=$(sed -n 's/^const number = "\(.*\)"$/\1/p' cmd/weir/process/version.go)
+version=${2:-$(git describe --tags --dirty 2>/dev/null || echo "$number+$(git describe --always --dirty)")}
 [[ $version =~ ^[A-Za-z0-9._+-]+$ ]] || { echo "dist.sh: version '$version' may have only letters, digits and . _ + -" >&2; exit 2; }
 name=weir-$version-$(go env GOOS)-$(go env GOARCH)
 stage=$(mktemp -d)

@@ -11,6 +11,10 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
+// number is the release that this source is, or will become. docs/upgrading.md lists the releases, and deploy/dist.sh
+// reads this line.
+const number = "0.5.0"
+
 // VersionCommand is weir version.
 func VersionCommand() *cobra.Command {
 	var output cli.Format
@@ -20,9 +24,14 @@ func VersionCommand() *cobra.Command {
 		Example: `  weir version`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if output == "json" {
-				return cli.PrintJSON(cmd.OutOrStdout(), map[string]string{"version": Version(), "commit": commit(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH})
+				return cli.PrintJSON(cmd.OutOrStdout(), map[string]string{
+					"release": number, "version": Version(), "commit": commit(),
+					"go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
+				})
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "weir %s %s %s/%s\n", Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			// The number comes last, because scripts read the other fields by their position.
+			fmt.Fprintf(cmd.OutOrStdout(), "weir %s %s %s/%s release %s\n",
+				Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH, number)
 			return nil
 		},
 	}
