@@ -35,5 +35,58 @@
 // Concurrency: a Broker is safe for concurrent use.
 //
 // Durability: an answered request survives a loss of power, but for a failing disk.
-// The files are described in docs/internals/format/broker.md.
+//
+// # Stored format
+//
+// weir broker --dir DIR stores a journal and the record batches of each partition. weir dev uses DATA/broker as that
+// folder. The packages broker/journal and broker/partition write and read the files.
+//
+//	DIR/journal                                  all state other than records
+//	DIR/partitions/TOPIC.ID-PARTITION/BASE.dat   record batches; BASE is the first offset
+//
+// # Segments
+//
+// A .dat file is a sequence of Kafka record batches (magic 2) in their wire format. Each batch has its final offset and
+// leader epoch 0, and control batches end transactions. Nothing else is stored. The broker derives offsets, open and
+// aborted transactions, sequence numbers and the indexes by offset and time from a scan of the batch headers.
+//
+//   - A new file starts when segment.bytes would be exceeded. The previous file is flushed first, so only the last file
+//     can end in the middle of a batch.
+//   - In the last file, a batch that is incomplete or has a wrong checksum is truncated. Damage anywhere else prevents
+//     the start, and the error names the file.
+//   - A batch without records preserves the offsets of records that were removed.
+//   - Compaction leaves gaps between offsets. It writes consecutive segments to compacting.new, renames that over the
+//     first of them, and deletes the others. At startup, a segment that an earlier one covers is deleted.
+//
+// # Journal
+//
+//	"weirbrk1" | entry | entry | ...          entry: 4 length | 4 crc32c | length bytes of JSON
+//
+// Numbers are little-endian, and the checksum (Castagnoli) covers the JSON. The JSON is a list of changes {"k": key,
+// "v": value}, where a change without v is a deletion. An entry is atomic, and the last one may be truncated.
+//
+// If the file is larger than 4 MiB and four times as large as the state that it describes, it is rewritten as one
+// entry. The open file is locked, so only one broker can use a folder.
+//
+//   - cluster: The cluster's id.
+//   - producers: Producer ids below this one have been assigned.
+//   - topic/NAME: The topic's id, folder, number of partitions and settings.
+//   - start/FOLDER: The first offset of a partition after records were deleted.
+//   - txn/ID: The producer id and epoch, the phase, and the partitions and offsets of the open transaction.
+//   - group/NAME: The generation and members of a stable consumer group.
+//   - offset/GROUP\0TOPIC\0PARTITION: The group's committed offset.
+//
+// # Order of writes
+//
+// A partition is recorded in the journal before a transaction's first record is written to it. A transaction ends in
+// three steps:
+//
+//   - Its outcome is written to the journal and flushed.
+//   - Markers are written to its partitions and flushed.
+//   - The journal records that it is complete, together with the offsets that it commits.
+//
+// At startup, the broker repeats any steps that are missing after the first.
+//
+// Folders from releases up to December 2026 have meta.json and other files instead of a journal. They are converted at
+// the first start.
 package broker

@@ -50,4 +50,29 @@
 // A data file is durable when FileWriter.Close returns, a commit when Commit
 // does. A crash in between leaves files that no version names; Vacuum removes
 // them.
+//
+// # Limits of other tools
+//
+// The tests have found these faults and limits of delta-rs 1.6.6. Use another writer or reader in such cases:
+//
+//   - It writes a decimal partition value between -1 and 0 as 0.-3, which its own kernel then rejects.
+//   - In a table of writer version 7, setting any property enables variantType, and a NOT NULL column lacks the feature
+//     invariants. Other tools then reject the table.
+//   - It fails for list IS NULL in a DELETE, UPDATE or MERGE, for a MERGE into a table with a change feed and a NOT
+//     NULL column, and for a restore to the newest version.
+//   - load_cdf misses partition values such as a/b, rejects column mapping, and returns rows that a deletion vector had
+//     already deleted.
+//   - Overwriting or merging a schema moves the partition columns to the end.
+//   - to_pyarrow_table rejects V2 checkpoints and overflows on INT96, but QueryBuilder reads them.
+//
+// Spark 4.2 with delta-spark 4.4.0 has these:
+//
+//   - It pads a CHAR(3) column when it reads it. Weir and delta-rs return the stored value.
+//   - VACUUM LITE fails once log files have been cleaned up.
+//   - It cannot overwrite the schema of a table with column mapping and a change feed.
+//   - Ending delta.rowTrackingSuspended and enabling row tracking take two statements.
+//   - In a local folder, it rejects a checkpoint that another writer has rewritten, unless it uses RawLocalFileSystem.
+//
+// If the log names a partition column in another letter case, delta-rs rejects the table, and Spark reads null. Weir
+// reads the value.
 package deltalake

@@ -7,7 +7,7 @@
 // Concurrency: a Journal is safe for concurrent use.
 //
 // Durability: what Write returned survives the end of the process, what Sync returned
-// survives the end of the machine. The layout is in docs/internals/format/broker.md.
+// survives the end of the machine. The layout is in the comment of package broker.
 package journal
 
 import (

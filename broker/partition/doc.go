@@ -10,5 +10,5 @@
 //
 // Durability: what Append returned survives the end of the process, what Sync
 // returned survives the end of the machine. Readers see only the latter. A segment
-// file holds nothing but record batches as they travel (docs/internals/format/broker.md).
+// file holds nothing but record batches as they travel (see package broker).
 package partition

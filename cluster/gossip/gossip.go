@@ -4,6 +4,10 @@
 // Gossip is only a hint, and may be outdated or wrong. No process loses anything that it owns because of gossip. That
 // takes an expired lease and an entry in the Raft log.
 //
+// Gossip is encrypted with a key derived from the cluster secret. Without a secret it is unencrypted and stays on the
+// loopback interface, where every process could know any key. No flag allows unencrypted gossip on a network, because a
+// flag that a first trial needs would be copied to production.
+//
 // Concurrency: a Gossip may be used from any goroutine. Durability: none.
 package gossip
 

@@ -1,5 +1,25 @@
 // Package nifi has the functions that flows imported from NiFi call where SQL has no exact equivalent: the Expression
 // Language, Java's regular expressions, JsonPath and Jolt. All are safe for concurrent use.
+//
+// # Functions in imported flows
+//
+// Where SQL has no exact equivalent, the steps of a flow call these functions. ... stands for names and values in turn.
+// Write ${ as $\{ in their arguments, because a flow would take it for a parameter.
+//
+//   - nifi_el(expression, ...): The text of an expression over the given attributes, as in nifi_el('n:plus(1)', 'n',
+//     amount).
+//   - nifi_replace(text, scope, pattern, replacement, ...): The result of Regex Replace. The scope is Entire text, or a
+//     line mode such as All.
+//   - nifi_el_volatile, nifi_replace_volatile: The same, for expressions that read the clock or make random values.
+//   - nifi_replace_lines(text, scope, strategy, a, b): The result of Always Replace, Surround or Literal Replace.
+//   - nifi_extract(text, options, length, ...): An object with the groups of the given patterns. The options are zero,
+//     named and repeating.
+//   - nifi_json_paths(text, options, ...): An object with the text at each given path. The options are scalar, required
+//     and null.
+//   - nifi_split_json(text, options, path, ...): An object for each element, with its text in line and the given
+//     values. The option is null.
+//   - nifi_jolt(text, chain), nifi_flatten(text, mode, separator): The transformed JSON text.
+//   - nifi_record(): The row as JSON text.
 package nifi
 
 import (

@@ -47,4 +47,16 @@
 // Concurrency: a Driver is confined to one goroutine.
 //
 // Durability: none of its own. A new Driver continues from the records in the Raft log.
+//
+// # When a handover goes wrong
+//
+//   - A task manager does not respond for 2 minutes. The job continues unchanged.
+//   - Build exits the process. A rescale calls Build again inside the running workers, so the job restarts.
+//   - The final checkpoint fails, or the leader changes. If the job has already handed over its memory, it resumes from
+//     the previous checkpoint. This does not count as a restart, and weir history has the reason. Otherwise the job
+//     keeps running, and Weir tries another checkpoint a second later.
+//   - The job fails during the handover. If the new attempt is prepared, it starts from the latest checkpoint. If not,
+//     the job restarts unchanged, except that an upgrade still replaces the code.
+//   - A drain cannot move a job. weir nodes drain is rejected if a job does not fit on the other task managers. For any
+//     other obstacle, it prints the reason, as weir list does, and waits while the job retries.
 package job

@@ -8,8 +8,48 @@
 // No row passes through this package. A finding has a query for samples instead, which runs with the rights of whoever
 // wants to see them.
 //
-// Concurrency: a Service may be used from any goroutine. Durability: docs/internals/format/health.md. A leader that is
+// Concurrency: a Service may be used from any goroutine. Durability: the objects described below. A leader that is
 // killed loses the counts of at most saveEvery.
+//
+// # Stored format
+//
+// The leading job manager keeps what it has learned for findings in the checkpoint store, in one object for each job of
+// a project:
+//
+//	health/v1/JOB.json.gz
+//
+// v1 is the version of this format, and objects of other versions are neither read nor replaced. JOB is escaped as a
+// segment of a URL's path.
+//
+//   - Written: Within seconds after a finding begins, ends or is accepted. Also every 10 minutes if the job has had
+//     rows, and when the leader shuts down.
+//   - Read: Once by each leader. A damaged object is skipped with a warning.
+//   - Deleted: When its job leaves the project.
+//
+// Nothing else refers to these objects. Without one, the job learns its baselines again, and forgets what was accepted.
+//
+// # Content
+//
+// An object is JSON, compressed with gzip. It has counts, and the names of columns, expectations and top-level fields.
+// It has no values.
+//
+//   - began: When the job had its first rows.
+//   - applies: The revision and the time at of the project's last 20 records.
+//   - watches: A *watch* for each dataset that the job reads or writes, by its id.
+//   - shares: By KIND/NAME: the means base, run and recent, the evidence of the run, its time since, and whether it is
+//     open.
+//   - shares: Also first and owed, which are rows that are not judged yet, and history, which has pairs of an hour and
+//     its bad rows.
+//   - partitions: By number: the means base, longest and run, and of the present silence since, missed, open and
+//     accepted.
+//   - sampled: The mean that is the baseline of a new field.
+//   - pace: The time of the last window, and in gaps the mean of the logarithms of the seconds between windows.
+//   - volume: hours has each hour of four weeks with its rows and checkpoints, and whether it was partial or odd. run
+//     has the unusual ones.
+//
+// A *mean* sums weighted windows, each of which has the counts of one checkpoint. It has their number windows, their
+// weight, and in bad the sum of each weight times its share. of and high have the weight of all windows and of the high
+// ones, for those with under 4 rows, under 16 rows, and more. An hour is a number of hours since 1970.
 package findings
 
 import (

@@ -6,6 +6,22 @@
 //
 // Concurrency: an Observer may be used from any goroutine, and an Alerter from one. Durability: an Alerter keeps its
 // incidents in the checkpoint store, as docs/internals/format/project.md describes.
+//
+// # Thresholds of problems
+//
+// These kinds of api.ProblemKind have thresholds:
+//
+//   - job_restarting becomes a loop after 3 failures in 10 minutes. A loop ends after 2 minutes without a failure.
+//   - job_blocked begins when a job has waited a minute to be deployed, when its commits fail, or when a source, a
+//     lookup or a request step has had no successful request for 5 seconds after a failure.
+//   - behind begins when a source has had a lag for a minute, or one of 1,000 records for 10 seconds, and has more left
+//     than it read in that time.
+//   - records_rejected begins when an operator has rejected 10 records in a row, or its first 3. It ends when the
+//     operator accepts more than one record in 20, or the job is upgraded.
+//   - retractions_dropped lasts until the result is rebuilt, because checkpoints keep the count.
+//
+// For files, 1,000 bytes of lag count as one record. behind raises an alert after a minute, and job_blocked after 30
+// seconds. The incident of a failing job ends when it has run for 5 minutes without a failure.
 package status
 
 import (

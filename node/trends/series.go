@@ -4,7 +4,44 @@
 // the whole day.
 //
 // Concurrency: a Recorder may be used from any goroutine. Durability: Save writes to the checkpoint store, as
-// docs/internals/format/trends.md describes. Points that it has not written are lost with the process.
+// described below. Points that it has not written are lost with the process.
+//
+// # Stored format
+//
+// The leading job manager samples every job that has not ended, and keeps the figures of each pipeline in the
+// checkpoint store. One object has the points of all pipelines for a span of time:
+//
+//		trends/CLUSTER/v1-10s-1798614000.gz
+//
+//	  - CLUSTER: The id of the cluster in journals. A cluster reads only its own folder.
+//	  - v1: The version of this format. Objects of other versions are neither read nor replaced.
+//	  - 10s: The time between two points.
+//	  - 1798614000: The start of the span, in seconds since 1970. It is a multiple of the span's length.
+//
+// Points of 10s have spans of 10 minutes. Such an object is written every minute, or when its span is over if all jobs
+// are idle, and when the leader shuts down. It is deleted 2 hours after the span. Points of 120s have spans of 2 hours.
+// Such an object is written when its span is over, and deleted 24 hours later.
+//
+// A point of 120s has the sum of the restarts and the means of the other figures of the 10s points that it covers. A
+// new leader reads all objects before it writes one. It skips a damaged object with a warning. Any object below trends/
+// that was last written more than 27 hours ago is deleted, also one of another cluster or version.
+//
+// Nothing else refers to these objects, so they can be deleted at any time. A recovered cluster has a new id, and its
+// trends start empty.
+//
+// # Content
+//
+// An object is compressed with gzip. It has one entry for each pipeline, in the order of their names:
+//
+//   - Unsigned varint: The length of the name in bytes.
+//   - That many bytes: The name of the pipeline.
+//   - 1 byte: N, the number of points.
+//   - N bytes: The time of each point, in steps after the start of the span.
+//   - 9 × N × 4 bytes: For each figure, its N values as little-endian 32-bit floats. NaN means that it is not known.
+//
+// The figures are, in this order: rows in per second, rows out per second, lag in records, watermark lag in seconds,
+// load, backpressure, bytes of state, the duration of the newest checkpoint in seconds, and restarts since the point
+// before.
 package trends
 
 import (

@@ -1,4 +1,4 @@
-// Package health decides from counts whether the data of a dataset looks wrong. docs/guides/watch.md states its rules.
+// Package health decides from counts whether the data of a dataset looks wrong. docs/guides/watch.md is the manual.
 //
 // A Watch gets one Window of counts for each checkpoint, and applies three rules:
 //
@@ -13,7 +13,7 @@
 // when it is accepted.
 //
 // Concurrency: a Watch is not safe for concurrent use. Durability: its owner stores it as JSON, which
-// docs/internals/format/health.md describes.
+// package node/findings describes.
 package health
 
 import (

@@ -2,6 +2,17 @@
 //
 // Concurrency: see Reporter. Durability: none. Events wait in memory, and the id of a run follows from what it is, so
 // that the next leader continues it.
+//
+// # Namespaces and names
+//
+//   - A topic: kafka://HOST:PORT of the first broker. Name: The topic.
+//   - A table or files: file, s3://BUCKET, gs://BUCKET or abfss://CONTAINER@HOST. Name: The path.
+//   - A PostgreSQL table: postgres://HOST:PORT. Name: DATABASE.SCHEMA.TABLE.
+//   - A MySQL table: mysql://HOST:PORT. Name: DATABASE.TABLE.
+//
+// Where an address is a secret or is not known, the name of the connection stands for it. A run has the event START,
+// then RUNNING whenever an apply changes the job, and COMPLETE, FAIL or ABORT. Tasks have the name DAG.TASK. Outputs
+// have the facets schema and columnLineage.
 package openlineage
 
 import (

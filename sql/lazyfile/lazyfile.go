@@ -2,7 +2,15 @@
 //
 // DuckDB's C API cannot register a file system. So a lazy file is a sparse file of the right size, and the linker sends
 // the program's calls of read and pread through wrap.c, which recognizes it by its inode. Go code and other processes
-// read only zeros. docs/rfc/20261231-lazy-files.md has the alternatives.
+// read only zeros. So would a DuckDB that read files in another way, which is why a process first has DuckDB read two
+// small lazy files, and otherwise warns and downloads whole objects.
+//
+// The alternatives do not work:
+//   - The Go module of DuckDB ships no C++ headers with which to register a file system.
+//   - The extension httpfs is not in the static library, and Weir downloads no code at run time.
+//   - To fill sparse files before a query, Weir would have to predict DuckDB's plan, and the query to fit the cache.
+//   - A table function in Go passes values one at a time and gets no filters.
+//   - Containers rarely permit FUSE.
 //
 // Concurrency: all functions are safe for concurrent use. Durability: none.
 package lazyfile

@@ -17,6 +17,18 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
+// Each history draws schemas, keys, types, DML, DDL and session settings from a seed, while the built weir mirrors the
+// tables. It kills weir, its connections and sometimes the server. Several times in each history, the Delta tables must
+// equal the database. One history in four has a step that Weir does not support. Only then may the flow stop, and its
+// reason must name the table. The test prints how many histories ended in each way.
+//
+// A seed repeats the statements and kills, but not their timing. In the negative control, the comparison must notice
+// changes that are made while weir is down.
+//
+//   - WEIR_CDC_HISTORIES, WEIR_CDC_SEED: The number of histories, and the first seed.
+//   - WEIR_CDC_PARALLEL: How many histories run at once. Each needs one of PostgreSQL's ten replication slots.
+//   - WEIR_CDC_PROGRAM: Another weir to test, such as an older build.
+
 const (
 	stepsPerHistory = 24
 	cdcPatience     = 90 * time.Second // until tables that differ fail the test

@@ -15,6 +15,28 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
+// TestDisasters runs a job that writes to a Delta table, a topic and a folder. Six runs, with one or
+// three job managers, each meet nine faults of these kinds:
+//
+//   - All job managers lose their disks. Task managers survive, or are lost too. Recovery: weir recover, sometimes
+//     after weir run --take-over.
+//   - Job managers start from older copies of their folders. All of them, or only the leader of three. Task managers
+//     survive, or are lost. Recovery: Automatic.
+//   - A second cluster starts on the same store. It starts while the first is frozen, as weir dev, or from a copied
+//     folder. The first resumes before or after the takeover. Recovery: weir recover, or automatic for a copy. The
+//     first cluster's job must fail and name the takeover.
+//
+// Each kind strikes at random times, during savepoints and rescales, and at ten steps of a checkpoint and its commit.
+// After each fault, the token and the DAG's runs must be back, and revoked tokens must stay revoked. At the end, every
+// row must be in each sink once. Every savepoint is then restored into other sinks, which must get exactly the
+// remaining rows.
+//
+// A seed repeats the faults, but not their timing. The negative control switches off the guard journal, and must find
+// duplicate rows in the topic and the folder.
+//
+// TestDisastersAfterLongIdle and TestKillsAfterLongIdle strike a job that has been idle for ten leases, and whose files
+// are dated back by 60 days. In the simulated cluster, jobs are idle for a year, and their transactional ids expire.
+
 // A disaster is a fault after which the Raft log knows less than the checkpoint store.
 type disaster struct {
 	kind    disasterKind

@@ -19,7 +19,7 @@
 // or get a second cluster on their checkpoint store. There the job also writes files.
 //
 // The files cdc_* test change data capture with seeded random histories on real database servers. In the files tables_*,
-// streaming jobs, SQL sessions and table commands act on the same tables. docs/internals/testing.md describes both.
+// streaming jobs, SQL sessions and table commands act on the same tables.
 //
 // All is in tests; job is the job that they run. make test runs only TestSmoke of those that
 // start processes. WEIR_FAULTS=full gives the others their full size (docs/internals/testing.md).

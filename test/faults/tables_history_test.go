@@ -19,6 +19,13 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
+// A history lets streaming sinks, streaming sources, SQL sessions and weir table commands act on the same tables,
+// while these are dropped, renamed, swapped, replaced and restored, and while the cluster is killed. Then delta-rs
+// reads every version of every table, including those in _trash. It must find each acknowledged row once, unless a
+// statement deleted it. Each job must have caught up, or have stopped with a reason that names its table.
+//
+// A seed repeats the actions, but not their timing. -first sets the first seed, and -weir names another build to test.
+
 var (
 	firstSeed = flag.Uint64("first", 1, "seed of the first history")
 	program   = flag.String("weir", "", "program under test, in place of the one that make builds")

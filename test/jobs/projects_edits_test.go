@@ -20,8 +20,45 @@ import (
 	"github.com/weirstream/weir/test/rig"
 )
 
+// TestRandomEdits makes ten random edits to a running project with a flow, a mirror, three layers of views and INSERTs.
+// Most edits mutate the syntax tree of a query or the options of a source, and can add joins, lookups and CDC. The
+// others rename, move or remove something, alter the database, or go back. Each is one weir apply, which gets only the
+// consent that it asks for. Records arrive meanwhile, retention deletes old ones, and three applies in ten meet a kill
+// of the node or the command. Half of the histories have dead letters.
+//
+// After each edit, DuckDB runs every current query over the test's own record of all input. It does not see the plan.
+// Each difference must lie within the coverage in the project's status:
+//
+//   - exact and unknown excuse nothing, and an exception with columns excuses only those.
+//   - No exception excuses a row whose input all came after its time. New group and join keys appear after each edit.
+//   - A sink outside the lake has no coverage. It may differ only in rows that the exceptions of its inputs reach.
+//   - With the archive, weir rebuild follows each change of a flow or an appending INSERT. After that, continued fails
+//     the test, and so does missing_input unless records were gone before the first apply.
+//
+// A reader also checks every version of every table. Marker records show whether a version lacks input that an earlier
+// had, which only --lose-history or a new input excuses. During a rename, one of the two names must always give all
+// rows.
+//
+// The negative controls plant wrong, missing and repeated rows, narrow an exception, and leave a stale key in a sink.
+// The histories have no late records, DAGs, UNIONs, skipped commits or weir rebuild --since. A bad value is always in a
+// column that every query reads, and the rows of dead-letter queues are not compared.
+//
+//   - WEIR_EDIT_ARCHIVE: true or false. By default, the histories of odd seeds have the archive.
+//   - WEIR_EDIT_STORY: Prints the edits and their plans also for a history that passes.
+//   - WEIR_EDIT_PROGRAM: Runs this weir, and kills it with SIGKILL. Otherwise the node runs in the test, and a kill
+//     closes it without a checkpoint.
+//   - WEIR_POSTGRES, WEIR_REDIS: Use these servers for the mirror and the sink, in place of topics.
+//   - WEIR_EDIT_OFF: Leaves out kinds of edit, as in split,lookups,retention,kill-node.
+//   - WEIR_EDIT_RESULTS: Appends the counts of exceptions, checked rows, ways and consents to this file, and prints the
+//     sums of all its runs.
+//
+// A history creates many small files, so it is faster with TMPDIR in memory. The test's process grows with each
+// history, so give it at most 100 seeds.
+//
+//	WEIR_EDIT_ARCHIVE=true WEIR_VIEW_SEEDS=0-99 go test ./test/jobs -run '^TestRandomEdits$' -v -parallel 8 -timeout 3h
+
 // Each seed is a running project with ten edits, each of which is one weir apply. The seed decides the edits, the input
-// and the victims of kills, but not the timing. docs/internals/testing.md has the method and the variables.
+// and the victims of kills, but not the timing.
 func TestRandomEdits(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	t.Parallel()

@@ -31,6 +31,16 @@ import (
 	"github.com/weirstream/weir/test/rig/cluster"
 )
 
+// TestRandomViewGraphs splits three to five random views into jobs, so that a diamond or a watermark crosses them. It
+// runs them in one process with a lagging partition, stops, rescaling and a simulated clock. A kill ends one job or the
+// whole cluster without a checkpoint, but not the process. DuckDB computes every committed version from the test's own
+// record of the input. Each must hold over one version of each table, and every view must catch up.
+//
+// Two negative controls switch off rounds and watermarks across tables. A failure prints the seed, the SQL, the history
+// and all versions. The graphs have no late records, no INSERT jobs and no jobs that read each other.
+//
+//	WEIR_VIEW_SEEDS=0-1999 go test ./test/jobs -run '^TestRandomViewGraphs$' -parallel 12 -timeout 2h
+
 // Each seed is a graph of views in several jobs, with a history of records, commits, stops, kills and jumps of the
 // clock. Every version of every view must be DuckDB's answer over one version of each table, and every view must catch
 // up unless it depends on a stopped job. The seed decides the graph and the history, but not the timing.

@@ -185,6 +185,11 @@ func buildMutants(t *testing.T, top string) (program string, all []mutant) {
 }
 
 // Without any one condition of a rule of the planner, a test of project/sqljob must fail.
+//
+// TestEveryConditionOfARuleIsTested replaces each condition of the change planner's rules by a constant,
+// one at a time, and a test of project/sqljob must then fail. It leaves out comparisons of err with nil and conditions
+// that only add a note. The mutants that change no decision are listed in the test with their reasons, and an entry
+// that matches no surviving mutant fails it.
 func TestEveryConditionOfARuleIsTested(t *testing.T) {
 	testenv.Part(t, "projects")
 	top, err := root()

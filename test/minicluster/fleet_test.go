@@ -202,6 +202,10 @@ func TestFleet(t *testing.T) {
 	}
 }
 
+// TestLargeFleet runs the real job manager with 1,000 jobs in virtual time. Its 100 task managers are models that
+// speak the control protocol, and they join, slow down, leave and lose disks. After each change every node must be
+// within 15 % of the mean load, and each table must get every row once. All moves together must be fewer than twice a
+// lower bound of those needed.
 func TestLargeFleet(t *testing.T) {
 	testenv.Part(t, "random")
 	problems := runFleet(t, fleetOptions{seed: number(t, "WEIR_SIM_FROM", 1), jobs: 1000, nodes: 100})

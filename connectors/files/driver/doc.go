@@ -14,6 +14,28 @@
 // Concurrency: Reader and Writer belong to their subtask's turn; what their
 // goroutines share with it is behind a mutex. Durability: a file is durable when
 // Prepare answers, and visible when Commit does.
+//
+// # Unfinished files
+//
+// On a local disk, the files source asks the kernel whether a file has a writer.
+//
+//   - Grows, without watch: It reads up to the size that the file has when its turn comes.
+//   - Ends within a line: It reads that line after two quiet seconds without a writer. If it cannot see writers, it
+//     waits 30 seconds, except for a whole JSON object.
+//   - Continues that line later: The rest is another line in plain text, and a bad record in other formats.
+//   - Keeps growing within a line, without watch: It waits three times, and then counts the rest as skipped.
+//   - Is remote and ends with .tmp, .temp, .part, .partial, .inprogress or .uploading: watch expects a rename, and
+//     waits for 30 quiet seconds.
+//   - Is damaged within its first 256 KiB of text: It reads none of its records.
+//
+// # Memory of the files sink
+//
+// Each subtask keeps at most 16 files open, each with a Parquet row group of up to an eighth of buffer_size. The rows
+// of all other partitions share one buffer of buffer_size, which spills to TMPDIR. Many partitions therefore do not
+// cause more files per partition. Files for stores and FTP servers also pass through TMPDIR.
+//
+// A subtask closes all files early at 100,000 partitions, 4 GiB or a million batches of spilled rows, or 10,000
+// checkpoints with collected rows.
 package driver
 
 import (

@@ -11,7 +11,15 @@ import (
 
 // This file hands run-length and delta encoded data to parquet-go's decoders. Those allocate for as many values as the
 // data claims, and a few damaged bytes can claim billions. So the functions here first walk the headers within the
-// data, and let a decoder see no more values than the page header allows (docs/rfc/20270104-parquet-pages.md).
+// data, and let a decoder see no more values than the page header allows.
+//
+// Weir uses parquet-go wherever its own code is not more than 10 % faster, as long as a damaged file gives an error and
+// not a huge allocation. So it has its own code for three steps:
+//   - Thrift, where it is 3 times as fast, which matters for the small files of streaming jobs.
+//   - Finding and decompressing pages, where parquet-go allocates whatever a page claims.
+//   - Converting values and assembling nested rows, because parquet-go has no column vectors.
+//
+// In return, parquet-go's own page reader is up to a third faster, as BenchmarkLibrary shows.
 
 // decodeRuns decodes the first n values of Parquet's hybrid of run-length encoding and bit packing, which holds levels,
 // booleans and dictionary codes. It reuses the memory of dst.

@@ -21,7 +21,7 @@ import (
 )
 
 // This file decodes the same files into column vectors with this package and with parquet-go's page reader. The test
-// compares the values, and the benchmark compares the CPU time (docs/rfc/20270104-parquet-pages.md).
+// compares the values, and the benchmark compares the CPU time (see encodings.go).
 
 const comparedBatchRows = 8192
 

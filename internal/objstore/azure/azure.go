@@ -2,9 +2,8 @@
 // that speaks its protocol and honours If-None-Match.
 //
 // It calls the API itself, since Azure's client and gocloud's driver over it repeat
-// conditional writes and then take their own object for somebody else's
-// (docs/rfc/20261123-gcs-azure-clients.md). Tokens of Entra come from Azure's
-// azidentity.
+// conditional writes and then take their own object for somebody else's.
+// Tokens of Entra come from Azure's azidentity.
 //
 // Concurrency: a Store is safe for concurrent use.
 //

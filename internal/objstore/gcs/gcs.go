@@ -3,8 +3,9 @@
 //
 // It calls the API itself: Google's client repeats conditional writes and then
 // takes its own object for somebody else's, and brings gRPC with it; gocloud's driver
-// over it takes a refusal (403) for an absent object
-// (docs/rfc/20261123-gcs-azure-clients.md).
+// over it takes a refusal (403) for an absent object, and cannot list a Delta log
+// from its last checkpoint on. Google's client would also add about 40 MB to a
+// program, while the drivers for GCS and Azure together add 4 MB.
 //
 // Concurrency: a Store is safe for concurrent use.
 //

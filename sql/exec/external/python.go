@@ -10,8 +10,18 @@ import (
 )
 
 // This file makes operators wait for their Python user-defined functions. The calls themselves are part of a node's
-// expressions (docs/rfc/20261230-python-functions.md). Loading a function may take long, so it happens in the
-// background, and no row reaches the node before it has finished.
+// expressions. Loading a function may take long, so it happens in the background, and no row reaches the node before it
+// has finished.
+//
+// A subtask's turn waits for each call. That wait is computation on the same machine, so the two together use one
+// processor. An asynchronous operator, as in Spark and Flink, would have these drawbacks:
+//   - Calls would be lifted out of CASE, AND and coalesce, and then run for rows that the guard excludes.
+//   - Join conditions and row patterns would each need a rewrite, and the handling of bad rows would exist twice.
+//   - Rows in flight would be state, which an upgrade must carry and a rescale may reorder.
+//
+// A function that hangs holds the turn for three timeouts, but heartbeats do not depend on turns, and stopping the
+// attempt kills the process. A function counts as deterministic only if it is declared so. Otherwise a retraction with
+// a different result would leave a stale row, and nothing would report it.
 
 // AwaitPython replaces each stream of in by one that is under backpressure until the Python functions are loaded. It
 // does nothing for a node that calls none.
