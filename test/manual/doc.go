@@ -15,12 +15,14 @@
 //	sql job                an SQL job, which is checked; a yaml block named JOB.test.yaml has its tests
 //	sh                     commands; every weir command and flag in them must exist
 //
+// TestSize limits the number of words.
+//
 // The tests of a flow are run. A block whose first line is a comment with a file name, such as "# orders.yaml", is
 // saved under that name, so that other blocks of the page can refer to it.
 //
 // The pages that walkthroughs lists are also executed from top to bottom in an empty folder. There, a text block that
 // follows an sh block is its expected output, in which "…" stands for text that varies. The part
-// operations executes the runbook in the same way, with a cluster of several processes.
+// faults executes the runbook and the tutorial's first month in the same way, with clusters of several processes.
 //
 // Concurrency, durability: none.
 package manual

@@ -19,6 +19,7 @@ import (
 // A page is a Markdown file, divided into code blocks and the lines outside them.
 type page struct {
 	path   string // from the top of the repository, with slashes
+	text   string
 	prose  []line
 	blocks []block
 }
@@ -46,7 +47,7 @@ var (
 )
 
 func parsePage(path, text string) *page {
-	p := &page{path: path}
+	p := &page{path: path, text: text}
 	var open *block
 	var indent, ticks string
 	for i, s := range strings.Split(text, "\n") {
