@@ -79,6 +79,7 @@ type run struct {
 	due     []indexed
 	groups  []int32 // that had rows
 	claimed int     // rows up to it are claimed
+	lines   []*byte // scratch of warmBehind
 	warmed  uint32  // keeps the reads of claim alive
 }
 
@@ -230,30 +231,38 @@ func (r *run) claim(g int) {
 			runtime.Gosched() // the actor is encoding this very row
 		}
 	}
-	if len(r.lay.strs) > 0 {
-		r.warmTexts(at[:len(words)])
-	}
+	r.warmBehind(at[:len(words)])
 }
 
-// warmTexts reads both ends of each text of these entries, but for nil ones.
-func (r *run) warmTexts(entries []unsafe.Pointer) {
-	var texts [blockLen * mostBytePointers]string
-	n := 0
-	for _, off := range r.lay.strs {
-		for _, p := range entries {
-			if p != nil { // a string and a slice both begin with the pointer to their bytes and their length
-				texts[n] = *(*string)(unsafe.Add(r.stateOf(p), off))
-				n++
+// warmBehind reads what these entries point to, but for nil ones: their keys, and the first bytes of their strings and
+// slices. It collects the addresses first, so that no mispredicted branch comes between two reads.
+func (r *run) warmBehind(entries []unsafe.Pointer) {
+	const mostBytes = 8 * cacheLine // the processor prefetches the rest of a longer one
+	lines := r.lines[:0]
+	for _, p := range entries {
+		if p == nil {
+			continue
+		}
+		if r.lay.key.shape >= shapeString {
+			key := arenaGet(r.keys, *(*keyRef)(unsafe.Add(p, r.lay.offK)))
+			if len(key) > 0 {
+				lines = append(lines, &key[0], &key[len(key)-1])
+			}
+		}
+		for _, l := range r.lay.lists {
+			// A string and a slice both begin with the pointer to their elements and their length.
+			list := *(*string)(unsafe.Add(r.stateOf(p), l.off))
+			bytes := unsafe.Slice(unsafe.StringData(list), min(uintptr(len(list))*l.elem, mostBytes))
+			for i := len(bytes) - 1; i > -cacheLine && len(bytes) > 0; i -= cacheLine {
+				lines = append(lines, &bytes[max(i, 0)])
 			}
 		}
 	}
 	var sum uint32
-	for _, s := range texts[:n] {
-		if len(s) > 0 {
-			sum += uint32(s[0]) + uint32(s[len(s)-1])
-		}
+	for _, b := range lines {
+		sum += uint32(*b)
 	}
-	r.warmed += sum
+	r.lines, r.warmed = lines, r.warmed+sum
 }
 
 // release gives back rows that were claimed and not encoded, because writing

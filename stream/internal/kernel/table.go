@@ -111,8 +111,8 @@ type layout struct {
 	multi  bool           // an owner has several entries: the index hash covers the key
 	headed bool           // but not that of a list's header, which warm finds by the hash of a row
 	codec  valueCodec
-	strs   []uintptr // where states hold pointers to bytes
-	tails  []tail    // and slices of other things
+	lists  []tail // where states hold strings and slices
+	tails  []tail // the first slices of other things than bytes
 	// release takes back what a state holds that is dropped; may be nil.
 	release func(state unsafe.Pointer)
 	reset   func(state unsafe.Pointer) // sets the fields that are not state; may be nil
@@ -148,25 +148,9 @@ func newLayout(key *keyType, state reflect.Type, timed, expiry, linked bool) *la
 		state: state, bytes: state.Size(), ptrs: hasPointers(state), deep: isDeep(state), steady: isSteady(state),
 		key: *key, found: key.new(),
 		sized: reflect.PointerTo(state).Implements(reflect.TypeFor[sized]()),
-		timed: timed, expiry: expiry, linked: linked, multi: linked, strs: bytePointers(nil, state, 0), tails: tailsOf(nil, state, 0),
+		timed: timed, expiry: expiry, linked: linked, multi: linked,
+		lists: listsOf(nil, state, 0), tails: tailsOf(nil, state, 0),
 	}
-}
-
-const mostBytePointers = 8
-
-// bytePointers appends the offsets of the strings and byte slices in a value of
-// type t, a few at most.
-func bytePointers(offs []uintptr, t reflect.Type, at uintptr) []uintptr {
-	switch {
-	case len(offs) == mostBytePointers:
-	case t.Kind() == reflect.String, t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		return append(offs, at)
-	case t.Kind() == reflect.Struct:
-		for i := range t.NumField() {
-			offs = bytePointers(offs, t.Field(i).Type, at+t.Field(i).Offset)
-		}
-	}
-	return offs
 }
 
 // zero clears the state at p.

@@ -37,6 +37,31 @@ func tailsOf(tails []tail, t reflect.Type, at uintptr) []tail {
 	return tails
 }
 
+const mostLists = 8
+
+// listsOf appends the first few strings and slices in a value of type t, but for parameters.
+func listsOf(lists []tail, t reflect.Type, at uintptr) []tail {
+	switch {
+	case len(lists) == mostLists:
+	case t.Kind() == reflect.String:
+		return append(lists, tail{at, 1})
+	case t.Kind() == reflect.Slice:
+		return append(lists, tail{at, t.Elem().Size()})
+	case t.Kind() == reflect.Array:
+		for i := range min(t.Len(), mostLists) {
+			lists = listsOf(lists, t.Elem(), at+uintptr(i)*t.Elem().Size())
+		}
+	case t.Kind() == reflect.Struct:
+		for i := range t.NumField() {
+			f := t.Field(i)
+			if !isParam(f) {
+				lists = listsOf(lists, f.Type, at+f.Offset)
+			}
+		}
+	}
+	return lists
+}
+
 // warm warms what rows of these hashes, blockRows at most, will look at.
 func (t *table) warm(hashes []uint32) {
 	if t.live() < warmFrom || t.lay.linked { // the entries of a map are not found by these
