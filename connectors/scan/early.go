@@ -12,7 +12,7 @@ import (
 // An earlyDecoder spares records from being parsed twice. The source needs their event times before the next
 // operator makes rows of them, so it decodes them whole, and that operator finds the result here.
 //
-// It is only a cache: a record is immutable and is identified by its memory, which an entry keeps from being reused.
+// It is only a cache. A record is identified by its memory, so an entry must go before a driver reuses that (loans.go).
 type earlyDecoder[T any] struct {
 	value  func(*T) []byte
 	decode func([]T) (decoded, error)
@@ -22,6 +22,7 @@ type earlyDecoder[T any] struct {
 	mu      sync.Mutex
 	entries [earlyBatches]earlyBatch
 	next    int
+	spare   [][]byte // the empty list of an entry that was taken
 }
 
 // earlyBatches is how many batches can wait. A subtask mostly takes its batch before it decodes another.
@@ -54,7 +55,7 @@ func withEarlyDecoding[T any](s *Scan, f form[T], value func(*T) []byte, c codec
 		return f
 	}
 	decode := f.decode
-	f.times = e.times
+	f.times, f.forget = e.times, e.forget
 	f.decode = func(records []T) (decoded, error) {
 		if d, ok := e.take(records); ok {
 			return d, nil
@@ -83,9 +84,9 @@ func (e *earlyDecoder[T]) times(records []T, times []int64) bool {
 		return false
 	}
 	d.batch = &column.Batch{Schema: e.schema, Len: d.batch.Len, Columns: d.batch.Columns[:len(e.schema.Fields)]}
-	entry := earlyBatch{d, make([][]byte, len(records))}
+	entry := earlyBatch{d, slices.Grow(e.swapSpare(nil), len(records))}
 	for i := range records {
-		entry.records[i] = e.value(&records[i])
+		entry.records = append(entry.records, e.value(&records[i]))
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -104,7 +105,28 @@ func (e *earlyDecoder[T]) take(records []T) (decoded, bool) {
 			return decoded{}, false
 		}
 	}
+	clear(entry.records)
+	e.swapSpare(entry.records[:0])
 	return entry.decoded, true
+}
+
+func (e *earlyDecoder[T]) swapSpare(list [][]byte) [][]byte {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	list, e.spare = e.spare, list
+	return list
+}
+
+// forget is form.forget.
+func (e *earlyDecoder[T]) forget(lines []byte) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i := range e.entries {
+		have := e.entries[i].records
+		if len(have) > 0 && isWithin(have[0], lines) {
+			e.entries[i] = earlyBatch{}
+		}
+	}
 }
 
 func (e *earlyDecoder[T]) remove(first []byte) (entry earlyBatch) {

@@ -33,6 +33,11 @@ type form[T any] struct {
 	kind kindOf[T]
 	// envelopes returns the key and the headers of each record. It is nil if they are not wanted.
 	envelopes func(records []T) []record.Envelope
+	// forget, unless it is nil, drops what times has cached for the records of a buffer.
+	forget func(lines []byte)
+	// release ends the use of some records, and lend is its spi.Hook.Lend. Both are nil if rows may point into records.
+	release func(records []T)
+	lend    func(lines []byte, reuse func())
 }
 
 // decoded is the result for some records. Each of them either has rows in the batch or is rejected.
@@ -160,6 +165,9 @@ func recordForm(s *Scan, located bool) form[spec.Record] {
 	f := bytesForm(s, valueOrKey, codec[spec.Record]{object: recordObject(s), kind: kind, record: self})
 	if s.Envelopes {
 		f.envelopes = envelopesOf
+	} else if s.readsPlainJSON() && kind == nil { // the JSON reader copies all values
+		l := &loans{forget: f.forget}
+		f.lend, f.release = l.lend, l.release
 	}
 	f.describe = func(r, _ *spec.Record) *spec.Record { return r }
 	if !located {

@@ -164,6 +164,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	if s.CatchUp {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.CatchUpHook, Elem: reflect.TypeFor[T]()})
 	}
+	if f.lend != nil {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: "lend", Elem: reflect.TypeFor[T](), Lend: f.lend})
+	}
 	if s.Input.Source.Replayable {
 		source.Hooks = append(source.Hooks, eraseHook(s, f))
 	}
@@ -304,6 +307,9 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 				})
 			}
 			first += d.records()
+		}
+		if f.release != nil {
+			f.release(records)
 		}
 		return nil
 	}, s.Uses...)

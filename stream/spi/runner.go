@@ -308,6 +308,9 @@ type Hook struct {
 	Erase func(p Pointer, people Erased) bool
 	// IsInteger reports whether a source reads a field as an integer, so that the text 042 is of the person 42.
 	IsInteger func(path string) bool
+	// Lend announces a text whose lines are the next records of a source. The job may call reuse, from any goroutine,
+	// once it has decoded all of them and keeps no pointer into the text.
+	Lend func(lines []byte, reuse func())
 }
 
 // Erased recognizes the people who were erased after a record was written.

@@ -43,6 +43,7 @@ type chunk struct {
 	quotes bool          // cells of data have quotes
 	data   []byte        // of an oversized record only its beginning
 	lines  []int32       // the length of each line of data, with its end; nil unless all are plain
+	reuse  func()        // for reader.lend, if data has a buffer to itself; else nil
 	batch  *column.Batch // in place of data
 	values []avro.Value  // likewise
 	row    int           // of batch or values: the first that was not handed out

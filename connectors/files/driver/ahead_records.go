@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"time"
 	"unsafe"
 
@@ -18,7 +19,7 @@ import (
 func (v *visit) records() (rest int, err error) {
 	var held []byte // of a record that is not whole
 	for {
-		buf := uncleared(len(held) + max(v.room(), len(held)))
+		buf, reuse := v.newBuffer(len(held) + max(v.room(), len(held)))
 		copy(buf, held)
 		n, err := io.ReadFull(v.text, buf[len(held):])
 		end := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
@@ -37,18 +38,36 @@ func (v *visit) records() (rest int, err error) {
 			}
 			continue
 		}
-		if e := v.putRecords(buf[:whole:whole], quotes); e != nil {
+		held = buf[whole:]
+		if reuse != nil {
+			held = bytes.Clone(held) // the buffer may be reused as soon as its records are queued
+		}
+		if e := v.putRecords(buf[:whole:whole], quotes, reuse); e != nil {
 			return 0, e
 		}
-		if held = buf[whole:]; last || end && !v.final || errors.Is(err, textfile.ErrCut) {
+		if last || end && !v.final || errors.Is(err, textfile.ErrCut) {
 			v.endsWithObject = v.rows.cells == nil && isObject(held)
 			return len(held), notEnd(err)
 		}
 	}
 }
 
+// bufferBytes has room for a chunk behind the beginning of a record of usual length.
+const bufferBytes = chunkBytes + 8<<10
+
+var buffers = sync.Pool{New: func() any { return (*[bufferBytes]byte)(uncleared(bufferBytes)) }}
+
+// newBuffer returns n bytes with any content. reuse, unless it is nil, offers them to a later call.
+func (v *visit) newBuffer(n int) (buf []byte, reuse func()) {
+	if v.lend == nil || n < chunkBytes || n > bufferBytes {
+		return uncleared(n), nil
+	}
+	pooled := buffers.Get().(*[bufferBytes]byte)
+	return pooled[:n], func() { buffers.Put(pooled) }
+}
+
 // uncleared returns n new bytes with any content. Unlike make, a strings.Builder does not clear what a read is about to
-// overwrite. Buffers cannot be reused instead, because records point into them.
+// overwrite.
 func uncleared(n int) []byte {
 	var b strings.Builder
 	b.Grow(n)
@@ -94,15 +113,15 @@ func (v *visit) growing(buf []byte) bool {
 	return clock.Sleep(v.ctx, v.clock, fresh-age) == nil
 }
 
-// putRecords queues whole records, those that are too long by themselves.
-func (v *visit) putRecords(data []byte, quotes bool) error {
+// putRecords queues whole records, those that are too long by themselves. reuse is that of their buffer.
+func (v *visit) putRecords(data []byte, quotes bool, reuse func()) error {
 	form := v.rows.form
 	if v.goesOn && len(data) > 0 {
 		n := form.Record(data, true)
 		if err := v.putFault(data[:min(n, badPrefix)], int64(n), errGoesOn); err != nil {
 			return err
 		}
-		v.goesOn, data = false, data[n:]
+		v.goesOn, data, reuse = false, data[n:], nil
 	}
 	for v.maxLine < len(data) {
 		// A record may be too long only where the chunk is: look for it.
@@ -116,18 +135,18 @@ func (v *visit) putRecords(data []byte, quotes bool) error {
 		if from == len(data) {
 			break
 		}
-		if err := v.putChunk(data[:from:from], quotes); err != nil {
+		if err := v.putChunk(data[:from:from], quotes, nil); err != nil {
 			return err
 		}
 		if err := v.putOversized(data[from:from+min(n, badPrefix)], int64(n), int64(len(form.Trim(data[from:from+n])))); err != nil {
 			return err
 		}
-		data = data[from+n:]
+		data, reuse = data[from+n:], nil // several chunks share the buffer
 	}
-	return v.putChunk(data, quotes)
+	return v.putChunk(data, quotes, reuse)
 }
 
-func (v *visit) putChunk(data []byte, quotes bool) error {
+func (v *visit) putChunk(data []byte, quotes bool, reuse func()) error {
 	if len(data) == 0 {
 		return nil
 	}
@@ -136,7 +155,7 @@ func (v *visit) putChunk(data []byte, quotes bool) error {
 	v.before = endOf(data)
 	c.lines = v.plainLines(data)
 	if c.lines != nil {
-		v.line = after(v.line, int64(len(c.lines)))
+		v.line, c.reuse = after(v.line, int64(len(c.lines))), reuse
 	} else if v.line >= 0 {
 		v.line += count(data, v.rows.form.End)
 	}
@@ -167,7 +186,7 @@ func (v *visit) putFault(begin []byte, n int64, why error) error {
 func (v *visit) oversized(buf []byte) (rest []byte, err error) {
 	form := v.rows.form
 	if n := form.Record(buf, true); n < len(buf) { // a quote that is never closed
-		return buf[n:], v.putChunk(buf[:n:n], true)
+		return buf[n:], v.putChunk(buf[:n:n], true, nil)
 	}
 	length, more := int64(len(buf)), make([]byte, chunkBytes)
 	for {

@@ -36,6 +36,10 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		err = r.note(bad)
 	case r.head.lines != nil && !r.env.Skips.Any() && !r.filters():
 		n = r.handOutLines(b, most)
+		// The records of one Poll are decoded together. Two batches of columns would cost each later operator a copy.
+		for n < most && r.continuesWithLines(file) {
+			n += r.handOutLines(b, most-n)
+		}
 	default:
 		r.head.lines = nil
 		n, err = r.decode(b, most, bad)

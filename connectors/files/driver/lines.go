@@ -27,9 +27,21 @@ func (v *visit) plainLines(data []byte) []int32 {
 	return lines
 }
 
+// continuesWithLines takes the next chunk, and reports whether it has further plain lines of the same file.
+func (r *reader) continuesWithLines(file *rows) bool {
+	r.mu.Lock()
+	continues := len(r.queue) > 0 && r.queue[0].rows == file && r.queue[0].lines != nil
+	r.mu.Unlock()
+	return continues && r.next()
+}
+
 // handOutLines is decode for a head with plain lines. It does not read their text.
 func (r *reader) handOutLines(b spi.Batch, most int) int {
 	h := &r.head
+	if h.reuse != nil {
+		r.lend(h.data, h.reuse)
+		h.reuse = nil
+	}
 	n, data, line := min(most, len(h.lines)), h.data, h.line
 	records := unsafe.Slice((*spec.Record)(b.Extend(n)), n)
 	for i, length := range h.lines[:n] {

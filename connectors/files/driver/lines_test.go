@@ -63,3 +63,46 @@ func TestPlainLines(t *testing.T) {
 		}
 	}
 }
+
+// The job may overwrite a lent buffer as soon as it has all its lines. A Poll continues across buffers.
+func TestLentBuffersAreNotReadAgain(t *testing.T) {
+	s, path := newStage(t), t.TempDir()+"/a"
+	var text strings.Builder
+	for line := 0; text.Len() < 40*chunkBytes; line++ {
+		fmt.Fprintln(&text, strings.Repeat(fmt.Sprint(line), 1+line%300))
+	}
+	put(t, path, text.String())
+	type loan struct {
+		lines []byte
+		end   int // in the text
+		reuse func()
+	}
+	var loans []loan
+	lent, env := 0, s.env(0, 1, "path", path)
+	env.Elem, env.Hooks = spec.RecordType, []spi.Hook{{Lend: func(lines []byte, reuse func()) {
+		lent += len(lines)
+		loans = append(loans, loan{lines, lent, reuse})
+	}}}
+	var got strings.Builder
+	for r := s.open(env, nil); !r.Ended(); {
+		var batch batchtest.Batch[spec.Record]
+		_, n, err := r.Poll(&batch, 100, nil)
+		check(t, err)
+		if n == 0 && !r.Ended() {
+			s.await()
+		}
+		for _, record := range batch.Values {
+			fmt.Fprintf(&got, "%s\n", record.Value)
+		}
+		for ; len(loans) > 0 && loans[0].end <= got.Len(); loans = loans[1:] {
+			clear(loans[0].lines)
+			loans[0].reuse()
+		}
+	}
+	if got.String() != text.String() {
+		t.Errorf("the records differ from the file: they have %d bytes of %d", got.Len(), text.Len())
+	}
+	if lent < text.Len()-chunkBytes {
+		t.Errorf("only %d of %d bytes were lent", lent, text.Len())
+	}
+}

@@ -257,6 +257,11 @@ func (r *reader) codec(columns string) (err error) {
 		r.form.JSON, r.spaces = textfile.ByFirstValue, !r.exact
 	}
 	r.shares = r.env.Elem == spec.RecordType && r.env.Connector.Format == "raw" && !r.form.Only
+	for _, h := range r.env.Hooks {
+		if h.Lend != nil && r.shares {
+			r.lend = h.Lend
+		}
+	}
 	if r.form.Only {
 		r.env.Value, err = jsoncodec.Only(r.env.Value)
 	}
@@ -312,6 +317,8 @@ type reader struct {
 	rescuer      *jsonRescuer   // nil without rescuedOption, and for CSV
 	stamps       bool           // see stampsOption
 	filter       *erased.Filter // nil without erasures
+
+	lend func(lines []byte, reuse func()) // the job's spi.Hook.Lend, or nil
 
 	outside.State
 

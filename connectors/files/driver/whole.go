@@ -69,7 +69,7 @@ func (v *visit) whole() error {
 		return err
 	}
 	v.rows = &rows{form: &textfile.Form{Dialect: textfile.Dialect{End: '\n'}}}
-	if err := v.putChunk(append(line, '\n'), false); err != nil {
+	if err := v.putChunk(append(line, '\n'), false, nil); err != nil {
 		return err
 	}
 	return v.leave(v.size, false)
