@@ -89,6 +89,13 @@ func (v *servedView) serve() {
 	})
 }
 
+func (v *servedView) stop() {
+	err := v.server.Stop(syscall.SIGTERM)
+	if err != nil {
+		v.t.Fatalf("the SQL server was told to stop, and ended with %v", err)
+	}
+}
+
 // rebuild starts to apply a query with other sums. Its HAVING makes rows come and go.
 func (v *servedView) rebuild() *rig.Process {
 	v.factor++
@@ -128,7 +135,7 @@ func (v *servedView) disturb(kind int) {
 		v.server.Kill()
 		v.serve()
 	case 4: // it leaves a version on disk, to which later kills return
-		_ = v.server.Stop(syscall.SIGTERM) // an interrupted server exits with 1
+		v.stop()
 		v.serve()
 	case 5:
 		v.change()
@@ -236,7 +243,7 @@ func (v *servedView) scan(version int64) []string {
 
 // loseRow deletes the last row of the SQL server's copy. sql/index/store.go has its layout.
 func (v *servedView) loseRow() {
-	_ = v.server.Stop(syscall.SIGTERM) // an interrupted server exits with 1
+	v.stop()
 	db := must(pebble.Open(must(filepath.Glob(v.home.Path("indexes/*")))(v.t)[0], nil))(v.t)
 	it := must(db.NewIter(nil))(v.t)
 	it.SeekLT([]byte("s"))

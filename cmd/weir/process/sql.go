@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -29,7 +30,8 @@ func ExecSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	}
 	run := exec.CommandContext(ctx, exe, args...)
 	run.Stdin, run.Stdout, run.Stderr = stdin, stdout, stderr
-	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
+	// With nil, Wait would report the end of ctx even if weir-sql succeeds, as a server does that is told to stop.
+	run.Cancel = func() error { return cmp.Or(run.Process.Signal(os.Interrupt), os.ErrProcessDone) }
 	return Foreground(run)
 }
 
