@@ -168,43 +168,88 @@ func order(a, b *vec, i int) int {
 // shortList is the length up to which scanning an IN list is faster than hashing.
 const shortList = 8
 
-// membership compiles comparisons of one operand with literals as a lookup. It returns nil unless there are several
-// and each literal is exactly a value of the operand's type.
+// membership compiles comparisons of one operand with constants as a lookup. It returns nil unless there are several,
+// and each constant is compared as a value of the operand's kind.
 func (c *compiler) membership(terms []*Expr) *node {
 	if len(terms) < 2 {
 		return nil
 	}
 	a := c.compile(terms[0].Args[0])
-	if !isExact(a.kind) && !isMoment(a.kind) && a.kind != column.TextScalar {
+	if !isNumber(a.kind) && !isMoment(a.kind) && a.kind != column.TextScalar {
 		return nil
 	}
-	var ints []int64
-	texts, decs := map[string]bool{}, map[column.Decimal]bool{}
+	var values []column.Scalar
+	hasNull := false
 	for _, t := range terms {
-		literal := t.Args[1].Val
-		x, ok := literal.Cast(a.typ)
-		related := literal.Kind == a.kind || isExact(literal.Kind) && isExact(a.kind) || literal.Kind == column.TextScalar && isMoment(a.kind)
-		if c, _ := x.Compare(literal); !ok || !related || c != 0 {
+		given, as := t.Args[1].Val, a.typ
+		if t.Args[1].Op != "lit" {
+			var err error
+			given, err = t.Args[1].program(c.mode).Value()
+			if err != nil { // only a row that needs it may raise the error
+				return nil
+			}
+		}
+		if a.kind == column.FloatScalar {
+			as = double // a FLOAT is widened for the comparison
+		}
+		x, ok := given.Cast(as)
+		order, _ := x.Compare(given)
+		fits := ok && order == 0
+		related := isExact(given.Kind) && isExact(a.kind) || isMoment(given.Kind) && isMoment(a.kind) ||
+			isNumber(given.Kind) && a.kind == column.FloatScalar
+		switch {
+		case given.Kind == column.NullScalar:
+			hasNull = true
+		case fits && (related || given.Kind == column.TextScalar && !isNumber(a.kind)):
+			values = append(values, x)
+		case !related || a.kind == column.FloatScalar: // otherwise no value of the operand's type equals it
 			return nil
 		}
-		ints, texts[x.Str], decs[x.Decimal] = append(ints, x.Int), true, true
 	}
 	n := c.node(boolean, a)
-	n.safe = a.safe
-	switch a.kind {
+	n.kernel, n.safe = lookupIn(a.kind, values), a.safe
+	if hasNull { // what is not found may equal the null
+		return c.fold(c.logic(true, c.fold(n), c.constant(boolean, column.Scalar{})))
+	}
+	return c.fold(n)
+}
+
+// lookupIn returns the kernel that tests whether its argument is one of some values of its kind.
+func lookupIn(kind column.ScalarKind, values []column.Scalar) func(*step) error {
+	switch kind {
 	case column.TextScalar:
-		n.kernel = textIn(texts)
+		return textIn(setOf(values, func(x column.Scalar) string { return x.Str }))
 	case column.DecimalScalar:
-		n.kernel = func(s *step) error {
+		set := setOf(values, func(x column.Scalar) column.Decimal { return x.Decimal })
+		return func(s *step) error {
 			for i, x := range s.in[0].decs {
-				s.out.bools[i] = decs[x]
+				s.out.bools[i] = set[x]
 			}
 			return nil
 		}
-	default:
-		n.kernel = intIn(ints)
+	case column.FloatScalar:
+		set := setOf(values, func(x column.Scalar) float64 { return x.Real })
+		hasNaN := slices.ContainsFunc(values, func(x column.Scalar) bool { return math.IsNaN(x.Real) })
+		return func(s *step) error {
+			for i, x := range s.in[0].reals {
+				s.out.bools[i] = set[x] || hasNaN && math.IsNaN(x)
+			}
+			return nil
+		}
 	}
-	return c.fold(n)
+	ints := make([]int64, len(values))
+	for i, x := range values {
+		ints[i] = x.Int
+	}
+	return intIn(ints)
+}
+
+func setOf[K comparable](values []column.Scalar, key func(column.Scalar) K) map[K]bool {
+	set := make(map[K]bool, len(values))
+	for _, x := range values {
+		set[key(x)] = true
+	}
+	return set
 }
 
 func intIn(list []int64) func(*step) error {

@@ -97,8 +97,7 @@ func (s *step) evalAt(f *frame, a *node, pick, rows []int32) (*vec, error) {
 	return f.eval(a, selected(pick, rows, &s.picks[2]))
 }
 
-// disjunction compiles a chain of ORs. IN is such a chain, so a run of comparisons of one operand with literals
-// becomes a lookup.
+// disjunction compiles a chain of ORs. Each list in it becomes a lookup.
 func (c *compiler) disjunction(e *Expr) *node {
 	var n *node
 	add := func(term *node) {
@@ -107,24 +106,38 @@ func (c *compiler) disjunction(e *Expr) *node {
 		}
 		n = term
 	}
-	listed := func(t *Expr) bool {
-		return t.Op == "=" && t.Args[1].Op == "lit" && t.Args[1].Val.Kind != column.NullScalar
+	for _, terms := range e.Lists() {
+		if lookup := c.membership(terms); lookup != nil {
+			add(lookup)
+		} else {
+			for _, t := range terms {
+				add(c.compile(t))
+			}
+		}
 	}
+	return n
+}
+
+// Lists returns the operands of a chain of ORs in order, and groups neighbours that equate one value with constants.
+// Stored plans have IN as such a chain.
+//
+//	a = 1 OR a = -2 OR b = 3 OR a > 4 => [a = 1, a = -2], [b = 3], [a > 4]
+func (e *Expr) Lists() (lists [][]*Expr) {
+	listed := func(t *Expr) bool { return t.Op == "=" && !t.Args[1].varies() }
 	for terms := alternatives(e, nil); len(terms) > 0; {
 		k := 1
 		for k < len(terms) && listed(terms[0]) && listed(terms[k]) && sameTree(terms[0].Args[0], terms[k].Args[0]) {
 			k++
 		}
-		if lookup := c.membership(terms[:k]); lookup != nil {
-			add(lookup)
-		} else {
-			for _, t := range terms[:k] {
-				add(c.compile(t))
-			}
-		}
-		terms = terms[k:]
+		lists, terms = append(lists, terms[:k]), terms[k:]
 	}
-	return n
+	return lists
+}
+
+// varies reports whether an expression may have different values in two rows.
+func (e *Expr) varies() bool {
+	return e.Op == "col" || e.Op == "var" || e.fn != nil && (e.fn.Volatile || e.fn.external != nil) ||
+		slices.ContainsFunc(e.Args, (*Expr).varies)
 }
 
 func alternatives(e *Expr, to []*Expr) []*Expr {

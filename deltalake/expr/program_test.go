@@ -531,3 +531,42 @@ func TestEscapes(t *testing.T) {
 		}
 	}
 }
+
+// A list of constants is one lookup, whatever their forms are, and has the values of its comparisons.
+func TestListsAreLookups(t *testing.T) {
+	const numbers = "-3, 1, null, 1.5, 0.505, 2 - 2, CAST('2' AS int), 9223372036854775807, 100000000000000000000.5"
+	const moments = "date'1970-01-02', null, timestamp'1970-01-03 00:00:00', timestamp'1970-01-04 00:00:01', '1970-01-05'"
+	const reals = "-0e0, 0.5, -1, 0.1, CAST('NaN' AS double), CAST('Infinity' AS float)"
+	b := column.NewBatch(testColumns())
+	fillRandom(b, rand.New(rand.NewPCG(1, 2)), 200, true)
+	for i := range b.Len { // so that the times meet the constants
+		b.Columns[7].Ints[i], b.Columns[8].Longs[i] = int32(i%7), int64(i%7)*column.MicrosPerDay+int64(i%2)*1e6
+	}
+	for operand, list := range map[string]string{
+		"a": numbers, "i": numbers, "d": numbers, "i + 1": numbers, "x": reals, "f": reals + ", null",
+		"day": moments, "at": moments, "s": "'', upper('a'), null, 'a' || 'b'", "st.a": "0.5, 1.5, 2",
+	} {
+		e, err := Parse(operand + " IN (" + list + ")")
+		if err == nil {
+			e, err = e.bind(b.Schema, ANSI)
+		}
+		if err != nil {
+			t.Fatal(operand, err)
+		}
+		if lists := e.Lists(); len(lists) != 1 || (&compiler{mode: ANSI}).membership(lists[0]) == nil {
+			t.Errorf("the list for %s is no lookup", operand)
+		}
+		clear(staticTypes)
+		err = e.program(ANSI).each(b, func(v *vec, _, n int) error {
+			for i := range n {
+				if want, err := naive(e, b, i, ANSI); err != nil || v.primitive(i) != want {
+					t.Errorf("%s, row %d: got %+v, want %+v, %v", operand, i, v.primitive(i), want, err)
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(operand, err)
+		}
+	}
+}

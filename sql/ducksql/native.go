@@ -31,11 +31,8 @@ func (n native) print() (value, bool) {
 	if len(operands) == 0 || dynamic(n.e) || slices.ContainsFunc(operands, dynamic) {
 		return value{}, false
 	}
-	args := make([]value, len(operands))
-	for i, a := range operands {
-		args[i] = n.in.print(a, n.depth)
-	}
-	if n.dropsError(args) || n.addsError(args) {
+	args, ok := n.operands(operands)
+	if !ok || n.dropsError(args) || n.addsError(args) {
 		return value{}, false
 	}
 	switch op := n.e.Op; op {
@@ -66,6 +63,74 @@ func (n native) print() (value, bool) {
 	default:
 		return n.function(args)
 	}
+}
+
+// longList is the length from which a list is printed as IN. DuckDB computes each comparison of an OR for each row.
+const longList = 8
+
+// operands prints the operands of the operation. A long list within an OR counts as one.
+func (n native) operands(all []*expr.Expr) (args []value, ok bool) {
+	lists := [][]*expr.Expr{all}
+	if n.e.Op == "or" {
+		lists = n.e.Lists()
+	}
+	for _, list := range lists {
+		if n.e.Op == "or" && len(list) >= longList {
+			tests, ok := n.list(list)
+			if !ok {
+				return nil, false
+			}
+			args = append(args, tests...)
+			continue
+		}
+		for _, a := range list {
+			args = append(args, n.in.print(a, n.depth))
+		}
+	}
+	return args, true
+}
+
+// list prints comparisons of one operand with constants, as an IN for each type in which they are made. DuckDB turns
+// an IN into a join, which computes the operand even for rows that do not need it. So that must not be able to fail.
+func (n native) list(terms []*expr.Expr) (tests []value, ok bool) {
+	first := terms[0].Args[0]
+	if first.Type() == nil || first.Type().IsVariant() {
+		return nil, false
+	}
+	operand, constants := n.in.print(first, n.depth+1), map[string][]value{}
+	for _, t := range terms {
+		if t.Args[1].Type() == nil {
+			return nil, false
+		}
+		pair, ok := compared(operand, n.in.print(t.Args[1], n.depth+1))
+		if !ok || derived("", nil, pair...).has(fails|overflows) {
+			return nil, false
+		}
+		if constants[pair[0].text] == nil {
+			tests = append(tests, pair[0])
+		} else {
+			pair[1].text = withoutCast(pair[1])
+		}
+		constants[pair[0].text] = append(constants[pair[0].text], pair[1])
+	}
+	for i, v := range tests {
+		tests[i] = derived("("+v.text+" IN ("+joinValues(constants[v.text], ", ")+"))", boolean, v)
+	}
+	return tests, true
+}
+
+// withoutCast returns the text of a constant for a list whose first item has its type. Parsing the casts would take
+// most of a query's time.
+func withoutCast(v value) string {
+	quoted, isLiteral := strings.CutPrefix(v.text, "CAST('")
+	quoted, isCast := strings.CutSuffix(quoted, "' AS "+TypeName(v.typ)+")")
+	switch {
+	case !isLiteral || !isCast || v.constant == nil:
+		return v.text
+	case isInteger(v.typ):
+		return quoted
+	}
+	return "'" + quoted + "'"
 }
 
 // dropsError reports whether DuckDB would skip an operand that can fail, because a later constant decides the result.
@@ -171,15 +236,20 @@ func comparison(op string, a, b value) (value, bool) {
 	if op == "<=>" {
 		op = "IS NOT DISTINCT FROM"
 	}
+	args, ok := compared(a, b)
+	return derived("("+joinValues(args, " "+op+" ")+")", boolean, args...), ok
+}
+
+// compared returns two values in the type of comparedAs.
+func compared(a, b value) ([]value, bool) {
 	if isDuration(a.typ) && isDuration(b.typ) {
 		b.typ = a.typ
 	}
 	t := comparedAs(a, b)
 	if t == nil {
-		return value{}, false
+		return nil, false
 	}
-	args, ok := convertAll(t, a, b)
-	return derived("("+joinValues(args, " "+op+" ")+")", boolean, args...), ok
+	return convertAll(t, a, b)
 }
 
 func convertAll(t *column.Type, values ...value) (converted []value, ok bool) {
