@@ -30,6 +30,9 @@ type Modes struct {
 	ReadOnly  bool
 }
 
+// Repeatable reports whether a transaction keeps the version of each table that it has read.
+func (m Modes) Repeatable() bool { return lake.Repeatable(m.Isolation) }
+
 // A Transaction is a session's open transaction, if it has one. While it is open, the lake hands out tables whose
 // commits are staged, so statements need not know about it.
 type Transaction struct {
@@ -56,6 +59,15 @@ func (tx *Transaction) Open() bool { return tx != nil && tx.staging.Open() }
 
 // Begin opens the transaction, unless it is open.
 func (tx *Transaction) Begin() { tx.staging.Begin(func() string { return tx.Isolation }) }
+
+// Changed reports whether the transaction has staged anything.
+func (tx *Transaction) Changed() bool { return tx.staging.Changed() }
+
+// Hold is for a caller that reads a table from a copy, and has checked the grants. It returns the version to read. That
+// counts as a read by a query: later statements see the same version, and COMMIT checks it, as Modes require.
+func (tx *Transaction) Hold(ctx context.Context, table syntax.Name) (deltalake.Fingerprint, error) {
+	return tx.staging.Hold(ctx, (&stmt.Fragment{Within: tx.s.within}).Table(table))
+}
 
 // Commit ends the transaction, and publishes one version of each table that it changed. All tables are checked for
 // conflicts first. If one fails nevertheless after another was committed, the error names both.

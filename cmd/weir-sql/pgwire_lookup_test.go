@@ -114,7 +114,7 @@ func TestLookupEqualsOrdinaryPath(t *testing.T) {
 	}
 }
 
-// No index answers in a transaction, for a name that the session hides, or without a grant.
+// No index answers in a transaction that has written, for a name that the session hides, or without a grant.
 func TestLookupDeclines(t *testing.T) {
 	t.Parallel()
 	s := serveIndexed(t)
@@ -128,7 +128,7 @@ func TestLookupDeclines(t *testing.T) {
 
 	c = connectAs(t, s.address, "ben")
 	expect(t, c, priceLookup, "5.00")
-	expect(t, c, "set search_path = s; begin")
+	expect(t, c, "set search_path = s; begin; create temp table other (a int)")
 	expect(t, c, priceLookup, "5.00")
 	expect(t, c, "commit; create temp table t as select 1 as shop, 2 as price")
 	if got := s.lookups(c); got != 1 {
@@ -137,6 +137,66 @@ func TestLookupDeclines(t *testing.T) {
 	expect(t, s.root, "update s.t set price = 6")
 	s.awaitIndex(s.root, priceLookup, "6.00") // so it is also newer than the temporary table
 	expect(t, c, "select price from t where shop = 1", "2")
+}
+
+// byIndex expects a price from the index. On a busy machine a lookup may give up waiting for it, so it repeats.
+func (s *indexedServer) byIndex(c *pgx.Conn, want string) {
+	s.t.Helper()
+	s.awaitIndex(c, priceLookup, want)
+}
+
+// A transaction sees with an index what its isolation level says.
+func TestLookupInTransaction(t *testing.T) {
+	t.Parallel()
+	s := serveIndexed(t)
+	c := connectAs(t, s.address, "anna")
+	const scan = "select max(price) from s.t"
+	expect(t, c, "begin")
+	s.byIndex(c, "5.00")
+	expect(t, s.root, "update s.t set price = 1")
+	s.byIndex(c, "1.00") // at once, although the index may lag by an hour
+	expect(t, c, "commit; begin isolation level repeatable read")
+	s.byIndex(c, "1.00")
+	expect(t, s.root, "update s.t set price = 2")
+	s.byIndex(s.root, "2.00")
+	s.byIndex(c, "1.00")
+	expect(t, c, scan, "1.00")
+	expect(t, c, "commit; begin isolation level repeatable read")
+	expect(t, c, scan, "2.00")
+	expect(t, s.root, "update s.t set price = 3")
+	s.byIndex(s.root, "3.00")
+	s.byIndex(c, "2.00")
+	expect(t, c, "update s.t set price = price + 10")
+	expect(t, c, priceLookup, "12.00")
+	expect(t, c, "commit", "error 40001")
+}
+
+// A lookup counts as a read for the conflicts of a later write, and a transaction keeps no grant that was revoked.
+func TestLookupInTransactionConflictsAndGrants(t *testing.T) {
+	testenv.Part(t, "random")
+	s := serveIndexed(t)
+	c := connectAs(t, s.address, "anna")
+	expect(t, s.root, "create table s.copies (price int)")
+	for _, tt := range []struct {
+		level, meanwhile string
+		commit           []string
+	}{
+		{"serializable", "select 1 where false", nil},
+		{"repeatable read", "update s.t set price = 5", nil},
+		{"serializable", "update s.t set price = 5", []string{"error 40001"}},
+	} {
+		expect(t, c, "begin isolation level "+tt.level)
+		s.byIndex(c, "5.00")
+		expect(t, s.root, tt.meanwhile)
+		expect(t, c, "insert into s.copies values (5)")
+		expect(t, c, "commit", tt.commit...)
+	}
+	expect(t, s.root, "grant select on schema s to anna, ben")
+	c = connectAs(t, s.address, "anna")
+	expect(t, c, "begin isolation level repeatable read")
+	s.byIndex(c, "5.00")
+	expect(t, s.root, "revoke select on schema s from anna")
+	expect(t, c, priceLookup, "error 42501")
 }
 
 // An index answers only those who may read the whole table. The audit log has its reads like any others.

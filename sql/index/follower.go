@@ -41,7 +41,7 @@ func (f *follower) run(ctx context.Context) {
 		switch err := f.sync(ctx); {
 		case err == nil:
 			if pause > 0 || x.shape.Load() != before {
-				log.Info("index is ready", "version", x.version)
+				log.Info("index is ready", "version", f.store.state.Version.Version)
 			}
 			pause = 0
 			f.wait(ctx)
@@ -75,6 +75,9 @@ func (f *follower) wait(ctx context.Context) {
 		case <-timer.C():
 		case <-wake:
 		case <-ctx.Done():
+		case <-x.hurry:
+			timer.Stop()
+			return
 		}
 		timer.Stop()
 	}
@@ -111,7 +114,7 @@ func (f *follower) advance(ctx context.Context) (err error) {
 	f.polls.notePoll(checked, newRows)
 	old := x.shape.Load()
 	if old != nil && old.table == f.source.spelled && f.store.state.Version == snap.Fingerprint() {
-		x.checked.Store(int64(checked))
+		x.confirm(checked)
 		return nil
 	}
 	files := snap.Files()

@@ -56,6 +56,74 @@ func TestFreshness(t *testing.T) {
 	}
 }
 
+// A lookup can ask for an earlier version for as long as it keeps doing so.
+func TestEarlierVersions(t *testing.T) {
+	r := newRig(t, 1)
+	commit := func() deltalake.Fingerprint {
+		r.append(100)
+		r.catchUp()
+		return r.writer.Latest().Fingerprint()
+	}
+	used, unused := commit(), commit()
+	h := r.set.Find("db", "t", []string{"k"}, 0)
+	count := func(v deltalake.Fingerprint) (rows int) {
+		_, ok := h.Lookup(longs(1, 2, 3), Freshness{Exactly: v}, func(*column.Batch, int) bool { rows++; return true })
+		if !ok {
+			return -1
+		}
+		return rows
+	}
+	first := count(used)
+	if second := count(unused); first <= 0 || second <= first {
+		t.Fatalf("two versions have %d and %d rows", first, second)
+	}
+	for range 4 {
+		commit()
+		r.ok(nil, r.store.db.Compact(t.Context(), nil, []byte{0xff}, false))
+		r.clock.Advance(keptFor / 2)
+		if got := count(used); got != first {
+			t.Fatalf("a version in use has %d rows, and had %d", got, first)
+		}
+	}
+	other := used
+	other.Sum = "of a table that was put back from a copy"
+	if count(unused) != -1 || count(other) != -1 {
+		t.Errorf("an unused version has %d rows, and a foreign one %d", count(unused), count(other))
+	}
+}
+
+// A lookup that needs a commit has the follower poll at once. If that takes long, later lookups do not wait.
+func TestLookupWaitsForPoll(t *testing.T) {
+	r := newRig(t, 1)
+	r.catchUp()
+	h, answered := r.set.Find("db", "t", []string{"k"}, 0), make(chan bool)
+	ask := func() {
+		r.append(10)
+		r.clock.Advance(time.Millisecond)
+		f := Freshness{After: r.set.Now(), Wait: true}
+		go func() {
+			_, ok := h.Lookup(longs(1), f, ignore)
+			answered <- ok
+		}()
+	}
+	ask()
+	r.wait(t.Context()) // the clock stands still, so only the lookup can end this
+	r.catchUp()
+	if !<-answered {
+		t.Error("the lookup got no answer after the poll")
+	}
+	ask()
+	<-r.index.hurry
+	r.clock.Advance(longestWait)
+	if <-answered {
+		t.Error("the lookup got an answer without a poll")
+	}
+	ask()
+	if <-answered {
+		t.Error("the next lookup got an answer without a poll")
+	}
+}
+
 // Neither a restart nor a deletion reads a data file again.
 func TestFilesAreReadOnce(t *testing.T) {
 	r := newRig(t, 1)

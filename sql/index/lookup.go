@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 )
 
@@ -17,6 +18,11 @@ type Freshness struct {
 	// After is a result of Set.Now. The lookup sees all that was committed before it. A session that takes it after each
 	// write reads its own writes, also if it has replaced the table, whose versions then start again.
 	After time.Duration
+	// Exactly is the only acceptable version, however old it is, unless it is zero. An index has its newest version, and
+	// for a few seconds the earlier ones that it has had.
+	Exactly deltalake.Fingerprint
+	// Wait lets a lookup that finds no acceptable version wait briefly for the commits before After.
+	Wait bool
 }
 
 // A Handle looks up rows by the first columns of an index. It owns its buffers, and needs no closing.

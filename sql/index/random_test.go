@@ -78,7 +78,7 @@ func (r *rig) simulate(beforeKill func(*store)) error {
 		}
 		if r.random.IntN(3) == 0 {
 			r.interrupt()
-			served, err := r.writer.At(r.Context(), r.index.version)
+			served, err := r.writer.At(r.Context(), r.index.versions[len(r.index.versions)-1].Version)
 			r.ok(nil, err)
 			if err := r.differences(r.set, served); err != nil {
 				return fmt.Errorf("during the update of step %d: %w", step, err)

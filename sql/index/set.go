@@ -154,7 +154,7 @@ func (s *Set) purge(erased int64) error {
 	for name, r := range s.running {
 		if s.folder.has(name) {
 			r.index.behind.Store(true)
-			r.index.signal()
+			signal(r.index.wake)
 		}
 	}
 	RemoveAbandoned(cmp.Or(s.opts.Temp, os.TempDir()))
@@ -180,7 +180,7 @@ func (s *Set) follow(ctx context.Context, declared []catalog.Index) (err error) 
 			r.done.Go(func() { r.run(ctx) })
 		}
 		if r.index.maxLag.Swap(int64(d.MaxLag)) != int64(d.MaxLag) {
-			r.index.signal()
+			signal(r.index.wake)
 		}
 		table := lowerCase(r.index.table)
 		next[name], byTable[table] = r, append(byTable[table], r.index)

@@ -132,10 +132,11 @@ func (b *batch) run(ctx context.Context, p *portal, limit int64) error {
 	return c.execute(ctx, p, limit)
 }
 
-// allowsLookup reports whether a statement may run before the implicit transaction. Clients pipeline lookups, and at
+// allowsLookup reports whether a statement may run without the implicit transaction. Clients pipeline lookups, and at
 // the default isolation level those need share no version.
 func (b *batch) allowsLookup(st *statement) bool {
-	return !b.several || !st.simple && b.c.settings.modes().Isolation == "read committed"
+	explicit := b.c.sql.Transaction().Open() && !b.implicit
+	return explicit || !b.several || !st.simple && b.c.settings.modes().Isolation == "read committed"
 }
 
 // repeatable reports whether a statement can run again after a rollback, without the client.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/audit"
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/sql"
@@ -78,8 +79,12 @@ func (c *conn) during(ctx context.Context, run func(context.Context) error) erro
 	c.mu.Unlock()
 	defer func() {
 		cancel(nil)
+		if c.engine.statement != nil {
+			c.fast.noteScan()
+		}
 		c.engine.statement = nil
 		c.fast.epoch++
+		clear(c.fast.held)
 		c.settings.reported = false
 	}()
 	_, err := c.who(ctx) // the token may have been revoked
@@ -125,6 +130,7 @@ func (c *conn) who(ctx context.Context) (catalog.Person, error) {
 func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	c := &conn{server: s, peer: n, types: pgtype.NewMap()}
 	c.statements, c.portals = map[string]*statement{}, map[string]*portal{}
+	c.fast.held = map[catalog.Object]deltalake.Fingerprint{}
 	c.engine.c, c.engine.scheduler = c, &s.scheduler
 	defer c.engine.close()
 	user, n, err := s.greeted(c, n)

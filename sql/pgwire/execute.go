@@ -215,5 +215,6 @@ func (c *conn) finishTransaction(ctx context.Context, commit bool) (err error) {
 		err = tx.Rollback(ctx)
 	}
 	c.failed, c.batch.implicit = false, false
+	c.fast.settle()
 	return errors.Join(err, c.settings.endTransaction(context.WithoutCancel(ctx), commit && err == nil))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
@@ -19,12 +20,18 @@ import (
 
 // A fastPath answers the lookups of one connection from the server's indexes. It reports no mistakes: where anything
 // is wrong or in doubt, it sends nothing and the session runs the statement.
+//
+// In a transaction that keeps versions, the session chooses the version of a table as it does for a query, and the
+// index answers only with that one. So the two paths agree, and conflicts are found as without an index.
 type fastPath struct {
 	c *conn
 	// epoch grows with each statement of the session, which may change settings and what names mean.
 	epoch   int
 	writing bool          // the open batch or transaction may have written
 	written time.Duration // when the last such one had ended, as index.Freshness.After
+	scanned time.Duration // when the open transaction last read from the lake
+	// held has the versions that the transaction keeps, as far as lookups have asked during this epoch.
+	held map[catalog.Object]deltalake.Fingerprint
 
 	args  []lookup.Arg
 	batch *column.Batch
@@ -45,16 +52,53 @@ const keptRows = 256
 // plan returns nil unless an index has the statement's rows, and the user may read them now.
 func (f *fastPath) plan(ctx context.Context, st *statement) *indexPlan {
 	c := f.c
-	if st.lookup == nil || f.writing || c.failed || c.sql.Transaction().Open() {
+	if st.lookup == nil || f.mayHaveWritten() || c.failed || c.batch.implicit {
 		return nil
 	}
 	if st.plan == nil || st.plan.epoch != f.epoch || st.plan.handle.Stale() {
 		st.plan = f.newPlan(ctx, st.lookup)
 	}
-	if st.plan == nil || !f.maySelect(ctx, st.plan.table) {
+	if st.plan == nil || !f.maySelect(ctx, st.plan.table) || !f.hold(ctx, st) {
 		return nil
 	}
 	return st.plan
+}
+
+func (f *fastPath) mayHaveWritten() bool { return f.writing || f.c.sql.Transaction().Changed() }
+
+// hold adds the table of a lookup to held, if the transaction keeps versions. It reports false after an error.
+func (f *fastPath) hold(ctx context.Context, st *statement) bool {
+	tx := f.c.sql.Transaction()
+	if _, held := f.held[st.plan.table]; held || !tx.Open() {
+		return true
+	}
+	tx.Modes = f.c.settings.modes()
+	if !tx.Repeatable() {
+		return true
+	}
+	version, err := tx.Hold(ctx, st.lookup.Table)
+	if err == nil {
+		f.held[st.plan.table] = version
+		f.noteScan()
+	}
+	return err == nil
+}
+
+// noteScan keeps later lookups of the transaction from seeing an older version than the session has just seen.
+func (f *fastPath) noteScan() {
+	if f.c.server.Indexes != nil && f.c.sql.Transaction().Open() {
+		f.scanned = f.c.server.Indexes.Now()
+	}
+}
+
+// freshness returns which versions of a table a lookup accepts.
+func (f *fastPath) freshness(table catalog.Object) index.Freshness {
+	accepted := index.Freshness{MaxLag: f.c.settings.maxLag, After: f.written, Wait: true}
+	if f.c.sql.Transaction().Open() {
+		// A pool may give the transaction another connection than the one on which its program has just written.
+		accepted.After, accepted.Exactly = max(f.scanned, time.Duration(f.c.server.written.Load())), f.held[table]
+	}
+	return accepted
 }
 
 func (f *fastPath) newPlan(ctx context.Context, q *lookup.Query) *indexPlan {
@@ -90,8 +134,7 @@ func (f *fastPath) maySelect(ctx context.Context, table catalog.Object) bool {
 // search sets batch and rows, and reports whether the index is recent enough.
 func (f *fastPath) search(plan *indexPlan, keys []*column.Vector) bool {
 	f.rows = f.rows[:0]
-	freshness := index.Freshness{MaxLag: f.c.settings.maxLag, After: f.written}
-	_, ok := plan.handle.Lookup(keys, freshness, func(batch *column.Batch, i int) bool {
+	_, ok := plan.handle.Lookup(keys, f.freshness(plan.table), func(batch *column.Batch, i int) bool {
 		f.batch, f.rows = batch, append(f.rows, i)
 		return true
 	})
@@ -189,8 +232,10 @@ func (f *fastPath) verdict(ctx context.Context, st *statement, p *portal) string
 	const none = "no index answers this query: "
 	plan := f.plan(ctx, st)
 	switch {
-	case f.c.sql.Transaction().Open() || f.writing || !f.c.batch.allowsLookup(p.of):
-		return none + "it is in a transaction, so turn on autocommit and send it by itself"
+	case f.mayHaveWritten():
+		return none + "its transaction has written, so commit that first"
+	case f.c.batch.implicit || !f.c.batch.allowsLookup(p.of):
+		return none + "it is in a transaction with the statements that were sent with it, so send it by itself"
 	case f.c.settings.maxLag < 0:
 		return none + "the connection has set max_lag to 0"
 	case plan == nil:
@@ -203,7 +248,8 @@ func (f *fastPath) verdict(ctx context.Context, st *statement, p *portal) string
 			"send a uuid as a string"
 	}
 	if !f.search(plan, keys) {
-		return none + plan.handle.Name() + " lags, or the keys have more than 4 MiB of rows"
+		return none + plan.handle.Name() +
+			" lags, lacks the version that the transaction sees, or has more than 4 MiB of rows for the keys"
 	}
 	if _, ok := plan.Arrange(f.batch, f.rows, f.args); !ok {
 		return none + "it sorts nulls, or its LIMIT is not a plain integer"
@@ -230,9 +276,13 @@ func argType(oid uint32) string {
 	return paramCasts[oid].duck
 }
 
-// settle is called when a batch has ended outside of a transaction, so that all its writes are committed.
+// settle is called when a transaction has ended, or a batch outside of one, so that all its writes are committed.
 func (f *fastPath) settle() {
-	if f.writing && f.c.server.Indexes != nil {
-		f.writing, f.written = false, f.c.server.Indexes.Now()
+	f.scanned = 0
+	if s := f.c.server; f.writing && s.Indexes != nil {
+		s.mu.Lock() // so that the time never goes back
+		defer s.mu.Unlock()
+		f.writing, f.written = false, s.Indexes.Now()
+		s.written.Store(int64(f.written))
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
@@ -65,6 +66,7 @@ type Server struct {
 	Audit *audit.Log
 
 	scheduler scheduler
+	written   atomic.Int64 // the latest fastPath.written of any connection
 
 	mu   sync.Mutex
 	open map[uint32]*conn // by process id, for those who cancel

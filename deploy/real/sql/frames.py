@@ -2,7 +2,9 @@
 
 import asyncio
 import sys
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import date, datetime, timezone
 from decimal import Decimal
 from typing import Any
@@ -126,18 +128,62 @@ def with_index(url: str) -> None:
         asyncio.run(look_up_in_pool())
         for driver in ("psycopg2", "psycopg"):
             address = url.replace("postgresql", f"postgresql+{driver}")
-            engine = sqlalchemy.create_engine(address, isolation_level="AUTOCOMMIT", pool_pre_ping=True)
+            engine = sqlalchemy.create_engine(address, pool_pre_ping=True)
             engine.connect().close()  # the first connection queries the catalog
             engine.dispose()
             for _ in range(8):  # psycopg prepares the statement on the way
                 with engine.connect() as c:
                     c.exec_driver_sql(f"set application_name = {driver}")
+                    c.commit()
                     same(c.exec_driver_sql(lookup.format("%s", "%s"), (1, day)).all(), [row])
             same(activity(driver), [(8, False)])
             engine.dispose()
 
 
+def with_transactions(url: str) -> None:
+    """Lookups in a transaction see one version of each table, as scans do, while another connection commits."""
+    with psycopg.connect(url, autocommit=True) as writer, psycopg.connect(url) as reader, ThreadPoolExecutor() as pool:
+        tables = ("counters", "others")
+        for table in tables:
+            writer.execute(f"create table {table} as select id, 0 as n from range(100) r(id)")
+            writer.execute(f"create index on {table} (id) with (max_lag = '1h')")
+
+        def look_up(table: str, key: int) -> int:
+            return int(reader.execute(f"select n from {table} where id = %s", (key,)).fetchall()[0][0])
+
+        def lookups() -> int:
+            query = "select index_lookups from pg_stat_activity where pid = %s"
+            return int(reader.execute(query, (reader.info.backend_pid,)).fetchall()[0][0])
+
+        def write() -> None:
+            while not enough.is_set():
+                for table in tables:
+                    writer.execute(f"update {table} set n = n + 1")
+
+        enough, deadline = threading.Event(), time.monotonic() + 300
+        writing = pool.submit(write)
+        try:
+            for level in psycopg.IsolationLevel.REPEATABLE_READ, psycopg.IsolationLevel.SERIALIZABLE:
+                reader.isolation_level, overtaken = level, 0
+                while overtaken < 5 and time.monotonic() < deadline and not writing.done():
+                    before, seen = lookups(), {table: set[int]() for table in tables}
+                    for key in range(20):
+                        for table in tables:
+                            seen[table].add(look_up(table, key))
+                        time.sleep(0.02)
+                    indexed = lookups() - before == 40
+                    for table in tables:
+                        same([(n,) for n in seen[table]], reader.execute(f"select distinct n from {table}").fetchall())
+                    reader.commit()
+                    overtaken += indexed and all(look_up(table, 0) not in seen[table] for table in tables)
+                    reader.commit()
+                same(overtaken, 5)  # transactions that only the indexes answered, although they had moved on
+        finally:
+            enough.set()
+        writing.result()
+
+
 if __name__ == "__main__":
-    for check in (with_adbc, with_polars, with_pandas, with_psycopg, with_asyncpg, with_index):
+    for check in (with_adbc, with_polars, with_pandas, with_psycopg, with_asyncpg, with_index, with_transactions):
         check(f"postgresql://me@127.0.0.1:{sys.argv[1]}/lake")
         print(f"{check.__name__.removeprefix('with_')}: reads what it has written")

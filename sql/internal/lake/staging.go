@@ -73,8 +73,28 @@ func (t *stagedTable) discard(ctx context.Context) error {
 	return err
 }
 
-func (tx *Staging) repeatable() bool {
-	return tx.isolation() == "repeatable read" || tx.isolation() == "serializable"
+func (tx *Staging) repeatable() bool { return Repeatable(tx.isolation()) }
+
+// Repeatable reports whether a transaction at an isolation level keeps the version of each table that it has read.
+func Repeatable(isolation string) bool {
+	return isolation == "repeatable read" || isolation == "serializable"
+}
+
+// Hold uses a table between statements as a query would, and returns the version that the transaction sees. It checks
+// no grants.
+func (tx *Staging) Hold(ctx context.Context, path []string) (deltalake.Fingerprint, error) {
+	l := tx.lake
+	l.Begin()
+	l.Revisit(ctx, path)
+	at, err := l.Location(ctx, path)
+	if err != nil {
+		return deltalake.Fingerprint{}, err
+	}
+	t, err := l.reopen(ctx, at, path)
+	if err != nil {
+		return deltalake.Fingerprint{}, err
+	}
+	return l.seen[t].Fingerprint(), nil
 }
 
 // Changed reports whether the transaction has written or dropped a table, or changed an index.
