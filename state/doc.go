@@ -45,6 +45,7 @@
 //	snapshot.go      reading a checkpoint's rows without a store
 //	sorter.go        writing files from unsorted rows
 //	pebblefs.go      the file system that Pebble sees, with nosync.go
+//	readahead.go     a limit on Pebble's read buffers for epoch files
 //	intern.go        a workaround for a memory leak in Pebble
 //
 // Concurrency: Load, Scan, ScanErr and Empty are called only on the subtask's turn. All other methods may run

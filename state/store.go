@@ -218,6 +218,12 @@ func Open(o Options) (*Store, error) {
 		}
 	}
 	db, err := pebble.Open(dbDir, s.pebbleOptions())
+	if err == nil {
+		err = limitReadAhead(db, s.storage)
+		if err != nil {
+			err = errors.Join(err, db.Close())
+		}
+	}
 	if err != nil {
 		s.cancel(ErrClosed)
 		return nil, fmt.Errorf("state: opening Pebble in %s: %w", dbDir, err)
