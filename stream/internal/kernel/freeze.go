@@ -85,15 +85,15 @@ type run struct {
 
 // groupRow is an encoded row of the group being written.
 type groupRow struct {
-	word     uint64
-	from, to int // in buf; to < 0: a tombstone
+	suffix   int // where the end of its key begins in buf; its value follows
+	from, to int // of the value in buf; to < 0: a tombstone
 }
 
 // indexed is an entry whose timer gets a row in the index.
 type indexed struct {
 	id     uint32
 	bucket int64
-	word   uint64
+	row    int // in run.rows
 }
 
 // indexedGroup is a key group that got rows in the index.
@@ -408,6 +408,8 @@ func (r *run) prepare(g int) error {
 	for ; r.next < len(r.order) && r.group() == g; r.next++ {
 		r.claim(g)
 		word := r.order[r.next]
+		suffix := len(r.buf)
+		r.buf = r.suffix(r.buf, word) // now, while the entry is in the processor's cache
 		at := len(r.buf)
 		b, ok, due, have, err := r.encode(r.buf, word)
 		if err != nil {
@@ -418,9 +420,9 @@ func (r *run) prepare(g int) error {
 		if !ok {
 			end = -1
 		}
-		r.rows = append(r.rows, groupRow{word, at, end})
+		r.rows = append(r.rows, groupRow{suffix, at, end})
 		if due != noBucket && (have == noBucket || have <= r.floor || have > due) {
-			r.due = append(r.due, indexed{r.refs[uint32(word)].id, due, word})
+			r.due = append(r.due, indexed{r.refs[uint32(word)].id, due, len(r.rows) - 1})
 		}
 	}
 	return nil
@@ -431,7 +433,7 @@ func (r *run) emitPrepared(g int, yield func(k, v []byte) bool) bool {
 	pre := r.prefix(g, r.id, r.paned, r.pane)
 	n := len(pre)
 	for _, row := range r.rows {
-		r.key = r.suffix(pre[:n], row.word)
+		r.key = append(pre[:n], r.buf[row.suffix:row.from]...)
 		pre = r.key
 		var v []byte
 		if row.to >= 0 {
@@ -450,7 +452,8 @@ func (r *run) emitIndex(g int, yield func(k, v []byte) bool) bool {
 	slices.SortStableFunc(r.due, func(a, b indexed) int { return cmp.Compare(a.bucket, b.bucket) })
 	var buckets []int64
 	for _, d := range r.due {
-		r.key = r.suffix(r.prefix(g, r.timerID, true, bucketStart(d.bucket)), d.word)
+		row := r.rows[d.row]
+		r.key = append(r.prefix(g, r.timerID, true, bucketStart(d.bucket)), r.buf[row.suffix:row.from]...)
 		if !yield(r.key, emptyRow) {
 			return false
 		}
