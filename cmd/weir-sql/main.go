@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/target"
 	_ "github.com/weirstream/weir/flow/nifi" // registers an optional part
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/memtune"
 	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/config"
@@ -306,6 +307,7 @@ func serve(cmd *cobra.Command, door *people.Door, s *sqlServer, o sql.Options) (
 	if !slices.Contains(sql.Dialects, o.Dialect) {
 		return fmt.Errorf("there is no dialect %q: use %s", o.Dialect, strings.Join(sql.Dialects, ", "))
 	}
+	defer memtune.TuneServer()()
 	s.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 	indexes := index.Options{Lake: o.Lake, Dir: s.indexDir, Temp: o.Temp, Erased: o.Cache.Clear, Log: s.Log}
 	if indexes.CacheBytes, err = spi.ParseSize(s.indexCache); err != nil || indexes.CacheBytes <= 0 {

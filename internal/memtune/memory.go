@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"sync"
 
@@ -101,6 +102,17 @@ func TuneCommand() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
+}
+
+// TuneServer is for a server that keeps little but answers many small requests. With a heap of a few MiB it would
+// collect several times a second, and each collection slows the requests beside it. Until end is called, 64 MiB more
+// may be allocated between two. A higher GOGC would multiply a large heap too. GOGC and GOMEMLIMIT, where set, rule.
+func TuneServer() (end func()) {
+	var ballast []byte // it counts as live, but is never touched and so takes no memory
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
+		ballast = make([]byte, 64<<20)
+	}
+	return func() { runtime.KeepAlive(ballast) }
 }
 
 // TuneSmall is TuneMemory for a process that is to be small: its limit follows what lives. GOMEMLIMIT, where set, rules.

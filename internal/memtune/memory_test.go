@@ -1,6 +1,10 @@
 package memtune
 
-import "testing"
+import (
+	"runtime"
+	"runtime/metrics"
+	"testing"
+)
 
 // State and the rest of the process fit into every container, and where there is none
 // nothing changes.
@@ -35,5 +39,21 @@ func TestSmallStateBudget(t *testing.T) {
 	}
 	if s := SmallStateBudget(11<<20, 2); s != "" {
 		t.Error(s)
+	}
+}
+
+// A server may allocate 64 MiB more between two collections, unless its operator has tuned the garbage collector.
+func TestTuneServer(t *testing.T) {
+	live := func(gogc string) int64 {
+		t.Setenv("GOGC", gogc)
+		t.Setenv("GOMEMLIMIT", "")
+		defer TuneServer()()
+		runtime.GC()
+		sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		metrics.Read(sample)
+		return int64(sample[0].Value.Uint64())
+	}
+	if more := live("") - live("100"); more < 60<<20 {
+		t.Errorf("the garbage collector counts %d bytes more, want 64 MiB", more)
 	}
 }

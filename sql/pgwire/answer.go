@@ -82,7 +82,10 @@ func (a *answer) Row(values []any) (err error) {
 	if a.cols == nil {
 		return nil
 	}
-	row := make([][]byte, len(values))
+	message := &a.c.dataRow
+	row := slices.Grow(message.Values[:0], len(values))[:len(values)]
+	message.Values = row
+	defer clear(row) // an idle connection must not keep large values
 	for i, v := range values {
 		if row[i], err = a.encode(i, v); err != nil {
 			return err
@@ -93,7 +96,7 @@ func (a *answer) Row(values []any) (err error) {
 	if a.copy != nil {
 		a.copyData(a.copy.line(row))
 	} else {
-		a.c.Send(&pgproto3.DataRow{Values: row})
+		a.c.Send(message)
 	}
 	a.rows++
 	if a.c.pending < flushBytes {
@@ -172,12 +175,14 @@ func (c *conn) describeColumns(cols []sql.Column, formats []int16) {
 		c.Send(&pgproto3.NoData{})
 		return
 	}
-	row := &pgproto3.RowDescription{Fields: make([]pgproto3.FieldDescription, 0, len(cols))}
+	row := &c.description
+	row.Fields = slices.Grow(row.Fields[:0], len(cols))[:len(cols)]
 	for i, col := range cols {
 		oid := oidOf(col.Type)
-		row.Fields = append(row.Fields, pgproto3.FieldDescription{
-			Name: []byte(col.Name), DataTypeOID: oid, DataTypeSize: sizeOf(oid), TypeModifier: modifierOf(col.Type), Format: formatOf(formats, i),
-		})
+		row.Fields[i] = pgproto3.FieldDescription{
+			Name: append(row.Fields[i].Name[:0], col.Name...), Format: formatOf(formats, i),
+			DataTypeOID: oid, DataTypeSize: sizeOf(oid), TypeModifier: modifierOf(col.Type),
+		}
 	}
 	c.Send(row)
 }

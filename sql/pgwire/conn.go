@@ -50,6 +50,10 @@ type conn struct {
 	portals     map[string]*portal
 	differences differences
 
+	// Send encodes a message at once, so those of every lookup are reused.
+	description pgproto3.RowDescription
+	dataRow     pgproto3.DataRow
+
 	mu      sync.Mutex
 	running context.CancelCauseFunc // of the newest statement; the connection's goroutine reads it without mu
 }

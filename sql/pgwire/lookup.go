@@ -36,6 +36,7 @@ type fastPath struct {
 	args  []lookup.Arg
 	batch *column.Batch
 	rows  []int // of batch
+	out   answer
 }
 
 // An indexPlan is how an index answers a statement during one epoch.
@@ -191,7 +192,8 @@ func (f *fastPath) execute(ctx context.Context, p *portal, limit int64) (done bo
 	catalog.Observe(ctx, catalog.Event{Action: "read", On: plan.table})
 	c.activity.lookups.Add(1)
 	c.differences.suspected = nil
-	out := &answer{c: c, of: st, formats: p.formats}
+	out := &f.out
+	*out = answer{c: c, of: st, formats: p.formats}
 	p.rows = &sql.Cursor{Cols: plan.Columns}
 	if limit <= 0 || int64(len(rows)) <= limit {
 		err = plan.Send(batch, rows, out)
