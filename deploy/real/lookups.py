@@ -4,12 +4,16 @@
 
 Both servers have the same rows and the same size of cache, and run one after the other. CPU time is the server's,
 without what computes the updates: Weir's job, and PostgreSQL's updating backend. It needs Linux.
+
+Two more figures show what a difference in latency comes from: Weir without updates, and PostgreSQL while Weir's job
+competes with it for the processors.
 """
 
 import argparse
 import contextlib
 import json
 import os
+import signal
 import socket
 import statistics
 import subprocess
@@ -79,6 +83,15 @@ def running(*command: str | Path, stderr: TextIO | None = None) -> Iterator[subp
             process.terminate()
 
 
+@contextlib.contextmanager
+def paused(process: subprocess.Popen[bytes]) -> Iterator[None]:
+    process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
+
+
 class Comparison:
     def __init__(self, args: argparse.Namespace, folder: Path) -> None:
         self.args, self.folder, self.lake = args, folder, folder / "dev/lake"
@@ -142,7 +155,6 @@ class Comparison:
             finally:
                 stop.set()
             result["updates_per_second"] = updates.result()
-            c.execute("DROP SCHEMA shop CASCADE")
         return result
 
     def sql(self, text: str, check: bool = True) -> str:
@@ -218,6 +230,9 @@ class Comparison:
             with self.server(size // 10) as pid:
                 small = self.lookups(self.weir, lambda: cpu_seconds(pid))
                 small["peak_mib_beyond_cache"] = round(peak_mib(pid) - size / 10 / MIB)
+            result["postgres_beside_the_job"] = self.measure_postgres()
+            with paused(dev), self.server(self.cache) as pid:
+                result["without_updates"] = self.lookups(self.weir, lambda: cpu_seconds(pid))
             result.update(index_mib=size // MIB, with_a_tenth_as_cache=small, scans=self.scans())
         return result
 
@@ -231,6 +246,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         comparison = Comparison(args, Path(folder))
         weir, postgres = comparison.measure_weir(), comparison.measure_postgres()
+        with psycopg.connect(comparison.postgres, autocommit=True) as c:
+            c.execute("DROP SCHEMA shop CASCADE")
     ratios = {name: round(weir[name] / postgres[name], 2) for name in ("cpu_us", "p99_us")}
     print(json.dumps({"rows": args.rows, "clients": args.clients, "cache_mib": comparison.cache // MIB,
                       "postgres": postgres, "weir": weir, "weir_over_postgres": ratios}, indent=2))
