@@ -228,7 +228,11 @@ func (known meanings) value(e *expr.Expr, inputs []*plan.Node) string {
 	own := *e
 	own.Args = slices.Repeat([]*expr.Expr{{Op: "lit"}}, len(e.Args))
 	t := own.Tree()
-	parts := []string{own.Format(), fmt.Sprint(t.Type, t.Maybe)}
+	var declared any // fmt prints a nil *column.Type alike, but only after it has recovered from a segmentation fault
+	if t.Type != nil {
+		declared = t.Type
+	}
+	parts := []string{own.Format(), fmt.Sprint(declared, t.Maybe)}
 	for _, a := range e.Args {
 		parts = append(parts, known.value(a, inputs))
 	}
