@@ -35,4 +35,25 @@
 //
 // Concurrency: compiled types and codecs are immutable and may be used from
 // anywhere; an Arena and a Channel are their user's alone. Durability: none.
+//
+// # Dictionaries
+//
+// Streams repeat thousands of strings, such as products or shops. Sent in full, each would be copied four times on its
+// way to another process, and every key that stores it there would have its own copy.
+//
+// Both ends of a channel therefore keep a dictionary for each string field, and rows carry numbers. A channel is
+// ordered, loses nothing and ends with its attempt, so the two ends need no further messages, and dictionaries are
+// never stored.
+//
+// The sender alone decides. If a field's strings repeat too rarely, it goes without a dictionary for a number of rows
+// that doubles each time. A useful dictionary is started afresh when it is full, which frees the strings that it kept
+// alive.
+//
+// # Limits
+//
+//   - The dictionaries of one edge take 32 MiB at all senders together, and the same at the receivers, in addition to
+//     --state-budget. At a parallelism of 64, a channel thus has 8 KiB, which is enough for countries but not for
+//     products. Subtasks that shared a larger dictionary would contend for its lock.
+//   - Strings in slices, in maps and behind pointers have no dictionary. Neither do the rows of flows.
+//   - A dictionary that does not fit into the CPU cache saves only network traffic and the receiver's memory.
 package codec

@@ -7,4 +7,23 @@
 // Concurrency: the methods of an Auditor may be called from any goroutine. A cluster runs one audit at a time.
 //
 // Durability: the last outcome for each view is in the checkpoint store, as docs/internals/format/project.md describes.
+//
+// # Reasons
+//
+// A fault in Weir, a disk or a store can make a view wrong while its job looks healthy. weir verify finds wrong rows
+// only when somebody runs it, and cannot see a wrong total in the state. Audits check both in the background.
+//
+//   - The leader decides, and a task manager computes. The leader knows which views have changed, because committers
+//     announce their versions. An audit runs like a task, but belongs to no DAG, whose runs would fill the Raft log.
+//   - The code of weir verify checks the rows of a range of key hashes. Ranges of key values would rarely skip files,
+//     and would need statistics. Late rows and ties move rows between keys, so if a range differs, a comparison of all
+//     keys decides.
+//   - The state is compared with the table, and not with the query. At a checkpoint, the accumulators of each group
+//     give exactly the row that it has last emitted, whatever was late or rounded. A sum of hashes therefore compares
+//     the two without the input. Running the job again instead would repeat any fault of its operators.
+//   - An outcome has no values of rows, so an erasure has nothing to clean. Errors of connectors and of DuckDB may
+//     quote some, and are left out.
+//
+// Only the parts of an accumulator that decide its current result are checked. Audits do not look for mixed versions
+// across jobs, and leave out the tables of flows and INSERT statements.
 package audits

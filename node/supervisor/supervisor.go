@@ -2,12 +2,37 @@
 //
 // It takes the place of Airflow's supervisor and API server: it answers the frames of the SDK's task runner from
 // the node's secrets, the object store and the cluster's REST API. Tasks are forked from a warm process that has
-// imported Airflow. The reasons are in docs/rfc/20261231-airflow-sdk.md.
+// imported Airflow.
 //
 // Concurrency: a Supervisor is safe for concurrent use. One goroutine answers the requests of each task.
 //
 // Durability: large XComs, variables and state are in the store before the request that wrote them is answered.
 // Their layout is in docs/internals/format/airflow.md.
+//
+// # Why Weir plays the supervisor
+//
+// Providers cannot be rewritten, so Airflow's own task runner executes tasks. That runner exchanges MessagePack frames
+// with a supervisor. The task manager plays this supervisor, and answers from its secrets folder, the checkpoint store
+// and Weir's REST API, with the token of the task.
+//
+// Weir could instead serve the HTTP Task Execution API to Airflow's own supervisor. That would add a second Python
+// process to each task, and a second set of heartbeats, logs and signals. Triggers and DAG callbacks would still need
+// the frames, and each minor version of Airflow would still need work.
+//
+// # Warm processes
+//
+// Importing Airflow takes seconds. So one process for each interpreter and DAG folder imports it, and forks each task.
+// Each task still executes its DAG file, as in Airflow, because top-level code reads variables and opens connections.
+// If a task's process dies, a new one calls its callbacks.
+//
+// Tasks share no process, because they would share module state. Triggers share none either, so a blocking one delays
+// no other. The warm process is a child subreaper, and so can kill descendants that have left a task's process group.
+//
+// # New versions of Airflow
+//
+// Weir wraps parse and run of the task runner, and the parser reads private attributes of operators. It therefore
+// accepts only the minor versions that are tested. To add one, extend the lists in sdk.go and environment.py under
+// schedule/airflow/sdk, and run make test-airflow. A request that the supervisor does not know fails the task.
 package supervisor
 
 import (

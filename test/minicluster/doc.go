@@ -28,7 +28,7 @@
 //	actorjob.go, row.go        the job, by hand or with the real kernel (stream.Build)
 //	input.go                   a topic that grows: splits with offsets
 //	table.go                   a Delta table: commits with txn, put-if-absent
-//	broker.go, producer.go     Kafka's transactions, with the answers of docs/internals/testing.md
+//	broker.go, producer.go     Kafka's transactions, with the answers that a real broker gives
 //	world.go                   the object store, and the crash of a process between
 //	                           any two things it does outside itself
 //	schedule.go                the seeded scheduler: what happens next, which faults

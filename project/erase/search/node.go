@@ -1,8 +1,27 @@
 // Package search looks for the people of an erasure in all files of a store, whatever their lineage and their format.
 // It changes nothing. The leader lists a shared store and hands its files to the task managers, and each node searches
-// its own data folder. Design: docs/rfc/20270105-erasure-proof.md.
+// its own data folder.
 //
 // Concurrency: a Node may be used from any goroutine. Durability: none. An interrupted search starts from scratch.
+//
+// # Why an erasure ends with a search
+//
+// Lineage finds the copies that a project's queries make. It does not know an ad-hoc table, a value inside a text, or a
+// fault in the erasure itself. So the proof is a search of everything that Weir stores, which shares no decision with
+// the deletion.
+//
+//   - It has no values, only keyed hashes of their forms as text and in binary. A rolling hash finds the candidates, so
+//     the cost depends on the number of distinct lengths and not on the number of people.
+//   - It reads files and not tables. SQL would miss old files, state and logs, and put the values into the query
+//     history. The search opens Parquet, Pebble tables, compressed files, JSON and Base64, nested in any order. Other
+//     binary formats may be compressed, so they are reported unless Weir has written them.
+//   - It errs towards finding, and deletes nothing. Decoding state by its types would avoid false matches, but would
+//     trust the same plan as the deletion. Deleting every match would delete other people's rows on a coincidence.
+//   - Jobs keep running. A compaction may move a row from an unread file to an unlisted one, but it then deletes the
+//     first. So the store is listed again until no file has vanished unread.
+//   - Task managers read, in batches that the leader hands out. A new leader starts the search again.
+//
+// The search is no step of the plan, so a leader of an earlier release can still finish the erasure, without a proof.
 package search
 
 import (
