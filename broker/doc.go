@@ -89,4 +89,15 @@
 //
 // Folders from releases up to December 2026 have meta.json and other files instead of a journal. They are converted at
 // the first start.
+//
+// # Settings of topics
+//
+//   - max.message.bytes, message.timestamp.*, segment.bytes: Applied to every write.
+//   - retention.ms, retention.bytes, segment.ms: Applied every 15 seconds, to whole segments. By default, records are
+//     kept forever.
+//   - cleanup.policy, min.compaction.lag.ms, max.compaction.lag.ms, min.cleanable.dirty.ratio: As in Kafka. To compact
+//     a small topic soon, set max.compaction.lag.ms.
+//   - delete.retention.ms: Counts from a tombstone's first compaction, and again after a restart.
+//   - flush.messages, flush.ms: Always met.
+//   - Others, and numbers outside Kafka's range: Stored without effect, with a warning in the log.
 package broker

@@ -9,6 +9,12 @@
 // Concurrency: a Catalog may be used by many goroutines, and any number of processes may
 // use one lake: an entry appears, changes and goes whole. Durability: that of the lake's
 // store.
+//
+// # Grants on files
+//
+// In a DAG's SQL, the files of a table need select or modify on the whole table, and other files in the lake need it on
+// their database. A pattern fails if it matches a closed file. CREATE TABLE … LOCATION needs both privileges on the
+// folder. A task that may read a folder but not change it writes only to paths that are literals or parameters.
 package catalog
 
 import (

@@ -75,4 +75,43 @@
 //
 // If the log names a partition column in another letter case, delta-rs rejects the table, and Spark reads null. Weir
 // reads the value.
+//
+// # Features that other tools support
+//
+// "Yes" means that a tool reads and writes such tables. The column for delta-rs comes from make test-tables, and that
+// for the Java Delta Kernel from its own feature table.
+//
+//   - Commits, V1 and multi-part checkpoints, txn actions, domain metadata, vacuumProtocolCheck. delta-rs 1.6: yes.
+//     Delta Kernel 4.4: yes. Spark: yes.
+//   - V2 checkpoints (JSON, Parquet, sidecars). delta-rs 1.6: read. Delta Kernel 4.4: read, append. Spark: yes.
+//   - Log compaction files. delta-rs 1.6: no. Delta Kernel 4.4: yes. Spark: read.
+//   - Column mapping by name and id. delta-rs 1.6: read. Delta Kernel 4.4: read, append. Spark: yes.
+//   - Deletion vectors (relative, absolute, inline). delta-rs 1.6: read with QueryBuilder, but not with
+//     to_pyarrow_table. Delta Kernel 4.4: read, append. Spark: yes.
+//   - timestampNtz, all decimals, INT96, nested types. delta-rs 1.6: yes. Delta Kernel 4.4: yes. Spark: yes.
+//   - Spark's void columns. delta-rs 1.6: no. Delta Kernel 4.4: no. Spark: yes.
+//   - Type widening, column defaults. delta-rs 1.6: no. Delta Kernel 4.4: read, append. Spark: yes.
+//   - appendOnly, invariants, CHECK constraints, generated columns. delta-rs 1.6: partly. Delta Kernel 4.4: only
+//     appendOnly; rejects tables that use the others. Spark: yes.
+//   - Identity columns. delta-rs 1.6: no. Delta Kernel 4.4: read. Spark: yes.
+//   - In-commit timestamps, also if enabled later, and time travel by them. delta-rs 1.6: read. Delta Kernel 4.4: yes.
+//     Spark: yes.
+//   - Change data feed. delta-rs 1.6: yes. Delta Kernel 4.4: read, append. Spark: yes.
+//   - Row tracking. delta-rs 1.6: read, without row ids. Delta Kernel 4.4: read, append. Spark: yes.
+//   - Liquid clustering. delta-rs 1.6: read. Delta Kernel 4.4: read, append. Spark: yes.
+//   - Iceberg compatibility (V1 to V3), UniForm, checkpointProtection, coordinated commits, unknown writer features.
+//     delta-rs 1.6: no. Delta Kernel 4.4: V2 and V3. Spark: partly.
+//   - Checksum files (.crc), variants, shredded variants, collations, catalog-managed tables, other reader features.
+//     delta-rs 1.6: no. Delta Kernel 4.4: yes. Spark: yes.
+//
+// # Features that Weir supports in part
+//
+//   - Row tracking: Enabling it also gives ids to existing rows.
+//   - Log compaction files: Written with weir.logCompactionInterval.
+//   - Checksum files: Written after every commit, except in views.
+//   - Iceberg compatibility, UniForm, checkpointProtection, coordinated commits, void columns, unknown writer features:
+//     Read only.
+//   - Collations: Read only. Strings are compared by their bytes, whatever the collation is.
+//   - Shredded variants, catalog-managed tables, other reader features: Rejected.
+//   - Parquet: Uncompressed, snappy, gzip, brotli, zstd and lz4_raw are read. LZO and encryption are rejected.
 package deltalake

@@ -12,6 +12,48 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
+// These routes have Flink's fields, with the following differences.
+//
+//   - GET /config. As in Flink: refresh-interval, timezone-name, timezone-offset, features. Different from Flink: There
+//     is no flink-version.
+//   - GET /overview. As in Flink: taskmanagers, slots-total, jobs-running, jobs-finished, jobs-cancelled, jobs-failed.
+//     Different from Flink: jobs-running counts all jobs that have not ended. Jobs share slots, so slots-available
+//     counts all slots that are not drained.
+//   - GET /jobs, /jobs/overview, /jobs/{id}. As in Flink: id, jid, name, status, state, start-time, end-time, duration,
+//     last-modification, maxParallelism. Different from Flink: vertices have only id, name and parallelism, plan has
+//     Weir's format, and tasks and timestamps are missing.
+//   - GET /jobs/{id}/status. As in Flink: status. Different from Flink: A job that is stopping is RUNNING.
+//   - GET /jobs/{id}/exceptions. As in Flink: root-exception, timestamp, exceptionHistory, ?maxExceptions. Different
+//     from Flink: exceptionName is the first line of the error. Consecutive identical failures are one entry.
+//   - GET /jobs/{id}/plan. As in Flink: nodes with their inputs. Different from Flink: A node's id is the name of its
+//     first operator.
+//   - GET /jobs/{id}/config. As in Flink: job-parallelism, user-config. Different from Flink: job-parallelism is the
+//     highest parallelism of any operator chain. user-config holds the job's parameters.
+//   - GET /jobs/{id}/checkpoints. As in Flink: Only the path. Different from Flink: The fields are Weir's.
+//   - GET /taskmanagers, /taskmanagers/{id}. As in Flink: id, slotsNumber. Different from Flink: Weir adds address and
+//     load. It omits path, freeSlots, hardware and memory.
+//
+// These routes change a job or poll for the outcome, with the fields that are named:
+//
+//   - PATCH /jobs/{id}: Cancels the job.
+//   - POST /jobs/{id}/savepoints, /stop, /checkpoints: request-id, drain.
+//   - PATCH /jobs/{id}/rescaling: request-id, ?parallelism.
+//   - GET /jobs/{id}/savepoints/{request}, /checkpoints/{request}, /rescaling/{request}: status.id, operation.location,
+//     operation.checkpointId.
+//
+// These operations differ from Flink's as follows:
+//
+//   - They are synchronous. The response is not 202, but 200 or the failure.
+//   - Polling returns COMPLETED, even under a new leader, or 404 if the savepoint is gone.
+//   - location is in a form that --restore takes. Without a target directory, it is a key in the checkpoint store. A
+//     stop with drain has no location.
+//   - cancel-job stops the job, and its status becomes FINISHED.
+//   - With target-directory or targetDirectory, the savepoint is also written to a new savepoint folder below it. After
+//     the leader has changed, polling returns the location in the checkpoint store instead.
+//   - A target directory is ignored with drain, if it is a relative path, or if the caller lacks the role for it. The
+//     field warning in the response says so.
+//   - formatType, checkpointType and triggerId are ignored. A repeated request is therefore executed again.
+
 // flinkOperations are what scripts for Flink read. A field that has no meaning here is left out.
 // docs/reference/rest.md has the differences.
 func (s *server) flinkOperations() []operation {

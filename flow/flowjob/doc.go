@@ -19,4 +19,32 @@
 //     column without a type needs.
 //
 // Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps (docs/internals/format/flow.md).
+//
+// # Undeclared fields in expressions
+//
+//   - price > 0, price * 2, coalesce(price, 0): It has the type that it has in each record. A table needs a cast of a
+//     computed number.
+//   - upper(name), hour(at), id div 10, sum(price): It is converted as Spark would convert a string there. The sum is
+//     therefore a double.
+//   - transform(items, i -> i.sku): The elements have no types either. What an element lacks is null.
+//   - array_sort(items), max(price), count(distinct id): These need a type: declare the field, or cast it.
+//
+// # Responses to a request step without the option status
+//
+//   - 404 or 410, with add: The columns are null. The row is a bad record unless every type ends in ?.
+//   - 401, 403, or a 301 or 302 that would turn the request into a GET: The job fails.
+//   - Any other 4xx, or a body that does not fit add or max_bytes: The row is a bad record.
+//   - A transient failure after the last retry: The job fails. With errors.retry, the row is a bad record.
+//
+// # What steps do with changes
+//
+//   - where, sample, route, spread: If an updated row no longer goes to a keyed sink, that sink gets a delete. Deletes
+//     reach all sinks that apply them.
+//   - dedupe: A delete passes, and the next row with its by values is new.
+//   - each: A delete or a preimage deletes the elements that it has. In PostgreSQL, that needs REPLICA IDENTITY FULL.
+//   - script: The program does not get deletes. All their columns are null, so only a Kafka sink that keeps the source
+//     record's key can apply them.
+//
+// A condition on _table, or on the metadata topic or key, also holds for deletes if it stands alone or is joined by
+// and. The sink's key must identify a row of the source, and must not depend on a column that deletes lack.
 package flowjob

@@ -8,4 +8,17 @@
 // Concurrency: a Schema, a Type and a Value are immutable. The other types are not safe for concurrent use.
 //
 // Durability: none.
+//
+// # The column that each type becomes
+//
+//   - enum, uuid, null: string.
+//   - fixed: binary.
+//   - decimal: decimal(p,s). With more than 38 digits, and for big-decimal, a string.
+//   - time-millis, time-micros: string, such as 13:05:00.25.
+//   - timestamp-*: timestamp.
+//   - local-timestamp-*: timestamp_ntz.
+//   - duration: struct<months: long, days: long, milliseconds: long>.
+//   - A union of null and one type: That type.
+//   - Another union: A struct with a member for each branch, such as struct<string: string, Card: struct<...>>.
+//   - A record within itself, or without fields: variant.
 package avro

@@ -5,4 +5,11 @@
 // of balance. A Meter averages the load that subtasks report.
 //
 // Concurrency: a Balancer and a Meter each belong to one goroutine. Durability: none; a new leader measures again.
+//
+// # Thresholds
+//
+// A move is a handover, like a rescale, and a node takes part in one at a time. It starts when the imbalance has lasted
+// for 30 s, and one second more for each 5 MiB of state that moves. A job that has two more slots on one node than on
+// another is spread without that wait. weir nodes moves shows the loads and the coming moves. --stay-put on the job
+// managers switches them off, and the command then shows what would move.
 package balance

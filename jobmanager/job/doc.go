@@ -59,4 +59,13 @@
 //     the job restarts unchanged, except that an upgrade still replaces the code.
 //   - A drain cannot move a job. weir nodes drain is rejected if a job does not fit on the other task managers. For any
 //     other obstacle, it prints the reason, as weir list does, and waits while the job retries.
+//
+// # When a region failover restarts the whole job
+//
+//   - The same two task managers lose their connection again within five minutes. The full restart lets the job avoid
+//     one of them.
+//   - The job does not fit on the remaining task managers.
+//   - Region failovers would delay a checkpoint by more than 30 s.
+//   - The failure happens during weir stop, weir rescale, weir upgrade or weir nodes drain.
+//   - One of the job's task managers runs another weir binary than the job manager.
 package job

@@ -26,4 +26,23 @@
 //
 // Only the parts of an accumulator that decide its current result are checked. Audits do not look for mixed versions
 // across jobs, and leave out the tables of flows and INSERT statements.
+//
+// # What is compared
+//
+//   - Rows. What it compares with the view: The view's query over its direct inputs, in batch, for a range of keys. It
+//     needs weir-sql on the task manager. Which views: Those that weir verify can verify, unless they call a project's
+//     Python functions or read a compacted topic.
+//   - State. What it compares with the view: The rows that the accumulators of all groups give, in the job's last
+//     checkpoint. Which views: A GROUP BY without windows or a time to live, followed only by filters and projections
+//     that keep its keys.
+//
+// The second check finds a wrong total before its group changes again and emits it. Other state, such as that of joins,
+// windows and top-n, is not read: a fault there is found once it has reached the rows.
+//
+//   - The budget is wall time. After an audit of 3 seconds, a project with 1% rests for 297. An audit counts for at
+//     least a second, uses one thread of DuckDB, and is stopped after an hour.
+//   - The ranges cover all keys in turn, from a random start. They are sized to take about 30 seconds, or as long as
+//     reading the inputs and the state, which every audit does in full. A view below 100,000 rows is compared whole.
+//   - An unchanged view costs nothing once all its keys have passed. So damage to its files after that is found only
+//     when it changes, or by weir verify. One that did not pass is audited again, at intervals that double.
 package audits

@@ -13,4 +13,28 @@
 //
 // Concurrency: calls share nothing, and change none of their arguments. Durability: none. Package sqljob stores the
 // plan, whose node names identify state (docs/internals/format/sql-job.md).
+//
+// # Changes of an INSERT
+//
+//   - The query. A sink with a key: It is derived, rebuilt or continued. A sink that appends: It continues, or reads
+//     other inputs from their start. Its old rows stay.
+//   - An input's rows are replaced. A sink with a key: It follows the changes, or is rebuilt. A sink that appends: A
+//     Delta table is rebuilt. Any other sink gets all rows again, with consent.
+//   - Another table, topic or index. A sink with a key: The new one gets all rows. The old one keeps its rows. A sink
+//     that appends: The new one gets the rows from now on.
+//   - Another key. A sink with a key: If the new key cannot find the old rows, they are deleted one checkpoint earlier,
+//     with consent.
+//
+// If the job's state cannot give all rows, a continued INSERT leaves each key as it is until a record changes or
+// deletes it. Old keys can also stay if their query only appends and cannot be replayed. The plan says so, unless that
+// replay fails later, which the job manager logs.
+//
+// # A moved INSERT
+//
+// The table is computed again if the new query can replay all inputs of the old one. The old job stops writing first,
+// and the old rows stay until the new ones are complete. Rows that were inserted by hand are removed too.
+//
+// It moves like any other sink if its table has an exception, another writer or a reader of its appends, or if the old
+// job has no checkpoint. The plan gives the reason. If records are gone, totals would start again, so that needs
+// --lose-history.
 package change

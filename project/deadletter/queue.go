@@ -3,6 +3,16 @@
 //
 // Concurrency: one goroutine at a time may use a Queue. Of two replays that start from the same pending letters, the
 // cluster accepts one. Durability: a replay is done when the job's sinks have committed its output and its marks.
+//
+// # Letters of SQL jobs that cannot be replayed
+//
+//   - Late records, changes of keyed rows, and rows that a step after a join or an aggregate has rejected.
+//   - Records that a source with metadata columns or a key format has rejected.
+//   - Records that a rebuild has accepted since, or whose step the query no longer has.
+//   - Corrections that a rebuild would lose. A rebuild keeps only the corrections of JSON records from Kafka and files,
+//     and none of computed columns.
+//
+// After a rebuild or a fresh start, an older letter is replayed into views only if its record was rejected again.
 package deadletter
 
 import (

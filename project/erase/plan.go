@@ -3,6 +3,26 @@
 //
 // Concurrency: one goroutine drives an erasure. Of two leaders, the one that saves its record second stops.
 // Durability: the record is saved before and after each step, and every step can be repeated.
+//
+// # When a view is rebuilt
+//
+// The people are deleted from a job's state, views and keyed sinks if it reads a table's changes, or groups, joins or
+// partitions by the identity. Other views that hold their rows are rebuilt, and so are the views that read their
+// appends. That is left out if it would lose history, read a source without that filter, or stop any other reader of
+// appends. An aggregate of append-only input that is not rebuilt stays if it has no identity column. So do rows that
+// were appended to a sink under another key. Both are reported.
+//
+// A view is not rebuilt either if the rows of other people could change: if it uses the clock, random values or a state
+// TTL, if its older rows differ from its query, or if a lookup cannot give each record its first answer. An erasure
+// deletes the old versions of a table with people, so a later rebuild of a lookup in it has limited coverage. A rebuild
+// does not know which records were late the first time.
+//
+// # Masks
+//
+// A row is deleted if any of its columns names the person. So the plan warns if a dataset has two, such as a customer
+// and the referrer. A column under mask is set to null instead, in tables, views, dead letters in tables, archives and
+// the records that sources read again, and the row stays. A view that computes something from the column, or keeps it
+// in state, is rebuilt.
 package erase
 
 import (

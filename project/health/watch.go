@@ -14,6 +14,15 @@
 //
 // Concurrency: a Watch is not safe for concurrent use. Durability: its owner stores it as JSON, which
 // package node/findings describes.
+//
+// # Thresholds
+//
+//   - A share has jumped when several checkpoints have five times the usual odds, and 5 points more. That takes 3 to 10
+//     in a steady stream, and more in a bursty one.
+//   - A partition is silent when it is empty in at least 6 checkpoints, which earlier ones make less likely than one in
+//     a million, and no normal silence was as long.
+//   - The volume is odd when two or more hours, which have or lack 48 checkpoints, get a tenth of the weekday's median
+//     or twice the most of any day.
 package health
 
 import (

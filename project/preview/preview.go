@@ -4,6 +4,12 @@
 // It limits neither the memory nor the time that the operators take, so a server calls it in a process of its own.
 //
 // Concurrency: calls share nothing. Durability: none.
+//
+// # What a preview reads
+//
+// A preview reads the newest records of kafka and delta, and the first ones of files, tail, datagen, postgres and
+// mysql. It polls an http source once, unless that has a body. It commits no offset, moves no file and creates no
+// replication slot. Other sources get the given records of the flow's tests.
 package preview
 
 import (

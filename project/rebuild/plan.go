@@ -1,5 +1,25 @@
 // Package rebuild decides, from the record of a project, which jobs and DAGs must compute which tables again to rebuild
 // some datasets and their dependents, and in which order. It does no I/O, and its functions may be called concurrently.
+//
+// # Only the recent rows
+//
+// weir rebuild bronze.orders --since TIME replaces only the rows of the records from that time on, and rebuilds the
+// tables that depend on it whole. A flow or an INSERT must append them from Kafka without state, and a column must
+// always have held the record's timestamp. The older rows become an exception.
+//
+// It is refused if retention may have deleted a record from that time on. The more the timestamps are out of order, the
+// further the topic must reach back. Those that an earlier release has read are taken to be in order.
+//
+// # Refusals
+//
+// A rebuild is refused, before it changes anything, if:
+//
+//   - an input cannot be replayed, unless it allows a second reader and you accept losing history;
+//   - a job that must start from scratch reads a database, or has a sink that is neither a Delta table nor its
+//     dead-letter queue;
+//   - the Delta sink has a failover, a buffer or retries;
+//   - the table has several writers, delta.appendOnly or delta.enableRowTracking;
+//   - its task, or one after it, appends or merges.
 package rebuild
 
 import (

@@ -7,6 +7,17 @@
 // Concurrency: a Bundle is immutable, and a Cache may be used from any goroutine.
 //
 // Durability: that of the object store. A Cache trusts nothing that an earlier process left on disk.
+//
+// # What a bundle leaves out
+//
+// These are left out, unless !PATTERN in .weirignore includes them:
+//
+//   - What .weirignore or .gitignore lists, also in parent folders of the git work tree.
+//   - Hidden files, virtual environments, node_modules and Weir's data folders.
+//   - PEM private keys, the secret of weir ca, and a folder secrets that is not a Python package.
+//
+// Never shipped are .git, __pycache__, the files of --secrets and --secret-file, empty folders, special files, and
+// links that are broken or leave the folder.
 package bundle
 
 import (

@@ -3,6 +3,23 @@
 // It moves filters towards the sources, orders joins and finds their keys, chooses streaming operators, removes
 // unused columns, merges equal nodes, and names the nodes. Plan uses no statistics, so the same queries always get the
 // same plan. Statistics only choose a JoinOrder beside it. The package does no I/O, and calls share nothing.
+//
+// # Hot keys and large commits
+//
+//   - count, sum, avg, min and max. How it is divided: Each subtask adds up its own rows first. Where it is not: If the
+//     query also has other functions, min or max of strings or of rows that are retracted, or more than four in a
+//     window.
+//   - count, sum and avg with DISTINCT. How it is divided: A first stage divides each group by a hash of the value.
+//     Where it is not: Without a window: as above, or with a TTL. In sessions, in windows whose results change or that
+//     slide in local time, and beside order-dependent functions.
+//   - A commit that adds 50,000 rows or more. How it is divided: All subtasks read its files, and the row groups of a
+//     large file. Where it is not: Where the order of rows matters.
+//   - A large commit that updates or deletes rows. How it is divided: One subtask reads it, and all subtasks process
+//     its rows. Where it is not: Likewise.
+//
+// The order of a table's rows matters unless they lead only to views that retract, through filters, joins, top-n and
+// aggregates such as those above. So one subtask reads the commits for a sink, an append-only view, a change feed, a
+// watermark or a TTL, and each key keeps the order of its changes. The first join or aggregate then spreads the work.
 package optimize
 
 import (

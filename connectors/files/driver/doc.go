@@ -36,6 +36,16 @@
 //
 // A subtask closes all files early at 100,000 partitions, 4 GiB or a million batches of spilled rows, or 10,000
 // checkpoints with collected rows.
+//
+// # Files that are deleted after reading
+//
+// Where Weir cannot see writers, after: delete renames the file to .read-SIZE-TIME-NAME and deletes it an hour later.
+// If an upload continues in that hour, Weir keeps the file and logs a warning, but does not read the added data.
+//
+// # Rows that wait for roll_interval
+//
+// Once collected rows are published, an earlier checkpoint that refers to them cannot be restored. A job that starts
+// from scratch publishes the rows that an earlier job left pending, if the pipeline and the sink have the same names.
 package driver
 
 import (

@@ -24,4 +24,22 @@
 //
 // Durability: positions and pool state are in the checkpoint. A prepared
 // transaction is durable in the broker for transaction.timeout.ms.
+//
+// # What can happen to an archive
+//
+//   - The archive is added to a topic in use: It begins with the records that the topic still has. A plan that needs
+//     older ones says since when it has records.
+//   - Its job is down for longer than the topic's retention: Replays begin after the gap. The older rows stay in the
+//     table.
+//   - Compaction removes records before they are archived: Replays read the compacted topic alone, until retention has
+//     passed the gap.
+//   - The topic is deleted and created again: Sources read only the new topic's records. The old rows stay.
+//   - The brokers lose records that are archived: Writing stops, until you move the folder out of the lake.
+//   - Another program adds or deletes rows: Sources no longer use that partition of the archive, and plans say why.
+//     Compaction does no harm.
+//
+// # Tests of logins
+//
+// OAuth, Java's keystores and Kerberos with a keytab are tested against Apache Kafka. For MSK IAM and the vendors'
+// files, tests check only the login that Weir sends. They do not run against those services.
 package driver

@@ -6,6 +6,32 @@
 //
 // Concurrency: a reader has a goroutine that reads; Poll and Snapshot are the subtask's. Durability: places are in
 // checkpoints (docs/internals/format/databases.md).
+//
+// # Unlogged changes
+//
+// Weir follows the DDL in the binary log, including wider types and new ENUM members. But these operations may change
+// rows without logging them:
+//
+//   - A foreign key cascades or sets null. Weir assumes so whenever a parent row is deleted or its referenced columns
+//     change, including through tables that are not captured.
+//   - A partition is dropped, truncated or exchanged, or a list partition is reorganized.
+//   - MODIFY, CHANGE or CONVERT TO may rewrite values, for example by rounding them.
+//   - An ALTER TABLE has syntax that Weir's parser lacks, such as INVISIBLE, spatial types or MariaDB's uuid.
+//   - In a mirror only: a column is renamed, is added with a default that is not a simple constant, or reuses a dropped
+//     name, or the key changes.
+//
+// Weir cannot detect the following cases. The copy then differs from the database without any error. Each case is
+// followed by its remedy:
+//
+//   - A session sets sql_log_bin = 0, or a replica does not log what it applies: Take a new snapshot.
+//   - A restored server has reused lost GTIDs, and the job's last transaction is purged, or it has read none since its
+//     snapshot or upgrade: Take a new snapshot after a restore.
+//   - A cascade passes through a table that the user may not read. The log has a warning: Grant SELECT on it.
+//   - Statement-format DML runs a trigger, view or function that the user cannot see, that was dropped since, or that
+//     reaches the database only through other routines: Use ROW in all sessions, or grant TRIGGER and EXECUTE.
+//   - A table that is not InnoDB changes during its snapshot, so change records may repeat rows: Use InnoDB.
+//   - A flow that is not a mirror lags, and a cascading foreign key is dropped before the flow reads its last cascade:
+//     Take a new snapshot.
 package driver
 
 import (

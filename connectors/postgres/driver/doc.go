@@ -28,4 +28,35 @@
 // CREATE TABLE ... PARTITION OF, new enum labels and longer varchar or numeric columns need no snapshot. Neither do
 // VACUUM FULL, CLUSTER and TRUNCATE, unless Weir cannot tell them from the causes above. That can happen together with
 // column DDL, on partitions, and with a publication of whole schemas or all tables.
+//
+// # The owner of a replication slot
+//
+// A pipeline that is refused changes neither the slot nor the publication.
+//
+//   - The owner is recorded in the comment of the publication that has the slot's name. If you set publication, Weir
+//     creates an empty one for this. If the user may not do that, the job's log has the statement for an administrator.
+//   - A slot without a recorded owner is recreated only if the pipeline has run in this cluster before, or if the slot
+//     shows no sign of use.
+//
+// # Restores that go unnoticed
+//
+// Weir cannot detect a restore from a disk copy in these cases, once the server's new log has grown past the job's
+// position. Start the job with --fresh then.
+//
+//   - The slot was created or advanced by hand after the restore.
+//   - The job was taking a snapshot when the server was lost, or had not yet read the log up to that snapshot.
+//   - The job's checkpoint is from an earlier release, or the job now names another publication.
+//
+// # Tables that are refused
+//
+// The job stops and names the remedy if the WAL would not match a table's snapshot. That applies to unlogged and
+// foreign tables, inheritance other than declarative partitions, generated key columns, row-level security, and
+// publications that leave out rows, columns or actions. Change records may lack actions, and with start: now also rows
+// and columns.
+//
+// # Locks
+//
+// A snapshot's ACCESS SHARE locks do not block writers. If DDL waits for them, the snapshot releases them after the
+// current 20,000 rows, so that writers do not queue behind the DDL. A slow sink delays this, and until_end holds them
+// to the end.
 package driver

@@ -8,6 +8,19 @@
 //
 // Durability: the DataNodes have synced every block of an object to disk before it gets its name. While DataNodes
 // are lost, a block may start with only half of its replicas.
+//
+// # Limits
+//
+//   - Erasure-coded folders and viewfs:// are refused. XML includes in the configuration are not read.
+//   - HDFS allows no colon in a name, so Weir stores one as the character U+F03A.
+//   - Deleting the last file of a folder deletes the folder too, except in the files connector.
+//   - Weir reads a whole folder to list a part of it, so a very long Delta log slows down its readers.
+//   - A streamed upload is copied to TMPDIR, so that it survives the loss of up to half of a block's DataNodes. That
+//     works up to 1 GiB.
+//   - The kinit cache, encryption zones and hadoop.rpc.protection above authentication are untested.
+//
+// An upload that loses a DataNode starts again without it. Weir avoids that DataNode for 11 minutes, and leaves the
+// missing replicas to the NameNode.
 package hdfs
 
 import (

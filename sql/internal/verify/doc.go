@@ -25,4 +25,42 @@
 //   - Closed windows are combined with another input, whose watermark differs from theirs.
 //   - Ties decide more than which rows a final top-n has, as when it is aggregated, or for LAG.
 //   - The rows have floating-point numbers within arrays, maps or structs.
+//
+// # What cannot be verified
+//
+//   - The query calls a function that is not deterministic, such as rand() or first().
+//   - It filters, joins, groups or aggregates by now() as the time at which a row arrived or was computed.
+//   - It has MATCH_RECOGNIZE or a lookup join, its state has a time to live, or it is refreshed on a schedule.
+//   - It has continued after a change, so its older rows are those of another query.
+//   - An input, such as a database, is not a topic, file or Delta table.
+//   - A topic is read from latest or committed offsets, or has lost records to retention.
+//   - The query reads one table in two ways, as with different hints.
+//   - A file is gone or has become shorter, or a version of a Delta table was vacuumed.
+//
+// The check of a whole project or job skips views of the first five kinds, and succeeds if there are others and all are
+// equal.
+//
+// # Further checks
+//
+// Two kinds of those views get another check. Their verdict stays cannot verify, and the outcome is on a line of its
+// own, or in the JSON field further. The summary counts these checks, and the views that are not fully checked.
+//
+//   - onward. View: It has continued, and works row by row on Kafka topics. What it compares: The rows that it has
+//     gained or lost since its change, with its query over the records since then.
+//   - onward. View: It has continued, and is one aggregate of such rows that shows all its keys, without a window or
+//     HAVING. What it compares: The same for the groups, and for columns that are a plain count, sum, min or max.
+//   - snapshot. View: It reads tables of PostgreSQL or MySQL by change data capture, and needs only their current rows.
+//     What it compares: Its newest version, with its query over a snapshot of those tables.
+//
+// The onward check does not judge the rows from before the change. If older versions or records are gone, it starts at
+// a later version. It lists those versions, and any other columns, as not checked.
+//
+// The snapshot check reads the whole tables, up to four times, and needs no replication slot. A difference counts only
+// if the view passes the snapshot's log position without changing a row, and still differs from the next snapshot. So a
+// view that changes all the time, or whose job is behind or stopped, may not be checked. An idle view records its
+// position once a minute, and the check waits 10 seconds for that, or 90 with --strict. Give a named connection with
+// --set connections.postgres.NAME.url=URL, and a table's password as a secret.
+//
+// Only with --strict do these checks change the exit code. It is then 3 if any rows differ, otherwise 4 if a view is
+// not fully checked, and otherwise 0.
 package verify
