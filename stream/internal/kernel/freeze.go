@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/radix"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -318,7 +319,7 @@ func (r *run) sort() {
 		words = append(words, uint64(h.hash)<<32|uint64(len(r.refs)+i))
 	}
 	n := len(words)
-	r.order = radixSort(words, words[n:2*n])
+	r.order = radix.Sort(words, words[n:2*n])
 	for i := 0; i < n; {
 		j := i + 1
 		for j < n && r.order[j]>>32 == r.order[i]>>32 {

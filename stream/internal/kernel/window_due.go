@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/radix"
 )
 
 // due is a window that ends and is put together from the panes that have parts of it: slices, and its own
@@ -79,7 +80,7 @@ func (x *sliding) sort(p *pane) {
 	if cap(x.due.spare) < len(words) {
 		x.due.spare = make([]uint64, len(words))
 	}
-	if p.order = radixSort(words, x.due.spare[:len(words)]); len(words) > 0 && &p.order[0] != &words[0] {
+	if p.order = radix.Sort(words, x.due.spare[:len(words)]); len(words) > 0 && &p.order[0] != &words[0] {
 		x.due.spare = words
 	}
 }
@@ -211,7 +212,7 @@ func (x *sliding) gather() error {
 			d.warmed += *(*byte)(t.stateOf(t.at(p.id)))
 		}
 	}
-	if sorted := radixSort(d.words, d.spare[:len(d.words)]); len(sorted) > 0 && &sorted[0] != &d.words[0] {
+	if sorted := radix.Sort(d.words, d.spare[:len(d.words)]); len(sorted) > 0 && &sorted[0] != &d.words[0] {
 		d.words, d.spare = sorted, d.words
 	}
 	return nil

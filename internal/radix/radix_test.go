@@ -1,4 +1,4 @@
-package kernel
+package radix
 
 import (
 	"math/rand/v2"
@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// radixSort is a stable sort by the upper half.
+// Sort is a stable sort by the upper half.
 func TestRadixSort(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for round := range 60 {
@@ -21,7 +21,7 @@ func TestRadixSort(t *testing.T) {
 		}
 		want := slices.Clone(words)
 		slices.Sort(want)
-		if got := radixSort(words, make([]uint64, n)); !slices.Equal(got, want) {
+		if got := Sort(words, make([]uint64, n)); !slices.Equal(got, want) {
 			t.Fatalf("round %d: wrong order of %d words", round, n)
 		}
 	}
@@ -36,7 +36,7 @@ func BenchmarkRadixSort(b *testing.B) {
 	words, scratch := make([]uint64, len(src)), make([]uint64, len(src))
 	for b.Loop() {
 		copy(words, src)
-		radixSort(words, scratch)
+		Sort(words, scratch)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(len(src)), "ns/row")
 }

@@ -1,14 +1,19 @@
-package kernel
+// Package radix sorts words by a hash in their upper half, in linear time.
+//
+// Concurrency: calls share nothing.
+//
+// Durability: none.
+package radix
 
 import "slices"
 
-// radixMin is the length below which comparing beats counting.
-const radixMin = 256
+// minWords is the length below which comparing beats counting.
+const minWords = 256
 
-// radixSort sorts words by their upper 32 bits, stably, and returns the sorted
+// Sort sorts words by their upper 32 bits, stably, and returns the sorted
 // slice, which is words or scratch; scratch must be as long.
-func radixSort(words, scratch []uint64) []uint64 {
-	if len(words) < radixMin {
+func Sort(words, scratch []uint64) []uint64 {
+	if len(words) < minWords {
 		slices.Sort(words) // the lower half is the position: stable all the same
 		return words
 	}
