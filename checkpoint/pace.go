@@ -41,7 +41,11 @@ const (
 
 // earliestWhileLoading returns the earliest time for a periodic checkpoint that Loading allows.
 func (c *Coordinator) earliestWhileLoading() time.Time {
-	latest := c.intervalStart.Add(loadingIntervals * min(c.opts.Interval, maxLoadingGap/loadingIntervals))
+	gap := maxLoadingGap // for a job without an interval, which takes checkpoints once a subtask has ended
+	if c.opts.Interval >= 0 {
+		gap = loadingIntervals * min(c.opts.Interval, maxLoadingGap/loadingIntervals)
+	}
+	latest := c.intervalStart.Add(gap)
 	if c.pace.loadingUntil.Before(latest) {
 		return c.pace.loadingUntil
 	}

@@ -70,6 +70,7 @@ type checkpoints struct {
 	cached    *checkpoint.Manifest
 
 	sources map[dataflow.OperatorID]sourceProgress // see stall.go
+	sorted  sortedOutput                           // likewise
 	loading firstLoad
 }
 
@@ -100,7 +101,7 @@ func (c *checkpoints) replaceCoordinator() {
 
 // start begins checkpointing for an attempt that has entered the stage running.
 func (c *checkpoints) start(ev checkpoint.Deployed) {
-	c.loading = firstLoad{}
+	c.loading, c.sorted = firstLoad{}, sortedOutput{}
 	c.step(ev)
 }
 

@@ -219,7 +219,7 @@ func (d *Driver) handleMessage(m control.Message) {
 		d.failover.onRegionAnswer(m.Node, m.As, regionResuming)
 	case control.TablesChanged: // an InputRead event follows if it matters
 	case control.Report:
-		c.trackSourceProgress(m)
+		c.trackProgress(m)
 		c.trackFirstLoad(m)
 		if d.Runs() {
 			d.autoscaler.onReport(m)

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // This file detects a stalled checkpoint, and lets a handover (a rescale or an upgrade) go ahead without it.
@@ -32,10 +33,10 @@ const SkipsCheckpoint = "the job is changed from its last completed checkpoint"
 // that the job manager sets for each epoch.
 type sourceProgress struct{ version, rows int64 }
 
-// trackSourceProgress tells the coordinator when a governed source has advanced. Such a source reads its whole backlog
+// trackProgress tells the coordinator when a governed source has advanced. Such a source reads its whole backlog
 // before its barrier, so its checkpoint has neither stalled nor timed out while it does. That wait is bounded, because
 // the source cannot read beyond its target.
-func (c *checkpoints) trackSourceProgress(r control.Report) {
+func (c *checkpoints) trackProgress(r control.Report) {
 	for i := range r.Operators {
 		t := r.Governed(&r.Operators[i])
 		if t == nil {
@@ -50,6 +51,24 @@ func (c *checkpoints) trackSourceProgress(r control.Report) {
 			c.step(checkpoint.Advanced{})
 		}
 	}
+	if c.sorted != nil && c.sorted.advances(r, c.coord.Pending()) {
+		c.step(checkpoint.Advanced{})
+	}
+}
+
+// sortedOutput has the rows that each subtask which sorts its input had emitted at its last report.
+type sortedOutput map[dataflow.SubtaskID]int64
+
+// advances reports whether such a subtask has emitted rows while a barrier waits for it. Its checkpoint has then not
+// stalled either: the sorted rows are bounded, but a join may turn each into very many.
+func (s sortedOutput) advances(r control.Report, pending dataflow.Epoch) (advanced bool) {
+	for _, o := range r.Operators {
+		if o.Counts[spi.DeferredRows] > 0 { // only the first operator of a subtask sorts
+			advanced = advanced || o.Barrier < pending && o.Out != s[o.Subtask]
+			s[o.Subtask] = o.Out
+		}
+	}
+	return advanced
 }
 
 // isSlow reports whether the pending epoch has waited for Times.Stall, even if its sources advance.
