@@ -100,10 +100,10 @@ func (s loadCounter) Load(probes []uint64, keys [][]byte, got func(int, []byte) 
 const sequencedKeys = 2000
 
 // In a sequencingJob, the keys take turns, so that each row would have to load its state if it were not deferred.
-func sequencingJob(t *testing.T, rows int64, sorter *memorySorter,
+func sequencingJob(t *testing.T, rows, keys int64, sorter *memorySorter,
 	newSorter func(string) stream.RowSorter[fake.Row]) spi.Job {
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
-		row := func(i int64) fake.Row { return fake.Row{Key: uint64(i % sequencedKeys), Val: i / sequencedKeys} }
+		row := func(i int64) fake.Row { return fake.Row{Key: uint64(i % keys), Val: i / keys} }
 		in := stream.Read(g, "rows", gen.Sequence(rows, row, gen.Splits(1)))
 		out := stream.ProcessKeyed("count", stream.KeyedSpec[rowCount, fake.Row, fake.Row]{
 			New:       func() stream.KeyedProcessor[rowCount, fake.Row, fake.Row] { return sequencer{t, sorter} },
@@ -118,11 +118,17 @@ func sequencingJob(t *testing.T, rows int64, sorter *memorySorter,
 	return job
 }
 
-func TestRowsAreDeferredOnlyWhileStateSpills(t *testing.T) {
-	const rows, small = 60_000, 16 << 10
-	for _, budget := range []int64{small, 1 << 30} {
-		sorter := new(memorySorter)
-		job := sequencingJob(t, rows, sorter, func(string) stream.RowSorter[fake.Row] { return sorter })
+func TestRowsAreDeferredOnlyWhileStateSpillsOrGrows(t *testing.T) {
+	for _, tt := range []struct {
+		rows, keys, budget int64
+		defers             bool
+	}{
+		{60_000, sequencedKeys, 16 << 10, true},
+		{60_000, sequencedKeys, 1 << 30, false},
+		{200_000, 100_000, 1 << 30, true},
+	} {
+		rows, budget, sorter := tt.rows, tt.budget, new(memorySorter)
+		job := sequencingJob(t, rows, tt.keys, sorter, func(string) stream.RowSorter[fake.Row] { return sorter })
 		c, table := clock.NewFake(time.Time{}), &fake.Table{}
 		rt := actors.New(actors.RuntimeOptions{Clock: c})
 		defer rt.Close()
@@ -139,7 +145,7 @@ func TestRowsAreDeferredOnlyWhileStateSpills(t *testing.T) {
 			}
 		}
 		b := s.start(t, rt, 1, 0, nil)
-		testenv.Eventually(t, "a deferred row", func() bool { return budget > small || sorter.added.Load() > 0 })
+		testenv.Eventually(t, "a deferred row", func() bool { return !tt.defers || sorter.added.Load() > 0 })
 		b.a.Trigger(1)
 		b.wait("the first epoch", func() bool { return b.finished == 1 })
 		b.wait("the end of the source", func() bool { return b.ended[dataflow.SubtaskID{Chain: "rows"}] })
@@ -148,7 +154,7 @@ func TestRowsAreDeferredOnlyWhileStateSpills(t *testing.T) {
 		if err := b.a.Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if table.Len() != rows || loads.Load() > rows/3 || budget > small && sorter.added.Load() > 0 {
+		if int64(table.Len()) != rows || loads.Load() > rows/3 || !tt.defers && sorter.added.Load() > 0 {
 			t.Errorf("budget %d: %d of %d rows came in order, %d were deferred, and %d keys were loaded",
 				budget, table.Len(), rows, sorter.added.Load(), loads.Load())
 		}
@@ -188,7 +194,7 @@ func TestDeferredRowsCountOnceAcrossFailures(t *testing.T) {
 	var from *actors.Restored
 	for i, parallelism := range []int{1, 2, 1} {
 		var used, broken atomic.Bool
-		job := sequencingJob(t, 1<<40, new(memorySorter), func(string) stream.RowSorter[fake.Row] {
+		job := sequencingJob(t, 1<<40, sequencedKeys, new(memorySorter), func(string) stream.RowSorter[fake.Row] {
 			return &breakingSorter{used: &used, broken: &broken, inPass: i == 0}
 		})
 		s := setupOf(t, job, parallelism, c, table, world)

@@ -105,10 +105,10 @@ type KeyedSpec[S, In, Out any] struct {
 	// The timers are stored as those of Actors, so the operator can take over from actors with one timer for each key.
 	Timers, ProcessingTimers bool
 
-	// NewSorter, if it is set, lets a subtask whose state keeps spilling defer its rows, at most until the next
-	// checkpoint, and process them key by key. Watermarks and the rows of other keys or inputs overtake them. dir is for
-	// temporary files, as in ProcessBuffered. It excludes timers, expiry and ConnectKeyed. In streamtest, rows are
-	// deferred with EvictAlways.
+	// NewSorter, if it is set, lets a subtask whose state grows quickly or keeps spilling defer its rows, at most until
+	// the next checkpoint, and process them key by key. Watermarks and the rows of other keys or inputs overtake them.
+	// dir is for temporary files, as in ProcessBuffered. It excludes timers, expiry and ConnectKeyed. In streamtest,
+	// rows are deferred with EvictAlways.
 	NewSorter func(dir string) RowSorter[In]
 }
 

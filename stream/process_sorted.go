@@ -5,7 +5,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A RowSorter buffers the rows of a ProcessKeyed whose state does not fit into memory: see KeyedSpec.NewSorter.
+// A RowSorter buffers the rows of a ProcessKeyed whose state is large: see KeyedSpec.NewSorter.
 // All calls of Add come before the first of Next. An error fails the attempt.
 type RowSorter[In any] interface {
 	// Add takes rows of one input with the hashes of their keys. It must not keep the slices. Once it reports that it is

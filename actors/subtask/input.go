@@ -192,6 +192,9 @@ func (m *Machine) readAheadOfTimers() bool {
 func (m *Machine) readRows(i int, in *input, it *channel.Item) bool {
 	m.port = in.port
 	head := m.ops[0]
+	if i != m.partialInput {
+		m.deferral.beforeBatch(it.Batch.Len())
+	}
 	if in.offset == 0 && in.prefetched == 0 && m.deferral.phase != deferring {
 		m.prefetchState(i)
 	}
@@ -204,7 +207,6 @@ func (m *Machine) readRows(i int, in *input, it *channel.Item) bool {
 	}
 	m.partialInput = -1
 	b := it.Batch
-	m.deferral.noteConsumed(b.Len())
 	m.hot.sample(b, m.cfg.Ins[i].Keyer)
 	wm := b.Head().Watermark
 	in.offset, in.prefetched = 0, max(in.prefetched-1, 0)

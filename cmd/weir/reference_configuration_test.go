@@ -31,7 +31,7 @@ var tracingVariables = []entry{
 
 // otherVariables are the WEIR_ variables that neither set a flag nor are given to tasks.
 var otherVariables = []entry{
-	{"WEIR_FAILPOINT WEIR_FAILPOINT_LOG WEIR_FAILPOINT_STOPS WEIR_FAILPOINT_HISTORY WEIR_GUARD_OFF WEIR_SKEW WEIR_SPEAKS WEIR_SPOIL_EPOCHS",
+	{"WEIR_BULK WEIR_FAILPOINT WEIR_FAILPOINT_LOG WEIR_FAILPOINT_STOPS WEIR_FAILPOINT_HISTORY WEIR_GUARD_OFF WEIR_SKEW WEIR_SPEAKS WEIR_SPOIL_EPOCHS",
 		"inject faults for Weir's own tests. Never set them in production."},
 	{"WEIR_AUDITED_CHECKPOINTS", "is set by the cluster, for the process that audits a view."},
 	{"WEIR_PYTHON_CACHE WEIR_PYTHON_INTERPRETER WEIR_PYTHON_TIMEOUT", "say where and how long [Python functions](python.md) run."},

@@ -27,7 +27,7 @@ var operatorCounters = []entry{
 	{"cache_hits_total cache_misses_total", "lookups of an asynchronous call that its cache did and did not answer."},
 	{"calls_started_total calls_finished_total", "rows for which an asynchronous call was started, and for which its last try has ended."},
 	{"retractions_matched_by_key_total", "retractions that differed from the stored row and were matched by its key."},
-	{"deferred_rows_total", "rows that were sorted by key on disk, because the state kept spilling."},
+	{"deferred_rows_total", "rows that were sorted by key on disk, because the state grew quickly or kept spilling."},
 	{"unmatched_retractions_total early_retractions_total", "retractions that found no row, and those of them whose row arrived afterwards."},
 	{"partial_matches_dropped_total", "partial matches that a pattern dropped, for example because its rule changed."},
 	{"rules_refused_total", "times that a pattern skipped an invalid rule."},

@@ -27,6 +27,7 @@
 //
 // WEIR_SPEAKS=3-4 makes a process say that it speaks these versions of the cluster's protocol.
 // WEIR_SKEW=-1h makes a task manager say that its clock is so far off.
+// WEIR_BULK=always or never decides whether operators that may sort their input do so.
 //
 // Each process counts its own hits. The environment is read at the first use;
 // main calls Check before, so that a misspelt name stops the start instead of
@@ -162,6 +163,7 @@ type armed struct {
 	history *os.File // nil: none is recorded
 	speaks  [2]int   // least and newest version; 0: as it does
 	skew    time.Duration
+	bulk    string
 }
 
 type target struct {
@@ -201,7 +203,7 @@ func Armed() bool { return current() != &idle }
 // process. Calls must not overlap.
 func SwitchOff(guards ...Guard) (restore func()) {
 	before := current()
-	s := &armed{err: before.err, points: before.points, spoil: before.spoil, log: before.log, stops: before.stops, history: before.history, speaks: before.speaks, skew: before.skew, off: map[Guard]bool{}}
+	s := &armed{err: before.err, points: before.points, spoil: before.spoil, log: before.log, stops: before.stops, history: before.history, speaks: before.speaks, skew: before.skew, bulk: before.bulk, off: map[Guard]bool{}}
 	for g := range before.off {
 		s.off[g] = true
 	}
@@ -222,9 +224,11 @@ func current() *armed {
 		spoil, serr := parseSpoil(os.Getenv(EnvSpoil))
 		speaks, verr := parseSpeaks(os.Getenv(EnvSpeaks))
 		skew, kerr := parseSkew(os.Getenv(EnvSkew))
-		err = errors.Join(err, serr, verr, kerr, s.openHistory())
+		s.bulk = os.Getenv(EnvBulk)
+		err = errors.Join(err, serr, verr, kerr, checkBulk(s.bulk), s.openHistory())
 		s.spoil, s.speaks, s.skew, s.err = spoil, speaks, skew, err
-		if err == nil && len(s.points) == 0 && len(s.off) == 0 && s.spoil == 0 && s.stops == "" && s.history == nil && speaks[1] == 0 && skew == 0 {
+		if err == nil && len(s.points) == 0 && len(s.off) == 0 && s.spoil == 0 && s.stops == "" && s.history == nil && speaks[1] == 0 && skew == 0 &&
+			s.bulk == "" {
 			s = &idle
 		}
 		state.CompareAndSwap(nil, s)

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/formats/jsoncodec"
+	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/test/rig"
@@ -65,6 +66,8 @@ func (l *lake) inputVersions(v *deltalake.Table, s *deltalake.Snapshot) map[stri
 
 // Each seed is one job with 10 views over three Delta tables. Its process is killed at random moments, and each run has
 // another parallelism. Every version of every view must be DuckDB's answer for the input versions that it names.
+//
+// Three of four jobs make their first load in bulk. Each later run has the bulk path on or off at random.
 func TestRandomViewsWithKills(t *testing.T) {
 	testenv.QuickPart(t, "sql")
 	t.Parallel()
@@ -97,13 +100,20 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 			}
 		}
 		parallelism := 1 + r.IntN(3)
+		bulk := func() string {
+			if s == 1 && seed%4 != 3 || s > 1 && r.IntN(2) == 0 {
+				return failpoint.BulkAlways
+			}
+			return failpoint.BulkNever
+		}
 		for range 2 {
-			if !l.run(run{Parallelism: parallelism, KillAfter: time.Duration(1+r.IntN(600)) * time.Millisecond}) {
+			killAfter := time.Duration(1+r.IntN(600)) * time.Millisecond
+			if !l.run(run{Parallelism: parallelism, KillAfter: killAfter, Bulk: bulk()}) {
 				break
 			}
 			kills++
 		}
-		l.run(run{Parallelism: parallelism})
+		l.run(run{Parallelism: parallelism, Bulk: bulk()})
 		for i, q := range queries {
 			if difference := o.compare(q, l.rows(l.open(viewName(i)).Latest())); difference != "" {
 				t.Errorf("%s after step %d: %s", viewName(i), s, difference)

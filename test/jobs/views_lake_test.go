@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
@@ -76,6 +77,7 @@ type run struct {
 	Parallelism int
 	Bounded     bool          // the inputs end, so that all windows close; such a job runs only once
 	KillAfter   time.Duration // since the job is running; 0: never
+	Bulk        string        // the value of failpoint.EnvBulk
 }
 
 func (r run) run(ctx context.Context) error {
@@ -175,6 +177,9 @@ func (l *lake) run(r run) (killed bool) {
 	rig.Check(l.t, err)
 	child := exec.CommandContext(l.t.Context(), os.Args[0])
 	child.Env = append(os.Environ(), "WEIR_VIEW_RUN="+string(text))
+	if r.Bulk != "" {
+		child.Env = append(child.Env, failpoint.EnvBulk+"="+r.Bulk)
+	}
 	out, err := child.CombinedOutput()
 	if killed = r.KillAfter > 0 && child.ProcessState.ExitCode() == -1; err != nil && !killed {
 		l.t.Fatalf("%v: %.2000s", err, out)

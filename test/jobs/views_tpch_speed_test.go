@@ -49,7 +49,8 @@ func (discarded) Done(string, int64) error   { return nil }
 // BenchmarkTPCHChange compares the CPU time that a running view needs for a refresh function of TPC-H, including its
 // checkpoint and its commit, with that of the whole query in DuckDB over the same Delta tables. Each view gets one
 // insert and one delete of 0.1 % of the orders with their lines, and each replaces 0.05 % of the parts' offers.
-// WEIR_TPCH_SCALE is the scale factor, 0.1 by default. WEIR_TPCH_REORDER=false keeps the written order of joins.
+// WEIR_TPCH_SCALE is the scale factor, 0.1 by default, and WEIR_TPCH_BUDGET the state budget in MiB.
+// WEIR_TPCH_REORDER=false keeps the written order of joins, and WEIR_BULK=never switches the bulk path off.
 //
 // The changes are written once, and their files are linked into a lake of each view. So nothing else runs in the
 // process from the submission to the last commit, and all of that time counts either as the load or as a change.
@@ -153,7 +154,9 @@ func (w *warehouse) replay(b *testing.B, n int, versions [][]string) (load, chan
 	own.link(w.lake, versions[0])
 	reorder := cmp.Or(os.Getenv("WEIR_TPCH_REORDER"), "true")
 	own.build(fmt.Sprintf("SET '%s' = '%s';\n%s", streaming.ReorderSetting, reorder, w.view(n)))
-	const budget = 4 << 30
+	budget, err := strconv.ParseInt(cmp.Or(os.Getenv("WEIR_TPCH_BUDGET"), "4096"), 10, 64)
+	rig.Check(b, err)
+	budget <<= 20
 	memtune.TuneMemory(budget)
 	c := cluster.Start(b, node.Options{Dir: own.dir, StateBudget: budget, CheckpointInterval: -1}) // on demand
 	defer c.Stop()

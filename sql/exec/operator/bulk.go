@@ -8,7 +8,7 @@ import (
 )
 
 // This file decides which nodes of a plan may use bulk processing. When the state of a join, an aggregate or a top-n
-// spills to disk, random access to it is slow. The operator may then sort its input by key, and process it key by key
+// is large, random access to it is slow. The operator may then sort its input by key, and process it key by key
 // before the next checkpoint barrier (see bulk_sorter.go).
 //
 // That delays results, and reorders those of different keys. So it is allowed only where nobody can observe either: all

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// This file has the external sorter for bulk processing. A keyed operator whose state spills to disk defers its input
+// This file has the external sorter for bulk processing. A keyed operator with a large state defers its input
 // rows here, and reads them back before the next checkpoint, sorted by the hash of their keys. It then loads the state
 // of a key once for all its rows. bulk.go decides which operators may do that.
 //
