@@ -156,10 +156,14 @@ func (s *Sorter) beginMerge() error {
 	return nil
 }
 
-func (r *run) hasRecord() bool { return len(r.unread) >= headerBytes && len(r.unread) >= sizeOf(r.unread) }
+func (r *run) hasRecord() bool {
+	return len(r.unread) >= headerBytes && len(r.unread) >= sizeOf(r.unread)
+}
 
 // word returns the entry of the heap for the run at place i.
-func (r *run) word(i uint32) uint64 { return uint64(binary.LittleEndian.Uint32(r.unread))<<32 | uint64(i) }
+func (r *run) word(i uint32) uint64 {
+	return uint64(binary.LittleEndian.Uint32(r.unread))<<32 | uint64(i)
+}
 
 // read makes the next record whole, if there is one.
 func (r *run) read(file *os.File) error {
