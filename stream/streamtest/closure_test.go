@@ -10,7 +10,7 @@ import (
 // clash with the worker that loads it.
 func TestClosureOfDeclarations(t *testing.T) {
 	const module = "github.com/weirstream/weir/"
-	allowed := map[string]bool{"stream": true, "dataflow": true, "internal/duration": true, "stream/spi": true, "stream/internal/kernel": true}
+	allowed := map[string]bool{"stream": true, "dataflow": true, "internal/duration": true, "internal/radix": true, "stream/spi": true, "stream/internal/kernel": true}
 	for _, c := range []string{"kafka", "delta", "files", "gen"} {
 		pkg := "connectors/" + c
 		out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", module+pkg).CombinedOutput()

@@ -77,7 +77,7 @@ func names(paths []string) string {
 // connectors' declarations: everything else would have to be the identical build
 // in job and worker.
 func TestJobClosure(t *testing.T) {
-	base := within("dataflow", "internal/duration", "stream", "stream/spi", "stream/internal/kernel")
+	base := within("dataflow", "internal/duration", "internal/radix", "stream", "stream/spi", "stream/internal/kernel")
 	var bad []string
 	for _, p := range mustPackages(t) {
 		dir := p.dir()
