@@ -80,6 +80,7 @@ func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
 	r.Options = restartModes["failed"]
 	b.cluster.Submit(r)
 	await("changed", b.total())
+	await("kept", b.total()) // its first commit is staged too, and an upgrade would wait for it
 	blocked.Store(true)
 	r = b.pack(b.sums("v + 0 / (v - 5)"))
 	r.Options.Checkpoint.Interval = time.Second // so that the first checkpoint has rows
