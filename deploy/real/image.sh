@@ -71,5 +71,5 @@ chown -R 10001 "$tmp/home" "$tmp/work"
 # buildah run takes the user, the variables and the working folder from the image, but not the entry point.
 read -ra entry <<<"$("${buildah[@]}" inspect --format '{{range .OCIv1.Config.Entrypoint}}{{.}} {{end}}' "$container")"
 "${isolated[@]}" bash -c 'ip link set lo up && "$@"' image \
-	"${buildah[@]}" run -v "$tmp/home:/var/lib/weir" -v "$tmp/work:/work" "$container" -- \
-	python3 -u /work/image_check.py "${entry[@]}"
+	"${buildah[@]}" run -v "$tmp/home:/var/lib/weir" -v "$tmp/work:/input" "$container" -- \
+	python3 -u /input/image_check.py "${entry[@]}"
