@@ -238,6 +238,8 @@ func TestCoverageWithoutAProof(t *testing.T) {
 	p.Write("copy.yaml", strings.Replace(numbersFlow, "v: long", "v: int", 1)+"errors: {delta: s.bad}\n")
 	p.prod("apply")
 	p.coverage("unknown exact", "sum", "copy")
+	// The apply only starts the first refresh, which creates the view.
+	p.answers("0", "SELECT count(v) FROM s.hourly", "--env", "prod")
 	p.prod("sql", "REFRESH MATERIALIZED VIEW s.hourly")
 	shows(t, p.prod("sql", "-o", "csv", "DESCRIBE EXTENDED s.hourly"), "Coverage,unknown")
 
