@@ -172,6 +172,27 @@ CREATE MATERIALIZED VIEW c SCHEDULE EVERY 1 HOUR AS SELECT * FROM longer`)
 	}
 }
 
+// Two views keep the rows of a join once if they need the same columns of it, or read it from a temporary view.
+func TestViewsShareAJoin(t *testing.T) {
+	const join = "(SELECT t.k, t.n, u.n AS m FROM t JOIN u USING (k))"
+	for _, c := range []struct {
+		from, second string
+		joins        int
+	}{
+		{join, "max(n)", 1},
+		{"joined", "max(m)", 1},
+		{join, "max(m)", 2}, // the names of their state are those of released versions
+	} {
+		job, err := compile(declared + "CREATE TEMPORARY VIEW joined AS " + join + ";" +
+			"CREATE MATERIALIZED VIEW a AS SELECT sum(n) AS v FROM " + c.from + ";" +
+			"CREATE MATERIALIZED VIEW b AS SELECT " + c.second + " AS v FROM " + c.from)
+		rig.Check(t, err)
+		if len(opsOf[plan.Join](job.Plan)) != c.joins {
+			t.Errorf("%+v: the plan is\n%s", c, job.Plan.Explain())
+		}
+	}
+}
+
 func TestOutputModeIsThatOfEachView(t *testing.T) {
 	const query = " AS SELECT window_end, count(*) AS n FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR) GROUP BY window_start, window_end;"
 	job, err := compile(declared + "CREATE MATERIALIZED VIEW closed" + query + "CREATE MATERIALIZED VIEW open WITH ('output.mode' = 'update')" + query)
