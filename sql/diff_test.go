@@ -7,11 +7,13 @@ import (
 
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 func TestDiff(t *testing.T) {
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	o := newWorld(t)
 	s := begin(t, o.options())

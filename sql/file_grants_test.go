@@ -14,10 +14,12 @@ import (
 	files "github.com/weirstream/weir/connectors/files/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A task's SQL reaches the files of a table only as far as its owner's grants go, however it names them.
 func TestGrantsOnFiles(t *testing.T) {
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	top, outside := t.TempDir(), t.TempDir()
 	lake := filepath.Join(top, "lake")

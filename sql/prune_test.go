@@ -120,6 +120,7 @@ func filesLeftOut(t *testing.T, properties string) {
 
 // Queries and statements that change rows skip the same files, and no needed one, whatever the session's settings are.
 func TestFilesLeftOutUnderSettings(t *testing.T) {
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	lake := t.TempDir()
 	ask(t, begin(t, Options{Lake: lake}), `create table t (i int, d decimal(4,1), s string, day date, ts timestamp);

@@ -226,6 +226,7 @@ const recordedStatements = "testdata/statements/recorded.jsonl"
 
 // Generated statements leave a table as Spark did. WEIR_SPARK_RECORDING may name another output of record.py.
 func TestRecordedStatements(t *testing.T) {
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	checkStatements(t, readSparkSteps(t, cmp.Or(os.Getenv("WEIR_SPARK_RECORDING"), recordedStatements)), 100)
 }

@@ -65,6 +65,7 @@ func differing(t *testing.T, s *Session, a, b string) string {
 
 // Tables that Spark wrote, with the rows that Spark reads from them.
 func TestSparkTables(t *testing.T) {
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	root := testenv.DeltaData(t)
 	found := 0

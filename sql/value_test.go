@@ -45,6 +45,7 @@ func TestMergeKeepsFractions(t *testing.T) {
 
 // Each statement that writes stores the same values, those that a SELECT has for their CAST.
 func TestSameValue(t *testing.T) {
+	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	numbers := []string{"7 / 2", "5 / 2", "-7 / 2", "2.5", "-2.5", "0.49", "cast(2.5 as double)", "cast(-3.5 as double)", "cast(1.25 as double)", "cast(2.75 as float)", "7", "cast(null as double)"}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/coverage"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/matview"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -41,6 +42,7 @@ func (o *world) advance(s *Session, rows, build string, epoch uint64, inputs ...
 }
 
 func TestVerifyChecksAContinuedViewFromItsChange(t *testing.T) {
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	o := newWorld(t)
 	s, client := begin(t, o.options()), o.client()

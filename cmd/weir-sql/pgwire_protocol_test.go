@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
 )
@@ -113,6 +114,7 @@ func withParquetTable(t *testing.T, dialect string) *pgx.Conn {
 
 // Describe tells the columns that a statement gives when it runs as a simple query, and has no effect.
 func TestDescribeAgreesWithExecute(t *testing.T) {
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	for dialect, own := range map[string][]string{
 		"spark": {"create temporary view u as select 1 as a", "describe u", "show user functions", "declare variable v int", "set var v = 2", "select v", "describe query select 1 as a", "select explode(array(1, 2))"},

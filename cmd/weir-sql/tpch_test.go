@@ -3,11 +3,13 @@ package main_test
 import (
 	"testing"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/tpch"
 )
 
 // The 22 queries over Delta tables that Weir wrote give the answers that come with them.
 func TestAnswers(t *testing.T) {
+	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	n := 0
 	if err := tpch.Run(t.Context(), tpch.Options{}, func(tpch.Result) { n++ }); err != nil || n != 22 {

@@ -9,11 +9,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A flow that counts is rescaled, and goes on with a new version that has one more result: what it had
 // counted is in the results. One that would count by other columns is refused, and nothing is lost by it.
 func TestFlowChanges(t *testing.T) {
+	testenv.QuickPart(t, "projects")
 	t.Parallel()
 	c := startRig(t, frequentCheckpoints)
 	in, out, file := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "shops.yaml")

@@ -110,6 +110,7 @@ func TestBadRecordOfSeveralScans(t *testing.T) {
 }
 
 func TestCheckRefusesWhatItCannotParse(t *testing.T) {
+	testenv.QuickPart(t, "projects")
 	t.Setenv("PATH", filepath.Dir(testenv.Weir(t))+":"+os.Getenv("PATH"))
 	inFolder(t, map[string]string{
 		"jobs/good.sql": ridesWith("") + "CREATE MATERIALIZED VIEW v AS SELECT km FROM rides",

@@ -162,7 +162,7 @@ func TestApplyKnowsWhoWroteATable(t *testing.T) {
 
 // A function that cannot be loaded keeps its job restarting, from which an apply must lead out.
 func TestApplyEndsThoughAJobKeepsFailing(t *testing.T) {
-	testenv.QuickPart(t, "projects")
+	testenv.Part(t, "projects") // it takes up to a minute, most of which it waits
 	t.Parallel()
 	usePython(t)
 	f := newFolder(t)

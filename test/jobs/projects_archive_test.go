@@ -229,7 +229,7 @@ INSERT INTO o SELECT v, t FROM n;`)
 
 // The oldest record that is left says nothing about the deleted ones if the timestamps are out of order.
 func TestRebuildSinceNeedsProofThatNoRecentRecordIsGone(t *testing.T) {
-	testenv.QuickPart(t, "projects")
+	testenv.Part(t, "projects") // it takes up to a minute, most of which it waits
 	p := newNumbersProject(t)
 	p.Edit("weir.yaml", "partitions: 1", "partitions: 2")
 	p.Write("copy.yaml", "flow: copy\nsource: {kafka: {topic: n, fields: {v: long}, metadata: {at: timestamp}}}\n"+

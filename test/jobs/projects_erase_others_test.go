@@ -168,7 +168,7 @@ func TestEraseAdviceWorks(t *testing.T) {
 
 // A copy of a row whose identity was rescued has a null in its place, so only a rebuild removes it.
 func TestEraseNamesCopiesOfRescuedRows(t *testing.T) {
-	testenv.QuickPart(t, "projects")
+	testenv.Part(t, "projects") // it takes up to a minute, most of which it waits
 	p := newNumbersProject(t)
 	p.declare("['topic:n.who']")
 	p.Write("a.yaml", "flow: a\nsource: {kafka: n}\nsink: {delta: {table: s.grown, new_fields: columns}}")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -135,6 +136,7 @@ func (h *hole) Abort() error {
 // write buffer and the open files, whatever the order, and make one file per
 // partition and epoch as long as they fit.
 func TestManyPartitions(t *testing.T) {
+	testenv.QuickPart(t, "tables")
 	type visit struct {
 		ID   int64
 		User string
