@@ -354,3 +354,16 @@ def test_only_samples_with_a_seed_warn(weir: Weir) -> None:
         spark.range(9).sample(True, 0.5).randomSplit([1, 2], seed=7)
     """
     assert "randomSplit: a seed chooses other rows" in run(weir, script, fails=True)
+
+
+def test_assertions_of_pyspark_testing(weir: Weir) -> None:
+    script = """
+        from pyspark.testing import assertDataFrameEqual, assertSchemaEqual
+        frame = spark.range(3)
+        assertDataFrameEqual(frame, frame.orderBy(frame.id.desc()))
+        assertSchemaEqual(frame.schema, frame.limit(1).schema)
+        print("equal")
+        assertDataFrameEqual(frame, frame.limit(1))
+    """
+    assert "DIFFERENT_ROWS" in run(weir, script, fails=True)
+    assert run(weir, script.replace("frame, frame.limit(1))", "frame, frame.collect())")) == "equal\n"

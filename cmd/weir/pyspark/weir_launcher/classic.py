@@ -27,6 +27,7 @@ def install(address: str, conf: dict[str, str], on_session: Callable[[], None]) 
     utils._enable_debugging_cache = False  # it would search for IPython in each operation on a column
     configure_sessions(address, conf, on_session)
     add_context()
+    allow_testing()
     analyze_early()
     describe_early()
     dataframes.install()
@@ -106,6 +107,13 @@ def add_context() -> None:
             setattr(sys.modules[package], last, module)
     pyspark.SQLContext = pyspark.sql.SQLContext
     pyspark.__all__ = [name for name in pyspark.__all__ if hasattr(pyspark, name)]
+
+
+def allow_testing() -> None:
+    """pyspark.testing looks for an installation of Spark, and exits without one. It needs none of its files."""
+    home = os.path.dirname(pyspark.__file__)
+    for name in ("pyspark.find_spark_home", "pyspark.sql.utils"):
+        vars(sys.modules[name])["_find_spark_home"] = lambda: home
 
 
 def analyze_early() -> None:
