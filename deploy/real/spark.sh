@@ -52,6 +52,20 @@ make() {
 	printf %s "$PINS $ARTIFACT:$ARTIFACT_VERSION" >"$stamp"
 }
 
+# prepare_jars installs Spark and its Kafka connector, and names the jars of Delta and Kafka in WEIR_SPARK_JARS.
+prepare_jars() {
+	make
+	for artifact in org.apache.spark:spark-{sql,token-provider}-kafka-0-10_2.13:4.2.0 \
+		org.apache.kafka:kafka-clients:3.9.1 org.apache.commons:commons-pool2:2.13.1; do
+		name=${artifact#*:}
+		[ -f "$home/kafka/${name/:/-}.jar" ] ||
+			mvn -q -B -f "$home/pom" dependency:copy -Dartifact="$artifact" -DoutputDirectory="$home/kafka" >&2
+	done
+	exec 9>&-
+	WEIR_SPARK_JARS=$(printf '%s,' "$home"/{jars,kafka}/*.jar)
+	export WEIR_SPARK_JARS=${WEIR_SPARK_JARS%,}
+}
+
 case "${1:-make}" in
 make) make ;;
 tpcds)
@@ -73,25 +87,14 @@ pysail)
 	echo "$package"
 	;;
 beside)
-	make
-	for artifact in org.apache.spark:spark-{sql,token-provider}-kafka-0-10_2.13:4.2.0 \
-		org.apache.kafka:kafka-clients:3.9.1 org.apache.commons:commons-pool2:2.13.1; do
-		name=${artifact#*:}
-		[ -f "$home/kafka/${name/:/-}.jar" ] ||
-			mvn -q -B -f "$home/pom" dependency:copy -Dartifact="$artifact" -DoutputDirectory="$home/kafka" >&2
-	done
-	exec 9>&-
+	prepare_jars
 	shift
-	jars=$(printf '%s,' "$home"/{jars,kafka}/*.jar)
 	client=$("$root/deploy/real/py.sh" pyspark)
-	WEIR_PYTHON_INTERPRETER=$client PATH=$home/venv/bin:$PATH exec "$@" -- spark-submit --jars "${jars%,}"
+	WEIR_PYTHON_INTERPRETER=$client PATH=$home/venv/bin:$PATH exec "$@" -- spark-submit --jars "$WEIR_SPARK_JARS"
 	;;
 run)
-	make
-	exec 9>&-
+	prepare_jars
 	shift
-	WEIR_SPARK_JARS=$(printf '%s,' "$home"/jars/*.jar)
-	export WEIR_SPARK_JARS=${WEIR_SPARK_JARS%,}
 	exec "$home/venv/bin/python3" "$@"
 	;;
 *) die "unknown command '$1': want make, run, beside, tpcds or pysail" ;;

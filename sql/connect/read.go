@@ -41,6 +41,8 @@ func (r *request) read(m *wire.DataSource, plan *wire.RelationCommon) (*frames.S
 		return r.readDelta(paths, m.Schema, o)
 	case "jdbc":
 		return r.readJDBC(m, o)
+	case "kafka":
+		return r.readKafka(m, o)
 	}
 	if plan != nil && plan.PlanID != nil {
 		engine, id := r.sql, strconv.FormatInt(*plan.PlanID, 10)
@@ -49,7 +51,7 @@ func (r *request) read(m *wire.DataSource, plan *wire.RelationCommon) (*frames.S
 	return r.readFiles(format, paths, m.Schema, o)
 }
 
-var batchFormats = []string{"delta", "parquet", "csv", "json", "text", "jdbc"}
+var batchFormats = []string{"delta", "parquet", "csv", "json", "text", "jdbc", "kafka"}
 
 var errTwoPaths = wire.Errorf(wire.IllegalArgumentException, "", "the path is given twice: remove the option path")
 

@@ -30,8 +30,7 @@ func (r *request) kafkaStream(o ioOptions) (*streamSource, error) {
 	s := &streamSource{
 		description: "KafkaV2[Subscribe[" + topics + pattern + "]]",
 		limits:      jobOptions{"max_records": r.limit(o, "maxOffsetsPerTrigger")},
-		fields: fixedFields("`key` BINARY, value BINARY, topic STRING, `partition` INT, `offset` BIGINT, " +
-			"`timestamp` TIMESTAMP, timestampType INT"),
+		fields:      fixedFields(kafkaColumns),
 		columns: "`key` BINARY METADATA FROM 'key_bytes', value BINARY, topic STRING METADATA, `partition` INT METADATA, " +
 			"`offset` BIGINT METADATA, `timestamp` TIMESTAMP METADATA, timestampType AS 0",
 		options: kafkaOptions(o), query: "TABLE records",
@@ -42,7 +41,7 @@ func (r *request) kafkaStream(o ioOptions) (*streamSource, error) {
 	}
 	headers, err := o.flag("includeHeaders")
 	if headers {
-		s.fields = append(s.fields, fixedFields("headers ARRAY<STRUCT<`key`: STRING, value: BINARY>>")...)
+		s.fields = append(s.fields, fixedFields(kafkaHeaders)...)
 		s.columns += ", header_map MAP<STRING, BINARY> METADATA"
 		s.query = "SELECT * EXCEPT (header_map), IF(size(header_map) > 0, map_entries(header_map), NULL) AS headers " +
 			"FROM records"

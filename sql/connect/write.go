@@ -46,6 +46,8 @@ func (r *request) save(m *wire.Write) error {
 		return r.writeFiles(format, path, rows, m, o)
 	case "jdbc":
 		return r.writeJDBC(rows, m, o)
+	case "kafka":
+		return r.writeKafka(rows, m, o)
 	case "noop":
 		out, err := r.run(rows.Query)
 		if err == nil {

@@ -110,19 +110,24 @@ var deltaRules = []Rule{
 }
 
 var kafkaRules = []Rule{
-	{"readStream", "kafka", Obeyed, "subscribe subscribePattern startingOffsets startingTimestamp failOnDataLoss " +
-		"includeHeaders maxOffsetsPerTrigger", ""},
-	{"writeStream", "kafka", Obeyed, "topic", ""},
+	{readers, "kafka", Obeyed, "subscribe subscribePattern startingOffsets startingTimestamp failOnDataLoss " +
+		"includeHeaders", ""},
+	{"readStream", "kafka", Obeyed, "maxOffsetsPerTrigger", ""},
+	{"read", "kafka", Obeyed, "endingOffsets endingTimestamp", ""},
+	{"read", "kafka", Inert, "maxOffsetsPerTrigger minOffsetsPerTrigger maxTriggerDelay", ignoredBySpark},
+	{"read", "kafka", Warned, "kafka.isolation.level=read_uncommitted", "a batch reads only committed records"},
+	{writers, "kafka", Obeyed, "topic kafka.max.request.size", ""},
+	{methods, "kafka", Obeyed, "kafka.bootstrap.servers", ""},
 	{"readStream", "kafka", Warned, "minOffsetsPerTrigger maxTriggerDelay", "a trigger does not wait for more rows"},
-	{"readStream", "kafka", Warned, "groupIdPrefix", "a stream joins no consumer group"},
+	{readers, "kafka", Warned, "groupIdPrefix", "Weir joins no consumer group"},
 	{"readStream", "kafka", Warned, "kafka.max.poll.records", "only maxOffsetsPerTrigger limits a batch"},
 	{methods, "kafka", Warned, "kafka.enable.auto.commit=true kafka.allow.auto.create.topics kafka.key.deserializer " +
 		"kafka.value.deserializer", "Weir's Kafka client does not have it"},
 	{methods, "kafka", Obeyed, "kafka.*", "the connector applies or refuses each, unless it only tunes the client"},
-	{"readStream", "kafka", Inert, "minPartitions maxRecordsPerPartition kafkaConsumer.pollTimeoutMs " +
+	{readers, "kafka", Inert, "minPartitions maxRecordsPerPartition kafkaConsumer.pollTimeoutMs " +
 		"fetchOffset.numRetries fetchOffset.retryIntervalMs", onlySpeed},
 	{methods, "kafka", Inert, csvBasics + " path group.id failOnDataLoss", ignoredBySpark},
-	{"readStream", "kafka", Refused, "assign startingOffsetsByTimestamp* endingOffsets* endingTimestamp", lacking},
+	{readers, "kafka", Refused, "assign startingOffsetsByTimestamp* endingOffsets* endingTimestamp", lacking},
 }
 
 var jdbcRules = []Rule{
