@@ -113,6 +113,10 @@ func (q *Planner) coverageOf(ctx context.Context, table string, options []string
 			known.settled = known.settled && known.record == nil
 			continue
 		}
+		// A new view has no record until its first commit, which may follow a long load.
+		if known.record != nil && known.record.Unknown == coverage.EarlierRelease && r.Unknown != coverage.EarlierRelease {
+			known.record.Unknown = "its job has not committed it yet"
+		}
 		has := func(value string) bool { return coverage.Stamp(option, value, now) == value }
 		known.settled = known.settled && slices.ContainsFunc(slices.Collect(maps.Values(properties)), has)
 	}

@@ -3,7 +3,10 @@ package jobs
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -252,4 +255,23 @@ func TestCoverageWithoutAProof(t *testing.T) {
 		<-command.Done()
 		shows(t, command.Output(), "exception in s.copy")
 	}
+}
+
+// A view has no record of its coverage during its first load, like a view of an earlier release.
+func TestCoverageDuringTheFirstLoad(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "topics:", "external: [s.numbers]\ntopics:")
+	p.Write("a.sql", strings.Replace(sumView, "FROM n", "FROM s.numbers", 1))
+	p.prod("sql", "CREATE TABLE s.numbers AS SELECT 7 AS v")
+	// The load never ends, because it waits to open a named pipe.
+	file := must(filepath.Glob(p.home.Path("weir-data/lake/s/numbers/*.parquet")))(t)[0]
+	rig.Check(t, os.Remove(file))
+	rig.Check(t, syscall.Mkfifo(file, 0o600))
+	defer p.cluster.Kill()
+	apply := p.Start("apply", "--env", "prod")
+	defer apply.Kill()
+	p.coverage("unknown", "sum")
+	status, err := p.Try("", "status", "--env", "prod")
+	shows(t, fmt.Sprint(status, err), "Unknown coverage, because its job has not committed it yet: s.sum")
 }
