@@ -72,12 +72,18 @@ func TestRandomViewsWithKills(t *testing.T) {
 	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	o := newOracle(t)
+	stale := 0
 	for seed := range seeds(t, 1) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { checkWithKills(t, o, 1<<32+seed) })
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { stale += checkWithKills(t, o, 1<<32+seed) })
+	}
+	// The changes of a few seeds affect no result, so this control is for all seeds together.
+	if stale == 0 {
+		t.Error("the comparison does not notice views that are out of date")
 	}
 }
 
-func checkWithKills(t *testing.T, o *oracle, seed uint64) {
+// checkWithKills returns how often the comparison has found a view out of date before its job ran.
+func checkWithKills(t *testing.T, o *oracle, seed uint64) (stale int) {
 	l, r := newLake(t), rand.New(rand.NewPCG(seed, 3))
 	steps := append([]step{{rows: make([][]row, len(tables))}}, history(seed, 3)...)
 	o.load(steps)
@@ -88,7 +94,7 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 	}
 	queries, views := queriesOf(seed, 10)
 	l.build(views)
-	kills, stale := 0, 0
+	kills := 0
 	for s := 1; s < len(steps); s++ {
 		for i, t := range tables {
 			stepOf[i][l.overwrite(inputs[i], t, steps[s].rows[i])] = s
@@ -120,9 +126,6 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 			}
 		}
 	}
-	if stale == 0 {
-		t.Error("the comparison does not notice views that are out of date")
-	}
 	commits := 0
 	for i, q := range queries {
 		v := l.open(viewName(i))
@@ -146,4 +149,5 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 	if t.Logf("%d views, %d commits, %d kills", len(queries), commits, kills); commits < len(queries) {
 		t.Errorf("%d commits of %d views were checked", commits, len(queries))
 	}
+	return stale
 }
