@@ -98,8 +98,8 @@ func commandLink(c *clitest.Command) string {
 
 // A flagSet is a set of flags that many commands have, and that the page therefore describes once.
 type flagSet struct {
-	title string
-	flags []clitest.Flag
+	title, users string
+	flags        []clitest.Flag
 }
 
 // withoutSet removes a set from flags, if they have all of it.
@@ -111,7 +111,7 @@ func withoutSet(flags []clitest.Flag, set flagSet) (rest []clitest.Flag, had boo
 	return rest, true
 }
 
-func describeCommand(p *clitest.Page, c *clitest.Command, shared flagSet) {
+func describeCommand(p *clitest.Page, c *clitest.Command, sets []flagSet) {
 	p.Block(strings.Repeat("#", min(2+strings.Count(c.Path, " "), 4)) + " " + c.Path)
 	p.Code("text", c.Usage)
 	p.Prose(markdown(c.Long))
@@ -119,10 +119,16 @@ func describeCommand(p *clitest.Page, c *clitest.Command, shared flagSet) {
 		p.Prose("Alias: `" + strings.Join(c.Aliases, "`, `") + "`.")
 	}
 	p.Code("sh", strings.ReplaceAll(strings.TrimPrefix(c.Example, "  "), "\n  ", "\n"))
-	flags, hasShared := withoutSet(c.Flags, shared)
+	flags, links := c.Flags, []string(nil)
+	for _, set := range sets {
+		if rest, had := withoutSet(flags, set); had {
+			title := strings.ToLower(set.title)
+			flags, links = rest, append(links, fmt.Sprintf("The [%s](#%s).", title, strings.ReplaceAll(title, " ", "-")))
+		}
+	}
 	listFlags(p, flags)
-	if hasShared {
-		p.Item(fmt.Sprintf("The [%s](#%s).", strings.ToLower(shared.title), strings.ToLower(strings.ReplaceAll(shared.title, " ", "-"))))
+	for _, link := range links {
+		p.Item(link)
 	}
 	if len(c.Commands) > 0 {
 		p.Prose("Subcommands:")
@@ -135,7 +141,13 @@ func describeCommand(p *clitest.Page, c *clitest.Command, shared flagSet) {
 func TestReferenceCommands(t *testing.T) {
 	t.Parallel()
 	all := allCommands(t)
-	shared := flagSet{"Client flags", all.Find("weir list").Flags}
+	ofLake := slices.DeleteFunc(slices.Clone(all.Find("weir table history").Flags), func(f clitest.Flag) bool {
+		return f.Name != "lake" && f.Name != "secrets"
+	})
+	shared := []flagSet{
+		{"Client flags", "The commands that talk to a running cluster", all.Find("weir list").Flags},
+		{"Lake flags", "The commands that open the lake's tables", ofLake},
+	}
 	p := newReferencePage("Commands")
 	p.Prose(markdown(all.Long))
 	p.Prose("This page has the same text as `weir COMMAND --help`. The [configuration reference](configuration.md) says " +
@@ -155,9 +167,11 @@ func TestReferenceCommands(t *testing.T) {
 		t.Errorf("%s is in no group: add it to helpTopics", ungrouped[0].Path)
 	}
 
-	p.Block("## " + shared.title)
-	p.Prose("The commands that talk to a running cluster share these flags.")
-	listFlags(p, shared.flags)
+	for _, set := range shared {
+		p.Block("## " + set.title)
+		p.Prose(set.users + " share these flags.")
+		listFlags(p, set.flags)
+	}
 
 	p.Block("## Flink's flags")
 	p.Prose("These flag names of Flink's command line are accepted as aliases.")
