@@ -92,7 +92,7 @@ func families() []family {
 		{"Maps and structs", Scalar, mapFunctions()},
 		{"Higher-order functions", Scalar, higherOrderFunctions()},
 		{"JSON text", Scalar, jsonFunctions()},
-		{"JSON and CSV records", Scalar, recordFunctions()},
+		{"JSON, CSV and Avro records", Scalar, append(recordFunctions(), avroFunctions()...)},
 		{"Variants", Scalar, variantFunctions()},
 		{"XML", Scalar, xmlFunctions()},
 		{"Vectors", Scalar, vectorFunctions()},

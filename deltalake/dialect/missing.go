@@ -16,7 +16,7 @@ var missingFunctions = []struct{ names, advice string }{
 	{"current_time make_time time time_diff time_from_* time_to_* time_trunc to_time try_to_time",
 		"use timestamps, because there is no type TIME"},
 	{"collate", "compare the results of lower"},
-	{"from_avro to_avro schema_of_avro from_protobuf to_protobuf", "set the format of the source or the sink"},
+	{"schema_of_avro from_protobuf to_protobuf", "set the format of the source or the sink"},
 	{"java_method reflect try_reflect st_*", "declare a Python function"},
 	{"input_file_* spark_partition_id current_path version measure", "leave it out"},
 	{"try_make_interval", "use make_ym_interval or make_dt_interval"},

@@ -185,11 +185,11 @@ func (r *Reader) warnOfNotations(t *Type) {
 	var how string
 	switch {
 	case t.kind == kindBytes && t.meaning == plain:
-		how = "its bytes are stored as text if they are UTF-8, and otherwise in Base64, as all were up to c49e4537: " +
+		how = "its bytes are stored as text if they are UTF-8, and otherwise in Base64, as all were up to 0.3.0: " +
 			"declare it as binary, and choose with base64() or a cast to string"
 	case r.in.unionsAsJSON && t.kind == kindUnion && t.names != nil && slices.ContainsFunc(t.children, (*Type).isText):
 		how = "the text branches of its union are stored as they are, and the others as JSON, as all were up to " +
-			"c49e4537: declare it as variant for the JSON of every branch"
+			"0.3.0: declare it as variant for the JSON of every branch"
 	default:
 		return
 	}

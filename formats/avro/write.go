@@ -29,7 +29,7 @@ var primitives = map[column.Kind]any{
 // SchemaOf returns the schema of a record with some fields. All of them are nullable and default to null, so that adding
 // or removing one is a compatible change.
 func SchemaOf(name string, fields []column.Field) (string, error) {
-	schema, err := schemaOf(name, column.StructOf(fields...))
+	schema, err := ownLayout.schemaOf(name, column.StructOf(fields...))
 	if err != nil {
 		return "", err
 	}
@@ -37,31 +37,60 @@ func SchemaOf(name string, fields []column.Field) (string, error) {
 	return string(text), err
 }
 
-func schemaOf(name string, t *column.Type) (any, error) {
+// A layout is a way to derive schemas from types.
+type layout bool
+
+const (
+	ownLayout   layout = false // everything may be null, which is the first branch
+	sparkLayout layout = true  // only what is nullable may be, which is the second branch; a decimal has a fixed size
+)
+
+// union returns the schema of a value that may be null.
+func (l layout) union(name string, t *column.Type, nullable bool) (any, error) {
+	schema, err := l.schemaOf(name, t)
+	switch {
+	case l == ownLayout:
+		return []any{"null", schema}, err
+	case nullable:
+		return []any{schema, "null"}, err
+	}
+	return schema, err
+}
+
+func (l layout) schemaOf(name string, t *column.Type) (any, error) {
 	switch {
 	case t.IsVariant(), t.Key != nil && t.Key.Kind != column.KindString:
 		return nil, fmt.Errorf("a %s cannot be written as Avro: cast it, or use to_json", t)
 	case t.Kind == column.KindDecimal:
-		return object{"type": "bytes", "logicalType": "decimal", "precision": t.Precision, "scale": t.Scale}, nil
+		schema := object{"type": "bytes", "logicalType": "decimal", "precision": t.Precision, "scale": t.Scale}
+		if l == sparkLayout {
+			bytes := math.Ceil((float64(t.Precision)*math.Log2(10) + 1) / 8) // with a sign bit
+			schema["type"], schema["name"], schema["size"] = "fixed", name, bytes
+		}
+		return schema, nil
 	case t.Primitive():
 		return primitives[t.Kind], nil
 	case t.Kind != column.KindStruct:
-		elem, err := schemaOf(name, t.Elem)
+		elem, err := l.union(name, t.Elem, t.ContainsNull)
 		if t.Kind == column.KindList {
-			return object{"type": "array", "items": []any{"null", elem}}, err
+			return object{"type": "array", "items": elem}, err
 		}
-		return object{"type": "map", "values": []any{"null", elem}}, err
+		return object{"type": "map", "values": elem}, err
 	}
 	fields := []object{}
 	for _, f := range t.Fields {
 		if !validName.MatchString(f.Name) {
 			return nil, fmt.Errorf("%q is not an Avro name: rename it, with only letters, digits and underscores", f.Name)
 		}
-		typ, err := schemaOf(name+"."+f.Name+"_record", f.Type)
+		typ, err := l.union(name+"."+f.Name+"_record", f.Type, f.Nullable)
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", f.Name, err)
 		}
-		fields = append(fields, object{"name": f.Name, "type": []any{"null", typ}, "default": nil})
+		field := object{"name": f.Name, "type": typ}
+		if l == ownLayout {
+			field["default"] = nil
+		}
+		fields = append(fields, field)
 	}
 	return object{"type": "record", "name": name, "fields": fields}, nil
 }

@@ -192,6 +192,7 @@ var clockUsers = map[string]string{
 var initUsers = map[string]string{
 	"flow/nifi/functions.go":         "an optional part registers itself",
 	"internal/objstore/hdfs/hdfs.go": "likewise",
+	"formats/avro/functions.go":      "the SQL functions lie in a lower layer than the format that two of them need",
 }
 
 // optionalParts serve few users, and get only fixes. No core package depends on them.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/connect/wire"
 )
@@ -33,6 +34,8 @@ func (s *scope) clientCall(c *syntax.Call) syntax.Expr {
 		if schema := literalText(args[1], syntax.String); json.Valid([]byte(schema)) {
 			args[1] = text(NullableText(must(ParseType(schema))))
 		}
+	case name == "to_avro" && n == 1: // Only here is it known which parts of the value can be null.
+		c.Args = append(args, text(must(avro.SparkSchemaOf(s.fieldOf(args[0])))))
 	case rules.HasSeed(c) && s.of != nil && s.of.streaming: // Spark draws a new seed for each batch.
 		c.Args = args[:n-1]
 	case rules.HasSeed(c) && isDrawn(args[n-1]):
