@@ -48,7 +48,7 @@ func (f *Flow) Build(params map[string]string) (spi.Job, error) {
 }
 
 // Graph adds the flow to a job.
-func (f *Flow) Graph(g *stream.Graph) error { return f.graph(g, false) }
+func (f *Flow) Graph(g *stream.Graph) error { return f.graph(g, false, 0) }
 
 // checkParams checks the values of all parameters of the flow.
 func (f *Flow) checkParams(params map[string]string) error {
@@ -59,7 +59,7 @@ func (f *Flow) checkParams(params map[string]string) error {
 	return errors.Join(errs...)
 }
 
-func (f *Flow) graph(g *stream.Graph, test bool) error {
+func (f *Flow) graph(g *stream.Graph, test bool, now int64) error {
 	params := map[string]string{}
 	for key, value := range yamlfile.Pairs(f.params) {
 		params[key.Value] = stream.Param(g, key.Value, value.Value)
@@ -72,7 +72,7 @@ func (f *Flow) graph(g *stream.Graph, test bool) error {
 		return err
 	}
 	o := f.lowering(params)
-	o.Test = test
+	o.Test, o.Now = test, now
 	_, err = exec.Build(g, plan, o)
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -26,6 +27,7 @@ type Case struct {
 	Given   map[string][][]byte   // records by source
 	Expect  map[string]*yaml.Node // rows by sink
 	Refused []string              // what the reasons say, one for each refused record
+	Now     time.Time             // the current time; zero for that of the machine
 	Final   bool                  // Expect has the rows that remain after all changes, and not the changes
 
 	Warnings Faults // about what is valid, but may not be meant
@@ -35,6 +37,7 @@ type Case struct {
 var caseSettings = []Setting{
 	{Name: "name", Type: Text, Doc: "what the test shows"},
 	{Name: "parameters", Type: Block, Doc: "values of parameters"},
+	{Name: "now", Type: Text, Doc: "the current time, such as 2026-03-01T12:00:00Z"},
 	{Name: "given", Type: Block, Required: true, Doc: "records that the source gives, or a file of them"},
 	{Name: "expect", Type: Block, Doc: "rows that the sink gets"},
 	{Name: "refused", Type: List, Doc: "a part of the reason of each record that is refused"},
@@ -76,6 +79,9 @@ func (f *Flow) readCases(inputs, outputs Ends) ([]Case, error) {
 		x := Case{Name: s.Text("name"), Line: n.Line, Refused: s.List("refused"), Params: map[string]string{}, Given: map[string][][]byte{}, Expect: map[string]*yaml.Node{}}
 		if x.Name == "" {
 			x.Name = fmt.Sprint("test ", i+1)
+		}
+		if s.Has("now") && x.Now.UnmarshalText([]byte(s.Text("now"))) != nil {
+			s.Fault("now", "want a time with its offset, such as 2026-03-01T12:00:00Z")
 		}
 		for key, value := range yamlfile.Pairs(s.nodes["parameters"]) {
 			x.Params[key.Value] = value.Value
@@ -280,5 +286,10 @@ func sameNumber(a, b string) bool {
 
 // TestJob makes the job for tests: Refused gets what would be refused.
 func (f *Flow) TestJob(params map[string]string) (spi.Job, error) {
-	return stream.Build(params, func(g *stream.Graph) error { return f.graph(g, true) })
+	return f.TestJobAt(params, 0)
+}
+
+// TestJobAt is TestJob with a current time in microseconds, unless that is 0.
+func (f *Flow) TestJobAt(params map[string]string, now int64) (spi.Job, error) {
+	return stream.Build(params, func(g *stream.Graph) error { return f.graph(g, true, now) })
 }

@@ -6,6 +6,7 @@ package flowtest
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -101,7 +102,7 @@ func run(f Job, c flow.Case) (says []string, err error) {
 			err = fmt.Errorf("%v", p)
 		}
 	}()
-	job, err := f.TestJob(c.Params)
+	job, err := testJob(f, c)
 	if err != nil {
 		return nil, err
 	}
@@ -132,6 +133,20 @@ func run(f Job, c flow.Case) (says []string, err error) {
 		differences = nil
 	}
 	return append(says, differences...), nil
+}
+
+// testJob returns the job with the clock of a test.
+func testJob(f Job, c flow.Case) (spi.Job, error) {
+	type clocked interface {
+		TestJobAt(params map[string]string, now int64) (spi.Job, error)
+	}
+	if c.Now.IsZero() {
+		return f.TestJob(c.Params)
+	}
+	if f, ok := f.(clocked); ok {
+		return f.TestJobAt(c.Params, c.Now.UnixMicro())
+	}
+	return nil, errors.New("the clock of this job cannot be fixed: remove now")
 }
 
 // oncePerRecord leaves out the rejections of a given record by further scans of its table. Release c49e4537 had none,

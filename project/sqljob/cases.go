@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/record"
@@ -31,6 +33,17 @@ const TestSuffix = ".test.yaml"
 
 // TestFile returns the path of the tests of the SQL file at a path.
 func TestFile(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + TestSuffix }
+
+// TestedBy returns the file in SQL or Python whose tests are in the file at a path, or "".
+func TestedBy(path string) string {
+	base, isTest := strings.CutSuffix(path, TestSuffix)
+	for _, extension := range []string{".sql", ".py"} {
+		if _, err := os.Stat(base + extension); isTest && err == nil {
+			return base + extension
+		}
+	}
+	return ""
+}
 
 // Cases returns the tests in the file beside the job's. It returns none if there is no such file.
 func (j *Job) Cases() ([]flowjob.Case, error) {
@@ -139,8 +152,21 @@ func recordsByScan(scans []string, given map[string][][]byte) map[string][][]byt
 func (h *header) Marks() []string { return nil }
 
 // TestJob makes the job for tests. In place of each sink, an operator with the name of its table gets the changes.
-func (j *Job) TestJob(params map[string]string) (spi.Job, error) {
-	outputs, results := change.OutputsOf(j.plan), []*plan.Node{}
+func (j *Job) TestJob(params map[string]string) (spi.Job, error) { return j.TestJobAt(params, 0) }
+
+// TestJobAt is TestJob with a current time in microseconds, unless that is 0.
+func (j *Job) TestJobAt(params map[string]string, now int64) (spi.Job, error) {
+	p := j.plan
+	if now != 0 { // lowering then changes the plan, so it gets a copy
+		encoded, err := p.Encode()
+		if err == nil {
+			p, err = plan.Decode(encoded, j.allFunctions().Bind(dialect.Kernels(), j.python))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	outputs, results := change.OutputsOf(p), []*plan.Node{}
 	for _, o := range outputs {
 		result := o.Inputs[0]
 		if result.Mode == plan.Upsert && len(result.Inputs) == 1 { // it has dropped the retractions for the sink
@@ -150,8 +176,8 @@ func (j *Job) TestJob(params map[string]string) (spi.Job, error) {
 	}
 	return stream.Build(params, func(g *stream.Graph) error {
 		options := j.lowering()
-		options.Test = true
-		rows, err := exec.Build(g, change.Only(j.plan, results...), options)
+		options.Test, options.Now = true, now
+		rows, err := exec.Build(g, change.Only(p, results...), options)
 		if err != nil {
 			return err
 		}

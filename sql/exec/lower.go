@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/sql/exec/source"
 	"github.com/weirstream/weir/sql/exec/window"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/timefilter"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 )
@@ -80,6 +81,8 @@ type Options struct {
 
 	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
 	Test bool
+	// Now, unless it is 0, is the current time of a test, in microseconds. Build then changes the plan's expressions.
+	Now int64
 	// Live names the sources of a test job that take records in their driver's own format instead of JSON.
 	Live map[string]bool
 	// Taps names an operator for some nodes, which passes their rows on unchanged so that a test can look at them.
@@ -88,11 +91,23 @@ type Options struct {
 
 // Build adds the operators of a plan to a graph, and returns the rows of each node that emits any.
 func Build(g *stream.Graph, p *plan.Plan, o Options) (map[*plan.Node]Rows, error) {
+	if o.Now != 0 {
+		fixClock(p, o.Now)
+	}
 	b := newBuilder(g, p, o)
 	if err := b.build(p); err != nil {
 		return nil, err
 	}
 	return b.Rows, nil
+}
+
+// fixClock puts a constant in place of each call that reads the current time.
+func fixClock(p *plan.Plan, micros int64) {
+	for _, n := range p.Nodes {
+		for _, e := range plan.Exprs(n.Op) {
+			*e = *timefilter.FixClock(e, micros)
+		}
+	}
 }
 
 // build adds all operators. Each call of Claim records what the operators added since the previous call belong to,
@@ -143,7 +158,7 @@ type builder struct {
 
 func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 	shared := operator.NewBuilder(g, p, operator.Config{
-		Pipeline: o.Pipeline, Test: o.Test, TTLToggled: o.TTLToggled, LetterTags: o.LetterTags, Taps: o.Taps,
+		Pipeline: o.Pipeline, Test: o.Test, Now: o.Now, TTLToggled: o.TTLToggled, LetterTags: o.LetterTags, Taps: o.Taps,
 		Replays: o.Replay != nil, Samples: o.SampleTable != "" && !o.Test && o.Replay == nil,
 	})
 	b := &builder{Builder: shared, options: o, endpoints: endpoint.NewOpener(p, o.Connectors)}

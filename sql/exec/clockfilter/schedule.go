@@ -1,6 +1,7 @@
 package clockfilter
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -97,7 +98,7 @@ func testTime(b *operator.Builder) int64 {
 	if !b.Test {
 		return 0
 	}
-	return clock.Wall().Now().UnixMilli() * 1000
+	return cmp.Or(b.Now, clock.Wall().Now().UnixMilli()*1000)
 }
 
 // timeCounts accesses B-trees whose entries count rows by time. Entries are sorted by time, and have this layout:

@@ -23,6 +23,7 @@ type Rows = stream.Stream[Row]
 type Config struct {
 	Pipeline   string
 	Test       bool
+	Now        int64
 	Replays    bool // the job reads dead letters in place of its sources
 	Samples    bool // the job writes a sample of what each step makes of its records
 	TTLToggled bool
