@@ -250,7 +250,7 @@ func (v *statusView) conditions(g *dataflow.Graph, running bool, now time.Time) 
 		add(RecordsRejected, h.rejecting, confirmAfter, h.rejections.streak, " rejects every record")
 		if running {
 			add(Blocked, h.blocked, 0, 0, ": "+h.externalWait)
-			add(Behind, h.behind, 0, h.lag, " is far behind its input")
+			add(Behind, h.behind, 0, h.lag, " is far behind its input"+h.backlog.progress(now))
 		}
 	}
 	return sortConditions(all)

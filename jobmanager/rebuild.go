@@ -77,6 +77,15 @@ func (m *conditionMonitor) rebuildProgress(i *Info, now time.Time) *model.Rebuil
 	return &p
 }
 
+// progress returns the end of a sentence about a backlog that is shrinking, as that of a first load does, or "".
+func (b *backlog) progress(now time.Time) string {
+	left, shrinks := b.timeLeft(now)
+	if !shrinks || b.lag == 0 {
+		return ""
+	}
+	return fmt.Sprintf(": %d%% read, about %v left", 100*(b.peak-b.lag)/b.peak, left.Truncate(time.Second)+time.Second)
+}
+
 // timeLeft extrapolates how the lag has shrunk since its recent maximum, so it allows for records that keep arriving.
 func (b *backlog) timeLeft(now time.Time) (left time.Duration, known bool) {
 	const longest = 365 * 24 * time.Hour
