@@ -95,12 +95,6 @@ func (r *request) placeTable(n *syntax.CreateTable, old *sql.TableInfo) (done bo
 		return false, err
 	}
 	onlyNames := n.Columns == nil && n.Query == nil && n.Like == nil
-	if onlyNames && old == nil {
-		if found, err := r.lookupTable(there); found == nil {
-			return false, cmp.Or(err, wire.Analysisf("DELTA_CREATE_EXTERNAL_TABLE_WITHOUT_SCHEMA",
-				"there is no Delta table at %s: write it first, or declare its columns", n.Location.Value))
-		}
-	}
 	key := sqltext.NameKey(r.withDatabase(n.Table))
 	if old != nil && !old.External && !n.Replace && sqltext.NameKey(r.folderName(n.Location.Value)) == key {
 		n.IfNotExists = n.IfNotExists || onlyNames || declaresTable(n, old) // The folder has kept its name after DROP.

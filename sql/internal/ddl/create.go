@@ -142,6 +142,20 @@ func (to *destination) done(ctx context.Context, t *deltalake.Table, out result.
 	return out.Done(result.WithWarnings(text+" of "+to.location, to.dropped(t)), 0)
 }
 
+// reserve gives a name to a location without a table. Delta on Spark creates a table without columns there, which can
+// neither be read nor be written without a new schema. So the first write creates the table here too.
+func (to *destination) reserve(ctx context.Context, n *syntax.CreateTable, out result.Output) error {
+	if n.PartitionBy != nil || n.ClusterBy != nil || n.Properties != nil || n.Comment != nil {
+		return fmt.Errorf("there is no Delta table at %s: declare its columns, or leave out the other clauses", to.location)
+	}
+	err := to.x.lake.Register(ctx, to.path, catalog.Entry{Location: to.location})
+	if err != nil && (!n.IfNotExists || !errors.Is(err, catalog.ErrExists)) {
+		return err
+	}
+	warning := "there is no Delta table at " + to.location + " yet: the first write creates it"
+	return out.Done(result.WithWarnings(to.name()+" is registered", []string{warning}), 0)
+}
+
 // dropped returns a warning for each constraint and safeguard that the table has lost by being replaced.
 func (to *destination) dropped(t *deltalake.Table) (warnings []string) {
 	if to.replaced == nil {
@@ -194,6 +208,8 @@ func (x *Executor) CreateTable(ctx context.Context, f *stmt.Fragment, n *syntax.
 		return out.Done(to.name()+" is a table already", 0)
 	case to.stays, t != nil && undefined, t != nil && f.Spark && !n.Replace && isDefinedBy(t.Latest(), o):
 		return to.done(ctx, t, out)
+	case undefined && f.Spark && to.location != "":
+		return to.reserve(ctx, n, out)
 	case undefined:
 		return fmt.Errorf("there is no Delta table at %s: say its columns, or AS and a query", to.location)
 	case t != nil && !n.Replace:
