@@ -39,14 +39,38 @@ func columnOf(name string, datasets ...api.Dataset) (refs origins) {
 
 // member returns the origins of one column among those that are passed on without a name.
 func (o origins) member(name string) origins {
+	return o.renamed(name, func(ref api.ColumnRef) bool { return ref.Column == AnyColumn })
+}
+
+// renamed gives some of the origins another column of their dataset.
+func (o origins) renamed(name string, chosen func(api.ColumnRef) bool) origins {
 	refs := slices.Clone(o)
 	for i := range refs {
-		if refs[i].Column == AnyColumn {
+		if chosen(refs[i]) {
 			refs[i].Column = name
 		}
 	}
 	return union(refs)
 }
+
+// parsedRecord stands for the record of a topic after from_json, until a field is taken from it. That field then has
+// the origin that a declared column would have.
+//
+//	from_json(CAST(value AS STRING), 'shop STRING').shop  =>  topic:orders.shop
+const parsedRecord = "value.$"
+
+// parsed returns the origins of from_json, given those of its text and the columns that hold whole records.
+func (o origins) parsed(records origins) origins {
+	return o.renamed(parsedRecord, func(ref api.ColumnRef) bool { return ref.Column == "value" && slices.Contains(records, ref) })
+}
+
+// field returns the origins of a field of a struct.
+func (o origins) field(name string) origins {
+	return o.renamed(name, func(ref api.ColumnRef) bool { return ref.Column == parsedRecord })
+}
+
+// unparsed returns the origins as they are shown.
+func (o origins) unparsed() origins { return o.field("value") }
 
 // joinInputs returns inputs in order and each once. One takes only appends if any of its readers does, and is a
 // lookup table if it is one for all of them.

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -32,6 +33,7 @@ type rows struct {
 	inputs  []api.Input
 	columns map[string]origins // by name in lower case
 	time    origins            // of the event time
+	records origins            // the columns of its inputs that hold whole records, as the value of read_kafka does
 }
 
 // rowsOf returns the rows of datasets with some columns.
@@ -67,10 +69,16 @@ func (r *rows) read(values ...*expr.Expr) origins {
 	for todo := slices.Clone(values); len(todo) > 0; todo = todo[1:] {
 		switch e := todo[0]; {
 		case e == nil:
+		case e.Op == "fn:from_json":
+			all = append(all, r.read(e.Args[0]).parsed(r.records))
+		case e.Op == "index" && e.Args[1].Op == "lit":
+			all = append(all, r.read(e.Args[0]).field(e.Args[1].Val.Text()))
 		case e.Op != "col":
 			todo = append(todo, e.Args...)
 		case e.Name[0] == plan.Rest && len(e.Name) > 1:
 			all = append(all, r.named(plan.Rest).member(e.Name[1]))
+		case len(e.Name) > 1:
+			all = append(all, r.named(e.Name[0]).field(e.Name[1]))
 		default:
 			all = append(all, r.named(e.Name[0]))
 		}
@@ -102,7 +110,7 @@ func (r *rows) addBounds(w *plan.Window, in *rows) {
 
 func (r *rows) describe(s *column.Schema) (all []api.ColumnLineage) {
 	for _, f := range s.Fields {
-		c := api.ColumnLineage{Name: publicName(f.Name), From: r.named(f.Name)}
+		c := api.ColumnLineage{Name: publicName(f.Name), From: r.named(f.Name).unparsed()}
 		if f.Name != plan.Rest {
 			c.Type = f.Type.String()
 		}
@@ -132,6 +140,7 @@ func (t *tracer) merged(n *plan.Node) *rows {
 	for _, node := range n.Inputs {
 		in := t.input(node)
 		r.inputs, r.time = joinInputs(r.inputs, in.inputs), union(r.time, in.time)
+		r.records = union(r.records, in.records)
 		for _, name := range node.Names() {
 			r.set(name, r.named(name), in.named(name))
 		}
@@ -142,7 +151,7 @@ func (t *tracer) merged(n *plan.Node) *rows {
 // compute applies the operator of a node. The result may have more columns than the node.
 func (t *tracer) compute(n *plan.Node) *rows {
 	in := t.merged(n)
-	out := &rows{inputs: in.inputs, columns: maps.Clone(in.columns), time: in.time}
+	out := &rows{inputs: in.inputs, columns: maps.Clone(in.columns), time: in.time, records: in.records}
 	switch op := n.Op.(type) {
 	case plan.Branch, plan.Contenders, plan.Deduplicate, plan.Expect, plan.Filter, plan.FirstRow, plan.Materialize, plan.Normalize,
 		plan.OnlyDeclared, plan.Repeat, plan.Route, plan.Sample, plan.Sort, plan.Spread, plan.Throttle, plan.Upserts, plan.Versions, plan.Write:
@@ -232,6 +241,9 @@ func (t *tracer) scan(n *plan.Node, op plan.Scan) *rows {
 	}
 	appendsOnly := in.Source.Versioned && op.Follow != plan.FollowChanges && !TakesChanges(in.Options)
 	r := rowsOf(op.Columns.Fields, appendsOnly, ofConnector(in.Source.Name, n.Name, in.Datasets())...)
+	if op.Format != nil && op.Format.Name == record.Raw {
+		r.records = r.named(op.Format.Fields[0].Name)
+	}
 	if op.Time != nil {
 		if op.Time.Value != nil {
 			r.set(op.Time.Field, r.read(op.Time.Value))
