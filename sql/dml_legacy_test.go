@@ -37,7 +37,7 @@ func TestWarningWhereReleasesDisagree(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, stockTable)
 	for statement, want := range map[string]string{
-		"UPDATE t SET s = 'size ' || ceil(x)": `gives "size 2.0", where Weir ac35262 gave "size 2". The dialect spark gives`,
+		"UPDATE t SET s = 'size ' || ceil(x)": `gives "size 2.0", where Weir 0.2.0 gave "size 2". The dialect spark gives`,
 		"MERGE INTO t USING (SELECT 1 AS id, 7.5::double AS y) u ON t.id = u.id WHEN MATCHED THEN UPDATE SET s = floor(y)": `gave "7"`,
 		"UPDATE t SET n = ceil(x), s = upper(s) || uuid()":                                                                 "",
 	} {

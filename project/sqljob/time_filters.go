@@ -67,7 +67,7 @@ func warnOfFollowing(j *streaming.Job, sql string) {
 		if x != nil {
 			pos, filter = x.Pos().From, file.quote(x)
 		}
-		warnAt(j, sql, pos, "%s follows the clock, so rows leave %s as time passes, where releases up to c49e4537 "+
+		warnAt(j, sql, pos, "%s follows the clock, so rows leave %s as time passes, where releases up to 0.3.0 "+
 			"tested each row once: SET '%s' to '%s' or '%s' to choose",
 			filter, v.Name, streaming.TimeFiltersSetting, streaming.Continuous, streaming.OnArrival)
 	}

@@ -131,7 +131,7 @@ func (w *exprRewriter) warnOfRounding(cast syntax.Node) {
 	}
 	reported[text] = true
 	w.c.warn(fmt.Sprintf("%.100s is rounded to %d decimal places, where PostgreSQL keeps all and releases up to "+
-		"c49e4537 kept %d: name a scale, as in numeric(38,18) or numeric(18,3)", text, numericScale, duckScale))
+		"0.3.0 kept %d: name a scale, as in numeric(38,18) or numeric(18,3)", text, numericScale, duckScale))
 }
 
 // maxRoundingCasts bounds the casts that a connection remembers having warned of.

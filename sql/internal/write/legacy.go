@@ -268,7 +268,7 @@ func (d *dml) compareReleases(ctx context.Context) {
 		if d.legacy.fallback != noFallback {
 			cure += ". Rows on which DuckDB failed got the old value, so both forms may now be stored"
 		}
-		d.warnings = append(d.warnings, fmt.Sprintf("%.200s gives %.100s, where Weir ac35262 gave %.100s. %s.",
+		d.warnings = append(d.warnings, fmt.Sprintf("%.200s gives %.100s, where Weir 0.2.0 gave %.100s. %s.",
 			sqltext.Print(e.written), shownValue(row[0]), shownValue(row[1]), cure))
 	}
 }
