@@ -92,7 +92,7 @@ func (o Object) topFolder() string {
 }
 
 // internalFolders are Weir's own. Other names with an underscore may be users' tables.
-var internalFolders = []string{"_archive", "_audit", "_catalog", "_erasures", "_statements", "_trash"}
+var internalFolders = []string{"_archive", "_audit", "_catalog", "_erasures", "_scripts", "_statements", "_trash"}
 
 // isInternal also counts the rows that flows have sampled in _origin, which released versions showed to everyone.
 func (r *Rights) isInternal(o Object) bool {

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/pypipeline"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -135,7 +136,7 @@ func classify(s *source) (fileKind, error) {
 	var misencoded error // of other files than definitions, whoever uses them reports that
 	s.text, misencoded = sourcefile.Decode(s.Path, s.text, sourcefile.LanguageOf(s.File))
 	switch {
-	case definesJob(s.File, s.text):
+	case definesJob(s.File, s.text), extension == ".py" && bytes.HasPrefix(s.text, []byte(pypipeline.Mark)):
 		return jobFile, misencoded
 	case extension == ".go" && goBuild.Match(s.text):
 		return goFolder, nil
@@ -148,10 +149,8 @@ func classify(s *source) (fileKind, error) {
 	case dagKey.Match(s.text):
 		return dagFile, misencoded
 	}
-	if job, ok := strings.CutSuffix(s.Path, sqljob.TestSuffix); ok {
-		if _, err := os.Stat(job + ".sql"); err == nil {
-			return passiveFile, nil
-		}
+	if sqljob.TestedBy(s.Path) != "" {
+		return passiveFile, nil
 	}
 	return strayFile, nil
 }
@@ -186,7 +185,7 @@ func whyStray(s source) string {
 		why = "this file has no materialized view and no streaming INSERT, and no DAG runs it: " +
 			"write CREATE MATERIALIZED VIEW NAME AS before its query"
 	case !jobfile.IsFlow(s.File):
-		why = "this file defines no Airflow DAG, is not in the folder of the functions, and no DAG uses it: move it"
+		why = "this file defines no pipeline and no Airflow DAG, is not in the folder of the functions, and nothing uses it: move it"
 	}
 	return why + ", or list the file under ignore in " + config.FileName
 }

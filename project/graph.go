@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/lineage"
 )
 
 // spellings returns the ways in which a file may name a dataset.
@@ -75,7 +76,15 @@ func (l *loader) isExclusive(o api.Output) bool {
 func (l *loader) isKnown(d api.Dataset) bool {
 	_, declared := l.declared[d]
 	_, written := l.tables[d]
-	return !isOwnable(d) || declared || d.Kind == api.TableDataset && (written || l.isKnownByPattern(d))
+	return !isOwnable(d) || declared || l.isOther(d) || d.Kind == api.TableDataset && (written || l.isKnownByPattern(d))
+}
+
+// isOther reports whether a dataset is external only because the project says so of all that it does not define.
+func (l *loader) isOther(d api.Dataset) bool {
+	_, declared := l.declared[d]
+	_, written := l.tables[d]
+	return l.declared[lineage.Table(config.AllOthers)].external && !declared && !written && !l.promised[d] &&
+		!l.hasShortName(d)
 }
 
 // isKnownByPattern reports whether a mirror of a database, which has {table} in its name, may write a table.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -46,6 +47,8 @@ type Options struct {
 	// flows that it is sent for that.
 	Cluster func(context.Context) (*api.Client, error)
 	KeyFile string
+	// Python returns the command that loads pipelines in Python, with some requirements. It may be nil.
+	Python func(ctx context.Context, requirements string) (*exec.Cmd, error)
 	// BuildGo builds the Go job in a folder with some parameters, and returns the file of its pack.
 	BuildGo func(ctx context.Context, dir string, params map[string]string) (string, error)
 }
@@ -95,7 +98,7 @@ func loadWith(
 		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{}, appendReaders: readers,
 	}
 	l.loader, l.connectors, l.sampler = l, connectors, sqljob.SampleFiles(ctx, connectors, c.Dir)
-	l.mirrored = map[api.Dataset]*mirror{}
+	l.mirrored, l.python.l = map[api.Dataset]*mirror{}, l
 	for name, value := range env.Parameters {
 		l.Params[name] = value.Value
 	}
@@ -109,7 +112,9 @@ func loadWith(
 	l.checkModules()
 	l.readDeclarations()
 	l.readDAGs()
+	l.python.findPipelines()
 	l.readJobs()
+	l.python.reportFallbacks()
 	if l.findAppendReaders() {
 		return loadWith(ctx, connectors, c, o, readers)
 	}
@@ -252,6 +257,9 @@ func (l *loader) checkParameters() {
 			}
 			taken[name] = true
 		}
+	}
+	if s := l.python.session; s != nil {
+		maps.Copy(taken, s.Read)
 	}
 	for _, j := range l.Jobs {
 		check(j.source, j.declared, nil)

@@ -78,7 +78,7 @@ func (r *drafter) take(queue []*Job) *draft {
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	for _, j := range queue[:min(len(queue), draftsAhead)] {
-		if j == first || jobfile.IsSQL(first.File) && jobfile.IsSQL(j.File) && !r.drafts[j].isCurrent() {
+		if j == first || jobfile.RunsSQL(first.File) && jobfile.RunsSQL(j.File) && !r.drafts[j].isCurrent() {
 			d := &draft{tableFinder: tableFinder{loader: r.loader}, saw: map[api.Dataset]tableState{}}
 			r.drafts[j] = d
 			g.Go(func() error {

@@ -40,9 +40,9 @@ func (l *loader) readJobs() {
 			}
 		}
 	}
-	slices.SortStableFunc(queue, func(a, b *Job) int { return compareBools(jobfile.IsSQL(a.File), jobfile.IsSQL(b.File)) })
+	slices.SortStableFunc(queue, func(a, b *Job) int { return compareBools(jobfile.RunsSQL(a.File), jobfile.RunsSQL(b.File)) })
 	for _, j := range queue {
-		if jobfile.IsSQL(j.File) {
+		if jobfile.RunsSQL(j.File) {
 			sqljob.Expect(l.options.Lake, string(j.text))
 		}
 	}
@@ -59,7 +59,7 @@ func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*J
 	ahead := &drafter{loader: l, drafts: map[*Job]*draft{}}
 	for ; len(queue) > 0 && l.ctx.Err() == nil; queue = queue[1:] {
 		j := queue[0]
-		if l.linked == nil && jobfile.IsSQL(j.File) { // the tables of the other jobs are known now
+		if l.linked == nil && jobfile.RunsSQL(j.File) { // the tables of the other jobs are known now
 			l.linkPipelines()
 		}
 		compiled := ahead.take(queue)
@@ -226,7 +226,7 @@ func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 	case is.planned != nil:
 		f.found = append(f.found, d)
 		return is.planned, nil
-	case !is.written && !declared.external:
+	case !is.written && !declared.external && !f.isOther(d):
 		f.missing = append(f.missing, d)
 		return nil, nil
 	}
@@ -260,7 +260,7 @@ func (l *loader) reportWaiting(waiting map[api.Dataset][]*Job) {
 		}
 	}
 	for _, s := range l.files[jobFile] {
-		if j := l.byPath[s.Path]; jobfile.IsSQL(s.File) {
+		if j := l.byPath[s.Path]; jobfile.RunsSQL(s.File) {
 			for _, view := range l.viewsOf(j) {
 				writers[view] = j
 			}

@@ -3,6 +3,7 @@ package project
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,26 +21,42 @@ import (
 type pipelines struct {
 	linked    map[string]*pipeline.File // by path; nil before linkPipelines
 	unplanned map[api.Dataset]*Job      // the views of the jobs that are Unplanned
+	promised  map[api.Dataset]bool      // the tables of all SQL jobs, if the project has config.AllOthers
+	python    translator
 }
 
 // linkPipelines gives the SQL jobs of a pipeline the statements that they need from its other files.
 func (l *loader) linkPipelines() {
 	l.linked, l.unplanned = map[string]*pipeline.File{}, map[api.Dataset]*Job{}
+	l.python.translate()
 	var files []*pipeline.File
 	sources := map[*pipeline.File]source{}
-	for _, s := range slices.Concat(l.files[jobFile], l.files[strayFile]) { // a stray file may have only views
-		if jobfile.IsSQL(s.File) && (l.byPath[s.Path] != nil || !l.used[s.Path]) && l.Config.Language.Dialect != "flink" {
+	lenders := slices.DeleteFunc(slices.Clone(l.files[strayFile]), func(s source) bool { // they may have only views
+		return !jobfile.IsSQL(s.File) || l.used[s.Path]
+	})
+	for _, s := range slices.Concat(l.files[jobFile], lenders) {
+		if jobfile.RunsSQL(s.File) && (l.Config.Language.Dialect != "flink" || !jobfile.IsSQL(s.File)) {
 			f := &pipeline.File{Name: s.File, Text: string(s.text)}
 			f.OnlyLends = l.byPath[s.Path] == nil
 			files, sources[f] = append(files, f), s
 		}
 	}
-	pipeline.Link(files, l.Params, func(name string) bool { return l.isKnown(lineage.Table(name)) })
+	pipeline.Link(files, l.Params, func(name string) bool {
+		return l.isKnown(lineage.Table(name)) && !l.isOther(lineage.Table(name))
+	})
 	for f, s := range sources {
 		if f.InPipeline && f.OnlyLends {
 			l.used[s.Path] = true
 		} else if f.InPipeline {
 			l.linked[s.Path], l.byPath[s.Path].text = f, []byte(f.Text)
+		}
+	}
+	l.promised = map[api.Dataset]bool{}
+	for _, j := range l.byPath {
+		if jobfile.RunsSQL(j.File) && l.declared[lineage.Table(config.AllOthers)].external {
+			for _, d := range slices.AppendSeq(slices.Clip(l.viewsOf(j)), maps.Keys(insertedIn(j.text))) {
+				l.promised[d] = true
+			}
 		}
 	}
 }
@@ -51,6 +68,9 @@ func (l *loader) locate(lists ...yamlfile.Faults) {
 			if f := l.linked[fault.File]; f != nil {
 				name, line := f.Locate(fault.Line)
 				faults[i].File, faults[i].Line = l.Config.Path(name), line
+			}
+			if l.python.of[faults[i].File] != nil && !jobfile.IsSQL(faults[i].File) { // the column is in its SQL
+				faults[i].Column = 1
 			}
 		}
 	}
@@ -82,7 +102,7 @@ func (l *loader) hasShortName(d api.Dataset) bool {
 	}
 	short := lineage.Table(rest)
 	return l.isKnown(short) || slices.ContainsFunc(l.files[jobFile], func(s source) bool {
-		return jobfile.IsSQL(s.File) && slices.Contains(l.viewsOf(l.byPath[s.Path]), short)
+		return jobfile.RunsSQL(s.File) && slices.Contains(l.viewsOf(l.byPath[s.Path]), short)
 	})
 }
 
@@ -94,7 +114,8 @@ func (l *loader) addUnplanned(j *Job, err error) (written []api.Dataset, ok bool
 		return nil, false
 	}
 	j.Name, j.Unplanned, written = sqljob.NameOf(j.Path, j.text), e.Faults, l.viewsOf(j)
-	written = append(written, slices.DeleteFunc(insertedIn(j.text), l.isKnown)...)
+	inserted := slices.SortedFunc(maps.Keys(insertedIn(j.text)), api.Dataset.Compare)
+	written = append(written, slices.DeleteFunc(inserted, l.isKnown)...)
 	l.locate(j.Unplanned)
 	for _, d := range written {
 		if _, taken := l.tables[d]; taken && l.unplanned[d] != j {
@@ -117,7 +138,9 @@ func (p *pipelines) unavailable(d api.Dataset) error {
 }
 
 // insertedIn returns the Delta tables that the statements of a file declare and write, as far as they can be parsed.
-func insertedIn(text []byte) (all []api.Dataset) {
+// Each has its name in the file.
+func insertedIn(text []byte) map[api.Dataset]syntax.Name {
+	all := map[api.Dataset]syntax.Name{}
 	for _, dialect := range []syntax.Dialect{syntax.Spark, syntax.Flink} {
 		statements, _ := syntax.ParseScript(string(text), dialect)
 		for _, s := range statements {
@@ -134,7 +157,7 @@ func insertedIn(text []byte) (all []api.Dataset) {
 				return ok && strings.EqualFold(insert.Table.String(), t.Table.String())
 			})
 			if written && options["connector"] == "delta" {
-				all = append(all, lineage.Table(options["table"]))
+				all[lineage.Table(options["table"])] = t.Table
 			}
 		}
 	}

@@ -31,7 +31,7 @@ type mirror struct {
 
 // addMirrors notes the tables that a job mirrors.
 func (l *loader) addMirrors(j *Job) {
-	if j.Definition == nil || jobfile.IsSQL(j.File) {
+	if j.Definition == nil || jobfile.RunsSQL(j.File) {
 		return
 	}
 	p, err := j.Definition.Plan(j.Params)

@@ -113,7 +113,7 @@ func (p *jobPlanner) planJob(s *Step) error {
 		if err := p.examineTopics(s); err != nil {
 			return err
 		}
-	case differs && !jobfile.IsSQL(s.File):
+	case differs && !jobfile.RunsSQL(s.File):
 		p.describeOutputs(s, api.WayContinue, "the job continues at its position, and the rows that it has written stay")
 	}
 	if err := p.previewMoves(s); err != nil {
@@ -254,7 +254,7 @@ func (p *jobPlanner) readDeployed() (failure error) {
 	p.deployed = map[string]*sqljob.Job{}
 	for _, j := range p.project.Jobs {
 		running := p.facts.jobs[j.Name]
-		if running == nil || !jobfile.IsSQL(j.File) || hasPack(running, j) {
+		if running == nil || !jobfile.RunsSQL(j.File) || hasPack(running, j) {
 			continue
 		}
 		var err error
@@ -286,7 +286,7 @@ func changedParameters(j *Job, given map[string]string) (names []string) {
 		if !gives {
 			now = j.declared[name]
 		}
-		if !gave && j.Definition != nil && !jobfile.IsSQL(j.File) { // only a flow tells its default whatever it is given
+		if !gave && j.Definition != nil && !jobfile.RunsSQL(j.File) { // only a flow tells its default whatever it is given
 			before, gave = j.declared[name], true
 		}
 		if (gives || gave) && (!gave || before != now) {

@@ -129,7 +129,7 @@ func (p *basis) stillWrites(name string, d api.Dataset) bool {
 // moveOutputs plans for a flow or a Go job that continues at its position with other outputs. An SQL job fills a new
 // output from the start of its inputs.
 func (p *jobPlanner) moveOutputs(s *Step) {
-	if !s.submit || s.Action == Create || s.request.Fresh || jobfile.IsSQL(s.File) {
+	if !s.submit || s.Action == Create || s.request.Fresh || jobfile.RunsSQL(s.File) {
 		return
 	}
 	had := map[string]bool{}

@@ -70,7 +70,7 @@ func (s source) eachOption(visit func(key, value string, line int)) {
 		}
 	}
 	var document yaml.Node
-	if jobfile.IsSQL(s.File) {
+	if jobfile.RunsSQL(s.File) {
 		for _, at := range sqlOption.FindAllSubmatchIndex(s.text, -1) {
 			visit(string(s.text[at[2]:at[3]]), string(s.text[at[4]:at[5]]), 1+bytes.Count(s.text[:at[0]], []byte("\n")))
 		}

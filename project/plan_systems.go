@@ -41,7 +41,7 @@ func (p *jobPlanner) checkSystems(s *Step, differs bool) (snapshots bool, err er
 			s.Details = append(s.Details, unusable)
 		case system.Error != "" && s.submit:
 			s.Refused = unusable
-		case system.NeedsSnapshot != "" && (jobfile.IsSQL(s.File) || p.project.mirrored[s.job.Outputs[0].Dataset] != nil):
+		case system.NeedsSnapshot != "" && (jobfile.RunsSQL(s.File) || p.project.mirrored[s.job.Outputs[0].Dataset] != nil):
 			s.request.Resnapshot = append(s.request.Resnapshot, system.Name)
 			s.Loses = append(s.Loses, fmt.Sprintf("a new snapshot replaces the rows that %q has read, because %s",
 				system.Name, system.NeedsSnapshot))
@@ -55,10 +55,10 @@ func (p *jobPlanner) checkSystems(s *Step, differs bool) (snapshots bool, err er
 		return false, nil
 	}
 	s.Action, s.submit = Rebuild, true
-	if !jobfile.IsSQL(s.File) {
+	if !jobfile.RunsSQL(s.File) {
 		p.describeOutputs(s, api.WayRebuild, "it gets a new snapshot")
 	}
-	return jobfile.IsSQL(s.File), nil
+	return jobfile.RunsSQL(s.File), nil
 }
 
 // noteMirrors makes pending the mirrors that a job reads and that have yet to get the columns of their databases.

@@ -6,14 +6,18 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
@@ -29,6 +33,8 @@ const (
 	Dev = "dev"
 	// DataFolder is where weir dev keeps its data, below the project's folder.
 	DataFolder = "weir-data"
+	// AllOthers, under external, stands for each table and topic that the project does not define.
+	AllOthers = "*"
 )
 
 // A Config is the content of weir.yaml.
@@ -38,6 +44,8 @@ type Config struct {
 	Text []byte // of the file
 	// Restored says that Dir has the stored files of an earlier apply.
 	Restored bool
+	// OnlyPipeline says that Dir has no weir.yaml, but Spark's specification of a pipeline.
+	OnlyPipeline bool
 	// Language is the default of all SQL in the project.
 	Language schedule.Language
 	// Freshness is the goal of all outputs of its jobs, or 0.
@@ -172,10 +180,19 @@ func Find(dir string) (*Config, error) {
 	return nil, nil
 }
 
-// Locate returns the top folder of the project that a folder is in.
+// Locate returns the top folder of the project that a folder is in. Outside all others, the folder of Spark's
+// specification of a pipeline is one.
 func Locate(dir string) (top string, found bool) {
+	if top, found = above(dir, hasProjectFile); found {
+		return top, true
+	}
+	return above(dir, hasPipelineSpec)
+}
+
+// above returns the first folder that has something, from dir upwards.
+func above(dir string, has func(dir string) bool) (string, bool) {
 	for abs, err := filepath.Abs(dir); err == nil; dir, abs = filepath.Join(dir, ".."), filepath.Dir(abs) {
-		if IsProject(dir) {
+		if has(dir) {
 			return dir, true
 		}
 		if abs == filepath.Dir(abs) {
@@ -185,16 +202,46 @@ func Locate(dir string) (top string, found bool) {
 	return "", false
 }
 
-// IsProject reports whether a folder has a project file. A file of that name that configures a job manager, a flow or
-// a DAG is none.
+// IsProject reports whether a folder is the top of a project.
 func IsProject(dir string) bool {
+	if !hasPipelineSpec(dir) {
+		return hasProjectFile(dir)
+	}
+	top, _ := Locate(dir)
+	return top == dir
+}
+
+// hasProjectFile does not count a file of that name which configures a job manager, a flow or a DAG.
+func hasProjectFile(dir string) bool {
 	text, _ := sourcefile.Read(filepath.Join(dir, FileName), sourcefile.YAML) // Read reports a wrong encoding
 	return projectKey.Match(text)
 }
 
+func hasPipelineSpec(dir string) bool { return pipelineSpec(dir) != nil }
+
+func pipelineSpec(dir string) []byte {
+	text, err := sourcefile.Read(filepath.Join(dir, "spark-pipeline.yml"), sourcefile.YAML)
+	if err != nil {
+		text, _ = sourcefile.Read(filepath.Join(dir, "spark-pipeline.yaml"), sourcefile.YAML)
+	}
+	return text
+}
+
+var notInName = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
+
 // Read reads the project in a folder. Mistakes in the file are yamlfile.Faults.
 func Read(dir string) (*Config, error) {
 	text, err := sourcefile.Read(filepath.Join(dir, FileName), sourcefile.YAML)
+	if spec := pipelineSpec(dir); spec != nil && !projectKey.Match(text) {
+		var pipeline struct{ Name string }
+		_ = yaml.Unmarshal(spec, &pipeline) // loading the project reports the mistakes
+		name := cmp.Or(strings.Trim(notInName.ReplaceAllString(pipeline.Name, "_"), "_-"), "pipeline")
+		c, err := Parse(dir, fmt.Appendf(nil, "project: %.64q\ndialect: spark\nexternal: ['%s']\n", name, AllOthers))
+		if err == nil {
+			c.OnlyPipeline = true
+		}
+		return c, err
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s has no %s, so it is not a project: weir init creates one", dir, FileName)
 	}

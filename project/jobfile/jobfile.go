@@ -63,6 +63,7 @@ type Definition interface {
 	// Cases returns the job's tests, which run TestJob. They need not expect the columns that Marks names.
 	Cases() ([]flowjob.Case, error)
 	TestJob(params map[string]string) (spi.Job, error)
+	TestJobAt(params map[string]string, now int64) (spi.Job, error)
 	Marks() []string
 
 	// Errors returns the sink of the dead letters. Redirect and Back return those that can be replayed, and a sentence
@@ -82,9 +83,12 @@ func IsFlow(path string) bool {
 // IsSQL reports whether a path has the extension of an SQL file.
 func IsSQL(path string) bool { return strings.EqualFold(filepath.Ext(path), ".sql") }
 
+// RunsSQL reports whether the job of a file is compiled from SQL. A project translates a pipeline in Python to that.
+func RunsSQL(path string) bool { return IsSQL(path) || filepath.Ext(path) == ".py" }
+
 // NameOf returns the name of the job in a text without compiling it, or "".
 func NameOf(path string, text []byte) string {
-	if IsSQL(path) {
+	if RunsSQL(path) {
 		return sqljob.NameOf(path, text)
 	}
 	var file struct{ Flow string }
@@ -98,6 +102,9 @@ func NameOf(path string, text []byte) string {
 func Read(
 	ctx context.Context, connectors *spec.Registry, path string, params map[string]string, lake sqljob.Lake,
 ) (Definition, error) {
+	if RunsSQL(path) && !IsSQL(path) {
+		return nil, fmt.Errorf("%s is no pipeline of a project", path)
+	}
 	language := sourcefile.YAML
 	if IsSQL(path) {
 		language = sourcefile.SQL
@@ -147,7 +154,7 @@ func (o Options) ForFlow(connectors *spec.Registry) flowjob.Options {
 
 // Compile is Read for the text of the file.
 func Compile(ctx context.Context, connectors *spec.Registry, path string, text []byte, o Options) (Definition, error) {
-	if IsSQL(path) {
+	if RunsSQL(path) {
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
 			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
 			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,

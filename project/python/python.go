@@ -156,6 +156,9 @@ func (l *Library) Functions() *udf.Library {
 	return &l.functions
 }
 
+// Requirements returns the packages that the project needs, as pip takes them.
+func (l *Library) Requirements() string { return l.functions.Requirements }
+
 // Language returns that of the project.
 func (l *Library) Language() schedule.Language {
 	if l == nil {

@@ -26,6 +26,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -157,7 +158,7 @@ func (p *planner) add(table api.Dataset) {
 // IsKeyedInsert reports whether an output is a sink outside the lake that an SQL job can bring up to date by its key.
 func IsKeyedInsert(w lineage.Writer) bool {
 	return w.Output.Dataset.Kind != api.TableDataset && w.Output.Mode == api.WriteChange &&
-		w.Resource.Kind == api.JobResource && strings.HasSuffix(strings.ToLower(w.Resource.File), ".sql")
+		w.Resource.Kind == api.JobResource && slices.Contains([]string{".sql", ".py"}, strings.ToLower(path.Ext(w.Resource.File)))
 }
 
 // secondWriter returns nil unless several resources write a table.

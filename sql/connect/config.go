@@ -28,49 +28,6 @@ type config struct {
 
 const substituteSetting = "spark.sql.variable.substitute"
 
-// ownSettings take effect in the client or in this package, and have these defaults.
-var ownSettings = map[string]string{
-	"spark.sql.execution.arrow.pyspark.selfDestruct.enabled":          "false",
-	"spark.sql.execution.arrow.useLargeVarTypes":                      "false",
-	"spark.sql.execution.pandas.convertToArrowArraySafely":            "true",
-	"spark.sql.execution.pandas.inferPandasDictAsMap":                 "false",
-	"spark.sql.execution.pandas.structHandlingMode":                   "legacy",
-	"spark.sql.execution.pyspark.binaryAsBytes":                       "true",
-	"spark.sql.execution.pythonUDF.arrow.enabled":                     "true",
-	"spark.sql.execution.pythonUDTF.arrow.enabled":                    "true",
-	"spark.sql.pyspark.inferNestedDictAsStruct.enabled":               "false",
-	"spark.sql.pyspark.jvmStacktrace.enabled":                         "false",
-	"spark.sql.pyspark.legacy.inferArrayTypeFromFirstElement.enabled": "false",
-	"spark.sql.pyspark.legacy.inferMapTypeFromFirstPair.enabled":      "false",
-	"spark.sql.connect.serverStacktrace.enabled":                      "false",
-	"spark.sql.repl.eagerEval.enabled":                                "false",
-	"spark.sql.repl.eagerEval.maxNumRows":                             "20",
-	"spark.sql.repl.eagerEval.truncate":                               "20",
-
-	"spark.sql.sources.default": "parquet",
-
-	substituteSetting: "true", parquetMergeSetting: "false",
-}
-
-// maxLocalBytes bounds createDataFrame. With it as every limit, the client refuses more rows instead of uploading them.
-var maxLocalBytes = strconv.Itoa(maxMessage - 8<<20)
-
-// fixedSettings can only be confirmed.
-var fixedSettings = map[string]string{
-	"spark.connect.session.planCompression.defaultAlgorithm": "NONE",
-	"spark.connect.session.planCompression.threshold":        "-1",
-	"spark.sql.session.localRelationBatchOfChunksSizeBytes":  maxLocalBytes,
-	"spark.sql.session.localRelationCacheThreshold":          maxLocalBytes,
-	"spark.sql.session.localRelationChunkSizeBytes":          maxLocalBytes,
-	"spark.sql.session.localRelationChunkSizeRows":           maxLocalBytes,
-	"spark.sql.session.localRelationSizeLimit":               maxLocalBytes,
-
-	"spark.sql.timestampType":         "TIMESTAMP_LTZ",
-	"spark.sql.extensions":            "io.delta.sql.DeltaSparkSessionExtension",
-	"spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog",
-	sparksql.ColumnNamesSetting:       "spark",
-}
-
 // enginePrefixes begin the settings that the engine applies or refuses.
 var enginePrefixes = []string{"spark.sql.", "spark.databricks.", "hive.exec."}
 
@@ -86,8 +43,8 @@ func (c *config) initialize(ctx context.Context, engine *sql.Session, o sql.Opti
 		"spark.sql.shuffle.partitions": "200", "spark.sql.adaptive.enabled": "true",
 		"spark.sql.autoBroadcastJoinThreshold": "10485760b", "spark.sql.execution.arrow.pyspark.enabled": "true",
 	}
-	maps.Copy(c.defaults, ownSettings)
-	maps.Copy(c.defaults, fixedSettings)
+	maps.Copy(c.defaults, options.Own)
+	maps.Copy(c.defaults, options.Fixed)
 	// In a printed plan, ${name} is a part of a value.
 	return errors.Join(engine.Set(ctx, substituteSetting, "false"), engine.Set(ctx, sparksql.ColumnNamesSetting, "spark"))
 }
@@ -112,9 +69,9 @@ func (c *config) given() map[string]string {
 // set changes a setting, or with a nil value resets it. The warning may be empty.
 func (r *request) set(key string, value *string) (warning string, err error) {
 	r.resolver = nil
-	_, own := ownSettings[key]
+	_, own := options.Own[key]
 	rule := options.Find(options.Session, options.Session, key, *cmp.Or(value, new(string)))
-	switch fixed := fixedSettings[key]; {
+	switch fixed := options.Fixed[key]; {
 	case fixed != "" && value != nil && !strings.EqualFold(*value, fixed):
 		err = fmt.Errorf("%s can only be %s here: remove it, or %s", key, fixed, wire.UseSpark)
 	case fixed != "" || own || rule.Effect == options.Inert:
@@ -208,7 +165,7 @@ func (c *config) read(op *wire.ConfigOperation) (pairs []*wire.KeyValue, err err
 	case op.IsModifiable != nil:
 		pairs = withoutValues(op.IsModifiable)
 		for _, p := range pairs {
-			p.Value = new(strconv.FormatBool(c.defaults[p.Key] != "" && fixedSettings[p.Key] == ""))
+			p.Value = new(strconv.FormatBool(c.defaults[p.Key] != "" && options.Fixed[p.Key] == ""))
 		}
 	case op.Get != nil || op.GetOption != nil:
 		pairs = withoutValues(cmp.Or(op.Get, op.GetOption))

@@ -252,9 +252,21 @@ func (f *File) write() {
 				f.appendCopy(u.file, s)
 			}
 		}
+		f.copyFunctions(u)
 		from = u.file
 		f.Text += "USE SCHEMA " + quoteName(from.script.schemas[u.Pos().From]) + ";\n"
 		f.appendCopy(from, u)
+	}
+}
+
+// copyFunctions gives the file the PySpark UDFs that a statement of another file calls, unless it has them.
+func (f *File) copyFunctions(u *unit) {
+	for _, s := range u.file.script.Statements {
+		function, ok := s.(*syntax.CreateFunction)
+		calls := ok && function.PySpark && strings.Contains(u.Pos().Of(u.file.written), function.Name.Name)
+		if calls && !strings.Contains(f.Text, s.Pos().Of(u.file.written)) {
+			f.appendCopy(u.file, s)
+		}
 	}
 }
 
@@ -297,7 +309,7 @@ func (f *File) nameJob(files []*File) {
 	first := len(segments) - 1
 	ambiguous := func(other *File) bool {
 		return other != f && !other.OnlyLends && !other.namesJob() &&
-			strings.HasSuffix("/"+other.Name, "/"+path.Join(segments[first:]...))
+			strings.HasSuffix("/"+stem(other.Name), "/"+stem(path.Join(segments[first:]...)))
 	}
 	for first > 0 && slices.ContainsFunc(files, ambiguous) {
 		first--
@@ -307,6 +319,8 @@ func (f *File) nameJob(files []*File) {
 		f.Text += "SET '" + nameSetting + "' = " + quoteString(name) + ";\n"
 	}
 }
+
+func stem(file string) string { return strings.TrimSuffix(file, path.Ext(file)) }
 
 func (f *File) namesJob() bool {
 	return slices.ContainsFunc(f.script.Statements, func(s syntax.Statement) bool {

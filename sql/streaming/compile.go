@@ -72,18 +72,24 @@ func (o *object) scheduled() bool {
 // broken reports whether the statement of the object has a mistake, so that using it is no further one.
 func (o *object) broken() bool { return o.table == nil && o.rows == nil && !o.scheduled() }
 
-// Compile makes a job of the text of a file. Its error is a *Mistakes, with at least the first mistake of each statement.
-func Compile(file, text string, o Options) (*Job, error) {
-	c := &compiler{
+// begin reads what holds for a whole file, and returns its statements as they are written and as they are to be bound.
+func begin(file, text string, o Options) (c *compiler, written, statements []syntax.Statement) {
+	c = &compiler{
 		Options: o, job: &Job{Settings: map[string]string{}, Parameters: map[string]string{}, ViewRows: map[*plan.Node]string{}},
 		objects: map[string]*object{}, watermarks: map[int]*syntax.Watermarked{}, nodeNames: map[string]bool{},
 	}
 	c.table, c.asOf = c.relationNamed, c.tableAsOf
 	c.addWatermark, c.scanOf = c.watermarkOn, map[*plan.Node]*scanned{}
-	written := c.parse(text)
+	written = c.parse(text)
 	c.readSettings(written)
-	statements := c.attachFlows(c.declareFiles(Qualify(c.withValues(written), c.settings.lexing)))
+	statements = c.attachFlows(c.declareFiles(Qualify(c.withValues(written), c.settings.lexing)))
 	c.readFunctions(udf.Source{File: filepath.Base(file), Text: text}, statements)
+	return c, written, statements
+}
+
+// Compile makes a job of the text of a file. Its error is a *Mistakes, with at least the first mistake of each statement.
+func Compile(file, text string, o Options) (*Job, error) {
+	c, written, statements := begin(file, text, o)
 	for _, s := range c.ordered(statements) {
 		c.adapt(s)
 		c.attempt(func() { c.statement(s) })

@@ -173,7 +173,7 @@ func (x *examiner) reportFaults(all flow.Faults) error {
 }
 
 func (c *checker) checkFile(ctx context.Context, path string) error {
-	switch kindToExamine(path) {
+	switch c.kindOf(path) {
 	case source.DAGFile, source.PythonFile:
 		dags, err := c.readDAGs(ctx, path)
 		if err != nil {

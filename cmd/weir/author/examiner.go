@@ -86,6 +86,14 @@ func kindToExamine(path string) source.Kind {
 	return kind
 }
 
+// kindOf is kindToExamine for a file that may belong to a pipeline of the project.
+func (x *examiner) kindOf(path string) source.Kind {
+	if x.jobs.IsPipeline(path) {
+		return source.SQLJobFile
+	}
+	return kindToExamine(path)
+}
+
 // job reads a flow or an SQL job from its file or its pack.
 func (x *examiner) job(ctx context.Context, path string) (d jobfile.Definition, err error) {
 	if source.KindOf(path) != source.PackFile {

@@ -76,7 +76,7 @@ func (x *examiner) explain(ctx context.Context, files []string, onlyPlan bool) (
 
 // explainFile returns what explains a file in JSON, and the function that writes it as text.
 func (x *examiner) explainFile(ctx context.Context, path string, onlyPlan bool) (any, func(io.Writer), error) {
-	switch kindToExamine(path) {
+	switch x.kindOf(path) {
 	case source.DAGFile, source.PythonFile:
 		all, err := x.readDAGs(ctx, path)
 		if err != nil {

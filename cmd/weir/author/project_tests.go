@@ -64,7 +64,7 @@ func testInProject(ctx context.Context, p *project.Project, j *project.Job, lake
 		o.Params[name] = value.Value
 	}
 	_, err := os.Stat(sqljob.TestFile(j.Path))
-	if err == nil && jobfile.IsSQL(j.Path) && !maps.Equal(j.Params, d.Given(o.Params)) { // its plan has the values
+	if err == nil && jobfile.RunsSQL(j.Path) && !maps.Equal(j.Params, d.Given(o.Params)) { // its plan has the values
 		o.Files = sqljob.SampleFiles(ctx, d.Connectors(), p.Config.Dir)
 		if d, err = jobfile.Compile(ctx, d.Connectors(), j.Path, d.Source(), o); err != nil {
 			return nil, err

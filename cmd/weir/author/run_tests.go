@@ -156,7 +156,7 @@ func howToTest(path string) string {
 }
 
 func (x *examiner) testFile(ctx context.Context, path string) ([]testResult, error) {
-	switch kindToExamine(path) {
+	switch x.kindOf(path) {
 	case source.DAGFile, source.PythonFile:
 		return x.testDAG(ctx, path)
 	case source.GoFolder:
@@ -192,7 +192,7 @@ func (x *examiner) testJob(ctx context.Context, path string) (all []testResult, 
 }
 
 func runCases(d jobfile.Definition, path string, params map[string]string) (all []testResult, err error) {
-	if jobfile.IsSQL(path) {
+	if jobfile.RunsSQL(path) {
 		path = sqljob.TestFile(path)
 	}
 	results, err := flowtest.RunJob(jobWithParams{d, d.Given(params)})

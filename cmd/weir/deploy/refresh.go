@@ -28,7 +28,7 @@ func ScheduleViews(ctx context.Context, c *client.Conn, all []sqljob.Refresh) er
 // Reschedule submits the scheduled views of the file that a job was started with or upgraded to. They get the job's
 // parameters.
 func (s *Session) Reschedule(ctx context.Context, path, job string) error {
-	if !jobfile.IsSQL(path) {
+	if !jobfile.RunsSQL(path) {
 		return nil
 	}
 	j, err := s.conn.API.Job(api.WithCredentials(ctx), job)

@@ -2,8 +2,6 @@ package pyspark
 
 import (
 	"cmp"
-	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -17,53 +15,29 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/process"
+	launcher "github.com/weirstream/weir/cmd/weir/pyspark/weir_launcher"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/sql/connect/batches"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/web/sqlproc"
 )
 
-//go:embed weir_launcher/*.py
-var launcher embed.FS
-
-// An order tells main.py what to do.
-type order struct {
-	Requirements string            `json:"requirements"` // of an environment; empty if the interpreter has everything
-	Client       string            `json:"client"`       // its version
-	Delta        string            `json:"delta"`        // installed without its requirement, the whole of Spark
-	Server       []string          `json:"server"`
-	Path         []string          `json:"path"` // the start of sys.path
-	Conf         map[string]string `json:"conf"`
-	DAG          *fallback         `json:"dag"`
-}
-
 // launch replaces this process by Python, so that the script has its terminal, its signals and its exit code.
-func launch(cmd *cobra.Command, args []string, o order, requirements string) (err error) {
-	o.Client, o.Delta = udf.PySparkVersion, "delta-spark==4.4.0"
-	if err := o.configure(args[0]); err != nil {
+func launch(cmd *cobra.Command, args []string, o launcher.Order, requirements string) (err error) {
+	if err := configure(&o, args[0]); err != nil {
 		return err
 	}
 	if o.Server, err = serverCommand(cmd, o.Conf); err != nil {
 		return err
 	}
-	python, complete := interpreterOf(cmd, o.Conf)
-	if python, err = exec.LookPath(python); err != nil {
+	interpreter := interpreterOf(cmd, o.Conf)
+	python, err := exec.LookPath(interpreter)
+	if err != nil {
 		return fmt.Errorf("a PySpark script needs Python: install python3, or name an interpreter with --python: %w", err)
 	}
-	if !complete {
-		o.Requirements = udf.WithPySpark(requirements) + "\nimportlib-metadata"
-	}
-	text, err := json.Marshal(o)
-	if err != nil {
-		return err
-	}
-	dir, err := unpack()
+	dir, err := o.Unpack(interpreter, requirements)
 	defer os.RemoveAll(dir) // or the launcher does
 	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(filepath.Join(dir, "order.json"), text, 0o600); err != nil {
 		return err
 	}
 	if err := os.Setenv("PYTHONHASHSEED", "0"); err != nil { // as spark-submit does
@@ -73,26 +47,14 @@ func launch(cmd *cobra.Command, args []string, o order, requirements string) (er
 	return fmt.Errorf("%s did not start: %w", python, err)
 }
 
-// interpreterOf returns the interpreter of a script, and whether that has all packages.
-func interpreterOf(cmd *cobra.Command, conf map[string]string) (python string, complete bool) {
+// interpreterOf returns the interpreter of a script.
+func interpreterOf(cmd *cobra.Command, conf map[string]string) string {
 	prepared := os.Getenv(udf.InterpreterVariable)
-	python = cmp.Or(value(cmd, "python"), prepared, conf["spark.pyspark.python"], os.Getenv("PYSPARK_PYTHON"), "python3")
-	return python, python == prepared
-}
-
-// unpack writes the Python modules to a new folder, which the caller must remove, also after an error.
-func unpack() (string, error) {
-	dir, err := os.MkdirTemp("", "weir-pyspark-*")
-	if err != nil {
-		return "", err
-	}
-	return cli.AbsPath(dir), errors.Join(os.CopyFS(dir, launcher), udf.UnpackWorker(dir),
-		os.WriteFile(filepath.Join(dir, "weir_batches.py"), []byte(batches.Module), 0o600),
-		os.WriteFile(filepath.Join(dir, "__main__.py"), []byte("from weir_launcher.main import main\nmain()\n"), 0o600))
+	return cmp.Or(value(cmd, "python"), prepared, conf["spark.pyspark.python"], os.Getenv("PYSPARK_PYTHON"), "python3")
 }
 
 // configure applies or refuses the settings on which spark-submit itself acts.
-func (o *order) configure(script string) error {
+func configure(o *launcher.Order, script string) error {
 	for _, option := range []string{"archives", "keytab", "principal"} {
 		if key := submitOptions[option]; o.Conf[key] != "" {
 			return fmt.Errorf("--%s (%s) is not supported: remove it, or use --engine spark", option, key)

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	launcher "github.com/weirstream/weir/cmd/weir/pyspark/weir_launcher"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
@@ -67,7 +68,7 @@ func kindCommand(cmd *cobra.Command, action, path string) []string {
 	}
 	interpreter, err := exec.LookPath(cmp.Or(interpreter, "python3"))
 	if err != nil {
-		interpreter, _ = interpreterOf(cmd, nil)
+		interpreter = interpreterOf(cmd, nil)
 	}
 	const start = "import sys; sys.path = [p for p in sys.path if p]; exec(sys.argv.pop(1))" // without the current folder
 	return []string{interpreter, "-B", "-c", start, kindProgram, action, path}
@@ -116,5 +117,5 @@ func run(cmd *cobra.Command, args []string, dag *fallback) error {
 	if value(cmd, "engine") == "spark" {
 		return submit(cmd, args, conf, file)
 	}
-	return launch(cmd, args, order{Conf: conf, DAG: dag}, requirements)
+	return launch(cmd, args, launcher.Order{Conf: conf, DAG: dag}, requirements)
 }

@@ -66,9 +66,14 @@ func LocalCompiler(cmd *cobra.Command, params map[string]string) Compiler {
 	return Compiler{Lake: target.Find(cmd, ".").RevealedLake, Stderr: cmd.ErrOrStderr(), Params: params}
 }
 
+// IsPipeline reports whether the project makes an SQL job of a file, which may be in Python or have only views.
+func (c Compiler) IsPipeline(path string) bool {
+	return c.Project != nil && c.Project.JobAt(path) != nil && jobfile.RunsSQL(path)
+}
+
 // Read compiles the flow or the SQL job in a file. If the file is of another kind, the error says which.
 func (c Compiler) Read(ctx context.Context, path string) (jobfile.Definition, error) {
-	if kind := KindOf(path); kind == SQLFile {
+	if kind := KindOf(path); kind == SQLFile && !c.IsPipeline(path) {
 		return nil, WrongKindError{path, kind, "a flow or an SQL job"}
 	}
 	if j, err := c.Project.Job(path); err != nil {
@@ -126,7 +131,7 @@ func FindJobs(places ...string) (s Search, err error) {
 			case err != nil:
 				return err
 			case path == at && !d.IsDir():
-				s.Files = append(s.Files, cmp.Or(testedBy(path), path))
+				s.Files = append(s.Files, cmp.Or(sqljob.TestedBy(path), path))
 			case d.IsDir() && path != at && strings.HasPrefix(d.Name(), "."):
 				return fs.SkipDir
 			case !d.IsDir():
@@ -144,15 +149,6 @@ func FindJobs(places ...string) (s Search, err error) {
 	return s, nil
 }
 
-// testedBy returns the SQL file whose tests are in the file at a path, or "".
-func testedBy(path string) string {
-	base, ok := strings.CutSuffix(path, sqljob.TestSuffix)
-	if _, err := os.Stat(base + ".sql"); !ok || err != nil {
-		return ""
-	}
-	return base + ".sql"
-}
-
 // add notes a file in a folder. One that cannot be read counts as a job, whose reader then says what is wrong.
 func (s *Search) add(path string) {
 	switch {
@@ -166,7 +162,7 @@ func (s *Search) add(path string) {
 	case jobfile.IsFlow(path):
 		if is, err := flow.Is(path); is || err != nil {
 			s.Files = append(s.Files, path)
-		} else if testedBy(path) == "" {
+		} else if sqljob.TestedBy(path) == "" {
 			s.Others = append(s.Others, path)
 		}
 	}
@@ -193,7 +189,7 @@ func (s *Search) NameScripts(stderr io.Writer) {
 // Refreshes returns those of the scheduled views in a file, and whether there is a job to run beside them. pipeline
 // may be empty.
 func (c Compiler) Refreshes(ctx context.Context, path, pipeline string) (all []sqljob.Refresh, hasJob bool, err error) {
-	if !jobfile.IsSQL(path) || !IsJobFile(path) {
+	if !c.IsPipeline(path) && (!jobfile.IsSQL(path) || !IsJobFile(path)) {
 		return nil, true, nil
 	}
 	d, err := c.Read(ctx, path)
@@ -212,7 +208,8 @@ func (c Compiler) PackOf(ctx context.Context, arg, keyFile string) (path string,
 	if err != nil {
 		return "", nil, err
 	}
-	if !st.IsDir() && !IsJobFile(arg) {
+	isFile := IsJobFile(arg) || c.IsPipeline(arg)
+	if !st.IsDir() && !isFile {
 		return arg, func() {}, CheckPack(arg)
 	}
 	tmp, err := os.CreateTemp("", "*"+pack.Suffix)
@@ -223,7 +220,7 @@ func (c Compiler) PackOf(ctx context.Context, arg, keyFile string) (path string,
 	if err := tmp.Close(); err != nil {
 		return "", nil, err
 	}
-	if IsJobFile(arg) {
+	if isFile {
 		if err := c.Pack(ctx, arg, tmp.Name(), keyFile); err != nil {
 			remove()
 			return "", nil, err

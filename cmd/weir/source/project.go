@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 
 	"github.com/weirstream/weir/api"
+	launcher "github.com/weirstream/weir/cmd/weir/pyspark/weir_launcher"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
@@ -51,6 +53,13 @@ func (r ProjectReader) Load(ctx context.Context, c *config.Config) (p *project.P
 	p, err = project.Load(ctx, builtin.Connectors(), c, project.Options{
 		Environment: r.Env, Params: r.Params, Lake: sqljob.TablesOf(ctx, builtin.Openers(), r.Lake), Secrets: r.Secrets, SecretFile: r.SecretFile, SkipBroken: r.SkipBroken,
 		AllowUnplanned: r.AllowUnplanned, Cluster: r.Cluster, KeyFile: r.KeyFile, Airflow: airflow.Reader{},
+		Python: func(ctx context.Context, requirements string) (*exec.Cmd, error) {
+			cmd, err := launcher.Pipelines(ctx, requirements)
+			if err == nil {
+				cmd.Stdout, cmd.Stderr = r.Stderr, r.Stderr // the output of the command may be JSON
+			}
+			return cmd, err
+		},
 		BuildGo: func(ctx context.Context, dir string, params map[string]string) (string, error) {
 			built++
 			out := filepath.Join(packs, strconv.Itoa(built)+pack.Suffix)

@@ -27,8 +27,7 @@ type Source struct {
 	Columns   []column.Field
 	Qualifier []string // by which expressions may name the columns, such as silver, orders
 	Streaming bool
-	// Files is nil unless Table reads files. A stream has them as the last of Columns. Any other Table is then a
-	// *TableFunc, and Columns is nil.
+	// Files is nil unless Table reads files. They are the last of Columns. If that is nil, Table is a *TableFunc.
 	Files *FileColumns
 }
 

@@ -26,7 +26,7 @@ func (t *Translator) source(s *Source) *dataset {
 		table = &syntax.DerivedTable{Query: resolve.WithSettings(sqltext.SelectAll(table), t.node.Settings)}
 	}
 	d := t.scan(t.seedTable(table), fields, s.Columns == nil && !isQuery)
-	if s.Files != nil && s.Streaming {
+	if s.Files != nil && s.Columns != nil {
 		shown := len(fields) - len(s.Files.Fields)
 		t.fileScans = append(t.fileScans, &fileScan{home: d.block, columns: d.columns[shown:]})
 		d.columns = d.columns[:shown:shown]

@@ -1,4 +1,4 @@
-"""Runs a PySpark script in this process, with a private server as its child. launch.go writes the order."""
+"""Runs a PySpark script in this process, with a private server as its child. launcher.go writes the order."""
 
 from __future__ import annotations
 
@@ -24,9 +24,15 @@ def main() -> None:
         if order["requirements"]:
             enter_environment(order)
         sys.path += [path for path in order.get("packages", ()) if path not in sys.path]
-        server = dag_file.server = Server(order)
         from . import load
 
+        if not order["server"]:
+            load.client(order["client"])
+            from . import pipelines
+
+            shutil.rmtree(FOLDER)
+            return pipelines.main()
+        server = dag_file.server = Server(order)
         load.client(order["client"])  # while the server starts
         from . import classic, udfs
 

@@ -20,7 +20,8 @@ from pyspark.sql.connect import expressions, udf
 from .context import SparkFiles
 
 
-def install() -> None:
+def install(portable: bool = False) -> None:
+    """A portable pickle is the same in each copy of the working folder, and needs nothing else of this machine."""
     inherited = dict(os.environ)  # the server has these
     to_plan, register = expressions.PythonUDF.to_plan, udf.UDFRegistration.register
     apply = udf.UserDefinedFunction._build_common_inline_user_defined_function
@@ -29,6 +30,8 @@ def install() -> None:
         script = {"folder": os.getcwd(), "path": sys.path, "modules": local_modules(function._func)}
         changed = dict(os.environ.items() - inherited.items())
         needs = json.dumps({"script": script, "environment": changed}, default=os.fspath)
+        if portable:
+            needs = json.dumps({"script": script | {"path": []}, "environment": {}}).replace(os.getcwd(), ".")
         return to_plan(function, client), b"\n" + needs.encode()
 
     def with_script(self: Any, client: Any) -> Any:
