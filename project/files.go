@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/dbt"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/pypipeline"
 	"github.com/weirstream/weir/project/sqljob"
@@ -66,7 +67,8 @@ func walk(c *config.Config, f func(s source, entry fs.DirEntry) error) error {
 		}
 		s := source{File: filepath.ToSlash(relative), Path: at}
 		switch skip := strings.HasPrefix(entry.Name(), ".") || isIgnored(c, s.File); {
-		case entry.IsDir() && (skip || isForeign(s)):
+		case entry.IsDir() && (skip || isForeign(s)),
+			entry.IsDir() && path.Dir(s.File) == c.DBT.Value && slices.Contains(dbt.Generated, entry.Name()):
 			return fs.SkipDir
 		case entry.IsDir() || skip:
 			return nil

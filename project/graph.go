@@ -57,6 +57,10 @@ func (l *loader) checkDatasets() {
 	for _, d := range l.DAGs {
 		check(&writer{"the DAG " + d.Definition.Name, d.sourceOf}, d.Outputs, d.reads)
 	}
+	for _, r := range l.dbt.tables {
+		model := source{File: r.File, Path: l.Config.Path(r.File)}
+		check(&writer{"dbt", func(api.Dataset) source { return model }}, r.Outputs, nil)
+	}
 	for d, declared := range l.declared {
 		switch t, written := l.tables[d]; {
 		case declared.external || d.Kind != api.TableDataset:
@@ -79,12 +83,13 @@ func (l *loader) isKnown(d api.Dataset) bool {
 	return !isOwnable(d) || declared || l.isOther(d) || d.Kind == api.TableDataset && (written || l.isKnownByPattern(d))
 }
 
-// isOther reports whether a dataset is external only because the project says so of all that it does not define.
+// isOther reports whether a dataset is external only because the project does not define it: as a source of
+// dbt, or under config.AllOthers.
 func (l *loader) isOther(d api.Dataset) bool {
 	_, declared := l.declared[d]
 	_, written := l.tables[d]
-	return l.declared[lineage.Table(config.AllOthers)].external && !declared && !written && !l.promised[d] &&
-		!l.hasShortName(d)
+	allowed := l.declared[lineage.Table(config.AllOthers)].external || l.dbt.sources[d]
+	return allowed && !declared && !written && !l.promised[d] && !l.hasShortName(d)
 }
 
 // isKnownByPattern reports whether a mirror of a database, which has {table} in its name, may write a table.

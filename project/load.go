@@ -77,6 +77,7 @@ type loader struct {
 	mirrors  []string                             // the names with mirrorMark among them
 
 	appendReaders appendReaders
+	dbt           dbtProject
 }
 
 // Load reads a project. If its files have mistakes, the error is yamlfile.Faults. A project that is returned with them
@@ -113,6 +114,7 @@ func loadWith(
 	l.readDeclarations()
 	l.readDAGs()
 	l.python.findPipelines()
+	l.dbt.read(l)
 	l.readJobs()
 	l.python.reportFallbacks()
 	if l.findAppendReaders() {
@@ -124,6 +126,7 @@ func loadWith(
 	if len(l.faults) == 0 { // or the checks would report what follows from those mistakes
 		l.addArchives()
 		l.finishDAGs()
+		l.dbt.trace(l)
 		l.checkTasks()
 		l.readIndexes()
 		l.checkFiles()
@@ -173,6 +176,10 @@ func (l *loader) addFile(s source, _ fs.DirEntry) error {
 		if path.Ext(s.File) == ".py" {
 			l.modules = append(l.modules, s.Path)
 		}
+		return nil
+	}
+	if inDBT(l.Config, s.File) {
+		l.dbt.note(s)
 		return nil
 	}
 	kind, err := classify(&s)

@@ -21,7 +21,7 @@ import (
 type pipelines struct {
 	linked    map[string]*pipeline.File // by path; nil before linkPipelines
 	unplanned map[api.Dataset]*Job      // the views of the jobs that are Unplanned
-	promised  map[api.Dataset]bool      // the tables of all SQL jobs, if the project has config.AllOthers
+	promised  map[api.Dataset]bool      // the tables of all SQL jobs, if isOther needs them
 	python    translator
 }
 
@@ -53,7 +53,7 @@ func (l *loader) linkPipelines() {
 	}
 	l.promised = map[api.Dataset]bool{}
 	for _, j := range l.byPath {
-		if jobfile.RunsSQL(j.File) && l.declared[lineage.Table(config.AllOthers)].external {
+		if jobfile.RunsSQL(j.File) && (l.declared[lineage.Table(config.AllOthers)].external || l.dbt.sources != nil) {
 			for _, d := range slices.AppendSeq(slices.Clip(l.viewsOf(j)), maps.Keys(insertedIn(j.text))) {
 				l.promised[d] = true
 			}

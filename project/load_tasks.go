@@ -27,6 +27,9 @@ func (l *loader) checkTasks() {
 	for _, d := range l.DAGs {
 		all, dags[&d.Definition] = append(all, &d.Definition), d
 	}
+	if d := l.dbt.tasks; d != nil {
+		all, dags[&d.Definition] = append(all, &d.Definition), d
+	}
 	for _, j := range l.jobs {
 		for _, o := range j.Outputs {
 			writers[o.Dataset]++
@@ -65,6 +68,9 @@ func (d *DAG) locate(f taskcheck.Finding) yamlfile.Fault {
 	place := func(path, text string, pos int) yamlfile.Fault {
 		at := (&syntax.Error{Pos: pos}).In(text)
 		return yamlfile.Fault{File: path, Line: at.Line, Column: at.Column}
+	}
+	if d.Path == "" { // the tasks are dbt's
+		return place(d.scripts[f.Task.Name].Path, f.Text, f.Pos)
 	}
 	root := new(yamlfile.Reader).Parse(d.text, "")
 	task := valueOf(valueOf(root, "tasks"), f.Task.Name)

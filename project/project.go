@@ -189,6 +189,9 @@ func (p *Project) Resources() []api.Resource {
 	for _, d := range p.DAGs {
 		all = append(all, api.Resource{Kind: api.DAGResource, Name: d.Definition.Name, File: d.File, Outputs: d.Outputs, Checks: d.Checks})
 	}
+	if p.loader != nil {
+		all = append(all, p.loader.dbt.tables...)
+	}
 	if p.Freshness == nil { // it keeps the record that earlier releases wrote, and that their clusters accept
 		for i := range all {
 			all[i].Outputs = withoutLookupMarks(all[i].Outputs)

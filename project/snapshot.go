@@ -1,6 +1,7 @@
 package project
 
 import (
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/dbt"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -45,6 +47,11 @@ func (p *Project) Snapshot() (api.ProjectFiles, error) {
 	}
 	for _, name := range l.functions.Files() {
 		s.add(p.Config.Path(name), nil)
+	}
+	if m := l.dbt.manifest; m != nil && s.err == nil {
+		var text []byte
+		text, s.err = json.Marshal(m)
+		s.add(filepath.Join(p.Config.Path(p.Config.DBT.Value), dbt.ManifestFile), text)
 	}
 	s.addDAGs()
 	env := p.Environment

@@ -138,6 +138,8 @@ func (b *lineageBuilder) addEdges(r *api.Resource) (reads, writes []string, queu
 			e := api.LineageEdge{From: b.dataset(d).ID, To: to.ID, Job: r.Name}
 			if r.Kind == api.DAGResource {
 				e.Job, e.DAG = "", r.Name
+			} else if r.Kind == api.TableResource { // dbt builds it
+				e.Job = ""
 			}
 			if !slices.Contains(b.Edges[first:], e) {
 				b.Edges, reads = append(b.Edges, e), append(reads, e.From)

@@ -68,6 +68,7 @@ type Config struct {
 	Jobs     map[string]Job
 	Renamed  map[string]Pinned // the former names of jobs and views
 	Python   Python
+	DBT      Pinned   // the folder of a dbt project
 	Airflow  string   // the version whose defaults apply to Airflow files: "2" or "3"
 	Ignore   []Pinned // patterns of files that are not part of the project
 

@@ -78,7 +78,12 @@ func (r *reader) root(root *yaml.Node) {
 		"python": func(n *yaml.Node) {
 			r.mapping(n, "python", keys{"functions": r.local(&c.Python.Functions), "requirements": r.local(&c.Python.Requirements)})
 		},
-		"airflow":      func(n *yaml.Node) { r.airflow(c, n) },
+		"airflow": func(n *yaml.Node) { r.airflow(c, n) },
+		"dbt": func(n *yaml.Node) {
+			if r.local(&c.DBT)(n); c.DBT.Value == "." {
+				r.At(n, "a dbt project needs a folder of its own: move this file one folder up")
+			}
+		},
 		"renamed":      r.each("renamed", r.renamed),
 		"identities":   r.each("identities", r.identity),
 		"ignore":       r.list(r.ignore),

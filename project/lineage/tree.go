@@ -85,6 +85,8 @@ func (w Writer) String() string {
 	parts := []string{"job " + w.Resource.Name}
 	if w.Resource.Kind == api.DAGResource {
 		parts = []string{"DAG " + w.Resource.Name, "task " + w.Output.Task}
+	} else if w.Resource.Kind == api.TableResource {
+		parts = []string{"dbt"}
 	}
 	if w.Resource.File != "" {
 		parts = append(parts, w.Resource.File)

@@ -38,7 +38,8 @@ import (
 type Plan struct {
 	// Steps are in the order of their dependencies, and have no ids yet.
 	Steps []api.Rebuild
-	// Followers are the datasets outside the lake that get the replaced rows as changes, or at their task's next run.
+	// Followers are the datasets outside the lake that get the replaced rows as changes, or at their task's next run,
+	// and the tables that dbt builds.
 	Followers []api.Dataset
 }
 
@@ -58,6 +59,8 @@ func Of(p *api.Project, datasets []api.Dataset, fromScratch ...string) (Plan, er
 			r.refuse("no job or task of the project %s writes %s: name the tables that are computed from it", p.Name, d)
 		case writers[0].Output.Mode == api.WriteDeadLetters:
 			r.refuse("%s is the dead-letter queue of the job %s: name a table of that job", d, writers[0].Resource.Name)
+		case writers[0].Resource.Kind == api.TableResource:
+			r.refuse("dbt builds %s: run dbt build --full-refresh for its model", d)
 		default:
 			r.add(d)
 		}
@@ -141,6 +144,8 @@ func (p *planner) add(table api.Dataset) {
 	for _, w := range p.graph.Readers(table) {
 		switch o := w.Output; {
 		case o.Mode == api.WriteDeadLetters:
+		case w.Resource.Kind == api.TableResource:
+			p.followers[o.Dataset] = true
 		case o.Dataset.Kind == api.TableDataset:
 			p.add(o.Dataset)
 		case slices.ContainsFunc(o.Inputs, func(in api.Input) bool { return in.Dataset == table && in.AppendsOnly }):

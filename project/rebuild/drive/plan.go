@@ -77,6 +77,10 @@ func (p *Plan) Description() (lines []string) {
 		lines = append(lines, fmt.Sprintf("%d. The %s %s rebuilds %s%s.", i+1, s.Kind, s.Name, strings.Join(s.Tables, ", "), how))
 	}
 	for _, name := range p.Followers {
+		if lineage.Parse(name).Kind == api.TableDataset {
+			lines = append(lines, name+" is not rebuilt: run dbt build --full-refresh for its model afterwards.")
+			continue
+		}
 		lines = append(lines, name+" follows the replacement, and is not rebuilt.")
 	}
 	for _, r := range p.Readers {

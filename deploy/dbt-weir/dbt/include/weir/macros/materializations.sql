@@ -78,5 +78,15 @@
 {% endmaterialization %}
 
 {% materialization materialized_view, adapter='weir' %}
-  {% do exceptions.raise_compiler_error('A materialized view is a streaming job in Weir: use an incremental model') %}
+  {# A job keeps it up, so dbt only makes sure that what follows can read it. #}
+  {% set relation = this.incorporate(type='table') %}
+  {% if not load_cached_relation(relation) %}
+    {% do exceptions.raise_compiler_error(
+      'A materialized view is a streaming job in Weir: name this folder under dbt in weir.yaml, and run weir apply'
+    ) %}
+  {% endif %}
+  {{ run_hooks(pre_hooks, inside_transaction=false) }}
+  {{ run_hooks(pre_hooks, inside_transaction=true) }}
+  {% call noop_statement('main', 'kept up by Weir') %} {{ sql }} {% endcall %}
+  {{ return(weir_finish(relation)) }}
 {% endmaterialization %}
