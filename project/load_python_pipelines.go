@@ -24,6 +24,7 @@ var (
 	importsPipelines = regexp.MustCompile(`(?m)^[ \t]*((import|from) +(dlt|pyspark\.pipelines)\b|` +
 		`from +pyspark +import\b.*\bpipelines\b)|^@(dlt|dp)\.`)
 	pipelineSpec = regexp.MustCompile(`(?ms)^libraries *:.*\bglob *:`)
+	pythonCode   = regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
 	magicCell    = regexp.MustCompile(`(?m)^# MAGIC +%(run|sql|scala|sh)\b`)
 )
 
@@ -74,30 +75,40 @@ func (t *translator) findPipelines() {
 			l.files[kind] = slices.DeleteFunc(l.files[kind], func(s source) bool { return specOf(s) < 0 })
 		}
 	}
-	for _, s := range slices.Concat(l.files[jobFile], l.files[strayFile]) {
-		isPython, spec := path.Ext(s.File) == ".py", specOf(s)
-		switch {
-		case l.used[s.Path] || !jobfile.RunsSQL(s.File) || spec < 0 && !(isPython && importsPipelines.Match(s.text)):
-			continue
-		case bytes.HasPrefix(s.text, []byte(pypipeline.Mark)): // it is restored
-			continue
-		}
-		p := t.pipelines[max(spec, 0)]
-		if t.of[s.Path] = p; isPython {
-			p.Files = append(p.Files, s.File)
-		}
-		if !slices.ContainsFunc(l.files[jobFile], func(j source) bool { return j.Path == s.Path }) {
-			l.files[jobFile] = append(l.files[jobFile], s)
-		}
-		l.used[s.Path] = true
-		if isPython && magicCell.Match(s.text) {
-			l.Warnings = append(l.Warnings, s.fault(nil, "the notebook's cells in other languages are comments here: "+
-				"move them to files of their own"))
+	var modules []string
+	for found := -1; found != len(t.of); { // a file may declare its datasets through a module that is found later
+		found = len(t.of)
+		importsModule := regexp.MustCompile(`(?m)^[ \t]*(from|import) .*\b(` + strings.Join(modules, "|") + `)\b`)
+		for _, s := range slices.Concat(l.files[jobFile], l.files[strayFile]) {
+			module, isPython := strings.CutSuffix(path.Base(s.File), ".py")
+			declares := importsPipelines.Match(s.text) ||
+				modules != nil && (importsModule.Match(s.text) || module == "__init__" || !pythonCode.Match(s.text))
+			isRestored := bytes.HasPrefix(s.text, []byte(pypipeline.Mark))
+			if spec := specOf(s); !l.used[s.Path] && !isRestored && jobfile.RunsSQL(s.File) && (spec >= 0 || isPython && declares) {
+				t.add(s, t.pipelines[max(spec, 0)])
+				modules = append(modules, regexp.QuoteMeta(module))
+			}
 		}
 	}
 	if l.Config.OnlyPipeline && len(t.of) == 0 && len(l.faults) == 0 {
 		l.report(yamlfile.Fault{File: l.Config.Dir, Line: 1, Column: 1, Text: "the libraries of the pipeline match " +
 			"no file in Python or SQL: name a file, or a folder with /** behind it"})
+	}
+}
+
+func (t *translator) add(s source, p *pypipeline.Pipeline) {
+	l := t.l
+	t.of[s.Path], l.used[s.Path] = p, true
+	if !slices.ContainsFunc(l.files[jobFile], func(j source) bool { return j.Path == s.Path }) {
+		l.files[jobFile] = append(l.files[jobFile], s)
+	}
+	if jobfile.IsSQL(s.File) {
+		return
+	}
+	p.Files = append(p.Files, s.File)
+	if magicCell.Match(s.text) {
+		l.Warnings = append(l.Warnings, s.fault(nil, "the notebook's cells in other languages are comments here: "+
+			"move them to files of their own"))
 	}
 }
 

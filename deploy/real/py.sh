@@ -13,6 +13,7 @@
 #	deploy/real/py.sh formats    make one with Confluent's Kafka client and its serializers
 #	deploy/real/py.sh postgres   make one with psycopg
 #	deploy/real/py.sh pyspark    make one with the Spark Connect client, Delta's Python API and pytest
+#	deploy/real/py.sh dbt        make one with dbt and a Kafka client; the adapter is in deploy/dbt-weir
 #	deploy/real/py.sh lint       make one with ruff and mypy
 #
 # It may be called at the same time by several tests: the first makes it, the
@@ -91,6 +92,12 @@ pyspark)
 	BARE="delta-spark==4.4.0" # it requires the full pyspark
 	READERS="pyspark, delta, deltalake, pytest"
 	venv=$real/pyspark
+	stamp=$venv/.pins
+	;;
+dbt)
+	PINS="dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.0 confluent-kafka==2.16.2"
+	READERS="dbt.cli.main, confluent_kafka"
+	venv=$real/dbt
 	stamp=$venv/.pins
 	;;
 lint)

@@ -109,7 +109,7 @@ func (s *Session) Define(name string) (script, defined string, err error) {
 	for _, st := range all {
 		script, defined = script+s.pipelines[st.Pipeline].Use()+st.SQL+"\n;", st.Name
 	}
-	if all != nil {
+	if len(all) > 0 {
 		script += s.pipelines[all[0].Pipeline].Settings()
 	}
 	return script, defined, err

@@ -314,8 +314,11 @@ func (f *File) nameJob(files []*File) {
 	for first > 0 && slices.ContainsFunc(files, ambiguous) {
 		first--
 	}
-	if first < len(segments)-1 {
-		name := JobName(strings.Join(segments[first:], "_"))
+	name := JobName(strings.Join(segments[first:], "_"))
+	if path.Ext(f.Name) == ".py" && slices.ContainsFunc(files, ambiguous) { // an SQL file differs only in that
+		name += "_py"
+	}
+	if name != JobName(path.Base(f.Name)) {
 		f.Text += "SET '" + nameSetting + "' = " + quoteString(name) + ";\n"
 	}
 }

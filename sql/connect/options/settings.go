@@ -53,6 +53,7 @@ var sessionRules = []Rule{
 		"each applies to object stores, only tunes Hadoop, gets a warning or is refused"},
 
 	{Session, Session, Inert, below(sql, "shuffle.*", "adaptive.*", "autoBroadcastJoinThreshold", "broadcastTimeout",
+		"pipelines.*",
 		"cbo.*", "codegen.*", "join.*", "statistics.*", "inMemoryColumnarStorage.*", "files.max*", "files.min*",
 		"files.openCostInBytes", "optimizer.dynamicPartitionPruning.*", "execution.arrow.*", "parquet.filterPushdown*",
 		"parquet.enableVectorizedReader") +

@@ -175,4 +175,5 @@ def declared(function: Callable[[], Any], statement: Statement) -> Callable[[], 
 
 def local_modules() -> list[str]:
     """Returns the files of all modules that were imported."""
-    return [file for module in list(sys.modules.values()) if (file := vars(module).get("__file__"))]
+    files = (getattr(module, "__dict__", {}).get("__file__") for module in list(sys.modules.values()))
+    return [file for file in files if isinstance(file, str)]

@@ -122,5 +122,5 @@ def local_rows(self: Any, client: Any) -> Any:
     rows = [] if self._table is None else self._table.to_pylist(maps_as_pydicts="strict")
     arguments = f"{text(json.dumps(rows, default=plain))}, {text(f'ARRAY<{schema}>')}, map('mode', 'FAILFAST')"
     query = SQL(f"SELECT inline(from_json({arguments}))")
-    query._plan_id = self._plan_id  # by which columns name their DataFrame
+    query._root_plan_id = self._plan_id  # by which columns name their DataFrame
     return query.plan(client)

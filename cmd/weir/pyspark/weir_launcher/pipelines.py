@@ -12,7 +12,8 @@ from typing import Any
 import pyspark.pipelines
 from pyspark import cloudpickle
 from pyspark.errors import AnalysisException, utils
-from pyspark.sql.connect import client, proto, session, types as connect_types
+from pyspark.sql import SparkSession
+from pyspark.sql.connect import client, proto, types as connect_types
 from pyspark.sql.connect.client.core import DefaultChannelBuilder
 
 from . import classic, dataframes, datasets, definitions, graph, inputs, udfs
@@ -98,7 +99,7 @@ def load(pipelines: list[dict[str, Any]]) -> list[str]:
             names = {"__name__": "weir_pipeline", "__file__": running.file}
             names["__package__"] = ".".join(file.relative_to(root).parts[:-1])
             try:
-                names["spark"] = vars(sys.modules["builtins"])["spark"] = session.SparkSession.builder.getOrCreate()
+                names["spark"] = vars(sys.modules["builtins"])["spark"] = SparkSession.builder.getOrCreate()
                 exec(compile(file.read_bytes(), file, "exec", dont_inherit=True), names)
             except (Exception, SystemExit) as error:
                 running.report(error)

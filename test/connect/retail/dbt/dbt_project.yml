@@ -1,0 +1,6 @@
+name: retail
+profile: retail
+models:
+  retail:
+    +materialized: materialized_view
+    +schema: gold
