@@ -20,13 +20,14 @@ RETAIL = ROOT / "examples/retail/project"
 TABLES = ["bronze.checkout_events", "silver.sales", "gold.daily_revenue", "gold.departments"]
 CANARY = 987654321012
 SETTINGS = (
-    "archive: true\nidentities: {household: [bronze.checkout_events.household_id, topic:cart_updates.household_id]}\n"
+    "archive: true\njobs: {retail-archive: {checkpoint_interval: 1s}}\n"
+    "identities: {household: [topic:checkout_events.household_id, topic:cart_updates.household_id]}\n"
 )
-# For each language: the file with silver.sales, what drops its quantity, and what changes its rows.
+# For each language: the file with silver.sales, what drops its amount, and what changes its rows.
 EDITS = {
-    "sql": ("sql/sales.sql", ("product_id, quantity, amount, C", "product_id, amount, C"), ("'unknown'", "'none'")),
-    "python": ("sales.py", ('"quantity", "amount", "day"', '"amount", "day"'), ('"unknown"', '"none"')),
-    "dbt": ("dbt/models/sales.sql", (" quantity,", ""), ("{{ or_unknown('department') }}", "{{ or_none() }}")),
+    "sql": ("sql/sales.sql", ("product_id, quantity, amount, C", "product_id, quantity, C"), ("'unknown'", "'none'")),
+    "python": ("sales.py", ('"quantity", "amount", "day"', '"quantity", "day"'), ('"unknown"', '"none"')),
+    "dbt": ("dbt/models/sales.sql", (" amount,", ""), ("{{ or_unknown('department') }}", "{{ or_none() }}")),
 }
 EXPIRE = """
 import sys
@@ -118,8 +119,8 @@ def dbt_build(weir):
 def live_through(language, weir, tools):
     """Takes a project through its first month, and returns its first tables and their lineage."""
     reaches(weir, departments(LINES, "unknown"))
-    assert json.loads(weir.run("plan", "-o", "json")).get("steps") in (None, [])
-    jobs = weir.run("job", "list")
+    assert json.loads(weir.run("apply", "--dry-run", "-o", "json")).get("steps") in (None, [])
+    jobs = weir.run("list")
     assert "baskets" in jobs and weir.run("dag", "list").count("\n") <= 1, "each view must be a stream"
     seen = {name: table(weir, f"SELECT * FROM {name}") for name in TABLES[1:]}
     seen["bronze"] = table(weir, f"SELECT * EXCEPT (`partition`, `offset`) FROM {TABLES[0]}")
@@ -136,10 +137,10 @@ def live_through(language, weir, tools):
     path = weir.folder / file
     original = path.read_text()
     path.write_text(original.replace(*drop))
-    assert "quantity" in weir.run("plan", fails=True)
+    assert "amount" in weir.run("apply", "--dry-run", fails=True)
 
     def archived():
-        return table(weir, "SELECT count(*) FROM archive.checkout_events") == [str(len(LINES))] or None
+        return table(weir, "SELECT count(*) FROM _archive.checkout_events") == [str(len(LINES))] or None
 
     eventually("the archive", archived)
     starts = subprocess.check_output([tools / "python3", "-c", EXPIRE, weir.env["WEIR_KAFKA"]], text=True)
@@ -161,7 +162,7 @@ def live_through(language, weir, tools):
     reaches(weir, departments([line for line in LINES if line["household_id"] != CANARY], "none"))
     for name in TABLES[:2] + ["reports.shoppers"] * (language == "dbt"):
         assert table(weir, f"SELECT count(*) FROM {name} WHERE household_id = {CANARY}") == ["0"]
-    assert table(weir, f"SELECT count(*) FROM archive.checkout_events WHERE string(value) LIKE '%{CANARY}%'") == ["0"]
+    assert table(weir, f"SELECT count(*) FROM _archive.checkout_events WHERE string(value) LIKE '%{CANARY}%'") == ["0"]
     return seen
 
 

@@ -25,7 +25,13 @@ import (
 func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "bench", Short: "Run benchmarks on this machine or on a cluster",
-		Long:    `Runs Weir's benchmarks of CPU cost, latency and recovery time. Use an otherwise idle machine.`,
+		Long: `Runs Weir's benchmarks of CPU cost, latency and recovery time. Use an otherwise idle machine.
+
+With --job-manager, the pipelines, topics and database of nexmark and mainjob are named weir_bench_
+and a random id. A run deletes their checkpoints and topics, also after Ctrl-C, and drops its table
+into the lake's trash. The ended jobs stay in the job history. If the command is killed, its job
+ends within a minute, and the topics and the database are left. mainjob must reach the cluster's
+Kafka brokers, or those of --broker, without TLS or a login.`,
 		Example: `  weir bench nexmark -q q5`,
 	}
 	cmd.AddCommand(nexmarkCommand(), mainJobCommand(), flowCommand(), paceCommand(), latencyCommand(), hiccupsCommand(), stateCommand(), soakCommand(), tpchCommand(), clusterCommand(), clusterJobCommand(), distanceCommand(), nexmarkJobCommand(), exchangeCommand(), exchangeFarCommand(), dagsCommand(), partsCommand())
