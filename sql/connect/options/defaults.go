@@ -43,5 +43,5 @@ var Fixed = map[string]string{
 	"spark.sql.timestampType":         "TIMESTAMP_LTZ",
 	"spark.sql.extensions":            "io.delta.sql.DeltaSparkSessionExtension",
 	"spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog",
-	"spark.weir.columnNames":       "spark",
+	"spark.weir.columnNames":          "spark",
 }
