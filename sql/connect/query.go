@@ -28,6 +28,8 @@ const endedQueriesKept = 100
 // queries has the streaming queries of a session.
 type queries struct {
 	starting sync.Mutex // held during a start; comes before the session's turn
+	// calling is held while a worker has a batch. Functions take turns, because they share the temporary views.
+	calling sync.Mutex
 
 	mu          sync.Mutex
 	all         []*streamingQuery

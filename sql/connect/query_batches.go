@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -15,10 +16,12 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/connect/batches"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/lifecycle"
 	"github.com/weirstream/weir/sql/connect/wire"
 	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 const (
@@ -36,10 +39,12 @@ type streamingQuery struct {
 	job      *streamJob
 	sink     string          // the format, or foreachBatchSink
 	inScript bool            // the script asks for its batches
+	function *wire.PythonUDF // of foreachBatch from a plain client; a worker asks for the batches
 	console  wire.ShowString // without its input
 	counted  bool            // its end; guarded by queries.mu
 
 	delivering sync.Mutex // held by nextBatch
+	endCall    func()     // releases queries.calling, if this query holds it; guarded by delivering
 	// batch is changed only by the one who delivers, with the session's turn.
 	batch      keptBatch
 	dropMemory func() // drops the rows of the sink memory
@@ -63,12 +68,12 @@ type batchOffer struct {
 func (q *streamingQuery) chooseSink(r *request, m *wire.WriteStream, options ioOptions, name string) error {
 	q.sink = r.sourceFormat(m.Format)
 	if m.ForeachBatch != nil {
-		q.sink = foreachBatchSink
+		q.sink, q.function = foreachBatchSink, m.ForeachBatch.PythonFunction
 	}
 	q.inScript = options.take(scriptOption) != "" && (m.ForeachBatch != nil || strings.EqualFold(m.Format, "console"))
 	switch {
-	case q.sink == foreachBatchSink && !q.inScript:
-		return wire.Unsupported("foreachBatch with the plain client", "start the script with weir run")
+	case q.sink == foreachBatchSink && !q.inScript && q.function == nil:
+		return wire.Unsupported("foreachBatch without a Python function", wire.UseSpark)
 	case q.sink == "memory" && name == "":
 		return wire.Analysisf("", "queryName must be specified for memory sink")
 	case q.sink != "console":
@@ -100,7 +105,8 @@ func (all *queries) nextBatch(ctx context.Context, m *wire.NextBatch) (*wire.Que
 	}
 	q.delivering.Lock()
 	defer q.delivering.Unlock()
-	if !q.inScript || m.Failure == "" && m.Returned != q.batch.relation {
+	q.endCall()
+	if !q.inScript && q.function == nil || m.Failure == "" && m.Returned != q.batch.relation {
 		return nil, wire.Errorf(wire.InvalidPlanInput, "", "the script does not have the batch %q", m.Returned)
 	}
 	if m.Returned != "" {
@@ -108,15 +114,50 @@ func (all *queries) nextBatch(ctx context.Context, m *wire.NextBatch) (*wire.Que
 	}
 	offer, err := q.offer(ctx)
 	if err != nil {
-		if ctx.Err() != nil && !errors.Is(context.Cause(ctx), errAbandoned) {
-			q.Stop(nil) // the script has ended, or has interrupted its operations
-		} else {
+		switch {
+		case ctx.Err() == nil || errors.Is(context.Cause(ctx), errAbandoned):
 			q.Stop(err)
+		case q.function == nil: // a worker may have died, which superviseWorker reports as a failure
+			q.Stop(nil) // the script has ended, or has interrupted its operations
 		}
 		return nil, err
 	}
+	if offer != nil && q.function != nil {
+		all.calling.Lock()
+		q.endCall = sync.OnceFunc(all.calling.Unlock)
+	}
 	text, err := json.Marshal(offer)
 	return &wire.QueryResult{Explain: &wire.Result[string]{Result: string(text)}}, err
+}
+
+// superviseWorker runs the function that a plain client has sent as a pickle. As in Spark, a Python process on the
+// server does that. This worker joins the client's session, and asks for batches as a script under weir run does.
+//
+// Its end is reported as a script reports a failure, which also frees its batch and its turn. A query that has ended
+// before keeps its outcome.
+func (q *streamingQuery) superviseWorker() {
+	_, _ = q.session.queries.nextBatch(q.session.ctx, &wire.NextBatch{RunID: q.id().RunID, Failure: q.runWorker().Error()})
+}
+
+// runWorker returns why the worker has ended, and never nil. It ends with the query at the latest.
+func (q *streamingQuery) runWorker() error {
+	s := q.session
+	ctx, cancel := context.WithCancel(s.ctx)
+	go func() { <-q.Done(); cancel() }()
+	dir, err := os.MkdirTemp("", "weir-batches-*") // only the server's user can reach a socket in it
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	l, err := new(net.ListenConfig).Listen(ctx, "unix", dir+"/socket")
+	if err != nil {
+		return err
+	}
+	s.server.sessions.live.Go(func() { _ = s.server.answer(ctx, l, s) }) // if it fails, so do the worker's calls
+	task := map[string]any{"socket": l.Addr().String(), "session": s.key.id, "query": q.id().ID, "run": q.id().RunID}
+	task["python"], task["pickle"] = q.function.PythonVer, q.function.Command
+	task["environment"] = map[string]string{"SPARK_CONNECT_MODE_ENABLED": "1"} // for an interpreter with all of PySpark
+	return udf.RunPySpark(ctx, s.server.SQL.PythonLog, foreachBatchSink, batches.Module, task)
 }
 
 // deliverAll processes the batches of a sink that needs no script.

@@ -47,7 +47,7 @@ func (s *session) startQuery(ctx context.Context, m *wire.WriteStream) (*wire.Wr
 	all.cancelStart = cancel
 	all.mu.Unlock()
 
-	q := &streamingQuery{session: s}
+	q := &streamingQuery{session: s, endCall: func() {}}
 	var o lifecycle.Options
 	err := s.do(ctx, func(r *request) (err error) {
 		o, err = q.plan(r, *m)
@@ -69,7 +69,9 @@ func (s *session) startQuery(ctx context.Context, m *wire.WriteStream) (*wire.Wr
 			return nil, err
 		}
 	}
-	if q.job.staged && !q.inScript {
+	if q.function != nil {
+		s.server.sessions.live.Go(q.superviseWorker)
+	} else if q.job.staged && !q.inScript {
 		go q.stopAfter(q.deliverAll)
 	}
 	if q.job.refresh != nil {

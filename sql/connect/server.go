@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"crypto/tls"
@@ -54,17 +55,25 @@ func (s *Server) private() bool { return s.Secret != "" }
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	s.SQL.Dialect, s.SQL.Confined, s.SQL.Lazy = "spark", !s.private(), true
 	s.sessions = sessions{ctx: ctx, server: s, open: map[sessionKey]*session{}}
+	defer s.sessions.endAll()
+	return s.answer(ctx, l, nil)
+}
+
+// answer serves a listener until ctx ends. With an owner, the listener is private to a worker of that session.
+func (s *Server) answer(ctx context.Context, l net.Listener, owner *session) error {
+	handle := func(_ any, stream grpc.ServerStream) error {
+		return s.handle(&call{ServerStream: stream, server: s, owner: owner})
+	}
 	options := []grpc.ServerOption{
-		grpc.UnknownServiceHandler(s.handle), grpc.ForceServerCodec(wire.Codec{}), grpc.StatsHandler(connections{}),
+		grpc.UnknownServiceHandler(handle), grpc.ForceServerCodec(wire.Codec{}), grpc.StatsHandler(connections{}),
 		grpc.MaxRecvMsgSize(maxMessage), grpc.WaitForHandlers(true),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, Timeout: time.Minute}),
 	}
-	if s.TLS != nil {
+	if s.TLS != nil && owner == nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(s.TLS)))
 	}
 	server := grpc.NewServer(options...)
-	defer s.sessions.endAll()
 	defer server.Stop()
 	defer context.AfterFunc(ctx, server.Stop)()
 	if err := server.Serve(l); ctx.Err() == nil {
@@ -78,11 +87,11 @@ type call struct {
 	grpc.ServerStream
 	server *Server
 	user   catalog.Person
-	token  string // for the cluster; empty on a private server
+	token  string   // for the cluster; empty on a private server
+	owner  *session // of the worker that calls; nil for a client
 }
 
-func (s *Server) handle(_ any, stream grpc.ServerStream) error {
-	c := &call{ServerStream: stream, server: s}
+func (s *Server) handle(c *call) error {
 	if err := c.login(); err != nil {
 		return status.Error(codes.Unauthenticated, err.Error())
 	}
@@ -97,6 +106,9 @@ func (s *Server) handle(_ any, stream grpc.ServerStream) error {
 func (c *call) login() (err error) {
 	header := strings.Join(metadata.ValueFromIncomingContext(c.Context(), "authorization"), "")
 	token := strings.TrimPrefix(header, "Bearer ")
+	if c.owner != nil { // a worker holds no token, and follows when the client replaces its own
+		token = cmp.Or(c.server.Secret, c.owner.token())
+	}
 	switch s := c.server; {
 	case s.private() && subtle.ConstantTimeCompare([]byte(token), []byte(s.Secret)) != 1:
 		return errors.New("this server belongs to one script: start yours with weir run")

@@ -68,7 +68,8 @@ func (c *call) session(id, observed string) (_ *session, err error) {
 	}
 	s.lastToken.Store(c.token)
 	s.plans.Store(max(s.plans.Load(), c.definedPlans()))
-	if s.presence.connections[conn] == nil && !c.server.private() {
+	// A worker's connection does not count, or its query would never stop after the client has gone.
+	if s.presence.connections[conn] == nil && !c.server.private() && s != c.owner {
 		s.presence.stopTimers()
 		s.presence.connections[conn] = context.AfterFunc(conn.open, func() { all.disconnected(s, conn) })
 	}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"os/exec"
 	"os/user"
@@ -91,6 +92,23 @@ func (r *Runtime) start(l *lease, f *Function) (*process, error) {
 		return nil, err
 	}
 	return p, nil
+}
+
+// RunPySpark calls the function run of a module in a process of its own, which is started as that of a UDF is. The
+// process ends with ctx. The result says why it has ended, and is never nil. log may be nil.
+func RunPySpark(ctx context.Context, log *slog.Logger, name, module string, argument any) error {
+	r := &Runtime{flags: []string{DeltaPackage}}
+	defer r.Hold(cmp.Or(log, slog.New(slog.DiscardHandler)))()
+	l := r.current()
+	defer context.AfterFunc(ctx, l.end)()
+	f := &Function{Declaration: Declaration{Name: name, PySpark: new(PySpark)}, Requirements: WithPySpark("")}
+	f.Files, f.contents = map[string]string{"weir_task.py": name}, map[string][]byte{name: []byte(module)}
+	body, bodyErr := json.Marshal(argument)
+	p, err := r.start(l, f)
+	if err = cmp.Or(bodyErr, err); err == nil {
+		_, err = p.ask("run weir_task", body, 1<<63-1) // no time limit
+	}
+	return errors.Join(errors.New("the Python process of "+name+" has ended"), err)
 }
 
 // UnpackWorker writes the Python package weir_worker to a folder.

@@ -11,6 +11,9 @@ import (
 // PySparkVersion is that of the client which Weir installs.
 const PySparkVersion = "4.2.0"
 
+// DeltaPackage has DeltaTable. It is installed without its requirements, which would replace the client.
+const DeltaPackage = "delta-spark==4.4.0"
+
 // sparkRequirement matches the lines of a requirements file that would replace the client.
 const sparkRequirement = `(?mi)^(pyspark([-_](client|connect))?|delta[-_]spark)([ \[<=>~!;@].*)?\n`
 

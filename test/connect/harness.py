@@ -22,7 +22,7 @@ BIN = Path(os.environ.get("WEIR_BIN", ROOT / "bin")).resolve()
 PATIENCE = 300
 T = TypeVar("T")
 
-# As weir run does. Without it, foreachBatch is refused.
+# As weir run does. Without it, foreachBatch runs on the server: see test_notebook.py.
 sys.path.append(str(ROOT / "sql/connect/batches"))
 importlib.import_module("weir_batches").install()
 

@@ -1,6 +1,7 @@
 # mypy: allow-untyped-decorators
 """Tokens, TLS and grants on a shared server."""
 
+import importlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
@@ -10,9 +11,10 @@ import grpc
 import pytest
 from delta.connect.tables import DeltaTable
 from harness import Weir, connect, dev, eventually, rows
-from pyspark import errors
+from pyspark import cloudpickle, errors
 from pyspark.sql.connect import functions as F
 from pyspark.sql.connect.client import DefaultChannelBuilder
+from pyspark.sql.connect.utils import get_python_ver
 
 CERTIFICATE = "--tls-cert", "node.pem", "--tls-key", "node-key.pem"
 AUTHORITY = "--tls-ca", "ca.pem"
@@ -80,6 +82,24 @@ def test_only_submitters_run_python(secured: Secured) -> None:
         assert "role submitter" in failure(lambda: viewer.udf.register("as_text", str))
     with secured.session(secured.token("dora", "submitter")) as submitter:
         assert rows(submitter.range(1).select(F.udf(str)("id"))) == [("0",)]
+
+
+def test_a_function_for_batches_on_the_server_has_the_role_and_grants_of_its_user(secured: Secured) -> None:
+    def run(spark: Any, function: Callable[[Any, int], object]) -> None:
+        writer = spark.readStream.format("rate").load().writeStream
+        sent = writer._write_proto.foreach_batch.python_function  # as the plain client does
+        sent.command, sent.python_ver = cloudpickle.dumps(function), get_python_ver()
+        importlib.import_module("weir_batches")._start_on_server(writer).awaitTermination()
+
+    def read(batch: Any, _: int) -> None:
+        raise ValueError(batch.sparkSession.table("hr.pay").select(F.current_user(), "n").first()[:])
+
+    with secured.session(secured.token("vera")) as viewer:
+        assert "role submitter" in failure(lambda: run(viewer, read))
+    with secured.session(secured.token("sam", "submitter", "SELECT ON hr.pay")) as submitter:
+        assert "ValueError: ('sam', 7)" in failure(lambda: run(submitter, read))
+    with secured.session(secured.token("sue", "submitter")) as submitter:
+        assert "sue has no right to select" in failure(lambda: run(submitter, read))
 
 
 def test_grants_hold_for_names_and_paths(secured: Secured) -> None:

@@ -1,7 +1,8 @@
 """Runs foreachBatch, foreach, the sink console and listeners in the script's process, so that no pickle is sent.
 
 A thread for each query asks the server for one batch after another. Each request reports the outcome of the batch
-before. The messages are wire.NextBatch and batchOffer in the server.
+before. The messages are wire.NextBatch and batchOffer in the server. For the foreachBatch of a plain client, the
+server runs this module in a worker: see run.
 """
 
 import atexit
@@ -17,9 +18,10 @@ from collections.abc import Callable
 from typing import Any
 
 from pyspark.sql.connect import proto
-from pyspark.sql.connect.client import ChannelBuilder, SparkConnectClient
+from pyspark.sql.connect.client import ChannelBuilder, DefaultChannelBuilder, SparkConnectClient
 from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.plan import SQL, CachedRelation, CachedRemoteRelation, LogicalPlan
+from pyspark.sql.connect.session import SparkSession
 from pyspark.sql.connect.streaming import query as queries
 from pyspark.sql.connect.streaming.readwriter import DataStreamWriter
 from pyspark.sql.streaming import listener as events
@@ -225,3 +227,18 @@ def install() -> None:
     plan.__init__, client._execute_plan_request_with_metadata = _watch_plan, _report_plans
     channel: Any = ChannelBuilder
     channel.metadata = _count_plans
+
+
+def run(task: dict[str, Any]) -> None:
+    """Delivers the batches of a plain client's query in a worker on the server: see superviseWorker."""
+    install()
+    # The session knows plans by their ids. The client counts from 0, so each worker takes a range far from that, and
+    # does not report its count, which would make the client's later plans look like earlier ones.
+    LogicalPlan._nextPlanId = 1 << 62 | hash(task["run"]) % (1 << 61)
+    channel: Any = DefaultChannelBuilder("sc://localhost/;session_id=" + task["session"])
+    channel.metadata, channel.toChannel = list, lambda: channel._insecure_channel("unix:" + task["socket"])
+    session = SparkSession(channel)
+    session.client.disable_reattachable_execute()  # so the server cancels the operations of a worker that is killed
+    session._set_default_and_active_session(session)  # a pickled session or DataFrame looks for it
+    function = __import__("weir_worker.spark").spark.unpickle(task)  # only a worker has that package
+    _deliver(queries.StreamingQuery(session, task["query"], task["run"]), function)

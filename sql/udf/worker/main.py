@@ -43,7 +43,8 @@ def start() -> None:
         _, requirements = receive()
         if not os.environ.get("WEIR_PYTHON_INTERPRETER"):
             text = requirements.decode()
-            python = environment.existing(text) if CHECKS else [environment.interpreter(text)]
+            # Without --check, an argument is one more package, which is installed without its requirements.
+            python = environment.existing(text) if CHECKS else [environment.interpreter(text, *sys.argv[1:])]
             os.execv(python[0], [*python, "-u", "-m", "weir_worker.main", RESTARTED, *sys.argv[1:]])
     os.set_inheritable(REQUESTS, False)
     os.set_inheritable(REPLIES, False)
@@ -76,6 +77,9 @@ def serve() -> None:
                 send("ok", check.load(json.loads(declaration[0]), body).encode(errors="backslashreplace"))
             elif verb == "load":
                 functions[identity] = load_function(json.loads(declaration[0]), body)
+                send("ok")
+            elif verb == "run":
+                __import__(identity).run(json.loads(body))
                 send("ok")
             else:
                 raise Failed(f"the request {verb} is unknown")

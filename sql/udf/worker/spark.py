@@ -27,22 +27,26 @@ PLAIN, ARROW, PANDAS = "plain", "arrow", "pandas"
 BATCH_ROWS = 10_000  # of an iterator over a group, as in Spark
 
 
+def unpickle(described: dict[str, Any]) -> Any:
+    here = f"{sys.version_info.major}.{sys.version_info.minor}"
+    if described["python"] != here:
+        raise Failed(
+            f"comes from Python {described['python']}, and {sys.executable} is {here}: "
+            "run the script with that version, or name another interpreter in WEIR_PYTHON_INTERPRETER"
+        )
+    script.enter(described)
+    try:
+        return pickle.loads(base64.b64decode(described["pickle"]))
+    except ModuleNotFoundError as error:
+        raise Failed(
+            f"cannot be loaded: {error}: start the script with weir run, which sends its own modules, "
+            "and list packages in the project's requirements.txt"
+        ) from None
+
+
 class UDF:
     def __init__(self, described: dict[str, Any], result: pa.DataType) -> None:
-        here = f"{sys.version_info.major}.{sys.version_info.minor}"
-        if described["python"] != here:
-            raise Failed(
-                f"comes from Python {described['python']}, and {sys.executable} is {here}: "
-                "run the script with that version, or name another interpreter in WEIR_PYTHON_INTERPRETER"
-            )
-        script.enter(described)
-        try:
-            self.function, self.returns = pickle.loads(base64.b64decode(described["pickle"]))
-        except ModuleNotFoundError as error:
-            raise Failed(
-                f"cannot be loaded: {error}: start the script with weir run, which sends its own modules, "
-                "and list packages in the project's requirements.txt"
-            ) from None
+        self.function, self.returns = unpickle(described)
         self.method, self.form, self.iterates = KINDS[described["eval_type"]]
         self.result = result
         self.type = result.value_type if self.method in (UDF.map_groups, UDF.map_batches) else result  # of returns

@@ -35,7 +35,7 @@ type Order struct {
 // Unpack writes the program to a new folder, which Python can run. The caller must remove it, also after an error.
 // Unless the interpreter is the prepared one, the program builds an environment with some requirements.
 func (o Order) Unpack(interpreter, requirements string) (dir string, err error) {
-	o.Client, o.Delta = udf.PySparkVersion, "delta-spark==4.4.0"
+	o.Client, o.Delta = udf.PySparkVersion, udf.DeltaPackage
 	if interpreter != os.Getenv(udf.InterpreterVariable) {
 		o.Requirements = udf.WithPySpark(requirements) + "\nimportlib-metadata"
 	}
