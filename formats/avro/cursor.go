@@ -23,6 +23,8 @@ type cursor struct {
 	at  int
 	out []byte // of a conversion to JSON or to another schema
 
+	keepsBlocks bool // see eachItem
+
 	depth int
 	parts int64 // so far
 	err   error

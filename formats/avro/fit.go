@@ -38,7 +38,7 @@ func NewFitter(own string, target Definition, nullIsEmpty bool) (*Fitter, error)
 
 // Fit returns a value in the target's encoding. The result is valid until the next call.
 func (f *Fitter) Fit(value []byte) ([]byte, error) {
-	f.in = cursor{src: value, out: f.in.out[:0]}
+	f.in = cursor{src: value, out: f.in.out[:0], keepsBlocks: f.in.keepsBlocks}
 	f.convert(&f.in)
 	return f.in.out, f.in.result()
 }

@@ -59,13 +59,17 @@ func (functions) Writer(schema string, of *column.Type) (func(*column.Vector, in
 		return nil, err
 	}
 	fitter, err := NewFitter(own, asRecord(schema), false)
+	if err != nil {
+		return nil, err
+	}
+	fitter.in.keepsBlocks = true
 	var data []byte
 	return func(v *column.Vector, row int) (_ []byte, err error) {
 		if data, err = AppendField(data[:0], v, row); err != nil {
 			return nil, err
 		}
 		return fitter.Fit(data)
-	}, err
+	}, nil
 }
 
 // SparkSchemaOf returns the schema by which Spark's to_avro writes a value if it is given none.

@@ -124,11 +124,17 @@ func resolveEnum(w, r *Type) conversion {
 	}
 }
 
-// eachItem converts an array or a map. It writes each item as a block of its own.
+// eachItem converts an array or a map. It writes each item as a block of its own, unless the cursor keeps the blocks.
+// Both are valid. Sinks have always written the first, and the bytes of a key must not change. to_avro writes the
+// second, as Spark does.
 func eachItem(w *Type, item conversion) conversion {
 	return func(in *cursor) {
-		for left := int64(0); in.more(&left); {
-			in.out = binary.AppendVarint(in.out, 1)
+		for left, begins := int64(0), true; in.more(&left); begins = left == 0 {
+			if !in.keepsBlocks {
+				in.out = binary.AppendVarint(in.out, 1)
+			} else if begins {
+				in.out = binary.AppendVarint(in.out, left+1)
+			}
 			if w.kind == kindMap {
 				in.out = appendBytes(in.out, in.sized())
 			}

@@ -2,6 +2,7 @@
 """UDFs, and the calls that the client writes differently from SQL."""
 
 import datetime
+import json
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +14,7 @@ from harness import Weir, rows
 from pyspark import errors
 from pyspark.sql import Window, types
 from pyspark.sql import functions as F
+from pyspark.sql.avro.functions import from_avro, to_avro
 from pyspark.sql.connect.session import SparkSession
 from test_launcher import run, write
 
@@ -204,3 +206,13 @@ def test_state_outlasts_a_pickle(streaming: SparkSession, tmp_path: Path, mode: 
         writer = writer.foreachBatch(lambda batch, _: batches.append(rows(batch)))
         writer.trigger(availableNow=True).start().awaitTermination()
     assert sorted(batches[-1]) == sorted(last)
+
+
+def test_to_avro_without_a_schema_has_the_layout_of_spark(spark: Any) -> None:
+    frame = spark.range(7, 8).selectExpr("id", "if(id > 0, 'a', NULL) AS s", "CAST(-id AS decimal(4, 1)) AS d")
+    fields = [{"name": "id", "type": "long"}, {"name": "s", "type": ["string", "null"]}]
+    schema = json.dumps({"type": "record", "name": "r", "fields": fields})
+    encoded = frame.select(to_avro(F.struct("id", "s")).alias("v"))
+    assert encoded.first()[0].hex() == "0e000261"
+    assert rows(encoded.select(from_avro("v", schema, {"mode": "PERMISSIVE"}))) == [((7, "a"),)]
+    assert frame.select(to_avro(F.nullif("d", F.lit(0).cast("byte")))).first()[0].hex() == "00ffba"
