@@ -334,6 +334,7 @@ func TestFollow(t *testing.T) {
 }
 
 func TestSQLFilesWithoutACluster(t *testing.T) {
+	const visits = "CREATE TABLE visits (id INT, ts TIMESTAMP) WITH ('connector' = 'kafka', 'topic' = 'visits');\n"
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
 		"shop.sql":    checkoutsTable + countsView + "EXPLAIN SELECT max(price) FROM checkouts",
@@ -351,6 +352,21 @@ CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) AS n FROM users GROUP B
 		".hidden/cdc.test.yaml": `tests:
   - given: {users: [{id: 1, city: a}, {id: 2, city: a}, {id: 3, city: c}, {id: 1, city: b}, {id: 3, _change_type: delete}]}
     expect: {cities: [{city: a, n: 1}, {city: b, n: 1}]}`,
+		".hidden/clock.sql": `SET 'sql.dialect' = 'spark'; SET 'spark.sql.session.timeZone' = 'Asia/Tokyo';` + visits + `
+CREATE MATERIALIZED VIEW recent AS SELECT count(*) AS n FROM visits WHERE ts > now() - INTERVAL '1' DAY;
+CREATE STREAMING TABLE loads AS SELECT current_date AS day, unix_timestamp() AS at, hour(localtimestamp()) AS h,
+  transform(array(1), x -> year(now()) + x) AS next FROM STREAM visits WHERE id = 1`,
+		".hidden/clock.test.yaml": `tests:
+  - now: 2001-03-01T20:00:00Z
+    given: &visits {visits: [{id: 1, ts: "2001-03-01T00:00:00Z"}, {id: 2, ts: "2001-02-28T12:00:00Z"}]}
+    expect: {recent: [{n: 1}], loads: [{day: "2001-03-02", at: 983476800, h: 5, next: [2002]}]}
+  - now: 2001-03-01T01:00:00Z
+    given: *visits
+    expect: {recent: [{n: 2}], loads: [{day: "2001-03-01", at: 983408400, h: 10, next: [2002]}]}
+  - given: *visits
+    expect: {recent: [{n: 0}]}`,
+		".hidden/zoneless.sql":       visits + "CREATE STREAMING TABLE s AS SELECT id FROM STREAM visits",
+		".hidden/zoneless.test.yaml": "tests: [{now: 2001-03-01, given: []}, {now: 1970-01-01T00:00:00Z, given: []}]",
 	} {
 		if err := errors.Join(os.MkdirAll(".hidden", 0o700), os.WriteFile(name, []byte(text), 0o600)); err != nil {
 			t.Fatal(err)
@@ -365,6 +381,8 @@ CREATE MATERIALIZED VIEW cities AS SELECT city, count(*) AS n FROM users GROUP B
 		{"check .hidden/bad.sql", true, []string{"bad.sql:2:17: "}},
 		{"test .", true, []string{"ok    test 1", "FAIL  wrong (shop.test.yaml:4)", "n is 1"}},
 		{"test .hidden/cdc.test.yaml", false, []string{"ok    test 1"}},
+		{"test .hidden/clock.sql", false, []string{"ok    test 3"}},
+		{"test .hidden/zoneless.sql", true, []string{"test.yaml:1:15: ", "test.yaml:1:45: ", "with its offset"}},
 		{"explain shop.sql", false, []string{"retract, key: category", "freed: never, so it grows without bound", "EXPLAIN statement 1", "max(price)"}},
 		{"build shop.sql", false, []string{"shop.wj"}},
 		{"sql --follow -f shop.sql -f .hidden/bad.sql", true, []string{".hidden/bad.sql:2:17: "}},

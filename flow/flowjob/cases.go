@@ -80,8 +80,9 @@ func (f *Flow) readCases(inputs, outputs Ends) ([]Case, error) {
 		if x.Name == "" {
 			x.Name = fmt.Sprint("test ", i+1)
 		}
-		if s.Has("now") && x.Now.UnmarshalText([]byte(s.Text("now"))) != nil {
-			s.Fault("now", "want a time with its offset, such as 2026-03-01T12:00:00Z")
+		// A job takes the time 0 for the machine's clock.
+		if s.Has("now") && (x.Now.UnmarshalText([]byte(s.Text("now"))) != nil || x.Now.Unix() <= 0) {
+			s.Fault("now", "want a time after 1970-01-01 with its offset, such as 2026-03-01T12:00:00Z")
 		}
 		for key, value := range yamlfile.Pairs(s.nodes["parameters"]) {
 			x.Params[key.Value] = value.Value
