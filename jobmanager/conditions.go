@@ -305,6 +305,7 @@ func (r *rejections) add(kind dataflow.OpKind, f recordCounts, committed bool) b
 type backlog struct {
 	lag, read       int64
 	peak            int64 // the largest lag
+	height          int64 // the largest lag of the present backlog
 	nonEmpty, large onset
 	samples         []readSample // one per second, for the last longWindow
 }
@@ -325,7 +326,12 @@ func (b *backlog) add(lag, read int64, now time.Time) bool {
 	if n == 0 || now.Sub(b.samples[n-1].at) >= time.Second {
 		b.samples = append(b.samples, readSample{now, b.read, lag})
 	}
-	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.nonEmpty, longWindow, now)
+	behind := b.exceeds(b.large, shortWindow, now) || b.exceeds(b.nonEmpty, longWindow, now)
+	if !behind { // an earlier backlog must not count as the progress of the next one
+		b.height = b.top().lag
+	}
+	b.height = max(b.height, lag)
+	return behind
 }
 
 // exceeds reports whether a backlog has lasted for a window, and is larger than what the source read in that window.

@@ -83,7 +83,13 @@ func (b *backlog) progress(now time.Time) string {
 	if !shrinks || b.lag == 0 {
 		return ""
 	}
-	return fmt.Sprintf(": %d%% read, about %v left", 100*(b.peak-b.lag)/b.peak, left.Truncate(time.Second)+time.Second)
+	percent := 100 * (b.height - b.lag) / b.height
+	return fmt.Sprintf(": %d%% read, about %v left", percent, left.Truncate(time.Second)+time.Second)
+}
+
+// top returns the recent sample with the largest lag.
+func (b *backlog) top() readSample {
+	return slices.MaxFunc(b.samples, func(x, y readSample) int { return cmp.Compare(x.lag, y.lag) })
 }
 
 // timeLeft extrapolates how the lag has shrunk since its recent maximum, so it allows for records that keep arriving.
@@ -92,7 +98,7 @@ func (b *backlog) timeLeft(now time.Time) (left time.Duration, known bool) {
 	if b.lag == 0 {
 		return 0, true
 	}
-	top := slices.MaxFunc(b.samples, func(x, y readSample) int { return cmp.Compare(x.lag, y.lag) })
+	top := b.top()
 	if top.lag <= b.lag {
 		return 0, false
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 )
 
 func TestRebuildProgressAllowsForArrivingRecords(t *testing.T) {
@@ -26,6 +27,31 @@ func TestRebuildProgressAllowsForArrivingRecords(t *testing.T) {
 		m.operators["new"].backlog.add(c.lag, 500, now)
 		if p := m.rebuildProgress(&i, now); p.Text != "500 records read"+c.want || p.Tables[0] != "gold.v" {
 			t.Errorf("with a lag of %d: %+v", c.lag, p)
+		}
+	}
+}
+
+func TestABacklogShowsItsProgress(t *testing.T) {
+	source := dataflow.Operator{Name: "in", Kind: dataflow.KindSource, Connector: &dataflow.Connector{}}
+	g, v := &dataflow.Graph{Operators: []dataflow.Operator{source}}, new(statusView)
+	want := map[int64]string{
+		50:  ": 25% read, about 2m31s left",
+		150: ": 75% read, about 51s left", // the start is older than all samples
+		320: "",                           // it grows
+		370: ": 20% read, about 1m21s left",
+	}
+	for s := range int64(371) {
+		lag := max(0, 2_000_000-10_000*s) // the first load
+		if s > 300 {                      // a later and smaller backlog, which is largest at 350
+			lag = min(2000*(s-300), 100_000-1000*(s-350))
+		}
+		now, r := time.Unix(1e9+s, 0), control.OperatorReport{Operator: "in", In: 100 * s, Lag: lag}
+		v.handleMessage(control.Report{Operators: []control.OperatorReport{r}}, now)
+		v.updateConditions(g, "", now)
+		end, checked := want[s]
+		got := v.conditions(g, true, now)
+		if checked && (len(got) != 1 || got[0].Text != "in is far behind its input"+end) {
+			t.Errorf("after %d s: got %v, want the end %q", s, got, end)
 		}
 	}
 }
