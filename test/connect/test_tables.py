@@ -11,8 +11,7 @@ from pyspark.sql import functions as F
 
 def test_location_names_a_folder(spark: Any, weir: Weir) -> None:
     create = "CREATE TABLE IF NOT EXISTS gold.t USING DELTA LOCATION 'data/t'"
-    with pytest.raises(errors.AnalysisException, match="no Delta table"):
-        spark.sql(create)
+    spark.sql(create)
     for start in (100, 200):
         spark.range(start, start + 1).write.format("delta").mode("append").save("data/t")
         spark.sql(create)
@@ -21,6 +20,43 @@ def test_location_names_a_folder(spark: Any, weir: Weir) -> None:
     spark.sql("DROP TABLE gold.t")
     assert not spark.catalog.tableExists("gold.t")
     assert spark.sql("SELECT * FROM delta.`data/t`").count() == 2
+
+
+def test_a_table_is_registered_before_its_first_write(spark: Any, weir: Weir) -> None:
+    def register(name: str, more: str = "") -> None:
+        spark.sql(f"CREATE TABLE {name} USING DELTA {more} LOCATION '{weir.folder / name}'")
+
+    spark.conf.set("spark.sql.sources.default", "delta")
+    writes: dict[str, Any] = {
+        "by_path": lambda: spark.range(0).write.format("delta").save(str(weir.folder / "by_path")),
+        "appended": lambda: spark.range(0).write.mode("append").saveAsTable("appended"),
+        "gold.overwritten": lambda: spark.range(0).write.mode("overwrite").saveAsTable("gold.overwritten"),
+        "declared": lambda: spark.sql("CREATE TABLE IF NOT EXISTS declared (id long)"),
+        "located": lambda: spark.sql(f"CREATE TABLE located (id long) LOCATION '{weir.folder}/located'"),
+    }
+    for name, write in writes.items():
+        register(name)
+        for statement in "SELECT * FROM {}", "DESCRIBE {}", "INSERT INTO {} VALUES (1)":
+            with pytest.raises(errors.AnalysisException, match="is registered at .* no Delta table: write it first"):
+                spark.sql(statement.format(name)).collect()
+        write()
+        other = spark.sql("SELECT 'a' AS other").write.mode("append")
+        with pytest.raises(errors.AnalysisException, match="DELTA_METADATA_MISMATCH"):
+            other.saveAsTable(name)
+        other.saveAsTable(name, mergeSchema=True)
+        assert [row[0] for row in spark.sql(f"DESCRIBE {name}").collect()] == ["id", "other"]
+        spark.sql(f"DROP TABLE {name}")
+        assert rows(spark.read.load(str(weir.folder / name), "delta")) == [(None, "a")]
+
+    register("never")
+    with pytest.raises(errors.PySparkException, match="exists already"):
+        register("never")
+    with pytest.raises(errors.PySparkException, match="another location"):
+        spark.sql(f"CREATE TABLE IF NOT EXISTS never (id long) LOCATION '{weir.folder}/elsewhere'")
+    spark.sql("DROP TABLE never")
+    with pytest.raises(errors.PySparkException, match="declare its columns"):
+        register("commented", "COMMENT 'would be lost'")
+    assert not spark.catalog.listTables() and not (weir.folder / "elsewhere").exists()
 
 
 def test_a_relative_location_of_files_is_in_the_database(spark: Any, weir: Weir) -> None:

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type destination struct {
 	table    *deltalake.Table    // that the store has already, or nil
 	location string              // under which the catalog must enter the name; "" if it need not
 	replaced *deltalake.Snapshot // the version before CREATE OR REPLACE, or nil
+	reserved string              // the location under which the name was registered before its table; or ""
 	stays    bool                // the statement leaves the table as it is
 }
 
@@ -70,6 +72,12 @@ func (x *Executor) newDestination(ctx context.Context, f *stmt.Fragment, n *synt
 	case n.External && n.Location == nil:
 		return nil, errors.New("an EXTERNAL table needs a LOCATION")
 	default:
+		if !lake.IsLocation(to.path) && !x.db.Confined {
+			to.reserved, err = x.lake.ExternalLocation(ctx, to.path)
+			if err != nil || to.reserved != "" {
+				return to, cmp.Or(err, to.locateReserved(ctx, f, *n))
+			}
+		}
 		if err := x.lake.ResetGrants(ctx, to.path); err != nil {
 			return nil, err
 		}
@@ -81,6 +89,16 @@ func (x *Executor) newDestination(ctx context.Context, f *stmt.Fragment, n *synt
 		return to, nil
 	}
 	return to, to.locate(ctx, f, n)
+}
+
+// locateReserved puts the table where its name points. One in another place would be hidden, or would hide that one.
+func (to *destination) locateReserved(ctx context.Context, f *stmt.Fragment, n syntax.CreateTable) error {
+	n.Location = cmp.Or(n.Location, sqltext.StringNode(to.reserved))
+	err := to.locate(ctx, f, &n)
+	if err == nil && !to.stays && catalog.Canonical(to.location) != catalog.Canonical(to.reserved) {
+		return fmt.Errorf("table %s is registered with another location: leave out LOCATION, or drop it first", to.name())
+	}
+	return err
 }
 
 // locate applies LOCATION.
@@ -136,7 +154,7 @@ func (to *destination) done(ctx context.Context, t *deltalake.Table, out result.
 		return out.Done(result.WithWarnings(text, to.dropped(t)), 0)
 	}
 	if err := to.x.lake.Register(ctx, to.path, catalog.Entry{Location: to.location}); err != nil &&
-		(!to.stays || !errors.Is(err, catalog.ErrExists)) {
+		(!to.stays && to.reserved == "" || !errors.Is(err, catalog.ErrExists)) {
 		return err
 	}
 	return out.Done(result.WithWarnings(text+" of "+to.location, to.dropped(t)), 0)

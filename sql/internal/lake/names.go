@@ -121,6 +121,10 @@ func (l *Lake) lacks(name string) string {
 			"start the job that writes it, or choose another lake with --env or --lake", name, l.shown())
 	}
 	if slices.Contains(all, name) {
+		if at, _ := l.ExternalLocation(ctx, []string{name}); at != "" {
+			at, _, _ = strings.Cut(at, "?") // the options may hold secrets
+			return fmt.Sprintf("%s is registered at %s, where there is no Delta table: write it first", name, at)
+		}
 		return fmt.Sprintf("%s is a table in a folder of that very name, with dots: delta.`%s` names it",
 			name, l.Root+"/"+name)
 	}
