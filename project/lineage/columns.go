@@ -53,24 +53,12 @@ func (o origins) renamed(name string, chosen func(api.ColumnRef) bool) origins {
 	return union(refs)
 }
 
-// parsedRecord stands for the record of a topic after from_json, until a field is taken from it. That field then has
-// the origin that a declared column would have.
+// field returns the origins of a field of whole records: those that a declared column would have.
 //
 //	from_json(CAST(value AS STRING), 'shop STRING').shop  =>  topic:orders.shop
-const parsedRecord = "value.$"
-
-// parsed returns the origins of from_json, given those of its text and the columns that hold whole records.
-func (o origins) parsed(records origins) origins {
-	return o.renamed(parsedRecord, func(ref api.ColumnRef) bool { return ref.Column == "value" && slices.Contains(records, ref) })
-}
-
-// field returns the origins of a field of a struct.
 func (o origins) field(name string) origins {
-	return o.renamed(name, func(ref api.ColumnRef) bool { return ref.Column == parsedRecord })
+	return o.renamed(name, func(api.ColumnRef) bool { return true })
 }
-
-// unparsed returns the origins as they are shown.
-func (o origins) unparsed() origins { return o.field("value") }
 
 // joinInputs returns inputs in order and each once. One takes only appends if any of its readers does, and is a
 // lookup table if it is one for all of them.

@@ -33,12 +33,13 @@ type rows struct {
 	inputs  []api.Input
 	columns map[string]origins // by name in lower case
 	time    origins            // of the event time
-	records origins            // the columns of its inputs that hold whole records, as the value of read_kafka does
+	// records has the columns that hold whole records of a dataset, raw or parsed, as the value of read_kafka does.
+	records map[string]bool
 }
 
 // rowsOf returns the rows of datasets with some columns.
 func rowsOf(fields []column.Field, appendsOnly bool, datasets ...api.Dataset) *rows {
-	r := &rows{inputs: inputsOf(appendsOnly, datasets...), columns: map[string]origins{}}
+	r := &rows{inputs: inputsOf(appendsOnly, datasets...), columns: map[string]origins{}, records: map[string]bool{}}
 	for _, f := range fields {
 		r.set(f.Name, columnOf(publicName(f.Name), datasets...))
 	}
@@ -52,7 +53,18 @@ func publicName(name string) string {
 	return name
 }
 
-func (r *rows) set(name string, from ...origins) { r.columns[strings.ToLower(name)] = union(from...) }
+func (r *rows) set(name string, from ...origins) {
+	r.columns[strings.ToLower(name)] = union(from...)
+	delete(r.records, name)
+}
+
+// isRecord reports whether an expression is a whole record. A part of one, or a struct around one, has other fields.
+func (r *rows) isRecord(e *expr.Expr) bool {
+	if slices.Contains([]string{"cast", "fn:decode", "fn:from_json", "fn:from_avro"}, e.Op) {
+		return r.isRecord(e.Args[0])
+	}
+	return e.Op == "col" && len(e.Name) == 1 && r.records[e.Name[0]]
+}
 
 // named returns the origins of some columns.
 func (r *rows) named(names ...string) origins {
@@ -69,15 +81,13 @@ func (r *rows) read(values ...*expr.Expr) origins {
 	for todo := slices.Clone(values); len(todo) > 0; todo = todo[1:] {
 		switch e := todo[0]; {
 		case e == nil:
-		case e.Op == "fn:from_json":
-			all = append(all, r.read(e.Args[0]).parsed(r.records))
-		case e.Op == "index" && e.Args[1].Op == "lit":
+		case e.Op == "index" && e.Args[1].Op == "lit" && e.Args[1].Val.Kind == column.TextScalar && r.isRecord(e.Args[0]):
 			all = append(all, r.read(e.Args[0]).field(e.Args[1].Val.Text()))
 		case e.Op != "col":
 			todo = append(todo, e.Args...)
 		case e.Name[0] == plan.Rest && len(e.Name) > 1:
 			all = append(all, r.named(plan.Rest).member(e.Name[1]))
-		case len(e.Name) > 1:
+		case len(e.Name) > 1 && r.records[e.Name[0]]:
 			all = append(all, r.named(e.Name[0]).field(e.Name[1]))
 		default:
 			all = append(all, r.named(e.Name[0]))
@@ -110,7 +120,7 @@ func (r *rows) addBounds(w *plan.Window, in *rows) {
 
 func (r *rows) describe(s *column.Schema) (all []api.ColumnLineage) {
 	for _, f := range s.Fields {
-		c := api.ColumnLineage{Name: publicName(f.Name), From: r.named(f.Name).unparsed()}
+		c := api.ColumnLineage{Name: publicName(f.Name), From: r.named(f.Name)}
 		if f.Name != plan.Rest {
 			c.Type = f.Type.String()
 		}
@@ -136,13 +146,14 @@ func (t *tracer) input(n *plan.Node) *rows {
 
 // merged returns the rows of all inputs of a node together. Columns of one name are one column.
 func (t *tracer) merged(n *plan.Node) *rows {
-	r := &rows{columns: map[string]origins{}}
+	r := &rows{columns: map[string]origins{}, records: map[string]bool{}}
 	for _, node := range n.Inputs {
 		in := t.input(node)
 		r.inputs, r.time = joinInputs(r.inputs, in.inputs), union(r.time, in.time)
-		r.records = union(r.records, in.records)
 		for _, name := range node.Names() {
+			whole := in.records[name] && (r.records[name] || len(r.named(name)) == 0) // in all inputs of a union
 			r.set(name, r.named(name), in.named(name))
+			r.records[name] = whole
 		}
 	}
 	return r
@@ -151,7 +162,7 @@ func (t *tracer) merged(n *plan.Node) *rows {
 // compute applies the operator of a node. The result may have more columns than the node.
 func (t *tracer) compute(n *plan.Node) *rows {
 	in := t.merged(n)
-	out := &rows{inputs: in.inputs, columns: maps.Clone(in.columns), time: in.time, records: in.records}
+	out := &rows{inputs: in.inputs, columns: maps.Clone(in.columns), time: in.time, records: maps.Clone(in.records)}
 	switch op := n.Op.(type) {
 	case plan.Branch, plan.Contenders, plan.Deduplicate, plan.Expect, plan.Filter, plan.FirstRow, plan.Materialize, plan.Normalize,
 		plan.OnlyDeclared, plan.Repeat, plan.Route, plan.Sample, plan.Sort, plan.Spread, plan.Throttle, plan.Upserts, plan.Versions, plan.Write:
@@ -181,6 +192,7 @@ func (t *tracer) compute(n *plan.Node) *rows {
 	case plan.Project:
 		for _, c := range op.Columns {
 			out.set(c.Name, in.read(c.Value))
+			out.records[c.Name] = in.isRecord(c.Value)
 		}
 	case plan.Aggregate:
 		out.addBounds(op.Window, in)
@@ -241,9 +253,7 @@ func (t *tracer) scan(n *plan.Node, op plan.Scan) *rows {
 	}
 	appendsOnly := in.Source.Versioned && op.Follow != plan.FollowChanges && !TakesChanges(in.Options)
 	r := rowsOf(op.Columns.Fields, appendsOnly, ofConnector(in.Source.Name, n.Name, in.Datasets())...)
-	if op.Format != nil && op.Format.Name == record.Raw {
-		r.records = r.named(op.Format.Fields[0].Name)
-	}
+	r.records["value"] = op.Format != nil && op.Format.Name == record.Raw && op.Format.Fields[0].Name == "value"
 	if op.Time != nil {
 		if op.Time.Value != nil {
 			r.set(op.Time.Field, r.read(op.Time.Value))

@@ -232,3 +232,38 @@ func TestEveryOperatorHasACase(t *testing.T) {
 		t.Errorf("found only %d operators", found)
 	}
 }
+
+func TestFieldsOfParsedRecords(t *testing.T) {
+	const (
+		raw    = "STREAM read_kafka(bootstrapServers => '127.0.0.1:1', subscribe => 'o')"
+		parsed = "from_json(CAST(value AS STRING), 'shop STRING, buyer STRUCT<name: STRING>, note STRING')"
+		avro   = `'{"type": "record", "name": "o", "fields": [{"name": "shop", "type": "string"}]}'`
+	)
+	for _, c := range []struct{ query, want string }{
+		{"SELECT {parsed}.shop AS x FROM {raw}", "shop"},
+		{"SELECT upper(r.SHOP) || r.note AS x FROM (SELECT {parsed} AS r FROM {raw}) WHERE r.note > ''", "note shop"},
+		{"SELECT shop AS x FROM (SELECT r.* FROM (SELECT {parsed} AS r FROM {raw}))", "shop"},
+		{"SELECT {parsed}.buyer.name AS x FROM {raw}", "buyer"},
+		{"SELECT r.shop AS x FROM (SELECT {parsed} r FROM {raw} UNION ALL SELECT {parsed} FROM {raw})", "shop"},
+		{"SELECT from_json(string(value), 'MAP<STRING, INT>')['qty'] AS x FROM {raw}", "qty"},
+		{"SELECT from_avro(value, " + avro + ").shop AS x FROM {raw}", "shop"},
+		// None of these takes a field of the record by its name.
+		{"SELECT {parsed} AS x FROM {raw}", "value"},
+		{"SELECT from_json(string(key), 'id INT').id AS x FROM {raw}", "key"},
+		{"SELECT from_json({parsed}.note, 'id INT').id AS x FROM {raw}", "note"},
+		{"SELECT from_json(get_json_object(string(value), '$.after'), 'id INT').id AS x FROM {raw}", "value"},
+		{"SELECT from_json(string(value), 'ARRAY<INT>')[0] AS x FROM {raw}", "value"},
+		{"SELECT s.around AS x FROM (SELECT DISTINCT named_struct('around', {parsed}) AS s FROM {raw})", "value"},
+	} {
+		query := strings.NewReplacer("{raw}", raw, "{parsed}", parsed).Replace(c.query)
+		outputs, err := OfJob(compile(t, "a.sql", "CREATE STREAMING TABLE t AS "+query), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, got, _ := strings.Cut(strings.TrimSpace(show(outputs[:1])), ": topic:o.")
+		got = strings.ReplaceAll(got, "topic:o.", "")
+		if !strings.EqualFold(got, c.want) { // as lineage compares names
+			t.Errorf("%s: got %q, want %q", c.query, got, c.want)
+		}
+	}
+}
