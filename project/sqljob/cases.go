@@ -84,7 +84,7 @@ func (j *Job) Cases() ([]flowjob.Case, error) {
 	}
 	cases, err := flowjob.ReadCases(r.File, tests, inputs, outputs)
 	for i := range cases {
-		cases[i].Warnings = j.checkGiven(r.File, cases[i])
+		cases[i].Warnings = checkGiven(j, r.File, cases[i])
 		cases[i].Final, cases[i].Given = true, recordsByScan(scans, cases[i].Given)
 	}
 	return cases, err
@@ -92,7 +92,7 @@ func (j *Job) Cases() ([]flowjob.Case, error) {
 
 // checkGiven warns of the fields in the records of a test that their tables ignore. The records of a topic or a file
 // often have more fields than its table declares, so there it reports only likely typos.
-func (j *Job) checkGiven(file string, c flowjob.Case) (warnings flowjob.Faults) {
+func checkGiven(j *Job, file string, c flowjob.Case) (warnings flowjob.Faults) {
 	if j.Compiled == nil {
 		return nil
 	}
