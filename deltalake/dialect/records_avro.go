@@ -34,7 +34,7 @@ func avroFunctions() []*function {
 		kernel: ofRecordBatches(1, fromAvro),
 	}, {
 		names: "to_avro", args: "x any, schema string", returns: binary, label: showing(1),
-		doc: "Encodes a value by a schema of Avro.", example: `to_avro(7, '"long"')`,
+		doc: "Encodes a value by a schema of Avro.", example: `hex(to_avro(7, '"long"'))`,
 		bind: func(c *call) value {
 			_, err := c.avro().Writer(c.word(1), c.args[0].t)
 			c.check(c.args[1].at, TypeMismatch, err)
