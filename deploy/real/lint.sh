@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# lint.sh runs every static check: gofmt, go vet, staticcheck, ruff, mypy, shellcheck and
+# lint.sh runs every static check: gofmt, go vet, staticcheck, govulncheck, ruff, mypy, shellcheck and
 # actionlint at pinned versions, and the rules of test/lint. It reports all of them before
 # it fails. shellcheck and actionlint come from conda-forge and need micromamba.
 #
@@ -8,6 +8,7 @@
 set -uo pipefail
 
 VERSION=v0.8.2
+GOVULNCHECK=golang.org/x/vuln/cmd/govulncheck@v1.10.0
 SCRIPT_LINTERS=(actionlint=1.7.12 shellcheck=0.11.0)
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel) || exit 1
@@ -50,6 +51,12 @@ check gofmt gofmt -l "${files[@]}"
 check "go vet" go vet "$@"
 # ST1005: errors of options begin with the name of the field, which is exported.
 check staticcheck "$bin" -checks inherit,-ST1005 "$@"
+database=${GOVULNDB:-https://vuln.go.dev}
+if curl -fs --max-time 5 -o /dev/null "$database/index/db.json"; then
+	check govulncheck go run "$GOVULNCHECK" -db "$database" "$@"
+else
+	echo "lint.sh: govulncheck did not run, because $database cannot be reached" >&2
+fi
 check "house rules" go test -count=1 -vet=off ./test/lint
 mapfile -t scripts < <(git ls-files '*.py' | grep -vxFf .ci/unchecked-python)
 mapfile -t sources < <(printf '%s\n' "${scripts[@]}" | grep -v /testdata/)

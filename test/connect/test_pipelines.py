@@ -6,7 +6,7 @@ import re
 import textwrap
 
 import pytest
-from harness import Weir, eventually
+from harness import ROOT, Weir, eventually
 
 HEAD = "from pyspark import pipelines as dp\nfrom pyspark.sql import functions as F\n"
 PROJECT = """
@@ -138,6 +138,13 @@ def test_flows_and_auto_cdc(weir):
 def test_a_mistake_has_its_line(weir, body, line, says):
     project(weir, f"\n@dp.materialized_view\ndef wrong():\n    {body}\n")
     assert re.search(rf"main\.py:{line}:1: .*{says}", weir.run("check", fails=True))
+
+
+def test_the_example_of_the_manual(weir):
+    page = (ROOT / "docs/reference/streaming-sql/pipelines.md").read_text()
+    sql, python = (re.search(rf"(?s)```{kind}.*?\n(.*?)```", page)[1] for kind in ("sql", "python"))
+    write(weir, {"weir.yaml": "project: shop", "orders.sql": sql, "revenue.py": python})
+    assert "revenue.py is valid" in weir.run("check")
 
 
 def test_a_script_that_a_dag_ships_is_no_pipeline(weir):
