@@ -129,6 +129,9 @@ func (r *resolver) usingPairs(x *syntax.Join, left, right names) (pairs []usingP
 func (s *scope) mergeUsing(j *Join, pairs []usingPair) names {
 	for _, p := range pairs {
 		p.left.hidden, p.right.hidden = true, true
+		if s.Mention != nil {
+			s.Mention(nil, p.left.Column, p.right.Column)
+		}
 	}
 	all := slices.Clone(s.names)
 	for place, p := range pairs {

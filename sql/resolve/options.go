@@ -48,6 +48,8 @@ type Options struct {
 	Partial func(unparsed *syntax.Raw, isQuery bool)
 	// Unknown, with Partial, gets each name that neither a known nor an Open column can have.
 	Unknown func(name *syntax.Column, mistake *syntax.Error)
+	// Mention, with Partial, gets the columns that each name in an expression may stand for. x is nil for USING.
+	Mention func(x *syntax.Column, columns ...*Column)
 	// DuckDB, with Partial, applies DuckDB's rules for the names and the order of columns.
 	DuckDB bool
 }

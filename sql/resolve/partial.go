@@ -29,6 +29,15 @@ func columnsAt(columns []*Column, i int) []*Column {
 	return slices.Clip(columns[min(i, len(columns)):min(i+1, len(columns))])
 }
 
+// untypedAt returns the value at a position. If its column is known, it is written as that column, and so is a copy.
+func untypedAt(columns []*Column, i int) *Expr {
+	from := columnsAt(columns, i)
+	if len(from) == 1 && !from[0].Open {
+		return untyped(&syntax.Column{Name: syntax.NewName(from[0].Name)}, from...)
+	}
+	return untyped(nil, from...)
+}
+
 // alignOpen is align by position for columns that may be Open.
 func alignOpen(input, header []*Column) (row []*Expr) {
 	open, isFirst := slices.IndexFunc(header, isOpen), slices.Equal(input, header)
@@ -49,7 +58,7 @@ func (r *resolver) renameFirst(all names, alias []syntax.Ident) names {
 	var renamed []*Column
 	columns, replaced := all.columns(), min(len(alias), len(all))
 	for i, name := range alias {
-		renamed = append(renamed, r.compute(name.Name, untyped(nil, columnsAt(columns, i)...)))
+		renamed = append(renamed, r.compute(name.Name, untypedAt(columns, i)))
 	}
 	if open := slices.IndexFunc(columns, isOpen); open >= 0 {
 		replaced = min(replaced, open)
@@ -188,7 +197,11 @@ func (s *scope) follow(n syntax.Node) (columns []*Column, complete bool) {
 	switch n := n.(type) {
 	case *syntax.Column:
 		if !isBareFunction(n) {
-			return s.followName(n), true
+			columns = s.followName(n)
+			if s.Mention != nil {
+				s.Mention(n, columns...)
+			}
+			return columns, true
 		}
 	case *syntax.Query:
 		return s.query(n, s).Items, true
