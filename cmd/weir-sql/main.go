@@ -239,6 +239,7 @@ type sqlServer struct {
 	pgwire.Server
 	listen, sparkListen  string
 	forScript            bool
+	script               string // its file
 	indexDir, indexCache string
 }
 
@@ -248,7 +249,8 @@ func addServerFlags(cmd *cobra.Command, server *sqlServer) {
 	f.StringVar(&server.sparkListen, "spark-listen", "",
 		"serve Spark Connect at this address, such as 127.0.0.1:15002, with the login, TLS and limits of --listen")
 	f.BoolVar(&server.forScript, "spark-private", false, "serve Spark Connect to the script of weir run")
-	f.Lookup("spark-private").Hidden = true
+	f.StringVar(&server.script, "spark-script", "", "the file of that script, which names it in the lineage")
+	f.Lookup("spark-private").Hidden, f.Lookup("spark-script").Hidden = true, true
 	f.StringVar(&server.indexDir, "index-dir", "",
 		"with --listen, the folder that keeps indexes across restarts (default: they are built again in --temp)")
 	f.StringVar(&server.indexCache, "index-cache", "256MiB", "with --listen, the memory that all indexes share")

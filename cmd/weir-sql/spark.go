@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -8,12 +9,16 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/project/observed"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect"
 )
@@ -36,6 +41,13 @@ func serveScript(cmd *cobra.Command, door *people.Door, flags *sqlServer, o sql.
 		SQL: o, Secret: rand.Text(), Sessions: sessions, Slots: slots, Cluster: sparkCluster(cmd, o, true),
 		Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)),
 	}
+	s.Observe = func(_, app string) connect.Observer {
+		r := recorder(o, cmp.Or(flags.script, app), door.Cluster.Actor(ctx).Who)
+		if task := os.Getenv("WEIR_TASK"); task != "" { // each run of a task has another folder
+			r.Name, r.Task = filepath.Base(r.Name), os.Getenv("WEIR_DAG")+"."+task
+		}
+		return r
+	}
 	// The client sends a token only to the name localhost, at whose IPv6 address another user could listen.
 	fmt.Fprintf(cmd.OutOrStdout(), "sc://%s/;authorization=%s\n", l.Addr(), s.Secret)
 	go func() {
@@ -45,11 +57,18 @@ func serveScript(cmd *cobra.Command, door *people.Door, flags *sqlServer, o sql.
 	return s.Serve(ctx, l)
 }
 
+// recorder returns what records the lineage of one session in the lake.
+func recorder(o sql.Options, name, owner string) *observed.Recorder {
+	lake := cmp.Or(o.Lake, target.DefaultLake)
+	return &observed.Recorder{Lake: lake, Name: cmp.Or(name, "unnamed"), Owner: cmp.Or(owner, "anyone")}
+}
+
 // sharedSpark returns a Spark Connect server with the logins, limits and logs of the server for PostgreSQL's clients.
 func sharedSpark(cmd *cobra.Command, door *people.Door, pg *sqlServer) (_ *connect.Server, err error) {
 	s := &connect.Server{
 		SQL: pg.SQL, Log: pg.Log, Audit: pg.Audit, Who: pg.Who, Resolve: pg.Resolve, Sinks: pg.Sinks,
 		Cluster: sparkCluster(cmd, pg.SQL, false),
+		Observe: func(user, app string) connect.Observer { return recorder(pg.SQL, app, user) },
 	}
 	if s.Who != nil || cmd.Flags().Changed("job-manager") { // not whichever cluster has the default address
 		s.MaySubmit = door.MaySubmit

@@ -12,6 +12,7 @@
 //   - A sql task, a view with a schedule: All, if the project knows the tables' columns. Otherwise an INSERT needs a
 //     list of columns or BY NAME.
 //   - A Go job, a mirror, a dead-letter queue: Only the input datasets.
+//   - A PySpark script: Those in tables, as a [Script] has seen them while it ran.
 //   - A shell, http or Airflow task: None.
 //
 // A statement that Weir cannot follow, such as DuckDB's PIVOT ... ON, gets a warning. Table functions other than

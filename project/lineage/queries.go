@@ -1,6 +1,7 @@
 package lineage
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -30,6 +31,15 @@ func (s *session) queryOver(q *syntax.Query, table func(syntax.Table) (relation,
 		}
 		return t, nil
 	}
+	var used resolve.Column // stands for all that the query needs
+	if s.find != nil {
+		isNamed := namedIn(q)
+		o.Mention = func(x *syntax.Column, columns ...*resolve.Column) {
+			if isNamed[x] {
+				used.From = append(used.From, columns...)
+			}
+		}
+	}
 	tree, err := resolve.Query(q, o)
 	if err != nil {
 		s.cannotFollow(err.Error())
@@ -37,6 +47,9 @@ func (s *session) queryOver(q *syntax.Query, table func(syntax.Table) (relation,
 	}
 	for _, c := range tree.Items {
 		r = append(r, field{name: c.Name, from: originsOf(c), copied: isCopy(c, map[*resolve.Column]bool{})})
+	}
+	if s.find != nil {
+		s.used = union(s.used, originsOf(&used), r.origins(), columnOf("", slices.Collect(maps.Keys(s.inputs))...))
 	}
 	return r
 }

@@ -27,6 +27,10 @@ type session struct {
 	outputs   outputSet
 	dynamic   bool // INSERT OVERWRITE replaces only the partitions that it writes
 
+	// Only the session of a Script has these.
+	find Finder
+	used origins // the columns that its statement needs
+
 	start    int                  // the offset of the current statement
 	inputs   map[api.Dataset]bool // that it reads
 	reported bool                 // that it cannot be followed
@@ -66,7 +70,9 @@ func (s *session) run(d syntax.Dialect) {
 
 // cannotFollow reports the current statement, once.
 func (s *session) cannotFollow(why string) {
-	if !s.reported {
+	if s.find != nil {
+		s.unknown = append(s.unknown, why)
+	} else if !s.reported {
 		line := 1 + strings.Count(s.text[:s.start], "\n")
 		s.unknown = append(s.unknown, fmt.Sprintf("task %s: the lineage of the statement in line %d is incomplete: %s", s.task, line, why))
 	}
@@ -147,7 +153,22 @@ func (s *session) statement(statement syntax.Statement) {
 }
 
 // dataset returns the table of the lake that a name means.
-func (s *session) dataset(name syntax.Name) api.Dataset { return TableIn(s.database, name) }
+func (s *session) dataset(name syntax.Name) api.Dataset {
+	d, _ := s.lookup(name)
+	return d
+}
+
+// lookup is dataset with the table's columns, which may be nil. The dataset is zero for a script's own rows.
+func (s *session) lookup(name syntax.Name) (d api.Dataset, columns []string) {
+	if s.find == nil {
+		d = TableIn(s.database, name)
+		return d, s.columns(d)
+	}
+	if name, columns = s.find(name); name != nil {
+		d = TableIn("", name)
+	}
+	return d, columns
+}
 
 // TableIn returns the table of the lake that a name means after USE database, which may be empty.
 func TableIn(database string, name syntax.Name) api.Dataset {
@@ -181,10 +202,12 @@ func (s *session) read(name syntax.Name) relation {
 		return relation{{name: AnyColumn}}
 	case len(name) == 2 && slices.Contains(fileFormats, schema) && strings.ContainsAny(name[1].Name, "/."):
 		return s.readDatasets(nil, named(FilesDataset, name[1].Name, ""))
-	default:
-		d := s.dataset(name)
-		return s.readDatasets(s.columns(d), d)
 	}
+	d, columns := s.lookup(name)
+	if d == (api.Dataset{}) {
+		return relation{{name: AnyColumn}}
+	}
+	return s.readDatasets(columns, d)
 }
 
 // readDatasets returns the columns of some datasets, whose names may be nil, and makes them inputs of the statement.
@@ -294,7 +317,8 @@ func (s *session) targetNames(table syntax.Name) []string {
 	if t := s.temporary[TemporaryName(table)]; t != nil {
 		return t.columns.names()
 	}
-	return s.columns(s.dataset(table))
+	_, columns := s.lookup(table)
+	return columns
 }
 
 // target returns the scope of a statement that changes the rows of a table, and may read others.
@@ -352,9 +376,8 @@ func (s *session) alter(n *syntax.AlterTable) {
 		return
 	}
 	s.read(n.Table)
-	d := s.dataset(n.Table)
-	names := slices.Clone(s.columns(d))
-	if names == nil {
+	d, names := s.lookup(n.Table)
+	if names = slices.Clone(names); names == nil {
 		return
 	}
 	switch change := n.Change.(type) {

@@ -80,13 +80,19 @@ func printable(text string) string {
 	return text
 }
 
-// String names the job or the task, and its file.
+// String names the job, the task or the script, and its file.
 func (w Writer) String() string {
 	parts := []string{"job " + w.Resource.Name}
 	if w.Resource.Kind == api.DAGResource {
 		parts = []string{"DAG " + w.Resource.Name, "task " + w.Output.Task}
 	} else if w.Resource.Kind == api.TableResource {
 		parts = []string{"dbt"}
+	}
+	if w.Resource.Kind == api.ScriptResource {
+		parts = []string{"observed", "script " + w.Resource.Name, "task " + w.Output.Task}
+		if w.Output.Task == "" {
+			parts = parts[:2]
+		}
 	}
 	if w.Resource.File != "" {
 		parts = append(parts, w.Resource.File)

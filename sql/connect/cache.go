@@ -332,7 +332,7 @@ func (r *request) checkpoint(m *wire.Checkpoint) (*wire.CachedRelation, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := rows.Table.(*syntax.TableName).Name[0].Name
+	id, drop := rows.Table.(*syntax.TableName).Name[0].Name, r.observeRows(rows, f.Query, drop)
 	rows.Columns, r.views.checkpoints[id], r.lifetimes.objects[id] = f.Fields, rows, drop
 	r.lifetimes.hold(checkpointHolder(id), id)
 	return &wire.CachedRelation{RelationID: id}, nil

@@ -221,6 +221,7 @@ func (q *streamingQuery) keepBatch(r *request, b *lifecycle.Batch) error {
 	if err != nil {
 		return err
 	}
+	drop = r.observeRows(kept, q.job.query, drop)
 	named := &syntax.DerivedTable{Query: sqltext.SelectAll(kept.Table)}
 	named.Alias.Name = syntax.NewName("batch")[0]
 	for _, f := range b.Schema().Fields {
@@ -241,6 +242,7 @@ func (q *streamingQuery) keepBatch(r *request, b *lifecycle.Batch) error {
 	if err != nil {
 		return err
 	}
+	dropTimed = r.observeRows(kept, source.Table.(*syntax.DerivedTable).Query, dropTimed)
 	drop()
 	q.batch.source, q.batch.drop = &frames.Source{Table: kept.Table, Columns: source.Columns}, dropTimed
 	return nil

@@ -67,6 +67,7 @@ func (r *request) run(statement syntax.Statement) (*sql.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	succeeded := r.observe(statement) // before caches hide its tables
 	statement, done, err := r.withCaches(statement)
 	if err == nil {
 		err = r.fetchSources(statement)
@@ -77,6 +78,7 @@ func (r *request) run(statement syntax.Statement) (*sql.Result, error) {
 	out := new(sql.Result)
 	if err = r.runText(syntax.Print(statement, syntax.Spark), out); err == nil {
 		done()
+		succeeded()
 		if folder != nil {
 			err = r.sql.MarkExternal(r.ctx, folder)
 		}

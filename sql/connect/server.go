@@ -45,6 +45,8 @@ type Server struct {
 	Sinks    func(ctx context.Context, token string) []catalog.Sink
 	// MaySubmit fails unless the holder of a token may run code on the cluster; nil: nobody may.
 	MaySubmit func(ctx context.Context, token string) error
+	// Observe, which may be nil, returns the Observer of a session, given its user and the name of its application.
+	Observe func(user, app string) Observer
 
 	sessions sessions
 }

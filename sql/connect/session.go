@@ -43,6 +43,7 @@ type session struct {
 	functions functions
 	history   history
 	warned    map[string]bool
+	observer  Observer // nil until the first statement
 
 	streamSources streamSources
 }

@@ -31,6 +31,7 @@ type streamOptions struct {
 type streamJob struct {
 	script      string         // the same for the same plan, in any session
 	fields      []column.Field // of the output
+	query       *syntax.Query  // of the DataFrame, for lineage
 	mode        string         // append, update or complete
 	sources     []string       // for people, as is sink
 	sink        string
@@ -69,7 +70,7 @@ func (r *request) planStream(m *wire.WriteStream, o streamOptions) (*streamJob, 
 	if err != nil {
 		return nil, err
 	}
-	job := &streamJob{fields: f.Fields, mode: strings.ToLower(cmp.Or(m.OutputMode, "append"))}
+	job := &streamJob{fields: f.Fields, query: f.Query, mode: strings.ToLower(cmp.Or(m.OutputMode, "append"))}
 	switch {
 	case !f.Streaming:
 		return nil, wire.Analysisf("WRITE_STREAM_NOT_ALLOWED", "writeStream needs a stream: use write, or readStream")

@@ -131,6 +131,7 @@ func (p *streamPlanner) writeDeltaSink(m *wire.WriteStream, path string, o ioOpt
 	}
 	o.discard("overwriteSchema") // only the mode complete overwrites
 	p.writeTable(options, p.job.namedColumns())
+	p.observe(&syntax.Insert{Table: table, ByName: true, Query: p.job.query})() // the job writes it, and no statement
 	return nil
 }
 

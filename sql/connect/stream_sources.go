@@ -62,6 +62,10 @@ func (r *request) readStream(relation *wire.Relation) (*frames.Source, error) {
 			return nil, err
 		}
 		r.streamSources[string(key)] = s
+		if s.options["connector"] == "delta" {
+			rows := sqltext.SelectAll(&syntax.TableName{Name: syntax.NewName(s.qualifier...)})
+			r.observe(&syntax.CreateView{Temporary: true, View: syntax.NewName(s.view), Query: rows})
+		}
 	}
 	table := &syntax.TableName{Name: syntax.NewName(s.view)}
 	return &frames.Source{Table: table, Columns: s.fields, Qualifier: s.qualifier, Streaming: true, Files: s.files}, nil

@@ -27,7 +27,7 @@ func launch(cmd *cobra.Command, args []string, o launcher.Order, requirements st
 	if err := configure(&o, args[0]); err != nil {
 		return err
 	}
-	if o.Server, err = serverCommand(cmd, o.Conf); err != nil {
+	if o.Server, err = serverCommand(cmd, args[0], o.Conf); err != nil {
 		return err
 	}
 	interpreter := interpreterOf(cmd, o.Conf)
@@ -93,7 +93,7 @@ func localFiles(flag, list string) (paths []string, err error) {
 	return paths, nil
 }
 
-func serverCommand(cmd *cobra.Command, conf map[string]string) ([]string, error) {
+func serverCommand(cmd *cobra.Command, script string, conf map[string]string) ([]string, error) {
 	program, err := sqlproc.Executable(process.Version())
 	if err != nil {
 		return nil, err
@@ -104,7 +104,8 @@ func serverCommand(cmd *cobra.Command, conf map[string]string) ([]string, error)
 			return nil, err
 		}
 	}
-	words := []string{program, "--spark-private", "--dialect=spark", "--time-zone=" + zone}
+	words := []string{program, "--spark-private", "--spark-script=" + cli.AbsPath(script)}
+	words = append(words, "--dialect=spark", "--time-zone="+zone)
 	if size := conf[memoryKey]; size != "" {
 		m := regexp.MustCompile(`^(\d+)(?:([KMGT])B?)?$`).FindStringSubmatch(strings.ToUpper(size))
 		if m == nil {
