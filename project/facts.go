@@ -20,6 +20,7 @@ type facts struct {
 	jobs     map[string]*api.Job // the live job of each pipeline, or else its last
 	dags     map[string]api.DAG
 	sources  map[string]api.DAGSource // by DAG; nil on a cluster that is too old to retire DAGs
+	scripts  api.Scripts
 	now      time.Time
 	nonce    string // makes the ids of rebuilds unique
 

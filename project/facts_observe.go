@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/observed"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
@@ -123,6 +124,10 @@ func (o *observer) observe(ctx context.Context) (f *facts, err error) {
 			f.dags[d.Name] = d
 		}
 		return err
+	})
+	g.Go(func() error {
+		f.scripts = observed.OrUnreadable(o.cluster.Scripts(ctx)) // they only cause warnings
+		return nil
 	})
 	return f, g.Wait()
 }

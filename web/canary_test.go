@@ -57,7 +57,7 @@ var (
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
 		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics WriteMessage Workspace
-		ReadWorkspaceFile SaveWorkspaceFile RenewLease ChangeLease AcceptFinding`)
+		ReadWorkspaceFile SaveWorkspaceFile RenewLease ChangeLease AcceptFinding Scripts`)
 )
 
 func TestEveryOperationIsSearchedForCanaries(t *testing.T) {

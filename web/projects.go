@@ -17,12 +17,14 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/observed"
 	"github.com/weirstream/weir/web/provision"
 )
 
 const (
 	maxProjectBytes = 64 << 20
 	datasetsTimeout = 10 * time.Minute
+	scriptsTimeout  = 20 * time.Second
 	rewriteTimeout  = 24 * time.Hour
 )
 
@@ -35,6 +37,8 @@ var (
 		"inputs":  namesDataset.filter,
 		"columns": fields{"from": namesDataset.filter}.showing("name", "type").filter,
 	}.showing("mode", "task")
+	scriptFields = fields{"outputs": outputFields.filter, "reads": namesDataset.filter}.
+			showing("version", "name", "task", "owner", "last_run", "record")
 
 	projectFields = fields{
 		"settings":    setting,
@@ -63,6 +67,9 @@ func (s *server) projectOperations() []operation {
 			handler: withBody(s.acceptFinding), summary: "Make what a finding has noticed the new normal"},
 		{name: "DatasetCounts", route: "GET /lineage/counts", role: token.Viewer, viewer: everything,
 			handler: withQuery(s.datasetCounts), summary: "Get the rows, nulls and violations of a dataset by the hour"},
+		{name: "Scripts", route: "GET /lineage/scripts", role: token.Viewer, handler: plain(s.listScripts),
+			viewer:  fields{"scripts": scriptFields.filter, "unreadable": masked}.view,
+			summary: "List what PySpark scripts were seen to read and write"},
 		{name: "PutProject", route: "POST /projects", role: token.Submitter, maxBytes: maxProjectBytes, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.putProject),
 			summary: "Store the next record of a project"},
 		{name: "PutProjectFiles", route: "POST /projects/{project}/files", role: token.Submitter,
@@ -111,6 +118,16 @@ func (s *server) listProjects(r *http.Request) (api.Projects, error) {
 	slices.Sort(all.Channels)
 	all.Channels = slices.Compact(all.Channels)
 	return all, err
+}
+
+func (s *server) listScripts(r *http.Request) (api.Scripts, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), scriptsTimeout)
+	defer cancel()
+	lake, err := s.cluster.Lake()
+	if err != nil || lake == "" {
+		return observed.OrUnreadable(api.Scripts{}, err), nil
+	}
+	return observed.OrUnreadable(observed.Read(ctx, lake)), nil
 }
 
 func (s *server) project(r *http.Request) (*api.Project, error) {

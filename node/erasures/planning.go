@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/project/erase"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/observed"
 	"github.com/weirstream/weir/sql/identity"
 )
 
@@ -130,13 +131,37 @@ func personalTables(p *api.Project) (names []string) {
 	return names
 }
 
+// planWithScripts is erase.Plan for a project together with what scripts have computed from its people.
+func (f erasureFacts) planWithScripts(
+	ctx context.Context, p api.Project, outside []api.Resource, identities []string,
+) (api.Erasure, error) {
+	lake, err := f.Datasets.Lake()
+	if err != nil {
+		return api.Erasure{}, err
+	}
+	scripts, own := observed.OrUnreadable(observed.Read(ctx, lake)), len(p.Resources)
+	p.Resources = slices.Concat(p.Resources, scripts.Resources())
+	f.personal = personalTables(&p)
+	// Other outputs of scripts stay out. Their tables are still written by somebody whom the project does not know.
+	isPersonal := func(in api.Input) bool { return slices.Contains(f.personal, in.Dataset.String()) }
+	isOther := func(o api.Output) bool { return !slices.ContainsFunc(o.Inputs, isPersonal) }
+	for i := own; i < len(p.Resources); i++ {
+		p.Resources[i].Outputs = slices.DeleteFunc(p.Resources[i].Outputs, isOther)
+	}
+	plan, err := erase.Plan(ctx, f, &p, outside, identities)
+	if scripts.Unreadable != nil {
+		plan.Report(api.Unreached{Kind: string(api.ScriptResource), Name: "unknown scripts",
+			Reason: strings.Join(scripts.Unreadable, "; "), Cure: "remove the cause, and erase again"})
+	}
+	return plan, err
+}
+
 // plan returns the checked plan for a request. The plan of a dry run also has row counts.
 func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureRequest) (plan api.Erasure, err error) {
 	if err := erase.CheckValues(p.Identities, req.Values); err != nil {
 		return plan, api.Wrap(api.InvalidRequest, err)
 	}
-	f.personal = personalTables(p)
-	plan, err = erase.Plan(ctx, f, p, f.Outside(ctx, p), slices.Collect(maps.Keys(req.Values)))
+	plan, err = f.planWithScripts(ctx, *p, f.Outside(ctx, p), slices.Collect(maps.Keys(req.Values)))
 	if err != nil {
 		return plan, err
 	}
@@ -156,8 +181,7 @@ func (f erasureFacts) isPlanOutdated(ctx context.Context, p *api.Project, r *era
 	if !p.At.After(r.Began) {
 		return false
 	}
-	f.personal = personalTables(p)
-	now, err := erase.Plan(ctx, f, p, nil, slices.Collect(maps.Keys(r.Keys)))
+	now, err := f.planWithScripts(ctx, *p, nil, slices.Collect(maps.Keys(r.Keys)))
 	return err != nil || !erase.Covers(&r.Erasure, &now)
 }
 

@@ -314,7 +314,9 @@ func (p *planner) planPurges(outside *lineage.Graph) {
 			continue
 		}
 		history, d := api.ErasureStep{Action: model.EraseHistory, Dataset: s.Dataset}, lineage.Parse(s.Dataset)
-		if s.Job == "" && s.Way != model.BySamples && (p.graph.Writers(d) == nil || outside.Writers(d) != nil) {
+		writers := p.graph.Writers(d) // The erasure cannot wait for a script, as it does for a task.
+		uncontrolled := writers == nil || outside.Writers(d) != nil || slices.ContainsFunc(writers, isScript)
+		if s.Job == "" && s.Way != model.BySamples && uncontrolled {
 			history.Way = model.SparingOrphans
 			p.Report(api.Unreached{Kind: "writers", Name: s.Dataset, Cure: "erase the people there too, and run VACUUM",
 				Reason: "writers outside the project may add the people again, and their uncommitted files stay"})

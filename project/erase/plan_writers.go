@@ -138,10 +138,16 @@ func (p *planner) planOutput(job string, o identity.Output, isView bool, state [
 	}
 }
 
-// visitTask follows the identities that a task copies.
+func isScript(w lineage.Writer) bool { return w.Resource.Kind == api.ScriptResource }
+
+// visitTask follows the identities that a task or a script copies.
 func (p *planner) visitTask(w lineage.Writer) {
 	name, at := w.Output.Dataset.String(), p.place(w.Output.Dataset.String())
 	task := "the task " + w.Resource.Name + "." + w.Output.Task
+	cure := "run weir rebuild " + name + ", and erase again"
+	if isScript(w) {
+		task, cure = "the script "+w.Resource.Name, "let the script overwrite it, and erase again"
+	}
 	reached := false
 	for _, d := range p.graph.Inputs(w) {
 		if p.visit(d); !p.personal(d.String()) {
@@ -168,7 +174,6 @@ func (p *planner) visitTask(w lineage.Writer) {
 			p.addColumns(c)
 		}
 	}
-	cure := "run weir rebuild " + name + ", and erase again"
 	if !p.personal(name) {
 		p.miss(name, task+" computes it from the people's rows, and copies no identity to it",
 			"if it has their data, "+cure+"; if a column has their values unchanged, declare that instead")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/project/observed"
 )
 
 func lineageCommand() *cobra.Command {
@@ -31,7 +33,8 @@ from it (downstream), with the job or the task of each step. Given a column, it 
 A job stands for all that it writes. Without an argument, it shows the whole graph.
 
 In the folder of a project, it reads the project's files and needs no cluster. Elsewhere, or with
---job-manager, it shows the projects that were applied to the cluster.`,
+--job-manager, it shows the projects that were applied to the cluster. What PySpark scripts have
+written in the lake is marked as observed.`,
 		Example: `  weir lineage gold.revenue
   weir lineage topic:orders.price --downstream
   weir lineage -o openlineage`,
@@ -58,6 +61,7 @@ In the folder of a project, it reads the project's files and needs no cluster. E
 // A lineageSource has the projects that a query is about, and the settings that say where their datasets are.
 type lineageSource struct {
 	projects []api.Project
+	scripts  api.Scripts
 	settings map[string]string
 }
 
@@ -70,10 +74,14 @@ func findLineage(cmd *cobra.Command, params []string, places bool) (from lineage
 	switch {
 	case t.Project != nil && !cmd.Flags().Changed("job-manager"):
 		from.projects, err = lineageOfFiles(cmd, t, params)
+		from.scripts = observed.OrUnreadable(scriptsOfLake(ctx, t))
 	case params != nil:
 		err = errors.New("--param applies to the files of a project, and this is the lineage of a cluster: run the command in the project's folder, without --job-manager")
 	default:
-		from.projects, err = lineageOfCluster(ctx, t)
+		from, err = lineageOfCluster(ctx, t)
+	}
+	for _, why := range from.scripts.Unreadable {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the lineage may lack scripts:", why)
 	}
 	if err == nil && places {
 		from.settings, err = placesOf(ctx, t)
@@ -116,16 +124,27 @@ func connected(ctx context.Context, t *target.Target) (*api.Client, error) {
 	return rest, t.Connect(ctx, rest)
 }
 
-func lineageOfCluster(ctx context.Context, t *target.Target) ([]api.Project, error) {
+func scriptsOfLake(ctx context.Context, t *target.Target) (api.Scripts, error) {
+	lake, err := t.RevealedLake(ctx)
+	if err != nil {
+		return api.Scripts{}, err
+	}
+	return observed.Read(ctx, lake)
+}
+
+func lineageOfCluster(ctx context.Context, t *target.Target) (from lineageSource, err error) {
 	rest, err := connected(ctx, t)
 	if err != nil {
-		return nil, err
+		return from, err
 	}
 	all, err := rest.Projects(ctx)
-	if err == nil && len(all.Projects) == 0 {
+	if err == nil {
+		from.projects, from.scripts = all.Projects, observed.OrUnreadable(rest.Scripts(ctx))
+	}
+	if err == nil && len(all.Projects)+len(from.scripts.Scripts) == 0 {
 		err = errors.New("the cluster has no project, and only projects have lineage: run the command in a project's folder, or weir apply one")
 	}
-	return all.Projects, client.OrTooOld(err)
+	return from, client.OrTooOld(err)
 }
 
 // placesOf returns the settings that say where the lake and the brokers of a target are.

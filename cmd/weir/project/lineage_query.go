@@ -33,10 +33,11 @@ type lineageEdge struct {
 	Task       string           `json:"task,omitempty"`
 	File       string           `json:"file,omitempty"`
 	Mode       api.WriteMode    `json:"mode"`
+	Observed   bool             `json:"observed,omitempty"`
 }
 
 func (q lineageQuery) print(out io.Writer, format cli.Format, from lineageSource) error {
-	var resources []api.Resource
+	resources := from.scripts.Resources()
 	for _, p := range from.projects {
 		resources = append(resources, p.Resources...)
 	}
@@ -127,6 +128,7 @@ func (q lineageQuery) edges(g *lineage.Graph, asked api.ColumnRef) map[string]an
 			edges = append(edges, lineageEdge{
 				From: e.From.Dataset.String(), FromColumn: e.From.Column, To: e.To.Dataset.String(), ToColumn: e.To.Column,
 				Kind: e.Resource.Kind, Name: e.Resource.Name, Task: e.Output.Task, File: e.Resource.File, Mode: e.Output.Mode,
+				Observed: e.Resource.Kind == api.ScriptResource,
 			})
 		}
 		result[string(d)] = edges
