@@ -147,6 +147,8 @@ func (p *planner) visitTask(w lineage.Writer) {
 	cure := "run weir rebuild " + name + ", and erase again"
 	if isScript(w) {
 		task, cure = "the script "+w.Resource.Name, "let the script overwrite it, and erase again"
+	} else if w.Resource.Kind == api.TableResource {
+		task, cure = "dbt", "run dbt build --full-refresh for its model, and erase again"
 	}
 	reached := false
 	for _, d := range p.graph.Inputs(w) {

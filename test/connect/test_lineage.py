@@ -1,3 +1,4 @@
+# mypy: allow-untyped-decorators
 """What scripts read and write is in the lineage, in the plan's warnings and in erasures."""
 
 import json

@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """Pipelines in Python, through weir check, test, lineage and apply."""
 
 import contextlib
@@ -51,7 +52,8 @@ def test_a_dataset_has_the_plan_of_the_same_query_in_sql(weir):
     )
     in_python = weir.run("explain", "main.py")
     (weir.folder / "main.py").unlink()
-    sql = "CREATE MATERIALIZED VIEW totals AS SELECT shop, sum(price) AS total FROM raw.orders WHERE price > 0 GROUP BY shop"
+    sql = """CREATE MATERIALIZED VIEW totals AS
+        SELECT shop, sum(price) AS total FROM raw.orders WHERE price > 0 GROUP BY shop"""
     write(weir, {"main.sql": sql})
     assert re.findall(r"(?m)^\W*(\w+)", in_python) == re.findall(r"(?m)^\W*(\w+)", weir.run("explain", "main.sql"))
 

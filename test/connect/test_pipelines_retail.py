@@ -1,3 +1,4 @@
+# mypy: ignore-errors
 """The retail project in SQL, in Python and in dbt must be the same project to its users."""
 
 import collections

@@ -131,19 +131,21 @@ def append_flow(
 def create_sink(name: str, format: str, options: Rules = None) -> None:
     """Declares one INSERT for all flows of the sink."""
     given = {key.lower(): value for key, value in (options or {}).items()}
-    given.pop("checkpointlocation", None)
+    given.pop("checkpointlocation", "")
 
     def write() -> str:
         if name not in flows:
             raise AnalysisException(f"nothing writes the sink {name}: add an append_flow")
         rows = functools.reduce(lambda a, b: a.unionByName(b), (frame() for frame in flows[name]))
         if format == "kafka":
+            if "topic" not in given or {"headers", "partition"} & set(rows.columns):
+                raise AnalysisException("a Kafka sink takes the option topic, and only the columns key and value")
             key = F.col("key") if "key" in rows.columns else F.lit(None)
             rows = rows.select(key.cast("binary").alias("key"), F.col("value").cast("binary").alias("value"))
             own = {"connector": "kafka", "format": "raw", "key.format": "raw", "key.fields": "key"}
             own["value.fields-include"] = "EXCEPT_KEY"
         elif format == "delta":
-            own = {"connector": "delta", "table": given.pop("tablename", None) or given.pop("path", "")}
+            own = {"connector": "delta", "table": given.pop("tablename", "") or given.pop("path", "")}
         else:
             own = {"connector": "filesystem", "format": format}
         own |= {key.replace("kafka.", "properties.", 1): value for key, value in given.items()}

@@ -101,7 +101,8 @@ class Statement:
         self.sql: str | None = None
         self.begun = False
         owner = getattr(Statement, "current", None)
-        self.file, self.line = (owner.file, owner.line) if owner else ("", 1)
+        self.file: str = owner.file if owner else ""
+        self.line: int = owner.line if owner else 1
         if owner and owner.write is str:
             calls = traceback.walk_stack(None)
             places = ((f.f_code.co_filename, line) for f, line in calls if f.f_code.co_name == "<module>")

@@ -22,7 +22,7 @@ from .datasets import pairs, translate
 from .graph import Statement, ask, parts_of, quoted, table_name, text
 
 QUERY = re.compile(r"(?is)(\s|--[^\n]*|/\*.*?\*/|\()*(select|with|from|values|table)\b")
-CHANGES = {"skipchangecommits": "skip", "ignoredeletes": "skip_deletes", "ignorechanges": "added"}
+CHANGES = {"skipchangecommits": "skip", "ignorechanges": "added", "ignoredeletes": "skip_deletes"}
 TUNING = ("maxfilespertrigger", "maxbytespertrigger", "numpartitions")
 
 
@@ -60,8 +60,8 @@ def view(query: str, streaming: bool, table: str = "") -> Any:
 
 def read(plan: Any) -> Any:
     named, streaming = isinstance(plan, Read), bool(plan._is_streaming)
-    spelled = {key: value for key, value in (plan.options if named else plan._options or {}).items() if value is not None}
-    options = {key.lower(): value for key, value in spelled.items() if key.lower() not in TUNING}
+    spelled = plan.options if named else plan._options or {}
+    options = {key.lower(): value for key, value in spelled.items() if value is not None and key.lower() not in TUNING}
     if named:
         return read_table(plan.table_name, options, streaming)
     format, paths = (plan._format or "parquet").lower(), plan._paths or [options.pop("path", "")]
@@ -91,7 +91,8 @@ def arguments(options: dict[str, str]) -> str:
 
 
 def read_table(name: str, options: dict[str, str], streaming: bool) -> Any:
-    hints = {"changes": way for key, way in CHANGES.items() if options.pop(key, "").lower() == "true"}
+    ways = [way for key, way in CHANGES.items() if options.pop(key, "").lower() == "true"]
+    hints = {"changes": ways[0]} if ways else {}
     if "startingversion" in options:
         hints["start_version"] = options.pop("startingversion")
     if options:

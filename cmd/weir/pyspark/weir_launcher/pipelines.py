@@ -13,7 +13,8 @@ import pyspark.pipelines
 from pyspark import cloudpickle
 from pyspark.errors import AnalysisException, utils
 from pyspark.sql import SparkSession
-from pyspark.sql.connect import client, proto, types as connect_types
+from pyspark.sql.connect import client, proto
+from pyspark.sql.connect import types as connect_types
 from pyspark.sql.connect.client.core import DefaultChannelBuilder
 
 from . import classic, dataframes, datasets, definitions, graph, inputs, udfs

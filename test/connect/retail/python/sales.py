@@ -1,3 +1,4 @@
+# mypy: allow-untyped-decorators
 """The views of examples/retail/project/sql/sales.sql."""
 
 from pyspark import pipelines as dp
