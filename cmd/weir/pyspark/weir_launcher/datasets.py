@@ -10,7 +10,7 @@ from pyspark.errors import AnalysisException
 from pyspark.sql import SparkSession
 from pyspark.sql import functions as F
 
-from .graph import Statement, ask, declared, quoted, table_name, text
+from .graph import Statement, ask, declared, location, quoted, table_name, text
 
 Rules = dict[str, str] | None
 Decorator = Callable[[Any], Any]
@@ -132,6 +132,7 @@ def create_sink(name: str, format: str, options: Rules = None) -> None:
     """Declares one INSERT for all flows of the sink."""
     given = {key.lower(): value for key, value in (options or {}).items()}
     given.pop("checkpointlocation", "")
+    given |= {"path": location(given["path"])} if "path" in given else {}
 
     def write() -> str:
         if name not in flows:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import base64
 import json
 import os
+import re
 import sys
 import traceback
 from collections.abc import Callable
@@ -63,6 +64,11 @@ def ask(question: str, **arguments: Any) -> Any:
 
 def relative(file: str) -> str:
     return os.path.relpath(file, ROOT)
+
+
+def location(path: str) -> str:
+    """Returns a path as connectors take it. Hadoop writes a local one as file:/folder."""
+    return re.sub(r"^file:/+", "/", path)
 
 
 def text(value: object) -> str:

@@ -19,7 +19,7 @@ from pyspark.sql.connect.streaming.readwriter import DataStreamReader
 from pyspark.sql.pandas.types import from_arrow_schema
 
 from .datasets import pairs, translate
-from .graph import Statement, ask, parts_of, quoted, table_name, text
+from .graph import Statement, ask, location, parts_of, quoted, table_name, text
 
 QUERY = re.compile(r"(?is)(\s|--[^\n]*|/\*.*?\*/|\()*(select|with|from|values|table)\b")
 CHANGES = {"skipchangecommits": "skip", "ignorechanges": "added", "ignoredeletes": "skip_deletes"}
@@ -67,8 +67,9 @@ def read(plan: Any) -> Any:
     format, paths = (plan._format or "parquet").lower(), plan._paths or [options.pop("path", "")]
     if len(paths) > 1:
         raise AnalysisException("a pipeline reads one path at a time: use a pattern, or union")
-    if plan._schema:
-        options["schema"] = ask("type", value=plan._schema)["ddl"]
+    paths = [location(paths[0])]
+    if plan._schema:  # Spark reads files as if each column could be null
+        options["schema"] = ask("type", value=re.sub(r'("nullable": ?)false', r"\1true", plan._schema))["ddl"]
     if format == "delta":
         return read_table("delta." + quoted(paths[0]), options, streaming)
     if format in ("rate", "rate-micro-batch"):
@@ -81,7 +82,7 @@ def read(plan: Any) -> Any:
         files = f"cloud_files({text(paths[0])}, {text(format)}, map({listed}))"
     else:  # Spark's readers have other defaults than read_files
         defaults = {"format": format, "schemaevolutionmode": "none"}
-        defaults |= {"header": "false", "inferschema": "false"} if format == "csv" else {}
+        defaults |= {"header": "false", "inferschema": "false", "escape": "\\"} if format == "csv" else {}
         files = f"read_files({text(paths[0])}, {arguments(defaults | options)})"
     return view(f"SELECT *, input_file_name() AS `input_file_name()`, _metadata FROM STREAM {files}", streaming)
 
