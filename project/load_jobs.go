@@ -231,7 +231,9 @@ func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 		return nil, nil
 	}
 	t, err := f.options.Lake.Table(name)
-	if t == nil && err == nil {
+	if t == nil && err == nil && slices.ContainsFunc(f.dbt.tables, func(r api.Resource) bool { return r.Name == d.String() }) {
+		err = fmt.Errorf("%s does not exist yet, so its columns are not known: build it with dbt first", d)
+	} else if t == nil && err == nil {
 		key := "tables"
 		if !is.written {
 			key = "external"

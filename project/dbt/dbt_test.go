@@ -25,6 +25,9 @@ func TestAsSpark(t *testing.T) {
 			t.Errorf("%s: got %v, want a refusal that names it", part, err)
 		}
 	}
+	if _, err := asSpark("SELECT a b c FROM t"); err == nil || strings.Contains(err.Error(), "dialect") {
+		t.Errorf("got %v, want a syntax error", err)
+	}
 	if _, err := asSpark("SELECT CAST(a AS int) FROM t"); err == nil {
 		t.Error("a cast that rounds in DuckDB and truncates in Spark is accepted")
 	}
@@ -54,15 +57,15 @@ func TestJobHasItsViews(t *testing.T) {
 	}
 	job, err := m.Job(m.Nodes["model.totals"])
 	for _, want := range []string{
-		"VIEW `s`.`totals` PARTITIONED BY (shop, day) AS", "FROM `paid` GROUP",
-		"CREATE TEMPORARY VIEW `paid` AS SELECT * FROM `raw`.`orders` WHERE",
+		"VIEW `s`.`totals` PARTITIONED BY (shop, day) AS", "from `paid` group",
+		"CREATE TEMPORARY VIEW `paid` AS select * from `raw`.`orders` where",
 	} {
 		if err != nil || !strings.Contains(job, want) {
 			t.Errorf("got %s, %v; want %s in it", job, err, want)
 		}
 	}
 	m.Nodes["model.paid"].Code = "select price / 2 as price from t"
-	if _, err = m.Job(m.Nodes["model.totals"]); err == nil || !strings.Contains(err.Error(), `models/paid.sql "price / 2"`) {
+	if _, err = m.Job(m.Nodes["model.totals"]); err == nil || !strings.Contains(err.Error(), `models/paid.sql: "price / 2"`) {
 		t.Errorf("got %v, want the file and the part that differs", err)
 	}
 }

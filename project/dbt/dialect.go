@@ -21,11 +21,14 @@ var (
 func asSpark(query string) (string, error) {
 	statement, err := syntax.Parse(query, syntax.DuckDB)
 	if err != nil {
-		return "", fmt.Errorf("the SQL cannot be parsed (%w)", err)
+		return "", err
 	}
 	syntax.Walk(statement, func(n syntax.Node) bool {
-		if err == nil && !prepare(n) {
-			err = fmt.Errorf("%.80q may mean something else in the dialect of streams", n.Pos().Of(query))
+		if raw, ok := n.(*syntax.Raw); ok && raw.Err != nil {
+			err = raw.Err.In(query)
+		} else if err == nil && !prepare(n) {
+			err = fmt.Errorf("%.80q may mean something else in the dialect of streams: write the model in Spark's, "+
+				"with config(meta={'dialect': 'spark'}), or materialize it as a table", n.Pos().Of(query))
 		}
 		return err == nil
 	})

@@ -36,14 +36,14 @@ func (m *Manifest) inputs(n *Node) (all []*Node) {
 	return all
 }
 
-// query returns the SQL of a node, in which each input has the name that nameOf gives it.
-func (m *Manifest) query(n *Node, nameOf func(*Node) syntax.Name) string {
+// query returns the SQL of a node, in which each input has the name that nameOf gives it, quoted for a dialect.
+func (m *Manifest) query(n *Node, d syntax.Dialect, nameOf func(*Node) syntax.Name) string {
 	inputs := slices.DeleteFunc(append(m.inputs(n), n), func(input *Node) bool { return input.Relation == "" })
 	// Without quotes, one name can be the start of another.
 	slices.SortFunc(inputs, func(a, b *Node) int { return len(b.Relation) - len(a.Relation) })
 	var pairs []string
 	for _, input := range inputs {
-		pairs = append(pairs, input.Relation, printName(nameOf(input), m.dialectOf(n)))
+		pairs = append(pairs, input.Relation, printName(nameOf(input), d))
 	}
 	return strings.NewReplacer(pairs...).Replace(n.Code)
 }
@@ -63,12 +63,15 @@ func (m *Manifest) Job(n *Node) (string, error) {
 		return input.Table()[1:]
 	}
 	for i := 0; i < len(queue); i++ {
-		query := m.query(queue[i], nameOf)
+		query := m.query(queue[i], syntax.Spark, nameOf)
 		if m.dialectOf(queue[i]) == syntax.DuckDB {
-			var err error
-			if query, err = asSpark(query); err != nil {
-				return "", fmt.Errorf("the model %s cannot be kept up as a stream, because in %s %w: write it in Spark's "+
-					"dialect, with config(meta={'dialect': 'spark'}), or materialize it as a table", n.Name, queue[i].File, err)
+			rewritten, err := asSpark(m.query(queue[i], syntax.DuckDB, nameOf))
+			if err != nil {
+				return "", fmt.Errorf("the model %s cannot be kept up as a stream: %s: %w", n.Name, queue[i].File, err)
+			}
+			// If Spark reads the text as the same tree, it stays, and so do the lines of its mistakes.
+			if tree, err := syntax.Parse(query, syntax.Spark); err != nil || syntax.Print(tree, syntax.Spark) != rewritten {
+				query = rewritten
 			}
 		}
 		if i > 0 {
@@ -115,7 +118,7 @@ func (m *Manifest) Tasks() schedule.DAG {
 		if n.Language == "python" {
 			continue
 		}
-		if d.Files[id] = m.query(n, (*Node).Table); n.Kind != "test" {
+		if d.Files[id] = m.query(n, m.dialectOf(n), (*Node).Table); n.Kind != "test" {
 			d.Files[id] = fmt.Sprintf(head, printName(n.Table(), m.dialectOf(n))) + d.Files[id]
 		}
 		process := &schedule.Process{Command: []string{"weir", "task", "sql", id}}

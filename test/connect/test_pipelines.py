@@ -142,6 +142,19 @@ def test_a_mistake_has_its_line(weir, body, line, says):
     assert re.search(rf"main\.py:{line}:1: .*{says}", weir.run("check", fails=True))
 
 
+def test_a_job_does_not_change_with_its_folder(weir):
+    python = """
+        @dp.materialized_view
+        def loud():
+            return spark.table("raw.orders").select(F.udf(lambda text: text.upper())("shop").alias("shop"))
+    """
+    packs = []
+    for folder in ("here", "there"):
+        write(weir, {f"{folder}/weir.yaml": PROJECT, f"{folder}/main.py": HEAD + textwrap.dedent(python)})
+        packs.append(Weir(weir.folder / folder, weir.lake, weir.env).run("explain", "main.py", "-o", "json"))
+    assert packs[0] == packs[1] and "loud" in packs[0]
+
+
 def test_the_example_of_the_manual(weir):
     page = (ROOT / "docs/reference/streaming-sql/pipelines.md").read_text()
     sql, python = (re.search(rf"(?s)```{kind}.*?\n(.*?)```", page)[1] for kind in ("sql", "python"))

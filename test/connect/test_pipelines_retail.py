@@ -131,6 +131,13 @@ def live_through(language, weir, tools):
         seen[name, "lineage"] = [line.split("  (")[0].rstrip() for line in tree.splitlines()]
     if language == "dbt":
         dbt_build(weir)
+        model = weir.folder / "dbt/models/shoppers.sql"
+        as_table = model.read_text()
+        model.write_text(as_table.replace("'table'", "'materialized_view'"))
+        assert '"avg(amount)" may mean something else' in weir.run("check", fails=True)
+        with pytest.raises(subprocess.CalledProcessError):  # no job keeps the table up
+            dbt_build(weir)
+        model.write_text(as_table)
         assert "silver.sales.amount" in weir.run("lineage", "reports.shoppers.mean", "--upstream")
         assert table(weir, f"SELECT count(*) FROM reports.shoppers WHERE household_id = {CANARY}") == ["1"]
 

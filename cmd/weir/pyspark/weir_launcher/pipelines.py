@@ -81,6 +81,15 @@ def install() -> None:
     reducers = cloudpickle.Pickler._dispatch_table
     reduce = reducers[types.CodeType]
     reducers[types.CodeType] = lambda code: reduce(code.replace(co_filename=code.co_name, co_firstlineno=1))
+    arguments = cloudpickle.Pickler._function_getnewargs
+
+    def without_path(self: Any, function: Any) -> Any:
+        code, names, *others = arguments(self, function)
+        for name in ("__file__", "__path__"):
+            names.pop(name, None)
+        return code, names, *others
+
+    cloudpickle.Pickler._function_getnewargs = without_path
     sys.modules["dlt"] = types.ModuleType("dlt")
     for module in (sys.modules["dlt"], pyspark.pipelines):
         vars(module).update(datasets.API, __all__=list(datasets.API), __getattr__=datasets.missing)

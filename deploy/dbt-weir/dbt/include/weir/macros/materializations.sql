@@ -85,8 +85,11 @@
       'A materialized view is a streaming job in Weir: name this folder under dbt in weir.yaml, and run weir apply'
     ) %}
   {% endif %}
+  {% if 'weir.view.definition' not in run_query('show tblproperties ' ~ relation).columns[0].values() %}
+    {% do exceptions.raise_compiler_error(relation ~ ' is a table that no job keeps up: drop it, and run weir apply') %}
+  {% endif %}
   {{ run_hooks(pre_hooks, inside_transaction=false) }}
   {{ run_hooks(pre_hooks, inside_transaction=true) }}
-  {% call noop_statement('main', 'kept up by Weir') %} {{ sql }} {% endcall %}
+  {% call noop_statement('main', 'left to weir apply') %} {{ sql }} {% endcall %}
   {{ return(weir_finish(relation)) }}
 {% endmaterialization %}
