@@ -25,7 +25,7 @@ func avroFunctions() []*function {
 	return []*function{{
 		names: "from_avro", args: "avro binary, schema string, [options map]", result: "type of the schema",
 		label: showing(1), example: `from_avro(x'0e', '"long"')`,
-		doc:   "Decodes a value of Avro to the types of the format avro. The default mode is FAILFAST.",
+		doc: "Decodes a value of Avro to the types of the format avro. The default mode is FAILFAST.",
 		bind: func(c *call) value {
 			t, err := c.avro().Type(c.word(1))
 			c.check(c.args[1].at, InvalidConstant, err)

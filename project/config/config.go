@@ -181,31 +181,27 @@ func Find(dir string) (*Config, error) {
 	return nil, nil
 }
 
-// Locate returns the top folder of the project that a folder is in. Outside all others, the folder of Spark's
-// specification of a pipeline is one.
+// Locate returns the top folder of the project that a folder is in. Outside all others, a folder with Spark's
+// specification of a pipeline is one. The folders below it are not in it, since releases have run their files alone.
 func Locate(dir string) (top string, found bool) {
-	if top, found = above(dir, hasProjectFile); found {
-		return top, true
-	}
-	return above(dir, hasPipelineSpec)
-}
-
-// above returns the first folder that has something, from dir upwards.
-func above(dir string, has func(dir string) bool) (string, bool) {
-	for abs, err := filepath.Abs(dir); err == nil; dir, abs = filepath.Join(dir, ".."), filepath.Dir(abs) {
-		if has(dir) {
-			return dir, true
+	top = dir
+	for abs, err := filepath.Abs(dir); err == nil; top, abs = filepath.Join(top, ".."), filepath.Dir(abs) {
+		if hasProjectFile(top) {
+			return top, true
 		}
 		if abs == filepath.Dir(abs) {
 			break
 		}
+	}
+	if pipelineSpec(dir) != nil {
+		return dir, true
 	}
 	return "", false
 }
 
 // IsProject reports whether a folder is the top of a project.
 func IsProject(dir string) bool {
-	if !hasPipelineSpec(dir) {
+	if pipelineSpec(dir) == nil {
 		return hasProjectFile(dir)
 	}
 	top, _ := Locate(dir)
@@ -217,8 +213,6 @@ func hasProjectFile(dir string) bool {
 	text, _ := sourcefile.Read(filepath.Join(dir, FileName), sourcefile.YAML) // Read reports a wrong encoding
 	return projectKey.Match(text)
 }
-
-func hasPipelineSpec(dir string) bool { return pipelineSpec(dir) != nil }
 
 func pipelineSpec(dir string) []byte {
 	text, err := sourcefile.Read(filepath.Join(dir, "spark-pipeline.yml"), sourcefile.YAML)
@@ -237,7 +231,7 @@ func Read(dir string) (*Config, error) {
 		var pipeline struct{ Name string }
 		_ = yaml.Unmarshal(spec, &pipeline) // loading the project reports the mistakes
 		name := cmp.Or(strings.Trim(notInName.ReplaceAllString(pipeline.Name, "_"), "_-"), "pipeline")
-		c, err := Parse(dir, fmt.Appendf(nil, "project: %.64q\ndialect: spark\nexternal: ['%s']\n", name, AllOthers))
+		c, err := Parse(dir, fmt.Appendf(nil, "project: %.64q\nexternal: ['%s']\n", name, AllOthers))
 		if err == nil {
 			c.OnlyPipeline = true
 		}

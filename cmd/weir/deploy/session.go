@@ -33,7 +33,7 @@ func From(ctx context.Context, c *client.Conn, path string,
 		Secrets: c.Target.SecretsDir(), SecretFile: c.Target.Keys.Secret, Stderr: io.Discard,
 	}
 	l, done, err := reader.Around(ctx, path)
-	if err != nil || l == nil || !l.Has(path) {
+	if err != nil || l == nil || !l.Has(path) || l.Config.OnlyPipeline {
 		return New(c), done, err
 	}
 	if err = c.Reach(ctx); err == nil && l.Environment.Name == config.Dev {

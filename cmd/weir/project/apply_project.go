@@ -78,6 +78,11 @@ func (o applyOptions) run(cmd *cobra.Command, c *client.Conn, cfg *config.Config
 // chooseProject returns the project that weir apply is for, or nil, and locates its cluster. dir may be empty.
 func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Config, error) {
 	top, found := config.Locate(cmp.Or(dir, "."))
+	if cfg, _ := config.Read(top); found && dir != "" && cfg != nil && cfg.OnlyPipeline { // releases have deployed its SQL
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the pipeline's specification and Python files are not used: "+
+			"run weir apply within %s, and name no folder\n", dir)
+		found = false
+	}
 	switch flags := cmd.Flags(); {
 	case flags.Changed("cancel") && !found:
 		return nil, nil
