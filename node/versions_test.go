@@ -19,7 +19,13 @@ func (c *council) again(i int, v control.Versions) *JobManager {
 		c.t.Error(err)
 	}
 	c.speaks, c.listen = v, c.all[i].Address()
-	j, err := c.start(fmt.Sprint(i), "")
+	var j *JobManager
+	var err error
+	// A child process of a parallel test holds a copy of the old listener from its fork until its exec.
+	testenv.Eventually(c.t, "the address to be free", func() bool {
+		j, err = c.start(fmt.Sprint(i), "")
+		return err == nil || !strings.Contains(err.Error(), "address already in use")
+	})
 	c.listen = ""
 	if err != nil {
 		c.t.Fatal(err)
