@@ -75,6 +75,7 @@ func (t *translator) findPipelines() {
 			l.files[kind] = slices.DeleteFunc(l.files[kind], func(s source) bool { return specOf(s) < 0 })
 		}
 	}
+	// Beside a pipeline, an __init__.py or a file of only comments is harmless to run, and would otherwise be a mistake.
 	var modules []string
 	for found := -1; found != len(t.of); { // a file may declare its datasets through a module that is found later
 		found = len(t.of)
@@ -90,9 +91,20 @@ func (t *translator) findPipelines() {
 			}
 		}
 	}
-	if l.Config.OnlyPipeline && len(t.of) == 0 && len(l.faults) == 0 {
-		l.report(yamlfile.Fault{File: l.Config.Dir, Line: 1, Column: 1, Text: "the libraries of the pipeline match " +
-			"no file in Python or SQL: name a file, or a folder with /** behind it"})
+	var files []string
+	for _, s := range l.files[jobFile] {
+		files = append(files, s.File)
+	}
+	for _, p := range t.pipelines {
+		for _, pattern := range p.Unmatched(files) {
+			f := yamlfile.Fault{File: l.Config.Path(p.Spec), Line: 1, Column: 1, Text: "the library " + pattern +
+				" matches no file in Python or SQL: name a file, or a folder with /** behind it"}
+			if l.Config.OnlyPipeline { // nothing else would find the files that were meant
+				l.report(f)
+			} else {
+				l.Warnings = append(l.Warnings, f)
+			}
+		}
 	}
 }
 

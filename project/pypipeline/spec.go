@@ -52,13 +52,22 @@ func ReadSpec(file string, text []byte) (*Pipeline, error) {
 	return p, nil
 }
 
-// Includes reports whether the specification names a file of the project. As in Spark, a pattern is a path, or a
-// folder with /** behind it.
+// Includes reports whether the specification names a file of the project.
 func (p *Pipeline) Includes(file string) bool {
-	return slices.ContainsFunc(p.patterns, func(pattern string) bool {
-		folder, recursive := strings.CutSuffix(pattern, "**")
-		return pattern == file || recursive && strings.HasPrefix(file, folder)
+	return slices.ContainsFunc(p.patterns, func(pattern string) bool { return matches(pattern, file) })
+}
+
+// Unmatched returns the patterns of its libraries that name none of some files.
+func (p *Pipeline) Unmatched(files []string) []string {
+	return slices.DeleteFunc(slices.Clone(p.patterns), func(pattern string) bool {
+		return slices.ContainsFunc(files, func(file string) bool { return matches(pattern, file) })
 	})
+}
+
+// matches takes a pattern as Spark does: a path, or a folder with /** behind it.
+func matches(pattern, file string) bool {
+	folder, recursive := strings.CutSuffix(pattern, "**")
+	return pattern == file || recursive && strings.HasPrefix(file, folder)
 }
 
 // Use returns the statement that chooses the pipeline's schema.

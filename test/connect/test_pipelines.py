@@ -155,6 +155,14 @@ def test_a_job_does_not_change_with_its_folder(weir):
     assert packs[0] == packs[1] and "loud" in packs[0]
 
 
+def test_a_library_that_matches_nothing_is_not_skipped(weir):
+    spec = "name: p\nlibraries:\n  - glob: {include: a.sql}\n"
+    write(weir, {"spark-pipeline.yml": spec, "a.sql": "CREATE MATERIALIZED VIEW a AS SELECT 1 AS n", "b.py": HEAD})
+    weir.run("check")
+    write(weir, {"spark-pipeline.yml": spec + "  - glob: {include: '*.py'}\n"})
+    assert "the library *.py matches no file" in weir.run("check", fails=True)
+
+
 def test_the_example_of_the_manual(weir):
     page = (ROOT / "docs/reference/streaming-sql/pipelines.md").read_text()
     sql, python = (re.search(rf"(?s)```{kind}.*?\n(.*?)```", page)[1] for kind in ("sql", "python"))
