@@ -65,7 +65,7 @@ func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResul
 		req, err := s.sqlRequest(r, in)
 		if err == nil {
 			req.Functions = functions
-			result, err = sqlproc.Run(ctx, s.cluster.Offload, s.Version, req)
+			result, err = sqlproc.Run(ctx, s.cluster.Offload, req)
 		}
 		return err
 	})

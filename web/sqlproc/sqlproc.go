@@ -15,7 +15,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
@@ -52,8 +51,8 @@ type Response struct {
 	Events []catalog.Event // which Run reports to the observer of its context
 }
 
-// Executable returns the path of weir-sql. version is that of this program, for the advice on how to install it.
-func Executable(version string) (string, error) {
+// Executable returns the path of weir-sql.
+func Executable() (string, error) {
 	const name = "weir-sql"
 	if exe, err := os.Executable(); err == nil {
 		beside := filepath.Join(filepath.Dir(exe), name)
@@ -64,28 +63,23 @@ func Executable(version string) (string, error) {
 	if found, err := exec.LookPath(name); err == nil {
 		return found, nil
 	}
-	at := "latest"
-	if v, _, _ := strings.Cut(version, " "); strings.HasPrefix(v, "v") {
-		at = v
-	}
-	return "", fmt.Errorf("SQL runs in a program of its own, %s, which is neither beside weir nor on the PATH: make build builds both, go install github.com/weirstream/weir/cmd/weir-sql@%s installs it", name, at)
+	return "", fmt.Errorf("SQL runs in a program of its own, %s, which is neither beside weir nor on the PATH: "+
+		"copy it from the folder bin of your clone or release archive", name)
 }
 
-// Command is the offload.Command of weir-sql. version is as for Executable.
-func Command(version string) offload.Command {
-	return func() ([]string, error) {
-		executable, err := Executable(version)
-		return []string{executable, Flag}, err
-	}
+// Command is the offload.Command of weir-sql.
+func Command() ([]string, error) {
+	executable, err := Executable()
+	return []string{executable, Flag}, err
 }
 
 // Run runs a statement in a new process, and returns when that has ended. The Kafka of req has references in place of
-// secrets, and its Lake is not needed. version is as for Executable.
-func Run(ctx context.Context, router *offload.Router, version string, req Request) (api.SQLResult, error) {
+// secrets, and its Lake is not needed.
+func Run(ctx context.Context, router *offload.Router, req Request) (api.SQLResult, error) {
 	var stdout bytes.Buffer
 	exit, err := router.Run(ctx, offload.Call{
 		Program: offload.Statement, Request: req, Kafka: req.Kafka,
-		Here: Command(version), OnlyHere: req.Functions.Dir != "",
+		Here: Command, OnlyHere: req.Functions.Dir != "",
 	}, &stdout)
 	var resp Response
 	answered := json.Unmarshal(stdout.Bytes(), &resp) == nil

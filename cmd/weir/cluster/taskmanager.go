@@ -86,7 +86,7 @@ checkpoint.`,
 			ctx, end := afterGrace(told, leaveWithin)
 			defer end(nil)
 			o.Queries = map[offload.Program]offload.Command{
-				offload.Statement: sqlproc.Command(process.Version()),
+				offload.Statement: sqlproc.Command,
 				offload.Follow:    func() ([]string, error) { return process.Isolated, nil },
 			}
 			o.Leave = told.Done()

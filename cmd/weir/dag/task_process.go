@@ -74,13 +74,13 @@ func sqlTask(cmd *cobra.Command, args []string) error {
 
 // auditTask belongs to no DAG. The leader starts it to audit a view.
 func auditTask(cmd *cobra.Command, args []string) error {
-	exe, _ := sqlproc.Executable(process.Version()) // without it, the audit says what it has not checked
+	exe, _ := sqlproc.Executable() // without it, the audit says what it has not checked
 	return audits.RunTask(cmd.Context(), args[0], exe)
 }
 
 // expectTask asks whether rules hold for a table, and fails with those that do not.
 func expectTask(cmd *cobra.Command, table string, rules []string) error {
-	exe, err := sqlproc.Executable(process.Version())
+	exe, err := sqlproc.Executable()
 	if err != nil {
 		return err
 	}

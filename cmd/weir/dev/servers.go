@@ -75,8 +75,7 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 		}
 	}
 	if d.opts.sqlListen != "" || d.opts.sparkListen != "" {
-		program := func() (string, error) { return sqlproc.Executable(process.Version()) }
-		d.announce(start("SQL server", d.opts.sqlListen, program, args...))
+		d.announce(start("SQL server", d.opts.sqlListen, sqlproc.Executable, args...))
 	}
 	if d.opts.metastoreListen != "" {
 		d.announce(start("metastore", d.opts.metastoreListen, os.Executable, "catalog", "serve"))

@@ -24,7 +24,7 @@ func RunSQL(cmd *cobra.Command, args []string) error {
 
 // ExecSQL runs weir-sql. If that fails, it has printed the reason, and the error is a cli.ExitError.
 func ExecSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	exe, err := sqlproc.Executable(Version())
+	exe, err := sqlproc.Executable()
 	if err != nil {
 		return err
 	}

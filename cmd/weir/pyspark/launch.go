@@ -94,7 +94,7 @@ func localFiles(flag, list string) (paths []string, err error) {
 }
 
 func serverCommand(cmd *cobra.Command, script string, conf map[string]string) ([]string, error) {
-	program, err := sqlproc.Executable(process.Version())
+	program, err := sqlproc.Executable()
 	if err != nil {
 		return nil, err
 	}
