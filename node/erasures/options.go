@@ -54,6 +54,7 @@ type Jobs interface {
 // Projects is what an erasure needs of a projects.Store.
 type Projects interface {
 	Get(ctx context.Context, name string) (*api.Project, error)
+	Newest(context.Context) (map[string]*api.Project, error)
 	MayErase(context.Context) bool
 	WaitsForApply(context.Context, dataflow.Pipeline) bool
 }

@@ -299,6 +299,10 @@ func (x erasureSteps) deleteHistory(ctx context.Context, s *api.ErasureStep) err
 	if err != nil {
 		return err
 	}
+	removed, err := JobEraser{x.Options}.removedJobs(ctx, x.record.Project)
+	if err != nil {
+		return err
+	}
 	orphansBefore := x.orphanCutoff(ctx, s.Dataset)
 	// Orphans are data files that no version refers to.
 	switch s.Way {
@@ -314,7 +318,7 @@ func (x erasureSteps) deleteHistory(ctx context.Context, s *api.ErasureStep) err
 	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
 		behind, err := driver.CutHistory(ctx, store, s.Version, orphansBefore)
 		if err == nil {
-			err = JobEraser{x.Options}.releaseRetiredReaders(ctx, store, s.Dataset, behind)
+			err = JobEraser{x.Options}.releaseRetiredReaders(ctx, store, s.Dataset, behind, removed)
 		}
 		if err == nil && behind != nil && waited > readerTimeout {
 			err = blockedBy("its earlier versions are needed by %s: let that run until it has caught up, or delete "+

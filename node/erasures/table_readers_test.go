@@ -13,7 +13,7 @@ func TestRetiredReaders(t *testing.T) {
 		"gold.in": true, "gold.in@1": true, "gold.s.t@1": true,
 		"gold.in@2": false, "gold.s.t@3": false, "gold.eu.in": false, "other.s.t": false, "pins": false,
 	} {
-		if got := isRetired(reader, "s.t", operators); got != want {
+		if got := isRetired(reader, "s.t", operators, nil); got != want {
 			t.Errorf("isRetired(%s) = %v, want %v", reader, got, want)
 		}
 	}

@@ -71,7 +71,7 @@ func (e JobEraser) traceJob(
 			reach.Unreached = append(reach.Unreached, model.Unreached{
 				Kind: "state", Name: string(j.Pipeline) + "/" + string(op.Name),
 				Reason: "the source's inbox or position may have records that it has received",
-				Cure:   "erase again when the job has read them",
+				Cure:   "let the job read them; Weir cannot check that, so this entry stays",
 			})
 		}
 	}

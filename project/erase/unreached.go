@@ -53,7 +53,7 @@ func (p *planner) reportReaders(d api.Dataset, missed bool, outside *lineage.Gra
 	for _, w := range outside.Readers(d) {
 		p.Report(api.Unreached{Kind: string(w.Resource.Kind), Name: w.Resource.Name,
 			Reason: fmt.Sprintf("it is not of this project, and computes %s from %s", w.Output.Dataset, d),
-			Cure:   "erase the people in its project too"})
+			Cure:   "erase the people in its project too; if the job was removed, delete what it wrote and its savepoints"})
 	}
 	for _, w := range p.graph.Readers(d) {
 		if missed && w.Resource.Kind == api.JobResource {

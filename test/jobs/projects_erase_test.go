@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -83,6 +84,29 @@ func TestEraseAfterRebuilds(t *testing.T) {
 	erase("zzsecond")
 	p.send(`{"text": "other", "v": 2}`)
 	p.sums("3 3", "sum", "bare")
+}
+
+// An erasure does not wait for a job that the project has removed. If that job returns, it shows no erased row.
+func TestEraseAfterARemoval(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "topics: {", "identities: {person: ['topic:n.text']}\ntopics: {")
+	p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.raw AS SELECT text, v FROM n;")
+	const sum = "CREATE MATERIALIZED VIEW s.sum AS SELECT text, sum(v) AS v FROM s.raw GROUP BY text;"
+	file := p.Write("b.sql", sum)
+	p.prod("apply", "--yes")
+	p.send(`{"text": "zzfirst", "v": 100}`, `{"text": "other", "v": 1}`)
+	p.sums("101", "sum")
+	if err := os.Remove(file); err != nil {
+		t.Fatal(err)
+	}
+	p.prod("apply", "--yes")
+	shows(t, p.prod("erase", "person=zzfirst", "--yes"), "s.raw: time travel ends", "if the job was removed")
+
+	p.Write("b.sql", sum)
+	p.prod("apply", "--yes")
+	p.send(`{"text": "other", "v": 2}`)
+	p.sums("3", "sum")
 }
 
 // A join by another key needs a rebuild. One erasure suffices, although other jobs read only its appends.
