@@ -97,8 +97,11 @@ func (t *translator) findPipelines() {
 	}
 	for _, p := range t.pipelines {
 		for _, pattern := range p.Unmatched(files) {
-			f := yamlfile.Fault{File: l.Config.Path(p.Spec), Line: 1, Column: 1, Text: "the library " + pattern +
-				" matches no file in Python or SQL: name a file, or a folder with /** behind it"}
+			cause := " matches no file in Python or SQL: name a file, or a folder with /** behind it"
+			if strings.HasPrefix(pattern, "../") {
+				cause = " is outside the project: put a weir.yaml in a folder that has both it and this file"
+			}
+			f := yamlfile.Fault{File: l.Config.Path(p.Spec), Line: 1, Column: 1, Text: "the library " + pattern + cause}
 			if l.Config.OnlyPipeline { // nothing else would find the files that were meant
 				l.report(f)
 			} else {

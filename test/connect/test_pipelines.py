@@ -4,10 +4,11 @@
 import contextlib
 import json
 import re
+import subprocess
 import textwrap
 
 import pytest
-from harness import ROOT, Weir, eventually
+from harness import BIN, ROOT, Weir, eventually
 
 HEAD = "from pyspark import pipelines as dp\nfrom pyspark.sql import functions as F\n"
 PROJECT = """
@@ -161,6 +162,21 @@ def test_a_library_that_matches_nothing_is_not_skipped(weir):
     weir.run("check")
     write(weir, {"spark-pipeline.yml": spec + "  - glob: {include: '*.py'}\n"})
     assert "the library *.py matches no file" in weir.run("check", fails=True)
+
+
+def test_a_library_beside_the_folder_of_its_specification(weir):
+    spec = "name: p\nlibraries:\n  - glob: {include: ../src/a.sql}\n"
+    write(weir, {"conf/spark-pipeline.yml": spec, "src/a.sql": "CREATE MATERIALIZED VIEW a AS SELECT 1 AS n"})
+    assert "put a weir.yaml in a folder" in Weir(weir.folder / "conf", weir.lake, weir.env).run("check", fails=True)
+    write(weir, {"weir.yaml": "project: p"})
+    assert "src/a.sql is valid" in weir.run("check")
+
+
+def test_a_parameter_that_python_reads_is_not_called_unused(weir):
+    project(weir, "dp.materialized_view(name='a')(lambda: spark.range(int(spark.conf.get('n'))))")
+    command = [BIN / "weir", "check", "--param", "n=3"]
+    done = subprocess.run(command, cwd=weir.folder, env=weir.env, capture_output=True, text=True, check=True)
+    assert "not used" not in done.stderr
 
 
 def test_the_example_of_the_manual(weir):

@@ -108,6 +108,9 @@ func (x *examiner) job(ctx context.Context, path string) (d jobfile.Definition, 
 		return nil, err
 	}
 	x.use(d.Given(x.params))
+	if filepath.Ext(path) == ".py" {
+		x.use(x.params) // its SQL does not show what it has read with spark.conf.get
+	}
 	return d, nil
 }
 
