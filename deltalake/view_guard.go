@@ -14,7 +14,8 @@ type ViewError struct{ Owner string }
 
 func (e *ViewError) Error() string {
 	return fmt.Sprintf("deltalake: the table is a materialized view, and only its job %q writes it: "+
-		"change its query with weir upgrade, or cancel the job and remove the view with DROP TABLE", e.Owner)
+		"that job also compacts it, and deletes replaced files after delta.deletedFileRetentionDuration; "+
+		"change its query with weir apply or weir upgrade, or cancel the job and remove the view with DROP TABLE", e.Owner)
 }
 
 // IsView reports whether the table is a materialized view.

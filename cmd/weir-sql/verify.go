@@ -232,6 +232,8 @@ func (all *verdicts) add(v sql.Verification) error {
 	switch {
 	case v.Version < 0: // it could not be opened
 		text = fmt.Sprintf("%s: %s", v.Verdict, v.Name)
+	case v.Verdict == sql.Equal && len(v.Allowed) > 0:
+		text += fmt.Sprintf(" has %d rows, which are those of its query with the exceptions below", v.Rows)
 	case v.Verdict == sql.Equal:
 		text += fmt.Sprintf(" has the %d rows of its query", v.Rows)
 	case v.Verdict == sql.Different:

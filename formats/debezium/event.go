@@ -131,7 +131,7 @@ func (d *Decoder) Parse(message Value) (e Event, err error) {
 }
 
 var errNoBefore = errors.New(
-	`the change has no row in "before": give the table a PRIMARY KEY, or give a PostgreSQL table REPLICA IDENTITY FULL`)
+	`the change has no row in "before": give the table a PRIMARY KEY, also in the database, or give a PostgreSQL table REPLICA IDENTITY FULL`)
 
 // A Change is a row that an event adds or removes.
 type Change struct {

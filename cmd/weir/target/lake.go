@@ -118,7 +118,7 @@ func (t *Target) clusterLake(ctx context.Context) (string, error) {
 		fmt.Fprintf(t.cmd.ErrOrStderr(), "warning: serving %s, because the cluster does not say where its lake is; --lake avoids this warning: %v\n", DefaultLake, err)
 		return DefaultLake, nil
 	}
-	return "", fmt.Errorf("cannot use the lake of the cluster at %s, and --lake names no other: %w", t.Address, err)
+	return "", fmt.Errorf("cannot use the lake of the cluster at %s, unless you name it with --lake: %w", t.Address, err)
 }
 
 func missing(path string) bool {
