@@ -219,6 +219,9 @@ func TestUnknown(t *testing.T) {
 		"print('no DAG')":                      "dag.py: there is no DAG with tasks in it",
 		"import nowhere":                       "dag.py:1: ModuleNotFoundError: No module named 'nowhere'",
 		"from airflow import models\nmodels.x": "dag.py:2: AttributeError",
+
+		"from airflow.sdk import Variable\nVariable.get('region')": "dag.py:2: VariableNotFound: region is not there: " +
+			"keep it as a secret named AIRFLOW_VAR_REGION; top-level code needs it in this command's environment too",
 	} {
 		file := filepath.Join(t.TempDir(), "dag.py")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

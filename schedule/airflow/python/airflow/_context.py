@@ -66,6 +66,8 @@ def setting(kind: str, name: str, cure: str) -> str:
     if text is None or kind == "CONN" and not text:
         if _current and not _lookup.DESCRIPTOR and SECRET + key not in os.environ:
             logging.getLogger("airflow.task").warning("the secret %s was not looked up, because the DAG's files do not contain the name %r: upgrade this task manager", key, name)
+        if not _current and not _lookup.DESCRIPTOR:  # the file is being submitted, and the stand-in reads no secrets then
+            cure += "; top-level code needs it in this command's environment too"
         raise AirflowNotFoundException("%s is not there: keep it as a secret named %s%s" % (name, key, cure))
     return text
 
