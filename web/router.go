@@ -155,7 +155,7 @@ func (rt *router) checkSite(r *http.Request) *api.Error {
 	if ip := net.ParseIP(strings.Trim(host, "[]")); host == "localhost" || strings.HasSuffix(host, ".localhost") || ip != nil {
 		return nil
 	}
-	return api.Errorf(api.CrossSite, "this cluster has no authentication, so it answers browsers only at localhost, not at %s: start it with --secret-file", host)
+	return api.Errorf(api.CrossSite, "this cluster has no authentication, so it answers browsers only at localhost or an IP address, not at %s: start it with --secret-file", host)
 }
 
 // fromBrowser reports whether a browser may have sent a request. Programs may use any host name, but a page must not,

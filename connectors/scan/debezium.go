@@ -64,7 +64,7 @@ func (d *decoder[T]) truncation(to *column.Batch) error {
 		return errors.New(Truncated + ", which a temporal join or a continued view cannot follow: " +
 			"run weir apply, or " + spec.NewSnapshot)
 	case s.readsEvents():
-		return errors.New(cause + "give the table a PRIMARY KEY and the format's option 'apply-truncates' = 'true'")
+		return errors.New(cause + "set the format's option 'apply-truncates' = 'true', which needs a PRIMARY KEY")
 	case s.Input.Debezium:
 		return errors.New(cause + "give the source primary_key, empty the sink's table, and use weir run --fresh" +
 			emptyingLoses)
