@@ -18,6 +18,7 @@ import (
 type release struct {
 	*node
 	chart, values, lake string
+	input, inputFolder  string       // a URL in the bucket, and the server's folder for it
 	keys                string       // the folder of weir ca
 	user                *http.Client // makes a connection for each request, so that a Service chooses a pod each time
 }
@@ -34,6 +35,7 @@ func newRelease(t *testing.T, values string) *release {
 		return fmt.Sprintf("s3://%s/%s?endpoint=%s&path_style=true", filepath.Base(bucket), folder, endpoint)
 	}
 	r := &release{node: startNode(startControlPlane(t)), chart: filepath.Join(testenv.Root(t), "deploy/helm/weir"), lake: url("lake")}
+	r.input, r.inputFolder = url("input"), filepath.Join(bucket, "input")
 	r.values = rig.WriteFile(t, filepath.Join(r.dir, "values.yaml"),
 		fmt.Sprintf("checkpoints: %q\nlake: %q\nenvFrom: [{secretRef: {name: bucket}}]\n%s", url("checkpoints"), r.lake, values))
 	r.keys = r.createKeys("weir-keys")

@@ -36,9 +36,9 @@ func TestUpgrade(t *testing.T) {
 	rig.Run(t, exec.Command("bash", "-o", "pipefail", "-c", `git -C "$1" archive "$2" deploy/helm | tar x -C "$3"`, "bash", testenv.Root(t), firstChart, r.dir))
 	r.mustHelm("install", "weir", filepath.Join(r.dir, "deploy/helm/weir"), "-f", r.values)
 	r.awaitRollout()
-	input := filepath.Join(r.dir, "input")
-	rig.WriteFile(t, filepath.Join(input, "1.jsonl"), "{\"id\": 1}\n")
-	flow := fmt.Sprintf("flow: orders\nsource: {files: {path: %q, watch: 1s, fields: {id: long}}}\nsteps: [{select: {id: id}}]\nsink: {delta: bronze.orders}\n", input)
+	// The input is in the bucket, because a job that reads a local folder is not moved back to a replaced pod.
+	rig.WriteFile(t, filepath.Join(r.inputFolder, "1.jsonl"), "{\"id\": 1}\n")
+	flow := fmt.Sprintf("flow: orders\nsource: {files: {path: %q, watch: 1s, fields: {id: long}}}\nsteps: [{select: {id: id}}]\nsink: {delta: bronze.orders}\n", r.input)
 	r.weir("run", rig.WriteFile(t, filepath.Join(r.dir, "orders.yaml"), flow), "-p", "2", "--checkpoint-interval", "2s")
 	r.restarts()
 	old := r.matching(nil)
@@ -82,7 +82,7 @@ func TestUpgrade(t *testing.T) {
 	r.mustHelm("rollback", "weir")
 	r.awaitRollout()
 	r.restarts()
-	rig.WriteFile(t, filepath.Join(input, "2.jsonl"), "{\"id\": 2}\n")
+	rig.WriteFile(t, filepath.Join(r.inputFolder, "2.jsonl"), "{\"id\": 2}\n")
 	waitFor(t, "the table has both rows once", func() bool {
 		return strings.HasSuffix(r.weir("sql", "-o", "csv", "select sum(id) from bronze.orders"), "\n3")
 	})
