@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -38,6 +39,13 @@ func leafText(value any) string {
 		return x.Signature()
 	case time.Duration:
 		return x.String()
+	case map[string]json.RawMessage:
+		// Released fingerprints have the bytes as numbers. Since Go 1.27, a RawMessage prints as text.
+		plain := map[string][]byte{}
+		for key, raw := range x {
+			plain[key] = raw
+		}
+		return fmt.Sprint(plain)
 	}
 	if v := reflect.ValueOf(value); v.CanInt() || v.CanUint() {
 		return fmt.Sprintf("%d", value)
