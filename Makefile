@@ -41,7 +41,7 @@ help: ## this list
 	@sed -n 's/^part_\([a-z]*\)() { # /\1 /p' .ci/part | while read -r name text; do printf '  make %-20s %s\n' test-$$name "$$text"; done
 
 tools:
-	@command -v $(GO) >/dev/null || { echo "weir needs Go 1.26 to build: install it from your package manager or go.dev and put it on the PATH"; exit 1; }
+	@command -v $(GO) >/dev/null || { echo "weir needs Go 1.27 to build: install it from your package manager or go.dev and put it on the PATH"; exit 1; }
 	@command -v $${CC:-cc} >/dev/null || command -v gcc >/dev/null || { echo "weir needs a C compiler to build (Go plugins use cgo): install gcc or clang"; exit 1; }
 
 build: tools bin/weir bin/weir-sql ## build bin/weir and bin/weir-sql (needs Go and a C compiler; only the first build is slow)
