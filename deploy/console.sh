@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# console.sh builds and checks the web console. It needs Node 20.19 or later.
+# console.sh builds and checks the web console. It needs Node 26 or later.
 #
 #	deploy/console.sh build           write web/console/dist
 #	deploy/console.sh check           run the type checker and the linters, and compare dist with a new build
@@ -9,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../web/console"
 
 die() { echo "console.sh: $*" >&2; exit 1; }
 
-command -v npm >/dev/null || die "the web console needs Node 20.19 or later, with npm"
+command -v npm >/dev/null || die "the web console needs Node 26 or later, with npm"
 if ! cmp -s package-lock.json node_modules/.installed; then
 	npm ci --ignore-scripts --no-audit --no-fund --loglevel error
 	cp package-lock.json node_modules/.installed

@@ -84,9 +84,6 @@ const flaws = (graph: Locator): Promise<string[]> =>
   });
 
 test("layers keep their order and their limit of columns, also with a cycle", () => {
-  // Node 20 lacks it.
-  Map.groupBy ??= (all, keyOf) =>
-    [...all].reduce((map, x) => map.set(keyOf(x), [...(map.get(keyOf(x)) ?? []), x]), new Map());
   const path = ["z1", "m1", "m2", "m3", "a1", "m4"];
   const links = path.slice(1).map((to, i) => ({ from: path[i], to }));
   const columns = (most: number): string =>
