@@ -5,7 +5,7 @@
 #
 # A Go plugin loads only in the executable that it was built for. The builder therefore keeps the toolchain, the source
 # and the modules that made weir, and the runtime image gets a copy of that same executable.
-FROM golang:1.26-trixie AS builder
+FROM golang:1.27-trixie AS builder
 ARG VERSION
 ENV GOCACHE=/var/cache/go/build GOMODCACHE=/var/cache/go/mod
 WORKDIR /opt/weir
@@ -30,7 +30,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
 		python3 python3-jinja2 python3-pendulum python3-psycopg python3-pymysql python3-venv \
 	&& rm -rf /var/lib/apt/lists/* \
 	&& python3 -m venv /tmp/pip && install="/tmp/pip/bin/pip install --no-cache-dir --target /opt/pyspark" \
-	&& $install pyspark-client==4.2.0 pyarrow==26.0.1 numpy==2.4.6 pandas==2.3.3 importlib-metadata==8.7.0 \
+	&& $install pyspark-client==4.2.0 pyarrow==27.0.0 numpy==2.6.0 pandas==2.3.3 importlib-metadata==10.2.0 \
 	&& $install --no-deps delta-spark==4.4.0 && rm -r /tmp/pip \
 	&& echo 'import sys; sys.path.append("/opt/pyspark")' | tee -a /etc/python3.*/sitecustomize.py \
 	&& useradd --no-log-init --uid 10001 --create-home --home-dir /var/lib/weir weir

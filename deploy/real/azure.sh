@@ -27,7 +27,7 @@ bin=$real/azurite/node_modules/.bin/azurite-blob
 
 install() {
 	[ -x "$bin" ] && grep -q "\"version\": \"$VERSION\"" "$real/azurite/node_modules/azurite/package.json" && return
-	command -v npm >/dev/null || die "npm is missing: install Node.js 20 or later"
+	command -v npm >/dev/null || die "npm is missing: install Node.js 26 or later"
 	alone "installing azurite $VERSION" npm install --no-audit --no-fund --silent --prefix "$real/azurite" "azurite@$VERSION"
 }
 

@@ -20,7 +20,7 @@ case "$#-$kind" in
 esac
 database=$root/deploy/real/$kind.sh
 python=$("$root/deploy/real/py.sh")
-"$python" -c "import psycopg, pymysql" 2>/dev/null || "$python" -m pip install -q --disable-pip-version-check "psycopg[binary]==3.3.10" PyMySQL==1.1.2 >&2
+"$python" -c "import psycopg, pymysql" 2>/dev/null || "$python" -m pip install -q --disable-pip-version-check "psycopg[binary]==3.3.11" PyMySQL==1.2.4 >&2
 tmp=$(mktemp -d)
 server='' work=''
 trap 'kill $server $work 2>/dev/null || true; "$database" wipe $port; rm -rf "$tmp"' EXIT

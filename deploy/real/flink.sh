@@ -28,7 +28,7 @@ classpath="$runner:$home/libs/*"
 install() {
 	[ -e "$runner" ] && return
 	for tool in java javac jar mvn; do
-		command -v "$tool" >/dev/null || die "$tool is missing: install Maven and a JDK, 17 or newer"
+		command -v "$tool" >/dev/null || die "$tool is missing: install Maven and a JDK, 25 or newer"
 	done
 	alone "installing Flink $VERSION into $home" build
 }

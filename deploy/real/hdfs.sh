@@ -35,7 +35,7 @@ build() {
 
 install() {
 	installed && return
-	command -v mvn >/dev/null || die "mvn is missing: install Maven and a JDK, 17 or newer"
+	command -v mvn >/dev/null || die "mvn is missing: install Maven and a JDK, 25 or newer"
 	alone "fetching Hadoop" build
 }
 

@@ -8,7 +8,7 @@
 # It needs what spark.sh needs.
 set -euo pipefail
 
-PYTHON="pyiceberg[hive]==0.12.0 pyarrow==26.0.1"
+PYTHON="pyiceberg[hive]==0.12.0 pyarrow==27.0.0"
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 [ $# -eq 1 ] || { sed -n '2,/^[^#]/{/^[^#]/d;s/^# \{0,1\}//;p}' "$0" >&2; exit 2; }

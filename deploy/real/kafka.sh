@@ -41,7 +41,7 @@ running() { [ -s "$dir/pid" ] && kill -0 "$(cat "$dir/pid")" 2>/dev/null && grep
 
 install() {
 	[ -e "$libs/.done" ] && return
-	command -v java >/dev/null || die "java is missing: install a JDK or JRE, 17 or newer"
+	command -v java >/dev/null || die "java is missing: install a JDK or JRE, 25 or newer"
 	command -v mvn >/dev/null || die "mvn is missing: install Maven"
 	mkdir -p "$home"
 	exec 9>"$home/install.lock"

@@ -8,7 +8,7 @@
 set -uo pipefail
 
 VERSION=v0.8.2
-GOVULNCHECK=golang.org/x/vuln/cmd/govulncheck@v1.10.0
+GOVULNCHECK=golang.org/x/vuln/cmd/govulncheck@v1.11.0
 SCRIPT_LINTERS=(actionlint=1.7.12 shellcheck=0.11.0)
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel) || exit 1

@@ -25,7 +25,7 @@ home=$real/opensearch/$VERSION
 
 install() {
 	[ -e "$home/.done" ] && return
-	command -v java >/dev/null || die "java is missing: install a JDK, 17 or newer"
+	command -v java >/dev/null || die "java is missing: install a JDK, 25 or newer"
 	command -v mvn >/dev/null || die "mvn is missing: install Maven"
 	alone "fetching OpenSearch $VERSION" fetch
 }

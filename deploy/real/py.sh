@@ -20,12 +20,14 @@
 # others wait. An interrupted run leaves nothing that a later one would believe.
 set -euo pipefail
 
-PINS="deltalake==1.6.6 duckdb==1.5.5 duckdb-extension-delta==1.5.5 pyarrow==26.0.1 numpy==2.4.6 pandas==3.1.2"
-PINS+=" fastavro==1.15.0"
+# DuckDB's Delta extension has no package for a later version.
+PINS="deltalake==1.8.0 duckdb==1.5.5 duckdb-extension-delta==1.5.5 pyarrow==27.0.0 numpy==2.6.0 pandas==3.1.2"
+PINS+=" fastavro==1.16.0"
 READERS="deltalake, duckdb, pyarrow, numpy, pandas, fastavro"
 BARE="" # installed without its dependencies
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
+cd "$root" # for .python-version
 real=$root/.real
 venv=$real/py
 stamp=$venv/.pins
@@ -51,6 +53,7 @@ airflow-3.2)
 	;;
 airflow-2)
 	PINS="apache-airflow==2.11.2"
+	PATH=$("$root/deploy/real/older.sh" python):$PATH # it refuses Python 3.13 and later
 	READERS="airflow"
 	venv=$real/airflow-2
 	stamp=$venv/.pins
@@ -62,7 +65,7 @@ api)
 	stamp=$venv/.pins
 	;;
 lineage)
-	PINS="openlineage-python==1.54.0 jsonschema==4.26.0 rfc3339-validator==0.1.4 rfc3987==1.3.8 sqlglot==30.41.0"
+	PINS="openlineage-python==1.56.0 jsonschema==4.26.0 rfc3339-validator==0.1.4 rfc3987==1.3.8 sqlglot==30.42.0"
 	PINS+=" duckdb==1.5.5 duckdb-extension-tpch==1.5.5 duckdb-extension-tpcds==1.5.5"
 	READERS="openlineage.client, jsonschema, sqlglot, duckdb"
 	venv=$real/lineage
@@ -81,27 +84,29 @@ ftp)
 	stamp=$venv/.pins
 	;;
 formats)
-	PINS="confluent-kafka[avro,protobuf,json]==2.16.2 fastavro==1.15.0 protobuf==7.37.1 deltalake==1.6.6 pyarrow==26.0.1"
+	PINS="confluent-kafka[avro,protobuf,json]==2.16.2 fastavro==1.16.0 protobuf==7.37.1 deltalake==1.8.0 pyarrow==27.0.0"
 	READERS="confluent_kafka, fastavro, deltalake"
 	venv=$real/formats
 	stamp=$venv/.pins
 	;;
 pyspark)
-	PINS="pyspark-client==4.2.0 pyarrow==26.0.1 numpy==2.4.6 pandas==2.3.3 deltalake==1.6.6 pytest==9.0.2"
-	PINS+=" importlib-metadata==8.7.0"
+	PINS="pyspark-client==4.2.0 pyarrow==27.0.0 numpy==2.6.0 pandas==2.3.3 deltalake==1.8.0 pytest==9.2.0"
+	PINS+=" importlib-metadata==10.2.0"
 	BARE="delta-spark==4.4.0" # it requires the full pyspark
 	READERS="pyspark, delta, deltalake, pytest"
 	venv=$real/pyspark
 	stamp=$venv/.pins
 	;;
 dbt)
-	PINS="dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.0 confluent-kafka==2.16.2"
+	# dbt 1.11 fails on Python 3.14, and installing dbt 1.12 downloads a parser from outside the package index.
+	PATH=$("$root/deploy/real/older.sh" python):$PATH
+	PINS="dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.1 confluent-kafka==2.16.2"
 	READERS="dbt.cli.main, confluent_kafka"
 	venv=$real/dbt
 	stamp=$venv/.pins
 	;;
 lint)
-	PINS="ruff==0.17.8 mypy==2.5.0 numpy==2.4.6"
+	PINS="ruff==0.17.9 mypy==2.5.0 numpy==2.6.0"
 	READERS="ruff, mypy"
 	venv=$real/lint
 	stamp=$venv/.pins

@@ -24,7 +24,7 @@ api=$endpoint/apis/ccompat/v6
 
 install() {
 	[ -e "$home/.done" ] && return
-	command -v java >/dev/null || die "java is missing: install a JDK or JRE, 17 or newer"
+	command -v java >/dev/null || die "java is missing: install a JDK or JRE, 25 or newer"
 	command -v mvn >/dev/null || die "mvn is missing: install Maven"
 	alone "fetching Apicurio Registry $VERSION" fetch
 }

@@ -8,11 +8,12 @@
 # It needs what sql.sh does, and for superset chromium, whose executable WEIR_CHROMIUM may name.
 set -euo pipefail
 
-UV=uv==0.14.0
-RELEASED_BEFORE=2026-12-31T00:00:00Z # pins the indirect dependencies
+UV=uv==0.14.1
+RELEASED_BEFORE=2027-01-08T00:00:00Z # pins the indirect dependencies
 FRAMES=(adbc-driver-postgresql==1.13.0 asyncpg==0.32.0 connectorx==0.4.6 pandas==3.1.2 polars==2.2.0 pyarrow==27.0.0
-	"psycopg[binary]==3.3.11" psycopg2-binary==2.9.13 sqlalchemy==2.1.10)
-DBT=(dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.0)
+	"psycopg[binary]==3.3.11" psycopg2-binary==2.9.13 sqlalchemy==2.1.11)
+# These two get an older Python: py.sh says why for dbt, and Superset requires an old pandas.
+DBT=(dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.1)
 # Superset fails with a newer Flask-Caching, and does not declare that it needs cachetools.
 SUPERSET=(apache-superset==6.1.0 flask-caching==2.3.1 cachetools==8.0.5 psycopg2-binary==2.9.13 playwright==1.66.1)
 
@@ -54,11 +55,11 @@ for check; do
 		"$root/deploy/real/with.sh" postgres -- "$here/frames/bin/python" "$scripts/compare.py" "$port" "${WEIR_SEED:-1}"
 		;;
 	dbt)
-		environment dbt "${DBT[@]}" --reinstall-package dbt-weir "$root/deploy/dbt-weir"
+		PATH=$("$root/deploy/real/older.sh" python):$PATH environment dbt "${DBT[@]}" --reinstall-package dbt-weir "$root/deploy/dbt-weir"
 		"$here/dbt/bin/python" "$scripts/dbt_build.py" "$port" "$tmp"
 		;;
 	superset)
-		environment superset "${SUPERSET[@]}"
+		PATH=$("$root/deploy/real/older.sh" python):$PATH environment superset "${SUPERSET[@]}"
 		"$here/superset/bin/python" "$scripts/superset_chart.py" "$port" "$tmp"
 		;;
 	*)

@@ -8,7 +8,7 @@
 set -euo pipefail
 
 DRIVER=org.postgresql:postgresql:42.7.8
-PYTHON="psycopg[binary]==3.3.10 SQLAlchemy==2.1.10"
+PYTHON="psycopg[binary]==3.3.11 SQLAlchemy==2.1.11"
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 here=$root/.real/sql
