@@ -13,6 +13,7 @@
 #	deploy/real/py.sh formats    make one with Confluent's Kafka client and its serializers
 #	deploy/real/py.sh postgres   make one with psycopg
 #	deploy/real/py.sh pyspark    make one with the Spark Connect client, Delta's Python API and pytest
+#	deploy/real/py.sh pandas-3   make the same with pandas 3 and the machine's default Python
 #	deploy/real/py.sh dbt        make one with dbt and a Kafka client; the adapter is in deploy/dbt-weir
 #	deploy/real/py.sh lint       make one with ruff and mypy
 #
@@ -89,12 +90,16 @@ formats)
 	venv=$real/formats
 	stamp=$venv/.pins
 	;;
-pyspark)
+pyspark | pandas-3)
 	PINS="pyspark-client==4.2.0 pyarrow==27.0.0 numpy==2.6.0 pandas==2.3.3 deltalake==1.8.0 pytest==9.2.0"
 	PINS+=" importlib-metadata==10.2.0"
 	BARE="delta-spark==4.4.0" # it requires the full pyspark
 	READERS="pyspark, delta, deltalake, pytest"
-	venv=$real/pyspark
+	if [ "$1" = pandas-3 ]; then
+		PINS=${PINS/pandas==2.3.3/pandas==3.0.6}
+		cd / # away from .python-version
+	fi
+	venv=$real/$1
 	stamp=$venv/.pins
 	;;
 dbt)

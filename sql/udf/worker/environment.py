@@ -65,8 +65,9 @@ def interpreter(requirements: str, bare: str = "") -> str:
 def build(folder: Path, requirements: str, bare: str) -> None:
     print(f"building the Python environment {folder}")
     if sys.version_info >= (3, 15):
-        # PySpark prefers pandas 2, which has no build for this Python. Jobs store the line, so it is changed only here.
-        requirements = requirements.replace("\npandas>=2.2,<3", "\npandas>=2.2")
+        # pandas 2 has no build for this Python, and pyspark.testing fails with 3.1. Jobs store their requirements, so
+        # the line is changed only here.
+        requirements = requirements.replace("\npandas>=2.2,<3", "\npandas>=3,<3.1")
     draft = folder.with_suffix(".draft")
     shutil.rmtree(draft, ignore_errors=True)  # of a process that was killed
     try:

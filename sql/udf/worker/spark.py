@@ -27,6 +27,13 @@ PLAIN, ARROW, PANDAS = "plain", "arrow", "pandas"
 BATCH_ROWS = 10_000  # of an iterator over a group, as in Spark
 
 
+def with_object_strings(result: Any) -> Any:
+    """pandas 3 keeps strings in Arrow arrays of several chunks, which PySpark cannot convert."""
+    if isinstance(result, pd.Series):
+        return result.astype(object) if isinstance(result.dtype, pd.StringDtype) else result
+    return result.astype({name: object for name, of in result.dtypes.items() if isinstance(of, pd.StringDtype)})
+
+
 def unpickle(described: dict[str, Any]) -> Any:
     here = f"{sys.version_info.major}.{sys.version_info.minor}"
     if described["python"] != here:
@@ -169,7 +176,12 @@ class UDF:
             expect(result, pd.DataFrame if isinstance(self.returns, types.StructType) else pd.Series)
             schema = types.StructType([types.StructField("result", self.returns)])
             result = conversion.PandasToArrowConversion.convert(
-                [result], schema, timezone=self.zone, safecheck=self.safe, arrow_cast=True, assign_cols_by_name=True
+                [with_object_strings(result)],
+                schema,
+                timezone=self.zone,
+                safecheck=self.safe,
+                arrow_cast=True,
+                assign_cols_by_name=True,
             ).column(0)
         if isinstance(result, pa.ChunkedArray):
             result = result.combine_chunks()
