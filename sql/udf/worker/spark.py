@@ -27,11 +27,18 @@ PLAIN, ARROW, PANDAS = "plain", "arrow", "pandas"
 BATCH_ROWS = 10_000  # of an iterator over a group, as in Spark
 
 
-def with_object_strings(result: Any) -> Any:
-    """pandas 3 keeps strings in Arrow arrays of several chunks, which PySpark cannot convert."""
-    if isinstance(result, pd.Series):
-        return result.astype(object) if isinstance(result.dtype, pd.StringDtype) else result
-    return result.astype({name: object for name, of in result.dtypes.items() if isinstance(of, pd.StringDtype)})
+def with_object_strings(data: Any) -> Any:
+    """Returns a Series or a DataFrame with strings as pandas 2 has them.
+
+    In pandas 3 a null string is NaN, and strings may be in several Arrow chunks. PySpark can convert neither.
+    """
+    if isinstance(data, pd.Series):
+        return data.astype(object).where(data.notna(), None) if isinstance(data.dtype, pd.StringDtype) else data
+    data = data.copy(deep=False)
+    for i, dtype in enumerate(data.dtypes):
+        if isinstance(dtype, pd.StringDtype):
+            data.isetitem(i, with_object_strings(data.iloc[:, i]))
+    return data
 
 
 def unpickle(described: dict[str, Any]) -> Any:
@@ -159,9 +166,10 @@ class UDF:
         if self.form == ARROW:
             return column
         of = from_arrow_type(column.type, prefer_timestamp_ntz=True)
-        return conversion.ArrowArrayToPandasConversion.convert(
+        converted = conversion.ArrowArrayToPandasConversion.convert(
             column, of, ser_name=name, timezone=self.zone, struct_in_pandas="dict", df_for_struct=frames
         )
+        return with_object_strings(converted)
 
     def to_table(self, rows: pa.StructArray) -> Any:
         if self.form == PANDAS and self.method is UDF.map_groups:  # as in Spark, integers with nulls become floats
