@@ -17,6 +17,7 @@ JOBS      := bronze baskets revenue
 PACKS      = $(JOBS:%=$(BIN)/%.wj)
 BIN       ?= bin
 # Stack traces, profiles and plugins need no symbol table and no debug information. For a debugger: make LDFLAGS_GO=
+# weir is still large, because a plugin may call any function.
 LDFLAGS_GO ?= -s -w
 SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs -o -path ./bench/results \) -prune \
 	-o -type f \( -name '*.go' -o -name '*.[sch]' -o -name '*.html' -o -name '*.js' -o -name '*.css' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
