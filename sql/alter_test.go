@@ -76,7 +76,7 @@ func TestAlterIsReadByDeltaRS(t *testing.T) {
 	s := begin(t, Options{Lake: lake})
 	ask(t, s, "create table a.plain (id int, name string)")
 	ask(t, s, "alter table a.plain add column more int; alter table a.plain alter column more first; insert into a.plain values (1, 2, 'x')")
-	const script = "import sys, json, deltalake\nt = deltalake.DeltaTable(sys.argv[1])\nprint(json.dumps([f.name for f in t.schema().fields]), t.to_pyarrow_table().to_pylist(), flush=True)\nimport os; os._exit(0)"
+	const script = "import sys, json, deltalake\nt = deltalake.DeltaTable(sys.argv[1])\nprint(json.dumps([f.name for f in t.schema().fields]), t.to_pyarrow_table(engine='datafusion').to_pylist(), flush=True)\nimport os; os._exit(0)"
 	said, err := exec.Command(testenv.Python(t), "-c", script, filepath.Join(lake, "a", "plain")).CombinedOutput()
 	if want := "[\"more\", \"id\", \"name\"] [{'more': 1, 'id': 2, 'name': 'x'}]\n"; err != nil || string(said) != want {
 		t.Errorf("delta-rs reads %s, %v, want %s", said, err, want)

@@ -84,7 +84,8 @@ func TestWhatFunctionsTakeAndReturn(t *testing.T) {
 		{"TINYINT", "x: np.ndarray", "x * 100", rows, "does not fit"},
 		{"DECIMAL(4,2)", "x", "100", rows, "does not fit"},
 		{"BIGINT", "x", "exit(3)", rows, "raised SystemExit"},
-		{"BIGINT", "x", "1 // (x - 1)", rows, "ZeroDivisionError: integer division or modulo by zero\nTraceback (most recent call last):\n  File \"functions/f.sql\", line 4, in f\n    def f(x): return 1 // (x - 1)"},
+		{"BIGINT", "x", "1 // (x - 1)", rows, "raised ZeroDivisionError"},
+		{"BIGINT", "x", "1 // (x - 1)", rows, "by zero\nTraceback (most recent call last):\n  File \"functions/f.sql\", line 4, in f\n    def f(x): return 1 // (x - 1)"},
 
 		{"BIGINT", "x: pa.Array", "x[:1]", job, "it returned 1 values for 3 rows"},
 		{"BIGINT", "x: np.ndarray", "x.sum()", job, "one int64 for 2 rows"},
