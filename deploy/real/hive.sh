@@ -5,7 +5,7 @@
 #
 #	deploy/real/hive.sh WEIR
 #
-# It needs what spark.sh needs.
+# It needs micromamba, and what spark.sh needs.
 set -euo pipefail
 
 PYTHON="pyiceberg[hive]==0.12.0 pyarrow==27.0.0"
@@ -34,7 +34,8 @@ until grep -q ready "$tmp/log"; do kill -0 "$server"; sleep 0.1; done
 address=$(sed -n 's/^ready: //p' "$tmp/log")
 cd "$tmp/work" # Spark leaves files where it runs
 {
-	java -cp "$here/jars/*" "$root/deploy/real/hive/Client.java" "$address" "$tmp/lake"
+	# Its Hadoop 3.3 fails on Java 24 and later.
+	"$("$root/deploy/real/older.sh" java)/java" -cp "$here/jars/*" "$root/deploy/real/hive/Client.java" "$address" "$tmp/lake"
 	"$here/py/bin/python" "$root/deploy/real/hive/iceberg.py" "$address" "$tmp/lake"
 } >"$tmp/said" 2>"$tmp/err" || { tail -n 30 "$tmp/said" "$tmp/err"; exit 1; }
 diff "$root/deploy/real/hive/clients.txt" "$tmp/said"

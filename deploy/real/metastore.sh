@@ -4,13 +4,14 @@
 #
 #	deploy/real/metastore.sh WEIR
 #
-# It needs java and mvn.
+# It needs mvn and micromamba.
 set -euo pipefail
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 [ $# -eq 1 ] || { sed -n '2,/^[^#]/{/^[^#]/d;s/^# \{0,1\}//;p}' "$0" >&2; exit 2; }
 weir=$(realpath "$1")
 here=$root/.real/metastore
+PATH=$("$root/deploy/real/older.sh" java):$PATH # Hadoop 3.3 fails on Java 24 and later
 pins=$(cksum <"$root/deploy/real/metastore/pom.xml")
 if [ "$(cat "$here/.pins" 2>/dev/null)" != "$pins" ]; then
 	rm -rf "$here"
