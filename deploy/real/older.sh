@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # older.sh installs an older Python or Java, once, and prints the folder of its programs. They are for the outside
-# systems that do not run on the current ones. It needs micromamba.
+# systems that fail or answer differently on the current ones. It needs micromamba.
 #
 #	PATH=$(deploy/real/older.sh python):$PATH
 #	PATH=$(deploy/real/older.sh java):$PATH

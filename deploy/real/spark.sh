@@ -34,7 +34,7 @@ make() {
 	echo "spark.sh: installing $PINS into $home" >&2
 	rm -rf "$home"
 	mkdir -p "$home/pom"
-	python3 -m venv "$home/venv"
+	(cd "$root" && python3 -m venv "$home/venv") # the Python of .python-version, which its clients have too
 	# shellcheck disable=SC2086 # the pins are separate words
 	"$home/venv/bin/pip" install -q --disable-pip-version-check --no-input $PINS >&2
 	cat >"$home/pom/pom.xml" <<-POM

@@ -86,7 +86,12 @@ func oracleCommand(t testing.TB) *exec.Cmd {
 		args = append(args, "--add-opens=java.base/"+name+"=ALL-UNNAMED")
 	}
 	args = append(args, filepath.Join(testenv.Root(t), "test/logic/testdata/Oracle.java"))
-	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "java"), args...)
+	// Weir follows Java 17 where later versions give other answers, as for \b in a regular expression.
+	folder, err := exec.CommandContext(t.Context(), filepath.Join(testenv.Root(t), "deploy/real/older.sh"), "java").Output()
+	if err != nil {
+		testenv.Missing(t, "deploy/real/older.sh java failed: "+err.Error())
+	}
+	cmd := exec.CommandContext(t.Context(), filepath.Join(strings.TrimSpace(string(folder)), "java"), args...)
 	cmd.Dir = t.TempDir()
 	return cmd
 }
