@@ -25,7 +25,7 @@ if [ "$(cat "$here/.pins" 2>/dev/null)" != "$pins" ]; then
 	printf %s "$pins" >"$here/.pins"
 fi
 tmp=$(mktemp -d)
-trap 'kill "$server" 2>/dev/null || true; rm -rf "$tmp"' EXIT
+trap 'kill "$server" 2>/dev/null || true; wait; rm -rf "$tmp"' EXIT
 mkdir "$tmp/lake" "$tmp/work"
 "$weir" table create "$tmp/lake/silver/orders" --columns 'id long, name string' >"$tmp/log"
 "$weir" catalog serve --lake "$tmp/lake" --listen 127.0.0.1:0 2>"$tmp/log" &

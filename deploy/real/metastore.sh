@@ -20,7 +20,7 @@ if [ "$(cat "$here/.pins" 2>/dev/null)" != "$pins" ]; then
 fi
 tmp=$(mktemp -d)
 server=
-trap 'kill $server 2>/dev/null || true; rm -rf "$tmp"' EXIT
+trap 'kill $server 2>/dev/null || true; wait; rm -rf "$tmp"' EXIT
 port=$(python3 -c 'import socket; s = socket.create_server(("127.0.0.1", 0)); print(s.getsockname()[1])')
 mkdir "$tmp/conf" "$tmp/warehouse"
 {

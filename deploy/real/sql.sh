@@ -30,7 +30,7 @@ if ! command -v psql >/dev/null; then
 	PATH=$PATH:$here/pg/bin
 fi
 tmp=$(mktemp -d)
-trap 'kill "$server" 2>/dev/null || true; rm -rf "$tmp"' EXIT
+trap 'kill "$server" 2>/dev/null || true; wait; rm -rf "$tmp"' EXIT
 
 "$weir" --lake "$tmp/lake" "create table silver.orders as select i::bigint id, date '2026-01-01' + (i % 3)::int as day, (i * 1.25)::decimal(10,2) price, 'n' || i as name from range(10) t(i)" 2>/dev/null
 "$weir" --lake "$tmp/lake" --listen 127.0.0.1:0 2>"$tmp/log" &

@@ -28,7 +28,7 @@ fi
 free() { python3 -c 'import socket; s = socket.create_server(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
 tmp=$(mktemp -d) s3=$(free) http=$(free)
 server= trino=
-trap 'kill $server $trino 2>/dev/null || true; "$root/deploy/real/s3.sh" wipe "$s3"; rm -rf "$tmp"' EXIT
+trap 'kill $server $trino 2>/dev/null || true; wait; "$root/deploy/real/s3.sh" wipe "$s3"; rm -rf "$tmp"' EXIT
 "$root/deploy/real/s3.sh" start "$s3" >/dev/null
 eval "$("$root/deploy/real/s3.sh" env "$s3")"
 mkdir "$WEIR_S3_DATA/shop"
