@@ -219,7 +219,7 @@ func TestAnswerOfSparkAsParquet(t *testing.T) {
 		{arrow.BinaryTypes.Binary, `"AP8="`, `BLOB \x00\xFF`},
 		{arrow.BinaryTypes.LargeBinary, `"AP8="`, `BLOB \x00\xFF`},
 		{arrow.FixedWidthTypes.Date32, `"1969-12-31"`, "DATE 1969-12-31"},
-		{arrow.FixedWidthTypes.Timestamp_us, `"` + moment + `"`, "TIMESTAMP WITH TIME ZONE " + moment + "+00"},
+		{arrow.FixedWidthTypes.Timestamp_us, `"` + moment + `Z"`, "TIMESTAMP WITH TIME ZONE " + moment + "+00"},
 		{&arrow.TimestampType{Unit: arrow.Microsecond}, `"` + moment + `"`, "TIMESTAMP " + moment},
 		{arrow.FixedWidthTypes.Time64us, `"12:00:01"`, "TIME 12:00:01"},
 		{arrow.FixedWidthTypes.Time64ns, `"12:00:01"`, "TIME_NS 12:00:01"},

@@ -28,7 +28,7 @@ func TestUsage(t *testing.T) {
 		{"build --fixx x", "weir build has no flag --fixx: did you mean --fix?"},
 		{"--versoin", "weir has no flag --versoin"},
 		{"run x -p two", `weir run: --parallelism "two": want a number`},
-		{"run x -d=maybe", `weir run: --detached "maybe": want true or false`},
+		{"run x -d=maybe", `weir run: --detached "maybe": must be true or false`},
 		{"run x --checkpoint-interval 5", `weir run: --checkpoint-interval "5": want a time with its unit, such as 5s`},
 		{"run x --checkpoint-interval soon", `weir run: --checkpoint-interval "soon": want a time such as 10s`},
 		{"dev --state-budget 5GB", `weir dev: --state-budget "5GB": want a size such as 512MiB or 1GiB`},

@@ -98,7 +98,7 @@ func TestByFileRefuses(t *testing.T) {
 	for file, want := range map[string]string{
 		"dir: x\nslotz: 2":         `x.yaml:2: unknown key "slotz": did you mean slots?`,
 		"qqqqqq: 2":                "--help lists them",
-		"slots: many":              "x.yaml:1: slots: many: want a number",
+		"slots: many":              "x.yaml:1: slots: many: must be an integer",
 		"wait-for: 5":              "want a time with its unit, such as 5s",
 		"dir: [a, b]":              "dir takes one value",
 		"dir: a\nslots: 2\ndir: b": "x.yaml:3: dir is there twice, in line 1 too",
@@ -110,7 +110,7 @@ func TestByFileRefuses(t *testing.T) {
 		}
 	}
 	t.Setenv("WEIR_SLOTS", "x")
-	if _, err := configured(t, ""); err == nil || err.Error() != "WEIR_SLOTS=x: want a number" {
+	if _, err := configured(t, ""); err == nil || err.Error() != "WEIR_SLOTS=x: must be an integer" {
 		t.Errorf("a wrong variable: %v", err)
 	}
 }

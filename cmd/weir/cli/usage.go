@@ -120,25 +120,17 @@ func flagFault(cmd *cobra.Command, err error) error {
 	return err
 }
 
-// whyWrong says what a flag wants. A flag of our own type says that itself.
+// whyWrong says what a flag wants. Only pflag's text for a duration lacks what Weir accepts.
 func whyWrong(wrong *pflag.InvalidValueError) error {
-	cause := wrong.Unwrap()
-	parsing, isParsing := cause.(*strconv.NumError)
 	_, notNumber := strconv.ParseFloat(wrong.GetValue(), 64)
 	isDuration := wrong.GetFlag().Value.Type() == "duration"
 	switch {
-	case isParsing && parsing.Func == "ParseBool":
-		return errors.New("want true or false")
-	case errors.Is(cause, strconv.ErrSyntax) && isParsing:
-		return errors.New("want a number")
-	case isParsing:
-		return parsing.Err
 	case isDuration && notNumber == nil:
 		return fmt.Errorf("want a time with its unit, such as %ss", wrong.GetValue())
 	case isDuration:
 		return errors.New("want a time such as 10s, 500ms, 2m or 1d")
 	}
-	return cause
+	return wrong.Unwrap()
 }
 
 func orNearest(name string, known []string, cmd *cobra.Command) string {
