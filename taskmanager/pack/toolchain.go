@@ -95,11 +95,14 @@ func (t *toolchain) hasCompiler(ctx context.Context) bool {
 // run runs the go command in dir and returns its standard output. The error holds its standard error.
 func (t *toolchain) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
 	out, err := t.runIn(ctx, dir, nil, nil, args...)
-	if err != nil && strings.Contains(err.Error(), "updates to go.mod needed") {
+	if err != nil && outdatedModule(err) {
 		return t.runInWorkspace(ctx, dir, args...)
 	}
 	return out, err
 }
+
+// outdatedModule reports whether the go command wants to change a module's go.mod first.
+func outdatedModule(err error) bool { return strings.Contains(err.Error(), "updates to go.mod needed") }
 
 // runInWorkspace is run for a module that was written for an earlier weir, and names an older Go or older modules than
 // this one needs. Go accepts that in a workspace, where the job is compiled anyway.
