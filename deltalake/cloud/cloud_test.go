@@ -147,7 +147,7 @@ func judgedByDeltaRS(t *testing.T, at real) {
 		t.Fatal(err)
 	}
 	out, err := exec.CommandContext(t.Context(), testenv.Python(t), "-c", `
-import json, sys
+import json, os, sys
 import pyarrow
 from deltalake import DeltaTable, write_deltalake
 uri, options = sys.argv[1], json.loads(sys.argv[2])
@@ -157,6 +157,7 @@ ids = sorted(table.to_pyarrow_table()["id"].to_pylist())
 assert ids == list(range(12)), ids
 if sys.argv[3] == "false":
     write_deltalake(table, pyarrow.table({"id": pyarrow.array([12], pyarrow.int64())}), mode="append", storage_options=options)
+os._exit(0)  # the threads with which PyArrow has read the table can hang a normal exit
 `, at.root+"/table", string(options), strconv.FormatBool(at.readOnly)).CombinedOutput()
 	if err != nil {
 		t.Fatalf("delta-rs: %v\n%s", err, out)

@@ -66,3 +66,5 @@ if q["deltars"]:
             faults.append("delta-rs has writer %d at %s" % (w, t.transaction_version("writer-%d" % w)))
 
 json.dump(faults, sys.stdout)
+sys.stdout.flush()
+os._exit(0)  # the threads with which PyArrow has read the table can hang a normal exit
