@@ -89,7 +89,7 @@ func oracleCommand(t testing.TB) *exec.Cmd {
 	// Weir follows Java 17 where later versions give other answers, as for \b in a regular expression.
 	folder, err := exec.CommandContext(t.Context(), filepath.Join(testenv.Root(t), "deploy/real/older.sh"), "java").Output()
 	if err != nil {
-		testenv.Missing(t, "deploy/real/older.sh java failed: "+err.Error())
+		testenv.Missing(t, "deploy/real/older.sh java failed: %v", err)
 	}
 	cmd := exec.CommandContext(t.Context(), filepath.Join(strings.TrimSpace(string(folder)), "java"), args...)
 	cmd.Dir = t.TempDir()
