@@ -19,7 +19,7 @@ BIN       ?= bin
 # Stack traces, profiles and plugins need no symbol table and no debug information. For a debugger: make LDFLAGS_GO=
 # weir is still large, because a plugin may call any function.
 LDFLAGS_GO ?= -s -w
-SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs -o -path ./bench/results \) -prune \
+SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name test-results -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs -o -path ./bench/results \) -prune \
 	-o -type f \( -name '*.go' -o -name '*.[sch]' -o -name '*.html' -o -name '*.js' -o -name '*.css' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
 	! -name '*_test.go' ! -name '* *' -print) go.mod go.sum Makefile
 
@@ -106,8 +106,10 @@ $(PART_TARGETS): test-%: build
 parts:
 	@echo $(PARTS)
 
-test-all: ## every part (hours); SIZE=quick or SIZE=full changes how much; run it again to resume
-	@.ci/parts --resume $(PARTS)
+# These parts start no server on a fixed port, so they can run beside any other part.
+BESIDE := random race faults spark tables console airflow
+test-all: build packs $(BIN)/faults.wj ## every part (hours); SIZE=quick or SIZE=full changes how much; run it again to resume
+	@WEIR_BESIDE='$(BESIDE)' .ci/parts --resume $(filter-out $(BESIDE),$(PARTS)) $(BESIDE)
 
 test-changed: export SIZE ?= quick
 test-changed: ## make test, and the quick size of the parts that the changes since BASE=COMMIT concern; LIST=1 only names them

@@ -108,6 +108,33 @@ func TestPartsScript(t *testing.T) {
 	}
 }
 
+// Two parts that wait for each other can end only if they run at once. Each runs once, and either can fail the run.
+func TestPartsRunBesideEachOther(t *testing.T) {
+	t.Setenv("WEIR_BESIDE", "b")
+	const makefile = "test-%:;@echo ran $*; touch $*; timeout 60 sh -c 'until [ -e a -a -e b ]; do sleep 0.01; done' && [ $* != $$FAIL ]\n"
+	for _, fails := range []string{"none", "a", "b"} {
+		t.Setenv("FAIL", fails)
+		dir := t.TempDir()
+		err := os.CopyFS(dir, fstest.MapFS{
+			".ci/parts": {Data: must(os.ReadFile(filepath.Join(testenv.Root(t), ".ci", "parts")))},
+			"Makefile":  {Data: []byte(makefile)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.Command("bash", dir+"/.ci/parts", "a", "b").CombinedOutput()
+		if (err == nil) != (fails == "none") {
+			t.Errorf("when %s fails: got %v:\n%s", fails, err, out)
+		}
+		for _, part := range []string{"a", "b"} {
+			passed := regexp.MustCompile(`(?m)^ok .* test-` + part).Match(out)
+			if strings.Count(string(out), "ran "+part) != 1 || passed == (part == fails) {
+				t.Errorf("when %s fails: wrong output for %s:\n%s", fails, part, out)
+			}
+		}
+	}
+}
+
 // A second run takes a hermetic package from the cache, and runs one that starts a program again.
 func TestOnlyHermeticPackagesAreCached(t *testing.T) {
 	t.Chdir(t.TempDir())
