@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ const unreadable = 3
 func (p *poller) run(at position) error {
 	for {
 		if at.Page == "" {
-			due, ok := p.next(at.Tick)
+			due, ok := p.next(at)
 			if !ok {
 				return nil
 			}
@@ -48,16 +49,16 @@ func (p *poller) run(at position) error {
 	}
 }
 
-// next returns the time to read for after the last one, in microseconds; 0 was never.
-func (p *poller) next(last int64) (due time.Time, ok bool) {
-	now := p.clock.Now()
+// next returns the time of the poll that follows a position.
+func (p *poller) next(at position) (due time.Time, ok bool) {
+	now, last := p.clock.Now(), at.Tick
+	// A job can be down at its very first scheduled time, so missed times count from its start until it has polled.
+	scheduledAfter := time.UnixMicro(cmp.Or(last, at.Since))
 	switch {
-	case p.schedule != nil && last == 0:
-		return p.schedule.Next(now), true
 	case p.schedule != nil && p.Text("missed") == "all":
-		return p.schedule.Next(time.UnixMicro(last)), true
+		return p.schedule.Next(scheduledAfter), true
 	case p.schedule != nil:
-		return p.schedule.Due(time.UnixMicro(last), now), true
+		return p.schedule.Due(scheduledAfter, now), true
 	case p.every == 0:
 		return now, last == 0
 	}

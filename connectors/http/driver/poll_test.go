@@ -152,6 +152,43 @@ func TestEvery(t *testing.T) {
 	}
 }
 
+// A job that is down at its first scheduled times polls for them when it resumes, also after an earlier restart.
+func TestCronMissesItsFirstTime(t *testing.T) {
+	cron := httpdecl.Cron("20,25 * * * *", "")
+	for want, options := range map[string][]httpdecl.SourceOption{
+		"13:25 14:20":                   {cron},
+		"12:20 12:25 13:20 13:25 14:20": {cron, httpdecl.CatchUp()},
+	} {
+		s := newStage(t, func(_ int, w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, items(1, 1)) })
+		var at []dataflow.SplitState
+		var times []string
+		for _, polls := range []int{0, 0, strings.Count(want, ":")} {
+			r, err := open[httpdecl.Answer[price]](s, at, options...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if polls > 0 {
+				rows, err := take[httpdecl.Answer[price]](s, r, polls)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, a := range rows {
+					times = append(times, a.Tick.Format("15:04"))
+				}
+			}
+			first := at == nil
+			at = r.Snapshot()
+			r.Close()
+			if first {
+				s.clock.Jump(noon.Add(90 * time.Minute).Sub(s.clock.Now()))
+			}
+		}
+		if got := strings.Join(times, " "); got != want {
+			t.Errorf("it polled for %s, want %s", got, want)
+		}
+	}
+}
+
 // An answer that did not change is not sent again where that was asked for.
 func TestOnlyChanged(t *testing.T) {
 	s := newStage(t, func(n int, w http.ResponseWriter, r *http.Request) {

@@ -181,6 +181,9 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 			return nil, fmt.Errorf("%s: restored state of split %q is damaged: %q", who, st.Split, st.Position)
 		}
 	}
+	if cfg.schedule != nil && r.at.Tick == 0 && r.at.Since == 0 {
+		r.at.Since = r.clock.Now().UnixMicro()
+	}
 	r.at.Page = r.restore(r.at.Page)
 	if rest := r.at.Rest; rest != nil {
 		r.queue, r.at.Rest = []*answer{{tick: rest.Tick, url: rest.URL, first: rest.First, items: rest.Items, after: r.at}}, nil
@@ -200,6 +203,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 // it.
 type position struct {
 	Tick     int64  `json:"tick"`               // the last that was begun, microseconds; 0: none yet
+	Since    int64  `json:"since,omitempty"`    // with cron and before the first Tick: when the source first started
 	Page     string `json:"page,omitempty"`     // address of the next page for it; "": it has no more
 	Later    bool   `json:"later,omitempty"`    // Page is not the first
 	Number   int64  `json:"number,omitempty"`   // of Page, where pages are counted
