@@ -112,11 +112,11 @@ func (c *Collector) Start() (stop func()) {
 		err := c.Packs.TryCleanup(func() error { return c.pruneLocalPacks(ctx, now) })
 		// This starts at the first tick, so that it also happens in a process that never runs for long.
 		if n%ticksPerCleanup == 1 {
-			err = errors.Join(err, c.expireLogs(ctx, now.Add(-logRetention)), c.Anchors.Expire(ctx, now))
+			err = errors.Join(err, c.expireLogs(ctx, now.Add(-logRetention)), c.Anchors.Expire(ctx, now), c.emptyTrash(ctx))
 		}
 		before := now.Add(-packs.KeptFor)
 		if n%ticksPerCleanup == 0 {
-			err = errors.Join(err, c.collectShared(ctx, before), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
+			err = errors.Join(err, c.collectShared(ctx, before), c.Jobs.TidyImports(ctx, before))
 		}
 		if err != nil && ctx.Err() == nil {
 			c.Log.Warn("shared files that nobody names stay for now", "err", err)

@@ -3,13 +3,19 @@ package cleanup
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/fstest"
+	"testing/synctest"
 	"time"
 
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
@@ -115,6 +121,38 @@ func TestCollectShared(t *testing.T) {
 	if left := collect(later, nil); !slices.Equal(left, want) {
 		t.Errorf("%v are left, want %v", left, want)
 	}
+}
+
+func (namedPacks) Jobs() []jobmanager.Info { return nil }
+
+// A process that never runs for an hour, as weir dev often does, still empties the trash.
+func TestTrashIsEmptiedAtTheFirstTick(t *testing.T) {
+	lake, dir := t.TempDir(), t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		must(t, os.CopyFS(lake, fstest.MapFS{"shop/orders/_delta_log/00000000000000000000.json": {Data: []byte("{}")}}))
+		cat, err := catalog.Open(t.Context(), lake, clock.Wall())
+		must(t, err)
+		must(t, cat.Drop(t.Context(), "shop", "orders", true))
+		inTrash := func() bool {
+			files, err := filepath.Glob(filepath.Join(lake, "_trash/*/_delta_log/*.json"))
+			must(t, err)
+			return len(files) > 0
+		}
+		if !inTrash() {
+			t.Fatal("the dropped table is not in the trash")
+		}
+		store := leaderStore()
+		c := &Collector{
+			Jobs: namedPacks{}, DAGs: book.New(), Store: store, Anchors: Anchors{Store: store},
+			Packs: &packs.Library{Loader: &packs.Loader{Dir: dir, Code: pack.Loader{Dir: dir}}, Store: store},
+			Log:   slog.New(slog.NewTextHandler(t.Output(), nil)), Lake: lake, KeepDropped: time.Minute,
+		}
+		defer c.Start()()
+		must(t, clock.Sleep(t.Context(), clock.Wall(), packs.PruneEvery+time.Minute))
+		if inTrash() {
+			t.Error("the dropped table is still in the trash")
+		}
+	})
 }
 
 // unusedJobs supplies the methods that a test does not call. A field named Jobs would hide the method Jobs.
