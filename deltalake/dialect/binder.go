@@ -61,7 +61,11 @@ type value struct {
 const maxOperations = 1 << 20
 
 func (b *binder) fail(at syntax.Node, code syntax.Code, format string, args ...any) {
-	panic(&syntax.Error{Code: code, Pos: at.Pos().From, Message: fmt.Sprintf(format, args...)})
+	refusal := &syntax.Error{Code: code, Message: fmt.Sprintf(format, args...)}
+	if at != nil { // a value that the binder made has no place in the text
+		refusal.Pos = at.Pos().From
+	}
+	panic(refusal)
 }
 
 func (b *binder) unsupported(x syntax.Node) value {

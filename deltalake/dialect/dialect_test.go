@@ -116,6 +116,33 @@ func TestFunctionsTakeOrRefuseAnyArgument(t *testing.T) {
 	}
 }
 
+// Each function's example is computed or refused with NULL for any one argument. This also reaches the functions whose
+// arguments differ in type, such as those with a lambda.
+func TestExamplesTakeOrRefuseNull(t *testing.T) {
+	in := loadTable(t)
+	for _, f := range catalog().functions {
+		x, _ := parse(Spark, f.example)
+		call, ok := x.(*syntax.Call)
+		if !ok || f.kind != Scalar {
+			continue
+		}
+		for _, argument := range call.Args {
+			text := f.example[:argument.Pos().From] + "NULL" + f.example[argument.Pos().To:]
+			if x, err := parse(Spark, text); err == nil { // batch SQL only warns of some calls that a job refuses
+				_, err = Scope{Warn: func(string) {}}.Expr(x, in.batch.Schema)
+				if err != nil && !errors.As(err, new(*syntax.Error)) {
+					t.Errorf("%s in batch SQL: %v", text, err)
+				}
+			}
+			for _, d := range []Dialect{Spark, Flink} {
+				if _, _, err := in.compute(t, d, text); err != nil && !errors.As(err, new(*syntax.Error)) {
+					t.Errorf("%s: %v", text, err)
+				}
+			}
+		}
+	}
+}
+
 // BenchmarkNexmark has the expressions of the Nexmark queries that call functions.
 func BenchmarkNexmark(b *testing.B) {
 	batch := column.NewBatch(column.NewSchema(column.Col("url", text), column.Col("price", bigint), column.Col("ts", timestamp)))
