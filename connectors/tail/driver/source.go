@@ -141,6 +141,7 @@ type reader struct {
 	ctx           context.Context
 	cancel        context.CancelFunc
 	wg            sync.WaitGroup
+	warnOfXZ      sync.Once
 	arena         spi.Arena
 	head          *chunk // being decoded
 	given         string // where the last row came from
@@ -224,6 +225,12 @@ func (r *reader) list() error {
 	for _, n := range names {
 		if of, older := logOf(n); older && (slices.Contains(names, of) || r.known(of) != nil) {
 			left = append(left, n)
+			continue
+		}
+		if filepath.Ext(n) == ".xz" { // its compressed bytes would be taken for lines
+			r.warnOfXZ.Do(func() {
+				r.env.Log.Warn("tail source: files that end in .xz are not read: compress logs with gzip, zstd or bzip2", "file", n)
+			})
 			continue
 		}
 		info, err := os.Stat(n)

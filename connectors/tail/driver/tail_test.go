@@ -491,6 +491,19 @@ func TestNamedLogs(t *testing.T) {
 	}, "names", `app\d\.log|x`, "except", `.*9.*`)
 }
 
+// A file that is compressed with xz is no log of its own.
+func TestXZIsNotReadAsText(t *testing.T) {
+	onHost(t, func(h *host) {
+		h.check(os.WriteFile(h.log+".2.xz", []byte("\xfd7zXZ\x00\x00\x04\n"), 0o600))
+		h.write("a\n")
+		h.open(nil)
+		h.take(10*time.Second, -1)
+		if got := strings.Join(h.got, " "); got != "a" || len(h.bad) > 0 {
+			t.Errorf("got %q and the bad records %v", got, h.bad)
+		}
+	}, "start", "oldest")
+}
+
 // A new job reads the older parts that its path finds if it is told to, the oldest first and each line once, also when it ends
 // before its first checkpoint. Else the log names them.
 func TestFromOldest(t *testing.T) {
