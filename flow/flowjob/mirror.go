@@ -22,7 +22,8 @@ func (c *compiler) planMirror() {
 	from, to := c.sources[0], c.sinks[slices.IndexFunc(c.sinks, func(s *sink) bool { return s.spec.Mirror != nil })]
 	for _, name := range slices.Sorted(maps.Keys(to.settings.values)) {
 		if !slices.ContainsFunc(to.spec.Mirror.Options, func(o spec.Option) bool { return o.Name == name }) {
-			to.settings.Fault(name, "change data capture without steps takes columns and keys from the database: leave %s out, or add steps", name)
+			to.settings.Fault(name, "change data capture without steps mirrors the database's tables, and has no option %s: "+
+				"leave it out, or add steps", name)
 			delete(to.settings.values, name)
 		}
 	}

@@ -120,8 +120,8 @@ func (c *compiler) withTimeFilters(v *View) *plan.Node {
 func (c *compiler) followClock(v *View, uses *optimize.ClockUses) *plan.Node {
 	n, unclosed, err := uses.Follow(v.Query)
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
-		e.Message += fmt.Sprintf("; or give the view a SCHEDULE, or SET '%s' = '%s' to test each row only once",
-			TimeFiltersSetting, OnArrival)
+		e.Message += fmt.Sprintf("; or give the view a SCHEDULE; or, if its rows are never updated or deleted, "+
+			"SET '%s' = '%s' to test each row only once", TimeFiltersSetting, OnArrival)
 		c.stop(e)
 	}
 	if c.settings.ttl > 0 {
