@@ -107,7 +107,7 @@ parts:
 	@echo $(PARTS)
 
 # These parts start no server on a fixed port, so they can run beside any other part.
-BESIDE := random race faults spark tables console airflow
+BESIDE := spark airflow tables console faults race random
 test-all: build packs $(BIN)/faults.wj ## every part (hours); SIZE=quick or SIZE=full changes how much; run it again to resume
 	@WEIR_BESIDE='$(BESIDE)' .ci/parts --resume $(filter-out $(BESIDE),$(PARTS)) $(BESIDE)
 
