@@ -23,7 +23,7 @@ type sqlSession struct {
 	t      *testing.T
 	conn   *pgconn.PgConn
 	lake   string
-	warned bool // the last statements were told that ac35262 gave another value
+	warned bool // the last statements were told that 0.2.0 (ac35262) gave another value
 	typed  bool // results begin with the types of their columns
 }
 
@@ -36,7 +36,7 @@ func startSQL(t *testing.T, program string, flags ...string) *sqlSession {
 	config, err := pgconn.ParseConfig("postgres://weir@" + address + "/lake?sslmode=disable")
 	rig.Check(t, err)
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-		s.warned = s.warned || strings.Contains(n.Message, "ac35262 gave")
+		s.warned = s.warned || strings.Contains(n.Message, "Weir 0.2.0 gave")
 	}
 	rig.Start(t, server).Eventually("a connection", func() bool {
 		s.conn, err = pgconn.ConnectConfig(t.Context(), config)
