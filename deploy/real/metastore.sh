@@ -11,13 +11,14 @@ root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 [ $# -eq 1 ] || { sed -n '2,/^[^#]/{/^[^#]/d;s/^# \{0,1\}//;p}' "$0" >&2; exit 2; }
 weir=$(realpath "$1")
 here=$root/.real/metastore
-PATH=$("$root/deploy/real/older.sh" java):$PATH # Hadoop 3.3 fails on Java 24 and later
 pins=$(cksum <"$root/deploy/real/metastore/pom.xml")
 if [ "$(cat "$here/.pins" 2>/dev/null)" != "$pins" ]; then
 	rm -rf "$here"
 	mvn -q -B -f "$root/deploy/real/metastore/pom.xml" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$here/jars" >&2
 	printf %s "$pins" >"$here/.pins"
 fi
+# Hadoop 3.3 fails on Java 24 and later. Maven, above, needs the machine's own Java, which trusts its certificates.
+PATH=$("$root/deploy/real/older.sh" java):$PATH
 tmp=$(mktemp -d)
 server=
 trap 'kill $server 2>/dev/null || true; wait; rm -rf "$tmp"' EXIT
