@@ -161,7 +161,7 @@ func TestStaticFallback(t *testing.T) {
 	job := testdata(t, "unpinnable")
 	_, said, err := w.run("build", job)
 	if err == nil || strings.Count(said, "or weir build --fix\n") != 2 || !strings.Contains(said, "github.com/fatih/color: the job has v1.18.0") ||
-		!strings.Contains(said, "github.com/mattn/go-colorable: the job has v0.1.15") {
+		!strings.Contains(said, "github.com/mattn/go-colorable: the job has v0.1.17") {
 		t.Fatalf("error %v, said %s, want two clashes", err, said)
 	}
 	out, said, err := w.run("build", job, "--fix", "--json")
