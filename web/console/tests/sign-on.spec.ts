@@ -144,6 +144,9 @@ test("a new user with an old name is somebody else, and can be revoked @long", a
   const readOwn = (session) => company.run(["sql", "--token", session, "FROM hr.own"]);
   readOwn(await sessionOf(page));
   await signOn(page, company, "successor");
+  await expect(page.getByRole("alert")).toContainText("belongs to another account");
+  company.run(["token", "revoke", anna.name, "--release-name", "--token", secret]);
+  await signOn(page, company, "successor");
   const session = await sessionOf(page);
   expect(() => readOwn(session)).toThrow("GRANT SELECT");
   const successor = await me(company, session);
