@@ -5,6 +5,7 @@ import { openBranches } from "./views";
 
 const canvas = (page) => page.getByRole("region", { name: "Canvas" });
 const parts = (page) => canvas(page).locator(".node-title .name");
+const offer = (page, component) => button(page, new RegExp(`^Add the ${component} `));
 
 async function enter(page, label, text) {
   await page.getByLabel(label, { exact: true }).fill(text);
@@ -35,11 +36,11 @@ test("build and run the weather flow without typing YAML", async ({ page, click,
   await click(section(page, "Flows"));
   await click(link(page, "New flow"));
   await enter(page, "flow", "weather");
-  await drag(button(page, "Add the source kafka"), canvas(page));
+  await drag(offer(page, "kafka source"), canvas(page));
   await enter(page, "topic", "weather_raw");
   await expect(table(page, "Preview")).toContainText("21.37");
   await click(button(page, "Use the 3 fields of the records"));
-  await drag(button(page, "Add the step select"), canvas(page));
+  await drag(offer(page, "select step"), canvas(page));
   const columns = {
     station: "station_id",
     fahrenheit: "round(temp_c * 1.8 + 32, 1)",
@@ -51,7 +52,7 @@ test("build and run the weather flow without typing YAML", async ({ page, click,
     await enter(page, `select: expression ${i + 1}`, expression);
   }
   await expect(table(page, "Preview")).toContainText(/fra70\.52026-03-01T12:00:00Z/);
-  await drag(button(page, "Add the sink kafka"), canvas(page));
+  await drag(offer(page, "kafka sink"), canvas(page));
   await enter(page, "topic", "weather");
   await enter(page, "key", "station");
   await expect(canvas(page).locator("[data-role=sink]")).toContainText("2 rows");
@@ -188,7 +189,7 @@ test("preview, move and remove the steps of a branch, and change its route", asy
 test("a step that is dropped on a branch joins it", async ({ page, click }) => {
   await click(section(page, "Flows"));
   await openBranches(page);
-  await drag(button(page, "Add the step where"), button(canvas(page), "otherwise"));
+  await drag(offer(page, "where step"), button(canvas(page), "otherwise"));
   await expect(page.getByLabel("Applies to").locator(":checked")).toHaveText("Only mild");
   await expect(canvas(page).locator(".node.bad .node-title")).toHaveText(["where"]);
 });
@@ -197,18 +198,18 @@ test("the palette describes each component, and finds it by name and description
   await click(section(page, "Flows"));
   await openBranches(page);
   const offered = button(palette(page), /^Add the/);
-  await expect(offered.filter({ hasNot: page.locator("small[id]", { hasText: /\w+ \w+/ }) })).toHaveCount(0);
-  await expect(button(page, "Add the step where").getByText("Keeps the rows for which")).toBeVisible();
+  await expect(offered.filter({ hasNot: page.locator(".node-title + small", { hasText: /\w+ \w+/ }) })).toHaveCount(0);
+  await expect(offer(page, "where step").getByText("Keeps the rows for which")).toBeVisible();
   for (const [words, first] of [
-    ["SQL", "step sql"],
-    ["sink kaf", "sink kafka"],
-    ["", "step where"],
-    ["ConsumeKafka", "source kafka"],
-    ["RouteOnAttribute", "step route"],
-    ["element array", "step each"],
+    ["SQL", "sql step"],
+    ["sink kaf", "kafka sink"],
+    ["", "where step"],
+    ["ConsumeKafka", "kafka source"],
+    ["RouteOnAttribute", "route step"],
+    ["element array", "each step"],
   ]) {
     await page.getByLabel("Search components").fill(words);
-    await expect(offered.first()).toHaveAccessibleName(`Add the ${first}`);
+    await expect(offered.first()).toHaveAccessibleName(new RegExp(`^Add the ${first} `));
   }
   await add(page, "teleport");
   await expect(palette(page)).toContainText("No component matches");
@@ -216,24 +217,24 @@ test("the palette describes each component, and finds it by name and description
 
   await page.getByLabel("Search components").clear();
   await click(button(page, "Insert a step before mild"));
-  await expect(button(page, /^Add the (source|sink)/)).toHaveCount(0);
+  await expect(button(page, /^Add the \w+ (source|sink) /)).toHaveCount(0);
   await page.keyboard.press("Escape");
-  await expect(button(page, "Add the source kafka")).toBeVisible();
+  await expect(offer(page, "kafka source")).toBeVisible();
   await click(button(palette(page), "Sinks"));
-  await expect(button(page, /^Add the (source|step)/)).toHaveCount(0);
+  await expect(button(page, /^Add the \w+ (source|step) /)).toHaveCount(0);
 });
 
 test("the palette knows synonyms, and which steps cannot be in a branch", async ({ page, click }) => {
   await click(section(page, "Flows"));
   await openBranches(page);
   await page.getByLabel("Search components").fill("distinct");
-  await drag(button(page, "Add the step dedupe"), button(canvas(page), "otherwise"));
+  await drag(offer(page, "dedupe step"), button(canvas(page), "otherwise"));
   await expect(page.getByText("dedupe cannot be a step of one sink. Put it before")).toBeVisible();
   await expect(button(page, "Undo")).toBeDisabled();
   await click(button(page, "Insert a step before mild"));
-  await expect(button(page, "Add the step dedupe")).toBeHidden();
+  await expect(offer(page, "dedupe step")).toBeHidden();
   await click(button(page, "Insert a step before route"));
-  await expect(button(page, "Add the step dedupe")).toBeVisible();
+  await expect(offer(page, "dedupe step")).toBeVisible();
 });
 
 test("the canvas fills the window, and takes the room of hidden panes", async ({ page, click }) => {

@@ -1,5 +1,5 @@
 import { ArrowRightFromLine, ArrowRightToLine, Cog, X } from "lucide-react";
-import { useEffect, useId, useRef, useState, type ReactNode } from "react";
+import { useEffect, useRef, useState, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
 import { sentence } from "../../format";
 import { Button, Segments } from "../../ui/Controls";
@@ -43,7 +43,6 @@ export function Palette({ components, hasSource, target, onAdd, onCancel }: Prop
   const [words, setWords] = useState("");
   const [only, setOnly] = useState<Role | "">("");
   const input = useRef<HTMLInputElement>(null);
-  const id = useId();
   useEffect(() => {
     if (target) input.current?.focus();
   }, [target]);
@@ -83,7 +82,7 @@ export function Palette({ components, hasSource, target, onAdd, onCancel }: Prop
         />
       )}
       <div className="components" key={`${hasSource} ${only} ${words} ${target?.to.id}`}>
-        {found.map((entry, i) => {
+        {found.map((entry) => {
           const { role, name, doc } = entry;
           const Icon = icons[role];
           return (
@@ -92,15 +91,14 @@ export function Palette({ components, hasSource, target, onAdd, onCancel }: Prop
               type="button"
               draggable
               data-role={role}
-              aria-label={`Add the ${role} ${name}`}
-              aria-describedby={`${id}-${i}`}
               onClick={() => add(entry)}
               onDragStart={(event) => event.dataTransfer.setData(dragType(role), name)}
             >
               <span className="node-title">
-                <Icon aria-hidden /> {name} <small>{role}</small>
+                {/* A label on the button would hide its visible text from voice control. */}
+                <Icon role="img" aria-label="Add the" /> {name} <small>{role}</small>
               </span>
-              <small id={`${id}-${i}`}>
+              <small>
                 <Doc text={sentence(withoutExamples(doc))} />
               </small>
             </button>
