@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -75,7 +76,7 @@ func TestStarterIsClosedInProduction(t *testing.T) {
 	noError(t, err)
 	loaded, err := project.Load(ctx, builtin.Connectors(), file, project.Options{Environment: "staging"})
 	noError(t, err)
-	plan, err := project.NewPlan(ctx, loaded, c.admin, nil)
+	plan, err := project.NewPlan(ctx, loaded, c.admin, noUploads{})
 	noError(t, err)
 	var details []string
 	for _, s := range plan.Steps {
@@ -86,3 +87,8 @@ func TestStarterIsClosedInProduction(t *testing.T) {
 	wantJSON(t, details, nil, `["close DATABASE bronze","close DATABASE gold","close DATABASE quarantine",`+
 		`"close DATABASE silver","close TOPIC orders","GRANT SELECT ON DATABASE gold TO GROUP analysts"]`)
 }
+
+// noUploads lets a test plan a project with jobs. The plan then cannot check their outside systems, which it tolerates.
+type noUploads struct{ project.Operations }
+
+func (noUploads) Upload(context.Context, *project.Job) (string, error) { return "absent", nil }
