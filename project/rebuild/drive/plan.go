@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/rebuild"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // A Plan is what weir rebuild does, and prints.
@@ -229,6 +230,23 @@ func (d Driver) checkStep(ctx context.Context, plan *Plan, s *Step) error {
 	return errors.Join(errs...)
 }
 
+// endpoints returns the datasets of the sources and sinks of an SQL job, or nil for another kind of job.
+func (d Driver) endpoints(ctx context.Context, pipeline string) (map[dataflow.OperatorID][]api.Dataset, error) {
+	stored, err := d.client.Flow(ctx, pipeline)
+	if err != nil || !sqljob.IsStored(stored.Text) {
+		return nil, nil // a Go job has no text, and without these datasets checkReader only refuses more
+	}
+	job, err := sqljob.Open(d.connectors, stored.Text)
+	if err != nil {
+		return nil, err
+	}
+	p, err := job.Plan(nil)
+	if err != nil {
+		return nil, err
+	}
+	return lineage.OfEndpoints(p, d.connectors)
+}
+
 // checkReader refuses a source that takes only appends and leads to a sink outside the lake. The record does not show
 // that where a view of the same job lies between the two.
 func (d Driver) checkReader(ctx context.Context, project *lineage.Graph, r jobmanager.Reader) error {
@@ -236,13 +254,20 @@ func (d Driver) checkReader(ctx context.Context, project *lineage.Graph, r jobma
 	if err != nil {
 		return err
 	}
+	declared, err := d.endpoints(ctx, string(r.Pipeline))
+	if err != nil {
+		return err
+	}
+	// The graph does not name the dataset of a sink with retries or dead letters, but the job's SQL does.
+	isKeyedInsert := func(set api.Dataset) bool { return slices.ContainsFunc(project.Writers(set), rebuild.IsKeyedInsert) }
 	g, reached := &j.Plan.Graph, map[dataflow.OperatorID]bool{r.Source: true}
 	for _, op := range g.Operators { // in topological order
 		for _, edge := range g.Out(op.Name) {
 			reached[g.Edges[edge].To] = reached[g.Edges[edge].To] || reached[op.Name]
 		}
 		for _, set := range lineage.OfOperator(op, d.connectors) {
-			follows := model.Stages(&op) || slices.ContainsFunc(project.Writers(set), rebuild.IsKeyedInsert)
+			own := declared[op.Name] // more than one if the sink has a failover
+			follows := model.Stages(&op) || isKeyedInsert(set) || len(own) == 1 && isKeyedInsert(own[0])
 			if !follows && reached[op.Name] && op.Kind == dataflow.KindSink && !model.IsQueue(&op) && set.Kind != api.TableDataset {
 				return rebuild.CannotFollow(string(r.Pipeline), set.String(), r.Table)
 			}
