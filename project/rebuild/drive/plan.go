@@ -233,8 +233,12 @@ func (d Driver) checkStep(ctx context.Context, plan *Plan, s *Step) error {
 // endpoints returns the datasets of the sources and sinks of an SQL job, or nil for another kind of job.
 func (d Driver) endpoints(ctx context.Context, pipeline string) (map[dataflow.OperatorID][]api.Dataset, error) {
 	stored, err := d.client.Flow(ctx, pipeline)
-	if err != nil || !sqljob.IsStored(stored.Text) {
-		return nil, nil // a Go job has no text, and without these datasets checkReader only refuses more
+	if err != nil && !errors.Is(err, api.Forbidden) {
+		return nil, err
+	}
+	// A Go job has no text, and that of a PySpark stream may be withheld. Without it, checkReader only refuses more.
+	if !sqljob.IsStored(stored.Text) {
+		return nil, nil
 	}
 	job, err := sqljob.Open(d.connectors, stored.Text)
 	if err != nil {
