@@ -18,6 +18,7 @@ import (
 type script struct {
 	before   *Project
 	previews map[string]api.Preview // by job; any other keeps its rows
+	rewrites bool                   // each declared table is rewritten
 }
 
 func (s script) facts() *facts {
@@ -28,7 +29,7 @@ func (s script) facts() *facts {
 		running := new(api.Job)
 		running.ID, running.Phase, running.Pack = dataflow.JobID(j.Name), fsm.Running, j.codeSum()
 		running.Plan.Graph.Operators, f.jobs[j.Name] = j.operators(), running
-		record.Resources[len(s.before.Topics)+i].Digest = j.digest()
+		record.Resources[len(s.before.Topics)+len(s.before.Tables)+i].Digest = j.digest()
 	}
 	f.projects = api.Projects{Projects: []api.Project{record}, Development: true, Protocol: control.Applies}
 	return f
@@ -41,7 +42,20 @@ func (s script) answer(q question) any {
 	case aboutPreview:
 		return s.previews[q.Name]
 	case aboutDatasets:
-		return api.DatasetChanges{Views: make([]api.StoredView, len(q.Datasets.Views))}
+		all := api.DatasetChanges{Views: make([]api.StoredView, len(q.Datasets.Views))}
+		if s.rewrites {
+			for _, topic := range q.Datasets.Topics {
+				all.Changes = append(all.Changes, api.DatasetChange{Dataset: topic.Dataset})
+			}
+			for _, table := range q.Datasets.Tables {
+				c := api.DatasetChange{Dataset: table.Dataset, Refused: "it needs a rewrite"}
+				if table.Rewrite {
+					c.Refused, c.Alter, c.ReplacesRows = "", []string{"rewrite"}, true
+				}
+				all.Changes = append(all.Changes, c)
+			}
+		}
+		return all
 	}
 	return nil
 }
@@ -118,7 +132,7 @@ func TestDecide(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			now := maps.Clone(before)
 			maps.Copy(now, tt.edit)
-			plan, asked := script{project(before), tt.previews}.decide(t, project(now))
+			plan, asked := script{before: project(before), previews: tt.previews}.decide(t, project(now))
 			var steps []string
 			for _, s := range plan.Steps {
 				text := fmt.Sprint(s.Action, " ", s.Name)
@@ -136,6 +150,32 @@ func TestDecide(t *testing.T) {
 			slices.Sort(steps)
 			if got := strings.Join(steps, ", "); got != tt.steps || strings.Join(asked, " ") != tt.asked {
 				t.Errorf("got %q after asking %q, want %q after %q", got, asked, tt.steps, tt.asked)
+			}
+		})
+	}
+}
+
+// The graph of a job does not name the table of a sink that has a failover, or retries and dead letters.
+func TestRewriteSuspendsEveryWriter(t *testing.T) {
+	const source = "flow: w\nsource: {kafka: {topic: orders, fields: {id: long}}}\nsteps: [{select: [id]}]\n"
+	for name, tt := range map[string]struct {
+		rest      string
+		suspended bool
+	}{
+		"a plain sink":           {"sink: {delta: g.t}", true},
+		"a sink with a failover": {"sink: {delta: g.t, failover: {files: /overflow}}", true},
+		"a failover":             {"sink: {files: /copy, failover: {delta: g.t}}", true},
+		"a sink with retries":    {"sink: {delta: g.t}\nerrors: {retry: {times: 3, within: 1m}, then: {files: /bad}}", true},
+		"another table":          {"sink: {delta: g.other, failover: {files: /overflow}}", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			project := mustLoad(t, files{
+				config.FileName: projectFile + "ignore: [flows]\ntables: {g.t: {columns: {id: long}}}\n",
+				"w.yaml":        source + tt.rest + "\n",
+			})
+			plan, _ := script{before: project, rewrites: true}.decide(t, project)
+			if got := plan.first.Waits("w"); got != tt.suspended {
+				t.Errorf("the flow is suspended: %v, want %v", got, tt.suspended)
 			}
 		})
 	}

@@ -117,6 +117,18 @@ func (p *jobPlanner) describeInputs(s *Step) {
 	}
 }
 
+// deployedDatasets returns what an operator of the cluster's version of a job reads or writes. The graph does not name
+// the datasets of a sink with a failover or retries, so such a sink stands for all recorded outputs of its job.
+func (p *basis) deployedDatasets(job string, op dataflow.Operator) (all []api.Dataset) {
+	if op.Connector == nil || !strings.HasPrefix(op.Connector.Kind, dataflow.FailoverKindPrefix) {
+		return lineage.OfOperator(op, p.project.connectors)
+	}
+	for _, o := range p.owned[key{api.JobResource, job}].Outputs {
+		all = append(all, o.Dataset)
+	}
+	return all
+}
+
 // waitsOf returns the changes of tables that the cluster's version of a job cannot follow.
 func (p *jobPlanner) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
 	all := p.earlierWaits(s.Name)
@@ -132,7 +144,7 @@ func (p *jobPlanner) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
 	}
 	next, isSQL := s.job.Definition.(*sqljob.Job)
 	for _, op := range last.Plan.Graph.Operators {
-		for _, d := range lineage.OfOperator(op, p.project.connectors) {
+		for _, d := range p.deployedDatasets(s.Name, op) {
 			d = p.names.current(d)
 			switch step := p.tables.pending[d]; {
 			case step == nil:

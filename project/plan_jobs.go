@@ -180,7 +180,7 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 	if views := p.unfinishedOutputs(running); views != nil && !differs {
 		s.Action, s.awaits = Rebuild, true
 		s.Details = append(s.Details, "it is still rebuilding "+strings.Join(views, ", "))
-		p.tables.noteUnfinished(&running.Plan.Graph)
+		p.tables.noteUnfinished(s.Name, &running.Plan.Graph)
 	}
 	if s.Action == "" && !owned {
 		s.Action = Adopt
@@ -202,9 +202,9 @@ func (p *jobPlanner) unfinishedOutputs(j *api.Job) []string {
 }
 
 // noteUnfinished notes the tables whose rows a running job is about to replace.
-func (p *tablePlanner) noteUnfinished(g *dataflow.Graph) {
+func (p *tablePlanner) noteUnfinished(job string, g *dataflow.Graph) {
 	for _, op := range g.Operators {
-		for _, d := range lineage.OfOperator(op, p.project.connectors) {
+		for _, d := range p.deployedDatasets(job, op) {
 			announced := slices.ContainsFunc(p.before.Waiting, func(w api.Wait) bool { return w.Replaced && w.Table == d.Name })
 			if sqljob.IsStaged(&op) || op.Kind == dataflow.KindSink && announced {
 				p.replaced[d] = true

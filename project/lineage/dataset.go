@@ -131,7 +131,8 @@ func ofConnector(connector, operator string, own []spec.Dataset) []api.Dataset {
 	return all
 }
 
-// OfOperator returns what an operator of a graph reads or writes.
+// OfOperator returns what an operator of a graph reads or writes. A failover sink is a dataset itself, because the graph
+// lacks the connectors behind it. OfEndpoints names their datasets.
 func OfOperator(op dataflow.Operator, connectors *spec.Registry) []api.Dataset {
 	if op.Connector == nil {
 		return nil
