@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"crypto/sha1"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -39,8 +40,12 @@ func appendPEM(all []byte, kind string, der []byte) []byte {
 func convertJKS(content []byte, password string, keyPassword *string) (all []byte, _ error) {
 	store := keystore.New(keystore.WithCaseExactAliases())
 	// The password only verifies a checksum after the entries. Java skips that without one, and MSK's guide gives none.
-	err := store.Load(bytes.NewReader(content), []byte(password))
-	if err != nil && password != "" {
+	// The library always verifies it, so the file gets the checksum that the format defines for an empty password.
+	if end := len(content) - sha1.Size; password == "" && end > 0 {
+		sum := sha1.Sum(append([]byte("Mighty Aphrodite"), content[:end]...))
+		copy(content[end:], sum[:])
+	}
+	if err := store.Load(bytes.NewReader(content), []byte(password)); err != nil {
 		return nil, err
 	}
 	for _, alias := range store.Aliases() {
