@@ -130,8 +130,10 @@ func (h *handover) upgrade(ev Upgrade) {
 // rescale begins a handover to another parallelism. The request also turns autoscaling on or off.
 func (h *handover) rescale(ev Rescale) {
 	n := &pendingHandover{requestID: ev.ID, job: *h.job, fromLast: ev.FromLast}
-	n.job.Plan, n.job.Options.Autoscale = ev.Plan, ev.Autoscale
-	if ev.Autoscale == nil && ev.Plan.Chains == nil {
+	n.job.Options.Autoscale = ev.Autoscale
+	if ev.Plan.Chains != nil {
+		n.job.Plan = ev.Plan
+	} else if ev.Autoscale == nil {
 		next, err := h.job.At(ev.Parallelism)
 		if err != nil {
 			h.reject(ev.ID, err)

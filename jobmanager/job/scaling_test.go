@@ -31,6 +31,7 @@ type workload struct {
 	fixed      bool                // it has the parallelism 1
 	burst      int                 // seconds between two arrivals, as of a table's commits
 	slots      int                 // 64 by default
+	keyGroups  int                 // 128 by default
 	bounds     fsm.Autoscale
 }
 
@@ -58,6 +59,7 @@ func newLoadSim(t *testing.T, seed uint64, load workload) *loadSim {
 	if load.fixed {
 		j.Graph.Operator(load.slow).Parallelism = 1
 	}
+	j.Plan.KeyGroups = load.keyGroups
 	j, err := j.At(load.bounds.Clamp(1))
 	if err != nil {
 		t.Fatal(err)
@@ -259,6 +261,16 @@ func TestAutoscalingAndOtherChanges(t *testing.T) {
 		if j := s.job(); j.Parallelism() != tt.want || j.Phase != fsm.Running || !strings.Contains(s.history(), tt.history) {
 			t.Fatalf("after %s it is %s at %d, want %d:\n%s", tt.name, j.Phase, j.Parallelism(), tt.want, s.history())
 		}
+	}
+}
+
+func TestNewBoundsKeepTheKeyGroups(t *testing.T) {
+	s := newLoadSim(t, 1, workload{keyGroups: 16, bounds: fsm.Autoscale{Max: 1}})
+	s.run(0, time.Minute)
+	s.step(job.Rescale{ID: 1, Autoscale: &fsm.Autoscale{Min: 2, Max: 4}})
+	s.run(0, time.Minute)
+	if j := s.job(); j.Parallelism() != 2 || j.Plan.KeyGroups != 16 || j.Restarts != 0 {
+		t.Errorf("it has %d subtasks, %d key groups and %d restarts:\n%s", j.Parallelism(), j.Plan.KeyGroups, j.Restarts, s.history())
 	}
 }
 
