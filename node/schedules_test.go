@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -209,12 +210,25 @@ func TestFileWaitMatchesWildcardFolders(t *testing.T) {
 	look := sensors{lake: dir}
 	for _, base := range []string{"", dir + "/", "file://" + dir + "/"} {
 		for pattern, want := range map[string]bool{"x/a.csv": true, "*/a.csv": true, "x*/*.csv": true, "*/b.csv": false, "*.csv": false} {
-			if at, err := look.File(t.Context(), base+pattern); err != nil || at.IsZero() == want {
+			if at, err := look.File(t.Context(), base+pattern); err != nil || at.Modified.IsZero() == want {
 				t.Errorf("%s: got %v, %v; want a match: %v", base+pattern, at, err, want)
 			}
 		}
 	}
 	if got, rest := splitPattern("s3://ada:a*b@shop/in/*/a.csv"); got != "s3://ada:a*b@shop/in/" || rest != "*/a.csv" {
 		t.Errorf("got %q and %q", got, rest)
+	}
+}
+
+// A file that is moved into a folder may be older than those that are there. It is still news for a schedule.
+func TestMovedFileArrivesNow(t *testing.T) {
+	dir, longAgo := t.TempDir(), time.Unix(1e9, 0)
+	old := filepath.Join(dir, "a.tmp")
+	err := errors.Join(os.WriteFile(old, nil, 0o600), os.Chtimes(old, longAgo, longAgo), os.Rename(old, filepath.Join(dir, "a.csv")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if at, err := (sensors{lake: dir}).File(t.Context(), "*.csv"); err != nil || !at.Arrived.After(longAgo) || !at.Modified.Equal(longAgo) {
+		t.Errorf("it arrived at %v, %v", at, err)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/builtin"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
@@ -17,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/node/projects"
+	"github.com/weirstream/weir/schedule/runner"
 )
 
 // This file answers the tasks of DAGs that wait for data, which Airflow calls sensors. It reports the newest version of
@@ -84,9 +87,8 @@ func splitPattern(pattern string) (dir, rest string) {
 	return dir, pattern[len(dir):]
 }
 
-// File implements runner.Look. It returns the modification time of the newest matching file, or zero if there is none.
-// A relative pattern is relative to the lake.
-func (l sensors) File(ctx context.Context, pattern string) (newest time.Time, err error) {
+// File implements runner.Look. A relative pattern is relative to the lake.
+func (l sensors) File(ctx context.Context, pattern string) (newest runner.FileTimes, err error) {
 	lake := l.lake
 	if strings.Contains(pattern, "://") || filepath.IsAbs(pattern) {
 		lake, pattern = splitPattern(pattern)
@@ -103,9 +105,25 @@ func (l sensors) File(ctx context.Context, pattern string) (newest time.Time, er
 		}
 		if ok, err := path.Match(pattern, info.Key); err != nil {
 			return newest, fmt.Errorf("file %q: %w", pattern, err)
-		} else if ok && info.ModTime.After(newest) {
-			newest = info.ModTime
+		} else if !ok {
+			continue
+		}
+		if info.ModTime.After(newest.Modified) {
+			newest.Modified = info.ModTime
+		}
+		if at := arrivalOf(store, info); at.After(newest.Arrived) {
+			newest.Arrived = at
 		}
 	}
 	return newest, nil
+}
+
+// arrivalOf returns when a file got its name or its content. mv and rsync keep the modification time of a local file,
+// but not the time of its last status change.
+func arrivalOf(store objstore.Store, info objstore.Info) time.Time {
+	var status unix.Stat_t
+	if folder, ok := store.(*objstore.Folder); ok && unix.Stat(filepath.Join(folder.Path(), info.Key), &status) == nil {
+		return time.Unix(status.Ctim.Unix())
+	}
+	return info.ModTime
 }

@@ -211,10 +211,15 @@ func (s *step) news(b *book.State, name string, d *book.DAG, def *schedule.DAG) 
 			parameters = map[string]string{"version": fmt.Sprint(version), "version_before": fmt.Sprint(before)}
 		}
 		if w.File != "" && err == nil {
-			var at time.Time
+			var at FileTimes
 			at, err = r.opts.Look.File(ctx, w.File)
-			isNew = isNew && micros(at) > max(seen["file:"+w.File], since)
-			now["file:"+w.File] = micros(at)
+			key, newest := "arrived:"+w.File, at.Arrived
+			// Earlier releases stored only the modification time. By its arrival, their last file could be new again.
+			if seen[key] == 0 && seen["file:"+w.File] != 0 {
+				key, newest = "file:"+w.File, at.Modified
+			}
+			isNew = isNew && micros(newest) > max(seen[key], since)
+			now["file:"+w.File], now["arrived:"+w.File] = micros(at.Modified), micros(at.Arrived)
 		}
 		if w.Topic != "" && err == nil {
 			var records int64
@@ -273,8 +278,8 @@ func (s *step) wait(b *book.State, run *book.Run, def *schedule.Task, of book.Of
 			}
 		}
 		if file != "" && err == nil {
-			var at time.Time
-			if at, err = r.opts.Look.File(ctx, file); err == nil && at.IsZero() {
+			var at FileTimes
+			if at, err = r.opts.Look.File(ctx, file); err == nil && at.Modified.IsZero() {
 				return
 			}
 		}

@@ -90,11 +90,14 @@ type Jobs interface {
 type Look interface {
 	// Table returns the newest version of a table and its time, -1 if there is no table.
 	Table(ctx context.Context, name string) (version int64, at time.Time, err error)
-	// File returns when the newest file of a pattern came, zero if there is none.
-	File(ctx context.Context, pattern string) (time.Time, error)
+	// File returns the newest times of the files that match a pattern. They are zero if there is none.
+	File(ctx context.Context, pattern string) (FileTimes, error)
 	// Topic returns where a topic of a DAG ends: a number that grows with its records.
 	Topic(ctx context.Context, dag, name string) (int64, error)
 }
+
+// FileTimes are the times of a file. One that was moved into its folder may have been modified long before it arrived.
+type FileTimes struct{ Modified, Arrived time.Time }
 
 // A Runner runs. Close it.
 type Runner struct {

@@ -41,6 +41,7 @@ type house struct {
 	told    []string
 	stopped []string // processes and jobs
 	table   time.Time
+	file    FileTimes
 	// version is that of table, records where a topic ends.
 	version, records int64
 	revoked          string // whose rights have ended
@@ -124,7 +125,11 @@ func (h *house) Topic(context.Context, string, string) (int64, error) {
 	return h.records, nil
 }
 
-func (h *house) File(context.Context, string) (time.Time, error) { return time.Time{}, nil }
+func (h *house) File(context.Context, string) (FileTimes, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.file, nil
+}
 
 // start starts a Runner over the book; the one before must be closed.
 func (h *house) start() {
@@ -504,6 +509,28 @@ func TestTopic(t *testing.T) {
 			h.mu.Lock()
 			if len(h.ran) != want {
 				t.Errorf("with %d records %v ran", h.records, h.ran)
+			}
+			h.mu.Unlock()
+		}
+	})
+}
+
+// A file begins a run when it arrives, however old it is. An upgrade from a release that stored only modification times
+// does not repeat the last run.
+func TestFileSchedule(t *testing.T) {
+	inHouse(t, func(h *house) {
+		h.submit("{dag: d, schedule: {file: '*.csv'}, tasks: {a: {shell: ls}}}")
+		at := func(minute int) time.Time { return time.Date(2000, 1, 1, 0, minute, 0, 0, time.UTC) }
+		h.pass(3 * time.Minute)
+		h.do(book.Command{Begin: &book.Begin{DAG: "d", Kind: book.Manual, Seen: map[string]int64{"file:*.csv": at(1).UnixMicro()}}})
+		for _, tt := range []struct{ modified, arrived, runs int }{{1, 2, 1}, {4, 4, 2}, {4, 4, 2}, {4, 6, 3}, {4, 6, 3}} {
+			h.mu.Lock()
+			h.file = FileTimes{at(tt.modified), at(tt.arrived)}
+			h.mu.Unlock()
+			h.pass(time.Minute)
+			h.mu.Lock()
+			if len(h.ran) != tt.runs {
+				t.Errorf("with %+v, %v ran", tt, h.ran)
 			}
 			h.mu.Unlock()
 		}
