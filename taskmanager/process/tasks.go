@@ -335,7 +335,8 @@ func (t *Tasks) fetchFiles(ctx context.Context, dir string, files map[string]str
 		if err = errors.Join(err, r.Close(), root.MkdirAll(filepath.Dir(name), 0o700)); err != nil {
 			return fmt.Errorf("file %s: %w", name, err)
 		}
-		if err := root.WriteFile(name, b, 0o600); err != nil {
+		// Modes are not stored, and a command may run the file as ./script.sh.
+		if err := root.WriteFile(name, b, 0o700); err != nil {
 			return err
 		}
 	}

@@ -141,7 +141,7 @@ func TestTask(t *testing.T) {
 	if err := objstore.PutBytes(t.Context(), store, TaskFiles+"h", []byte("text of a file\n")); err != nil {
 		t.Fatal(err)
 	}
-	m := run("k", `cat sub/f $WEIR_RESULTS; echo " $KEY"; echo x >>`+count+`; echo '{"result": 5}' >$WEIR_ANSWER`)
+	m := run("k", `test -x sub/f && cat sub/f $WEIR_RESULTS; echo " $KEY"; echo x >>`+count+`; echo '{"result": 5}' >$WEIR_ANSWER`)
 	m.Files, m.Env = map[string]string{"sub/f": "h"}, map[string]string{"KEY": "secret:key"}
 	tasks.Run(m)
 	tasks.Run(m)
