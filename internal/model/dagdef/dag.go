@@ -97,7 +97,8 @@ func (s *Schedule) Describe() string {
 	case s.When != "":
 		return s.When
 	case s.After != nil:
-		return "after " + cmp.Or(s.After.Table, s.After.File, s.After.DAG)
+		all := []string{s.After.Table, s.After.File, s.After.Topic, s.After.DAG}
+		return "after " + strings.Join(slices.DeleteFunc(all, func(name string) bool { return name == "" }), " & ")
 	}
 	return "when asked"
 }
