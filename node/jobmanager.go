@@ -100,7 +100,7 @@ func StartJobManager(ctx context.Context, o JobManagerOptions) (j *JobManager, e
 			err = errors.Join(err, started.Close())
 		}
 	}()
-	if j.port, err = cluster.OpenPort(cluster.PortOptions{Flag: "cluster", Listen: o.TaskManagers, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log, Refused: j.reportRefusal}); err != nil {
+	if j.port, err = cluster.OpenPort(cluster.PortOptions{Flag: "task-managers", Listen: o.TaskManagers, Advertise: o.Advertise, Keys: o.Keys, Log: o.Log, Refused: j.reportRefusal}); err != nil {
 		return nil, err
 	}
 	j.peers = j.newPeers()
