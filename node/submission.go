@@ -136,13 +136,14 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 		return nil, err
 	}
 	s.Unprobed = c.Queries.OperatorsOf(&s.Graph, r.Pending)
-	if s.Changes == nil { // the planner has not compared the plans, as for a flow
+	compared := s.Changes != nil // the planner does not compare the plans of a flow or a new job
+	if err := c.Queries.ReplaceMoved(ctx, &s, true); err != nil {
+		return nil, err
+	}
+	if !compared {
 		if err := c.Queries.Cover(ctx, &s, r.Restore); err != nil {
 			return nil, err
 		}
-	}
-	if err := c.Queries.ReplaceMoved(ctx, &s, true); err != nil {
-		return nil, err
 	}
 	p, err := c.Queries.PreviewUpgrade(ctx, s, old.ID)
 	if p != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
 )
 
 // isKept reports whether an output is a table or a topic that keeps the results of its job.
@@ -107,6 +108,12 @@ func (p *jobPlanner) replaceMoved(s *Step, o api.Output, former string) (bool, e
 		return false, nil
 	}
 	s.Datasets[i].Why = found.Why
+	s.exceptions = maps.Clone(s.exceptions) // the first preview took the old rows to stay
+	for table := range s.exceptions {
+		if lineage.Table(table) == o.Dataset {
+			s.exceptions[table] = answer.Exceptions[table]
+		}
+	}
 	maps.Copy(q.Request.Ways, s.request.Ways)
 	q.Request.Ways[found.Name] = found.Way
 	s.request.Ways, s.awaits = q.Request.Ways, true

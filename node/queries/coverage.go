@@ -224,7 +224,10 @@ func (c *coverer) takesOver(op *dataflow.Operator) bool {
 func (c *coverer) ofMove(op *dataflow.Operator) []coverage.Exception {
 	writer := c.q.Datasets.ValueFor(c.s.Moved, datasets.TableOf(op))
 	resumes := c.before != nil && c.before.Operator(op.Name) != nil
-	if writer == "" || op.Connector.Kind == view.Kind || isReplacing(op) || resumes {
+	replaces := slices.ContainsFunc(c.s.Changes, func(o model.OutputChange) bool { // a preview's graph does not show it
+		return o.ReplacesRows && o.Name == optimize.BaseName(string(op.Name))
+	})
+	if writer == "" || op.Connector.Kind == view.Kind || isReplacing(op) || replaces || resumes {
 		return nil
 	}
 	why := "the rows that the job " + writer + " has written stay until weir rebuild, also those of deleted keys"

@@ -238,6 +238,9 @@ WITH ('connector' = 'delta', 'table' = 's.copy'); INSERT INTO copy SELECT v FROM
 		if got := fmt.Sprint(p.sumOf(table.Latest())); got != want {
 			t.Fatalf("after the apply, the sum is %s, want %s:\n%s", got, want, out)
 		}
+		if strings.Contains(out, "has written stay") {
+			t.Errorf("the plan announces an exception that the table does not get:\n%s", out)
+		}
 		p.coverage("exact", "copy")
 	}
 	p.Write("a.sql", numbersTable+sumView+insert)
