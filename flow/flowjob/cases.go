@@ -29,6 +29,7 @@ type Case struct {
 	Refused []string              // what the reasons say, one for each refused record
 	Now     time.Time             // the current time; zero for that of the machine
 	Final   bool                  // Expect has the rows that remain after all changes, and not the changes
+	Keys    map[string][]string   // with Final, the key columns of each sink that keeps the last row of a key
 
 	Warnings Faults // about what is valid, but may not be meant
 }

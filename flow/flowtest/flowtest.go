@@ -117,6 +117,9 @@ func run(f Job, c flow.Case) (says []string, err error) {
 			if rows, err = remaining(rows); err != nil {
 				return says, err
 			}
+			if key := c.Keys[sink]; key != nil {
+				rows = lastByKey(rows, key)
+			}
 		}
 		for _, s := range compare(c.Expect[sink], f.Marks(), rows) {
 			if len(c.Expect) > 1 {
@@ -195,6 +198,23 @@ func remaining(changes []flow.Row) (rows []flow.Row, err error) {
 		}
 	}
 	return rows, nil
+}
+
+// lastByKey returns the last row of each key, which is what a table with that primary key has.
+func lastByKey(rows []flow.Row, columns []string) (last []flow.Row) {
+	at := map[string]int{}
+	for _, r := range rows {
+		var key []byte
+		for _, name := range columns {
+			key = r.AppendKeyPart(key, r.Batch.Schema.Index(name))
+		}
+		if i, ok := at[string(key)]; ok {
+			last[i] = r
+		} else {
+			at[string(key)], last = len(last), append(last, r)
+		}
+	}
+	return last
 }
 
 // compare finds each row that is wanted, in any order: keys have none. What is left on both

@@ -79,13 +79,17 @@ func (j *Job) Cases() ([]flowjob.Case, error) {
 	}
 	slices.Sort(inputs.Names)
 	inputs.Names = slices.Compact(inputs.Names)
+	keys := map[string][]string{}
 	for _, o := range change.OutputsOf(j.plan) {
 		outputs.Names = append(outputs.Names, o.Table)
+		if upserts, ok := o.Inputs[0].Op.(plan.Upserts); ok && !upserts.Deletes {
+			keys[o.Table] = upserts.Key
+		}
 	}
 	cases, err := flowjob.ReadCases(r.File, tests, inputs, outputs)
 	for i := range cases {
 		cases[i].Warnings = checkGiven(j, r.File, cases[i])
-		cases[i].Final, cases[i].Given = true, recordsByScan(scans, cases[i].Given)
+		cases[i].Final, cases[i].Keys, cases[i].Given = true, keys, recordsByScan(scans, cases[i].Given)
 	}
 	return cases, err
 }

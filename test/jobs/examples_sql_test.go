@@ -39,3 +39,31 @@ func TestSQLExamples(t *testing.T) {
 		})
 	}
 }
+
+// A test of an SQL job sees what an output table with a primary key would have.
+func TestCasesSeeTheLastRowOfAKey(t *testing.T) {
+	const text = `CREATE TABLE s (a INT, b INT) WITH ('connector' = 'kafka', 'topic' = 's');
+CREATE TABLE v (k INT, b INT, PRIMARY KEY (k) NOT ENFORCED)
+  WITH ('connector' = 'upsert-kafka', 'topic' = 'v', 'key.format' = 'json', 'value.format' = 'json');
+INSERT INTO v SELECT * FROM s`
+	const tests = `tests:
+  - name: last
+    given: {s: &rows [{a: 1, b: 1}, {a: 2, b: 1}, {a: 1, b: 2}]}
+    expect: {v: [{k: 1, b: 2}, {k: 2, b: 1}]}
+  - name: all
+    given: {s: *rows}
+    expect: {v: [{k: 1, b: 1}, {k: 1, b: 2}, {k: 2, b: 1}]}
+`
+	file := filepath.Join(t.TempDir(), "j.sql")
+	if err := os.WriteFile(sqljob.TestFile(file), []byte(tests), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	job, err := sqljob.Compile(t.Context(), file, []byte(text), sqljob.Options{Connectors: builtin.Connectors()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	results, err := flowtest.RunJob(job)
+	if err != nil || len(results) != 2 || results[0].Says != "" || results[1].Says == "" {
+		t.Errorf("got %+v, %v; want only the second test to fail", results, err)
+	}
+}
