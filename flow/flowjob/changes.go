@@ -18,7 +18,8 @@ func (c *compiler) chooseChanges(d *demand) {
 	deletes := c.anySource(func(in *spec.Input) bool { return in.Deletes })
 	described := c.anySource(func(in *spec.Input) bool { return in.Described })
 	logged := c.changeFields() != nil
-	ownWay := logged && (d.readsKind || c.anySource(func(in *spec.Input) bool { return column.FieldIndex(in.Fields, record.KindField) >= 0 }))
+	namesKind := d.readsKind || c.anySource(func(in *spec.Input) bool { return column.FieldIndex(in.Fields, record.KindField) >= 0 })
+	ownWay := logged && (namesKind || d.scriptGetsKind)
 	for _, s := range c.sinks {
 		for _, one := range s.chain() {
 			key, headers := one.inherits()
@@ -32,6 +33,10 @@ func (c *compiler) chooseChanges(d *demand) {
 			publishes := logged && s.spec.Log && s.passesKind // it writes complete change events
 			s.changes = deletes && hasKey && !d.windowed && !ownWay && !publishes
 			s.ignoresDeletes = deletes && hasKey && !d.windowed && !s.changes
+			if s.ignoresDeletes && !namesKind && !publishes {
+				c.warn(s.key, "a script gets _change_type, so this sink writes deletes as rows: "+
+					"set changes: apply, or changes: events if the script handles them")
+			}
 			keyless := s.spec.Deletes && !s.spec.Log && !hasKey && !d.windowed && !ownWay
 			if keyless && c.anySource(func(in *spec.Input) bool { return in.Debezium }) {
 				c.warn(s.key, "this sink has no key, so it appends Debezium's updates and deletes as rows: "+

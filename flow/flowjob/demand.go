@@ -23,6 +23,8 @@ type demand struct {
 	readsKind bool // a step or a sink's option reads the change type of the records
 	windowed  bool // a step is a window
 	queried   bool // a step is a query
+	// scriptGetsKind says that a script gets the change type, so its program may read it.
+	scriptGetsKind bool
 	// queryKeyed says that the first query applies the updates and deletes of the sources.
 	queryKeyed bool
 	join       *query // the first step, if it reads each source as a table

@@ -59,7 +59,7 @@ func readModule(x *step, s *Settings, op *plan.Script) {
 
 func (script) demand(d *demand) {
 	d.all()
-	d.readsKind = d.readsKind || d.passesKind() // the program may
+	d.scriptGetsKind = d.scriptGetsKind || d.passesKind()
 	d.closed = true
 }
 

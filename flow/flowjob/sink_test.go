@@ -85,3 +85,24 @@ func TestDeadLettersOfDeletedFiles(t *testing.T) {
 		}
 	}
 }
+
+// Nothing in such a flow shows that its script turns deletes into rows.
+func TestWarnsOfDeletesThroughAScript(t *testing.T) {
+	const text = `flow: f
+source: {postgres: {table: s, fields: {id: long}}}
+steps: [%s]
+sink: {postgres: {table: t, key: id, %s}}`
+	const script = "{name: s, script: {command: [cat], fields: {id: long}}}"
+	for _, tt := range []struct {
+		step, option string
+		warns        bool
+	}{{script, "", true}, {script, "changes: apply", false}, {script, "changes: events", false}, {"{select: [id]}", "", false}} {
+		f, err := Parse(builtin.Connectors(), "f.yaml", fmt.Appendf(nil, text, tt.step, tt.option))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(f.Warnings()); strings.Contains(got, "writes deletes as rows") != tt.warns {
+			t.Errorf("%s with %q has the warnings %s", tt.step, tt.option, got)
+		}
+	}
+}
