@@ -2,6 +2,7 @@ package deadletter
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/stream"
 )
 
 // scripted is a Cluster whose job goes through some states.
@@ -78,5 +80,15 @@ func TestLettersOfASplitAreInTheOrderOfTheirOffsets(t *testing.T) {
 	}
 	if got, want := strings.Join(ids, " "), "z2 delete a1 z4 insert other"; got != want {
 		t.Errorf("the order is %q, want %q", got, want)
+	}
+}
+
+// A folder in another format has no JSON files, and would look like an empty queue.
+func TestOnlyJSONFilesAreRead(t *testing.T) {
+	for format, readable := range map[string]bool{"": true, "json": true, "csv": false, "raw": false, "avro": false, "parquet": false} {
+		from := stream.Sink{Kind: "files", Format: format, Options: map[string]string{"path": t.TempDir()}}
+		if err := read(t.Context(), nil, from, nil); errors.As(err, new(unreadable)) == readable {
+			t.Errorf("format %q: got %v", format, err)
+		}
 	}
 }

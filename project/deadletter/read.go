@@ -87,7 +87,7 @@ func read(ctx context.Context, c Cluster, from stream.Sink, each func(flowjob.Re
 				return unreadable{fmt.Errorf("weir errors cannot read dead letters that were written with %s: use a plain folder, a topic or a table", name)}
 			}
 		}
-		if strings.Contains(from.Options["path"], "://") || from.Format == "parquet" {
+		if strings.Contains(from.Options["path"], "://") || cmp.Or(from.Format, "json") != "json" {
 			return unreadable{errors.New("weir errors reads files of dead letters only as JSON in a local folder: use such a folder, a topic or a table")}
 		}
 		return readFolder(from.Options["path"], decode)
