@@ -209,7 +209,7 @@ func (l *loader) checkFiles() {
 	}
 	for _, s := range l.files[unknownFile] {
 		if !l.used[s.Path] && !authorities[s.Path] {
-			l.Warnings = append(l.Warnings, s.fault(nil, "this file is skipped, because it is of no kind that a project has: list it under ignore in %s", config.FileName))
+			l.Warnings = append(l.Warnings, s.fault(nil, "this file is skipped, because its name is not that of a project's file: rename it, or list it under ignore in %s", config.FileName))
 		}
 	}
 }
