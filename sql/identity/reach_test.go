@@ -48,6 +48,8 @@ func TestTrace(t *testing.T) {
 	for _, c := range [][2]string{{"orders", "user"}, {"people", "k"}, {"pay", "payer"}, {"pay", "payee"}} {
 		known = append(known, model.IdentityColumn{Identity: "customer", Dataset: c[0], Column: c[1]})
 	}
+	known = append(known, model.IdentityColumn{Identity: "customer", Dataset: "cards", Column: "user"},
+		model.IdentityColumn{Identity: "card", Dataset: "cards", Column: "card"})
 	for _, tt := range []struct {
 		name  string
 		build func()
@@ -68,6 +70,8 @@ func TestTrace(t *testing.T) {
 		}, "anonymous"},
 		{"grouped by one of two", func() { view(count(scan("pay", topic, "payer", "payee"), "payer")) },
 			"direct payer counts -count -v ids"},
+		{"grouped by another identity", func() { view(count(scan("cards", topic, "user", "card"), "user")) },
+			"direct user counts ? -count -v ids !count"},
 		{"appends of a changed table without the identity", func() { view(scan("emails", topic, "email")) }, "stuck"},
 		{"appends with one of two", func() { view(pick(scan("pay", topic, "payer", "payee"), "payer")) },
 			"direct x counts ?"},

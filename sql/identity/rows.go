@@ -336,6 +336,13 @@ func (t *tracer) aggregated(n *plan.Node, op plan.Aggregate, in rows) rows {
 			r.subjects = append(r.subjects, s)
 		} else {
 			r.counted, counts = true, true
+			// A key with another identity is copied from these rows too, and the erasure may not have its value.
+			for _, key := range op.Keys {
+				isOther := func(o subject) bool { return o.identity != s.identity && o.has(key) }
+				if slices.ContainsFunc(in.subjects, isOther) && !slices.Contains(copied, key) {
+					copied = append(copied, key)
+				}
+			}
 		}
 	}
 	if counts && keepsValues {
