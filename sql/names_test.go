@@ -57,6 +57,20 @@ func TestDropFollowed(t *testing.T) {
 
 // A database is found in whatever letters it is named, and keeps those that it was made with. Of two that differ
 // in that alone, as older versions and jobs could make them, each name reads and writes its own.
+func TestDropAndRenameIgnoreLetterCase(t *testing.T) {
+	s, _ := bothDialects(t)
+	play(t, s, `
+		create table db.K as select 1 as a
+		create view db.V as select 2 as a
+		alter table db.k rename to db.L
+		alter view db.v rename to db.W
+		select (from db.l) + (from db.w) => 3
+		drop table if exists db.l
+		drop view db.w
+		from db.L !! db.L
+		from db.W !! db.W`)
+}
+
 func TestDatabaseLetters(t *testing.T) {
 	t.Parallel()
 	lake := t.TempDir()

@@ -254,7 +254,7 @@ func (x *Executor) rename(ctx context.Context, path []string, newName syntax.Nam
 	if err != nil {
 		return err
 	}
-	database, name := stmt.InCatalog(path)
+	database, name := entryName(ctx, c, path)
 	from, into := strings.Join(path, "."), strings.Join(to, ".")
 	e, err := c.Table(ctx, database, name)
 	if errors.Is(err, catalog.ErrNotFound) {

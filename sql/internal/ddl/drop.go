@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
@@ -34,7 +35,7 @@ func (x *Executor) DropTable(ctx context.Context, f *stmt.Fragment, n *syntax.Dr
 	if err != nil {
 		return err
 	}
-	database, name := stmt.InCatalog(path)
+	database, name := entryName(ctx, c, path)
 	stay := "; its files are in the folder _trash of the lake"
 	e, err := c.Table(ctx, database, name)
 	if err == nil && e.View != nil {
@@ -103,7 +104,7 @@ func (x *Executor) DropView(ctx context.Context, f *stmt.Fragment, n *syntax.Dro
 	if err != nil {
 		return err
 	}
-	database, name := stmt.InCatalog(path)
+	database, name := entryName(ctx, c, path)
 	if err := c.Drop(ctx, database, name, false); err != nil {
 		return err
 	}
@@ -111,4 +112,17 @@ func (x *Executor) DropView(ctx context.Context, f *stmt.Fragment, n *syntax.Dro
 		return err
 	}
 	return out.Done(called+" is dropped", 0)
+}
+
+// entryName returns the name under which the catalog has a table or a view. Statements ignore letter case, and the
+// catalog does not. It leaves errors to the request that the caller makes next.
+func entryName(ctx context.Context, c *catalog.Catalog, path []string) (database, name string) {
+	database, name = stmt.InCatalog(path)
+	if _, err := c.Table(ctx, database, name); errors.Is(err, catalog.ErrNotFound) {
+		all, _ := c.Tables(ctx, database)
+		if like := slices.DeleteFunc(all, func(n string) bool { return !strings.EqualFold(n, name) }); len(like) == 1 {
+			name = like[0]
+		}
+	}
+	return database, name
 }
