@@ -101,6 +101,15 @@ func TestInsertOverwriteDirectory(t *testing.T) {
 		select content from read_text('DIR/out/.keep') => x`)
 }
 
+// No statement has opened the catalog before.
+func TestFirstStatementWritesFilesIntoTheLake(t *testing.T) {
+	lake := t.TempDir()
+	ask(t, begin(t, Options{Lake: lake}), "insert overwrite directory '"+lake+"/exports/x' using csv select 1 as a")
+	if files, _ := filepath.Glob(lake + "/exports/x/*.csv"); len(files) != 1 {
+		t.Errorf("it wrote %v", files)
+	}
+}
+
 func TestFileWritesThatAreRefused(t *testing.T) {
 	s, _ := bothDialects(t)
 	landFiles(t, s, "notes/a.csv", "1\n", "notes/plan.txt", "2\n", "full/a.csv", "1\n")

@@ -85,11 +85,15 @@ func (e *Reader) mayUseFolder(ctx context.Context, location string, text bool, n
 	case inside && (top == "" || top[0] == '_' || top[0] == '.'):
 		return result.Refused("%s has the lake's own files, which no statement reads or writes", location)
 	case inside:
-		if _, err := l.Names.Table(ctx, catalog.Default, top); err == nil { // the folder may be that of a table
+		names, err := l.Catalog(ctx)
+		if err != nil {
+			return err
+		}
+		if _, err := names.Table(ctx, catalog.Default, top); err == nil { // the folder may be that of a table
 			return cmp.Or(l.May(ctx, []string{top}, need...), l.MayIn(ctx, top, need...))
 		}
 		if table, _, _ := strings.Cut(below, "/"); l.MayIn(ctx, top, need...) != nil {
-			if e, err := l.Names.Table(ctx, top, table); err == nil && e.Managed { // its grants cover its own folder
+			if e, err := names.Table(ctx, top, table); err == nil && e.Managed { // its grants cover its own folder
 				return l.May(ctx, []string{top, table}, need...)
 			}
 		}
