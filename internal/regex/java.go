@@ -104,6 +104,8 @@ func (r *Java) translate(backtracking bool) (string, error) {
 		switch last := token[len(token)-1]; {
 		case len(token) == 2 && token[0] == '\\' && strings.IndexByte("CEFIJKLMNOTUXYgijlmoqy", last) >= 0:
 			return "", fmt.Errorf("%s is not an escape", token)
+		case token == `\b` && strings.HasPrefix(rest, "{g}"):
+			return "", errors.New(`the grapheme boundary \b{g} is not supported`)
 		case token[0] == '[':
 			members, after, err := translateClass(rest)
 			if err != nil {
