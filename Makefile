@@ -44,6 +44,7 @@ help: ## this list
 tools:
 	@command -v $(GO) >/dev/null || { echo "weir needs Go 1.27 to build: install it from your package manager or go.dev and put it on the PATH"; exit 1; }
 	@command -v $${CC:-cc} >/dev/null || command -v gcc >/dev/null || { echo "weir needs a C compiler to build (Go plugins use cgo): install gcc or clang"; exit 1; }
+	@echo 'int main(void) { return 0; }' | $$($(GO) env CC) -x c - -lstdc++ -o /dev/null || { echo "weir-sql links the C++ library (for DuckDB): install g++"; exit 1; }
 
 build: tools bin/weir bin/weir-sql ## build bin/weir and bin/weir-sql (needs Go and a C compiler; only the first build is slow)
 
