@@ -128,7 +128,7 @@ set:
 	p.Item("The command line overrides a variable, and a variable overrides the file. For `set`, this applies to each setting separately.")
 	p.Item("Under `set`, nested keys are joined with dots, and the items of a list are joined with commas.")
 	p.Item("A variable for a list, such as `WEIR_SET`, has one item per line.")
-	p.Item("An unknown key is an error. So are `null` as the value of a setting, merge keys (`<<`), tags and a second YAML document.")
+	p.Item("An unknown key is an error. So are `null` as the value of a setting, merge keys (`<<`), custom tags and a second YAML document.")
 	p.Item("At startup, a process reports the keys of its file that a variable overrides, and the variables that look like a mistyped key.")
 }
 

@@ -32,7 +32,7 @@ var taskEnvironment = []entry{
 	{"WEIR_ITEM", "in a mapped task, the element. A string is given without quotes, and any other value as JSON."},
 	{"WEIR_ITEM_JSON", "in a mapped task, the element as JSON."},
 	{"WEIR_ITEM_INDEX", "in a mapped task, the element's position, from 0."},
-	{"WEIR_DAG_FOLDER", "for an Airflow file, the task manager's copy of the [DAG folder](dags.md#folders-of-dags)."},
+	{"WEIR_DAG_FOLDER", "for an Airflow file or a DAG of a folder, the task manager's copy of the [DAG folder](dags.md#folders-of-dags)."},
 	{"WEIR_RESULTS", "the path of a JSON file with the results of earlier tasks, by task name. The result of a mapped task is an array."},
 	{"WEIR_ANSWER", "the path of a file to which the task may write its answer. See [the answer of a task](#the-answer-of-a-task)."},
 	{"WEIR_LAKE", "the cluster's lake, so that `weir sql` needs no `--lake`."},
@@ -47,7 +47,7 @@ var internalTaskVariables = []string{
 
 var taskAnswer = []entry{
 	{"result", "any JSON value, which downstream tasks can read or map over."},
-	{"follow", "the names of the direct downstream tasks that should run. The others are skipped."},
+	{"follow", "the names of the direct downstream tasks that should run. The others are skipped, unless they are downstream of one of these."},
 	{"skip", "`true` marks the task as skipped."},
 	{"fail", "a reason. The task fails without further retries, whatever its exit code is."},
 	{"again_in_s", "a number of seconds after which the process is started again. That is not a retry, and the task uses no slot while it waits."},
