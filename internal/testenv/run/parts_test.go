@@ -96,6 +96,8 @@ func TestPartsScript(t *testing.T) {
 		{"--resume a b", "b", "ok .* test-b", true},
 		{"--resume a b", "a b", "ok .* test-b", true},
 		{"c", "c", "NOT RUN .* test-c\n +why", true},
+		{"--resume c typo", "c typo", "FAIL .* test-typo", false},
+		{"--resume c", "", "NOT RUN .* test-c\n +why", true},
 	} {
 		out, err := exec.Command("bash", append([]string{dir + "/.ci/parts"}, strings.Fields(step.args)...)...).CombinedOutput()
 		var ran []string
