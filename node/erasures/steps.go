@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/project/erase"
@@ -250,6 +251,11 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 	if err != nil {
 		return err
 	}
+	return x.awaitRebuild(ctx, p, views, started.Ends)
+}
+
+// awaitRebuild waits until the tables of some views show their rebuilt rows. ends says that the job ends by itself.
+func (x erasureSteps) awaitRebuild(ctx context.Context, p dataflow.Pipeline, views []string, ends bool) error {
 	restarts := math.MaxInt // the lowest restart count seen while waiting
 	return pollUntil(ctx, func(time.Duration) (bool, error) {
 		j := x.Jobs.Last(p)
@@ -261,17 +267,30 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 		case x.Jobs.Drained(p):
 			return true, nil
 		case j == nil || j.Abandoned != "" || j.Phase.Terminal() && !queries.HasStepsLeft(j):
-			return false, blockedBy("its rebuild has failed: weir log %s says why", s.Job)
-		case !tables && staged == nil:
+			return false, blockedBy("its rebuild has failed: weir log %s says why", p)
+		case !tables && staged == nil && x.isPublished(j.ID, views):
 			return true, nil
 		case j.Restarts >= restarts+stepTries:
-			return false, blockedBy("its job keeps failing: weir why %s names the cause", s.Job)
-		case j.Phase == fsm.Running && !started.Ends:
+			return false, blockedBy("its job keeps failing: weir why %s names the cause", p)
+		case j.Phase == fsm.Running && !ends:
 			// The rebuild advances at checkpoints, so this speeds it up. If the checkpoint fails, the next poll
 			// triggers another.
 			_, _ = x.Jobs.Checkpoint(ctx, j.ID, false)
 		}
 		return false, nil
+	})
+}
+
+// isPublished reports whether a job has committed the rows of some views to their tables. That comes a checkpoint after
+// the old queries have left its plan. A reader that is rebuilt sooner starts from the old rows, and fails when they go.
+func (x erasureSteps) isPublished(id dataflow.JobID, views []string) bool {
+	j, err := x.Jobs.Job(string(id))
+	isStaged := func(sink *dataflow.Operator) bool {
+		result, committed := j.Sinks[sink.Name]
+		return !committed || progress.IsStaged(result)
+	}
+	return err == nil && !slices.ContainsFunc(views, func(name string) bool {
+		return slices.ContainsFunc(x.Datasets.WritersOf(&j.Plan.Graph, name), isStaged)
 	})
 }
 
