@@ -254,7 +254,10 @@ func (x *Executor) rename(ctx context.Context, path []string, newName syntax.Nam
 	if err != nil {
 		return err
 	}
-	database, name := entryName(ctx, c, path)
+	database, name, err := entryName(ctx, c, path)
+	if err != nil {
+		return err
+	}
 	from, into := strings.Join(path, "."), strings.Join(to, ".")
 	e, err := c.Table(ctx, database, name)
 	if errors.Is(err, catalog.ErrNotFound) {

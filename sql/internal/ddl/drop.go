@@ -35,7 +35,10 @@ func (x *Executor) DropTable(ctx context.Context, f *stmt.Fragment, n *syntax.Dr
 	if err != nil {
 		return err
 	}
-	database, name := entryName(ctx, c, path)
+	database, name, err := entryName(ctx, c, path)
+	if err != nil {
+		return err
+	}
 	stay := "; its files are in the folder _trash of the lake"
 	e, err := c.Table(ctx, database, name)
 	if err == nil && e.View != nil {
@@ -104,7 +107,10 @@ func (x *Executor) DropView(ctx context.Context, f *stmt.Fragment, n *syntax.Dro
 	if err != nil {
 		return err
 	}
-	database, name := entryName(ctx, c, path)
+	database, name, err := entryName(ctx, c, path)
+	if err != nil {
+		return err
+	}
 	if err := c.Drop(ctx, database, name, false); err != nil {
 		return err
 	}
@@ -115,14 +121,15 @@ func (x *Executor) DropView(ctx context.Context, f *stmt.Fragment, n *syntax.Dro
 }
 
 // entryName returns the name under which the catalog has a table or a view. Statements ignore letter case, and the
-// catalog does not. It leaves errors to the request that the caller makes next.
-func entryName(ctx context.Context, c *catalog.Catalog, path []string) (database, name string) {
+// catalog does not. If the catalog has no such entry, it returns the name as it was written.
+func entryName(ctx context.Context, c *catalog.Catalog, path []string) (database, name string, _ error) {
 	database, name = stmt.InCatalog(path)
-	if _, err := c.Table(ctx, database, name); errors.Is(err, catalog.ErrNotFound) {
-		all, _ := c.Tables(ctx, database)
-		if like := slices.DeleteFunc(all, func(n string) bool { return !strings.EqualFold(n, name) }); len(like) == 1 {
-			name = like[0]
-		}
+	if _, err := c.Table(ctx, database, name); !errors.Is(err, catalog.ErrNotFound) {
+		return database, name, err
 	}
-	return database, name
+	all, err := c.Tables(ctx, database)
+	if like := slices.DeleteFunc(all, func(n string) bool { return !strings.EqualFold(n, name) }); len(like) == 1 {
+		name = like[0]
+	}
+	return database, name, err
 }
