@@ -9,7 +9,8 @@ import { freeAddress, Site } from "./weir";
 const secret = "the secret of the cluster with single sign-on";
 const accounts = {
   anna: { email: "anna@example.com", groups: ["ops", "staff"] },
-  successor: { email: "anna@example.com", groups: ["staff"] },
+  predecessor: { email: "pat@example.com", groups: ["ops", "staff"] },
+  successor: { email: "pat@example.com", groups: ["staff"] },
   ben: { email: "ben@example.com", groups: ["ops"] },
   guest: { email: "guest@example.com", groups: [] },
 };
@@ -138,21 +139,21 @@ test("expired and foreign ID tokens, and users without a role, are refused @long
 });
 
 test("a new user with an old name is somebody else, and can be revoked @long", async ({ page, company }) => {
-  await signOn(page, company, "anna");
-  const anna = await me(company, await sessionOf(page));
-  company.run(["sql", "--token", secret, `CREATE TABLE hr.own (a INT); GRANT SELECT ON hr.own TO "${anna.name}"`]);
+  await signOn(page, company, "predecessor");
+  const first = await me(company, await sessionOf(page));
+  company.run(["sql", "--token", secret, `CREATE TABLE hr.own (a INT); GRANT SELECT ON hr.own TO "${first.name}"`]);
   const readOwn = (session) => company.run(["sql", "--token", session, "FROM hr.own"]);
   readOwn(await sessionOf(page));
   await signOn(page, company, "successor");
   await expect(page.getByRole("alert")).toContainText("belongs to another account");
-  company.run(["token", "revoke", anna.name, "--release-name", "--token", secret]);
+  company.run(["token", "revoke", first.name, "--release-name", "--token", secret]);
   await signOn(page, company, "successor");
   const session = await sessionOf(page);
   expect(() => readOwn(session)).toThrow("GRANT SELECT");
   const successor = await me(company, session);
-  expect(successor).toMatchObject({ name: anna.name, role: "viewer" });
-  expect(successor.id).not.toBe(anna.id);
-  company.run(["token", "revoke", anna.name, "--token", secret]);
+  expect(successor).toMatchObject({ name: first.name, role: "viewer" });
+  expect(successor.id).not.toBe(first.id);
+  company.run(["token", "revoke", first.name, "--token", secret]);
   await expect(page.getByText("Your session has ended")).toBeVisible();
 });
 
