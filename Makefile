@@ -107,10 +107,11 @@ $(PART_TARGETS): test-%: build
 parts:
 	@echo $(PARTS)
 
-# These parts start no server on a fixed port, so they can run beside any other part.
-BESIDE := spark airflow tables console faults race random
+# These parts start first, because they are long, or because others have to wait for their servers.
+FIRST   := projects pyspark databases kafka connectors releases random console faults spark
+WORKERS ?= 4
 test-all: build packs $(BIN)/faults.wj ## every part (hours); SIZE=quick or SIZE=full changes how much; run it again to resume
-	@WEIR_BESIDE='$(BESIDE)' .ci/parts --resume $(filter-out $(BESIDE),$(PARTS)) $(BESIDE)
+	@set -- $(FIRST) $(filter-out $(FIRST),$(PARTS)); WEIR_WORKERS=$(WORKERS) WEIR_BESIDE="$$*" .ci/parts --resume "$$@"
 
 test-changed: export SIZE ?= quick
 test-changed: ## make test, and the quick size of the parts that the changes since BASE=COMMIT concern; LIST=1 only names them

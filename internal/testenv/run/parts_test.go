@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -133,6 +134,41 @@ func TestPartsRunBesideEachOther(t *testing.T) {
 			if strings.Count(string(out), "ran "+part) != 1 || passed == (part == fails) {
 				t.Errorf("when %s fails: wrong output for %s:\n%s", fails, part, out)
 			}
+		}
+	}
+}
+
+// Of three parts with a worker each, a and b name the same server, and c names it with another port. c ends only after
+// it has seen a part with the server, so the workers do run at once.
+func TestPartsDoNotShareServers(t *testing.T) {
+	t.Setenv("WEIR_BESIDE", "a b c")
+	t.Setenv("WEIR_WORKERS", "3")
+	const parts = "part_a() { # on servers with words\n\t(servers s3 redis; tests)\n}\n" +
+		"part_b() {\n\tservers postgres %s\n}\npart_c() { # on servers with words\n\tservers redis:1\n}\n"
+	// a keeps the server until c has started and b has had the time to start too, or until b has failed.
+	const makefile = "wait = timeout 60 sh -c 'until $1; do sleep 0.01; done'\n" +
+		"test-a test-b:;@mkdir used || { touch clash; exit 1; }; $(call wait,[ -e c ]); $(HOLD); rmdir used\n" +
+		"test-c:;@$(call wait,[ -e used ]) && touch c\n"
+	for _, tt := range []struct {
+		server, hold string
+		clashes      bool
+	}{
+		{"redis", "sleep 0.3", false},
+		{"mqtt", "$(call wait,[ -e clash ])", true}, // the control: nothing keeps b waiting
+	} {
+		dir := t.TempDir()
+		err := os.CopyFS(dir, fstest.MapFS{
+			".ci/parts": {Data: must(os.ReadFile(filepath.Join(testenv.Root(t), ".ci", "parts")))},
+			".ci/part":  {Data: fmt.Appendf(nil, parts, tt.server)},
+			"Makefile":  {Data: []byte("HOLD = " + tt.hold + "\n" + makefile)},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.Command("bash", dir+"/.ci/parts", "a", "b", "c").CombinedOutput()
+		_, missing := os.Stat(filepath.Join(dir, "clash"))
+		if clashed := missing == nil; clashed != tt.clashes || !tt.clashes && err != nil {
+			t.Errorf("with %s: got %v, and a clash is %t:\n%s", tt.server, err, clashed, out)
 		}
 	}
 }
