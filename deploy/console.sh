@@ -20,9 +20,7 @@ generate() { "${GO:-go}" run ../describe | npm run -s generate; }
 # need_browser PACKAGE VARIABLE installs Debian's package, unless the variable names an executable.
 need_browser() {
 	if [ -n "${!2:-}" ] || command -v "$1" >/dev/null; then return; fi
-	if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then die "install $1, or name the browser's executable in $2"; fi
-	apt-get -qq update >/dev/null
-	DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "$1" >/dev/null
+	../../deploy/real/apt.sh "$1" || die "install $1, or name the browser's executable in $2"
 }
 
 case ${1:-} in

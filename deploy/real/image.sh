@@ -27,9 +27,7 @@ isolated=(unshare --net --pid --fork --kill-child --mount-proc) # no process out
 # shellcheck disable=SC2016 # apt expands it
 mirror() { apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p; }
 if ! type buildah mmdebstrap ip >/dev/null 2>&1 || [ -z "$(mirror)" ]; then
-	apt-get update -qq
-	DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-		buildah mmdebstrap debian-archive-keyring iproute2 >&2
+	"$here/apt.sh" buildah mmdebstrap debian-archive-keyring iproute2
 fi
 [ -n "$(mirror)" ] || not_run "a mirror of Debian in apt's sources"
 

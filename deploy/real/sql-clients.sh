@@ -52,13 +52,15 @@ for check; do
 		;;
 	compare)
 		environment frames "${FRAMES[@]}"
-		"$root/deploy/real/with.sh" postgres -- "$here/frames/bin/python" "$scripts/compare.py" "$port" "${WEIR_SEED:-1}"
+		# Other tests may be using a PostgreSQL on the usual port.
+		"$root/deploy/real/with.sh" postgres:15434 -- "$here/frames/bin/python" "$scripts/compare.py" "$port" "${WEIR_SEED:-1}"
 		;;
 	dbt)
 		PATH=$("$root/deploy/real/older.sh" python):$PATH environment dbt "${DBT[@]}" --reinstall-package dbt-weir "$root/deploy/dbt-weir"
 		"$here/dbt/bin/python" "$scripts/dbt_build.py" "$port" "$tmp"
 		;;
 	superset)
+		command -v "${WEIR_CHROMIUM:-chromium}" >/dev/null || "$root/deploy/real/apt.sh" chromium
 		PATH=$("$root/deploy/real/older.sh" python):$PATH environment superset "${SUPERSET[@]}"
 		"$here/superset/bin/python" "$scripts/superset_chart.py" "$port" "$tmp"
 		;;
