@@ -361,6 +361,20 @@ func TestOtherTasks(t *testing.T) {
 	}
 }
 
+// Only until ties a wait to the end of its run's interval, which may be ahead in a run that a user has started.
+func TestWaitBeforeIntervalEnds(t *testing.T) {
+	for wait, passes := range map[string]bool{"{for: 1s}": true, "{until: '00:00'}": false} {
+		inHouse(t, func(h *house) {
+			h.submit("{dag: d, tasks: {w: {wait: " + wait + "}, b: {shell: ls, after: w}}}")
+			h.do(book.Command{Begin: &book.Begin{DAG: "d", Kind: book.Manual, End: time.Now().AddDate(0, 0, 1).UnixMicro()}})
+			h.pass(time.Minute)
+			if got := h.keys(); strings.Contains(got, "/b/") != passes {
+				t.Errorf("a minute into the wait %s, these tasks have run: %q", wait, got)
+			}
+		})
+	}
+}
+
 // A task that depends on its past begins when it has succeeded in the run before.
 func TestPast(t *testing.T) {
 	inHouse(t, func(h *house) {

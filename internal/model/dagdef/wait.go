@@ -17,11 +17,12 @@ func ClockTime(text string) (time.Duration, error) {
 	return time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute, nil
 }
 
-// Until returns when a Wait for a time of the day ends, for a run whose interval ends at end.
+// until returns when a Wait for a time of the day ends, for a run whose interval ends at end. Without such a time, it
+// returns the zero time: a backfill or a test may start a run whose interval has not ended.
 func (w *Wait) until(end time.Time) time.Time {
 	d, err := ClockTime(w.Until)
 	if err != nil || w.Until == "" {
-		return end
+		return time.Time{}
 	}
 	return time.Date(end.Year(), end.Month(), end.Day(), int(d/time.Hour), int(d%time.Hour/time.Minute), 0, 0, end.Location())
 }
