@@ -41,7 +41,8 @@ const manifest = `{"metadata": {"adapter_type": "weir", "project_name": "shop"},
   "compiled_code": "select * from \"lake\".\"raw\".\"orders\" where price > 0", "depends_on": {"nodes": ["source.raw"]}},
 "model.totals": {"resource_type": "model", "name": "totals", "package_name": "shop", "schema": "s", "alias": "totals",
   "original_file_path": "models/totals.sql", "relation_name": "\"lake\".\"s\".\"totals\"",
-  "config": {"materialized": "materialized_view", "partition_by": ["shop", "day"]},
+  "config": {"materialized": "materialized_view", "partition_by": ["shop", "day"],
+    "tblproperties": {"delta.targetFileSize": 134217728}},
   "compiled_code": "select shop, day, sum(paid.price) as n from \"lake\".\"s\".\"paid\" group by shop, day",
   "depends_on": {"nodes": ["model.paid"]}}}}`
 
@@ -57,7 +58,8 @@ func TestJobHasItsViews(t *testing.T) {
 	}
 	job, err := m.Job(m.Nodes["model.totals"])
 	for _, want := range []string{
-		"VIEW `s`.`totals` PARTITIONED BY (shop, day) AS", "from `paid` group",
+		"VIEW `s`.`totals` PARTITIONED BY (shop, day) TBLPROPERTIES ('delta.targetFileSize' = '134217728') AS",
+		"from `paid` group",
 		"CREATE TEMPORARY VIEW `paid` AS select * from `raw`.`orders` where",
 	} {
 		if err != nil || !strings.Contains(job, want) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/internal/model/dagdef"
@@ -93,6 +94,9 @@ func (n *Node) clauses() (text string) {
 	var pairs []string
 	for _, key := range slices.Sorted(maps.Keys(n.Config.Properties)) {
 		value := fmt.Sprint(n.Config.Properties[key])
+		if number, ok := n.Config.Properties[key].(float64); ok { // Sprint writes a large one with an exponent
+			value = strconv.FormatFloat(number, 'f', -1, 64)
+		}
 		pairs = append(pairs, syntax.QuoteString(key, syntax.Spark)+" = "+syntax.QuoteString(value, syntax.Spark))
 	}
 	if pairs != nil {
