@@ -46,7 +46,7 @@ func (r *reader) sweep() {
 			return
 		}
 		folder = store.root + glob.Deep
-	} else if info, err := r.disk.Stat(r.path); err != nil || !info.IsDir() {
+	} else if info, err := r.disk.Stat(r.path); (err != nil || !info.IsDir()) && path.Base(folder) != glob.Deep {
 		folder = path.Dir(r.path)
 	}
 	all, err := r.disk.Find(folder + "/" + asidePrefix + "*")

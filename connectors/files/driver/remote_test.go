@@ -167,7 +167,17 @@ func TestWriteServer(t *testing.T) {
 
 // What an upload brings when it had paused for long is not lost, though its file was read and went; others go for good.
 func TestUploadGoesOn(t *testing.T) {
-	s, server, dir := newStage(t), sftptest.Start(t, 1), t.TempDir()
+	for _, pattern := range []string{"/in/*.txt", "/**"} {
+		t.Run(pattern, func(t *testing.T) { testUploadGoesOn(t, pattern) })
+	}
+}
+
+func testUploadGoesOn(t *testing.T, pattern string) {
+	s, server, top := newStage(t), sftptest.Start(t, 1), t.TempDir()
+	dir := filepath.Join(top, "in")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
 	put(t, filepath.Join(dir, "whole.txt"), "w\n")
 	upload, err := os.Create(filepath.Join(dir, "a.txt"))
 	if err != nil {
@@ -178,7 +188,7 @@ func TestUploadGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	fake, log := clock.NewFake(time.Now()), new(strings.Builder)
-	env := remoteEnv(s, server, dir+"/*.txt", "after", "delete", "watch_interval", "1s")
+	env := remoteEnv(s, server, top+pattern, "after", "delete", "watch_interval", "1s")
 	env.Log = slog.New(slog.NewTextHandler(log, nil))
 	open := func() spi.Reader {
 		r, err := Source{Clock: fake}.Open(context.Background(), env, nil, nil)
