@@ -79,7 +79,13 @@ func (f *Follower) Once(ctx context.Context) error {
 			err = f.Catalog.Drop(ctx, n.database, n.table, false)
 		case e.Metastore != "":
 		case t == nil && e.View == nil && delta(ctx, e):
+			// theirs has only Delta tables, so the name may still be taken.
+			const alreadyExists = 1
 			err = c.register(ctx, databases, e, lake)
+			if no, ok := errors.AsType[*refusal](err); ok && no.method == "create_table" && no.field == alreadyExists {
+				f.both(n)
+				err = nil
+			}
 		case t != nil && !same(locationOf(t), e.Location):
 			f.both(n)
 		}

@@ -86,3 +86,27 @@ func TestNamesFollowAMetastore(t *testing.T) {
 		t.Errorf("a metastore that is away: %v", err)
 	}
 }
+
+// A name that the metastore uses for something other than a Delta table keeps no other table from being registered.
+func TestFollowSkipsATakenName(t *testing.T) {
+	theirs, address := start(t, nil)
+	lake := t.TempDir()
+	ours, err := catalog.Open(t.Context(), lake, clock.Wall())
+	if err != nil {
+		t.Fatal(err)
+	}
+	makeTable(t, lake+"/a")
+	makeTable(t, lake+"/b")
+	view := &catalog.View{SQL: "SELECT 1 AS n", Schema: []byte(`{"type": "struct", "fields": []}`)}
+	if err := theirs.Create(t.Context(), catalog.Entry{Database: catalog.Default, Name: "a", View: view}); err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	f := &Follower{Catalog: ours, Address: "thrift://" + address, Clock: clock.Wall(), Log: slog.New(slog.NewTextHandler(&log, nil))}
+	if err := f.Once(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := theirs.Table(t.Context(), catalog.Default, "b"); err != nil || !strings.Contains(log.String(), "table=default.a") {
+		t.Errorf("got %v for the other table, and the log %q", err, &log)
+	}
+}
