@@ -102,7 +102,8 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "lists", Type: spec.List, Doc: "For `xml`: child elements that are always arrays, even when they occur once."},
 	option.ReaderSchema,
 	{Name: "after", Type: spec.Choice, Choices: []string{afterKeep, afterDelete, afterRename, afterMove}, Default: afterKeep, Doc: "What to do with a processed file."},
-	{Name: "move_to", Doc: "The target directory of `after: move`."},
+	{Name: "move_to", Doc: "The target directory of `after: move`. " +
+		"In an object store or HDFS, it is a path from the top of that store."},
 	{Name: "suffix", Doc: "What `after: rename` appends in place of `.done`. Files with this suffix are skipped."},
 	{Name: "exact", Type: spec.Boolean, Default: "false", Doc: "For `text`: keeps blank lines and trailing carriage returns."},
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A longer line is a bad record."},
