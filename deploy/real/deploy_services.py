@@ -154,7 +154,7 @@ def check_compose(cluster: Cluster) -> None:
 
 def check_systemd(cluster: Cluster) -> None:
     guide = (DEPLOY.parent / "docs/guides/production.md").read_text()
-    files = dict(re.findall(r"as `(/etc/weir/[a-z.]+)`.*?```\w+\n(.*?)```", guide, re.DOTALL))
+    files = dict(re.findall(r"as\s`(/etc/weir/[a-z.]+)`.*?```\w+\n(.*?)```", guide, re.DOTALL))
     keys = cluster.folder / "etc/weir"
     (keys / "secrets").mkdir(parents=True)
     roles = {"jm1": "jobmanager", "jm2": "jobmanager", "jm3": "jobmanager", "tm1": "taskmanager", "sql": "sql"}
