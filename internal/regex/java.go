@@ -7,6 +7,7 @@ import (
 	"regexp"
 	resyntax "regexp/syntax"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf16"
@@ -70,7 +71,8 @@ func mayBeEmpty(r *resyntax.Regexp) bool {
 }
 
 var (
-	javaToken = Lazy(`(?s)^(?:\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP]\w|\\u[[:xdigit:]]{4}|` +
+	javaToken = Lazy(`(?s)^(?:\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP]\w|` +
+		`\\u(?i:d[89ab][[:xdigit:]]{2})\\u(?i:d[c-f][[:xdigit:]]{2})|\\u[[:xdigit:]]{4}|\\0(?:[0-3]?[0-7])?[0-7]|` +
 		`\\k<\w+>|\\.|\[:\^?[a-z]+:\]|&&|.)`)
 	// Outside of a class, these come first.
 	javaOperator = Lazy(`^(?:\(\?P?<\w+>|\(\?[a-zA-Z-]*[:)]|\(\?(?:<?[=!]|>)|(?:[*+?]|\{\d+,?\d*\})[?+]?|\[\^?\]?|&)`)
@@ -79,7 +81,9 @@ var (
 	javaClasses = map[string]string{
 		`\s`: `\t-\r `, `\S`: `\x00-\x08\x0e-\x1f!-\x{10ffff}`, `\v`: "\v\f" + lineEnds,
 		`\h`: " \t\u00a0\u1680\u180e\u2000-\u200a\u202f\u205f\u3000", `\p{Lower}`: "a-z", `\p{Upper}`: "A-Z",
-		`\p{Alpha}`: "a-zA-Z",
+		`\H`: `\x00-\x08\x0a-\x1f!-\x9f\xa1-\x{167f}\x{1681}-\x{180d}\x{180f}-\x{1fff}\x{200b}-\x{202e}` +
+			`\x{2030}-\x{205e}\x{2060}-\x{2fff}\x{3001}-\x{10ffff}`,
+		`\V`: `\x00-\t\x0e-\x84\x86-\x{2027}\x{202a}-\x{10ffff}`, `\p{Alpha}`: "a-zA-Z",
 		`\p{Digit}`: "0-9", `\p{Alnum}`: "a-zA-Z0-9", `\p{Punct}`: "!-/:-@\\x5b-`{-~", `\p{Graph}`: "!-~",
 		`\p{Print}`: " -~", `\p{Blank}`: ` \t`,
 		`\p{Cntrl}`: `\x00-\x1f\x7f`, `\p{XDigit}`: "0-9a-fA-F", `\p{Space}`: `\t-\r `, `\p{ASCII}`: `\x00-\x7f`,
@@ -144,8 +148,7 @@ func (r *Java) translate(backtracking bool) (string, error) {
 func (r *Java) translateAtom(token, flags string, backtracking bool) string {
 	const word, notInCRLF = `[\p{L}\p{Nd}_]`, `(?!(?<=\r)\n)`
 	r.hasEnd, r.hasBoundary = r.hasEnd || token == "$", r.hasBoundary || token == `\b` || token == `\B`
-	multiline, negated := strings.Contains(flags, "m"),
-		javaClasses[strings.NewReplacer(`\P`, `\p`, `\H`, `\h`, `\V`, `\v`).Replace(token)]
+	multiline, negated := strings.Contains(flags, "m"), javaClasses[strings.Replace(token, `\P`, `\p`, 1)]
 	switch {
 	case token == "." && !strings.Contains(flags, "s"):
 		return "[^" + lineEnds + "]"
@@ -178,6 +181,12 @@ func translateEscape(token string) string {
 	switch {
 	case strings.HasPrefix(token, `\Q`):
 		return regexp.QuoteMeta(strings.TrimSuffix(token[2:], `\E`))
+	case strings.HasPrefix(token, `\u`) && len(token) == len(`\uD83D\uDE00`): // two UTF-16 units of one character
+		units, _ := strconv.ParseUint(token[2:6]+token[8:], 16, 32) //nolint:errcheck // javaToken has checked the digits
+		return fmt.Sprintf(`\x{%x}`, utf16.DecodeRune(rune(units>>16), rune(units&0xffff)))
+	case strings.HasPrefix(token, `\0`) && len(token) > 2: // the engines would count the 0 as one of three digits
+		code, _ := strconv.ParseUint(token[2:], 8, 8) //nolint:errcheck // as above
+		return fmt.Sprintf(`\x{%x}`, code)
 	case strings.HasPrefix(token, `\u`):
 		return `\x{` + token[2:] + "}"
 	}
