@@ -47,13 +47,14 @@ func (c *console) stepsOf(job string) func(context.Context) (api.JobSteps, error
 	return func(ctx context.Context) (api.JobSteps, error) { return c.operator.JobSteps(ctx, job) }
 }
 
-// wantReadableSamples checks the edges of a job on which rows flow.
-func (c *console) wantReadableSamples(all api.JobSteps, edges int) {
-	flowing := slices.DeleteFunc(all.Edges, func(e api.StepEdge) bool { return e.Rate == 0 })
-	if len(flowing) != edges {
-		c.t.Errorf("rows flow on %+v", flowing)
+// wantReadableSamples waits until rows flow on that many edges of a job, and checks a sample of each. A rate covers only
+// the time between two reports, so on a busy machine a step can have a rate while an edge before it has none.
+func (c *console) wantReadableSamples(job string, edges int) {
+	flowing := func(s api.JobSteps) []api.StepEdge {
+		return slices.DeleteFunc(slices.Clone(s.Edges), func(e api.StepEdge) bool { return e.Rate == 0 })
 	}
-	for _, e := range flowing {
+	all := poll(c.t, c.stepsOf(job), func(s api.JobSteps) bool { return len(flowing(s)) == edges })
+	for _, e := range flowing(all) {
 		sample, err := c.operator.SampleEdge(c.t.Context(), string(all.Job), string(e.FromOperator), string(e.ToOperator))
 		if err != nil || len(sample.Rows) == 0 || !json.Valid([]byte(sample.Rows[0])) || !strings.Contains(sample.Rows[0], `"kiosk`) {
 			c.t.Errorf("%+v has the sample %v, %v", e, sample.Rows, err)
@@ -84,7 +85,7 @@ errors: {delta: quarantine.sales}
 	if source, window := all.Steps[0], all.Steps[2]; window.Why[0] != want || source.In <= source.Out || source.Out != all.Steps[1].In || len(window.Keyed) != 1 {
 		t.Errorf("the source is %+v, and the window %+v", source, window)
 	}
-	c.wantReadableSamples(all, 3)
+	c.wantReadableSamples("sales", 3)
 
 	for seen := map[api.ChangeKind]bool{}; len(seen) < 2; {
 		e, err := stream.Next()
@@ -114,7 +115,7 @@ CREATE MATERIALIZED VIEW gold.shops AS SELECT shop, sum(price) AS revenue FROM o
 	if got := fmt.Sprint(all.Language, ", ", all.Steps[1].Label, ", ", all.Steps[2].Label); got != "sql, group by shop, gold.shops" {
 		t.Errorf("the steps are %+v", all)
 	}
-	c.wantReadableSamples(all, 3)
+	c.wantReadableSamples("shops", 3)
 }
 
 func TestALogRequestWaitsForText(t *testing.T) {
