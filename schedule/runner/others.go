@@ -19,11 +19,17 @@ func (s *step) otherSucceeded(b *book.State, w *schedule.Wait, end time.Time) bo
 	if d == nil {
 		return false
 	}
-	end = end.Add(-w.Earlier)
+	times := s.r.timesOf(b, d.Definition)
+	// A day with a clock change has 23 or 25 hours, so days are calendar days unless a run is exactly that much earlier.
+	const day = 24 * time.Hour
+	if at := end.Add(-w.Earlier); w.Earlier%day != 0 || times.Last(at).Equal(at) {
+		end = at
+	} else {
+		end = end.AddDate(0, 0, -int(w.Earlier/day))
+	}
 	same := func(at time.Time) bool {
 		return !at.IsZero() && at.In(end.Location()).Format(time.DateOnly) == end.Format(time.DateOnly)
 	}
-	times := s.r.timesOf(b, d.Definition)
 	exact := times.Last(end).Equal(end) && (same(times.Next(end)) || same(times.Last(end.Add(-time.Second))))
 	counts := func(at int64) bool { return at == end.UnixMicro() || !exact && same(time.UnixMicro(at)) }
 	for _, run := range b.Of(w.DAG) {

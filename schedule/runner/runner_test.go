@@ -361,6 +361,31 @@ func TestOtherTasks(t *testing.T) {
 	}
 }
 
+// A day has 23 hours when the clocks go forward, as they do in Berlin on 2000-03-26.
+func TestEarlierDayAfterClockChange(t *testing.T) {
+	inHouse(t, func(h *house) {
+		h.answer(func(p Process) *Ended {
+			if p.Env["WEIR_DAG"] == "o" && time.Now().UTC().Day() == 25 { // the run of March 26, 00:00 in Berlin
+				return &Ended{Exit: 1}
+			}
+			return &Ended{}
+		})
+		h.r.Close() // a running one would take seconds to get through these months
+		time.Sleep(time.Until(time.Date(2000, 3, 24, 12, 0, 0, 0, time.UTC)))
+		h.start()
+		const daily = "schedule: {cron: '@daily', zone: Europe/Berlin}"
+		h.submit("{dag: o, " + daily + ", tasks: {a: {shell: ls}}}")
+		h.pass(24 * time.Hour)
+		h.submit("{dag: d, " + daily + ", max_active_runs: 3, tasks: {w: {wait: {dag: o, earlier: 1d}}, b: {shell: ls, after: w}}}")
+		h.pass(3 * 24 * time.Hour)
+		got := slices.DeleteFunc(strings.Fields(h.keys()), func(k string) bool { return k[0] == 'o' })
+		// The run of March 27 keeps waiting for the failed run, although that of March 25 has succeeded.
+		if want := []string{"d/2000-03-25T23:00Z/b/1", "d/2000-03-27T22:00Z/b/1"}; !slices.Equal(got, want) {
+			t.Errorf("these tasks have run: %v, want %v", got, want)
+		}
+	})
+}
+
 // Only until ties a wait to the end of its run's interval, which may be ahead in a run that a user has started.
 func TestWaitBeforeIntervalEnds(t *testing.T) {
 	for wait, passes := range map[string]bool{"{for: 1s}": true, "{until: '00:00'}": false} {
