@@ -125,7 +125,7 @@ func isPassive(file string) bool {
 func classify(s *source) (fileKind, error) {
 	extension := strings.ToLower(path.Ext(s.File))
 	switch {
-	case isPassive(s.File) && (extension == ".sql" || jobfile.IsFlow(s.File)): // LICENSES.sql may be meant as a job
+	case isPassive(s.File) && (extension == ".sql" || extension == ".py" || jobfile.IsFlow(s.File)): // LICENSES.sql may be meant as a job
 		return unknownFile, nil
 	case isPassive(s.File):
 		return passiveFile, nil

@@ -153,7 +153,7 @@ func TestWhatIsAllowed(t *testing.T) {
 		"d.yaml":          "dag: d\nalerts: {failure: ops}\ntasks: {a: {sql: 'INSERT INTO g.scores SELECT id FROM g.a; DELETE FROM bronze.orders WHERE id < 0'}, b: {job: batch/load.yaml}}\n",
 		"batch/load.yaml": flowOf("load", "orders", "g.loaded"),
 		"drafts/x.sql":    "SELECT", "sub/x.old.sql": "SELECT", ".github/ci.yaml": "on: push", "notes.odd": "", "README.md": "",
-		"LICENSES.sql": viewOf("g.licenses", "g.z"),
+		"LICENSES.sql": viewOf("g.licenses", "g.z"), "LICENSES.py": "",
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -169,7 +169,7 @@ func TestWhatIsAllowed(t *testing.T) {
 		t.Errorf("the DAG has %v and %v", d.Outputs, d.Definition.Alerts)
 	}
 	if text := p.Warnings.Error(); !strings.Contains(text, "notes.odd:1:1: this file is skipped") || strings.Contains(text, "README") ||
-		!strings.Contains(text, "LICENSES.sql:1:1: this file is skipped") {
+		!strings.Contains(text, "LICENSES.sql:1:1: this file is skipped") || !strings.Contains(text, "LICENSES.py:1:1: this file is skipped") {
 		t.Errorf("the warnings are %s", text)
 	}
 }
