@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/url"
 	"slices"
@@ -343,6 +344,22 @@ func TestOptions(t *testing.T) {
 		}
 		if got := fmt.Sprint(o.Endpoint, " ", o.Account, " ", o.AccountKey, " ", o.SASToken, " ", o.Anonymous); err != nil && !strings.Contains(err.Error(), tt.want) || err == nil && got != tt.want {
 			t.Errorf("%s with %v: %s, %v; want %s", tt.url, tt.env, got, err, tt.want)
+		}
+	}
+}
+
+func TestUnusedClientIDIsReported(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	for _, tt := range []struct {
+		secret, inEnvironment string
+		warns                 bool
+	}{{"", "", true}, {"", "other", true}, {"", "id", false}, {"secret", "", false}} {
+		var logged bytes.Buffer
+		log.SetOutput(&logged)
+		o := Options{Account: "a", Container: "c", TenantID: "t", ClientID: "id", ClientSecret: tt.secret}
+		err := o.fill(func(name string) string { return map[string]string{"AZURE_CLIENT_ID": tt.inEnvironment}[name] })
+		if err != nil || strings.Contains(logged.String(), "client_id has no effect") != tt.warns {
+			t.Errorf("%+v: the log has %q, and the error is %v", tt, &logged, err)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"strconv"
 	"strings"
@@ -91,6 +92,10 @@ func (o *Options) fill(env func(string) string) error {
 	}
 	if (o.ClientSecret != "") && (o.TenantID == "" || o.ClientID == "") {
 		errs = append(errs, errors.New("client_secret goes with tenant_id and client_id"))
+	}
+	if o.ClientSecret == "" && o.ClientID != "" && o.ClientID != env("AZURE_CLIENT_ID") {
+		slog.Warn("client_id has no effect without client_secret: to choose a managed identity, set AZURE_CLIENT_ID",
+			"container", o.Container)
 	}
 	if o.PartBytes < 1 || o.PartBytes > maxBlock {
 		errs = append(errs, fmt.Errorf("part_bytes %d is not between 1 and %d", o.PartBytes, maxBlock))
