@@ -128,9 +128,13 @@ func (t *Term) variantAt(from *column.Vector, i int) (x column.Variant, ok bool,
 }
 
 func missingPath(steps []column.Step) error {
-	var names []string
+	var path strings.Builder
 	for _, s := range steps {
-		names = append(names, s.Name)
+		if s.Name == "" {
+			fmt.Fprintf(&path, "[%d]", s.Index)
+		} else {
+			path.WriteString("." + s.Name)
+		}
 	}
-	return fmt.Errorf("there is no %s", strings.Join(names, "."))
+	return fmt.Errorf("there is no %s", strings.TrimPrefix(path.String(), "."))
 }
