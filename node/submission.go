@@ -60,6 +60,9 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	} else {
 		s, err = c.buildSubmission(ctx, r, old)
 	}
+	if r.Fresh && s.Replaces != "" { // an upgrade always keeps the state
+		err = fmt.Errorf("job %s is still running: cancel it before you use --fresh, or leave that flag out to upgrade it", s.Replaces)
+	}
 	if err == nil {
 		err = c.erasures.CheckFree(context.WithoutCancel(ctx), s.Pipeline) // ctx limits only the wait for slots
 	}

@@ -64,6 +64,7 @@ func TestFlowChanges(t *testing.T) {
 		t.Errorf("the upgrade is shown with notes of before: %q", notes)
 	}
 	version("[shop]", "sales: count(), last: max(till)")
+	c.refuses("cancel it before you use --fresh", "run", file, "--fresh")
 	if _, said, err := c.weir("run", file, "-p", "2"); err != nil || !strings.Contains(said, "is upgraded to this version and keeps its state") {
 		t.Errorf("weir run of a job that runs said %q: %v", said, err)
 	}
