@@ -28,3 +28,29 @@ func TestOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestARepeatedWriteReportsNoRows(t *testing.T) {
+	inEachDialect(t, func(t *testing.T, s *Session) {
+		play(t, s, "set spark.databricks.delta.write.txnAppId = a\nset spark.databricks.delta.write.txnVersion = 1")
+		for _, statement := range []string{
+			"insert into t values (1)",
+			"insert overwrite t values (1)",
+			"insert into t replace where id = 1 values (1)",
+			"insert into t replace where md5(cast(id as string)) <> '' values (1)",
+		} {
+			play(t, s, "create table t (id bigint)\n"+statement+"\n"+
+				statement+" => t stays at version 1: this write was committed before\n"+
+				"select count(*) from t => 1\ndrop table t")
+		}
+
+		// COPY INTO has an identifier only in a task, whose second try is another session.
+		landFiles(t, s, "in/a.json", `{"id": 1}`)
+		play(t, s, "create table t (id bigint)")
+		const load = "copy into t from 'DIR/in' fileformat = json copy_options ('force' = 'true') => "
+		for _, want := range []string{
+			"t is at version 1, 1 rows inserted from 1 files", "t stays at version 1: this write was committed before",
+		} {
+			play(t, begin(t, Options{Lake: s.lake.Root, Once: "run"}), load+want)
+		}
+	})
+}

@@ -55,36 +55,31 @@ func (w *Writer) partitionFilter(
 	return d.filterFor(ctx, bound).Described(predicate(statement, where)), nil
 }
 
-// replaceWhere replaces the rows that satisfy a condition by new ones, which must satisfy it too, and returns the
-// table's version.
+// replaceWhere replaces the rows that satisfy a condition by new ones, which must satisfy it too.
 func (w *Writer) replaceWhere(
 	ctx context.Context, statement *stmt.Fragment, name string, t *deltalake.Table, into *target, r *duck.Rows,
-) (int64, error) {
+) (*deltalake.CommitResult, error) {
 	where, checked := into.where, !w.settings.Is(sparksql.ReplaceCheckSetting, "false")
 	d, text := w.newDML(statement, name, t, where), predicate(statement, where)
 	defer d.close()
 	where, err := d.binder(d.target).bind(ctx, where)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if other := d.unpartitioned(d.reads); other != "" && w.settings.Is(sparksql.ReplaceColumnsSetting, "false") {
-		return 0, sqltext.Mistakef("",
+		return nil, sqltext.Mistakef("",
 			"REPLACE WHERE names %s, which is no partition column, and %s is false",
 			other, sparksql.ReplaceColumnsSetting)
 	}
 	if into.evolves {
 		if err := d.evolve(r.Schema.Fields); err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
 	f := d.filterFor(ctx, where)
 	if f.Exact && checked && !into.evolves { // deltalake can then drop whole files unread, and check generated columns
-		res, err := t.Overwrite(ctx, r.All,
+		return t.Overwrite(ctx, r.All,
 			deltalake.OverwriteOptions{Where: f.Described(text), WriteOptions: w.lake.WriteOptions(t)})
-		if err != nil {
-			return 0, err
-		}
-		return res.Version, nil
 	}
 	added, insert := &relation{alias: d.target.alias}, clause{values: map[string]string{}}
 	for _, f := range r.Schema.Fields {
@@ -96,22 +91,22 @@ func (w *Writer) replaceWhere(
 	q, err := d.prepare(ctx, fmt.Sprintf("SELECT count(*) FROM %s WHERE (%s) IS NOT TRUE",
 		added.from(), sqltext.Print(where)))
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	var outside int64
 	if err := w.db.Conn.QueryRowContext(ctx, q.Text, q.Args...).Scan(&outside); err != nil {
-		return 0, fmt.Errorf("the new rows cannot be checked against REPLACE WHERE: %w", duck.WithoutLine(w.db.Explain(err)))
+		return nil, fmt.Errorf("the new rows cannot be checked against REPLACE WHERE: %w", duck.WithoutLine(w.db.Explain(err)))
 	}
 	if outside > 0 && checked {
-		return 0, fmt.Errorf("REPLACE WHERE %s is violated by %d of the new rows", text, outside)
+		return nil, fmt.Errorf("REPLACE WHERE %s is violated by %d of the new rows", text, outside)
 	}
 	if err := d.load(ctx, f.Rows); err != nil {
-		return 0, err
+		return nil, err
 	}
 	changes := d.branch(d.positions(), d.from(d.target)+whereSQL(where), d.deletion()) + " UNION ALL " + d.branch(insertPositions(added), added.from(), insert)
 	m, err := d.commit(ctx, "WRITE", map[string]string{"mode": "Overwrite", "predicate": text}, changes)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return m.Version, nil
+	return &deltalake.CommitResult{Version: m.Version, AlreadyCommitted: !m.Committed && r.N > 0}, nil
 }

@@ -92,8 +92,11 @@ func (l *fileLoad) run(ctx context.Context, out result.Output) error {
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
-	text := fmt.Sprintf("%s is at version %d, %d rows inserted from %d files", name, res.Version, r.N, len(list.Files))
-	return out.Done(result.WithWarnings(list.WithSkipped(text), append(warnings, l.source.Warnings...)), r.N)
+	text, inserted := insertSummary(name, res, r.N)
+	if !res.AlreadyCommitted {
+		text += fmt.Sprintf(" from %d files", len(list.Files))
+	}
+	return out.Done(result.WithWarnings(list.WithSkipped(text), append(warnings, l.source.Warnings...)), inserted)
 }
 
 // setTarget tells the source the columns that take its values, unless a SELECT list stands between them.

@@ -128,5 +128,5 @@ func (w *Writer) overwriteSchema(
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
-	return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, res.Version, r.N), r.N)
+	return out.Done(insertSummary(name, res, r.N))
 }

@@ -67,11 +67,11 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 	}
 	defer r.Drop()
 	if into.where != nil {
-		version, err := w.replaceWhere(ctx, f, name, t, into, r)
+		res, err := w.replaceWhere(ctx, f, name, t, into, r)
 		if err != nil {
 			return fmt.Errorf("table %s: %w", name, w.lake.Censor(ctx, f.Table(n.Table), err))
 		}
-		return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, version, r.N), r.N)
+		return out.Done(insertSummary(name, res, r.N))
 	}
 	options := w.lake.WriteOptions(t)
 	options.MergeSchema = into.evolves
@@ -85,7 +85,16 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
-	return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, res.Version, r.N), r.N)
+	return out.Done(insertSummary(name, res, r.N))
+}
+
+// insertSummary says what a write of some rows did, and how many it has inserted. A write that is repeated with the
+// same transaction identifier inserts none.
+func insertSummary(name string, res *deltalake.CommitResult, rows int64) (string, int64) {
+	if res.AlreadyCommitted {
+		return fmt.Sprintf("%s stays at version %d: this write was committed before", name, res.Version), 0
+	}
+	return fmt.Sprintf("%s is at version %d, %d rows inserted", name, res.Version, rows), rows
 }
 
 // insertFiles is Insert for a Parquet, CSV or JSON table.
