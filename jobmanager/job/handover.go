@@ -154,7 +154,15 @@ func (h *handover) rescale(ev Rescale) {
 func (h *handover) beginRequested(n *pendingHandover) {
 	bounds := n.job.Options.Autoscale
 	if bounds != nil {
-		j, err := n.job.At(bounds.Clamp(h.job.Parallelism()))
+		to := bounds.Clamp(h.job.Parallelism())
+		j, err := n.job.At(to)
+		// A job that waits for slots has a parallelism that does not fit, but its new bounds may allow one that does.
+		for ; err == nil && !n.newCode && bounds.Clamp(to-1) < to; to-- {
+			if _, noRoom := h.placer.placeAnywhere(&j); noRoom == nil {
+				break
+			}
+			j, err = n.job.At(to - 1)
+		}
 		if err != nil {
 			h.reject(n.requestID, err)
 			return

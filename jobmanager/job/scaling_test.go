@@ -274,6 +274,21 @@ func TestNewBoundsKeepTheKeyGroups(t *testing.T) {
 	}
 }
 
+func TestNewBoundsLetAQueuedJobRun(t *testing.T) {
+	s := newLoadSim(t, 1, workload{bounds: fsm.Autoscale{Min: 4, Max: 6}})
+	s.run(4000, 10*time.Minute)
+	s.step(job.Nodes{Nodes: []job.Node{{Name: "b", Slots: 2}}})
+	s.run(4000, time.Minute)
+	if j := s.job(); j.Phase == fsm.Running {
+		t.Fatalf("it runs with %d subtasks on 2 slots", j.Parallelism())
+	}
+	s.step(job.Rescale{ID: 1, Autoscale: &fsm.Autoscale{Min: 1, Max: 6}})
+	s.run(4000, time.Minute)
+	if j := s.job(); j.Phase != fsm.Running || j.Parallelism() != 2 {
+		t.Errorf("it is %s at %d:\n%s", j.Phase, j.Parallelism(), s.history())
+	}
+}
+
 // New code may be slower, which says nothing about the last scale-up.
 func TestScaleUpAfterUpgrade(t *testing.T) {
 	s := newLoadSim(t, 1, workload{shared: 1200})
