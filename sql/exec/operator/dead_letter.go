@@ -173,9 +173,11 @@ func (b *Builder) Reject(out rejecter, step, text string, from *record.Origin, e
 	return nil
 }
 
-// ErrorReason returns the text of an error without internal names, which mean nothing to a user.
+// ErrorReason returns the text of an error without internal names, which mean nothing to a user. It also leaves
+// out that the job must stop, because a job goes on after a bad record.
 func ErrorReason(err error) string {
-	return strings.NewReplacer("deltalake: ", "", "there is no "+record.Rest+".", "there is no ").Replace(err.Error())
+	text := strings.TrimSuffix(err.Error(), ": "+spi.ErrStop.Error())
+	return strings.NewReplacer("deltalake: ", "", "there is no "+record.Rest+".", "there is no ").Replace(text)
 }
 
 // RowJSON writes rows as JSON objects. It is safe for concurrent use.

@@ -1,6 +1,17 @@
 package operator
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/weirstream/weir/stream/spi"
+)
+
+func TestAReasonDoesNotSayThatTheJobStops(t *testing.T) {
+	if got := ErrorReason(fmt.Errorf("status 405: %w", spi.ErrStop)); got != "status 405" {
+		t.Errorf("the reason is %q", got)
+	}
+}
 
 // What is refused because it is no UTF-8 can be written to every sink, and is told apart there.
 func TestRefusedBytesAreReadable(t *testing.T) {
