@@ -186,7 +186,7 @@ func whyStray(s source) string {
 		why = "these are the tests of " + strings.TrimSuffix(path.Base(s.File), sqljob.TestSuffix) +
 			".sql, which does not exist: name the file after its job"
 	case jobfile.IsSQL(s.File):
-		why = "this file has no materialized view and no streaming INSERT, and no DAG runs it: " +
+		why = "this file has no materialized view, 'connector' or 'pipeline.name', and no DAG runs it: " +
 			"write CREATE MATERIALIZED VIEW NAME AS before its query"
 	case !jobfile.IsFlow(s.File):
 		why = "this file defines no pipeline and no Airflow DAG, is not in the folder of the functions, and nothing uses it: move it"

@@ -10,7 +10,7 @@ import (
 func LoopbackOnly(flag, address string) error {
 	host, _, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err != nil || host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-		return fmt.Errorf("%s %s: want an address of this machine alone, such as 127.0.0.1:9083: others need --login, --tls-cert and --tls-key", flag, address)
+		return fmt.Errorf("%s %s: want a loopback address, such as 127.0.0.1:PORT: others need --login, --tls-cert and --tls-key", flag, address)
 	}
 	return nil
 }

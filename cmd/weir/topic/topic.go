@@ -82,7 +82,7 @@ func (w *where) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, erro
 	case inFile:
 		none = "no Kafka answers at %s, which --kafka-config names: %w"
 	case err == nil && t.Brokers() != "":
-		none = "no Kafka answers at %s, which --kafka names: %w"
+		none = "no Kafka answers at %s, which --kafka or WEIR_KAFKA names: %w"
 	case err == nil:
 		w.ofCluster = true
 	case t.Named || t.Env != "" || t.Err() != nil:

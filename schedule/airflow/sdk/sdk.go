@@ -88,7 +88,7 @@ func Supported(version string) error {
 func findPython(python string) (string, error) {
 	found, err := exec.LookPath(cmp.Or(python, defaultPython))
 	if err != nil {
-		return "", fmt.Errorf("Airflow files need Python: install it, or name another interpreter: %w", err)
+		return "", fmt.Errorf("Python was not found: install it, or name another interpreter: %w", err)
 	}
 	return filepath.Abs(found)
 }
