@@ -21,8 +21,8 @@ var taskSQLParameters = []entry{
 var taskEnvironment = []entry{
 	{"WEIR_DAG WEIR_RUN WEIR_TASK", "the name of the DAG, the id of the run and the name of the task."},
 	{"WEIR_RUN_DAY", "the date on which the run's data interval starts, such as `2026-01-31`. For an Airflow file, it is `ds`."},
-	{"WEIR_RUN_START WEIR_RUN_END", "the start and the end of the data interval, in RFC 3339 with the offset of the DAG's time zone."},
-	{"WEIR_RUN_ZONE", "the DAG's time zone, such as `Europe/Berlin`."},
+	{"WEIR_RUN_START WEIR_RUN_END", "the start and the end of the data interval, in RFC 3339 with the offset of the schedule's `zone`."},
+	{"WEIR_RUN_ZONE", "the schedule's `zone`, such as `Europe/Berlin`."},
 	{"WEIR_PARAMETERS", "the DAG's parameters with the values of this run, as a JSON object."},
 	{"WEIR_RUN_PARAMETERS", "the names of the parameters that were given to this run, as a JSON array, if there are any."},
 	{"WEIR_TRY", "the number of this try, from 1."},
@@ -101,7 +101,7 @@ func TestReferenceTaskVariables(t *testing.T) {
 	p := newReferencePage("Task variables")
 	p.Prose("This page lists what the tasks of a [DAG](dags.md) know about their run. In a YAML DAG, values are never " +
 		"substituted into shell commands or SQL text. A shell task reads environment variables, and a SQL task binds parameters. " +
-		"Dates and times are in the DAG's time zone, except in Airflow templates, where they are in UTC.")
+		"Dates and times are in the schedule's `zone`, except in Airflow templates, where they are in UTC.")
 	p.Code("yaml", `dag: report
 parameters: {region: north}
 tasks:
