@@ -57,12 +57,17 @@ for way; do
 		steps: [{select: {line: cast(message as string)}}]
 		sink: {files: {path: $PWD/out, format: text}}
 	X
+	# When its peer has left, rsyslog 8.2302 closes the socket and then reads TLS from that descriptor. If it has just
+	# reused the number to report this to /dev/log, it blocks forever. So its own messages go to a file.
 	cat >rsyslog.conf <<-X
-		global(workDirectory="$PWD"$authority)
+		global(workDirectory="$PWD" processInternalMessages="on"$authority)
+		action(type="omfile" file="$PWD/own.log")
 		module(load="imfile" mode="polling" pollingInterval="1")
-		input(type="imfile" File="$PWD/in.txt" Tag="app:")
+		input(type="imfile" File="$PWD/in.txt" Tag="app:" ruleset="forward")
+		ruleset(name="forward") {
 		action(type="omfwd" target="127.0.0.1" port="$port" protocol="$protocol" $driver template="RSYSLOG_SyslogProtocol23Format"
 		  action.resumeRetryCount="-1" action.resumeInterval="1" queue.type="LinkedList" queue.size="100000")
+		}
 	X
 	touch in.txt
 	start
