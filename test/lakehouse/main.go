@@ -274,9 +274,10 @@ func (h *lakehouse) askSpark(running config.Running, query string) (string, erro
 	return strings.TrimSpace(lines[len(lines)-1]), nil
 }
 
-// await asks again and again until the answer is the known one, or for two minutes.
+// await asks again and again until the answer is the known one, or for ten minutes. The first run needs minutes on a
+// busy machine, because a job installs scikit-learn before it computes a row.
 func (h *lakehouse) await(ctx context.Context, what string, ask func() (string, error)) (err error) {
-	late := time.After(2 * time.Minute)
+	late := time.After(10 * time.Minute)
 	for pause := 300 * time.Millisecond; ; pause += pause / 4 {
 		if h.got[what], err = ask(); err == nil && h.got[what] == h.story.want[what] {
 			return nil
@@ -284,7 +285,7 @@ func (h *lakehouse) await(ctx context.Context, what string, ask func() (string, 
 		select {
 		case <-time.After(pause):
 		case <-late:
-			return errors.Join(fmt.Errorf("%s: %s after 2 minutes, and not %s: %s has the log", what, h.got[what], h.story.want[what], filepath.Join(h.dir, "weir.log")), err)
+			return errors.Join(fmt.Errorf("%s: %s after 10 minutes, and not %s: %s has the log", what, h.got[what], h.story.want[what], filepath.Join(h.dir, "weir.log")), err)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
