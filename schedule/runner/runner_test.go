@@ -371,7 +371,7 @@ func TestEarlierDayAfterClockChange(t *testing.T) {
 			return &Ended{}
 		})
 		h.r.Close() // a running one would take seconds to get through these months
-		time.Sleep(time.Until(time.Date(2000, 3, 24, 12, 0, 0, 0, time.UTC)))
+		h.pass(time.Until(time.Date(2000, 3, 24, 12, 0, 0, 0, time.UTC)))
 		h.start()
 		const daily = "schedule: {cron: '@daily', zone: Europe/Berlin}"
 		h.submit("{dag: o, " + daily + ", tasks: {a: {shell: ls}}}")
