@@ -110,7 +110,7 @@ func checkText(file string, text []byte) error {
 	case definesJob(file, text):
 		return nil
 	case jobfile.IsSQL(file):
-		return api.Errorf(api.Refused, "%s is not an SQL job: it has no materialized view and no streaming INSERT", file)
+		return api.Errorf(api.Refused, "%s is not an SQL job: it has no materialized view, 'connector' or 'pipeline.name'", file)
 	}
 	return api.Errorf(api.Refused, "%s is not a flow: it does not begin with flow: NAME", file)
 }
