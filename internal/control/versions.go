@@ -25,7 +25,7 @@ type Versions struct {
 // since 21 there are findings, audits and analysts, and an erasure ends with a search,
 // since 22 the plan of an SQL job may have balanced nodes,
 // a recovered job may be outdated, and task managers run the queries of the REST API.
-func Speaks() Versions { return Versions{1, Balancing} }
+func Speaks() Versions { return Versions{1, SafeDefaults} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -56,6 +56,7 @@ const (
 	LookupLogs     = 20
 	Proofs         = 21
 	Balancing      = 22
+	SafeDefaults   = 23
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.
