@@ -175,9 +175,6 @@ type Options struct {
 	Dialer Dialer
 	// Rows returns the codec for the rows of a graph edge. It is required with a Dialer.
 	Rows func(edge int) (frame.Codec, error)
-	// OlderPeers says that other workers may run an older version, so that channels to them must start with the credit
-	// of channel.Legacy.
-	OlderPeers bool
 
 	// MemoryBudget returns the bytes that the operators of each keyed subtask may hold now. Changed state is spilled
 	// when it reaches half of that. Every turn calls it, concurrently with other subtasks. nil means 64 MiB.

@@ -79,7 +79,8 @@ func runHarmed(t *testing.T, route string, harm func([]byte) []byte) <-chan stri
 	}
 	gen, table, world := &fake.Gen{Splits: 3, Rows: 20_000, Keys: 300}, &fake.Table{}, &fake.World{}
 	b, reasons := newBoss(t, &pl, 1), make(chan string, len(pl.Subtasks()))
-	detour := harmful(t, hubs[0].Address(), harm)
+	harmed := make(chan struct{})
+	detour := harmful(t, hubs[0].Address(), func(f []byte) []byte { close(harmed); return harm(f) })
 	var all crew
 	for i, h := range hubs {
 		where := map[dataflow.SubtaskID]exchange.Peer{}
@@ -94,7 +95,6 @@ func runHarmed(t *testing.T, route string, harm func([]byte) []byte) <-chan stri
 			h = workerOf(t, h, key, route == "direct")
 		}
 		o := share(actors.Options{Job: j, Plan: &pl, Events: witness{b, reasons}}, i, gen, table, world)
-		o.OlderPeers = true // only a later item reveals a gap, and a first credit of one row allows none before a barrier
 		w, rt := h.Open(key, where, o.Subtasks[0]), actors.New(actors.RuntimeOptions{})
 		o.Dialer, o.Rows = w, func(int) (frame.Codec, error) { return fake.Codec{}, nil }
 		a, err := rt.NewAttempt(o)
@@ -113,6 +113,8 @@ func runHarmed(t *testing.T, route string, harm func([]byte) []byte) <-chan stri
 	b.a = all
 	b.wait("ready", func() bool { return b.ready == len(pl.Subtasks()) })
 	all.Start()
+	<-harmed
+	all.Trigger(1) // only a later item reveals a gap, and the first credit allows none but a barrier
 	return reasons
 }
 

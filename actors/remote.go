@@ -57,17 +57,6 @@ func (a *Attempt) dial(id dataflow.SubtaskID, ch dataflow.ChannelID) (*remoteCha
 	return &remoteChannel{ch: ch, farEnd: id, link: link, codec: c, assembler: frame.NewAssembler(c, 0)}, nil
 }
 
-// creditForOlderPeers raises the initial credit of remote outputs to channel.Legacy. A receiver of an older version
-// grants no credit until it has consumed half of that, so the channel would otherwise stall.
-func (sub *subtaskActor) creditForOlderPeers() {
-	for i, p := range sub.outputs {
-		if p.remote != nil && sub.a.opts.OlderPeers {
-			missing := channel.Legacy().Rows - channel.Initial().Rows
-			sub.machine.Credit(i, channel.Credit{Rows: missing, Timer: dataflow.MaxTime})
-		}
-	}
-}
-
 // sendRemote encodes an item into the pending frames of an output. Its batch can be reused at once.
 func (sub *subtaskActor) sendRemote(out int, r *remoteChannel, it channel.Item) {
 	need := frame.Overhead + 16

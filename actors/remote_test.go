@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/actors/channel"
@@ -95,60 +94,6 @@ func TestTwoWorkers(t *testing.T) {
 	}
 	if twoWorkers(t, newer{read: &read}, newer{read: &read}); read.Load() == 0 {
 		t.Error("workers that know columns sent none")
-	}
-}
-
-// olderWorker is the link to a worker that grants no credit before it has consumed half of channel.Legacy.
-type olderWorker struct {
-	wire
-	asm  *frame.Assembler
-	rows chan int
-}
-
-func (w olderWorker) Dial(dataflow.SubtaskID) (actors.Link, error) { return w, nil }
-
-func (w olderWorker) Send(b []byte) {
-	for len(b) > 0 {
-		f, n, err := frame.Parse(b)
-		if err != nil {
-			w.t.Error(err)
-			return
-		}
-		if it, ok, err := w.asm.Add(f); err != nil {
-			w.t.Error(err)
-		} else if ok && it.Kind == channel.Rows {
-			w.rows <- it.Batch.Len()
-		}
-		b = b[n:]
-	}
-}
-
-// A sender gives an older receiver enough rows for that to grant credit.
-func TestOlderReceiver(t *testing.T) {
-	rt := actors.New(actors.RuntimeOptions{})
-	defer rt.Close()
-	j := job(1)
-	pl := plan(t, j, 1)
-	b, older := newBoss(t, &pl, 1), olderWorker{wire{t: t}, frame.NewAssembler(fake.Codec{}, 0), make(chan int, channel.Legacy().Rows)}
-	o := share(actors.Options{Job: j, Plan: &pl, Events: b, Dialer: older, OlderPeers: true}, 0, &fake.Gen{Splits: 1, Rows: -1, Keys: 9}, &fake.Table{}, &fake.World{})
-	o.Subtasks, o.Rows = []dataflow.SubtaskID{{Chain: "src"}}, func(int) (frame.Codec, error) { return fake.Codec{}, nil }
-	a, err := rt.NewAttempt(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.a = a
-	b.wait("ready", func() bool { return b.ready == 1 })
-	a.Start()
-	for sent := 0; sent < int(channel.Legacy().Rows); {
-		select {
-		case n := <-older.rows:
-			sent += n
-		case <-time.After(time.Minute):
-			t.Fatalf("only %d rows were sent", sent)
-		}
-	}
-	if err := a.Stop(t.Context()); err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -257,7 +257,6 @@ func (sub *subtaskActor) createMachine(o opened) {
 		return
 	}
 	sub.machine, sub.lacksStore = m, o.cfg.Awaited != nil
-	sub.creditForOlderPeers()
 	sub.sharedMachine.Store(m)
 	if o.standby {
 		// A standby subtask processes rows at once, and is ready only when its sinks are open too.

@@ -63,7 +63,7 @@ type NewToken struct {
 type AuditLog struct {
 	Changes  []AuditEntry `json:"changes" nullable:"false"`
 	Warning  string       `json:"warning,omitempty" doc:"Why entries may be missing."`
-	Filtered bool         `json:"filtered,omitempty" doc:"Parameters were applied. Older versions ignore them."`
+	Filtered bool         `json:"filtered,omitempty" doc:"Parameters were applied."`
 	Next     string       `json:"next,omitempty" doc:"The parameter until that finds older entries, if there may be some."`
 }
 
@@ -95,12 +95,12 @@ func (c *Client) Me(ctx context.Context, p MeParams) (Me, error) {
 
 // LogIn records a login in the audit log. The session cookie of its response is for browsers.
 func (c *Client) LogIn(ctx context.Context) error {
-	return c.do(ctx, to("POST", "/session").ifSupported())
+	return c.do(ctx, to("POST", "/session"))
 }
 
 // LogOut ends the session that is the client's token. An access token stays valid.
 func (c *Client) LogOut(ctx context.Context) error {
-	return c.do(ctx, to("DELETE", "/session").ifSupported())
+	return c.do(ctx, to("DELETE", "/session"))
 }
 
 // Tokens lists the access tokens.
@@ -125,7 +125,7 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 
 // ReleaseName is RevokeToken that also lets another user of single sign-on take the name.
 func (c *Client) ReleaseName(ctx context.Context, name string) error {
-	return c.do(ctx, to("DELETE", "/user-names/{}", name).ifSupported())
+	return c.do(ctx, to("DELETE", "/user-names/{}", name))
 }
 
 // AuditLog returns the newest entries of the audit log.
@@ -135,9 +135,5 @@ func (c *Client) AuditLog(ctx context.Context) (AuditLog, error) {
 
 // SearchAuditLog returns the newest entries of the audit log that match.
 func (c *Client) SearchAuditLog(ctx context.Context, p AuditParams) (AuditLog, error) {
-	log, err := call[AuditLog](ctx, c, to("GET", "/audit").withQuery(p))
-	if err == nil && p != (AuditParams{}) && !log.Filtered {
-		return AuditLog{}, Errorf(Refused, "this job manager is too old to search the audit log: upgrade it")
-	}
-	return log, err
+	return call[AuditLog](ctx, c, to("GET", "/audit").withQuery(p))
 }

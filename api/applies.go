@@ -92,15 +92,15 @@ type ApplyNote struct {
 // StartApply hands a plan to the leader, which carries it out with the caller's rights. It supersedes an apply of the
 // project that is running. The error is Conflict if the plan is not based on the newest record.
 func (c *Client) StartApply(ctx context.Context, r ApplyRequest) error {
-	return c.do(ctx, to("POST", "/applies").withBody(r).ifSupported())
+	return c.do(ctx, to("POST", "/applies").withBody(r))
 }
 
 // ApplyProgress returns the progress of an apply that the caller has started.
 func (c *Client) ApplyProgress(ctx context.Context, project, id string) (ApplyProgress, error) {
-	return call[ApplyProgress](ctx, c, to("GET", "/projects/{}/applies/{}", project, id).ifSupported())
+	return call[ApplyProgress](ctx, c, to("GET", "/projects/{}/applies/{}", project, id))
 }
 
 // CancelApply ends the running apply of a project, and undoes nothing. The error is NotFound if there is none.
 func (c *Client) CancelApply(ctx context.Context, project string) (ApplyProgress, error) {
-	return call[ApplyProgress](ctx, c, to("POST", "/projects/{}/cancel", project).ifSupported())
+	return call[ApplyProgress](ctx, c, to("POST", "/projects/{}/cancel", project))
 }

@@ -122,35 +122,35 @@ type WorkspaceFile struct {
 
 // FlowComponents returns the sources, steps and sinks of flows, with their options.
 func (c *Client) FlowComponents(ctx context.Context) (FlowComponents, error) {
-	return call[FlowComponents](ctx, c, to("GET", "/flow-components").ifSupported())
+	return call[FlowComponents](ctx, c, to("GET", "/flow-components"))
 }
 
 // CompileJob checks a flow or an SQL job, and makes its pack on the job manager.
 func (c *Client) CompileJob(ctx context.Context, r CompileRequest) (CompiledJob, error) {
-	return call[CompiledJob](ctx, c, to("POST", "/packs/compile").withBody(r).ifSupported())
+	return call[CompiledJob](ctx, c, to("POST", "/packs/compile").withBody(r))
 }
 
 // JobSource returns the text of the flow or the SQL job that a job runs, as its author wrote it.
 func (c *Client) JobSource(ctx context.Context, job string) (JobSource, error) {
-	return call[JobSource](ctx, c, to("POST", "/jobs/{}/source", job).ifSupported())
+	return call[JobSource](ctx, c, to("POST", "/jobs/{}/source", job))
 }
 
 // PreviewFlow passes some records through the steps of a flow. It writes to no sink and consumes no record.
 func (c *Client) PreviewFlow(ctx context.Context, r FlowPreviewRequest) (FlowPreview, error) {
-	return call[FlowPreview](ctx, c, to("POST", "/flows/preview").withBody(r).ifSupported())
+	return call[FlowPreview](ctx, c, to("POST", "/flows/preview").withBody(r))
 }
 
 // Workspace describes the project that weir dev runs.
 func (c *Client) Workspace(ctx context.Context) (Workspace, error) {
-	return call[Workspace](ctx, c, to("GET", "/workspace").ifSupported())
+	return call[Workspace](ctx, c, to("GET", "/workspace"))
 }
 
 // ReadWorkspaceFile returns the file of the project at f.Path.
 func (c *Client) ReadWorkspaceFile(ctx context.Context, f WorkspaceFile) (WorkspaceFile, error) {
-	return call[WorkspaceFile](ctx, c, to("POST", "/workspace/read").withBody(f).ifSupported())
+	return call[WorkspaceFile](ctx, c, to("POST", "/workspace/read").withBody(f))
 }
 
 // SaveWorkspaceFile writes a file of the project, which weir dev then applies. It returns the new digest.
 func (c *Client) SaveWorkspaceFile(ctx context.Context, f WorkspaceFile) (WorkspaceFile, error) {
-	return call[WorkspaceFile](ctx, c, to("POST", "/workspace/save").withBody(f).ifSupported())
+	return call[WorkspaceFile](ctx, c, to("POST", "/workspace/save").withBody(f))
 }

@@ -96,7 +96,7 @@ func (c *Client) ChangesWith(ctx context.Context, after string, p ChangeParams) 
 const reconnectPause = 250 * time.Millisecond
 
 func (s *ChangeStream) connect() (err error) {
-	r := to("GET", "/events").withQuery(s.params).ifSupported()
+	r := to("GET", "/events").withQuery(s.params)
 	r.header = http.Header{"Last-Event-Id": {s.lastID}}
 	s.events, err = s.client.openEvents(s.ctx, r)
 	return err

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,24 +25,24 @@ func clientOf(t *testing.T, addresses ...string) *Client {
 	return c
 }
 
-// Older servers and proxies send no code. A code of a newer server is passed on.
+// Proxies send no code. A code of a newer server is passed on.
 func TestCodeOfAResponse(t *testing.T) {
 	const old = `{"errors":["no"]}`
 	for _, tt := range []struct {
-		status       int
-		body         string
-		want, recent Code // recent: of an operation that older servers lack, if that differs
+		status int
+		body   string
+		want   Code
 	}{
-		{400, old, Refused, ""},
-		{401, old, Unauthenticated, ""},
-		{404, old, NotFound, NoRoute},
-		{404, `{"errors":["no"],"code":"not_found"}`, NotFound, ""},
-		{500, old, Internal, ""},
-		{503, old, Unavailable, ""},
-		{429, `{"errors":["no"],"code":"new"}`, "new", ""},
-		{503, "<html>", Unavailable, ""},
-		{404, "<html>", NotJobManager, ""},
-		{200, "<html>", NotJobManager, ""},
+		{400, old, Refused},
+		{401, old, Unauthenticated},
+		{404, old, NotFound},
+		{404, `{"errors":["no"],"code":"not_found"}`, NotFound},
+		{500, old, Internal},
+		{503, old, Unavailable},
+		{429, `{"errors":["no"],"code":"new"}`, "new"},
+		{503, "<html>", Unavailable},
+		{404, "<html>", NotJobManager},
+		{200, "<html>", NotJobManager},
 	} {
 		c := clientOf(t, serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(tt.status)
@@ -52,9 +51,6 @@ func TestCodeOfAResponse(t *testing.T) {
 		_, err := c.Job(t.Context(), "a")
 		if e, ok := errors.AsType[*Error](err); !ok || e.Code != tt.want || e.Status != tt.status {
 			t.Errorf("%d %s: %#v, want %s", tt.status, tt.body, err, tt.want)
-		}
-		if _, err := c.ListState(t.Context(), "a", StateRequest{}); !errors.Is(err, cmp.Or(tt.recent, tt.want)) {
-			t.Errorf("%d %s of a recent operation: %#v", tt.status, tt.body, err)
 		}
 	}
 }

@@ -46,15 +46,15 @@ type AssetEventRequest struct {
 
 // Assets lists the assets of all DAGs.
 func (c *Client) Assets(ctx context.Context) (Assets, error) {
-	return call[Assets](ctx, c, to("GET", "/dag-assets").ifSupported())
+	return call[Assets](ctx, c, to("GET", "/dag-assets"))
 }
 
 // AssetEvents returns the recent events of assets.
 func (c *Client) AssetEvents(ctx context.Context, p AssetEventParams) (AssetEvents, error) {
-	return call[AssetEvents](ctx, c, to("GET", "/dag-assets/events").withQuery(p).ifSupported())
+	return call[AssetEvents](ctx, c, to("GET", "/dag-assets/events").withQuery(p))
 }
 
 // CreateAssetEvent records an event, which may start runs.
 func (c *Client) CreateAssetEvent(ctx context.Context, r AssetEventRequest) (dagdef.AssetEvent, error) {
-	return call[dagdef.AssetEvent](ctx, c, to("POST", "/dag-assets/events").withBody(r).ifSupported())
+	return call[dagdef.AssetEvent](ctx, c, to("POST", "/dag-assets/events").withBody(r))
 }

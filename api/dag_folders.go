@@ -24,24 +24,24 @@ type DAGSource struct {
 	Retired bool   `json:"retired,omitempty" doc:"Its file is gone, and it has no schedule."`
 }
 
-// DAGBundle reports whether the cluster has a bundle. The error is NoRoute if the cluster is too old for bundles.
+// DAGBundle reports whether the cluster has a bundle.
 func (c *Client) DAGBundle(ctx context.Context, hash string) (DAGBundle, error) {
-	return call[DAGBundle](ctx, c, to("GET", "/dag-bundles/{}", hash).ifSupported())
+	return call[DAGBundle](ctx, c, to("GET", "/dag-bundles/{}", hash))
 }
 
 // UploadDAGBundle stores the archive of a DAG folder under its hash.
 func (c *Client) UploadDAGBundle(ctx context.Context, hash string, archive io.Reader) error {
-	r := to("PUT", "/dag-bundles/{}", hash).ifSupported()
+	r := to("PUT", "/dag-bundles/{}", hash)
 	r.stream = archive
 	return c.do(ctx, r)
 }
 
 // DAGSources lists all DAGs with their sources.
 func (c *Client) DAGSources(ctx context.Context) (DAGSources, error) {
-	return call[DAGSources](ctx, c, to("GET", "/dag-sources").ifSupported())
+	return call[DAGSources](ctx, c, to("GET", "/dag-sources"))
 }
 
 // RetireDAG takes the schedule from a DAG until it is submitted again. Its history stays.
 func (c *Client) RetireDAG(ctx context.Context, dag string) error {
-	return c.do(ctx, to("POST", "/dags/{}/retire", dag).ifSupported())
+	return c.do(ctx, to("POST", "/dags/{}/retire", dag))
 }

@@ -229,7 +229,7 @@ func (c *Client) DAG(ctx context.Context, dag string, p DAGParams) (DAG, error) 
 
 // DAGCode returns the definition and the source files of a DAG.
 func (c *Client) DAGCode(ctx context.Context, dag string, r DAGCodeRequest) (DAGCode, error) {
-	return call[DAGCode](ctx, c, to("POST", "/dags/{}/code", dag).withBody(r).ifSupported())
+	return call[DAGCode](ctx, c, to("POST", "/dags/{}/code", dag).withBody(r))
 }
 
 // SubmitDAG adds a DAG, or replaces the one of its name.
@@ -268,14 +268,14 @@ func (c *Client) ClearRun(ctx context.Context, dag, run string, r ClearRequest) 
 	return err
 }
 
-// ClearTasks calls the operation ClearRun, which lets tasks of a run run again. Older servers do not name the tasks.
+// ClearTasks calls the operation ClearRun, which lets tasks of a run run again.
 func (c *Client) ClearTasks(ctx context.Context, dag, run string, r ClearRequest) (TaskChanges, error) {
 	return call[TaskChanges](ctx, c, to("POST", "/dags/{}/runs/{}/clear", dag, run).withBody(r))
 }
 
 // MarkTasks marks tasks of a run, or the whole run, as succeeded or failed.
 func (c *Client) MarkTasks(ctx context.Context, dag, run string, r MarkRequest) (TaskChanges, error) {
-	return call[TaskChanges](ctx, c, to("POST", "/dags/{}/runs/{}/mark", dag, run).withBody(r).ifSupported())
+	return call[TaskChanges](ctx, c, to("POST", "/dags/{}/runs/{}/mark", dag, run).withBody(r))
 }
 
 // CancelRun cancels a run and stops its running tasks.

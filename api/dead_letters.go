@@ -84,22 +84,22 @@ type DeadLetterOutcome struct {
 
 // DeadLetterGroups groups the pending dead letters of a job by step and cause.
 func (c *Client) DeadLetterGroups(ctx context.Context, job string) (DeadLetterGroups, error) {
-	return call[DeadLetterGroups](ctx, c, to("POST", "/jobs/{}/dead-letters/groups", job).ifSupported())
+	return call[DeadLetterGroups](ctx, c, to("POST", "/jobs/{}/dead-letters/groups", job))
 }
 
 // DeadLetters lists pending dead letters of a job.
 func (c *Client) DeadLetters(ctx context.Context, job string, r DeadLettersRequest) (DeadLetters, error) {
-	return call[DeadLetters](ctx, c, to("POST", "/jobs/{}/dead-letters/list", job).withBody(r).ifSupported())
+	return call[DeadLetters](ctx, c, to("POST", "/jobs/{}/dead-letters/list", job).withBody(r))
 }
 
 // ReplayDeadLetters replays pending dead letters, and waits until their output is committed.
 func (c *Client) ReplayDeadLetters(ctx context.Context, job string, r ReplayDeadLettersRequest) (DeadLetterOutcome, error) {
-	return call[DeadLetterOutcome](ctx, c, to("POST", "/jobs/{}/dead-letters/replay", job).withBody(r).ifSupported())
+	return call[DeadLetterOutcome](ctx, c, to("POST", "/jobs/{}/dead-letters/replay", job).withBody(r))
 }
 
 // MarkDeadLettersDone removes dead letters from the pending ones without replaying them.
 func (c *Client) MarkDeadLettersDone(ctx context.Context, job string, r DoneRequest) (DeadLetterOutcome, error) {
-	return call[DeadLetterOutcome](ctx, c, to("POST", "/jobs/{}/dead-letters/done", job).withBody(r).ifSupported())
+	return call[DeadLetterOutcome](ctx, c, to("POST", "/jobs/{}/dead-letters/done", job).withBody(r))
 }
 
 // replayMark follows the name of a flow in that of the job that replays its dead letters.

@@ -68,15 +68,15 @@ const (
 
 // Deployments lists the applies of which the cluster still has records.
 func (c *Client) Deployments(ctx context.Context, project string) (Deployments, error) {
-	return call[Deployments](ctx, c, to("GET", "/projects/{}/deployments", project).ifSupported())
+	return call[Deployments](ctx, c, to("GET", "/projects/{}/deployments", project))
 }
 
 // Deployment returns the apply that has written a revision, with its plan and its progress.
 func (c *Client) Deployment(ctx context.Context, project string, revision int64) (Deployment, error) {
-	return call[Deployment](ctx, c, to("GET", "/projects/{}/deployments/{}", project, revision).ifSupported())
+	return call[Deployment](ctx, c, to("GET", "/projects/{}/deployments/{}", project, revision))
 }
 
 // ReportDeployment replaces the report of the apply that began with a revision.
 func (c *Client) ReportDeployment(ctx context.Context, project string, revision int64, r DeploymentReport) error {
-	return c.do(ctx, to("PUT", "/projects/{}/deployments/{}", project, revision).withBody(r).ifSupported())
+	return c.do(ctx, to("PUT", "/projects/{}/deployments/{}", project, revision).withBody(r))
 }

@@ -39,16 +39,16 @@ type Erasures struct {
 
 // Erase starts an erasure, and does not wait for it. It runs until it has Finished or an Error.
 func (c *Client) Erase(ctx context.Context, project string, r ErasureRequest) (Erasure, error) {
-	return call[Erasure](ctx, c, to("POST", "/projects/{}/erasures", project).withBody(r).ifSupported())
+	return call[Erasure](ctx, c, to("POST", "/projects/{}/erasures", project).withBody(r))
 }
 
 // Erasures returns those of a project, oldest first.
 func (c *Client) Erasures(ctx context.Context, project string) (Erasures, error) {
-	return call[Erasures](ctx, c, to("GET", "/projects/{}/erasures", project).ifSupported())
+	return call[Erasures](ctx, c, to("GET", "/projects/{}/erasures", project))
 }
 
 // ResumeErasure tries the blocked steps of an erasure again, and does not wait for them.
 func (c *Client) ResumeErasure(ctx context.Context, project string, id int64) (Erasure, error) {
 	request := to("POST", "/projects/{}/erasures/{}/resume", project, strconv.FormatInt(id, 10))
-	return call[Erasure](ctx, c, request.ifSupported())
+	return call[Erasure](ctx, c, request)
 }

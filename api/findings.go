@@ -29,10 +29,10 @@ type CountSeries struct {
 
 // AcceptFinding makes what a finding has noticed the new normal.
 func (c *Client) AcceptFinding(ctx context.Context, project string, r AcceptFindingRequest) error {
-	return c.do(ctx, to("POST", "/projects/{}/findings/accept", project).withBody(r).ifSupported())
+	return c.do(ctx, to("POST", "/projects/{}/findings/accept", project).withBody(r))
 }
 
 // DatasetCounts returns the hourly counts of a dataset.
 func (c *Client) DatasetCounts(ctx context.Context, p DatasetCountsParams) (DatasetCounts, error) {
-	return call[DatasetCounts](ctx, c, to("GET", "/lineage/counts").withQuery(p).ifSupported())
+	return call[DatasetCounts](ctx, c, to("GET", "/lineage/counts").withQuery(p))
 }

@@ -41,5 +41,5 @@ type LookupResult struct {
 // Lookup finds rows of a table by their keys.
 func (c *Client) Lookup(ctx context.Context, database, table string, r LookupRequest) (LookupResult, error) {
 	request := to("POST", "/databases/{}/tables/{}/lookup", database, table)
-	return call[LookupResult](ctx, c, request.withBody(r).ifSupported())
+	return call[LookupResult](ctx, c, request.withBody(r))
 }

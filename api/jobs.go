@@ -191,7 +191,7 @@ func (c *Client) UpgradeJob(ctx context.Context, job string, r JobRequest) (JobR
 
 // RestoreJob runs the last version of a job's pipeline again. It does not wait until the new job runs.
 func (c *Client) RestoreJob(ctx context.Context, job string, r RestoreRequest) (JobRef, error) {
-	return call[JobRef](ctx, c, to("POST", "/jobs/{}/restore", job).withBody(r).ifSupported())
+	return call[JobRef](ctx, c, to("POST", "/jobs/{}/restore", job).withBody(r))
 }
 
 // CancelJob stops a job at once, without a savepoint.

@@ -72,5 +72,5 @@ type LineageEdge struct {
 
 // Lineage returns the graph of all datasets, jobs and DAGs.
 func (c *Client) Lineage(ctx context.Context) (Lineage, error) {
-	return call[Lineage](ctx, c, to("GET", "/lineage").ifSupported())
+	return call[Lineage](ctx, c, to("GET", "/lineage"))
 }

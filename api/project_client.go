@@ -41,19 +41,19 @@ type ProjectRevision struct {
 
 // Projects returns the newest record of each project that has resources.
 func (c *Client) Projects(ctx context.Context) (Projects, error) {
-	return call[Projects](ctx, c, to("GET", "/projects").ifSupported())
+	return call[Projects](ctx, c, to("GET", "/projects"))
 }
 
 // Project returns the newest record of a project. The error is NotFound if there is none, or if it has no resources.
 func (c *Client) Project(ctx context.Context, name string) (Project, error) {
-	return call[Project](ctx, c, to("GET", "/projects/{}", name).ifSupported())
+	return call[Project](ctx, c, to("GET", "/projects/{}", name))
 }
 
 // PutProject stores the record that follows p.Revision, and returns it with its own revision. The error is Conflict if
 // somebody else has stored one since. Repeating a request stores nothing more, so it is sent again to a new leader.
 func (c *Client) PutProject(ctx context.Context, p Project) (stored Project, err error) {
 	err = c.AcrossLeaders(ctx, func() (err error) {
-		stored, err = call[Project](ctx, c, to("POST", "/projects").withBody(p).ifSupported())
+		stored, err = call[Project](ctx, c, to("POST", "/projects").withBody(p))
 		return err
 	})
 	return stored, err
@@ -61,7 +61,7 @@ func (c *Client) PutProject(ctx context.Context, p Project) (stored Project, err
 
 // ProjectHistory says who applied which commit of a project, and when.
 func (c *Client) ProjectHistory(ctx context.Context, name string) (ProjectHistory, error) {
-	return call[ProjectHistory](ctx, c, to("GET", "/projects/{}/history", name).ifSupported())
+	return call[ProjectHistory](ctx, c, to("GET", "/projects/{}/history", name))
 }
 
 // ApplyDatasets compares topics and tables with their definitions and, unless it is a dry run, creates and alters them.
@@ -69,7 +69,7 @@ func (c *Client) ProjectHistory(ctx context.Context, name string) (ProjectHistor
 // leader.
 func (c *Client) ApplyDatasets(ctx context.Context, r DatasetsRequest) (changes DatasetChanges, err error) {
 	err = c.AcrossLeaders(ctx, func() (err error) {
-		changes, err = call[DatasetChanges](ctx, c, to("POST", "/datasets").withBody(r).ifSupported())
+		changes, err = call[DatasetChanges](ctx, c, to("POST", "/datasets").withBody(r))
 		return err
 	})
 	return changes, err

@@ -46,7 +46,7 @@ type ProjectFilesParams struct {
 // PutProjectFiles stores the files of an apply. Their hash is the value for Project.Files.
 func (c *Client) PutProjectFiles(ctx context.Context, project string, f ProjectFiles) (ref ProjectFilesRef, err error) {
 	err = c.AcrossLeaders(ctx, func() (err error) {
-		ref, err = call[ProjectFilesRef](ctx, c, to("POST", "/projects/{}/files", project).withBody(f).ifSupported())
+		ref, err = call[ProjectFilesRef](ctx, c, to("POST", "/projects/{}/files", project).withBody(f))
 		return err
 	})
 	return ref, err
@@ -55,5 +55,5 @@ func (c *Client) PutProjectFiles(ctx context.Context, project string, f ProjectF
 // ProjectFiles returns the files that a record of a project names.
 func (c *Client) ProjectFiles(ctx context.Context, project, hash string, p ProjectFilesParams) (ProjectFiles, error) {
 	ctx = WithCredentials(ctx) // they are fetched to be applied again
-	return call[ProjectFiles](ctx, c, to("GET", "/projects/{}/files/{}", project, hash).withQuery(p).ifSupported())
+	return call[ProjectFiles](ctx, c, to("GET", "/projects/{}/files/{}", project, hash).withQuery(p))
 }

@@ -117,5 +117,5 @@ type DatasetStatus struct {
 
 // ProjectStatus says what is broken in a project, and how fresh its datasets are.
 func (c *Client) ProjectStatus(ctx context.Context, name string) (ProjectStatus, error) {
-	return call[ProjectStatus](ctx, c, to("GET", "/projects/{}/status", name).ifSupported())
+	return call[ProjectStatus](ctx, c, to("GET", "/projects/{}/status", name))
 }

@@ -51,5 +51,5 @@ type RebuildPlan struct {
 // RebuildDatasets lets the leader carry out a whole rebuild, and does not wait for it. Until it has finished,
 // ProjectStatus has the problem RebuildUnfinished.
 func (c *Client) RebuildDatasets(ctx context.Context, r RebuildDatasetsRequest) (RebuildPlan, error) {
-	return call[RebuildPlan](ctx, c, to("POST", "/rebuilds").withBody(r).ifSupported())
+	return call[RebuildPlan](ctx, c, to("POST", "/rebuilds").withBody(r))
 }

@@ -24,7 +24,6 @@ type request struct {
 	method, path string
 	json         any       // the body, or nil
 	stream       io.Reader // in place of json; it can be sent only once
-	recent       bool      // some servers that send no codes lack the operation, and respond with 404
 	header       http.Header
 	keepOpen     bool // the caller reads and closes the body of a successful response
 }
@@ -57,11 +56,6 @@ func (r request) withQuery(params any) request {
 
 func (r request) withBody(body any) request {
 	r.json = body
-	return r
-}
-
-func (r request) ifSupported() request {
-	r.recent = true
 	return r
 }
 
@@ -190,15 +184,13 @@ func transportError(host string, err error, connected, answered bool) error {
 	return Errorf(NoResponse, "the job manager at %s went away before it answered, and may or may not have done it: %w", host, err)
 }
 
-// responseError reads an error response, which may also be that of an older version or of a proxy.
+// responseError reads an error response, which may also be that of a proxy.
 func responseError(server *url.URL, r request, resp *http.Response, body []byte) *Error {
 	var said ErrorBody
 	ours := json.Unmarshal(body, &said) == nil && len(said.Errors) > 0
 	e := &Error{Code: said.Code, Message: strings.Join(said.Errors, "; "), Position: said.Position, Status: resp.StatusCode}
 	switch {
 	case ours && said.Code != "":
-	case ours && r.recent && e.Status == http.StatusNotFound:
-		e.Code = NoRoute
 	case ours:
 		e.Code = codeOf(e.Status)
 	case e.Status == http.StatusBadRequest && server.Scheme == "http" && !resp.ProtoAtLeast(1, 1): // as Go's TLS server responds

@@ -62,12 +62,12 @@ func (c *Client) StopJob(ctx context.Context, job string, r StopRequest) (Trigge
 
 // CheckSavepointTarget returns an error unless a folder is empty and can be written.
 func (c *Client) CheckSavepointTarget(ctx context.Context, r CopyRequest) error {
-	return c.do(ctx, to("POST", "/savepoint-targets/check").withBody(r).ifSupported())
+	return c.do(ctx, to("POST", "/savepoint-targets/check").withBody(r))
 }
 
 // CopySavepoint writes a savepoint or a retained checkpoint as a self-contained folder. It can be repeated.
 func (c *Client) CopySavepoint(ctx context.Context, pipeline string, epoch dataflow.Epoch, r CopyRequest) (CopiedSavepoint, error) {
-	return call[CopiedSavepoint](ctx, c, to("POST", "/pipelines/{}/savepoints/{}/copy", pipeline, uint64(epoch)).withBody(r).ifSupported())
+	return call[CopiedSavepoint](ctx, c, to("POST", "/pipelines/{}/savepoints/{}/copy", pipeline, uint64(epoch)).withBody(r))
 }
 
 // DisposeSavepoint deletes a savepoint from the checkpoint store.

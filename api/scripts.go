@@ -36,5 +36,5 @@ func (all Scripts) Resources() (resources []Resource) {
 
 // Scripts returns what scripts were seen to read and write in the cluster's lake.
 func (c *Client) Scripts(ctx context.Context) (Scripts, error) {
-	return call[Scripts](ctx, c, to("GET", "/lineage/scripts").ifSupported())
+	return call[Scripts](ctx, c, to("GET", "/lineage/scripts"))
 }

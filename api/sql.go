@@ -31,7 +31,7 @@ type SQLResult struct {
 
 // RunSQL runs a statement with the caller's rights. The end of ctx cancels the statement.
 func (c *Client) RunSQL(ctx context.Context, r SQLRequest) (SQLResult, error) {
-	return call[SQLResult](ctx, c, to("POST", "/sql").withBody(r).ifSupported())
+	return call[SQLResult](ctx, c, to("POST", "/sql").withBody(r))
 }
 
 // A FollowRequest is a streaming query, after the definitions that it needs.
@@ -66,7 +66,7 @@ type QueryStream struct {
 
 // FollowSQL starts a streaming query with the caller's rights. It runs until its inputs or ctx end, or the stream is closed.
 func (c *Client) FollowSQL(ctx context.Context, r FollowRequest) (*QueryStream, error) {
-	events, err := c.openEvents(ctx, to("POST", "/sql/follow").withBody(r).ifSupported())
+	events, err := c.openEvents(ctx, to("POST", "/sql/follow").withBody(r))
 	if err != nil {
 		return nil, err
 	}

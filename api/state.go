@@ -64,15 +64,15 @@ type StateExport struct {
 
 // ListState describes the operators with keyed state.
 func (c *Client) ListState(ctx context.Context, job string, r StateRequest) (StateListing, error) {
-	return call[StateListing](ctx, c, to("POST", "/jobs/{}/state/list", job).withBody(r).ifSupported())
+	return call[StateListing](ctx, c, to("POST", "/jobs/{}/state/list", job).withBody(r))
 }
 
 // GetState returns the state of one key.
 func (c *Client) GetState(ctx context.Context, job string, r StateRequest) (KeyState, error) {
-	return call[KeyState](ctx, c, to("POST", "/jobs/{}/state/get", job).withBody(r).ifSupported())
+	return call[KeyState](ctx, c, to("POST", "/jobs/{}/state/get", job).withBody(r))
 }
 
 // ExportState writes the state of an operator to a new Delta table.
 func (c *Client) ExportState(ctx context.Context, job string, r StateRequest) (StateExport, error) {
-	return call[StateExport](ctx, c, to("POST", "/jobs/{}/state/export", job).withBody(r).ifSupported())
+	return call[StateExport](ctx, c, to("POST", "/jobs/{}/state/export", job).withBody(r))
 }

@@ -134,15 +134,15 @@ type Frame struct {
 
 // JobSteps returns the steps of a job with their figures.
 func (c *Client) JobSteps(ctx context.Context, job string) (JobSteps, error) {
-	return call[JobSteps](ctx, c, to("GET", "/jobs/{}/steps", job).ifSupported())
+	return call[JobSteps](ctx, c, to("GET", "/jobs/{}/steps", job))
 }
 
 // Trends returns the figures of a job's pipeline over time.
 func (c *Client) Trends(ctx context.Context, job string, p TrendParams) (Trends, error) {
-	return call[Trends](ctx, c, to("GET", "/jobs/{}/trends", job).withQuery(p).ifSupported())
+	return call[Trends](ctx, c, to("GET", "/jobs/{}/trends", job).withQuery(p))
 }
 
 // FlameGraph profiles the CPU time of a running job.
 func (c *Client) FlameGraph(ctx context.Context, job string, r FlameGraphRequest) (FlameGraph, error) {
-	return call[FlameGraph](ctx, c, to("POST", "/jobs/{}/flame-graph", job).withBody(r).ifSupported())
+	return call[FlameGraph](ctx, c, to("POST", "/jobs/{}/flame-graph", job).withBody(r))
 }

@@ -19,5 +19,5 @@ type System struct {
 
 // CheckSystems lets the cluster ask the outside systems of a job, and starts nothing.
 func (c *Client) CheckSystems(ctx context.Context, r JobRequest) (Systems, error) {
-	return call[Systems](ctx, c, to("POST", "/systems/check").withBody(r).ifSupported())
+	return call[Systems](ctx, c, to("POST", "/systems/check").withBody(r))
 }

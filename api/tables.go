@@ -91,25 +91,25 @@ type TableRows struct {
 
 // Databases lists the databases of the lake that the caller may see.
 func (c *Client) Databases(ctx context.Context, p PageParams) (Names, error) {
-	return call[Names](ctx, c, to("GET", "/databases").withQuery(p).ifSupported())
+	return call[Names](ctx, c, to("GET", "/databases").withQuery(p))
 }
 
 // Tables lists the tables and views of a database.
 func (c *Client) Tables(ctx context.Context, database string, p PageParams) (Names, error) {
-	return call[Names](ctx, c, to("GET", "/databases/{}/tables", database).withQuery(p).ifSupported())
+	return call[Names](ctx, c, to("GET", "/databases/{}/tables", database).withQuery(p))
 }
 
 // Table describes a table or a view.
 func (c *Client) Table(ctx context.Context, database, table string, p TableParams) (Table, error) {
-	return call[Table](ctx, c, to("GET", "/databases/{}/tables/{}", database, table).withQuery(p).ifSupported())
+	return call[Table](ctx, c, to("GET", "/databases/{}/tables/{}", database, table).withQuery(p))
 }
 
 // TableHistory lists the commits of a table.
 func (c *Client) TableHistory(ctx context.Context, database, table string, p TableHistoryParams) (TableHistory, error) {
-	return call[TableHistory](ctx, c, to("GET", "/databases/{}/tables/{}/history", database, table).withQuery(p).ifSupported())
+	return call[TableHistory](ctx, c, to("GET", "/databases/{}/tables/{}/history", database, table).withQuery(p))
 }
 
 // TableRows reads rows of a table.
 func (c *Client) TableRows(ctx context.Context, database, table string, r TableRowsRequest) (TableRows, error) {
-	return call[TableRows](ctx, c, to("POST", "/databases/{}/tables/{}/rows", database, table).withBody(r).ifSupported())
+	return call[TableRows](ctx, c, to("POST", "/databases/{}/tables/{}/rows", database, table).withBody(r))
 }

@@ -110,20 +110,20 @@ type MessageRef struct {
 
 // Topics lists the topics of a named Kafka connection. The embedded broker is the connection default.
 func (c *Client) Topics(ctx context.Context, connection string, p PageParams) (Topics, error) {
-	return call[Topics](ctx, c, to("GET", "/kafka/{}/topics", connection).withQuery(p).ifSupported())
+	return call[Topics](ctx, c, to("GET", "/kafka/{}/topics", connection).withQuery(p))
 }
 
 // Topic describes a topic and the lag of its consumer groups.
 func (c *Client) Topic(ctx context.Context, connection, topic string) (Topic, error) {
-	return call[Topic](ctx, c, to("GET", "/kafka/{}/topics/{}", connection, topic).ifSupported())
+	return call[Topic](ctx, c, to("GET", "/kafka/{}/topics/{}", connection, topic))
 }
 
 // Messages reads committed messages of a topic.
 func (c *Client) Messages(ctx context.Context, connection, topic string, r MessagesRequest) (Messages, error) {
-	return call[Messages](ctx, c, to("POST", "/kafka/{}/topics/{}/messages", connection, topic).withBody(r).ifSupported())
+	return call[Messages](ctx, c, to("POST", "/kafka/{}/topics/{}/messages", connection, topic).withBody(r))
 }
 
 // WriteMessage writes one message to a topic that exists.
 func (c *Client) WriteMessage(ctx context.Context, connection, topic string, m NewMessage) (MessageRef, error) {
-	return call[MessageRef](ctx, c, to("POST", "/kafka/{}/topics/{}/write", connection, topic).withBody(m).ifSupported())
+	return call[MessageRef](ctx, c, to("POST", "/kafka/{}/topics/{}/write", connection, topic).withBody(m))
 }

@@ -30,7 +30,7 @@ type Connector struct {
 	Own     bool              `json:"own,omitempty"`     // the job brings the implementation
 	// AwaitedBy names, for a source that makes no watermarks, an operator whose results come only
 	// when it has ended. It is there until the job is taken.
-	AwaitedBy OperatorID `json:"awaited_by,omitempty" since:"5"`
+	AwaitedBy OperatorID `json:"awaited_by,omitempty"`
 }
 
 // FailoverKindPrefix begins the Kind of a failover sink, and the operator's name follows. Stored graphs contain it.
@@ -87,13 +87,13 @@ type Operator struct {
 	Window string `json:"window,omitempty"`
 	Bounds string `json:"bounds,omitempty"`
 	// Layout is that of a keyed operator's state; nil if an older weir described or recorded the job.
-	Layout *StateLayout `json:"layout,omitempty" since:"9"`
+	Layout *StateLayout `json:"layout,omitempty"`
 	// AlignWith names sources of the same input, including this one. If it is set, the source reads up to the latest of
 	// their restored positions and no further, so that one of them can take over from the others.
-	AlignWith []OperatorID `json:"align_with,omitempty" since:"16"`
+	AlignWith []OperatorID `json:"align_with,omitempty"`
 	// Shares names state that is not keyed and outlives the operator. Each subtask restores what all subtasks of all
 	// operators with that name have stored in OpState.Shared.
-	Shares string `json:"shares,omitempty" since:"20"`
+	Shares string `json:"shares,omitempty"`
 }
 
 // An Edge joins an output port to an input port.

@@ -6,7 +6,7 @@ type StateLayout struct {
 	Key      KeyType  `json:"key"`
 	Expiring []string `json:"expiring,omitempty"` // the states that have a TTL
 	// SQLKey is the struct of the columns whose values Key encodes, with primitive Delta types. It may be nil.
-	SQLKey *KeyType `json:"sql_key,omitempty" since:"17"`
+	SQLKey *KeyType `json:"sql_key,omitempty"`
 }
 
 // A KeyType describes the keys of an operator, or a part of them.

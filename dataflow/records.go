@@ -52,7 +52,7 @@ type Letter struct {
 	Done     bool       `json:"done,omitempty"` // it is only marked as done, and not replayed
 
 	// From is where an SQL job has read the record. The Operator of such a letter is a node of the job's plan.
-	From Skip `json:"from,omitzero" since:"16"`
+	From Skip `json:"from,omitzero"`
 }
 
 // HasDeadLetters reports whether the operator has opted in to dead letters.

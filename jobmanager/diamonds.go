@@ -33,7 +33,6 @@ import (
 //
 // Invariants:
 //   - Every change to the board goes through update, so a checkpoint that becomes due is always requested.
-//   - Rounds are off while any job manager or task manager is too old for them.
 //   - Tables are never read while the lock is held.
 
 // Views is what rounds need to know of the connectors of materialized views. Its methods are called concurrently.
@@ -76,12 +75,8 @@ func (s *diamonds) update(f func()) {
 	}
 }
 
-// supported reports whether all processes of the cluster support rounds.
-func (s *diamonds) supported() bool {
-	nodes, level := s.m.members.Load(), s.m.opts.Level
-	older := nodes != nil && slices.ContainsFunc(*nodes, func(n job.Node) bool { return n.NoRounds })
-	return !older && (level == nil || level() >= control.Rounds) && !failpoint.Off(failpoint.Rounds)
-}
+// supported reports whether rounds are on. Only a test switches them off.
+func (s *diamonds) supported() bool { return !failpoint.Off(failpoint.Rounds) }
 
 // newestJobs returns the newest job of each pipeline. Ended jobs come first, in the order in which they ended.
 func newestJobs(all []*fsm.Job) []*fsm.Job {

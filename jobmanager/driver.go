@@ -166,10 +166,6 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	now, attempt := d.m.opts.Clock.Now(), d.Attempt()
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
 		d.status.handleMessage(msg.Message, now)
-		if ack, ok := msg.Message.(control.Acked); ok && d.m.opts.Level != nil && d.m.opts.Level() < control.Fleets {
-			ack.Allows = 0 // an older job manager may lead next, and cannot handle the checkpoint shortcuts
-			ev = job.Message{Message: ack}
-		}
 		if r, ok := msg.Message.(control.Report); ok {
 			d.status.updateConditions(d.Graph(), r.Node, now)
 		}
@@ -272,10 +268,6 @@ func (d *driver) append(e job.Append) {
 	complete := e.Command.Complete
 	if complete != nil {
 		failpoint.Hit(failpoint.RaftBefore, failpoint.Int("epoch", int64(complete.Ref.Epoch)))
-	}
-	p := e.Command.Phase
-	if p != nil && d.m.opts.Level != nil && d.m.opts.Level() < control.Apart {
-		p.Apart = nil // older job managers do not know the field, and the next leader can find out again
 	}
 	r := d.m.append(d.ctx, e.Command)
 	if d.ctx.Err() != nil {

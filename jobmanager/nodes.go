@@ -183,12 +183,11 @@ func (m *Manager) drainNode(name string, undo, force bool) error {
 		nodes[i].Slots = 0 // not Drained, or a refusal would suggest undoing this very drain
 	}
 	for _, j := range m.machine.jobs() {
-		pipe := m.machine.pipeline(j.Pipeline)
-		if force || j.Phase.Terminal() || pipe == nil {
+		if force || j.Phase.Terminal() {
 			continue
 		}
-		_, errBefore := job.Layout{}.PlaceState(j, pipe, before)
-		_, err := job.Layout{}.PlaceState(j, pipe, nodes)
+		_, errBefore := job.Layout{}.Place(j, &j.Plan, before)
+		_, err := job.Layout{}.Place(j, &j.Plan, nodes)
 		if err != nil && errBefore == nil { // a job that does not fit now either is no obstacle
 			return fmt.Errorf("without %s there is no room for %s: %w", name, j.Pipeline, err)
 		}

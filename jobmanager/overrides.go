@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -17,17 +16,9 @@ import (
 // Override.Except lists the sinks that had already received the original record. A job that starts from scratch has no
 // such sinks.
 
-// keepsOverrides reports whether all job managers support fsm.Job.Overrides.
-func (m *Manager) keepsOverrides() bool {
-	return m.opts.Level == nil || m.opts.Level() >= control.Changes
-}
-
 // inheritedOverrides returns the skipped and corrected records of the jobs whose outputs a submission takes over. A
 // user who starts a job from scratch or from a savepoint keeps only the skips that have not taken effect yet.
 func (m *Manager) inheritedOverrides(s *Submission) []dataflow.Override {
-	if !m.keepsOverrides() {
-		return nil
-	}
 	all := m.overridesOf(s.Pipeline)
 	if s.Fresh && !s.KeepSkips || s.Restore != "" {
 		pending := m.machine.pipeline(s.Pipeline).Skipping()

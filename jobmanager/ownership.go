@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/jobmanager/journal"
@@ -49,8 +48,7 @@ func (m *Manager) newJournals() *journal.Cluster {
 			}
 			return m.append(ctx, c).Err
 		},
-		Look:  func(f func(*fsm.Machine)) { read(m.machine, func(m *fsm.Machine) any { f(m); return nil }) },
-		Ready: func() bool { return m.opts.Level == nil || m.opts.Level() >= control.Recovery },
+		Look: func(f func(*fsm.Machine)) { read(m.machine, func(m *fsm.Machine) any { f(m); return nil }) },
 	})
 }
 

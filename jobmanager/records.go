@@ -26,9 +26,6 @@ type Runtime interface {
 	Source(kind string) spi.SourceDriver
 	// Settings returns the connection settings that drivers get in a job with some of its own.
 	Settings(own map[string]string) (map[string]string, error)
-	// Current returns an error if the job's worker or a task manager is too old to skip or replay records, or if a task
-	// manager does not support the protocol version.
-	Current(ctx context.Context, j *fsm.Job, version int) error
 	// Flow returns the text of the flow that a job runs, or nil for a Go job.
 	Flow(ctx context.Context, j *fsm.Job) ([]byte, error)
 }
@@ -74,7 +71,7 @@ func (r Records) appendWhileSuspended(
 	ctx context.Context, j *fsm.Job, c fsm.Command, check func(*checkpoint.Manifest) error,
 ) error {
 	m := r.m
-	if err := errors.Join(m.checkLevel(c), r.runtime.Current(ctx, j, c.Since())); err != nil {
+	if err := m.checkLevel(c); err != nil {
 		return err
 	}
 	checkNewest := func(ctx context.Context) error {

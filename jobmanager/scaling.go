@@ -34,7 +34,7 @@ func (m *Manager) RescaleWith(ctx context.Context, id dataflow.JobID, r Rescalin
 	if j == nil {
 		return checkpoint.Ref{}, m.noJob(id)
 	}
-	if err := m.checkAutoscale(r.Autoscale, j.Plan.KeyGroups); err != nil {
+	if err := checkAutoscale(r.Autoscale, j.Plan.KeyGroups); err != nil {
 		return checkpoint.Ref{}, err
 	}
 	return m.askDriver(ctx, id, func(id int) job.Event {
@@ -42,12 +42,8 @@ func (m *Manager) RescaleWith(ctx context.Context, id dataflow.JobID, r Rescalin
 	})
 }
 
-// checkAutoscale returns an error if the bounds are invalid, or if some job manager is too old for autoscaling.
-func (m *Manager) checkAutoscale(a *fsm.Autoscale, keyGroups int) error {
-	if err := cmp.Or(a.Validate(), a.CheckKeyGroups(keyGroups)); err != nil || a == nil {
-		return err
-	}
-	return m.checkLevel(fsm.Command{Rescale: &fsm.Rescale{Scaling: &fsm.Scaling{Bounds: a}}})
+func checkAutoscale(a *fsm.Autoscale, keyGroups int) error {
+	return cmp.Or(a.Validate(), a.CheckKeyGroups(keyGroups))
 }
 
 // TaskManagersNeeded returns how many task managers of the present average size the jobs need. Jobs share slots, so

@@ -56,7 +56,7 @@ func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by stri
 		if err == nil && passed {
 			err = fmt.Errorf("%s was already passed: checkpoint %d starts after it, so the job will not read it again", skip, from.Epoch)
 		}
-		if r.m.keepsOverrides() && !req.Cancel {
+		if !req.Cancel {
 			c.Skip.Overrides = []dataflow.Override{overrideOf(skip, &j.Plan.Graph, driver, from)}
 		}
 		return err

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -126,7 +125,7 @@ func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline
 	if err := errors.Join(s.Options.Checkpoint.Validate(), s.Options.Restart.Validate(), m.checkLease(&s)); err != nil {
 		return nil, err
 	}
-	if err := m.checkAutoscale(s.Options.Autoscale, plan.KeyGroups); err != nil {
+	if err := checkAutoscale(s.Options.Autoscale, plan.KeyGroups); err != nil {
 		return nil, err
 	}
 	if err := m.checkSlots(ctx, &plan, s.Together); err != nil {
@@ -136,7 +135,7 @@ func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline
 	j.Overrides = m.inheritedOverrides(&s)
 	j.Request = cmp.Or(s.Mark, fmt.Sprintf("%d-%016x", m.term, m.random.nextID()))
 	j.Abandoned, j.MergesSources = s.Abandoned, s.MergesSources
-	j.UntilIdle = s.UntilIdle && (m.opts.Level == nil || m.opts.Level() >= control.Rounds)
+	j.UntilIdle = s.UntilIdle
 	var states []dataflow.StateInfo
 	if s.Fresh && s.Restore != "" {
 		return nil, errors.New("a job that begins without state restores nothing: drop --fresh or --restore")

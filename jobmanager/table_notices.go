@@ -124,10 +124,10 @@ func (m *Manager) WrittenVersion(name dataflow.Pipeline, sink dataflow.OperatorI
 	return m.chains.Pipeline(name).Written(sink)
 }
 
-// sendNotices sends notices, unless this job manager is closing or an older one, which sends none, might lead next.
+// sendNotices sends notices, unless this job manager is closing.
 func (m *Manager) sendNotices(notices []control.Notice) {
 	for _, n := range notices {
-		if m.ctx.Err() == nil && (m.opts.Level == nil || m.opts.Level() >= control.Fleets) {
+		if m.ctx.Err() == nil {
 			m.sendToNode(n)
 		}
 	}

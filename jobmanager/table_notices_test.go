@@ -27,7 +27,6 @@ const (
 // Each job has a tablewatch.Watcher of its own, as a worker process has.
 type jobChain struct {
 	*bench
-	level int
 
 	mu     sync.Mutex
 	up     control.Link
@@ -46,10 +45,10 @@ type hop struct {
 	has, cut, output time.Time
 }
 
-func newJobChain(t *testing.T, level int) *jobChain {
+func newJobChain(t *testing.T) *jobChain {
 	b := &bench{t: t, replica: NewReplica(), store: objstore.NewMem(nil)}
 	b.log = &memLog{replica: b.replica}
-	c := &jobChain{bench: b, level: level, hops: map[dataflow.JobID]*hop{}, random: rand.New(rand.NewPCG(1, 2))}
+	c := &jobChain{bench: b, hops: map[dataflow.JobID]*hop{}, random: rand.New(rand.NewPCG(1, 2))}
 	c.elect()
 	t.Cleanup(func() { c.Close() })
 	for i := range chainLength {
@@ -67,8 +66,7 @@ func (c *jobChain) elect() {
 		c.Close()
 	}
 	c.log.term++
-	level := func() int { return c.level }
-	m, err := New(Options{Store: c.store, Slots: 8, Outlived: true, Level: level}, c.replica, c.log, c)
+	m, err := New(Options{Store: c.store, Slots: 8, Outlived: true}, c.replica, c.log, c)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -184,7 +182,7 @@ func (c *jobChain) worstDelay(loss float64, settle, measure time.Duration) (wors
 func TestCommitsDriveAChain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const prompt = (chainLength - 1) * chainRead
-		c := newJobChain(t, control.Fleets)
+		c := newJobChain(t)
 		if got := c.worstDelay(0, time.Minute, time.Minute); got != prompt {
 			t.Errorf("the delay is %v, want %v", got, prompt)
 		}
@@ -204,18 +202,6 @@ func TestCommitsDriveAChain(t *testing.T) {
 		c.worstDelay(0.3, 0, time.Minute)
 		if got := c.worstDelay(0, 5*time.Minute, time.Minute); got != prompt {
 			t.Errorf("the delay after lost notices is %v, want %v", got, prompt)
-		}
-	})
-}
-
-func TestNoNoticesWhileAnOlderJobManagerMayLead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newJobChain(t, control.Fleets-1)
-		c.worstDelay(0, 0, time.Minute)
-		for _, h := range c.hops {
-			if got := seen[control.Notice](&h.node); got != nil {
-				t.Errorf("job %d got %+v", h.index, got)
-			}
 		}
 	})
 }

@@ -67,7 +67,6 @@ type projectService interface {
 	SettingsWith(ctx context.Context, given map[string]string) (map[string]string, error)
 	KafkaSettings(context.Context) map[string]string
 	PutProject(context.Context, api.Project) (*api.Project, error)
-	CheckDeclaresGrants(context.Context) error
 	PutProjectFiles(ctx context.Context, project string, files api.ProjectFiles) (hash string, _ error)
 	ProjectFiles(ctx context.Context, project, hash string, signed bool) (api.ProjectFiles, error)
 	WhileChanging(ctx context.Context, tables []string, change func() error) error

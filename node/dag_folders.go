@@ -6,19 +6,16 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/node/cleanup"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/bundle"
-	"github.com/weirstream/weir/schedule/runner"
 )
 
 // This file supports the submission of a whole folder of DAGs. The client uploads the folder as a bundle, an archive
@@ -33,31 +30,16 @@ type DAGFolders struct{ s *Scheduler }
 // DAGFolders returns the operations for folders of DAGs.
 func (s *Scheduler) DAGFolders() DAGFolders { return DAGFolders{s} }
 
-// checkSupported fails until all job managers support DAG folders. It returns api.NoRoute, as an older job manager
-// does, so clients see one behaviour during a rolling upgrade.
-func (f DAGFolders) checkSupported(ctx context.Context) error {
-	f.s.versions.Await(ctx, control.Airflow)
-	if f.s.versions.Level() < control.Airflow {
-		return api.Errorf(api.NoRoute, "not all job managers know DAG folders yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
-	}
-	return nil
-}
-
 // bundleKey returns the key of a bundle in the checkpoint store.
 func (f DAGFolders) bundleKey(ctx context.Context, hash string) (string, error) {
 	if err := bundle.CheckHash(hash); err != nil {
 		return "", api.Wrap(api.InvalidRequest, err)
 	}
-	return bundle.Prefix + hash, f.checkSupported(ctx)
+	return bundle.Prefix + hash, nil
 }
 
 // HasBundle reports whether a bundle is stored, and will stay long enough for a DAG to be submitted with it.
 func (f DAGFolders) HasBundle(ctx context.Context, hash string) (has bool, err error) {
-	// Only nodes with slots can run tasks. If there are any, at least one must support bundles.
-	nodes := slices.DeleteFunc(f.s.taskNodes(), func(n runner.Node) bool { return n.Places == 0 })
-	if len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n runner.Node) bool { return !n.NoBundles }) {
-		return false, api.Errorf(api.NoRoute, "no task manager knows DAG folders yet: upgrade the task managers")
-	}
 	return f.isRetainedFor(ctx, hash, packs.KeptFor/2)
 }
 
@@ -116,10 +98,8 @@ func (s *Scheduler) checkBundle(ctx context.Context, d *schedule.DAG) error {
 	switch {
 	case d.Retired:
 		return fmt.Errorf("DAG %s cannot be submitted as retired: leave that field out", d.Name)
-	case d.Bundle == "" && d.Source+d.SourceFile+d.SourceDigest == "":
-		return nil
 	case d.Bundle == "":
-		return s.DAGFolders().checkSupported(ctx)
+		return nil
 	}
 	kept, err := s.DAGFolders().isRetainedFor(ctx, d.Bundle, cleanup.Every)
 	if err == nil && !kept {
@@ -130,9 +110,6 @@ func (s *Scheduler) checkBundle(ctx context.Context, d *schedule.DAG) error {
 
 // Retire replaces a DAG with a copy that has no schedule, and ends its backfill. Active runs continue.
 func (f DAGFolders) Retire(ctx context.Context, name string) error {
-	if err := f.checkSupported(ctx); err != nil {
-		return err
-	}
 	var submit *book.Submit
 	f.s.book.Look(func(state *book.State) {
 		d := state.DAGs[name]

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/taskmanager/process"
 )
@@ -19,10 +19,8 @@ import (
 // ClearRun makes tasks of a DAG's run start again, and returns their names. Tasks whose committed writes are out of
 // date get new idempotency keys. With dry, it changes nothing.
 func (s *Scheduler) ClearRun(ctx context.Context, dag string, request book.Clear, dry bool) ([]string, error) {
-	if request.Reset {
-		if err := s.versions.RequireLevel(ctx, control.Airflow, "reset runs"); err != nil {
-			return nil, err
-		}
+	if err := s.versions.RequireLevel(ctx, fsm.VersionOf(request), "clear tasks in this way"); err != nil {
+		return nil, err
 	}
 	scripts := map[string]string{} // the checksum of each SQL task's file
 	dialects := map[string]syntax.Dialect{}
@@ -57,9 +55,6 @@ func (s *Scheduler) ClearRun(ctx context.Context, dag string, request book.Clear
 // MarkTasks sets the state of tasks of a run, and returns the names of all tasks that this changes. With dry, it
 // changes nothing.
 func (s *Scheduler) MarkTasks(ctx context.Context, request book.Mark, dry bool) ([]string, error) {
-	if err := s.versions.RequireLevel(ctx, control.Marks, "mark tasks"); err != nil {
-		return nil, err
-	}
 	return s.changeTasks(request.Run, book.Command{Mark: &request}, dry)
 }
 

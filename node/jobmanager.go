@@ -295,8 +295,7 @@ func (j *JobManager) becomeLeader() *Cluster {
 	if err := j.log.Admit(j.log.Self().Node, j.Address()); err != nil { // its address may have changed
 		j.opts.Log.Warn("the others are not told where this job manager is", "err", err)
 	}
-	// A single job manager raises the log's protocol level at once, so that a new cluster writes journals from its
-	// first job on.
+	// A single job manager raises the log's protocol level at once, so that no request has to wait for it.
 	if j.Alone() {
 		if err := j.raiseLevel(); err != nil {
 			return nil

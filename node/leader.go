@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"net/http"
 	"os"
@@ -83,7 +82,7 @@ func (c *Cluster) buildLeader(ctx context.Context, replicated *raftState, log *c
 		Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease,
 		StayPut: opts.StayPut, Log: opts.Log, Outlived: distributed, ViewClock: opts.ViewClock,
 		Release: c.datasets.ReleaseInputs, Pack: c.packs.Relocate, Loads: c.loads, Level: c.versions.Level,
-		Runtime: jobRuntime{c.datasets, c.packs, c.versions}, Views: lakeViews{c.datasets}, Sick: diskView{c}.sick,
+		Runtime: jobRuntime{c.datasets, c.packs}, Views: lakeViews{c.datasets}, Sick: diskView{c}.sick,
 		Sinks: c.datasets.Connectors().SinkDrivers(), Erases: c.settings.Store.MayErase, Alias: c.settings.Store.AliasOf,
 		Waits: func(ctx context.Context, p dataflow.Pipeline) bool { return c.erasures.KeepsSuspended(ctx, p) },
 	}, replicated.jobs, log, down)
@@ -196,7 +195,7 @@ func (c *Cluster) buildJobServices() {
 		Stores: builtin.Openers(), Secrets: opts.Secrets, Jobs: c.Jobs, Access: c.Access,
 	})
 	c.ProjectService = projects.NewService(projects.ServiceOptions{
-		Settings: c.settings, Cluster: opts.Settings, Signers: opts.Signers, Versions: c.versions,
+		Settings: c.settings, Cluster: opts.Settings, Signers: opts.Signers,
 		Jobs: c.Jobs, Access: c.Access, SameTable: c.datasets.SameTable,
 		WhileNoErasure: func(ctx context.Context, project string, f func() error) error {
 			return c.erasures.WhileIdle(ctx, project, f)
@@ -207,7 +206,7 @@ func (c *Cluster) buildJobServices() {
 		Connectors: opts.connectors(), Log: opts.Log,
 	})
 	c.Queries = queries.NewPlanner(queries.Options{
-		Jobs: c.Jobs, Packs: c.packs, Datasets: c.datasets, Versions: c.versions, Secrets: opts.Secrets, Log: opts.Log,
+		Jobs: c.Jobs, Packs: c.packs, Datasets: c.datasets, Secrets: opts.Secrets, Log: opts.Log,
 		CheckpointInterval: opts.CheckpointInterval, CheckConnectors: c.checkConnectors, MayTouch: c.Access.MayTouch,
 		StartOf: c.Savepoints.StartOf, WhileChanging: c.ProjectService.WhileChanging,
 		NewSubmission: func(ctx context.Context, r jobmanager.Request, old *fsm.Job) (jobmanager.Submission, error) {
@@ -217,14 +216,14 @@ func (c *Cluster) buildJobServices() {
 	c.Rebuilds = queries.NewRebuilds(c.Queries, func(ctx context.Context, p dataflow.Pipeline) error {
 		return c.erasures.CheckFree(ctx, p)
 	})
-	c.systems = systemChecker{c.Jobs, c.Queries, c.datasets, c.versions, c.agent == nil}
+	c.systems = systemChecker{c.Jobs, c.Queries, c.datasets, c.agent == nil}
 	c.erasures = erasures.New(erasureOptions(c))
 }
 
 func erasureOptions(c *Cluster) erasures.Options {
 	o := erasures.Options{
 		Jobs: c.Jobs, Projects: c.Projects(), Rebuilds: c.Rebuilds, DAGs: c.book, Packs: c.packs, Datasets: c.datasets,
-		Versions: c.versions, Secrets: c.opts.Secrets, Log: c.opts.Log,
+		Secrets: c.opts.Secrets, Log: c.opts.Log,
 		Store: c.store, Checkpoints: c.opts.Checkpoints, HasLake: c.opts.Settings["lake.root"] != "",
 		Distributed: c.members != nil, SortDir: c.opts.sortDir(),
 		SetPlan: c.Queries.SetPlan, JobLog: c.Diagnostics.JobLog, Outside: c.Overview().Outside,
@@ -281,19 +280,15 @@ func (c *Cluster) startScheduling() {
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.Scheduler.taskNodes, Tasks: taskLink{c.Scheduler}, Look: sensors{c.opts.Lake, c.settings},
 		Jobs: scheduledJobs{
-			jobs: c.Jobs, packs: c.packs, settings: c.settings, versions: c.versions, log: c.opts.Log,
+			jobs: c.Jobs, packs: c.packs, settings: c.settings, log: c.opts.Log,
 			idle: newIdleDetector(), submitter: c.submitterOf, buildSubmission: c.buildSubmission,
 		},
 		// The task manager inside an earlier leader has stopped with that leader's term.
 		Dead: func(node string) bool { return strings.HasPrefix(node, localNodePrefix) },
 		Tell: c.monitor.AlertOfDAG, May: submitterCheck(users), Pass: taskTokenIssuer(users),
 		Signers: c.opts.dagSigners(), Lease: c.opts.Lease, Log: c.opts.Log,
-		Archive: c.history, MayUpgrade: func() bool { return c.versions.Level() >= control.RunHistory },
+		Archive: c.history,
 		Append: func(entry []byte) (any, error) {
-			// An older job manager would stop at an entry that it does not know.
-			if c.versions.Level() < control.Schedules {
-				return nil, fmt.Errorf("not all job managers know schedules yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
-			}
 			if err := c.backups.Open(); err != nil {
 				return nil, err
 			}

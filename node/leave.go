@@ -100,16 +100,10 @@ func (l drainer) call(ctx context.Context, method, path string, answer any) (don
 	}
 	_ = json.NewDecoder(resp.Body).Decode(&body) // without a body, the status is the message
 	text := cmp.Or(strings.Join(body.Errors, "; "), resp.Status)
-	unknownNode := body.Code == "not_found" && method == http.MethodPost || body.Code == "" && releasedUnknownNode(text)
+	unknownNode := body.Code == "not_found" && method == http.MethodPost
 	// After an election, the new leader does not know this task manager until it has reconnected.
 	if resp.StatusCode >= http.StatusInternalServerError || unknownNode {
 		return false, nil
 	}
 	return false, errors.New(text)
-}
-
-// releasedUnknownNode recognizes the "unknown task manager" error of an older release, which sends no error code. The
-// text is that of released binaries, so it must not be changed along with the current message.
-func releasedUnknownNode(reason string) bool {
-	return strings.HasPrefix(reason, "there is no task manager")
 }

@@ -15,7 +15,7 @@ import (
 func TestLocalHasItsReleasedMethods(t *testing.T) {
 	for typ, names := range map[reflect.Type]string{
 		reflect.TypeFor[*local.Cluster](): `
-		Billing Book ChangeViews CheckDeclaresGrants CheckSavepointTarget CheckSystems ClearRun Close ConnectKafka
+		Billing Book ChangeViews CheckSavepointTarget CheckSystems ClearRun Close ConnectKafka
 		CopySavepoint CreateToken DAGFolders Erasures Indexes JobLog JobLogHas KafkaSettings Lake LakeAccess Log
 		MarkTasks MayInspect MayQuote MayRead MayRefer MayUseTopic Members Overview Permit Preview Processes Profile
 		ProjectFiles ProjectStatus Projects Protocol PutProject PutProjectFiles Rebuild Recover Renew

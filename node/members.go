@@ -97,8 +97,10 @@ func makeAbsolute(location *string) (err error) {
 // nodesOf converts task managers to the nodes on which the job manager places subtasks.
 func (c *Cluster) nodesOf(all []remote.Member) (nodes []job.Node) {
 	for _, m := range all {
-		nodes = append(nodes, job.Node{Name: m.Node, First: m.First, Slots: m.Slots, Version: m.Version, Address: m.Rows, Foreign: m.Build != "" && m.Build != c.opts.Build,
-			NoRounds: m.Speaks.Most < control.Rounds, NoSortedJoins: m.Speaks.Most < control.SortedJoins})
+		nodes = append(nodes, job.Node{
+			Name: m.Node, First: m.First, Slots: m.Slots, Version: m.Version, Address: m.Rows,
+			Foreign: m.Build != "" && m.Build != c.opts.Build,
+		})
 	}
 	return nodes
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node/offload"
@@ -21,7 +20,6 @@ func shell(script string) offload.Command {
 	return func() ([]string, error) { return []string{"/bin/sh", "-c", "read -r request; " + script}, nil }
 }
 
-// leaderOfQueries starts a cluster without task managers. Its folder has the secret key.
 func leaderOfQueries(t *testing.T) (c *Cluster, dir string) {
 	dir = t.TempDir()
 	err := os.WriteFile(filepath.Join(dir, "key"), []byte("value-of-the-leader"), 0o600)
@@ -62,8 +60,6 @@ func TestLeaderRunsQueryOnlyIfNoOtherNodeCan(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(own, "key"), []byte("value-of-the-node"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	older := control.Versions{Least: 1, Most: control.Balancing - 1}
-	joinForQueries(t, c, TaskManagerOptions{Name: "old", Secrets: secret.New(own), protocols: older}, shell("printf old"))
 	joinForQueries(t, c, TaskManagerOptions{Name: "bare", Secrets: secret.New(own)},
 		func() ([]string, error) { return nil, errors.New("it has no weir-sql") })
 	joinForQueries(t, c, TaskManagerOptions{Name: "keyless", Secrets: secret.New(t.TempDir())}, shell("printf keyless"))
@@ -81,7 +77,6 @@ func TestLeaderRunsQueryOnlyIfNoOtherNodeCan(t *testing.T) {
 	want("a query that needs the leader's files", "leader")
 	call.OnlyHere = false
 
-	// The task managers have another folder behind the same reference.
 	c.Offload.Lake = "secret:lake-path"
 	for _, secrets := range []string{dir, own} {
 		if err := os.WriteFile(filepath.Join(secrets, "lake-path"), []byte(t.TempDir()), 0o600); err != nil {

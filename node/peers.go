@@ -53,9 +53,7 @@ func (j *JobManager) findPeers() (map[string]peerInfo, error) {
 	self := j.log.Self()
 	maps.DeleteFunc(answers, func(_ string, a peerInfo) bool { return a.Cluster != self.Cluster || a.Node == self.Node })
 	for address, a := range answers {
-		if a.Node != "" { // an older release does not send its id
-			j.log.Found(a.Node, address)
-		}
+		j.log.Found(a.Node, address)
 	}
 	return answers, err
 }

@@ -1,11 +1,8 @@
 package node
 
 import (
-	"context"
-
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/recovery"
 	"github.com/weirstream/weir/schedule/book"
@@ -38,14 +35,7 @@ func newRaftState(known int) *raftState {
 // Tokens returns the keeper of the users' tokens. secret is the cluster secret. If it is empty, users are not
 // authenticated.
 func (c *Cluster) Tokens(secret string) *token.Keeper {
-	k := newTokenKeeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
-	k.Upgraded = func() error {
-		return c.versions.RequireLevel(context.Background(), control.Identities, "rotate tokens or use single sign-on")
-	}
-	k.KnowAnalysts = func() error {
-		return c.versions.RequireLevel(context.Background(), control.Proofs, "give somebody the role analyst")
-	}
-	return k
+	return newTokenKeeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
 }
 
 // Tokens is like Cluster.Tokens, but also works on a follower. The result is only for reading.

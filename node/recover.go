@@ -6,7 +6,6 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/node/recovery"
 )
@@ -16,16 +15,13 @@ import (
 // Recover takes over the pipelines, DAGs and tokens of another cluster from the checkpoint store. If that cluster still
 // runs, it can no longer commit. After an error, Recover may be called again and does what is left.
 func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.Recovery, err error) {
-	if err := c.versions.RequireLevel(ctx, control.Recovery, "recover a cluster"); err != nil {
-		return done, err
-	}
 	if r.Force != "" {
 		return c.force(ctx, r)
 	}
 	recoverer := recovery.Recoverer{
 		Jobs: c.Jobs, Backups: c.backups, Store: c.opts.Checkpoints,
 		Packs: c.packs, Linked: c.opts.Jobs, Signers: c.opts.Signers, Log: c.opts.Log,
-		Objects: checkpoint.Objects{Store: c.store, Clock: clock.Wall()}, Versions: c.versions,
+		Objects: checkpoint.Objects{Store: c.store, Clock: clock.Wall()},
 		Advisor: queries.OutdatedJobs{Planner: c.Queries}, Erasures: c.erasures.Stored,
 	}
 	defer c.erasures.Wake()

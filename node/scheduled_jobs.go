@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/projects"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/runner"
@@ -41,7 +40,6 @@ type scheduledJobs struct {
 	jobs     taskJobManager
 	packs    *packs.Library
 	settings *projects.Settings
-	versions protocol.Gate
 	log      *slog.Logger
 	idle     *idleDetector
 
@@ -86,7 +84,6 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	s.versions.DropLayouts(ctx, &sub.Graph)
 	sub.Mark, sub.UntilIdle = mark, !j.Endless
 	if _, err = s.jobs.Submit(ctx, sub); errors.As(err, new(*fsm.DrainedError)) {
 		return errors.New("the last run read its sources to their end for good: let them wait for more (watch: 10s for the files of a flow), so that each run reads what is new, or say fresh: true to read all of it in each run")

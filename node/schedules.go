@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/node/packs"
 	"github.com/weirstream/weir/node/projects"
@@ -87,8 +88,8 @@ func (s *Scheduler) taskNodes() (all []runner.Node) {
 		}
 		if m.Node == "" { // the leader's own slots
 			all = append(all, runner.Node{Name: s.localNodeName(), Places: m.Slots})
-		} else if m.Speaks.Most >= control.Schedules {
-			all = append(all, runner.Node{Name: m.Node, Places: m.Slots, NoBundles: m.Speaks.Most < control.Airflow})
+		} else {
+			all = append(all, runner.Node{Name: m.Node, Places: m.Slots})
 		}
 	}
 	return all
@@ -139,18 +140,6 @@ func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) er
 	if err := s.access.MayRefer(ctx, values...); err != nil {
 		return err
 	}
-	s.versions.Await(ctx, control.Schedules)
-	if d.NeedsAirflowProtocol() {
-		const do = "run DAGs with folders or Airflow's newer features"
-		if err := s.versions.RequireLevel(ctx, control.Airflow, do); err != nil {
-			return err
-		}
-	}
-	if slices.ContainsFunc(d.Tasks, func(t schedule.Task) bool { return t.Job != nil && t.Job.Autoscale != nil }) {
-		if err := s.versions.RequireLevel(ctx, control.Fleets, "run jobs with parallelism: auto"); err != nil {
-			return err
-		}
-	}
 	if err := s.checkBundle(ctx, &d); err != nil {
 		return err
 	}
@@ -193,10 +182,8 @@ func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) er
 
 // StartRun starts a manual run, and returns its id.
 func (s *Scheduler) StartRun(ctx context.Context, begin *book.Begin) (string, error) {
-	if begin.Trigger != nil {
-		if err := s.versions.RequireLevel(ctx, control.Airflow, "start runs with a conf, a run id or a date"); err != nil {
-			return "", err
-		}
+	if err := s.versions.RequireLevel(ctx, fsm.VersionOf(begin), "start such a run"); err != nil {
+		return "", err
 	}
 	answer, err := s.runner.Load().Do(book.Command{Begin: begin})
 	id, _ := answer.(string)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -93,13 +94,12 @@ func (ours peerInfo) mayConnect(others map[string]peerInfo, voters []string) (bo
 			sameSettings[theirs.Node] = len(ours.differences(theirs)) == 0
 			continue
 		}
-		err := ours.conflict(address, theirs)
-		// An older release sends no id and compares no settings. Unless it leads, its own may be the wrong ones.
-		unchecked := theirs.Node == "" && theirs.Leader != address
-		if err != nil && !unchecked {
+		// Elected, it would append entries that a job manager without a common version misreads.
+		err := ours.Speaks.Meet("this job manager", "the one at "+address, theirs.Speaks)
+		if err := cmp.Or(err, ours.conflict(address, theirs)); err != nil {
 			return false, err
 		}
-		hasCompatiblePeer = hasCompatiblePeer || err == nil
+		hasCompatiblePeer = true
 	}
 	agree := 0
 	for _, node := range voters {
@@ -111,10 +111,10 @@ func (ours peerInfo) mayConnect(others map[string]peerInfo, voters []string) (bo
 }
 
 // checkMayFollow returns why a running job manager may not stay under a new leader, or nil. The leader's settings win,
-// because a majority has elected it. That does not hold for an older release, which is elected without a comparison.
+// because a majority has elected it.
 func (ours peerInfo) checkMayFollow(address string, leader peerInfo) error {
 	// If the leader may join this job manager, a rolling change is under way and this one is yet to be restarted.
-	if leader.Node == "" || leader.conflict(address, ours) == nil {
+	if leader.conflict(address, ours) == nil {
 		return nil
 	}
 	return ours.conflict(address, leader)

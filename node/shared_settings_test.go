@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/control"
 )
 
 func settingsOf(node string, version uint, pairs ...string) peerInfo {
@@ -43,7 +45,7 @@ func TestSettingsConflict(t *testing.T) {
 // A job manager takes part if a running one agrees with it, or a majority of those that are starting.
 func TestMayConnect(t *testing.T) {
 	starting := func(a peerInfo) peerInfo { a.Starting = true; return a }
-	older := func(leader string, a peerInfo) peerInfo { a.Node, a.Leader = "", leader; return a }
+	newer := func(a peerInfo) peerInfo { a.Speaks = control.Versions{Least: 98, Most: 99}; return a }
 	same, other := settingsOf("b", 1), settingsOf("c", 1, "x=y")
 	type answers = map[string]peerInfo
 	for name, tt := range map[string]struct {
@@ -59,8 +61,7 @@ func TestMayConnect(t *testing.T) {
 		"two start differently":     {answers{"c": starting(other)}, "waits"},
 		"two start during a change": {answers{"c": starting(settingsOf("c", 0, "x=y"))}, "waits"},
 		"a standby is no majority":  {answers{"d": starting(settingsOf("d", 1))}, "waits"},
-		"an older follower differs": {answers{"b": older("b", same), "c": older("b", other)}, "connects"},
-		"an older leader differs":   {answers{"b": older("c", same), "c": older("c", other)}, "fails"},
+		"no common protocol":        {answers{"b": newer(same)}, "fails"},
 	} {
 		may, err := settingsOf("a", 1).mayConnect(tt.others, []string{"a", "b", "c"})
 		got := map[bool]string{true: "connects", false: "waits"}[may]
@@ -82,7 +83,6 @@ func TestMayFollow(t *testing.T) {
 		{settingsOf("b", 1), true},
 		{settingsOf("b", 2, "x=y"), true},
 		{settingsOf("b", 0, "x=y"), true},
-		{settingsOf("", 1, "x=y"), true},
 		{settingsOf("b", 1, "x=y"), false},
 		{settingsOf("b", 2, "lake.root=/elsewhere"), false},
 	} {

@@ -66,7 +66,7 @@ func (j *JobManager) putMarker(ctx context.Context) (string, error) {
 // checkSharedStore returns an error if this job manager does not see the checkpoints of the one at an address.
 func (j *JobManager) checkSharedStore(ctx context.Context, address string) error {
 	mark, err := j.peers.Mark(ctx, address)
-	// The other one runs an older release, or its store is unavailable. Neither should prevent the join.
+	// The store of the other one is unavailable, which should not prevent the join.
 	if err != nil {
 		j.opts.Log.Warn("it is not known whether this job manager sees the cluster's checkpoints", "err", err)
 		return nil

@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/node/access"
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -84,7 +81,6 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	if err != nil {
 		return "", err
 	}
-	c.versions.DropLayouts(ctx, &s.Graph) // older job managers could not record them
 	defer c.packs.BlockCleanup()()
 	if s.PackHash != "" {
 		if err := c.packs.Publish(ctx, s.Pack); err != nil {
@@ -196,9 +192,6 @@ func (c *Cluster) buildSubmission(
 		if err := pack.CheckSigned(r.Pack, m.Name, c.opts.Signers); err != nil {
 			return s, err
 		}
-		if err := c.checkPython(ctx, r.Pack); err != nil {
-			return s, err
-		}
 		if s.Pack, err = c.packs.Keep(r.Pack, m.Sum); err != nil {
 			return s, err
 		}
@@ -245,11 +238,6 @@ func (c *Cluster) buildSubmission(
 	every := cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval)
 	if err := c.checkConnectors(&s, every, r.Bounded); err != nil {
 		return s, err
-	}
-	if slices.ContainsFunc(s.Graph.Operators, access.WritesArchives) { // an older node would not read them in a rebuild
-		if err := c.versions.Require(ctx, control.Archives, "archive topics"); err != nil {
-			return s, err
-		}
 	}
 	if err := c.systems.prepareDatabases(ctx, &s); err != nil {
 		return s, err
@@ -324,17 +312,4 @@ func (c *Cluster) pipelineOf(name string) dataflow.Pipeline {
 		return j.Pipeline
 	}
 	return dataflow.Pipeline(name)
-}
-
-// checkPython refuses a pack with Python functions in a cluster with a node that could not run it.
-func (c *Cluster) checkPython(ctx context.Context, path string) error {
-	const do = "run Python functions"
-	if c.versions.Level() >= control.Projects && c.versions.Require(ctx, control.Projects, do) == nil {
-		return nil // avoids opening the pack, which is slow for a large job
-	}
-	d, _ := jobfile.OpenPackToRun(c.opts.connectors(), path) // describing the job reports a pack that cannot be opened
-	if d == nil || len(d.Functions()) == 0 {
-		return nil
-	}
-	return c.versions.Require(ctx, control.Projects, do)
 }

@@ -17,11 +17,9 @@ import (
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/node/queries"
 	"github.com/weirstream/weir/node/replication"
 	"github.com/weirstream/weir/project/sqljob"
@@ -67,7 +65,6 @@ type systemChecker struct {
 	jobs     lastJobs
 	plans    storedPlans
 	datasets *datasets.Resolver
-	versions protocol.Gate
 	remote   bool // no subtasks run in this process
 }
 
@@ -166,7 +163,7 @@ func failedAtTruncate(reason, source string) bool {
 // checkPositions returns a spec.HistoryGap if a source cannot continue where the pipeline's last job is.
 func (c systemChecker) checkPositions(ctx context.Context, driver spec.ChangeCapturer, env spi.Env) error {
 	last := c.jobs.Last(env.Pipeline)
-	if last == nil || !c.versions.Allows(ctx, control.Changes) {
+	if last == nil {
 		return nil
 	}
 	from, err := c.plans.LastCheckpoint(ctx, last.ID)
@@ -216,9 +213,6 @@ func (c systemChecker) prepareDatabases(ctx context.Context, s *jobmanager.Submi
 		slots[slot] = op.Name
 		if !slices.Contains(s.Resnapshot, optimize.BaseName(string(op.Name))) {
 			continue
-		}
-		if err := c.versions.Require(ctx, control.Changes, "take a new snapshot of a database"); err != nil {
-			return err
 		}
 		source := *op.Connector
 		source.Options = maps.Clone(o)

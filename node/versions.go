@@ -34,7 +34,7 @@ func supportedProtocols(override control.Versions) control.Versions {
 
 // checkProtocols returns an error if this job manager cannot work with the one at an address, or cannot read its log.
 func (j *JobManager) checkProtocols(address string, theirs peerInfo) error {
-	if err := j.protocols.Meet("this job manager", "the one at "+address, theirs.Speaks.OrFirst()); err != nil {
+	if err := j.protocols.Meet("this job manager", "the one at "+address, theirs.Speaks); err != nil {
 		return err
 	}
 	return checkLogLevel("this job manager", j.protocols, theirs.Level)
@@ -83,7 +83,7 @@ func (j *JobManager) raiseLevel() error {
 		if err := j.peers.Describe(j.ctx, v.Address, &theirs); err != nil {
 			return err
 		}
-		to = min(to, theirs.Speaks.OrFirst().Most)
+		to = min(to, theirs.Speaks.Most)
 	}
 	if to <= j.state.level.Now() {
 		return nil

@@ -48,7 +48,7 @@ func TestNeighbouringVersions(t *testing.T) {
 		return all
 	}
 	now := control.Speaks().Most
-	next := control.Versions{Least: 1, Most: now + 1}
+	next := control.Versions{Least: now, Most: now + 1}
 	all := func(level int) func() bool {
 		return func() bool { return levels() == strings.Repeat(fmt.Sprint(level), 3) }
 	}
@@ -73,7 +73,7 @@ func TestNeighbouringVersions(t *testing.T) {
 		_, lead := c.leader()
 		return lead.Jobs.Refusals()
 	}
-	refused(2, control.Versions{Least: 1, Most: now}, fmt.Sprintf("version %d by now", next.Most))
+	refused(2, control.Versions{Least: now - 1, Most: now}, fmt.Sprintf("version %d by now", next.Most))
 	const far = "this job manager speaks versions 98 to 99 of weir's protocol, the one at "
 	testenv.Eventually(t, "users to see the refusal", func() bool { // only the leader of the moment is told
 		c.leader()
@@ -90,7 +90,7 @@ func TestNeighbouringVersions(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		done <- RunTaskManager(ctx, TaskManagerOptions{JobManager: c.all[0].Address(), Name: "older", Dir: t.TempDir(), Keys: c.keys, Log: testLog(t), protocols: control.Versions{Least: 1, Most: 1}})
+		done <- RunTaskManager(ctx, TaskManagerOptions{JobManager: c.all[0].Address(), Name: "older", Dir: t.TempDir(), Keys: c.keys, Log: testLog(t), protocols: control.Versions{Least: now - 1, Most: now}})
 	}()
 	testenv.Eventually(t, "an older task manager joins", func() bool { _, lead := c.leader(); return len(lead.Jobs.Nodes()) == 1 })
 	cancel()

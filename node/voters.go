@@ -61,7 +61,7 @@ func (j *JobManager) leadingAPI() (h http.Handler, left func() bool) {
 // peerInfo is how a job manager describes itself to the others: its identity, versions and shared settings.
 type peerInfo struct {
 	Cluster     string            `json:"cluster"`
-	Build       string            `json:"build"` // older releases require the same build
+	Build       string            `json:"build"`
 	Checkpoints string            `json:"checkpoints"`
 	Settings    map[string]string `json:"settings"`
 	Lease       time.Duration     `json:"lease"`
@@ -76,7 +76,6 @@ type peerInfo struct {
 
 	Members map[string]string `json:"members,omitempty"` // names of job managers, by address
 
-	// Older releases send none of these.
 	Node            string `json:"id,omitempty"`
 	Starting        bool   `json:"starting,omitempty"` // it is not in elections yet, and its settings may be wrong
 	SettingsVersion uint   `json:"settings_version,omitempty"`
@@ -158,7 +157,7 @@ func (j *JobManager) admit(a peer.Applicant) error {
 	if a.Cluster != "" && a.Cluster != j.log.Self().Cluster {
 		return fmt.Errorf("the job manager at %s has the folder of another cluster", a.Address)
 	}
-	if err := checkLogLevel("the job manager at "+a.Address, a.Speaks.OrFirst(), j.state.level.Now()); err != nil {
+	if err := checkLogLevel("the job manager at "+a.Address, a.Speaks, j.state.level.Now()); err != nil {
 		return err
 	}
 	if err := j.log.Admit(a.Node, a.Address); err != nil || !a.KeepsUp {

@@ -13,11 +13,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/project/apply"
 )
 
-// This file hands the steps of a plan to the leader, or to a runner in this process if the cluster is too old for that.
+// This file hands the steps of a plan to the leader. Those of a folder without a project run in this process.
 
 // A Version says whose files are applied.
 type Version struct {
@@ -25,7 +24,7 @@ type Version struct {
 	Dirty  bool
 	User   string
 
-	// These are as in api.Project. A cluster that stores no files accepts none of them.
+	// These are as in api.Project.
 	Files    string
 	Partial  bool
 	Restores int64
@@ -35,7 +34,7 @@ type Version struct {
 var ErrStepsFailed = errors.New("not all steps were applied")
 
 // Apply carries out the plan, whose destructive steps have consent. It calls finished for each step that is done or has
-// failed. A failure stops only the steps that depend on it. If the leader runs the steps, the end of ctx stops none.
+// failed. A failure stops only the steps that depend on it. The leader runs the steps, so the end of ctx stops none.
 func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error {
 	ctx = api.WithCredentials(ctx) // the record that it reads is stored again
 	if refused := p.Refused(); len(refused) > 0 {
@@ -45,7 +44,6 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 		return nil
 	}
 	h := newHandover(p.via, p.Steps)
-	protocol := p.decided.facts.projects.Protocol
 	r := &h.request
 	r.Record, r.Applied = p.first, p.applied
 	r.Record.Commit, r.Record.Dirty, r.Record.User = v.Commit, v.Dirty, v.User
@@ -55,13 +53,7 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 		return err
 	}
 	w := apply.Watcher{Say: p.Say, Show: p.Show, Ended: func(r api.StepResult) { finished(p.Steps[r.Step].end(r.Error)) }}
-	end, err := api.ApplyProgress{}, error(api.NoRoute)
-	if protocol >= control.Applies {
-		end, err = w.HandOver(ctx, h.cluster, r, func() error { return h.uploadAll(ctx) })
-	}
-	if errors.Is(err, api.NoRoute) && ctx.Err() == nil {
-		end, err = h.runHere(ctx, w, protocol < control.Changes)
-	}
+	end, err := w.HandOver(ctx, h.cluster, r, func() error { return h.uploadAll(ctx) })
 	switch {
 	case err != nil:
 		return err
@@ -85,7 +77,12 @@ func (f *FolderPlan) Apply(ctx context.Context, steps []*FolderStep) error {
 		all = append(all, &s.Step)
 	}
 	w := apply.Watcher{Ended: func(r api.StepResult) { all[r.Step].end(r.Error) }}
-	_, err := newHandover(f.via, all).runHere(ctx, w, false)
+	h := newHandover(f.via, all)
+	upload := func(ctx context.Context, pack string) (string, error) {
+		i, _ := strconv.Atoi(pack) // addPack has made it
+		return h.ops.Upload(ctx, h.packs[i].job)
+	}
+	_, err := w.Run(ctx, &h.request, apply.Options{Client: h.cluster, Connectors: h.project.connectors, Upload: upload})
 	return cmp.Or(ctx.Err(), err)
 }
 
@@ -191,13 +188,4 @@ func (h *handover) uploadAll(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (h *handover) runHere(ctx context.Context, w apply.Watcher, older bool) (api.ApplyProgress, error) {
-	upload := func(ctx context.Context, pack string) (string, error) {
-		i, _ := strconv.Atoi(pack) // addPack has made it
-		return h.ops.Upload(ctx, h.packs[i].job)
-	}
-	o := apply.Options{Client: h.cluster, Connectors: h.project.connectors, Upload: upload, Older: older}
-	return w.Run(ctx, &h.request, o)
 }

@@ -19,7 +19,7 @@ type facts struct {
 	projects api.Projects
 	jobs     map[string]*api.Job // the live job of each pipeline, or else its last
 	dags     map[string]api.DAG
-	sources  map[string]api.DAGSource // by DAG; nil on a cluster that is too old to retire DAGs
+	sources  map[string]api.DAGSource // by DAG
 	scripts  api.Scripts
 	now      time.Time
 	nonce    string // makes the ids of rebuilds unique

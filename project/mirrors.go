@@ -78,9 +78,6 @@ func (l *loader) askDatabase(j *Job) (source api.System, err error) {
 		}
 		return err
 	})
-	if errors.Is(err, api.NoRoute) {
-		return source, nil
-	}
 	if err != nil || len(answer.Systems) == 0 || answer.Systems[0].Tolerated {
 		return source, err
 	}

@@ -31,7 +31,7 @@ func (p *basis) resources() []api.Resource {
 
 // planMissingDAG completes the step of a DAG that the project no longer has.
 func (p *planner) planMissingDAG(s *Step) {
-	if path.Ext(s.File) != ".py" || p.facts.sources == nil {
+	if path.Ext(s.File) != ".py" {
 		s.Loses = []string{"its runs and their logs are deleted"}
 		return
 	}

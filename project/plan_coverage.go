@@ -18,7 +18,7 @@ import (
 // preview may be refused because the apply has yet to create a table, and then the coverage shows them later.
 func (p *jobPlanner) examineTopics(s *Step) error {
 	isTopic := func(d api.Dataset) bool { return d.Kind == api.TopicDataset }
-	if p.older || s.Refused != "" || s.job.Definition == nil || !slices.ContainsFunc(inputsOf(s.job.Outputs), isTopic) {
+	if s.Refused != "" || s.job.Definition == nil || !slices.ContainsFunc(inputsOf(s.job.Outputs), isTopic) {
 		return nil
 	}
 	answer, err := p.ask(s)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
@@ -33,7 +32,6 @@ type basis struct {
 	before api.Project // the newest record; it has no revision if there is none
 	owned  map[key]api.Resource
 	held   []api.Resource // the DAGs of broken files
-	older  bool           // a node of the cluster is older than control.Changes
 	only   map[key]bool   // the resources that are selected; nil: all
 }
 
@@ -100,7 +98,7 @@ func (p *basis) readRecords() error {
 		return fmt.Errorf("the cluster at %s is not one of weir dev, so it does not get the environment %s: "+
 			"name its environment with --env", p.facts.address, config.Dev)
 	}
-	p.before, p.older = deepCopy(recordOf(all, p.Project)), all.Protocol < control.Changes
+	p.before = deepCopy(recordOf(all, p.Project))
 	others := map[key]string{}
 	for _, record := range all.Projects {
 		if record.Name == p.Project {

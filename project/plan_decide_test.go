@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/config"
 )
@@ -31,7 +30,7 @@ func (s script) facts() *facts {
 		running.Plan.Graph.Operators, f.jobs[j.Name] = j.operators(), running
 		record.Resources[len(s.before.Topics)+len(s.before.Tables)+i].Digest = j.digest()
 	}
-	f.projects = api.Projects{Projects: []api.Project{record}, Development: true, Protocol: control.Applies}
+	f.projects = api.Projects{Projects: []api.Project{record}, Development: true}
 	return f
 }
 

@@ -1,8 +1,6 @@
 package project
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -28,8 +26,6 @@ func (p *planner) planGrants() error {
 	all, err := p.facts.dryRun(request)
 	s := &Step{Action: Change, Kind: apply.GrantsKind, Name: p.Project, File: config.FileName, Details: all.Grants}
 	switch {
-	case errors.Is(err, api.InvalidRequest):
-		return fmt.Errorf("the cluster is too old for the grants of a project: upgrade it: %w", err)
 	case isLost(err):
 		return err
 	case err != nil:

@@ -1,8 +1,6 @@
 package project
 
 import (
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -20,9 +18,7 @@ func (p *planner) planIndexes() error {
 		return nil
 	}
 	all, err := p.facts.dryRun(api.DatasetsRequest{Indexes: new(api.IndexChanges)})
-	if errors.Is(err, api.InvalidRequest) {
-		return fmt.Errorf("the cluster is too old for indexes: upgrade it, or remove CREATE INDEX: %w", err)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	stored := map[string]api.Index{}

@@ -23,7 +23,7 @@ import (
 // applied is the digest of its code in the record.
 func (p *jobPlanner) isOutgrown(j *Job, applied string) bool {
 	previous := p.deployed[j.Name]
-	if previous == nil || p.older || p.before.State == api.Applied && strings.HasPrefix(j.digest(), applied) {
+	if previous == nil || p.before.State == api.Applied && strings.HasPrefix(j.digest(), applied) {
 		return false
 	}
 	next := j.Definition.(*sqljob.Job)
@@ -67,9 +67,6 @@ func isReplacement(w api.Wait) bool { return w.Replaced }
 // for their sake. differs says that it needs one anyway.
 func (p *jobPlanner) followTables(s *Step, differs bool) bool {
 	last := p.facts.jobs[s.Name]
-	if p.older {
-		return false
-	}
 	if last != nil && !hasReadAll(last) {
 		s.waits = p.waitsOf(s, last, differs)
 	}
@@ -173,7 +170,7 @@ func (p *jobPlanner) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
 // upgradeFollows reports whether the upgrade of a step computes again what cannot follow a replaced table.
 func (p *jobPlanner) upgradeFollows(s *Step) bool {
 	next, isSQL := s.job.Definition.(*sqljob.Job)
-	if !isSQL || p.older || s.job.ends(p.project.connectors) {
+	if !isSQL || s.job.ends(p.project.connectors) {
 		return false
 	}
 	return !slices.ContainsFunc(next.TableReads(), func(r change.TableRead) bool {

@@ -95,7 +95,7 @@ func (p *jobPlanner) planJob(s *Step) error {
 	if err := p.guardSecondRun(s); err != nil {
 		return err
 	}
-	resumes := s.submit && !s.live && !p.older && (s.Action != Create || p.hasWritten(s.Name))
+	resumes := s.submit && !s.live && (s.Action != Create || p.hasWritten(s.Name))
 	if (differs || resumes) && !s.request.Fresh && s.Refused == "" {
 		if err := p.preview(s); err != nil {
 			return err
@@ -139,7 +139,7 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 			s.Action, s.submit = Create, true
 		case !j.ends(p.project.connectors):
 			s.Action, s.submit = Start, true
-			return !p.older && !strings.HasPrefix(j.digest(), code)
+			return !strings.HasPrefix(j.digest(), code)
 		case !strings.HasPrefix(j.digest(), code):
 			p.runAgain(s)
 		}
@@ -167,7 +167,7 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 		s.Loses = append(s.Loses, "it replaces a job of that name which was started outside the project")
 	}
 	s.live = !running.Phase.Terminal()
-	switch finished := hasReadAll(running) && (p.older || j.ends(p.project.connectors)); {
+	switch finished := hasReadAll(running) && j.ends(p.project.connectors); {
 	case finished && differs:
 		p.runAgain(s)
 		return true

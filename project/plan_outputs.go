@@ -41,14 +41,9 @@ func (p *basis) formerWriter(s *Step, o api.Output) string {
 func (p *jobPlanner) takeViews(s *Step) {
 	for _, o := range s.job.Outputs {
 		other := p.formerWriter(s, o)
-		switch _, owned := p.owned[key{api.JobResource, other}]; {
-		case !s.submit || other == "" || o.Mode != api.WriteView:
-		case !isOwnable(o.Dataset):
+		if s.submit && other != "" && o.Mode == api.WriteView && !isOwnable(o.Dataset) {
 			s.Refused = fmt.Sprintf("the view %s belongs to the job %s, and only a view with a name in the lake can move: "+
 				"give it another path", o.Dataset, other)
-		case owned && p.older && p.deployedViews()[o.Dataset.Name] != "":
-			s.Refused = fmt.Sprintf("the view %s belongs to the job %s, and the cluster is too old to move it: upgrade "+
-				"the cluster or, if the file was renamed, add SET 'pipeline.name' = '%[2]s'", o.Dataset, other)
 		}
 	}
 }
@@ -80,7 +75,7 @@ func (p *jobPlanner) takeSinks(s *Step) error {
 func (p *jobPlanner) replaceMoved(s *Step, o api.Output, former string) (bool, error) {
 	_, owned := p.owned[key{api.JobResource, former}]
 	i := slices.IndexFunc(s.Datasets, func(c api.OutputChange) bool { return s.job.datasetOf(c) == o.Dataset })
-	if i < 0 || s.Datasets[i].Way != api.WayCreate || s.Refused != "" || s.rebuild != nil || p.older ||
+	if i < 0 || s.Datasets[i].Way != api.WayCreate || s.Refused != "" || s.rebuild != nil ||
 		o.Mode != api.WriteChange || o.Dataset.Kind != api.TableDataset || sqlOf(s.job) == nil ||
 		p.project.loader.declared[o.Dataset].shared || owned && !p.selects(api.JobResource, former) {
 		return false, nil

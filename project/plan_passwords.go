@@ -21,7 +21,7 @@ var sqlOption = regexp.MustCompile(`'([\w.-]+)'\s*=\s*'((?:[^']|'')*)'`)
 
 // warnOfPasswords names the credentials that the apply stores with its revision.
 func (p *planner) warnOfPasswords() {
-	if len(p.Steps) == 0 || p.older || p.Environment == config.Dev || p.project.Config.Restored {
+	if len(p.Steps) == 0 || p.Environment == config.Dev || p.project.Config.Restored {
 		return
 	}
 	if places := p.project.plainCredentials(); places != nil {

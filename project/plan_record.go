@@ -53,7 +53,7 @@ func (p *planner) planRecord() {
 	case len(p.Steps) > 0 || s.Details != nil || len(now.Resources) == 0:
 	case p.before.State != api.Applied:
 		s.Details = []string{"the last apply did not record its end"}
-	case digestOf(p.before.SQL) != digestOf(now.SQL):
+	case digestOf(cmp.Or(p.before.SQL, new(api.ProjectSQL))) != digestOf(cmp.Or(now.SQL, new(api.ProjectSQL))):
 		s.Details = []string{"the functions or the parameters of the SQL editor"}
 	case digestOf(p.before.Resources) != digestOf(now.Resources):
 		s.Details = []string{"the files or the lineage of its resources"}
@@ -82,11 +82,7 @@ func (p *planner) record() api.Project {
 	}
 	c := p.project.Config
 	r.Checks = api.ProjectChecks{StrictFindings: c.StrictFindings, StrictErasure: c.StrictErasure, AuditBudget: c.AuditBudget}
-	r.Unrelated = c.Unrelated
-	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.
-	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil || sql.TimeTravel != 0 {
-		r.SQL = &sql
-	}
+	r.Unrelated, r.SQL = c.Unrelated, new(p.project.SQL())
 	maps.Copy(r.Writers, p.before.Writers)
 	for _, j := range p.project.Jobs {
 		for _, o := range j.Outputs {

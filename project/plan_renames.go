@@ -129,7 +129,7 @@ func sameQueries(previous, next *sqljob.Job) (all []pair, err error) {
 
 // assignPipelines gives each job the name of its pipeline. That never changes, because checkpoints, the transactions of
 // sinks and replication slots are named after it. So a renamed job is only an entry in the project's record.
-func (p *namePlanner) assignPipelines(recognize bool) {
+func (p *namePlanner) assignPipelines() {
 	byName, pipelines := map[string]*Job{}, map[string]string{}
 	for _, j := range p.project.Jobs {
 		j.nameInFile = cmp.Or(j.nameInFile, j.Name)
@@ -149,10 +149,8 @@ func (p *namePlanner) assignPipelines(recognize bool) {
 		}
 	}
 	resource := func(pipeline string) api.Resource { return p.owned[key{api.JobResource, pipeline}] }
-	if recognize {
-		m.match(func(former, now string) bool { return p.declaresRename(cmp.Or(resource(former).Alias, former), now) })
-		m.match(func(former, now string) bool { return byName[now].resembles(resource(former)) })
-	}
+	m.match(func(former, now string) bool { return p.declaresRename(cmp.Or(resource(former).Alias, former), now) })
+	m.match(func(former, now string) bool { return byName[now].resembles(resource(former)) })
 	m.match(func(former, now string) bool { return cmp.Or(p.before.Pipelines[now], now) == former })
 	for _, found := range m.pairs {
 		pipelines[found.now] = found.former

@@ -17,7 +17,7 @@ func (p *jobPlanner) runAgain(s *Step) { p.startFresh(s, "it has finished, and r
 // startFresh plans a job that starts without state. It replaces its views, and writes all other rows again.
 func (p *jobPlanner) startFresh(s *Step, why string) {
 	s.Action, s.submit, s.awaits, s.request.Fresh, s.request.Forget = Rebuild, true, true, true, nil
-	s.Details, s.request.KeepSkips = append(s.Details, why), !p.older
+	s.Details, s.request.KeepSkips = append(s.Details, why), true
 	p.describeOutputs(s, api.WayRebuild, why)
 	for i := range s.Datasets {
 		if c := &s.Datasets[i]; c.Way == api.WayRebuild && c.View {
@@ -57,7 +57,7 @@ func (p *jobPlanner) restart(s *Step, from *api.FreshStart) error {
 func (p *jobPlanner) guardSecondRun(s *Step) error {
 	hasHistory := func(d api.Dataset) bool { return d.Kind == api.TopicDataset || d.Kind == lineage.FilesDataset }
 	replaces := slices.ContainsFunc(s.Datasets, func(c api.OutputChange) bool { return c.ReplacesRows })
-	if p.older || !s.request.Fresh || !replaces || !slices.ContainsFunc(inputsOf(s.job.Outputs), hasHistory) {
+	if !s.request.Fresh || !replaces || !slices.ContainsFunc(inputsOf(s.job.Outputs), hasHistory) {
 		return nil
 	}
 	resumed := *s

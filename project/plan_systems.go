@@ -24,7 +24,7 @@ func (p *jobPlanner) checkSystems(s *Step, differs bool) (snapshots bool, err er
 	outside := slices.ContainsFunc(datasetsOf(s.job.Outputs), func(d api.Dataset) bool {
 		return d.Kind != api.TableDataset && d.Kind != api.TopicDataset && d.Kind != lineage.FilesDataset
 	})
-	if p.older || !outside || !s.submit && (last == nil || last.Reason == "" || last.Phase.Terminal()) {
+	if !outside || !s.submit && (last == nil || last.Reason == "" || last.Phase.Terminal()) {
 		return false, nil
 	}
 	answer, err := ask[api.Systems](p.facts, s.question(aboutSystems))
@@ -69,7 +69,7 @@ func (p *tablePlanner) noteMirrors(s *Step) error {
 			continue
 		}
 		t, err := p.facts.table(d)
-		if err != nil && !errors.Is(err, api.NoRoute) && !errors.Is(err, api.NotFound) {
+		if err != nil && !errors.Is(err, api.NotFound) {
 			return err
 		}
 		if !apply.HasColumns(t, m) {

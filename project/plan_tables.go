@@ -34,7 +34,7 @@ func (p *tablePlanner) datasetsRequest() api.DatasetsRequest {
 	r := api.DatasetsRequest{Settings: p.project.Settings}
 	for _, t := range p.project.Topics {
 		if p.selects(api.TopicResource, t.Dataset.String()) {
-			t.Lenient = !p.older
+			t.Lenient = true
 			r.Topics = append(r.Topics, t)
 		}
 	}
@@ -64,7 +64,7 @@ func (p *tablePlanner) planDatasets() error {
 		} else {
 			s.work.Define = &api.DatasetsRequest{Tables: request.Tables[table : table+1]}
 		}
-		if c.Refused != "" && s.Kind == api.TableResource && !p.older {
+		if c.Refused != "" && s.Kind == api.TableResource {
 			if c, err = p.previewTable(s, request.Tables[i-len(request.Topics)]); err != nil {
 				return err
 			}
@@ -147,7 +147,7 @@ func (p *tablePlanner) inferredTables(j *Job, shared bool) (all []api.Dataset) {
 		d, declared := o.Dataset, p.project.loader.declared[o.Dataset]
 		isPlain := d.Kind == api.TableDataset && isKept(o) && o.Mode != api.WriteView
 		follows := declared.schema == nil && !declared.external && p.before.Writers[d.String()] != ""
-		if !p.older && isPlain && follows && declared.shared == shared && !slices.Contains(all, d) {
+		if isPlain && follows && declared.shared == shared && !slices.Contains(all, d) {
 			all = append(all, d)
 		}
 	}

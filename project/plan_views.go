@@ -59,14 +59,10 @@ func (p *namePlanner) planNames() error {
 	for _, v := range p.before.Views {
 		p.views[tableName(v.Name)] = v
 	}
-	if p.older {
-		p.assignPipelines(false)
-		return nil
-	}
 	if err := p.renameViews(); err != nil {
 		return err
 	}
-	p.assignPipelines(true)
+	p.assignPipelines()
 	return p.placeViews(written)
 }
 
@@ -287,7 +283,7 @@ func (p *jobPlanner) nameTables(s *Step) {
 		}
 	}
 	for _, o := range s.job.Outputs {
-		if other := p.formerWriter(s, o); other != "" && o.Mode != api.WriteView && !p.older {
+		if other := p.formerWriter(s, o); other != "" && o.Mode != api.WriteView {
 			moved[o.Dataset.String()] = other
 		}
 	}

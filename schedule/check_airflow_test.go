@@ -35,17 +35,6 @@ func TestCheckAirflowSettings(t *testing.T) {
 	}
 }
 
-func TestOnlyNewFieldsNeedTheAirflowProtocol(t *testing.T) {
-	d, err := Parse("d.yaml", []byte("{dag: d, schedule: {cron: '@daily'}, tasks: {a: {shell: ls, retries: 2}}}"), nil)
-	if err != nil || d.NeedsAirflowProtocol() {
-		t.Fatalf("a plain DAG needs it, or is refused: %v", err)
-	}
-	d.Source = "dags"
-	if !d.NeedsAirflowProtocol() {
-		t.Error("a DAG with a source does not need it")
-	}
-}
-
 func TestCallbacksAreCodeThatNeedsASignature(t *testing.T) {
 	d := DAG{Name: "d", Callbacks: Callbacks{Success: true}}
 	if d.CheckSigner([]string{"key"}) == nil {

@@ -165,7 +165,6 @@ func (a *attempt) open() error {
 		Tables:       a.tables,
 		Requests:     &a.requests,
 		StartClock:   d.Clock,
-		OlderPeers:   !d.SameBuild,
 		ShouldLinger: func() bool { return a.linger.shouldLinger(&a.m.opts) },
 		CPUContended: func() bool { return a.linger.cpuContended(&a.m.opts) },
 	}

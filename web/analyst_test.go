@@ -1,7 +1,6 @@
 package web
 
 import (
-	"errors"
 	"fmt"
 	"net/http/httptest"
 	"path/filepath"
@@ -58,18 +57,5 @@ func TestAnalystAmongOlderVersions(t *testing.T) {
 	r.SetBasicAuth("", said)
 	if h.ServeHTTP(w, r); !strings.Contains(w.Body.String(), `"role":"viewer"`) {
 		t.Errorf("the SQL server of a released version is told %s", w.Body)
-	}
-
-	older := errors.New("a job manager is older")
-	keeper.KnowAnalysts = func() error { return older }
-	noError(t, errorOf(keeper.Create("vera", token.Viewer, 0)))
-	for what, err := range map[string]error{
-		"create":  errorOf(keeper.Create("bo", token.Analyst, 0)),
-		"rotate":  errorOf(keeper.Rotate("vera", token.Analyst, 0, 0)),
-		"sign on": errorOf(keeper.SignOn(token.Caller{Name: "cy", ID: token.UserID("i", "s"), Role: token.Analyst})),
-	} {
-		if !errors.Is(err, older) {
-			t.Errorf("%s: %v", what, err)
-		}
 	}
 }

@@ -39,9 +39,6 @@ func (s *server) startApply(r *http.Request, req api.ApplyRequest) (empty, error
 	if slices.ContainsFunc(packs, func(pack string) bool { return !dir.has(pack) }) {
 		return empty{}, api.Errorf(api.Unavailable, "an earlier leader has got the uploads: send them again")
 	}
-	if err := s.cluster.ProjectService.CheckRunsApplies(r.Context()); err != nil {
-		return empty{}, err
-	}
 	return empty{}, s.cluster.Applies.Start(r.Context(), req, tokenOf(r), r.RemoteAddr)
 }
 
@@ -64,7 +61,10 @@ func actorOf(r *http.Request) (applies.Actor, bool) {
 // clientOfApply returns a client of this API whose requests are checked and audited like those of the apply's command.
 func (s *server) clientOfApply(a applies.Actor) *api.Client {
 	return Client(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r = r.WithContext(context.WithValue(r.Context(), actorKey{}, a))
 		r.RemoteAddr = a.From
-		s.routes.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), actorKey{}, a)))
+		if s.interceptStep == nil || !s.interceptStep(w, r) {
+			s.routes.ServeHTTP(w, r)
+		}
 	}))
 }

@@ -24,8 +24,8 @@ func describe(operations []operation) *huma.OpenAPI {
 	doc := &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "Weir", Version: "1", Description: "A cluster with a secret requires a token whose role is x-role or a " +
-			"higher one: viewer, operator, submitter, admin. An analyst is a viewer who may also call the operations with " +
-			"x-analyst. The audit log records the operations with x-audited."},
+			"higher one: viewer, operator, submitter, admin. An analyst is a viewer who may also call the operations whose " +
+			"x-role is analyst, as operators may. The audit log records the operations with x-audited."},
 		Servers:    []*huma.Server{{URL: "/"}, {URL: "/v1"}},
 		Components: &huma.Components{Schemas: types, SecuritySchemes: map[string]*huma.SecurityScheme{"token": {Type: "http", Scheme: "bearer"}}},
 	}
@@ -134,10 +134,6 @@ func (op *operation) describe(types huma.Registry) *huma.Operation {
 	}
 	if op.role != token.Anyone {
 		o.Security, o.Extensions["x-role"] = []map[string][]string{{"token": {}}}, op.role
-		// Released clients rank x-role by a list without analysts, so it stays what it was.
-		if op.role == token.Analyst {
-			o.Extensions["x-role"], o.Extensions["x-analyst"] = token.Operator, true
-		}
 	}
 	for _, p := range op.query {
 		o.Parameters = append(o.Parameters, &p.Param)

@@ -276,8 +276,5 @@ func (s *server) declareGrants(r *http.Request, lake string, req api.DatasetsReq
 		return nil, api.Errorf(api.Refused, "this cluster has no authentication, so grants would restrict nobody: "+
 			"start it with --secret-file, or remove closed and grants from the environment")
 	}
-	if err := s.cluster.ProjectService.CheckDeclaresGrants(r.Context()); err != nil {
-		return nil, err
-	}
 	return provision.Grants(r.Context(), lake, s.person(r), s.tokens.IDs(), *req.Grants, req.DryRun)
 }

@@ -43,6 +43,9 @@ type Options struct {
 	// Provide, unless it is nil, gives a job the topics and connections that it lacks before it starts. replaced names the
 	// job that it upgrades, if any.
 	Provide func(ctx context.Context, r *api.JobRequest, replaced string) error
+
+	// InterceptStep lets a test inject faults into the requests of an apply. It reports whether it has responded.
+	InterceptStep func(http.ResponseWriter, *http.Request) bool
 }
 
 // A server has what the handlers share.
@@ -67,6 +70,8 @@ type server struct {
 
 	authoring authoring
 	queries   gate
+
+	interceptStep func(http.ResponseWriter, *http.Request) bool
 }
 
 // New returns the API of a cluster that this process leads.
@@ -86,6 +91,7 @@ func New(c *node.Cluster, o Options) http.Handler {
 		o.Audit.lake.Store(c.Audit)
 	}
 	s.routes = newRouter(s.tokens, o.Audit, s.maskCredentials(s.guardQuotes(s.operations())))
+	s.interceptStep = o.InterceptStep
 	c.Applies.Serve(s.tokens, s.clientOfApply)
 	return s.routes
 }

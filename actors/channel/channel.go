@@ -9,7 +9,7 @@
 // Invariants:
 //   - Items are received in the order in which they were sent. A gap or a duplicate is an error.
 //   - The rows in transit plus the queued rows never exceed the credit granted. The exception is the first window of a
-//     sender that started with Legacy. Bytes are only estimated, so the credit in bytes may be overdrawn.
+//     sender of the previous release. Bytes are only estimated, so the credit in bytes may be overdrawn.
 //   - A receiver that has consumed its queue always grants credit again, so a channel cannot deadlock.
 //
 // Concurrency: a Sender and a Receiver are each used only by their own subtask. This package starts no goroutine and
@@ -106,10 +106,6 @@ type Window struct {
 // Initial is the window of a new channel. It has a single row, because the receiver has not measured
 // itself yet, and the first barrier waits for every row that was sent.
 func Initial() Window { return Window{Rows: 1, Bytes: 1 << 20} }
-
-// Legacy is the window with which older versions start a channel. Their receivers grant no credit until
-// half of it is consumed, so a sender must start with it if its receiver may be one of them.
-func Legacy() Window { return Window{Rows: 256, Bytes: Initial().Bytes} }
 
 // A Sender is the sending end of a channel.
 type Sender struct {
@@ -235,7 +231,8 @@ func (r *Receiver) Push(it Item) error {
 	r.ended = it.Kind == End
 	if it.Kind == Rows {
 		r.queued += int64(it.Batch.Len())
-		// A sender that started with Legacy can exceed the window. That excess must not be granted again.
+		// A sender of the previous release may start with more credit, and exceed the window.
+		// That excess must not be granted again.
 		r.rows = max(r.rows, r.queued)
 	}
 	// The space of consumed items is reclaimed when the queue is empty, or when they take over half of it.

@@ -96,8 +96,8 @@ func TestCredit(t *testing.T) {
 
 // A sender that starts with the window of older versions does not keep that credit.
 func TestLegacySender(t *testing.T) {
-	s, v := NewSender(1, Legacy()), NewReceiver(1, Initial())
-	if err := v.Push(s.Stamp(Item{Kind: Rows, Batch: batch(int(Legacy().Rows))})); err != nil {
+	s, v := NewSender(1, wide), NewReceiver(1, Initial())
+	if err := v.Push(s.Stamp(Item{Kind: Rows, Batch: batch(int(wide.Rows))})); err != nil {
 		t.Fatal(err)
 	}
 	v.Pop(nil)
@@ -120,7 +120,7 @@ func TestGap(t *testing.T) {
 		{"of an older attempt", Item{Kind: Idle, Seq: 7, Attempt: 2}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			v := NewReceiver(3, Legacy())
+			v := NewReceiver(3, wide)
 			if err := v.Push(Item{Kind: Idle, Seq: 1, Attempt: 3}); err != nil {
 				t.Fatal(err)
 			}
@@ -135,7 +135,7 @@ func TestGap(t *testing.T) {
 // Credit goes back when the next timer becomes earlier, and when it becomes later
 // and the one announced has passed.
 func TestAnnounce(t *testing.T) {
-	v := NewReceiver(1, Legacy())
+	v := NewReceiver(1, wide)
 	due := func(timer, wm int64) bool {
 		v.Announce(timer, dataflow.MinTime)
 		c, ok := v.Due(wm)
@@ -159,7 +159,7 @@ func TestAnnounce(t *testing.T) {
 
 // Credit goes back when all behind the channel have reached a later time, which it carries.
 func TestTimeReached(t *testing.T) {
-	s, v := NewSender(1, Legacy()), NewReceiver(1, Legacy())
+	s, v := NewSender(1, wide), NewReceiver(1, wide)
 	for _, tt := range []struct {
 		time, want int64
 		due        bool
@@ -197,3 +197,5 @@ func TestSizer(t *testing.T) {
 		t.Errorf("Bytes of the empty row = %d, want %d", got, fixed)
 	}
 }
+
+var wide = Window{Rows: 256, Bytes: Initial().Bytes}

@@ -200,7 +200,7 @@ type Config struct {
 	CPUContended func() bool
 
 	// Window is the initial credit of every channel, and must be the same in all subtasks. The default is
-	// channel.Initial, or channel.Legacy without Monotonic.
+	// channel.Initial, or unmeasuredWindow without Monotonic.
 	Window channel.Window
 }
 
@@ -214,10 +214,13 @@ const (
 
 const defaultOverflow = 8 << 20
 
+// unmeasuredWindow is for a subtask that cannot measure itself, and so never resizes its windows.
+var unmeasuredWindow = channel.Window{Rows: 256, Bytes: channel.Initial().Bytes}
+
 func (c *Config) defaults() {
 	if c.Monotonic == nil {
 		c.Monotonic = func() int64 { return 0 }
-		c.Window = cmp.Or(c.Window, channel.Legacy())
+		c.Window = cmp.Or(c.Window, unmeasuredWindow)
 	}
 	c.BatchRows = cmp.Or(c.BatchRows, 1024)
 	c.Window = cmp.Or(c.Window, channel.Initial())

@@ -536,7 +536,7 @@ func TestHeldIsMeasured(t *testing.T) {
 	var clock int64
 	b := newBench(t, 1, &fake.Counter{}, func(c *subtask.Config) {
 		c.Monotonic = func() int64 { clock += 100; return clock } // every look costs 100 ns
-		c.Window = channel.Legacy()
+		c.Window = channel.Window{Rows: 256, Bytes: channel.Initial().Bytes}
 	})
 	b.give(0, rows(10, 20))
 	b.give(0, barrier(1))

@@ -55,8 +55,7 @@ type entry struct {
 	Create *Token         `json:"create,omitempty"`
 	Revoke *revokeCommand `json:"revoke,omitempty"`
 
-	// Older versions do not know the following commands, so they may be appended only when Keeper.Upgraded allows it.
-	Issue  *Token         `json:"issue,omitempty"` // Create with an ID, which an older version would silently drop
+	Issue  *Token         `json:"issue,omitempty"` // Create with an ID
 	Rotate *rotateCommand `json:"rotate,omitempty"`
 	SignOn *Token         `json:"sign_on,omitempty"`
 	LogOut *logOutCommand `json:"log_out,omitempty"`

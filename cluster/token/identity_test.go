@@ -102,22 +102,13 @@ func TestRotation(t *testing.T) {
 	k.refuses(fifth, sixth)
 }
 
-// Until the upgrade, the state stays readable for an older weir. A token of that time keeps its work when it is rotated.
+// A token that was stored without an ID keeps its work when it is rotated.
 // Work passes from token to token of a name, but never to or from a user.
 func TestNewHolderOfAName(t *testing.T) {
 	k := newTestKeeper(t)
-	errOld := errors.New("a job manager is old")
-	k.Upgraded = func() error { return errOld }
-	credential := k.must(k.Create("anna", Submitter, 0))
-	k.check(k.LogOut(k.must(k.Session(credential))))
-	_, rotated := k.Rotate("anna", "", 0, 0)
-	_, signedOn := k.SignOn(Caller{Name: "ben", Role: Viewer, ID: UserID("idp", "1")})
-	snapshot, err := k.Book.Snapshot()
+	credential, stored, err := k.mint("anna", Submitter, 0)
 	k.check(err)
-	if !errors.Is(rotated, errOld) || !errors.Is(signedOn, errOld) || !strings.HasPrefix(string(snapshot), `{"version":1`) {
-		t.Errorf("before the upgrade: %v, %v, %s", rotated, signedOn, snapshot)
-	}
-	k.Upgraded = nil
+	k.check(k.append(entry{Create: &stored}))
 	for range 2 { // without an ID, and with one
 		reference := k.accepts(credential).Reference()
 		k.must(k.Rotate("anna", "", 0, 0))

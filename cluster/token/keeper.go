@@ -50,11 +50,6 @@ type Keeper struct {
 
 	// Runs reports whether the task that a Pass names is running. If it is nil, no task is.
 	Runs func(task string) bool
-
-	// Upgraded returns an error until all job managers support IDs, rotations and logouts. If it is nil, they all do.
-	Upgraded func() error
-	// KnowAnalysts returns an error until all job managers know the role Analyst. If it is nil, they all do.
-	KnowAnalysts func() error
 }
 
 // A Caller is the authenticated sender of a request.
@@ -95,30 +90,11 @@ func (k *Keeper) now() time.Time {
 	return k.Clock.Now()
 }
 
-func (k *Keeper) checkUpgraded() error {
-	if k.Upgraded == nil {
-		return nil
-	}
-	return k.Upgraded()
-}
-
-// checkKnown refuses a role whose holders an older job manager would lock out when it becomes the leader.
-func (k *Keeper) checkKnown(role Role) error {
-	if role != Analyst || k.KnowAnalysts == nil {
-		return nil
-	}
-	return k.KnowAnalysts()
-}
-
 // Create creates a token and returns it. It cannot be retrieved later. A lifetime of 0 means that it never expires.
 func (k *Keeper) Create(name string, role Role, lifetime time.Duration) (string, error) {
 	secret, t, err := k.mint(name, role, lifetime)
 	if err != nil {
 		return "", err
-	}
-	// Tokens must be available during a rolling upgrade, so fall back to the old command, which has no ID.
-	if k.checkUpgraded() != nil {
-		return secret, k.append(entry{Create: &t})
 	}
 	t.ID = "token:" + rand.Text()
 	return secret, k.append(entry{Issue: &t})
@@ -146,7 +122,7 @@ func (k *Keeper) mint(name string, role Role, lifetime time.Duration) (secret st
 	if lifetime > 0 {
 		t.Expires = now.Add(lifetime).UnixMicro()
 	}
-	return secret, t, k.checkKnown(role)
+	return secret, t, nil
 }
 
 // ErrNoToken reports a name that no token has.

@@ -20,12 +20,11 @@ type logOutCommand struct {
 	At int64 `json:"at_us"` // the leader's time, by which all replicas prune the same sessions
 }
 
-// LogOut ends a session and all copies of it. It does nothing for other credentials, or while some job managers are too
-// old to know the command.
+// LogOut ends a session and all copies of it. It does nothing for other credentials.
 func (k *Keeper) LogOut(credential string) error {
 	e := logOutCommand{At: k.now().UnixMicro()}
 	signed, ok := strings.CutPrefix(credential, sessionPrefix)
-	if ok && k.verify(sessionPurpose, signed, &e.session) && k.checkUpgraded() == nil {
+	if ok && k.verify(sessionPurpose, signed, &e.session) {
 		return k.append(entry{LogOut: &e})
 	}
 	return nil

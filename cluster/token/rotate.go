@@ -24,9 +24,6 @@ type rotateCommand struct {
 // Rotate replaces a token, even an expired one, and returns the new one. Earlier tokens of the name stay valid for at
 // most the overlap, and have the new role meanwhile. A zero role or lifetime means that of the old token.
 func (k *Keeper) Rotate(name string, role Role, lifetime, overlap time.Duration) (string, error) {
-	if err := k.checkUpgraded(); err != nil {
-		return "", err
-	}
 	old, err := k.findByName(name)
 	switch {
 	case err != nil:

@@ -1,7 +1,6 @@
 package token
 
 import (
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -36,9 +35,6 @@ var validUserName = regex.Lazy(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
 // DAGs get the new name, role and groups too. A user without a role is refused and revoked, so that those lose their
 // rights.
 func (k *Keeper) SignOn(who Caller) (string, error) {
-	if err := cmp.Or(k.checkUpgraded(), k.checkKnown(who.Role)); err != nil {
-		return "", err
-	}
 	sameUser := func(t *Token) bool { return t.ID == who.ID }
 	if who.Role == Anyone {
 		err := fmt.Errorf("none of the groups %q of %s has a role in this cluster: ask its admin", who.Groups, who.Name)

@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -150,21 +149,10 @@ func (r graphRig) has(name, want string) {
 	})
 }
 
-// interceptSteps is intercept for a leader that does not run applies, so that the command sends the steps' requests.
-func (r graphRig) interceptSteps(f interceptor) {
-	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
-		if req.URL.Path != "/applies" {
-			return f(w, req)
-		}
-		api.Errorf(api.NoRoute, "there is no such route").Write(w)
-		return true
-	})
-}
-
-// interrupted runs an apply whose command is interrupted just before it sends one of some requests.
+// interrupted runs an apply that is interrupted just before it sends one of some requests.
 func (r graphRig) interrupted(paths ...string) {
 	r.Helper()
-	r.interceptSteps(func(w http.ResponseWriter, req *http.Request) bool {
+	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
 		if slices.Contains(paths, req.URL.Path) {
 			http.Error(w, `{"code": "internal", "errors": ["interrupted"]}`, http.StatusInternalServerError)
 		}
@@ -271,7 +259,7 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	var seen sync.Map
-	r.interceptSteps(func(w http.ResponseWriter, req *http.Request) bool {
+	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
 		path := req.URL.Path
 		if _, again := seen.LoadOrStore(path, true); !again && (path == "/jobs/a/plan" || path == "/jobs/a/upgrade") {
 			http.Error(w, `{"code": "refused", "errors": ["task manager tm-1 is lost"]}`, http.StatusUnprocessableEntity)

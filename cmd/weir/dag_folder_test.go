@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
@@ -162,14 +161,6 @@ func TestDAGFolderFallsBack(t *testing.T) {
 	needsPython(t)
 	inFolder(t, map[string]string{"a.py": pythonDAG("a", "pass"), "huge": ""})
 	c := startGuarded(t, node.Options{}).export()
-	var old atomic.Bool
-	c.intercept(func(w http.ResponseWriter, r *http.Request) bool {
-		if old.Load() && strings.HasPrefix(r.URL.Path, "/dag-") {
-			api.Errorf(api.NoRoute, "no such route").Write(w)
-			return true
-		}
-		return false
-	})
 	submit := func(warning string) {
 		t.Helper()
 		expectOutput(t, "dag submit a.py --stand-in", warning)
@@ -178,9 +169,6 @@ func TestDAGFolderFallsBack(t *testing.T) {
 		}
 	}
 	submit("")
-	old.Store(true)
-	submit("older weir")
-	old.Store(false)
 	rig.Check(t, os.Truncate("huge", bundle.MaxBytes+1))
 	submit("more than 128 MiB")
 }

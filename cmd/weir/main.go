@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/author"
 	"github.com/weirstream/weir/cmd/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/catalog"
@@ -52,6 +53,9 @@ func main() {
 	if err != nil {
 		if quiet, ok := errors.AsType[cli.ExitError](err); ok {
 			os.Exit(quiet.Code)
+		}
+		if errors.Is(err, api.NoRoute) {
+			err = fmt.Errorf("the job manager does not have this operation, so upgrade it first: %w", err)
 		}
 		fmt.Fprintln(os.Stderr, "weir:", err)
 		os.Exit(1)

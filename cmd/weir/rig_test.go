@@ -103,6 +103,7 @@ func (r *cliRig) start() {
 	c := cluster.Start(r.T, r.options)
 	o := web.Options{
 		Keys: r.keys, Audit: r.audit, Uploads: filepath.Join(r.options.Dir, "packs"), Version: process.Version(),
+		InterceptStep: r.intercepts,
 	}
 	if o.Audit == nil {
 		path := filepath.Join(r.options.Dir, "audit.log")
@@ -112,7 +113,7 @@ func (r *cliRig) start() {
 	}
 	api := web.New(c.Cluster, o)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		if answer := r.interceptor.Load(); answer == nil || !(*answer)(w, req) {
+		if !r.intercepts(w, req) {
 			api.ServeHTTP(w, req)
 		}
 	}))
@@ -162,6 +163,11 @@ func (r *cliRig) export() *cliRig {
 }
 
 func (r *cliRig) intercept(f interceptor) { r.interceptor.Store(&f) }
+
+func (r *cliRig) intercepts(w http.ResponseWriter, req *http.Request) bool {
+	answer := r.interceptor.Load()
+	return answer != nil && (*answer)(w, req)
+}
 
 // as returns the flag with a new token of a role.
 func (r *cliRig) as(role token.Role) string {

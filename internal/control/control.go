@@ -128,26 +128,23 @@ type (
 		Parts     []dataflow.Part      `json:"parts,omitempty"`      // all of the restored manifest
 		Trace     bool                 `json:"trace,omitempty"`      // the job's code failed before: it is to say at which record
 		Peers     []Peer               `json:"peers,omitempty"`      // every node of the attempt, the receiver too; none where one runs them all
-		Log       string               `json:"log,omitempty"`        // folder of the store for the job's log; none from older job managers
+		Log       string               `json:"log,omitempty"`        // folder of the store for the job's log
 		// Beside gives the attempt a head start on the one that runs: Parts are of a checkpoint before
 		// its last one, whose parts follow as Cuts. It may be said again with those of a later one.
 		// No sink is opened until a Deploy Confirms.
 		Beside   *Beside `json:"beside,omitempty"`
 		Confirms bool    `json:"confirms,omitempty"` // the attempt is here already
 		Kept     []Kept  `json:"kept,omitempty"`     // files before those of each of Parts, which the head start holds
-		// SameBuild says that all Peers run the job manager's binary, which has version Recovery at least. Channels
-		// between them then start with credit for one row.
-		SameBuild bool `json:"same_build,omitempty"`
 		// Takes gives the node subtasks of an attempt that runs, whose process is gone. Subtasks are all that
 		// it has from now on. It stands for this Halt, which names the new ones among others.
 		Takes   *Halt   `json:"takes,omitempty"`
 		Regions Regions `json:"regions,omitempty"` // with Takes, as Ready said
 		Records Records `json:"records,omitzero"`
-		// Periodic is spi.Env.PeriodicCheckpoints. Older job managers do not say it.
+		// Periodic is spi.Env.PeriodicCheckpoints.
 		Periodic bool `json:"periodic,omitempty"`
 		// Clock is the dataflow.Clock, in microseconds, of subtasks that restore none.
 		Clock int64 `json:"clock_us,omitempty"`
-		// Targets names the sources that wait for a Trigger, since version Rounds.
+		// Targets names the sources that wait for a Trigger.
 		Targets progress.Targets `json:"targets,omitempty"`
 	}
 	// Cut brings a part of the epoch of a Last Trigger, from the attempt that ends to the job manager
@@ -193,7 +190,7 @@ type (
 		Since    dataflow.Epoch `json:"since,omitempty"`    // it holds this checkpoint, whose files a Cut may leave out
 		Flush    uint8          `json:"flush,omitempty"`    // an spi.Flush
 		Clock    dataflow.Clock `json:"clock,omitzero"`
-		// Targets are the versions up to which governed sources read before their barrier, since version Rounds.
+		// Targets are the versions up to which governed sources read before their barrier.
 		Targets progress.Targets `json:"targets,omitempty"`
 	}
 	// Abort gives an epoch up.
@@ -247,7 +244,7 @@ type (
 		Restored  dataflow.Epoch   `json:"restored,omitempty"`
 		Parts     []dataflow.Part  `json:"parts,omitempty"`
 		Trace     bool             `json:"trace,omitempty"`
-		Peers     []Peer           `json:"peers,omitempty"` // as they are now; none from job managers of older builds, which move no neighbour
+		Peers     []Peer           `json:"peers,omitempty"` // as they are now
 		Records   Records          `json:"records,omitzero"`
 	}
 
@@ -295,7 +292,7 @@ type (
 		Epoch   dataflow.Epoch     `json:"epoch"`
 		Subtask dataflow.SubtaskID `json:"subtask"`
 		Reason  string             `json:"reason"`
-		// StillOpen says that the cause is dataflow.ErrStillOpen. It is sent even if false: see released.go.
+		// StillOpen says that the cause is dataflow.ErrStillOpen.
 		StillOpen bool `json:"still_open"`
 	}
 	// Committed answers Commit.
@@ -304,7 +301,7 @@ type (
 		Epoch  dataflow.Epoch      `json:"epoch"`
 		Sink   dataflow.OperatorID `json:"sink"`
 		Result string              `json:"result,omitempty"`
-		// Bypassed is what spi.Failover reports. It is sent even if 0: see released.go.
+		// Bypassed is what spi.Failover reports.
 		Bypassed int `json:"bypassed"`
 	}
 	// CommitFailed says that a commit failed and is tried again.
@@ -371,7 +368,6 @@ type (
 )
 
 // What follows is of scheduled tasks. The Job of its To names one process, and no other ever.
-// Nodes know it since version 3.
 type (
 	// RunTask starts a process, once. A node that has it says again how it ended.
 	RunTask struct {

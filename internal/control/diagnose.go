@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The job manager sends these for a user who waits, so they are not repeated. Nodes know them since version 9.
+// The job manager sends these for a user who waits, so they are not repeated.
 type (
 	// FlushLog asks a node to write the lines that it has buffered about a job to the store.
 	FlushLog struct {
@@ -20,13 +20,13 @@ type (
 		Kinds    []string      `json:"kinds"`                 // of ProfileKinds, taken in this order
 		Duration time.Duration `json:"duration_ns,omitempty"` // of a CPU profile
 	}
-	// Search asks a node to look for the people of an erasure. Nodes know it since version 21.
+	// Search asks a node to look for the people of an erasure.
 	Search struct {
 		To
 		ID      int64           `json:"id"`
 		Request json.RawMessage `json:"request,omitempty"` // a model.SearchRequest
 	}
-	// Query starts a user's query on a node, fetches its next output, or cancels it. Nodes know it since version 22.
+	// Query starts a user's query on a node, fetches its next output, or cancels it.
 	Query struct {
 		To
 		ID     int64           `json:"id"`

@@ -82,5 +82,5 @@ func (e envelope) open() (Message, error) {
 	if err := json.Unmarshal(e.Body, m.Interface()); err != nil {
 		return nil, fmt.Errorf("control: %s is damaged: %w", e.Type, err)
 	}
-	return fromReleased(m.Elem().Interface().(Message), e.Body), nil
+	return m.Elem().Interface().(Message), nil
 }

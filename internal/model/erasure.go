@@ -63,7 +63,7 @@ type Ignore struct {
 // InJSON is the part of an identity column's path that leads from a text to the fields of its JSON: body.$.customer.
 const InJSON = ".$."
 
-// NeedsProofs reports whether a weir from before protocol version 21 would misread the column.
+// NeedsProofs reports whether the column needs format 2 of the ledger.
 func (c IdentityColumn) NeedsProofs() bool {
 	return c.Ignore != Ignore{} || c.Mask || strings.Contains(c.Column, InJSON)
 }

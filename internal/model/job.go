@@ -108,10 +108,10 @@ type JobOptions struct {
 	MaxRestarts    int               `json:"max_restarts,omitempty"`     // 0: no limit; -1: none
 	Restart        Restart           `json:"restart,omitzero"`
 
-	Autoscale *Autoscale `json:"autoscale,omitempty" since:"14"` // nil: the parallelism is fixed
+	Autoscale *Autoscale `json:"autoscale,omitempty"` // nil: the parallelism is fixed
 
 	// Lease, unless it is 0, ends the job when its client has not renewed it for so long.
-	Lease time.Duration `json:"lease,omitempty" since:"19"`
+	Lease time.Duration `json:"lease,omitempty"`
 }
 
 // A LeaseAction is what the client of a job with a lease does to it.
@@ -149,5 +149,5 @@ type EpochRecord struct {
 	At        int64 `json:"at_us"`
 	Bytes     int64 `json:"data_bytes"` // of all files that its parts name
 	// PinnedUntil is how long it is kept because it has the state of lost history, or 0.
-	PinnedUntil int64 `json:"pinned_until_us,omitempty" since:"16"`
+	PinnedUntil int64 `json:"pinned_until_us,omitempty"`
 }

@@ -25,28 +25,28 @@ type Command struct {
 	Submit   *Submit        `json:"submit,omitempty"`
 	Phase    *SetPhase      `json:"phase,omitempty"`
 	Attempt  *NewAttempt    `json:"attempt,omitempty"`
-	Reserve  *Reserve       `json:"reserve,omitempty" since:"5"`
+	Reserve  *Reserve       `json:"reserve,omitempty"`
 	Open     *OpenEpoch     `json:"open,omitempty"`
 	Complete *CompleteEpoch `json:"complete,omitempty"`
 	Finish   *FinishEpoch   `json:"finish,omitempty"`
 	Schemas  *SetSchemas    `json:"schemas,omitempty"`
 	Drop     *DropEpochs    `json:"drop,omitempty"`
-	Pin      *PinEpoch      `json:"pin,omitempty" since:"16"`
+	Pin      *PinEpoch      `json:"pin,omitempty"`
 	Forget   *ForgetEpochs  `json:"forget,omitempty"`
 	Rescale  *Rescale       `json:"rescale,omitempty"`
-	Limit    *ScalingLimit  `json:"scaling_limit,omitempty" since:"14"`
+	Limit    *ScalingLimit  `json:"scaling_limit,omitempty"`
 	Replace  *Replace       `json:"replace,omitempty"`
 	Adopt    *Adopt         `json:"adopt,omitempty"`
 	FallBack *FallBack      `json:"fall_back,omitempty"`
-	Skip     *SetSkip       `json:"skip,omitempty" since:"9"`
-	Replay   *SetReplay     `json:"replay,omitempty" since:"9"`
+	Skip     *SetSkip       `json:"skip,omitempty"`
+	Replay   *SetReplay     `json:"replay,omitempty"`
 	Drain    *Drain         `json:"drain,omitempty"`
 	Nodes    *DrainNodes    `json:"drain_nodes,omitempty"`
-	Identify *Identify      `json:"identify,omitempty" since:"9"`
-	Claim    *Claim         `json:"claim,omitempty" since:"9"`
-	Inherit  *Inherit       `json:"inherit,omitempty" since:"9"`
-	Backup   *Backup        `json:"backup,omitempty" since:"9"`
-	Recover  *Recover       `json:"recover,omitempty" since:"9"`
+	Identify *Identify      `json:"identify,omitempty"`
+	Claim    *Claim         `json:"claim,omitempty"`
+	Inherit  *Inherit       `json:"inherit,omitempty"`
+	Backup   *Backup        `json:"backup,omitempty"`
+	Recover  *Recover       `json:"recover,omitempty"`
 }
 
 // The commands.
@@ -73,15 +73,15 @@ type (
 		// Keep is how many ended jobs are remembered if this command ends the job. 0 keeps all.
 		Keep int `json:"keep_jobs,omitempty"`
 		// Apart, with Restarting, replaces Job.Apart unless it is empty.
-		Apart []Apart `json:"apart,omitempty" since:"4"`
+		Apart []Apart `json:"apart,omitempty"`
 		// Spare lists jobs that are remembered regardless of Keep, because other jobs' rounds depend on their views.
-		Spare []dataflow.JobID `json:"spare,omitempty" since:"15"`
+		Spare []dataflow.JobID `json:"spare,omitempty"`
 	}
 	// NewAttempt starts an attempt. The result has its number.
 	NewAttempt struct {
 		Job      dataflow.JobID   `json:"job"`
-		Restart  bool             `json:"restart,omitempty"`            // it counts as a restart after a failure
-		Reserved dataflow.Attempt `json:"reserved,omitempty" since:"5"` // the number from Reserve; 0: the next one
+		Restart  bool             `json:"restart,omitempty"`  // it counts as a restart after a failure
+		Reserved dataflow.Attempt `json:"reserved,omitempty"` // the number from Reserve; 0: the next one
 	}
 	// Reserve sets an attempt number aside while the current attempt still runs, for a standby attempt or a region
 	// failover. No other attempt gets that number, even if the reserved one is discarded.
@@ -89,15 +89,15 @@ type (
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
 		// Failed is the reason for a region failover, which counts as a restart.
-		Failed string `json:"failed,omitempty" since:"6"`
+		Failed string `json:"failed,omitempty"`
 		// Left lists all lost nodes whose subtasks of the running attempt move to other nodes.
-		Left []string `json:"left,omitempty" since:"7"`
+		Left []string `json:"left,omitempty"`
 	}
 	// OpenEpoch allocates the id of the next checkpoint. The result has it.
 	OpenEpoch struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
-		Targets progress.Targets `json:"targets,omitempty" since:"15"`
+		Targets progress.Targets `json:"targets,omitempty"`
 	}
 	// CompleteEpoch records a completed checkpoint, if it is of the newest term and attempt. It is idempotent.
 	CompleteEpoch struct {
@@ -107,7 +107,7 @@ type (
 		Bytes   int64            `json:"data_bytes"`
 		// Repeats says that the epoch is a copy of the newest checkpoint, which no attempt took. It is set only for a
 		// job that has a Replay.
-		Repeats bool `json:"repeats,omitempty" since:"9"`
+		Repeats bool `json:"repeats,omitempty"`
 	}
 	// FinishEpoch records that all sinks have committed the output of an epoch.
 	FinishEpoch struct {
@@ -126,7 +126,7 @@ type (
 		Epochs   []dataflow.Epoch  `json:"epochs"`
 		All      bool              `json:"all,omitempty"` // the job is being cancelled: also drop what a restart needs
 
-		Unpin bool `json:"unpin,omitempty" since:"18"` // also drop pinned epochs
+		Unpin bool `json:"unpin,omitempty"` // also drop pinned epochs
 	}
 	// ForgetEpochs removes epochs from Pipeline.Orphans after a sweep has deleted their objects.
 	ForgetEpochs struct {
@@ -138,7 +138,7 @@ type (
 		Job  dataflow.JobID `json:"job"`
 		Plan dataflow.Plan  `json:"plan"`
 
-		Scaling *Scaling `json:"scaling,omitempty" since:"14"` // nil: autoscaling stays as it is
+		Scaling *Scaling `json:"scaling,omitempty"` // nil: autoscaling stays as it is
 	}
 	// Replace upgrades a job that has no running attempt to other code and settings.
 	Replace struct {

@@ -57,7 +57,7 @@ func TestSkipsEndAndAreBounded(t *testing.T) {
 		t.Errorf("after one was passed: %v", in)
 	}
 	l.do("", Command{Skip: skip(MaxSkips)})
-	if p := l.Pipeline("p"); len(p.Skips) != MaxSkips || len(p.Skipping()) != MaxSkips || (Command{Skip: passed}).Since() != 9 {
+	if p := l.Pipeline("p"); len(p.Skips) != MaxSkips || len(p.Skipping()) != MaxSkips {
 		t.Errorf("%d skips, of which %d are in force", len(p.Skips), len(p.Skipping()))
 	}
 }

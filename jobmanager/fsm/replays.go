@@ -39,7 +39,7 @@ type SetReplay struct {
 	By      string            `json:"by,omitempty"`
 
 	// Overrides are the corrections of letters, which the job keeps.
-	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
+	Overrides []dataflow.Override `json:"overrides,omitempty"`
 }
 
 // maxMarkDelay is how long a dead-letter queue may hide the committed marks which say that letters were replayed. Kafka

@@ -9,11 +9,14 @@ import (
 // would ignore a JSON field that it does not know, and its state would diverge. So the leader appends a command only if
 // all job managers have at least the version that Since returns.
 //
-// A field's tag, such as since:"3", has the version that introduced it. A field without the tag has version 1. The
-// meaning of a field never changes: new behaviour needs a new field.
+// A field's tag, such as since:"23", has the version that introduced it. A field that the previous release knows needs
+// none. The meaning of a field never changes: new behaviour needs a new field.
 
 // Since returns the highest version of all fields that are set in c, at any depth.
-func (c Command) Since() int { return requiredVersion(reflect.ValueOf(c)) }
+func (c Command) Since() int { return VersionOf(c) }
+
+// VersionOf is Command.Since for the command of any state machine of the log.
+func VersionOf(command any) int { return requiredVersion(reflect.ValueOf(command)) }
 
 func requiredVersion(v reflect.Value) int {
 	version := 1

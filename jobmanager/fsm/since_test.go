@@ -36,7 +36,7 @@ func TestSince(t *testing.T) {
 }
 
 // A field that an older job manager would pass over says since when it is there: the list has
-// those of before the log had a level.
+// those that the previous release knows.
 func TestNewFieldsSaySince(t *testing.T) {
 	const list = "testdata/fields.txt"
 	b, err := os.ReadFile(list)
@@ -46,7 +46,7 @@ func TestNewFieldsSaySince(t *testing.T) {
 	first := strings.Fields(string(b))
 	for _, f := range fieldsOf(reflect.TypeFor[Command](), map[reflect.Type]bool{}) {
 		if !slices.Contains(first, listedAs.Replace(f)) {
-			t.Errorf("%s is new in the entries of the log: let control.Speaks return one version more, and give the field the tag since with that number", f)
+			t.Errorf("%s is new in the entries of the log: give it the tag since with the newest version of control.Speaks", f)
 		}
 	}
 }

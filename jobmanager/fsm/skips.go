@@ -24,9 +24,9 @@ type SetSkip struct {
 	Cancel bool           `json:"cancel,omitempty"`
 
 	// Overrides are added to those of the job. If Skip is zero, the command adds no skip.
-	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
+	Overrides []dataflow.Override `json:"overrides,omitempty"`
 	// Blank has the ids of dead letters whose corrections are erased. Their records are skipped instead.
-	Blank []string `json:"blank,omitempty" since:"18"`
+	Blank []string `json:"blank,omitempty"`
 }
 
 // WithOverrides returns all, followed by those of more that it lacks. It does not modify its arguments.

@@ -72,28 +72,28 @@ type Job struct {
 	// that it has already created.
 	Request string `json:"request,omitempty"`
 	// Apart has the constraints on the job's placement that earlier failures have revealed.
-	Apart []Apart `json:"apart,omitempty" since:"4"`
+	Apart []Apart `json:"apart,omitempty"`
 	// Replay is the newest replay of dead letters.
-	Replay *Replay `json:"replay,omitempty" since:"9"`
+	Replay *Replay `json:"replay,omitempty"`
 	// Left are the lost nodes whose subtasks of the current attempt have moved to other nodes.
-	Left []string `json:"left,omitempty" since:"7"`
+	Left []string `json:"left,omitempty"`
 	// Settings are the job's own connection settings, in addition to the cluster's.
-	Settings map[string]string `json:"settings,omitempty" since:"11"`
+	Settings map[string]string `json:"settings,omitempty"`
 
-	Scaling ScalingMemory `json:"scaling,omitzero" since:"14"`
+	Scaling ScalingMemory `json:"scaling,omitzero"`
 	// Targets are the table versions that sources read up to in the attempt's newest epoch (see package rounds). A new
 	// leader must repeat them.
-	Targets progress.Targets `json:"targets,omitempty" since:"15"`
+	Targets progress.Targets `json:"targets,omitempty"`
 	// UntilIdle says that a DAG task has started the job, and stops it when it has caught up.
-	UntilIdle bool `json:"until_idle,omitempty" since:"15"`
+	UntilIdle bool `json:"until_idle,omitempty"`
 	// Abandoned says why the leader has gone back to the plan without the job's staged views.
-	Abandoned string `json:"abandoned,omitempty" since:"16"`
+	Abandoned string `json:"abandoned,omitempty"`
 	// MergesSources lets the leader merge the job's sources that read the same input.
-	MergesSources bool `json:"merges_sources,omitempty" since:"16"`
+	MergesSources bool `json:"merges_sources,omitempty"`
 	// Overrides are the records that users have skipped or corrected, oldest first.
-	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
+	Overrides []dataflow.Override `json:"overrides,omitempty"`
 	// Outdated says how the job continues if it has failed because it was recovered from an older copy of the store.
-	Outdated Continuation `json:"outdated,omitempty" since:"22"`
+	Outdated Continuation `json:"outdated,omitempty"`
 }
 
 // A Continuation is the way in which an outdated job continues.
@@ -179,8 +179,8 @@ type Pipeline struct {
 	Orphans   []dataflow.Epoch     `json:"orphans,omitempty"`   // dropped epochs that await a sweep, sorted
 	Foreign   []Epochs             `json:"foreign,omitempty"`   // another cluster's epochs, which are never swept
 	Handovers []Handover           `json:"handovers,omitempty"` // the last keptHandovers, newest last
-	Journal   Lineage              `json:"journal,omitzero" since:"9"`
-	Skips     []Skip               `json:"skips,omitempty" since:"9"` // oldest first
+	Journal   Lineage              `json:"journal,omitzero"`
+	Skips     []Skip               `json:"skips,omitempty"` // oldest first
 }
 
 // Recorded reports whether this pipeline opened e, so that it owns the objects under that epoch.

@@ -173,7 +173,6 @@ func (d *deployment) baseDeploy() control.Deploy {
 func (d *deployment) relocationDeploy(halt control.Halt) control.Deploy {
 	msg := d.baseDeploy()
 	msg.To, msg.Restored, msg.Takes, msg.Regions = halt.To, d.restoredEpoch, &halt, d.regions
-	msg.SameBuild = d.sameBuild(d.placed)
 	msg.Subtasks = d.placed[indexOfNode(d.placed, halt.Node)].Subtasks
 	return msg
 }
@@ -181,7 +180,7 @@ func (d *deployment) relocationDeploy(halt control.Halt) control.Deploy {
 // sendToPlacement sends each node a copy of msg that lists its own subtasks.
 func sendToPlacement(e *env, msg control.Deploy, placed []Placement) {
 	if len(placed) > 1 {
-		msg.Peers, msg.SameBuild = peersOf(placed), e.sameBuild(placed)
+		msg.Peers = peersOf(placed)
 	}
 	for _, p := range placed {
 		msg.Node, msg.Subtasks = p.Node, p.Subtasks
@@ -315,4 +314,19 @@ func (d *deployment) adoptSavepoint() {
 			}))
 		}))
 	}))
+}
+
+// mergeSchemas adds the state schemas that one more node has reported, and keeps the longer history of each state.
+// During a rolling upgrade they may differ. It merges by index, because all nodes list the states in the order of
+// their Deploy.
+func mergeSchemas(all, reported []dataflow.StateInfo) []dataflow.StateInfo {
+	if len(all) == 0 {
+		return slices.Clone(reported)
+	}
+	for i, s := range reported[:min(len(all), len(reported))] {
+		if len(s.Schemas) > len(all[i].Schemas) {
+			all[i] = s
+		}
+	}
+	return all
 }

@@ -36,9 +36,7 @@ type Node struct {
 	Address string  // where other task managers reach it
 	Load    float64 // runnable threads per processor of its machine, according to gossip
 
-	OnlySick      bool // it is Drained only because it is sick, and not by an operator
-	NoRounds      bool // its protocol version is older than control.Rounds
-	NoSortedJoins bool // its protocol version is older than control.SortedJoins
+	OnlySick bool // it is Drained only because it is sick, and not by an operator
 }
 
 // Process identifies the process of a node. It stays the same when the node rejoins under another name.

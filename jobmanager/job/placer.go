@@ -53,7 +53,7 @@ func (p *placer) placeOn(j *fsm.Job, nodes []Node) (placed []Placement, err erro
 		}
 	}
 	for i := range len(p.exclusions) + 1 {
-		placed, err = p.lastRun.PlaceState(j, p.pipe, withoutExcluded(nodes, p.exclusions[i:]))
+		placed, err = p.lastRun.Place(j, &j.Plan, withoutExcluded(nodes, p.exclusions[i:]))
 		if err == nil {
 			break
 		}
@@ -68,7 +68,7 @@ func (p *placer) placeAs(j *fsm.Job, slots map[string]int) ([]Placement, error) 
 	for i, n := range nodes {
 		nodes[i].Slots = min(n.Slots, slots[n.Name])
 	}
-	return p.lastRun.PlaceState(j, p.pipe, nodes)
+	return p.lastRun.Place(j, &j.Plan, nodes)
 }
 
 // placeAnywhere is place for an attempt that must run somewhere. It uses sick nodes if the others lack room, and
@@ -90,7 +90,7 @@ func (p *placer) allowedNodes() []Node { return withoutExcluded(p.opts.Nodes, p.
 
 // hasRoom reports whether the job fits without ignoring an exclusion.
 func (p *placer) hasRoom() bool {
-	_, err := Layout{}.PlaceState(p.job, p.pipe, p.allowedNodes())
+	_, err := Layout{}.Place(p.job, &p.job.Plan, p.allowedNodes())
 	return err == nil
 }
 

@@ -62,7 +62,7 @@ func (a *autoscaler) maxFitting(limit int) int {
 	return sort.Search(limit, func(below int) bool {
 		j, err := a.job.At(below + 1)
 		if err == nil {
-			_, err = Layout{}.PlaceState(&j, a.pipe, a.opts.Nodes)
+			_, err = Layout{}.Place(&j, &j.Plan, a.opts.Nodes)
 		}
 		return err != nil
 	})

@@ -3,8 +3,6 @@ package job
 import (
 	"cmp"
 	"time"
-
-	"github.com/weirstream/weir/internal/control"
 )
 
 // This file reports how a running job is distributed over the task managers, and explains to users why a task manager
@@ -47,8 +45,6 @@ func (d *Driver) explainUnused(n Node, maxSlots int) string {
 		return "it is drained: weir nodes drain --undo ends that"
 	case n.Slots < 1:
 		return "it has no slots"
-	case n.NoSortedJoins && joinLayoutOf(d.job, d.pipe) == control.SortedLayout:
-		return "its older weir cannot read the job's state: upgrade it"
 	case d.job.Together:
 		return "the job was built with an older weir, and runs on one task manager: build it again"
 	case d.handover.isActive() && runsOn(d.handover.pending.placed, n.Name):

@@ -116,7 +116,7 @@ func (b *Backups) Tend(ctx context.Context) error {
 // runAsWriter calls f, which may be nil, if this leader is the journal's writer. Otherwise, or if f finds that it has
 // been superseded, it acquires the journal, which also writes an entry. b.busy is held.
 func (b *Backups) runAsWriter(ctx context.Context, f func(context.Context) error) error {
-	if disabled() || !b.c.opts.Ready() {
+	if disabled() {
 		return nil
 	}
 	key := b.c.key()

@@ -30,9 +30,7 @@ type Options struct {
 	// Append applies a command to the Raft log. It fails if this job manager no longer leads.
 	Append func(context.Context, fsm.Command) error
 	// Look calls f with the log's state machine, which f must only read.
-	Look func(f func(*fsm.Machine))
-	// Ready reports whether all job managers know the commands of journals. Until then none is written.
-	Ready  func() bool
+	Look   func(f func(*fsm.Machine))
 	Now    func() time.Time
 	Random func() string // returns at least 128 unpredictable bits
 }
@@ -96,9 +94,9 @@ func (c *Cluster) identity() (id fsm.Identity) {
 
 func (c *Cluster) key() string { return c.identity().Key }
 
-// Identify gives the cluster its key, unless it has one or is not ready for it.
+// Identify gives the cluster its key, unless it has one.
 func (c *Cluster) Identify(ctx context.Context) error {
-	if c.key() != "" || !c.opts.Ready() {
+	if c.key() != "" {
 		return nil
 	}
 	return c.opts.Append(ctx, fsm.Command{Identify: &fsm.Identify{Key: c.opts.Random()}})

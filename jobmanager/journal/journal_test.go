@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
@@ -50,7 +51,6 @@ type leader struct {
 	*journal.Cluster
 	log     *fsm.Machine
 	term    dataflow.Term
-	old     bool              // some job manager of its cluster is an older version
 	applied func(fsm.Command) // called after each command; may be nil
 }
 
@@ -65,7 +65,6 @@ func (w *world) electOn(store objstore.Store, log *fsm.Machine) *leader {
 		Store:  store,
 		Append: func(_ context.Context, c fsm.Command) error { return l.apply(c).Err },
 		Look:   func(f func(*fsm.Machine)) { f(log) },
-		Ready:  func() bool { return !l.old },
 		Now:    func() time.Time { return time.UnixMicro(w.now) },
 		Random: func() string { w.now++; return fmt.Sprint("random-", w.now) },
 	})
@@ -328,10 +327,12 @@ func TestLogDoesNotFollowStoreThatWasRolledBack(t *testing.T) {
 	a.wantAt("p", 3, fsm.Running)
 }
 
-// olderCluster returns one that writes no journal, with two checkpoints of which the first is committed.
-func olderCluster(w *world) (l *leader, backup *fsm.Machine) {
+// olderCluster returns one that writes no journal until upgrade is called, with two
+// checkpoints of which the first is committed.
+func olderCluster(w *world) (l *leader, backup *fsm.Machine, upgrade func()) {
 	l = w.elect(fsm.New())
-	l.old = true
+	upgrade = failpoint.SwitchOff(failpoint.Journal)
+	w.t.Cleanup(upgrade)
 	l.run("p")
 	w.must(l.checkpoint("p"))
 	backup = l.snapshot()
@@ -340,14 +341,14 @@ func olderCluster(w *world) (l *leader, backup *fsm.Machine) {
 	if keys := w.keys("journal/"); len(keys) > 0 {
 		w.t.Fatalf("a cluster with an older job manager wrote %q", keys)
 	}
-	return l, backup
+	return l, backup, upgrade
 }
 
 func TestUpgradedClusterStartsJournal(t *testing.T) {
 	w := newWorld(t)
-	a, _ := olderCluster(w)
+	a, _, upgrade := olderCluster(w)
 	a.publish("p") // and is aborted
-	a.old = false
+	upgrade()
 	w.must(a.checkpoint("p"))
 	b := w.elect(fsm.New())
 	b.takeOver("p")
@@ -356,7 +357,8 @@ func TestUpgradedClusterStartsJournal(t *testing.T) {
 
 func TestStoreOfOlderVersion(t *testing.T) {
 	w := newWorld(t)
-	a, backup := olderCluster(w)
+	a, backup, upgrade := olderCluster(w)
+	upgrade()
 	w.wantRefusal(w.elect(backup).claim("p"), checkpoint.ManifestKey("p", 2), "--take-over")
 	b := w.elect(fsm.New())
 	w.wantRefusal(b.claim("p"), checkpoint.ManifestKey("p", 2), "--take-over")

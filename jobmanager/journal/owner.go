@@ -183,7 +183,7 @@ func (o *Owner) acquire(ctx context.Context, mustClaim bool, accept func(*Histor
 			if err = accept(s.ahead); err == nil {
 				err = o.inherit(ctx, s.ahead, race)
 			}
-		case !o.w.c.opts.Ready(), !mustClaim && (s.newest != nil || o.logRecord().Pipeline == nil):
+		case !mustClaim && (s.newest != nil || o.logRecord().Pipeline == nil):
 			return false, nil
 		default:
 			err = o.claim(ctx, s)
@@ -258,7 +258,7 @@ func (h *History) originNote() string {
 // Record writes what the log has of the pipeline to the journal. If nothing has changed, it only
 // checks that this cluster is still the owner.
 func (o *Owner) Record(ctx context.Context) error {
-	if disabled() || !o.w.c.opts.Ready() {
+	if disabled() {
 		return nil
 	}
 	if err := o.busy.Acquire(ctx, 1); err != nil {

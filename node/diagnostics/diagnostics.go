@@ -144,7 +144,7 @@ func (d *Service) members() []remote.Member {
 	}
 	for i := range all {
 		if all[i].Node == "" {
-			all[i].Name, all[i].Speaks = d.opts.Node, control.Speaks()
+			all[i].Name = d.opts.Node
 		}
 	}
 	return all
@@ -215,9 +215,6 @@ func (d *Service) flushNode(ctx context.Context, to control.To, m remote.Member,
 		}
 		return ""
 	}
-	if m.Speaks.Most < control.Recovery {
-		return fmt.Sprintf("node %q runs an older weir, which keeps the output of jobs only in its own log", m.Name)
-	}
 	answer, answered := d.request(ctx, func(id int64) control.Message {
 		return control.FlushLog{To: to, ID: id, Folder: folder}
 	})
@@ -262,9 +259,6 @@ func (d *Service) Profile(ctx context.Context, i jobmanager.Info, r api.ProfileR
 func (d *Service) profileNode(
 	ctx context.Context, to control.To, m remote.Member, r api.ProfileRequest,
 ) api.NodeProfiles {
-	if m.Speaks.Most < control.Recovery {
-		return api.NodeProfiles{Node: m.Name, Error: "it runs an older weir, which cannot take profiles: upgrade the task manager"}
-	}
 	timeout := r.Duration + profileTimeout
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -28,9 +28,8 @@ func (*fakeCluster) Term() dataflow.Term { return 2 }
 
 func (*fakeCluster) members() []remote.Member {
 	return []remote.Member{
-		{Node: "1", Name: "new", Speaks: control.Speaks()},
-		{Node: "2", Name: "old", Speaks: control.Versions{Least: 1, Most: control.RunHistory}},
-		{Node: "3", Name: "silent", Speaks: control.Speaks()},
+		{Node: "1", Name: "new"},
+		{Node: "3", Name: "silent"},
 	}
 }
 
@@ -60,18 +59,18 @@ func newFakeCluster() (*fakeCluster, jobmanager.Info) {
 	return f, info
 }
 
-// A node that is too old, or does not answer, is named. One that does not exist is refused.
+// A node that does not answer is named. One that does not exist is refused.
 func TestNodesThatCannotBeAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, info := newFakeCluster()
 		got, err := f.service.Profile(t.Context(), info, api.ProfileRequest{})
 		nodes := got.Nodes
-		if err != nil || len(nodes) != 3 || !nodes[0].Shared || nodes[0].Error != "" ||
-			!strings.Contains(nodes[1].Error, "older weir") || !strings.Contains(nodes[2].Error, "did not answer") {
+		if err != nil || len(nodes) != 2 || !nodes[0].Shared || nodes[0].Error != "" ||
+			!strings.Contains(nodes[1].Error, "did not answer") {
 			t.Errorf("got %+v, %v", nodes, err)
 		}
 		for node, want := range map[string]string{
-			"new": "", "2": `"old" runs an older weir`, "silent": `"silent" did not answer`,
+			"new": "", "3": `"silent" did not answer`,
 		} {
 			_, warnings, err := f.service.JobLog(t.Context(), info, joblog.Query{Node: node})
 			if err != nil || len(warnings) != min(1, len(want)) || !strings.Contains(strings.Join(warnings, ""), want) {
@@ -81,7 +80,7 @@ func TestNodesThatCannotBeAsked(t *testing.T) {
 		_, _, logErr := f.service.JobLog(t.Context(), info, joblog.Query{Node: "typo"})
 		_, profileErr := f.service.Profile(t.Context(), info, api.ProfileRequest{Node: "typo"})
 		for _, err := range []error{logErr, profileErr} {
-			if !errors.Is(err, api.InvalidRequest) || !strings.Contains(err.Error(), "new, old, silent") {
+			if !errors.Is(err, api.InvalidRequest) || !strings.Contains(err.Error(), "new, silent") {
 				t.Errorf("an unknown node: got %v", err)
 			}
 		}

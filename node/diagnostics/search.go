@@ -29,7 +29,7 @@ func (d *Service) Searchers() (all []search.Searcher) {
 		do := func(ctx context.Context, r model.SearchRequest) (model.SearchResult, error) {
 			return d.search(ctx, m, r)
 		}
-		all = append(all, search.Searcher{Name: m.Name, Do: do, TakesShared: m.Speaks.Most >= control.Proofs})
+		all = append(all, search.Searcher{Name: m.Name, Do: do, TakesShared: true})
 	}
 	return all
 }
@@ -37,9 +37,6 @@ func (d *Service) Searchers() (all []search.Searcher) {
 func (d *Service) search(
 	ctx context.Context, m remote.Member, r model.SearchRequest,
 ) (result model.SearchResult, _ error) {
-	if m.Speaks.Most < control.Proofs {
-		return result, errors.New("it runs an older weir")
-	}
 	request, err := json.Marshal(r)
 	if err != nil {
 		return result, err

@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/erase"
@@ -127,7 +126,7 @@ func (e *Coordinator) erasableProject(ctx context.Context, project string, revis
 		return nil, api.Errorf(api.Conflict, "an apply or a rebuild of project %s has not finished: "+
 			"weir status says how to finish it", project)
 	}
-	return p, e.opts.Versions.Require(ctx, control.Erasures, "erase people")
+	return p, nil
 }
 
 // Begin plans an erasure, and starts it unless that is a dry run.
@@ -137,9 +136,6 @@ func (e *Coordinator) Begin(ctx context.Context, project, by string, req api.Era
 		return api.Erasure{}, err
 	}
 	plan, err := newErasureFacts(e.opts).plan(ctx, p, req)
-	if err == nil && erasure.FormatOf(&plan) > 1 { // older task managers could not read the ledger
-		err = e.opts.Versions.Require(ctx, control.Proofs, "erase people from raw text, or with ignore or mask")
-	}
 	if err != nil || req.DryRun {
 		return plan, err
 	}

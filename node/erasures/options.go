@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/jobmanager/journal"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/packs"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/project/erase/search"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule/book"
@@ -73,7 +72,6 @@ type Options struct {
 	DAGs     *book.Book
 	Packs    *packs.Library
 	Datasets *datasets.Resolver
-	Versions protocol.Gate
 	Secrets  *secret.Store
 	Log      *slog.Logger
 

@@ -46,7 +46,7 @@ func (r *Router) Run(ctx context.Context, c Call, stdout io.Writer) (Exit, error
 	if _, err := r.Secrets.RevealAll(c.Kafka); err != nil {
 		c.Kafka = nil // without its secret, only a query of a topic fails
 	}
-	members := slices.DeleteFunc(r.Members(), func(m remote.Member) bool { return m.Speaks.Most < control.Balancing })
+	members := r.Members()
 	lake, err := r.Secrets.Reveal(c.Lake)
 	offloads := err == nil && lake != "" && len(members) > 0 && !c.OnlyHere
 	folder := strings.TrimPrefix(lake, "file://")

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -39,7 +38,6 @@ type ServiceOptions struct {
 	Settings *Settings
 	Cluster  map[string]string // the cluster's settings as task managers get them
 	Signers  []string          // the keys that may sign the files of a project; with none, no signature is needed
-	Versions protocol.Gate
 	Jobs     Jobs
 	Access   Access
 	// SameTable reports whether two names, paths or URLs mean the same table.
@@ -76,33 +74,14 @@ func (s *Service) SettleConnections(
 		}
 		return nil
 	}
-	if sub.Settings, err = s.opts.Settings.AdmitForJob(ctx, given); err != nil || sub.Settings == nil {
-		return err
-	}
-	return s.opts.Versions.Require(ctx, control.Projects, "give a job connections of its own")
+	sub.Settings, err = s.opts.Settings.AdmitForJob(ctx, given)
+	return err
 }
 
 // PutProject stores the next record of a project, if the cluster can use its settings and its alert rules.
 func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, error) {
 	if err := s.opts.Access.MayRefer(ctx, p.Settings, map[string]string{"": p.OpenLineage}); err != nil {
 		return nil, err
-	}
-	if p.Erases || len(p.Identities) > 0 {
-		if err := s.opts.Versions.Require(ctx, control.Erasures, "erase people"); err != nil {
-			return nil, err
-		}
-	}
-	if slices.ContainsFunc(p.Identities, api.IdentityColumn.NeedsProofs) {
-		if err := s.opts.Versions.Require(ctx, control.Proofs, "use ignore or mask in an identity"); err != nil {
-			return nil, err
-		}
-	}
-	alertsOfFindings := slices.ContainsFunc(p.Alerts, func(r api.AlertRule) bool { return r.Findings })
-	if p.Checks != (api.ProjectChecks{}) || alertsOfFindings || p.SQL != nil && p.SQL.TimeTravel != 0 {
-		const do = "use the keys findings, audit, erasure or time_travel"
-		if err := s.opts.Versions.Require(ctx, control.Proofs, do); err != nil {
-			return nil, err
-		}
 	}
 	var stored *api.Project
 	err := s.opts.WhileNoErasure(ctx, p.Name, func() (err error) {
@@ -112,21 +91,8 @@ func (s *Service) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 	return stored, err
 }
 
-// CheckRunsApplies refuses to take over an apply while the next leader may be too old to continue it.
-func (s *Service) CheckRunsApplies(ctx context.Context) error {
-	return s.opts.Versions.RequireLevel(ctx, control.Applies, "run applies")
-}
-
-// CheckDeclaresGrants refuses a project with grants while the cluster has a node that is too old to enforce them.
-func (s *Service) CheckDeclaresGrants(ctx context.Context) error {
-	return s.opts.Versions.Require(ctx, control.ProjectGrants, "enforce the grants of a project")
-}
-
-// PutProjectFiles stores the files of an apply, once all job managers accept a record that names them.
+// PutProjectFiles stores the files of an apply.
 func (s *Service) PutProjectFiles(ctx context.Context, project string, files api.ProjectFiles) (string, error) {
-	if err := s.opts.Versions.RequireLevel(ctx, control.Changes, "store the files of a project"); err != nil {
-		return "", err
-	}
 	return s.opts.Settings.Store.PutFiles(ctx, project, files)
 }
 

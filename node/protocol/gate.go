@@ -3,12 +3,9 @@ package protocol
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 )
 
@@ -24,7 +21,7 @@ import (
 const pollEvery = 100 * time.Millisecond
 
 // A Gate refuses a feature while the cluster has a node that is too old for it. The parameter do of its methods is a
-// verb phrase for the error message, such as "mark tasks".
+// verb phrase for the error message, such as "store this setting".
 type Gate struct {
 	Level   func() int             // returns the level of the Raft log
 	Members func() []remote.Member // the task managers that have joined
@@ -82,25 +79,4 @@ func (g Gate) Common() int {
 		version = min(version, m.Speaks.Most)
 	}
 	return version
-}
-
-// DropLayouts removes the descriptions of state layouts from a graph, as far as older job managers could not record
-// them. The layouts came with version control.Recovery, and their SQL keys with control.SQLKeys.
-func (g Gate) DropLayouts(ctx context.Context, graph *dataflow.Graph) {
-	if !slices.ContainsFunc(graph.Operators, func(op dataflow.Operator) bool { return op.Layout != nil }) {
-		return
-	}
-	g.Await(ctx, control.Recovery)
-	if g.Level() >= control.SQLKeys {
-		return
-	}
-	for i := range graph.Operators {
-		switch op := &graph.Operators[i]; {
-		case g.Level() < control.Recovery:
-			op.Layout = nil
-		case op.Layout != nil:
-			op.Layout = new(*op.Layout) // a copy, so that other holders of the layout are not affected
-			op.Layout.SQLKey = nil
-		}
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
@@ -21,13 +20,13 @@ func TestAwaitLevel(t *testing.T) {
 			if clock.Wall().Monotonic() < raised {
 				return 1
 			}
-			return control.Schedules
+			return control.Previous
 		}}
-		g.Await(t.Context(), control.Schedules)
-		if g.Level() != control.Schedules {
+		g.Await(t.Context(), control.Previous)
+		if g.Level() != control.Previous {
 			t.Error("it did not wait for the level")
 		}
-		g.Await(t.Context(), control.Schedules+1) // it returns although the level never comes
+		g.Await(t.Context(), control.Previous+1) // it returns although the level never comes
 	})
 }
 
@@ -56,24 +55,3 @@ func TestRequire(t *testing.T) {
 		}
 	}
 }
-
-func TestDropLayouts(t *testing.T) {
-	for level, want := range map[int][2]bool{
-		control.Recovery - 1: {false, false}, control.Recovery: {true, false}, control.SQLKeys: {true, true},
-	} {
-		op := dataflow.Operator{}
-		allocate(&op.Layout)
-		allocate(&op.Layout.SQLKey)
-		graph := dataflow.Graph{Operators: []dataflow.Operator{op}}
-		gateOf(level, level).DropLayouts(t.Context(), &graph)
-		left := graph.Operators[0].Layout
-		if got := [2]bool{left != nil, left != nil && left.SQLKey != nil}; got != want {
-			t.Errorf("level %d keeps the layout and its SQL key: %v, want %v", level, got, want)
-		}
-		if op.Layout.SQLKey == nil {
-			t.Errorf("level %d has changed a layout that other graphs may share", level)
-		}
-	}
-}
-
-func allocate[T any](p **T) { *p = new(T) }

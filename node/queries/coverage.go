@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
@@ -56,7 +55,7 @@ type coverer struct {
 // Cover declares the coverage of the sinks of a submission, whose graph must be final. restore is the savepoint of its
 // request. Go jobs, replays of dead letters and the streams of Spark clients have none.
 func (q *Planner) Cover(ctx context.Context, s *jobmanager.Submission, restore string) error {
-	if s.Options.Lease != 0 || !q.Versions.Allows(ctx, control.Coverage) {
+	if s.Options.Lease != 0 {
 		return nil
 	}
 	c := &coverer{q: q, s: s, started: map[dataflow.OperatorID]coverage.Record{}}

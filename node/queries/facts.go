@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/sqljob"
@@ -60,8 +59,6 @@ func (q *Planner) facts(
 		VersionRead: versionsRead(from),
 		Planned:     s.Ways,
 		SameTable:   q.Datasets.SameTable,
-		OlderNodes:  !q.Versions.Allows(ctx, control.Changes),
-		LogsLookups: q.Versions.Allows(ctx, control.LookupLogs),
 		Coverage:    coverageBySink(before),
 		Ends: func(scan string) bool {
 			op := before.Operator(dataflow.OperatorID(scan))
@@ -152,8 +149,7 @@ func (r *Rereads) examine(ctx context.Context, s *jobmanager.Submission, scan ch
 		return in, err
 	}
 	source := r.q.Datasets.Source(env.Connector.Kind)
-	if database, ok := source.(spec.ChangeCapturer); ok && scan.Twin != "" &&
-		r.q.Versions.Allows(ctx, control.Changes) {
+	if database, ok := source.(spec.ChangeCapturer); ok && scan.Twin != "" {
 		return examineSnapshot(ctx, s, database, env, scan)
 	}
 	err = r.checkScan(ctx, s, scan)

@@ -10,11 +10,9 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -23,7 +21,7 @@ import (
 // query (it has "continued"), and may then be the only copy of the older rows.
 //
 // Invariant: a submission builds such a view again only if the user names it with --lose-history. A restore of earlier
-// state is not checked here. The old rows are pinned first. If all nodes support it, so is the last committed
+// state is not checked here. The old rows are pinned first. So is the last committed
 // checkpoint, for api.PinLasts, so that the user can roll back.
 
 // checkpointPinner is what a HistoryGuard needs of the job manager.
@@ -37,7 +35,6 @@ type checkpointPinner interface {
 type HistoryGuard struct {
 	jobs     checkpointPinner
 	datasets *datasets.Resolver
-	versions protocol.Gate
 }
 
 // A historyKeeper is the sink driver of materialized views.
@@ -129,8 +126,8 @@ func (h HistoryGuard) Pin(ctx context.Context, s *jobmanager.Submission) error {
 	var handles map[dataflow.OperatorID][]dataflow.CommitHandle
 	pin := func(keeper historyKeeper, env spi.Env) error { return keeper.Pin(ctx, env, handles[env.Operator]) }
 	// Without handles, this pins the newest version of each view that is replaced. It is the only pin if there is no
-	// committed checkpoint, or if older nodes cannot pin one.
-	if err := h.eachView(s, named, pin); err != nil || !h.versions.Allows(ctx, control.Changes) {
+	// committed checkpoint.
+	if err := h.eachView(s, named, pin); err != nil {
 		return err
 	}
 	at, err := h.jobs.Pin(ctx, s.Pipeline, api.PinLasts)

@@ -45,7 +45,7 @@ func TestOnlyCopyNeedsConsent(t *testing.T) {
 	} {
 		views := spec.Spec{Name: view.Kind, Sink: &spec.Sink{Driver: onlyCopies{}}}
 		s := jobmanager.Submission{Request: tt.request, Graph: viewGraph(tt.sink)}
-		err := plannerOf(fakeJobs{last: last, lost: tt.lost}, 1, views).History.CheckOnlyCopies(t.Context(), &s)
+		err := plannerOf(fakeJobs{last: last, lost: tt.lost}, views).History.CheckOnlyCopies(t.Context(), &s)
 		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "--lose-history gold.totals") {
 			t.Errorf("%s: got %v, want it refused: %v", tt.name, err, tt.refused)
 		}

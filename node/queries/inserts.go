@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -102,7 +101,7 @@ func (r rebuild) inPlaceOutputs(ctx context.Context, s *jobmanager.Submission) (
 	outside := slices.ContainsFunc(s.Graph.Operators, func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSink && op.Connector != nil && datasets.TableOf(&op) == "" && !model.IsQueue(&op)
 	})
-	if !outside || r.mustRestart(s) || !r.q.Versions.Allows(ctx, control.Changes) {
+	if !outside || r.mustRestart(s) {
 		return nil, nil
 	}
 	job, err := r.q.Open(ctx, s.PackHash)

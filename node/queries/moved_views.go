@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/coverage"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
@@ -35,9 +34,6 @@ import (
 func (q *Planner) alignNames(
 	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job,
 ) (_, _ *sqljob.Job, err error) {
-	if s.Renamed == nil && s.Moved == nil && previous.Aliases == nil && !q.Versions.Allows(ctx, control.Changes) {
-		return next, previous, nil
-	}
 	previous = previous.WithTables(func(table string) string {
 		now := q.Datasets.ValueFor(s.Renamed, table)
 		if now != "" {

@@ -13,14 +13,12 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/node/packs"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -65,7 +63,6 @@ type Options struct {
 	Jobs     Jobs
 	Packs    *packs.Library
 	Datasets *datasets.Resolver
-	Versions protocol.Gate
 	Secrets  *secret.Store
 	Log      *slog.Logger
 	// CheckpointInterval is the default for jobs that set none.
@@ -94,8 +91,8 @@ type Planner struct {
 
 // NewPlanner returns a Planner.
 func NewPlanner(o Options) *Planner {
-	q := &Planner{Options: o, History: HistoryGuard{o.Jobs, o.Datasets, o.Versions}}
-	q.tuner = tuner{q, o.Jobs.Live, o.Versions, o.Datasets, o.CheckpointInterval}
+	q := &Planner{Options: o, History: HistoryGuard{o.Jobs, o.Datasets}}
+	q.tuner = tuner{q, o.Jobs.Live, o.Datasets, o.CheckpointInterval}
 	return q
 }
 
@@ -150,14 +147,14 @@ func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, 
 	job = job.InVersionOf(previous)
 	// Dead letters from before this start must not be replayed into the new views, which may have accepted those
 	// records. So the plan records the pipeline's epoch, and the ids of its own dead letters contain it.
-	if (job.MarksStarts() || previous.MarksStarts()) && q.Versions.Allows(ctx, control.Changes) {
+	if job.MarksStarts() || previous.MarksStarts() {
 		marked, err := job.StartingAfter(q.Jobs.Numbering(s.Pipeline).Epoch)
 		if err != nil {
 			return err
 		}
 		job = marked
 	}
-	if len(s.State) == 0 && q.Versions.Allows(ctx, control.LookupLogs) { // bootstrapped state has seen records
+	if len(s.State) == 0 { // bootstrapped state has seen records
 		logged, err := sqljob.WithLookupLogs(job)
 		if err != nil {
 			return err
@@ -187,17 +184,8 @@ func (q *Planner) SameCode(ctx context.Context, submitted, running string) bool 
 func (q *Planner) PlanUpgrade(
 	ctx context.Context, s *jobmanager.Submission, restore string, interval time.Duration,
 ) (*Rereads, error) {
-	if err := q.Versions.Require(ctx, control.SQLJobs, "run SQL jobs"); err != nil {
-		return nil, err
-	}
 	next, err := q.Open(ctx, s.PackHash)
 	lake := func(context.Context) (string, error) { return q.Datasets.Lake() }
-	if err == nil && next.MicroBatches {
-		err = q.Versions.Require(ctx, control.MicroBatches, "run PySpark streams or sql.output-mode")
-	}
-	if err == nil && next.TimeTravel != 0 {
-		err = q.Versions.Require(ctx, control.Proofs, "run the views of a project with time_travel")
-	}
 	if err == nil {
 		next, err = next.With(ctx, s.Params, lake)
 	}

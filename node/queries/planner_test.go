@@ -1,20 +1,15 @@
 package queries
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
-	"github.com/weirstream/weir/node/protocol"
 )
 
 // fakeJobs is a job manager with at most one job.
@@ -37,7 +32,7 @@ func (f fakeJobs) Live(dataflow.Pipeline) *fsm.Job {
 }
 
 // plannerOf returns a Planner whose only task manager, old, knows the protocol up to a version.
-func plannerOf(jobs fakeJobs, version int, connectors ...spec.Spec) *Planner {
+func plannerOf(jobs fakeJobs, connectors ...spec.Spec) *Planner {
 	registry, secrets := spec.NewRegistry(connectors...), secret.New("")
 	return NewPlanner(Options{
 		Jobs: jobs, Secrets: secrets, CheckpointInterval: 7 * time.Second,
@@ -45,20 +40,7 @@ func plannerOf(jobs fakeJobs, version int, connectors ...spec.Spec) *Planner {
 			Root: "/lake", Secrets: secrets, Connectors: func() *spec.Registry { return registry },
 			Revealed: func(own map[string]string) (map[string]string, error) { return own, nil },
 		},
-		Versions: protocol.Gate{
-			Level: func() int { return control.Speaks().Most },
-			Members: func() []remote.Member {
-				return []remote.Member{{Name: "old", Speaks: control.Versions{Least: 1, Most: version}}}
-			},
-		},
 	})
-}
-
-func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
-	_, err := plannerOf(fakeJobs{}, control.Recovery).PlanUpgrade(t.Context(), new(jobmanager.Submission), "", 0)
-	if !strings.Contains(fmt.Sprint(err), "task manager old runs an older weir, which cannot run SQL jobs") {
-		t.Errorf("got %v", err)
-	}
 }
 
 func TestWhyStateless(t *testing.T) {
@@ -67,7 +49,7 @@ func TestWhyStateless(t *testing.T) {
 		"it was drained":   {last: &fsm.Job{Phase: fsm.Finished}, drained: true},
 		"it was cancelled": {last: &fsm.Job{Phase: fsm.Canceled}, lost: true},
 	} {
-		if got, _, _ := strings.Cut(plannerOf(jobs, 1).WhyStateless("p"), ","); got != want {
+		if got, _, _ := strings.Cut(plannerOf(jobs).WhyStateless("p"), ","); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
@@ -62,8 +61,6 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	case job == nil:
 	case !blame.Staged:
 		job, err = job.WithoutOld(blame.Old)
-	case !s.q.Versions.Allows(ctx, control.Changes):
-		return result, nil
 	default:
 		job, err = job.Abandon()
 		views := strings.Join(sqljob.Rebuilding(&s.job.Graph), ", ")
@@ -164,7 +161,7 @@ func (q *Planner) MayUpgradeFailed(ctx context.Context, j *fsm.Job) bool {
 func (q *Planner) completeUpgrade(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
 	last := q.Jobs.Last(s.Pipeline)
 	changed := last == nil || last.MergesSources || last.PackHash != s.PackHash
-	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && q.Versions.Allows(ctx, control.Changes)
+	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph)
 	if s.Replaces != "" && last != nil && from != nil && from.Pack != last.PackHash {
 		// The job has no checkpoint of its own plan yet, so from still has the state that the previous upgrade gave up.
 		s.SkipState = s.SkipState || last.SkipState

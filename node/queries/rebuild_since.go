@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/urlstore"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
@@ -91,9 +90,6 @@ func partialRebuildOf(p *plan.Plan) (partialRebuild, error) {
 
 // planSince is planFromScratch for a partial rebuild.
 func (r rebuild) planSince(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
-	if err := r.q.Versions.Require(ctx, control.Archives, "rebuild a part of a table"); err != nil {
-		return nil, err
-	}
 	refuse := func(why error) error {
 		return fmt.Errorf("%s cannot be rebuilt from %s on: %w", r.Tables[0], r.Since.Format(time.RFC3339), why)
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/change"
@@ -46,9 +45,6 @@ func (b *Rebuilds) Rebuild(
 	req.Since = req.Since.UTC().Truncate(time.Millisecond) // as the timestamps of records are
 	info, err := q.Jobs.Job(pipeline)
 	if err != nil {
-		return started, err
-	}
-	if err := q.Versions.Require(ctx, control.Projects, "rebuild tables"); err != nil {
 		return started, err
 	}
 	planning := b.Lock(info.Pipeline)
@@ -280,7 +276,6 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 	if err := q.History.Pin(ctx, &s); err != nil {
 		return "", err
 	}
-	q.Versions.DropLayouts(ctx, &s.Graph)
 	// The garbage collector must not delete the pack before the new job refers to it.
 	defer q.Packs.BlockCleanup()()
 	if s.PackHash != "" {

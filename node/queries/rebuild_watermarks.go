@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/datasets"
@@ -24,11 +23,11 @@ import (
 func (r rebuild) setOldWatermarks(ctx context.Context, s *jobmanager.Submission) {
 	workerCommand, _ := r.q.Packs.Command(s.Pack)
 	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
-	if err != nil || from == nil || workerCommand != nil || !r.q.Versions.Allows(ctx, control.Changes) {
+	if err != nil || from == nil || workerCommand != nil {
 		return
 	}
 	// A job that ends must publish by then. The last windows of a drained job were closed by its end, and not by input.
-	mayWait := !s.UntilIdle && !r.mustRestart(s) && r.q.Versions.Allows(ctx, control.Coverage)
+	mayWait := !s.UntilIdle && !r.mustRestart(s)
 	for i, op := range s.Graph.Operators {
 		publishes := s.Fresh && op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == view.Kind
 		if isReplacing(&op) { // a view has its old watermark in its table

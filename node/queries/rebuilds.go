@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
@@ -112,9 +111,6 @@ func Rebuilding(j *fsm.Job) (tables bool, views []string) {
 // ChangeViews calls change, which may rename views and move them to other jobs. Such calls run one at a time. change
 // gets a function that returns the pipeline of the live job that writes a table, or "".
 func (b *Rebuilds) ChangeViews(ctx context.Context, change func(liveWriter func(string) string) error) error {
-	if err := b.q.Versions.Require(ctx, control.Changes, "rename or move views and jobs"); err != nil {
-		return err
-	}
 	lock := b.Lock("") // no pipeline has the empty name
 	lock.Lock()
 	defer lock.Unlock()

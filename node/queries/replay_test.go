@@ -44,7 +44,7 @@ func TestReplayNeedsAllRecordsOrConsent(t *testing.T) {
 		{fakeTopic{gap: down}, "the broker is down", "the broker is down"},
 		{fakeTopic{exclusive: true}, "does not keep its records", "does not keep its records"},
 	} {
-		q := plannerOf(fakeJobs{}, 1, spec.Spec{Name: "topic", Source: &spec.Source{Driver: tt.topic}})
+		q := plannerOf(fakeJobs{}, spec.Spec{Name: "topic", Source: &spec.Source{Driver: tt.topic}})
 		r := Rereads{q: q, from: new(checkpoint.Manifest)}
 		scan := change.Reread{Scan: "in@2", Table: "in", Twin: "in", Replaces: "in"}
 		var s jobmanager.Submission

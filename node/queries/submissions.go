@@ -120,14 +120,9 @@ func (q *Planner) SetPlan(
 	return q.CheckConnectors(s, interval, bounded)
 }
 
-// withPlan is SetPlan with the submission's own checkpoint interval. It also drops the state layouts that older nodes
-// would not understand.
+// withPlan is SetPlan with the submission's own checkpoint interval.
 func (q *Planner) withPlan(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
-	if err := q.SetPlan(ctx, s, job, s.Options.Checkpoint.Interval, false); err != nil {
-		return err
-	}
-	q.Versions.DropLayouts(ctx, &s.Graph)
-	return nil
+	return q.SetPlan(ctx, s, job, s.Options.Checkpoint.Interval, false)
 }
 
 // KeepReplacing keeps the Delta sinks of a submission replacing their tables' rows if they did so in the job whose

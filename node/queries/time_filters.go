@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -21,18 +20,12 @@ import (
 // filters too, or is refused if that is not possible. The status of the job and of its project has a note for each view
 // whose rows do not expire, because its filter is frozen or its job has finished.
 
-// resolveTimeFilters freezes the time filters of a submitted job's existing views where they were frozen before. It
-// fails if a filter still follows the clock and some node is too old for that.
+// resolveTimeFilters freezes the time filters of a submitted job's existing views where they were frozen before.
 func (q *Planner) resolveTimeFilters(ctx context.Context, job *sqljob.Job, lake sqljob.Lake) (*sqljob.Job, error) {
 	if !job.FollowsClock() {
 		return job, nil
 	}
-	tooOld := q.Versions.Require(ctx, control.Rounds, "keep a condition on now() up to date")
-	job, err := job.KeepingFrozenFilters(ctx, lake, tooOld != nil)
-	if err == nil && job.FollowsClock() {
-		err = tooOld
-	}
-	return job, err
+	return job.KeepingFrozenFilters(ctx, lake, false)
 }
 
 // timeFilterNotes returns a note for each view of a job whose rows do not leave as time passes. The job may be nil.

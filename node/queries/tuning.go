@@ -7,11 +7,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/project/freshness"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -33,7 +31,6 @@ type plans interface {
 type tuner struct {
 	plans           plans
 	live            func(dataflow.Pipeline) *fsm.Job
-	versions        protocol.Gate
 	datasets        *datasets.Resolver
 	defaultInterval time.Duration // between the checkpoints of a job without goals
 }
@@ -73,9 +70,6 @@ func (t tuner) optimizeNew(ctx context.Context, s jobmanager.Submission, job, pr
 	}
 	job = t.balance(ctx, s, t.orderJoins(ctx, s, job, previous), previous)
 	grouped, err := job.WithGroupIDs(previous)
-	if err == nil && grouped != job {
-		err = t.versions.Require(ctx, control.GroupIDs, "keep row ids in aggregates")
-	}
 	if err != nil {
 		t.datasets.Log.Warn("new views keep their row ids apart from their groups", "pipeline", s.Pipeline, "error", err)
 		return job
@@ -89,9 +83,6 @@ func (t tuner) balance(ctx context.Context, s jobmanager.Submission, job, previo
 		return job
 	}
 	balanced, err := sqljob.Balance(job, previous)
-	if err == nil && balanced != job {
-		err = t.versions.Require(ctx, control.Balancing, "divide commits and distinct values among subtasks")
-	}
 	if err != nil {
 		t.datasets.Log.Warn("one subtask may get most of the work", "pipeline", s.Pipeline, "error", err)
 		return job
@@ -103,9 +94,6 @@ func (t tuner) balance(ctx context.Context, s jobmanager.Submission, job, previo
 // job. After an error, the joins keep the order of the SQL text.
 func (t tuner) orderJoins(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
 	root := sync.OnceValues(func() (string, error) {
-		if err := t.versions.Require(ctx, control.JoinOrders, "reorder joins"); err != nil {
-			return "", err
-		}
 		if err := t.plans.authorizePlan(ctx, &s, job); err != nil {
 			return "", err
 		}

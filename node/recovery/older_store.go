@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -144,9 +143,6 @@ func (r *Recoverer) findProofs(ctx context.Context, all []*verdict) error {
 func (r *Recoverer) advise(ctx context.Context, v *verdict) (err error) {
 	if v.Cause == "" {
 		return nil
-	}
-	if err := r.Versions.RequireLevel(ctx, control.Balancing, "recover from an older copy of the store"); err != nil {
-		return err
 	}
 	ref := v.history.Pipeline.RestoreRef(v.Job, nil)
 	if ref != nil {

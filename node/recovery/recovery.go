@@ -20,7 +20,6 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
 	"github.com/weirstream/weir/node/packs"
-	"github.com/weirstream/weir/node/protocol"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -53,7 +52,6 @@ type Recoverer struct {
 
 	Objects  checkpoint.Objects // of the checkpoint store
 	Advisor  Advisor
-	Versions protocol.Gate
 	Erasures func(context.Context) (*erasure.Ledger, error)
 }
 

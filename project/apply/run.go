@@ -120,8 +120,6 @@ type Options struct {
 	Upload func(ctx context.Context, pack string) (string, error)
 	// Save stores the journal durably. Calls do not overlap. It may be nil.
 	Save func(context.Context, Journal) error
-	// Older says that the cluster cannot tell whether a job has caught up.
-	Older bool
 }
 
 // A Runner carries out one request, once. If that has no record, it repeats no step and reports nothing to the cluster.

@@ -49,7 +49,7 @@ func (a *Runner) settle(ctx context.Context, writer api.Upstream) error {
 		return s.Job != nil && s.Name == writer.Job && s.hasEnded() && s.job.sent &&
 			(!s.job.upgraded || slices.ContainsFunc(s.Datasets, creates))
 	})
-	if a.Older || !started && !writer.Behind {
+	if !started && !writer.Behind {
 		return nil
 	}
 	once, _ := a.settled.LoadOrStore(writer.Job, sync.OnceValue(func() error {

@@ -116,7 +116,7 @@ func (p *planReport) noteLeftInputs(o, old Output) {
 		if lost != "" {
 			p.note("its old rows are replaced, and cannot be computed again from its former input %s: %s; "+
 				"copy the table first to keep them", table, lost)
-			if !p.change.Pinned && !p.facts.OlderNodes {
+			if !p.change.Pinned {
 				p.notePin(o)
 			}
 		}

@@ -57,7 +57,7 @@ func (r *replay) rememberGap(old *Output) {
 // reads a new table instead is taken to find those rows there.
 func (p *planPair) addRemovedFlows(r *replay, o Output, old *Output) {
 	tables := tablesOf(o.Node)
-	if old == nil || p.facts.OlderNodes || shared(tables, tablesOf(old.Node)) < len(tables) {
+	if old == nil || shared(tables, tablesOf(old.Node)) < len(tables) {
 		return
 	}
 	var removed []*plan.Node
@@ -92,11 +92,6 @@ func (p *planReport) notePin(o Output) {
 
 // continueOutput places an output whose inputs cannot be replayed. old is its visible version, or nil if it is new.
 func (p *planner) continueOutput(o Output, old *Output, r replay) {
-	if p.facts.OlderNodes {
-		p.refuse("%s needs all rows of its inputs again, but %s; it can continue without them once all nodes of the "+
-			"cluster are upgraded", o.Table, r.gap)
-		return
-	}
 	c, top := p.newContinuation(o, old, r), o.Inputs[0]
 	if old == nil {
 		input := cmp.Or(c.whole(top), c.onward(top))

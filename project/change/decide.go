@@ -220,9 +220,7 @@ func (p *planner) assemble() (d Decision) {
 			d.Replaced = append(d.Replaced, c.Name)
 		}
 	}
-	if p.facts.LogsLookups {
-		p.LookupLogs = p.LookupLogs.WithNew(logical, p.stored)
-	}
+	p.LookupLogs = p.LookupLogs.WithNew(logical, p.stored)
 	logical = withInherits(logical, p.inherits)
 	p.keepLayoutOfKeys(logical)
 	d.Plan, d.Past, d.Err = logical, p.Past, errors.Join(p.refusals...)

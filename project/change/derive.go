@@ -114,7 +114,7 @@ func (p *planner) fromState(o Output, old *Output) (input *plan.Node, used []str
 
 func (p *planner) fromRetained(o Output, old *Output, tables bool) (input *plan.Node, used []string) {
 	query, err := optimize.Trim(o.Inputs[0], false)
-	if err != nil || p.facts.OlderNodes {
+	if err != nil {
 		return nil, nil
 	}
 	maps.Copy(p.values, optimize.Values(Only(p.next, query).Nodes))

@@ -15,7 +15,7 @@ import (
 // deriveFromRows places a view that has the same rows as before, and computes its columns from those that it has
 // stored. If it retracts, it may only rename them. It reports whether it did.
 func (p *planner) deriveFromRows(o Output, old *Output, r replay) bool {
-	if p.facts.OlderNodes || p.values[o.Inputs[0]].Rows != p.values[old.Inputs[0]].Rows {
+	if p.values[o.Inputs[0]].Rows != p.values[old.Inputs[0]].Rows {
 		return false
 	}
 	// A rebuild also recovers the records that the old expressions have rejected.

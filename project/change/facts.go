@@ -44,10 +44,6 @@ type Facts struct {
 	VersionRead func(source string) *int64
 	// Coverage has that of the sinks of the previous plan, by name. One that is missing is unknown.
 	Coverage map[string]coverage.Record
-	// OlderNodes says that a node of the cluster can only keep and rebuild.
-	OlderNodes bool
-	// LogsLookups says that all nodes of the cluster can keep the log of a lookup.
-	LogsLookups bool
 	// Erases says that the rebuild is a step of an erasure, which must leave the rows of other people as they are.
 	Erases bool
 	// Personal names the tables whose old versions such a rebuild must not read.

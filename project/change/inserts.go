@@ -86,7 +86,7 @@ func queryOf(o Output) *plan.Node {
 // hasSteps reports whether the job manager can take the job through the phases of a plan.Switch.
 func (in *insert) hasSteps() bool {
 	endless := func(n *plan.Node) bool { return IsScan(n) && !in.facts.Ends(in.previous.readerOf(n.Name)) }
-	return !in.facts.OlderNodes && (in.facts.Ends == nil || slices.ContainsFunc(in.previous.Plan.Nodes, endless))
+	return in.facts.Ends == nil || slices.ContainsFunc(in.previous.Plan.Nodes, endless)
 }
 
 func (in *insert) canSwitch() bool { return isKeyed(in.now) && in.hasSteps() }

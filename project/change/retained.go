@@ -113,9 +113,6 @@ func mayFail(e *expr.Expr) bool {
 
 // partialState returns Past.Partial for the plan that was laid out.
 func (p *planReport) partialState(logical *plan.Plan) (names []string) {
-	if p.facts.OlderNodes {
-		return nil
-	}
 	continued := map[*plan.Node]bool{}
 	for _, o := range OutputsOf(logical) {
 		if !slices.ContainsFunc(p.changes, func(c *model.OutputChange) bool {

@@ -30,7 +30,7 @@ func releasedSlots(released []string, p *plan.Plan, needed []string) []string {
 
 // releaseSlots asks for consent to drop the slots that the job will not read once its staged outputs are published.
 func (p *planner) releaseSlots(logical *plan.Plan) {
-	if p.facts.CaughtUp || p.facts.OlderNodes {
+	if p.facts.CaughtUp {
 		return
 	}
 	var needed []string

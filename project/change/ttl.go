@@ -32,8 +32,4 @@ func (p *planner) keepLayoutOfKeys(logical *plan.Plan) {
 	p.TTLToggled = p.previous.TTLToggled != p.togglesTTL() && slices.ContainsFunc(logical.Nodes, func(n *plan.Node) bool {
 		return keepsSourceKeys(n) && p.stored[n.Name] != nil
 	})
-	if p.TTLToggled && p.facts.OlderNodes {
-		p.refuse("a node of the cluster runs an older weir, which cannot add or remove the TTL of a job that reads a " +
-			"table with a primary key: upgrade that node first")
-	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -216,7 +215,7 @@ func (s Sync) remove(ctx context.Context, dag string) error {
 	return s.Cluster.RemoveDAG(ctx, dag)
 }
 
-// Upload sends a bundle unless the cluster has it. The error is api.NoRoute if the cluster is too old for bundles.
+// Upload sends a bundle unless the cluster has it.
 func Upload(ctx context.Context, cluster *api.Client, b *bundle.Bundle) error {
 	state, err := cluster.DAGBundle(ctx, b.Hash)
 	if err != nil || state.Stored {
@@ -225,12 +224,9 @@ func Upload(ctx context.Context, cluster *api.Client, b *bundle.Bundle) error {
 	return cluster.UploadDAGBundle(ctx, b.Hash, bytes.NewReader(b.Archive))
 }
 
-// Sources returns the sources of a cluster's DAGs by name, or nil if the cluster is too old to have any.
+// Sources returns the sources of a cluster's DAGs by name.
 func Sources(ctx context.Context, cluster *api.Client) (map[string]api.DAGSource, error) {
 	listed, err := cluster.DAGSources(ctx)
-	if errors.Is(err, api.NoRoute) {
-		return nil, nil
-	}
 	all := map[string]api.DAGSource{}
 	for _, d := range listed.DAGs {
 		all[d.DAG] = d

@@ -325,7 +325,6 @@ func TestConditionsOfDerivingFromRows(t *testing.T) {
 	losesNothing := func(_ Upgrade, v model.OutputChange) bool { return v.Loses == nil }
 	checkHistories(t, []history{
 		{name: "a rename", text: rows("id AS {a|b}"), want: "derive", also: carries("rows")},
-		{name: "older nodes", text: rows("id AS {a|b}"), want: "rebuild", facts: change.Facts{OlderNodes: true}},
 		{name: "the input has ended", text: rows("id AS {a|b}"), want: "rebuild", facts: change.Facts{Ends: allEnded}},
 		{name: "a dropped column", text: rows("id{, note|}"), want: "derive", also: losesNothing},
 		{name: "a dropped column has rejected records", text: deadLetters + rows("id{, note|}"), want: "rebuild"},

@@ -175,7 +175,6 @@ func TestAContinuedViewStaysTheOnlyCopy(t *testing.T) {
 		{continued, "id, uid AS was, uid * 100 AS uid", "derive", "", change.Facts{}},
 		{continued, "id", "derive", "uid is dropped", change.Facts{}},
 		{continued, "id, note", "lose_history", "", change.Facts{LoseHistory: []string{"v"}}},
-		{continued, "id, uid, note", "continue", "all nodes", change.Facts{OlderNodes: true}},
 		{u.Job, "id, uid, note", "continue", "not committed yet", change.Facts{}},
 	} {
 		got, err := version(c.columns).Upgrade(c.previous, c.facts)

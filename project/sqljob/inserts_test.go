@@ -42,7 +42,6 @@ func TestPhasesOfAKeyedInsert(t *testing.T) {
 		{"no replay", last, "> 0", "> 1", change.Facts{Observer: expiredInputs}, "continue 1: inheriting"},
 		{"lost history", sums, "> 0", "> 1", change.Facts{Observer: expiredInputs, LoseHistory: []string{"o"}},
 			"lose_history 1: staging+switched replacing"},
-		{"older nodes", last, "> 0", "> 1", change.Facts{OlderNodes: true}, "continue 1:"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			text := tables + strings.Replace(sink+c.query, c.old, c.now, 1)

@@ -108,7 +108,7 @@ CREATE TABLE rows (id INT, k INT, at AS PROCTIME())
 					facts.Erases, facts.Personal = true, []string{"any"}
 					facts.SameTable = func(a, b string) bool { return a == b || a == "any" && s.world != "erases others" }
 				}
-				if facts.LogsLookups = true; s.world == "given up" {
+				if s.world == "given up" {
 					facts.LoseHistory = []string{"v"}
 				}
 				query = strings.Replace(query, s.old, s.now, 1)
@@ -135,7 +135,7 @@ func TestARunningLookupGetsNoLog(t *testing.T) {
 CREATE TABLE lake (k INT, name STRING) WITH ('connector' = 'delta', 'table' = 'gold.t');` +
 		createView + "name FROM sales s JOIN lake FOR SYSTEM_TIME AS OF s.at AS t ON s.k = t.k;"
 	next := compile(t, text+"CREATE MATERIALIZED VIEW w AS SELECT k FROM sales")
-	u, err := next.Upgrade(compile(t, text), change.Facts{LogsLookups: true})
+	u, err := next.Upgrade(compile(t, text), change.Facts{})
 	if err != nil || u.Job.LookupLogs != nil {
 		t.Errorf("got %v, %v", u.Job, err)
 	}
@@ -151,7 +151,6 @@ CREATE TABLE service (k INT, city STRING)
 LEFT JOIN service FOR SYSTEM_TIME AS OF s.at AS t ON s.k = t.k`
 	before := mustIn(t)(WithLookupLogs(compile(t, text)))
 	facts := exactBefore(before, change.Observer{})
-	facts.LogsLookups = true
 	u, err := compile(t, strings.Replace(text, "name, city", "id, name, city", 1)).Upgrade(before, facts)
 	if got := coverageOf(u); got != "rebuild lookup_versions:city" || err != nil {
 		t.Errorf("got %q, %v", got, err)

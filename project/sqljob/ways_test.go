@@ -68,7 +68,6 @@ func TestTheCheapestRightWayIsTaken(t *testing.T) {
 		{"dropped aggregate that can fail", strings.Replace(stats, "(amount)", "(9 % id)", 1),
 			", sum(9 % id) AS total", "", "rebuild", change.Facts{}},
 		{"ended input", stats, "> 5", "> 1", "rebuild", change.Facts{Ends: func(string) bool { return true }}},
-		{"older nodes", stats, "> 5", "> 1", "rebuild", change.Facts{OlderNodes: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			next := compile(t, strings.ReplaceAll(tables+c.before, c.old, c.now))

@@ -39,13 +39,13 @@ func (Reader) Read(
 		result.Bundle, err = listing.Pack()
 	}
 	if err != nil {
-		result.Warnings = []string{fmt.Sprintf("%s, because %v", WithoutBundle, err)}
+		result.Warnings = []string{fmt.Sprintf("%s, because %v", withoutBundle, err)}
 	}
 	return result, reading(o).fill(ctx, result, dir, files)
 }
 
-// WithoutBundle says what it means for a DAG of the stand-in to have no bundle.
-const WithoutBundle = "tasks get only the DAG file with the modules and templates that it names"
+// withoutBundle says what it means for a DAG of the stand-in to have no bundle.
+const withoutBundle = "tasks get only the DAG file with the modules and templates that it names"
 
 // ReadBundled implements dagfile.Reader.
 func (Reader) ReadBundled(

@@ -17,12 +17,6 @@ type Upgrade struct {
 // Upgraded reports whether the state follows the rules of Version.
 func (s *State) Upgraded() bool { return s.Version >= Version }
 
-// NeedsUpgrade reports whether a job manager that knows only version 1 would misread the command.
-func (c *Command) NeedsUpgrade() bool {
-	return c.Submit != nil && (c.Submit.DAG.Airflow || c.Submit.DAG.Schedule.Timetable != "") ||
-		c.Backfill != nil && c.Backfill.Fill != nil && c.Backfill.Fill.Rerun
-}
-
 // MayHaveForgotten reports whether version 1 may have dropped runs of a DAG.
 func (s *State) MayHaveForgotten(dag string) bool {
 	return len(s.of[dag]) >= keptRuns || len(s.Runs) >= keptAll

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -94,9 +93,6 @@ func TestUpgradeRepeatsNothing(t *testing.T) {
 		h.pass(3 * time.Minute)
 		if archived, inState := h.history(); len(strings.Fields(h.keys())) != 150 || len(archived) != 0 || inState != 100 {
 			t.Errorf("by the old rules, %d runs are archived and %d in the state", len(archived), inState)
-		}
-		if _, err := h.r.Do(book.Command{Submit: &book.Submit{DAG: schedule.DAG{Name: "a", Airflow: true}}}); !errors.Is(err, errNotUpgraded) {
-			t.Errorf("a DAG that older job managers would misread: %v", err)
 		}
 		h.r.Close()
 		h.book.Apply(fmt.Appendf(nil, `{"at_us":1,"do":[{"pause":{"dag":"d","paused":false,"next_us":%d}}]}`, time.Date(1999, 8, 5, 0, 0, 0, 0, time.UTC).UnixMicro()))

@@ -18,12 +18,11 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// Options configures a Runner. All are required but Changed, Dead, May, MayUpgrade, Pass, Clock, Lease and Log.
+// Options configures a Runner. All are required but Changed, Dead, May, Pass, Clock, Lease and Log.
 type Options struct {
-	Book       *book.Book
-	Archive    *archive.Archive                // takes the runs that leave the Book
-	MayUpgrade func() bool                     // every job manager knows book.Version; nil: they do
-	Append     func(entry []byte) (any, error) // to the log, for the Book
+	Book    *book.Book
+	Archive *archive.Archive                // takes the runs that leave the Book
+	Append  func(entry []byte) (any, error) // to the log, for the Book
 	// Changed is called after each entry. With lasting, the entry did more than track the progress of
 	// runs, and nothing follows from it before Changed returns.
 	Changed func(lasting bool)
@@ -46,8 +45,6 @@ type Options struct {
 type Node struct {
 	Name   string
 	Places int // for processes at a time; 0: what runs there ends, and no more begins
-	// NoBundles says that it runs an older weir, which knows neither bundles nor the Airflow package.
-	NoBundles bool
 }
 
 // A Process is one try of a task.

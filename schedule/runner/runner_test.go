@@ -30,7 +30,7 @@ type house struct {
 	store objstore.Store
 	keep  time.Duration
 	bytes int64
-	old   bool // some job managers know only version 1 of the book
+	old   bool // the log drops book.Upgrade, and so stays at version 1 of the book
 
 	mu      sync.Mutex
 	nodes   []Node
@@ -137,8 +137,7 @@ func (h *house) start() {
 	defer h.mu.Unlock()
 	old := h.old
 	h.r = Start(Options{Book: h.book, Tasks: h, Jobs: h, Look: h,
-		Archive:    archive.New(archive.Options{Store: h.store, Age: h.keep, Bytes: h.bytes}),
-		MayUpgrade: func() bool { return !old },
+		Archive: archive.New(archive.Options{Store: h.store, Age: h.keep, Bytes: h.bytes}),
 		May: func(by string) error {
 			h.mu.Lock()
 			defer h.mu.Unlock()
@@ -147,7 +146,12 @@ func (h *house) start() {
 			}
 			return nil
 		},
-		Append: func(entry []byte) (any, error) { return h.book.Apply(entry), nil },
+		Append: func(entry []byte) (any, error) {
+			if old && strings.Contains(string(entry), `{"upgrade":`) {
+				entry = []byte(`{"at_us":1,"do":[]}`)
+			}
+			return h.book.Apply(entry), nil
+		},
 		Nodes: func() []Node {
 			h.mu.Lock()
 			defer h.mu.Unlock()

@@ -109,7 +109,7 @@ func TestDeferredTasksHoldNoSlotAndSurviveTheirNode(t *testing.T) {
 		h.reply("d/manual-1/a/1", `{"result":7,"next":{"deferred":true,"state":"wait"}}`)
 		h.starts(soon, "d/manual-1/a/1.1 d/manual-1/b/1")
 		h.failOver()
-		h.setNodes(Node{Name: "old", Places: 9, NoBundles: true})
+		h.setNodes(Node{Name: "drained"})
 		h.starts(time.Minute, "")
 		h.wantStates("d/manual-1", "deferred7 failed running")
 		h.setNodes(Node{Name: "n2", Places: 1})

@@ -147,7 +147,7 @@ func (s *step) place(dag *schedule.DAG, x *instance, u *usage) (node string, ok 
 	}
 	most := 0
 	for _, n := range s.nodes {
-		if n.Places == 0 || n.NoBundles && (dag.SDK != nil || dag.Bundle != "") {
+		if n.Places == 0 {
 			continue
 		}
 		room := n.Places - u.slots[n.Name]

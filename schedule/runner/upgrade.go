@@ -1,19 +1,14 @@
 package runner
 
 import (
-	"errors"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/schedule/book"
 )
 
-var errNotUpgraded = errors.New("not all job managers support this yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
-
-// upgrade moves the state to the newest rules as soon as every job manager knows them. A state
-// without DAGs stays as it is until there is a command for it.
+// upgrade moves the state to the newest rules. A state without DAGs stays as it is
+// until there is a command for it.
 func (r *Runner) upgrade(next []book.Command) error {
-	may := r.opts.MayUpgrade == nil || r.opts.MayUpgrade()
 	var c *book.Upgrade
 	r.opts.Book.Look(func(b *book.State) {
 		if b.Upgraded() || len(b.DAGs)+len(next) == 0 {
@@ -21,21 +16,16 @@ func (r *Runner) upgrade(next []book.Command) error {
 		}
 		c = &book.Upgrade{Ran: map[string]book.Intervals{}}
 		for name := range b.DAGs {
-			if may && b.MayHaveForgotten(name) {
+			if b.MayHaveForgotten(name) {
 				c.Ran[name] = forgotten(b, name, r.opts.Clock.Now())
 			}
 		}
 	})
-	switch {
-	case c == nil:
+	if c == nil {
 		return nil
-	case may:
-		_, err := r.append([]book.Command{{Upgrade: c}})
-		return err
-	case slices.ContainsFunc(next, func(c book.Command) bool { return c.NeedsUpgrade() }):
-		return errNotUpgraded
 	}
-	return nil
+	_, err := r.append([]book.Command{{Upgrade: c}})
+	return err
 }
 
 // forgotten returns the intervals that must have run, although version 1 of the state has dropped their

@@ -74,7 +74,7 @@ func TestUpgradeNodeByNode(t *testing.T) {
 
 	far := w.launch([]string{"taskmanager", "--job-manager", c.managers[0].joins, "--name", "far", "--dir", t.TempDir()}, "WEIR_SPEAKS=98-99")
 	<-far.Done()
-	const why = `task manager "far" speaks versions 98 to 99 of weir's protocol, the job manager versions 1 to `
+	const why = `task manager "far" speaks versions 98 to 99 of weir's protocol, the job manager versions 22 to `
 	if out, err := c.weir("nodes"); err != nil || far.Wait() == nil || !strings.Contains(far.Output(), why) || !strings.Contains(out, "far cannot join the cluster: "+why) {
 		t.Errorf("it ended with %v: %s\nweir nodes says: %v\n%s", far.Wait(), far.Output(), err, out)
 	}

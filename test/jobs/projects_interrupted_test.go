@@ -19,16 +19,14 @@ import (
 )
 
 // applyThrough applies the project through a proxy. intercept gets the first request whose path has a suffix, and
-// reports whether it has responded. The proxy has no route for applies, so the command sends the requests of the steps.
+// reports whether it has responded.
 func (p *sinkProject) applyThrough(
 	ctx context.Context, suffix string, intercept func(http.ResponseWriter, *http.Request) bool,
 ) ([]byte, error) {
 	var seen atomic.Bool
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: p.cluster.address})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/applies" {
-			api.Errorf(api.NoRoute, "there is no such route").Write(w)
-		} else if !strings.HasSuffix(r.URL.Path, suffix) || seen.Swap(true) || !intercept(w, r) {
+		if !strings.HasSuffix(r.URL.Path, suffix) || seen.Swap(true) || !intercept(w, r) {
 			proxy.ServeHTTP(w, r)
 		}
 	}))
@@ -56,15 +54,21 @@ func TestApplyAwaitsAnInterruptedUpgrade(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	interrupt := func() { // leaves the record as an interrupted apply does
+		record := must(client.Projects(ctx))(t).Projects[0]
+		record.State = api.Applying
+		must(client.PutProject(ctx, record))(t)
+	}
 	for _, before := range []string{"/flow", "/plan"} {
 		p.Edit("serve.sql", "sum(v", "sum(v * id")
 		var upgrade api.JobRequest
 		killed, kill := context.WithCancel(ctx)
-		_, _ = p.applyThrough(killed, "/upgrade", func(_ http.ResponseWriter, r *http.Request) bool {
+		_, _ = p.applyThrough(killed, "/plan", func(_ http.ResponseWriter, r *http.Request) bool {
 			check(json.NewDecoder(r.Body).Decode(&upgrade))
 			kill()
 			return true
 		})
+		interrupt()
 		out := must(p.applyThrough(ctx, before, func(http.ResponseWriter, *http.Request) bool {
 			_, err := client.UpgradeJob(ctx, "serve", upgrade)
 			check(err)
@@ -78,9 +82,8 @@ func TestApplyAwaitsAnInterruptedUpgrade(t *testing.T) {
 	}
 
 	// Only the last commit is missing.
-	record, listed := must(client.Projects(ctx))(t).Projects[0], must(client.Jobs(ctx))(t)
-	record.State = api.Applying
-	must(client.PutProject(ctx, record))(t)
+	interrupt()
+	listed := must(client.Jobs(ctx))(t)
 	for sink := range listed.Jobs[0].Sinks {
 		listed.Jobs[0].Sinks[sink] = progress.Staged
 	}

@@ -12,9 +12,7 @@ import (
 
 // textReaders are the functions (file:function) and folders that may branch on the text of a message, and why.
 var textReaders = map[string]string{
-	"internal/control/released.go:fromReleased":             "released workers and task managers send only text",
 	"taskmanager/pack/refusal.go:releasedUnknownParameters": "jobs built with a released version send only text",
-	"node/leave.go:releasedUnknownNode":                     "released job managers send only text",
 	"node/systems.go:failedAtTruncate":                      "the failure of a job is stored only as text",
 	"project/sqljob/blame.go:originOf":                      "the failure of a job is stored only as text",
 

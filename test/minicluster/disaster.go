@@ -34,9 +34,8 @@ func (m *manager) newJournals() *journal.Cluster {
 			}
 			return m.append(c).Err
 		},
-		Look:  func(f func(*fsm.Machine)) { f(m.machine) },
-		Ready: func() bool { return true },
-		Now:   func() time.Time { return clock(s.now) },
+		Look: func(f func(*fsm.Machine)) { f(m.machine) },
+		Now:  func() time.Time { return clock(s.now) },
 		Random: func() string {
 			s.uuids++
 			return fmt.Sprint("random-", s.uuids)

@@ -127,11 +127,3 @@ func (c *Conn) Done(err error, format string, args ...any) error {
 func (c *Conn) During(what string, work func() error) error {
 	return c.Progress.During(func(time.Duration) string { return what }, work)
 }
-
-// OrTooOld explains the error of an operation that the job manager does not have.
-func OrTooOld(err error) error {
-	if errors.Is(err, api.NoRoute) {
-		return fmt.Errorf("the job manager runs an older weir that cannot do this, so upgrade it first: %w", err)
-	}
-	return err
-}

@@ -43,9 +43,6 @@ func (c *Conn) WithJob(cmd *cobra.Command, name string, f func(job string) error
 		return failure // something else is missing, such as an operator
 	}
 	graph, err := c.API.Lineage(cmd.Context())
-	if errors.Is(err, api.NoRoute) {
-		return failure
-	}
 	if err != nil {
 		return fmt.Errorf("%w\nThe cluster could not say whether a job writes a table of that name: %w", failure, err)
 	}

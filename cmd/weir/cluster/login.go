@@ -92,7 +92,7 @@ func (l *login) signOn(ctx context.Context, notes io.Writer) (none api.Session, 
 	defer listener.Close()
 	begun, err := l.API.BeginSignOn(ctx, api.SignOnRequest{Port: listener.Addr().(*net.TCPAddr).Port})
 	if err != nil {
-		return none, client.OrTooOld(err)
+		return none, err
 	}
 	if begun.URL == "" {
 		return none, errors.New("this cluster has no single sign-on: pass a token with --token or WEIR_TOKEN")

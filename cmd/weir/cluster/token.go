@@ -95,7 +95,7 @@ valid during the overlap.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := c.API.RotateToken(cmd.Context(), args[0], r)
 			if err != nil {
-				return client.OrTooOld(err)
+				return err
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "the old token ends within %v; the new one is not shown again\n", r.Overlap)
 			return c.Print(r, func(w io.Writer) { fmt.Fprintln(w, r.Token) })

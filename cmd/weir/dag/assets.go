@@ -35,7 +35,7 @@ the name or the URI of an asset, it lists the events of that asset.`,
 			}
 			all, err := c.API.Assets(cmd.Context())
 			if err != nil {
-				return client.OrTooOld(err)
+				return err
 			}
 			if len(args) == 0 {
 				return c.Print(all, func(w io.Writer) { printAssets(w, all.Assets) })

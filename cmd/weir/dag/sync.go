@@ -172,7 +172,7 @@ func (s *dagSync) pass(ctx context.Context, dir string) (report syncReport, err 
 	if s.sync.Prune && (len(folder.With(dagfolder.Runs)) == 0 || dagfolder.Failures(report.Changes) > 0) {
 		report.warnings = append(report.warnings, "--prune removes DAGs only while the folder has some, and no errors")
 	}
-	return report, client.OrTooOld(err)
+	return report, err
 }
 
 func (s *dagSync) show(r syncReport) error {

@@ -51,7 +51,7 @@ the command marks the whole run. It lists the tasks whose state has changed.`,
 			changes, err := c.API.MarkTasks(cmd.Context(), args[0], args[1], q)
 			switch {
 			case err != nil:
-				return client.OrTooOld(err)
+				return err
 			case q.DryRun:
 				return printChanges(c, changes, "would change")
 			}

@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/project/apply"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -66,23 +65,12 @@ func RefuseSynced(ctx context.Context, c *client.Conn, path string, all []schedu
 	return err
 }
 
-// shipBundle uploads the bundle of a DAG, which may be nil. A DAG of the stand-in does without it on an older cluster.
-func shipBundle(ctx context.Context, c *client.Conn, d *schedule.DAG, b *bundle.Bundle) error {
+// shipBundle uploads the bundle of a DAG, which may be nil.
+func shipBundle(ctx context.Context, c *client.Conn, b *bundle.Bundle) error {
 	if b == nil {
 		return nil
 	}
-	err := dagfolder.Upload(ctx, c.API, b)
-	switch {
-	case !errors.Is(err, api.NoRoute):
-		return err
-	case d.SDK != nil:
-		return fmt.Errorf("the cluster is too old to run DAGs with the Airflow package, so upgrade it or give --stand-in: %w", err)
-	case !d.Airflow:
-		return client.OrTooOld(err)
-	}
-	d.Bundle = ""
-	c.Progress.Linef("warning: %s: %s, because the cluster runs an older weir", d.Name, airflow.WithoutBundle)
-	return nil
+	return dagfolder.Upload(ctx, c.API, b)
 }
 
 // SubmitDAG uploads what a DAG needs, and then the DAG. Paths in it begin at dir.
@@ -90,7 +78,7 @@ func (s *Session) SubmitDAG(ctx context.Context, said io.Writer, d *schedule.DAG
 	if own := s.project.DAG(d.Name); own != nil {
 		return projectOperations{c: s.conn, keyFile: keyFile}.submitDAG(ctx, own)
 	}
-	if err := shipBundle(ctx, s.conn, d, b); err != nil {
+	if err := shipBundle(ctx, s.conn, b); err != nil {
 		return err
 	}
 	if err := SignDAG(d, keyFile); err != nil {

@@ -42,13 +42,13 @@ func PlanProject(ctx context.Context, c *client.Conn, p *project.Project, keyFil
 	if err == nil {
 		plan.Say, plan.Show = c.Progress.Linef, c.Progress.Show
 	}
-	return plan, client.OrTooOld(err)
+	return plan, err
 }
 
 // Supersede cancels the apply of a project that the cluster may be running, so that the next plan stays true.
 func Supersede(ctx context.Context, c *client.Conn, name string) error {
 	_, err := CancelApply(ctx, c, name)
-	if errors.Is(err, api.NotFound) || errors.Is(err, api.NoRoute) {
+	if errors.Is(err, api.NotFound) {
 		return nil
 	}
 	return err
@@ -87,7 +87,7 @@ func Apply(
 	} else if len(plan.Steps) > 0 && len(plan.Refused()) == 0 {
 		v.Files, err = storeFiles(ctx, c, p, keyFile)
 	}
-	if err != nil && ctx.Err() == nil && !errors.Is(err, api.NoRoute) {
+	if err != nil && ctx.Err() == nil {
 		c.Progress.Linef("warning: the files are not stored, so --revision cannot go back to this apply: %v", err)
 	}
 	v.Partial = v.Files != "" && len(plan.LeftOut) > 0
@@ -166,7 +166,7 @@ func (o projectOperations) Upload(ctx context.Context, j *project.Job) (string, 
 func (o projectOperations) PrepareDAG(ctx context.Context, d *project.DAG) (api.DAGDefinition, error) {
 	def := d.Definition
 	def.Tasks, def.Files = slices.Clone(def.Tasks), maps.Clone(def.Files)
-	if err := shipBundle(ctx, o.c, &def, d.Bundle); err != nil {
+	if err := shipBundle(ctx, o.c, d.Bundle); err != nil {
 		return def, err
 	}
 	err := SignDAG(&def, o.keyFile)
@@ -175,7 +175,7 @@ func (o projectOperations) PrepareDAG(ctx context.Context, d *project.DAG) (api.
 }
 
 func (o projectOperations) CheckRebuild(ctx context.Context, r api.Rebuild, req api.JobRequest) error {
-	return client.OrTooOld(RebuildDriver(o.c, o.loseHistory).Rebuild(ctx, r, &req, true))
+	return RebuildDriver(o.c, o.loseHistory).Rebuild(ctx, r, &req, true)
 }
 
 // submitDAG sends one DAG of a project with its jobs.

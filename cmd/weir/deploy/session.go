@@ -47,7 +47,7 @@ func From(ctx context.Context, c *client.Conn, path string,
 	}
 	if err != nil {
 		done()
-		return nil, nil, client.OrTooOld(err)
+		return nil, nil, err
 	}
 	return &Session{conn: c, project: l}, done, nil
 }

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -31,9 +30,6 @@ gone. A node that does not answer is named on standard error.`,
 			log, err := r.Next(cmd.Context())
 			if err != nil {
 				return err
-			}
-			if log.After == "" && (follow || node != "" || cmd.Flags().Changed("tail")) {
-				return errors.New("the job manager runs an older weir, which does not support --follow, --node and --tail: upgrade it, or leave them out")
 			}
 			if err := r.Print(log.Text); err != nil || !follow {
 				return err

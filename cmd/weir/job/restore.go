@@ -26,7 +26,7 @@ checkpoint, or from the savepoint of --from. The last job must have ended.`,
 			req.Savepoint = deploy.WholePath(req.Savepoint)
 			made, err := c.API.RestoreJob(cmd.Context(), args[0], req)
 			if err != nil {
-				return client.OrTooOld(err)
+				return err
 			}
 			if !detach {
 				j, err := deploy.AwaitRunning(cmd.Context(), c, string(made.Job))

@@ -87,7 +87,7 @@ move that folder, and restore it in any cluster.`,
 func takeSavepoint(ctx context.Context, c *client.Conn, what, job string, to location, request func() (api.Triggered, error)) error {
 	if to != "" {
 		if err := c.API.CheckSavepointTarget(ctx, api.CopyRequest{To: string(to)}); err != nil {
-			return client.OrTooOld(err)
+			return err
 		}
 	}
 	s, err := trigger(c, what, request)
@@ -113,7 +113,7 @@ func copySavepoint(ctx context.Context, c *client.Conn, job string, epoch datafl
 	err := c.During(fmt.Sprintf("copying savepoint %d of %s", epoch, job), func() error {
 		return c.API.AcrossLeaders(ctx, func() (err error) {
 			done, err = c.API.CopySavepoint(ctx, job, epoch, api.CopyRequest{To: string(to)})
-			return client.OrTooOld(err)
+			return err
 		})
 	})
 	if err != nil {

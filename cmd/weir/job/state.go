@@ -182,7 +182,7 @@ func readState[T any](ctx context.Context, c *client.Conn, job string, req api.S
 			return nil, err
 		}
 		got, err := remote(c.API, ctx, job, req)
-		return &got, client.OrTooOld(err)
+		return &got, err
 	}
 	err = withRevealed(job, func(location string) error {
 		from, err := savepoint.Open(ctx, builtin.Openers(), journal.Lookup, location)

@@ -124,7 +124,7 @@ func cancelApply(cmd *cobra.Command, c *client.Conn, checkout *config.Config, na
 	if err == nil && end.State != api.Interrupted {
 		return fmt.Errorf("the apply of %s has just ended by itself: weir status shows its result", name)
 	}
-	return c.Done(client.OrTooOld(err), "cancelled the apply of %s: its finished steps stay, and rebuilds that have "+
+	return c.Done(err, "cancelled the apply of %s: its finished steps stay, and rebuilds that have "+
 		"begun go on%s", name, project.DescribePaused(end))
 }
 

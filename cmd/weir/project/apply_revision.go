@@ -30,7 +30,7 @@ func applyRevision(cmd *cobra.Command, c *client.Conn, checkout *config.Config, 
 	defer os.RemoveAll(dir)
 	r, err := project.Restore(ctx, c.API, name, o.revision, dir, o.keyFile != "")
 	if err != nil {
-		return client.OrTooOld(err)
+		return err
 	}
 	if env := c.Target.Env; env != "" && env != r.Environment {
 		return fmt.Errorf("revision %d is one of the environment %s, and not of %s: check --env",

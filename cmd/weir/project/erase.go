@@ -42,7 +42,7 @@ erase many people at a time. The cluster continues if the command is interrupted
 		Example: `  weir erase customer=u7 card=k3 --dry-run
   weir erase --from requests.txt --yes
   weir erase --report 3`,
-		RunE: func(cmd *cobra.Command, args []string) error { return client.OrTooOld(e.run(cmd, args)) },
+		RunE: func(cmd *cobra.Command, args []string) error { return e.run(cmd, args) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&e.project, "project", "", "project to erase from, instead of that of the current folder")

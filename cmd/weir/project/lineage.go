@@ -14,7 +14,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/yamlfile"
@@ -144,7 +143,7 @@ func lineageOfCluster(ctx context.Context, t *target.Target) (from lineageSource
 	if err == nil && len(all.Projects)+len(from.scripts.Scripts) == 0 {
 		err = errors.New("the cluster has no project, and only projects have lineage: run the command in a project's folder, or weir apply one")
 	}
-	return from, client.OrTooOld(err)
+	return from, err
 }
 
 // placesOf returns the settings that say where the lake and the brokers of a target are.

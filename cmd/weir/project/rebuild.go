@@ -46,12 +46,12 @@ INSERT must append to the table from Kafka, without state, and a column must hav
 			}
 			target, err := driver.Find(ctx, args)
 			if err != nil {
-				return client.OrTooOld(err)
+				return err
 			}
 			target.Since = from
 			plan, err := driver.Plan(ctx, target)
 			if err != nil {
-				return client.OrTooOld(err)
+				return err
 			}
 			var tables []string
 			for _, s := range plan.Steps {

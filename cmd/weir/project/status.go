@@ -46,15 +46,15 @@ shows only those datasets, or the outputs of those jobs and DAGs, and the proble
 				name = c.Target.Project.Name
 			}
 			if accept != "" {
-				return client.OrTooOld(acceptFinding(ctx, c, accept))
+				return acceptFinding(ctx, c, accept)
 			}
 			if !history {
-				return client.OrTooOld(showStatus(ctx, c, name, args))
+				return showStatus(ctx, c, name, args)
 			}
 			if name == "" || len(args) > 0 {
 				return errors.New("--history is about one whole project: run it in the project's folder or with --project, and without names")
 			}
-			return client.OrTooOld(showApplies(ctx, c, name))
+			return showApplies(ctx, c, name)
 		},
 	}
 	cmd.Flags().StringVar(&name, "project", "", "project to show, instead of that of the current folder")

@@ -118,9 +118,6 @@ func (r remoteCluster) Table(ctx context.Context, path string) (*deltalake.Table
 
 func (r remoteCluster) Erasures(ctx context.Context) (*erasure.Ledger, error) {
 	all, err := r.c.API.Projects(ctx)
-	if errors.Is(err, api.NoRoute) {
-		return nil, nil
-	}
 	if err != nil || !slices.ContainsFunc(all.Projects, func(p api.Project) bool { return p.Erases }) {
 		return nil, err
 	}

@@ -251,7 +251,7 @@ var (
 func (m *Members) join(h hello, c *conn) (*member, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if err := h.Speaks.OrFirst().Meet(fmt.Sprintf("task manager %q", h.Name), "the job manager", m.opts.Speaks); err != nil {
+	if err := h.Speaks.Meet(fmt.Sprintf("task manager %q", h.Name), "the job manager", m.opts.Speaks); err != nil {
 		return nil, err
 	}
 	if h.Name == "" || h.Slots < 1 || h.Rows == "" {

@@ -206,7 +206,7 @@ func TestWhoIsListedIsKnown(t *testing.T) {
 	here, there := net.Pipe()
 	defer there.Close()
 	o.Take(here)
-	if _, err := io.WriteString(there, `{"weir_control":1,"name":"slow","slots":1,"rows":"x","build":"b1"}`+"\n"); err != nil { // it does not read the answer
+	if _, err := io.WriteString(there, `{"weir_control":1,"name":"slow","slots":1,"rows":"x","build":"b1","speaks":{"least":1,"most":99}}`+"\n"); err != nil { // it does not read the answer
 		t.Fatal(err)
 	}
 	for len(o.List()) == 0 {
@@ -288,7 +288,7 @@ func testSilenceEndsMembership(t *testing.T) {
 	}}
 	c := network.connect("leader")
 	defer c.Close()
-	if _, err := io.WriteString(c, `{"weir_control":1,"name":"mute","slots":1,"rows":"x","build":"b1"}`+"\n"); err != nil {
+	if _, err := io.WriteString(c, `{"weir_control":1,"name":"mute","slots":1,"rows":"x","build":"b1","speaks":{"least":1,"most":99}}`+"\n"); err != nil {
 		t.Fatal(err)
 	}
 	go io.Copy(io.Discard, c)
@@ -311,7 +311,7 @@ func testRefusals(t *testing.T) {
 	o.next(t, "a")
 	newer, none := named("b"), named("c")
 	newer.Speaks, none.Slots = control.Versions{Least: 98, Most: 99}, 0
-	upgrade := fmt.Sprintf(`task manager "b" speaks versions 98 to 99 of weir's protocol, the job manager versions 1 to %d: upgrade the job manager first`, control.Speaks().Most)
+	upgrade := fmt.Sprintf(`task manager "b" speaks versions 98 to 99 of weir's protocol, the job manager %s: upgrade the job manager first`, control.Speaks())
 	for want, m := range map[string]remote.Member{"already: give this one another name": named("a"), upgrade: newer, "at least one slot": none} {
 		var refused *remote.RefusedError
 		err := take(t, joinOver(t, network, m, "follower").ended)
@@ -330,7 +330,7 @@ func testRefusals(t *testing.T) {
 	}
 	c := network.connect("leader")
 	defer c.Close()
-	if _, err := fmt.Fprintf(c, `{"weir_control":1,"name":"late","slots":1,"rows":"x","build":"b1","now":%q}`+"\n", time.Now().Add(-time.Hour).Format(time.RFC3339)); err != nil {
+	if _, err := fmt.Fprintf(c, `{"weir_control":1,"name":"late","slots":1,"rows":"x","build":"b1","speaks":{"least":1,"most":99},"now":%q}`+"\n", time.Now().Add(-time.Hour).Format(time.RFC3339)); err != nil {
 		t.Fatal(err)
 	}
 	if told := take(t, o.refused); !strings.HasPrefix(told, `late: the clock of task manager "late" is 1h0m`) || !strings.Contains(told, "s behind that of the job manager: set both by") {

@@ -1,8 +1,6 @@
 package dagdef
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -24,28 +22,6 @@ func (d *DAG) allowsName(name string) bool {
 		return goodName.MatchString(name)
 	}
 	return airflowID.MatchString(name) && name != "." && name != ".."
-}
-
-// NeedsAirflowProtocol reports whether the DAG has anything that job managers before protocol version 13 would ignore.
-func (d *DAG) NeedsAirflowProtocol() bool {
-	s := d.Schedule
-	known := DAG{
-		Name: d.Name, Description: d.Description, Parameters: d.Parameters, MaxActive: d.MaxActive, Alerts: d.Alerts,
-		Airflow: d.Airflow, Files: d.Files, SignedBy: d.SignedBy, Signature: d.Signature,
-		Schedule: Schedule{When: s.When, Zone: s.Zone, Start: s.Start, End: s.End, Catchup: s.Catchup, Overlap: s.Overlap, After: s.After, Timetable: s.Timetable},
-	}
-	for _, t := range d.Tasks {
-		known.Tasks = append(known.Tasks, Task{
-			Name: t.Name, After: t.After, When: t.When, Process: t.Process, Job: t.Job, Wait: t.Wait, Retries: t.Retries, Delay: t.Delay,
-			MaxDelay: t.MaxDelay, Timeout: t.Timeout, Pool: t.Pool, Priority: t.Priority, Past: t.Past, Map: t.Map,
-		})
-	}
-	whole, err := json.Marshal(d)
-	if err != nil {
-		return true
-	}
-	part, err := json.Marshal(known)
-	return err != nil || !bytes.Equal(whole, part)
 }
 
 // checkAirflow checks the settings that come from Airflow. The tasks are sorted already.

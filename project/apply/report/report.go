@@ -5,7 +5,6 @@ package report
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -73,8 +72,7 @@ func (r *Reporter) snapshot() (report api.DeploymentReport, changed bool) {
 	return report, changed
 }
 
-// Start sends reports until stop is called, which sends the final one within a time limit. A cluster that is too old
-// to take reports is no error.
+// Start sends reports until stop is called, which sends the final one within a time limit.
 func (r *Reporter) Start(
 	ctx context.Context, send func(context.Context, api.DeploymentReport) error,
 ) (stop func(limit time.Duration) error) {
@@ -84,7 +82,7 @@ func (r *Reporter) Start(
 	go func() {
 		var err error
 		var sent time.Duration
-		for final := false; !final && !errors.Is(err, api.NoRoute); {
+		for final := false; !final; {
 			final = running.Err() != nil
 			report, changed := r.snapshot()
 			report.Final = final
@@ -102,9 +100,6 @@ func (r *Reporter) Start(
 		defer abort()
 		defer wall.AfterFunc(limit, abort).Stop()
 		finish()
-		if err := <-result; !errors.Is(err, api.NoRoute) {
-			return err
-		}
-		return nil
+		return <-result
 	}
 }

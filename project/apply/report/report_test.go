@@ -42,10 +42,6 @@ func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
 
 func TestReporterGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		old := func(context.Context, api.DeploymentReport) error { return api.NoRoute }
-		if err := New(api.DeploymentReport{}).Start(t.Context(), old)(HastyTimeout); err != nil {
-			t.Errorf("an older cluster: %v", err)
-		}
 		frozen := func(ctx context.Context, _ api.DeploymentReport) error {
 			<-ctx.Done()
 			return ctx.Err()

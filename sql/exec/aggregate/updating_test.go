@@ -1,7 +1,6 @@
 package aggregate
 
 import (
-	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -9,9 +8,6 @@ import (
 	views "github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/formats/codec"
-	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -88,15 +84,6 @@ func TestOtherFunctionsTakeRetractionsInAnyOrder(t *testing.T) {
 	f.Step("a", []fact{top})
 	f.Step("a", []fact{plantest.Gone(fact{K: 1, V: 2})}, "-3 8", "+3 9")
 	f.Step("a", []fact{plantest.Gone(fact{K: 3, V: 8})}, "-3 9", "+1 0")
-}
-
-// A job manager tells the layouts of joins by the names of types in a state's schema, and must see none here.
-func TestGroupsHaveNoLayoutOfAJoin(t *testing.T) {
-	c, err := codec.Of(reflect.TypeFor[groupState]())
-	operator.Must(err)
-	if got := control.JoinLayoutOf(c.Schema()); got != control.OtherLayout {
-		t.Errorf("the state of a group has layout %d", got)
-	}
 }
 
 // A value that repeats in a large set still counts for another filter, in another group, and after its group expired.

@@ -12,6 +12,6 @@ writeFileSync(`${folder}/schema.d.ts`, astToString(await openapiTS(description))
 const roles = Object.values(description.paths)
   .flatMap((path) => Object.values(path))
   .filter((operation) => operation["x-role"])
-  .map((operation) => [operation.operationId, operation["x-analyst"] ? "analyst" : operation["x-role"]])
+  .map((operation) => [operation.operationId, operation["x-role"]])
   .map(([name, role]) => `export const ${name} = "${role}";\n`);
 writeFileSync(`${folder}/roles.ts`, roles.sort().join(""));

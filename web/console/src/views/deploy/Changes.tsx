@@ -5,7 +5,7 @@ import { Badge } from "../../ui/Badge";
 import { Notice } from "../../ui/States";
 import { describeException } from "../data/Coverage";
 
-type Change = NonNullable<Schema["JobmanagerPreview"]["changes"]>[number];
+type Change = NonNullable<Schema["ModelPreview"]["changes"]>[number];
 
 function columnChanges({ before, after }: Change): string[] {
   if (!after) return [];

@@ -24,7 +24,7 @@ export function Faults({ faults, tone = "bad" }: { faults?: Schema["Fault"][]; t
 const names = (datasets?: Schema["Dataset"][]): string | undefined =>
   datasets?.map(({ kind, name }) => `the ${kind} ${name}`).join(", ");
 
-function Fates({ preview }: { preview: Schema["JobmanagerPreview"] }): ReactNode {
+function Fates({ preview }: { preview: Schema["ModelPreview"] }): ReactNode {
   if (preview.nodes ?? preview.changes) return <Changes changes={preview.changes ?? []} />;
   const fates = (preview.states ?? []).map(({ operator, state, fate, added, dropped }) => ({
     name: state ? `${operator}: ${state}` : operator,

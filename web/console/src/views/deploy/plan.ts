@@ -18,7 +18,7 @@ export interface Plan {
   existing?: Schema["Job"];
   /** Whether it runs, and is upgraded. */
   upgrade: boolean;
-  preview?: Schema["JobmanagerPreview"];
+  preview?: Schema["ModelPreview"];
 }
 
 export const isOver = (phase: string): boolean => ["finished", "failed", "canceled"].includes(phase);
@@ -27,7 +27,7 @@ const compile = (source: Schema["JobSource"], { params }: Choices, dryRun: boole
   body(api.POST("/packs/compile", { body: { ...source, params: { ...source.params, ...params }, dry_run: dryRun } }));
 
 /** Makes a request with a new upload, because each request consumes one. */
-async function requestOf(code: Code, choices: Choices): Promise<Schema["JobmanagerRequest"]> {
+async function requestOf(code: Code, choices: Choices): Promise<Schema["ModelRequest"]> {
   if (code instanceof File) {
     const headers = { "Content-Type": "application/octet-stream" };
     return {

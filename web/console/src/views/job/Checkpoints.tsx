@@ -12,7 +12,7 @@ import { Name } from "../../ui/Text";
 import { Restore } from "./Restore";
 
 export function Checkpoints({ job }: { job: Schema["Job"] }): ReactNode {
-  const restore = (epoch: Schema["FsmEpochRecord"]): ReactNode => (
+  const restore = (epoch: Schema["ModelEpochRecord"]): ReactNode => (
     <ActionButton text="Restore" icon={History} role={needs.RestoreJob}>
       {(close) => <Restore job={job} from={epoch} onClose={close} />}
     </ActionButton>

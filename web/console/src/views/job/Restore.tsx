@@ -11,7 +11,7 @@ export function Restore({
   job,
   from,
   onClose,
-}: Closable & { job: Schema["Job"]; from?: Schema["FsmEpochRecord"] }): ReactNode {
+}: Closable & { job: Schema["Job"]; from?: Schema["ModelEpochRecord"] }): ReactNode {
   const savepoints = (job.epochs ?? []).filter(({ kind }) => kind === "savepoint");
   const [savepoint, setSavepoint] = useState(
     (from ?? (job.phase === "canceled" ? job.epochs?.at(-1) : undefined))?.key ?? "",

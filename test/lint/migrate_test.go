@@ -1,0 +1,32 @@
+package lint
+
+import (
+	"slices"
+	"testing"
+)
+
+// restorers are the packages that restore or open stored things, and what they convert.
+var restorers = map[string]string{}
+
+// Only the code that restores or opens stored things knows the forms of earlier releases.
+func TestOnlyRestorersMigrate(t *testing.T) {
+	report(t, "stored things are converted once, where they are opened. "+
+		"Cure: convert there, and list that package in test/lint/migrate_test.go", migrationFaults(mustPackages(t)))
+
+	planted := &pkg{ImportPath: module + "/sql/optimize", Imports: within("internal/migrate")}
+	if got := migrationFaults([]*pkg{planted}); len(got) != 1 {
+		t.Errorf("the planted import is reported as %q", got)
+	}
+}
+
+func migrationFaults(pkgs []*pkg) (bad []string) {
+	for _, p := range pkgs {
+		switch imports, listed := slices.Contains(p.Imports, module+"/internal/migrate"), restorers[p.dir()] != ""; {
+		case imports && !listed:
+			bad = append(bad, p.dir()+" imports internal/migrate")
+		case listed && !imports:
+			bad = append(bad, p.dir()+" is listed, and migrates nothing")
+		}
+	}
+	return bad
+}
