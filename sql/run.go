@@ -70,7 +70,9 @@ func (s *Session) dispatch(ctx context.Context, f *stmt.Fragment, statement synt
 			return s.retry(changeTries, func() error { return s.writer.ChangeRows(ctx, f, n, out) })
 		})
 	case *syntax.CopyInto:
-		return s.retry(statementTries, func() error { return s.writer.CopyInto(ctx, f, n, out) })
+		return s.settings.Idempotent(ctx, func(ctx context.Context) error {
+			return s.retry(statementTries, func() error { return s.writer.CopyInto(ctx, f, n, out) })
+		})
 	case *syntax.Clone:
 		return s.retry(statementTries, func() error { return s.ddl.Clone(ctx, f, n, out) })
 	case *syntax.Convert:

@@ -3,7 +3,6 @@ package sql
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/ddl"
@@ -65,9 +63,10 @@ type Options struct {
 	GrantsOnFiles bool
 	// TrustFunctions lets a Confined session call the Python functions of Functions. It can still declare none.
 	TrustFunctions bool
-	// Once names this run of the statements: one that writes and was done before under the same
-	// name is not done again.
+	// Once is an idempotency key: a statement that has taken effect under it does not run again.
 	Once string
+	// OnlyScript says that a single script runs under Once, so a recorded statement that it lacks was edited.
+	OnlyScript bool
 	// Timeout ends a statement that takes longer; 0: none does.
 	Timeout time.Duration
 	// Parquet takes the rows of the one query among the statements as a Parquet file, and its
@@ -105,7 +104,7 @@ type Session struct {
 	tx     *Transaction
 
 	args   map[string]any          // values of the parameters of what runs
-	once   string                  // Options.Once and the number of the statement
+	once   string                  // the Delta transaction identifier of what runs, under Options.Once
 	places map[string][]lake.Place // of tables whose names differ in the case of letters alone, by the name in small ones
 	views  map[string]shownAt      // versions of the tables that are views, by the view's name
 	open   []string                // views of the catalog whose query is being read
@@ -269,33 +268,38 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 		src = string(text)
 	}
 	s.args = args
-	all, times := syntax.Split(src, s.grammar()), map[string]int{}
-	for i, span := range all {
-		ctx, text := ctx, span.Of(src)
-		if s.opts.Once != "" { // the text may have moved in the file since
-			times[text]++
-			s.once = fmt.Sprintf("%s/%x.%d", s.opts.Once, sha256.Sum256([]byte(text)), times[text])
-			ctx = deltalake.Once(ctx, s.once, 1)
-		}
-		control, err := syntax.ParseControl(text)
-		switch {
-		case s.remote != nil:
-			err = s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.remote.Run(ctx, text, out) })
-		case err != nil:
-			err = s.fragment(src, span).Located(err)
-		case control != nil:
-			err = s.tx.control(ctx, control, out)
-		default:
-			err = s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.statement(ctx, src, span, out) })
-		}
+	all := syntax.Split(src, s.grammar())
+	run := func(i int) error { return s.runSpan(ctx, src, all[i], out) }
+	if s.opts.Once != "" {
+		r, err := s.resume(ctx, src, all)
 		if err != nil {
-			if len(all) > 1 {
-				return &StatementError{Number: i + 1, From: span.From, To: span.To, Err: err}
-			}
+			return err
+		}
+		run = func(i int) error { return s.runOnce(ctx, r, i, src, all[i], out) }
+	}
+	for i, span := range all {
+		if err := run(i); err != nil && len(all) > 1 {
+			return &StatementError{Number: i + 1, From: span.From, To: span.To, Err: err}
+		} else if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// runSpan runs one statement of a script, which may begin or end a transaction.
+func (s *Session) runSpan(ctx context.Context, src string, span syntax.Span, out Output) error {
+	text := span.Of(src)
+	control, err := syntax.ParseControl(text)
+	switch {
+	case s.remote != nil:
+		return s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.remote.Run(ctx, text, out) })
+	case err != nil:
+		return s.fragment(src, span).Located(err)
+	case control != nil:
+		return s.tx.control(ctx, control, out)
+	}
+	return s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.statement(ctx, src, span, out) })
 }
 
 // A StatementError says which of several statements has failed.

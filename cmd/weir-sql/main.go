@@ -189,7 +189,9 @@ func command() *cobra.Command {
 	f.IntVar(&o.Threads, "threads", 0, "number of threads per query (default all)")
 	f.StringVar(&o.Temp, "temp", "", "folder for data that is spilled to disk")
 	f.StringVar(&cache, "cache", "", "disk space in --temp for data from object stores, shared by all clients (default 2GiB, at most a quarter of the free space)")
-	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has already committed under this key is not applied again")
+	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has taken effect under this key does not run again")
+	f.BoolVar(&o.OnlyScript, "only-script", false, "no other statements run under the key of --once, as in an sql task")
+	f.Lookup("only-script").Hidden = true
 	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
 	addServerFlags(cmd, server)
 	kafka.addFlags(cmd)

@@ -69,7 +69,7 @@ func sqlTask(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	return process.RunSQL(cmd, append([]string{"--file", args[0], "--once", os.Getenv("WEIR_ONCE")}, params...))
+	return process.RunSQL(cmd, append([]string{"--file", args[0], "--once", os.Getenv("WEIR_ONCE"), "--only-script"}, params...))
 }
 
 // auditTask belongs to no DAG. The leader starts it to audit a view.

@@ -301,6 +301,9 @@ func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(Statement) b
 		if err != nil {
 			return nil, err
 		}
+		if info.Path >= progressDir { // it can have many objects, and follows all days
+			break
+		}
 		if !strings.HasSuffix(info.Path, ".jsonl") {
 			continue
 		}

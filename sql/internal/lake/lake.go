@@ -37,6 +37,8 @@ type Lake struct {
 	plain []string // the locations of the tables in Hive's formats that the statement has opened
 	Tx    *Staging
 
+	Touched Touched // by the statement that runs
+
 	GuardsFiles bool      // grants also apply to the files that statements name by their paths
 	outliers    []outlier // nil until they are needed
 
@@ -72,7 +74,7 @@ func (l *Lake) shown() string { return l.Root }
 
 // Begin forgets what a statement has seen: the next sees what is new.
 func (l *Lake) Begin() {
-	l.letters, l.reads, l.plain = map[string]Place{}, reads{}, nil
+	l.letters, l.reads, l.plain, l.Touched = map[string]Place{}, reads{}, nil, Touched{}
 	l.now, l.seen = map[string]*deltalake.Table{}, map[*deltalake.Table]*deltalake.Snapshot{}
 }
 

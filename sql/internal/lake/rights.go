@@ -38,6 +38,7 @@ func (l *Lake) MayChangeNow() error {
 	case l.guard.verb != "":
 		return &TransactionError{l.guard.verb}
 	}
+	l.Touched.Writes = true
 	return nil
 }
 
@@ -95,6 +96,7 @@ func (l *Lake) ResetGrants(ctx context.Context, path []string) error {
 
 // MayUse is May for any object. It reports a read to the observer of the context.
 func (l *Lake) MayUse(ctx context.Context, on catalog.Object, need ...catalog.Right) error {
+	l.Touched.note(on, need)
 	err := l.decide(ctx, on, need...)
 	if slices.Contains(need, catalog.Select) {
 		catalog.Observe(ctx, catalog.Event{Action: "read", On: on, Denied: err != nil})
