@@ -145,6 +145,7 @@ type Runs struct {
 type RunRequest struct {
 	Day        string            `json:"day,omitempty" doc:"The day of its data interval. The default is now."`
 	Parameters map[string]string `json:"parameters,omitempty"`
+	Rerun      bool              `json:"rerun,omitempty" doc:"Run the day although the schedule has run it, or will."`
 
 	Conf          json.RawMessage `json:"conf,omitempty" doc:"Airflow's dag_run.conf: an object of at most 64 KiB."`
 	RunID         string          `json:"run_id,omitempty" doc:"Airflow's id of the run. No other run of the DAG may have it."`
@@ -168,6 +169,7 @@ type PauseRequest struct {
 type ClearRequest struct {
 	Tasks  []string `json:"tasks" doc:"The default is those that failed."`
 	DryRun bool     `json:"dry_run,omitempty" doc:"Only return the tasks that would run again."`
+	Rerun  bool     `json:"rerun,omitempty" doc:"Also repeat the SQL statements that a failed task has finished."`
 }
 
 // A MarkRequest sets the state of tasks by hand.

@@ -34,6 +34,7 @@ func (a dagAPI) clear(r *http.Request, q api.ClearRequest) (changes api.TaskChan
 	if err != nil {
 		return changes, err
 	}
+	first.command.Rerun = q.Rerun
 	runs, err := a.followMarkers(r.Context(), first)
 	if err != nil {
 		return changes, err

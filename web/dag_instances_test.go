@@ -153,3 +153,28 @@ func TestAPausedOnceDAGRunsWhenResumed(t *testing.T) {
 		t.Errorf("the run is %+v", run)
 	}
 }
+
+// A day has one interval and one run, whether a user or a backfill starts it.
+func TestADayRunsOnce(t *testing.T) {
+	t.Parallel()
+	c, ctx := newConsole(t, node.Options{}), t.Context()
+	for name, when := range map[string]string{"nightly": "0 2 * * *", "hourly": "@hourly"} {
+		d := schedule.DAG{Name: name, Schedule: schedule.Schedule{When: when}}
+		d.Tasks = []schedule.Task{{Name: "a", Wait: &schedule.Wait{For: time.Microsecond}}}
+		noError(t, c.submitter.SubmitDAG(ctx, d))
+	}
+	run := c.runToEnd("nightly", api.RunRequest{Day: "2026-03-02"})
+	if start := time.Date(2026, 3, 2, 2, 0, 0, 0, time.UTC); !run.Start.Equal(start) || !run.End.Equal(start.AddDate(0, 0, 1)) {
+		t.Errorf("the interval is from %s to %s, want that of the schedule", run.Start, run.End)
+	}
+	plan, err := c.operator.Backfill(ctx, "nightly", api.BackfillRequest{From: "2026-03-01", To: "2026-03-03", DryRun: true})
+	if err != nil || plan.Runs != 2 || plan.Skipped != 1 {
+		t.Errorf("the backfill: %+v, %v, want 2 runs and 1 skipped", plan, err)
+	}
+	for _, tt := range [][2]string{{"nightly", "2026-03-02"}, {"nightly", "2999-01-01"}, {"hourly", "2026-03-02"}} {
+		if _, err := c.operator.StartRun(ctx, tt[0], api.RunRequest{Day: tt[1]}); err == nil || !strings.Contains(err.Error(), "--rerun") {
+			t.Errorf("%v: got %v, want a refusal that names --rerun", tt, err)
+		}
+		c.runToEnd(tt[0], api.RunRequest{Day: tt[1], Rerun: true})
+	}
+}

@@ -92,28 +92,49 @@ func manualRun(def *schedule.DAG, q api.RunRequest) (*book.Begin, error) {
 	if err := checkRunParameters(def, q.Parameters); err != nil {
 		return nil, err
 	}
-	times, err := def.Schedule.Times()
-	if err != nil {
-		return nil, err
-	}
 	start := q.LogicalDate
 	if start.IsZero() {
 		start = clock.Wall().Now()
 	}
-	end := start
+	b := &book.Begin{DAG: def.Name, Kind: book.Manual, Parameters: q.Parameters, Start: start.UnixMicro(), End: start.UnixMicro()}
 	if q.Day != "" {
-		if start, end, err = times.OfDay(q.Day); err != nil {
-			return nil, api.Wrap(api.InvalidRequest, err)
-		}
-		if (def.SDK != nil || q.RunID != "" || !q.RunAfter.IsZero()) && (start.Year() < 1000 || end.Year() > 9000) {
-			return nil, api.Errorf(api.InvalidRequest, "the day %s is out of range: want a year from 1000 to 9000", q.Day)
+		if err := setDay(b, def, q); err != nil {
+			return nil, err
 		}
 	}
-	b := &book.Begin{DAG: def.Name, Kind: book.Manual, Parameters: q.Parameters, Start: start.UnixMicro(), End: end.UnixMicro()}
 	if q.Conf != nil || q.RunID != "" || q.NoLogicalDate || !q.LogicalDate.IsZero() || !q.RunAfter.IsZero() {
 		b.Trigger = &book.Trigger{RunID: q.RunID, LogicalDate: q.LogicalDate, NoLogicalDate: q.NoLogicalDate, RunAfter: q.RunAfter, Conf: q.Conf}
 	}
 	return b, nil
+}
+
+// setDay gives a manual run the interval of its day. A day runs once, whether a user, the schedule or a backfill
+// starts it, unless the request asks for a rerun.
+func setDay(b *book.Begin, def *schedule.DAG, q api.RunRequest) error {
+	times, err := def.Schedule.Times()
+	if err != nil {
+		return err
+	}
+	start, end, scheduled, err := times.OfDay(q.Day)
+	if err != nil {
+		return api.Wrap(api.InvalidRequest, err)
+	}
+	if (def.SDK != nil || q.RunID != "" || !q.RunAfter.IsZero()) && (start.Year() < 1000 || end.Year() > 9000) {
+		return api.Errorf(api.InvalidRequest, "the day %s is out of range: want a year from 1000 to 9000", q.Day)
+	}
+	b.Start, b.End = start.UnixMicro(), end.UnixMicro()
+	switch {
+	case scheduled == dagdef.OneRun && !end.After(clock.Wall().Now()):
+		b.OfSchedule, b.Rerun = true, q.Rerun
+	case q.Rerun:
+	case scheduled == dagdef.OneRun:
+		return api.Errorf(api.Refused, "the schedule of %s runs the day %s at %s, when its interval has ended: "+
+			"wait for that run, or start an additional one with --rerun", def.Name, q.Day, end.Format(time.RFC3339))
+	case scheduled == dagdef.SeveralRuns:
+		return api.Errorf(api.Refused, "the schedule of %s has several runs on %s: weir dag backfill %[1]s --from %[2]s "+
+			"starts those that are missing, and --rerun starts an additional run for the whole day", def.Name, q.Day)
+	}
+	return nil
 }
 
 func checkRunParameters(def *schedule.DAG, parameters map[string]string) error {

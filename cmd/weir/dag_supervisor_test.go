@@ -214,7 +214,7 @@ func TestSupervisorRunsAirflow2Names(t *testing.T) {
 	r.ok("dag", "submit", "--python", olderAirflow(t), "--airflow", "2", filepath.Join(r.data, "nightly/old_names.py"))
 	r.eventually("the scheduled run", func() bool { return strings.Contains(r.ok("dag", "runs", "old_names"), "2026-03-01") })
 	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
-	r.ok("dag", "run", "old_names", "--day", "2026-03-01")
+	r.ok("dag", "run", "old_names", "--day", "2026-03-01", "--rerun")
 	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
 }
 

@@ -84,6 +84,10 @@ type (
 		Trigger    *Trigger          `json:"trigger,omitempty"`
 		Assets     bool              `json:"assets,omitempty"`     // it consumes the DAG's queued events
 		Continuous bool              `json:"continuous,omitempty"` // it is scheduled, but has no due time
+		// OfSchedule makes a manual run that of an interval of the schedule, which then does not run again.
+		OfSchedule bool `json:"of_schedule,omitempty" since:"23"`
+		// Rerun lets such a run begin although its interval has run.
+		Rerun bool `json:"rerun,omitempty" since:"23"`
 	}
 	// Pass leaves out what was due.
 	Pass struct {
@@ -130,8 +134,10 @@ type (
 		// Renew gives new idempotency keys also to tasks that had not succeeded, if their writes are
 		// out of date. Entries of older versions lack it, and version 1 of the state ignores it.
 		Renew bool `json:"renew,omitempty"`
-		// Repeatable are those of Tasks that add nothing when they repeat their writes.
+		// Repeatable is only in stored entries: those of Tasks that get new keys if the definition has changed.
 		Repeatable []string `json:"repeatable,omitempty"`
+		// Rerun gives new idempotency keys to all cleared tasks, so that they repeat what they have written.
+		Rerun bool `json:"rerun,omitempty" since:"23"`
 		// Reset clears all tasks, and stops those that are running.
 		Reset bool `json:"reset,omitempty"`
 	}
@@ -368,6 +374,9 @@ func (s *State) begin(c *Begin, at int64) (any, error) {
 		return nil, err
 	}
 	switch {
+	case c.OfSchedule && !c.Rerun && s.HasRun(c.DAG, c.Start, c.End):
+		return nil, refuse("that day of %s has had its run: weir dag clear repeats its failed tasks, "+
+			"and --rerun starts another run, which writes everything again", c.DAG)
 	case c.Assets && !s.Definitions[d.Definition].Schedule.Assets.Met(d.Events):
 		return nil, refuse("the asset events of %s do not meet its condition", c.DAG)
 	case c.Assets:
@@ -403,6 +412,9 @@ func (s *State) begin(c *Begin, at int64) (any, error) {
 	if s.Upgraded() {
 		r.Instance, r.Queued = s.newInstance(at), true
 		d.record(r)
+	}
+	if c.OfSchedule {
+		d.Ran = d.Ran.with(r.Start, r.End)
 	}
 	if c.Assets {
 		r.Events, d.Events = d.Events, nil

@@ -43,7 +43,8 @@ func (s *State) clear(c *Clear, at int64) ([]string, error) {
 	var again []string
 	for _, d := range def.Tasks {
 		if t := tasks[d.Name]; behind[d.Name] {
-			tasks[d.Name] = t.cleared(t.Phase == Succeeded || c.Renew && s.Upgraded() && c.outdated(&d, behind, now != r.Definition))
+			tasks[d.Name] = t.cleared(t.Phase == Succeeded || c.Rerun ||
+				c.Renew && s.Upgraded() && c.outdated(&d, behind, now != r.Definition))
 		}
 		if behind[d.Name] || r.Tasks[d.Name] == nil {
 			again = append(again, d.Name)
@@ -102,8 +103,8 @@ func (s *State) reopen(r *Run) {
 }
 
 // outdated reports whether a cleared task must repeat the writes that it committed before it failed.
-// That is so if an upstream task runs again. After a change of the definition it is so only for a
-// repeatable task: correcting a later statement must not repeat an INSERT.
+// That is so if an upstream task runs again. After an edit, an SQL task finds out by itself which
+// statements are outdated.
 func (c *Clear) outdated(t *schedule.Task, cleared map[string]bool, redefined bool) bool {
 	return follows(t, cleared) || redefined && slices.Contains(c.Repeatable, t.Name)
 }

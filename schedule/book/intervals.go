@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// Intervals records which data intervals of a DAG have had a scheduled or backfill run. Each
+// Intervals records which data intervals of a DAG have had a run. Each
 // element is the start and the end of a stretch of time in microseconds. The stretches are sorted
 // and do not touch, so a schedule that has never missed a run needs only one.
 type Intervals [][2]int64
@@ -50,7 +50,7 @@ func (s *State) HasRun(dag string, start, end int64) bool {
 	return s.DAGs[dag].Ran.Covers(start, end) || s.Runs[Key(dag, RunOf(end))] != nil
 }
 
-// record notes the interval of a run. Manual and event runs do not count for the schedule.
+// record notes the interval of a run that the schedule or a backfill has started.
 func (d *DAG) record(r *Run) {
 	if r.Kind == Scheduled || r.Kind == Backfills {
 		d.Ran = d.Ran.with(r.Start, r.End)

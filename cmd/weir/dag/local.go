@@ -227,7 +227,7 @@ func (t *Test) Run(ctx context.Context, path string, logs io.Writer) (name strin
 		err = local.submit(ctx, all[i], filepath.Dir(path))
 	}
 	if err == nil {
-		run, err = local.run(ctx, name, api.RunRequest{Day: t.day, Parameters: t.Params, Conf: t.conf})
+		run, err = local.run(ctx, name, api.RunRequest{Day: t.day, Rerun: true, Parameters: t.Params, Conf: t.conf})
 	}
 	return name, run, err
 }
@@ -268,7 +268,7 @@ func (l *localRuns) submit(ctx context.Context, d schedule.DAG, dir string) erro
 			j.Pack = path
 		}
 	}
-	d.Alerts, d.Schedule, d.StartPaused = schedule.Alerts{}, d.Schedule.Manual(), false
+	d.Alerts, d.Schedule, d.StartPaused = schedule.Alerts{}, d.Schedule.ForTest(), false
 	return l.cluster.Scheduler.SubmitDAG(ctx, d, "test")
 }
 

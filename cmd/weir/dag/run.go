@@ -25,9 +25,12 @@ func runCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "run DAG [-- KEY=VALUE ...]", Short: "Trigger a run of a DAG", Args: cobra.MinimumNArgs(1),
 		Long: `Starts a run and prints its id. The run is queued while the DAG has max_active_runs active runs.
---param and the arguments after -- override the DAG's parameters for this run.`,
+--param and the arguments after -- override the DAG's parameters for this run.
+
+With --day, the run has the interval that the schedule gives that day, and neither the schedule nor
+a backfill runs that interval again.`,
 		Example: `  weir dag run nightly --wait
-  weir dag run nightly --day 2026-01-31 -- region=north
+  weir dag run nightly --day 2026-01-31 --rerun -- region=north
   weir dag run etl --conf '{"regions": ["north", "south"]}'`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if q.Parameters, err = cli.Params(cmd, args[1:]); err != nil {
@@ -52,6 +55,7 @@ func runCommand(c *client.Conn) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&q.Day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
+	cmd.Flags().BoolVar(&q.Rerun, "rerun", false, "run the day although the schedule has run it, or will")
 	cmd.Flags().StringVar(&conf, "conf", "", "JSON object that the tasks of an Airflow file get as dag_run.conf")
 	cmd.Flags().StringVar(&q.RunID, "run-id", "", "Airflow's run_id, which no other run of the DAG may have")
 	cmd.Flags().StringVar(&date, "logical-date", "", "Airflow's logical date, which no other run of the DAG may have (default: now)")

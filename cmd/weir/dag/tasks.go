@@ -33,6 +33,7 @@ TASK, it clears the tasks that failed.`,
 			return c.Done(err, "run %s of %s is cleared and continues", args[1], args[0])
 		},
 	}
+	cmd.Flags().BoolVar(&q.Rerun, "rerun", false, "also repeat the SQL statements that a failed task has finished")
 	cmd.Flags().BoolVar(&q.DryRun, "dry-run", false, "list the tasks that would run again, and change nothing")
 	return cmd
 }

@@ -207,13 +207,35 @@ func (t *Times) Backfill(fromText, toText string, now time.Time) (first, last ti
 	return first, last, nil
 }
 
-// OfDay returns the interval of a manual run for a day, which may also be a time.
-func (t *Times) OfDay(day string) (start, end time.Time, err error) {
+// DayRuns says how many runs a schedule has for a day.
+type DayRuns int
+
+// The values of DayRuns.
+const (
+	NoRun DayRuns = iota
+	OneRun
+	SeveralRuns
+)
+
+// OfDay returns the interval of a manual run for a day, which may also be a time. That is the interval of the
+// schedule's run if it has one for the day, and otherwise the calendar day.
+func (t *Times) OfDay(day string) (start, end time.Time, runs DayRuns, err error) {
 	at, err := Instant(day, t.dayZone())
-	if t.timetable == TriggerTimetable {
-		return at.AddDate(0, 0, -1), at, err
+	if err != nil {
+		return start, end, NoRun, err
 	}
-	return at, at.AddDate(0, 0, 1), err
+	// An error means that a backfill would find no run either.
+	if first, last, err := t.Backfill(day, day, at.AddDate(100, 0, 0)); err == nil {
+		if runs = SeveralRuns; first.Equal(last) {
+			unbounded := t.ForBackfill(first)
+			start, end = unbounded.Interval(first)
+			return start, end, OneRun, nil
+		}
+	}
+	if t.timetable == TriggerTimetable {
+		return at.AddDate(0, 0, -1), at, runs, nil
+	}
+	return at, at.AddDate(0, 0, 1), runs, nil
 }
 
 // dayZone returns the zone in which users name the days of runs.
