@@ -61,7 +61,7 @@ require (
 	github.com/tetratelabs/wazero v1.12.0
 	github.com/theory/jsonpath v0.20.0
 	github.com/tinylib/msgp v1.6.5
-	github.com/twmb/franz-go v1.22.6 // see "Versions of franz-go" in docs/internals/connectors.md
+	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.2
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -16,8 +15,8 @@ import (
 	"github.com/weirstream/weir/node/datasets"
 )
 
-// This file adds the identity of the cluster to the settings of each deployment that reads a database. Two clusters
-// that run the same job must not share a PostgreSQL replication slot or a MySQL server id.
+// This file adds the identity of the cluster to the settings of each deployment. Two clusters that run the same job must
+// not share a PostgreSQL replication slot, a MySQL server id or Kafka's transactional ids.
 //
 //	cluster.id             is empty in a cluster of one process, and is new after a recovery
 //	cluster.store          stands for the checkpoint store, and so outlasts a recovery and weir dev --fresh
@@ -31,10 +30,10 @@ func NewIdentity(cluster, store string) Identity {
 	return Identity{"cluster.id": cluster, "cluster.store": storeID(store)}
 }
 
-// AddTo adds the identity to the deployment of a job that reads a database. It returns any other message as it is.
+// AddTo adds the identity to a deployment. It returns any other message as it is.
 func (id Identity) AddTo(m control.Message) control.Message {
 	d, ok := m.(control.Deploy)
-	if !ok || !slices.ContainsFunc(d.Plan.Graph.Operators, ReadsDatabase) {
+	if !ok {
 		return m
 	}
 	d.Settings = control.MergeSettings(control.MergeSettings(d.Settings, id), map[string]string{

@@ -3,7 +3,6 @@ package replication
 import (
 	"testing"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 )
 
@@ -21,13 +20,10 @@ func TestStoreID(t *testing.T) {
 	}
 }
 
-func TestOnlyReadersOfDatabasesGetTheIdentity(t *testing.T) {
+func TestADeploymentGetsTheIdentity(t *testing.T) {
 	id := NewIdentity("c1", "s3://b/cp")
-	if got := id.AddTo(control.Deploy{}).(control.Deploy).Settings; got != nil {
-		t.Errorf("a job without a database gets %v", got)
-	}
-	got := id.AddTo(control.Deploy{Plan: dataflow.Plan{Graph: databaseGraph()}, LastEpoch: 3}).(control.Deploy).Settings
+	got := id.AddTo(control.Deploy{LastEpoch: 3}).(control.Deploy).Settings
 	if got["cluster.id"] != "c1" || got["cluster.store"] == "" || got["pipeline.checkpointed"] != "true" {
-		t.Errorf("a job with a database gets %v", got)
+		t.Errorf("it gets %v", got)
 	}
 }

@@ -181,8 +181,7 @@ func (w *writer) hand(some []parcel) (refused []parcel, err error) {
 	left.Store(int64(len(some)))
 	ctx := w.under.context()
 	for i, p := range some {
-		p.record.Context = nil
-		w.under.Produce(ctx, p.record, func(_ *kgo.Record, err error) {
+		w.under.produce(ctx, p.record, func(_ *kgo.Record, err error) {
 			errs[i] = err
 			if left.Add(-1) == 0 {
 				close(done)

@@ -54,6 +54,13 @@ func (l *lane) context() context.Context {
 	return l.ctx
 }
 
+// produce hands over a record that ends with ctx. franz-go would return it at once if the context of the call had
+// ended, and so before the older records of its partition. By its own context, it comes back in its turn.
+func (l *lane) produce(ctx context.Context, r *kgo.Record, promise func(*kgo.Record, error)) {
+	r.Context = ctx
+	l.Produce(context.Background(), r, promise)
+}
+
 // Close ends the client and the context.
 func (l *lane) Close() {
 	l.Client.Close()

@@ -277,7 +277,7 @@ func (o *outbox) send(client *lane, enc *encoder, b spi.Batch, from int) (consum
 		s.gen.records++
 		o.held.Add(cost)
 		consumed++
-		client.Produce(ctx, r, s.promise)
+		client.produce(ctx, r, s.promise)
 		if s.n == slabRecords || len(s.buf) >= slabBytes {
 			o.seal()
 		}

@@ -40,29 +40,22 @@ type producerEpoch struct {
 	epoch int16
 }
 
-// advance gives a client a new producer epoch. The journal must have its transaction as finished, because
-// InitProducerID aborts a prepared one. After an error, the client must not be used again.
-func (p protocol) advance(ctx context.Context, client *kgo.Client) (err error) {
-	var before, after producerEpoch
-	if before.pid, before.epoch, err = client.ProducerID(ctx); err != nil {
-		return err
-	}
-	end := kgo.TryCommit // the answer to a repeated commit has the new epoch
+// advance gives a client a new producer epoch, once the journal has its transaction as finished. If it returns false,
+// the client must be replaced. That is always so on Kafka 3, where only InitProducerID raises the epoch: franz-go sends
+// that for a new client, and has no call for it.
+func (p protocol) advance(ctx context.Context, client *kgo.Client) bool {
 	if p == kafka3 {
-		// The library has no call for InitProducerID, but sends one in place of the abort that follows an unconfirmed
-		// commit. A new client would cost connections and logins at every checkpoint.
-		cancelled, cancel := context.WithCancel(ctx)
-		cancel()
-		_ = client.EndTransaction(cancelled, kgo.TryCommit)
-		end = kgo.TryAbort
+		return false
 	}
-	if err := client.EndTransaction(ctx, end); err != nil {
-		return err
+	var before, after producerEpoch
+	var err error
+	if before.pid, before.epoch, err = client.ProducerID(ctx); err == nil {
+		err = client.EndTransaction(ctx, kgo.TryCommit) // the answer to a repeated commit has the new epoch
 	}
-	if after.pid, after.epoch, err = client.ProducerID(ctx); err == nil && after == before {
-		return errors.New("the producer epoch has not changed")
+	if err == nil {
+		after.pid, after.epoch, err = client.ProducerID(ctx)
 	}
-	return err
+	return err == nil && after != before
 }
 
 // protocols knows which protocol a cluster offers, and has a client for raw requests in each. A client connects at

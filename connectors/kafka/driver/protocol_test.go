@@ -107,7 +107,8 @@ func TestZombieCommit(t *testing.T) {
 		r := newSinkRun(t, brokers, "commit_markers", "false")
 		first, used := r.prepare(), r.w.under
 		r.finish(1)
-		if second := r.prepare(); second.ID != first.ID || second.Epoch == first.Epoch || r.w.under != used {
+		if second := r.prepare(); second.ID != first.ID || second.Epoch == first.Epoch ||
+			(r.w.under == used) != (used.protocol == kafka4) {
 			t.Errorf("%v follows %v; with the same client: %v", second, first, r.w.under == used)
 		}
 		r.mustCommit(1)

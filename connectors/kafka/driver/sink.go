@@ -66,6 +66,9 @@ type writer struct {
 	producers *Producers // of Sink
 	protocols *protocols // raw is their common client
 
+	claim   *claim         // nil unless this subtask keeps it alive
+	claimed sync.WaitGroup // for the goroutine that does
+
 	markerTry   time.Duration
 	closeWithin time.Duration
 	unmarked    atomic.Bool  // a marker could not be written: no more are tried
@@ -363,10 +366,8 @@ func (w *writer) release(p *producer) {
 	ctx, cancel := context.WithTimeout(w.ctx, commitTry)
 	defer cancel()
 	_ = w.protocols.refresh(ctx) // without an answer, the present protocol still works
-	if err := p.client.protocol.advance(ctx, p.client.Client); err != nil {
-		// The transaction is committed, so a new client may take the id: it will be
-		// initialised anew, which fences this one.
-		w.env.Log.Info("kafka sink: a transactional id is initialised anew", "id", p.id, "error", err)
+	if !p.client.protocol.advance(ctx, p.client.Client) {
+		// The transaction is committed, so a new client may take the id. It initializes it, which raises the epoch.
 		p.client.Close()
 		p.client = nil
 	}
@@ -396,6 +397,7 @@ func (w *writer) Close() error {
 	w.cancel()
 	<-w.over
 	w.wg.Wait()
+	w.claimed.Wait()
 	w.mu.Lock()
 	all := slices.Concat(w.free, w.busy)
 	w.mu.Unlock()

@@ -37,6 +37,13 @@ func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 		return nil, err
 	}
 	go w.sendAgain()
+	if w.claim != nil {
+		w.claimed.Go(func() {
+			if err := w.claim.keep(w.ctx); err != nil {
+				w.lost(err)
+			}
+		})
+	}
 	return w, nil
 }
 
@@ -117,6 +124,9 @@ func (w *writer) prepareOpen(ctx context.Context, producers *Producers, restored
 		return nil
 	}
 	if err := w.protocols.negotiate(ctx, w.clock, w.cfg); err != nil {
+		return err
+	}
+	if err := w.claimIDs(ctx, len(restored) > 0); err != nil {
 		return err
 	}
 	w.forget = w.idsLive(ctx)

@@ -175,7 +175,7 @@ func release(ctx context.Context, env spi.Env, database string, slots ...string)
 		if err != nil {
 			return err
 		}
-		ours := o.owner != nil && o.owner.is(k.me) || o.owner == nil && slot == own
+		ours := o.owner != nil && o.owner.Is(k.me) || o.owner == nil && slot == own
 		if !ours || !o.exists {
 			continue
 		}

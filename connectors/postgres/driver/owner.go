@@ -10,43 +10,34 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/internal/owner"
 )
 
-// An owner is the pipeline whose changes a replication slot retains. Only it may recreate the slot or change the
-// publication. A job whose checkpoint the slot can continue becomes the owner, so ownership follows restores.
+// A slot's owner is the pipeline whose changes it retains. Only it may recreate the slot or change the publication. A
+// job whose checkpoint the slot can continue becomes the owner, so ownership follows restores.
 //
 // A slot has no comment, so its owner is the last line in that of the publication with the same name.
-type owner struct {
-	Pipeline string `json:"pipeline"`
-	Cluster  string `json:"cluster,omitempty"`
-	Store    string `json:"store"` // identifies the checkpoint store; empty if the job manager is too old to tell
-}
-
 const ownerPrefix = "Weir slot owner: "
-
-func (o owner) is(other owner) bool {
-	return o.Pipeline == other.Pipeline && (o.Store == other.Store || o.Cluster != "" && o.Cluster == other.Cluster)
-}
 
 // An ownership is what the server knows about who uses a slot.
 type ownership struct {
-	exists        bool   // the slot
-	otherDatabase string // that the slot belongs to, if it is not the source's
-	confirmed     string // the slot's position
-	wasRead       bool   // the server's statistics show that changes were read from the slot
-	published     bool   // a publication has the slot's name
-	comment       string // of that publication, without the owner
-	owner         *owner // nil if none is recorded
+	exists        bool         // the slot
+	otherDatabase string       // that the slot belongs to, if it is not the source's
+	confirmed     string       // the slot's position
+	wasRead       bool         // the server's statistics show that changes were read from the slot
+	published     bool         // a publication has the slot's name
+	comment       string       // of that publication, without the owner
+	owner         *owner.Owner // nil if none is recorded
 }
 
 // A claim is a source's claim to its slot.
 type claim struct {
 	r  *reader
-	me owner
+	me owner.Owner
 }
 
 func (r *reader) claim() claim {
-	return claim{r, owner{string(r.Env.Pipeline), r.Env.Settings["cluster.id"], r.Env.Settings["cluster.store"]}}
+	return claim{r, owner.Of(r.Env)}
 }
 
 func (k claim) read(ctx context.Context, c *session) (o ownership, err error) {
@@ -82,7 +73,7 @@ func (k claim) check(ctx context.Context, c *session) error {
 		return err
 	case o.otherDatabase != "":
 		why = "belongs to the database " + o.otherDatabase
-	case o.owner != nil && o.owner.is(k.me):
+	case o.owner != nil && o.owner.Is(k.me):
 		return nil
 	case k.r.At.At != "":
 		_, err = k.r.checkSlot(ctx, c)
@@ -138,7 +129,7 @@ func (k claim) record(ctx context.Context, c *session) (bool, error) {
 			"slot", slot, "statement", sql, "error", err)
 		return false, nil
 	}
-	if err == nil && o.exists && o.owner != nil && !o.owner.is(k.me) {
+	if err == nil && o.exists && o.owner != nil && !o.owner.Is(k.me) {
 		log.Warn(who+": the restored job has taken over the replication slot, so its previous owner cannot resume",
 			"slot", slot, "previous", o.owner.Pipeline)
 	}
