@@ -64,3 +64,33 @@ func TestRequestStep(t *testing.T) {
 		}
 	}
 }
+
+// A record that is read again gets the same keys, and no two requests of one run share a key.
+func TestIdempotencyKeySurvivesARestart(t *testing.T) {
+	keys := make(chan string, 8)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		keys <- r.Header.Get("Idempotency-Key")
+	}))
+	defer server.Close()
+	text := fmt.Sprintf(`flow: f
+source: {kafka: a}
+steps: [{each: "$.v[*]"}, {name: r, request: {url: %q, body: v}}]
+sink: {kafka: b}
+tests: [{given: [{v: [{v: 1}, {v: 1}, {v: 2}]}, {v: [{v: 1}]}], expect: [{v: 1}, {v: 1}, {v: 2}, {v: 1}]}]`, server.URL)
+	seen := map[string]int{}
+	for range 2 {
+		f, err := flow.Parse("f.yaml", []byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if results, err := flowtest.Run(f); err != nil || results[0].Says != "" {
+			t.Fatal(results, err)
+		}
+		for len(keys) > 0 {
+			seen[<-keys]++
+		}
+	}
+	if len(seen) != 4 {
+		t.Errorf("two runs of four requests have sent the keys %v, want four", seen)
+	}
+}

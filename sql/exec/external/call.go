@@ -58,11 +58,18 @@ func (p packed) String() string {
 }
 
 // callInOrder adds the operators that call f for each row and emit the results in order. Each row is serialized on its
-// own first, so that it can be checkpointed without the batch that it points into.
-func callInOrder(rows Rows, name string, f func(ctx context.Context, r Row) (Row, error), options ...stream.CallOption) Rows {
+// own first, so that it can be checkpointed without the batch that it points into. With keys, f finds the row's
+// idempotency key in its context.
+func callInOrder(
+	rows Rows, name string, keys *requestKeys, f func(ctx context.Context, r Row) (Row, error), options ...stream.CallOption,
+) Rows {
 	waiting := stream.ProcessMany(rows, name+" rows", func(out stream.Emitter[packed], rows []Row) error {
 		for i := range rows {
-			p, err := record.AppendRows(nil, rows[i:i+1])
+			row := rows[i : i+1]
+			if keys != nil {
+				row = []Row{keys.attach(rows[i])}
+			}
+			p, err := record.AppendRows(nil, row)
 			if err != nil {
 				return err
 			}
@@ -76,7 +83,11 @@ func callInOrder(rows Rows, name string, f func(ctx context.Context, r Row) (Row
 		if err != nil {
 			return Row{}, err
 		}
-		return f(ctx, rows[0])
+		row, key := detachKey(rows[0])
+		if key != "" {
+			ctx = context.WithValue(ctx, keyInContext{}, key)
+		}
+		return f(ctx, row)
 	}, append(options, stream.InOrder())...)
 }
 
@@ -108,7 +119,7 @@ func (b *Builder) AddThrottle(n *plan.Node, op plan.Throttle, rows Rows) Rows {
 	interval, inFlight := pacing(op.Rows, op.Per)
 	wait := newRateLimiter(interval)
 	pass := func(ctx context.Context, r Row) (Row, error) { return r, wait(ctx) }
-	rows = callInOrder(rows, n.Name, pass, stream.Capacity(inFlight), stream.Timeout(max(time.Minute, 2*op.Per)))
+	rows = callInOrder(rows, n.Name, nil, pass, stream.Capacity(inFlight), stream.Timeout(max(time.Minute, 2*op.Per)))
 	// The limit is for the whole job, so one subtask handles all rows.
 	return b.KeepOrder(n, rows.Parallelism(1))
 }

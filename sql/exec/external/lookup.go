@@ -54,7 +54,7 @@ func (b *Builder) addLookupByColumn(
 ) Rows {
 	b.StopTrial()
 	find = b.withRetries(find, timeout)
-	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+	return b.addEnrichment(n, rows, nil, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		value := r.Value(by)
 		if (deleted || skipNulls) && value.Kind == column.NullScalar {
 			return nil, nil
@@ -76,10 +76,10 @@ func (b *Builder) retryOptions(timeout time.Duration) []stream.CallOption {
 // addEnrichment adds the operators that append the columns returned by find to each row. They reject the rows for which
 // find returns a badRowError.
 func (b *Builder) addEnrichment(
-	n *plan.Node, rows Rows, find func(ctx context.Context, r Row, deleted bool) (*Row, error),
+	n *plan.Node, rows Rows, keys *requestKeys, find func(ctx context.Context, r Row, deleted bool) (*Row, error),
 	tries ...stream.CallOption,
 ) Rows {
-	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
+	answers := callInOrder(rows, n.Name, keys, func(ctx context.Context, r Row) (Row, error) {
 		deleted := n.Mode == plan.Upsert && r.Gone()
 		found, err := find(ctx, r, deleted)
 		if err != nil && !isBadRow(err) {

@@ -78,7 +78,7 @@ func (b *Builder) addDatabaseJoin(n *plan.Node, op plan.Join, table plan.LookupT
 	find = b.withRetries(find, callTimeout)
 	widened := *n
 	widened.Schema = column.NewSchema(slices.Concat(left.Fields, matchesSchema.Fields)...)
-	rows = b.addEnrichment(&widened, rows, func(ctx context.Context, r Row, _ bool) (*Row, error) {
+	rows = b.addEnrichment(&widened, rows, nil, func(ctx context.Context, r Row, _ bool) (*Row, error) {
 		key, ok := j.KeyOf(r)
 		if !ok {
 			return nil, nil

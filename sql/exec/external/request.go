@@ -2,7 +2,6 @@ package external
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,8 +35,7 @@ import (
 //   - Other error statuses and unreadable responses make the row a bad record. But 404 and 410 yield nulls if the step
 //     reads JSON fields, and a step with a status column accepts every final status.
 //
-// Requests are sent at least once. The retries of a request that may write share an Idempotency-Key, but a request that
-// is repeated after a restart gets a new one, unless the user sets that header.
+// Requests are sent at least once. One that may write has an Idempotency-Key: see request_key.go.
 
 const (
 	// The retry policy of a step if neither it nor the job has one.
@@ -85,7 +83,11 @@ func (b *Builder) addRequest(n *plan.Node, op plan.Lookup, rows Rows) (Rows, err
 	// With OAuth 2.0, one try may send the request twice, each time after up to two requests for a token.
 	const exchanges = 6
 	limit := b.Retry.Within + time.Duration(q.Retries+1)*(exchanges*q.Timeout+maxBackoff)
-	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+	var keys *requestKeys
+	if !q.Safe() {
+		keys = &requestKeys{step: fmt.Sprint(b.Pipeline, "/", n.Name)}
+	}
+	return b.addEnrichment(n, rows, keys, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		if deleted {
 			return nil, nil
 		}
@@ -228,8 +230,8 @@ func (q *requester) buildRequest(ctx context.Context, r Row) (*http.Request, err
 	}
 	req.Header = q.header.Clone()
 	q.authorize(req)
-	if !q.Safe() && q.Retries > 0 && req.Header.Get("Idempotency-Key") == "" {
-		req.Header.Set("Idempotency-Key", rand.Text())
+	if !q.Safe() && req.Header.Get("Idempotency-Key") == "" {
+		req.Header.Set("Idempotency-Key", keyOf(ctx))
 	}
 	for header, name := range q.HeaderColumns {
 		value, ok := values.text(name)

@@ -63,7 +63,7 @@ func (b *Builder) addRowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, er
 		mu.Unlock()
 		return query(ctx, sql, parameters, rows)
 	}
-	return b.addEnrichment(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
+	return b.addEnrichment(n, rows, nil, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		if deleted {
 			return nil, nil
 		}

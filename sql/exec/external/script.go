@@ -33,7 +33,7 @@ var answerSchema = column.NewSchema(column.Col("answer", column.Of(column.KindSt
 func (b *Builder) AddScript(n *plan.Node, op plan.Script, rows Rows) Rows {
 	b.StopTrial()
 	client := b.newScriptClient(n.Name, op)
-	answers := callInOrder(rows, n.Name, func(ctx context.Context, r Row) (Row, error) {
+	answers := callInOrder(rows, n.Name, nil, func(ctx context.Context, r Row) (Row, error) {
 		// The script does not see deletes, and its output for the old row is not kept. So the delete goes on with null
 		// columns, and only its envelope (the key and the headers of the source record) identifies it.
 		if n.Mode == plan.Upsert && r.Gone() {

@@ -85,6 +85,8 @@ func NewBuilder(g *stream.Graph, p *plan.Plan, c Config) *Builder {
 		switch op := n.Op.(type) {
 		case plan.Provenance:
 			b.Provenance = true
+		case plan.Lookup: // the idempotency key of a request is made from the position
+			b.Provenance = b.Provenance || op.Request != nil && !op.Request.Safe()
 		case plan.Aggregate:
 			if op.TextKeys { // the window step of a flow
 				b.LateReporter.message = lateMessage
