@@ -131,8 +131,8 @@ with DAG("ends", schedule_interval=None):
 	r.expect("ends", "['killed', 'skip', 'fail'] ['error']")
 }
 
-// An installed Airflow that Weir cannot use stops no file that the stand-in can run.
-func TestUnusableAirflowFallsBackToStandIn(t *testing.T) {
+// The stand-in differs from Airflow, so it replaces an installed one only on request.
+func TestUnusableAirflowIsAnError(t *testing.T) {
 	needsPython(t)
 	for version, reason := range map[string]string{"2.9.3": "2.9.3 is not supported", "3.3.0": "half installed"} {
 		t.Run(version, func(t *testing.T) {
@@ -144,18 +144,18 @@ func TestUnusableAirflowFallsBackToStandIn(t *testing.T) {
 			site, err := filepath.Abs("site")
 			rig.Check(t, err)
 			t.Setenv("PYTHONPATH", site)
-			expectOutput(t, "dag check dags", "uses its stand-in", reason, "ok a.py")
-			expectOutput(t, "dag test dags/a.py", "uses its stand-in", reason, "333")
+			expectOutput(t, "!dag check dags", "--stand-in", reason)
+			expectOutput(t, "dag check dags --stand-in", "ok a.py")
 		})
 	}
 }
 
-func TestMissingProviderFallsBackToStandIn(t *testing.T) {
+func TestMissingProviderIsAnError(t *testing.T) {
 	testenv.Part(t, "airflow")
 	inFolder(t, map[string]string{
 		"a.py": "from airflow.providers.mysql.hooks.mysql import MySqlHook\n" + pythonDAG("a", "pass"),
 		"b.py": "from airflow.providers.ssh.hooks.ssh import SSHHook\n" + pythonDAG("b", "pass"),
 	})
 	expectOutput(t, "!dag check . --python "+installed(t, "WEIR_AIRFLOW"),
-		"ok a.py: a warning: Weir uses its stand-in", "error b.py b.py:1: ModuleNotFoundError")
+		"error a.py a.py:1: ModuleNotFoundError", "error b.py b.py:1: ModuleNotFoundError")
 }

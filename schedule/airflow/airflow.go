@@ -107,7 +107,7 @@
 //     database;
 //   - check_existence and poke_interval of ExternalTaskSensor, and check_response in extra_options.
 //
-// A mapped task is accepted with a warning if it has an unsupported task argument, such as run_as_user, or its own
+// A mapped task is refused if it has an unsupported task argument, such as run_as_user, or its own
 // start_date or end_date. These arguments have no effect.
 //
 // The checks do not catch all of the following differences, so test each DAG:
@@ -118,7 +118,7 @@
 //     up to an hour later.
 //   - Assets: Only weir:// tables, and assets of a DAG in the same file, start runs. The latter do so when that DAG
 //     succeeds.
-//   - Trigger rules: all_done_min_one_success and one_done differ. The first gives a warning.
+//   - Trigger rules: all_done_min_one_success is refused, and one_done differs.
 //   - Empty task groups: One without upstream tasks or a parent adds no dependencies.
 //   - Templates: Conditions, loops and most filters need Jinja on the task managers.
 //   - execution_timeout: The task has 10 more seconds for finally blocks, on_kill and callbacks.
@@ -175,7 +175,7 @@ func Describe(ctx context.Context, python, file string, older bool) ([]schedule.
 }
 
 // describeIn is Describe for a file that may also import the modules of a DAG folder above it. It also returns
-// warnings about differences from Airflow, and about calls that will fail in a task.
+// warnings about calls that will fail in a task.
 func describeIn(ctx context.Context, python, folder, file string, older bool) ([]schedule.DAG, []string, error) {
 	python = cmp.Or(python, "python3")
 	folder, folderErr := filepath.Abs(folder)

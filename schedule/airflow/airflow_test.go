@@ -251,53 +251,38 @@ func TestJSON(t *testing.T) {
 	}
 }
 
-// expectWarnings checks that the stand-in accepts a file, with exactly these warnings. The text starts in line 4.
-func expectWarnings(t *testing.T, text string, older bool, want ...string) []schedule.DAG {
-	t.Helper()
+// The stand-in refuses what it would run differently from Airflow.
+func TestRefusesWhatWouldDiffer(t *testing.T) {
 	testenv.Program(t, "python3")
 	const imports = `from datetime import datetime
 from airflow.sdk import DAG, task
 from airflow.operators.bash import BashOperator
 `
-	file := filepath.Join(t.TempDir(), "a.py")
-	if err := os.WriteFile(file, []byte(imports+text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	dags, got, err := describeIn(t.Context(), "", filepath.Dir(file), file, older)
-	if err != nil || len(got) != len(want) {
-		t.Fatalf("got the warnings %q, want %q: %v", got, want, err)
-	}
-	for i := range want {
-		if !strings.Contains(got[i], want[i]) {
-			t.Errorf("got %q, want %q", got[i], want[i])
-		}
-	}
-	return dags
-}
-
-func TestWarnsOfIgnoredMappedArguments(t *testing.T) {
-	expectWarnings(t, `with DAG("a"):
+	for text, wants := range map[string][]string{
+		`with DAG("a", schedule=None):
     BashOperator.partial(task_id="t", run_as_user="nobody", email="a@b", retrys=1).expand(bash_command=["id"])
     BashOperator.partial(task_id="fine", owner="ada", queue=None, cwd="/", retries=1).expand(bash_command=["id"])
     task(lambda x: x, task_id="f", max_active_tis_per_dag=1, end_date=datetime(2024, 1, 1)).expand(x=[1])
-`, false, "a.py:5: mapped task t: the stand-in ignores run_as_user", "ignores email", "ignores retrys",
-		"ignores max_active_tis_per_dag", "ignores end_date")
-}
-
-func TestWarnsOfMissingAirflow2Schedule(t *testing.T) {
-	const text = `for name, more in {"old": {}, "b": {"schedule": None}, "c": {"schedule_interval": None}}.items():
+`: {"a.py:5: mapped task t: the stand-in cannot apply run_as_user", "apply email", "apply retrys",
+			"apply max_active_tis_per_dag", "apply end_date"},
+		`for name, more in {"old": {}, "fine": {"schedule": None}, "fine2": {"schedule_interval": None}}.items():
     with DAG(name, start_date=datetime(2024, 1, 1), **more):
         BashOperator(task_id="t", bash_command="id")
-`
-	expectWarnings(t, text, false)
-	if got := expectWarnings(t, text, true, "a.py:5: DAG old has no schedule")[0].Schedule.When; got != "" {
-		t.Errorf("got the schedule %q, want none", got)
+`: {"a.py:5: DAG old has no schedule"},
+		`with DAG("a"):
+    for name, rule in {"fine": "all_done", "b": "all_done_min_one_success"}.items():
+        BashOperator(task_id=name, bash_command="id", trigger_rule=rule)
+`: {"b: the stand-in lacks the trigger rule"},
+	} {
+		file := filepath.Join(t.TempDir(), "a.py")
+		err := os.WriteFile(file, []byte(imports+text), 0o600)
+		if err == nil {
+			_, err = Describe(t.Context(), "", file, true)
+		}
+		for _, want := range wants {
+			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "fine") {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
 	}
-}
-
-func TestWarnsOfDifferentTriggerRule(t *testing.T) {
-	expectWarnings(t, `with DAG("a"):
-    for rule in ("all_done", "all_done_min_one_success"):
-        BashOperator(task_id=rule, bash_command="id", trigger_rule=rule)
-`, false, "with all_done_min_one_success, Airflow skips the task")
 }

@@ -21,8 +21,7 @@ import (
 
 // This file implements dagfile.Reader. For each folder it chooses between the installed Airflow and the stand-in.
 
-// A Reader reads Airflow files with the Airflow package of an interpreter, or with the stand-in if it has none that
-// Weir can use.
+// A Reader reads Airflow files with the Airflow package of an interpreter, or with the stand-in if it has none.
 type Reader struct{}
 
 // A reading is one call of a Reader, with its options.
@@ -62,7 +61,7 @@ func (r reading) fill(ctx context.Context, result *dagfile.Result, dir string, f
 		}
 	}
 	if !r.StandIn {
-		if err := r.tryPackage(ctx, result, dir, files); err != nil {
+		if err := r.tryPackage(ctx, result, files); err != nil {
 			return err
 		}
 	}
@@ -77,40 +76,28 @@ func (r reading) fill(ctx context.Context, result *dagfile.Result, dir string, f
 	return ctx.Err()
 }
 
-// usesStandIn starts the warning about an Airflow that is installed and not used.
-const usesStandIn = "Weir uses its stand-in for Airflow (--stand-in, or stand_in: true in a project), because "
-
-// tryPackage reads the files with the installed Airflow. If there is none that works, it leaves result.Version empty:
-// what an interpreter has installed must not stop a file that the stand-in can run.
-func (r reading) tryPackage(ctx context.Context, result *dagfile.Result, dir string, files []string) error {
-	warn := func(reason string) error {
-		result.Warnings = append(result.Warnings, usesStandIn+reason)
-		return nil
+// tryPackage reads the files with the installed Airflow, and leaves result.Version empty if there is none. One that
+// cannot be used is an error, because the stand-in would run the DAGs differently.
+func (r reading) tryPackage(ctx context.Context, result *dagfile.Result, files []string) error {
+	unusable := func(reason error) error {
+		return fmt.Errorf("the installed Airflow cannot be used: %w; repair that, or choose Weir's stand-in for Airflow "+
+			"with --stand-in, or with stand_in: true in a project", reason)
 	}
 	version, err := sdk.Installed(ctx, r.Python)
 	if version != "" {
 		if err := sdk.Supported(version); err != nil {
-			return warn(err.Error())
+			return unusable(err)
 		}
 		if result.Bundle == nil {
-			return warn("Airflow " + version + " needs the whole folder on the task managers")
+			return unusable(fmt.Errorf("it needs the whole folder on the task managers, but %s",
+				strings.Join(result.Warnings, "; ")))
 		}
 		result.Files, err = r.withPackage(ctx, result.Bundle, files)
 	}
 	if errors.Is(err, sdk.ErrBroken) {
-		return warn(err.Error())
+		return unusable(err)
 	}
 	result.Version = version
-	for i, f := range result.Files {
-		if !f.LacksProvider {
-			continue
-		}
-		other := r.withStandIn(ctx, dir, []string{f.Path})[0]
-		if len(other.DAGs) > 0 {
-			other.Warnings = append(other.Warnings, usesStandIn+"a provider is missing: "+f.Err.Error())
-			result.Files[i] = other
-		}
-	}
 	return err
 }
 

@@ -47,8 +47,8 @@ type File struct {
 	Notes []string // what the user should know, such as settings that have no effect
 	Err   error
 
-	Warnings      []string // calls that will fail in a task, each with its file and line
-	LacksProvider bool     // Err is about a provider package that is not installed
+	Warnings []string // calls that will fail in a task, each with its file and line
+
 }
 
 // MightDefineDAG is the test by which Airflow's safe mode chooses the Python files to import.

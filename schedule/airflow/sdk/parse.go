@@ -42,8 +42,7 @@ type report struct {
 	Notes []string        `json:"notes"`
 	Error string          `json:"error"`
 
-	Warnings      []string `json:"warnings"`
-	LacksProvider bool     `json:"lacks_provider"`
+	Warnings []string `json:"warnings"`
 }
 
 // Parse returns a result for each of files, which are absolute or relative to the folder. Each is executed in a
@@ -67,7 +66,7 @@ func Parse(ctx context.Context, opts Options, files []string) ([]dagfile.File, e
 		if err := decoder.Decode(&r); err != nil {
 			return nil, fmt.Errorf("the parser gave no report for %s: %w", name, err)
 		}
-		parsed[i] = dagfile.File{Path: files[i], Notes: r.Notes, Warnings: r.Warnings, LacksProvider: r.LacksProvider}
+		parsed[i] = dagfile.File{Path: files[i], Notes: r.Notes, Warnings: r.Warnings}
 		parsed[i].DAGs, parsed[i].Err = r.checked(opts, filepath.ToSlash(name))
 	}
 	return parsed, nil

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any, Callable, Optional, Union
 
 from . import _load
-from ._load import fault, warn
+from ._load import fault
 
 made: list[DAG] = []  # all DAGs of the file
 _inside: list[Union[DAG, TaskGroup]] = []  # the `with` blocks around the line that runs
@@ -236,8 +236,8 @@ class DAG:
         self.start_date = start_date or self.default_args.get("start_date")
         self.end_date = end_date or self.default_args.get("end_date")
         if _load.older and self.start_date and schedule is _UNSET and schedule_interval is _UNSET and timetable is None:
-            warn("DAG %s has no schedule, so the stand-in runs it only when asked, while Airflow 2 runs it daily: "
-                 "set schedule=timedelta(days=1) or schedule=None" % dag_id)
+            fault("DAG %s has no schedule, and the stand-in lacks Airflow 2's default, which is daily: "
+                  "set schedule=timedelta(days=1) or schedule=None" % dag_id)
         self.catchup = _load.older if catchup is None else catchup
         self.params = dict(params or {})
         self.max_active_runs = max_active_runs
@@ -408,8 +408,7 @@ class BaseOperator(Node, metaclass=_Operators):
         except ValueError:
             fault("%s: Weir does not know trigger_rule=%r" % (self.task_id, trigger_rule))
         if trigger_rule == TriggerRule.ALL_DONE_MIN_ONE_SUCCESS:
-            warn("%s: with all_done_min_one_success, Airflow skips the task if an upstream task was skipped, while the "
-                 "stand-in runs it if another succeeded: install Airflow 3.2 or 3.3 if that matters" % self.task_id)
+            fault("%s: the stand-in lacks the trigger rule all_done_min_one_success: install Airflow 3.2 or 3.3" % self.task_id)
         self.params = dict(params or {})
         self.do_xcom_push, self.multiple_outputs = do_xcom_push, multiple_outputs
         self.outlets = outlets if isinstance(outlets, (list, tuple)) else [outlets] if outlets else []
@@ -570,11 +569,11 @@ class Partial:
         task = Mapped(items=items, make=lambda item: self.make(name(item)), kwargs=self.kwargs, **{
             k: v for k, v in self.kwargs.items() if k in inspect.signature(BaseOperator.__init__).parameters and k != "self"})
         for argument, cure in self.ignored(task):
-            warn("mapped task %s: the stand-in ignores %s: %s" % (task.task_id, argument, cure))
+            fault("mapped task %s: the stand-in cannot apply %s: %s" % (task.task_id, argument, cure))
         return task
 
     def ignored(self, task: Mapped) -> Iterator[tuple[str, str]]:
-        """The arguments without effect, each with its cure. Released versions accepted them, so they are no faults."""
+        """The arguments without effect, each with its cure."""
         defaults = self.kwargs.get("default_args") or {}
         given = {**defaults, **self.kwargs}
         for name, cure in BaseOperator.unknown.items():

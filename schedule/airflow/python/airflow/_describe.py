@@ -32,7 +32,7 @@ def main(path: str, python: str) -> int:
             found = [describe(dag, file, python) for dag in made if dag.tasks]
             if faults:
                 raise _load.Refused
-            warnings = _load.warnings + failing_calls(os.path.join(_load.folder, file))
+            warnings = failing_calls(os.path.join(_load.folder, file))
     except _load.Refused:
         print("\n".join(faults))
         return 3

@@ -13,7 +13,6 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 older = False  # files mean what Airflow 2 made of them
 folder = os.getcwd()  # of the file
 faults: list[str] = []
-warnings: list[str] = []
 
 
 class Refused(Exception):
@@ -37,13 +36,6 @@ def fault(text: str) -> None:
     line = "%s: %s" % (where(), text)
     if line not in faults:
         faults.append(line)
-
-
-def warn(text: str) -> None:
-    """Notes a difference from Airflow that does not stop the file."""
-    line = "%s: %s" % (where(), text)
-    if line not in warnings:
-        warnings.append(line)
 
 
 def load(path: str) -> None:

@@ -29,18 +29,6 @@ OLD_DATES = "|".join(context.DATES)
 OLD_CONTEXT = re.compile(rf"""\{{\{{[^{{}}]{{0,200}}?\b({OLD_DATES})\b|(?:\[|\.get\()['"]({OLD_DATES})['"]""")
 
 
-class MissingProviders:
-    """Is the last finder of modules, so it is asked only for those that are not installed."""
-
-    missing = False
-
-    def find_spec(self, name: str, path: Any, target: Any = None) -> None:
-        """Notes a provider that the user's code imports. Airflow itself tries many optional ones."""
-        modules = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(sys._getframe()))
-        importer = next((m for m in modules if not m.startswith(("importlib", "_frozen", "weir_airflow"))), "")
-        self.missing |= name.startswith("airflow.providers.") and not importer.startswith("airflow.")
-
-
 class Loader:
     """Is set up once. Each call of report needs a forked copy of the process."""
 
@@ -58,8 +46,6 @@ class Loader:
         with DAG("preload", schedule=Asset("file:///preload"), auto_register=False):
             task(lambda: None, task_id="preload")()
         self._record_places()
-        self._providers = MissingProviders()
-        sys.meta_path.append(self._providers)
 
     def _record_places(self) -> None:
         init, add_task = DAG.__init__, DAG.add_task
@@ -118,7 +104,6 @@ class Loader:
             "notes": notes or None,
             "warnings": warnings or None,
             "error": redact("\n".join(errors)),
-            "lacks_provider": bool(errors) and self._providers.missing,
         }
 
     def _runtime(self, dags: list[Any]) -> calls.Runtime:
