@@ -18,7 +18,7 @@ type ProjectStatus struct {
 	Problems []Problem       `json:"problems" nullable:"false" doc:"It is empty if nothing is broken."`
 	Datasets []DatasetStatus `json:"datasets" nullable:"false" doc:"The broken ones, then the stale ones, then the others."`
 
-	Findings []Problem `json:"findings,omitempty" doc:"What seems wrong with the data. With findings: strict they are problems instead."`
+	Findings []Problem `json:"findings,omitempty" doc:"What seems wrong with the data, in a project with findings: warn. Otherwise they are problems."`
 
 	Cost *ProjectCost `json:"cost,omitempty" doc:"It is missing if no job uses a store that charges for requests."`
 

@@ -17,11 +17,7 @@ import (
 )
 
 // checkTasks resolves the SQL of the DAGs against the project's tables.
-//
-// A table in the lake can have more columns than the project's files give it, and earlier releases have run tasks that
-// read those. So only a project that names a dialect, which they could not, is held to its files.
 func (l *loader) checkTasks() {
-	strict := l.Config.Language.Dialect != ""
 	var all []*schedule.DAG
 	dags, writers := map[*schedule.DAG]*DAG{}, map[api.Dataset]int{}
 	for _, d := range l.DAGs {
@@ -40,13 +36,13 @@ func (l *loader) checkTasks() {
 		case t != nil && t.View:
 			return &taskcheck.Table{Columns: t.Schema.Fields, Exact: true}
 		case declared.schema != nil:
-			return &taskcheck.Table{Columns: declared.schema.Fields, Exact: strict && !declared.external}
+			return &taskcheck.Table{Columns: declared.schema.Fields, Exact: !declared.external}
 		case t != nil && writers[d] == 1 && t.Schema.Index(lineage.AnyColumn) < 0:
-			return &taskcheck.Table{Columns: t.Schema.Fields, Exact: strict && !declared.external}
+			return &taskcheck.Table{Columns: t.Schema.Fields, Exact: !declared.external}
 		}
 		return nil
 	}
-	o := taskcheck.Options{Table: table, Functions: l.functions.Functions(), Strict: strict}
+	o := taskcheck.Options{Table: table, Functions: l.functions.Functions()}
 	for _, f := range taskcheck.Check(all, o) {
 		at := dags[f.DAG].locate(f)
 		switch f.Level {

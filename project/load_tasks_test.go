@@ -34,13 +34,7 @@ func TestTasksWithUnknownColumns(t *testing.T) {
 		{"MERGE INTO g.t t USING g.v s ON t.id = s.id WHEN MATCHED THEN UPDATE SET total = s.qyt", "s.qyt", "s.qty"},
 	} {
 		for _, dialect := range []string{"dialect: spark\n", "dialect: duckdb\n", ""} {
-			p, err := loadTask(t, projectFile+dialect, c[0])
-			if dialect == "" && strings.Contains(c[0], "g.t") { // which may have more columns in the lake
-				if err != nil {
-					t.Fatal(err)
-				}
-				err = p.Warnings
-			}
+			_, err := loadTask(t, projectFile+dialect, c[0])
 			got, place := fmt.Sprint(err), fmt.Sprintf("a.sql:2:%d: the task a ", strings.Index(c[0], c[1])+1)
 			if !strings.HasPrefix(got, place) || !strings.HasSuffix(got, "did you mean "+c[2]+"?") {
 				t.Errorf("%s%s\ngot %s", dialect, c[0], got)
@@ -121,7 +115,7 @@ func TestTasksTakeTheLanguageOfTheirProject(t *testing.T) {
 	const flags = "[--dialect=spark --ansi=false --time-zone=Asia/Tokyo]"
 	for _, c := range [][3]string{ // the keys of the project and of the DAG, and the flags of both tasks
 		{"", "", "[] []"},
-		{"", "dialect: spark\n", "[--dialect=spark] []"},
+		{"", "dialect: spark\n", "[--dialect=spark] [--dialect=spark]"},
 		{all, "", flags + " " + flags},
 		{all, "dialect: duckdb\ntime_zone: UTC\n", "[] []"},
 	} {

@@ -115,7 +115,7 @@ func TestMistakesHaveTheirFileAndLine(t *testing.T) {
 			"a.sql:3:16: nothing in the project writes bronze.ordrs: did you mean bronze.orders?"},
 		"a misspelt table in a flow":  {"", files{"f.yaml": "flow: f\nsource: {delta: bronze.ordrs}\nsink: {console: {}}\n"}, "f.yaml:2:17: nothing in the project writes bronze.ordrs: did you mean"},
 		"a misspelt table in a check": {"", files{"d.yaml": "dag: d\ntasks:\n  a: {expect: {table: bronze.ordrs, rules: ['true']}}\n"}, "d.yaml:3:23: nothing in the project writes bronze.ordrs"},
-		"a misspelt parameter of a task": {"", files{"d.yaml": "dag: d\nparameters: {least: 1}\ntasks: {a: {sql: a.sql}}\n", "a.sql": "SELECT :day,\n{'a':x} FROM bronze.orders WHERE id > :leest"},
+		"a misspelt parameter of a task": {"", files{"d.yaml": "dag: d\nparameters: {least: 1}\ntasks: {a: {sql: a.sql}}\n", "a.sql": "SELECT :day,\n{'a':1} FROM bronze.orders WHERE id > :leest"},
 			"a.sql:2:39: the parameter leest of the task a has no value, because the DAG does not declare it under parameters: did you mean least?"},
 		"a misspelt topic":           {"", files{"f.yaml": flowOf("f", "ordres", "b.f")}, "f.yaml:2:25: topic:ordres is not a topic of the project: did you mean topic:orders?"},
 		"a misspelt alert":           {"", files{config.FileName: projectFile + "alerts: {on: bronze.ordrs, stale_after: 1d, to: ops}"}, "weir.yaml:3:14: the project has no job or dataset bronze.ordrs: did"},

@@ -36,6 +36,8 @@ type Step struct {
 	Details []string         `json:"details,omitempty"`
 	Loses   []string         `json:"loses,omitempty"`   // a step with any needs consent
 	Refused string           `json:"refused,omitempty"` // a plan with any is not applied
+	// Accept has the datasets of Loses that the user has yet to name with --accept.
+	Accept []string `json:"accept,omitempty"`
 
 	// Datasets says what becomes of each output of a job.
 	Datasets []api.OutputChange `json:"datasets,omitempty"`
@@ -57,6 +59,7 @@ type Step struct {
 	exceptions map[string][]api.CoverageException // as in api.Preview
 
 	losesHistory bool // the rewrite of its table does
+	atRisk       []risk
 
 	work api.StepWork // all that the step does, but for the code of its job or its DAG
 }
@@ -99,9 +102,6 @@ func (p *Plan) Refused() []*Step { return p.steps(func(s *Step) bool { return s.
 // Supersedes reports whether the plan was made while the cluster was running another apply of the project. That one
 // has moved on since, so it must be cancelled, and the plan be made again.
 func (p *Plan) Supersedes() bool { return p.decided.before.IsBeingApplied() }
-
-// Destructive returns the steps that need consent.
-func (p *Plan) Destructive() []*Step { return p.steps(func(s *Step) bool { return s.Loses != nil }) }
 
 func (p *Plan) steps(keep func(*Step) bool) []*Step {
 	return slices.DeleteFunc(slices.Clone(p.Steps), func(s *Step) bool { return !keep(s) })

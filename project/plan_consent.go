@@ -11,8 +11,40 @@ import (
 	"github.com/weirstream/weir/project/lineage"
 )
 
-// This file decides whether a plan may add exceptions to the coverage of datasets. By default it only warns, because
-// released projects have applied such changes without a question.
+// This file decides which datasets the user must name with --accept or --lose-history: those that get a new exception
+// in their coverage, that lose rows or state, or that get rows a second time. --yes covers none of these, because a
+// script gives it whatever the plan says.
+
+// A risk is an entry of Step.Loses to which only the names of its datasets consent.
+type risk []api.Dataset
+
+// risks notes a loss of rows or state, or rows that are sent again. Without datasets, all outputs of the step's job are
+// affected.
+func (s *Step) risks(loss string, datasets ...api.Dataset) {
+	if datasets == nil {
+		for _, o := range s.job.Outputs {
+			if isKept(o) {
+				datasets = append(datasets, o.Dataset)
+			}
+		}
+	}
+	s.Loses, s.atRisk = append(s.Loses, loss), append(s.atRisk, datasets)
+}
+
+// Unaccepted returns the datasets that the plan puts at risk, and that the user has not named.
+func (p *Plan) Unaccepted() (names []string) {
+	for _, s := range p.Steps {
+		names = append(names, s.Accept...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// Destructive returns the steps that need a confirmation, because no name consents to all that they do.
+func (p *Plan) Destructive() []*Step {
+	return p.steps(func(s *Step) bool {
+		return len(s.Loses) > len(s.atRisk) || slices.ContainsFunc(s.atRisk, func(r risk) bool { return len(r) == 0 })
+	})
+}
 
 // examineTopics asks which exceptions a new job would start with. Only a topic can tell that it has lost records. The
 // preview may be refused because the apply has yet to create a table, and then the coverage shows them later.
@@ -37,9 +69,8 @@ func noteExceptions(s *Step) {
 	}
 }
 
-// checkExceptions warns of each dataset that gets a new exception. In a project with strict coverage, it refuses the step
-// unless the user has named the dataset. The environment dev is exempt, because weir dev applies each saved file.
-func (p *planner) checkExceptions() error {
+// checkConsent compares the plan with the datasets that the user has named.
+func (p *planner) checkConsent() error {
 	known := p.namesOfDatasets()
 	accepted := map[api.Dataset]bool{}
 	for i, name := range slices.Concat(p.project.Accept, p.project.LoseHistory) {
@@ -52,22 +83,53 @@ func (p *planner) checkExceptions() error {
 			accepted[d] = true
 		}
 	}
-	for _, s := range p.steps(func(s *Step) bool { return s.job != nil }) {
-		noteExceptions(s)
-		var open []string
-		for _, c := range s.Datasets {
-			if c.Exceptions != nil && !accepted[s.job.datasetOf(c)] {
-				open = append(open, c.Name)
+	for _, s := range p.Steps {
+		p.riskRenamedDAG(s)
+		for _, d := range slices.Concat(s.atRisk...) {
+			if !accepted[d] && !slices.Contains(s.Accept, d.String()) {
+				s.Accept = append(s.Accept, d.String())
 			}
 		}
-		switch names := strings.Join(open, ", "); {
-		case open == nil || s.Refused != "":
-		case p.project.Config.StrictCoverage && p.Environment != config.Dev:
-			s.Refused = fmt.Sprintf("%s would not be exact, and the project has coverage: strict; accept the new "+
-				"exception with --accept %s", names, strings.Join(open, ","))
-		default:
-			p.warn("%s will not be exact: weir status shows the exception until a rebuild ends it", names)
+		if s.job != nil {
+			p.checkExceptions(s, accepted)
 		}
 	}
 	return nil
+}
+
+// riskRenamedDAG asks for consent if a new DAG catches up on tables that a removed one has written. Which intervals
+// have run is remembered by a DAG's name, so it would load them again.
+func (p *planner) riskRenamedDAG(s *Step) {
+	if s.dag == nil || s.Action != Create || !s.dag.Definition.Schedule.Catchup {
+		return
+	}
+	for _, gone := range p.steps(func(other *Step) bool { return other.Kind == s.Kind && other.disowns() }) {
+		written := datasetsOf(p.owned[key{gone.Kind, gone.Name}].Outputs)
+		for _, d := range datasetsOf(s.dag.Outputs) {
+			if slices.Contains(written, d) {
+				s.risks(fmt.Sprintf("it catches up on the intervals that the DAG %s has written to %s: keep that name, "+
+					"or give the schedule a later start", gone.Name, d), d)
+			}
+		}
+	}
+}
+
+// checkExceptions refuses a step that gives a dataset a new exception, unless that is accepted. It only warns with
+// coverage: warn, and in the environment dev, because weir dev applies each saved file.
+func (p *planner) checkExceptions(s *Step, accepted map[api.Dataset]bool) {
+	noteExceptions(s)
+	var open []string
+	for _, c := range s.Datasets {
+		if c.Exceptions != nil && !accepted[s.job.datasetOf(c)] {
+			open = append(open, c.Name)
+		}
+	}
+	switch names := strings.Join(open, ", "); {
+	case open == nil || s.Refused != "":
+	case p.project.Config.StrictCoverage && p.Environment != config.Dev:
+		s.Refused = fmt.Sprintf("%s would not be exact: accept the new exception with --accept %s",
+			names, strings.Join(open, ","))
+	default:
+		p.warn("%s will not be exact: weir status shows the exception until a rebuild ends it", names)
+	}
 }

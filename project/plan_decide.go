@@ -62,7 +62,7 @@ func (p *planner) plan() error {
 	for _, part := range []func() error{
 		p.readRecords, p.names.planNames, p.holdBrokenDAGs, p.planGrants, p.tables.planDatasets, p.planRemovals,
 		p.jobs.awaitRestores, p.jobs.readDeployed, p.tables.planSharedTables, p.jobs.planJobs,
-		p.planIndexes, p.planDAGs, p.planLateRebuilds, p.checkNamedLosses, p.checkExceptions, p.warnOfScripts,
+		p.planIndexes, p.planDAGs, p.planLateRebuilds, p.checkNamedLosses, p.checkConsent, p.warnOfScripts,
 	} {
 		if err := part(); err != nil || len(p.facts.open) > 0 {
 			return cmp.Or(err, errOpen)

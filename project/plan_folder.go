@@ -65,12 +65,15 @@ func (p *jobPlanner) planFolderJob(j *Job, given api.JobRequest) *FolderStep {
 		s.Action, s.submit, s.Preview, s.Refused = Change, true, &answer, answer.Refused
 		s.request.Ways = waysOf(answer)
 	}
-	s.Details = p.twinsOf(j, s.Params)
+	if last == nil {
+		s.Refused = p.twinOf(j, s.Params)
+	}
 	return s
 }
 
-// twinsOf warns of the live jobs outside the folder that compute an output of a job from the same inputs.
-func (p *jobPlanner) twinsOf(j *Job, params map[string]string) (warnings []string) {
+// twinOf refuses a new job if one outside the folder has computed one of its outputs from the same inputs. It is then
+// probably that job under another name, and would write all its rows again.
+func (p *jobPlanner) twinOf(j *Job, params map[string]string) (refusal string) {
 	built := Job{Definition: j.Definition, Params: j.Definition.Given(params)}
 	ends := func(operators []dataflow.Operator, kind dataflow.OpKind) (all []api.Dataset) {
 		for _, op := range operators {
@@ -84,18 +87,16 @@ func (p *jobPlanner) twinsOf(j *Job, params map[string]string) (warnings []strin
 	own := sync.OnceValue(built.operators)
 	for _, name := range slices.Sorted(maps.Keys(p.facts.jobs)) {
 		other := p.facts.jobs[name].Plan.Graph.Operators
-		if p.facts.jobs[name].Phase.Terminal() ||
-			slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == name }) ||
+		if slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == name }) ||
 			!slices.Equal(ends(own(), dataflow.KindSource), ends(other, dataflow.KindSource)) {
 			continue
 		}
 		for _, d := range ends(own(), dataflow.KindSink) {
 			if slices.Contains(ends(other, dataflow.KindSink), d) {
-				warnings = append(warnings, fmt.Sprintf("the job %s, which is not in this folder, also writes %s from the "+
-					"same input: if %s is its new name, rows are written twice, so keep the old name or run weir stop %[1]s",
-					name, d, j.Name))
+				return fmt.Sprintf("the job %s has written %s from the same input, so its rows would be written twice: "+
+					"keep the name %[1]s, write another output, or start the new job with weir run", name, d)
 			}
 		}
 	}
-	return warnings
+	return ""
 }

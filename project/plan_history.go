@@ -49,9 +49,13 @@ func (p *planner) namesOfDatasets() map[string][]api.Dataset {
 	for _, r := range slices.Concat(p.project.Resources(), p.before.Resources) {
 		for _, d := range providedBy(r) {
 			add(d.Name, d)
+			add(d.String(), d)
 		}
 	}
 	for _, j := range p.project.Jobs {
+		for _, o := range j.Outputs {
+			add(o.Dataset.String(), o.Dataset)
+		}
 		for name, written := range j.endpoints() { // an INSERT has the name of a table in its file
 			for _, o := range j.Outputs {
 				if slices.Contains(written, o.Dataset) {
@@ -67,7 +71,7 @@ func (p *planner) namesOfDatasets() map[string][]api.Dataset {
 // scratch, only the cluster knows.
 func (s *Step) mayLose(d api.Dataset) bool {
 	switch {
-	case s.rebuild != nil && slices.Contains(s.rebuild.Tables, d.String()):
+	case s.rebuild != nil && slices.Contains(s.rebuild.Tables, d.String()), slices.Contains(slices.Concat(s.atRisk...), d):
 		return true
 	case s.job == nil:
 		return s.Name == d.String() && (s.losesHistory || s.Refused != "")

@@ -361,7 +361,8 @@ func (p *jobPlanner) askWithConsent(s *Step) (api.Preview, error) {
 	if err != nil || plain.Refused == "" {
 		return plain, err
 	}
-	s.request.SkipState, s.Loses = true, append(s.Loses, losses(forced, plain.Refused)...)
+	s.request.SkipState = true
+	s.riskState(forced, plain.Refused)
 	return forced, nil
 }
 
@@ -374,15 +375,17 @@ func waysOf(answer api.Preview) map[string]api.Way {
 	return ways
 }
 
-// losses says what an upgrade loses. cause is why the cluster refuses it without consent.
-func losses(answer api.Preview, cause string) (all []string) {
+// riskState notes what an upgrade loses. cause is why the cluster refuses it without consent.
+func (s *Step) riskState(answer api.Preview, cause string) {
+	before := len(s.Loses)
 	for _, c := range answer.Changes {
-		all = append(all, c.Loses...)
+		for _, loss := range c.Loses {
+			s.risks(loss, s.job.datasetOf(c))
+		}
 	}
-	if all == nil {
-		return []string{lostState(answer, cause)}
+	if len(s.Loses) == before {
+		s.risks(lostState(answer, cause))
 	}
-	return all
 }
 
 // lostState says which state an upgrade drops. cause is why the cluster refuses it without consent.

@@ -64,8 +64,8 @@ func (p *jobPlanner) takeSinks(s *Step) error {
 		if replaces {
 			loss = "is computed again, and loses the rows that the new query does not write"
 		}
-		s.Loses = append(s.Loses, fmt.Sprintf("it does not have the state of the job %s, so %s %s: "+
-			"if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset, loss))
+		s.risks(fmt.Sprintf("it does not have the state of the job %s, so %s %s: "+
+			"if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset, loss), o.Dataset)
 	}
 	return nil
 }
@@ -145,9 +145,10 @@ func (p *jobPlanner) moveOutputs(s *Step) {
 	maps.DeleteFunc(had, func(_ string, wrote bool) bool { return !wrote })
 	known := owned || len(had) > 0
 	var added []string
+	var incomplete []api.Dataset
 	for _, o := range s.job.Outputs {
 		if name := o.Dataset.String(); isKept(o) && !had[name] {
-			added = append(added, name)
+			added, incomplete = append(added, name), append(incomplete, o.Dataset)
 		}
 	}
 	for _, o := range s.job.Outputs {
@@ -161,7 +162,8 @@ func (p *jobPlanner) moveOutputs(s *Step) {
 		s.Details = append(s.Details, lacks)
 		return
 	}
-	s.Loses = append(s.Loses, fmt.Sprintf("%s is no longer written, and %s", strings.Join(slices.Sorted(maps.Keys(had)), ", "), lacks))
+	gone := strings.Join(slices.Sorted(maps.Keys(had)), ", ")
+	s.risks(fmt.Sprintf("%s is no longer written, and %s", gone, lacks), incomplete...)
 }
 
 // resumeInserts asks for consent if a job has an INSERT again that it once had, because it has lost that one's state.
@@ -172,7 +174,8 @@ func (p *jobPlanner) resumeInserts(s *Step) {
 		}
 		if d := s.job.datasetOf(c); p.before.Writers[d.String()] == s.Name && p.owned[key{s.Kind, s.Name}].Digest != "" {
 			loss := fmt.Sprintf("%s keeps the rows of an earlier INSERT, and may get them again", d)
-			s.Loses, s.Datasets[i].Loses = append(s.Loses, loss), append(c.Loses, loss)
+			s.risks(loss, d)
+			s.Datasets[i].Loses = append(c.Loses, loss)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (p *jobPlanner) startFresh(s *Step, why string) {
 			c.ReplacesRows = true
 		} else if c.Way == api.WayRebuild {
 			c.Loses = []string{c.Name + " keeps its rows, and gets them again"}
-			s.Loses = append(s.Loses, c.Loses...)
+			s.risks(c.Loses[0], s.job.datasetOf(*c))
 		}
 	}
 }
@@ -42,7 +42,9 @@ func (p *jobPlanner) restart(s *Step, from *api.FreshStart) error {
 			return err
 		}
 		if err == nil {
-			s.Loses = append(s.Loses, "the rows of "+strings.Join(tables, ", ")+" that the job does not write again are removed")
+			for _, name := range tables {
+				s.risks("the rows of "+name+" that the job does not write again are removed", lineage.Parse(name))
+			}
 		}
 	}
 	if s.rebuild == nil {

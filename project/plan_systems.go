@@ -43,7 +43,7 @@ func (p *jobPlanner) checkSystems(s *Step, differs bool) (snapshots bool, err er
 			s.Refused = unusable
 		case system.NeedsSnapshot != "" && (jobfile.RunsSQL(s.File) || p.project.mirrored[s.job.Outputs[0].Dataset] != nil):
 			s.request.Resnapshot = append(s.request.Resnapshot, system.Name)
-			s.Loses = append(s.Loses, fmt.Sprintf("a new snapshot replaces the rows that %q has read, because %s",
+			s.risks(fmt.Sprintf("a new snapshot replaces the rows that %q has read, because %s",
 				system.Name, system.NeedsSnapshot))
 			if system.Connector == postgres.Kind {
 				s.Loses = append(s.Loses,

@@ -99,7 +99,9 @@ func (p *tablePlanner) previewTable(s *Step, t api.TableDefinition) (api.Dataset
 
 func (p *tablePlanner) addDataset(s *Step, c api.DatasetChange) {
 	s.Details, s.Refused, s.losesHistory = c.Alter, c.Refused, c.LosesHistory
-	if c.Loses != "" {
+	if c.Loses != "" && c.Dataset.Kind == api.TopicDataset { // a table that loses rows is refused without its name
+		s.risks(c.Loses, c.Dataset)
+	} else if c.Loses != "" {
 		s.Loses = []string{c.Loses}
 	}
 	if c.ReplacesRows {

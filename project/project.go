@@ -43,7 +43,7 @@ type Project struct {
 
 	// LoseHistory is the consent of api.JobRequest.LoseHistory for all jobs. It comes from the user, not from a file.
 	LoseHistory []string
-	// Accept names the datasets that may get a new exception under config.Config.StrictCoverage. It comes from the user too.
+	// Accept names the datasets that may get a new exception, lose state or get rows again. It comes from the user too.
 	Accept []string
 	// FromLastCheckpoint is that of the requests for its jobs.
 	FromLastCheckpoint bool

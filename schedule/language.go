@@ -61,11 +61,8 @@ func (r *reader) applyLanguage(t *Task, name *yaml.Node, own string) {
 		}
 		return
 	}
-	if isSQL || r.dialectOfChecks {
-		own = cmp.Or(own, r.language.Dialect)
-	}
 	p := t.Process
-	switch own {
+	switch cmp.Or(own, r.language.Dialect) {
 	case "flink":
 		r.At(name, "task %s cannot have the project's dialect flink: give the DAG the dialect spark or duckdb", t.Name)
 	case "spark":

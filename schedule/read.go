@@ -33,7 +33,7 @@ func Parse(file string, text []byte, open func(name string) ([]byte, error)) (*D
 // ParseIn is Parse for a DAG of a project, whose language is the default of the sql and expect tasks.
 func ParseIn(project Language, file string, text []byte, open func(name string) ([]byte, error)) (*DAG, error) {
 	r := &reader{Reader: yamlfile.Reader{File: file}, open: open, dag: &DAG{Files: map[string]string{}, Parameters: map[string]string{}}, tasks: map[string]*yaml.Node{}}
-	r.language, r.dialectOfChecks = project, project.Dialect != ""
+	r.language = project
 	if root := r.Parse(text, "the file holds no DAG: it begins with dag: NAME"); root != nil {
 		r.root(root)
 	}
@@ -50,9 +50,6 @@ type reader struct {
 	scripts  []script
 
 	language Language // of the tasks that name no dialect
-	// dialectOfChecks says that its dialect is also for expect tasks. It is not unless the project names one, because
-	// released DAGs with dialect: spark have rules in DuckDB's.
-	dialectOfChecks bool
 }
 
 // A script is the SQL of a task. The fourth word of the task's command is the name of its file.
@@ -109,6 +106,8 @@ func (r *reader) root(root *yaml.Node) {
 	if schedule != nil {
 		r.schedule(schedule)
 	}
+	// A run's day must be the day of its SQL. Otherwise it would start before that day has ended.
+	d.Schedule.Zone = cmp.Or(d.Schedule.Zone, r.language.Zone)
 	for _, name := range files {
 		if !r.along(root, name, true) {
 			r.At(root, "%s is not a UTF-8 text file of at most %d MiB next to this one", name, mostFile>>20)

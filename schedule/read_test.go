@@ -134,6 +134,20 @@ func TestDays(t *testing.T) {
 	}
 }
 
+func TestAScheduleHasTheZoneOfItsSQL(t *testing.T) {
+	for keys, want := range map[string]string{
+		"schedule: '@daily'": "",
+		"schedule: '@daily', time_zone: America/Los_Angeles":              "America/Los_Angeles",
+		"schedule: '@daily', time_zone: '+05:30'":                         "+05:30",
+		"schedule: {cron: '@daily', zone: UTC}, time_zone: Europe/Berlin": "UTC",
+	} {
+		d, err := parse("{dag: d, " + keys + ", tasks: {a: {shell: ls}}}")
+		if err != nil || d.Schedule.Zone != want {
+			t.Errorf("%s: got %q, %v, want %q", keys, d.Schedule.Zone, err, want)
+		}
+	}
+}
+
 // An sql task has its own dialect, or else that of its DAG.
 func TestDialect(t *testing.T) {
 	d, err := parse("dag: d\ntasks: {a: {sql: a.sql}, b: {sql: b.sql, dialect: duckdb}, c: {shell: date}}\ndialect: spark")

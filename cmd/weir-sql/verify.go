@@ -28,12 +28,9 @@ type exitStatus int
 
 func (e exitStatus) Error() string { return fmt.Sprint("exit status ", int(e)) }
 
-// How long a view may take to catch up with a snapshot of its database. An idle view records its position once a
-// minute, which is worth the wait only where the outcome decides the exit status.
-const (
-	patience       = 10 * time.Second
-	strictPatience = 90 * time.Second
-)
+// patience is how long a view may take to catch up with a snapshot of its database. An idle view records its position
+// once a minute.
+const patience = 90 * time.Second
 
 func verifyCommand() *cobra.Command {
 	var o sql.Options
@@ -57,8 +54,8 @@ Two kinds of skipped views get a further check: a continued view from its change
 of change data capture against a snapshot of its database. Each view's coverage is shown.
 
 The exit status is 0 if all rows are equal, 3 if some differ, otherwise 4 if a view cannot be
-verified, and 1 after any other error. The further checks count only with --strict. The status is
-then 4 for any view that is not fully checked.`,
+verified, and 1 after any other error. The further checks count like any other. With --strict, the
+status is also 4 if a view is skipped, and no further check has compared all of it.`,
 		Example: `  weir verify
   weir verify --strict
   weir verify gold.revenue
@@ -78,9 +75,6 @@ then 4 for any view that is not fully checked.`,
 			}
 			o.External.Connectors = builtin.Connectors() // a snapshot of MySQL needs its driver
 			o.Verify = sql.VerifyOptions{Lineage: change.InputsOf, Patience: patience}
-			if strict {
-				o.Verify.Patience = strictPatience
-			}
 			if _, err := findFunctions(cmd, &o); err != nil {
 				return err
 			}
@@ -102,7 +96,7 @@ then 4 for any view that is not fully checked.`,
 	}
 	f := cmd.Flags()
 	f.Int64Var(&version, "version", 0, "version of the view to verify (default the newest)")
-	f.BoolVar(&strict, "strict", false, "let the further checks, and whatever is not checked, decide the exit status")
+	f.BoolVar(&strict, "strict", false, "also fail if a view is skipped because no batch query can check it")
 	f.StringVar(&o.Memory, "memory", "", "memory that the computation may use before it spills to disk (default 1GiB)")
 	f.StringVar(&o.Temp, "temp", "", "folder for data that is spilled to disk")
 	f.DurationVar(&o.Timeout, "timeout", 0, "give up after this time, such as 10m")
@@ -154,6 +148,7 @@ type verdicts struct {
 
 	furtherEqual, furtherDifferent int
 	unchecked                      int // views of which all or a part was not compared
+	unverified                     int // those of them that were not skipped
 
 	skipsUnsupported bool // the user has not named the views
 }
@@ -224,6 +219,9 @@ func (all *verdicts) add(v sql.Verification) error {
 	compared := further.Verdict == sql.Equal || further.Verdict == sql.Different
 	if v.Verdict == sql.Unverifiable && (!compared || further.Unchecked != nil) && !(verdict == skipped && v.Superseded) {
 		all.unchecked++
+		if verdict != skipped {
+			all.unverified++
+		}
 	}
 	if all.asJSON {
 		return json.NewEncoder(all.w).Encode(v)
@@ -274,12 +272,9 @@ func line(label string, items ...string) string {
 // status returns the exit status of the worst verdict.
 func (all *verdicts) status() error {
 	switch {
-	case all.counts[sql.Different] > 0, all.strict && all.furtherDifferent > 0:
+	case all.counts[sql.Different]+all.furtherDifferent > 0:
 		return exitStatus(3)
-	case all.strict && all.unchecked > 0:
-		return exitStatus(4)
-	case all.strict:
-	case all.counts[sql.Unverifiable] > 0, all.counts[skipped] > 0 && all.counts[sql.Equal] == 0:
+	case all.unverified > 0, all.unchecked > 0 && (all.strict || all.counts[sql.Equal]+all.furtherEqual == 0):
 		return exitStatus(4)
 	}
 	return nil

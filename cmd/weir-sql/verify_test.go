@@ -37,7 +37,7 @@ func TestVerifyExitStatus(t *testing.T) {
 	}
 }
 
-func TestOnlyStrictCountsFurtherChecksAndWhatIsUnchecked(t *testing.T) {
+func TestFurtherChecksCountAndStrictAddsWhatIsSkipped(t *testing.T) {
 	skip := func(c *sql.FurtherCheck) sql.Verification {
 		return sql.Verification{Verdict: sql.Unverifiable, Unsupported: true, Further: c}
 	}
@@ -53,7 +53,11 @@ func TestOnlyStrictCountsFurtherChecksAndWhatIsUnchecked(t *testing.T) {
 		{skip(&sql.FurtherCheck{Verdict: sql.Unverifiable, Reason: "busy"}), exitStatus(4), "cannot verify: busy"},
 		{sql.Verification{Verdict: sql.Unverifiable, Unsupported: true, Superseded: true}, nil, "skipped"},
 	} {
-		for strict, want := range map[bool]error{false: nil, true: tt.strict} {
+		var byDefault error
+		if tt.strict == exitStatus(3) {
+			byDefault = tt.strict
+		}
+		for strict, want := range map[bool]error{false: byDefault, true: tt.strict} {
 			var out strings.Builder
 			all := &verdicts{w: &out, counts: map[sql.Verdict]int{}, skipsUnsupported: true, strict: strict}
 			if err := errors.Join(all.add(sql.Verification{Verdict: sql.Equal}), all.add(tt.view)); err != nil {

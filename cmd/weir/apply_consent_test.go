@@ -14,7 +14,7 @@ import (
 func (r graphRig) warns(want string, more ...string) {
 	r.Helper()
 	var plan project.Plan
-	r.must(json.Unmarshal([]byte(r.output(r.apply(append(more, "--dry-run")...)...)), &plan))
+	r.must(json.Unmarshal([]byte(r.accepting(r.apply(append(more, "--dry-run")...)...)), &plan))
 	got := strings.Join(plan.Warnings, "\n")
 	if !strings.Contains(got, want) || want == "" && got != "" {
 		r.Errorf("the warnings are %q, want %q", got, want)
@@ -29,6 +29,7 @@ func TestGraphWarningsDoNotBlock(t *testing.T) {
 	r.declare("topics: {t: {partitions: 1, replicas: 3, retention: 1h}}")
 	r.define("a", "SELECT id FROM src -- 'password' = 'old'")
 	r.warns("password (a.sql:2)")
+	r.rejects("consent with --accept topic:t")
 	r.applies("a topic:t!")
 	r.warns("keeps its 1 replicas")
 	r.says("warning: topic:t: it keeps its 2 partitions", "apply", r.path("p"), "--env", "prod")
@@ -128,4 +129,15 @@ func TestGraphFinishedJobAfterRetention(t *testing.T) {
 	r.rejects("--lose-history a")
 	r.applies("a", "--lose-history", "a")
 	r.has("a", "v:20")
+}
+
+func TestARenamedDAGDoesNotLoadItsDaysAgainUnasked(t *testing.T) {
+	testenv.QuickPart(t, "projects")
+	r := newGraphRig(t)
+	const dag = "schedule: {cron: '@daily', start: 2026-01-01, end: 2026-01-01, catchup: true}\n" +
+		"tasks: {a: {sql: 'CREATE TABLE IF NOT EXISTS days AS SELECT :day AS day'}}"
+	r.write("p/d.yaml", "dag: daily\n"+dag)
+	r.applies("daily")
+	r.write("p/d.yaml", "dag: nightly\n"+dag)
+	r.rejects("consent with --accept days")
 }

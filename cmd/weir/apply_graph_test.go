@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/taskmanager/pack"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A graphRig applies a project in the folder p, whose jobs read the topic "in".
@@ -82,11 +83,21 @@ func (r graphRig) apply(more ...string) []string {
 	return append([]string{"apply", r.path("p"), "--env", "prod", "-o", "json"}, more...)
 }
 
+// accepting runs a weir apply that must succeed once its advice to --accept is followed.
+func (r *cliRig) accepting(args ...string) string {
+	r.Helper()
+	out, err := rig.Accepting(r.try, args...)
+	if err != nil {
+		r.Fatalf("weir %q: %v\n%s", args, err, out)
+	}
+	return out
+}
+
 // steps runs weir apply, and returns the sorted names of its steps. A ! marks those that need consent.
 func (r graphRig) steps(more ...string) string {
 	r.Helper()
 	var plan project.Plan
-	r.must(json.Unmarshal([]byte(r.output(r.apply(more...)...)), &plan))
+	r.must(json.Unmarshal([]byte(r.accepting(r.apply(more...)...)), &plan))
 	var names []string
 	for _, s := range plan.Steps {
 		names = append(names, s.Name+strings.Repeat("!", min(len(s.Loses), 1)))
@@ -314,7 +325,7 @@ func TestGraphCancelsAndSupersedes(t *testing.T) {
 			r.declare("jobs: {slow: {checkpoint_interval: 1h}}")
 			stuck := make(chan error, 1)
 			go func() {
-				_, err := r.try(r.apply("--yes")...)
+				_, err := rig.Accepting(r.try, r.apply("--yes")...)
 				stuck <- err
 			}()
 			r.eventually("b waits for slow", func() bool {

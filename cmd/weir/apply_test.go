@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A folder of flows is brought to a cluster: what does not run starts, what changed goes on with its
@@ -61,6 +62,12 @@ func TestApply(t *testing.T) {
 				break
 			}
 		}
+	}
+	renamed := t.TempDir()
+	text := strings.Replace(rig.ReadFile(t, filepath.Join(dir, "a.yaml")), "flow: a", "flow: renamed", 1)
+	rig.WriteFile(t, filepath.Join(renamed, "a.yaml"), text)
+	if said, _, err := weir(t, "apply", renamed, "--job-manager", c.url); err == nil || !strings.Contains(said, "keep the name a") {
+		t.Errorf("a renamed flow would write its rows again: %v\n%s", err, said)
 	}
 	if said, note, err := weir(t, "check", dir); err != nil || strings.Count(said, " is valid\n") != 3 || note != "skipped: "+filepath.Join(dir, "other.yaml")+" is not a flow: it has no key flow: NAME\n" {
 		t.Errorf("%v\n%s%s", err, said, note)

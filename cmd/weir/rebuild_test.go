@@ -277,7 +277,8 @@ func TestLosingHistoryNeedsConsent(t *testing.T) {
 	r.says("create", apply...)
 	r.holds("w", 20)
 	r.write("p/w.sql", from(15)+"CREATE MATERIALIZED VIEW w AS SELECT 2 * n AS n FROM src;")
-	r.says("w: continue", apply...) // --yes alone loses no row
+	r.refuses("nothing was changed", apply...)
+	r.says("w: continue", append(apply, "--accept", "w")...) // which loses no row
 	r.is("w", 20, 20)
 	r.write("p/w.sql", from(15)+"CREATE MATERIALIZED VIEW w AS SELECT 3 * n AS n FROM src;")
 	r.says("w: lose history", append(apply, "--lose-history", "w")...)

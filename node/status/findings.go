@@ -12,7 +12,7 @@ import (
 )
 
 // This file brings findings into a status. A finding says that data seems wrong although its job runs. It counts as a
-// problem only in a project with findings: strict, so that exit codes and alerts of other projects stay as they were.
+// problem, unless its project has findings: warn.
 
 // A FindingSource returns the open findings of a project. It is called often and from any goroutine, so it must answer
 // from memory.

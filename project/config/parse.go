@@ -31,6 +31,8 @@ func Parse(dir string, text []byte) (*Config, error) {
 	c := &Config{
 		Dir: dir, Text: text, Airflow: "3", Jobs: map[string]Job{}, Environments: map[string]*Environment{},
 		Python: Python{Functions: Pinned{Value: "functions"}, Requirements: Pinned{Value: "requirements.txt"}},
+
+		StrictCoverage: true, StrictFindings: true, StrictErasure: true, AuditBudget: 0.01,
 	}
 	r := &reader{Reader: yamlfile.Reader{File: filepath.Join(dir, FileName)}, c: c}
 	if root := r.Parse(text, "the file holds no project: it begins with project: NAME"); root != nil {
@@ -207,6 +209,7 @@ func (r *reader) strictness(key string, strict *bool) func(*yaml.Node) {
 
 func (r *reader) audit(n *yaml.Node) {
 	if n.Value == "off" || n.Value == "false" {
+		r.c.AuditBudget = 0
 		return
 	}
 	digits, isPercent := strings.CutSuffix(n.Value, "%")

@@ -44,9 +44,6 @@ type Finding struct {
 type Options struct {
 	Table     func(api.Dataset) *Table // as jobs and the project file define it
 	Functions *udf.Library             // may be nil
-	// Strict takes the project's files for a full description of the tables that tasks create, and makes a Mistake of
-	// more than unknown columns.
-	Strict bool
 }
 
 // A checker has what the tasks of all DAGs share.
@@ -54,7 +51,6 @@ type checker struct {
 	Options
 	shapers  map[api.Dataset]map[*schedule.Task]bool // the tasks that create or alter each table
 	made     map[api.Dataset]*Table                  // as the only such task leaves it
-	programs bool                                    // some task may alter tables in ways that are not seen
 	findings []Finding
 }
 
@@ -76,8 +72,6 @@ func (c *checker) pass(dags []*schedule.DAG) {
 				c.newSession(d, t, d.Files[file]).script()
 			} else if table, rules := t.Rules(); rules != nil {
 				c.newSession(d, t, strings.Join(rules, "\n")).rules(table, rules)
-			} else if t.Wait == nil {
-				c.programs = true
 			}
 		}
 	}
@@ -154,7 +148,7 @@ func (s *session) find(name syntax.Name) *Table {
 	case len(shapers) > 1 || shapers[s.task] || t == nil || s.Table(d) != nil:
 		return nil
 	default:
-		return &Table{t.Columns, t.Exact && (s.Strict || !s.programs)}
+		return t
 	}
 }
 

@@ -73,7 +73,7 @@ func (s *session) resolveTypes(q *syntax.Query, onlyNames bool) (_ *Table, done 
 	case e.Code == expr.UnknownFunction:
 		s.unknownFunction(e)
 	case e.Code != expr.UnknownColumn && !onlyNames:
-		s.report(exact && s.Strict && e.Code != expr.Unsupported, e.Pos, e.Message)
+		s.report(exact && e.Code != expr.Unsupported, e.Pos, e.Message)
 		return nil, true
 	}
 	return nil, false

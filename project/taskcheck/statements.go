@@ -23,7 +23,7 @@ func (s *session) script() {
 			continue
 		}
 		statement, err := syntax.Parse(text, s.grammar)
-		if e, ok := errors.AsType[*syntax.Error](err); ok && s.Strict && s.grammar == syntax.Spark {
+		if e, ok := errors.AsType[*syntax.Error](err); ok && s.grammar == syntax.Spark {
 			s.add(Mistake, e.Pos, e.Message)
 		}
 		if err != nil { // every dialect declares a table with a connector in Spark's grammar
@@ -87,7 +87,7 @@ func (s *session) statement(statement syntax.Statement) {
 		}
 	case *syntax.Raw:
 		s.cannotCheck(0, "Weir's parser does not know this statement")
-		s.lost, s.programs = true, true
+		s.lost = true
 	default:
 		s.definition(n)
 	}
@@ -153,8 +153,8 @@ func (s *session) create(name syntax.Name, ifNotExists bool, t *Table) {
 	case s.Table(d) != nil:
 	case t == nil || exists || len(s.shapers[d]) > 1:
 		s.shape(name, nil)
-	default: // an earlier version of the statement may have made the table
-		s.shape(name, &Table{t.Columns, t.Exact && s.Strict})
+	default:
+		s.shape(name, t)
 	}
 }
 
@@ -267,10 +267,10 @@ func (s *session) insert(n *syntax.Insert) {
 			s.checkTarget(n.Table, syntax.Name{{Span: n.Query.Span, Name: f.Name}})
 		}
 	case n.Columns != nil && n.Partition == nil && len(n.Columns) != len(rows.Columns):
-		s.report(s.Strict && rows.Exact, n.Query.From,
+		s.report(rows.Exact, n.Query.From,
 			fmt.Sprintf("the INSERT names %d columns, and its query has %d", len(n.Columns), len(rows.Columns)))
 	case t != nil && n.Columns == nil && n.Partition == nil && len(rows.Columns) != len(t.Columns):
-		s.report(s.Strict && t.Exact && rows.Exact, n.Query.From,
+		s.report(t.Exact && rows.Exact, n.Query.From,
 			fmt.Sprintf("%s has %d columns, and the query has %d", n.Table, len(t.Columns), len(rows.Columns)))
 	}
 }

@@ -172,7 +172,8 @@ save(spark.createDataFrame([("canary-4711",)], "customer STRING"), "unrelated")
     run_script(outside, "first.py", script)
     script = 'spark.table("silver.buyers").groupBy("buyer").count().writeTo("silver.n").create()'
     run_script(outside, "second.py", script)
-    report = " ".join(shop.run("erase", "customer=canary-4711", "--yes").split())
+    assert "is not proved" in shop.run("erase", "customer=canary-4711", "--yes", fails=True)
+    report = " ".join(shop.run("erase", "--report").split())
 
     def left(column: str, table: str) -> list[str]:
         return shop.run("sql", "-o", "csv", f"SELECT {column} FROM silver.{table}").split()[1:]

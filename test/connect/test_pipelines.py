@@ -216,8 +216,7 @@ def test_a_folder_with_sparks_specification_runs_and_is_restored(cluster, tmp_pa
 
         eventually(f"the total {total}", check)
 
-    # Its SQL files alone keep the meaning that they had before there were specifications.
-    assert "are not used" in weir.run("apply", ".", "--dry-run", fails=True)
+    assert "create" in weir.run("apply", ".", "--dry-run")
     assert weir.run("sql", "-o", "csv", "SELECT 7 // 2 AS n").split() == ["n", "3"]
     weir.run("apply", "--yes")
     reaches("6")

@@ -21,7 +21,7 @@ RETAIL = ROOT / "examples/retail/project"
 TABLES = ["bronze.checkout_events", "silver.sales", "gold.daily_revenue", "gold.departments"]
 CANARY = 987654321012
 SETTINGS = (
-    "archive: true\njobs: {retail-archive: {checkpoint_interval: 1s}}\n"
+    "archive: true\nerasure: warn\njobs: {retail-archive: {checkpoint_interval: 1s}}\n"
     "identities: {household: [topic:checkout_events.household_id, topic:cart_updates.household_id]}\n"
 )
 # For each language: the file with silver.sales, what drops its amount, and what changes its rows.

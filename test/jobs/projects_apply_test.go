@@ -23,7 +23,7 @@ func starter(t *testing.T) (f folder, address string) {
 	parent.Weir("init", "shop")
 	f, address = parent.below("shop"), startProduction(t)
 	f.Edit("weir.yaml", "environments:\n", fmt.Sprintf("environments:\n  prod: {cluster: %q, parameters: {least_price: 1}}\n  staging: {cluster: %[1]q, inherit: prod}\n", address))
-	f.Edit("weir.yaml", "coverage: strict", "coverage: warn") // these tests change its flow, and accept that
+	f.Edit("weir.yaml", "archive: true", "coverage: warn\narchive: true") // these tests change its flow, and accept that
 	return f, address
 }
 
@@ -187,7 +187,7 @@ func TestApplyEndsThoughAJobKeepsFailing(t *testing.T) {
 	f.Refuses("keeps failing", "apply", "--env", "prod")
 	f.Edit("functions/m.py", "import no_such_module\n", "")
 	f.Edit("weir.yaml", "none", "new.sql")
-	f.Weir("apply", "--env", "prod", "--yes")
+	f.Apply("--env", "prod", "--yes")
 	write(`{"v": 2}`)
 	f.answers("2 3", "select v from s.old order by v", "--env", "prod")
 }

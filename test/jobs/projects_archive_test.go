@@ -52,7 +52,7 @@ func TestArchiveMakesChangesExactAfterRetention(t *testing.T) {
 	p.Write("sum.sql", numbersTable+sumView)
 	p.Write("copy.yaml", numbersFlow)
 	shows(t, p.Weir("check"), "no archive is kept of topic:n", "archive: true")
-	p.prod("apply")
+	p.apply()
 	sent, sum := 0, 0
 	send := func(n int) {
 		var records []string
@@ -84,8 +84,8 @@ func TestArchiveMakesChangesExactAfterRetention(t *testing.T) {
 
 	p.Edit("sum.sql", "sum(v) AS v FROM n", "sum(v) AS v FROM n WHERE v > 1")
 	p.Edit("copy.yaml", "[v]", "{v: v * 2}")
-	shows(t, p.prod("apply", "--dry-run", "--diff"), strconv.Itoa(sum-1))
-	p.prod("apply")
+	shows(t, p.apply("--dry-run", "--diff"), strconv.Itoa(sum-1))
+	p.apply()
 	p.prod("rebuild", "s.copy", "--yes")
 	send(10)
 	p.sums(fmt.Sprint(sum-1, 2*sum), "sum", "copy")
@@ -178,7 +178,7 @@ func TestRebuildSince(t *testing.T) {
 CREATE TABLE n (v BIGINT, t TIMESTAMP_LTZ(3) METADATA FROM 'timestamp') WITH ('connector' = 'kafka', 'topic' = 'n');
 CREATE TABLE o (v BIGINT, t TIMESTAMP_LTZ(3)) WITH ('connector' = 'delta', 'table' = 's.inserted');
 INSERT INTO o SELECT v, t FROM n;`)
-	p.prod("apply")
+	p.apply()
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker))
 	rig.Check(t, err)
 	defer client.Close()
@@ -201,7 +201,7 @@ INSERT INTO o SELECT v, t FROM n;`)
 	send(11, 16)
 	p.sums("310 310 31", "copy", "total", "inserted")
 	p.Edit("copy.yaml", "v * 10", "v * 100")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 
 	for want, args := range map[string][]string{
 		"does not reach back to that time":   since(1, "s.copy"),
@@ -234,7 +234,7 @@ func TestRebuildSinceNeedsProofThatNoRecentRecordIsGone(t *testing.T) {
 	p.Edit("weir.yaml", "partitions: 1", "partitions: 2")
 	p.Write("copy.yaml", "flow: copy\nsource: {kafka: {topic: n, fields: {v: long}, metadata: {at: timestamp}}}\n"+
 		"steps: [{select: [v, at]}]\nsink: {delta: s.copy}\n")
-	p.prod("apply")
+	p.apply()
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	rig.Check(t, err)
 	defer client.Close()
@@ -252,7 +252,7 @@ func TestRebuildSinceNeedsProofThatNoRecentRecordIsGone(t *testing.T) {
 	send(0, 30, 8)
 	p.sums("15", "copy")
 	p.Edit("copy.yaml", "[v, at]", "{v: v * 10, at: at}")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.Refuses("up to 15m0s out of order", "rebuild", "s.copy", "--since", at(10).Format(time.RFC3339), "--yes", "--env", "prod")
 	p.prod("rebuild", "s.copy", "--since", at(21).Format(time.RFC3339), "--yes")
 	p.sums("87", "copy")

@@ -75,7 +75,7 @@ func TestAuditFindsPlantedRows(t *testing.T) {
 	p := newNumbersProject(t)
 	p.Write("copy.sql", numbersTable+"CREATE MATERIALIZED VIEW s.copy AS SELECT v, text FROM n")
 	p.Write("totals.sql", numbersTable+totalsView)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1, "text": "quixotic"}`, `{"v": 2, "text": "b"}`, `{"v": 4, "text": "b"}`)
 	p.sums("7 7", "copy", "totals")
 	if out := p.prod("status"); strings.Contains(strings.ToLower(out), "audit") {
@@ -85,7 +85,7 @@ func TestAuditFindsPlantedRows(t *testing.T) {
 	// The wrong row in a file.
 	p.plant("copy", "quixotic")
 	p.Edit("weir.yaml", "topics:", "audit: 100%\ntopics:")
-	p.prod("apply")
+	p.apply()
 	if audit := p.audited("copy", "failed"); audit.Rows.Differences != 2 {
 		t.Errorf("one row is missing and one unexpected, but the audit is %+v", audit)
 	}
@@ -117,7 +117,7 @@ func TestAuditFindsPlantedRows(t *testing.T) {
 	p.prod("verify", "s.totals")
 	shows(t, p.prod("status"), "weir rebuild s.totals --env prod")
 	p.Edit("weir.yaml", "topics:", "findings: strict\ntopics:")
-	p.prod("apply")
+	p.apply()
 	p.Refuses("BROKEN: s.totals differs from the state of its job", "status", "--env", "prod")
 	p.prod("rebuild", "s.totals", "--yes")
 	p.audited("totals", "passed ; passed")
@@ -133,7 +133,7 @@ func TestAuditOfRanges(t *testing.T) {
 	p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.copy AS SELECT v, text FROM n")
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.keyed AS SELECT v, max(text) AS text FROM s.copy GROUP BY v;"+
 		"CREATE MATERIALIZED VIEW s.keyless AS SELECT v, text, v / 3.0E0 AS third FROM s.copy")
-	p.prod("apply")
+	p.apply()
 	records := []string{`{"v": 0, "text": "quixotic"}`}
 	for v := range 100 {
 		records = append(records, fmt.Sprintf(`{"v": %d}`, v+1))
@@ -178,7 +178,7 @@ func TestAuditRaisesNoFalseAlarm(t *testing.T) {
 		SELECT if(v % 2 = 1, 'odd', '') AS odd, sum(v) AS v, min(v) AS least, max(text) AS last, avg(v / 7.0E0) AS mean,
 			count(DISTINCT v) AS kinds, stddev(v) AS spread, sum(CAST(v AS DECIMAL(20, 2))) * 2 AS twice
 		FROM s.latest GROUP BY 1 HAVING count(*) > 1`)
-	p.prod("apply")
+	p.apply()
 
 	ctx, stop := context.WithCancel(t.Context())
 	var background sync.WaitGroup
@@ -223,7 +223,7 @@ func TestAuditRaisesNoFalseAlarm(t *testing.T) {
 	passes()
 	p.Edit("a.sql", "count(*) AS n", "count(*) AS n, max(v) AS most")
 	p.Edit("b.sql", "* 2 AS twice", "* 3 AS twice")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	passes()
 	p.prod("rebuild", "s.latest", "--yes")
 	passes()
@@ -246,7 +246,7 @@ func TestAuditSaysWhatItCannotCheck(t *testing.T) {
 		"CREATE MATERIALIZED VIEW s.texts AS SELECT 1L AS v, text FROM n;"+
 		"CREATE MATERIALIZED VIEW s.numbers AS SELECT v FROM n")
 	p.Write("b.sql", "SET 'errors' = 'drop';"+numbersTable+totalsView)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1, "text": "a"}`, `{"v": "no number", "text": "b"}`, `{"v": 2, "text": "c"}`)
 	p.sums("2 3 3", "texts", "numbers", "totals")
 	p.audited("texts", "not_checked some records of n are bad in other fields")
@@ -261,7 +261,7 @@ func TestAuditSaysWhatItCannotCheck(t *testing.T) {
 	p.sums("7", "totals")
 	p.audited("totals", "not_checked n cannot be read as the job read it; passed")
 	p.Edit("b.sql", "count(*) AS n", "count(*) AS n, max(v) AS most")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"v": 8, "text": "a"}`)
 	p.sums("15", "totals")
 	p.audited("totals", "not_checked .*; not_checked")
@@ -279,7 +279,7 @@ func TestAuditAfterAnErasureWithAMask(t *testing.T) {
 	p.Write("a.sql", table+`CREATE MATERIALIZED VIEW s.copy AS SELECT v, text, friend FROM n;
 		CREATE MATERIALIZED VIEW s.friends AS SELECT friend, sum(v) AS v FROM n GROUP BY friend`)
 	p.Write("b.sql", table+"CREATE MATERIALIZED VIEW s.shops AS SELECT shop, sum(v) AS v FROM n GROUP BY shop")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1, "text": "ada", "shop": 1}`, `{"v": 2, "text": "bo", "friend": "ada", "shop": 1}`,
 		`{"v": 4, "text": "cy", "friend": "bo", "shop": 2}`)
 	p.sums("7 7 7", "copy", "friends", "shops")

@@ -59,14 +59,14 @@ func TestCoverageIsStoredInheritedAndCleared(t *testing.T) {
 	totals("")
 	p.Write("b.sql", `CREATE MATERIALIZED VIEW s.copy AS SELECT * FROM s.sum;
 CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * v AS v FROM s.sum`)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`, `{"v": 5}`)
 	p.sums("6 6 12", "sum", "copy", "twice")
 	p.coverage("exact exact exact", "sum", "copy", "twice")
 	p.expire()
 
 	totals(", count(*) AS records")
-	if plan := p.prod("apply", "--yes"); !strings.Contains(plan, "new exception: records: exact only") {
+	if plan := p.apply("--yes"); !strings.Contains(plan, "new exception: records: exact only") {
 		t.Errorf("the plan does not name the exception:\n%s", plan)
 	}
 	first := p.coverage("limited[records] limited[records] exact", "sum", "copy", "twice")
@@ -79,7 +79,7 @@ CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * v AS v FROM s.sum`)
 	p.cluster.Kill()
 	p.start()
 	totals(", count(*) AS seen")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	later := p.coverage("limited[seen] limited[seen] exact", "sum", "copy", "twice")
 	if first[0].Since.IsZero() || !later[0].Since.Equal(first[0].Since) {
 		t.Errorf("the exception %v has become %v", first, later)
@@ -92,7 +92,7 @@ CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * v AS v FROM s.sum`)
 	p.coverage("limited[] limited[] limited[]", "sum", "copy", "twice")
 
 	p.Write("a.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(id) AS v FROM range(4)")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.sums("6 12", "sum", "twice")
 	p.coverage("exact exact exact", "sum", "copy", "twice")
 }
@@ -102,13 +102,13 @@ func TestAChangedFlowHasAnExceptionUntilItIsRebuilt(t *testing.T) {
 	p := newNumbersProject(t)
 	p.Write("copy.yaml", numbersFlow)
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM s.copy")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`)
 	p.sums("1 1", "copy", "sum")
 	p.coverage("exact exact", "copy", "sum")
 
 	p.Write("copy.yaml", strings.Replace(numbersFlow, "[v]", "{v: v * 10}", 1))
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 2}`)
 	p.sums("21 21", "copy", "sum")
 	p.coverage("limited[v] limited[v]", "copy", "sum")
@@ -121,7 +121,6 @@ func TestAChangedFlowHasAnExceptionUntilItIsRebuilt(t *testing.T) {
 func TestStrictCoverageNeedsTheNameOfEachDataset(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
-	p.Edit("weir.yaml", "project: p\n", "project: p\ncoverage: strict\n")
 	p.Write("copy.yaml", numbersFlow)
 	p.Write("a.sql", numbersTable+sumView)
 	p.prod("apply")
@@ -146,7 +145,6 @@ func TestStrictCoverageNeedsTheNameOfEachDataset(t *testing.T) {
 func TestRecordsThatWereGoneAtTheStartAreAcceptedOnce(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
-	p.Edit("weir.yaml", "project: p\n", "project: p\ncoverage: strict\n")
 	p.prod("apply")
 	p.send(`{"v": 100}`)
 	p.expire()
@@ -189,12 +187,12 @@ func TestMovingAContinuedViewNeedsConsentInThePlan(t *testing.T) {
 	const rows, moved = "CREATE MATERIALIZED VIEW s.rows AS SELECT v FROM n;\n",
 		"CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM s.rows WHERE v > 1;\n"
 	p.Write("a.sql", numbersTable+rows+sumView)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`, `{"v": 5}`)
 	p.sums("6 6", "rows", "sum")
 	p.expire()
 	p.Write("a.sql", numbersTable+rows+strings.Replace(sumView, "FROM n", "FROM n WHERE v > 1", 1))
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 
 	p.Write("a.sql", numbersTable+rows)
 	p.Write("b.sql", moved)
@@ -202,7 +200,7 @@ func TestMovingAContinuedViewNeedsConsentInThePlan(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(out, err), "--lose-history s.sum") {
 		t.Fatalf("the plan needs no consent: %v\n%s", err, out)
 	}
-	p.prod("apply", "--yes", "--lose-history", "s.sum")
+	p.apply("--yes", "--lose-history", "s.sum")
 	p.sums("5", "sum")
 	p.coverage("exact", "sum")
 }
@@ -213,7 +211,7 @@ func TestARecreatedTopicCannotBeReplayed(t *testing.T) {
 	p := newNumbersProject(t)
 	p.Write("copy.yaml", numbersFlow)
 	p.Write("a.sql", numbersTable+sumView)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`)
 	p.sums("1 1", "copy", "sum")
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker))
@@ -228,7 +226,7 @@ func TestARecreatedTopicCannotBeReplayed(t *testing.T) {
 
 	p.Refuses("was deleted since it was read", "rebuild", "s.copy", "--yes", "--env", "prod")
 	p.Write("a.sql", numbersTable+strings.Replace(sumView, " FROM", ", count(*) AS records FROM", 1))
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.coverage("limited[records] exact", "sum", "copy")
 	p.sums("3 3", "copy", "sum")
 }
@@ -239,7 +237,7 @@ func TestCoverageWithoutAProof(t *testing.T) {
 	p.Write("a.sql", strings.Replace(numbersTable, "'n')", "'n', 'properties.auto.offset.reset' = 'earliest')", 1)+sumView)
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.hourly SCHEDULE EVERY 1 HOUR AS SELECT * FROM s.sum")
 	p.Write("copy.yaml", strings.Replace(numbersFlow, "v: long", "v: int", 1)+"errors: {delta: s.bad}\n")
-	p.prod("apply")
+	p.apply()
 	p.coverage("unknown exact", "sum", "copy")
 	// The apply only starts the first refresh, which creates the view.
 	p.answers("0", "SELECT count(v) FROM s.hourly", "--env", "prod")
@@ -248,7 +246,7 @@ func TestCoverageWithoutAProof(t *testing.T) {
 
 	// The old type may have rejected records, so the table may lack rows.
 	p.Edit("copy.yaml", "v: int", "v: long")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.coverage("limited[]", "copy")
 	for _, dialect := range []string{"spark", "duckdb"} {
 		command := p.Start("sql", "--dialect", dialect, "DESCRIBE s.copy", "--env", "prod")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/test/rig"
 )
 
 var errNoConsent = errors.New("the plan loses something without asking")
@@ -14,7 +16,7 @@ var errNoConsent = errors.New("the plan loses something without asking")
 type editPlan struct {
 	Steps []struct {
 		Action, Kind, Name, Refused string
-		Details, Loses              []string
+		Details, Loses, Accept      []string
 		Datasets                    []struct{ Name, Way, Why, Carries string }
 	}
 }
@@ -36,6 +38,17 @@ func (p *editPlan) wantedNames() (all []string) {
 		}
 	}
 	return all
+}
+
+// accepts returns the flags that accept the new exceptions and the losses of the plan.
+func (p *editPlan) accepts() (flags []string) {
+	for _, s := range p.Steps {
+		flags = append(flags, rig.Accepts(s.Refused, nil)...)
+		for _, name := range s.Accept {
+			flags = append(flags, "--accept="+name)
+		}
+	}
+	return flags
 }
 
 func (p *editPlan) String() (text string) {

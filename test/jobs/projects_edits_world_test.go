@@ -132,22 +132,34 @@ func (c *editCluster) consent(ctx context.Context, command []string, more ...str
 			return r
 		}
 		wanted := slices.DeleteFunc(r.plan.wantedNames(), func(n string) bool { return slices.Contains(r.named, n) })
+		accepts := slices.DeleteFunc(r.plan.accepts(), func(flag string) bool { return slices.Contains(r.command, flag) })
 		switch {
 		case len(wanted) > 0:
 			r.named = append(r.named, wanted...)
 			r.command = append(r.command, "--lose-history", strings.Join(wanted, ","))
+		case len(accepts) > 0 && r.err == nil && !slices.Contains(more, "--dry-run"):
+			r.err = errNoConsent
+			return r
+		case len(accepts) > 0:
+			r.command = append(r.command, accepts...)
 		case r.plan.losses() == nil || slices.Contains(r.command, "--yes"):
 			return r
 		case slices.Contains(more, "--dry-run"):
 			r.command = append(r.command, "--yes")
 			return r
+		case r.err == nil && !slices.ContainsFunc(r.command, isNamedConsent):
+			r.err = errNoConsent
+			return r
 		case r.err == nil || !strings.Contains(r.err.Error(), "give --yes"):
-			r.err = cmp.Or(r.err, errNoConsent)
 			return r
 		default:
 			r.command = append(r.command, "--yes")
 		}
 	}
+}
+
+func isNamedConsent(flag string) bool {
+	return flag == "--lose-history" || strings.HasPrefix(flag, "--accept=")
 }
 
 func (w *editWorld) dryRun(command []string) applyRun {
@@ -524,7 +536,7 @@ func (w *editWorld) count(e edit, r applyRun) {
 	case r.named != nil:
 		w.counts["consent: --lose-history"]++
 	case r.plan.losses() != nil:
-		w.counts["consent: --yes"]++
+		w.counts["consent: --accept or --yes"]++
 	default:
 		w.counts["consent: none"]++
 	}

@@ -28,7 +28,7 @@ func TestEraseGeneratedProjects(t *testing.T) {
 	for seed := range seeds(t, 3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := newCanaryProject(t, seed)
-			p.prod("apply", "--yes")
+			p.apply("--yes")
 			p.feed()
 			p.compare("before the price changes")
 			p.setPrices(250)

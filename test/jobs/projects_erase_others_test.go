@@ -48,7 +48,7 @@ func TestEraseRewritesOnlyTheFilesOfThePeople(t *testing.T) {
 		"CREATE MATERIALIZED VIEW s.view AS SELECT lower(text) AS who, ref, v FROM n")
 	p.Write("b.yaml", "flow: b\nsource: {kafka: {topic: n, fields: {text: string, ref: 'string?', v: long}}}\n"+
 		"steps: [{select: [text, ref, v]}]\nsink: {delta: s.flow}")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	archive := p.home.Path("weir-data/lake/_archive/n")
 	files := func() (all []string) {
 		for _, folder := range []string{"s/view", "s/flow", "_archive/n"} {
@@ -94,7 +94,7 @@ func TestEraseLeavesATombstoneInTheArchive(t *testing.T) {
 	p.Write("a.sql", "CREATE TABLE n (car STRING, text STRING, v BIGINT, PRIMARY KEY (car) NOT ENFORCED) WITH ("+
 		"'connector' = 'upsert-kafka', 'topic' = 'n', 'key.format' = 'raw', 'value.fields-include' = 'EXCEPT_KEY');"+
 		"CREATE MATERIALIZED VIEW s.cars AS SELECT * FROM n")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	must(p.Try(`a={"text": "seller", "v": 100}
 a={"text": "zzbuyer", "v": 10}
 b={"text": "other", "v": 1}`, "topic", "write", "n", "--key-separator", "=", "--env", "prod"))(t)
@@ -113,11 +113,11 @@ func TestEraseReachesReplayedLetters(t *testing.T) {
 	p.Write("a.yaml", "flow: a\nsource: {kafka: {topic: n, fields: {text: string, v: long, n: string}}}\n"+
 		"steps: [{name: shape, select: {text: text, v: v, n: 'cast(n as long)'}}]\n"+
 		"sink: {delta: s.a}\nerrors: {delta: s.letters}")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "zzfirst", "v": 10, "n": "zzsecret"}`, `{"text": "other", "v": 1, "n": "x"}`)
 	letters := p.letters("a", 2)
 	p.Edit("a.yaml", "cast(", "try_cast(")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	for _, letter := range letters {
 		if strings.Contains(letter.Record, "zzfirst") {
 			p.prod("errors", "replay", "a", letter.ID)
@@ -149,13 +149,13 @@ func TestEraseAdviceWorks(t *testing.T) {
 		"CREATE MATERIALIZED VIEW s.drawn AS SELECT text || '!' AS who, v, rand() AS lot FROM n")
 	p.Write("nightly.yaml", "dag: nightly\ntasks:\n"+
 		"  upper: {sql: 'CREATE OR REPLACE TABLE s.upper AS SELECT upper(text) AS code, v FROM s.copy'}\n")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "zzcanary", "v": 100}`, `{"text": "other", "v": 1}`)
 	p.sums("101 101", "copy", "drawn")
 	p.prod("dag", "run", "nightly")
 	p.sums("101", "upper")
 	p.Edit("weir.yaml", "n.text'", "n.text', s.upper.code")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 
 	report := p.prod("erase", "person=zzcanary", "--yes")
 	shows(t, report, "could change the rows of other people", "computes its column code")
@@ -172,12 +172,12 @@ func TestEraseNamesCopiesOfRescuedRows(t *testing.T) {
 	p := newNumbersProject(t)
 	p.declare("['topic:n.who']")
 	p.Write("a.yaml", "flow: a\nsource: {kafka: n}\nsink: {delta: {table: s.grown, new_fields: columns}}")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"who": 1, "street": "road", "v": 1}`)
 	p.sums("1", "grown")
 	p.Write("b.yaml", "flow: b\nsource: {delta: {table: s.grown, fields: {who: 'long?', street: string, v: long}}}\n"+
 		"steps: [{select: [who, street, v]}]\nsink: {delta: s.copy}")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"who": "7041700931", "street": "zzheron", "v": 10}`)
 	p.sums("11 11", "grown", "copy")
 	report := p.prod("erase", "person=7041700931", "--yes")
@@ -194,7 +194,7 @@ func TestEraseWarnsOfSecondParties(t *testing.T) {
 	p.declare("['topic:n.text', 'topic:n.ref']")
 	p.Write("a.yaml", "flow: a\nsource: {kafka: {topic: n, fields: {text: string, ref: string}}}\n"+
 		"steps: [{select: [text, ref]}]\nsink: {delta: s.a}")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	shows(t, p.prod("erase", "person=1", "--dry-run"), "warning: a row of topic:n is deleted if text or ref names", "mask")
 	p.Edit("weir.yaml", "['topic:n.text', 'topic:n.ref']", "{columns: 'topic:n.text', mask: 'topic:n.ref'}")
 	p.Refuses("its source rejects a null", "check")
@@ -218,14 +218,14 @@ func TestEraseAfterDeclaringWhatItAdvises(t *testing.T) {
 	p.Write("a.yaml", "flow: a\nsource: {kafka: {topic: n, fields: {text: string, v: long}}}\n"+
 		"steps: [{select: [text, v]}]\nsink: {delta: s.orders}")
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.both AS SELECT o.v, r.why FROM s.orders o JOIN s.returns r ON o.v = r.v")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "zzcanary", "v": 7041700931}`, `{"text": "other", "v": 1}`)
 	p.sums("7041700932", "both")
 	shows(t, p.prod("erase", "person=zzcanary", "--dry-run"), "topic:n (topic): it has no declared identity",
 		"s.returns (linked)", "declare its key as an identity")
 
 	p.Edit("weir.yaml", "[s.orders.text]", "[s.orders.text, 'topic:n.text'], purchase: [s.returns.v]")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.prod("erase", "person=zzcanary", "purchase=7041700931", "--yes")
 	p.prod("rebuild", "s.orders", "--yes")
 	p.sums("1 1 1", "orders", "returns", "both")

@@ -25,7 +25,7 @@ func TestEraseIsProvedOnceItsAdviceIsFollowed(t *testing.T) {
 	configure := func(more, identity string) {
 		f.Write("weir.yaml", "project: p\nenvironments: {prod: {cluster: '"+cluster+"'}}\n"+more+
 			"\nidentities: {person: {"+identity+"}}\njobs: {orders: {checkpoint_interval: 1s}, spend: {checkpoint_interval: 1s}}")
-		f.Weir("apply", "--yes")
+		f.Apply("--yes")
 	}
 	landing.Write("a.json", `{"who":"`+who+`","n":1}`+"\n"+`{"who":"ZZ-Canary-51 ","n":2}`+"\n"+`{"who":"other","n":4}`+"\n")
 	f.Write("orders.yaml", "flow: orders\nsteps: [{select: [who, n]}]\nsink: {delta: {table: bronze.orders}}\nsource: {files: {path: '"+landing.Dir+
@@ -66,8 +66,8 @@ func TestEraseIsProvedOnceItsAdviceIsFollowed(t *testing.T) {
 			t.Errorf("%q is not among %q", want, doubts)
 		}
 	}
-	if err != nil || e.Proved || strings.Contains(strings.ToLower(report), who) {
-		t.Errorf("without erasure: strict, got %v, proved %v, and the report\n%s", err, e.Proved, report)
+	if err == nil || e.Proved || strings.Contains(strings.ToLower(report), who) {
+		t.Errorf("by default, got %v, proved %v, and the report\n%s", err, e.Proved, report)
 	}
 	for line := range strings.Lines(report) {
 		if strings.HasPrefix(line, "  gold.spend: ") && (strings.Contains(line, "purge") || !strings.Contains(line, "NOT CLEAN")) {
@@ -76,7 +76,7 @@ func TestEraseIsProvedOnceItsAdviceIsFollowed(t *testing.T) {
 	}
 	f.answers("5", "select sum(n) from adhoc.copy")
 
-	const settings = "erasure: strict\nexternal: [adhoc.copy]"
+	const settings = "external: [adhoc.copy]"
 	columns := "columns: [bronze.orders.who, adhoc.copy.who, 'files:" + landing.Dir + ".who'], ignore: [case, blanks]"
 	configure(settings, columns)
 	rig.Check(t, os.Remove(filepath.Join(moved.Dir, "a.json")))

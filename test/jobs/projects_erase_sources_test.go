@@ -15,6 +15,7 @@ func TestErasureFiltersOrReportsSources(t *testing.T) {
 	csv, log := data.Write("visits", "1,0042\n2,7\n"), data.Write("log", `{"who":42}`+"\n")
 	f.Env = append(f.Env, "WEIR_ENV=prod")
 	f.Write("weir.yaml", `project: p
+erasure: warn
 topics: {cars: {partitions: 1}, calls: {partitions: 1}}
 identities: {person: [s.cars.who, s.people.id, "topic:calls.who", "files:`+csv+`.who", "files:`+log+`.who"]}
 environments: {prod: {cluster: '`+startProduction(t)+"'}}\n")
@@ -34,7 +35,7 @@ CREATE TABLE calls (n BIGINT, who AS n + 1) WITH ('connector' = 'kafka', 'topic'
 CREATE TABLE log (who BIGINT) WITH ('connector' = 'tail', 'path' = '`+log+`', 'format' = 'json');
 CREATE MATERIALIZED VIEW s.calls AS SELECT count(*) AS n FROM calls;
 CREATE MATERIALIZED VIEW s.log AS SELECT * FROM log;`)
-	f.Weir("apply", "--yes")
+	f.Apply("--yes")
 	must(f.Try(`a={"who":7}
 a={"who":"042"}
 b={"who":7}`, "topic", "write", "cars", "--key-separator", "="))(t)
@@ -64,7 +65,7 @@ func TestReorgOfARunningView(t *testing.T) {
 	f.Write("weir.yaml", "project: p\nexternal: [crm.people]\nenvironments: {prod: {cluster: '"+startProduction(t)+"'}}\n")
 	f.Weir("sql", "create table crm.people as select i as id from range(5000) t(i)")
 	f.Write("people.sql", "CREATE MATERIALIZED VIEW s.people AS SELECT id FROM crm.people;")
-	f.Weir("apply", "--yes")
+	f.Apply("--yes")
 	f.answers("5000", "select count(*) from s.people")
 	for _, left := range []string{"4999", "4998"} {
 		f.Weir("sql", "delete from crm.people where id = "+left)

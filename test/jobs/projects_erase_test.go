@@ -18,13 +18,13 @@ func TestEraseCommand(t *testing.T) {
 	t.Parallel()
 	f, address := newFolder(t), startProduction(t)
 	f.Env = append(f.Env, "WEIR_ENV=prod")
-	f.Write("weir.yaml", "project: p\nexternal: [crm.people]\nidentities: {person: [crm.persons.id]}\n"+
+	f.Write("weir.yaml", "project: p\nerasure: warn\nexternal: [crm.people]\nidentities: {person: [crm.persons.id]}\n"+
 		"environments: {prod: {cluster: '"+address+"'}}\n")
 	f.Weir("sql", "create table crm.people as select 700000 + i as id from range(10010) t(i)")
 	f.Write("people.sql", "CREATE MATERIALIZED VIEW silver.people AS SELECT id AS who FROM crm.people;")
 	f.Refuses("is not a column of a dataset", "apply")
 	f.Edit("weir.yaml", "crm.persons.id", "silver.people.who")
-	f.Weir("apply", "--yes")
+	f.Apply("--yes")
 	f.answers("1", "select count(*) from silver.people where who = 700042")
 
 	var people strings.Builder
@@ -47,7 +47,7 @@ func TestEraseCommand(t *testing.T) {
 		"savepoint people --dispose")
 	f.Refuses("weir erase --resume 1", "erase", "--from", file, "--yes")
 	f.answers("10", "select count(*) from crm.people")
-	f.Weir("apply", "--yes")
+	f.Apply("--yes")
 	report := f.Weir("erase", "--resume", "1")
 	if !strings.Contains(report, "savepoint people --dispose") || !strings.Contains(report, "silver.people: time travel ends") ||
 		strings.Contains(report, "applied after") {
@@ -68,7 +68,7 @@ func TestEraseAfterRebuilds(t *testing.T) {
 	p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.raw AS SELECT text, v FROM n;")
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT text, sum(v) AS v FROM s.raw GROUP BY text;"+
 		"CREATE MATERIALIZED VIEW s.bare AS SELECT v FROM s.raw;")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "zzfirst", "v": 100}`, `{"text": "zzsecond", "v": 10}`, `{"text": "other", "v": 1}`)
 	p.sums("111 111", "sum", "bare")
 	erase := func(person string) {
@@ -78,7 +78,7 @@ func TestEraseAfterRebuilds(t *testing.T) {
 		}
 	}
 	p.Edit("b.sql", "sum(v) AS v", "sum(v) AS v, max(v) AS top")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	erase("zzfirst")
 	p.prod("rebuild", "s.raw", "--yes")
 	erase("zzsecond")
@@ -94,17 +94,17 @@ func TestEraseAfterARemoval(t *testing.T) {
 	p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.raw AS SELECT text, v FROM n;")
 	const sum = "CREATE MATERIALIZED VIEW s.sum AS SELECT text, sum(v) AS v FROM s.raw GROUP BY text;"
 	file := p.Write("b.sql", sum)
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "zzfirst", "v": 100}`, `{"text": "other", "v": 1}`)
 	p.sums("101", "sum")
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	shows(t, p.prod("erase", "person=zzfirst", "--yes"), "s.raw: time travel ends", "if the job was removed")
 
 	p.Write("b.sql", sum)
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "other", "v": 2}`)
 	p.sums("3", "sum")
 }
@@ -120,7 +120,7 @@ func TestEraseRebuildsReadersOfAppends(t *testing.T) {
 		"CREATE MATERIALIZED VIEW s.again AS SELECT * FROM s.copy;")
 	p.Write("c.sql", "CREATE MATERIALIZED VIEW s.total AS SELECT sum(v) AS v FROM s.joined;"+
 		"CREATE MATERIALIZED VIEW s.top AS SELECT max(text) AS t, sum(v) AS v FROM s.again;")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "zzcanary", "v": 100}`, `{"text": "other", "v": 1}`)
 	p.sums("101 101", "total", "top")
 	if len(p.filesWith("zzcanary")) == 0 {
@@ -133,7 +133,7 @@ func TestEraseRebuildsReadersOfAppends(t *testing.T) {
 	p.send(`{"text": "other", "v": 2}`)
 	p.sums("3 3 3 3", "joined", "again", "total", "top")
 	p.Edit("weir.yaml", "identities: {person: ['topic:n.text']}\n", "")
-	shows(t, p.prod("apply", "--dry-run"), "topic:n.text is no longer declared as the identity person")
+	shows(t, p.apply("--dry-run"), "topic:n.text is no longer declared as the identity person")
 }
 
 // filesWith returns the files of the cluster that have a text, without those of topics.
@@ -162,7 +162,7 @@ func TestEraseReachesCopies(t *testing.T) {
 	flow("c", "errors: {files: {path: "+p.home.Path("queue")+"}}")
 	const people = "create table s.people as select 'zzcanary' as name union all select 'other'"
 	p.prod("sql", "create table s.people as select 1 as v; drop table s.people;"+people+"; drop table s.people;"+people)
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"text": "zzcanary", "v": 100}`, `{"text": "other", "v": 1}`,
 		`{"text": "zzcanary", "v": "x"}`, `{"text": "zzcanary", `, `{"text": "other", "v": "x"}`)
 	p.sums("101 101 101 101", "sum", "retired", "b", "c")
@@ -172,14 +172,14 @@ func TestEraseReachesCopies(t *testing.T) {
 	p.expire()
 	p.Edit("a.sql", retired, "")
 	p.Edit("a.sql", "v > 0", "v > -1")
-	p.prod("apply", "--yes", "--lose-history", "s.sum")
+	p.apply("--yes", "--lose-history", "s.sum")
 	p.send(`{"text": "other", "v": 2}`)
 	p.sums("2", "sum")
 	shows(t, p.prod("info", "a"), "pinned")
 	shows(t, p.prod("erase", "person=zzcanary", "--dry-run"), "s.retired (table): the project no longer writes it")
 	p.Edit("weir.yaml", "[s.people]", "[s.people, s.retired]")
 	p.Edit("weir.yaml", "s.people.name", "s.people.name, s.retired.text")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.answers("100", "select v from s.b where who = 'zzcanary'", "--env", "prod")
 	p.answers("3", "select sum(v) from s.b where who = 'other'", "--env", "prod")
 	places := []string{

@@ -104,7 +104,7 @@ func newErasedWorld(t *testing.T, seed uint64) *erasedWorld {
 	w.client = must(api.NewClient(api.Options{Addresses: []string{w.cluster.address}}))(t)
 	at, user := server.Host+server.Path, server.User.Username()
 	w.erasedProject = newErasedProject(w.rand, "jdbc:postgresql://"+at+"?user="+user)
-	config := "project: p\nenvironments: {prod: {cluster: '" + w.cluster.address + "'}}\n" +
+	config := "project: p\nerasure: warn\nenvironments: {prod: {cluster: '" + w.cluster.address + "'}}\n" +
 		"external: ['topic:orders', 'topic:visits', 'topic:items', 'topic:accounts']\n" +
 		"identities: {person: ['topic:orders.who', 'topic:visits.who', 'topic:accounts.who', mirror.people.who]}\njobs:\n"
 	for _, job := range slices.Sorted(maps.Keys(w.jobs)) {

@@ -38,7 +38,7 @@ func (f folder) below(name string) folder {
 func (f folder) steps(more ...string) string {
 	f.Helper()
 	var plan project.Plan
-	if err := json.Unmarshal([]byte(f.Weir(append([]string{"apply", "--env", "prod", "-o", "json"}, more...)...)), &plan); err != nil {
+	if err := json.Unmarshal([]byte(f.Apply(append([]string{"--env", "prod", "-o", "json"}, more...)...)), &plan); err != nil {
 		f.Fatal(err)
 	}
 	var all []string
@@ -55,7 +55,7 @@ func (f folder) applies(want string) {
 		f.Fatalf("the plan is %q, want %q", got, want)
 	}
 	if strings.Contains(want, "!") {
-		f.Refuses("give --yes", "apply", "--env", "prod")
+		f.Refuses("nothing was changed", "apply", "--env", "prod")
 	}
 	if got := f.steps("--yes"); got != want {
 		f.Fatalf("after a dry run, the plan is %q, want %q", got, want)

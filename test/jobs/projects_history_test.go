@@ -37,8 +37,9 @@ type numbersProject struct {
 func newNumbersProject(t *testing.T) *numbersProject {
 	t.Parallel()
 	p := &numbersProject{folder: newFolder(t), home: newFolder(t), rest: rig.FreeAddress(t), broker: rig.FreeAddress(t)}
+	// Tests of erasures read the reports of those that are not proved.
 	p.Write("weir.yaml",
-		fmt.Sprintf("project: p\ntopics: {n: {partitions: 1}}\nenvironments: {prod: {cluster: %q}}\n", p.rest))
+		fmt.Sprintf("project: p\nerasure: warn\ntopics: {n: {partitions: 1}}\nenvironments: {prod: {cluster: %q}}\n", p.rest))
 	p.start()
 	return p
 }
@@ -57,9 +58,19 @@ func (p *numbersProject) prod(args ...string) string {
 	return p.Weir(append(args, "--env", "prod")...)
 }
 
+// apply applies the project, and follows its advice to --accept as rig.Accepting does.
+func (p *numbersProject) apply(flags ...string) string {
+	p.Helper()
+	return p.Apply(append(flags, "--env", "prod")...)
+}
+
 // killedAt repeats a command until the cluster dies at a fault point, and then starts the cluster again.
 func (p *numbersProject) killedAt(point failpoint.Point, args ...string) {
 	p.Helper()
+	if args[0] == "apply" {
+		plan, _ := p.Try("", append(args, "--dry-run", "--env", "prod")...) // it fails for a new exception
+		args = slices.Concat(args, rig.Accepts(plan, args))
+	}
 	p.cluster.Kill()
 	p.start("WEIR_FAILPOINT=" + string(point))
 	testenv.Within(p, testenv.Patience, "the kill", func() error {
@@ -149,7 +160,7 @@ func TestRenamesKeepStateAndRows(t *testing.T) {
 	p.Write("sum.sql", numbersTable+sumView)
 	p.Write("twice.sql", "CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * sum(v) AS v FROM s.sum")
 	p.Write("copy.yaml", numbersFlow)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`, `{"v": 2}`)
 	p.sums("3 6 3", "sum", "twice", "copy")
 	p.expire()
@@ -163,7 +174,7 @@ func TestRenamesKeepStateAndRows(t *testing.T) {
 	}
 	p.killedAt(failpoint.DeltaAfterPut, "apply", "--yes")
 	p.send(`{"v": 10}`)
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.sums("13 26 13", "total", "twice", "copy")
 	if _, err := p.table("sum"); err == nil {
 		t.Error("the old name still has a table")
@@ -185,9 +196,9 @@ func TestRenamesKeepStateAndRows(t *testing.T) {
 	p.Edit("twice.sql", "s.total", "s.more")
 	shows(t, p.steps("--dry-run"), "release s.total")
 	p.Edit("weir.yaml", "topics:", "renamed: {s.more: s.total}\ntopics:")
-	p.prod("apply")
+	p.apply()
 	p.sums("113 226", "more", "twice")
-	p.prod("apply", "--revision", "2", "--yes")
+	p.apply("--revision", "2", "--yes")
 	p.send(`{"v": 20}`)
 	p.sums("33 66 33", "sum", "twice", "copy")
 }
@@ -202,21 +213,21 @@ func TestColumnRenamedUpstreamKeepsItsValues(t *testing.T) {
 		p.Write("b.sql", "CREATE MATERIALIZED VIEW s.copy AS SELECT * FROM s.max")
 	}
 	upstream("v")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1, "text": "a"}`, `{"v": 5, "text": "a"}`)
 	p.sums("5", "copy")
 	p.Write("c.sql", numbersTable+`CREATE MATERIALIZED VIEW s.looked AS SELECT m.*
 FROM (SELECT text, PROCTIME() AS p FROM n) AS e JOIN s.copy FOR SYSTEM_TIME AS OF e.p AS m ON e.text = m.text`)
-	p.prod("apply")
+	p.apply()
 	p.sums("10", "looked")
 	p.expire()
 
 	upstream("most")
-	p.prod("apply")
+	p.apply()
 	upstream("v")
 	p.killedAt(failpoint.DeltaAfterPut, "apply")
 	p.send(`{"v": 2, "text": "a"}`)
-	p.prod("apply")
+	p.apply()
 	p.sums("15", "looked")
 }
 
@@ -224,7 +235,7 @@ func TestViewsMoveBetweenJobs(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
 	p.Write("a.sql", numbersTable+sumView+maxView)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`, `{"v": 2}`)
 	p.sums("3 2", "sum", "max")
 	for i, files := range [][2]string{{sumView, maxView}, {maxView, sumView}, {sumView + maxView}, {maxView, sumView}} {
@@ -235,7 +246,7 @@ func TestViewsMoveBetweenJobs(t *testing.T) {
 		if i == 1 {
 			p.killedAt(failpoint.DeltaBeforePut, "apply", "--yes")
 		}
-		p.prod("apply", "--yes")
+		p.apply("--yes")
 		p.send(`{"v": 2}`)
 		p.sums(fmt.Sprint(5+2*i, " 2"), "sum", "max")
 	}
@@ -255,13 +266,13 @@ func TestViewsMoveBetweenJobs(t *testing.T) {
 
 	p.expire()
 	p.rename("b.sql", ".b")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	shows(t, p.prod("status"), "no longer updated: s.sum")
 	query := p.Start("sql", "SELECT * FROM s.sum", "--env", "prod")
 	rig.Check(t, query.Wait())
 	shows(t, query.Output(), "s.sum is no longer updated")
 	p.rename(".b", "b.sql")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 4}`)
 	p.sums("15 4", "sum", "max")
 	if table, err := p.table("sum"); err != nil || table.Latest().Metadata().Description != "" {
@@ -271,7 +282,7 @@ func TestViewsMoveBetweenJobs(t *testing.T) {
 	p.rename("b.sql", ".b")
 	p.Write("a.sql", numbersTable+sumView+maxView)
 	p.Refuses("--lose-history s.sum", "apply", "--yes", "--env", "prod")
-	p.prod("apply", "--yes", "--lose-history", "s.sum")
+	p.apply("--yes", "--lose-history", "s.sum")
 	p.sums("4 4", "sum", "max")
 	p.applies("")
 }
@@ -281,7 +292,7 @@ func TestSkippedRecordStaysSkipped(t *testing.T) {
 	p := newNumbersProject(t)
 	p.Write("a.sql", numbersTable+sumView+maxView)
 	p.Write("copy.yaml", numbersFlow)
-	p.prod("apply")
+	p.apply()
 	p.prod("errors", "skip", "a", "--source", "n", "--split", "0", "--offset", "1")
 	p.prod("errors", "skip", "copy", "--source", "source", "--split", "0", "--offset", "1")
 	p.send(`{"v": 1}`, `{"v": 100}`, `{"v": 2}`) // a valid record, so that reading it would show
@@ -290,7 +301,7 @@ func TestSkippedRecordStaysSkipped(t *testing.T) {
 	p.Write("a.sql", numbersTable+strings.Replace(sumView, "sum(v)", "sum(10 * v)", 1))
 	p.Write("b.sql", strings.ReplaceAll(numbersTable+maxView, " n ", " other "))
 	p.Edit("copy.yaml", "flow: copy", "flow: log")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.prod("rebuild", "s.copy", "--yes")
 	p.send(`{"v": 4}`)
 	p.sums("70 4 7", "sum", "max", "copy")
@@ -307,7 +318,7 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 	p.Edit("weir.yaml", "topics: {", "topics: {letters: {partitions: 1}, ")
 	p.Write("a.sql", "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';"+numbersTable+sumView+
 		"CREATE MATERIALIZED VIEW s.cast AS SELECT CAST(text AS BIGINT) AS v FROM n")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1, "text": "1"}`, `{"v": "ten"}`, `{"v": 2, "text": "two"}`, `{"v": "hundred"}`)
 	correction := func(pending int, offset int64, record string) []string {
 		all := p.letters("a", pending)
@@ -337,7 +348,7 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 
 	// The rebuild keeps both corrections, and writes a second letter only for the record that is still bad.
 	p.Edit("a.sql", "CAST(text", "2 * v + CAST(text")
-	p.prod("apply")
+	p.apply()
 	p.sums("13 47", "sum", "cast")
 	replays(correction(2, 3, `{"v": 100, "text": "0"}`), 0)
 	p.sums("113 247", "sum", "cast")
@@ -346,7 +357,7 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 	p.send(`{"v": 1000, "text": "x"}`)
 	p.letters("a", 1)
 	p.Edit("a.sql", "CAST(text AS BIGINT)", "0")
-	p.prod("apply")
+	p.apply()
 	p.Refuses("pending", "errors", "replay", "a", "--env", "prod")
 	p.sums("1113 2226", "sum", "cast")
 }
@@ -359,12 +370,12 @@ func TestOldLettersDoNotCountAfterAFreshStart(t *testing.T) {
 	p.Write("a.sql", "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';"+
 		strings.Replace(numbersTable, "BIGINT", "TINYINT", 1)+
 		"CREATE MATERIALIZED VIEW s.sum AS SELECT sum(CAST(v AS BIGINT)) AS v FROM n")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`, `{"v": 1000}`, `{"v": "ten"}`)
 	old := p.letters("a", 2)
 	p.prod("cancel", "a")
 	p.Edit("a.sql", "TINYINT", "INT")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.letters("a", 3)
 	p.applies("")
 	p.Refuses("pending", "errors", "replay", "a", old[0].ID, "--env", "prod")
@@ -381,7 +392,7 @@ func TestRenamesWithOtherChanges(t *testing.T) {
 	p.Write("a.sql", numbersTable+insert+"CREATE MATERIALIZED VIEW s.log AS SELECT v FROM n;")
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM s.log")
 	p.Write("copy.yaml", "flow: copy\nsource: {delta: {table: s.log, fields: {v: long}}}\n"+copySink)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`)
 	p.sums("1 1 1", "sum", "copy", "out")
 	renameLog := func(from, to string) {
@@ -402,7 +413,7 @@ func TestRenamesWithOtherChanges(t *testing.T) {
 	renameLog("s.events", "s.rows")
 	p.Edit("a.sql", "AS SELECT v FROM", "AS SELECT 10 * v AS v FROM")
 	p.Edit("weir.yaml", "topics:", "renamed: {s.rows: s.events}\ntopics:")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.sums("30 30 3", "total", "copy", "out")
 
 	// A new job gets the name that a renamed one had.
@@ -415,6 +426,7 @@ func TestRenamesWithOtherChanges(t *testing.T) {
 
 	p.Edit("a.sql", insert, "")
 	p.Write("b.sql", numbersTable+maxView+insert)
-	shows(t, p.prod("apply", "--dry-run"), "s.out can get the rows")
-	p.Refuses("give --yes", "apply", "--env", "prod")
+	shows(t, p.apply("--dry-run"), "s.out can get the rows")
+	p.Refuses("consent with --accept s.out", "apply", "--env", "prod", "--yes")
+	p.prod("apply", "--accept", "s.out")
 }

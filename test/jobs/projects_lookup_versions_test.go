@@ -54,7 +54,7 @@ func newPricedProject(t *testing.T, settings string) *pricedProject {
 		kgo.DisableIdempotentWrite()))(t)
 	t.Cleanup(p.client.Close)
 	p.edit()
-	p.prod("apply")
+	p.apply()
 	return p
 }
 
@@ -151,7 +151,8 @@ func (p *pricedProject) settle() {
 func (p *pricedProject) rebuilds(args ...string) string {
 	p.Helper()
 	before := must(p.table("priced"))(p.t).Latest().Files()
-	out := p.prod(args...)
+	run := func(args ...string) (string, error) { return p.Try("", append(args, "--env", "prod")...) }
+	out := must(rig.Accepting(run, args...))(p.t)
 	for _, a := range must(p.table("priced"))(p.t).Latest().Files() {
 		if slices.ContainsFunc(before, func(old *deltalake.AddFile) bool { return old.Path == a.Path }) {
 			p.Fatalf("the view was not rebuilt: %s", out)
@@ -183,7 +184,7 @@ func TestARebuildMeetsTheFirstVersionsOfALookup(t *testing.T) {
 	p.edit()
 	p.killedAt(failpoint.DeltaAfterPut, "apply", "--yes")
 	p.rounds(1)
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.prod("rescale", "a", "-p", "1")
 	p.rounds(1)
 	p.rebuilds("rebuild", "s.priced", "--yes")
@@ -257,7 +258,7 @@ func TestOldVersionsOfALookupDoNotUndoAnErasure(t *testing.T) {
 	p.Write("a.sql", `CREATE TABLE n (k INT, v BIGINT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'n');
 CREATE MATERIALIZED VIEW s.named AS SELECT max(name) AS name, sum(v) AS v
 FROM n JOIN s.people FOR SYSTEM_TIME AS OF n.at AS p ON n.k = p.k`)
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"k": 1, "v": 100}`, `{"k": 2, "v": 1}`)
 	p.sums("101", "named")
 	report := p.prod("erase", "person=zzcanary", "--yes")
@@ -281,7 +282,7 @@ func TestAnErasureKeepsTheLookupsOfOthers(t *testing.T) {
 	p.Write("a.sql", `CREATE TABLE n (k INT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'n');
 CREATE MATERIALIZED VIEW s.named AS SELECT max(name) AS name, sum(v) AS v
 FROM n JOIN s.people FOR SYSTEM_TIME AS OF n.at AS p ON n.k = p.k`)
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"k": 1}`, `{"k": 2}`)
 	p.sums("101", "named")
 	p.prod("sql", "UPDATE s.people SET v = 5 WHERE k = 2")
@@ -299,7 +300,7 @@ func TestAReplayedDeadLetterEndsTheProofOfALookup(t *testing.T) {
 	testenv.Part(t, "projects")
 	p := newPricedProject(t, "")
 	p.Edit("a.sql", "CREATE TABLE n", "SET 'errors' = 'delta'; SET 'errors.table' = 's.errors'; CREATE TABLE n")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.rounds(1)
 	p.send(`{"id": "five", "k": 0}`)
 	letter := p.letters("a", 1)[0]
@@ -309,7 +310,7 @@ func TestAReplayedDeadLetterEndsTheProofOfALookup(t *testing.T) {
 	p.prod("errors", "replay", "a", letter.ID, "--record", `{"id": 5, "k": 0}`)
 	p.settle()
 	p.Edit("a.sql", "id > -1", "id > -2")
-	shows(t, p.prod("apply", "--dry-run"), "dead letters were looked up when they were replayed")
+	shows(t, p.apply("--dry-run"), "dead letters were looked up when they were replayed")
 }
 
 // BenchmarkLookupLog compares the CPU time of a node that catches up with a lookup, with and without its log. A union

@@ -32,7 +32,7 @@ func TestStuckReadersGoOnWhenTheySkipCommits(t *testing.T) {
 		p.Write("copy.yaml", "flow: copy\nsource: {delta: {table: s.events, fields: {v: long}"+option+"}}\n"+copySink)
 	}
 	readers("", "")
-	p.prod("apply")
+	p.apply()
 	p.sums("1 1", "sum", "copy")
 	p.coverage("exact exact", "sum", "copy")
 	p.prod("sql", "UPDATE s.events SET v = 100; INSERT INTO s.events VALUES (2)")
@@ -45,7 +45,7 @@ func TestStuckReadersGoOnWhenTheySkipCommits(t *testing.T) {
 	})
 
 	readers("/*+ OPTIONS('changes' = 'skip') */", ", changes: skip")
-	p.prod("apply")
+	p.apply()
 	p.sums("3 3", "sum", "copy")
 	for _, table := range []string{"sum", "copy"} {
 		e := p.coverage("limited[]", table)
@@ -101,7 +101,7 @@ func TestTopicsBehindAViewGetEachRecordOnceAcrossRebuilds(t *testing.T) {
 	}
 	view("v")
 	sinks("", "")
-	p.prod("apply")
+	p.apply()
 	check()
 	out, err := p.Try("", "rebuild", "s.rows", "--yes", "--env", "prod")
 	if !strings.Contains(fmt.Sprint(out, err), "new_rows_by") {
@@ -114,7 +114,7 @@ func TestTopicsBehindAViewGetEachRecordOnceAcrossRebuilds(t *testing.T) {
 	send()
 	view("v * 10")
 	sinks("/*+ OPTIONS('new_rows_by' = 'id') */", ", new_rows_by: [id]")
-	p.prod("apply")
+	p.apply()
 	check()
 	p.sums("100", "rows")
 
@@ -147,7 +147,7 @@ CREATE MATERIALIZED VIEW s.%s AS SELECT v FROM n JOIN s.prices FOR SYSTEM_TIME A
 source: {kafka: {topic: n, fields: {text: string}}}
 steps: [{name: price, enrich: {by: text, table: s.prices, add: {v: "long?"}}}, {select: [text, v]}]
 sink: {delta: s.copy}`)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"text": "tea"}`)
 	p.sums("5 5 5", "rebuilt", "moved", "copy")
 	p.coverage("exact exact exact", "rebuilt", "moved", "copy")
@@ -156,7 +156,7 @@ sink: {delta: s.copy}`)
 	p.prod("rebuild", "s.rebuilt", "s.copy", "--yes")
 	p.Write("b.sql", numbersTable+"CREATE MATERIALIZED VIEW s.other AS SELECT text FROM n")
 	p.Write("c.sql", fmt.Sprintf(join, "moved"))
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.sums("5 7 7", "rebuilt", "moved", "copy")
 	e := p.coverage("limited[] limited[v] exact", "moved", "copy", "rebuilt")
 	if e[0].Cause != coverage.LookupVersions {
@@ -184,7 +184,7 @@ func checkDiamond(t *testing.T, file, text string) {
 	p.Write(file, text)
 	p.Write("c.sql", `CREATE MATERIALIZED VIEW s.both AS SELECT v FROM s.rows UNION ALL SELECT -v FROM s.copy;
 CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS v FROM s.both`)
-	p.prod("apply")
+	p.apply()
 	for i := 1; i <= 6; i++ {
 		p.send(`{"v": 1}`)
 		p.sums(fmt.Sprint(2*i), "count")
@@ -214,7 +214,7 @@ CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS v FROM s.both`)
 	p.prod("stop", "b")
 	p.send(`{"v": 1}`)
 	p.sums("-99", "both")
-	p.prod("apply")
+	p.apply()
 	p.sums("-100", "both")
 }
 
@@ -232,7 +232,7 @@ WITH ('connector' = 'delta', 'table' = 's.copy'); INSERT INTO copy SELECT v FROM
 		for name, text := range files {
 			p.Write(name, text)
 		}
-		out := p.prod("apply", "--yes")
+		out := p.apply("--yes")
 		table, err := p.table("copy")
 		rig.Check(t, err)
 		if got := fmt.Sprint(p.sumOf(table.Latest())); got != want {
@@ -244,7 +244,7 @@ WITH ('connector' = 'delta', 'table' = 's.copy'); INSERT INTO copy SELECT v FROM
 		p.coverage("exact", "copy")
 	}
 	p.Write("a.sql", numbersTable+sumView+insert)
-	p.prod("apply")
+	p.apply()
 	p.sums("10", "copy")
 	p.prod("stop", "a")
 	p.prod("sql", "DELETE FROM s.events WHERE v = 2; INSERT INTO s.events VALUES (10)")
@@ -265,7 +265,7 @@ func TestAMovedInsertKeepsRowsThatItCannotComputeAgain(t *testing.T) {
 WITH ('connector' = 'delta', 'table' = 's.copy');
 INSERT INTO copy SELECT v FROM STREAM s.events /*+ OPTIONS('start' = 'now') */`
 	p.Write("a.sql", numbersTable+sumView+insert)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`)
 	p.sums("1", "sum") // a checkpoint has the position of the INSERT
 	p.prod("sql", "INSERT INTO s.events VALUES (2)")
@@ -273,7 +273,7 @@ INSERT INTO copy SELECT v FROM STREAM s.events /*+ OPTIONS('start' = 'now') */`
 
 	p.Write("a.sql", numbersTable+sumView)
 	p.Write("b.sql", insert)
-	out := p.prod("apply", "--yes")
+	out := p.apply("--yes")
 	if !strings.Contains(out, "are not replaced, because s.events cannot be replayed") {
 		t.Errorf("the plan does not give the reason:\n%s", out)
 	}
@@ -287,14 +287,14 @@ func TestAMovedInsertNeedsConsentToCountAgain(t *testing.T) {
 	const insert = `CREATE TABLE total (k INT, v BIGINT, PRIMARY KEY (k) NOT ENFORCED)
 WITH ('connector' = 'delta', 'table' = 's.total'); INSERT INTO total SELECT 1, sum(v) FROM n`
 	p.Write("a.sql", numbersTable+sumView+insert)
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 5}`)
 	p.sums("5", "total")
 	p.expire()
 	p.Write("a.sql", numbersTable+sumView)
 	p.Write("b.sql", numbersTable+insert)
 	p.Refuses("--lose-history s.total", "apply", "--yes", "--env", "prod")
-	p.prod("apply", "--yes", "--lose-history", "s.total")
+	p.apply("--yes", "--lose-history", "s.total")
 	p.send(`{"v": 1}`)
 	p.sums("1 6", "total", "sum")
 }

@@ -102,7 +102,7 @@ func rowsByKey(f folder, view string) map[string]map[string]string {
 
 func rowDiff(f folder, flags ...string) []viewdiff.Result {
 	var r review.Report
-	out := f.Weir(append([]string{"apply", "--env", "prod", "--dry-run", "--diff", "-o", "json"}, flags...)...)
+	out := f.Apply(append([]string{"--env", "prod", "--dry-run", "--diff", "-o", "json"}, flags...)...)
 	rig.Check(f, json.Unmarshal([]byte(out), &r))
 	return r.Diff
 }
@@ -125,7 +125,7 @@ func appliesAsShown(f folder, want string, flags ...string) {
 	for _, r := range shown {
 		before[r.View] = rowsByKey(f, r.View)
 	}
-	f.Weir(append([]string{"apply", "--env", "prod", "--yes"}, flags...)...)
+	f.Apply(append([]string{"--env", "prod", "--yes"}, flags...)...)
 	for _, r := range shown {
 		testenv.Within(f, testenv.Patience, "the rows of "+r.View, func() error {
 			old, now := before[r.View], rowsByKey(f, r.View)
@@ -159,8 +159,10 @@ func TestDiffEqualsTheApply(t *testing.T) {
 		t.Errorf("an unchanged project has run its tests:\n%s", plan)
 	}
 	f.Edit("silver.sql", "n FROM sales WHERE id > 2", "if(n < 7, n, 7) AS n, id * 2 AS twice FROM sales WHERE id < 10")
-	plan := f.Weir("apply", "--env", "prod", "--dry-run", "--diff")
-	shows(t, plan, "s.sales: rebuild", "adds twice", "about 12 records", "+ WHERE id < 10", "gold.sql: wrong", "15 → 14")
+	f.Refuses("gold.sql: wrong", "apply", "--env", "prod", "--yes")
+	rig.Check(t, os.Remove(f.Path("gold.test.yaml")))
+	plan := f.Apply("--env", "prod", "--dry-run", "--diff")
+	shows(t, plan, "s.sales: rebuild", "adds twice", "about 12 records", "+ WHERE id < 10", "15 → 14")
 	if regexp.MustCompile(`_[0-9a-f]{6}`).MatchString(plan) {
 		t.Errorf("the plan names an operator:\n%s", plan)
 	}
@@ -176,7 +178,7 @@ func TestDiffEqualsTheApply(t *testing.T) {
 		t.Errorf("records that the live views lack have changed the difference from\n%s to\n%s", want, got)
 	}
 	f.Edit("silver.sql", "CREATE TABLE", "SET 'table.exec.state.ttl' = '1h'; CREATE TABLE")
-	shows(t, f.Weir("apply", "--env", "prod", "--dry-run", "--diff", "-o", "markdown"),
+	shows(t, f.Apply("--env", "prod", "--dry-run", "--diff", "-o", "markdown"),
 		"`s.sales`: not computed", "time to live", "`s.shops`: not computed")
 }
 
@@ -190,10 +192,10 @@ func TestDiffOfAContinuedView(t *testing.T) {
 	f.Edit("silver.sql", "n FROM", "n, 60 DIV (id - 3) AS ratio FROM")
 	shows(t, figuresOfDiff(rowDiff(f)...), "s.sales +0 -0 ~9 [{id 0} {shop 0} {n 0} {ratio 9}]")
 	f.Edit("gold.sql", "AS total", "AS total, sum(ratio) AS ratios")
-	shows(t, f.Weir("apply", "--env", "prod", "--dry-run"), "why: the query of s.shops has changed; it reads only")
+	shows(t, f.Apply("--env", "prod", "--dry-run"), "why: the query of s.shops has changed; it reads only")
 	f.Edit("silver.sql", "60 DIV (id - 3) AS ratio", "ratio")
 	f.Edit("silver.sql", "n BIGINT", "n BIGINT, ratio INT")
-	shows(t, f.Weir("apply", "--env", "prod", "--dry-run"), "ratios is partial, because ratio of s.sales")
+	shows(t, f.Apply("--env", "prod", "--dry-run"), "ratios is partial, because ratio of s.sales")
 }
 
 func TestPlanHasNoPasswords(t *testing.T) {
@@ -203,7 +205,7 @@ func TestPlanHasNoPasswords(t *testing.T) {
 	f.Edit("silver.sql", "'old-canary-1'", "'new-canary-2', 'scan.startup.mode' = 'earliest-offset'")
 	f.Edit("silver.sql", "id > 2", "id > 1")
 	for _, format := range []string{"table", "markdown", "json"} {
-		plan := f.Weir("apply", "--env", "prod", "--dry-run", "-o", format)
+		plan := f.Apply("--env", "prod", "--dry-run", "-o", format)
 		if strings.Contains(plan, "canary") || !strings.Contains(plan, "sasl.password") {
 			t.Errorf("the plan has the password, or lacks its option:\n%s", plan)
 		}
@@ -263,13 +265,12 @@ func TestGoingBackOverALoss(t *testing.T) {
 	t.Parallel()
 	f := salesProject(t, "'scan.startup.mode' = 'latest-offset'")
 	f.Edit("silver.sql", "id > 2", "id > 1")
-	plans := f.Weir("apply", "--env", "prod", "--yes", "--lose-history", "s.sales")
+	plans := f.Apply("--env", "prod", "--yes", "--lose-history", "s.sales")
 	f.answers("0", "select count(*) from s.sales", "--env", "prod")
 
-	plan := f.Weir("apply", "--env", "prod", "--revision", "previous", "--yes")
-	plans += f.Weir("apply", "--env", "prod", "--revision", "previous", "--dry-run")
-	const exception = "warning: s.sales will not be exact" // going back continues the view
-	if strings.Contains(strings.ReplaceAll(plans, exception, ""), "warning") {
+	plan := f.Apply("--env", "prod", "--revision", "previous", "--yes")
+	plans += f.Apply("--env", "prod", "--revision", "previous", "--dry-run")
+	if strings.Contains(plans, "warning") {
 		t.Errorf("the loss itself, or going back to after it, has a warning:\n%s", plans)
 	}
 	commands := regexp.MustCompile(`pinned until .* run: weir (.*)`).FindStringSubmatch(plan)
@@ -292,18 +293,18 @@ func TestRestoringAPinAfterARename(t *testing.T) {
 		p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM "+view)
 	}
 	write("s.log", "v")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`)
 	p.sums("1", "sum")
 	p.expire()
 	write("s.log", "length(text) + v")
-	shows(t, p.prod("apply", "--yes", "--lose-history", "s.log"), "DESCRIBE HISTORY s.log", "all records since")
+	shows(t, p.apply("--yes", "--lose-history", "s.log"), "DESCRIBE HISTORY s.log", "all records since")
 	write("s.events", "length(text) + v")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"v": 10, "text": "four"}`)
 	p.sums("14", "sum")
 
-	plan := p.prod("apply", "--revision", "2", "--dry-run")
+	plan := p.apply("--revision", "2", "--dry-run")
 	advised := regexp.MustCompile(`pinned until .* run: weir (.* --restore (\S+) .*)`).FindStringSubmatch(plan)
 	if advised == nil {
 		t.Fatalf("the plan does not mention the pinned rows:\n%s", plan)

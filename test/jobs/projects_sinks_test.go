@@ -62,7 +62,7 @@ func (p *sinkProject) weir(args ...string) ([]byte, error) {
 }
 
 func (p *sinkProject) tryApply(flags ...string) ([]byte, error) {
-	return p.weir(append([]string{"apply", p.Dir, "--env", "prod", "-o", "json"}, flags...)...)
+	return rig.Accepting(p.weir, append([]string{"apply", p.Dir, "--env", "prod", "-o", "json"}, flags...)...)
 }
 
 // apply applies the project, whose plan must have these ways for the outputs of serve. An exclamation mark stands for
@@ -95,7 +95,8 @@ func (p *sinkProject) applyUntil(plans int) {
 	ctx, cancel := context.WithCancel(p.Context())
 	done := make(chan error, 1)
 	go func() {
-		_, err := p.cluster.weir(ctx, "apply", p.Dir, "--env", "prod", "--yes")
+		run := func(args ...string) ([]byte, error) { return p.cluster.weir(ctx, args...) }
+		_, err := rig.Accepting(run, "apply", p.Dir, "--env", "prod", "--yes")
 		done <- err
 	}()
 	testenv.Within(p, testenv.Patience, "the plans of the job", func() error {

@@ -25,13 +25,13 @@ func TestVerifyChecksContinuedViews(t *testing.T) {
 	}
 	views("", "")
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * v AS v FROM s.sum")
-	p.prod("apply")
+	p.apply()
 	p.send(`{"v": 1}`, `{"v": 5}`)
 	p.sums("6 6 12", "sum", "copy", "twice")
 	p.expire()
 
 	views(", count(*) AS records", ", text")
-	p.prod("apply", "--yes")
+	p.apply("--yes")
 	p.send(`{"v": 2, "text": "a"}`, `{"v": 8}`)
 	p.sums("16 16 32", "sum", "copy", "twice")
 	out := p.prod("verify", "--strict")
@@ -39,9 +39,7 @@ func TestVerifyChecksContinuedViews(t *testing.T) {
 	shows(t, out, "coverage: exact")
 	shows(t, out, " skipped; further checks: 2 equal, 0 different; 0 not fully checked\n")
 	shows(t, p.prod("verify", "s.twice", "-o", "json"), `"coverage":{"state":"exact"}`)
-	if out, err := p.Try("", "verify", "s.sum", "--env", "prod"); err == nil {
-		t.Errorf("without --strict, a named view that is continued must fail as it always has:\n%s", out)
-	}
+	shows(t, p.prod("verify", "s.sum"), "onward check: equal")
 }
 
 func TestVerifyAgainstASnapshotOfPostgres(t *testing.T) {

@@ -50,11 +50,9 @@ func (h *lakehouse) checkErasure(ctx context.Context, restart func(lose bool) er
 	}
 	var report api.Erasure
 	out, err := h.say("erase", "customer="+canary, "card="+canary, "--yes", "-o", "json")
-	if err == nil {
-		err = json.Unmarshal([]byte(out), &report)
-	}
-	if err != nil {
-		return err
+	// The canary is also in a savepoint, which an erasure only reports. So it must finish, and exit with an error.
+	if json.Unmarshal([]byte(out), &report) != nil || report.Finished.IsZero() || report.Proved != (err == nil) {
+		return fmt.Errorf("the erasure has ended with %w, and this report: %s", err, out)
 	}
 	for _, step := range []struct {
 		name string

@@ -249,7 +249,7 @@ func (h *lakehouse) say(args ...string) (string, error) {
 	var out, said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("weir %s: %w: %s%s", strings.Join(args, " "), err, out.String(), said.String())
+		return out.String(), fmt.Errorf("weir %s: %w: %s%s", strings.Join(args, " "), err, out.String(), said.String())
 	}
 	return out.String(), nil
 }

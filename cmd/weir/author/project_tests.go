@@ -7,27 +7,42 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
-// testsTimeout is how long the tests of a project may delay its plan.
-const testsTimeout = 2 * time.Minute
+// testsTimeout is how long the tests of a project may take. The first test of a Go job compiles for minutes.
+const testsTimeout = 20 * time.Minute
 
-// FailedTests runs the tests of a project for its plan. Those of a Go job run only if the plan has a step for it.
+// FailedTests runs the tests of a project whose plan deploys other code. A plan that only starts a stopped job again
+// needs none. The tests of a Go job, and all tests under --select, run only if the plan has a step for their job.
 func FailedTests(
 	ctx context.Context, p *project.Project, plan *project.Plan, lake streaming.Lake,
 ) (failed []review.FailedTest) {
+	deploys := func(s *project.Step) bool {
+		return (s.Kind == api.JobResource || s.Kind == api.DAGResource) && s.Action != project.Start && s.Action != project.Adopt
+	}
+	if !slices.ContainsFunc(plan.Steps, deploys) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, testsTimeout)
 	defer cancel()
 	for _, path := range p.FilesBelow(p.Config.Dir) {
 		j := p.JobAt(path)
 		changes := func(s *project.Step) bool { return s.File == j.File }
-		if j == nil || j.Definition == nil && (j.Pack == j.Path || !slices.ContainsFunc(plan.Steps, changes)) {
+		if j == nil || j.Definition == nil && j.Pack == j.Path ||
+			(j.Definition == nil || p.Select != nil) && !slices.ContainsFunc(plan.Steps, changes) {
+			continue
+		}
+		if writesOutside(j) {
+			plan.Warnings = append(plan.Warnings, "the tests of "+j.File+" are not run, because they would send requests "+
+				"that may write: run them with weir test")
 			continue
 		}
 		done := make(chan []testResult, 1)
@@ -50,6 +65,19 @@ func FailedTests(
 		}
 	}
 	return failed
+}
+
+// writesOutside reports whether a job has tests, and a request step that may change something on its server.
+func writesOutside(j *project.Job) bool {
+	if j.Definition == nil {
+		return false
+	}
+	cases, _ := j.Definition.Cases() // running them reports a mistake
+	p, err := j.Definition.Plan(j.Params)
+	return err == nil && len(cases) > 0 && slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool {
+		lookup, ok := n.Op.(plan.Lookup)
+		return ok && lookup.Request != nil && !lookup.Request.Safe()
+	})
 }
 
 // testInProject uses the parameters of the environment dev, as weir test does. Others may name production systems.

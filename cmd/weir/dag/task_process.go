@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -145,6 +146,7 @@ func httpTask(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	req.Header.Set("Idempotency-Key", fmt.Sprintf("%.16x", sha256.Sum256([]byte(os.Getenv("WEIR_ONCE")))))
 	for _, e := range os.Environ() {
 		if k, v, _ := strings.Cut(e, "="); strings.HasPrefix(k, "WEIR_HTTP_HEADER_") {
 			req.Header.Set(strings.TrimPrefix(k, "WEIR_HTTP_HEADER_"), v)

@@ -48,7 +48,8 @@ func applyCommand(c *client.Conn) *cobra.Command {
 		Use: "apply [DIR] [-- KEY=VALUE ...]", Short: "Deploy a project, or the flows and SQL jobs in a folder",
 		Long: `Compares a project with what its cluster runs, shows the plan, and applies it in the order of the
 dependencies. DIR is the project's folder, by default the one that the current folder is in. --env
-names the environment. A step that loses state or stops a job needs consent.
+names the environment. Failing tests stop it. A step that stops a job needs a confirmation or --yes.
+One that loses state or rows, or sends rows again, needs its datasets in --accept or --lose-history.
 
 The cluster carries out the plan, and the command only watches, so the apply goes on if the command
 or the leader is killed. --cancel ends it, and a new apply supersedes it.
@@ -123,7 +124,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 	}
 	cmd.Flags().BoolVar(&o.dry, "dry-run", false, "show what would change, and change nothing")
 	o.addReviewFlags(cmd, c)
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "consent to the steps of a project's plan that lose state or stop a job")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask before a step that stops a job or rewrites a table")
 	cmd.Flags().StringVar(&o.keyFile, "sign", "", "sign a project's jobs and DAGs with the private key in this file, created by weir key new")
 	cmd.Flags().StringSliceVar(&o.selection, "select", nil,
 		"apply only these datasets, jobs, DAGs or files of a project; +NAME adds all upstream, NAME+ all downstream")
@@ -189,9 +190,6 @@ func applyFolder(cmd *cobra.Command, c *client.Conn, all []change, given api.Job
 		}
 		if s.Preview != nil && c.Format != "json" { // scripts read the table on the standard output
 			(&review.Page{W: cmd.ErrOrStderr()}).Datasets(s.Preview.Changes)
-		}
-		for _, warning := range s.Details {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", x.File, warning)
 		}
 		switch scheduled := onlyScheduled(x.flow); {
 		case dry || s.Action == "" || s.Refused != "":

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -51,7 +52,8 @@ func (o *applyOptions) addReviewFlags(cmd *cobra.Command, c *client.Conn) {
 		"go back to the stored files of an earlier apply: previous, or a number from weir status --history")
 	f.StringVar(&o.project, "project", "",
 		"with --revision or --cancel, the name of the project, instead of that of the folder")
-	f.StringSliceVar(&o.accept, "accept", nil, "datasets that may get a new exception, in a project with coverage: strict")
+	f.StringSliceVar(&o.accept, "accept", nil,
+		"datasets that may get a new exception, lose state or rows, or get rows again, as the plan says")
 	f.BoolVar(&o.cancel, "cancel", false, "end the apply that the cluster is running, and undo nothing")
 	cli.AddFormatWith(cmd, &c.Format, review.Markdown, "a pull request")
 }
@@ -78,11 +80,6 @@ func (o applyOptions) run(cmd *cobra.Command, c *client.Conn, cfg *config.Config
 // chooseProject returns the project that weir apply is for, or nil, and locates its cluster. dir may be empty.
 func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Config, error) {
 	top, found := config.Locate(cmp.Or(dir, "."))
-	if cfg, _ := config.Read(top); found && dir != "" && cfg != nil && cfg.OnlyPipeline { // releases have deployed its SQL
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the pipeline's specification and Python files are not used: "+
-			"run weir apply within %s, and name no folder\n", dir)
-		found = false
-	}
 	switch flags := cmd.Flags(); {
 	case flags.Changed("cancel") && !found:
 		return nil, nil
@@ -180,16 +177,16 @@ func applyLoaded(cmd *cobra.Command, c *client.Conn, p *project.Project, o apply
 		o.superseded = true
 		return applyLoaded(cmd, c, p, o, report)
 	}
-	forecast := plan.Supersedes() && !o.superseded
-	if forecast && !o.dry && len(plan.Refused()) == 0 && (o.yes || len(plan.Destructive()) == 0) {
+	report.Plan, report.Address = plan, c.API.Address()
+	if o.restored == nil { // stored files lack the data of tests
+		report.FailedTests = author.FailedTests(ctx, p, plan, sqljob.TablesOf(ctx, builtin.Openers(), c.Lake))
+	}
+	forecast, refusal := plan.Supersedes() && !o.superseded, o.refusal(report)
+	if forecast && !o.dry && refusal == nil && (o.yes || len(plan.Destructive()) == 0) {
 		return supersede()
 	}
 	if o.restored != nil {
 		plan.WarnOfPins(o.restored.ProjectRevision)
-	}
-	report.Plan, report.Address = plan, c.API.Address()
-	if len(plan.Steps) > 0 && o.restored == nil { // stored files lack the data of tests
-		report.FailedTests = author.FailedTests(ctx, p, plan, sqljob.TablesOf(ctx, builtin.Openers(), c.Lake))
 	}
 	if o.diff {
 		if report.Diff, err = diffViews(cmd, c, p, plan); err != nil {
@@ -201,11 +198,10 @@ func applyLoaded(cmd *cobra.Command, c *client.Conn, p *project.Project, o apply
 		(&review.Page{W: c.Out, Markdown: c.Format == review.Markdown}).Report(report)
 	}
 	switch {
-	case len(plan.Refused()) > 0:
-		err = fmt.Errorf("%d of %d steps are refused, so nothing was changed", len(plan.Refused()), len(plan.Steps))
-	case o.dry:
+	case refusal != nil, o.dry:
+		err = refusal
 	case len(plan.Destructive()) > 0 && !o.yes && !cli.Consents(cmd):
-		err = errors.New("nothing was changed, because the plan loses something: read it, and give --yes to apply it")
+		err = errors.New("nothing was changed, because the plan needs consent: read it, and give --yes to apply it")
 	case forecast:
 		return supersede()
 	default:
@@ -227,4 +223,18 @@ func applyLoaded(cmd *cobra.Command, c *client.Conn, p *project.Project, o apply
 		err = errors.Join(err, c.Print(report, nil))
 	}
 	return err
+}
+
+// refusal returns why a plan is not applied whatever --yes says, or nil.
+func (o applyOptions) refusal(r review.Report) error {
+	switch names := r.Unaccepted(); {
+	case len(r.Refused()) > 0:
+		return fmt.Errorf("%d of %d steps are refused, so nothing was changed", len(r.Refused()), len(r.Steps))
+	case r.FailedTests != nil:
+		return errors.New("nothing was changed, because tests fail: correct the code or the tests, and check with weir test")
+	case names != nil && !o.dry:
+		return fmt.Errorf("nothing was changed, because the plan loses rows or state, or sends rows again: "+
+			"read it, and consent with --accept %s", strings.Join(names, ","))
+	}
+	return nil
 }

@@ -34,8 +34,8 @@ func eraseCommand(c *client.Conn) *cobra.Command {
 		Use: "erase IDENTITY=VALUE...", Short: "Erase people from the tables, state and history of a project",
 		Long: `Deletes the rows of some people wherever the identities of weir.yaml and their lineage lead, and
 purges old files, checkpoints and logs. It shows its plan first. At the end it searches everything
-that Weir stores, and reports what it has found or could not search. With erasure: strict in
-weir.yaml, either makes it exit with 1.
+that Weir stores, and reports what it has found or could not search. Either makes it exit with 1,
+unless weir.yaml has erasure: warn.
 
 This cannot be undone, and it ends time travel to earlier versions. Each affected job pauses, so
 erase many people at a time. The cluster continues if the command is interrupted.`,
@@ -182,7 +182,7 @@ func (e *eraser) await(ctx context.Context, id int64) error {
 	}
 }
 
-// failIfStrict returns the error for an erasure that is not proved, if the project asks for one.
+// failIfStrict returns the error for an erasure that is not proved, unless the project has erasure: warn.
 func (e *eraser) failIfStrict(ctx context.Context) error {
 	return e.API.AcrossLeaders(ctx, func() error {
 		p, err := e.API.Project(ctx, e.project)

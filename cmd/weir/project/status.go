@@ -32,7 +32,7 @@ func statusCommand(c *client.Conn) *cobra.Command {
 letters and late rows of each dataset. It exits with status 1 if something is broken.
 
 It also shows findings, which say that data seems wrong, and what could not be checked. A finding
-counts as broken only in a project with findings: strict.
+counts as broken until it ends or is accepted, unless the project has findings: warn.
 
 It shows the project of the current folder, or else all projects of the cluster. With names, it
 shows only those datasets, or the outputs of those jobs and DAGs, and the problems that affect them.`,

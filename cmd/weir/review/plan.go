@@ -62,7 +62,7 @@ func (p *Page) Report(r Report) {
 		p.Step(s)
 	}
 	if r.FailedTests != nil {
-		p.section("Failing tests, which do not stop the apply")
+		p.section("Failing tests")
 	}
 	for _, t := range r.FailedTests {
 		p.heading(1, "%s", strings.TrimSuffix(t.File+": "+t.Name, ": "))
@@ -86,7 +86,7 @@ func describeRevision(r api.ProjectRevision) string {
 
 func (p *Page) summary(r Report) {
 	if r.FailedTests != nil {
-		p.notes("warning", count(int64(len(r.FailedTests)), "failing test"))
+		p.notes("refused", count(int64(len(r.FailedTests)), "failing test"))
 	}
 	rows := [][]string{{"Action", "Resource", "Datasets", "Attention"}}
 	for _, s := range r.Steps {
@@ -124,6 +124,9 @@ func (p *Page) Step(s *project.Step) {
 		})
 	}
 	p.notes("needs consent", own...)
+	if s.Accept != nil {
+		p.notes("help", "consent with --accept "+strings.Join(s.Accept, ","))
+	}
 	p.notes("refused", s.Refused)
 	p.datasets(2, s.Datasets)
 }

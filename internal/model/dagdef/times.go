@@ -81,7 +81,7 @@ func (s *Schedule) Times() (t Times, err error) {
 
 func (s *Schedule) location() (*time.Location, error) {
 	at, err := time.Parse("-07:00", s.Zone)
-	if err != nil || s.Airflow == nil {
+	if err != nil {
 		return time.LoadLocation(s.Zone)
 	}
 	_, offset := at.Zone()

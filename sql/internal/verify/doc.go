@@ -58,9 +58,6 @@
 // The snapshot check reads the whole tables, up to four times, and needs no replication slot. A difference counts only
 // if the view passes the snapshot's log position without changing a row, and still differs from the next snapshot. So a
 // view that changes all the time, or whose job is behind or stopped, may not be checked. An idle view records its
-// position once a minute, and the check waits 10 seconds for that, or 90 with --strict. Give a named connection with
+// position once a minute, and the check waits 90 seconds for that. Give a named connection with
 // --set connections.postgres.NAME.url=URL, and a table's password as a secret.
-//
-// Only with --strict do these checks change the exit code. It is then 3 if any rows differ, otherwise 4 if a view is
-// not fully checked, and otherwise 0.
 package verify
