@@ -39,15 +39,13 @@ func TestPlacesOfTheCatalog(t *testing.T) {
 func TestWarnOfURL(t *testing.T) {
 	t.Parallel()
 	for at, want := range map[string]string{
-		"s3://b/x#y?secret_key=sesame": `s3://b/x#y means the folder "/x", because a URL ends at #`,
-		"s3://b/my%20lake/a#b":         `means the folder "/my lake/a", because a URL ends at #`,
-		"s3://b/why?":                  `means the folder "/why", because ? begins the options`,
-		"gs://b/p=a%3A1":               `means the folder "/p=a:1", because % begins an escape`,
-		"s3://b/x%23y%25%3F":           "",
-		"s3://b/x?secret_key=a%2Fb":    "",
-		"s3://b/my%20lake/t":           "",
-		"/data/x#y":                    "",
-		"file:///data/x#y":             "",
+		"s3://b/why?":               `means the folder "/why", because ? begins the options`,
+		"gs://b/p=a%3A1":            `means the folder "/p=a:1", because % begins an escape`,
+		"s3://b/x%23y%25%3F":        "",
+		"s3://b/x?secret_key=a%2Fb": "",
+		"s3://b/my%20lake/t":        "",
+		"/data/x#y":                 "",
+		"file:///data/x#y":          "",
 	} {
 		l, err := lake.Open("s3://b/my%20lake", false)
 		if err != nil {
@@ -62,7 +60,7 @@ func TestWarnOfURL(t *testing.T) {
 	}
 }
 
-// A URL keeps the meaning that it was released with, and gets one warning. Its cure reaches the folder that was meant.
+// An escape in a URL gets one warning, and a # is refused. The cure reaches the folder that was meant.
 func TestURLsOfOtherFolders(t *testing.T) {
 	t.Parallel()
 	options := fakeBucket(t, func(*http.Request) bool { return false })
@@ -77,6 +75,7 @@ func TestURLsOfOtherFolders(t *testing.T) {
 		from delta.´s3://b/t%41`+options+`´ => 1
 		from delta.´s3://b/tA`+options+`´ => 1
 		insert overwrite directory 's3://b/x#y`+options+`' using json select 2 as n
+		create table delta.´s3://b/x#y`+options+`´ as select 1 as n !! write it as %23
 		from json.´s3://b/x%23y´ => 2
 		from json.´s3://b/%78%23y´ => 2`)
 	if got, want := strings.Join(warned, " "), "s3://b/t%41 s3://b/%78%23y"; got != want {

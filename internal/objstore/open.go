@@ -61,6 +61,10 @@ func (o Openers) Open(ctx context.Context, location string) (Store, error) {
 		slices.Sort(known)
 		return nil, fmt.Errorf("objstore: open %s: no driver for %s://: want one of %s, or a path", Redact(location), u.Scheme, strings.Join(known, ", "))
 	}
+	if strings.Contains(location, "#") {
+		return nil, fmt.Errorf("objstore: open %s: a URL ends at #, so this would be the folder %q: remove the # and what "+
+			"follows it, or write it as %%23", Redact(location), u.Path)
+	}
 	if defaults, ok := ctx.Value(defaultsKey{}).(func(*url.URL) url.Values); ok && u.RawQuery == "" {
 		u.RawQuery = defaults(u).Encode()
 	}

@@ -23,7 +23,7 @@ from pyspark.sql import SparkSession
 spark = SparkSession.builder.config("spark.exectuor.memory", "1g").config("spark.executor.cores", 2).getOrCreate()
 spark.conf.set("spark.sql.files.maxRecordsPerFile", 5)
 spark.conf.set("my.day", "monday")
-spark.sql("SET spark.driver.extraJavaOptions = -Duser.timezone=CET")
+spark.sql("SET spark.driver.maxResultSize = 1g")
 spark.range(3).write.options(maxRecordsPerFile=1, colour="red", mergeSchema=True).csv("out")
 spark.range(3).write.format("delta").option("compresion", "zstd").saveAsTable("t")
 spark.range(3).write.option("insertMode", "fast").insertInto("t")
@@ -36,7 +36,7 @@ spark.readStream.schema("n int").options(latestFirst=True, maxFilesPerTrigger="f
     with weir.start("run", "job.py", "--conf", "spark.shop.region=north") as job:
         assert job.popen.wait(PATIENCE) == 0
         warnings = [line for line in job.output().splitlines() if "has no effect" in line]
-    named = "exectuor files.maxRecordsPerFile extraJavaOptions colour compresion insertMode headers versionAsOff"
+    named = "exectuor files.maxRecordsPerFile maxResultSize colour compresion insertMode headers versionAsOff"
     for name in [*named.split(), "latestFirst", "maxFilesPerTrigger", "shop.region", "option maxRecordsPerFile"]:
         assert sum(name in line for line in warnings) == 1, name
     assert len(warnings) == 12

@@ -13,7 +13,6 @@
 package azure
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/md5"
@@ -348,7 +347,7 @@ func judge(e rest.Effect, a *rest.Answer) rest.Verdict {
 	code := a.Header.Get("X-Ms-Error-Code")
 	if code == "" {
 		var said struct{ Code string }
-		if xml.Unmarshal(bytes.TrimPrefix(a.Body, []byte("\xef\xbb\xbf")), &said) == nil {
+		if xml.Unmarshal(a.Body, &said) == nil {
 			code = said.Code
 		}
 	}

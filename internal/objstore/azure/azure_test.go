@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"net/http"
 	"net/url"
 	"slices"
@@ -348,18 +347,15 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-func TestUnusedClientIDIsReported(t *testing.T) {
-	defer log.SetOutput(log.Writer())
+func TestUnusedClientIDIsRefused(t *testing.T) {
 	for _, tt := range []struct {
 		secret, inEnvironment string
-		warns                 bool
+		refused               bool
 	}{{"", "", true}, {"", "other", true}, {"", "id", false}, {"secret", "", false}} {
-		var logged bytes.Buffer
-		log.SetOutput(&logged)
 		o := Options{Account: "a", Container: "c", TenantID: "t", ClientID: "id", ClientSecret: tt.secret}
 		err := o.fill(func(name string) string { return map[string]string{"AZURE_CLIENT_ID": tt.inEnvironment}[name] })
-		if err != nil || strings.Contains(logged.String(), "client_id has no effect") != tt.warns {
-			t.Errorf("%+v: the log has %q, and the error is %v", tt, &logged, err)
+		if (err != nil) != tt.refused {
+			t.Errorf("%+v: got %v", tt, err)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/url"
 	"strconv"
 	"strings"
@@ -94,8 +93,7 @@ func (o *Options) fill(env func(string) string) error {
 		errs = append(errs, errors.New("client_secret goes with tenant_id and client_id"))
 	}
 	if o.ClientSecret == "" && o.ClientID != "" && o.ClientID != env("AZURE_CLIENT_ID") {
-		slog.Warn("client_id has no effect without client_secret: to choose a managed identity, set AZURE_CLIENT_ID",
-			"container", o.Container)
+		errs = append(errs, errors.New("client_id needs client_secret: to choose a managed identity, set AZURE_CLIENT_ID"))
 	}
 	if o.PartBytes < 1 || o.PartBytes > maxBlock {
 		errs = append(errs, fmt.Errorf("part_bytes %d is not between 1 and %d", o.PartBytes, maxBlock))

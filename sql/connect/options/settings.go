@@ -44,11 +44,11 @@ var sessionRules = []Rule{
 	{Session, Session, Warned, sql + "execution.arrow.max*PerBatch", "Weir chooses the size of a UDF's batches"},
 	{Session, Session, Warned, below(streams, "numRecentProgressUpdates", "noDataProgressEventInterval", "stopTimeout") +
 		"spark.driver.maxResultSize", "Weir has its own limit"},
-	{Session, Session, Warned, "spark.*.extraJavaOptions=*-Duser.* spark.*.defaultJavaOptions=*-Duser.*",
+	{Session, Session, Refused, "spark.*.extraJavaOptions=*-Duser.* spark.*.defaultJavaOptions=*-Duser.*",
 		"there is no JVM, so set spark.sql.session.timeZone for a time zone"},
-	{Session, Session, Warned, "*fs.s3a.*credentials.provider=*Anonymous* *fs.s3a.*credentials.provider=*.ProfileCred*",
+	{Session, Session, Refused, "*fs.s3a.*credentials.provider=*Anonymous* *fs.s3a.*credentials.provider=*.ProfileCred*",
 		"credentials come from the settings for keys, or from the environment"},
-	{Session, Session, Warned, "*.marksuccessfuljobs=true", "Weir writes no file _SUCCESS"},
+	{Session, Session, Refused, "*.marksuccessfuljobs=true", "Weir writes no file _SUCCESS"},
 	{Session, Session, Obeyed, "spark.hadoop.* fs.*",
 		"each applies to object stores, only tunes Hadoop, gets a warning or is refused"},
 

@@ -11,8 +11,8 @@ import (
 // neededEscapes removes the escapes of the characters that the path of a URL cannot have otherwise.
 var neededEscapes = strings.NewReplacer("%23", "", "%25", "", "%3F", "", "%3f", "")
 
-// WarnOfURL warns if an object store reads a URL as another folder than the one that it spells, as it reads s3://b/x#y
-// as s3://b/x. Released versions have stored tables there, so such a URL can neither be refused nor change its meaning.
+// WarnOfURL warns if an object store reads a URL as another folder than the one that it spells, as it reads s3://b/x%41
+// as s3://b/xA.
 func (l *Lake) WarnOfURL(at string) {
 	u, err := url.Parse(at)
 	if err != nil || u.Scheme == "file" || !strings.Contains(at, "://") { // opening it reports the error
@@ -21,8 +21,6 @@ func (l *Lake) WarnOfURL(at string) {
 	written, _, hasOptions := strings.Cut(at, "?")
 	var rule string
 	switch {
-	case strings.Contains(at, "#"):
-		rule = "a URL ends at #, and even options after it are ignored: remove the #, or write it as %23"
 	case hasOptions && len(u.Query()) == 0: // the store refuses options that it does not know
 		rule = "? begins the options of a URL: remove the ?, or write it as %3F"
 	case strings.Contains(neededEscapes.Replace(strings.TrimPrefix(written, l.Root+"/")), "%"):
