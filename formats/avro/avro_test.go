@@ -154,35 +154,24 @@ func TestDeclaredColumns(t *testing.T) {
 	}
 }
 
-// With Warn, a string column takes values without a text too. It warns of the two notations, whichever comes first.
-func TestTwoNotations(t *testing.T) {
-	str := column.Of(column.KindString)
-	for _, tt := range []struct {
-		schema, data   string
-		column         *column.Type
-		value, warning string
-	}{
-		{`"bytes"`, "\x02a", str, "a", "field x is declared as a string, so its bytes"},
-		{`["null","bytes"]`, "\x02\x04\xfb\xff", str, "+/8=", "Base64"},
-		{`["string","long"]`, "\x00\x02a", str, "a", "branches of its union"},
-		{`["string","long"]`, "\x02\x0e", str, `{"long":7}`, "branches of its union"},
-		{`"bytes"`, "\x02a", column.Of(column.KindBinary), "a", ""},
-		{`["null","string"]`, "\x02\x02a", str, "a", ""},
-		{`["boolean","long"]`, "\x02\x0e", str, `{"long":7}`, ""},
+// A string column takes only text, so that it never mixes notations.
+func TestAStringColumnTakesOnlyText(t *testing.T) {
+	for _, tt := range []struct{ schema, data, value, fault string }{
+		{`"bytes"`, "\x02a", "a", ""},
+		{`["null","bytes"]`, "\x02\x04\xfb\xff", "", "declare the field as binary"},
+		{`["string","long"]`, "\x00\x02a", "a", ""},
+		{`["string","long"]`, "\x02\x0e", "", "or as variant"},
 	} {
 		s, err := Parse(withField(tt.schema), Definition{}, Standard)
 		check(t, err)
 		v, err := s.Open([]byte(tt.data))
 		check(t, err)
-		columns, warnings := column.NewSchema(column.Col("x", tt.column)), ""
-		r, b := NewReader(columns, nil, objectReader(columns)), column.NewBatch(columns)
-		r.Warn = func(message string) { warnings += message }
-		check(t, r.Read(v, b))
-		if got := string(b.Columns[0].Data); got != tt.value {
-			t.Errorf("%s as %s is %q, want %q", tt.schema, tt.column, got, tt.value)
-		}
-		if !strings.Contains(warnings, tt.warning) || (warnings == "") != (tt.warning == "") {
-			t.Errorf("%s as %s warns %q, want %q", tt.schema, tt.column, warnings, tt.warning)
+		columns := column.NewSchema(column.Col("x", column.Of(column.KindString)))
+		b := column.NewBatch(columns)
+		err = NewReader(columns, nil, objectReader(columns)).Read(v, b)
+		got := string(b.Columns[0].Data)
+		if got != tt.value || (err != nil) != (tt.fault != "") || err != nil && !strings.Contains(err.Error(), tt.fault) {
+			t.Errorf("%s is %q, %v, want %q, %q", tt.schema, got, err, tt.value, tt.fault)
 		}
 	}
 }

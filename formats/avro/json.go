@@ -36,9 +36,6 @@ func (v Value) Text(declared []column.Field) []byte {
 type printer struct {
 	cursor
 	lenient bool // a value that does not resolve is no error
-
-	// A string column takes the Base64 of bytes that are not UTF-8, and the JSON of a union's branch that is no text.
-	bytesAsBase64, unionsAsJSON bool
 }
 
 func (p *printer) set(out []byte, err error) {
@@ -94,7 +91,7 @@ func (p *printer) union(t *Type, want *column.Type) {
 		p.value(t.children[i], want)
 	case to >= 0:
 		p.member(keyOf(want.Fields[to].Name), t.children[i], want.Fields[to].Type)
-	case to == tagged || p.lenient || p.unionsAsJSON && is(want, column.KindString):
+	case to == tagged || p.lenient:
 		p.member(t.keys[i], t.children[i], nil)
 	default:
 		const text = "the union has its branch %s, which a %s cannot hold: declare the field as %s, or as variant"
@@ -178,7 +175,7 @@ func (p *printer) text(k kind, content []byte, want *column.Type) {
 	case k == kindString && !is(want, column.KindBinary), promoted && utf8.Valid(content):
 		p.set(logical.AppendText(p.out, view(content)))
 	case p.lenient, want == nil, want.IsVariant(), want.Kind == column.KindBinary,
-		k == kindFixed && want.Kind == column.KindString, promoted && p.bytesAsBase64:
+		k == kindFixed && want.Kind == column.KindString:
 		p.out = logical.AppendBytes(p.out, content)
 	case promoted:
 		p.fail(errors.New("its bytes are not UTF-8, so a string cannot hold them: declare the field as binary"))

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -21,10 +20,6 @@ import (
 type Reader struct {
 	// Zoned says that the JSON reader gives local times another zone than UTC. It must be set before the first Read.
 	Zoned bool
-	// Warn is for jobs, whose releases stored bytes and unions in string columns. If it is set, values without a text
-	// keep those notations, and it is told of each such field, possibly again. Otherwise they are errors. It must be set
-	// before the first Read.
-	Warn func(message string)
 
 	schema   *column.Schema
 	optional []bool
@@ -33,7 +28,6 @@ type Reader struct {
 
 	plans map[*Type]*recordPlan // nil for a type that is read as JSON
 	in    printer               // whose output is the row's undeclared fields, each after a comma
-	path  []string              // of the field whose step is being compiled
 }
 
 // NewReader returns a reader for batches of a schema. optional says by column whether a record may lack it, and is nil
@@ -50,7 +44,6 @@ func (r *Reader) Read(v Value, to *column.Batch) error {
 		if len(r.plans) >= maxCached {
 			clear(r.plans)
 		}
-		r.in.bytesAsBase64, r.in.unionsAsJSON = r.Warn != nil, r.Warn != nil && r.json.ObjectsAsText
 		fields = r.planRow(v.Type)
 		r.plans[v.Type] = fields
 	}
@@ -127,9 +120,7 @@ func (r *Reader) planRecord(t *Type, columns []column.Field, topLevel bool) *rec
 	for k, f := range columns {
 		switch i := slices.Index(at, k); {
 		case i >= 0:
-			r.path = append(r.path, f.Name)
 			p.steps[i] = r.compile(t.children[i], f)
-			r.path = r.path[:len(r.path)-1]
 		case topLevel && k == r.rest:
 		case topLevel && r.optional != nil && r.optional[k], !topLevel && f.Nullable:
 			p.missing = append(p.missing, k)
@@ -147,9 +138,6 @@ func (r *Reader) compile(t *Type, f column.Field) step {
 	}
 	if k := t.asBranch(f.Type); k >= 0 {
 		return r.member(t, f.Type, k)
-	}
-	if r.Warn != nil && is(f.Type, column.KindString) {
-		r.warnOfNotations(t)
 	}
 	switch {
 	case t.isNull() && f.Nullable:
@@ -177,23 +165,6 @@ func (r *Reader) compile(t *Type, f column.Field) step {
 			convert(in, to)
 		}
 	}
-}
-
-// warnOfNotations is for a type that is read into a string column. Release c49e4537 stored all bytes in Base64 and all
-// branches of a union as JSON. Its successor stored the text of those that have one, and rejected the others.
-func (r *Reader) warnOfNotations(t *Type) {
-	var how string
-	switch {
-	case t.kind == kindBytes && t.meaning == plain:
-		how = "its bytes are stored as text if they are UTF-8, and otherwise in Base64, as all were up to 0.3.0: " +
-			"declare it as binary, and choose with base64() or a cast to string"
-	case r.in.unionsAsJSON && t.kind == kindUnion && t.names != nil && slices.ContainsFunc(t.children, (*Type).isText):
-		how = "the text branches of its union are stored as they are, and the others as JSON, as all were up to " +
-			"0.3.0: declare it as variant for the JSON of every branch"
-	default:
-		return
-	}
-	r.Warn(fmt.Sprintf("the Avro field %s is declared as a string, so %s", strings.Join(r.path, "."), how))
 }
 
 // convert returns the step that reads the JSON of a value, or explains why it does not fit.
