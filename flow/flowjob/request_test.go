@@ -74,7 +74,7 @@ func TestIdempotencyKeySurvivesARestart(t *testing.T) {
 	defer server.Close()
 	text := fmt.Sprintf(`flow: f
 source: {kafka: a}
-steps: [{each: "$.v[*]"}, {name: r, request: {url: %q, body: v}}]
+steps: [{each: "$.v[*]"}, {select: [v]}, {name: r, request: {url: %q, body: v}}]
 sink: {kafka: b}
 tests: [{given: [{v: [{v: 1}, {v: 1}, {v: 2}]}, {v: [{v: 1}]}], expect: [{v: 1}, {v: 1}, {v: 2}, {v: 1}]}]`, server.URL)
 	seen := map[string]int{}

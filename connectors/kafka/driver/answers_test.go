@@ -228,8 +228,8 @@ func TestAnswers(t *testing.T) {
 		}},
 		{"repeat while the same producer has a newer transaction", true, "NONE PRODUCER_FENCED, 10 visible", "", func(x *transaction) string {
 			a := x.commit()
-			if err := x.handle.Version.advance(context.Background(), x.writer); err != nil {
-				x.t.Errorf("the living producer's new epoch: %v", err)
+			if !x.handle.Version.advance(context.Background(), x.writer) { // as the sink does
+				x.writer = client(x.t, x.brokers, kgo.TransactionalID(x.handle.ID))
 			}
 			x.write(3)
 			return report(x, a, x.commit())
