@@ -11,12 +11,16 @@ CREATE MATERIALIZED VIEW silver.readings (CONSTRAINT plausible EXPECT (degrees <
 CREATE MATERIALIZED VIEW gold.warmest AS SELECT max(degrees) AS degrees FROM silver.readings;
 CREATE MATERIALIZED VIEW gold.places AS SELECT DISTINCT place FROM silver.readings;`;
 
+const settings = `project: weather
+topics: {readings: {partitions: 1}}
+jobs: {views: {checkpoint_interval: 1s}}
+`;
+
 async function startWeather(site: Site): Promise<void> {
   const folder = join(site.folder, "weather");
   mkdirSync(folder);
   site.use(await freeAddress());
-  const settings = "project: weather\ndialect: spark\ntopics: {readings: {partitions: 1}}\n";
-  writeFileSync(join(folder, "weir.yaml"), `${settings}jobs: {views: {checkpoint_interval: 1s}}\n`);
+  writeFileSync(join(folder, "weir.yaml"), `${settings}findings: warn\n`);
   writeFileSync(join(folder, "views.sql"), views);
   await site
     .start(["dev", "--listen", site.env.WEIR_JOB_MANAGER, "--broker-listen", await freeAddress()])
@@ -59,7 +63,7 @@ test("a finding is shown with its samples and charts, until it is accepted", asy
   };
   for (const [name, legend] of Object.entries(legends))
     await expect(page.getByRole("figure", { name })).toContainText(legend);
-  writeFileSync(join(site.folder, "weather/weir.yaml"), "findings: strict\n", { flag: "a" });
+  writeFileSync(join(site.folder, "weather/weir.yaml"), settings);
   site.run(["apply", "weather", "--yes"]);
   await expect(page.getByText(/This table is broken/)).toBeVisible();
   await expect(page.getByText("Dashed lines mark the applies")).toBeVisible();

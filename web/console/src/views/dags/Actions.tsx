@@ -18,24 +18,26 @@ const ofDag = (dag: string): { params: { path: { dag: string } } } => ({ params:
 function StartRun({ dag: { dag, parameters: defaults = {} }, onClose }: Props): ReactNode {
   const [date, setDate] = useState("");
   const [changed, setChanged] = useState<Record<string, string>>({});
+  const [rerun, setRerun] = useState(false);
   return (
     <ActionDialog
       title={`Run ${dag}`}
-      command={command("dag", "run", dag, ...(date ? ["--day", date] : []), ...paramWords(changed))}
+      command={command("dag", "run", dag, ...(date ? ["--day", date] : []), rerun && "--rerun", ...paramWords(changed))}
       confirm="Start the run"
       run={async () => {
         const { run } = await body(
-          api.POST("/dags/{dag}/runs", { ...ofDag(dag), body: { day: date, parameters: changed } }),
+          api.POST("/dags/{dag}/runs", { ...ofDag(dag), body: { day: date, rerun, parameters: changed } }),
         );
         go(dagHref(dag, run));
         return `The run ${run} has started.`;
       }}
       onClose={onClose}
     >
-      <p>One run starts now, in addition to those of the schedule.</p>
+      <p>One run starts now.</p>
       <Field label="Day" help="The day of the run's data interval. Leave it empty for the present time.">
         <input type="date" value={date} onChange={(event) => setDate(event.target.value)} />
       </Field>
+      <Checkbox label="Run the day although the schedule has run it, or will" checked={rerun} onChange={setRerun} />
       {Object.entries(defaults).map(([name, value]) => (
         <Field key={name} label={name}>
           <input
@@ -214,11 +216,12 @@ function ChangeTasks({
 }: Target & Closable & { state?: "success" | "failed" }): ReactNode {
   const params = { path: { dag, run } };
   const tasks = task ? [task] : [];
+  const [rerun, setRerun] = useState(false);
   const ask = (dryRun: boolean): Promise<Schema["TaskChanges"]> =>
     body(
       state
         ? api.POST("/dags/{dag}/runs/{run}/mark", { params, body: { tasks, state, dry_run: dryRun } })
-        : api.POST("/dags/{dag}/runs/{run}/clear", { params, body: { tasks, dry_run: dryRun } }),
+        : api.POST("/dags/{dag}/runs/{run}/clear", { params, body: { tasks, rerun, dry_run: dryRun } }),
     );
   const plan = useQuery({ queryKey: ["change tasks", dag, run, task, state], queryFn: () => ask(true), ...onDemand });
   const effects = {
@@ -229,7 +232,7 @@ function ChangeTasks({
   return (
     <ActionDialog
       title={state ? `Mark ${task ?? run} as ${state}` : `Clear ${task ?? run}`}
-      command={command("dag", state ? "mark" : "clear", dag, run, state, task)}
+      command={command("dag", state ? "mark" : "clear", dag, run, state, task, rerun && "--rerun")}
       confirm={state ? "Mark" : "Clear"}
       danger={state === "failed"}
       disabled={!plan.data}
@@ -237,6 +240,7 @@ function ChangeTasks({
       onClose={onClose}
     >
       <p>{effects[state ?? "clear"]}</p>
+      {!state && <Checkbox label="Also repeat finished SQL statements" checked={rerun} onChange={setRerun} />}
       <Load query={plan}>{({ tasks }) => <p className="plan">This changes {tasks.join(", ") || "no task"}.</p>}</Load>
     </ActionDialog>
   );
