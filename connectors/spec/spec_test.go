@@ -52,6 +52,7 @@ func TestOpenSource(t *testing.T) {
 		`{"queue": ["a"], "wait": ["1.5d"]}`:                              `map[queues:a wait:36h0m0s]`,
 		`{"queue": ["a"], "wait": ["1s"], "all": ["false"]}`:              `map[queues:a]`,
 		`{"all": ["true"], "run": ["ls", "a,b"]}`:                         `map[all:true run:["ls","a,b"]]`,
+		`{"all": ["TRUE"]}`:                                               `map[all:true]`,
 		`{"queue": ["a"], "tags.x.y": ["1"], "properties.a.b": ["2"]}`:    `map[a.b:2 queues:a tag.x.y:1]`,
 		`{"queue": ["a"], "login.user": ["u"], "metadata.n": ["number"]}`: `map[login_user:u queues:a]`,
 

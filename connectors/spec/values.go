@@ -160,6 +160,9 @@ func (d *Declaration) storeEntry(path string, o Option, key, text string) {
 // store leaves out default values, so that a graph names only options that the user changed. Workers of an older
 // version may not know the others.
 func (d *Declaration) store(path string, o Option, value []string) {
+	if o.Type == Boolean {
+		value[0] = strings.ToLower(value[0]) // in place, for Values.Is: YAML and SQL both accept TRUE
+	}
 	text := strings.Join(value, ",")
 	if err := o.Check(text); err != nil {
 		d.Fail(path, "%s is %q: %v", path, text, err)

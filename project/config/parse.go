@@ -208,7 +208,7 @@ func (r *reader) strictness(key string, strict *bool) func(*yaml.Node) {
 }
 
 func (r *reader) audit(n *yaml.Node) {
-	if n.Value == "off" || n.Value == "false" {
+	if slices.Contains([]string{"off", "false"}, strings.ToLower(n.Value)) {
 		r.c.AuditBudget = 0
 		return
 	}
@@ -223,10 +223,10 @@ func (r *reader) audit(n *yaml.Node) {
 func (r *reader) archive(to **Archive) func(*yaml.Node) {
 	return func(n *yaml.Node) {
 		retention, err := schedule.Span(n.Value)
-		if err != nil && !slices.Contains([]string{"true", "false", "forever"}, n.Value) {
+		if err != nil && !slices.Contains([]string{"true", "false", "forever"}, strings.ToLower(n.Value)) {
 			r.At(n, "archive is true, false, or for how long records are kept, such as 365d")
 		}
-		*to = &Archive{On: n.Value != "false", Retention: retention}
+		*to = &Archive{On: !strings.EqualFold(n.Value, "false"), Retention: retention}
 	}
 }
 
@@ -542,7 +542,7 @@ func (r *reader) count(to *int) func(*yaml.Node) {
 
 func (r *reader) flag(to *bool) func(*yaml.Node) {
 	return func(n *yaml.Node) {
-		if *to = n.Value == "true"; !*to && n.Value != "false" {
+		if *to = strings.EqualFold(n.Value, "true"); !*to && !strings.EqualFold(n.Value, "false") {
 			r.At(n, "%q is neither true nor false", n.Value)
 		}
 	}
