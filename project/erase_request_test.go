@@ -11,7 +11,7 @@ import (
 // A file from a spreadsheet is understood or refused. Arguments are taken as they are.
 func TestErasureValues(t *testing.T) {
 	for file, want := range map[string]string{
-		"\ufeffc=a\r\n\r\nc=O'Neil, é\rk=b=": "map[c:[x, a O'Neil, é] k:[b=]]",
+		"c=a\r\n\r\nc=O'Neil, é\rk=b=": "map[c:[x, a O'Neil, é] k:[b=]]",
 
 		"c=a\r\n\r\nc=b,\r\n": "line 3 of the file has a value that",
 		"c=a;;":               "a semicolon",

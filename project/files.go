@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dbt"
@@ -138,7 +138,7 @@ func classify(s *source) (fileKind, error) {
 		return unknownFile, err
 	}
 	var misencoded error // of other files than definitions, whoever uses them reports that
-	s.text, misencoded = sourcefile.Decode(s.Path, s.text, sourcefile.LanguageOf(s.File))
+	s.text, misencoded = charset.Decode(s.Path, s.text)
 	switch {
 	case definesJob(s.File, s.text), extension == ".py" && bytes.HasPrefix(s.text, []byte(pypipeline.Mark)):
 		return jobFile, misencoded

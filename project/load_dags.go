@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule"
@@ -23,7 +23,7 @@ func (l *loader) readDAGs() {
 			err := script.read()
 			content := script.text
 			if err == nil {
-				script.text, _ = sourcefile.Decode(name, content, sourcefile.LanguageOf(name)) // ParseIn reports that
+				script.text, _ = charset.Decode(name, content) // ParseIn reports that
 				scripts[name] = script
 			}
 			return content, err

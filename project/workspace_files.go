@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/python"
@@ -92,11 +92,7 @@ func (f folder) read(file string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The editor would save U+FFFD in place of the bytes of a code page, so even those in comments are refused.
-	converted, err := sourcefile.Decode(file, text, sourcefile.Other)
-	if err == nil && !utf8.Valid(converted) {
-		_, err = sourcefile.Decode(file, text, sourcefile.LanguageOf(file))
-	}
+	converted, err := charset.Decode(file, text)
 	if err != nil {
 		return nil, api.Wrap(api.Refused, err)
 	}

@@ -17,10 +17,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/model/dagdef"
-	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -366,8 +366,8 @@ func (r *reader) along(at *yaml.Node, name string, forWeir bool) bool {
 		return false
 	}
 	b, err := r.open(name)
-	if err == nil && !utf8.Valid(b) && sourcefile.LanguageOf(name) == sourcefile.SQL {
-		b, err = sourcefile.Decode(name, b, sourcefile.SQL)
+	if err == nil && !utf8.Valid(b) && strings.EqualFold(filepath.Ext(name), ".sql") {
+		b, err = charset.Decode(name, b)
 		if err != nil && forWeir {
 			r.At(at, "%s", err)
 		}
@@ -388,7 +388,7 @@ func (r *reader) sql(task string, n *yaml.Node) *Process {
 	if strings.HasSuffix(text, ".sql") && !strings.ContainsAny(text, " \n") {
 		b, err := r.open(text)
 		if err == nil {
-			b, err = sourcefile.Decode(text, b, sourcefile.SQL)
+			b, err = charset.Decode(text, b)
 		}
 		if err != nil {
 			r.At(n, "%s", err)

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/ddl"
 	"github.com/weirstream/weir/sql/internal/describe"
@@ -261,7 +261,7 @@ func (s *Session) given() map[string]any {
 // RunWith is Run with values for the parameters, which may also be called $1 and so on.
 func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, out Output) error {
 	if !utf8.ValidString(src) { // a client of a server may send the bytes of a code page
-		text, err := sourcefile.Decode("statements", []byte(src), sourcefile.SQL)
+		text, err := charset.Decode("statements", []byte(src))
 		if err != nil {
 			return err
 		}

@@ -11,8 +11,9 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
@@ -102,14 +103,14 @@ func maskedFiles(stored api.ProjectFiles) api.ProjectFiles {
 	texts := map[string]string{}
 	var parameters []string
 	for name, f := range stored.Files {
-		text, _ := sourcefile.Decode(name, f.Content, sourcefile.LanguageOf(name))
+		text, _ := charset.Decode(name, f.Content)
 		texts[name] = string(text)
 		parameters = append(parameters, secret.CredentialParameters(texts[name])...)
 	}
 	stored.Files, stored.Params = maps.Clone(stored.Files), maps.Clone(stored.Params)
 	for name, text := range texts {
 		masked := secret.Mask(text)
-		if sourcefile.LanguageOf(name) == sourcefile.YAML {
+		if jobfile.IsFlow(name) {
 			masked = secret.MaskYAML(text, parameters)
 		}
 		if masked != text {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/charset"
 )
 
 // An operation is one route of the API with everything that applies to it.
@@ -146,7 +147,8 @@ func decodeBody(r *http.Request, v any) error {
 	if err != nil {
 		return unreadable(err)
 	}
-	if body, err = decodeText(body); err != nil {
+	// Package json would replace the bytes of a code page silently, and 'K?ln' would then match no row.
+	if body, err = charset.Decode("the request", body); err != nil {
 		return api.Wrap(api.InvalidRequest, err)
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))

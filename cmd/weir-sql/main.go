@@ -24,10 +24,10 @@ import (
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
 	_ "github.com/weirstream/weir/flow/nifi" // registers an optional part
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/memtune"
 	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
-	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
@@ -361,12 +361,12 @@ func statements(in io.Reader, args, files []string) (string, error) {
 		return "", errors.New("there are statements and a file of them: give one of the two")
 	}
 	if len(args) > 0 {
-		text, err := sourcefile.Decode("statements", []byte(args[0]), sourcefile.SQL)
+		text, err := charset.Decode("statements", []byte(args[0]))
 		return string(text), err
 	}
 	var all []string
 	for _, name := range files {
-		b, err := sourcefile.Read(name, sourcefile.SQL)
+		b, err := charset.ReadFile(name)
 		if err != nil {
 			return "", err
 		}
@@ -375,7 +375,7 @@ func statements(in io.Reader, args, files []string) (string, error) {
 	if len(files) == 0 {
 		b, err := io.ReadAll(in)
 		if err == nil {
-			b, err = sourcefile.Decode("standard input", b, sourcefile.SQL)
+			b, err = charset.Decode("standard input", b)
 		}
 		if err != nil {
 			return "", err

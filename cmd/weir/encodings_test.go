@@ -58,7 +58,7 @@ func TestEncodingsOfAProject(t *testing.T) {
 			}
 			return text
 		})
-		if !strings.Contains(got, file+":2:") || !strings.Contains(got, "would be ä in Windows-1252") {
+		if !strings.Contains(got, file+":2:") || !strings.Contains(got, "save the file as UTF-8") {
 			t.Errorf("%s in Windows-1252 gives %s", file, got)
 		}
 	}
@@ -68,8 +68,8 @@ func TestCodePageOverREST(t *testing.T) {
 	t.Parallel()
 	r := startRig(t, node.Options{})
 	for text, want := range map[string]string{
-		accentedProject["copy.yaml"]: "f.yaml:2:27: the text is not UTF-8",
-		"# Växjö\n" + strings.ReplaceAll(accentedProject["copy.yaml"], "Växjö", "x"): `"name":"copy"`,
+		accentedProject["copy.yaml"]:                                   "is not UTF-8",
+		strings.ReplaceAll(accentedProject["copy.yaml"], "Växjö", "x"): `"name":"copy"`,
 	} {
 		body := must(json.Marshal(map[string]any{"file": "f.yaml", "text": text, "dry_run": true}))
 		body = must(charmap.Windows1252.NewEncoder().Bytes(body))

@@ -340,7 +340,6 @@ func (s *Scan) newPart(all *column.Schema, mayLack []bool, which int, partial bo
 	}
 	x.view.Schema, x.json = schema, sqlformat.NewObjectReader(format, named, optional)
 	x.avro = avro.NewReader(named, optional, x.json)
-	x.avro.Warn = s.Warn
 	if format != nil {
 		x.format, x.avro.Zoned = sqlformat.NewReader(format, schema, optional), format.Zone != ""
 	} else {

@@ -77,9 +77,6 @@ type Scan struct {
 	// values for metadata columns, or lines for a source of text.
 	Test bool
 
-	// Warn, unless it is nil, gets warnings about the schemas of records, from any goroutine and possibly repeated.
-	Warn func(message string)
-
 	// Reject gets each record that does not fit the schema. Its error fails the job. Uses are the tags that it emits to.
 	Reject func(out stream.Emitter[record.Row], text string, from *record.Origin, why error) error
 	Uses   []stream.Use

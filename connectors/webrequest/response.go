@@ -1,7 +1,6 @@
 package webrequest
 
 import (
-	"bytes"
 	"fmt"
 	"mime"
 	"net/http"
@@ -9,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/internal/charset"
 )
 
 const longestWait = time.Hour // that a server may ask for
@@ -42,12 +41,12 @@ func Charset(header http.Header) string {
 // UTF8 decodes a body that the server says is in another encoding.
 func UTF8(header http.Header, body []byte) ([]byte, error) {
 	name := Charset(header)
-	if name == "" || strings.EqualFold(name, "utf-8") || strings.EqualFold(name, "utf8") || strings.EqualFold(name, "us-ascii") {
-		return bytes.TrimPrefix(body, []byte("\ufeff")), nil
+	if strings.EqualFold(name, "us-ascii") { // the library would take it for Windows-1252
+		name = ""
 	}
-	enc, err := textfile.Encoding(name)
+	enc, err := charset.Named(name)
 	if err != nil {
 		return body, fmt.Errorf("the answer's encoding: %w", err)
 	}
-	return enc.NewDecoder().Bytes(body)
+	return charset.Convert(body, enc)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -215,8 +215,8 @@ func checkParam(name, tag, text string) error {
 
 // Is tells whether a YAML file is a flow, or meant to be one.
 func Is(path string) (bool, error) {
-	text, err := sourcefile.Read(path, sourcefile.Other)
-	if err != nil {
+	text, err := charset.ReadFile(path)
+	if text == nil { // Read reports a wrong encoding
 		return false, err
 	}
 	var parts map[string]any

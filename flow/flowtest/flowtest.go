@@ -22,9 +22,9 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/panictest"
-	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -75,7 +75,7 @@ func Files(t testing.TB, pattern string) {
 		t.Fatalf("%s: %d files: %v", pattern, len(files), err)
 	}
 	for _, file := range files {
-		text, err := sourcefile.Read(file, sourcefile.YAML)
+		text, err := charset.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}

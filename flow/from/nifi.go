@@ -139,7 +139,7 @@ func (n *nifi) parse(text []byte) (*yaml.Node, error) {
 			return nil, n.unreadable("the file cannot be unpacked: %v", err)
 		}
 	}
-	if bytes.HasPrefix(bytes.TrimLeft(text, "\ufeff \t\r\n"), []byte("<")) {
+	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")) {
 		root, err := readTemplate(text)
 		if err != nil {
 			return nil, n.unreadable("the file is not a NiFi template: %v", err)

@@ -214,6 +214,10 @@ func (c *cursor) year() (int, string) {
 	return 0, noDate
 }
 
+// eitherOrder is the fault of a date such as 03/04/2026. Only CSV has an option for it.
+const eitherOrder = "has the day or the month first: in CSV, set dates to day-first or month-first; " +
+	"otherwise read it as a string, and call to_date or to_timestamp with a pattern"
+
 // order tells day and month apart.
 func (d Dates) order(first, second int, mark byte) (month, day int, fault string) {
 	switch {
@@ -226,7 +230,7 @@ func (d Dates) order(first, second int, mark byte) (month, day int, fault string
 	case second > 12:
 		return first, second, ""
 	}
-	return 0, 0, "has the day or the month first: set dates to day-first or month-first"
+	return 0, 0, eitherOrder
 }
 
 // clock takes a time of day to the end, and notes its zone in m.

@@ -81,8 +81,7 @@ func (m *members) set(name string, v Value) {
 
 func (m *members) read(v Value) error {
 	if v.Avro.Type == nil {
-		object := bytes.TrimPrefix(v.JSON, []byte("\ufeff"))
-		return jsoncodec.EachMember(object, func(name string, value []byte) { m.set(name, Value{JSON: value}) })
+		return jsoncodec.EachMember(v.JSON, func(name string, value []byte) { m.set(name, Value{JSON: value}) })
 	}
 	for name, field := range v.Avro.Fields {
 		m.set(name, Value{Avro: field})

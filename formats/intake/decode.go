@@ -1,7 +1,6 @@
 package intake
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -46,7 +45,7 @@ func Decode(
 
 // sampleJSON adds the objects of a text to a sample.
 func sampleJSON(ctx context.Context, scan *textfile.Scanner, to *infer.Sample) error {
-	return scan.Each(ctx, func(object []byte) error { return to.Add(bytes.TrimPrefix(object, []byte("\ufeff")), nil) })
+	return scan.Each(ctx, func(object []byte) error { return to.Add(object, nil) })
 }
 
 // SampleCSV adds at most limit rows of a text to a sample. names are those of its cells.

@@ -143,11 +143,8 @@ func (c *jsonCodec) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 
 func (c *jsonCodec) Decode(src []byte, p unsafe.Pointer, a *spi.Arena) error {
 	r := jsonReader{Scanner: jsonscan.Scanner{Src: src}, arena: a, record: c.record, only: c.only}
-	i := 0
-	if len(src) > 2 && string(src[:3]) == "\ufeff" {
-		i = 3 // a byte-order mark
-	}
-	if i = jsonscan.SkipSpace(src, i); i < len(src) && src[i] == 'n' && !c.nullable {
+	i := jsonscan.Start(src)
+	if i < len(src) && src[i] == 'n' && !c.nullable {
 		i = r.Fail(i, "null holds no record")
 	} else {
 		i = r.value(c.root, i, p)

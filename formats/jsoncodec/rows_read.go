@@ -113,11 +113,7 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 		x.undo(b)
 		r.Depth, r.Path = 0, ""
 	}
-	i := 0
-	if len(src) > 2 && string(src[:3]) == "\ufeff" {
-		i = 3 // a byte-order mark
-	}
-	i = jsonscan.SkipSpace(src, i)
+	i := jsonscan.Start(src)
 	start := i
 	if x.whole {
 		i = x.value(i, &x.schema.Fields[x.rest], b.Columns[x.rest])

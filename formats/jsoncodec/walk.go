@@ -11,7 +11,7 @@ import (
 
 // EachMember calls each with the name and the text of the value of every member of a JSON object.
 func EachMember(object []byte, each func(name string, value []byte)) error {
-	r := jsonscan.Scanner{Src: bytes.TrimSpace(object)}
+	r := jsonscan.Scanner{Src: bytes.TrimSpace(object[jsonscan.Start(object):])}
 	if len(r.Src) == 0 {
 		return errors.New("no JSON record: it is empty")
 	}

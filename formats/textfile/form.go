@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/internal/charset"
 )
 
 // sampleBytes of a text are looked at to find its form.
@@ -42,7 +43,11 @@ type Options struct {
 }
 
 func (o *Options) withEncodingCure(err error) error {
-	return fmt.Errorf("%w: %s", err, cmp.Or(o.EncodingCure, "set the option encoding to the file's, such as windows-1252"))
+	return fmt.Errorf("%w: %s", err, o.encodingCure("windows-1252"))
+}
+
+func (o *Options) encodingCure(example string) string {
+	return cmp.Or(o.EncodingCure, "set the option encoding to the file's, such as "+example)
 }
 
 // SetStyle sets Decimal and Dates from the options of those names, which may be empty.
@@ -134,7 +139,7 @@ func (f *Form) IsHeader(record []byte) bool {
 	return len(f.header) > 0 && bytes.Equal(bytes.TrimPrefix(record, mark), f.header)
 }
 
-var mark = []byte("\ufeff")
+var mark = []byte(charset.Mark)
 
 // Form finds the form of the text, and leaves Read at the first record. whole reports
 // that the text ended within what was looked at: if it grows, a fault may vanish.
@@ -163,6 +168,15 @@ func (t *Text) Form(o Options) (f *Form, whole bool, err error) {
 		if o.Defaults && !bytes.ContainsAny(sample, "\r\n") { // the first row says how many columns there are
 			limit = 16 * sampleBytes
 		}
+	}
+	// UTF-16 without a mark can be valid UTF-8. Its first line break has a zero byte, before or after the \n.
+	firstLine := sample[:n]
+	if end := bytes.IndexByte(firstLine, '\n'); end >= 0 {
+		firstLine = firstLine[:min(n, end+2)]
+	}
+	if o.Encoding == "" && !o.AnyBytes && bytes.Contains(firstLine, []byte{0}) {
+		return nil, whole, faultf("line 1 has a zero byte, as UTF-16 without a byte order mark has: %s",
+			o.encodingCure("utf-16le"))
 	}
 	if t.convert == nil && o.JSON.isDocument(sample[:n], whole) {
 		t.release()

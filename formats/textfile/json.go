@@ -8,7 +8,8 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"strings"
+
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // A Framing says how the JSON objects of a text are told apart. If they are not one on each line, the text is converted
@@ -36,7 +37,7 @@ func (f Framing) isDocument(sample []byte, whole bool) bool {
 	if f == Lines {
 		return false
 	}
-	sample = bytes.TrimPrefix(sample, mark)
+	sample = sample[jsonscan.Start(sample):]
 	for d := json.NewDecoder(bytes.NewReader(sample)); ; {
 		text := bytes.TrimLeft(sample[d.InputOffset():], " \t\r\n")
 		var value json.RawMessage
@@ -146,7 +147,7 @@ func (a *arrayLines) convert(out []byte, c byte) []byte {
 	case a.bare && a.depth == 2 && (c == '}' || c == ']'):
 		a.depth, a.bare, a.element = 0, false, false
 		return append(out, c, '\n')
-	case a.sequence && a.depth == 0 && c != '[' && strings.IndexByte("\ufeff", c) < 0:
+	case a.sequence && a.depth == 0 && c != '[':
 		a.stray = true
 		return append(out, c)
 	case a.closed && !a.sequence:
@@ -154,9 +155,7 @@ func (a *arrayLines) convert(out []byte, c byte) []byte {
 	case a.depth == 0 && c == '[':
 		a.depth, a.comma = 1, false
 	case a.depth == 0:
-		if strings.IndexByte("\ufeff", c) < 0 {
-			a.err = errors.New("the file is not a JSON array: use format: json for one object per line")
-		}
+		a.err = errors.New("the file is not a JSON array: use format: json for one object per line")
 	case a.depth == 1 && (c == '}' || !a.element && (c == ',' || c == ']' && a.comma)):
 		a.err = fmt.Errorf("the JSON array has an unexpected %q", c)
 	case a.depth == 1 && (c == ',' || c == ']'):

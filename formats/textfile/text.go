@@ -9,18 +9,15 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/htmlindex"
-	"golang.org/x/text/encoding/ianaindex"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 
 	"github.com/weirstream/weir/formats/sheet"
+	"github.com/weirstream/weir/internal/charset"
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // ErrCut reports that packed data end in the middle: the file is still being written,
@@ -81,7 +78,7 @@ func (memoryFile) Stat() (fs.FileInfo, error) { return nil, errors.ErrUnsupporte
 func New(file File, encoding string, anyBytes bool) (*Text, error) {
 	t := &Text{file: file, bytes: anyBytes}
 	var err error
-	if t.told, err = Encoding(encoding); err != nil {
+	if t.told, err = charset.Named(encoding); err != nil {
 		t.file.Close()
 		return nil, err
 	}
@@ -103,23 +100,6 @@ func New(file File, encoding string, anyBytes bool) (*Text, error) {
 	enc, _ := t.encodingOf(head)
 	t.Plain = !t.Packed && enc == nil
 	return t, nil
-}
-
-// Encoding returns the encoding of a name such as windows-1252, shift_jis or cp850;
-// nil is UTF-8.
-func Encoding(name string) (encoding.Encoding, error) {
-	if name == "" || strings.EqualFold(name, "utf-8") || strings.EqualFold(name, "utf8") {
-		return nil, nil
-	}
-	if e, err := htmlindex.Get(name); err == nil {
-		return e, nil
-	}
-	for _, n := range []string{name, "IBM" + strings.TrimPrefix(strings.ToLower(name), "cp")} {
-		if e, err := ianaindex.IANA.Encoding(n); err == nil && e != nil {
-			return e, nil
-		}
-	}
-	return nil, fmt.Errorf("no encoding is called %q: windows-1252, utf-16le, shift_jis and cp850 are some", name)
 }
 
 // A Conversion makes text of what a file holds. free is called when nobody reads on.
@@ -181,40 +161,12 @@ func packingOf(head []byte) (*packing, error) {
 	return nil, nil
 }
 
-// encodingOf tells the encoding of a text by its first bytes, and how many of these
-// are its mark. UTF-8 is nil, and keeps its mark.
+// encodingOf is charset.Of for the first bytes of the text. A text of any bytes has no mark.
 func (t *Text) encodingOf(head []byte) (e encoding.Encoding, mark int) {
-	little := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	big := unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	switch {
-	case t.bytes:
+	if t.bytes {
 		return nil, 0
-	case bytes.HasPrefix(head, []byte("\xef\xbb\xbf")):
-		return nil, 0
-	case bytes.HasPrefix(head, []byte("\xff\xfe\x00\x00")):
-		return utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM), 4
-	case bytes.HasPrefix(head, []byte("\xff\xfe")):
-		return little, 2
-	case bytes.HasPrefix(head, []byte("\xfe\xff")):
-		return big, 2
-	case t.told != nil:
-		return t.told, 0
 	}
-	// Without a mark: Latin text in UTF-16 has a zero in every second byte.
-	var zeros [2]int
-	for i, c := range head {
-		if c == 0 {
-			zeros[i&1]++
-		}
-	}
-	switch pairs := len(head) / 2; {
-	case pairs == 0:
-	case zeros[1]*10 > pairs*7 && zeros[0]*10 < pairs:
-		return little, 0
-	case zeros[0]*10 > pairs*7 && zeros[1]*10 < pairs:
-		return big, 0
-	}
-	return nil, 0
+	return charset.Of(head, t.told)
 }
 
 // IsJSON reports whether the text starts as a JSON object or array does.
@@ -223,7 +175,7 @@ func (t *Text) IsJSON() (bool, error) {
 		return false, nil
 	}
 	head, err := io.ReadAll(io.LimitReader(t, 4<<10))
-	head = bytes.TrimSpace(bytes.TrimPrefix(head, mark))
+	head = head[jsonscan.Start(head):]
 	return len(head) > 0 && (head[0] == '{' || head[0] == '['), err
 }
 
@@ -258,10 +210,13 @@ func (t *Text) restart() error {
 		return t.cut(err)
 	}
 	t.in = b
-	if e, mark := t.encodingOf(head); e != nil {
+	e, mark := t.encodingOf(head)
+	if e != nil || t.convert != nil { // the offsets of unconverted UTF-8 count its mark, and Form skips it
 		if _, err := b.Discard(mark); err != nil {
 			return err
 		}
+	}
+	if e != nil {
 		t.in = e.NewDecoder().Reader(b)
 	}
 	if t.convert == nil {

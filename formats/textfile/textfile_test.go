@@ -238,7 +238,7 @@ func TestText(t *testing.T) {
 		"utf-16le": func(s string) (string, error) {
 			return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(s)
 		},
-		"utf-16be without a mark": func(s string) (string, error) {
+		"utf-16be": func(s string) (string, error) {
 			return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewEncoder().String(s)
 		},
 		"windows-1252": charmap.Windows1252.NewEncoder().String,
@@ -256,7 +256,7 @@ func TestText(t *testing.T) {
 				t.Fatal(err)
 			}
 			told := name
-			if strings.HasPrefix(name, "utf") {
+			if name == "utf-16le" { // its mark names it
 				told = ""
 			}
 			f, err := Open(path, told, false)
@@ -352,4 +352,19 @@ func FuzzRecords(f *testing.F) {
 			t.Fatalf("%q: the body is at %d", text, form.Body)
 		}
 	})
+}
+
+// UTF-16 without a mark is not guessed, and is not read as UTF-8 either, although it is valid as that.
+func TestUnmarkedUTF16IsRefused(t *testing.T) {
+	for content, refused := range map[string]bool{
+		"a\x00,\x00b\x00\n\x00": true, "\x00a\x00\n": true, "\x00\x00\xfe\xff\x00\x00\x00a": false, "a,b\n1,\x00\n": false,
+	} {
+		text, err := FromBytes([]byte(content), "")
+		if err == nil {
+			_, err = text.Scan(Options{Cells: true, Header: First})
+		}
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "line 1 has a zero byte") {
+			t.Errorf("%q: got %v", content, err)
+		}
+	}
 }

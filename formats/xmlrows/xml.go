@@ -59,7 +59,7 @@ func write(out *bufio.Writer, in io.Reader, element string, lists []string, deco
 		if err != nil {
 			return x.fault(err)
 		}
-		if data, ok := t.(xml.CharData); ok && len(bytes.Trim(data, "\ufeff \t\r\n")) > 0 {
+		if data, ok := t.(xml.CharData); ok && len(bytes.TrimSpace(data)) > 0 {
 			text = true
 		}
 		start, ok := t.(xml.StartElement)

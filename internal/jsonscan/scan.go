@@ -276,3 +276,12 @@ func (r *Scanner) skipMembers(i int) int {
 		i = SkipSpace(src, i+1)
 	}
 }
+
+// Start returns the index at which the value of a JSON text begins. Messages can have a byte order mark, as .NET writes
+// them, and so can the lines of files that were joined.
+func Start(src []byte) int {
+	if len(src) > 2 && string(src[:3]) == "\ufeff" {
+		return SkipSpace(src, 3)
+	}
+	return SkipSpace(src, 0)
+}

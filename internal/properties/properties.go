@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/internal/charset"
 )
 
 var (
@@ -22,7 +24,8 @@ type Property struct {
 
 // Parse returns the entries of a text in their order.
 func Parse(text string) (all []Property) {
-	lines := strings.Split(strings.TrimPrefix(text, "\ufeff")+"\n", "\n")
+	plain, _ := charset.Convert([]byte(text), nil) // a file that was pasted whole has its byte order mark
+	lines := strings.Split(string(plain)+"\n", "\n")
 	for i := 0; i < len(lines); i++ {
 		line, at := strings.TrimSpace(lines[i]), i+1
 		if line == "" || line[0] == '#' || line[0] == '!' {

@@ -84,7 +84,7 @@ func replaceScalars(text string, document *yaml.Node, values map[*yaml.Node]stri
 	}
 	nodes := slices.Collect(maps.Keys(values))
 	slices.SortFunc(nodes, func(a, b *yaml.Node) int { return b.Column - a.Column }) // so that columns stay valid
-	lines, inPlace := strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n"), true
+	lines, inPlace := strings.Split(text, "\n"), true
 	for _, n := range nodes {
 		if inPlace = inPlace && n.Line <= len(lines) && n.Anchor == ""; inPlace {
 			line := []rune(lines[n.Line-1])

@@ -36,3 +36,16 @@ func TestDocumentsThatAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestANoBreakSpaceIsNamed(t *testing.T) {
+	for text, want := range map[string]string{
+		"a:\n  b:\u00a0x\n  c: y\n":      "f.yaml:2:5: ",
+		"a:\n\u00a0\u00a0b: x\n  c: y\n": "f.yaml:2:1: ",
+	} {
+		r := Reader{File: "f.yaml"}
+		r.Parse([]byte(text), "no mapping")
+		if got := fmt.Sprint(r.Result()); !strings.HasPrefix(got, want) || !strings.Contains(got, "no-break space") {
+			t.Errorf("%q: got %s, want %s", text, got, want)
+		}
+	}
+}

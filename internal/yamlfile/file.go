@@ -14,6 +14,7 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -84,6 +85,9 @@ func syntaxError(text []byte, err error) (*yaml.Node, string) {
 		return tab, "the line is indented with a tab: use spaces"
 	}
 	lines := slices.Collect(bytes.Lines(text))
+	if space := noBreakSpaceNear(lines, at.Line); space != nil {
+		return space, "this is a no-break space, as in text from a web page: replace it by a space"
+	}
 	switch said {
 	case "did not find expected key", "did not find expected '-' indicator":
 		// The library names the start of the enclosing block. The mistake is in the first line that provokes it.
@@ -133,6 +137,20 @@ func documents(text []byte) (first, second *yaml.Node, err error) {
 		err = nil
 	}
 	return first, nil, err
+}
+
+// structuralNoBreakSpace matches a line up to a no-break space that is meant as indentation, or as the space after a key.
+var structuralNoBreakSpace = regexp.MustCompile(`^([ -]*|[^#'"]*:)\x{a0}`)
+
+// noBreakSpaceNear returns such a space in the line that the YAML reader complains of, or in the one before, where it
+// makes a line look unfinished.
+func noBreakSpaceNear(lines [][]byte, line int) *yaml.Node {
+	for n := max(1, line-1); n <= min(line+1, len(lines)); n++ {
+		if before := structuralNoBreakSpace.Find(lines[n-1]); before != nil {
+			return &yaml.Node{Line: n, Column: utf8.RuneCount(before)}
+		}
+	}
+	return nil
 }
 
 // tabNear returns the tab in the indentation that the YAML reader complains of, nil if it means something else.

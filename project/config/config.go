@@ -20,8 +20,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/model"
-	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/schedule"
 )
@@ -210,14 +210,14 @@ func IsProject(dir string) bool {
 
 // hasProjectFile does not count a file of that name which configures a job manager, a flow or a DAG.
 func hasProjectFile(dir string) bool {
-	text, _ := sourcefile.Read(filepath.Join(dir, FileName), sourcefile.YAML) // Read reports a wrong encoding
+	text, _ := charset.ReadFile(filepath.Join(dir, FileName)) // Read reports a wrong encoding
 	return projectKey.Match(text)
 }
 
 func pipelineSpec(dir string) []byte {
-	text, err := sourcefile.Read(filepath.Join(dir, "spark-pipeline.yml"), sourcefile.YAML)
+	text, err := charset.ReadFile(filepath.Join(dir, "spark-pipeline.yml"))
 	if err != nil {
-		text, _ = sourcefile.Read(filepath.Join(dir, "spark-pipeline.yaml"), sourcefile.YAML)
+		text, _ = charset.ReadFile(filepath.Join(dir, "spark-pipeline.yaml"))
 	}
 	return text
 }
@@ -226,7 +226,7 @@ var notInName = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
 
 // Read reads the project in a folder. Mistakes in the file are yamlfile.Faults.
 func Read(dir string) (*Config, error) {
-	text, err := sourcefile.Read(filepath.Join(dir, FileName), sourcefile.YAML)
+	text, err := charset.ReadFile(filepath.Join(dir, FileName))
 	if spec := pipelineSpec(dir); spec != nil && !projectKey.Match(text) {
 		var pipeline struct{ Name string }
 		_ = yaml.Unmarshal(spec, &pipeline) // loading the project reports the mistakes

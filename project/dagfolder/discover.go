@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/schedule/dagfile"
@@ -45,8 +45,8 @@ func (folder *Folder) discover(listing *bundle.Listing, airflow2 bool) (candidat
 			continue
 		}
 		text, err := os.ReadFile(listing.Path(f.Path))
-		if err == nil && sourcefile.LanguageOf(f.Path) == sourcefile.YAML {
-			text, _ = sourcefile.Decode(f.Path, text, sourcefile.YAML) // the encoding matters only if it is a DAG
+		if err == nil && extension != ".py" {
+			text, _ = charset.Decode(f.Path, text) // the encoding matters only if it is a DAG
 		}
 		switch {
 		case err != nil:

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/bundle"
@@ -145,7 +145,7 @@ func (folder *Folder) With(status Status) []*File {
 
 // ReadYAML reads a DAG in YAML with the scripts and the functions that it uses, in the language of its project.
 func ReadYAML(path string) (*schedule.DAG, error) {
-	text, err := sourcefile.Read(path, sourcefile.YAML)
+	text, err := charset.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ func ParseValues(args []string, file string) (map[string][]string, Places, error
 		places[position(name, len(values[name]))] = fmt.Sprint("argument ", i+1)
 		values[name] = append(values[name], value)
 	}
-	file = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(file, "\ufeff"))
+	file = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(file)
 	for i, line := range strings.Split(file, "\n") {
 		if line == "" {
 			continue

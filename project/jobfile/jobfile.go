@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
@@ -105,11 +105,7 @@ func Read(
 	if RunsSQL(path) && !IsSQL(path) {
 		return nil, fmt.Errorf("%s is no pipeline of a project", path)
 	}
-	language := sourcefile.YAML
-	if IsSQL(path) {
-		language = sourcefile.SQL
-	}
-	text, err := sourcefile.Read(path, language)
+	text, err := charset.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ type temporary struct {
 
 func newSession(r *dagReader, task, text string) *session {
 	return &session{
-		dagReader: r, task: task, text: strings.TrimPrefix(text, "\ufeff"),
+		dagReader: r, task: task, text: text,
 		temporary: map[string]*temporary{}, dropped: map[api.Dataset]bool{},
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
@@ -49,7 +49,7 @@ func Load(c *config.Config) (*Library, error) {
 			faults = append(faults, c.Fault(given.Position, "%s cannot be read: %v", name, err))
 		}
 	}
-	text, err := sourcefile.Read(c.Path(l.requirements), sourcefile.Other)
+	text, err := charset.ReadFile(c.Path(l.requirements))
 	check(c.Python.Requirements, l.requirements, err)
 	if err == nil {
 		l.files = append(l.files, l.requirements)
@@ -117,7 +117,7 @@ func (l *Library) require(file, text string) (faults yamlfile.Faults) {
 
 // declare adds the functions of an SQL file.
 func (l *Library) declare(c *config.Config, name string) (faults yamlfile.Faults) {
-	content, err := sourcefile.Read(c.Path(name), sourcefile.SQL)
+	content, err := charset.ReadFile(c.Path(name))
 	if faults, ok := errors.AsType[yamlfile.Faults](err); ok {
 		return faults
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
@@ -48,7 +48,7 @@ func TestedBy(path string) string {
 // Cases returns the tests in the file beside the job's. It returns none if there is no such file.
 func (j *Job) Cases() ([]flowjob.Case, error) {
 	r := yamlfile.Reader{File: TestFile(j.path)}
-	text, err := sourcefile.Read(r.File, sourcefile.YAML)
+	text, err := charset.ReadFile(r.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

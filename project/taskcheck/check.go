@@ -101,7 +101,7 @@ type session struct {
 
 func (c *checker) newSession(d *schedule.DAG, t *schedule.Task, text string) *session {
 	s := &session{
-		checker: c, dag: d, task: t, text: strings.TrimPrefix(text, "\ufeff"), grammar: t.SQLDialect(),
+		checker: c, dag: d, task: t, text: text, grammar: t.SQLDialect(),
 		settings: schedule.SettingsOf(t), python: udf.NewScope(c.Functions), routines: udf.Routines{},
 		temporary: map[string]*Table{}, shaped: map[api.Dataset]*Table{},
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 )
 
 // IgnoreFile names what a bundle leaves out, in the syntax of .gitignore.
@@ -30,7 +30,7 @@ var literalBraces = strings.NewReplacer(`\\`, `\\`, `\{`, `\{`, `\}`, `\}`, "{",
 // With returns the rules followed by those of an ignore file in the folder dir, which is an absolute path.
 func (rules Rules) With(dir, text string) Rules {
 	rules = slices.Clip(rules)
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+	for line := range strings.Lines(text) {
 		glob := strings.TrimRight(line, " \r\n")
 		if strings.HasSuffix(glob, `\`) && strings.HasPrefix(line[len(glob):], " ") {
 			glob += " "
@@ -97,8 +97,8 @@ func ReadIgnoreFile(dir, name string) (string, error) {
 		return "", nil
 	}
 	text, err := os.ReadFile(filepath.Join(dir, name))
-	if err == nil && name == IgnoreFile { // git and Airflow read theirs only as UTF-8
-		text, err = sourcefile.Decode(filepath.Join(dir, name), text, sourcefile.Other)
+	if err == nil {
+		text, err = charset.Convert(text, nil) // file names need not be UTF-8
 	}
 	return string(text), err
 }

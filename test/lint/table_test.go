@@ -120,7 +120,7 @@ var restrictions = []restriction{
 	{path: "project/browse", never: engine},
 	{path: "project/freshness", only: within("api", "internal/model"), never: io},
 	{path: "project/change", never: append(append(within("project", "api"), engine...), io...)},
-	{path: "project/config", only: append(within("dataflow", "internal/model", "internal/sourcefile", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
+	{path: "project/config", only: append(within("dataflow", "internal/charset", "internal/model", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
 	{path: "project/jobfile", never: engine},
 	{path: "project/lineage", never: engine},
 	{path: "project/preview", never: engine},

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/web/sqlproc"
@@ -28,7 +28,7 @@ type script struct {
 
 // readScript parses a script in the dialect of its project. Its mistakes are flow.Faults.
 func readScript(path string) (*script, error) {
-	text, err := sourcefile.Read(path, sourcefile.SQL)
+	text, err := charset.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

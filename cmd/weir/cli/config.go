@@ -14,7 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -161,7 +161,7 @@ func reason(err error) error {
 // readConfig sets the flags that nothing else did. All mistakes are told at once. notes hears of keys that a variable
 // overrules, for that may have been set for other commands.
 func readConfig(flags *pflag.FlagSet, path string, notes io.Writer) error {
-	b, err := sourcefile.Read(path, sourcefile.YAML)
+	b, err := charset.ReadFile(path)
 	if err != nil {
 		return fmt.Errorf("--%s: %w", configFlag, err)
 	}

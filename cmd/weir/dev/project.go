@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/advice"
@@ -256,9 +257,9 @@ func (r *reloader) writeSamples(ctx context.Context, p *project.Project) error {
 
 // sampleOf returns a record for each line of a file that is not blank. A line that is no JSON object has no key.
 func sampleOf(path, topic, keyField string) (records []*kgo.Record, err error) {
-	text, err := os.ReadFile(path)
+	text, err := charset.ReadFile(path)
 	keyed := keyField == ""
-	for line := range bytes.Lines(bytes.TrimPrefix(text, []byte("\ufeff"))) {
+	for line := range bytes.Lines(text) {
 		record := &kgo.Record{Topic: topic, Value: bytes.TrimRight(line, "\r\n")}
 		var fields map[string]json.RawMessage
 		if keyField != "" && json.Unmarshal(line, &fields) == nil && fields[keyField] != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/erase"
 )
@@ -112,6 +113,9 @@ func (e *eraser) readValues(stdin io.Reader, args []string) (_ map[string][]stri
 		text, err = io.ReadAll(stdin)
 	} else if e.from != "" {
 		text, err = os.ReadFile(e.from)
+	}
+	if err == nil {
+		text, err = charset.Decode(e.from, text)
 	}
 	if err != nil {
 		return nil, nil, err

@@ -3,7 +3,6 @@ package pyspark
 import (
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/properties"
 )
 
@@ -68,7 +68,7 @@ func value(cmd *cobra.Command, flag string) string { return cmd.Flag(flag).Value
 func settings(cmd *cobra.Command) (file, given map[string]string, err error) {
 	file, given = map[string]string{}, map[string]string{}
 	if path := value(cmd, "properties-file"); path != "" {
-		text, err := os.ReadFile(path)
+		text, err := charset.ReadFile(path)
 		if err != nil {
 			return nil, nil, fmt.Errorf("--properties-file: %w", err)
 		}

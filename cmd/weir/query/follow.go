@@ -18,8 +18,8 @@ import (
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/follow"
 	"github.com/weirstream/weir/project/python"
@@ -109,7 +109,7 @@ func (s *joinedScript) locate(all flow.Faults) flow.Faults {
 func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer) (*sqljob.Job, error) {
 	var script joinedScript
 	for _, path := range f.files {
-		text, err := sourcefile.Read(path, sourcefile.SQL)
+		text, err := charset.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}

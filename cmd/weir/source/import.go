@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/from"
+	"github.com/weirstream/weir/internal/charset"
 )
 
 // ofAgent is a line that each configuration of a Flume agent has.
@@ -28,6 +29,9 @@ func IsFlume(path string) bool {
 // ImportFlows makes flows of the file of another program. All are read: what is made passes weir check.
 func ImportFlows(path, agent string) (*from.Result, error) {
 	text, err := os.ReadFile(path)
+	if err == nil {
+		text, err = charset.Convert(text, nil) // not Decode: the file may be compressed
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/internal/sourcefile"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -153,7 +153,7 @@ func FindJobs(places ...string) (s Search, err error) {
 func (s *Search) add(path string) {
 	switch {
 	case jobfile.IsSQL(path):
-		text, err := sourcefile.Read(path, sourcefile.SQL)
+		text, err := charset.ReadFile(path)
 		if err != nil || sqljob.KindOf(text) == sqljob.Writer {
 			s.Files = append(s.Files, path)
 		} else {

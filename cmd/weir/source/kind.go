@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/weirstream/weir/internal/sourcefile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -53,8 +53,7 @@ func KindOf(path string) Kind {
 		return UnknownFile
 	}
 	if jobfile.IsSQL(path) {
-		text, err := sourcefile.Read(path, sourcefile.Other)
-		if err != nil || sqljob.KindOf(text) != sqljob.Script { // its reader reports an error
+		if text, _ := charset.ReadFile(path); text == nil || sqljob.KindOf(text) != sqljob.Script { // its reader reports errors
 			return SQLJobFile
 		}
 	}
@@ -87,7 +86,7 @@ func Head(path string) []byte {
 	if err != nil {
 		return nil
 	}
-	if text, _ := sourcefile.Decode(path, head, sourcefile.Other); text != nil { // it may end within a character
+	if text, _ := charset.Decode(path, head); text != nil { // it may end within a character
 		return text
 	}
 	return head

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/intake"
 	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/internal/charset"
 )
 
 // fromFlags are the files whose rows a command reads, and how these are written.
@@ -93,7 +94,7 @@ func (f *fromFlags) list() (files []string, err error) {
 // text returns what the flags say of text.
 func (f *fromFlags) text() (o textfile.Options, err error) {
 	o.Encoding, o.Sheet = f.encoding, f.sheet
-	if _, err := textfile.Encoding(f.encoding); err != nil {
+	if _, err := charset.Named(f.encoding); err != nil {
 		return o, fmt.Errorf("--encoding: %w", err)
 	}
 	if o.Separator, err = textfile.ParseSeparator(f.separator); err != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
@@ -85,7 +86,7 @@ func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
 // formOptions returns what the options say of the files' form.
 func formOptions(o option.Set) (f textfile.Options, err error) {
 	f.Encoding = o.Text("encoding")
-	if _, err := textfile.Encoding(f.Encoding); err != nil {
+	if _, err := charset.Named(f.Encoding); err != nil {
 		return f, fmt.Errorf("%s: option \"encoding\": %w", sourceWho, err)
 	}
 	if f.Separator, err = textfile.ParseSeparator(o.Text("separator")); err != nil {
@@ -251,7 +252,7 @@ func (r *reader) codec(columns string) (err error) {
 		return nil
 	}
 	r.form.AnyBytes = columnar(r.content) || r.shape.Elem.Kind() == reflect.Slice && r.content != "xml"
-	named, _ := textfile.Encoding(r.form.Encoding) // formOptions has checked it
+	named, _ := charset.Named(r.form.Encoding) // formOptions has checked it
 	r.decodes = r.form.AnyBytes && (r.content == "text" || r.content == jsonArray) && (named != nil || decoding.JSON)
 	if r.content == "text" && decoding.Objects {
 		r.form.JSON, r.spaces = textfile.ByFirstValue, !r.exact

@@ -96,7 +96,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "trim", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: removes the white space around names and values."},
 	{Name: "header_names", Type: spec.List, Doc: "For `csv` without `fields`: the names of the columns in their order, in place of those in the header."},
 	{Name: "null_value", Doc: "For `csv`: a text that means null, as an empty value does."},
-	{Name: "encoding", Doc: "The character encoding, such as `windows-1252`, if it is not to be detected."},
+	{Name: "encoding", Doc: "The character encoding, such as `windows-1252`, of files without a byte order mark. The default is UTF-8."},
 	{Name: "sheet", Doc: "For `excel`: the sheet to read, if several have data."},
 	{Name: "element", Doc: "For `xml`, where it is required: the element that forms one record."},
 	{Name: "lists", Type: spec.List, Doc: "For `xml`: child elements that are always arrays, even when they occur once."},

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/formats/sqlformat"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/formats/xmlrows"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -204,7 +205,7 @@ func outlineXML(body []byte, element string, decoded bool) (o xmlOutline, err er
 		if decoded {
 			return in, nil
 		}
-		enc, err := textfile.Encoding(name)
+		enc, err := charset.Named(name)
 		if enc == nil {
 			return in, err
 		}

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/weirstream/weir/internal/jsonscan"
 )
 
 // A Number is a JSON number as Java prints it.
@@ -154,7 +156,7 @@ func javaNumber(n Number) Number {
 }
 
 func parse(text string, number func(Number) Number) (any, error) {
-	text = strings.TrimPrefix(text, "\ufeff")
+	text = text[jsonscan.Start([]byte(text)):]
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
 	value, err := read(d, 0, number)

@@ -3,9 +3,7 @@ package source
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
-	"sync"
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
@@ -120,21 +118,14 @@ func (b *Builder) addReader(s source, in *spec.Input, suffix string) Rows {
 	return s.reorderColumns(b.finishRows(s, b.Rejecting(reader.Read(b.Graph, name+suffix)), name+suffix), own)
 }
 
-// newReader returns a reader of records with a schema. It applies the error policy in the name of the current step, and
-// logs each distinct warning once.
+// newReader returns a reader of records with a schema. It applies the error policy in the name of the current step.
 func (b *Builder) newReader(in *spec.Input, schema *column.Schema, optional []bool) *scan.Scan {
 	// The callbacks run later, when b.Step is already that of another step.
-	step, warned := b.Step, new(sync.Map)
+	step := b.Step
 	return &scan.Scan{
 		Source: step, Input: in, Schema: schema, Optional: optional,
 		Provenance: b.Provenance || b.Action == plan.DeadLetter && !b.Test, // dead letters say where they come from
 		Sample:     b.sampler.take, Test: b.Test && !b.Live[step], Uses: b.RejectTags(),
-		Warn: func(message string) {
-			_, repeated := warned.LoadOrStore(message, true)
-			if !repeated {
-				slog.Warn(message, "pipeline", b.Pipeline, "step", step)
-			}
-		},
 		Reject: func(out stream.Emitter[Row], text string, from *record.Origin, why error) error {
 			if errors.Is(why, scan.ErrSkipped) {
 				out.Count(spec.SkippedMetric, 1)

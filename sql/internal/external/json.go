@@ -1,7 +1,6 @@
 package external
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +92,7 @@ var stringOrNonFinite = regexp.MustCompile(`"(\\.|[^"\\])*"|NaN|-?Infinity`)
 
 // replaceNonFinite replaces NaN and Infinity, which are not JSON, but which Python writes and Spark reads.
 func replaceNonFinite(object []byte, template string) []byte {
-	return stringOrNonFinite.ReplaceAllFunc(bytes.TrimPrefix(object, []byte("\ufeff")), func(token []byte) []byte {
+	return stringOrNonFinite.ReplaceAllFunc(object, func(token []byte) []byte {
 		if token[0] == '"' {
 			return token
 		}

@@ -43,7 +43,7 @@ func (e *Reader) ReadFiles(ctx context.Context, call stmt.Ref) (*ducksql.Table, 
 	delete(args, "schema")
 	var options []syntax.Property
 	if format == "csv" {
-		options = []syntax.Property{{Key: "header", Value: "true"}, {Key: "inferSchema", Value: "true"}, {Key: "escape"}}
+		options = []syntax.Property{{Key: "header", Value: "true"}, {Key: "inferSchema", Value: "true"}}
 	}
 	for _, key := range slices.Sorted(maps.Keys(args)) {
 		options = append(options, syntax.Property{Key: key, Value: args[key]})

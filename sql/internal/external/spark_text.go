@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
@@ -88,7 +89,7 @@ func (t *SparkText) split(text io.Reader, yield func(string) bool) error {
 	lines.Split(t.lineSplitter())
 	spans := t.format == "csv" && t.options.has("multiline")
 	var open []string // the lines of a record whose quote is not closed yet
-	for mark := "\ufeff"; lines.Scan() && lines.Err() == nil; mark = "" {
+	for mark := charset.Mark; lines.Scan() && lines.Err() == nil; mark = "" {
 		line := strings.TrimPrefix(lines.Text(), mark)
 		if spans && (open != nil || !t.skips(line)) {
 			open = append(open, line)
