@@ -46,11 +46,11 @@ func TestVersionNamesTheRelease(t *testing.T) {
 		t.Errorf("got %q, want one line with %q", line, fields)
 	}
 
-	page, err := os.ReadFile("../../docs/upgrading.md")
+	page, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(page), "\n| "+release+" |") {
-		t.Errorf("the table of releases in docs/upgrading.md has no row for %q", release)
+	if !strings.Contains(string(page), "\n## "+release+"\n") {
+		t.Errorf("CHANGELOG.md has no section for %q", release)
 	}
 }

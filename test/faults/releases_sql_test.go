@@ -73,7 +73,7 @@ func (s *sqlSession) run(statements ...string) (rows string, err error) {
 type correction struct {
 	release string
 	reason  string
-	manual  string // the words with which docs/upgrading.md says so
+	manual  string // the words with which CHANGELOG.md says so
 }
 
 const lostScale = "the remainder lost the scale of its decimal type, which Spark and DuckDB keep"
@@ -90,10 +90,10 @@ var corrections = map[string]correction{
 }
 
 func TestManualListsCorrectedStatements(t *testing.T) {
-	manual := rig.ReadFile(t, filepath.Join(testenv.Root(t), "docs/upgrading.md"))
+	manual := rig.ReadFile(t, filepath.Join(testenv.Root(t), "CHANGELOG.md"))
 	for _, c := range corrections {
 		if !strings.Contains(manual, c.manual) {
-			t.Errorf("docs/upgrading.md does not mention %q", c.manual)
+			t.Errorf("CHANGELOG.md does not mention %q", c.manual)
 		}
 	}
 }

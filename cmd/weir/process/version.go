@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// number is the release that this source is, or will become. docs/upgrading.md lists the releases, and deploy/dist.sh
+// number is the release that this source is, or will become. CHANGELOG.md lists the releases, and deploy/dist.sh
 // reads this line.
 const number = "0.5.0"
 
