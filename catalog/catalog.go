@@ -40,6 +40,7 @@ import (
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/migrate"
 )
 
 // Default is the database of tables that lie in the lake itself.
@@ -189,6 +190,7 @@ func (c *Catalog) read(ctx context.Context, file string) (*Entry, error) {
 	if err := json.Unmarshal(text, e); err != nil {
 		return nil, fmt.Errorf("catalog: %s is damaged: %w", file, err)
 	}
+	e.Location = migrate.Location(e.Location)
 	return e, nil
 }
 

@@ -215,3 +215,19 @@ func TestWriterOfAViewIsItsJob(t *testing.T) {
 		}
 	}
 }
+
+// A table that 0.5.0 wrote through a URL with a # is found where its files are. In a path, # is an ordinary character.
+func TestStoredLocationWithAFragment(t *testing.T) {
+	c, _ := open(t)
+	for name, tc := range map[string]struct{ stored, want string }{
+		"remote": {"s3://b/x#y", "s3://b/x"},
+		"local":  {"/data/x#y", "/data/x#y"},
+	} {
+		if err := c.Create(t.Context(), Entry{Database: Default, Name: name, Location: tc.stored}); err != nil {
+			t.Fatal(err)
+		}
+		if e, err := c.Table(t.Context(), Default, name); err != nil || e.Location != tc.want {
+			t.Errorf("%s gives %+v, %v; want %s", tc.stored, e, err, tc.want)
+		}
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/migrate"
 )
 
 // A Partition is a folder of a table in one of Hive's formats. A Delta table has its partitions in its own log.
@@ -39,6 +40,7 @@ func (c *Catalog) located(e *Entry, p Partition) Partition {
 	if rest, ok := strings.CutPrefix(p.Location, ownFolder); ok {
 		p.Location = c.Location(e.Database, e.Name) + "/" + rest
 	}
+	p.Location = migrate.Location(p.Location)
 	return p
 }
 

@@ -6,7 +6,9 @@ import (
 )
 
 // restorers are the packages that restore or open stored things, and what they convert.
-var restorers = map[string]string{}
+var restorers = map[string]string{
+	"catalog": "locations with a #",
+}
 
 // Only the code that restores or opens stored things knows the forms of earlier releases.
 func TestOnlyRestorersMigrate(t *testing.T) {
