@@ -58,7 +58,7 @@ func newFindingsRig(t *testing.T) *findingsRig {
 	r.write("p/views.sql", findingsSQL)
 	r.write("p/notes.sql", fmt.Sprintf(findingsFiles, r.path("notes")))
 	r.write("p/visits.yaml", findingsFlow)
-	r.apply("")
+	r.apply("findings: warn")
 	return r
 }
 
@@ -203,14 +203,14 @@ func TestFindingsOfRealJobs(t *testing.T) {
 	want = slices.DeleteFunc(want, func(id string) bool { return id == renamed.ID })
 	r.start() // the next leader has the findings, the history and the new normal
 	r.eventually("the stored findings", func() bool { _, ids := r.status(); return slices.Equal(ids, want) })
-	r.apply("findings: strict")
+	r.apply("")
 	for range 8 {
 		r.feed(true)
 	}
 	s, ids := r.status()
 	out, err := r.try("status")
 	if !slices.Equal(ids, want) || s.Findings != nil || err == nil || strings.Contains(out, "Nothing is broken") {
-		t.Errorf("with findings: strict, weir status ends with %v:\n%s", err, out)
+		t.Errorf("by default, weir status ends with %v:\n%s", err, out)
 	}
 	// All else recovers, but the new name of the field has become the normal one.
 	r.feedUntil(false, "p/field_vanished/topic:orders/amount")

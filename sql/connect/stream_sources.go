@@ -218,7 +218,8 @@ func (r *request) fileLimits(o ioOptions) jobOptions {
 // limitText is a number, or a size as Spark writes it, such as 10g.
 var limitText = regexp.MustCompile(`^([1-9]\d{0,17})(?:b|([kmgt])b?)?$`)
 
-// limit takes a limit per trigger, and returns it as a job's option. Earlier releases ran with any value.
+// limit takes a limit per trigger, and returns it as a job's option. A limit does not change the result, so
+// a wrong one is only a warning.
 func (r *request) limit(o ioOptions, name string) string {
 	text := o.take(name)
 	m := limitText.FindStringSubmatch(strings.ToLower(strings.TrimSpace(text)))

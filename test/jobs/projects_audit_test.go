@@ -75,6 +75,7 @@ func TestAuditFindsPlantedRows(t *testing.T) {
 	p := newNumbersProject(t)
 	p.Write("copy.sql", numbersTable+"CREATE MATERIALIZED VIEW s.copy AS SELECT v, text FROM n")
 	p.Write("totals.sql", numbersTable+totalsView)
+	p.Edit("weir.yaml", "topics:", "findings: warn\naudit: off\ntopics:")
 	p.apply()
 	p.send(`{"v": 1, "text": "quixotic"}`, `{"v": 2, "text": "b"}`, `{"v": 4, "text": "b"}`)
 	p.sums("7 7", "copy", "totals")
@@ -84,7 +85,7 @@ func TestAuditFindsPlantedRows(t *testing.T) {
 
 	// The wrong row in a file.
 	p.plant("copy", "quixotic")
-	p.Edit("weir.yaml", "topics:", "audit: 100%\ntopics:")
+	p.Edit("weir.yaml", "audit: off", "audit: 100%")
 	p.apply()
 	if audit := p.audited("copy", "failed"); audit.Rows.Differences != 2 {
 		t.Errorf("one row is missing and one unexpected, but the audit is %+v", audit)
@@ -116,7 +117,7 @@ func TestAuditFindsPlantedRows(t *testing.T) {
 	p.audited("totals", "passed ; failed")
 	p.prod("verify", "s.totals")
 	shows(t, p.prod("status"), "weir rebuild s.totals --env prod")
-	p.Edit("weir.yaml", "topics:", "findings: strict\ntopics:")
+	p.Edit("weir.yaml", "findings: warn\n", "")
 	p.apply()
 	p.Refuses("BROKEN: s.totals differs from the state of its job", "status", "--env", "prod")
 	p.prod("rebuild", "s.totals", "--yes")

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 )
 
-// ignoredOptions returns a warning for each stored option of a source that has no effect beside the others. Earlier
-// releases accepted these combinations, so they are not errors.
+// ignoredOptions returns a warning for each stored option of a source that has no effect beside the others. The
+// source reads the same rows without them, so they are not errors.
 func ignoredOptions(options map[string]string) (warnings spec.Faults) {
 	ignore := func(why string, names ...string) {
 		for _, name := range names {
