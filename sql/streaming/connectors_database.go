@@ -159,8 +159,9 @@ func (e *endpoint) setServer(t *table, at *syntax.Option, server url.URL, parame
 			own.Set(key, value)
 		case key == "servertimezone", key == "connectiontimezone": // its effect depends on the zone of Flink's JVM
 			if !utcName.MatchString(value) {
-				e.warn(at, "the JDBC parameter %s is ignored: DATETIME values are not converted, "+
-					"and MySQL's TIMESTAMP values are in UTC", name)
+				e.fail(at, "the JDBC parameter %s=%s is not supported, because DATETIME values are not converted, and "+
+					"MySQL's TIMESTAMP values are in UTC: remove it, and convert in the query with CONVERT_TZ where "+
+					"a time should move", name, value)
 			}
 		case driverTuning.MatchString(strings.ToLower(name + "=" + value)):
 			e.warn(at, "the JDBC parameter %s is ignored", name)

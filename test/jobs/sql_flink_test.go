@@ -97,6 +97,7 @@ func TestFlinkRefusals(t *testing.T) {
 	for want, text := range map[string]string{
 		"supports PostgreSQL": tableWith(plainColumns, "connector=jdbc url=jdbc:oracle:thin:ann/hunter2@db"),
 		"sessionVariables":    tableWith(plainColumns, jdbcOptions+"?sessionVariables=a&password=hunter2"),
+		"CONVERT_TZ":          tableWith(plainColumns, jdbcOptions+"?serverTimezone=Asia/Shanghai"),
 		"give it a PRIMARY":   tableWith(plainColumns, jdbcOptions) + countIntoX,
 		"needs = with":        tableWith(plainColumns, jdbcOptions) + lookUpX + "l.k < x.k",
 		"UNION ALL":           tableWith(keyedColumns, "connector=mysql-cdc hostname=h database-name=d table-name=a.*"),
