@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
-// runWithDigitNames runs a statement in DuckDB's dialect, in which a word such as 30d_sales is a name. If the statement
-// has no meaning that way, as SELECT 1a has not, it gets DuckDB's reading of a number with an alias, and a warning.
+// runWithDigitNames runs a statement in DuckDB's dialect, in which a word such as 30d_sales is a name. DuckDB itself
+// would read it as a number with an alias.
 func (s *Session) runWithDigitNames(ctx context.Context, f *stmt.Fragment, out Output) error {
 	quoted, names := syntax.QuoteDigitNames(f.Src)
 	if names == nil {
@@ -24,15 +24,8 @@ func (s *Session) runWithDigitNames(ctx context.Context, f *stmt.Fragment, out O
 	if !isMeaningless(err) {
 		return err
 	}
-	second := s.run(ctx, f, out)
-	switch {
-	case isMeaningless(second):
-		return err
-	case second != nil:
-		return second
-	}
-	return out.Done(fmt.Sprintf("warning: %s was read as a number followed by an alias: "+
-		"write AS before an alias, and put a column's name in double quotes", strings.Join(names, ", ")), 0)
+	return fmt.Errorf("%w; %s is read as a name: if it is a number with an alias, write AS between the two",
+		err, strings.Join(names, ", "))
 }
 
 // isMeaningless reports whether a statement has failed before it read or wrote a row, because of its syntax or names.

@@ -231,10 +231,7 @@ func TestNamesThatBeginWithADigit(t *testing.T) {
 		answers(t, s, "select * from v", "8")
 		answers(t, s, "select day(date '2026-01-01' + interval 2days)", "3")
 	}
-	got := ask(t, begin(t, Options{Lake: lake}), "select 5pct")
-	if len(got) != 2 || got[0] != "5" || !strings.HasPrefix(got[1], "warning: 5pct") {
-		t.Errorf("a number with an alias: %q", got)
-	}
+	expect(t, begin(t, Options{Lake: lake}), "select 5pct", "!write AS between the two", "select 5 AS pct", "5")
 }
 
 func TestCommitNeedsItsStagedFiles(t *testing.T) {
