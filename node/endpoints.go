@@ -61,7 +61,7 @@ func (pp packPlans) Endpoints(path string, params map[string]string) (all access
 
 // planOfPack returns the logical plan of the pack at a path. It returns nil for a Go job, and after an error.
 func planOfPack(connectors *spec.Registry, path string, params map[string]string) (*plan.Plan, error) {
-	d, err := jobfile.OpenPackToRun(connectors, path)
+	d, err := jobfile.OpenPack(connectors, path)
 	if err != nil || d == nil {
 		return nil, err
 	}

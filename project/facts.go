@@ -38,8 +38,9 @@ const (
 	aboutTable       subject = "table"        // Name: api.Table, as the cluster has it
 	aboutInput       subject = "input"        // Name: *streaming.LakeTable, as SQL jobs are compiled with it
 	aboutLake        subject = "lake"         // Name: bool, whether the lake may have that table
-	aboutCode        subject = "code"         // Name, the id of a job: *sqljob.Job to run, or nil for another kind
-	aboutQueries     subject = "queries"      // the same, to compare its queries
+	aboutCode        subject = "code"         // Name, the id of a job: *sqljob.Job, or nil for another kind
+	aboutText        subject = "text"         // Name, the id of a job: []byte, the text of its pack
+	aboutFiles       subject = "files"        // Name, the hash of the files of an apply: api.ProjectFiles
 	aboutFirstCommit subject = "first commit" // Name, a restored job: only an error, once it has been waited for
 	aboutSlots       subject = "slots"        // int, those that are available
 )

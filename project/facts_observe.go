@@ -184,17 +184,20 @@ func (o *observer) answer(ctx context.Context, q question) (any, error) {
 	case aboutLake:
 		t, err := o.project.loader.options.Lake.Table(q.Name)
 		return t != nil || err != nil, nil
-	case aboutCode, aboutQueries:
+	case aboutFiles:
+		return o.cluster.ProjectFiles(ctx, o.project.Config.Name, q.Name, api.ProjectFilesParams{})
+	case aboutText:
+		stored, err := o.cluster.Flow(ctx, q.Name)
+		return stored.Text, err
+	case aboutCode:
 		stored, err := o.cluster.Flow(ctx, q.Name)
 		switch {
 		case apply.IsLost(err):
 			return nil, err
 		case !sqljob.IsStored(stored.Text):
 			return nil, nil
-		case q.About == aboutQueries:
-			return sqljob.Open(o.project.connectors, stored.Text)
 		}
-		return sqljob.OpenToRun(o.project.connectors, stored.Text)
+		return sqljob.Open(o.project.connectors, stored.Text)
 	case aboutFirstCommit:
 		return nil, o.awaitFirstCommit(ctx, q.Name)
 	case aboutSlots:

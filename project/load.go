@@ -76,19 +76,12 @@ type loader struct {
 	writers  map[api.Dataset]*writer              // the first of each table
 	mirrors  []string                             // the names with mirrorMark among them
 
-	appendReaders appendReaders
-	dbt           dbtProject
+	dbt dbtProject
 }
 
 // Load reads a project. If its files have mistakes, the error is yamlfile.Faults. A project that is returned with them
 // serves only to look at the jobs that could be compiled.
 func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Options) (*Project, error) {
-	return loadWith(ctx, connectors, c, o, appendReaders{})
-}
-
-func loadWith(
-	ctx context.Context, connectors *spec.Registry, c *config.Config, o Options, readers appendReaders,
-) (*Project, error) {
 	env, err := c.Environment(o.Environment)
 	if err != nil {
 		return nil, err
@@ -96,7 +89,7 @@ func loadWith(
 	l := &loader{
 		Project: &Project{Config: c, Environment: env, Settings: maps.Clone(env.Settings), Params: map[string]string{}, byPath: map[string]*Job{}}, options: o, ctx: ctx,
 		files: map[fileKind][]source{}, used: map[string]bool{},
-		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{}, appendReaders: readers,
+		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{},
 	}
 	l.loader, l.connectors, l.sampler = l, connectors, sqljob.SampleFiles(ctx, connectors, c.Dir)
 	l.mirrored, l.python.l = map[api.Dataset]*mirror{}, l
@@ -117,9 +110,7 @@ func loadWith(
 	l.dbt.read(l)
 	l.readJobs()
 	l.python.reportFallbacks()
-	if l.findAppendReaders() {
-		return loadWith(ctx, connectors, c, o, readers)
-	}
+	l.checkAppendReaders()
 	if !o.SkipBroken {
 		l.faults = append(l.faults, l.Broken...)
 	}

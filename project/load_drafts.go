@@ -93,7 +93,7 @@ func (r *drafter) take(queue []*Job) *draft {
 
 func (r *drafter) compile(j *Job, d *draft) {
 	o := jobfile.Options{
-		Params: r.Params, Tables: lockedLake{&r.mu, d}, AppendReader: r.appendReaders.of, Peers: r.peersOf(j), DeclaresIndexes: true,
+		Params: r.Params, Tables: lockedLake{&r.mu, d}, Peers: r.peersOf(j), DeclaresIndexes: true,
 		Files: func(files pipeline.Files) (streaming.FileSample, error) {
 			r.mu.Lock()
 			defer r.mu.Unlock()

@@ -81,8 +81,6 @@ func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*J
 		outputs, unplanned := l.addUnplanned(j, err)
 		if !unplanned && !l.failed(j.source, err) {
 			outputs = l.addJob(j)
-		} else if !unplanned {
-			j.refusedOver = compiled.found
 		}
 		for _, written := range outputs {
 			queue = append(queue, waiting[written]...)
@@ -209,7 +207,7 @@ func tableOf(o api.Output) *streaming.LakeTable {
 type tableFinder struct {
 	*loader
 	missing []api.Dataset // that it was asked for, and that nothing is known to write
-	found   []api.Dataset // that it was asked for, and that a job writes
+
 }
 
 // Table implements streaming.Lake.
@@ -224,7 +222,6 @@ func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 	case is.unplanned != nil:
 		return nil, f.unavailable(d)
 	case is.planned != nil:
-		f.found = append(f.found, d)
 		return is.planned, nil
 	case !is.written && !declared.external && !f.isOther(d):
 		f.missing = append(f.missing, d)

@@ -1,28 +1,23 @@
 package project
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/streaming"
 )
 
-// A view whose time filter follows the clock retracts rows, where in earlier releases it only appended. Its readers in
-// other files may depend on that, but they are compiled after it. So the project is loaded again when one is found.
+const readsOnlyAppends = "%s takes only the rows that are added to %s, and the time filter of %s also removes rows. " +
+	"That stops the job, unless it skips changes: read the view without STREAM or a watermark, in a materialized " +
+	"view, or add SET '" + streaming.TimeFiltersSetting + "' = 'arrival' to %s, so that each row is tested once"
 
-const readsOnlyAppends = "%s takes only the rows that are added to %s, whose time filter also removes rows. That " +
-	"stops the job, unless it skips changes: read the view without STREAM or a watermark, in a materialized view"
-
-// appendReaders has for some tables the file of a job that may need their rows to be only added.
-type appendReaders map[api.Dataset]string
-
-func (r appendReaders) of(view string) string { return r[lineage.Table(view)] }
-
-// findAppendReaders adds to the appendReaders, and reports whether that may change the plan of a job. It also warns
-// of the readers of views that still follow the clock.
-func (l *loader) findAppendReaders() (matters bool) {
-	inputs, clocked := map[api.Dataset][]api.Input{}, map[api.Dataset]bool{}
+// checkAppendReaders reports the jobs that take only the appends of a view whose rows leave as time passes. That is a
+// mistake unless the file of that view has asked for it.
+func (l *loader) checkAppendReaders() {
+	inputs, clocked := map[api.Dataset][]api.Input{}, map[api.Dataset]*Job{}
 	for _, j := range l.jobs {
 		for _, o := range j.Outputs {
 			if t := l.tables[o.Dataset]; t != nil && t.View && !t.AppendOnly {
@@ -31,36 +26,44 @@ func (l *loader) findAppendReaders() (matters bool) {
 		}
 		if job, ok := j.Definition.(*sqljob.Job); ok {
 			for _, view := range job.ClockedViews() {
-				clocked[lineage.Table(view)] = true
+				clocked[lineage.Table(view)] = j
 			}
-		}
-	}
-	var need func(d api.Dataset, reader *Job)
-	need = func(d api.Dataset, reader *Job) {
-		if l.appendReaders[d] != "" {
-			return
-		}
-		l.appendReaders[d], matters = reader.File, matters || clocked[d]
-		for _, in := range inputs[d] {
-			need(in.Dataset, reader)
 		}
 	}
 	for _, s := range slices.Concat(l.files[goFolder], l.files[packFile], l.files[jobFile]) {
 		j := l.byPath[s.Path]
-		for _, d := range j.refusedOver {
-			need(d, j)
-		}
 		for _, o := range j.Outputs {
 			for _, in := range o.Inputs {
-				if in.AppendsOnly {
-					need(in.Dataset, j)
+				if !in.AppendsOnly {
+					continue
 				}
-				if in.AppendsOnly && clocked[in.Dataset] {
-					warning := j.fault(spellings(in.Dataset), readsOnlyAppends, o.Dataset, in.Dataset)
-					l.Warnings = append(l.Warnings, warning)
+				cause, found := clockedAbove(in.Dataset, maps.Clone(inputs), clocked)
+				if !found {
+					continue
+				}
+				fault := j.fault(spellings(in.Dataset), readsOnlyAppends, o.Dataset, in.Dataset, cause, clocked[cause].File)
+				if clocked[cause].Definition.(*sqljob.Job).NamesTimeFilters() {
+					l.Warnings = append(l.Warnings, fault)
+				} else {
+					l.faults = append(l.faults, fault)
 				}
 			}
 		}
 	}
-	return matters
+}
+
+// clockedAbove returns a view that follows the clock and is d, or one of its inputs at any depth. It removes the
+// datasets that it has visited from inputs.
+func clockedAbove(d api.Dataset, inputs map[api.Dataset][]api.Input, clocked map[api.Dataset]*Job) (api.Dataset, bool) {
+	if clocked[d] != nil {
+		return d, true
+	}
+	read := inputs[d]
+	delete(inputs, d)
+	for _, in := range read {
+		if cause, found := clockedAbove(in.Dataset, inputs, clocked); found {
+			return cause, true
+		}
+	}
+	return d, false
 }

@@ -6,12 +6,13 @@ import (
 	"testing"
 )
 
-// A reader in another file that takes only appends keeps a time filter frozen, also through a further view.
-func TestReadersOfAppendsFreezeTimeFilters(t *testing.T) {
+// A reader in another file that takes only appends cannot follow a time filter, also through a further view.
+func TestReadersOfAppendsAndTimeFilters(t *testing.T) {
 	const recent = `CREATE TABLE t (id BIGINT, ts TIMESTAMP) WITH ('connector' = 'kafka', 'topic' = 'orders');
 		CREATE MATERIALIZED VIEW g.recent AS SELECT id FROM t WHERE ts > now() - INTERVAL 1 DAY;`
 	const insert = `CREATE TABLE k (id BIGINT) WITH ('connector' = 'kafka', 'topic' = 'ids');
 		INSERT INTO k SELECT id FROM g.copy;`
+	const arrival = "SET 'sql.time-filters' = 'arrival'"
 	all := func(setting, file, reader string) files {
 		return files{
 			"weir.yaml":  "project: shop\ntopics: {orders: , ids: }\n",
@@ -19,20 +20,19 @@ func TestReadersOfAppendsFreezeTimeFilters(t *testing.T) {
 		}
 	}
 	for _, tt := range []struct {
-		file, text string
-		frozen     bool
+		file, text, cure string
 	}{
-		{"a.sql", viewOf("g.a", "g.copy"), false},
-		{"a.sql", viewOf("g.a", "STREAM g.copy"), true},
-		{"a.sql", insert, true},
-		{"a.yaml", "flow: a\nsource: {delta: g.recent}\nsink: {kafka: ids}\n", true},
+		{"a.sql", viewOf("g.a", "g.copy"), ""},
+		{"a.sql", viewOf("g.a", "STREAM g.copy"), arrival},
+		{"a.sql", insert, "PRIMARY KEY"},
+		{"a.yaml", "flow: a\nsource: {delta: g.recent}\nsink: {kafka: ids}\n", arrival},
 	} {
-		p, err := load(t, "", all("", tt.file, tt.text))
-		if err != nil {
-			t.Fatalf("%s: %v", tt.text, err)
+		_, err := load(t, "", all("", tt.file, tt.text))
+		if (err != nil) != (tt.cure != "") || !strings.Contains(fmt.Sprint(err), tt.cure) {
+			t.Errorf("%s: %v", tt.text, err)
 		}
-		if got := fmt.Sprint(p.Warnings); strings.Contains(got, tt.file+" needs the rows of g.recent") != tt.frozen {
-			t.Errorf("%s\nhas the warnings %s", tt.text, got)
+		if _, err := load(t, "", all(arrival+";", tt.file, tt.text)); err != nil {
+			t.Errorf("%s, with the setting: %v", tt.text, err)
 		}
 	}
 	const continuous = "SET 'sql.time-filters' = 'continuous';"

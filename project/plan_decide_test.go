@@ -18,6 +18,9 @@ type script struct {
 	before   *Project
 	previews map[string]api.Preview // by job; any other keeps its rows
 	rewrites bool                   // each declared table is rewritten
+
+	edit       func(*facts) // may be nil
+	storedFlow string       // the text in the pack of a flow
 }
 
 func (s script) facts() *facts {
@@ -31,13 +34,21 @@ func (s script) facts() *facts {
 		record.Resources[len(s.before.Topics)+len(s.before.Tables)+i].Digest = j.digest()
 	}
 	f.projects = api.Projects{Projects: []api.Project{record}, Development: true}
+	if s.edit != nil {
+		s.edit(f)
+	}
 	return f
 }
 
 func (s script) answer(q question) any {
 	switch q.About {
-	case aboutCode, aboutQueries:
+	case aboutCode:
 		return sqlOf(s.before.Jobs[slices.IndexFunc(s.before.Jobs, func(j *Job) bool { return j.Name == q.Name })])
+	case aboutText:
+		return []byte(s.storedFlow)
+	case aboutFiles:
+		all, _ := s.before.Snapshot() // an error shows as changed files
+		return all
 	case aboutPreview:
 		return s.previews[q.Name]
 	case aboutDatasets:
@@ -177,5 +188,38 @@ func TestRewriteSuspendsEveryWriter(t *testing.T) {
 				t.Errorf("the flow is suspended: %v, want %v", got, tt.suspended)
 			}
 		})
+	}
+}
+
+// Another release gives an unchanged file another pack. That must not run a finished job again, or change a flow.
+func TestOtherPackIsNoChange(t *testing.T) {
+	const flow = "flow: f\nsource: {kafka: orders}\nsink: console\n"
+	project := func(flow, value string) *Project {
+		return mustLoad(t, files{
+			config.FileName: projectFile + "ignore: [flows]\n", "f.yaml": flow,
+			"once.sql": "CREATE MATERIALIZED VIEW once AS SELECT " + value + " AS n",
+		})
+	}
+	s := script{before: project(flow, "1"), storedFlow: flow, edit: func(f *facts) {
+		record := &f.projects.Projects[0]
+		record.Files, f.jobs["f"].Pack = "hash", "other"
+		delete(f.jobs, "once")
+		for i, r := range record.Resources {
+			if r.Kind == api.JobResource {
+				record.Resources[i].Digest = "other/"
+			}
+		}
+	}}
+	for want, now := range map[string]*Project{
+		"[]": project(flow, "1"), "[rebuild once]": project(flow, "2"), "[change f]": project(flow+"# edited", "1"),
+	} {
+		plan, _ := s.decide(t, now)
+		var steps []string
+		for _, step := range plan.Steps {
+			steps = append(steps, fmt.Sprint(step.Action, " ", step.Name))
+		}
+		if got := fmt.Sprint(steps); got != want {
+			t.Errorf("the steps are %s, want %s", got, want)
+		}
 	}
 }

@@ -140,7 +140,7 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 		case !j.ends(p.project.connectors):
 			s.Action, s.submit = Start, true
 			return !strings.HasPrefix(j.digest(), code)
-		case !strings.HasPrefix(j.digest(), code):
+		case !strings.HasPrefix(j.digest(), code) && !p.wasApplied(j):
 			p.runAgain(s)
 		}
 		return false
@@ -267,7 +267,7 @@ func (p *jobPlanner) readDeployed() (failure error) {
 }
 
 func hasPack(running *api.Job, j *Job) bool {
-	return j.Definition != nil && running.Pack == pack.Sum(j.Definition.Text()) || running.Pack == j.codeSum()
+	return running.Pack == j.codeSum()
 }
 
 // hasCode reports whether the cluster's job runs what the user has written.
@@ -275,7 +275,7 @@ func (p *jobPlanner) hasCode(running *api.Job, j *Job) bool {
 	if previous := p.deployed[j.Name]; previous != nil {
 		return jobfile.Same(previous, j.Definition)
 	}
-	return hasPack(running, j) || j.isRenamedFlow(running)
+	return hasPack(running, j) || j.isRenamedFlow(running) || p.runsSameFlow(running, j)
 }
 
 // changedParameters names the parameters whose values differ from those that a running job was given.

@@ -85,7 +85,7 @@ func (p *namePlanner) renamedViews(m *matcher) (err error) {
 		if p.facts.jobs[name] == nil || stored[name] != nil || len(m.added) == 0 {
 			continue
 		}
-		q := question{About: aboutQueries, Name: string(p.facts.jobs[name].ID)}
+		q := question{About: aboutCode, Name: string(p.facts.jobs[name].ID)}
 		job, err := ask[*sqljob.Job](p.facts, q)
 		if isLost(err) {
 			return err
@@ -113,7 +113,7 @@ func (p *namePlanner) renamedViews(m *matcher) (err error) {
 
 // sameQueries pairs the views of two jobs that have the same rows and columns.
 func sameQueries(previous, next *sqljob.Job) (all []pair, err error) {
-	if next, err = next.InVersionOf(previous).Following(previous); err != nil {
+	if next, err = next.Following(previous); err != nil {
 		return nil, err
 	}
 	before := previous.Queries()

@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/project/freshness"
 	"github.com/weirstream/weir/project/jobfile"
-	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/sql/udf"
@@ -99,7 +98,6 @@ type Job struct {
 	archives string            // the Kafka connection whose topics it archives, if it is generated for that
 	byGoal   bool              // a freshness goal has set its checkpoint interval
 
-	refusedOver []api.Dataset // the project's tables that it reads, if it could not be compiled
 }
 
 // A DAG is one from a file, or the one that refreshes a scheduled view.
@@ -238,9 +236,6 @@ func (j *Job) optionsDigest() string {
 func (j *Job) codeSum() string {
 	if j.Definition == nil {
 		return j.sum
-	}
-	if sql, ok := j.Definition.(*sqljob.Job); ok {
-		return pack.Sum(sql.Identity())
 	}
 	return pack.Sum(j.Definition.Text())
 }

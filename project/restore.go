@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/project/config"
 )
 
@@ -39,7 +40,7 @@ func Restore(ctx context.Context, cluster *api.Client, project, revision, dir st
 		return nil, err
 	}
 	if r.Files == "" {
-		return nil, fmt.Errorf("revision %d has no stored files, as after an apply by an earlier release: "+
+		return nil, fmt.Errorf("revision %d has no stored files: "+
 			"check out its commit (%s), and run weir apply", r.Revision, cmp.Or(r.Commit, "not recorded"))
 	}
 	files, err := cluster.ProjectFiles(ctx, project, r.Files, api.ProjectFilesParams{Signed: toSign})
@@ -90,6 +91,9 @@ func unpack(files api.ProjectFiles, environment, dir string) (*config.Config, er
 		mode := fs.FileMode(0o600)
 		if f.Executable {
 			mode = 0o700
+		}
+		if filepath.Ext(name) == ".sql" {
+			f.Content = []byte(migrate.SQLText(string(f.Content)))
 		}
 		if err := cmp.Or(root.MkdirAll(filepath.Dir(name), 0o700), root.WriteFile(name, f.Content, mode)); err != nil {
 			return nil, err

@@ -72,7 +72,7 @@ func (w *Workspace) Describe() (d api.Workspace, err error) {
 func (p *Project) CompileOptions(lake streaming.Lake) jobfile.Options {
 	l := *p.loader
 	l.options.Lake = lake
-	o := jobfile.Options{Params: p.Params, Tables: knownTables{&l}, Existing: lake, AppendReader: l.appendReaders.of}
+	o := jobfile.Options{Params: p.Params, Tables: knownTables{&l}, Existing: lake}
 	return o.In(l.functions)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -76,10 +77,6 @@ func (d *declarations) declare(
 	}
 	o := streaming.Options{Dialect: dialect, Session: f.Settings, Lake: d.s.lake.ForJobs(ctx)}
 	job, err := d.s.compile("", f.Src, o)
-	if err != nil { // earlier releases have accepted what version 1 does
-		o.Version = streaming.Version1
-		job, err = d.s.compile("", f.Src, o)
-	}
 	if err != nil {
 		return f.Located(err)
 	}
@@ -220,8 +217,8 @@ func (s *Session) definition(tables streaming.Lake, name, script string) (*matvi
 	} else if err != nil {
 		return nil, err
 	}
-	o := streaming.Options{Version: streaming.VersionOf(script), TimeFilters: streaming.OnArrival, Lake: tables}
-	job, err := s.compile("the definition of "+name, script, o)
+	o := streaming.Options{Lake: tables, Stored: true}
+	job, err := s.compile("the definition of "+name, migrate.ViewDefinition(script), o)
 	if err != nil {
 		return nil, err
 	}

@@ -127,7 +127,7 @@ func TestGrammarOnGoldenCorpus(t *testing.T) {
 			}
 		}
 	}
-	for _, c := range logicCases(t, "released_update.logic") {
+	for _, c := range logicCases(t, "update.logic") {
 		if c.Text[0] != '!' && agrees(t, s, "select "+c.Text) { // Only Spark reads ! as NOT.
 			compared++
 		}

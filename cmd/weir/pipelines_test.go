@@ -57,7 +57,7 @@ func TestPipelineMatchesColumnsAndFollowsChanges(t *testing.T) {
 		{"test p.sql", ""},
 		{"check p.sql", "STREAM follows its updates"},
 		{"check cdc.sql", "the state of d keeps every change"},
-		{"check plain.sql", "b gets the column a of the query"},
+		{"!check plain.sql", "b gets the column a of the query"},
 	})
 }
 

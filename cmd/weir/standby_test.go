@@ -91,7 +91,7 @@ func TestErrorsFailOver(t *testing.T) {
 source: {files: %[1]s/in.jsonl}
 steps: [{select: {n: "cast(n as int)"}}]
 sink: {http: {url: %[2]q}}
-errors: {files: %[1]s/blocked, failover: {files: %[1]s/spare, failover: {delta: unused.letters, failover: {console: {}}}}}
+errors: {files: %[1]s/blocked, failover: {files: %[1]s/spare, failover: {delta: unused.letters}}}
 `, dir, server.URL)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)

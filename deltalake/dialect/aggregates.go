@@ -83,12 +83,8 @@ func aggregateFunctions() []*function {
 		doc:     "Returns one of the values.",
 		kernels: keyKernels(),
 		aggregate: func(c *aggregateCall) {
-			if !c.anyValueIsMin || !c.args[0].t.Ordered() {
-				c.name = "first"
-				c.firstOrLast()
-			} else {
-				c.add("min", c.args[0])
-			}
+			c.name = "first"
+			c.firstOrLast()
 		},
 	}, {
 		names: "bool_and every", args: "condition boolean", returns: boolean,
@@ -218,11 +214,6 @@ func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err 
 	c.f = f
 	c.bindArguments(args)
 	given := slices.Clone(c.args)
-	for i, v := range c.args {
-		if v.t.IsVoid() && c.nullAggregatesText && c.name != "median" && c.name != "percentile" { // which take numbers
-			c.args[i] = cast(v, text)
-		}
-	}
 	for _, o := range orders {
 		c.order = append(c.order, c.sortKey(o))
 	}

@@ -60,9 +60,6 @@ func arithmeticFunctions() []*function {
 
 // remainder binds the operator % for the arguments, and leaves them as numbers.
 func (c *call) remainder(b *binder) value {
-	if b.foldStrings {
-		c.args[0], c.args[1] = c.argument(c.name, c.args[0], 'n'), c.argument(c.name, c.args[1], 'n')
-	}
 	c.args[0], c.args[1] = b.numbers(c.name, c.args[0], c.args[1])
 	return b.arithmetic(c.x, "%", c.args[0], c.args[1])
 }
@@ -71,7 +68,7 @@ func (c *call) positiveRemainder() value {
 	b := c.spark()
 	rest, divisor := c.repeatable(c.remainder(b)), c.args[1]
 	sum := b.arithmetic(c.x, "+", rest, divisor)
-	if isInteger(rest.t) && !c.plainNegation && !divisor.isConstant(positive) { // Spark never checks this sum.
+	if isInteger(rest.t) && !divisor.isConstant(positive) { // Spark never checks this sum.
 		sum = apply("wrapping_add", Spark.CommonType(rest.t, integer), rest, divisor)
 	}
 	moved := b.to(b.arithmetic(c.x, "%", sum, divisor), rest.t)
@@ -100,7 +97,7 @@ func tryOperator(op string) func(*call) value {
 
 func (b *binder) unary(x *syntax.Unary) value {
 	if n, ok := x.X.(*syntax.Literal); ok && n.Kind == syntax.Number && x.Op == "-" {
-		if parenthesized := n.To-n.From >= len(n.Value)+2; !parenthesized || b.plainNegation {
+		if parenthesized := n.To-n.From >= len(n.Value)+2; !parenthesized {
 			return b.number(n, "-")
 		}
 	}
@@ -126,12 +123,12 @@ func (b *binder) unary(x *syntax.Unary) value {
 const negatedDigits = 34
 
 func (b *binder) roundsNegated(v value) bool {
-	return !b.plainNegation && v.t.Precision > negatedDigits && !v.random
+	return v.t.Precision > negatedDigits && !v.random
 }
 
 func (b *binder) negated(v value) value {
 	switch {
-	case v.t.CountsMonths() && !b.plainNegation: // which checks the range
+	case v.t.CountsMonths(): // which checks the range
 		return operation("-", v.t, literal(v.t.Interval(0)), v)
 	case v.t.IsInterval():
 		return operation("neg", v.t, v)
@@ -188,7 +185,7 @@ func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value 
 	if isMoment(left.t) || isMoment(right.t) || left.t.IsInterval() || right.t.IsInterval() {
 		return b.timeArithmetic(at, op, left, right)
 	}
-	if b.castsString(left) || b.castsString(right) {
+	if isText(left.t) || isText(right.t) {
 		b = b.using(Spark)
 	}
 	left, right = b.numbers(op, left, right)
@@ -218,7 +215,7 @@ func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value 
 
 // numbers returns the operands of arithmetic as numbers. Without ANSI mode, a string is always a DOUBLE.
 func (b *binder) numbers(op string, left, right value) (value, value) {
-	if !b.NonANSI && (b.castsString(left) || b.castsString(right)) {
+	if !b.NonANSI && (isText(left.t) || isText(right.t)) {
 		left, right = b.beside(left, right.t), b.beside(right, left.t)
 	}
 	switch {
@@ -236,11 +233,9 @@ func (v value) integerInFlink() bool { return isInteger(v.t) != v.retyped }
 // decimalOperand returns the type of an operand beside a decimal. Spark gives an integer literal no spare digits.
 func (b *binder) decimalOperand(v value) *column.Type {
 	_, wasCast := v.at.(*syntax.Cast)
-	if !b.narrowConstants {
-		_, isCall := v.at.(*syntax.Call)
-		wasCast = wasCast || isCall || v.t.Kind == column.KindByte
-		v.e = v.uncast()
-	}
+	_, isCall := v.at.(*syntax.Call)
+	wasCast = wasCast || isCall || v.t.Kind == column.KindByte
+	v.e = v.uncast()
 	if v.e.Op == "lit" && !wasCast && isInteger(v.t) && !b.flinkTypes {
 		return column.DecimalOf(len(strings.TrimPrefix(strconv.FormatInt(v.e.Val.Int, 10), "-")), 0)
 	}
@@ -291,8 +286,6 @@ func (b *binder) timeArithmetic(at syntax.Node, op string, left, right value) va
 		left, right = right, left
 	}
 	switch {
-	case b.folds(left):
-		left = b.readAs(left, b.scope().plainTimestamp())
 	case isText(left.t) && right.t.IsInterval() && !right.t.CountsMonths() && (op == "+" || op == "-"):
 		return b.to(b.timeArithmetic(at, op, b.to(left, timestamp), right), text)
 	case op == "-" && (isDate(right.t) || !b.NonANSI && (isMoment(right.t) || isMoment(left.t))):

@@ -240,9 +240,7 @@ func arrayFunctions() []*function {
 
 // comparingElements is sameType for a function that compares the elements of an array.
 func (c *call) comparingElements() value {
-	if !c.lenientChecks {
-		c.ordered(c.args[0])
-	}
+	c.ordered(c.args[0])
 	return c.sameType()
 }
 

@@ -29,7 +29,7 @@ type binder struct {
 }
 
 // spark returns the binder for a part of an expression that has Spark's meaning in every dialect.
-func (b *binder) spark() *binder { return b.using(b.sparkParts) }
+func (b *binder) spark() *binder { return b.using(Spark) }
 
 // using returns the binder with the rules of another dialect.
 func (b *binder) using(d Dialect) *binder {
@@ -217,7 +217,7 @@ func (b *binder) number(x *syntax.Literal, sign string) value {
 	}
 	switch t := numberSuffixes[suffix]; {
 	case t != nil:
-		if read, ok := n.Cast(t); !ok || !b.lenientChecks && math.IsInf(read.Real, 0) ||
+		if read, ok := n.Cast(t); !ok || math.IsInf(read.Real, 0) ||
 			isInteger(t) && n.Kind != column.IntScalar {
 			b.fail(x, expr.BadLiteral, "%s is not a %s", x.Value, typeName(t))
 		}

@@ -71,15 +71,8 @@ func (c *call) value() value {
 
 // takesBytes reports whether a bytewise function has only binary values in place of strings.
 func (c *call) takesBytes() bool {
-	if c.args[0].t.Kind != column.KindBinary {
-		return false
-	}
-	mixed := slices.ContainsFunc(c.args, func(v value) bool { return isText(v.t) })
-	if c.binaryAsText && strings.HasSuffix(c.name, "pad") && (mixed || len(c.args) == 2) {
-		c.args[0] = cast(c.args[0], text)
-		return false
-	}
-	return !mixed
+	return c.args[0].t.Kind == column.KindBinary &&
+		!slices.ContainsFunc(c.args, func(v value) bool { return isText(v.t) })
 }
 
 // callKernel binds a function whose kernel has another name.

@@ -56,7 +56,7 @@ type function struct {
 	// kernel is stored under each of the names. If it is nil, bind calls others, such as those of expr.Builtin.
 	kernel  kernel
 	kernels kernels // further ones
-	flow    kernel  // what released flows call under the names, where that is not kernel
+	flow    kernel  // what dynamic trees call under the names, where that is not kernel
 	duck    string  // see DuckDB
 
 	// These are derived when the catalog is built.
@@ -141,14 +141,14 @@ func (x *index) build() {
 			}
 		}
 	}
-	for name := range strings.FieldsSeq(releasedFlowNames) {
+	for name := range strings.FieldsSeq(flowNames) {
 		x.flows[name], x.reserved[name] = x.kernels[name], true
 		if flow := x.functions[name].flow; flow != nil {
 			x.flows[name] = flow(name)
 			x.kernels[name] = cmp.Or(x.kernels[name], x.flows[name])
 		}
 	}
-	for name := range strings.FieldsSeq(releasedJobNames) {
+	for name := range strings.FieldsSeq(jobNames) {
 		x.reserved[name] = true
 	}
 }

@@ -47,7 +47,7 @@ func TestStoredNames(t *testing.T) {
 			t.Errorf("the kernel %s is gone", name)
 		}
 	}
-	for name, want := range map[string]Dialect{"spark": Spark, "flink": Flink, "either": Either, "spark-v1": SparkV1} {
+	for name, want := range map[string]Dialect{"spark": Spark, "flink": Flink, "either": Either} {
 		if got, ok := Named(name); !ok || got != want || want.Name() != name {
 			t.Errorf("%s is the dialect %d, want %d", name, got, want)
 		}

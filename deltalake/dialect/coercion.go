@@ -8,12 +8,6 @@ import (
 
 // This file has Spark's implicit casts.
 
-// folds reports whether a value is a string that is read while it is bound; see foldStrings.
-func (b *binder) folds(v value) bool { return b.foldStrings && !b.NonANSI && isText(v.t) && !v.varies }
-
-// castsString reports whether a value is a string that gets Spark's implicit casts.
-func (b *binder) castsString(v value) bool { return isText(v.t) && !b.folds(v) }
-
 // promoted returns the type to which a string is cast beside a value of another type, or nil.
 func (b *binder) promoted(other *column.Type) *column.Type {
 	switch {

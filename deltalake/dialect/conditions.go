@@ -75,7 +75,7 @@ func conditionalFunctions() []*function {
 		bind: func(c *call) value {
 			if c.args[0].t.Kind != column.KindFloat {
 				c.args[0] = cast(c.args[0], double)
-			} else if c.bareNull && !c.plainCasts {
+			} else if c.bareNull {
 				c.args[1] = null(float)
 			}
 			return c.choose(c.name, []value{isNaN(c.repeatable(c.args[0]))}, []value{c.args[1], c.args[0]})

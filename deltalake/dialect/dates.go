@@ -22,10 +22,10 @@ func dateFunctions() []*function {
 		names: "to_date date", args: "x any, [format any]", returns: date, nulls: nullsOfConversion,
 		doc: "Converts to a date, by a pattern if there is one.", example: "to_date('30.07.2009', 'dd.MM.yyyy')",
 		bind: func(c *call) value {
-			if c.name == "to_date" && !c.datesViaTimestamps {
+			if c.name == "to_date" {
 				c.args[0] = c.timeOrText(c.args[0])
 			}
-			if !c.datesViaTimestamps && len(c.args) == 1 {
+			if len(c.args) == 1 {
 				return c.to(c.args[0], date)
 			}
 			return cast(c.local(c.readTime()), date)
@@ -238,12 +238,7 @@ func makeDateRow(c *expr.Call) error {
 	return c.SetInt(days)
 }
 
-func (c *call) datePart() value {
-	if !c.datesViaTimestamps {
-		return c.timePart(c.name, c.argument(c.name, c.args[0], 'd'))
-	}
-	return c.timePart(c.name, c.argument(c.name, c.args[0], 't'))
-}
+func (c *call) datePart() value { return c.timePart(c.name, c.argument(c.name, c.args[0], 'd')) }
 
 func nextDayRow(c *expr.Call) error {
 	wanted, err := expr.Prepare(c, 1, weekdayOf)

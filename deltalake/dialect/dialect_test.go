@@ -19,15 +19,15 @@ func TestMistakes(t *testing.T) {
 		code    syntax.Code
 		texts   []string
 	}{
-		{SparkV1, TypeMismatch, []string{
+		{Spark, TypeMismatch, []string{
 			"§b < 1", "§dt = l", "§m = m", "§a = i", "i IN (1, §dt)", "1 + §b", "§ts + ts", "§ts * 2", "§ts - 1",
 			"CASE WHEN b THEN i ELSE §dt END", "CASE WHEN §i THEN 1 END", "coalesce(dt, §1)", "NOT §i", "b AND §dt", "upper(§a)",
 			"§a LIKE 'a'", "a[§b]", "§m[a]", "§CAST(dt AS INT)", "§CAST(ROW(i) AS ROW<u INT, v INT>)",
 			"array(1, §dt)", "§x DIV 2", "§d & 1", "sum(§b)", "bool_and(§i)", "count(i) FILTER (WHERE §i)", "§max(m)",
 		}},
-		{SparkV1, InvalidConstant, []string{
-			"i = §'seven'", "dt < §'soon'", "regexp_like(s, §'(a')", "regexp_extract(s, §'a', 1)", "date_format(ts, §'bb')",
-			"json_value(js, §'$..a')", "from_utc_timestamp(ts, §'Mars')", "s LIKE §'a!b' ESCAPE '!'", "date_trunc(§'eon', ts)",
+		{Spark, InvalidConstant, []string{
+			"regexp_like(s, §'(a')", "regexp_extract(s, §'a', 1)", "date_format(ts, §'bb')",
+			"json_value(js, §'$..a')", "from_utc_timestamp(ts, §'Mars')", "s LIKE §'a!b' ESCAPE '!'",
 		}},
 		{Spark, expr.UnknownFunction, []string{"1 + §uper(s)", "1 + §sum(i)"}},
 		{Spark, expr.WrongArguments, []string{"§upper(s, s)", "§upper(DISTINCT s)", "round(d, §i)", "§map(1)", "named_struct(§s, 1)", "§count()", "listagg(s, §p)"}},

@@ -11,7 +11,7 @@
 // Concurrency: everything is immutable and safe for concurrent use. The catalog is built when it is first needed.
 //
 // Durability: the package does no I/O. Stored plans have the names of dialects and kernels, so each name keeps its
-// meaning. The tree of an expression identifies the state of a job, so a released dialect keeps its trees.
+// meaning. The tree of an expression identifies the state of a job, so another tree rebuilds a view at its next change.
 //
 // # What the dialect spark refuses
 //
@@ -53,8 +53,8 @@
 //     operand of a comparison of several columns.
 //   - Where Spark's answer depends on the version of Java, Weir follows Java 17. But a few doubles, such as 2e23, are
 //     written with fewer digits, as in later versions.
-//   - In version 1, a string with an offset is moved to UTC before a cast to DATE or TIMESTAMP_NTZ. Spark ignores the
-//     offset.
+//   - In a file with Flink's syntax and no dialect, a string with an offset is moved to UTC before a cast to DATE or
+//     TIMESTAMP_NTZ. Spark ignores the offset.
 //
 // Times differ from Spark's in these points:
 //
@@ -80,12 +80,11 @@
 //   - An unknown time zone is an error.
 //   - TO_DATE, DATE_FORMAT and UNIX_TIMESTAMP fail on a text that is no time, or that is longer than its format. Flink
 //     gives null, a very small number, or the part that fits. Read such text with TO_TIMESTAMP, which gives null.
-//   - UNIX_TIMESTAMP takes a date without a time of day.
 //   - HASH_CODE, IS_DIGIT, JSON_OBJECTAGG and EXTRACT(MILLISECOND ..) are missing.
 //   - PARSE_URL, TYPEOF and other less common functions that both systems have follow Spark.
 //   - Functions that count characters count code points.
 //
-// # Flows that name no dialect
+// # Stored flows without a dialect
 //
 //   - n + 1 of the largest int. In flow: A bigint. In spark: An error.
 //   - '12' + 1. In flow: 13.0. In spark: 13.
@@ -101,7 +100,7 @@
 //   - Arrays, maps and structs cannot be compared. Their functions also take JSON values.
 //   - CAST matches struct fields by name, makes missing ones null and drops the others. A cast to a string gives JSON.
 //
-// An expression has Spark's meaning as a whole if it uses something that earlier releases lacked, such as div, rlike or
-// a lambda, or if the flow's ansi or time_zone affects it. So does a part that used to fail in every row, such as a
+// An expression has Spark's meaning as a whole if it uses something that dynamic trees lack, such as div, rlike or
+// a lambda, or if the flow's ansi or time_zone affects it. So does a part that would fail in every row, such as a
 // pattern with a look-behind.
 package dialect

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 )
 
-// Released flows and tables had dynamic trees: package expr converts the syntax without looking at types, and the
+// Stored flows and the rules of tables have dynamic trees: package expr converts the syntax without looking at types, and the
 // evaluator converts each value where it meets it. Their dialects keep such a tree wherever it has a value, and give
 // everything else Spark's meaning:
 //
@@ -28,19 +28,16 @@ const (
 	noKernels kernelSet = iota
 	flowKernels
 	tableKernels
-	updateKernels
 )
 
-// InReleasedFlows reports whether released flows had a function, whose name is in lower case. All are deterministic.
-func InReleasedFlows(name string) bool { return catalog().flows[name] != nil }
+// InDynamicTrees reports whether dynamic trees can call a function, whose name is in lower case. All are deterministic.
+func InDynamicTrees(name string) bool { return catalog().flows[name] != nil }
 
 // dynamicFunctions returns what the dynamic parts of a tree can call.
 func (s Scope) dynamicFunctions() expr.Functions {
 	switch {
 	case s.Rules().dynamic == tableKernels:
 		return expr.Builtin()
-	case s.Rules().dynamic == updateKernels:
-		return updateFunctions()
 	case len(s.Functions) == 0:
 		return catalog().flows
 	}
@@ -88,14 +85,13 @@ func markOptional(e *expr.Expr) (_ *expr.Expr, err error) {
 // bindDynamic is Bind for a dialect with dynamic trees. The type is nil if it depends on the row.
 func (s Scope) bindDynamic(x syntax.Expr, in *column.Schema) (*expr.Expr, column.Field, error) {
 	b := s.binder(in)
-	if b.dynamic == updateKernels {
-		x = syntax.Rewrite(x, asInUpdate)
-	}
 	e, refusal := b.dynamicTree(x, nil)
 	switch {
-	case b.dynamic == updateKernels, isMisquoted(refusal):
+	case isMisquoted(refusal):
 	case refusal != nil, s.changesMeaning(x, in):
 		return s.bindStatic(x, in)
+	case b.records != nil && roundsUntyped(e):
+		return s.bindStaticAs(x, in, e.Type())
 	case b.failsSomewhere(e):
 		if repaired, err := b.dynamicTree(x, func(part syntax.Expr) *expr.Expr { return b.repair(part, x) }); err == nil {
 			e = repaired
@@ -105,6 +101,22 @@ func (s Scope) bindDynamic(x syntax.Expr, in *column.Schema) (*expr.Expr, column
 		return nil, column.Field{}, refusal
 	}
 	return formatted(e), column.Col("", e.Type()), nil
+}
+
+// roundsUntyped reports whether a dynamic tree has arithmetic that rounds an undeclared field to the scale of a decimal.
+func roundsUntyped(e *expr.Expr) bool {
+	untyped := func(a *expr.Expr) bool { return a.Type() == nil || a.Type().IsVariant() }
+	return len(e.Op) == 1 && e.Type() != nil && isDecimal(e.Type()) && slices.ContainsFunc(e.Args, untyped) ||
+		slices.ContainsFunc(e.Args, roundsUntyped)
+}
+
+// bindStaticAs is bindStatic for a result that must keep a type, which may be nil.
+func (s Scope) bindStaticAs(x syntax.Expr, in *column.Schema, t *column.Type) (*expr.Expr, column.Field, error) {
+	e, result, err := s.bindStatic(x, in)
+	if err != nil || t == nil || t.Equal(result.Type) {
+		return e, result, err
+	}
+	return formatted(expr.CastTo(e, t)), column.Col("", t), nil
 }
 
 // isMisquoted recognizes the refusal of "name" = 'x', which is a mistake although Spark has a value for it.
@@ -212,7 +224,7 @@ func (b *binder) patternFails(name string, e *expr.Expr) bool {
 	switch {
 	case err != nil || pattern.Kind != column.TextScalar:
 		return false
-	case name == "split" || strings.HasPrefix(name, "regexp_") && InReleasedFlows(name):
+	case name == "split" || strings.HasPrefix(name, "regexp_") && InDynamicTrees(name):
 		_, err = regex.CompileRE2(pattern.Str)
 	case name == "date_format" || name == "from_unixtime":
 		_, err = spark.ParsePattern(pattern.Str)
@@ -265,7 +277,7 @@ func constantOf(e *expr.Expr, mode expr.Mode) (column.Scalar, error) {
 	return p.Value()
 }
 
-// dynamicAggregate binds count, sum, avg, min or max as released flows did. ok is false if they refused the call.
+// dynamicAggregate binds count, sum, avg, min or max over dynamic trees. ok is false if those refuse the call.
 func (s Scope) dynamicAggregate(x *syntax.Call, in *column.Schema) (a Aggregation, ok bool) {
 	call := BasicCall{Function: strings.ToLower(x.Name.String()), Distinct: x.Distinct, Wide: true}
 	if s.Rules().dynamic != flowKernels || s.NonANSI || !slices.Contains(expr.AggregateNames, call.Function) ||

@@ -45,10 +45,9 @@ var makesLongValues = regexp.MustCompile(`repeat|pad\(|space|sequence|array_inse
 
 // eachSample yields seeded expressions of every function and operator, with Spark's values unless those are volatile.
 func eachSample(t *testing.T, in *column.Batch, yield func(source string, x syntax.Expr, spark []string)) {
-	data, err := os.ReadFile("testdata/released_trees.tsv")
+	data, err := os.ReadFile("testdata/forms.txt")
 	must(t, err)
-	for n, line := range strings.Split(strings.TrimSpace(string(data)), "\n") {
-		form, _, _ := strings.Cut(line, "\t")
+	for n, form := range strings.Split(strings.TrimSpace(string(data)), "\n") {
 		samples := pinnedSamples(form, n)
 		for _, source := range samples[:min(len(samples), testenv.Size(1, 8))] {
 			x, err := parse(Spark, source)
@@ -89,12 +88,12 @@ func TestFlowKeepsAndGains(t *testing.T) {
 	})
 }
 
-// A rule has Spark's values, and fails for no row that it took in a released version.
+// A rule has Spark's values, and where Spark fails that of package expr, which is never a null for a failure.
 func TestRulesKeepAndGain(t *testing.T) {
 	in := loadTable(t).batch
 	eachSample(t, in, func(source string, _ syntax.Expr, spark []string) {
 		old, _ := expr.Parse(source)
-		to, released := rowTexts(old, in, expr.TableRules)
+		to, released := rowTexts(old, in, expr.ANSI)
 		if to == nil || !isText(to) || !slices.Contains(spark, failed) {
 			to = nil
 		}

@@ -35,13 +35,8 @@ func encodingFunctions() []*function {
 	}, {
 		names: "unbase64", args: "str string", returns: binary, nulls: nullIfAny,
 		doc: "Decodes Base64.", example: "unbase64('U3Bhcms=')",
-		kernel: ofScalars("s", binary, unbase64Row),
-		bind: func(c *call) value {
-			if c.badInputFails {
-				return apply(c.name, binary, c.args...)
-			}
-			return apply("mime_unbase64", binary, c.args...)
-		},
+		kernel:  ofScalars("s", binary, unbase64Row),
+		bind:    func(c *call) value { return apply("mime_unbase64", binary, c.args...) },
 		kernels: kernels{"mime_unbase64": perRow("s", binary, mimeUnbase64)},
 	}, {
 		names: "from_base64", args: "str string", returns: text, nulls: nullIfAny,
@@ -68,12 +63,7 @@ func encodingFunctions() []*function {
 	}, {
 		names: "unhex", args: "str string", returns: binary,
 		doc: "Decodes hexadecimal digits.", example: "unhex('4142')",
-		bind: func(c *call) value {
-			if !c.unhexFails {
-				return c.as("try_to_binary", c.args...)
-			}
-			return apply(c.name, binary, c.args...)
-		},
+		bind:   func(c *call) value { return c.as("try_to_binary", c.args...) },
 		kernel: ofScalars("s", binary, unhexRow),
 	}, {
 		names: "to_binary", args: "str string, [format string]", returns: binary, nulls: func(c *call, _ *column.Type) nulls {

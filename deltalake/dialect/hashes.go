@@ -40,7 +40,7 @@ func hashFunctions() []*function {
 		kernel: ofScalars("si", text, sha2),
 		bind: func(c *call) value {
 			compute := func(args []value) value { return apply(c.name, text, args...) }
-			if c.badInputFails || c.args[1].isConstant(func(x column.Scalar) bool { return sha2Sizes[x.Int] != nil }) {
+			if c.args[1].isConstant(func(x column.Scalar) bool { return sha2Sizes[x.Int] != nil }) {
 				return compute(c.args)
 			}
 			return c.orNull(compute, c.args...)

@@ -226,9 +226,6 @@ func (c *call) reduce() value {
 func (c *call) quantify() value {
 	decisive := literal(column.BoolOf(c.name == "exists"))
 	test := func(element value) value { return c.argument(c.name, c.body(0, 1, element), 'B') }
-	if c.eagerQuantifiers {
-		return negateIf(c.name == "forall", apply("array_contains", boolean, c.each(c.args[0], test), decisive))
-	}
 	return negateIf(c.name == "forall", apply("find_element", boolean, c.args[0], decisive, c.ofElement(c.args[0], test)))
 }
 

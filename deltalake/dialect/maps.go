@@ -144,12 +144,11 @@ func (b *binder) row(at syntax.Node, fields []value) value {
 	for i, f := range fields {
 		name := FieldName(f.at)
 		_, aliased := f.at.(*syntax.Aliased)
-		_, isField := f.at.(*syntax.Field)
 		switch {
 		case aliased:
 		case b.flinkTypes:
 			name = fmt.Sprint("EXPR$", i)
-		case name == "" || isField && b.numberedFields || column.ContainsFold(names[:i], name):
+		case name == "" || column.ContainsFold(names[:i], name):
 			name = fmt.Sprint("col", i+1)
 		}
 		names[i] = name

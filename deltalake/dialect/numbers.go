@@ -19,7 +19,7 @@ func numberFunctions() []*function {
 			if c.NonANSI && isInteger(v.t) {
 				return apply("wrapping_abs", v.t, v)
 			}
-			if v.t.CountsMonths() && !c.plainNegation { // The sum checks the range.
+			if v.t.CountsMonths() { // The sum checks the range.
 				return operation("+", v.t, apply(c.name, v.t, v), literal(v.t.Interval(0)))
 			}
 			if c.roundsNegated(v) {

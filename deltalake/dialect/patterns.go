@@ -46,7 +46,7 @@ func patternFunctions() []*function {
 			beyondInt := func(x column.Scalar) bool { return x.Int != int64(int32(x.Int)) }
 			if len(c.args) == 3 && c.args[2].isConstant(beyondInt) {
 				c.sparkRefuses(c.args[2].at, "the index of regexp_instr must fit an INT")
-			} else if len(c.args) == 3 && !c.lenientChecks {
+			} else if len(c.args) == 3 {
 				c.args[2] = c.to(c.args[2], integer)
 			}
 			return apply(c.name, integer, c.args...)
@@ -147,7 +147,7 @@ func ofRegexp(takes string, returns *column.Type, row func(*expr.Call, *regex.Ja
 	})
 }
 
-// ofRE2 is ofRegexp for released flows, which have RE2's syntax.
+// ofRE2 is ofRegexp for dynamic trees, which have RE2's syntax.
 func ofRE2(
 	takes string, returns *column.Type, row func(*regexp.Regexp, []column.Scalar) (column.Scalar, error),
 ) kernel {
@@ -199,7 +199,7 @@ func checkGroup(r *regexp.Regexp, g int64) (int, error) {
 	return int(g), nil
 }
 
-// flowExtract is regexp_extract in released flows.
+// flowExtract is regexp_extract in dynamic trees.
 func flowExtract(c *expr.Call) error {
 	s, err := expr.Prepare(c, 1, regex.NewSearcher)
 	if err != nil {

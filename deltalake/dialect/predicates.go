@@ -25,17 +25,14 @@ func (b *binder) comparedAs(at syntax.Node, left, right value) *column.Type {
 
 // beside returns a string as a value of the type that it is compared with, and any other value as it is.
 func (b *binder) beside(v value, other *column.Type) value {
-	switch {
-	case b.castsString(v) && b.promoted(other) != nil:
-		return b.using(Spark).cast(v, b.promoted(other), false)
-	case !isText(v.t) || v.varies || isText(other) || other.IsVoid():
-		return v
-	case isInteger(other):
-		other = bigint
-	case isNumber(other):
-		other = double
+	switch t := b.promoted(other); {
+	case !isText(v.t):
+	case t != nil:
+		return b.to(v, t)
+	case !v.varies && !other.IsVoid():
+		b.fail(v.at, TypeMismatch, "a STRING stands where a value of type %s is needed", typeName(other))
 	}
-	return b.readAs(v, other)
+	return v
 }
 
 // compare binds a comparison. Primitive operands get no casts, which would hide their columns from the optimizer.
@@ -78,7 +75,7 @@ func (b *binder) oneOf(x *syntax.In) value {
 	}
 	all := append([]value{v}, b.all(x.List...)...)
 	needsCasts := func(v value) bool { return isText(v.t) || isFloating(v.t) || b.NonANSI && !isNumber(v.t) }
-	if !b.pairwiseIn && slices.ContainsFunc(all, needsCasts) {
+	if slices.ContainsFunc(all, needsCasts) {
 		all, _ = b.unify("IN", all...)
 	}
 	found := b.compare(x.List[0], "=", all[0], all[1])

@@ -153,7 +153,7 @@ func (c *call) withOptions(at int, t *column.Type) []value {
 				continue
 			}
 			_, twice := given[strings.ToLower(name)]
-			if twice && !c.lenientChecks { // Spark takes the last one, and the order of a constant map is lost.
+			if twice { // Spark takes the last one, and the order of a constant map is lost.
 				c.fail(c.args[at].at, InvalidConstant, "the option %s is given twice", name)
 			}
 			if values[i].Kind == column.NullScalar {
@@ -169,7 +169,7 @@ func (c *call) withOptions(at int, t *column.Type) []value {
 	if given["timezone"] == "" && !c.InUTC() {
 		add("timezone", c.Zone)
 	}
-	if !c.plainVariants && anyPart(t, (*column.Type).IsVariant) {
+	if anyPart(t, (*column.Type).IsVariant) {
 		add("variants", "exact")
 	}
 	return args

@@ -121,7 +121,7 @@ func (c *call) roundToWhole() value {
 		if c.args[1].t.Kind != column.KindInteger || c.args[1].mayBeNull() {
 			c.sparkRefuses(c.args[1].at, "the digits of %s must be a constant of type INT", c.name)
 		}
-		if c.args[0].t.IsVoid() && !c.lenientChecks {
+		if c.args[0].t.IsVoid() {
 			c.args[0] = null(column.DecimalOf(column.MaxPrecision, 18))
 		}
 		return c.roundAt(name+"_at", c.asDecimal(c.argument(c.name, c.args[0], 'n')))
@@ -139,10 +139,11 @@ func (c *call) roundToWhole() value {
 		return apply(name+"_decimal", column.DecimalOf(t.Precision-t.Scale+1, 0), v)
 	case c.flinkTypes:
 		return apply(name+"_double", t, v)
-	case isFloating(t) && !c.checkedRounding:
-		return apply("saturate", bigint, apply(name+"_double", double, v))
 	}
 	whole := apply(name, bigint, v)
+	if isFloating(v.t) {
+		whole = apply("saturate", bigint, apply(name+"_double", double, v))
+	}
 	whole.retyped = !v.integerInFlink()
 	return whole
 }
@@ -175,7 +176,7 @@ func (c *call) roundedType(t *column.Type, places int) *column.Type {
 
 func (c *call) round() value {
 	switch t := c.args[0].t; {
-	case c.NonANSI && isInteger(t), knownNull(c.args[1:]...) && (isDecimal(t) || !c.lenientChecks):
+	case c.NonANSI && isInteger(t), knownNull(c.args[1:]...):
 		return c.roundAt("round", c.args[0])
 	case isDecimal(t):
 		places := c.places()

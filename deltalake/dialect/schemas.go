@@ -99,10 +99,6 @@ type sampler struct {
 // schemaOf binds a function that returns the type of its constant argument.
 func schemaOf(infer func(s sampler, sample string) *column.Type) func(*call) value {
 	return func(c *call) value {
-
-		if schema, ok := c.plainSchema(); ok {
-			return textLiteral(schema)
-		}
 		s := sampler{c, recordOptions{}}
 		for pair := range slices.Chunk(c.withOptions(1, timestamp)[1:], 2) {
 			s.options[pair[0].e.Val.Str] = pair[1].e.Val.Str

@@ -99,7 +99,7 @@ func (d Dialect) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (*e
 func (s Scope) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (converted *expr.Expr, err error) {
 	defer catch(&err)
 	if s.Rules().refuseDifferences {
-		s.Dialect = s.Rules().sparkParts
+		s.Dialect = Spark
 	}
 	return formatted(s.binder(new(column.Schema)).cast(value{e: e, t: from, at: at, varies: true}, t, false).e), nil
 }

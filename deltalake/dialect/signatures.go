@@ -92,14 +92,12 @@ func (b *binder) argument(of string, v value, letter byte) value {
 	v = b.untypedArgument(v, p)
 	switch {
 	case letter == 'V': // not even NULL is cast
-	case v.t.IsVoid() && p.null.Key != nil && !b.nullHoldsText:
+	case v.t.IsVoid() && p.null.Key != nil:
 		return cast(v, column.MapOf(v.t, v.t))
-	case v.t.IsVoid() && p.null.Elem != nil && !b.nullHoldsText:
+	case v.t.IsVoid() && p.null.Elem != nil:
 		return cast(v, column.ListOf(v.t))
 	case v.t.IsVoid():
 		return cast(v, p.null)
-	case b.folds(v) && (isNumber(p.null) || isMoment(p.null)):
-		return b.readAs(v, p.null)
 	}
 	v = b.coerced(v, letter)
 	if !p.accepts(v.t) {
@@ -107,7 +105,7 @@ func (b *binder) argument(of string, v value, letter byte) value {
 	}
 	switch letter { // An invalid constant is found before any row is read.
 	case 'r':
-		if !b.lenientChecks && v.isConstant(func(x column.Scalar) bool { return posixClass().MatchString(x.Str) }) {
+		if v.isConstant(func(x column.Scalar) bool { return posixClass().MatchString(x.Str) }) {
 			b.fail(v.at, InvalidConstant, `Spark reads a class such as [:alpha:] as a list of characters: write \p{Alpha}`)
 		}
 		b.tryConstant(v, apply("regexp_like", boolean, textLiteral(""), v))

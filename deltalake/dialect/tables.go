@@ -127,9 +127,8 @@ func checkPortable(n syntax.Node, source string) error {
 // Rule binds a constraint, a default or a generation expression to a schema. to is the type of the column that gets
 // its values, or nil for a condition.
 //
-// A rule has the value that Spark gives it in ANSI mode and in UTC. Where Spark fails, a rule that released versions
-// could compute keeps their value, so that the table still takes the rows that it took: a division by zero is null,
-// and a product of INTs has 64 bits.
+// A rule has the value that Spark gives it in ANSI mode and in UTC. Where Spark fails and package expr has a value, as
+// for a product of INTs that needs 64 bits, it has that one, because tables store such rows. Otherwise it fails too.
 func Rule(source string, in *column.Schema, to *column.Type) (*expr.Expr, error) {
 	x, err := ParseRule(source)
 	if err != nil {
@@ -150,14 +149,14 @@ func Rule(source string, in *column.Schema, to *column.Type) (*expr.Expr, error)
 			v = b.cast(v, to, false)
 		}
 		if refusal == nil && v.e.Op != "col" && !v.e.Volatile() {
-			return b.orReleased(x, v)
+			return b.orDynamic(x, v)
 		}
 		return v
 	})
 	var e *expr.Expr
 	switch {
 	case refusal == nil && (err != nil || v.e.Volatile() || readsVariant(old)): // JSON's null is not null here
-		e = old
+		e = old.Strict()
 	case err != nil:
 		return nil, fmt.Errorf("deltalake: %w", err)
 	case v.e.Volatile():
@@ -180,20 +179,16 @@ func Generated(f column.Field, rule *expr.Expr) *expr.Expr {
 	default:
 		stored, computed = cast(stored, text), cast(cast(computed, f.Type), text)
 	}
-	same := expr.Binary("<=>", stored.e, computed.e)
-	if rule.Mode() == expr.ANSI {
-		return same.Strict()
-	}
-	return same
+	return expr.Binary("<=>", stored.e, computed.e).Strict()
 }
 
 func readsVariant(e *expr.Expr) bool {
 	return e.Op == "col" && e.Field.IsVariant() || slices.ContainsFunc(e.Args, readsVariant)
 }
 
-// orReleased returns Spark's value of an expression, or in the rows in which that fails its dynamic one. Casts and
+// orDynamic returns Spark's value of an expression, or in the rows in which that fails its dynamic one. Casts and
 // calls within it still have Spark's values where they can.
-func (b *binder) orReleased(x syntax.Expr, v value) value {
+func (b *binder) orDynamic(x syntax.Expr, v value) value {
 	old, err := b.dynamicTree(x, func(part syntax.Expr) *expr.Expr {
 		_, isCast := part.(*syntax.Cast)
 		_, isCall := part.(*syntax.Call)
@@ -205,7 +200,7 @@ func (b *binder) orReleased(x syntax.Expr, v value) value {
 			isText(plain.Type()) != isText(inner.t) {
 			return nil
 		}
-		return b.orReleased(part, inner).e
+		return b.orDynamic(part, inner).e
 	})
 	b.check(x, TypeMismatch, err)
 	t := v.t
@@ -229,7 +224,7 @@ func (b *binder) orReleased(x syntax.Expr, v value) value {
 	var either alternatives
 	either.first, err = v.e.Compile(read, expr.ANSI)
 	b.check(x, TypeMismatch, err)
-	either.second, err = old.Compile(read, expr.TableRules)
+	either.second, err = old.Compile(read, expr.ANSI)
 	b.check(x, TypeMismatch, err)
 	return applyUnstored("rule", ofColumns(0, len(columns), func(c *expr.ColumnCall) (err error) {
 		c.Out, err = either.column(&column.Batch{Schema: read, Len: c.Len, Columns: c.Args}, t)

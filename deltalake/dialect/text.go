@@ -302,7 +302,7 @@ func textFunctions() []*function {
 		doc: "Returns the edit distance, or -1 if it exceeds the threshold.", example: "levenshtein('kitten', 'sitting')",
 		kernel: perRow("ss?i", bigint, levenshteinRow),
 		bind: func(c *call) value {
-			if len(c.args) == 3 && c.args[2].varies && !c.nullThreshold {
+			if len(c.args) == 3 && c.args[2].varies {
 				c.args[2] = c.as("coalesce", c.args[2], integerLiteral(0))
 			}
 			return apply(c.name, integer, c.args...)
@@ -351,7 +351,7 @@ func (b *binder) concat(what string, args []value, join func([]value) value) val
 		args, t := b.unify(what, args...)
 		return apply("array_concat", t, args...)
 	}
-	if !b.binaryAsText && !slices.ContainsFunc(args, func(v value) bool { return v.t.Kind != column.KindBinary }) {
+	if !slices.ContainsFunc(args, func(v value) bool { return v.t.Kind != column.KindBinary }) {
 		return apply("concat", binary, args...)
 	}
 	for i, v := range args {

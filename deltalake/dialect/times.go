@@ -163,9 +163,7 @@ func timeFunctions() []*function {
 		example: "unix_timestamp('1970-01-01 00:01:00')",
 		bind: func(c *call) value {
 			c.orElse(0, changing(apply("current_timestamp", timestamp)))
-			if !c.datesViaTimestamps {
-				c.orElse(1, textLiteral("yyyy-MM-dd HH:mm:ss"))
-			}
+			c.orElse(1, textLiteral("yyyy-MM-dd HH:mm:ss"))
 			return apply(c.name, bigint, c.readTime())
 		},
 		kernel: ofScalars("x?s", bigint, func(a []column.Scalar) (column.Scalar, error) {

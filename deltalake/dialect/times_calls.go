@@ -72,7 +72,7 @@ func (b *binder) extract(at syntax.Node, part string, v value) value {
 			"%s is not a part of a time: use YEAR, QUARTER, MONTH, WEEK, DAY, DOW, DOY, HOUR, MINUTE, SECOND or EPOCH", part)
 	}
 	ofClock := isClockPart(part)
-	if !ofClock && !b.datesViaTimestamps {
+	if !ofClock {
 		v = b.argument("EXTRACT", v, 'd')
 	}
 	v = b.argument("EXTRACT", v, 't')
@@ -134,7 +134,7 @@ func (b *binder) typedLike(v, other value) value { return b.to(v, other.t).withD
 // unlessNull returns a value that is not computed, and so cannot fail, where one of some others is null.
 func (b *binder) unlessNull(v value, others ...value) value {
 	for _, other := range others {
-		if !b.lenientChecks && v.e.Op != "col" && !v.t.IsVoid() && !v.t.IsVariant() &&
+		if v.e.Op != "col" && !v.t.IsVoid() && !v.t.IsVariant() &&
 			v.mayBeNull() && other.mayBeNull() && !other.random {
 			v = nullWhere(isNull(other), v)
 		}
@@ -325,7 +325,6 @@ func (c *call) toTimestampNTZ() value {
 // triedTime is tried for the functions that read a time.
 func (c *call) triedTime() value {
 	switch v := c.args[0]; {
-	case c.lenientChecks:
 	case knownNull(v):
 		return null(c.f.returns)
 	case isNumber(v.t) && len(c.args) == 1 && isInstant(c.f.returns):
@@ -420,7 +419,7 @@ func (c *call) truncateTime() value {
 	switch u := timeUnits[strings.ToLower(unit.Str)]; {
 	case u.micros > 0 && u.micros < column.MicrosPerSecond:
 		return apply("truncate_time", timestamp, v, integerLiteral(u.micros))
-	case !c.InUTC() || unknown != nil && !c.lenientChecks:
+	case !c.InUTC() || unknown != nil:
 		return c.zoned("local_trunc", timestamp, c.args[0], v)
 	}
 	c.tryConstant(c.args[0], apply(c.name, timestamp, c.args[0], epoch))
@@ -436,7 +435,7 @@ func (c *call) dateFormat() value {
 	case c.flinkValues && !isInstant(v.t):
 	case c.InUTC() && !format(epoch).mayBeNull() && c.zoned("local_format", text, epoch, pattern).mayBeNull():
 		c.sparkRefuses(pattern.at, "the pattern letter V must be doubled: write VV")
-	case !c.InUTC() || !c.lenientChecks && !pattern.isConstant(lacks("Vz")):
+	case !c.InUTC() || !pattern.isConstant(lacks("Vz")):
 		format = func(v value) value { return c.zoned("local_format", text, c.instant(v), pattern) }
 	}
 	c.tryConstant(pattern, format(epoch))
@@ -475,8 +474,7 @@ func knownNull(values ...value) bool {
 func (c *call) foldsToNull() bool {
 	written := func(v value) bool { return v.size <= 2 && knownNull(v) }
 	failing := func(v value) bool { return !v.varies && v.mayBeNull() && !knownNull(v) }
-	return !c.lenientChecks &&
-		(slices.ContainsFunc(c.args, written) || knownNull(c.args...) && !slices.ContainsFunc(c.args, failing))
+	return slices.ContainsFunc(c.args, written) || knownNull(c.args...) && !slices.ContainsFunc(c.args, failing)
 }
 
 func (c *call) shiftByZone() value {
@@ -495,7 +493,7 @@ func (c *call) convertTimezone() value {
 		c.args = slices.Insert(c.args, 0, textLiteral(c.ZoneName()))
 	}
 	from, to, v := c.argument(c.name, c.args[0], 'z'), c.argument(c.name, c.args[1], 'z'), c.args[2]
-	if isText(v.t) && !c.plainCasts {
+	if isText(v.t) {
 		v = c.to(v, timestampNTZ)
 	}
 	return apply(c.name, timestampNTZ, from, to, c.local(c.argument(c.name, v, 't')))

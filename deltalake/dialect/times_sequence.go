@@ -33,7 +33,7 @@ func (c *call) timeSequence(bounds []value) value {
 	}
 	if len(c.x.Args) > len(c.args) {
 		step = calendarParts(c.calendarAmounts(c.x.Args[2]))
-	} else if (c.plainCasts || belowDay) && c.InUTC() {
+	} else if belowDay && c.InUTC() {
 		c.args[0], c.args[1] = c.asTimestamp(bounds[0]), c.asTimestamp(bounds[1])
 		return apply(c.name, column.ListOf(t), c.args...)
 	}

@@ -167,53 +167,24 @@ func (d Dialect) commonNumber(a, b *column.Type) *column.Type {
 	return column.DecimalOf(whole+scale, scale)
 }
 
-// unify casts values to their common type. A constant string among values of another type is read as one of those.
+// unify casts values to their common type.
 func (b *binder) unify(what string, values ...value) ([]value, *column.Type) {
-	t, literals := column.VoidType(), false
+	t := column.VoidType()
 	if b.NonANSI && slices.ContainsFunc(values, func(v value) bool { return isText(v.t) }) {
 		t = text // also for two other types that have nothing in common
 	}
 	for _, v := range values {
-		if b.folds(v) {
-			literals = true
-			continue
-		}
 		common := b.commonType(t, v.t)
 		if common == nil {
 			b.fail(v.at, TypeMismatch, "%s cannot combine %s and %s: cast one of them", what, typeName(t), typeName(v.t))
 		}
 		t = common
 	}
-	if literals && t.IsVoid() {
-		t = text
-	}
 	unified := make([]value, len(values))
 	for i, v := range values {
-		if b.folds(v) && !isText(t) {
-			v = b.readAs(v, t)
-		}
 		unified[i] = b.cast(v, t, false)
 	}
 	return unified, t
-}
-
-// readAs returns a constant string as a literal of another type.
-func (b *binder) readAs(v value, t *column.Type) value {
-	if !t.Primitive() || t.IsInterval() {
-		b.fail(v.at, TypeMismatch, "a STRING stands where a value of type %s is needed", typeName(t))
-	}
-	read := b.spark().cast(v, t, false)
-	x, err := read.evaluate()
-	b.check(v.at, InvalidConstant, err)
-	if t.Kind == column.KindBinary || x.Kind == column.NullScalar {
-		return read
-	}
-	read = literal(x)
-	if !b.InUTC() && isMoment(t) {
-		read = cast(read, t)
-	}
-	read.at = v.at
-	return read
 }
 
 // sparkTypeName returns the name of a type as typeof has it.

@@ -26,7 +26,7 @@ type Records struct {
 
 // HasFunction reports whether an expression can call a name, which is in lower case.
 func (s Scope) HasFunction(name string) bool {
-	return catalog().functions[name].isScalar() || s.Functions[name] != nil || s.Records != nil && InReleasedFlows(name)
+	return catalog().functions[name].isScalar() || s.Functions[name] != nil || s.Records != nil && InDynamicTrees(name)
 }
 
 // Misspelled returns the scalar function of which a name is a likely typo, or "".
@@ -145,7 +145,7 @@ func (b *binder) chooseForm(x syntax.Expr) value {
 	case untyped && slices.Contains(takenDynamically, name):
 		forms = []func() value{dynamic, static}
 	case !b.InUTC() && slices.ContainsFunc(operands, func(v value) bool { return isTimestamp(v.t) }):
-	case untyped || b.dynamic != noKernels:
+	case untyped || b.dynamic != noKernels || name == "to_json": // a flow can write any value as JSON
 		forms = append(forms, dynamic)
 	}
 	v, refusal := b.attempt(forms[0])

@@ -13,7 +13,7 @@ func variantFunctions() []*function {
 	return []*function{{
 		names: "parse_json", args: "json text", returns: variant, nulls: nullIfAny,
 		doc: "Parses JSON into a variant.", example: `parse_json('{"a": [1]}')`,
-		bind: func(c *call) value { return apply(c.variantKernel(c.name), variant, c.args...) },
+		bind: func(c *call) value { return apply("exact_"+c.name, variant, c.args...) },
 		kernel: ofScalars("s", variant, func(a []column.Scalar) (column.Scalar, error) {
 			v, err := parseVariant(a[0].Str)
 			if err != nil {
@@ -26,12 +26,7 @@ func variantFunctions() []*function {
 	}, {
 		names: "try_parse_json", args: "json text", returns: variant,
 		doc: "Is parse_json, but null where that fails.", example: "try_parse_json('{')",
-		bind: func(c *call) value {
-			if c.plainVariants {
-				return c.tried()
-			}
-			return apply(c.name, variant, c.args...)
-		},
+		bind:   func(c *call) value { return apply(c.name, variant, c.args...) },
 		kernel: parseVariantKernel(true),
 	}, {
 		names: "variant_get", args: "variant any, path path, [type string]", result: "variant or that type",
@@ -90,16 +85,9 @@ func ofVariants(takes string, row func(out *column.Vector, a []cell) error) kern
 	return ofCells(takes, row).changed(func(f *expr.Function) { f.ExactVariants = true })
 }
 
-func (b *binder) variantKernel(name string) string {
-	if b.plainVariants {
-		return name
-	}
-	return "exact_" + name
-}
-
 // exactVariant keeps JSON's null in a column of variants, which the evaluator otherwise reads as NULL.
 func (b *binder) exactVariant(v value) value {
-	if b.plainVariants || b.records != nil || !v.t.IsVariant() || v.e.Op != "col" || v.e.Maybe {
+	if b.records != nil || !v.t.IsVariant() || v.e.Op != "col" || v.e.Maybe {
 		return v
 	}
 	return apply("exact_variant", variant, v)
@@ -159,7 +147,7 @@ func (c *call) variantGet() value {
 	case !t.IsVariant() && !t.IsVoid():
 		c.fail(c.args[0].at, TypeMismatch, "%s needs a VARIANT, not a value of type %s: use parse_json", c.name, typeName(t))
 	}
-	v := apply(c.variantKernel("variant_get"), variant, cast(c.args[0], variant), c.args[1])
+	v := apply("exact_variant_get", variant, cast(c.args[0], variant), c.args[1])
 	if len(c.args) == 2 {
 		return v
 	}

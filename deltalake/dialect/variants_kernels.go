@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
-// The kernels of this file see arrays and objects as variants, as released flows do. Some also have faster code for
+// The kernels of this file see arrays and objects as variants, as dynamic trees do. Some also have faster code for
 // typed columns.
 
 // ofArray is a kernel whose first argument is an array.

@@ -3,10 +3,13 @@ package flowjob
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // fileMark begins a file that goes with a flow, behind its text: its name, and then what it holds in base64
@@ -66,4 +69,28 @@ func (f *Flow) attach(name string, content []byte) {
 
 func attachment(name string, content []byte) []byte {
 	return []byte(fileMark + name + "\n" + base64.StdEncoding.EncodeToString(content))
+}
+
+// Repeats reports whether the flow is what the author of a stored text wrote, with the same files and defaults. Only
+// what Weir adds may differ: the plans of queries, and the dialect of a flow that names none.
+func (f *Flow) Repeats(stored []byte) bool {
+	other := new(Flow)
+	written, err := other.cutFiles(stored)
+	if err != nil || !bytes.Equal(written, Written(f.text)) {
+		return false
+	}
+	var defaults [2]map[string]string
+	for i, files := range []map[string][]byte{f.files, other.files} {
+		_ = json.Unmarshal(files[defaultsFile], &defaults[i]) // there may be none
+	}
+	if f.unnamedDialect && defaults[1][dialectKey] == "" {
+		delete(defaults[0], dialectKey)
+	}
+	own := maps.Clone(f.files)
+	for _, files := range []map[string][]byte{own, other.files} {
+		maps.DeleteFunc(files, func(name string, _ []byte) bool {
+			return name == defaultsFile || strings.HasPrefix(name, planFilePrefix) && strings.HasSuffix(name, ".json")
+		})
+	}
+	return maps.Equal(defaults[0], defaults[1]) && maps.EqualFunc(own, other.files, bytes.Equal)
 }

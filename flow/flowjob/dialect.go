@@ -1,6 +1,7 @@
 package flowjob
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
@@ -23,13 +25,13 @@ const (
 // defaultsFile is the attached file with the values of those keys that the flow has taken from its project.
 const defaultsFile = "weir-defaults.json"
 
-var dialects = map[string]dialect.Dialect{"flow": dialect.Flow, "spark": dialect.Spark, "flink": dialect.Flink}
+var dialects = map[string]dialect.Dialect{"spark": dialect.Spark, "flink": dialect.Flink}
 
-// defaults returns the values of the keys, as far as they differ from those of a flow without a project.
+// defaults returns the values of the keys for a flow that was just written. The dialect is always among them.
 func (o Options) defaults() map[string]string {
 	values := map[string]string{}
-	if o.Dialect != "" && o.Dialect != "flow" {
-		values[dialectKey] = o.Dialect
+	if !o.stored {
+		values[dialectKey] = cmp.Or(o.Dialect, dialect.Spark.Name())
 	}
 	if o.Session.NonANSI {
 		values[ansiKey] = "false"
@@ -42,8 +44,8 @@ func (o Options) defaults() map[string]string {
 
 // readDialect sets the flow's scope. The defaults that it takes belong to its text from now on, so that it means the
 // same on nodes that do not have the project.
-func (c *compiler) readDialect(root *yaml.Node, defaults map[string]string) {
-	f := c.flow
+func (c *compiler) readDialect(root *yaml.Node, o Options) {
+	f, defaults := c.flow, o.defaults()
 	stored, isStored := f.files[defaultsFile]
 	if isStored {
 		clear(defaults)
@@ -51,7 +53,17 @@ func (c *compiler) readDialect(root *yaml.Node, defaults map[string]string) {
 			c.at(root, "the attached file %s is damaged: %v", defaultsFile, err)
 		}
 	}
-	for _, key := range []string{dialectKey, ansiKey, zoneKey} {
+	keys, named := []string{dialectKey, ansiKey, zoneKey}, defaults[dialectKey]
+	own, hasOwn := find(root, dialectKey)
+	if hasOwn {
+		named = strings.ToLower(own.Value)
+	}
+	if (o.stored || !hasOwn) && migrate.FlowKeepsOwnDialect(named) {
+		f.scope.Dialect, keys = dialect.Flow, keys[1:]
+		delete(defaults, dialectKey)
+	}
+	f.unnamedDialect = !o.stored && !isStored && !hasOwn && o.Dialect == ""
+	for _, key := range keys {
 		if n, ok := find(root, key); ok {
 			delete(defaults, key)
 			if err := f.set(key, n.Value); err != nil {
@@ -59,7 +71,7 @@ func (c *compiler) readDialect(root *yaml.Node, defaults map[string]string) {
 			}
 		}
 	}
-	if _, own := find(root, dialectKey); own && f.scope.Dialect != dialect.Spark {
+	if hasOwn && f.scope.Dialect != dialect.Spark {
 		delete(defaults, ansiKey) // the project's mode is for Spark's dialect
 	}
 	for _, key := range slices.Sorted(maps.Keys(defaults)) {
@@ -78,7 +90,7 @@ func (f *Flow) set(key, value string) (err error) {
 	case dialectKey:
 		d, ok := dialects[strings.ToLower(value)]
 		if !ok {
-			return fmt.Errorf("there is no dialect %q for flows: write spark, flink or flow", value)
+			return fmt.Errorf("there is no dialect %q for flows: write spark or flink, or remove the line", value)
 		}
 		f.scope.Dialect = d
 	case ansiKey:
@@ -101,13 +113,11 @@ func (f *Flow) grammar() syntax.Dialect {
 	return syntax.Spark
 }
 
-// queryScope returns the scope of the sql steps, and what tells it from that of a flow without the keys.
+// queryScope returns the scope of the sql steps, and what tells it from other scopes.
 func (f *Flow) queryScope() (s dialect.Scope, identity []string) {
-	s = dialect.Scope{Dialect: dialect.SparkV1, Settings: f.scope.Settings, Functions: f.used.Bind(nil, f.python)}
-	for name, d := range dialects {
-		if d == f.scope.Dialect && d != dialect.Flow {
-			s.Dialect, identity = d, []string{name}
-		}
+	s = dialect.Scope{Dialect: dialect.FlowQuery, Settings: f.scope.Settings, Functions: f.used.Bind(nil, f.python)}
+	if d := f.scope.Dialect; d != dialect.Flow {
+		s.Dialect, identity = d, []string{d.Name()}
 	}
 	values := s.Values()
 	for _, key := range slices.Sorted(maps.Keys(values)) {

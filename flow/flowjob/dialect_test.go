@@ -6,8 +6,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/flow/flowtest"
 )
 
@@ -32,9 +34,9 @@ sink: console`
 		return out
 	}
 	for own, same := range map[string]string{
-		"":                              "dialect: spark\ntime_zone: Asia/Tokyo",
-		"time_zone: UTC":                "dialect: spark",
-		"dialect: flow\ntime_zone: UTC": "",
+		"":                               "dialect: spark\ntime_zone: Asia/Tokyo",
+		"time_zone: UTC":                 "dialect: spark",
+		"dialect: flink\ntime_zone: UTC": "dialect: flink",
 	} {
 		f, err := flow.ParseIn(project, "f.yaml", []byte(own+rest))
 		check(t, err)
@@ -43,9 +45,66 @@ sink: console`
 			t.Errorf("with %q, the stored flow has the plan\n%s\nwant\n%s", own, got, want)
 		}
 	}
-	for _, wrong := range []string{"dialect: duckdb", "ansi: maybe", "time_zone: Mars/Olympus", "time_zone: [UTC]"} {
+	for _, wrong := range []string{"dialect: duckdb", "dialect: flow", "ansi: maybe", "time_zone: Mars/Olympus", "time_zone: [UTC]"} {
 		if _, err := flow.Parse("f.yaml", []byte(wrong+rest)); !strings.HasPrefix(fmt.Sprint(err), "f.yaml:1:") {
 			t.Errorf("%s: %v", wrong, err)
 		}
+	}
+}
+
+// A stored text without a dialect keeps its values and its types, and counts as the same code as its file.
+func TestStoredFlowKeepsItsValues(t *testing.T) {
+	text := []byte(read(t, "testdata/stored/no_dialect.yaml"))
+	for _, named := range []string{"", "dialect: flow\n"} {
+		stored, err := flowjob.Open(builtin.Connectors(), "f.yaml", append([]byte(named), text...))
+		check(t, err)
+		results, err := flowtest.Run(stored)
+		if err != nil || len(results) != 1 || results[0].Says != "" {
+			t.Errorf("with %q: %v, %v", named, results, err)
+		}
+	}
+	ranked, err := flowjob.Open(builtin.Connectors(), "f.yaml", []byte(`
+flow: f
+source: {kafka: {topic: a, fields: {n: int}}}
+steps: [{name: q, sql: "SELECT n, rank() OVER (ORDER BY n) AS place FROM input"}]
+sink: {delta: {table: a.b, key: [n]}}`))
+	check(t, err)
+	p, err := ranked.Plan(nil)
+	check(t, err)
+	if got := p.Nodes[len(p.Nodes)-1].Inputs[0].Schema; got.Fields[got.Index("place")].Type.Kind != column.KindLong {
+		t.Errorf("the query of a stored flow has the columns %v", got.Struct())
+	}
+	const file = "flow: f\nsource: {kafka: {topic: a, fields: {n: int}}}\nsteps: [{name: q, sql: TABLE input}]\nsink: console"
+	f, err := flow.Parse("f.yaml", []byte(file))
+	check(t, err)
+	named, err := flow.ParseIn(flow.Options{Connectors: builtin.Connectors(), Dialect: "spark"}, "f.yaml", []byte(file))
+	check(t, err)
+	if !f.Repeats([]byte(file)) || !f.Repeats(f.Text()) || f.Repeats([]byte(file+" ")) || named.Repeats([]byte(file)) {
+		t.Error("a flow is the same code as a stored text exactly if its author has changed nothing")
+	}
+}
+
+// Without a dialect, a result of Spark's that would go unnoticed is refused, and the replacement is accepted.
+func TestSurprisesNeedADialect(t *testing.T) {
+	const fields = `{a: "array<int>", s: "struct<u: int, v: int>", x: double, d: "decimal(38,10)"}`
+	parse := func(head, value string) error {
+		_, err := flow.Parse("f.yaml", fmt.Appendf(nil,
+			"%sflow: f\nsource: {kafka: {topic: a, fields: %s}}\nsteps: [{set: {r: %q}}]\nsink: console", head, fields, value))
+		return err
+	}
+	for _, tt := range []struct{ value, cure, replacement string }{
+		{"cast(a as string)", "to_json(a)", "to_json(a)"},
+		{"upper(cast(s as string))", "to_json(s)", "upper(to_json(s))"},
+		{"'x' || x", "to_json(x)", "'x' || to_json(x)"},
+		{"concat('x', x)", "to_json(x)", "concat('x', cast(x as decimal(18,2)))"},
+		{"cast(s as struct<v: int, u: int>)", "named_struct", "named_struct('v', s.v, 'u', s.u)"},
+		{"cast(s as struct<w: int, v: int>)", "named_struct", "cast(undeclared as struct<w: int, v: int>)"},
+		{"d * d", "fewer digits", "cast(d as decimal(18,10)) * cast(d as decimal(18,10))"},
+	} {
+		if err := parse("", tt.value); !strings.Contains(fmt.Sprint(err), tt.cure) {
+			t.Errorf("%s: got %v, want a refusal with %s", tt.value, err, tt.cure)
+		}
+		check(t, parse("", tt.replacement))
+		check(t, parse("dialect: spark\n", tt.value))
 	}
 }

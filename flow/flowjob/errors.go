@@ -51,22 +51,21 @@ func (c *compiler) openQueue(s *sink) {
 	c.openSink(s, s.spec, shapeOf(exec.DeadLetterSchema))
 }
 
-// readQueueFailover adds the failover sinks of the dead-letter queue. One that cannot work is left out with a warning,
-// because released versions ran such flows.
+// readQueueFailover adds the failover sinks of the dead-letter queue.
 func (c *compiler) readQueueFailover() {
 	for s := c.queue; s.failover != nil; s = s.failover {
 		faults := len(c.All)
 		c.openQueue(s.failover)
+		if len(c.All) == faults && (!s.canFailOver() || !s.failover.canFailOver()) {
+			c.at(s.failoverAt, "a failover needs two sinks that store rows, without roll_interval and success_file: "+
+				"change them, or remove it")
+		}
 		switch {
-		case len(c.All) > faults:
-			c.warn(s.failoverAt, "this failover is not used: %s", c.All[faults].Text)
-			c.All = c.All[:faults]
-		case !s.canFailOver() || !s.failover.canFailOver():
-			c.warn(s.failoverAt, "this failover is not used: it needs two sinks that store rows, "+
-				"without roll_interval and success_file")
-		default:
+		case len(c.All) == faults:
 			c.plan.Errors.Failover = append(c.plan.Errors.Failover, s.failover.connector())
 			continue
+		case c.flow.stored: // it has been running without this failover, and must go on
+			c.All = c.All[:faults]
 		}
 		s.failover = nil
 		return

@@ -134,6 +134,7 @@ func (c *compiler) bind(with binding, e *expression, in *shape) *expr.Expr {
 	case err != nil:
 		c.expressionFault(e.at, err)
 	case !out.Volatile() || in.node.Mode != plan.Retract:
+		c.checkUnnamedDialect(e, tree, in.node.Schema)
 		out.Text = e.text
 		return out
 	case out.Externals() != nil:

@@ -14,8 +14,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -83,10 +85,11 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// flowsOf returns the flows of a file, which are separated by "---".
+// flowsOf returns the flows of a file, which are separated by "---". It opens them as stored texts, so the golden files
+// fix the values, the graphs and the types of tables with which those must go on.
 func flowsOf(t *testing.T, path string) (flows []*flow.Flow) {
 	for text := range strings.SplitSeq(read(t, path), "\n---\n") {
-		f, err := flow.Parse(path, []byte(text))
+		f, err := flowjob.Open(builtin.Connectors(), path, []byte(text))
 		if err != nil {
 			t.Errorf("%.40q: %v", text, err)
 			continue

@@ -39,6 +39,9 @@ type Flow struct {
 	used     udf.Bundle
 	python   *udf.Runtime
 	scope    dialect.Scope // of its expressions
+	// unnamedDialect says that the flow was just written, and that neither it nor its project names a dialect.
+	unnamedDialect bool
+	stored         bool // as in Options
 
 	parsed   bool // the text is complete: no further file is attached
 	warnings Faults
@@ -49,7 +52,7 @@ type Flow struct {
 	samples                              bool      // what steps make of some records is kept
 }
 
-// Text returns the file as it is.
+// Text returns the file, followed by what is attached to it.
 func (f *Flow) Text() []byte { return f.text }
 
 // Source returns Text without the Python functions of its project.
@@ -83,6 +86,11 @@ func Parse(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
 	return ParseIn(Options{Connectors: connectors}, file, text)
 }
 
+// Open reads what Flow.Text returned, in this version of Weir or an older one.
+func Open(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
+	return ParseIn(Options{Connectors: connectors, stored: true}, file, text)
+}
+
 // Options are what a flow finds around its text.
 type Options struct {
 	Connectors *spec.Registry
@@ -94,6 +102,8 @@ type Options struct {
 	// Dialect and Session are the defaults of the keys dialect, ansi and time_zone. The flow's Text keeps those it takes.
 	Dialect string
 	Session dialect.Settings
+
+	stored bool // the text is what Flow.Text returned
 }
 
 // ParseIn is Parse with options.
@@ -115,8 +125,7 @@ func ParseIn(o Options, file string, text []byte) (*Flow, error) {
 
 // readParts finds the top-level parts of a file. Even with an error, the flow has those that were found.
 func readParts(o Options, file string, text []byte) (*Flow, error) {
-	f := &Flow{connectors: o.Connectors, read: o.ReadFile, file: file, text: text}
-	f.scope.Dialect = dialect.Flow
+	f := &Flow{connectors: o.Connectors, read: o.ReadFile, file: file, text: text, stored: o.stored}
 	text, err := f.cutAgain()
 	if err == nil {
 		text, err = f.cutFiles(text)
@@ -127,7 +136,7 @@ func readParts(o Options, file string, text []byte) (*Flow, error) {
 	c := &compiler{faults: faultsOf(file), flow: f}
 	if root := c.Parse(text, "the file holds no flow: it begins with flow: NAME"); root != nil {
 		c.parts(root)
-		c.readDialect(root, o.defaults())
+		c.readDialect(root, o)
 		c.checkPlaceholders()
 	}
 	return f, c.Result()
@@ -196,7 +205,7 @@ func scalarOf(tag, text string) column.Scalar {
 			return n
 		}
 	case "!!bool":
-		return column.BoolOf(text == "true")
+		return column.BoolOf(strings.EqualFold(text, "true"))
 	}
 	return column.TextOf(text)
 }
@@ -204,7 +213,7 @@ func scalarOf(tag, text string) column.Scalar {
 // checkParam refuses a value that is not of the kind of the default.
 func checkParam(name, tag, text string) error {
 	kind := map[string]string{"!!int": "a number", "!!float": "a number", "!!bool": "true or false"}[tag]
-	if kind == "" || tag == "!!bool" && (text == "true" || text == "false") {
+	if kind == "" || tag == "!!bool" && (strings.EqualFold(text, "true") || strings.EqualFold(text, "false")) {
 		return nil
 	}
 	if _, err := strconv.ParseFloat(text, 64); err == nil && tag != "!!bool" {

@@ -22,6 +22,9 @@ import (
 // inputTable is the name by which a query reads the rows of its step.
 const inputTable = "input"
 
+// planFilePrefix begins the name of the attached file with the plan of a query.
+const planFilePrefix = "plan-"
+
 var sqlSettings = []Setting{
 	{Name: "query", Type: Expression, Required: true, Doc: "a SELECT, which reads the rows from the table input; as the first step it can instead read and join the sources by their names"},
 	{Name: "key", Type: List, Doc: "columns that identify a row of the input, which is then replaced or deleted by later ones with its key; SOURCE.COLUMN for sources that are read by name"},
@@ -182,7 +185,7 @@ func (q *query) planOver(s *step, tables map[string]*plan.Node) (*plan.Plan, err
 		identity, inputs[table] = append(identity, op.Schema.Struct().String(), op.Mode.Signature()), input
 	}
 	scope, settings := q.scope(s)
-	f, name := s.flow, "plan-"+optimize.Hash(append(identity, settings...)...)+".json"
+	f, name := s.flow, planFilePrefix+optimize.Hash(append(identity, settings...)...)+".json"
 	if stored, ok := f.files[name]; ok {
 		return plan.Decode(stored, f.used.Bind(dialect.Kernels(), f.python))
 	}

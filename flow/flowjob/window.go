@@ -201,6 +201,7 @@ func (c aggregateCall) resolve(s *step, in *shape) (calls []plan.Call, value *ex
 		s.expressionFault(c.at, err)
 		return nil, nil
 	}
+	s.checkUnnamedDialect(&expression{at: c.at}, tree, in.node.Schema)
 	var results []*expr.Expr
 	for i, call := range resolve.PlanCalls(bound.Calls) {
 		call.Name = c.name

@@ -165,7 +165,8 @@ func (f *flume) flow(of string, e *events, sinks string) Flow {
 	e.tidy()
 	name := f.flowName(e.name)
 	var b strings.Builder
-	fmt.Fprintf(&b, "# made of %s, %s of the agent %s\nflow: %s\nsources:\n", path.Base(f.file), of, f.agent, name)
+	fmt.Fprintf(&b, "# made of %s, %s of the agent %s\nflow: %s\ndialect: spark\nsources:\n",
+		path.Base(f.file), of, f.agent, name)
 	for _, s := range e.sources {
 		fmt.Fprintf(&b, "  %s\n", s)
 	}

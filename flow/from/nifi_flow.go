@@ -148,7 +148,7 @@ func (n *nifi) render(p *processor, t *translation, shared int, policy string) [
 		source = strings.TrimSuffix(source, "}") + t.late + "}"
 	}
 	comment := fmt.Sprintf("made of %s, from the processor %s on", path.Base(n.file), p.name)
-	fmt.Fprintf(&b, "# %s\nflow: %s\nsource:\n  %s\n", strings.Join(strings.Fields(comment), " "), t.name, source)
+	fmt.Fprintf(&b, "# %s\nflow: %s\ndialect: spark\nsource:\n  %s\n", strings.Join(strings.Fields(comment), " "), t.name, source)
 	steps := slices.Clone(t.leaves[0].steps[:shared])
 	if text := n.placeholder(); text != "" {
 		steps = append(steps, &flowStep{text: text})

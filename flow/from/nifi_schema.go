@@ -167,6 +167,9 @@ func (w *way) conform(p, s *processor, schema []schemaField, valueOf func(...str
 		if timeFormats[f.kind] != "" {
 			times = append(times, field{f.name, f.kind})
 		}
+		if w.columns != nil && strings.Contains(f.kind, "struct<") { // a struct is cast by position, and a variant by name
+			value = "parse_json(to_json(" + value + "))"
+		}
 		value = "cast(" + value + " as " + f.kind + ")"
 		if f.symbols != nil {
 			value = fmt.Sprintf("if(assert_true(coalesce(%s in (%s), true), %s) is null, %[1]s, null)", value, strings.Join(f.symbols, ", "), sqlText(f.name+" is not a symbol of its enum"))

@@ -75,7 +75,7 @@ func goldenStatements(t testing.TB) (all []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range append(files, "../../test/logic/testdata/released_update.logic") {
+	for _, file := range append(files, "../../test/logic/testdata/update.logic") {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -109,7 +109,7 @@ func openCheckpoint(ctx context.Context, location string, ref checkpoint.Ref) (*
 	if err := os.WriteFile(path, packed, 0o600); err != nil {
 		return nil, nil, err
 	}
-	job, err := jobfile.OpenPackToRun(builtin.Connectors(), path)
+	job, err := jobfile.OpenPack(builtin.Connectors(), path)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -87,7 +87,7 @@ func (e JobEraser) planOf(ctx context.Context, j *fsm.Job) (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := jobfile.OpenPackToRun(e.Datasets.Connectors(), path)
+	d, err := jobfile.OpenPack(e.Datasets.Connectors(), path)
 	if err != nil || d == nil {
 		return nil, err
 	}

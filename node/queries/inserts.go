@@ -141,7 +141,7 @@ func (r rebuild) mustRestart(s *jobmanager.Submission) bool {
 func (r rebuild) facts(
 	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job, from *checkpoint.Manifest,
 ) change.Facts {
-	facts := r.q.facts(ctx, s, next.InVersionOf(previous), &r.last.Graph, from)
+	facts := r.q.facts(ctx, s, next, &r.last.Graph, from)
 	facts.Erases, facts.Personal = strings.HasPrefix(r.ID, ErasureID), r.Personal
 	for _, read := range previous.TableReads() {
 		facts.Tables = append(slices.Clip(facts.Tables), model.InputChange{Table: read.Table})

@@ -136,15 +136,13 @@ func (q *Planner) storePack(ctx context.Context, s *jobmanager.Submission, job *
 	return q.Packs.Share(ctx, s.Pack)
 }
 
-// planFreshStart sets the pack of a job that starts without state. The job writes the same tables as its pipeline's
-// last job, so it keeps that job's version of the SQL dialect.
+// planFreshStart sets the pack of a job that starts without state.
 func (q *Planner) planFreshStart(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
 	var previous *sqljob.Job
 	last := q.Jobs.Last(s.Pipeline)
 	if last != nil {
 		previous, _ = q.Open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
 	}
-	job = job.InVersionOf(previous)
 	// Dead letters from before this start must not be replayed into the new views, which may have accepted those
 	// records. So the plan records the pipeline's epoch, and the ids of its own dead letters contain it.
 	if job.MarksStarts() || previous.MarksStarts() {
@@ -190,7 +188,7 @@ func (q *Planner) PlanUpgrade(
 		next, err = next.With(ctx, s.Params, lake)
 	}
 	if err == nil {
-		next, err = q.resolveTimeFilters(ctx, next, lake)
+		err = next.CheckTimeFilters(ctx, lake)
 	}
 	if err == nil && interval == 0 {
 		err = q.tuner.applyFreshnessGoals(ctx, s, next)
@@ -236,7 +234,7 @@ func (q *Planner) PlanUpgrade(
 	if next, previous, err = q.alignNames(ctx, s, next, previous); err != nil {
 		return nil, err
 	}
-	u, err := next.Upgrade(previous, q.facts(ctx, s, next.InVersionOf(previous), &graph, from))
+	u, err := next.Upgrade(previous, q.facts(ctx, s, next, &graph, from))
 	// The decisions are recorded even if Upgrade has refused.
 	for _, f := range u.Fates {
 		s.Nodes = append(s.Nodes, jobmanager.NodeFate(f))

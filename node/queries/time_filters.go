@@ -10,41 +10,23 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/sql/streaming"
 )
 
-// This file handles materialized views with a temporal filter, such as WHERE ts > now() - INTERVAL 1 HOUR. Rows
-// normally leave such a view as time passes. Older releases did not retract them, and such a filter is called frozen.
-//
-// A view that was built with a frozen filter keeps it by default. While the cluster has older nodes, a job gets frozen
-// filters too, or is refused if that is not possible. The status of the job and of its project has a note for each view
-// whose rows do not expire, because its filter is frozen or its job has finished.
-
-// resolveTimeFilters freezes the time filters of a submitted job's existing views where they were frozen before.
-func (q *Planner) resolveTimeFilters(ctx context.Context, job *sqljob.Job, lake sqljob.Lake) (*sqljob.Job, error) {
-	if !job.FollowsClock() {
-		return job, nil
-	}
-	return job.KeepingFrozenFilters(ctx, lake, false)
-}
+// Rows leave a materialized view with a condition such as ts > now() - INTERVAL 1 HOUR as time passes, but only while
+// its job runs. The status of the job and of its project has a note for each such view whose job has finished.
 
 // timeFilterNotes returns a note for each view of a job whose rows do not leave as time passes. The job may be nil.
 func (q *Planner) timeFilterNotes(ctx context.Context, j *fsm.Job) map[api.Dataset]string {
-	if j == nil || !j.Phase.Terminal() && !sqljob.MayHaveFrozenViews(&j.Graph) ||
-		j.Phase.Terminal() && !j.Graph.HasClock() {
+	if j == nil || !j.Phase.Terminal() || !j.Graph.HasClock() {
 		return nil
 	}
 	job, _ := q.Open(ctx, j.PackHash) // a status must also be shown while the store is down
 	if job == nil {
 		return nil
 	}
-	views, note := job.FrozenViews(), streaming.FrozenFilterNote
-	if j.Phase.Terminal() {
-		views, note = job.ClockedViews(), sqljob.StoppedClockNote
-	}
 	notes := map[api.Dataset]string{}
-	for _, view := range views {
-		notes[lineage.Table(view)] = note(view)
+	for _, view := range job.ClockedViews() {
+		notes[lineage.Table(view)] = sqljob.StoppedClockNote(view)
 	}
 	return notes
 }
@@ -58,7 +40,7 @@ func (q *Planner) liveOrDrained(p dataflow.Pipeline) *fsm.Job {
 	return q.Jobs.Last(p)
 }
 
-// TimeFilterNotes returns a note for each view of a job whose time filter is frozen, or has stopped with its inputs.
+// TimeFilterNotes returns a note for each view of a job whose time filter has stopped with its inputs.
 func (q *Planner) TimeFilterNotes(ctx context.Context, p dataflow.Pipeline, id dataflow.JobID) []string {
 	job := q.liveOrDrained(p)
 	if job == nil || job.ID != id {

@@ -74,7 +74,7 @@ func (c *Outlines) loader(j *jobmanager.Info) func() (*Outline, error) {
 		if text == nil {
 			return OfGraph(&graph, c.Connectors), nil
 		}
-		d, err := jobfile.OpenToRun(c.Connectors, "the file of job "+string(id), text)
+		d, err := jobfile.Open(c.Connectors, "the file of job "+string(id), text)
 		if err != nil {
 			return nil, err
 		}

@@ -34,12 +34,17 @@ func Restore(own *plan.Plan, g *dataflow.Graph, force bool) (d Decision) {
 				at, readers = try, shared
 			}
 		}
-		if carried, ok := carriedIn(g, o); ok && (readers == nil || carried.remembers()) {
+		if carried, ok := carriedIn(g, o); ok && (readers == nil || carried.remembers(o)) {
 			at, readers = carried, map[string]string{}
+		}
+		if sink, stored := sinkOfQuery(g, o); sink != nil && !force && !at.stored && otherColumn(stored, o) != "" &&
+			stored.Fingerprint != o.Op.(plan.Materialize).Fingerprint {
+			return Decision{Err: fmt.Errorf("the checkpoint has the state of %s with other columns: %s",
+				o.Table, otherColumn(stored, o))}
 		}
 		if readers == nil && !force {
 			return Decision{Err: fmt.Errorf("the checkpoint has no state for this query of %s, and its own plan is not on this "+
-				"cluster: restore it with the file that made it, and upgrade the job afterwards", o.Table)}
+				"cluster: restore it with the pack or the file that made it, and upgrade the job afterwards", o.Table)}
 		}
 		maps.Copy(d.Readers, readers)
 		at.readers = d.Readers

@@ -7,25 +7,22 @@ import (
 
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// carriedIn places a view whose state has other names in a graph than its text gives it, as after it has continued. The
-// sink must have its fingerprint, and each stateful node exactly one operator of its kind over the same kinds of state.
-// The job manager then compares the guards.
+// carriedIn places a view whose state has other names in a graph than its text gives it, as after it has continued or
+// if another release has planned it. The sink must have its query, and each stateful node exactly one operator of its
+// kind over the same kinds of state. The job manager then compares the guards.
 func carriedIn(g *dataflow.Graph, o Output) (at placement, ok bool) {
 	op, _ := o.Op.(plan.Materialize)
-	i := slices.IndexFunc(g.Operators, func(sink dataflow.Operator) bool {
-		d, isView := DeclarationOf(&sink)
-		return isView && !d.Staged && d.Carry == nil && d.Fingerprint == op.Fingerprint &&
-			sink.Connector.Options[view.TableOption] == op.Table
-	})
-	if i < 0 {
+	sink, d := sinkOfQuery(g, o)
+	if sink == nil || d.Fingerprint != op.Fingerprint && otherColumn(d, o) != "" {
 		return at, false
 	}
-	sink := &g.Operators[i]
-	d, _ := DeclarationOf(sink)
+	op.Fingerprint = d.Fingerprint
 	op.Continued, op.FormerKey = (*plan.Continuation)(d.Continued), d.FormerKey
 	kinds, orders := map[dataflow.OperatorID]string{}, joinOrdersOf(sink)
 	for name := range g.Upstream(sink.Name) {
@@ -67,6 +64,37 @@ func carriedIn(g *dataflow.Graph, o Output) (at placement, ok bool) {
 	return placement{name: string(sink.Name), op: op, pos: o.Pos, input: input, stored: true}, true
 }
 
+// sinkOfQuery returns the operator of a graph that writes a view with the same query, or nil.
+func sinkOfQuery(g *dataflow.Graph, o Output) (*dataflow.Operator, view.Declaration) {
+	op, _ := o.Op.(plan.Materialize)
+	for i := range g.Operators {
+		sink := &g.Operators[i]
+		d, isView := DeclarationOf(sink)
+		if isView && !d.Staged && d.Carry == nil && sink.Connector.Options[view.TableOption] == op.Table &&
+			(d.Fingerprint == op.Fingerprint || migrate.SameQuery(d.Definition, op.Definition)) {
+			return sink, d
+		}
+	}
+	return nil, view.Declaration{}
+}
+
+// otherColumn says how the query of a view could get the stored columns, or returns "" if it has them.
+func otherColumn(d view.Declaration, o Output) string {
+	fields := o.Inputs[0].Schema.Fields
+	if len(fields) != len(d.Schema.Fields) {
+		return fmt.Sprintf("select only its %d stored columns", len(d.Schema.Fields))
+	}
+	for i, stored := range d.Schema.Fields {
+		switch {
+		case fields[i].Name != stored.Name:
+			return fmt.Sprintf("name its column %s as it is stored, which is %s", fields[i].Name, stored.Name)
+		case !fields[i].Type.Equal(stored.Type):
+			return fmt.Sprintf("cast its column %s to %s, as it is stored", stored.Name, dialect.TypeName(stored.Type))
+		}
+	}
+	return ""
+}
+
 // kindsOfState describes a node and the stateful ones below it, as carriedIn does an operator.
 func kindsOfState(top *plan.Node, orders JoinOrders) string {
 	var all []string
@@ -82,7 +110,7 @@ func kindsOfState(top *plan.Node, orders JoinOrders) string {
 }
 
 // remembers reports whether the sink of a view knows more than its text says.
-func (p placement) remembers() bool {
+func (p placement) remembers(o Output) bool {
 	op := p.op.(plan.Materialize)
-	return op.Continued != nil || op.FormerKey != nil
+	return op.Continued != nil || op.FormerKey != nil || op.Fingerprint != o.Op.(plan.Materialize).Fingerprint
 }

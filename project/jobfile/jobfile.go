@@ -130,8 +130,7 @@ type Options struct {
 	ReadFile func(path string) ([]byte, error) // as flowjob.Options has it
 	Files    streaming.FileSampler             // as sqljob.Options has it
 
-	AppendReader    func(view string) string // as sqljob.Options has it
-	DeclaresIndexes bool                     // likewise
+	DeclaresIndexes bool // as sqljob.Options has it
 }
 
 // In returns the options with the functions and the language of a project, which may be nil.
@@ -154,7 +153,7 @@ func Compile(ctx context.Context, connectors *spec.Registry, path string, text [
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
 			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
 			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
-			AppendReader: o.AppendReader, Peers: o.Peers, DeclaresIndexes: o.DeclaresIndexes,
+			Peers: o.Peers, DeclaresIndexes: o.DeclaresIndexes,
 			TimeTravel: o.Language.TimeTravel,
 		}))
 	}
@@ -191,15 +190,7 @@ func Open(connectors *spec.Registry, file string, text []byte) (Definition, erro
 	if sqljob.IsStored(text) {
 		return definition(sqljob.Open(connectors, text))
 	}
-	return definition(flowjob.Parse(connectors, file, text))
-}
-
-// OpenToRun is Open for a job that is only built or described, and never compared with another.
-func OpenToRun(connectors *spec.Registry, file string, text []byte) (Definition, error) {
-	if sqljob.IsStored(text) {
-		return definition(sqljob.OpenToRun(connectors, text))
-	}
-	return Open(connectors, file, text)
+	return definition(flowjob.Open(connectors, file, text))
 }
 
 // definition keeps a nil pointer out of the interface.
@@ -212,17 +203,6 @@ func definition[D Definition](d D, err error) (Definition, error) {
 
 // OpenPack returns the job in a pack, or nil if that is a Go job.
 func OpenPack(connectors *spec.Registry, path string) (Definition, error) {
-	return openPack(connectors, path, Open)
-}
-
-// OpenPackToRun is to OpenPack what OpenToRun is to Open.
-func OpenPackToRun(connectors *spec.Registry, path string) (Definition, error) {
-	return openPack(connectors, path, OpenToRun)
-}
-
-func openPack(
-	connectors *spec.Registry, path string, open func(*spec.Registry, string, []byte) (Definition, error),
-) (Definition, error) {
 	m, err := pack.Peek(path)
 	if err != nil || !m.IsText() {
 		return nil, err
@@ -231,13 +211,13 @@ func openPack(
 	if err != nil {
 		return nil, err
 	}
-	return open(connectors, file, text)
+	return Open(connectors, file, text)
 }
 
 // Loader returns what opens the packs of a process with these settings.
 func Loader(connectors *spec.Registry, settings map[string]string) pack.TextFunc {
 	return func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error) {
-		d, err := OpenToRun(connectors, file, text)
+		d, err := Open(connectors, file, text)
 		if err != nil {
 			return nil, err
 		}

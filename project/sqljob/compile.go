@@ -13,15 +13,15 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/pipeline"
-	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 )
 
 // A Lake returns the folder or URL of the lake.
-// It is called for the tables that a file does not declare, and for its views if their version must be found.
+// It is called for the tables that a file does not declare, and for its existing views.
 type Lake func(ctx context.Context) (root string, err error)
 
 // Options are what compiling a file needs.
@@ -39,15 +39,11 @@ type Options struct {
 	// Files infers the columns of read_files. It is nil if the author of the text may not read files here.
 	Files streaming.FileSampler
 	Peers []string // as streaming.Options has them
-	// AppendReader returns a file that needs the rows of a view to be only added, or "". It may be nil.
-	AppendReader func(view string) string
 	// DeclaresIndexes says that the caller takes care of the CREATE INDEX statements.
 	DeclaresIndexes bool
 	TimeTravel      time.Duration // as streaming.Options has it
 
-	version     streaming.Version // for a file that names none; 0 if it is to be found
-	timeFilters streaming.TimeFilters
-	olderNodes  bool // the cluster cannot follow the clock yet
+	stored bool // likewise
 }
 
 // Compile makes a job of the text of the file at a path. Mistakes in the text are flowjob.Faults.
@@ -60,7 +56,11 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 		o.Existing = o.Tables
 	}
 	Expect(o.Existing, sql)
-	compiled, other, err := compileTimeFilters(path, sql, o)
+	compiled, err := streaming.Compile(path, sql, streaming.Options{
+		Connectors: o.Connectors, Dialect: o.Dialect, Session: o.Session, Lake: o.Tables, Params: o.Params,
+		Library: o.Library, Files: o.Files, Existing: o.Existing, Peers: o.Peers, TimeTravel: o.TimeTravel,
+		Stored: o.stored,
+	})
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, compileError(path, mistakes.All)
 	}
@@ -91,17 +91,14 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if compiled.Settings["sql.dialect"] == "" {
 		h.Dialect = o.Dialect
 	}
-	var version1, version2 *plan.Plan
-	if compiled.Dialect == dialect.Spark {
-		h.DialectVersion, version1 = streaming.Version2, other
-	} else {
-		version2 = other
-	}
-	j, err := store(o.Connectors, h, compiled.Plan, nil, version1, version2)
+	j, err := store(o.Connectors, h, compiled.Plan)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	j.path, j.Compiled = path, compiled
+	if refusal, _ := j.changedTimeFilter(o.Existing); refusal != nil { // CheckTimeFilters reports an unreadable lake
+		return nil, faults(path, []*syntax.Error{refusal})
+	}
 	return j, nil
 }
 
@@ -138,11 +135,6 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
-	return j.planAgain(ctx, all, lake, false)
-}
-
-// planAgain compiles the job's text with the values of all its parameters.
-func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake, olderNodes bool) (*Job, error) {
 	routines, err := udf.ParseRoutines(j.Routines)
 	if err != nil {
 		return nil, err
@@ -150,12 +142,9 @@ func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake, o
 	o := Options{
 		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library().WithRoutines(routines),
 		Dialect: j.Dialect, Session: dialect.Settings{NonANSI: j.NonANSI, Zone: j.Zone},
-		Files: SampleFiles(ctx, j.connectors, "."), olderNodes: olderNodes, TimeTravel: j.TimeTravel,
+		Files: SampleFiles(ctx, j.connectors, "."), TimeTravel: j.TimeTravel, stored: true,
 	}
-	if j.version1 == nil {
-		o.version = max(j.DialectVersion, streaming.Version1)
-	}
-	return Compile(ctx, j.File, j.Source(), o)
+	return Compile(ctx, j.File, []byte(migrate.SQLText(j.SQL)), o)
 }
 
 // A Kind says what an SQL file is for.
@@ -198,7 +187,7 @@ func kindOf(sql string) Kind {
 		case len(opening) < longestOpening && pipelineStatement.MatchString(opening):
 			return Writer
 		case t.Is("=") && before.Kind == syntax.StringToken:
-			// Releases skipped the files of Flink 1.10, so such a file is a job only if it names its dialect.
+			// A file of Flink 1.10 is a job only if it names its dialect.
 			namesDialect = namesDialect || first.Is("SET") && before.Text == "sql.dialect"
 			declares := first.Is("CREATE") &&
 				(before.Text == "connector" || namesDialect && before.Text == "connector.type")

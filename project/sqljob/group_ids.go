@@ -10,7 +10,7 @@ import (
 // afterwards, if both the view and its aggregate start without state, and keeps it as long as it reads that aggregate.
 
 // WithGroupIDs returns the job with GroupIDs for the views that a previous version, which may be nil, does not have.
-// It is j if there are none. The job's version of the dialect must be decided.
+// It is j if there are none.
 func (j *Job) WithGroupIDs(previous *Job) (*Job, error) {
 	if j.Replay != nil {
 		return j, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
@@ -30,11 +31,7 @@ type Job struct {
 	target *plan.Plan
 	// merged is plan with one node for the scans that share a source, and with JoinOrders. It is nil without either.
 	merged *plan.Plan
-	// version1 is the job in version 1 of the dialect spark, while it is open which version runs. It may be nil.
-	version1 *Job
-	// version2 is the job in version 2, if it is open which version runs and plan has version 1.
-	version2 *Job
-	stored   []byte
+	stored []byte
 
 	connectors *spec.Registry
 	lake       string
@@ -52,8 +49,6 @@ type header struct {
 	File    string `json:"file"`
 	SQL     string `json:"text"`
 	Language
-	// DialectVersion is 0 for version 1 of the dialect spark, and for the other dialects.
-	DialectVersion streaming.Version `json:"dialect_version,omitempty"`
 	// Params has the values of the parameters in the plan.
 	Params map[string]string `json:"parameters,omitempty"`
 	// Generation counts the upgrades that read inputs again. The nodes that one adds have its number in their names.
@@ -109,20 +104,12 @@ const (
 func IsStored(text []byte) bool { return bytes.HasPrefix(text, []byte(storedPrefix)) }
 
 // Open reads what Job.Text returned, in this version of Weir or an older one. It does not look at the SQL.
-func Open(connectors *spec.Registry, text []byte) (*Job, error) { return open(connectors, text, true) }
-
-// OpenToRun is Open for a job whose version of the dialect is decided. It does not decode the plan of the other one.
-func OpenToRun(connectors *spec.Registry, text []byte) (*Job, error) {
-	return open(connectors, text, false)
-}
-
-func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, error) {
+func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 	var s struct {
 		header
-		Plan     json.RawMessage `json:"plan"`
-		Target   json.RawMessage `json:"target"`
-		Version1 json.RawMessage `json:"version_1_plan"`
-		Version2 json.RawMessage `json:"version_2_plan"`
+		Plan   json.RawMessage `json:"plan"`
+		Target json.RawMessage `json:"target"`
+		migrate.SQLJobMembers
 	}
 	r := json.NewDecoder(bytes.NewReader(text))
 	r.DisallowUnknownFields()
@@ -144,17 +131,6 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 	if err == nil && j.JoinOrders != nil {
 		j.merged, err = j.JoinOrders.ApplyTo(j.running(), callable)
 	}
-	if err == nil && s.Version1 != nil && bothVersions {
-		s.DialectVersion = 0
-		j.version1, err = assemble(connectors, s.header, s.Version1)
-	}
-	if err == nil && s.Version2 != nil && bothVersions {
-		j.version1, err = assemble(connectors, s.header, s.Plan)
-		if err == nil {
-			s.DialectVersion = streaming.Version2
-			j.version2, err = assemble(connectors, s.header, s.Version2)
-		}
-	}
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", j.Name, err)
 	}
@@ -162,38 +138,29 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 }
 
 // planMembers are the names of the plans of a stored job.
-var planMembers = [...]string{"plan", "target", "version_1_plan", "version_2_plan"}
+var planMembers = [...]string{"plan", "target"}
 
 // store returns the job of a header and its plans, in the order of planMembers. It opens their stored form, so that a
 // job never runs a plan other than the one that it would have after a restart.
-func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (_ *Job, err error) {
+func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (*Job, error) {
 	h.Version = storedVersion
 	h.forgetFunctions(plans[0])
 	h.forgetReaders(plans[0])
 	h.JoinOrders, h.LookupLogs = h.JoinOrders.Within(plans[0]), h.LookupLogs.Within(plans[0])
-	encoded := make([][]byte, len(plans))
-	for i, p := range plans {
-		if p == nil {
-			continue
-		}
-		if encoded[i], err = p.Encode(); err != nil {
-			return nil, err
-		}
-	}
-	return assemble(connectors, h, encoded...)
-}
-
-// assemble is store for plans that are encoded.
-func assemble(connectors *spec.Registry, h header, plans ...[]byte) (*Job, error) {
 	text, err := json.MarshalIndent(h, "", "")
 	if err != nil {
 		return nil, err
 	}
 	text = bytes.TrimSuffix(text, []byte("\n}"))
-	for i, encoded := range plans {
-		if encoded != nil {
-			text = fmt.Appendf(text, ",\n%q: %s", planMembers[i], encoded)
+	for i, p := range plans {
+		if p == nil {
+			continue
 		}
+		encoded, err := p.Encode()
+		if err != nil {
+			return nil, err
+		}
+		text = fmt.Appendf(text, ",\n%q: %s", planMembers[i], encoded)
 	}
 	return Open(connectors, append(text, "\n}\n"...))
 }

@@ -257,3 +257,12 @@ func TestStateDoesNotDependOnTheErrorPolicy(t *testing.T) {
 		t.Errorf("only %d operators have state", len(without))
 	}
 }
+
+// A list of columns that would give one of them the values of another is refused.
+func TestColumnListSwapsNoColumns(t *testing.T) {
+	const view = "CREATE MATERIALIZED VIEW v (b INT, a INT, d INT) AS SELECT "
+	if _, err := tryCompile(t, view+"1 AS a, 2 AS b, 3 AS c"); err == nil {
+		t.Error("b gets the values of a")
+	}
+	compile(t, view+"2 AS b, 1 AS a, 3 AS c")
+}

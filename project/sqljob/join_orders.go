@@ -20,7 +20,7 @@ import (
 type Statistics func(table string, columns []string) optimize.Statistics
 
 // OrderJoins returns the job with cheaper orders for the joins that a previous version, which may be nil, does not
-// have. It is j if there are none. The job's version of the dialect must be decided.
+// have. It is j if there are none.
 func (j *Job) OrderJoins(previous *Job, statistics Statistics) (*Job, error) {
 	if j == previous || j.Replay != nil || j.turnsOff(streaming.ReorderSetting) {
 		return j, nil

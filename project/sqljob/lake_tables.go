@@ -181,3 +181,8 @@ func (l lake) read(root, name string) (*streaming.LakeTable, error) {
 		Warning: info.Warning(name),
 	}, nil
 }
+
+type foundTable struct {
+	table *streaming.LakeTable
+	err   error
+}

@@ -116,16 +116,15 @@ func copyPlan(p *plan.Plan, edit func(*plan.Node)) *plan.Plan {
 // Following returns a newly compiled job with the names that a previous version has for the same inputs. It is j if
 // they are its own.
 func (j *Job) Following(previous *Job) (*Job, error) {
-	next := j.InVersionOf(previous)
-	if next.Generation > 0 || next.Aliases != nil { // it has run, so it has those names
+	if j.Generation > 0 || j.Aliases != nil { // it has run, so it has those names
 		return j, nil
 	}
-	h, changed := next.header, false
+	h, changed := j.header, false
 	h.Aliases = map[string]string{}
-	p := copyPlan(next.plan, func(n *plan.Node) {
+	p := copyPlan(j.plan, func(n *plan.Node) {
 		switch op := n.Op.(type) {
 		case plan.Scan:
-			name, datasets := previous.identityOf(n, next.plan)
+			name, datasets := previous.identityOf(n, j.plan)
 			if name != n.Name || !slices.Equal(datasets, op.Datasets) {
 				h.Aliases[n.Name], op.Datasets, changed = name, datasets, true
 				n.Name, n.Step, n.Op = name, name, op

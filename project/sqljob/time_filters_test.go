@@ -1,14 +1,11 @@
 package sqljob
 
 import (
-	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/connectors/builtin/registry"
-	"github.com/weirstream/weir/sql/streaming"
 )
 
 const (
@@ -25,19 +22,16 @@ func TestMeaningsOfNow(t *testing.T) {
 		follows bool
 		warning string
 	}{
-		{viewOfVisits + recentVisits, true, "ts > now() - INTERVAL '3' DAY follows the clock"},
+		{viewOfVisits + recentVisits, true, ""},
 		{continuous + viewOfVisits + recentVisits, true, ""},
-		{viewOfVisits + "SELECT id, now() AS loaded FROM t WHERE day = current_date", true, "day = current_date"},
+		{viewOfVisits + "SELECT id, now() AS loaded FROM t WHERE day = current_date", true, ""},
 		{viewOfVisits + "SELECT max(now()) AS loaded FROM t WHERE rand() < 0.5", false, ""},
-		{viewOfVisits + "SELECT datediff(now(), ts) AS age FROM t", false, "age of v is derived"},
-		{viewOfVisits + "SELECT id FROM t ORDER BY datediff(now(), ts) LIMIT 3", false, "is derived"},
-		{loaded + "CREATE MATERIALIZED VIEW v AS SELECT id FROM s WHERE loaded > current_date", true, "follows"},
+		{loaded + "CREATE MATERIALIZED VIEW v AS SELECT id FROM s WHERE loaded > current_date", true, ""},
 		{visits + "CREATE STREAMING TABLE v AS " + recentVisits, false, "never leave v"},
 		{tables + visits + "INSERT INTO copies " + recentVisits, false, ""},
 		{"SET 'sql.dialect' = 'flink';" + viewOfVisits + recentVisits, false, "never leave"},
 		{"SET 'sql.time-filters' = 'arrival';" + viewOfVisits + recentVisits, false, ""},
 		{continuous + "SET 'table.exec.state.ttl' = '1 h';" + viewOfVisits + recentVisits, true, "has expired"},
-		{viewOfVisits + "SELECT id FROM t WHERE month(ts) = month(now())", false, "old rows never leave v"},
 	} {
 		j := compile(t, tt.text)
 		got := j.Compiled.Warnings
@@ -48,14 +42,15 @@ func TestMeaningsOfNow(t *testing.T) {
 	}
 }
 
-// beside compiles a text against a lake that has the view of a job.
-func beside(t *testing.T, running *Job, text string) *Job {
-	view := &streaming.LakeTable{View: true, Definition: running.Compiled.Views[0].Definition}
-	return compileSpark(t, text, Options{Tables: fakeLake{}, Existing: fakeLake{"v": view}})
-}
-
-func TestFrozenFiltersNeedConsent(t *testing.T) {
-	released := Options{version: streaming.Version1, timeFilters: streaming.OnArrival, Tables: fakeLake{}}
+// A view that was built by testing each row once loses its old rows only if its file asks for that.
+func TestChangedTimeFilterNeedsASetting(t *testing.T) {
+	const arrival = "SET 'sql.time-filters' = 'arrival';"
+	beside := func(definition, text string) (*Job, error) {
+		return Compile(t.Context(), "shop.sql", []byte(text), Options{
+			Connectors: registry.WithoutMySQLDrivers(nil), Tables: fakeLake{},
+			Existing: fakeLake{"v": {View: true, Definition: definition}},
+		})
+	}
 	for _, query := range []string{
 		recentVisits,
 		"SELECT id FROM t WHERE unix_timestamp(ts) > unix_timestamp() - 60;",
@@ -64,63 +59,41 @@ func TestFrozenFiltersNeedConsent(t *testing.T) {
 		"SELECT count_if(day = current_date()) AS n FROM t;",
 	} {
 		text := viewOfVisits + query
-		old := compileSpark(t, text, released)
-		if got := reopened(t, old).FrozenViews(); !slices.Equal(got, []string{"v"}) {
-			t.Errorf("%s has the frozen views %v", query, got)
+		if _, err := beside(text, text); !strings.Contains(fmt.Sprint(err), strings.TrimSuffix(arrival, ";")) {
+			t.Errorf("%s: got %v, want a refusal with the setting", query, err)
 		}
-		same := beside(t, old, text)
-		if !bytes.Equal(same.Identity(), old.Identity()) || !strings.Contains(fmt.Sprint(same.Warnings()), "frozen") {
-			t.Errorf("%s has changed, or has no note: %v", query, same.Warnings())
-		}
+		old := compile(t, arrival+text)
 		for mode, rebuilt := range map[string]int{"arrival": 0, "continuous": 1} {
-			next := beside(t, old, text+"SET 'sql.time-filters' = '"+mode+"';")
-			if u, err := next.After(old, false); err != nil || len(u.Replaced) != rebuilt || next.FrozenViews() != nil {
+			next := mustIn(t)(beside(text, text+"SET 'sql.time-filters' = '"+mode+"';"))
+			if u, err := next.After(old, false); err != nil || len(u.Replaced) != rebuilt {
 				t.Errorf("%s with %s rebuilds %v: %v", query, mode, u.Replaced, err)
 			}
-			if beside(t, next, text).FollowsClock() != (rebuilt == 1) {
-				t.Errorf("%s does not stay %s without the setting", query, mode)
-			}
 		}
 	}
-	tested := visits + "CREATE STREAMING TABLE s AS " + recentVisits + "CREATE MATERIALIZED VIEW v AS SELECT id FROM s"
-	if got := compile(t, tested).FrozenViews(); got != nil {
-		t.Errorf("the filter of a streaming table freezes %v", got)
-	}
-	unfiltered := compileSpark(t, viewOfVisits+"SELECT id, now() AS loaded FROM t", released)
-	if !beside(t, unfiltered, viewOfVisits+recentVisits).FollowsClock() {
-		t.Error("the first filter of an existing view is frozen")
-	}
-}
-
-// What earlier releases ran is refused only if the file or its existing view asks for the clock.
-func TestFiltersThatCannotFollowTheClock(t *testing.T) {
-	following := compile(t, viewOfVisits+recentVisits).Compiled.Views[0].Definition
-	o := Options{Connectors: registry.WithoutMySQLDrivers(nil), Tables: fakeLake{}}
-	o.Existing = fakeLake{"v": {View: true, Definition: following}}
-	for text, cure := range map[string]string{
-		"SELECT id FROM t WHERE hour(ts) = hour(now());":                      "compare whole times",
-		recentVisits + "CREATE STREAMING TABLE s AS SELECT id FROM STREAM v;": "remove STREAM",
-		recentVisits + tables + "INSERT INTO copies SELECT id FROM v;":        "PRIMARY KEY",
+	for _, definition := range []string{
+		viewOfVisits + "SELECT id, now() AS loaded FROM t",
+		compile(t, viewOfVisits+recentVisits).Compiled.Views[0].Definition,
 	} {
-		text = viewOfVisits + text
-		j := compile(t, text)
-		if got := fmt.Sprint(j.Warnings()); j.FollowsClock() || !strings.Contains(got, cure) || j.FrozenViews() == nil {
-			t.Errorf("%s\nfollows the clock: %v, warnings: %s", text, j.FollowsClock(), got)
-		}
-		_, named := tryCompile(t, text+"SET 'sql.time-filters' = 'continuous';")
-		_, exists := Compile(t.Context(), "shop.sql", []byte(text), o)
-		if !strings.Contains(fmt.Sprint(named), cure) || !strings.Contains(fmt.Sprint(exists), cure) {
-			t.Errorf("%s\nwith the setting: %v\nwith an existing view: %v", text, named, exists)
+		if j, err := beside(definition, viewOfVisits+recentVisits); err != nil || !j.FollowsClock() {
+			t.Errorf("after %s, the view does not follow the clock: %v", definition, err)
 		}
 	}
 }
 
-func TestOlderNodesFreezeFilters(t *testing.T) {
-	for setting, follows := range map[string]bool{"": false, "SET 'sql.time-filters' = 'continuous';": true} {
-		j, err := compile(t, setting+viewOfVisits+recentVisits).KeepingFrozenFilters(t.Context(), nil, true)
-		if err != nil || j.FollowsClock() != follows {
-			t.Errorf("with %q it should follow the clock: %v (%v)", setting, follows, err)
+// A filter or a column that cannot follow the clock is refused, and runs with the setting that the refusal names.
+func TestFiltersThatCannotFollowTheClock(t *testing.T) {
+	const arrival = "SET 'sql.time-filters' = 'arrival'"
+	for _, text := range []string{
+		"SELECT id FROM t WHERE hour(ts) = hour(now());",
+		"SELECT datediff(now(), ts) AS age FROM t;",
+		"SELECT id FROM t ORDER BY datediff(now(), ts) LIMIT 3;",
+		recentVisits + "CREATE STREAMING TABLE s AS SELECT id FROM STREAM v;",
+		recentVisits + tables + "INSERT INTO copies SELECT id FROM v;",
+	} {
+		if _, err := tryCompile(t, viewOfVisits+text); !strings.Contains(fmt.Sprint(err), arrival) {
+			t.Errorf("%s: got %v, want a refusal with the setting", text, err)
 		}
+		compile(t, viewOfVisits+text+arrival)
 	}
 }
 

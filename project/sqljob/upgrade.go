@@ -25,20 +25,9 @@ func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
 // Upgrade returns how the job takes over from a previous version. If the text is the same, the previous plan stays,
 // unless an input has changed. With an error, the Upgrade still has the changes and the fates of the nodes.
 func (j *Job) Upgrade(previous *Job, facts change.Facts) (Upgrade, error) {
-	next := j.InVersionOf(previous)
-	facts.SameText = next.sameText(previous) && (facts.Tables == nil || !next.Outgrows(previous))
-	u, err := next.takeOver(next.header, previous, facts)
-	if next == j.version1 {
-		o := firstDifference(next.plan, j.plan)
-		if o != nil {
-			u.Fates = append(u.Fates, change.Fate{Node: DialectNode, Fate: change.Reused, Why: staysOnVersion1(o)})
-		}
-	}
-	return u, err
+	facts.SameText = j.sameText(previous) && (facts.Tables == nil || !j.Outgrows(previous))
+	return j.takeOver(j.header, previous, facts)
 }
-
-// DialectNode stands for a node in the Fate which says that a job stays on an earlier version of its dialect.
-const DialectNode = "SQL dialect"
 
 // Rebuild is like Upgrade, but computes some outputs again from the start of their inputs, even if their queries have
 // not changed. j may be previous itself. If that has done this rebuild with the same text, it stays.
@@ -46,7 +35,6 @@ func (j *Job) Rebuild(previous *Job, id string, outputs []string, facts change.F
 	if previous.RebuildID == id && j.sameText(previous) {
 		return j.After(previous, facts.Force)
 	}
-	j = j.InVersionOf(previous)
 	h := j.header
 	h.RebuildID, facts.Rebuild = id, outputs
 	return j.takeOver(h, previous, facts)
@@ -141,7 +129,6 @@ func (j *Job) NeedsHistory(source string) bool {
 // Restoring returns the job with the names that its state has in the graph of a checkpoint whose stored plan is not at
 // hand.
 func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
-	j = j.inVersionOfGraph(g)
 	d := change.Restore(j.plan, g, force)
 	if d.Err != nil {
 		return nil, d.Err
@@ -155,7 +142,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 // Outgrows reports whether the job needs something of its tables that a previous plan of the same text does not read,
 // or has other columns. That is so if the tables have changed, as below a SELECT *.
 func (j *Job) Outgrows(previous *Job) bool {
-	return change.Outgrows(j.InVersionOf(previous).plan, previous.plan)
+	return change.Outgrows(j.plan, previous.plan)
 }
 
 // Abandon returns the job without its staged outputs. The next upgrade plans them again, even from the same text. It

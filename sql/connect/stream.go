@@ -105,7 +105,7 @@ func (p *streamPlanner) writef(format string, args ...any) {
 
 func (p *streamPlanner) writeSettings(q *syntax.Query) error {
 	all := jobOptions{
-		"pipeline.name": p.options.name, "sql.dialect": "spark", streaming.VersionSetting: "2",
+		"pipeline.name": p.options.name, "sql.dialect": "spark",
 		streaming.OutputModeSetting: p.job.mode, streaming.TimeFiltersSetting: "arrival",
 	}
 	all[dialect.ZoneKey], _ = p.config.get(dialect.ZoneKey)

@@ -1,7 +1,6 @@
 package resolve
 
 import (
-	"cmp"
 	"math"
 	"reflect"
 	"slices"
@@ -56,7 +55,7 @@ func (in *inputs) present(x syntax.Expr) syntax.Expr {
 }
 
 func (in *inputs) add(c *Column, name string) {
-	name = plan.NewName(cmp.Or(in.FieldNames[c.ID], name), in.taken)
+	name = plan.NewName(name, in.taken)
 	in.named[c], in.byName[name], in.taken = name, c, append(in.taken, name)
 	in.schema.Fields = append(in.schema.Fields, column.Field{Name: name, Type: c.Type, Nullable: c.Nullable})
 	reads := Reads{c}

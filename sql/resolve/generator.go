@@ -23,11 +23,6 @@ func (r *resolver) isGenerator(x *syntax.Call) bool {
 	return slices.Contains(generators, strings.TrimSuffix(name, "_outer")) && r.isBuiltin(x, name)
 }
 
-// generatesInSelect is isGenerator for a call outside of FROM.
-func (r *resolver) generatesInSelect(x *syntax.Call) bool {
-	return r.isGenerator(x) && (nameOf(x) != "json_tuple" || len(x.Args) != 2 || !r.Scope.Rules().ScalarJSONTuple)
-}
-
 // generate resolves a generator whose alias names so many columns.
 func (s *scope) generate(x *syntax.Call, aliases int, ordinality bool) (g *Generator) {
 	name, outer := strings.CutSuffix(nameOf(x), "_outer")
@@ -209,7 +204,7 @@ func (s *scope) extractGenerators() {
 			x, alias = several.X, several.Names
 		}
 		call, ok := x.(*syntax.Call)
-		if !ok || !s.generatesInSelect(call) && (alias == nil || !s.isGenerator(call)) {
+		if !ok || !s.isGenerator(call) {
 			continue
 		}
 		own := s.scopeOf(it)

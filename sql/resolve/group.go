@@ -83,8 +83,7 @@ func (s *scope) groupByAll() (elements []groupElement) {
 	for _, it := range s.block.items {
 		own := s.scopeOf(it)
 		aggregated[it] = contains(it.x, func(n syntax.Node) bool {
-			return s.isAggregate(n) || isWindowFunction(n) || aggregated[own.lateralAlias(n)] ||
-				is[*syntax.Query](n) && s.Scope.Rules().GroupAllSkipsSubqueries
+			return s.isAggregate(n) || isWindowFunction(n) || aggregated[own.lateralAlias(n)]
 		})
 		if !aggregated[it] {
 			elements = append(elements, groupElement{it.x, it})

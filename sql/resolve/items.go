@@ -36,13 +36,11 @@ func (s *scope) resultName(x syntax.Expr) string {
 	case *syntax.Field:
 		return x.Name.Name
 	case *syntax.Cast:
-		if !s.Scope.Rules().NamesAreText && !s.DuckDB {
+		if !s.DuckDB {
 			name = dialect.FieldName(x.X)
 		}
 	case *syntax.VariantPath:
-		if !s.Scope.Rules().NamesAreText {
-			name = x.Last
-		}
+		name = x.Last
 	case *syntax.Call:
 		if _, property := groupWindowOf(x); property == "STRUCT" {
 			return nameOf(x)
@@ -189,7 +187,7 @@ func (s *scope) expandArguments(x *syntax.Call) *syntax.Call {
 	call, name := *x, nameOf(x)
 	call.Args = nil
 	add := func(arg syntax.Expr, field string) {
-		if (name == "struct" || name == "arrays_zip") && !s.Scope.Rules().PlainFieldNames && !is[*syntax.Aliased](arg) {
+		if (name == "struct" || name == "arrays_zip") && !is[*syntax.Aliased](arg) {
 			unnamed := fmt.Sprint(len(call.Args))
 			if name == "struct" {
 				unnamed = fmt.Sprint("col", len(call.Args)+1)

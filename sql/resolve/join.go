@@ -31,7 +31,7 @@ func (r *resolver) join(left source, x *syntax.Join, outer *scope) source {
 	}
 	both.joinCondition(j, on)
 	if j.Kind == plan.SemiJoin || j.Kind == plan.AntiJoin {
-		if r.DuckDB || r.Scope.Rules().SemiJoinKeepsOrder {
+		if r.DuckDB {
 			return source{j, left.names}
 		}
 		both.names = both.names[:len(left.names)]

@@ -31,12 +31,10 @@ type Options struct {
 	Groups func() []string
 	// Rows have the columns that surround the text. Their ids count from 1, in this order.
 	Rows []Row
-	// FieldNames replaces the names that some columns give to the fields of structs. Ids are the same in each call.
-	FieldNames map[ColumnID]string
 	// PadChars compares columns of the type CHAR(n) as Spark does, and sets Column.Width.
 	PadChars bool
-	// SparkNames names a computed column without an alias as Spark does. Otherwise its name is its text, as in all
-	// releases. An outer query can read it by Spark's name in either case.
+	// SparkNames names a computed column without an alias as Spark does. Otherwise its name is its text.
+	// An outer query can read it by Spark's name in either case.
 	SparkNames bool
 	// Note gets advice about a valid text that may not mean what its author wants.
 	Note func(at syntax.Node, text string)

@@ -125,9 +125,6 @@ func (s *scope) positional(call *WindowCall, f windowFunction) *Column {
 func (s *scope) pickValue(call *WindowCall) *Column {
 	x := call.Syntax
 	value := s.value(x.Args[0])
-	if value.Type.IsVoid() && s.Scope.Rules().NullWindowsText {
-		value = s.cast(value, text)
-	}
 	call.Argument = value
 	c := s.newColumn(Column{Name: textOf(x), Type: value.Type, Nullable: true, From: value.Reads, marked: value.marked})
 	switch call.Function {

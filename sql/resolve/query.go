@@ -139,9 +139,9 @@ func (r *resolver) values(x *syntax.Values, outer *scope) *Values {
 				invalid(e.Syntax, "one column has values of type %s and of type %s: cast one of them", first[i], e.Type)
 			}
 		}
-		v.Written = append(v.Written, values)
+		v.Rows = append(v.Rows, values)
 	}
-	v.Rows, v.Columns = r.unify(v.Written)
+	v.Rows, v.Columns = r.unify(v.Rows)
 	for i, c := range v.Columns {
 		if !r.DuckDB {
 			i++

@@ -159,7 +159,7 @@ func (s *scope) call(x *syntax.Call) syntax.Expr {
 		return s.over(x).pin(x)
 	case s.isAggregate(x):
 		return s.aggregate(x).pin(x)
-	case s.generatesInSelect(x):
+	case s.isGenerator(x):
 		unsupported(x, "%s must be a whole column of a SELECT: use it in FROM", x.Name)
 	case s.groups != nil && !s.Scope.HasFunction(name):
 		// In summ(price), the mistake is the name, and not that price is missing from GROUP BY.

@@ -54,13 +54,13 @@ func (s *scope) clauses() {
 			"DISTINCT ON is not supported: filter on ROW_NUMBER() OVER (PARTITION BY .. ORDER BY ..) = 1")
 	}
 	for _, part := range splitAnd(x.Where) {
-		outer := s.watchOuter(part)
+		outer := s.watchOuter()
 		c := s.conjuncts(part)[0]
 		c.Outer, b.Where = outer(), append(b.Where, c)
 	}
 	s.aliases = b.items
 	later := b.afterGroupBy()
-	outer := s.watchOuter(append(slices.Clip(later), &syntax.Row{Items: x.GroupBy})...)
+	outer := s.watchOuter()
 	aggregates := search(s.isAggregate, later...)
 	if x.GroupBy == nil && x.Having == nil && aggregates == nil {
 		s.extractGenerators()
@@ -195,7 +195,7 @@ func (s *scope) orderValue(x syntax.Expr) (e *Expr) {
 		!slices.ContainsFunc(b.items, func(it *item) bool { return column.ContainsFold(c.Name.Parts(), it.name) }) {
 		s.Scope.WarnOfSpark("SELECT DISTINCT must be ordered by the names of its columns, not by " + c.Name.String())
 	}
-	if it == nil && !s.Scope.Rules().OrderByPrefersInput {
+	if it == nil {
 		sorting := *s
 		sorting.itemsFirst = true
 		unselected := func(c *Column) bool { return b.Distinct && !slices.Contains(b.Items, c) }
@@ -286,4 +286,15 @@ func (r *resolver) rowCount(x syntax.Expr) int64 {
 		invalid(x, "a number of rows must be a whole number that is not negative")
 	}
 	return n.Int
+}
+
+// watchOuter returns a function that lists the outer columns which the block has read since.
+func (s *scope) watchOuter() func() []*Column {
+	b, before := s.block, Reads(s.block.Outer)
+	b.Outer = nil
+	return func() []*Column {
+		read := b.Outer
+		b.Outer = before.with(read...)
+		return Reads(nil).with(read...)
+	}
 }

@@ -25,7 +25,7 @@ type Select struct {
 	Syntax *syntax.Select
 	// Outer has the columns of enclosing blocks that this one reads at any depth, each once.
 	Outer []*Column
-	// OuterAfterWhere has those of the clauses after WHERE. Under the rule OuterByName it may have more.
+	// OuterAfterWhere has those of the clauses after WHERE.
 	OuterAfterWhere []*Column
 
 	With  []*CTE
@@ -138,8 +138,7 @@ type SetOperation struct {
 // Values is an inline table.
 type Values struct {
 	Syntax  *syntax.Values
-	Written [][]*Expr
-	Rows    [][]*Expr // Written, cast to the types of Columns
+	Rows    [][]*Expr // cast to the types of Columns
 	Columns []*Column
 }
 

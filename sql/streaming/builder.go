@@ -35,9 +35,8 @@ type builder struct {
 	// output is the query whose rows leave the job one by one, so that their order can be seen.
 	output syntax.Span
 
-	ctes      map[*resolve.CTE]*block     // those of the current query that read no outer column
-	inStructs map[resolve.ColumnID]string // the columns of nodes from which it makes structs
-	nodes     int
+	ctes  map[*resolve.CTE]*block // those of the current query that read no outer column
+	nodes int
 }
 
 var boolean, text = column.Of(column.KindBoolean), column.Of(column.KindString)
@@ -126,15 +125,8 @@ func (b *builder) add(at syntax.Node, op plan.Op, inputs ...*plan.Node) *plan.No
 	return n
 }
 
-// keepsReleasedPlans reports whether the dialect is one that earlier releases had. Their state is named after its
-// plan, so a query that they accepted must get the same nodes.
-func (b *builder) keepsReleasedPlans() bool { return b.scope.Rules().ReleasedPlans }
-
 // declaredTypes returns what tells apart expressions that have the same text, such as n + 1 and n + 1L.
 func (b *builder) declaredTypes(all ...*expr.Expr) string {
-	if b.keepsReleasedPlans() {
-		return ""
-	}
 	var types []*column.Type
 	var visit func(t expr.Tree)
 	visit = func(t expr.Tree) {

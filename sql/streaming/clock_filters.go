@@ -3,6 +3,7 @@ package streaming
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/dialect"
@@ -17,8 +18,7 @@ type TimeFilters string
 // The values of TimeFiltersSetting.
 const (
 	Continuous TimeFilters = "continuous" // at each commit
-	// OnArrival evaluates them once for each row. So does a stored definition that lacks the setting.
-	OnArrival TimeFilters = "arrival"
+	OnArrival  TimeFilters = "arrival"    // once for each row
 )
 
 // TimeFiltersSetting is the key by which a file names its TimeFilters.
@@ -31,34 +31,19 @@ func parseTimeFilters(text string) (TimeFilters, error) {
 	return "", errors.New("want continuous or arrival")
 }
 
-// TimeFiltersOf returns the value that the definition of a view names, or "".
-func TimeFiltersOf(definition string) TimeFilters {
-	if o := leadingSettings(definition)[TimeFiltersSetting]; o != nil {
-		return TimeFilters(o.Value)
-	}
-	return ""
-}
-
-// FrozenFilterNote tells the owner of a view that it has OnArrival without asking for it.
-func FrozenFilterNote(view string) string {
-	return fmt.Sprintf("%s has a frozen time filter: now() and current_date are read only when a row arrives, "+
-		"so old rows never leave. SET '%s' = '%s' rebuilds it to follow the clock, and '%s' keeps it without this note",
-		view, TimeFiltersSetting, Continuous, OnArrival)
-}
-
 // timeFilters returns the mode of the file.
 func (c *compiler) timeFilters() TimeFilters {
 	switch {
 	case c.settings.timeFilters != "":
 		return c.settings.timeFilters
-	case c.scope.Dialect == dialect.Flink, c.TimeFilters == OnArrival:
+	case c.scope.Dialect == dialect.Flink:
 		return OnArrival
 	}
 	return Continuous
 }
 
-// storedTimeFilters returns the setting for the definition of an object. It is empty where the text that earlier
-// releases stored has the right meaning.
+// storedTimeFilters returns the setting for the definition of an object. It is empty without a time filter, and for
+// the default of the dialect flink.
 func (c *compiler) storedTimeFilters(o *object) TimeFilters {
 	switch {
 	case !o.hasTimeFilter(map[*object]bool{}):
@@ -104,15 +89,18 @@ func (c *compiler) withTimeFilters(v *View) *plan.Node {
 	case c.timeFilters() == OnArrival:
 		v.TimeFilters = OnArrival
 		if c.settings.timeFilters == "" {
-			c.warnAtEach(filters, FrozenFilterNote(v.Name))
+			c.warnAtEach(filters, fmt.Sprintf("as in Flink, now() and current_date are read only when a row arrives, "+
+				"so old rows never leave %s: SET '%s' to '%s' to follow the clock, or to '%s' to keep this",
+				v.Name, TimeFiltersSetting, Continuous, OnArrival))
 		}
 		return n
 	default:
 		v.TimeFilters, n = Continuous, c.followClock(v, uses)
 	}
-	if derived := uses.Derived(n); derived != nil {
-		c.warn(v.Syntax, "%s of %s is derived from now() or current_date when its row is computed, and does not "+
-			"change as time passes: compute it in the query that reads the view", strings.Join(derived, ", "), v.Name)
+	if derived := uses.Derived(n); derived != nil && !v.Syntax.Streaming && c.timeFilters() != OnArrival {
+		c.refuseUnlessStored(v.Syntax, "%s of %s is derived from now() or current_date when its row is computed, and "+
+			"would not change as time passes: compute it in the query that reads the view, give the view a SCHEDULE, "+
+			"or SET '%s' = '%s' to keep its first value", strings.Join(derived, ", "), v.Name, TimeFiltersSetting, OnArrival)
 	}
 	return n
 }
@@ -131,6 +119,16 @@ func (c *compiler) followClock(v *View, uses *optimize.ClockUses) *plan.Node {
 	c.warnAtEach(unclosed, "these windows never close, because a condition on now() or current_date adds and removes "+
 		"their rows: put the condition into HAVING to keep recent windows, or into a streaming table to test rows once")
 	return n
+}
+
+// orOnArrival returns a further cure for a refusal of changing rows, if a time filter may be why they change.
+func (c *compiler) orOnArrival() string {
+	at := slices.IndexFunc(c.job.Views, func(v *View) bool { return v.TimeFilters == Continuous })
+	if at < 0 || c.settings.timeFilters != "" {
+		return ""
+	}
+	return fmt.Sprintf("; or, so that the time filter of %s removes no rows, SET '%s' = '%s'",
+		c.job.Views[at].Name, TimeFiltersSetting, OnArrival)
 }
 
 // warnOfArrival warns of the conditions on the current time of an output that is no materialized view.

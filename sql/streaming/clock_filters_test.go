@@ -31,7 +31,7 @@ func planWithClock(t *testing.T, text string) (*plan.Plan, error) {
 	for name, table := range visitTables {
 		nodes[name] = table.node(t, name)
 	}
-	b := &builder{scope: dialect.Scope{Dialect: dialect.SparkV1}}
+	b := &builder{scope: dialect.Scope{Dialect: dialect.Spark}}
 	b.table = func(name *syntax.TableName) *relation { return relationOf(nodes[name.Name.String()]) }
 	var root *plan.Node
 	if err := b.try(func() { root = b.result(q, b.query(q)) }); err != nil {

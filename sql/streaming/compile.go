@@ -150,6 +150,13 @@ func (c *compiler) warn(at syntax.Node, format string, args ...any) {
 	c.job.Warnings = append(c.job.Warnings, errorAt(at.Pos().From, Ignored, format, args...))
 }
 
+// refuseUnlessStored reports a query that could run, but would not give what its author expects.
+func (c *compiler) refuseUnlessStored(at syntax.Node, format string, args ...any) {
+	if !c.Stored {
+		c.report(errorAt(at.Pos().From, resolve.Invalid, format, args...))
+	}
+}
+
 func (c *compiler) statement(statement syntax.Statement) {
 	switch s := statement.(type) {
 	case *syntax.Set, *syntax.CreateFunction, *syntax.CreateSQLFunction: // all were read first
@@ -270,7 +277,8 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 // checkStream refuses STREAM t if the rows of t can change.
 func (c *compiler) checkStream(name *syntax.TableName, rows *plan.Node) {
 	if name.Stream && !c.onlyAppends(name, rows) {
-		c.refuse(name, "STREAM reads rows that are only added, and those of %s are also updated or deleted: remove STREAM to follow all changes", name.Name)
+		c.refuse(name, "STREAM reads rows that are only added, and those of %s are also updated or deleted: "+
+			"remove STREAM to follow all changes%s", name.Name, c.orOnArrival())
 	}
 }
 
@@ -416,6 +424,9 @@ func (c *compiler) optimized(roots []*plan.Node) *plan.Plan {
 	located, ok := errors.AsType[*syntax.Error](err)
 	if !ok {
 		located = errorAt(roots[0].Pos, resolve.Invalid, "%v", err)
+	}
+	if located.Code == optimize.NotStreamable {
+		located.Message += c.orOnArrival()
 	}
 	c.report(located)
 	p = new(plan.Plan)

@@ -180,7 +180,7 @@ func (c *compiler) endpoint(t *table, hints []*syntax.Option, sink bool) *endpoi
 	e.readClock(c.settings.idle)
 	e.readLookup(t)
 	if t.flavor.formatted {
-		e.released = c.keepsReleasedPlans()
+		e.plainDebezium = c.scope.Rules().PlainDebezium
 		e.readFormats(t, sink)
 	}
 	var own, other []spec.Option

@@ -25,7 +25,6 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 	}
 	if c.scope.Dialect == dialect.Spark {
 		set(dialectSetting, "spark")
-		set(VersionSetting, "2") // a definition that names none has version 1
 	} else {
 		set(dialectSetting, c.settings.dialect)
 	}

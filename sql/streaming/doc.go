@@ -38,19 +38,5 @@
 //     with both sides of an outer join in one comparison.
 //   - Those before FOR SYSTEM_TIME AS OF or MATCH_RECOGNIZE, or in a view that is read as appends.
 //
-// They freeze the filters of their file, and a warning says what to write instead. They are refused if the file sets
-// 'sql.time-filters' = 'continuous', already follows the clock, or filters rows that change.
-//
-// # Versions of the dialect spark
-//
-//   - row_number, rank, dense_rank, ntile. Version 1: BIGINT. Version 2: INT.
-//   - grouping. Version 1: BIGINT. Version 2: TINYINT.
-//   - ROLLUP or CUBE over no rows. Version 1: One row with the grand total. Version 2: No row.
-//   - any_value. Version 1: The smallest value. Version 2: The first value.
-//   - The field of struct(total), where total is an alias. Version 1: Is named after the aliased expression. Version 2:
-//     Is named total.
-//
-// A new file gets version 1, with a warning, if version 2 refuses it, or if a rank and constants overflow an INT, as in
-// place * 1000000000. That test takes the highest rank from a condition such as place <= 3, or else assumes 1,000. It
-// cannot foresee an overflow that depends on another column.
+// They are refused, and the message says what to write instead.
 package streaming

@@ -21,9 +21,8 @@ type formats struct {
 
 	kafka, writes bool // what the endpoint is
 
-	// released says that the job's dialect is one that releases had, so Debezium's options default to their behavior.
-	released  bool
-	truncates bool // a table with a key applies Debezium's truncations
+	plainDebezium bool // as the dialect has it
+	truncates     bool // a table with a key applies Debezium's truncations
 }
 
 // readFormats takes the options that say how rows are written in records.
@@ -175,7 +174,7 @@ func (e *endpoint) readCSV(prefix string, f *plan.Format, named *syntax.Option) 
 // readDebezium takes the options that Debezium's events have in JSON and in Avro.
 func (e *endpoint) readDebezium(prefix string, f *plan.Format) {
 	choices := []string{"true", "false"} // the first is the default
-	if e.released {
+	if e.plainDebezium {
 		slices.Reverse(choices)
 	}
 	f.LogicalTypes = e.choice(prefix+"logical-types", choices...) == "true" && !e.writes

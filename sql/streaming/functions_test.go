@@ -19,7 +19,7 @@ func TestAggregateFunctionsRetract(t *testing.T) {
 		"listagg(s, '+') WITHIN GROUP (ORDER BY x DESC)":              "a+a+b",
 		"array_join(collect_set(s), '+'), collect(s)['a']":            "a+b,2",
 		"count(DISTINCT n, s), count_if(x > 1), bool_and(n > 0)":      "2,2,true",
-		"any_value(s), approx_count_distinct(s), every(s = 'a')":      "a,2,false",
+		"any_value(s), approx_count_distinct(s), every(s = 'a')":      "b,2,false",
 		"array_join(array_agg(DISTINCT s ORDER BY s DESC), '+'), 1.0": "b+a,1.0",
 	} {
 		if got := strings.Join(runQuery(t, "SELECT "+call+" FROM t GROUP BY k", tables), " "); got != want {

@@ -106,7 +106,7 @@ func planQuery(t testing.TB, text string, tables map[string]testTable) (*plan.Pl
 	for name, tt := range tables {
 		nodes[name] = tt.node(t, name)
 	}
-	return Query(text, nodes, dialect.SparkV1, optimize.Options{})
+	return Query(text, nodes, dialect.Spark, optimize.Options{})
 }
 
 // startQuery starts a query. Its changes leave the operator "result".

@@ -318,6 +318,7 @@ func (c *compiler) finishSink(s *sink, n *plan.Node, explained bool) {
 	if t := s.table.sink; t.Deletes && !t.Log {
 		cure = "give it a PRIMARY KEY"
 	}
+	cure += c.orOnArrival()
 	if c.settings.lateness > 0 {
 		cure += "; with '" + latenessSetting + "', windows update their rows too"
 	}

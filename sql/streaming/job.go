@@ -19,10 +19,8 @@ type Options struct {
 	// Dialect is "spark" or "flink" for a file that sets none. If it is empty, such a file is read as Spark's, or as
 	// dialect.Either if it has syntax of Flink's.
 	Dialect string
-	// Version is that of the dialect spark for a file that names none. 0 is the newest.
-	Version Version
-	// TimeFilters is for a file that does not name them. If it is empty, they are Continuous except in Flink's dialect.
-	TimeFilters TimeFilters
+	// Stored says that the text is that of a job or a view which exists. A query that is likely a mistake then stays.
+	Stored bool
 	// Session has the mode and the time zone for a file that does not set them.
 	Session dialect.Settings
 	Lake    Lake              // nil if there is none

@@ -2,7 +2,6 @@ package streaming
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,41 +18,8 @@ import (
 // The files lower*.go turn the typed tree of package resolve into logical nodes, clause by clause.
 //
 // The order in which they add nodes and columns is a stored format. A column is named after its expression and the
-// names that are taken, and the name of a node's state has a hash of those names. TestReleasedPlans in
-// package sqljob guards it.
-
-// query resolves and lowers a query.
-//
-// Released plans name the fields of struct(total) after the columns of their nodes, such as sum(v). Those are known
-// only after lowering, so such a query is resolved again with them, until they stay the same.
-func (b *builder) query(q *syntax.Query) *relation {
-	var names map[resolve.ColumnID]string
-	nodes := b.nodes
-	written := b.queryWith(q, nil)
-	result := written
-	for passes := len(b.inStructs); passes > 0 && !maps.Equal(names, b.inStructs); passes-- {
-		names, b.nodes = b.inStructs, nodes
-		if b.try(func() { result = b.queryWith(q, names) }) != nil { // so it was refused, and has no released plan
-			return written
-		}
-	}
-	return result
-}
-
-// noteStructs adds the columns from which an expression makes structs to inStructs.
-func (b *builder) noteStructs(e *expr.Expr, fields map[*resolve.Column]string) {
-	for _, arg := range e.Args {
-		b.noteStructs(arg, fields)
-		if arg.Op != "col" || e.Op != "fn:named_struct" && e.Op != "fn:arrays_zip" {
-			continue
-		}
-		for c, field := range fields {
-			if c.ID.String() == arg.Name[0] {
-				b.inStructs[c.ID] = field
-			}
-		}
-	}
-}
+// names that are taken, and the name of a node's state has a hash of those names. A checkpoint whose plan is
+// not at hand is restored by these names.
 
 // overFields returns an expression of the tree, which may be nil, over the columns of nodes.
 func (b *builder) overFields(reads resolve.Reads, e *expr.Expr, field func(*resolve.Column) string) *expr.Expr {
@@ -62,9 +28,6 @@ func (b *builder) overFields(reads resolve.Reads, e *expr.Expr, field func(*reso
 		if !c.Type.IsVoid() || c.Def != nil { // the expression has NULL in place of a void column
 			fields[c] = field(c)
 		}
-	}
-	if e != nil && b.keepsReleasedPlans() {
-		b.noteStructs(e, fields)
 	}
 	return reads.Substitute(e, func(c *resolve.Column) *expr.Expr { return plan.Col(fields[c]) })
 }
@@ -75,12 +38,13 @@ func (b *builder) resolveOptions() resolve.Options {
 	}
 }
 
-func (b *builder) queryWith(q *syntax.Query, fieldNames map[resolve.ColumnID]string) *relation {
+// query resolves and lowers a query.
+func (b *builder) query(q *syntax.Query) *relation {
 	o := b.resolveOptions()
-	o.FieldNames, o.Note = fieldNames, b.advise
+	o.Note = b.advise
 	tree, err := resolve.Query(q, o)
 	b.check(q, err)
-	b.ctes, b.inStructs = map[*resolve.CTE]*block{}, map[resolve.ColumnID]string{}
+	b.ctes = map[*resolve.CTE]*block{}
 	rows := b.lower(tree, nil)
 	out := &relation{node: rows.node}
 	for _, c := range tree.Items {
@@ -275,7 +239,7 @@ func (s *block) typed(at syntax.Node, e *expr.Expr) *expr.Expr {
 	switch {
 	case !s.typeOf(at, e, s.node.Schema).IsVoid():
 		return e
-	case s.keepsReleasedPlans() || e.Op == "lit":
+	case e.Op == "lit":
 		return plan.Null(text)
 	}
 	return plan.Formatted(expr.CastTo(e, text)) // it may fail, as raise_error does

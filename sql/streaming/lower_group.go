@@ -130,7 +130,7 @@ func (g *grouping) computeKeys() {
 		e := g.expr(value)
 		text := e.Format() + g.declaredTypes(e)
 		k := slices.IndexFunc(g.keys, func(k groupKey) bool { return k.text == text })
-		if k < 0 || len(g.Group.Sets) > 1 && !g.keepsReleasedPlans() { // two aliases of a column are two keys
+		if k < 0 || len(g.Group.Sets) > 1 { // two aliases of a column are two keys
 			k = len(g.keys)
 			g.keys = append(g.keys, groupKey{text: text, input: g.extend(value.Syntax, e)[0]})
 		}

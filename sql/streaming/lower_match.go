@@ -73,11 +73,6 @@ type matchValues struct {
 // expr returns an expression over the values and the columns of the partition.
 func (m *matchValues) expr(e *resolve.Expr) *expr.Expr {
 	values := mapped(e.Reads, m.value)
-	if m.input.keepsReleasedPlans() {
-		for i, value := range values {
-			m.input.noteStructs(e.Bound, map[*resolve.Column]string{e.Reads[i]: value.Text})
-		}
-	}
 	out := e.Reads.Substitute(e.Bound, func(c *resolve.Column) *expr.Expr { return values[slices.Index(e.Reads, c)] })
 	if out == nil {
 		m.input.refuse(e.Syntax, "MATCH_RECOGNIZE cannot read a field of this aggregate: aggregate the field instead")

@@ -3,7 +3,6 @@ package streaming
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -59,11 +58,6 @@ func (s *block) over(c *resolve.Column, keys map[string]string) plan.Over {
 	w := c.Def.(*resolve.WindowCall)
 	key := func(e *resolve.Expr) string {
 		text := s.expr(e).Format()
-		if s.keepsReleasedPlans() { // they join a subquery once more
-			maps.DeleteFunc(s.fields, func(c *resolve.Column, _ string) bool {
-				return subqueryOf(c) != nil && slices.Contains(e.Reads, c)
-			})
-		}
 		if keys[text] == "" {
 			keys[text] = s.fieldOf(e)
 		}

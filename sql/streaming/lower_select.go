@@ -57,9 +57,6 @@ func (s *selection) finish(where []*resolve.Conjunct) *block {
 		s.node = s.distinct(s.at, s.node, slices.Concat(kept, s.orderFields()))
 	}
 	s.limit(kept)
-	if s.keepsReleasedPlans() {
-		s.order = nil
-	}
 	s.node = s.pick(s.at, s.node, slices.Concat(kept, s.orderFields()))
 	return s.as(s.Items, s.Items, s.domain)
 }

@@ -94,9 +94,6 @@ func (b *builder) values(r *resolve.Values, d *domain) *block {
 		s.node = b.add(s.at, plan.Union{}, s.align(r.Columns, sources, rows)...)
 		return s
 	}
-	if b.keepsReleasedPlans() && b.scope.InUTC() {
-		rows = r.Written
-	}
 	op := plan.Values{Rows: mapped(rows, func(row []*resolve.Expr) []*expr.Expr { return mapped(row, s.expr) })}
 	for i, c := range r.Columns {
 		s.fields[c] = fmt.Sprint("col", i+1)

@@ -257,8 +257,8 @@ func (c *compiler) checkLayout(s *syntax.CreateMaterialized, rows *relation, res
 	}
 	for i, def := range s.Columns {
 		if from := rows.columns[i].name; def.Type != nil && result.Index(from) >= 0 && result.Index(from) != i {
-			c.warn(def, "%s gets the column %s of the query, which has its position: reorder one of the lists",
-				def.Name.Name, from)
+			c.refuseUnlessStored(def, "%s gets the column %s of the query, which has its position: "+
+				"reorder one of the lists, or give the column that name in the query", def.Name.Name, from)
 		}
 	}
 }

@@ -51,9 +51,6 @@ type settings struct {
 // parse reads the statements of the file in its dialect.
 func (c *compiler) parse(text string) []syntax.Statement {
 	named := cmp.Or(leadingSettings(text)[dialectSetting], &syntax.Option{Value: c.Options.Dialect})
-	if c.Version == Version1 {
-		c.scope.Dialect = dialect.SparkV1
-	}
 	switch c.settings.dialect = strings.ToLower(named.Value); c.settings.dialect {
 	case "flink":
 		c.scope.Dialect, c.settings.lexing = dialect.Flink, syntax.Flink
@@ -71,6 +68,20 @@ func (c *compiler) parse(text string) []syntax.Statement {
 		c.report(c.scope.CheckStrings(text)...)
 	}
 	return statements
+}
+
+// leadingSettings returns the SET statements at the start of a text, by their keys.
+func leadingSettings(text string) map[string]*syntax.Option {
+	all := map[string]*syntax.Option{}
+	for toks := syntax.Lex(text, syntax.Flink); len(toks) > 1 && (toks[0].Is("SET") || toks[0].Is(";")); {
+		end := slices.IndexFunc(toks, func(t syntax.Token) bool { return t.Is(";") || t.Kind == syntax.EndToken })
+		s, _ := syntax.Parse(text[toks[0].From:toks[end].From], syntax.Flink) // ParseScript reports the mistakes
+		if set, ok := s.(*syntax.Set); ok {
+			all[set.Option.Key] = &syntax.Option{Value: set.Option.Value, ValueAt: toks[0].From + set.Option.ValueAt}
+		}
+		toks = toks[end+1:]
+	}
+	return all
 }
 
 // defineBroken defines the name in a CREATE that has a syntax error at an offset, so that its uses are no further mistakes.
@@ -169,8 +180,9 @@ func (c *compiler) setting(o *syntax.Option) {
 		if !strings.EqualFold(o.Value, c.settings.dialect) {
 			c.fail(o, BadOption, "the dialect decides how the file is read: set it before all statements other than SET")
 		}
-	case o.Key == VersionSetting:
-		err = c.setVersion(o.Value)
+	case o.Key == dialectSetting+".version":
+		c.fail(o, BadOption, "the dialect spark has one version: remove this SET, and if it chose '1', write "+
+			"CAST(.. AS BIGINT) around each rank and row_number to keep their type")
 	case o.Key == nameSetting:
 		c.job.Name = o.Value
 	case o.Key == ttlSetting:
@@ -207,7 +219,7 @@ func (c *compiler) setting(o *syntax.Option) {
 			return
 		}
 		known := []string{
-			dialectSetting, VersionSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,
+			dialectSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,
 			nameSetting, ttlSetting, idleSetting, errorsSetting, tiesSetting, latenessSetting, TimeFiltersSetting,
 		}
 		c.fail(o, BadOption, "there is no setting '%s': %s", o.Key, suggestion(o.Key, known))

@@ -168,7 +168,7 @@ func (c timeCase) start(t *testing.T, timeColumn string, o optimize.Options) *te
 	if strings.Contains(text, "latest") {
 		text = "WITH latest AS (" + latestView + ") " + text
 	}
-	plan, err := Query(text, nodes, dialect.SparkV1, o)
+	plan, err := Query(text, nodes, dialect.Spark, o)
 	if err != nil {
 		t.Fatalf("%s\n%v", text, err)
 	}

@@ -106,7 +106,7 @@ func TestTimeQueries(t *testing.T) {
 		{now + "SELECT n FROM c QUALIFY row_number() OVER (PARTITION BY k ORDER BY p) = 1", "FirstRow", "1 16 2"},
 		{now + "SELECT n FROM c QUALIFY row_number() OVER (PARTITION BY k ORDER BY p DESC) = 1", "FirstRow", "16 2 32"},
 	} {
-		for _, d := range []dialect.Dialect{dialect.SparkV1, dialect.Flink} {
+		for _, d := range []dialect.Dialect{dialect.Spark, dialect.Flink} {
 			text, nodes := withIntervals(c[0]), map[string]*plan.Node{}
 			for name, table := range clicks {
 				nodes[name] = table.node(t, name)
@@ -177,7 +177,7 @@ func TestWindowsOfProcessingTime(t *testing.T) {
 
 func TestUpdateModeShowsOpenWindows(t *testing.T) {
 	plan, err := Query(withIntervals("SELECT window_end, sum(n) FROM TABLE(TUMBLE(TABLE clicks, DESCRIPTOR(ts), 10s)) GROUP BY window_start, window_end"),
-		map[string]*plan.Node{"clicks": clicks["clicks"].node(t, "clicks")}, dialect.SparkV1, optimize.Options{Update: true})
+		map[string]*plan.Node{"clicks": clicks["clicks"].node(t, "clicks")}, dialect.Spark, optimize.Options{Update: true})
 	if err != nil {
 		t.Fatal(err)
 	}

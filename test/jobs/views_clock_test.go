@@ -18,7 +18,6 @@ import (
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/test/rig/cluster"
 )
@@ -52,8 +51,14 @@ func (b *clockBench) now() time.Time {
 	return time.Date(2026, 1, int(b.day.Load()), 0, 0, 0, 0, time.UTC)
 }
 
-// submit runs the query of the view, in a pack that is built without the lake.
+// submit runs the query of the view.
 func (b *clockBench) submit(query string, o sqljob.Options) {
+	b.t.Helper()
+	b.id = b.Submit(b.request(query, o))
+}
+
+// request returns what runs the query of the view, in a pack that is built without the lake.
+func (b *clockBench) request(query string, o sqljob.Options) node.RunRequest {
 	b.t.Helper()
 	o.Connectors = builtin.Connectors()
 	file := strings.ReplaceAll(files("planned.json", "json"), "${dir}", b.dir)
@@ -64,7 +69,7 @@ func (b *clockBench) submit(query string, o sqljob.Options) {
 	rig.Check(b.t, err)
 	path := filepath.Join(b.t.TempDir(), "job.wj")
 	rig.Check(b.t, jobfile.Pack(job, path, ""))
-	b.id = b.Submit(node.RunRequest{Pack: path, KeyGroups: 8, Parallelism: 2})
+	return node.RunRequest{Pack: path, KeyGroups: 8, Parallelism: 2}
 }
 
 func (b *clockBench) becomes(want string) {
@@ -155,22 +160,19 @@ func TestTimeFilterOverAFile(t *testing.T) {
 	b.hasNote(sqljob.StoppedClockNote("gold.v"))
 }
 
-// The job manager keeps a filter frozen, although a pack follows the clock, until the file consents.
-func TestFrozenFilterUntilConsent(t *testing.T) {
+// The job manager refuses a pack that would remove the rows of a view which has tested each once, until the file asks.
+func TestChangedTimeFilterNeedsConsent(t *testing.T) {
 	testenv.QuickPart(t, "sql")
 	t.Parallel()
 	b := newClockBench(t, 100*time.Millisecond)
 	const query = "SELECT id FROM visits WHERE ts > now();"
 	b.kafka.Send("visits", `{"id":1,"ts":"2200-01-01 00:00:00"}`, `{"id":2,"ts":"2240-01-01 00:00:00"}`)
-	b.day.Store(200 * 365) // between the two. A frozen filter reads the real time.
-	frozen := sqljob.Options{AppendReader: func(string) string { return "reader.sql" }}
-	b.submit(query, frozen)
+	b.day.Store(200 * 365) // between the two. A filter that tests each row once reads the real time.
+	b.submit(query, sqljob.Options{Dialect: "flink"})
 	b.becomes(`[{"id": 1} {"id": 2}]`)
-	b.submit(query+"-- edited", sqljob.Options{})
-	b.AwaitPhase(b.id, fsm.Running)
-	b.hasNote(streaming.FrozenFilterNote("gold.v"))
-	if b.Jobs.Live("job").Graph.HasClock() {
-		t.Fatal("the job follows the clock without consent")
+	_, err := b.Run(t.Context(), b.request(query, sqljob.Options{}))
+	if !strings.Contains(fmt.Sprint(err), "SET 'sql.time-filters' = 'arrival'") {
+		t.Fatalf("got %v, want a refusal with the setting", err)
 	}
 	b.submit(query+"SET 'sql.time-filters' = 'continuous';", sqljob.Options{})
 	b.becomes(`[{"id": 2}]`)

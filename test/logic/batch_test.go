@@ -45,7 +45,7 @@ func (b *batch) close() {
 }
 
 func newSession(t *testing.T, lake, dialect string, warn func(string)) *sql.Session {
-	params := map[string]string{"n": "2", "name": "x' OR 1=1 --"} // for released_update.logic
+	params := map[string]string{"n": "2", "name": "x' OR 1=1 --"} // for update.logic
 	o := sql.Options{Lake: lake, Dialect: dialect, Threads: 1, Params: params}
 	o.External.Warn = warn
 	s, err := sql.New(t.Context(), o)

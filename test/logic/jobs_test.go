@@ -130,15 +130,13 @@ func (j jobs) flow(c *suite.Case, step object) suite.Answer {
 		"flow": "logic", "sources": sources, "steps": []object{step, {"name": "last", "select": object{"k": "'k'"}}},
 		"sink": object{"kafka": object{"topic": "answer", "key": "k"}},
 	}
-	if c.Dialect != "flow" {
-		file["dialect"] = c.Dialect
-	}
+	file["dialect"] = c.Dialect
 	if !hasDefaults(c) {
 		file["ansi"], file["time_zone"] = !c.NonANSI, c.Zone
 	}
 	text, err := json.Marshal(file) // JSON is YAML.
 	must(j.t, err)
-	f, err := flowjob.Parse(connectors, "flow.yaml", text)
+	f, err := flowjob.Open(connectors, "flow.yaml", text) // only a stored text can have the dialect flow
 	if err != nil {
 		return suite.Failure(suite.Analysis, err)
 	}

@@ -94,7 +94,7 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 // provide is lendBroker for a job that is submitted through the REST API. It leaves the jobs of projects to their
 // declarations, and a pack with a mistake to the submission, which reports it.
 func (d *dev) provide(ctx context.Context, req *api.JobRequest, replaced string) error {
-	job, _ := jobfile.OpenPackToRun(builtin.Connectors(), req.Pack)
+	job, _ := jobfile.OpenPack(builtin.Connectors(), req.Pack)
 	if job == nil {
 		return nil
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/change"
-	"github.com/weirstream/weir/project/sqljob"
 )
 
 func planCommand(c *client.Conn) *cobra.Command {
@@ -87,7 +86,7 @@ func printNodes(w io.Writer, p *jobmanager.Preview) {
 		fmt.Fprintln(w, "unchanged: all outputs keep their state")
 	}
 	for _, n := range p.Nodes {
-		if n.Node == sqljob.DialectNode || p.Changes == nil && changes { // an older job manager tells only this
+		if p.Changes == nil && changes { // an older job manager tells only this
 			fmt.Fprintf(w, "%s\t%s\t%s\n", n.Node, n.Fate, n.Why)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
@@ -59,7 +60,7 @@ func ViewText(v *catalog.View) (string, error) {
 		return "", fmt.Errorf("it has the dialect %s", v.Dialect)
 	}
 	if v.SQL != "" {
-		return v.SQL, nil
+		return migrate.ViewSQL(v.SQL), nil
 	}
 	if strings.Contains(v.Spark, `\`) {
 		return "", errors.New("it is Spark's, with a backslash in a text: CREATE OR REPLACE VIEW here says the same without")

@@ -12,14 +12,17 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
@@ -192,6 +195,27 @@ func (r *refresh) run(ctx context.Context, q *syntax.Query) (*duck.Rows, error) 
 	if err != nil {
 		return nil, err
 	}
+	if casts := r.keptTypes(printed.Columns); casts != nil {
+		text.Text = fmt.Sprintf("SELECT * REPLACE (%s) FROM (%s\n)", strings.Join(casts, ", "), text.Text)
+	}
 	rows, err := r.m.db.Spool(ctx, text)
 	return rows, duck.CleanError(err)
+}
+
+// keptTypes returns the casts by which an unchanged view keeps a BIGINT column that its query now gives fewer bits, as
+// it does a rank. The readers of its table would stop at another type.
+func (r *refresh) keptTypes(columns []column.Field) (casts []string) {
+	if r.table == nil {
+		return nil
+	}
+	s := r.table.Latest()
+	was, _ := view.Describe(s.Protocol(), s.Metadata())
+	for _, f := range columns {
+		i, narrow := s.Schema().Index(f.Name), f.Type.Kind == column.KindInteger || f.Type.Kind == column.KindByte
+		if narrow && i >= 0 && s.Schema().Fields[i].Type.Kind == column.KindLong &&
+			migrate.SameQuery(was.Definition, viewscript.Redact(r.View.Definition)) {
+			casts = append(casts, fmt.Sprintf("CAST(%s AS BIGINT) AS %[1]s", sqltext.Ident(f.Name)))
+		}
+	}
+	return casts
 }

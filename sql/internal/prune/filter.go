@@ -255,7 +255,7 @@ func (b *filterBuilder) constant(e syntax.Expr, mayRead func(*syntax.Column) boo
 			is = is && mayRead != nil && mayRead(n)
 		case *syntax.Call:
 			name := sqltext.NameKey(n.Name)
-			known := dialect.InReleasedFlows(name) || slices.Contains(deterministic, name)
+			known := dialect.InDynamicTrees(name) || slices.Contains(deterministic, name)
 			is = is && (known || b.Deterministic != nil && b.Deterministic(n))
 		default:
 			is = false

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/coverage"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -220,6 +221,10 @@ func (v *verifier) open(ctx context.Context) (err error) {
 		return cannot("its job has not committed a result yet")
 	}
 	v.behavior = replay.Examine(v.View.Node)
+	if v.View.Node.Op.(plan.Materialize).Fingerprint != v.info.Fingerprint &&
+		migrate.MayHaveOtherValues(v.info.Definition) {
+		v.behavior.Doubt = cmp.Or(v.behavior.Doubt, "its job runs a stored plan that its definition no longer gives")
+	}
 	if v.watermark = math.MinInt64 / 2; record.Watermark != nil {
 		v.watermark = max(v.watermark, *record.Watermark)
 	}

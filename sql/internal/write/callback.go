@@ -17,7 +17,6 @@ type evaluated struct {
 	tree      syntax.Expr // reads the columns of schema
 	schema    column.Schema
 	arguments []syntax.Expr // one for each column
-	params    map[string]column.Scalar
 }
 
 // argument adds an argument, whose type the caller must set, and returns the column that stands for it.
@@ -27,10 +26,9 @@ func (e *evaluated) argument(x syntax.Expr) syntax.Expr {
 	return &syntax.Column{Name: syntax.NewName(name)}
 }
 
-// callback returns the call by which DuckDB gets the value of an expression in a dialect. to, which may be nil, is the
-// type of the column that gets the value.
-func (d *dml) callback(e *evaluated, meaning dialect.Dialect, to *column.Type) (syntax.Expr, error) {
-	scope := dialect.Scope{Dialect: meaning, Records: &dialect.Records{Parameters: e.params}}
+// callback returns the call by which DuckDB gets the value of an expression.
+func (d *dml) callback(e *evaluated) (syntax.Expr, error) {
+	scope := dialect.Scope{Dialect: dialect.Flow, Records: new(dialect.Records)}
 	bound, err := scope.Expr(e.tree, &e.schema)
 	if err != nil {
 		return nil, err
@@ -40,10 +38,7 @@ func (d *dml) callback(e *evaluated, meaning dialect.Dialect, to *column.Type) (
 		return nil, err
 	}
 	result := program.Type()
-	if result == nil || result.IsVoid() || result.IsVariant() || to != nil && !to.Primitive() {
-		result = to
-	}
-	if result == nil || result.IsInterval() || bound.Volatile() {
+	if result == nil || result.IsVoid() || result.IsVariant() || result.IsInterval() || bound.Volatile() {
 		return nil, errors.ErrUnsupported
 	}
 	c := &ducksql.Callback{Arguments: &e.schema, Result: result}

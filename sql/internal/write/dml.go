@@ -50,7 +50,6 @@ type dml struct {
 	reads   map[string]bool // the names in expressions, in lower case; nil if any column may be read
 	tables  bool            // the statement reads others than its target and source
 	temps   []string        // files to delete at the end
-	legacy  legacyRun
 
 	callbacks map[string]bool // the functions by which DuckDB calls what the method callback has made
 }
@@ -65,7 +64,6 @@ type clause struct {
 // ChangeRows runs an UPDATE, DELETE or MERGE.
 func (w *Writer) ChangeRows(ctx context.Context, f *stmt.Fragment, st syntax.Statement, out result.Output) error {
 	var table syntax.Name
-	most := fallbackInClauses
 	var run func(*dml) (*deltalake.Metrics, error)
 	switch st := st.(type) {
 	case *syntax.Update:
@@ -74,29 +72,24 @@ func (w *Writer) ChangeRows(ctx context.Context, f *stmt.Fragment, st syntax.Sta
 		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.delete(ctx, st) }
 	case *syntax.Merge:
 		table, run = st.Table, func(d *dml) (*deltalake.Metrics, error) { return d.merge(ctx, st) }
-		most = fallbackInJoin
 	default:
 		return fmt.Errorf("a %T changes no rows", st)
 	}
-	if f.Spark {
-		most = noFallback
+	name, t, err := w.session.Target(ctx, f, table, catalog.Modify, catalog.Select)
+	if err != nil {
+		return err
 	}
-	once := func(with fallback) error {
-		name, t, err := w.session.Target(ctx, f, table, catalog.Modify, catalog.Select)
-		if err != nil {
-			return err
-		}
-		d := w.newDML(f, name, t, st)
-		d.legacy.fallback = with
-		defer d.close()
-		m, err := run(d)
-		if err != nil {
-			return fmt.Errorf("table %s: %w", name, err)
-		}
-		result.SendReport(out, result.Report{Metrics: m})
-		return out.Done(result.WithWarnings(told(name, m), d.warnings), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
+	d := w.newDML(f, name, t, st)
+	defer d.close()
+	m, err := run(d)
+	if err != nil && !f.Spark {
+		err = d.withCastAdvice(st, err)
 	}
-	return withFallbacks(most, once)
+	if err != nil {
+		return fmt.Errorf("table %s: %w", name, err)
+	}
+	result.SendReport(out, result.Report{Metrics: m})
+	return out.Done(result.WithWarnings(told(name, m), d.warnings), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
 }
 
 func (w *Writer) newDML(f *stmt.Fragment, name string, t *deltalake.Table, st syntax.Node) *dml {
@@ -129,7 +122,7 @@ func (d *dml) begin(with *syntax.With, alias syntax.Ident, others []syntax.Table
 
 func (d *dml) update(ctx context.Context, st *syntax.Update) (*deltalake.Metrics, error) {
 	d.begin(st.With, st.Alias, st.From)
-	in := d.binderWithFallback(fallbackInClauses, d.target)
+	in := d.binder(d.target)
 	where, err := in.bind(ctx, st.Where)
 	if err != nil {
 		return nil, err
@@ -147,7 +140,7 @@ func (d *dml) update(ctx context.Context, st *syntax.Update) (*deltalake.Metrics
 
 func (d *dml) delete(ctx context.Context, st *syntax.Delete) (*deltalake.Metrics, error) {
 	d.begin(st.With, st.Alias, st.Using)
-	where, err := d.binderWithFallback(fallbackInClauses, d.target).bind(ctx, st.Where)
+	where, err := d.binder(d.target).bind(ctx, st.Where)
 	if err != nil {
 		return nil, err
 	}
@@ -253,7 +246,6 @@ func (d *dml) commit(ctx context.Context, operation string, parameters map[strin
 		return nil, err
 	}
 	defer rows.Drop()
-	d.compareReleases(ctx)
 	rows.Retype(d.schema.Fields)
 	return d.table.ChangeRows(ctx, deltalake.RowChanges{
 		Operation: operation, Parameters: parameters, Actions: d.actions, Rows: rows.All, Adds: d.adds,

@@ -26,11 +26,11 @@ func (d *dml) merge(ctx context.Context, st *syntax.Merge) (*deltalake.Metrics, 
 		return nil, err
 	}
 	scopes := map[syntax.Match]binder{
-		syntax.Matched:            d.binderWithFallback(fallbackInClauses, d.target, d.source),
-		syntax.NotMatched:         d.binderWithFallback(fallbackInClauses, d.source),
-		syntax.NotMatchedBySource: d.binderWithFallback(fallbackInClauses, d.target),
+		syntax.Matched:            d.binder(d.target, d.source),
+		syntax.NotMatched:         d.binder(d.source),
+		syntax.NotMatchedBySource: d.binder(d.target),
 	}
-	on, err := d.binderWithFallback(fallbackInJoin, d.target, d.source).bind(ctx, st.On)
+	on, err := d.binder(d.target, d.source).bind(ctx, st.On)
 	if err != nil {
 		return nil, err
 	}

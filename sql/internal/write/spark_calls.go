@@ -246,7 +246,7 @@ var onlyDuckDB = strings.Fields(`dayofweek weekday regexp_replace regexp_extract
 	if greatest least mod nullif`)
 
 // epochConversions depend on the time zone even if they neither take nor return a timestamp. Such a call is not refused,
-// because releases have run it, and the zone cancels out in from_unixtime(unix_timestamp(text, a), b).
+// because the zone cancels out in from_unixtime(unix_timestamp(text, a), b).
 var epochConversions = strings.Fields(`from_unixtime unix_timestamp to_unix_timestamp
 	unix_seconds unix_millis unix_micros`)
 
@@ -284,7 +284,7 @@ func (r *callRewriter) fromCatalog(ctx context.Context, name string, c *syntax.C
 			warning = inUTC
 		}
 	}
-	as, err := d.callback(e, dialect.Flow, nil)
+	as, err := d.callback(e)
 	if err != nil {
 		return c, nil //nolint:nilerr // DuckDB's refusal stands
 	}

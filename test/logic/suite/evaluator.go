@@ -18,7 +18,7 @@ const DynamicType = "dynamic"
 // Evaluator returns the place that only binds and evaluates expressions. It also takes a SELECT of constants.
 func Evaluator() Place {
 	return Place{Name: "evaluator", Run: evaluate, Applies: func(c *Case) bool {
-		dialects := []string{"spark", "spark-v1", "flink", "flow", "expr"}
+		dialects := []string{"spark", "flink", "flow", "expr"}
 		return slices.Contains(dialects, c.Dialect) && (c.Kind == Expr || constantItems(c) != nil)
 	}}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // forms has expressions of each kind: Integer, Decimal, X for double, String, Boolean, Timestamp and K for a small
-// integer. $I stands for an integer, and so on. TestReleasedTrees pins their trees, so they must not change.
+// integer. $I stands for an integer, and so on.
 var forms = map[byte][]string{
 	'I': {
 		"i", "l", "$K", "($I + $I)", "($I - $K)", "($I * $K)", "($I / j)", "MOD($I, j)", "ABS($I)",
