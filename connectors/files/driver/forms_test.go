@@ -161,7 +161,7 @@ func TestForms(t *testing.T) {
 		{"two files joined, as DOS ends them", "csv", plain + "\ufeff" + strings.Split(plain, "\n")[0] + "\n\x1a", nil, both},
 		{"a database's null", "csv", strings.Replace(plain, "13,", `13,\N`, 1), nil, both},
 		{"no header", "csv", strings.Join(strings.SplitAfter(plain, "\n")[1:], ""), nil, both},
-		{"which day", "csv", "id,city,price,at,note\n1,a,1,03/04/2026,\n", nil, `line 2: cannot decode the line as driver.sale: column at: "03/04/2026" is no time such as 2026-01-31T12:00:00Z: it has the day or the month first: in CSV, set dates to day-first or month-first`},
+		{"which day", "csv", "id,city,price,at,note\n1,a,1,03/04/2026,\n", nil, `line 2: cannot decode the line as driver.sale: column at: "03/04/2026" is no time such as 2026-01-31T12:00:00Z: it has the day or the month first: in CSV, set dates to day-first or month-first; otherwise read it as a string, and call to_date or to_timestamp with a pattern`},
 		{"which day, told", "csv", "id,city,price,at,note\n1,a,1,03/04/2026,\n", []string{"dates", "month-first"}, "1 a 1 2026-03-04T00:00:00Z -"},
 		{"seconds or more", "csv", "id,city,price,at,note\n1,a,1,1769860800,\n", nil, `column at: "1769860800" may be a time in several ways: give its field the tag seconds, millis or micros, or write it as 2026-01-31T12:00:00Z`},
 		{"microseconds", "csv", "1,a,1,1769860800000000,\n", nil, "1 a 1 2026-01-31T12:00:00Z -"},
