@@ -252,6 +252,6 @@ func TestFileWritesToABucket(t *testing.T) {
 func TestOwnCSVReadsBack(t *testing.T) {
 	_, s := bothDialects(t)
 	play(t, s, `insert overwrite directory 'DIR/out' using csv options (header 'true') select 'C:\\a,b' as path
-		select length(path) from read_files('DIR/out', format => 'csv') => 6
+		select length(path) from read_files('DIR/out') => 6
 		select length(_c0) from csv.´DIR/out´ where _c0 <> 'path' => 6`)
 }

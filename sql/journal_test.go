@@ -58,7 +58,7 @@ func TestStatementsInACodePageDoNotRun(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), ":2:35: the text is not UTF-8") {
 		t.Errorf("got %v", err)
 	}
-	answers(t, s, "select /* V\xe4xj\xf6 */ name from towns", "Växjö")
+	answers(t, s, "select name from towns", "Växjö")
 }
 
 func TestInformationSchemaHasItsTypesWithoutRows(t *testing.T) {

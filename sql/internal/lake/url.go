@@ -15,7 +15,7 @@ var neededEscapes = strings.NewReplacer("%23", "", "%25", "", "%3F", "", "%3f", 
 // as s3://b/xA.
 func (l *Lake) WarnOfURL(at string) {
 	u, err := url.Parse(at)
-	if err != nil || u.Scheme == "file" || !strings.Contains(at, "://") { // opening it reports the error
+	if err != nil || u.Scheme == "file" || !strings.Contains(at, "://") || strings.Contains(at, "#") { // opening it reports the error
 		return
 	}
 	written, _, hasOptions := strings.Cut(at, "?")
