@@ -129,6 +129,8 @@ type Checkpoints struct {
 // CancelParams are the parameters of CancelJob.
 type CancelParams struct {
 	Mode string `query:"mode" enum:"cancel" doc:"As in Flink."`
+
+	DeleteCheckpoints bool `query:"delete_checkpoints" doc:"Also delete its checkpoints. The job may have ended."`
 }
 
 // RescaleParams are the parameters of RescaleJob.
@@ -194,9 +196,15 @@ func (c *Client) RestoreJob(ctx context.Context, job string, r RestoreRequest) (
 	return call[JobRef](ctx, c, to("POST", "/jobs/{}/restore", job).withBody(r))
 }
 
-// CancelJob stops a job at once, without a savepoint.
+// CancelJob stops a job at once, without a savepoint. It keeps the checkpoints.
 func (c *Client) CancelJob(ctx context.Context, job string) (JobRef, error) {
-	return call[JobRef](ctx, c, to("PATCH", "/jobs/{}", job).withQuery(CancelParams{"cancel"}))
+	return call[JobRef](ctx, c, to("PATCH", "/jobs/{}", job).withQuery(CancelParams{Mode: "cancel"}))
+}
+
+// DeleteCheckpoints cancels a job unless it has ended, and deletes its checkpoints. It can then only start from
+// scratch or from a savepoint.
+func (c *Client) DeleteCheckpoints(ctx context.Context, job string) (JobRef, error) {
+	return call[JobRef](ctx, c, to("PATCH", "/jobs/{}", job).withQuery(CancelParams{"cancel", true}))
 }
 
 // RenewLease keeps a job with the option lease alive.

@@ -94,7 +94,7 @@ func newestJobs(all []*fsm.Job) []*fsm.Job {
 	return slices.DeleteFunc(all, func(j *fsm.Job) bool { return newest[j.Pipeline] != j })
 }
 
-// isFinal reports whether a job has ended in a way from which it cannot resume.
+// isFinal reports whether a job was ended for good, as far as its readers can tell.
 func isFinal(j *fsm.Job) bool { return j.Phase == fsm.Canceled || j.Phase == fsm.Finished && j.Drain }
 
 // describe returns the views in a graph of a job, or nil if the job takes no part in rounds. The jobs of DAG tasks run

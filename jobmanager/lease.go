@@ -129,7 +129,7 @@ func (m *Manager) endLease(ctx context.Context, id dataflow.JobID) error {
 		if j == nil || j.Phase.Terminal() {
 			return nil
 		}
-		if j.Phase == fsm.Running && j.Options.RetainOnCancel { // otherwise a checkpoint would not be kept
+		if j.Phase == fsm.Running && !j.Options.Temporary() { // otherwise a checkpoint would not be kept
 			grace, cancel := context.WithTimeout(ctx, releaseGrace)
 			defer cancel()
 			if m.Rest(grace, id) == nil {

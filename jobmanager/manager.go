@@ -332,13 +332,12 @@ func (m *Manager) driver(id dataflow.JobID) (*driver, error) {
 	return d, nil
 }
 
-// Cancel stops a job without a savepoint. Its own checkpoints are dropped, unless it retains them or they may have
-// unpublished output (job/cancel.go). Those of earlier jobs of its pipeline stay, even the one that it resumed from.
+// Cancel stops a job without a savepoint. The pipeline's next job resumes from its last checkpoint (job/cancel.go).
 func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 	m.wakeIfAwaiting(id)
 	_, err := m.askDriver(ctx, id, func(id int) job.Event { return job.Cancel{ID: id} })
 	if err == nil {
-		m.releaseCanceled(ctx, id)
+		m.releaseEnded(ctx, id)
 	}
 	return err
 }

@@ -156,6 +156,9 @@ func TestEnds(t *testing.T) {
 		if err := b.Cancel(ctx, id); err != nil {
 			t.Fatal(err)
 		}
+		if err := b.DeleteCheckpoints(ctx, id); err != nil {
+			t.Fatal(err)
+		}
 		if i = b.phase(id, time.Minute, fsm.Canceled); !slices.Equal(epochsOf(i), []dataflow.Epoch{mine.Epoch}) {
 			t.Errorf("a cancelled job keeps %+v", i.Epochs)
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // This file releases what external systems retain for a job's sources. An input such as a Delta table keeps old data
-// for the sources that read it. A source is released when it was removed by an upgrade, or its job was cancelled.
+// for the sources that read it. A source is released when it was removed by an upgrade, or its checkpoints were deleted.
 //
 // Invariant: a source is released only when nothing can resume it any more. It must be in neither the job nor a kept
 // checkpoint or savepoint, and the journal in the checkpoint store must already say so. Releasing only saves space:
@@ -77,17 +77,17 @@ func (d *driver) releaseRemoved(ctx context.Context, p *fsm.Pipeline, kept map[s
 	}
 }
 
-// releaseCanceled releases the sources of a cancelled job whose pipeline has nothing to resume from.
-func (m *Manager) releaseCanceled(ctx context.Context, id dataflow.JobID) {
+// releaseEnded releases the sources of an ended job whose pipeline has nothing to resume from.
+func (m *Manager) releaseEnded(ctx context.Context, id dataflow.JobID) {
 	j := m.machine.job(id)
-	if m.opts.Release == nil || j == nil || j.Phase != fsm.Canceled {
+	if m.opts.Release == nil || j == nil || !j.Phase.Terminal() {
 		return
 	}
 	p := m.machine.pipeline(j.Pipeline)
 	if p == nil || p.Job != "" || p.Latest() != nil {
 		return
 	}
-	// Unless the journal has the cancel, a recovery resumes the job, or another cluster already runs it.
+	// Unless the journal has its end, a recovery resumes the job, or another cluster already runs it.
 	if m.journals.Pipeline(j.Pipeline).Record(ctx) == nil {
 		m.opts.Release(ctx, j)
 	}

@@ -79,17 +79,18 @@ func TestASavepointKeepsARemovedSource(t *testing.T) {
 	})
 }
 
-func TestACancelReleasesOnlyIfTheJournalHasIt(t *testing.T) {
+func TestDeletedCheckpointsReleaseOnlyIfTheJournalHasIt(t *testing.T) {
 	for down, want := range map[bool][]dataflow.OperatorID{false: {"in"}, true: nil} {
 		bubble(t, func(b *bench) {
 			releases := b.watchReleases()
 			id := b.runWithSource("in")
-			b.faulty.Down(down)
 			if err := b.Cancel(b.t.Context(), id); err != nil {
 				b.t.Fatal(err)
 			}
-			if left := b.replica.pipeline("p").Epochs; len(left) > 0 {
-				b.t.Fatalf("the cancel has left %v", left)
+			releases(0) // the next job resumes its source
+			b.faulty.Down(down)
+			if err := b.DeleteCheckpoints(b.t.Context(), id); (err != nil) != down {
+				b.t.Fatal(err)
 			}
 			releases(0, want...)
 		})

@@ -64,7 +64,7 @@ func failFirst(n *node, m control.Message) bool {
 }
 
 // A job that is cancelled keeps what it resumed from: complete epochs of the job before
-// whose output is not committed are committed by the next one. What is its own goes.
+// whose output is not committed are committed by the next one. Its own stay too.
 func TestCancelKeepsWhatWasResumed(t *testing.T) {
 	bubble(t, func(b *bench) {
 		ctx, on := context.Background(), false
@@ -88,8 +88,8 @@ func TestCancelKeepsWhatWasResumed(t *testing.T) {
 		if err := b.Cancel(ctx, id); err != nil {
 			t.Fatal(err)
 		}
-		if i := b.phase(id, time.Minute, fsm.Canceled); latest(i) > i.After {
-			t.Errorf("epochs %v are left, those after %d were the job's own", epochsOf(i), i.After)
+		if i := b.phase(id, time.Minute, fsm.Canceled); latest(i) <= i.After {
+			t.Errorf("epochs %v are left, and none of the job's own after %d", epochsOf(i), i.After)
 		}
 	})
 }
@@ -279,8 +279,7 @@ func TestCloseIsPrompt(t *testing.T) {
 	})
 }
 
-// A job whose job manager dies while it is being cancelled stays cancelled: its
-// checkpoints may be given up already, and a next attempt would begin afresh.
+// A job whose job manager dies while it is being cancelled stays cancelled.
 func TestCancelGoesOn(t *testing.T) {
 	bubble(t, func(b *bench) {
 		id := b.submit(b.submission())
@@ -299,8 +298,8 @@ func TestCancelGoesOn(t *testing.T) {
 			t.Error("the job manager that died said that the job is cancelled")
 		}
 		b.hooked(nil)
-		if i := b.phase(id, time.Minute, fsm.Canceled); len(i.Epochs) > 0 {
-			t.Errorf("epochs %v are left", epochsOf(i))
+		if i := b.phase(id, time.Minute, fsm.Canceled); len(i.Epochs) == 0 {
+			t.Error("its checkpoints are gone")
 		}
 		if n := len(seen[control.Deploy](b.node)); n != deploys {
 			t.Errorf("it was deployed %d times more", n-deploys)
@@ -364,6 +363,9 @@ func TestFresh(t *testing.T) {
 			t.Errorf("it says that it goes on from %v, want savepoint %d", i.Resumed, ref.Epoch)
 		}
 		if err := b.Cancel(context.Background(), id); err != nil {
+			t.Fatal(err)
+		}
+		if err := b.DeleteCheckpoints(context.Background(), id); err != nil {
 			t.Fatal(err)
 		}
 		s := b.submission()

@@ -147,7 +147,11 @@ func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline
 	if from == nil && s.MustResume {
 		return nil, notFound("pipeline %q has no checkpoint in this cluster's checkpoint store", s.Pipeline)
 	}
-	if from != nil {
+	if from == nil {
+		if err := m.checkStartFromScratch(&s); err != nil {
+			return nil, err
+		}
+	} else {
 		j.SkipState = s.SkipState || hasDroppedState(m.machine.job(s.Replaces), from)
 		if err := s.checkRestore(from, &plan, j.SkipState); err != nil {
 			return nil, err

@@ -32,7 +32,7 @@ func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreReques
 	case !last.Phase.Terminal():
 		return "", api.Errorf(api.Conflict, "%s is %s as %s: stop it first, with weir stop %[1]s", last.Pipeline, last.Phase, last.ID)
 	case req.Savepoint == "" && c.Jobs.LostCheckpoints(last.Pipeline):
-		return "", fmt.Errorf("the checkpoints of %s are deleted, as after weir cancel: name a savepoint to restore, or start it from scratch with weir run --fresh%s", last.Pipeline, spec.FreshLoses)
+		return "", fmt.Errorf("the checkpoints of %s are deleted: name a savepoint to restore, or start it from scratch with weir run --fresh%s", last.Pipeline, spec.FreshLoses)
 	}
 	kept, err := c.packs.PathOf(ctx, last)
 	if err != nil {

@@ -162,9 +162,6 @@ func (p *planner) planRemovals() error {
 				s.Loses = []string{"it stops, and its outputs are no longer updated; they stay, and so does its last checkpoint"}
 				s.waits = p.earlierWaits(r.Name)
 			}
-			if s.live && isFailing(j) {
-				s.Loses = append(s.Loses, "it is failing: if it cannot take a savepoint, it is cancelled and loses its state")
-			}
 			s.Datasets = removedOutputs(r.Outputs, nil)
 		default:
 			s.Refused = "a newer weir has applied it: use that version"

@@ -139,13 +139,17 @@ func (s *server) rebuildTables(r *http.Request, req api.RebuildRequest) (api.Reb
 	return s.cluster.Rebuilds.Rebuild(r.Context(), r.PathValue("id"), req)
 }
 
-func (s *server) cancelJob(r *http.Request, _ api.CancelParams) (api.JobRef, error) {
+func (s *server) cancelJob(r *http.Request, p api.CancelParams) (api.JobRef, error) {
 	i, err := s.job(r)
 	if err == nil {
 		err = s.cluster.Erasures().CheckCancel(r.Context(), i.Pipeline)
 	}
-	if err == nil {
+	if err == nil && !(p.DeleteCheckpoints && i.Phase.Terminal()) {
 		err = s.jobs.Cancel(r.Context(), i.ID)
+	}
+	if err == nil && p.DeleteCheckpoints {
+		note(r, "delete_checkpoints", "true")
+		err = s.jobs.DeleteCheckpoints(r.Context(), i.ID)
 	}
 	return api.JobRef{Job: i.ID}, err
 }

@@ -99,7 +99,7 @@ func TestGraphSharedTable(t *testing.T) {
 	// A writer that starts from scratch leaves the rows of those that are stopped.
 	r.ok("stop", "a")
 	r.ok("stop", "z")
-	r.ok("cancel", "load")
+	r.ok("cancel", "load", "--delete-checkpoints")
 	r.says("the job a has written to raw are deleted", r.apply("--dry-run", "--lose-history", "raw")...)
 	r.applies("load!", "--select", "load")
 	r.has("raw", others+"id:1 v:10, id:1 v:10, id:2 v:20, id:2 v:20, id:3 v:30, id:3 v:30")

@@ -182,7 +182,8 @@ func TestGraphFromAnyState(t *testing.T) {
 		want          string
 	}{
 		{"stopped", "stop", false, "load total"},
-		{"cancelled", "cancel", false, "load! total"},
+		{"cancelled", "cancel", false, "load total"},
+		{"without checkpoints", "cancel --delete-checkpoints", false, "load! total"},
 		{"drained", "stop --drain", false, "load! total"},
 		{"stopped and forgotten", "stop", true, "load total"},
 	} {
@@ -215,7 +216,7 @@ func TestGraphCancelledAfterRetention(t *testing.T) {
 	r.define("a", "SELECT id FROM src")
 	r.applies("a")
 	r.has("a", "id:1, id:2")
-	r.ok("cancel", "a")
+	r.ok("cancel", "a", "--delete-checkpoints")
 	r.expire()
 	r.rejects("--lose-history a")
 	r.applies("a", "--lose-history", "a")

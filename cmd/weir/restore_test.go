@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"testing"
@@ -41,8 +42,30 @@ func TestRestore(t *testing.T) {
 	other := newIDFlow(t)
 	c.ok("run", other.file, "--name", "other")
 	c.ok("checkpoint", "other")
-	c.ok("cancel", "other")
+	c.ok("cancel", "other", "--delete-checkpoints")
 	c.refuses("the checkpoints of other are deleted", "restore", "other")
+}
+
+// A cancelled job that starts again repeats no output. Without its checkpoints, it starts only if the user says so.
+func TestCancelThenRunRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	c, f := startGuarded(t, node.Options{}), newIDFlow(t)
+	c.ok("run", f.file, "-d")
+	f.feed(c, 1, 5)
+	c.ok("cancel", "ids")
+	c.ok("run", f.file, "-d")
+	f.feed(c, 6, 8)
+	c.ok("cancel", "ids")
+	if rows := bytes.Count(f.output(t), []byte("\n")); rows != 8 {
+		t.Errorf("the output has %d rows, want 8", rows)
+	}
+
+	c.ok("cancel", "ids", "--delete-checkpoints")
+	if left := must(c.Jobs.Job("ids")).Epochs; len(left) > 0 {
+		t.Errorf("these checkpoints are left: %+v", left)
+	}
+	c.refuses("would write all its output again", "run", f.file, "-d")
+	c.ok("run", f.file, "-d", "--fresh")
 }
 
 // A Go job is restored, and so is an SQL job whose plan was derived from an earlier version.

@@ -104,7 +104,7 @@ func (p Phase) Terminal() bool { return p == Canceled || p == Failed || p == Fin
 type JobOptions struct {
 	Checkpoint     CheckpointOptions `json:"checkpoint"`
 	Retain         int               `json:"retain,omitempty"`           // completed checkpoints kept; 2
-	RetainOnCancel bool              `json:"retain_on_cancel,omitempty"` // keep checkpoints when the job is cancelled
+	RetainOnCancel bool              `json:"retain_on_cancel,omitempty"` // see Temporary
 	MaxRestarts    int               `json:"max_restarts,omitempty"`     // 0: no limit; -1: none
 	Restart        Restart           `json:"restart,omitzero"`
 
@@ -151,3 +151,7 @@ type EpochRecord struct {
 	// PinnedUntil is how long it is kept because it has the state of lost history, or 0.
 	PinnedUntil int64 `json:"pinned_until_us,omitempty"`
 }
+
+// Temporary reports whether the job's checkpoints are deleted when it is cancelled. That is so only for a job that
+// belongs to a client which has nowhere to resume it from, such as a PySpark stream without a checkpoint location.
+func (o JobOptions) Temporary() bool { return o.Lease != 0 && !o.RetainOnCancel }

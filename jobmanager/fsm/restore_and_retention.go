@@ -104,9 +104,9 @@ func (p *Pipeline) Uncommitted(j *Job, avoid map[dataflow.Epoch]bool) (out []che
 	return out
 }
 
-// Own returns the checkpoints that are dropped when j is cancelled. Savepoints stay, and so do uncommitted epochs
-// before a savepoint, whose output must be committed first. Checkpoints of earlier jobs also stay, even the one that j
-// resumed from.
+// Own returns the checkpoints that are dropped when j is temporary and cancelled. Savepoints stay, and so do
+// uncommitted epochs before a savepoint, whose output must be committed first. Checkpoints of earlier jobs also stay,
+// even the one that j resumed from.
 func (p *Pipeline) Own(j *Job) (out []dataflow.Epoch) {
 	var saved dataflow.Epoch
 	for _, rec := range p.Epochs {

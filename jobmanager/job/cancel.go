@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// This file is the part of the stopper (stop.go) that cancels a job. A cancel takes no savepoint, and normally deletes
-// the job's checkpoints.
+// This file is the part of the stopper (stop.go) that cancels a job. A cancel takes no savepoint. It keeps the job's
+// checkpoints, so that the next job repeats no output. Only those of a temporary job, which nobody resumes, are deleted.
 //
 // Invariant: a cancel does not delete a checkpoint whose output is unpublished, unless the newest one is Final, from
 // which no job resumes. Some sources delete or acknowledge their input when a checkpoint is complete, so that output
@@ -23,7 +23,7 @@ import (
 const cancelGrace = 15 * time.Second
 
 // keptOnCancel is the reason of a job that was cancelled before its sinks had published everything.
-const keptOnCancel = "its checkpoints are kept because they may have unpublished output: weir run publishes it"
+const keptOnCancel = "its checkpoints may have unpublished output: weir run publishes it"
 
 // A cancellation is a cancel that waits for the sinks.
 type cancellation struct {
@@ -85,8 +85,8 @@ func (s *stopper) preferCancel(o outcome) outcome {
 	return cancel
 }
 
-// dropCheckpointsOnCancel drops the checkpoints of a cancelled job, unless its options retain them or they may have
-// unpublished output. In the latter case it says so in the outcome's reason.
+// dropCheckpointsOnCancel drops the checkpoints of a cancelled job, if it is temporary and they have no
+// unpublished output. If they may have some, it says so in the outcome's reason.
 func dropCheckpointsOnCancel(e *env, o *outcome) {
 	own := e.pipe.Own(e.job)
 	if len(own) == 0 {
@@ -99,7 +99,7 @@ func dropCheckpointsOnCancel(e *env, o *outcome) {
 	switch {
 	case unpublished && e.pipe.Latest().Kind != checkpoint.Final && !failpoint.Off(failpoint.Publish):
 		o.reason = keptOnCancel
-	case !e.job.Options.RetainOnCancel:
+	case e.job.Options.Temporary():
 		e.propose(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: e.pipe.Name, Epochs: own, All: true}}, nil)
 	}
 }

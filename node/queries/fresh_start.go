@@ -23,7 +23,7 @@ func (q *Planner) WhyStateless(p dataflow.Pipeline) string {
 	case q.Jobs.Drained(p):
 		return "it was drained, or its input has ended"
 	case q.Jobs.LostCheckpoints(p), q.Jobs.Outdated(p):
-		return "it was cancelled, or its last checkpoint was deleted"
+		return "its last checkpoint was deleted"
 	}
 	return ""
 }

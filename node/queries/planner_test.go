@@ -45,9 +45,9 @@ func plannerOf(jobs fakeJobs, connectors ...spec.Spec) *Planner {
 
 func TestWhyStateless(t *testing.T) {
 	for want, jobs := range map[string]fakeJobs{
-		"":                 {last: &fsm.Job{Phase: fsm.Running}, lost: true},
-		"it was drained":   {last: &fsm.Job{Phase: fsm.Finished}, drained: true},
-		"it was cancelled": {last: &fsm.Job{Phase: fsm.Canceled}, lost: true},
+		"":                                {last: &fsm.Job{Phase: fsm.Running}, lost: true},
+		"it was drained":                  {last: &fsm.Job{Phase: fsm.Finished}, drained: true},
+		"its last checkpoint was deleted": {last: &fsm.Job{Phase: fsm.Canceled}, lost: true},
 	} {
 		if got, _, _ := strings.Cut(plannerOf(jobs).WhyStateless("p"), ","); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -83,7 +83,7 @@ func (c Context) instead(words string) string {
 		if c.Tables != nil { // which writes no row twice, and takes the readers along
 			return "weir rebuild " + strings.Join(c.Tables, " ")
 		}
-		return "weir cancel " + ShellWord(c.Job) + ", which deletes its state, and then " + run + " --fresh"
+		return "weir cancel " + ShellWord(c.Job) + ", and then " + run + " --fresh, which drops its state"
 	case "--allow-non-restored-state":
 		return "weir apply --yes"
 	case "--allow-lost-output to weir run":

@@ -25,8 +25,8 @@ func TestAdapt(t *testing.T) {
 	for _, tt := range []struct{ job, message, want string }{
 		{"view", "use weir run --fresh: stop", "use weir rebuild --env prod s.t: stop"},
 		{"mirror", "with --fresh",
-			"with weir cancel --env prod mirror, which deletes its state, and then " +
-				"weir run --env prod 'my jobs/mirror.sql' --fresh"},
+			"with weir cancel --env prod mirror, and then " +
+				"weir run --env prod 'my jobs/mirror.sql' --fresh, which drops its state"},
 		{"out", "weir run -n --allow-lost-output", "weir run --env prod 'my jobs/out.sql' -n --allow-lost-output"},
 		{"out", "--allow-non-restored-state accepts that", "weir apply --env prod --yes accepts that"},
 		{"out", "use weir upgrade, and weir run resumes", "use weir apply --env prod, and weir apply --env prod resumes"},

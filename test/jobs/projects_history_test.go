@@ -373,7 +373,7 @@ func TestOldLettersDoNotCountAfterAFreshStart(t *testing.T) {
 	p.apply()
 	p.send(`{"v": 1}`, `{"v": 1000}`, `{"v": "ten"}`)
 	old := p.letters("a", 2)
-	p.prod("cancel", "a")
+	p.prod("cancel", "a", "--delete-checkpoints")
 	p.Edit("a.sql", "TINYINT", "INT")
 	p.apply("--yes")
 	p.letters("a", 3)

@@ -76,7 +76,7 @@ func TestSparkReadsViews(t *testing.T) {
 	c.readBy([]string{filepath.Join(testenv.Root(t), "deploy/real/spark.sh"), "run"}, "spark", "silver", "gold", "unnamed")
 }
 
-func TestACancelledReaderLeavesNoNote(t *testing.T) {
+func TestAReaderWithoutCheckpointsLeavesNoNote(t *testing.T) {
 	testenv.QuickPart(t, "tables")
 	t.Parallel()
 	c := newCopyCluster(t, nil)
@@ -92,6 +92,7 @@ func TestACancelledReaderLeavesNoNote(t *testing.T) {
 	c.awaitCopy("silver")
 	c.Eventually("the reader's note", func() bool { return notes() > 0 })
 	c.cancel("silver")
+	rig.Check(t, c.Jobs.DeleteCheckpoints(t.Context(), c.Jobs.Last("silver").ID))
 	if n := notes(); n > 0 {
 		t.Errorf("%d notes are left", n)
 	}

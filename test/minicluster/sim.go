@@ -453,7 +453,8 @@ func (sh *shape) odds() map[objstore.Fault]float64 {
 }
 
 func (sh *shape) options() fsm.Options {
-	return fsm.Options{MaxRestarts: sh.restarts, Checkpoint: checkpoint.Options{MaxUnfinished: sh.unfinished, Interval: sh.interval, Timeout: 12 * time.Millisecond, RepeatCommit: 3 * time.Millisecond}}
+	// The lease makes the job temporary unless it has RetainOnCancel, so that a cancel drops checkpoints.
+	return fsm.Options{Lease: time.Hour, MaxRestarts: sh.restarts, Checkpoint: checkpoint.Options{MaxUnfinished: sh.unfinished, Interval: sh.interval, Timeout: 12 * time.Millisecond, RepeatCommit: 3 * time.Millisecond}}
 }
 
 const firstSource, secondSource dataflow.OperatorID = "in", "more"

@@ -15,26 +15,40 @@ import (
 )
 
 func cancelCommand(c *client.Conn) *cobra.Command {
-	return &cobra.Command{
+	var deletes bool
+	cmd := &cobra.Command{
 		Use: "cancel JOB", Short: "Stop a job immediately, without a savepoint", Args: cobra.ExactArgs(1),
-		Long: `Stops a job immediately and deletes its checkpoints, unless the job was run with --retain-on-cancel.
-Without them it cannot resume where it was. Use weir stop to stop a job with a savepoint.
+		Long: `Stops a job immediately. Its checkpoints stay, so the next weir run resumes from the last one, as after
+a failure, unless it has --fresh. Use weir stop to stop a job with a savepoint.
 
 Sinks first get up to 15 seconds to publish the rows of complete checkpoints. If they cannot, the
-checkpoints are kept, and the next weir run resumes from them and publishes the rows.`,
-		Example: `  weir cancel orders`,
+next weir run publishes the rows.`,
+		Example: `  weir cancel orders
+  weir cancel orders --delete-checkpoints    # it is not going to run again`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			v, err := c.API.CancelJob(cmd.Context(), args[0])
+			cancel := c.API.CancelJob
+			if deletes {
+				cancel = c.API.DeleteCheckpoints
+			}
+			v, err := cancel(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
+			phase := fsm.Canceled
 			j, err := c.Job(cmd.Context(), string(v.Job))
-			if err == nil && j.Reason != "" && len(j.Own()) > 0 {
+			switch {
+			case err != nil:
+			case deletes:
+				phase = j.Phase // it may have ended before
+			case j.Reason != "" && len(j.Own()) > 0:
 				c.Progress.Linef("%s: %s", v.Job, j.Reason)
 			}
-			return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, v.Job, fsm.Canceled) })
+			return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, v.Job, phase) })
 		},
 	}
+	cmd.Flags().BoolVar(&deletes, "delete-checkpoints", false,
+		"also delete the job's checkpoints, but not its savepoints; the job may have ended already")
+	return cmd
 }
 
 func stopCommand(c *client.Conn) *cobra.Command {

@@ -170,7 +170,7 @@ func addJobOptions(f *pflag.FlagSet, o *fsm.Options) {
 	f.DurationVar(&o.Checkpoint.CommitTimeout, "commit-timeout", 2*time.Minute, "fail the job if sinks cannot commit and block checkpoints for this long; negative means never, which is the default for flows and SQL jobs")
 	f.IntVar(&o.Checkpoint.Tolerable, "tolerable-failed-checkpoints", 0, "number of consecutive aborted checkpoints that do not fail the job; 0 means any number")
 	f.IntVar(&o.Retain, "retained-checkpoints", 2, "number of completed checkpoints to keep; older ones are deleted within about an hour")
-	f.BoolVar(&o.RetainOnCancel, "retain-on-cancel", false, "keep the checkpoints when the job is cancelled")
+	f.BoolVar(&o.RetainOnCancel, "retain-on-cancel", false, "has no effect, because weir cancel keeps the checkpoints")
 	f.IntVar(&o.MaxRestarts, "max-restarts", 0, "maximum number of restarts after failures; 0 allows any number, and -1 allows no restart")
 	f.StringVar((*string)(&o.Restart.Strategy), "restart-strategy", "", "restart strategy: exponential-delay, fixed-delay, failure-rate or none (default exponential-delay)")
 	f.DurationVar(&o.Restart.Delay, "restart-delay", 0, "delay before a restart; with exponential-delay, the initial delay (default 1s)")

@@ -82,8 +82,7 @@ const stops = {
   savepoint: "The job takes a savepoint, commits its output and stops. Restoring it continues where it stopped.",
   drain:
     "The job ends its input, so that all windows and timers fire. It commits their output and finishes, and cannot continue afterwards.",
-  cancel:
-    "The job stops at once. Its checkpoints are deleted, unless it was started with --retain-on-cancel. It can then continue only from an earlier savepoint, or start from scratch.",
+  cancel: "The job stops at once, without a savepoint. Restoring it continues from its last checkpoint.",
 };
 
 function Stop({ job, onClose }: Props): ReactNode {
