@@ -53,7 +53,7 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	}
 	var s jobmanager.Submission
 	if old == nil {
-		s, err = c.firstSubmission(ctx, r)
+		r, s, err = c.atExportedCheckpoint(ctx, r)
 	} else {
 		s, err = c.buildSubmission(ctx, r, old)
 	}
@@ -98,6 +98,20 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		}
 	}
 	return id, err
+}
+
+// atExportedCheckpoint is firstSubmission, for the checkpoint that the request's tables of state were exported from.
+func (c *Cluster) atExportedCheckpoint(ctx context.Context, r RunRequest) (RunRequest, jobmanager.Submission, error) {
+	s, err := c.firstSubmission(ctx, r)
+	if err != nil || c.Jobs.Live(s.Pipeline) != nil { // a live job takes no tables
+		return r, s, err
+	}
+	key, err := c.State().ExportedCheckpoint(ctx, s)
+	if key != "" {
+		r.Restore = key
+		s, err = c.firstSubmission(ctx, r)
+	}
+	return r, s, err
 }
 
 // Preview reports what would happen to the state of a job if it were upgraded to the pack of a request. It starts

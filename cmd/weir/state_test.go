@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/test/rig"
 )
@@ -65,6 +68,31 @@ func TestStateCommands(t *testing.T) {
 	if rows := bytes.Count(f.output(t), []byte("\n")); rows != 14 {
 		t.Errorf("the output has %d rows, want 12 ids, and again the 2 that were deleted from the state", rows)
 	}
+}
+
+// State that was exported before the job read on goes back to its checkpoint, so that it lacks no rows.
+func TestStateRestoresTheExportedCheckpoint(t *testing.T) {
+	t.Parallel()
+	c, f := startGuarded(t, node.Options{}), newIDFlow(t)
+	c.ok("run", f.file, "-d")
+	f.feed(c, 1, 5)
+	saved := c.ok("savepoint", "ids")
+	recent, older := exported(c, t.TempDir()), exported(c, t.TempDir())
+	released := must(table.Open(t.Context(), older)) // as 0.5.0 has written it
+	must(released.SetProperties(t.Context(), map[string]*string{"weir.state.origin": nil}))
+	f.feed(c, 6, 8)
+	c.ok("stop", "ids")
+	for _, state := range []string{recent, older} {
+		c.refuses("accept that with --restore "+saved, "run", f.file, "--state", "once="+state)
+	}
+
+	toTable := regexp.MustCompile(`(?m)^sink:.*$`).ReplaceAllString(string(must(os.ReadFile(f.file))), "sinks: {table: {delta: ids}}")
+	c.ok("run", c.write("ids.yaml", toTable), "-d", "-n", "--state", "once="+recent)
+	c.eventually("the job runs", func() bool { return c.Jobs.Live("ids").Phase == fsm.Running })
+	c.eventually("the state of the rows since the export", func() bool {
+		c.ok("checkpoint", "ids")
+		return strings.Contains(c.ok("state", "get", "ids", "once", "8"), `"found": true`)
+	})
 }
 
 // Tables do not make a job start from scratch when only the store knows its checkpoints.

@@ -204,8 +204,8 @@ func boolByte(b bool) byte {
 	return 0
 }
 
-// migrate converts a value of an older schema as the job does when it reads it (package codec, resolve.go).
-func migrate(v any, from, to *valueType) (any, error) {
+// evolve converts a value of an older schema as the job does when it reads it (package codec, resolve.go).
+func evolve(v any, from, to *valueType) (any, error) {
 	switch {
 	case to.kind == kindOptional:
 		return migrateOptional(v, from, to)
@@ -218,11 +218,11 @@ func migrate(v any, from, to *valueType) (any, error) {
 	case to.kind == kindRecord:
 		return migrateRecord(v.([]any), from, to)
 	case to.kind == kindArray:
-		return mapItems(v.([]any), func(item any) (any, error) { return migrate(item, from.elem, to.elem) })
+		return mapItems(v.([]any), func(item any) (any, error) { return evolve(item, from.elem, to.elem) })
 	case to.kind == kindMap:
 		return mapItems(v.([]entry), func(e entry) (entry, error) {
-			key, keyErr := migrate(e.key, from.key, to.key)
-			value, err := migrate(e.value, from.elem, to.elem)
+			key, keyErr := evolve(e.key, from.key, to.key)
+			value, err := evolve(e.value, from.elem, to.elem)
 			return entry{key, value}, errors.Join(keyErr, err)
 		})
 	}
@@ -233,14 +233,14 @@ func migrateOptional(v any, from, to *valueType) (any, error) {
 	inner := to.elem.boxed()
 	switch {
 	case inner != nil && (from.kind != kindOptional || from.elem.boxed() == nil):
-		value, err := migrate(v, from, inner)
+		value, err := evolve(v, from, inner)
 		return []any{value}, err
 	case from.kind != kindOptional:
-		return migrate(v, from, to.elem)
+		return evolve(v, from, to.elem)
 	case v == nil:
 		return nil, nil
 	}
-	return migrate(v, from.elem, to.elem)
+	return evolve(v, from.elem, to.elem)
 }
 
 func migrateRecord(values []any, from, to *valueType) (any, error) {
@@ -252,7 +252,7 @@ func migrateRecord(values []any, from, to *valueType) (any, error) {
 		if i < 0 {
 			return f.typ.zero(), nil
 		}
-		v, err := migrate(values[i], from.fields[i].typ, f.typ)
+		v, err := evolve(values[i], from.fields[i].typ, f.typ)
 		return v, within(f.name, err)
 	})
 }

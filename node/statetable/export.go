@@ -69,11 +69,12 @@ func (s *source) tableOptions(ctx context.Context, shape *form) (deltalake.Creat
 	}
 	text, err := json.Marshal(p)
 	m := s.manifest
+	origin, originErr := json.Marshal(originAt(m))
 	return deltalake.CreateOptions{
 		Schema:      column.NewSchema(shape.columnType().Fields...),
 		Description: fmt.Sprintf("The state of operator %q at %s %d of pipeline %s", s.def.Name, m.Kind, m.Epoch, m.Pipeline),
-		Properties:  map[string]string{progressProperty: string(text)},
-	}, err
+		Properties:  map[string]string{progressProperty: string(text), originProperty: string(origin)},
+	}, cmp.Or(err, originErr)
 }
 
 func (s *source) batches(ctx context.Context, shape *form, schema *column.Schema) iter.Seq2[*column.Batch, error] {

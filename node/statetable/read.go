@@ -292,7 +292,7 @@ func (s *namedState) decode(b []byte) (any, error) {
 	if err := r.end(); err != nil || int(b[0]) == s.current {
 		return v, err
 	}
-	return migrate(v, s.stored[b[0]], s.valueType())
+	return evolve(v, s.stored[b[0]], s.valueType())
 }
 
 // broadcastVersion is the first byte of broadcast state in a manifest.

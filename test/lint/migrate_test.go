@@ -9,6 +9,7 @@ import (
 var restorers = map[string]string{
 	"catalog":              "locations with a #",
 	"flow/flowjob":         "the dialect of a stored flow",
+	"node/statetable":      "tables of exported state",
 	"project":              "the SQL files of a stored revision",
 	"project/change":       "the definitions of the views in a checkpoint",
 	"project/sqljob":       "the members and the text of a stored SQL job",

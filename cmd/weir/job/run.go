@@ -147,9 +147,6 @@ func reportStart(ctx context.Context, c *client.Conn, j *jobmanager.Info, req *j
 	for _, op := range slices.Sorted(maps.Keys(req.State)) {
 		c.Progress.Linef("%s has the state of operator %q from %s", j.ID, op, savepoint.Public(req.State[op]))
 	}
-	if len(req.State) > 0 && req.Restore == "" && j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
-		c.Progress.Linef("%s reads its sources from %s %d on: a table from an earlier checkpoint lacks the rows in between", j.ID, j.Resumed.Kind, j.Resumed.Epoch)
-	}
 	if kept := deploy.KeptParameters(j.Params, req.Params); kept != "" {
 		c.Progress.Linef("%s %s", j.ID, kept)
 	}
