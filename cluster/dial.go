@@ -27,7 +27,7 @@ func (e *RefusedError) Error() string {
 }
 
 // A notServedError reports that a process of the cluster has no listener for a kind of connection. It may still be
-// starting, have another role, or run an older version.
+// starting, or have another role.
 type notServedError struct{ address, reason string }
 
 func (e *notServedError) Error() string { return e.address + ": " + e.reason }

@@ -115,8 +115,5 @@ func fingerprints(all []*x509.Certificate) (out []string) {
 // two processes still accept each other's keys.
 func (p *Port) KeysAt(ctx context.Context, address string) (s KeyStatus, err error) {
 	err = p.query(ctx, address, keysKind, &s)
-	if errors.As(err, new(*notServedError)) {
-		err = errors.New("it runs an older weir, which reads its keys only when it starts: upgrade it before a rotation")
-	}
 	return s, err
 }

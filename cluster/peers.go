@@ -137,8 +137,7 @@ func (p *peers) dialNode(ctx context.Context, node, address string) (net.Conn, e
 	// the other order, c could lead to an unchecked process.
 	var actual string
 	err = p.port.query(ctx, address, p.kind+idSuffix, &actual)
-	// An older version does not serve its id, and is identified by its address alone.
-	if errors.As(err, new(*notServedError)) || err == nil && actual == node {
+	if err == nil && actual == node {
 		return c, nil
 	}
 	c.Close()

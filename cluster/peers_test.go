@@ -27,8 +27,7 @@ func TestPeersDialByNode(t *testing.T) {
 		go accept(p)
 		return p
 	}
-	a, b, c, older := open("a"), open("b"), open("c"), open("older")
-	must(t, older.idListener.Close())
+	a, b, c := open("a"), open("b"), open("c")
 	dial := func(node string, recorded *peers) error {
 		conn, err := a.Dial(dialTarget(raft.ServerID(node), raft.ServerAddress(recorded.port.Address())), time.Minute)
 		if err == nil {
@@ -37,7 +36,6 @@ func TestPeersDialByNode(t *testing.T) {
 		return err
 	}
 	must(t, dial("b", b))
-	must(t, dial("older", older))
 	for _, wrong := range []*peers{a, c} {
 		if err := dial("b", wrong); err == nil || !strings.Contains(err.Error(), "where b used to be") {
 			t.Errorf("another node answers for b: %v", err)

@@ -18,8 +18,8 @@ const bottleneckShare = 0.7
 // occupied returns the share of the time in which an operator itself kept its subtask from taking more rows.
 func occupied(r *control.OperatorReport) float64 { return min(1, r.Working+r.Saturated) }
 
-// findBottleneck returns the operator that the others wait for. If no single operator stands out, or the workers are
-// too old to tell, it returns the operators of the busiest chain.
+// findBottleneck returns the operator that the others wait for. If no single operator stands out, it returns
+// the operators of the busiest chain.
 func findBottleneck(plan *dataflow.Plan, ops []OperatorInfo, subtasks []control.OperatorReport) []dataflow.OperatorID {
 	var found []dataflow.OperatorID
 	most := busyShare

@@ -102,10 +102,10 @@ func (m *Manager) clearRefusals(before, now []job.Node) {
 
 // checkSlots returns an error if the cluster has too few slots for a plan. Task managers take a moment to find a new
 // leader, so it waits for them during the first lease after the election.
-func (m *Manager) checkSlots(ctx context.Context, p *dataflow.Plan, together bool) error {
+func (m *Manager) checkSlots(ctx context.Context, p *dataflow.Plan) error {
 	transient := func(error) bool { return m.nodesMayRejoin() }
 	return retry.Every(50*time.Millisecond).Do(ctx, m.opts.Clock, transient, func() error {
-		_, err := job.Place(&fsm.Job{Together: together}, p, job.OrSick(m.Nodes()))
+		_, err := job.Place(&fsm.Job{}, p, job.OrSick(m.Nodes()))
 		return err
 	})
 }

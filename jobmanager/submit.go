@@ -38,7 +38,6 @@ type Submission struct {
 	// CheckStates returns an error for states that the job's types cannot read. If it is nil, they are checked when the
 	// job is deployed.
 	CheckStates func(old []dataflow.StateInfo) error
-	Together    bool           // as in fsm.Job
 	Replaces    dataflow.JobID // the live job that this submission upgrades, or ""
 	Mark        string         // an idempotency key; "": a random one
 	DropsStale  bool           // it drops the state of views that another job has written since
@@ -67,7 +66,7 @@ type Submission struct {
 }
 
 func (s *Submission) job(plan dataflow.Plan) fsm.Job {
-	return fsm.Job{Pipeline: s.Pipeline, Pack: s.Pack, PackHash: s.PackHash, Params: s.Params, Settings: s.Settings, Graph: s.Graph, Plan: plan, Options: s.Options, SkipState: s.SkipState, Fresh: s.Fresh, Together: s.Together}
+	return fsm.Job{Pipeline: s.Pipeline, Pack: s.Pack, PackHash: s.PackHash, Params: s.Params, Settings: s.Settings, Graph: s.Graph, Plan: plan, Options: s.Options, SkipState: s.SkipState, Fresh: s.Fresh}
 }
 
 // parallelism returns the default parallelism that the job starts with.
@@ -128,7 +127,7 @@ func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline
 	if err := checkAutoscale(s.Options.Autoscale, plan.KeyGroups); err != nil {
 		return nil, err
 	}
-	if err := m.checkSlots(ctx, &plan, s.Together); err != nil {
+	if err := m.checkSlots(ctx, &plan); err != nil {
 		return nil, err
 	}
 	j := s.job(plan)

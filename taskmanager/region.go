@@ -169,9 +169,6 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	if e.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: e.Restored, Parts: e.Parts}
 	}
-	if e.Peers == nil { // from a job manager of an older version
-		e.Peers = a.deploy.Peers
-	}
 	if err := a.openSubtasks(opts, e.As, e.Subtasks, e.Peers); err != nil {
 		a.inbox.Put(classifyFailure(e.Subtasks[0], err, false))
 	}

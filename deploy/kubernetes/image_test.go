@@ -46,7 +46,7 @@ func TestImages(t *testing.T) {
 	}
 
 	builder, runtime := stages["builder"], stages["runtime"]
-	rig.WriteFile(t, filepath.Join(builder.workdir, "go.mod"), "module example.com/numbers\n\ngo 1.26\n")
+	rig.WriteFile(t, filepath.Join(builder.workdir, "go.mod"), "module example.com/numbers\n\ngo 1.27\n")
 	rig.WriteFile(t, filepath.Join(builder.workdir, "job.go"), `package numbers
 
 import (

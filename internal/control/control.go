@@ -71,8 +71,7 @@ type Message interface {
 type To struct {
 	Job     dataflow.JobID   `json:"job"`
 	Attempt dataflow.Attempt `json:"attempt"`
-	// Node runs that part. Where one runs them all it has no name; elsewhere a worker of
-	// an older build answers without, and what carries the answer adds it.
+	// Node runs that part. Where one runs them all it has no name.
 	Node string `json:"node,omitempty"`
 	// Term is that of the job manager that speaks, on the way to a node: one that has heard
 	// a newer one drops what the older says. Answers have none.
@@ -171,7 +170,7 @@ type (
 
 		Unprobed []dataflow.OperatorID `json:"unprobed,omitempty"` // their datasets have yet to be created or altered
 	}
-	// Start lets sources run. With Sample, which workers of older builds do not know, it asks for
+	// Start lets sources run. With Sample, it asks for
 	// rows of an attempt that runs; a Report has them.
 	Start struct {
 		To
@@ -346,7 +345,7 @@ type (
 		Restored dataflow.Epoch       `json:"restored,omitempty"` // as Deploy said
 		Started  bool                 `json:"started,omitempty"`  // rows flow
 		Poised   bool                 `json:"poised,omitempty"`   // it has a head start and is ready for rows; said until it is confirmed
-		Holds    dataflow.Epoch       `json:"holds,omitempty"`    // with the state of this checkpoint; workers of older builds do not say
+		Holds    dataflow.Epoch       `json:"holds,omitempty"`    // with the state of this checkpoint
 		Keeps    bool                 `json:"keeps,omitempty"`    // it and all who pass this on know Deploy.Kept
 		Regions  Regions              `json:"regions,omitempty"`  // as Ready said
 	}
@@ -448,14 +447,14 @@ type OperatorReport struct {
 	HotShare  float64             `json:"hot_key_share,omitempty"` // of its rows
 	Busy      float64             `json:"busy"`                    // of the subtask's time, 0..1
 	Held      float64             `json:"backpressured"`           // 0..1
-	Working   float64             `json:"working,omitempty"`       // share of the time in the operator's own code; older workers omit it
+	Working   float64             `json:"working,omitempty"`       // share of the time in the operator's own code
 	Saturated float64             `json:"saturated,omitempty"`     // share in which it was full, waiting for calls or an external system
 
-	Barrier dataflow.Epoch `json:"barrier,omitempty"` // the newest that has passed the subtask; older workers omit it
-	Splits  int            `json:"splits,omitempty"`  // that a source reads in this subtask; likewise
-	Loading bool           `json:"loading,omitempty"` // a source is within the first snapshot of a table; likewise
+	Barrier dataflow.Epoch `json:"barrier,omitempty"` // the newest that has passed the subtask
+	Splits  int            `json:"splits,omitempty"`  // that a source reads in this subtask
+	Loading bool           `json:"loading,omitempty"` // a source is within the first snapshot of a table
 
-	Tallies map[string]int64 `json:"tallies,omitempty"` // the counts of package tally; likewise
+	Tallies map[string]int64 `json:"tallies,omitempty"` // the counts of package tally
 }
 
 // EdgeReport is what one subtask says of one plan edge, whose rows it sends or, with Waiting alone, reads.

@@ -427,7 +427,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
 	j.Settings, j.Abandoned, j.MergesSources = n.Settings, n.Abandoned, n.MergesSources
 	j.Scaling.Upgraded = j.Scaling.From != 0
-	j.Together, j.Apart = n.Together, nil // the nodes to avoid were found with the old code
+	j.Apart = nil // the nodes to avoid were found with the old code
 	j.Reason, j.Restarts, j.Changed = "", 0, at
 	numberStates(m.s.Pipelines[j.Pipeline], &j.Plan.Graph)
 	return Result{Job: j.ID}

@@ -65,9 +65,6 @@ type Job struct {
 	Fresh bool `json:"fresh,omitempty"`
 	// Resumed describes the checkpoint that the job started from, or is nil.
 	Resumed *Resumed `json:"resumed,omitempty"`
-	// Together keeps all subtasks on one node, because the worker is of an older version that cannot exchange rows with
-	// other nodes.
-	Together bool `json:"together,omitempty"`
 	// Request identifies the submission. If the entry is repeated because its answer was lost, the result is the job
 	// that it has already created.
 	Request string `json:"request,omitempty"`

@@ -42,7 +42,7 @@ func (s *stopper) blocksNewEpochs() bool { return s.cancelling != nil && !s.canc
 // a region failover.
 func (s *stopper) cancel(requestID int) {
 	interrupts := s.isCancelling() || s.stopping || s.inTransition()
-	flush := buffersRows(&s.job.Plan.Graph) && canFlush(s.env, s.attempt.current().placed)
+	flush := buffersRows(&s.job.Plan.Graph) && canFlush()
 	allPublished := !flush && !s.checkpoints.isCommitting()
 	if !s.attempt.isIn(running) || interrupts || allPublished || failpoint.Off(failpoint.Publish) {
 		s.attempt.end(outcome{phase: fsm.Canceled, requestID: requestID})

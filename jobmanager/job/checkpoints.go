@@ -217,7 +217,7 @@ func (c *checkpoints) trigger(e checkpoint.Trigger) {
 // flushMode returns what the sinks must flush at a barrier. Only savepoints and an attempt's last epoch flush.
 func (c *checkpoints) flushMode(t checkpoint.Trigger) spi.Flush {
 	switch {
-	case !t.Last && c.newestKind != checkpoint.Savepoint, !canFlush(c.env, c.attempt.current().placed):
+	case !t.Last && c.newestKind != checkpoint.Savepoint, !canFlush():
 	case t.Last && c.handover.removesSink():
 		return spi.FlushQueues
 	case buffersRows(&c.job.Plan.Graph):

@@ -191,8 +191,8 @@ func (h *handover) begin(n *pendingHandover) {
 		return
 	}
 	h.pending = n
-	if n.job.Together || stage == idle && !n.newCode {
-		// A job built with an older release does not know Prepare, and an idle job has no downtime to save.
+	if stage == idle && !n.newCode {
+		// An idle job has no downtime to save.
 		n.placed = nil
 	}
 	h.log(Info, "preparing the next attempt", "attempt", h.nextAttempt(), "nodes", len(n.placed))
@@ -353,7 +353,6 @@ func (h *handover) onNodesChanged() {
 	case h.standby != nil && h.standby.hasAllNodes():
 	case n == nil || n.finalizing:
 		h.cancelStandby("a task manager of it is gone")
-	case n.job.Together:
 	case h.standby != nil:
 		h.cancelStandby("") // it calls this method again
 	default:

@@ -75,7 +75,7 @@ func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placeme
 		at := jobIndex(j.ID) % len(nodes)
 		nodes = l.sortUsedFirst(sortBusyLast(slices.Concat(nodes[at:], nodes[:at])))
 	}
-	slots, err := spreadSlots(nodes, groups, j.Together)
+	slots, err := spreadSlots(nodes, groups)
 	if err != nil {
 		return nil, fmt.Errorf("%w%s", err, describeDrained(all))
 	}
@@ -147,23 +147,15 @@ func jobIndex(id dataflow.JobID) int {
 }
 
 // spreadSlots returns a node for each slot. The numbers of slots on nodes that have room differ by at most one. Within
-// a slot group, the slots of a node are adjacent. With together, all slots must be on one node.
-func spreadSlots(nodes []Node, groups slotGroups, together bool) (slots []string, err error) {
-	need, all, most := len(groups), 0, 0
+// a slot group, the slots of a node are adjacent.
+func spreadSlots(nodes []Node, groups slotGroups) (slots []string, err error) {
+	need, all := len(groups), 0
 	for _, n := range nodes {
-		all, most = all+n.Slots, max(most, n.Slots)
+		all += n.Slots
 	}
 	if need > all {
 		return nil, fmt.Errorf("the job needs %d slots, the cluster has %d: lower the parallelism or add task managers",
 			need, all)
-	}
-	if together {
-		for _, n := range nodes {
-			if n.Slots >= need {
-				return slices.Repeat([]string{n.Name}, need), nil
-			}
-		}
-		return nil, fmt.Errorf("the job was built with an older weir, whose process needs %d slots of one task manager, the largest has %d: build it again with this one, lower the parallelism, or start a task manager with more --slots", need, most)
 	}
 	var chosen []int // indexes of nodes, round-robin; each group continues where the previous one ended
 	for round := 0; len(chosen) < need; round++ {

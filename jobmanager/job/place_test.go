@@ -60,8 +60,6 @@ func TestPlaceSpreads(t *testing.T) {
 		{"the second job", fsm.Job{ID: "job-000002"}, 1, []job.Node{{Name: "a", Slots: 4}, {Name: "b", Slots: 4}}, "b1"},
 		{"one is drained", fsm.Job{}, 2, []job.Node{{Name: "a", Slots: 4, Drained: true}, {Name: "b", Slots: 4}}, "b2"},
 		{"all are", fsm.Job{}, 1, []job.Node{{Name: "a", Slots: 4, Drained: true}}, "needs 1 slots, the cluster has 0: lower the parallelism or add task managers; a is drained: weir nodes drain a --undo gives back its 4"},
-		{"one process", fsm.Job{Together: true}, 3, []job.Node{{Name: "a", Slots: 2}, {Name: "b", Slots: 4}}, "b3"},
-		{"one process too large", fsm.Job{Together: true}, 5, []job.Node{{Name: "a", Slots: 4}, {Name: "b", Slots: 4}}, "of one task manager, the largest has 4"},
 	} {
 		got, err := job.Place(&tt.job, &dataflow.Plan{Chains: []dataflow.Chain{{ID: "x", Parallelism: tt.parallelism}}}, tt.nodes)
 		text := fmt.Sprint(err)

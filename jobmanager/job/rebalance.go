@@ -142,8 +142,6 @@ func (d *Driver) Steady() bool { return d.Runs() && !d.isUnsteady() }
 // whyPinned says why the job moves only when it must, or returns "".
 func (r *rebalancer) whyPinned() string {
 	switch {
-	case r.job.Together:
-		return "the job was built with an older weir, and runs on one task manager"
 	case r.job.Options.Checkpoint.Interval < 0:
 		return "the job takes no checkpoints by itself"
 	case firstForeignNode(r.env, r.attempt.current().placed) != "":

@@ -45,8 +45,6 @@ func (d *Driver) explainUnused(n Node, maxSlots int) string {
 		return "it is drained: weir nodes drain --undo ends that"
 	case n.Slots < 1:
 		return "it has no slots"
-	case d.job.Together:
-		return "the job was built with an older weir, and runs on one task manager: build it again"
 	case d.handover.isActive() && runsOn(d.handover.pending.placed, n.Name):
 		return "the job is being handed over to it"
 	}

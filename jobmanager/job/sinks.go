@@ -39,10 +39,8 @@ func Displaces(g *dataflow.Graph, sink dataflow.Operator) bool {
 	return now == nil || now.Connector == nil || now.Connector.Options["path"] != sink.Connector.Options["path"]
 }
 
-// canFlush reports whether barriers may ask for a flush. A node of an older release would refuse such a frame.
-func canFlush(e *env, placed []Placement) bool {
-	return (len(placed) == 1 || e.sameBuild(placed)) && !failpoint.Off(failpoint.Publish)
-}
+// canFlush reports whether barriers may ask for a flush. Only a test switches that off.
+func canFlush() bool { return !failpoint.Off(failpoint.Publish) }
 
 // removesSink reports whether the handover waits for its last checkpoint, and the next attempt lacks one of the sinks.
 func (h *handover) removesSink() bool {
@@ -61,10 +59,6 @@ func (h *handover) checkDisplacedSinks(next *dataflow.Graph) error {
 			return fmt.Errorf("sink %q cannot commit its output now, and the new version removes it or changes its "+
 				"path: repair the sink first, or give that output up with weir cancel and "+
 				"weir run -n --allow-lost-output, under another name for the sink", op.Name)
-		case Buffers(op) && !canFlush(h.env, h.attempt.current().placed):
-			return fmt.Errorf("sink %q cannot publish its buffered rows while the job's nodes run different builds: "+
-				"upgrade to a version without roll_interval first, and then remove the sink or change its path",
-				op.Name)
 		}
 	}
 	return nil

@@ -129,7 +129,7 @@ func (h *handover) ruleOutStandby(n *pendingHandover) string {
 	case h.job.Drain:
 		return "the job is being drained"
 	case len(n.placed) == 0:
-		return "the job was built with an older weir than the job manager's: build it again"
+		return "the job was not running"
 	case foreign != "":
 		return describeForeignBuild(foreign)
 	}

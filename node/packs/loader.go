@@ -117,7 +117,7 @@ func (l *Loader) Replaces(first, second string) bool {
 	if err != nil || nerr != nil || old.Package != now.Package {
 		return false
 	}
-	return old.Kind != now.Kind || !maps.Equal(old.Code, now.Code) || !l.Code.Loads(first, old)
+	return old.Kind != now.Kind || !maps.Equal(old.Code, now.Code) || !l.Code.Loads(old)
 }
 
 // Describe builds the job of a submission, in a separate process if the job needs one. It sets the graph of the
@@ -133,7 +133,7 @@ func (l *Loader) Describe(ctx context.Context, s *jobmanager.Submission) error {
 		if err != nil {
 			return err
 		}
-		s.Graph, s.Together = a.Graph, !a.Spreads
+		s.Graph = a.Graph
 		s.CheckStates = func(old []dataflow.StateInfo) error {
 			return pack.CheckApart(context.Background(), command, params, old)
 		}

@@ -66,7 +66,7 @@ func inheritOptions(now, old fsm.Options) fsm.Options {
 // continuation returns a submission that runs the same job again, without the temporary modes of a rebuild: its Delta
 // sinks append, and its sources are not aligning.
 func (q *Planner) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Submission, err error) {
-	s.Pipeline, s.Pack, s.PackHash, s.Settings, s.Together = j.Pipeline, j.Pack, j.PackHash, j.Settings, j.Together
+	s.Pipeline, s.Pack, s.PackHash, s.Settings = j.Pipeline, j.Pack, j.PackHash, j.Settings
 	if j.PackHash != "" {
 		if s.Pack, err = q.Packs.PathOf(ctx, j); err != nil {
 			return s, err

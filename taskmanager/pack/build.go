@@ -10,6 +10,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/control"
 )
 
 // This file implements "weir build", which compiles a job's Go package into a pack, the file that is deployed to a
@@ -106,6 +108,7 @@ func Build(ctx context.Context, opts BuildOptions) (built *Built, err error) {
 		return nil, err
 	}
 	m.Version, m.Kind, m.Name, m.Package, m.Go, m.Modules = 1, built.Kind, built.Name, job.ImportPath, tools.version, modules(deps)
+	m.Protocol = control.Speaks().Most
 	if m.Code, err = codeSums(deps); err != nil {
 		return nil, err
 	}

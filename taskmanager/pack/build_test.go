@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -38,7 +40,7 @@ func writeFiles(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-const modFile = "module example.com/job\n\ngo 1.26\n"
+const modFile = "module example.com/job\n\ngo 1.27\n"
 
 // What cannot be built is refused in one sentence that names it and the cure,
 // before anything is compiled.
@@ -106,7 +108,7 @@ func TestRefusals(t *testing.T) {
 // What is not a pack, or is a damaged one, is refused by name.
 func TestOpenRefusals(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"text.wj": "no zip", "job": "#!/bin/sh\n"})
-	m := &Manifest{Version: 1, Kind: KindStatic, Name: "j", Sum: strings.Repeat("0", 64)}
+	m := &Manifest{Version: 1, Kind: KindStatic, Name: "j", Sum: strings.Repeat("0", 64), Protocol: control.Previous}
 	damaged := filepath.Join(dir, "damaged.wj")
 	if err := write(damaged, m, filepath.Join(dir, "job"), nil); err != nil {
 		t.Fatal(err)
@@ -141,7 +143,7 @@ func TestChangedPackageRunsInOwnProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Manifest{Version: 1, Kind: KindPlugin, Name: "j", Sum: sum, Host: host, Code: map[string]string{"x/job": "1", "x/helper": "2"}}
+	m := &Manifest{Version: 1, Kind: KindPlugin, Name: "j", Sum: sum, Host: host, Protocol: control.Previous, Code: map[string]string{"x/job": "1", "x/helper": "2"}}
 	file := filepath.Join(dir, "j.wj")
 	if err := write(file, m, filepath.Join(dir, "job"), nil); err != nil {
 		t.Fatal(err)
@@ -153,5 +155,33 @@ func TestChangedPackageRunsInOwnProcess(t *testing.T) {
 	}
 	if _, err := l.Load(file, nil); err == nil || !strings.Contains(err.Error(), "another version of package x/helper") {
 		t.Errorf("error %v, want that names the package", err)
+	}
+}
+
+// A pack runs if its engine is of this release or the previous one. An older one is not even unpacked.
+func TestTooOldPackIsNeverStarted(t *testing.T) {
+	code := filepath.Join(writeFiles(t, map[string]string{"job": "code"}), "job")
+	sum, err := sumOf(code)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, tt := range map[string]struct {
+		m    Manifest
+		want error
+	}{
+		"this release":    {Manifest{Kind: KindStatic, Protocol: control.Speaks().Most}, nil},
+		"0.5.0":           {Manifest{Kind: KindStatic, Code: map[string]string{weirModule + "/internal/radix": "1"}}, nil},
+		"0.4.0":           {Manifest{Kind: KindStatic, Code: map[string]string{weirModule + "/stream": "1"}}, ErrTooOld},
+		"plugin of 0.1.0": {Manifest{}, ErrTooOld},
+	} {
+		tt.m.Version, tt.m.Name, tt.m.Sum = 1, "j", sum
+		l, file := &Loader{Dir: t.TempDir(), Apart: []string{"weir"}}, filepath.Join(t.TempDir(), "j.wj")
+		if err := write(file, &tt.m, code, nil); err != nil {
+			t.Fatal(err)
+		}
+		_, err := l.Command(file)
+		if unpacked, _ := os.ReadDir(l.Dir); !errors.Is(err, tt.want) || (len(unpacked) == 0) != (err != nil) {
+			t.Errorf("%s: got %v and the files %v, want %v", name, err, unpacked, tt.want)
+		}
 	}
 }

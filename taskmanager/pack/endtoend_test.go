@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,10 +52,16 @@ func moduleOf(t *testing.T, name, weir string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	weirMod, err := os.ReadFile(filepath.Join(weir, "go.mod"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	goVersion := regexp.MustCompile(`(?m)^go (.*)$`).FindSubmatch(weirMod)[1]
+	fill := strings.NewReplacer("$WEIR", weir, "$GO", string(goVersion))
 	files := map[string]string{}
 	for _, part := range strings.Split("\n"+string(archive), "\n-- ")[1:] {
 		file, text, _ := strings.Cut(part, " --\n")
-		files[file] = strings.ReplaceAll(text, "$WEIR", weir) + "\n"
+		files[file] = fill.Replace(text) + "\n"
 	}
 	return writeFiles(t, files)
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -51,17 +50,13 @@ func (l *Loader) ownChecksum() (string, error) {
 	return l.sum, l.sumErr
 }
 
-// Host returns the checksum of the weir that runs the pack at path, "" if any can.
+// Host returns the checksum of the weir that runs the pack at path, "" if it needs none or never runs.
 func (l *Loader) Host(path string) (string, error) {
 	m, err := Peek(path)
 	if err != nil || m.Kind == KindStatic || m.IsText() {
 		return "", err
 	}
-	host, err := l.hostOf(path, m)
-	if err == nil && host == "" {
-		err = fmt.Errorf("it is not known which weir runs job %s", m.Name)
-	}
-	return host, err
+	return m.Host, nil
 }
 
 // HasOwnEngine reports whether the job in the pack at path runs in the engine of this program.
@@ -72,46 +67,11 @@ func (l *Loader) HasOwnEngine(path string) (bool, error) {
 		return false, err
 	case m.Kind == KindStatic && m.Package == "": // from Wrap
 		return false, fmt.Errorf("it is not known which weir job %s was built with", m.Name)
-	case m.Kind == KindStatic: // older releases record no Host
+	case m.Kind == KindStatic:
 		self, err := l.ownChecksum()
 		return m.Host == self, err
 	}
-	return l.Loads(path, m), nil
-}
-
-// hostOf returns the checksum of a plugin's host, or "" if it is unknown. Older packs do not name their host, so each
-// kept executable is tried in a child process, and the result is recorded. This process never tries it itself, because
-// Go refuses a plugin's path forever after one failure.
-func (l *Loader) hostOf(path string, m *Manifest) (string, error) {
-	note := filepath.Join(l.Dir, m.Sum+hostSuffix)
-	if sum, err := os.ReadFile(note); err == nil || m.Host != "" {
-		if err != nil {
-			return m.Host, nil
-		}
-		return string(sum), nil
-	}
-	self, err := l.ownChecksum()
-	if err != nil {
-		return "", err
-	}
-	if err := unpack(path, m, l.pluginPath(m)); err != nil {
-		return "", err
-	}
-	sums := []string{self}
-	kept, err := filepath.Glob(filepath.Join(l.Dir, "*"+weirSuffix))
-	for _, exe := range kept {
-		sums = append(sums, strings.TrimSuffix(filepath.Base(exe), weirSuffix))
-	}
-	for _, sum := range sums {
-		cmd := l.workerCommand(sum, m)
-		// InspectArg lacks its arguments here on purpose. The child complains about that only after it has loaded the
-		// plugin, so the complaint proves that it is the host.
-		_, stderrText, _ := capture(exec.Command(cmd[0], append(cmd[1:], InspectArg)...))
-		if strings.Contains(stderrText, InspectArg) {
-			return sum, errors.Join(err, WriteWhole(note, strings.NewReader(sum), 0o644))
-		}
-	}
-	return "", err
+	return l.Loads(m), nil
 }
 
 // workerCommand returns the command that runs a plugin in a process of the host with the checksum sum. Without a kept
@@ -144,17 +104,17 @@ func runningExecutable(exe string) string {
 // otherHostCommand returns the command that runs a plugin in the weir that it was built for, or nil if that is this
 // program.
 func (l *Loader) otherHostCommand(path string, m *Manifest) ([]string, error) {
-	host, err := l.hostOf(path, m)
-	self, serr := l.ownChecksum()
-	if err = errors.Join(err, serr); err != nil || host == self {
+	self, err := l.ownChecksum()
+	if err != nil || m.Host == self {
 		return nil, err
 	}
-	if here, err := l.fetchHost(host); err != nil {
+	if here, err := l.fetchHost(m.Host); err != nil {
 		return nil, fmt.Errorf("job %s was built for another weir, which cannot be brought here: %w", m.Name, err)
 	} else if !here {
-		return nil, fmt.Errorf("job %s was built for another weir, which is not kept here: weir run FOLDER builds it for this one and goes on from the newest checkpoint, weir dev --older-weir FILE lets that weir run it", m.Name)
+		return nil, fmt.Errorf("job %s was built for another weir, which is not kept here: "+
+			"weir run FOLDER builds it for this one and goes on from the newest checkpoint", m.Name)
 	}
-	return l.workerCommand(host, m), unpack(path, m, l.pluginPath(m))
+	return l.workerCommand(m.Host, m), unpack(path, m, l.pluginPath(m))
 }
 
 // fetchHost downloads the executable of a host if it is missing, and reports whether it is now on this disk.
@@ -177,27 +137,26 @@ func (l *Loader) fetchHost(host string) (bool, error) {
 }
 
 // Loads reports whether this process can open the plugin of m.
-func (l *Loader) Loads(path string, m *Manifest) bool {
+func (l *Loader) Loads(m *Manifest) bool {
 	if m.IsText() {
 		return true
 	}
-	host, err := l.hostOf(path, m)
-	self, serr := l.ownChecksum()
-	return err == nil && serr == nil && host == self
+	self, err := l.ownChecksum()
+	return err == nil && m.Host == self
 }
 
 // KeepHost saves a copy of this program if it is the host of the plugin in the pack at path.
 func (l *Loader) KeepHost(path string) error {
 	m, err := Peek(path)
-	if err != nil || m.Kind == KindStatic || m.IsText() || len(l.Apart) == 0 || !l.Loads(path, m) {
+	if err != nil || m.Kind == KindStatic || m.IsText() || len(l.Apart) == 0 || !l.Loads(m) {
 		return err
 	}
-	return errors.Join(KeepWeir(l.Dir, ownExecutable), WriteWhole(filepath.Join(l.Dir, m.Sum+hostSuffix), strings.NewReader(l.sum), 0o644))
+	return errors.Join(keepWeir(l.Dir, ownExecutable), WriteWhole(filepath.Join(l.Dir, m.Sum+hostSuffix), strings.NewReader(l.sum), 0o644))
 }
 
-// KeepWeir keeps an executable of weir in dir, the Dir of a Loader, for the plugins that
+// keepWeir keeps an executable of weir in dir, the Dir of a Loader, for the plugins that
 // were built for it.
-func KeepWeir(dir, exe string) error {
+func keepWeir(dir, exe string) error {
 	sum, err := SumOfProgram(exe)
 	if err != nil {
 		return fmt.Errorf("weir to keep: %w", err)

@@ -143,7 +143,7 @@ func InspectJob(build func(map[string]string) (spi.Job, error), out, params stri
 	if err != nil {
 		return err
 	}
-	b, err := json.Marshal(&Answer{Manifest: Manifest{Graph: g}, Spreads: true, Skips: true})
+	b, err := json.Marshal(&Manifest{Graph: g})
 	if err != nil {
 		return err
 	}

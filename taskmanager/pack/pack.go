@@ -22,6 +22,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -46,6 +47,9 @@ type Manifest struct {
 	Host    string         `json:"host,omitempty"` // SHA-256 of the weir that built it, which a plugin needs
 	Graph   dataflow.Graph `json:"graph"`          // as built with BuildOptions.Params
 	Modules []string       `json:"modules"`        // path@version of what the plugin is linked with
+
+	// Protocol is the newest version of package control that the engine of a Go job speaks.
+	Protocol int `json:"protocol,omitempty"`
 
 	Code map[string]string `json:"code"` // checksum of the sources of each package outside the standard library
 }
@@ -187,7 +191,9 @@ func Wrap(path, name, exe string) error {
 	if err != nil {
 		return err
 	}
-	return write(path, &Manifest{Version: 1, Kind: KindStatic, Name: name, Go: runtime.Version(), Sum: sum}, exe, nil)
+	m := &Manifest{Version: 1, Kind: KindStatic, Name: name, Go: runtime.Version(), Sum: sum}
+	m.Protocol = control.Speaks().Most
+	return write(path, m, exe, nil)
 }
 
 func copyFile(w io.Writer, path string) error {

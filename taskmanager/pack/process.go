@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -22,14 +24,16 @@ import (
 // the job's graph (DescribeApart) or to check that it can read existing state (CheckApart). "Apart" in exported names
 // means "in a separate process".
 //
-// The job may have been built with an older version of Weir. The arguments and the JSON of these queries must therefore
-// never change, and a capability that an Answer does not mention counts as missing.
+// The job may have been built with the previous release, so the arguments and the JSON of these queries must suit both.
 
 // These arguments select a query to a job's process. local.Main and node.RunPlugin handle them.
 const (
 	InspectArg = "weir-inspect" // followed by FILE PARAMS; runs InspectJob
 	CheckArg   = "weir-check"   // followed by PARAMS, with the old states on standard input; runs CheckJob
 )
+
+// ErrTooOld reports a Go pack whose engine has no protocol version in common with this program. It is never started.
+var ErrTooOld = errors.New("was built with a weir that is too old for this cluster")
 
 // Command returns the command of the worker process for the pack at path, or nil if Load can run the job in this
 // process. A static pack always needs a process. A plugin needs one if it was built for another weir, if Alone is set,
@@ -41,6 +45,10 @@ func (l *Loader) Command(path string) ([]string, error) {
 	}
 	if m.IsText() {
 		return nil, nil
+	}
+	if migrate.PackProtocol(m.Protocol, m.Code) < control.Speaks().Least {
+		return nil, fmt.Errorf("job %s %w: build it again with weir upgrade %[1]s FOLDER, "+
+			"which continues from its checkpoints", m.Name, ErrTooOld)
 	}
 	if m.Kind != KindStatic {
 		if len(l.Apart) > 0 {
@@ -76,16 +84,8 @@ func (l *Loader) hasOpened() bool {
 	return len(l.opened) > 0
 }
 
-// An Answer is the result of InspectJob: the job's graph and the capabilities of the Weir version that it was built
-// with.
-type Answer struct {
-	Manifest
-	Spreads bool `json:"spreads"` // it can run on several nodes
-	Skips   bool `json:"skips"`   // its sources can skip records on request
-}
-
 // DescribeApart runs a job's process with command, and returns the graph that the job builds with params.
-func DescribeApart(ctx context.Context, command []string, params map[string]string) (a Answer, err error) {
+func DescribeApart(ctx context.Context, command []string, params map[string]string) (a Manifest, err error) {
 	p, err := json.Marshal(params)
 	if err != nil {
 		return a, err
@@ -99,7 +99,7 @@ func DescribeApart(ctx context.Context, command []string, params map[string]stri
 		return a, err
 	}
 	if err := runJobProcess(ctx, command, nil, InspectArg, answer.Name(), string(p)); err != nil {
-		return a, readRefusal(answer.Name(), err, params)
+		return a, readRefusal(answer.Name(), err)
 	}
 	b, err := os.ReadFile(answer.Name())
 	if err != nil {

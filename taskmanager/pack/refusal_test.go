@@ -26,7 +26,6 @@ func TestUnknownParameterOfAnotherProcess(t *testing.T) {
 	for _, tt := range []struct{ name, script string }{
 		{"reworded", `cp "$0" "$2"; echo 'weir: in other words' >&2`},
 		{"misleading", `cp "$0" "$2"; echo 'weir: no parameter "known"' >&2`},
-		{"released", `echo 'weir: stream: the job has no parameter "gone": it has known' >&2`},
 	} {
 		command := []string{"sh", "-c", tt.script + "; exit 1", answer}
 		_, err := DescribeApart(t.Context(), command, map[string]string{"known": "a", "gone": "b"})

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -94,34 +93,7 @@ func (t *toolchain) hasCompiler(ctx context.Context) bool {
 
 // run runs the go command in dir and returns its standard output. The error holds its standard error.
 func (t *toolchain) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
-	out, err := t.runIn(ctx, dir, nil, nil, args...)
-	if err != nil && outdatedModule(err) {
-		return t.runInWorkspace(ctx, dir, args...)
-	}
-	return out, err
-}
-
-// outdatedModule reports whether the go command wants to change a module's go.mod first.
-func outdatedModule(err error) bool { return strings.Contains(err.Error(), "updates to go.mod needed") }
-
-// runInWorkspace is run for a module that was written for an earlier weir, and names an older Go or older modules than
-// this one needs. Go accepts that in a workspace, where the job is compiled anyway.
-func (t *toolchain) runInWorkspace(ctx context.Context, dir string, args ...string) ([]byte, error) {
-	modFile, err := t.runIn(ctx, dir, nil, nil, "env", "GOMOD")
-	if err != nil {
-		return nil, err
-	}
-	tmp, err := os.MkdirTemp("", "weir-work-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(tmp)
-	file, module := filepath.Join(tmp, "go.work"), filepath.Dir(strings.TrimSpace(string(modFile)))
-	work := fmt.Appendf(nil, "go %s\n\nuse %q\n", strings.TrimPrefix(t.version, "go"), module)
-	if err := os.WriteFile(file, work, 0o644); err != nil {
-		return nil, err
-	}
-	return t.runIn(ctx, dir, []string{"GOWORK=" + file}, nil, args...)
+	return t.runIn(ctx, dir, nil, nil, args...)
 }
 
 // runIn is run with more environment variables. progress, unless it is nil, gets each line

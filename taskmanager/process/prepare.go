@@ -172,16 +172,10 @@ func (w *Workers) isUnclaimed(p *worker) bool {
 
 // handleVersion handles the first line of a worker, which shows that its process runs. If the worker is being prepared,
 // it now gets the Prepare.
-func (w *Workers) handleVersion(p *worker, version versionLine) {
+func (w *Workers) handleVersion(p *worker) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p.canProfile = version.Profiles
-	switch {
-	case w.prepared[p.job] != p:
-	case version.Protocol < 2:
-		// An older worker does not know Prepare. Having started it is all that can be done.
-		w.opts.Up.Send(control.Prepared{To: p.to})
-	default:
+	if w.prepared[p.job] == p {
 		p.preparation.reachable = true
 		p.out.Put(p.preparation.Prepare)
 	}

@@ -17,7 +17,13 @@ func TestPriorities(t *testing.T) {
 	}
 	dir, next := t.TempDir(), control.Deploy{To: control.To{Job: "j", Attempt: 2}, Pack: "pack"}
 	exe := filepath.Join(dir, "worker")
-	if err := os.WriteFile(exe, []byte("#!/bin/sh\necho '{\"protocol\":1}' >&4\ncat <&3 >/dev/null\n"), 0o755); err != nil {
+	const script = `#!/bin/sh
+echo '{"protocol":2}' >&4
+while read -r line <&3; do
+	case $line in *'"type":"prepare"'*) echo '{"type":"prepared","body":{"job":"j","attempt":2}}' >&4 ;; esac
+done
+`
+	if err := os.WriteFile(exe, []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	for _, first := range []control.Message{next, control.Cut{To: next.To}} {

@@ -17,7 +17,7 @@ import (
 // process. If the job has none, it profiles its own process and marks the answer as shared with other jobs.
 //
 // A user is waiting and requests are not repeated, so each one is answered. The answer is an error if the job is not
-// running, if its worker is too old, or if the worker exits first.
+// running or if the worker exits first.
 
 // maxProfile is the size limit of a profile, in bytes. Heartbeats wait behind it on the way to the job manager.
 const maxProfile = 8 << 20
@@ -76,8 +76,6 @@ func (w *Workers) requestProfiles(m control.TakeProfiles) {
 			answer.Shared = true
 			w.opts.Up.Send(answer)
 		})
-	case !p.canProfile:
-		go refuse("the job was built with an older weir, whose worker cannot take profiles: build it with this weir, and upgrade it")
 	default:
 		p.profiling[m.ID] = context.AfterFunc(p.ctx, func() { refuse(errEnded.Error()) })
 		p.out.Put(m)

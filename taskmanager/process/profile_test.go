@@ -16,7 +16,6 @@ import (
 // A worker that cannot take a profile, or ends during one, is refused with the reason.
 func TestProfileRefusals(t *testing.T) {
 	for _, tt := range []struct{ version, want string }{
-		{`{"protocol":2}`, "built with an older weir"},
 		{`{"protocol":2,"profiles":true}`, "ended before the profile"},
 	} {
 		script := fmt.Sprintf(`echo '%s' >&4; echo '{"type":"caught_up","body":{}}' >&4; grep -q take_profiles <&3`, tt.version)

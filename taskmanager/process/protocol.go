@@ -21,21 +21,19 @@ import (
 // A worker exits when its input ends, so it also ends when its host dies.
 //
 // Host and worker may be different versions of Weir, because a job keeps running in the version that it was built for.
-// A host therefore speaks every older protocol version, and refuses a newer one. The JSON names here must never change,
+// A host runs the workers of the previous release, and refuses newer ones. The JSON names here must never change,
 // and new fields must be optional.
 
 // Arg is the argument that tells a job's program to run as a worker.
 const Arg = "weir-worker"
 
-// Version is the protocol version of this build. Workers of version 0 send no versionLine and are treated like version
-// 1. Version 2 added control.Prepare.
+// Version is the protocol version of this build.
 const Version = 2
 
 // A versionLine is the first line that a worker writes, if the host's Config has a version.
 type versionLine struct {
 	Protocol int `json:"protocol"`
-	// Profiles says that the worker supports control.TakeProfiles. It is a flag and not a new Version, which older
-	// hosts would refuse.
+	// Profiles says that the worker supports control.TakeProfiles. A host of the previous release asks for it.
 	Profiles bool `json:"profiles,omitempty"`
 }
 
@@ -64,7 +62,7 @@ type Config struct {
 	Node        string            `json:"node,omitempty"`
 	Rows        bool              `json:"rows,omitempty"`   // descriptor 5 is a socket for the rows of other nodes
 	Direct      bool              `json:"direct,omitempty"` // the host passes direct connections on that socket
-	Sealed      bool              `json:"sealed,omitempty"` // like Direct, with TLS; older workers then relay
+	Sealed      bool              `json:"sealed,omitempty"` // like Direct, with TLS
 	Lease       int               `json:"lease,omitempty"`  // the descriptor of the lease; 0: none
 }
 

@@ -101,7 +101,6 @@ type worker struct {
 	unclaimed   bool        // it was prepared, and has not become the job's current worker
 	priority    priority
 
-	canProfile bool
 	// profiling has an entry for each unanswered profile request. Calling it cancels the error that would be sent when
 	// the process exits.
 	profiling map[int64]func() bool
@@ -368,7 +367,7 @@ func (w *Workers) readFromWorker(p *worker, from io.Reader) {
 		}
 		if version, err := versionOf(line); version.Protocol != 0 {
 			if err == nil {
-				w.handleVersion(p, version)
+				w.handleVersion(p)
 			}
 			return err
 		}

@@ -106,13 +106,12 @@ func TestProtocolVersion(t *testing.T) {
 }
 
 // A process is prepared beside the one that runs a job, and becomes the job's with the Deploy
-// that it waits for. An older one, which cannot be told to prepare, is started all the same.
+// that it waits for.
 func TestPrepared(t *testing.T) {
 	dir := t.TempDir()
-	for version, told := range map[int]string{1: "", 2: "prepare "} {
-		exe, up := filepath.Join(dir, "worker"), heard{make(chan control.Message, 9)}
-		// It says what it is told, by the kind of message, as the reason of a failure.
-		script := fmt.Sprintf(`#!/bin/sh
+	exe, up := filepath.Join(dir, "worker"), heard{make(chan control.Message, 9)}
+	// It says what it is told, by the kind of message, as the reason of a failure.
+	script := fmt.Sprintf(`#!/bin/sh
 echo '{"protocol":%d}' >&4
 all=
 while read -r line <&3; do
@@ -121,25 +120,24 @@ while read -r line <&3; do
 	*'"type":"deploy"'*) echo "{\"type\":\"failed\",\"body\":{\"job\":\"j\",\"attempt\":2,\"reason\":\"${all}deploy\"}}" >&4 ;;
 	esac
 done
-`, version)
-		if err := os.WriteFile(exe, []byte(script), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		w := newWorkers(t, dir, &agent{heard: up}, up, func(string) ([]string, error) { return []string{exe}, nil })
-		next := control.Deploy{To: control.To{Job: "j", Attempt: 2}, Pack: "pack"}
-		w.Send(control.Prepare{Deploy: next})
-		if m := <-up.got; m != (control.Prepared{To: next.To}) {
-			t.Errorf("version %d: got %#v, want Prepared", version, m)
-		}
-		if w.Pid("j") != 0 {
-			t.Errorf("version %d: what is prepared is the job's process already", version)
-		}
-		w.Send(next)
-		if f, ok := (<-up.got).(control.Failed); !ok || f.Reason != told+"deploy" {
-			t.Errorf("version %d: the process was told %q, want %q", version, f.Reason, told+"deploy")
-		}
-		w.Close()
+`, Version)
+	if err := os.WriteFile(exe, []byte(script), 0o755); err != nil {
+		t.Fatal(err)
 	}
+	w := newWorkers(t, dir, &agent{heard: up}, up, func(string) ([]string, error) { return []string{exe}, nil })
+	next := control.Deploy{To: control.To{Job: "j", Attempt: 2}, Pack: "pack"}
+	w.Send(control.Prepare{Deploy: next})
+	if m := <-up.got; m != (control.Prepared{To: next.To}) {
+		t.Errorf("got %#v, want Prepared", m)
+	}
+	if w.Pid("j") != 0 {
+		t.Error("what is prepared is the job's process already")
+	}
+	w.Send(next)
+	if f, ok := (<-up.got).(control.Failed); !ok || f.Reason != "prepare deploy" {
+		t.Errorf("the process was told %q, want %q", f.Reason, "prepare deploy")
+	}
+	w.Close()
 }
 
 func TestWorkerOutput(t *testing.T) {

@@ -17,6 +17,7 @@ var restorers = map[string]string{
 	"sql/internal/lake":    "the query of a stored view",
 	"sql/internal/matview": "the types of a view with a schedule",
 	"sql/internal/verify":  "the values of a view that an earlier planner has planned",
+	"taskmanager/pack":     "the manifests of Go packs",
 }
 
 // Only the code that restores or opens stored things knows the forms of earlier releases.

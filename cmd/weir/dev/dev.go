@@ -56,7 +56,7 @@ type devOptions struct {
 	keepRuns                                                               daemon.RunRetention
 	interval, timeout, commitTimeout                                       time.Duration
 	stateBudget                                                            memtune.ByteSize
-	settings, params, older                                                []string
+	settings, params                                                       []string
 	keys                                                                   cluster.KeyFiles
 }
 
@@ -123,7 +123,6 @@ code.`,
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
 	o.stateBudget = memtune.DefaultStateBudget()
 	f.Var(&o.stateBudget, "state-budget", "memory for the keyed state of all jobs, including their worker processes; in a container the default is at most a quarter of its memory")
-	f.StringArrayVar(&o.older, "older-weir", nil, "older weir executable that runs the jobs in --dir that were built for it; may be repeated")
 	f.StringArrayVar(&o.settings, "set", nil, "cluster setting as KEY=VALUE, such as a property of a named connection; may be repeated")
 	f.StringArrayVar(&o.params, "param", nil, "parameter of the jobs on the command line, as KEY=VALUE; may be repeated")
 	daemon.AddKeys(f, &o.keys)
@@ -272,11 +271,6 @@ func (d *dev) startCluster(ctx context.Context, keys *cluster.Keys, log *slog.Lo
 	apart, err := process.PluginCommand()
 	if err != nil {
 		return err
-	}
-	for _, exe := range d.opts.older {
-		if err := pack.KeepWeir(filepath.Join(d.opts.dir, "plugins"), exe); err != nil {
-			return fmt.Errorf("--older-weir: %w", err)
-		}
 	}
 	d.cluster, err = node.Start(ctx, node.Options{
 		CheckpointInterval: d.opts.interval, Held: held, UnpackAirflow: sdk.Unpack, Jobs: map[string]node.Build{remote.Pack: remote.Build},
