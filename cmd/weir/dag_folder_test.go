@@ -58,7 +58,7 @@ func TestDAGFolderCheck(t *testing.T) {
 		"error one.yaml the DAG twice is defined in both one.yaml and two.yml", "error two.yml", "error job.yaml task t:", "ignored old/a.py", "1 data", "4 of 5 DAG files")
 	expectOutput(t, "dag check old --stand-in -o json", `"a.py"`, `"ok"`)
 	expectOutput(t, "!dag check lib", "has no DAGs")
-	expectOutput(t, "!dag explain a.py --folder lib", "not in the folder lib")
+	expectOutput(t, "!explain a.py --folder lib", "not in the folder lib")
 }
 
 func TestDAGFolderSync(t *testing.T) {
@@ -180,9 +180,9 @@ func TestDAGTestChoosesReaderAndDAG(t *testing.T) {
 		"site/apache_airflow_core-3.0.1.dist-info/METADATA": "Name: apache-airflow-core\nVersion: 3.0.1\n",
 	})
 	t.Setenv("PYTHONPATH", "site")
-	expectOutput(t, "dag test dags/two.py --dag b", "Airflow 3.0.1 is not supported", "--stand-in", "shipped")
-	expectOutput(t, "!dag test dags/two.py --stand-in", "one of a, b")
+	expectOutput(t, "!test dags/two.py --dag b", "Airflow 3.0.1 is not supported", "--stand-in")
 	expectOutput(t, "test dags/two.py --stand-in --dag b", "shipped")
+	expectOutput(t, "!test dags/two.py --stand-in", "one of a, b")
 }
 
 func TestDAGFolderInProject(t *testing.T) {
@@ -243,5 +243,5 @@ with DAG("second", is_paused_upon_creation=True):
 	startGuarded(t, node.Options{}).export()
 	expectOutput(t, "!dag sync . --python "+python, "create first", "create second", "No module named 'local'")
 	expectOutput(t, "!dag sync . --python "+python, "0 changed, 2 unchanged, 1 failed")
-	expectOutput(t, `dag test team/pair.py --folder . --dag first --conf {"n":7} --python `+python, "called back", "imported 7")
+	expectOutput(t, `test team/pair.py --folder . --dag first --conf {"n":7} --python `+python, "called back", "imported 7")
 }

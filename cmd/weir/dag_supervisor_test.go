@@ -236,7 +236,7 @@ spark.ui.enabled false
 	} {
 		t.Setenv(name, value)
 	}
-	out := r.ok("dag", "test", "--python", olderAirflow(t), "--airflow", "2", "--secrets", r.secrets, "--day", "2026-03-01", filepath.Join(scripts, "nightly_pipeline.py"))
+	out := r.ok("test", "--python", olderAirflow(t), "--airflow", "2", "--secrets", r.secrets, "--day", "2026-03-01", filepath.Join(scripts, "nightly_pipeline.py"))
 	r.shows(out, "scored 2026-03-01")
 	if rows := r.ok("table", "show", table, "-o", "json"); strings.Count(rows, `"id"`) != 10 {
 		t.Errorf("want 10 rows, got\n%s", rows)

@@ -47,17 +47,15 @@ func TestWrongKindOfFile(t *testing.T) {
 		"plan x.sql --against f": "x.sql is a SQL script, not a job",
 		"inspect pack x.sql":     "x.sql is a SQL script, not a pack",
 
-		"check job.go":          "job.go is a Go source file, not a flow",
-		"test agent.conf":       "agent.conf is a Flume configuration, not a flow",
-		"explain nifi.json":     "nifi.json is a NiFi flow definition, not a flow",
-		"build x.sql":           "x.sql is a SQL script, not the folder of a Go job",
-		"build dag.yaml":        isDAG,
-		"agent dag.yaml":        isDAG,
-		"errors list dag.yaml":  isDAG,
-		"dag explain flow.yaml": isFlow,
-		"dag test flow.yaml":    isFlow,
-		"dag submit flow.yaml":  isFlow,
-		"dag submit x.sql":      "x.sql is a SQL script, not a DAG",
+		"check job.go":         "job.go is a Go source file, not a flow",
+		"test agent.conf":      "agent.conf is a Flume configuration, not a flow",
+		"explain nifi.json":    "nifi.json is a NiFi flow definition, not a flow",
+		"build x.sql":          "x.sql is a SQL script, not the folder of a Go job",
+		"build dag.yaml":       isDAG,
+		"agent dag.yaml":       isDAG,
+		"errors list dag.yaml": isDAG,
+		"dag submit flow.yaml": isFlow,
+		"dag submit x.sql":     "x.sql is a SQL script, not a DAG",
 	} {
 		_, _, err := weir(t, strings.Fields(args)...)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {

@@ -107,8 +107,4 @@ func TestHelpShowsTheMainPathFirst(t *testing.T) {
 	if got := strings.Join(listed, " "); !strings.HasPrefix(got, "init dev sql check test apply status ") {
 		t.Errorf("the help lists %s", got)
 	}
-	expectOutput(t, "catalog history --help", "describes weir table history instead", "Usage: weir catalog history")
-	if help := expectOutput(t, "catalog --help", "serve"); strings.Contains(help, "history") {
-		t.Errorf("the help lists a superseded command:\n%s", help)
-	}
 }

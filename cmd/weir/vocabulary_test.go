@@ -110,7 +110,7 @@ tests: [{name: small, given: [{n: 1}, {n: 7}], expect: [{n: 7}]}]
 		{"explain flow.wj --param wait=2d --plan", "48h"},
 		{"explain flow.yaml --plan -- wait=3d", "72h"},
 		{"explain dag.yaml", "nightly: every 24h"},
-		{"dag explain dag.yaml -o json", `"dag": "nightly"`},
+		{"explain dag.yaml -o json", `"dag": "nightly"`},
 		{"explain script.sql --lake l --param day=1", "line 2: SELECT 1\nweir-sql --lake=l --param=day=1\nEXPLAIN SELECT 1"},
 		{"run script.sql --param a=1 -- b=2", "weir-sql --param=a=1 --param=b=2 --output=table --file=script.sql"},
 		{"!run script.sql --fresh", "--fresh does not apply to script.sql"},

@@ -55,7 +55,7 @@ def test_nightly_without_java(weir: Weir) -> None:
     for name in ("bash", "sh"):
         (programs / name).symlink_to(str(shutil.which(name)))
     weir.env |= {"PATH": str(programs), "JAVA_HOME": "", "PYTHONDONTWRITEBYTECODE": "1"}
-    nightly = ["dag", "test", str(EXAMPLES / "nightly.py"), "--python", sys.executable, "--day", "2026-01-31"]
+    nightly = ["test", str(EXAMPLES / "nightly.py"), "--python", sys.executable, "--day", "2026-01-31"]
 
     weir.env["AIRFLOW_CONN_SPARK_DEFAULT"] = "spark://local"
     with weir.start(*nightly) as run:

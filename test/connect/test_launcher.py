@@ -296,7 +296,7 @@ def test_task_has_the_settings_of_its_project(weir: Weir, file: str) -> None:
     project = "project: shop\ndialect: spark\nansi: false\ntime_zone: Asia/Tokyo\n"
     write(weir.folder, {"dags/" + file: DAGS[file], "dags/job.py": SESSION + SETTINGS, "weir.yaml": project})
     weir.env |= {"PATH": f"{Path(sys.executable).parent}:{os.defpath}", "AIRFLOW_CONN_SPARK_DEFAULT": "spark://weir"}
-    assert "hour 9 None" in weir.run("dag", "test", "dags/" + file)
+    assert "hour 9 None" in weir.run("test", "dags/" + file)
 
 
 def test_stored_settings_of_a_task(weir: Weir) -> None:

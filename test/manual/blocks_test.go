@@ -134,7 +134,7 @@ func blockFaults(t *testing.T, p *page, language string) (faults []string) {
 			err = fmt.Errorf("unknown marker %q", b.marker)
 		case language == "python":
 			f.Write("block.py", b.text)
-			err = f.weir("dag", "explain", "block.py")
+			err = f.weir("explain", "block.py")
 		default:
 			// :day is the parameter that a DAG gives to its SQL tasks.
 			f.Write("block.sql", b.text)
@@ -199,7 +199,7 @@ func (f folder) checkYAML(b block) error {
 	case hasKey(text, "flow"):
 		return f.weir("check", "block.yaml")
 	case hasKey(text, "dag"):
-		return f.weir("dag", "explain", "block.yaml")
+		return f.weir("explain", "block.yaml")
 	}
 	asJobManager := f.checkConfiguration("jobmanager", text)
 	if asJobManager == nil {

@@ -30,9 +30,6 @@ SHOW, DESCRIBE, CREATE, ALTER and DROP in weir sql.`,
 		Example: `  weir catalog list`,
 	}
 	cmd.AddCommand(listCommand(), serveCommand(), followCommand())
-	cmd.AddCommand(cli.Superseded("weir sql",
-		createCommand(), showCommand(), describeCommand(), alterCommand(), dropCommand())...)
-	cmd.AddCommand(cli.Superseded("weir table history", historyCommand())...)
 	return cmd
 }
 

@@ -50,16 +50,6 @@ func Group(cmd *cobra.Command, title string, commands ...*cobra.Command) {
 	}
 }
 
-// Superseded takes commands out of the help and the reference, because another does their work. They keep their flags
-// and their output, and their own help names the other command. It returns the commands.
-func Superseded(by string, commands ...*cobra.Command) []*cobra.Command {
-	for _, c := range commands {
-		c.Hidden = true
-		c.Long += "\n\nThis command keeps working, but the manual describes " + by + " instead."
-	}
-	return commands
-}
-
 // checkArguments says what a command line has too much or too little of.
 func checkArguments(cmd *cobra.Command, args []string, count cobra.PositionalArgs) error {
 	usage := strings.TrimSuffix(cmd.UseLine(), " [flags]")

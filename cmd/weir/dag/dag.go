@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/dagfolder"
@@ -39,8 +38,6 @@ Where a command takes RUN, give the id of a run, the day of its data interval, o
 		backfillCommand(c), logsCommand(c), removeCommand(c), poolCommand(c), assetsCommand(c),
 	)...)
 	cmd.AddCommand(checkCommand())
-	cmd.AddCommand(cli.Superseded("weir explain", explainCommand())...)
-	cmd.AddCommand(cli.Superseded("weir test", testCommand())...)
 	return cmd
 }
 

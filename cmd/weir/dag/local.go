@@ -29,35 +29,6 @@ import (
 	"github.com/weirstream/weir/web"
 )
 
-func explainCommand() *cobra.Command {
-	var r source.DAGReader
-	var format cli.Format
-	cmd := &cobra.Command{
-		Use: "explain FILE...", Short: "Validate DAG files and show their tasks and next runs", Args: cobra.MinimumNArgs(1),
-		Long:    `Validates DAG files, and shows when each DAG is due next and what its tasks do. It needs no cluster.`,
-		Example: `  weir dag explain nightly.yaml`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var all []schedule.DAG
-			for _, path := range args {
-				some, _, err := r.Read(cmd.Context(), path)
-				if err != nil {
-					return err
-				}
-				all = append(all, some...)
-			}
-			v, text, err := Explain(all, time.Now())
-			if err != nil {
-				return err
-			}
-			return format.Print(cmd.OutOrStdout(), v, text)
-		},
-	}
-	r.AddFlags(cmd)
-	r.AddSecretsFlag()
-	cli.AddFormat(cmd, &format)
-	return cmd
-}
-
 // An explainedDAG is what weir explain says of a DAG.
 type explainedDAG struct {
 	Name     string          `json:"dag"`
@@ -151,39 +122,6 @@ func (t *Test) AddRunFlags(cmd *cobra.Command) {
 		}
 		return run(cmd, args)
 	}
-}
-
-func testCommand() *cobra.Command {
-	var t Test
-	var format cli.Format
-	cmd := &cobra.Command{
-		Use: "test FILE [-- KEY=VALUE ...]", Short: "Run a DAG once in this process, without a cluster", Args: cobra.MinimumNArgs(1),
-		Long: `Runs a DAG once and prints the output of each task when it ends. The tasks really execute, including
-their shell commands and HTTP requests. They use a new, empty lake unless --lake names another one.
-No alerts are sent. With -o json, the output of the tasks goes to standard error.
-
-If the file has several DAGs, --dag names the one to run. The others run only if a task triggers them.`,
-		Example: `  weir dag test nightly.yaml --day 2026-01-31
-  weir dag test nightly.yaml --lake weir-data/lake --param region=north`,
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if t.Params, err = cli.Params(cmd, args[1:]); err != nil {
-				return err
-			}
-			_, run, err := t.Run(cmd.Context(), args[0], LogsOf(cmd, format))
-			if run == nil {
-				return err
-			}
-			return errors.Join(format.Print(cmd.OutOrStdout(), run, func(w io.Writer) { printRun(w, run) }), err)
-		},
-	}
-	t.DAGs.AddFlags(cmd)
-	t.AddRunFlags(cmd)
-	cmd.Flags().StringVar(&t.Lake, "lake", "", "folder or URL of the tables (default: a temporary, empty lake)")
-	cli.AddParams(cmd, "the DAG")
-	cli.AddFormat(cmd, &format)
-	cli.AddSecrets(cmd.Flags(), &t.Secrets)
-	cli.ByVariable(cmd, "secrets")
-	return cmd
 }
 
 // LogsOf returns where the output of tasks goes, so that it does not mix with JSON.
